@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // suspicion is the evidence against one member at one incarnation.
@@ -56,26 +58,26 @@ func (c *Core) accused(in Accused) {
 	c.accusedOnTrial(r, in.Incarnation, in.Accuser)
 	if r.fact.local {
 		if in.Incarnation >= r.fact.inc {
-			c.addAccuser(r, in, "this node is accused itself")
+			c.addAccuser(r, in, reason.AccusedItself)
 		}
 		return
 	}
 	switch weigh(r.fact.claim(), Claim{in.Incarnation, Suspect}) {
 	case agree:
-		c.addAccuser(r, in, "")
+		c.addAccuser(r, in, reason.None)
 	case ask:
 		r.rumour = max(r.rumour, in.Incarnation)
 	case take:
-		reason := in.Accuser + " got no answer from it"
+		var why reason.Reason = reason.Accused{By: in.Accuser}
 		if in.Accuser == c.cfg.Self {
-			reason = "it did not answer this node's probe"
+			why = reason.OwnProbeUnanswered
 		}
-		note := reason
+		note := why
 		if r.fact.state == Suspect { // it refuted in between, unseen: the evidence starts anew, though it was suspect here all along
-			note = "accused anew at a higher incarnation"
+			note = reason.AccusedAnew
 		}
 		c.addAccuser(r, in, note)
-		c.suspect(r, phaseAccused, in.Incarnation, in.Accuser, reason)
+		c.suspect(r, phaseAccused, in.Incarnation, in.Accuser, why)
 		if in.Accuser == c.cfg.Self && in.Source == SourceOutbound { // anybody may send what says that this node accuses
 			r.suspicion.untold = ownAccusation
 		}
@@ -83,7 +85,7 @@ func (c *Core) accused(in Accused) {
 }
 
 // suspect makes a held member a suspect at inc, accused or held back, and tells so if it was none. Its evidence is there already.
-func (c *Core) suspect(r *row, p phase, inc uint32, by, reason string) {
+func (c *Core) suspect(r *row, p phase, inc uint32, by string, why reason.Reason) {
 	before, f := r.fact.state, *r.fact
 	if r.phase == phaseHeldBack {
 		p = phaseHeldBack
@@ -97,7 +99,7 @@ func (c *Core) suspect(r *row, p phase, inc uint32, by, reason string) {
 	}
 	c.become(r, p, f)
 	if before != Suspect {
-		c.emit(ChangeSuspected, r.fact, before, []string{by}, reason)
+		c.emit(ChangeSuspected, r.fact, before, []string{by}, why)
 	}
 }
 
@@ -114,7 +116,7 @@ func (c *Core) evidence(r *row, inc uint32) *suspicion {
 
 // addAccuser adds one accuser to the evidence against r.
 // Repetitions and what is over the bound leave no trace: suspect messages are relayed many times.
-func (c *Core) addAccuser(r *row, in Accused, note string) {
+func (c *Core) addAccuser(r *row, in Accused, why reason.Reason) {
 	s := c.evidence(r, in.Incarnation)
 	if in.Incarnation < s.inc || len(s.accusers) >= maxAccusers || slices.Contains(s.accusers, in.Accuser) {
 		return
@@ -127,7 +129,7 @@ func (c *Core) addAccuser(r *row, in Accused, note string) {
 	}
 	s.accusers = append(s.accusers, accuser)
 	s.witness.fresh = true
-	c.write(EntryAccused, r.fact, in.Incarnation, accuser, in.Source, note)
+	c.write(EntryAccused, r.fact, in.Incarnation, accuser, in.Source, why)
 	c.blamed(r, accuser)
 	c.touch(r)
 }

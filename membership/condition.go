@@ -1,6 +1,6 @@
 package membership
 
-import "fmt"
+import "heartbeat/membership/internal/reason"
 
 // The last stable view is the yardstick for minority and isolated. A member enters it
 // when it has been held alive for Config.StableAfter without a break. It leaves it only by leaving,
@@ -50,16 +50,7 @@ func (c *Core) judgeCondition() {
 	if c.condition == Connected && c.health < c.cfg.DegradedScore && c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
 		return // nobody is missing
 	}
-	n := c.census()
-	now, reason := Connected, fmt.Sprintf("%d of the %d members of the last stable view are reachable", n.reachable, n.stable)
-	switch {
-	case n.others == 0 && n.stableOthers > 0:
-		now, reason = Isolated, fmt.Sprintf("no other member is reachable; the last stable view had %d", n.stableOthers)
-	case 2*n.reachable < n.stable:
-		now, reason = Minority, "only "+reason
-	case c.health >= c.cfg.DegradedScore:
-		now, reason = Degraded, fmt.Sprintf("this node's health score is %d: its probes are slow", c.health)
-	}
+	now, why := c.conditionNow()
 	before, self := c.condition, c.selfFact()
 	if now == before {
 		return
@@ -71,11 +62,25 @@ func (c *Core) judgeCondition() {
 		At:              c.epoch.Add(c.now),
 		Member:          self.member(c.epoch),
 		Before:          self.state,
-		Reason:          reason,
+		Reason:          why.String(),
 		Condition:       now,
 		ConditionBefore: before,
 	}})
-	c.write(EntryCondition, self, self.inc, "", SourceRule, now.String()+": "+reason)
+	c.write(EntryCondition, self, self.inc, "", SourceRule, reason.Condition{Now: now, Why: why})
+}
+
+// conditionNow is the worst condition that holds.
+func (c *Core) conditionNow() (Condition, reason.Reason) {
+	switch n := c.census(); {
+	case n.others == 0 && n.stableOthers > 0:
+		return Isolated, reason.Isolated{Others: n.stableOthers}
+	case 2*n.reachable < n.stable:
+		return Minority, reason.Minority{Reachable: n.reachable, Stable: n.stable}
+	case c.health >= c.cfg.DegradedScore:
+		return Degraded, reason.Degraded{Score: c.health}
+	default:
+		return Connected, reason.Connected{Reachable: n.reachable, Stable: n.stable}
+	}
 }
 
 // supersededAfter is how many times StableAfter a member must have been failed for a newcomer to take its place.

@@ -2,6 +2,8 @@ package membership
 
 import (
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // Core is the state machine. It has one owner and is not safe for concurrent use.
@@ -154,7 +156,7 @@ func (c *Core) makeRoom(name string, limit int) {
 	}
 	oldest := c.table.oldest(func(r *row) bool { return r.fact.state.gone() && !r.phase.engineHolds() && !r.fact.local })
 	if oldest != nil {
-		c.forget(oldest, "forgotten to make room for "+name)
+		c.forget(oldest, reason.Displaced{By: name})
 	}
 }
 

@@ -2,11 +2,11 @@ package membership
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/netip"
-	"strings"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // joined starts a new life of a member, whatever was known of it.
@@ -40,7 +40,7 @@ func (c *Core) joined(in Joined) {
 		c.spared(r)
 		f.inc = max(f.inc, r.hold.inc+1) // an accusation may have raised the fact's since
 		c.become(r, phaseAlive, f)
-		c.report(r.fact, before, EntryRefuted, SourceEngine, "it proved itself alive after the engine had been told that it failed", f.name)
+		c.report(r.fact, before, EntryRefuted, SourceEngine, reason.RefutedWhileHeld, f.name)
 		return
 	}
 	if !anew && c.tries(r, f) {
@@ -59,18 +59,18 @@ func (c *Core) newFact(r *row, addr netip.AddrPort, tags map[string]string, inc 
 	return f
 }
 
-func joinReason(before State, local bool) string {
+func joinReason(before State, local bool) reason.Reason {
 	switch {
 	case local && before == 0:
-		return "this node started"
+		return reason.Started
 	case before == Failed:
-		return "it came back after it had failed"
+		return reason.JoinedAfterFailure
 	case before == Left:
-		return "it joined again after it had left"
+		return reason.JoinedAfterLeave
 	case before == Suspect:
-		return "it joined anew while it was suspect"
+		return reason.JoinedWhileSuspect
 	}
-	return "it joined the cluster"
+	return reason.Joined
 }
 
 // updated takes a new address or new tags. For a member not held here the engine's word
@@ -91,18 +91,12 @@ func (c *Core) update(r *row, in Updated) {
 
 	f := *r.fact
 	f.addr, f.tags = in.Addr, c.boundedTags(in.Tags)
-	var what []string
-	if f.addr != r.fact.addr {
-		what = append(what, fmt.Sprintf("its address changed from %v to %v", r.fact.addr, f.addr))
-	}
-	if !maps.Equal(f.tags, r.fact.tags) {
-		what = append(what, "its tags changed")
-	}
-	if len(what) == 0 {
+	what := reason.Updated{From: r.fact.addr, To: f.addr, Tags: !maps.Equal(f.tags, r.fact.tags)}
+	if what.From == what.To && !what.Tags {
 		return
 	}
 	c.become(r, r.phase, f)
-	c.report(r.fact, f.state, EntryUpdated, SourceEngine, strings.Join(what, " and "))
+	c.report(r.fact, f.state, EntryUpdated, SourceEngine, what)
 }
 
 // engineGone takes the engine's word that a member failed or left. An incarnation that
@@ -148,15 +142,15 @@ func (c *Core) gone(r *row, claim Claim) {
 		c.become(r, p, f)
 		return
 	}
-	var accusers []string
-	reason := "it left the cluster"
-	if claim.State == Failed {
-		reason = "the engine declared it failed; no accusation was seen here"
-		if s := r.suspicion; s != nil && len(s.accusers) > 0 {
-			accusers, reason = s.accusers, fmt.Sprintf("accused by %s and not refuted for %v", briefly(s.accusers), (c.now-s.since).Round(time.Millisecond))
-		}
+	if claim.State == Left {
+		c.turn(r, p, claim.Incarnation, kind, SourceEngine, reason.Left)
+		return
 	}
-	c.turn(r, p, claim.Incarnation, kind, SourceEngine, reason, accusers...)
+	var why reason.GivenUp
+	if s := r.suspicion; s != nil {
+		why = reason.GivenUp{Accusers: s.accusers, After: c.now - s.since}
+	}
+	c.turn(r, p, claim.Incarnation, kind, SourceEngine, why, why.Accusers...)
 }
 
 // conflictQuiet is how long a conflict about one name is not reported again: the
@@ -178,10 +172,6 @@ func (c *Core) conflict(in Conflict) {
 		return
 	}
 	r.past.conflict = c.now + conflictQuiet
-	reason := fmt.Sprintf("two nodes use the name %s: the one at %v is kept, the one at %v is refused; rename one of them",
-		in.Name, in.Ours, in.Theirs)
-	if r.fact.local {
-		reason = fmt.Sprintf("the node at %v uses this node's name %s too; rename one of the two", in.Theirs, in.Name)
-	}
-	c.report(r.fact, r.fact.state, EntryConflict, SourceEngine, reason)
+	why := reason.Conflict{Name: in.Name, Kept: in.Ours, Refused: in.Theirs, Own: r.fact.local}
+	c.report(r.fact, r.fact.state, EntryConflict, SourceEngine, why)
 }

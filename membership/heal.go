@@ -1,5 +1,7 @@
 package membership
 
+import "heartbeat/membership/internal/reason"
+
 // Healed says that this node has reached a failed member, or a seed, again and that members came back
 // because of it. It changes nothing but the journal: the members themselves come back by [Joined].
 type Healed struct {
@@ -12,7 +14,7 @@ const maxNote = 512
 
 func (in Healed) input(c *Core) {
 	if r := c.table.get(in.Name); r != nil && r.fact.state != 0 {
-		c.write(EntryHealed, r.fact, r.fact.inc, "", SourceRule, in.Note[:min(len(in.Note), maxNote)])
+		c.write(EntryHealed, r.fact, r.fact.inc, "", SourceRule, reason.Plain(in.Note[:min(len(in.Note), maxNote)]))
 	}
 }
 
@@ -29,5 +31,5 @@ func (in Merged) input(c *Core) {
 	if r := c.table.get(in.Found); r != nil && r.fact.state != 0 {
 		about = r.fact
 	}
-	c.emit(ChangeMerged, about, about.state, []string{in.By}, in.Reason)
+	c.emit(ChangeMerged, about, about.state, []string{in.By}, reason.Plain(in.Reason))
 }

@@ -1,5 +1,7 @@
 package membership
 
+import "heartbeat/membership/internal/reason"
+
 // holdBack weighs a failure that the engine reports, and says whether it is dealt with. It is passed on at once, as a verdict, if all that
 // one takes is there: a quorum, this node's own look, and the wait. Else it is held back from subscribers, until judge finds all that or
 // release lets it go. The engine believes any dead message, so one deaf or slow node would make healthy ones vanish for everybody; and it
@@ -9,7 +11,7 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	if !r.fact.state.held() || c.self == nil || c.panel(r, inc).quorum == 0 && r.missedAt == 0 {
 		return false
 	}
-	reason := "the engine was told that it failed, and no quorum here has confirmed it"
+	why := reason.HeldForQuorum
 	var own lastLook // what this node found itself stands, whatever the incarnation
 	if s := r.suspicion; s != nil {
 		own = s.own
@@ -18,7 +20,7 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 				c.convict(r, phaseFailed, witnesses)
 				return true
 			}
-			reason = "the engine was told that it failed, but the time for a verdict has not come"
+			why = reason.HeldForTime
 		}
 	}
 	c.totals.tally.HeldBack++
@@ -27,9 +29,9 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	if s.own.found != lookingNow {
 		s.own.found = notLooked
 	}
-	c.write(EntryHeld, r.fact, inc, "", SourceEngine, reason)
+	c.write(EntryHeld, r.fact, inc, "", SourceEngine, why)
 	r.hold = hold{since: c.now, until: max(c.now, s.since+c.patience(r)), inc: inc}
-	c.suspect(r, phaseHeldBack, inc, "", reason)
+	c.suspect(r, phaseHeldBack, inc, "", why)
 	c.touch(r)
 	return true
 }

@@ -3,6 +3,8 @@ package membership
 import (
 	"container/list"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // journal keeps the last entries: at most perMember about one name, at most total in
@@ -13,16 +15,15 @@ type journal struct {
 	about            map[string][]*list.Element // the same by subject
 }
 
-// slot is an Entry as it is stored: its time counts from the core's epoch, for room.
+// slot is an Entry as it is stored: its time counts from the core's epoch, for room, and it is worded when it is read.
 type slot struct {
 	at      time.Duration
 	subject string
 	by      string
-	note    string
+	why     reason.Reason
 	inc     uint32
 	kind    EntryKind
 	via     Source
-	refused bool
 }
 
 func newJournal(perMember, total int) journal {
@@ -52,8 +53,9 @@ func (j *journal) entries(subject string, epoch time.Time) []Entry {
 	var entries []Entry
 	add := func(e *list.Element) {
 		s := e.Value.(*slot)
+		verdict, _ := s.why.(reason.Verdict)
 		entries = append(entries, Entry{At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind,
-			Incarnation: s.inc, By: s.by, Via: s.via, Note: s.note, Refused: s.refused})
+			Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused})
 	}
 	for _, e := range j.about[subject] {
 		add(e)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // TestJournalAgainstTwin compares the linked entries with a plain slice from which the
@@ -32,7 +34,7 @@ func TestJournalAgainstTwin(t *testing.T) {
 				Note:        "because",
 			}
 			j.add(slot{at: time.Duration(i), subject: e.Subject, kind: e.Kind, inc: e.Incarnation,
-				by: e.By, via: e.Via, note: e.Note})
+				by: e.By, via: e.Via, why: reason.Plain(e.Note)})
 
 			if own := about(e.Subject); len(own) >= perMember {
 				first := slices.Index(naive, own[0])

@@ -1,9 +1,10 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // A node looks at a suspect for one of two reasons: as a witness, with controls, to testify; and for the last
@@ -141,7 +142,7 @@ func (c *Core) probed(in Probed) {
 	switch {
 	case in.Answered:
 		s.own.found, s.own.at, s.own.silences = foundAnswering, c.now, 0
-		c.write(EntryAnswered, r.fact, in.Incarnation, c.self.fact.name, SourceRule, "it answered this node's probe")
+		c.write(EntryAnswered, r.fact, in.Incarnation, c.self.fact.name, SourceRule, reason.Answered)
 		if r.phase == phaseConvicted { // on the early report of this look
 			c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 		}
@@ -153,8 +154,7 @@ func (c *Core) probed(in Probed) {
 		c.deafAt = max(c.now, 1)
 		c.totals.tally.Abstentions++
 		c.write(EntryAbstained, r.fact, in.Incarnation, c.self.fact.name, SourceRule,
-			fmt.Sprintf("it did not answer this node, but only %d of %d controls did: the fault may be this node's",
-				in.ControlsAnswered, in.ControlsAsked))
+			reason.Abstained{Controls: in.ControlsAsked, Answering: in.ControlsAnswered})
 	default:
 		c.foundSilent(r, in)
 	}
@@ -167,11 +167,8 @@ func (c *Core) foundSilent(r *row, in Probed) {
 	s := r.suspicion
 	switch {
 	case !in.Last:
-		note := fmt.Sprintf("it did not answer this node, though %d of %d controls did", in.ControlsAnswered, in.ControlsAsked)
-		if in.Refused {
-			note += ", and its machine refused a packet"
-		}
-		c.addTestimony(r, in.Incarnation, testimony{witness: c.cfg.Self, refused: in.Refused}, note)
+		why := reason.Testified{Controls: in.ControlsAsked, Answering: in.ControlsAnswered, Refused: in.Refused}
+		c.addTestimony(r, in.Incarnation, testimony{witness: c.cfg.Self, refused: in.Refused}, why)
 	case !in.Early:
 		s.own.found = foundSilent
 		if c.isSilent(r) {

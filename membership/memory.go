@@ -2,10 +2,11 @@ package membership
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // maxPruned bounds the pruned names that are remembered; the oldest go first.
@@ -99,11 +100,11 @@ func (c *Core) remember(r *row, in Record, since time.Duration) {
 		return
 	}
 	by, via := c.name(in.By), SourceMemory
-	reason := fmt.Sprintf("learnt from another node's memory: %v for %v", in.State, in.Age.Round(time.Second))
+	var why reason.Reason = reason.Remembered{State: in.State, For: in.Age}
 	if in.By == in.Name {
-		via, reason = SourceInbound, "it left the cluster, and this node heard of it late"
+		via, why = SourceInbound, reason.LeftEarlier
 	}
-	c.report(r.fact, before, kind, via, reason, by)
+	c.report(r.fact, before, kind, via, why, by)
 }
 
 // forcedOut carries out an operator's order about a member that is gone.
@@ -138,7 +139,7 @@ func (c *Core) forcedOut(in ForcedOut) {
 		p = phaseForcedOut
 	}
 	by := c.name(in.By)
-	c.turn(r, p, claim.Incarnation, EntryForcedOut, SourceOperator, operatorAt(by)+" forced it out", by)
+	c.turn(r, p, claim.Incarnation, EntryForcedOut, SourceOperator, reason.ForcedOut{At: by}, by)
 }
 
 // covers reports whether an order to prune the incarnation prunedInc, given at prunedAt, is
@@ -174,26 +175,19 @@ func (c *Core) prune(name string, inc uint32, at time.Duration, by string, via S
 	gone := r.fact
 	if gone.state != 0 {
 		by = c.name(by)
-		reason := operatorAt(by) + " pruned it"
+		var why reason.Reason = reason.Pruned{At: by}
 		if via == SourceMemory {
-			reason = "learnt from another node's memory: an operator pruned it"
+			why = reason.PrunedEarlier
 		}
-		c.report(gone, gone.state, EntryRemoved, via, reason, by)
+		c.report(gone, gone.state, EntryRemoved, via, why, by)
 	}
 	c.become(r, phaseUnknown, fact{name: gone.name, since: at, inc: max(inc, gone.inc), forcedOut: true})
 }
 
-func operatorAt(node string) string {
-	if node == "" {
-		return "an operator"
-	}
-	return "an operator at " + node
-}
-
 // forget removes a member that is gone.
-func (c *Core) forget(r *row, reason string) {
+func (c *Core) forget(r *row, why reason.Reason) {
 	f := r.fact
 	c.table.remove(r)
 	c.version++
-	c.report(f, f.state, EntryRemoved, SourceRule, reason)
+	c.report(f, f.state, EntryRemoved, SourceRule, why)
 }

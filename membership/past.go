@@ -1,11 +1,10 @@
 package membership
 
 import (
-	"fmt"
 	"math"
 	"time"
 
-	"heartbeat/gossip/usertext/words"
+	"heartbeat/membership/internal/reason"
 )
 
 // A member that came back from a silence may pause again: a verdict on it waits for twice as long as it had been silent. That is for pauses.
@@ -150,9 +149,7 @@ func (c *Core) tries(r *row, f fact) bool {
 		}
 		r.trial = trial{takes: c.cfg.Verdicts.Probation << min(flaps-1, maxDoublings), clean: c.now}
 		c.totals.tally.Probations++
-		c.write(EntryProbation, r.fact, f.inc, "", SourceRule, fmt.Sprintf(
-			"it came back, but has failed %s soon after coming back: it stays failed here until nobody has accused it for %v",
-			words.Times(flaps), r.trial.takes))
+		c.write(EntryProbation, r.fact, f.inc, "", SourceRule, reason.Probation{Flaps: flaps, Takes: r.trial.takes})
 	}
 	f.since = r.fact.since
 	c.become(r, phaseProbation, f)

@@ -1,6 +1,6 @@
 package membership
 
-import "fmt"
+import "heartbeat/membership/internal/reason"
 
 // refuted weighs an alive message that the tap saw.
 func (c *Core) refuted(in Refuted) {
@@ -15,7 +15,7 @@ func (c *Core) heardAlive(r *row, inc uint32, via Source) {
 	switch weigh(before.claim(), Claim{inc, Alive}) {
 	case ask:
 		if r.phase.engineHolds() {
-			c.overturn(r, inc, via, fmt.Sprintf("it proved itself alive with incarnation %d", inc))
+			c.overturn(r, inc, via, reason.Refuted{Incarnation: inc})
 			return
 		}
 		r.rumour = max(r.rumour, inc)
@@ -32,20 +32,20 @@ func (c *Core) heardAlive(r *row, inc uint32, via Source) {
 			f.inc = inc
 			c.become(r, phaseAlive, f)
 			if before.inc != 0 {
-				c.write(EntryRefuted, r.fact, inc, f.name, via, "it raised its incarnation while it was not suspect here")
+				c.write(EntryRefuted, r.fact, inc, f.name, via, reason.RefutedUnaccused)
 			}
 			return
 		}
-		c.turn(r, phaseAlive, inc, EntryRefuted, via, fmt.Sprintf("it proved itself alive with incarnation %d", inc), before.name)
+		c.turn(r, phaseAlive, inc, EntryRefuted, via, reason.Refuted{Incarnation: inc}, before.name)
 	}
 }
 
 // overturn brings back a member that was gone here but that the engine never gave up.
-func (c *Core) overturn(r *row, inc uint32, via Source, reason string) {
+func (c *Core) overturn(r *row, inc uint32, via Source, why reason.Reason) {
 	f := *r.fact
 	f.inc, f.forcedOut = inc, false
 	c.overturned(r)
 	if !c.tries(r, f) {
-		c.turn(r, phaseAlive, inc, EntryOverturned, via, reason, f.name)
+		c.turn(r, phaseAlive, inc, EntryOverturned, via, why, f.name)
 	}
 }

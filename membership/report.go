@@ -3,6 +3,8 @@ package membership
 import (
 	"slices"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // EntryKind says what kind of happening a journal [Entry] is about.
@@ -94,25 +96,25 @@ var changes = map[EntryKind]ChangeKind{
 }
 
 // turn moves r on to another state, as of now, and tells of it.
-func (c *Core) turn(r *row, p phase, inc uint32, kind EntryKind, via Source, reason string, by ...string) {
+func (c *Core) turn(r *row, p phase, inc uint32, kind EntryKind, via Source, why reason.Reason, by ...string) {
 	before, f := r.fact.state, *r.fact
 	f.inc, f.since, f.forcedOut = inc, c.now, kind == EntryForcedOut
 	c.become(r, p, f)
-	c.report(r.fact, before, kind, via, reason, by...)
+	c.report(r.fact, before, kind, via, why, by...)
 }
 
 // report tells subscribers and the journal what has happened to a member, and who said it.
-func (c *Core) report(f *fact, before State, kind EntryKind, via Source, reason string, by ...string) {
+func (c *Core) report(f *fact, before State, kind EntryKind, via Source, why reason.Reason, by ...string) {
 	who := ""
 	if len(by) == 1 && !(kind == EntryFailed && via == SourceEngine) { // accusers and witnesses have entries of their own
 		who = by[0]
 	}
-	c.emit(changes[kind], f, before, by, reason)
-	c.write(kind, f, f.inc, who, via, reason)
+	c.emit(changes[kind], f, before, by, why)
+	c.write(kind, f, f.inc, who, via, why)
 }
 
 // emit tells subscribers about a change of a member.
-func (c *Core) emit(kind ChangeKind, f *fact, before State, by []string, reason string) {
+func (c *Core) emit(kind ChangeKind, f *fact, before State, by []string, why reason.Reason) {
 	if len(by) == 1 && by[0] == "" { // it is not known who said it
 		by = nil
 	}
@@ -122,12 +124,12 @@ func (c *Core) emit(kind ChangeKind, f *fact, before State, by []string, reason 
 		Member: f.member(c.epoch),
 		Before: before,
 		By:     slices.Clone(by),
-		Reason: reason,
+		Reason: why.String(),
 	}})
 }
 
 // write adds an entry to the journal.
-func (c *Core) write(kind EntryKind, f *fact, inc uint32, by string, via Source, note string) {
+func (c *Core) write(kind EntryKind, f *fact, inc uint32, by string, via Source, why reason.Reason) {
 	c.totals.counts.count(kind, via)
-	c.journal.add(slot{at: c.now, subject: f.name, kind: kind, inc: inc, by: by, via: via, note: note})
+	c.journal.add(slot{at: c.now, subject: f.name, kind: kind, inc: inc, by: by, via: via, why: why})
 }

@@ -1,6 +1,10 @@
 package membership
 
-import "time"
+import (
+	"time"
+
+	"heartbeat/membership/internal/reason"
+)
 
 // Members are judged one by one, as probes reach them, and a node that is cut off probes ever more slowly: with fifty members it would
 // take minutes to miss the last. So when hardly anybody answers any more, the owner asks all of them at once, and tells who is silent with
@@ -51,9 +55,8 @@ func (c *Core) fallSilent(r *row) {
 	r.missedAt = max(c.now, 1)
 	if r.fact.state == Alive {
 		c.evidence(r, r.fact.inc).witness = witnessing{at: c.now} // the roll call was a look
-		reason := "it does not answer this node, and neither do most others"
-		c.write(EntryAccused, r.fact, r.fact.inc, c.cfg.Self, SourceRule, reason)
-		c.suspect(r, phaseAccused, r.fact.inc, c.cfg.Self, reason)
+		c.write(EntryAccused, r.fact, r.fact.inc, c.cfg.Self, SourceRule, reason.SilentLikeMost)
+		c.suspect(r, phaseAccused, r.fact.inc, c.cfg.Self, reason.SilentLikeMost)
 	}
 	r.lost = true
 	c.touch(r)
@@ -61,16 +64,15 @@ func (c *Core) fallSilent(r *row) {
 
 // answersAgain takes back what followed from r's silence alone.
 func (c *Core) answersAgain(r *row) {
-	const reason = "it answers this node again"
 	r.missedAt = 0
 	switch {
 	case r.fact.state.gone() && r.phase.engineHolds():
-		c.overturn(r, r.fact.inc, SourceRule, reason)
+		c.overturn(r, r.fact.inc, SourceRule, reason.AnswersAgain)
 	case r.fact.state == Suspect:
 		r.lost = false
 		c.touch(r)
 		if s := r.suspicion; r.phase == phaseAccused && len(s.accusers)+len(s.testimonies) == 0 {
-			c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason)
+			c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.AnswersAgain)
 		}
 	}
 }

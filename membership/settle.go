@@ -1,8 +1,9 @@
 package membership
 
 import (
-	"fmt"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // touch lets settle draw the conclusions from what was recorded about r.
@@ -47,14 +48,14 @@ func (c *Core) conclude(r *row) {
 		r.stable = true
 		c.supersede()
 	case r.phase == phaseProbation:
-		c.turn(r, phaseAlive, r.fact.inc, EntryJoined, SourceRule, fmt.Sprintf("nobody has accused it for %v since it came back", r.trial.takes))
+		c.turn(r, phaseAlive, r.fact.inc, EntryJoined, SourceRule, reason.Passed{Took: r.trial.takes})
 	case r.phase.engineHolds(): // it should have given the member up long ago: a refutation was not seen here
-		c.overturn(r, r.fact.inc, SourceRule, fmt.Sprintf("the engine did not confirm in %v that it is gone", c.cfg.SuspicionLapse))
+		c.overturn(r, r.fact.inc, SourceRule, reason.Unconfirmed{After: c.cfg.SuspicionLapse})
 	case r.phase == phaseUnknown:
 		c.table.remove(r)
 		return
 	default:
-		c.forget(r, fmt.Sprintf("forgotten: %v for %v", r.fact.state, c.retention(r.fact.state)))
+		c.forget(r, reason.Forgotten{State: r.fact.state, For: c.retention(r.fact.state)})
 		return
 	}
 	c.table.arm(r, c.deadline(r))

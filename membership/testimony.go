@@ -1,9 +1,10 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // What witnesses found travels with all that is known about the accusation, as [Findings], and everybody adds to it and passes it on.
@@ -51,7 +52,7 @@ func (c *Core) testified(in Testified) {
 // accusedItself takes testimonies about this node. Whoever says so, the engine must refute it before it is believed.
 func (c *Core) accusedItself(r *row, in Findings) {
 	for _, name := range in.Witnesses {
-		if w := c.witness(r, name); w != nil && in.Incarnation >= r.fact.inc && c.addTestimony(r, in.Incarnation, testimony{witness: name}, "this node is accused itself") {
+		if w := c.witness(r, name); w != nil && in.Incarnation >= r.fact.inc && c.addTestimony(r, in.Incarnation, testimony{witness: name}, reason.AccusedItself) {
 			c.effects = append(c.effects, Refute{Incarnation: in.Incarnation, Witness: w.fact.name})
 		}
 	}
@@ -87,14 +88,14 @@ func (c *Core) takeTestimonies(r *row, in Findings) {
 			c.totals.counts.TestimoniesRefused++
 			continue
 		}
-		if c.spend(w) && c.addTestimony(r, in.Incarnation, testimony{witness: name, refused: refused}, "") && r.fact.state.held() {
-			c.suspect(r, phaseAccused, in.Incarnation, name, name+" got no answer from it")
+		if c.spend(w) && c.addTestimony(r, in.Incarnation, testimony{witness: name, refused: refused}, reason.None) && r.fact.state.held() {
+			c.suspect(r, phaseAccused, in.Incarnation, name, reason.Accused{By: name})
 		}
 	}
 }
 
 // addTestimony adds to the evidence against r, as of now, and says whether that was new.
-func (c *Core) addTestimony(r *row, inc uint32, t testimony, note string) bool {
+func (c *Core) addTestimony(r *row, inc uint32, t testimony, why reason.Reason) bool {
 	s := c.evidence(r, inc)
 	if inc < s.inc || len(s.testimonies) >= maxTestimonies || s.by(t.witness) != nil {
 		return false
@@ -108,7 +109,7 @@ func (c *Core) addTestimony(r *row, inc uint32, t testimony, note string) bool {
 	} else {
 		c.seconded(s)
 	}
-	c.write(EntryTestified, r.fact, inc, t.witness, via, note)
+	c.write(EntryTestified, r.fact, inc, t.witness, via, why)
 	c.learnt(r, what)
 	return true
 }
@@ -185,7 +186,7 @@ func (c *Core) addHearer(r, by *row, via Source) {
 		return
 	}
 	s.hearers = append(s.hearers, by.fact.name)
-	c.write(EntryHeard, r.fact, s.inc, by.fact.name, via, "packets of it still arrive there")
+	c.write(EntryHeard, r.fact, s.inc, by.fact.name, via, reason.StillHeard)
 	if len(s.testimonies) == 0 { // the first one will carry it
 		c.touch(r)
 		return
@@ -201,12 +202,7 @@ func (c *Core) lastHeard(r *row, at time.Duration, via Source) {
 		return
 	}
 	s.heardOf = at
-	where := "at another node"
-	if via == SourceRule {
-		where = "here"
-	}
-	c.write(EntryHeard, r.fact, s.inc, "", via, fmt.Sprintf("a packet of it had arrived %s %v before the accusation",
-		where, s.before().Round(10*time.Millisecond)))
+	c.write(EntryHeard, r.fact, s.inc, "", via, reason.HeardBefore{Here: via == SourceRule, Before: s.before()})
 	c.learnt(r, news)
 }
 

@@ -3,9 +3,6 @@ package membership
 import (
 	"fmt"
 	"slices"
-	"strings"
-
-	"heartbeat/gossip/usertext/words"
 )
 
 // enum is what the small enumerations of this package share: values count from 1,
@@ -41,12 +38,4 @@ func unmarshalName[E enum](names []string, what string, text []byte, v *E) error
 	}
 	*v = E(i)
 	return nil
-}
-
-// briefly writes names as people do, and no more than three of many.
-func briefly(names []string) string {
-	if n := len(names); n > 4 {
-		return fmt.Sprintf("%s and %d others", strings.Join(names[:3], ", "), n-3)
-	}
-	return words.List(names)
 }

@@ -1,11 +1,10 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"heartbeat/gossip/usertext/words"
+	"heartbeat/membership/internal/reason"
 )
 
 // recheckEvery is how often an open suspicion is looked at anew, because who may be a
@@ -17,11 +16,10 @@ func (c *Core) follow(r *row, due bool) {
 	s, v, opened := r.suspicion, c.cfg.Verdicts, r.suspicion.next == 0
 	switch {
 	case due && r.phase == phaseAccused && r.missedAt != 0:
-		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, fmt.Sprintf("it has not answered this node for %v, and neither did most others: this node may be cut off",
-			(c.now-r.missedAt).Round(time.Second)), c.cfg.Self)
+		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, reason.Unheard{For: c.now - r.missedAt}, c.cfg.Self)
 		return
 	case due && r.phase == phaseAccused && s.since+c.cfg.SuspicionLapse <= c.now:
-		c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, fmt.Sprintf("the suspicion was neither confirmed nor refuted for %v", c.cfg.SuspicionLapse))
+		c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.Lapsed{After: c.cfg.SuspicionLapse})
 		return
 	case v == nil:
 		return
@@ -32,9 +30,7 @@ func (c *Core) follow(r *row, due bool) {
 	if opened {
 		c.effects = append(c.effects, Listen{Target{r.fact.name, r.fact.addr}})
 		if p := c.allowance(r); p > v.Patience {
-			c.write(EntryStalled, r.fact, s.inc, "", SourceRule, fmt.Sprintf(
-				"it had come back from a silence of %v only %v ago, so a verdict waits until %v after the accusation",
-				r.past.stall.Round(10*time.Millisecond), (c.now-r.past.stallAt).Round(time.Second), p.Round(10*time.Millisecond)))
+			c.write(EntryStalled, r.fact, s.inc, "", SourceRule, reason.Stalled{Silence: r.past.stall, Ago: c.now - r.past.stallAt, Wait: p})
 		}
 	}
 	if c.self == nil {
@@ -150,7 +146,7 @@ func (c *Core) reviewAt(r *row) time.Duration {
 
 // ProcessGone ends the reason of a verdict that came so. It says what was seen: mostly the process has crashed, but a firewall that
 // rejects gossip looks the same.
-const ProcessGone = "its machine refuses packets for it"
+const ProcessGone = reason.ProcessGone
 
 // convict makes r failed on the word of the witnesses: convicted, or failed if the engine has given it up.
 func (c *Core) convict(r *row, p phase, witnesses []testimony) {
@@ -158,15 +154,8 @@ func (c *Core) convict(r *row, p phase, witnesses []testimony) {
 	for i, w := range witnesses {
 		names[i], last = w.witness, max(last, w.at)
 	}
-	reason := fmt.Sprintf("confirmed by %s within %v, their controls answered", words.List(names), (last - s.since).Round(time.Millisecond))
-	if len(s.accusers) > 0 {
-		reason = fmt.Sprintf("accused by %s, %s", briefly(s.accusers), reason)
-	}
-	if s.refused {
-		reason += "; " + ProcessGone
-	}
-	c.turn(r, p, r.fact.inc, EntryVerdict, SourceRule, reason, names...)
-	c.journal.all.Back().Value.(*slot).refused = s.refused
+	why := reason.Verdict{Accusers: s.accusers, Witnesses: names, Within: last - s.since, Refused: s.refused}
+	c.turn(r, p, r.fact.inc, EntryVerdict, SourceRule, why, names...)
 	r.outSince = max(s.since, 1)
 	c.totals.tally.Verdicts++
 }

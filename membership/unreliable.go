@@ -1,9 +1,10 @@
 package membership
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // A member that receives a fifth of what is sent to it hears of every accusation sooner or later, for gossip comes many
@@ -183,12 +184,10 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 func (c *Core) doubt(r *row, doubters []string, in PatientlyProbed) {
 	v := c.cfg.Verdicts
 	r.trial = trial{takes: v.Probation << maxDoublings, clean: c.now}
-	c.turn(r, phaseProbation, r.fact.inc, EntryUnreliable, SourceRule, fmt.Sprintf(
-		"%s accused it in the last %v, and it refuted that, but it answered only %d of %d pings of this node, late answers included",
-		briefly(doubters), blameWindow*v.ProbeInterval, in.Answers, in.Pings), doubters...)
+	why := reason.Unreliable{Accusers: doubters, Within: blameWindow * v.ProbeInterval, Pings: in.Pings, Answers: in.Answers}
+	c.turn(r, phaseProbation, r.fact.inc, EntryUnreliable, SourceRule, why, doubters...)
 	r.past.flaps, r.past.patient.answered = max(r.past.flaps, maxDoublings+1), 0
 	c.totals.tally.Unreliable++
 	c.totals.tally.Probations++
-	c.write(EntryProbation, r.fact, r.fact.inc, "", SourceRule, fmt.Sprintf(
-		"it answers too little: it stays failed here until nobody has accused it for %v", r.trial.takes))
+	c.write(EntryProbation, r.fact, r.fact.inc, "", SourceRule, reason.Probation{Takes: r.trial.takes})
 }

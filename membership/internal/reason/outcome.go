@@ -1,0 +1,110 @@
+package reason
+
+import (
+	"fmt"
+	"time"
+
+	"heartbeat/gossip/usertext/words"
+)
+
+// How a member turns out to be alive.
+const (
+	AnswersAgain     Plain = "it answers this node again"
+	RefutedUnaccused Plain = "it raised its incarnation while it was not suspect here"
+	RefutedWhileHeld Plain = "it proved itself alive after the engine had been told that it failed"
+)
+
+// ProcessGone ends a Verdict on a member whose machine refused the witnesses.
+const ProcessGone = "its machine refuses packets for it"
+
+// Verdict is a failure that a quorum has confirmed.
+type Verdict struct {
+	Accusers, Witnesses []string
+	Within              time.Duration // from the accusation to the last testimony
+	Refused             bool
+}
+
+func (r Verdict) String() string {
+	s := fmt.Sprintf("confirmed by %s within %v, their controls answered", words.List(r.Witnesses), r.Within.Round(time.Millisecond))
+	if len(r.Accusers) > 0 {
+		s = fmt.Sprintf("accused by %s, %s", briefly(r.Accusers), s)
+	}
+	if r.Refused {
+		s += "; " + ProcessGone
+	}
+	return s
+}
+
+// GivenUp is a failure on the engine's word.
+type GivenUp struct {
+	Accusers []string
+	After    time.Duration
+}
+
+func (r GivenUp) String() string {
+	if len(r.Accusers) == 0 {
+		return "the engine declared it failed; no accusation was seen here"
+	}
+	return fmt.Sprintf("accused by %s and not refuted for %v", briefly(r.Accusers), r.After.Round(time.Millisecond))
+}
+
+// Unheard is a failure in the eyes of a node that most others do not answer.
+type Unheard struct{ For time.Duration }
+
+func (r Unheard) String() string {
+	return fmt.Sprintf("it has not answered this node for %v, and neither did most others: this node may be cut off", r.For.Round(time.Second))
+}
+
+// Unreliable is the failure of a member that refutes, but hardly answers.
+type Unreliable struct {
+	Accusers       []string
+	Within         time.Duration
+	Pings, Answers int
+}
+
+func (r Unreliable) String() string {
+	return fmt.Sprintf("%s accused it in the last %v, and it refuted that, but it answered only %d of %d pings of this node, late answers included",
+		briefly(r.Accusers), r.Within, r.Answers, r.Pings)
+}
+
+// Refuted is the member's own proof that it lives.
+type Refuted struct{ Incarnation uint32 }
+
+func (r Refuted) String() string {
+	return fmt.Sprintf("it proved itself alive with incarnation %d", r.Incarnation)
+}
+
+// Lapsed is a suspicion of which nothing came.
+type Lapsed struct{ After time.Duration }
+
+func (r Lapsed) String() string {
+	return fmt.Sprintf("the suspicion was neither confirmed nor refuted for %v", r.After)
+}
+
+// Unconfirmed is a verdict that the engine never followed.
+type Unconfirmed struct{ After time.Duration }
+
+func (r Unconfirmed) String() string {
+	return fmt.Sprintf("the engine did not confirm in %v that it is gone", r.After)
+}
+
+// Probation is why a member that runs stays failed.
+type Probation struct {
+	Flaps int // failures in a row soon after coming back; 0 when it is for being Unreliable
+	Takes time.Duration
+}
+
+func (r Probation) String() string {
+	cause := "it answers too little"
+	if r.Flaps > 0 {
+		cause = fmt.Sprintf("it came back, but has failed %s soon after coming back", words.Times(r.Flaps))
+	}
+	return fmt.Sprintf("%s: it stays failed here until nobody has accused it for %v", cause, r.Takes)
+}
+
+// Passed is the end of a probation.
+type Passed struct{ Took time.Duration }
+
+func (r Passed) String() string {
+	return fmt.Sprintf("nobody has accused it for %v since it came back", r.Took)
+}
