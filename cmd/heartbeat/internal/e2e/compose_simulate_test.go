@@ -211,7 +211,7 @@ func (p *simulated) testInterrupted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	argv := p.simulate("reports/halves.yaml")
+	argv := p.simulate("reports/endless.yaml")
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir, cmd.Env = p.root, append(os.Environ(), p.env...)
 	var said syncBuffer
@@ -229,9 +229,11 @@ func (p *simulated) testInterrupted(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
 	net1 := p.container("net1")
+	// Not any cut: before a run begins, the engine tries one out on an address that no node has.
+	partition := regexp.MustCompile(regexp.QuoteMeta(p.subnet) + `\.\d+ +cut\b`)
 	eventually(t, func() error {
 		out, err := p.run(time.Minute, "docker", "exec", net1, "/heartbeat", "fault", "list")
-		if err == nil && !strings.Contains(out, "cut") {
+		if err == nil && !partition.MatchString(out) {
 			err = fmt.Errorf("no fault yet: %s", out)
 		}
 		select {
@@ -244,7 +246,7 @@ func (p *simulated) testInterrupted(t *testing.T) {
 	if _, err := p.run(time.Minute, p.simulate("reports/deaf.yaml")...); err == nil || exitCode(err) != 2 || !strings.Contains(err.Error(), "another run is under way on this cluster") {
 		t.Errorf("a second run: %v", err)
 	}
-	if out := p.must(time.Minute, "docker", "exec", net1, "/heartbeat", "fault", "list"); !strings.Contains(out, "cut") {
+	if out := p.must(time.Minute, "docker", "exec", net1, "/heartbeat", "fault", "list"); !partition.MatchString(out) {
 		t.Errorf("the second run ended the first one's faults: %s", out)
 	}
 	if err := syscall.Kill(-cmd.Process.Pid, syscall.SIGINT); err != nil {
