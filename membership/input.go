@@ -125,7 +125,8 @@ type Findings struct {
 // Testified says what another node knows about an accusation. Of its witnesses those count that are held
 // here and that this node, too, would have chosen, or nearly so. One that does is an accusation as
 // well. While packets of the subject still arrive at somebody, a verdict waits as long as the engine would; and it waits until nobody has
-// heard of the subject for Verdicts.Silence. When enough witnesses for a quorum were refused it waits for Verdicts.Restart, and for nothing else. Without Config.Verdicts all of it is.
+// heard of the subject for Verdicts.Silence. When enough witnesses for a quorum were refused it waits for Verdicts.Restart, and for nothing else.
+// Without Config.Verdicts all of it is ignored.
 type Testified struct{ Findings }
 
 // Probed is the outcome of a [Probe]. One that nobody waits for any more is ignored.

@@ -23,6 +23,7 @@ type look struct {
 	inc        uint32
 	last       bool
 	controlled bool          // it has controls
+	blind      bool          // it lacks controls because nobody answered this node, so that silence proves nothing
 	waits      bool          // for late answers, which takes long; so these keep no others from beginning
 	givenUp    time.Duration // when its outcome is no longer waited for
 }
@@ -57,6 +58,7 @@ const (
 func (c *Core) begin(r *row, last bool, controls []Target, wait time.Duration) bool {
 	c.looking = slices.DeleteFunc(c.looking, func(l look) bool { return c.now >= l.givenUp })
 	l := look{subject: r.fact.name, inc: r.suspicion.inc, last: last, controlled: len(controls) > 0, waits: wait > 0, givenUp: c.now + 4*c.cfg.Verdicts.ProbeInterval + wait}
+	l.blind = !l.controlled && r.phase == phaseHeldBack && r.missedAt != 0
 	alike, most := 0, maxLastLooks
 	if l.controlled && !l.waits {
 		most = maxLooks
@@ -134,6 +136,7 @@ func (c *Core) probed(in Probed) {
 		}
 		return
 	}
+	blind := c.looking[i].blind
 	c.looking = slices.Delete(c.looking, i, i+1)
 	if r == nil || (r.fact.state != Suspect || r.suspicion.inc != in.Incarnation && !(in.Last && r.phase == phaseHeldBack)) && !r.relays(in.Incarnation) {
 		return
@@ -146,6 +149,8 @@ func (c *Core) probed(in Probed) {
 		if r.phase == phaseConvicted { // on the early report of this look
 			c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 		}
+	case blind && !in.Refused:
+		s.own.found, s.own.silences = foundNobody, 0
 	case in.Deaf():
 		if in.Last {
 			s.own.found, s.own.silences = foundNobody, 0

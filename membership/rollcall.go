@@ -35,6 +35,9 @@ func (c *Core) rollCall(in RollCall) {
 			silent = append(silent, r)
 		default:
 			r.missedAt = max(c.now, 1)
+			if r.phase == phaseHeldBack {
+				r.hold.since = c.now
+			}
 			c.touch(r)
 		}
 	}
@@ -68,10 +71,14 @@ func (c *Core) answersAgain(r *row) {
 	switch {
 	case r.fact.state.gone() && r.phase.engineHolds():
 		c.overturn(r, r.fact.inc, SourceRule, reason.AnswersAgain)
-	case r.fact.state == Suspect:
+	case r.phase == phaseHeldBack: // it could not refute to a node that heard nobody, so its time for that begins now
+		r.lost, r.hold.since, r.suspicion.own = false, c.now, lastLook{found: foundAnswering, at: c.now}
+		c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
+		c.touch(r)
+	case r.phase == phaseAccused:
 		r.lost = false
 		c.touch(r)
-		if s := r.suspicion; r.phase == phaseAccused && len(s.accusers)+len(s.testimonies) == 0 {
+		if s := r.suspicion; len(s.accusers)+len(s.testimonies) == 0 {
 			c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.AnswersAgain)
 		}
 	}
