@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/engine"
+	"heartbeat/gossip/internal/random"
 	"heartbeat/membership"
 )
 
@@ -53,8 +54,7 @@ func New(node Node, probeInterval, probeTimeout time.Duration) *Contact {
 
 // Answered notes that a member answered a ping, by a packet or by a stream.
 func (c *Contact) Answered() {
-	now := time.Since(c.began)
-	if before := time.Duration(c.answered.Swap(int64(now))); now-before >= c.patience() { // else it is a node that reads late
+	if c.endsLull(&c.answered) {
 		select {
 		case c.again <- struct{}{}:
 		default:
@@ -62,8 +62,22 @@ func (c *Contact) Answered() {
 	}
 }
 
-// Pinged notes that a ping arrived.
-func (c *Contact) Pinged() { c.pinged.Store(int64(time.Since(c.began))) }
+// Pinged notes that a ping arrived. During a roll call the first one after a lull has a few members asked at once: a node that is frozen
+// again and again may send no other ping in the moment for which it is awake.
+func (c *Contact) Pinged() {
+	if c.endsLull(&c.pinged) && c.calling.Load() {
+		c.node.Go(func(ctx context.Context) { c.ask(ctx, random.Some(c.node.Others(), 3), c.probeTimeout) })
+	}
+}
+
+// lullIntervals is more probe intervals than lie between the answers of a node that reaches a single member, whom the ring has it probe in every second one.
+const lullIntervals = 3
+
+// endsLull sets a moment to now, and says whether more time has passed since the last one than probing or late reading explain.
+func (c *Contact) endsLull(last *atomic.Int64) bool {
+	now := time.Since(c.began)
+	return now-time.Duration(last.Swap(int64(now))) >= max(c.patience(), lullIntervals*c.probeInterval)
+}
 
 // unanswered is for how long nobody has answered.
 func (c *Contact) unanswered() time.Duration {

@@ -110,6 +110,9 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 		}
 		if few := random.Some(silent, 3); again || len(c.ask(ctx, few, patience)) < len(few) {
 			still := c.ask(ctx, silent, c.patience())
+			if ctx.Err() != nil { // nobody was waited for
+				return
+			}
 			call := membership.RollCall{Answering: names(slices.DeleteFunc(silent, func(m membership.Member) bool { return contains(still, m) }))}
 			if again { // a node that is frozen again and again has no more than a moment, too short to ask all
 				call.Silent = names(still)

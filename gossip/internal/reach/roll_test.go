@@ -242,3 +242,55 @@ func TestUnreached(t *testing.T) {
 		})
 	}
 }
+
+// With long probe intervals the one member that a node still reaches answers rarely. That does not begin the silence of the others anew.
+func TestRareAnswersAreNoLull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 5 * time.Second
+		ctx, cancel := context.WithCancel(t.Context())
+		c := &cluster{ctx: ctx, members: 9}
+		c.silence(1)
+		contact := New(c, interval, 3*time.Second)
+		contact.Doubt()
+		for range 30 {
+			time.Sleep(2 * interval)
+			contact.Answered()
+		}
+		cancel()
+		c.routines.Wait()
+		if len(c.told) != 1 {
+			t.Errorf("the core was told %d times who is silent, want once", len(c.told))
+		}
+	})
+}
+
+// Pings that reach a node which holds all silent make it ask in that very moment, once however many they are.
+func TestPingsAfterALull(t *testing.T) {
+	for cutOff, want := range map[bool]int{true: 3, false: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			c := &cluster{ctx: ctx, members: 9}
+			if cutOff {
+				c.silence(0)
+			}
+			asked := func() int {
+				synctest.Wait()
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				return c.asked
+			}
+			contact := New(c, time.Second, 400*time.Millisecond)
+			contact.Doubt()
+			time.Sleep(10 * time.Second)
+			before := asked()
+			for range 100 {
+				contact.Pinged()
+			}
+			if got := asked() - before; got != want {
+				t.Errorf("cut off %v: %d were asked, want %d", cutOff, got, want)
+			}
+			cancel()
+			c.routines.Wait()
+		})
+	}
+}
