@@ -28,14 +28,15 @@ func hash(text string, salt uint64) uint64 {
 }
 
 // Keepers are the members that keep copies of others' sessions: two for each page, given who is up. Its methods do not change it.
+// The zero value has none and takes no room: most nodes never see a session.
 type Keepers struct {
-	lots [Groups][3]string // the three with the lowest lots, the lowest first; empty where there are fewer
+	lots *[Groups][3]string // the three with the lowest lots, the lowest first; empty where there are fewer
 	up   map[string]bool
 }
 
 // NewKeepers draws the keepers among the members that are up.
 func NewKeepers(up []string) *Keepers {
-	k := &Keepers{up: map[string]bool{}}
+	k := &Keepers{lots: new([Groups][3]string), up: map[string]bool{}}
 	for _, name := range up {
 		k.up[name] = true
 	}
@@ -68,6 +69,9 @@ func (k *Keepers) Up(name string) bool { return k.up[name] }
 
 // Of returns the keepers of an owner's page, at most two: somebody else than the owner.
 func (k *Keepers) Of(page int, owner string) []string {
+	if k.lots == nil {
+		return nil
+	}
 	lots := k.lots[groupOf(page)]
 	keepers := slices.DeleteFunc(lots[:], func(name string) bool { return name == "" || name == owner })
 	return keepers[:min(2, len(keepers))]
