@@ -63,8 +63,10 @@ func (v verbs) IsSelf() func(netip.AddrPort) bool { return v.n.selfCheck() }
 func (v verbs) Allowed(ip netip.Addr) bool        { return v.n.allowed(ip) }
 
 // heldOthers are the members that the engine counts in, but for this node.
-func (n *Node) heldOthers() (others []membership.Member) {
-	for m := range n.View().All() {
+func (n *Node) heldOthers() []membership.Member {
+	view := n.View()
+	others := make([]membership.Member, 0, view.Count(membership.Alive)+view.Count(membership.Suspect))
+	for m := range view.All() {
 		if !m.Local && (m.State == membership.Alive || m.State == membership.Suspect) {
 			others = append(others, m)
 		}

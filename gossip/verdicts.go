@@ -58,6 +58,9 @@ func (n *Node) carryOut(effect membership.Effect) {
 			n.services.Rouse()
 		}
 		n.sessions.Changed()
+		if e.Change.Kind == membership.ChangeFailed {
+			n.healer.Failed()
+		}
 		n.book.Doubt(e.Change.Member.Name, e.Change.Member.State == membership.Failed && !e.Change.Member.Probation)
 		if n.cfg.Detector == DetectorVerdicts {
 			n.tap.Suspects.Note(e.Change.Member)

@@ -201,10 +201,11 @@ func (c *Comparer) Forget(name string) {
 // Run begins the exchanges that need no comparison, until ctx ends.
 func (c *Comparer) Run(ctx context.Context) {
 	every := 2 * c.cfg.ProbeInterval
-	for wait.For(ctx, every/2+rand.N(every)) {
+	for rest := time.Duration(0); wait.For(ctx, max(rest, every/2)+rand.N(every)); {
 		held := c.own.Load().Held
 		c.mu.Lock()
 		due := c.policy.due(time.Now(), held)
+		rest = c.policy.rest(time.Now())
 		c.mu.Unlock()
 		if due {
 			c.syncWithAny()

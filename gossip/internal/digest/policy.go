@@ -260,6 +260,15 @@ func (p *policy) noteFutile(now time.Time, f futility) {
 // exchange notes a full exchange of state that somebody else has begun.
 func (p *policy) exchange(now time.Time) { p.exchanged = now }
 
+// rest is for how long nothing can become due, whatever happens meanwhile.
+func (p *policy) rest(now time.Time) time.Duration {
+	rest := p.cfg.blind - now.Sub(p.compared)
+	if p.cfg.net > 0 {
+		rest = min(rest, p.cfg.net-now.Sub(p.exchanged))
+	}
+	return rest
+}
+
 // due says whether an exchange without a reason is to begin now, with anybody; done must then be called.
 func (p *policy) due(now time.Time, held int) bool {
 	since, stretched := now.Sub(p.exchanged), func(d time.Duration) time.Duration { return d / netMembers * time.Duration(max(held, netMembers)) }

@@ -270,15 +270,20 @@ func TestSafetyNet(t *testing.T) {
 			edit(&times)
 		}
 		p := newPolicy(times, begin, func() float64 { return 0 })
+		wake := begin
 		for i := range 3600 {
 			now := begin.Add(time.Duration(i+1) * time.Second)
 			if compared {
 				p.compare(now, digest(1, held), begin, "a", digest(1, held))
 			}
+			if now.Before(wake) {
+				continue
+			}
 			if p.due(now, held) {
 				p.done(now, "a", 0, digest(1, held), digest(1, held), false)
 				n++
 			}
+			wake = now.Add(p.rest(now))
 		}
 		return n
 	}

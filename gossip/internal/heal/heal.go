@@ -85,7 +85,8 @@ type Healer struct {
 
 	attempts, reached, heals atomic.Uint64
 
-	wake chan struct{} // holds a token when there are new signs
+	wake    chan struct{} // holds a token when there are new signs
+	failure chan struct{} // holds a token when a member has failed
 
 	mu    sync.Mutex
 	seeds []string // guarded by mu; as they were given
@@ -103,7 +104,7 @@ const SettleRounds = 5
 // New returns the healer of a node. It does nothing before Run.
 func New(node Node, cfg Config) *Healer {
 	return &Healer{
-		node: node, cfg: cfg, log: cfg.Logger, wake: make(chan struct{}, 1),
+		node: node, cfg: cfg, log: cfg.Logger, wake: make(chan struct{}, 1), failure: make(chan struct{}, 1),
 		plan: newPlan(cfg.Interval, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))),
 	}
 }
@@ -139,17 +140,31 @@ func (h *Healer) Seeds() []string {
 	return slices.Clone(h.seeds)
 }
 
+// Failed takes that a member has failed, which ends the long pauses of a cluster that is whole. It waits for nothing.
+func (h *Healer) Failed() {
+	select {
+	case h.failure <- struct{}{}:
+	default:
+	}
+}
+
 // Run tries failed members and seeds again until the node leaves or ctx ends.
 func (h *Healer) Run(ctx context.Context) {
 	timer := time.NewTimer(h.plan.pause())
 	defer timer.Stop()
-	for !h.node.Left() {
+	for intervals := 1; !h.node.Left(); {
 		select {
 		case <-timer.C:
-			if h.plan.turn(h.node.Held()) {
+			if h.plan.turn(h.node.Held(), intervals) {
 				h.takeTurn(ctx)
 			}
-			timer.Reset(h.plan.pause())
+			intervals = span(h.node.Held(), h.node.View().Count(membership.Failed) > 0)
+			timer.Reset(time.Duration(intervals) * h.plan.pause())
+		case <-h.failure:
+			if intervals > 1 {
+				intervals = 1
+				timer.Reset(h.plan.pause())
+			}
 		case <-h.wake:
 			h.heed(ctx)
 		case <-ctx.Done():

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -224,4 +225,43 @@ func TestTheJournalNamesWhoWasFound(t *testing.T) {
 	if len(w.notes) != 1 || !strings.HasPrefix(w.notes[0].Note, "reached m1 at the address of n2;") {
 		t.Errorf("noted is %+v", w.notes)
 	}
+}
+
+// watchedWorld counts how often the healer looks at it.
+type watchedWorld struct {
+	*world
+	looks atomic.Int64
+}
+
+func (w *watchedWorld) Held() int {
+	w.looks.Add(1)
+	return w.world.Held()
+}
+
+// A healer hardly wakes while the cluster is whole, and is there within an interval and a half of a failure.
+func TestHealerSleepsUntilAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &watchedWorld{world: newWorld(t)}
+		for i := 2; i <= 50; i++ {
+			w.join(fmt.Sprint("n", i), addrOf(i))
+		}
+		h := New(w, testConfig)
+		var runs sync.WaitGroup
+		defer runs.Wait()
+		runs.Go(func() { w.run(h, 11*time.Minute) })
+		time.Sleep(10 * time.Minute)
+		if looks := w.looks.Load(); looks > 100 {
+			t.Errorf("it looked %d times in 600 intervals", looks)
+		}
+		w.mu.Lock()
+		for i := 2; i <= 50; i++ {
+			w.core.Step(time.Now(), membership.EngineFailed{Name: fmt.Sprint("n", i)})
+		}
+		w.mu.Unlock()
+		h.Failed()
+		time.Sleep(testConfig.Interval * 3 / 2)
+		if h.Stats().Attempts == 0 {
+			t.Error("nobody was tried")
+		}
+	})
 }

@@ -82,8 +82,17 @@ func (p *plan) pause() time.Duration {
 	return p.every/2 + time.Duration(p.rng.Int64N(int64(p.every)))
 }
 
-// turn turns the coin of one interval for a node that holds that many members.
-func (p *plan) turn(held int) bool { return p.rng.IntN(max(held, 1)) == 0 }
+// span is for how many intervals at once a node turns its coin. While nobody is failed nothing is urgent, and waking up is most of what
+// an idle node costs.
+func span(held int, anyFailed bool) int {
+	if anyFailed {
+		return 1
+	}
+	return min(max(held, 1), idleShare)
+}
+
+// turn turns the coin of so many intervals for a node that holds that many members.
+func (p *plan) turn(held, intervals int) bool { return p.rng.IntN(max(held, 1)) < intervals }
 
 // pick returns whom to try at a turn; false for nobody.
 func (p *plan) pick(now time.Time, s situation) (Target, bool) {

@@ -29,8 +29,9 @@ func TestRateIsTheClusters(t *testing.T) {
 				attempts := 0
 				for node := range nodes {
 					p := testPlan(uint64(node))
-					for range intervals {
-						if !p.turn(nodes) {
+					atOnce := span(nodes, len(failed) > 0)
+					for range intervals / atOnce {
+						if !p.turn(nodes, atOnce) {
 							continue
 						}
 						if _, ok := p.pick(time.Time{}, situation{held: nodes, failed: failed, seeds: []string{"s"}}); ok {

@@ -28,26 +28,26 @@ type Inquiry struct {
 // the node insists by itself.
 func (e *Eye) Probe(ctx context.Context, m membership.Member) (answered bool) {
 	q := e.Inquire(m)
-	heed := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals)
-	defer heed.Stop()
-	end := time.NewTimer(q.wait)
-	defer end.Stop()
-	for {
+	timer := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals) // first for a refusal, then for the end
+	defer timer.Stop()
+	for heeded := false; ; heeded = true {
 		select {
 		case a := <-q.answers:
 			q.take(a)
 			q.end()
 			return true
-		case <-heed.C:
+		case <-timer.C:
+			if heeded {
+				if !e.node.Go(q.Insist) {
+					q.end()
+				}
+				return false
+			}
 			if e.cfg.Tap.RefusedBy(m.Addr, q.began) { // and is accused for it
 				q.end()
 				return false
 			}
-		case <-end.C:
-			if !e.node.Go(q.Insist) {
-				q.end()
-			}
-			return false
+			timer.Reset(q.wait - e.cfg.ProbeTimeout/heedRefusals)
 		case <-ctx.Done():
 			q.end()
 			return true
