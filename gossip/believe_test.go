@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/inbox"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -175,4 +176,49 @@ func TestRefusedAliveDoesNotHideACrash(t *testing.T) {
 			t.Errorf("%s: n4 is %v at incarnation %d, want failed", n.cfg.Name, m.State, m.Incarnation)
 		}
 	}
+}
+
+// Gossip repeats an alive message many times. While the core is busy, the echoes leave room for an accusation.
+func TestEchoesDoNotCrowdOutAccusations(t *testing.T) {
+	n := believing(t)
+	arrive(t, n, aliveAt(t, "s", 1))
+	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+	echo, accusation := packetOf(t, n, aliveAt(t, "s", 1)), packetOf(t, n, suspectAt(t, "s", "n2", 1))
+	n.mu.Lock()
+	for range inbox.Most {
+		n.tap.Inbound(echo)
+	}
+	n.tap.Inbound(accusation)
+	n.mu.Unlock()
+	if err := wantState(n, "s", membership.Suspect); err != nil {
+		t.Error(err)
+	}
+}
+
+// What found no room is no echo when it comes again.
+func TestDroppedRefutationCountsWhenRepeated(t *testing.T) {
+	n := believing(t)
+	arrive(t, n, aliveAt(t, "s", 1))
+	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+	refutation := packetOf(t, n, aliveAt(t, "s", 2))
+	n.mu.Lock()
+	for range inbox.Most {
+		n.inbox.Put(membership.Tick{})
+	}
+	n.tap.Inbound(refutation)
+	n.mu.Unlock()
+	n.drain()
+	n.tap.Inbound(refutation)
+	if m, _ := n.View().Member("s"); m.Incarnation != 2 {
+		t.Errorf("it is held at incarnation %d, want 2", m.Incarnation)
+	}
+}
+
+func packetOf(t *testing.T, n *Node, message []byte) *memberlist.Packet {
+	t.Helper()
+	buf, err := wire.Wrap(message, n.cfg.Cluster, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &memberlist.Packet{Buf: buf, From: &net.UDPAddr{IP: net.IPv4(127, 0, 0, 7), Port: 9}, Timestamp: time.Now()}
 }

@@ -74,6 +74,7 @@ func (d delegate) NotifyJoin(m *memberlist.Node) {
 	tags, life := engine.MetaOf(m)
 	d.n.book.Live(m.Name, life)
 	d.n.inbox.Put(membership.Joined{Name: m.Name, Addr: engine.PeerAddr(m), Tags: tags, Life: life})
+	d.n.book.Retell(m.Name)
 }
 
 // NotifyUpdate reports changed tags.
@@ -81,6 +82,7 @@ func (d delegate) NotifyUpdate(m *memberlist.Node) {
 	tags, life := engine.MetaOf(m)
 	d.n.book.Live(m.Name, life)
 	d.n.inbox.Put(membership.Updated{Name: m.Name, Addr: engine.PeerAddr(m), Tags: tags, Life: life})
+	d.n.book.Retell(m.Name)
 }
 
 // NotifyLeave reports that the engine gave the member up, for one of three

@@ -14,6 +14,7 @@ type rumour struct {
 	suspectAt uint32 // incarnation of the newest suspicion, when suspected
 	deadAt    uint32 // incarnation of the newest dead message, when dead or left
 	endedAt   uint32 // highest incarnation of the life that ended, while gone
+	toldAt    uint32 // incarnation at which the core was told last that it is alive; 0 = it is to be told
 	suspected bool
 	dead      bool // somebody declared it failed
 	left      bool // it said itself that it leaves
@@ -43,6 +44,30 @@ func (b *Book) Alive(name string, incarnation uint32, addr netip.AddrPort) bool 
 		e.dead, e.left, e.deadAt = false, false, 0
 	}
 	return true
+}
+
+// Untold says whether the core has yet to hear that the member is alive at that incarnation, and notes that it does now. Gossip repeats each
+// alive message dozens of times, and the echoes would crowd accusations out of the core's inbox.
+func (b *Book) Untold(name string, incarnation uint32) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil || !e.since.IsZero() {
+		return true
+	}
+	untold := incarnation > e.toldAt
+	e.toldAt = max(e.toldAt, incarnation)
+	return untold
+}
+
+// Retell makes the member's next alive message untold: the last one found no room, or the engine's word has been queued behind it, which names no
+// incarnation and may have the core begin anew.
+func (b *Book) Retell(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		e.toldAt = 0
+	}
 }
 
 // Suspect notes a suspicion.

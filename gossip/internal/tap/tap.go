@@ -214,7 +214,9 @@ func (t *Tap) seeAlive(s wire.Seen) {
 	if !book.Accused(s.Node) { // it has refuted
 		book.Doubt(s.Node, false)
 	}
-	t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation})
+	if book.Untold(s.Node, s.Incarnation) && !t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation}) {
+		book.Retell(s.Node)
+	}
 }
 
 // accusedBySender takes an accusation. Who accuses this node knows it, so a node of this package runs where the packet comes from. It may be held failed
