@@ -592,7 +592,7 @@ func TestCloseEndsAProbeUnderWay(t *testing.T) {
 
 // waiting is nil while a ping of the node waits for its ack.
 func waiting(n *Node) error {
-	if len(n.tap.Answers.Open(time.Hour)) == 0 {
+	if len(n.tap.Pings.Open(time.Hour)) == 0 {
 		return errors.New("no ping is waiting")
 	}
 	return nil

@@ -21,7 +21,7 @@ func TestPatientLookAtOneThatAnswers(t *testing.T) {
 		c.VerdictProbation = time.Minute
 	})
 	n := nodes[0]
-	looks := func() int { return n.tap.Answers.Watches() }
+	looks := func() int { return n.tap.Pings.Watches() }
 	accuse := func(by string) {
 		m, _ := n.View().Member("n4")
 		n.inbox.Put(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: by, Source: membership.SourceInbound})
@@ -55,8 +55,8 @@ func TestPatientLookAtOneThatAnswers(t *testing.T) {
 
 // olderPings are those that were not answered and were sent longer ago than that.
 func olderPings(n *Node, longAgo time.Duration) []uint32 {
-	newer := n.tap.Answers.Open(longAgo)
-	return slices.DeleteFunc(n.tap.Answers.Open(time.Hour), func(seqNo uint32) bool { return slices.Contains(newer, seqNo) })
+	newer := n.tap.Pings.Open(longAgo)
+	return slices.DeleteFunc(n.tap.Pings.Open(time.Hour), func(seqNo uint32) bool { return slices.Contains(newer, seqNo) })
 }
 
 // A last look that may wait takes an answer that comes long after the engine has given up its ping. Either reports early that there is none yet.
@@ -94,7 +94,7 @@ func TestLastLookWaitsForLateAnswers(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	eventually(t, func() error {
-		if n.tap.Answers.Watches() != 0 {
+		if n.tap.Pings.Watches() != 0 {
 			return errors.New("the look is over and its answers are still counted")
 		}
 		return nil
@@ -130,7 +130,7 @@ func TestPatientLookAtOneThatIsLate(t *testing.T) {
 	arrive(t, n, wire.EncodeAck(seqNos[0]))
 	arrive(t, n, wire.EncodeAck(seqNos[1]))
 	eventually(t, func() error {
-		if n.tap.Answers.Watches() != 0 {
+		if n.tap.Pings.Watches() != 0 {
 			return errors.New("two answers were late, and the look goes on")
 		}
 		return nil

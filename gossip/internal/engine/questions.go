@@ -2,11 +2,7 @@
 // somebody refused an exchange of state. Nothing here sends, and nothing waits.
 package engine
 
-import (
-	"sync"
-
-	"heartbeat/gossip/wire"
-)
+import "heartbeat/gossip/wire"
 
 // Who says who has answered a question.
 type Who uint8
@@ -27,53 +23,55 @@ type Answer struct {
 	Digest wire.Digest // of its view, if it is an Agent
 }
 
-// Questions are pings of this node's own, and those that it has asked others for, that wait for an answer. Its zero value is ready, and safe for
-// concurrent use.
-type Questions struct {
-	mu   sync.Mutex
-	last uint32              // guarded by mu
-	open map[uint32]question // guarded by mu; by the ping's number
-}
-
+// question is a ping of this node's own, or one that it has asked another member for.
 type question struct {
 	index   int
 	answers chan<- Answer // has room
 }
 
-// Begin numbers that many questions, one after the other from the number that it returns. End is to be called with the same.
-func (q *Questions) Begin(count int) (first uint32, answers <-chan Answer) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.open == nil {
-		q.open = make(map[uint32]question)
+// BeginQuestions numbers that many, one after the other from the number that it returns. EndQuestions is to be called with the same.
+func (t *Pings) BeginQuestions(count int) (first uint32, answers <-chan Answer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.open == nil {
+		t.open = make(map[uint32]ping)
 	}
 	c := make(chan Answer, count)
-	first = q.last
+	first = t.asked
 	for i := range count {
-		q.open[wire.OwnPings|q.last] = question{i, c}
-		q.last++
+		t.open[wire.OwnPings|t.asked] = ping{question: question{i, c}}
+		t.asked++
 	}
+	t.asking += count
 	return first, c
 }
 
-// End forgets questions that were not answered.
-func (q *Questions) End(first uint32, count int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+// EndQuestions forgets those that were not answered.
+func (t *Pings) EndQuestions(first uint32, count int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for i := range count {
-		delete(q.open, wire.OwnPings|(first+uint32(i)))
+		t.takeQuestionLocked(wire.OwnPings | (first + uint32(i)))
 	}
 }
 
+func (t *Pings) takeQuestionLocked(seqNo uint32) (q question, ok bool) {
+	if q = t.open[seqNo].question; q.answers == nil {
+		return q, false
+	}
+	delete(t.open, seqNo)
+	t.asking--
+	return q, true
+}
+
 // Answered takes the answer to a question: an ack, or the nack of a member that was asked to ping somebody and got no answer.
-func (q *Questions) Answered(s wire.Seen) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	asked, ours := q.open[s.SeqNo]
+func (t *Pings) Answered(s wire.Seen) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	asked, ours := t.takeQuestionLocked(s.SeqNo)
 	if !ours {
 		return
 	}
-	delete(q.open, s.SeqNo)
 	who := Somebody
 	switch {
 	case s.Kind == wire.Nack:

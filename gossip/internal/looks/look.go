@@ -103,8 +103,8 @@ func (e *Eye) pingPatiently(delay time.Duration, t membership.Target, answered c
 		if !wait.Unless(ctx, over, delay) {
 			return
 		}
-		w := e.cfg.Tap.Answers.Watch(t.Name, 1, e.cfg.ProbeTimeout)
-		defer e.cfg.Tap.Answers.Forget(w)
+		w := e.cfg.Tap.Pings.Watch(t.Name, 1, e.cfg.ProbeTimeout)
+		defer e.cfg.Tap.Pings.Forget(w)
 		if e.node.Ping(t) == nil {
 			answered <- true
 			return

@@ -79,8 +79,8 @@ func (e *Eye) AskForPings(ctx context.Context, members []netip.AddrPort, within 
 }
 
 func (e *Eye) ask(ctx context.Context, addrs []netip.AddrPort, question func(seqNo uint32) []byte, within time.Duration, tell func(engine.Answer)) {
-	first, answers := e.cfg.Tap.Questions.Begin(len(addrs))
-	defer e.cfg.Tap.Questions.End(first, len(addrs))
+	first, answers := e.cfg.Tap.Pings.BeginQuestions(len(addrs))
+	defer e.cfg.Tap.Pings.EndQuestions(first, len(addrs))
 	for i, addr := range addrs {
 		e.node.Send(addr, question(wire.OwnPings|(first+uint32(i))))
 	}
@@ -104,8 +104,8 @@ const patientTries = 3
 // Answers says whether the member answers one of a few pings of the engine's, however late, within patience. It says so as well when nobody can tell.
 func (e *Eye) Answers(ctx context.Context, m membership.Member, patience time.Duration) bool {
 	began := time.Now()
-	w := e.cfg.Tap.Answers.Watch(m.Name, 1, e.cfg.ProbeTimeout)
-	defer e.cfg.Tap.Answers.Forget(w)
+	w := e.cfg.Tap.Pings.Watch(m.Name, 1, e.cfg.ProbeTimeout)
+	defer e.cfg.Tap.Pings.Forget(w)
 	for range patientTries {
 		if e.node.Ping(membership.Target{Name: m.Name, Addr: m.Addr}) == nil || ctx.Err() != nil {
 			return true

@@ -31,8 +31,8 @@ func (e *Eye) LookPatiently(ctx context.Context, p membership.PatientProbe) {
 		return
 	}
 	const enough = PatientPings/2 + 1 // of all: the core needs to know no more
-	w := e.cfg.Tap.Answers.Watch(p.Subject.Name, enough, e.cfg.ProbeTimeout)
-	defer e.cfg.Tap.Answers.Forget(w)
+	w := e.cfg.Tap.Pings.Watch(p.Subject.Name, enough, e.cfg.ProbeTimeout)
+	defer e.cfg.Tap.Pings.Forget(w)
 	done, controls, asked := make(chan bool, PatientPings), make(chan bool, len(p.Controls)), 0
 	patience := max(e.cfg.Silence, e.cfg.ProbeTimeout)
 	for i := range PatientPings {
@@ -49,10 +49,10 @@ func (e *Eye) LookPatiently(ctx context.Context, p membership.PatientProbe) {
 			break
 		}
 	}
-	e.cfg.Tap.Answers.NoMore(w)
+	e.cfg.Tap.Pings.NoMore(w)
 	wait.Unless(ctx, w.Enough, patience)
 	outcome := membership.PatientlyProbed{Subject: p.Subject.Name, ControlsAsked: asked}
-	outcome.Pings, outcome.Answers, outcome.Late = e.cfg.Tap.Answers.Counts(w)
+	outcome.Pings, outcome.Answers, outcome.Late = e.cfg.Tap.Pings.Counts(w)
 	for range asked {
 		select {
 		case answered := <-controls:

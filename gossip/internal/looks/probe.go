@@ -60,12 +60,12 @@ func (e *Eye) Probe(ctx context.Context, m membership.Member) (answered bool) {
 func (e *Eye) Inquire(m membership.Member) Inquiry {
 	rtt, _ := e.cfg.Book.RTT(m.Name)
 	q := Inquiry{eye: e, member: m, began: time.Now(), wait: max(e.cfg.ProbeTimeout, min(rtt*3/2, e.cfg.ProbeInterval))}
-	q.first, q.answers = e.cfg.Tap.Questions.Begin(1 + e.cfg.IndirectProbes)
+	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)
 	e.node.Send(m.Addr, wire.EncodePingTo(wire.OwnPings|q.first, m.Name, e.cfg.Name))
 	return q
 }
 
-func (q Inquiry) end() { q.eye.cfg.Tap.Questions.End(q.first, 1+q.eye.cfg.IndirectProbes) }
+func (q Inquiry) end() { q.eye.cfg.Tap.Pings.EndQuestions(q.first, 1+q.eye.cfg.IndirectProbes) }
 
 // take notes an answer, and says whether the member has given a sign of life.
 func (q Inquiry) take(a engine.Answer) bool {

@@ -55,7 +55,7 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	if addr, err := netip.ParseAddrPort(to.Addr); err == nil {
 		there = t.AudienceOf(addr)
 	}
-	watched := to.Name != "" && t.Answers.Watches() > 0
+	watched := to.Name != "" && t.Pings.Watches() > 0
 	if there == Agents && !watched {
 		_ = t.peeker.Peek(b, t.seenOut)
 		return b
@@ -65,7 +65,7 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 		t.seenOut(s)
 		whole = whole && there.mayHear(s, to.Name)
 		if watched && s.Kind == wire.Ping {
-			t.Answers.Addressed(s.SeqNo, to.Name)
+			t.Pings.Addressed(s.SeqNo, to.Name)
 		}
 	})
 	if there == Agents || whole && err == nil {

@@ -48,7 +48,7 @@ func (t *Tap) TellEngine(message []byte) {
 // that they wait for. The engine's shutdown neither ends nor awaits them, and a
 // probe may run for ProbeInterval*AwarenessMax.
 func (t *Tap) FinishProbes(longest time.Duration) {
-	for _, seqNo := range t.Answers.Open(longest) {
+	for _, seqNo := range t.Pings.Open(longest) {
 		t.TellEngine(wire.EncodeAck(seqNo))
 	}
 }

@@ -59,10 +59,9 @@ type Config struct {
 // every suspicion, refutation and death that it believes; inbound ones show
 // the same one gossip round earlier, and who said it.
 type Tap struct {
-	Suspects  engine.Listener
-	Answers   engine.Answers   // to the engine's pings
-	Questions engine.Questions // of the node's own
-	Hush      engine.Hush      // over the node's memory of failed and left members
+	Suspects engine.Listener
+	Pings    engine.Pings // that wait for an answer
+	Hush     engine.Hush  // over the node's memory of failed and left members
 
 	node   Node
 	cfg    Config
@@ -173,21 +172,21 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		switch {
 		case !inbound:
 		case s.SeqNo >= wire.OwnPings:
-			t.Questions.Answered(s)
+			t.Pings.Answered(s)
 			from, ok := t.from.(*net.UDPAddr)
 			t.byStranger = ok && !s.Told && t.AudienceOf(from.AddrPort()) == Strangers
-		case t.Answers.Acked(s.SeqNo):
+		case t.Pings.Acked(s.SeqNo):
 			t.cfg.Contact.Answered()
 		}
 	case wire.Nack:
 		if inbound {
-			t.Questions.Answered(s)
+			t.Pings.Answered(s)
 		}
 	case wire.Ping:
 		if inbound {
 			t.cfg.Contact.Pinged()
 		} else {
-			t.Answers.Sent(s.SeqNo)
+			t.Pings.Sent(s.SeqNo)
 			t.cfg.Contact.PingSent()
 		}
 	}

@@ -4,11 +4,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"heartbeat/gossip/wire"
 )
 
 func TestAnswersAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var a Answers
+		var a Pings
 		a.Acked(1) // nobody is watched
 		first, second := a.Watch("n1", 2, time.Second), a.Watch("n2", 1, time.Second)
 		send := func(seqNo uint32, name string) {
@@ -40,8 +42,8 @@ func TestAnswersAreCounted(t *testing.T) {
 		<-first.Enough
 		counts(first, 2, 2, 1)
 		a.Forget(first)
-		if len(a.watches) != 1 || len(a.pings) != 1 || a.active.Load() != 1 {
-			t.Errorf("%v %v %d", a.watches, a.pings, a.active.Load())
+		if len(a.watches) != 1 || len(a.open) != 1 || a.active.Load() != 1 {
+			t.Errorf("%v %v %d", a.watches, a.open, a.active.Load())
 		}
 
 		// Two looks at one member do not disturb each other: each has the pings from its beginning to its end.
@@ -56,8 +58,8 @@ func TestAnswersAreCounted(t *testing.T) {
 		counts(third, 1, 1, 0)
 		send(7, "n2")
 		a.Forget(second)
-		if len(a.watches) != 1 || len(a.pings) != 1 || a.active.Load() != 1 {
-			t.Errorf("%v %v %d", a.watches, a.pings, a.active.Load())
+		if len(a.watches) != 1 || len(a.open) != 1 || a.active.Load() != 1 {
+			t.Errorf("%v %v %d", a.watches, a.open, a.active.Load())
 		}
 
 		// Late answers say enough when there are two and most are late.
@@ -94,17 +96,44 @@ func TestAnswersAreCounted(t *testing.T) {
 		for seqNo := range uint32(2 * MaxPings) {
 			send(seqNo, "n2")
 		}
-		if _, waits := a.pings[0]; !waits || len(a.pings) != MaxPings {
-			t.Errorf("%d pings are remembered, the first of them: %v", len(a.pings), waits)
+		if _, waits := a.open[0]; !waits || len(a.open) != MaxPings {
+			t.Errorf("%d pings are remembered, the first of them: %v", len(a.open), waits)
 		}
 		a.Forget(fifth)
 		for seqNo := range uint32(9 * MaxPings) {
-			if send(2*MaxPings+seqNo, "n2"); len(a.pings) > MaxPings {
-				t.Fatalf("%d pings are remembered", len(a.pings))
+			if send(2*MaxPings+seqNo, "n2"); len(a.open) > MaxPings {
+				t.Fatalf("%d pings are remembered", len(a.open))
 			}
-			if _, waits := a.pings[2*MaxPings+seqNo]; !waits && seqNo > MaxPings/4 {
+			if _, waits := a.open[2*MaxPings+seqNo]; !waits && seqNo > MaxPings/4 {
 				t.Fatalf("ping %d is forgotten at once", seqNo)
 			}
 		}
 	})
+}
+
+// Questions and the engine's pings share the table, and neither pushes the other out or takes its answers.
+func TestQuestionsBesideTheEnginesPings(t *testing.T) {
+	var table Pings
+	first, answers := table.BeginQuestions(MaxPings)
+	const last = 3 * MaxPings
+	for seqNo := range uint32(last) {
+		table.Sent(seqNo + 1)
+	}
+	if open := len(table.Open(time.Hour)); open > MaxPings {
+		t.Errorf("%d pings of the engine are open, want %d at most", open, MaxPings)
+	}
+	table.Answered(wire.Seen{Kind: wire.Nack, SeqNo: last})
+	if !table.Acked(last) {
+		t.Error("the engine's last ping did not wait for its ack")
+	}
+	for range 2 {
+		table.Answered(wire.Seen{Kind: wire.Ack, SeqNo: wire.OwnPings | (first + 7)})
+	}
+	if len(answers) != 1 || <-answers != (Answer{To: 7, Who: Somebody}) {
+		t.Error("the question did not get its answer, once")
+	}
+	table.EndQuestions(first, MaxPings)
+	if left := len(table.open) - len(table.Open(time.Hour)); left != 0 || table.asking != 0 {
+		t.Errorf("%d questions are left, %d are counted", left, table.asking)
+	}
 }
