@@ -39,6 +39,7 @@ const (
 // an interval together, as a Poisson process, whatever n is and however many
 // members are failed. A node takes them in turns, each turn in random order, so
 // that no one of F failed members waits longer than F attempts for its next.
+// While none is failed, one coin stands for several intervals: see span.
 type plan struct {
 	every time.Duration
 	rng   *rand.Rand

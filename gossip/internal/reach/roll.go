@@ -14,7 +14,7 @@ import (
 
 // A node that is cut off would take minutes to notice: it probes one member after the other, and more slowly with each that does not answer. So when a
 // ping goes out and nobody has answered for a while, or most controls of a look were silent, the node asks three members; if most of them are silent, many; and if fewer than half of those that it holds are
-// reachable, all. Who is silent then is told to the core, and to nobody else, and asked until it answers or the engine gives it up.
+// reachable, all. Who is silent then is told to the core, and to nobody else, and asked until it answers or is given up.
 
 const (
 	// rollCallSample is how many members are asked to tell whether most answer.
@@ -91,8 +91,8 @@ func contains(members []membership.Member, m membership.Member) bool {
 	return slices.ContainsFunc(members, func(other membership.Member) bool { return other.Name == m.Name })
 }
 
-// awaitAnswers tells the core who is silent, and asks some of them in each probe interval, and all when answers come again, until all have answered or the
-// engine has given them up.
+// awaitAnswers tells the core who is silent, and asks some of them in each probe interval, and all when answers come again, until all have answered or
+// are given up.
 func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) {
 	c.tellSilent(silent)
 	for round := 1; ; round++ {
@@ -100,7 +100,7 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 		if ctx.Err() != nil {
 			return
 		}
-		silent = slices.DeleteFunc(silent, func(m membership.Member) bool { return !c.node.Holds(m.Name) })
+		silent = c.stillHeld(silent)
 		if len(silent) == 0 || c.node.Left() {
 			return
 		}
@@ -126,6 +126,16 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 			silent = append(silent, more...)
 		}
 	}
+}
+
+// stillHeld are those of the members that the engine holds, or the view: while a failure is held back the core must hear that the member answers, and
+// must not hear of its silence as news, which would begin it anew.
+func (c *Contact) stillHeld(members []membership.Member) []membership.Member {
+	up := make(map[string]bool)
+	for _, m := range c.node.Others() {
+		up[m.Name] = true
+	}
+	return slices.DeleteFunc(members, func(m membership.Member) bool { return !up[m.Name] && !c.node.Holds(m.Name) })
 }
 
 func (c *Contact) tellSilent(silent []membership.Member) {

@@ -294,3 +294,18 @@ func TestPingsAfterALull(t *testing.T) {
 		})
 	}
 }
+
+// A member that the engine has given up while the view holds it is told silent once, like the others, and answering when it does.
+func TestRollCallOfWhoIsHeldBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{ctx: t.Context(), members: 3, gone: map[string]bool{"m2": true}}
+		c.silence(0)
+		New(c, time.Second, 400*time.Millisecond).Doubt()
+		time.Sleep(time.Minute)
+		c.silence(c.members)
+		c.routines.Wait()
+		if got, want := fmt.Sprint(c.told), "[{[m0 m1 m2] []} {[] [m0 m1 m2]}]"; got != want {
+			t.Errorf("the core was told %s, want %s", got, want)
+		}
+	})
+}
