@@ -40,14 +40,14 @@ func (p phase) counts() bool { return p.state().held() || p == phaseProbation }
 type row struct {
 	fact      *fact
 	phase     phase
+	stable    bool       // it is in the last stable view
+	hash      uint64     // of the name; beside phase and stable, for a drawing of lots reads these three of every row
 	suspicion *suspicion // the evidence against it; nil unless it is accused, held back or convicted
 	hold      hold       // while it is held back
 	trial     trial      // while it is on probation
 	past      past
 	due       time.Duration // when time alone changes something about it
-	hash      uint64        // of the name
 	print     uint64        // what it contributes to the digest while it counts
-	stable    bool          // it is in the last stable view
 	lost      bool          // it was silent when this node looked last, while it is held back, or is missed
 	missedAt  time.Duration // since when it answers no roll call, while it is suspect, or failed for nothing else; 0 = it is not missed
 	pruning   bool          // an operator ordered to prune it; it goes when the engine has given it up

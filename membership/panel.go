@@ -39,7 +39,7 @@ func lot(seed uint64, m *row) uint64 { return mix(seed ^ m.hash) }
 func (c *Core) drawn(seed uint64, r *row, most int) []*row {
 	lots, drawn := make([]uint64, 0, most+1), make([]*row, 0, most+1)
 	for _, m := range c.table.rows {
-		if m.fact.state != Alive || m == r {
+		if m.phase != phaseAlive || m == r {
 			continue
 		}
 		l := lot(seed, m)
@@ -104,7 +104,7 @@ func (c *Core) panel(r *row, inc uint32) panel {
 		if m.stable {
 			stable++
 		}
-		if m.fact.state == Alive && m != r {
+		if m.phase == phaseAlive && m != r {
 			available++
 			if m.stable {
 				alive++
