@@ -157,6 +157,10 @@ verdicts-netns: build ## verdicts against memberlist on real agents, SIGKILL and
 condition-bars: build ## whether nodes know their own state: how soon one that is cut off says so (ENGINE=netns: root, a quarter of an hour)
 	scripts/conditions.sh $(BIN)
 
+.PHONY: idle-cost
+idle-cost: build ## bytes and processor time of an idle cluster beside those of the commit BASE (6bfede0), in PAIRS (10) of runs
+	@scripts/idle-cost.sh $(BIN)
+
 .PHONY: compare-serf
 compare-serf: build ## memory and CPU of our agent beside Serf's, in one run
 	mkdir -p docs/figures
