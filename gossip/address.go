@@ -151,13 +151,28 @@ func (n *Node) move(to netip.AddrPort) error {
 	return nil
 }
 
-// addressEvery is how often this node looks whether it is where the others look for it.
-const addressEvery = time.Second
+// addressEvery is how often this node looks whether it is where the others look for it. While their pings prove that, asking the kernel only
+// serves to find a better address, for which reachedAddressEvery is enough.
+const (
+	addressEvery        = time.Second
+	reachedAddressEvery = 10 * time.Second
+)
 
 // keepAddress follows the machine's address, and finds out whether the others reach this node there.
 func (n *Node) keepAddress() {
-	unreached := false
-	for n.sleep(addressEvery) {
+	unreached, looked := false, time.Time{}
+	tick := time.NewTicker(addressEvery) // keeps step with the engine's gossip, so that the process wakes once for both
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-n.ctx.Done():
+			return
+		}
+		if n.own.problem.Load() == nil && n.contact.Reached() && time.Since(looked) < reachedAddressEvery {
+			continue
+		}
+		looked = time.Now()
 		problem := n.followMachine()
 		if problem == nil {
 			if unreached = n.contact.Unreached(unreached); unreached {

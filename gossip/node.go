@@ -214,7 +214,7 @@ func (n *Node) startEngine() error {
 	n.makeTap()
 	engineConfig := n.engineConfig(n.tap.Wrap(inner))
 	if n.cfg.Detector == DetectorVerdicts && engineConfig.ProbeInterval > 0 && engineConfig.Ping == memberlist.PingDelegate(delegate{n}) {
-		n.ring = ring.New(verbs{n}, n.cfg.Name, engineConfig.ProbeInterval)
+		n.ring = ring.New(verbs{n}, n.cfg.Name, engineConfig.ProbeInterval, engineConfig.GossipInterval)
 	}
 	n.engine, err = memberlist.Create(engineConfig)
 	if err != nil {

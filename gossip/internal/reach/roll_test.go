@@ -309,3 +309,17 @@ func TestRollCallOfWhoIsHeldBack(t *testing.T) {
 		}
 	})
 }
+
+func TestReached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		contact := New(&cluster{}, time.Second, 400*time.Millisecond)
+		time.Sleep(time.Millisecond)
+		never := contact.Reached()
+		contact.Pinged()
+		now := contact.Reached()
+		time.Sleep(time.Second)
+		if later := contact.Reached(); never || !now || later {
+			t.Errorf("reached before a ping: %v, after it: %v, an interval later: %v", never, now, later)
+		}
+	})
+}

@@ -41,9 +41,10 @@ type Ring struct {
 	version uint64
 }
 
-// New returns the ring of a node of that name, which probes somebody once in each interval.
-func New(node Node, name string, interval time.Duration) *Ring {
-	return &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval))}
+// New returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
+// of gossip; the turns fall on those moments, for waking up is most of what an idle node costs.
+func New(node Node, name string, interval, round time.Duration) *Ring {
+	return &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
 }
 
 // Run takes the ring's turns until ctx ends.

@@ -65,7 +65,7 @@ func (p *prober) run(t *testing.T, r *Ring, during time.Duration) []string {
 func TestTurnsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 9)}
-		r := New(p, "n1", time.Second)
+		r := New(p, "n1", time.Second, round)
 		ctx, cancel := context.WithCancel(t.Context())
 		var engine []time.Time
 		go func() {
@@ -111,7 +111,7 @@ func TestSilentNeighbours(t *testing.T) {
 			for _, name := range order[:silent] {
 				p.silent[name] = true
 			}
-			r := New(p, "n1", time.Second)
+			r := New(p, "n1", time.Second, round)
 			probed := p.run(t, r, r.until(r.began)+time.Millisecond)
 			if want := order[:min(silent+1, mostInTurn)]; !slices.Equal(probed, want) {
 				t.Errorf("%d are silent: %v are probed, want %v", silent, probed, want)
@@ -123,7 +123,7 @@ func TestSilentNeighbours(t *testing.T) {
 func TestWhoHasLeftProbesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 5), left: true}
-		if probed := p.run(t, New(p, "n1", time.Second), time.Minute); len(probed) != 0 {
+		if probed := p.run(t, New(p, "n1", time.Second, round), time.Minute); len(probed) != 0 {
 			t.Errorf("%v are probed", probed)
 		}
 	})
@@ -137,6 +137,28 @@ func TestNoRingTakesNoTurn(t *testing.T) {
 		none.Yield(t.Context())
 		if took := time.Since(began); took != 0 {
 			t.Error(fmt.Sprint("it takes ", took))
+		}
+	})
+}
+
+const round = 200 * time.Millisecond
+
+// Nodes that start together take their turns at different moments, each at one at which it gossips anyway.
+func TestTurnsFallOnRoundsOfGossip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		firsts := map[time.Duration]bool{}
+		for range 50 {
+			p, began := &prober{view: viewOf(t, 3)}, time.Now()
+			p.run(t, New(p, "n1", time.Second, round), 5*time.Second)
+			firsts[p.at[0].Sub(began)] = true
+			for _, at := range p.at {
+				if since := at.Sub(began); since%round != 0 {
+					t.Fatalf("a turn comes %v after the start", since)
+				}
+			}
+		}
+		if len(firsts) < 5 {
+			t.Errorf("first turns come after %v only", firsts)
 		}
 	})
 }
