@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What an idle cluster costs, beside the program of another commit: 100 nodes that join and idle for three minutes of
-# virtual time. The two take turns, and each run has its own copy of the binary, for where its pages lie changes its speed.
+# virtual time, and real agents on loopback for a minute, which also pay for waking up and for system calls. Each run and
+# each agent has its own copy of the binary, for where its pages lie changes its speed.
 #
 #   [BASE=6bfede0] [PAIRS=10] scripts/idle-cost.sh BINARY
 #
@@ -10,7 +11,10 @@ export LC_ALL=C
 new=$(realpath -e "$1") || exit 2
 base=${BASE:-6bfede0}
 dir=$(mktemp -d) || exit 2
-trap 'rm -rf "$dir"' EXIT
+pairs=${PAIRS:-10}
+declare -A pid spent
+trap 'kill "${pid[@]}" 2>/dev/null; wait; rm -rf "$dir"' EXIT
+trap 'exit 130' INT TERM
 
 git archive "$base" | tar -x -C "$dir" && make -s -C "$dir" build VERSION="$base" >&2 || exit 2
 
@@ -22,19 +26,45 @@ play() {
 	awk '/^ +(UDP|TCP) bytes out/ {bytes += $4} /^time / {print bytes, $2 + $3}' "$dir/said" >>"$dir/$2"
 }
 
-for seed in $(seq "${PAIRS:-10}"); do
+for seed in $(seq "$pairs"); do
 	((seed % 2)) && play "$new" new "$seed"
 	play "$dir/bin/heartbeat" old "$seed"
 	((seed % 2)) || play "$new" new "$seed"
 done
 
-# median EXPRESSION: over the pairs, whose fields are bytes and time of the base, then those of BINARY.
-median() {
-	paste "$dir/old" "$dir/new" | awk "{print $1}" | sort -g | awk '{v[NR] = $1} END {print (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2}'
+# start NAME NET NUMBER: an agent of that program's cluster.
+start() {
+	"$dir/$1-$3" agent --name "n$3" --bind "$2.$3" --api "$2.$3:7980" --join "$2.1" 2>>"$dir/log" &
+	pid[$1$3]=$!
 }
 
-bytes=$(median '$3 / $1') cpu=$(median '$4 / $2')
-printf '%-28s %8s %8s %8s\n' "medians of ${PAIRS:-10} pairs" "$base" now ratio
+# milliseconds PID: the processor time of all its threads so far.
+milliseconds() { awk '{ns += $1} END {print int(ns / 1e6)}' /proc/"$1"/task/*/schedstat; }
+
+for i in $(seq "$pairs"); do
+	start old 127.19.1 "$i"
+	start new 127.19.2 "$i"
+	sleep 0.13 # so that they do not all wake together
+done
+sleep 20 # until the start has died down
+for net in 127.19.1 127.19.2; do
+	alive=$("$new" members --address "$net.1:7980" --state alive --format names | wc -l)
+	((alive == pairs)) || { echo "$alive of $pairs agents are alive at $net.1:" && tail "$dir/log"; exit 2; } >&2
+done
+for agent in "${!pid[@]}"; do spent[$agent]=$(milliseconds "${pid[$agent]}"); done
+sleep 60
+for i in $(seq "$pairs"); do
+	echo $(($(milliseconds "${pid[old$i]}") - spent[old$i])) $(($(milliseconds "${pid[new$i]}") - spent[new$i]))
+done >"$dir/agents"
+
+# median EXPRESSION: over the pairs, whose fields are bytes and time of the base, those of BINARY, and the time of an agent of each.
+median() {
+	paste "$dir/old" "$dir/new" "$dir/agents" | awk "{print $1}" | sort -g | awk '{v[NR] = $1} END {print (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2}'
+}
+
+bytes=$(median '$3 / $1') cpu=$(median '$4 / $2') real=$(median '$6 / $5')
+printf '%-28s %8s %8s %8s\n' "medians of $pairs pairs" "$base" now ratio
 printf '%-28s %8.1f %8.1f %8.3f\n' "bytes of a node and second" "$(median '$1')" "$(median '$3')" "$bytes"
-printf '%-28s %8.2f %8.2f %8.3f\n' "seconds of processor time" "$(median '$2')" "$(median '$4')" "$cpu"
-awk "BEGIN {exit !($bytes <= 1.02 && $cpu <= 1.05)}"
+printf '%-28s %8.2f %8.2f %8.3f\n' "processor time of a run, s" "$(median '$2')" "$(median '$4')" "$cpu"
+printf '%-28s %8.0f %8.0f %8.3f\n' "of a real agent, ms a minute" "$(median '$5')" "$(median '$6')" "$real"
+awk "BEGIN {exit !($bytes <= 1.02 && $cpu <= 1.05 && $real <= 1.05)}"
