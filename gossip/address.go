@@ -152,7 +152,7 @@ func (n *Node) move(to netip.AddrPort) error {
 }
 
 // addressEvery is how often this node looks whether it is where the others look for it. While their pings prove that, asking the kernel only
-// serves to find a better address, for which reachedAddressEvery is enough.
+// serves to find a better address, for which reachedAddressEvery is enough. So a change is noticed two seconds after the last ping at the latest.
 const (
 	addressEvery        = time.Second
 	reachedAddressEvery = 10 * time.Second
@@ -161,7 +161,7 @@ const (
 // keepAddress follows the machine's address, and finds out whether the others reach this node there.
 func (n *Node) keepAddress() {
 	unreached, looked := false, time.Time{}
-	tick := time.NewTicker(addressEvery) // keeps step with the engine's gossip, so that the process wakes once for both
+	tick := time.NewTicker(addressEvery) // in step with the gossip of every profile, so that the process wakes once for both
 	defer tick.Stop()
 	for {
 		select {
@@ -169,7 +169,7 @@ func (n *Node) keepAddress() {
 		case <-n.ctx.Done():
 			return
 		}
-		if n.own.problem.Load() == nil && n.contact.Reached() && time.Since(looked) < reachedAddressEvery {
+		if n.own.problem.Load() == nil && n.contact.Reached(addressEvery) && time.Since(looked) < reachedAddressEvery {
 			continue
 		}
 		looked = time.Now()

@@ -20,9 +20,10 @@ const (
 	pingRounds  = 3
 )
 
-// Reached says whether a ping has arrived within the last probe interval. That is short enough for a node to tell a new address before its
-// silence at the old one has lasted for a verdict.
-func (c *Contact) Reached() bool { return c.pinged.Load() != 0 && c.unpinged() < c.probeInterval }
+// Reached says whether a ping has arrived within that time, and within the last probe interval.
+func (c *Contact) Reached(within time.Duration) bool {
+	return c.pinged.Load() != 0 && c.unpinged() < min(within, c.probeInterval)
+}
 
 // Unreached says whether the others cannot reach this node at its address. When they do not say, it is what it was before.
 func (c *Contact) Unreached(before bool) bool {

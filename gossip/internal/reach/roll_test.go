@@ -30,6 +30,8 @@ type cluster struct {
 }
 
 func (c *cluster) Others() (others []membership.Member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for i := range c.members {
 		others = append(others, membership.Member{Name: fmt.Sprint("m", i), State: membership.Alive})
 	}
@@ -310,16 +312,34 @@ func TestRollCallOfWhoIsHeldBack(t *testing.T) {
 	})
 }
 
+// A roll call ends when the engine and the view have given up all who were silent.
+func TestRollCallEndsWithTheLastMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{ctx: t.Context(), members: 2, gone: map[string]bool{"m0": true, "m1": true}}
+		c.silence(0)
+		contact := New(c, time.Second, 400*time.Millisecond)
+		contact.Doubt()
+		time.Sleep(time.Minute)
+		c.mu.Lock()
+		c.members = 0
+		c.mu.Unlock()
+		time.Sleep(time.Minute)
+		if contact.calling.Load() {
+			t.Error("it goes on")
+		}
+	})
+}
+
 func TestReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		contact := New(&cluster{}, time.Second, 400*time.Millisecond)
+		contact := New(&cluster{}, 5*time.Second, 400*time.Millisecond)
 		time.Sleep(time.Millisecond)
-		never := contact.Reached()
+		never := contact.Reached(time.Second)
 		contact.Pinged()
-		now := contact.Reached()
+		now := contact.Reached(time.Second)
 		time.Sleep(time.Second)
-		if later := contact.Reached(); never || !now || later {
-			t.Errorf("reached before a ping: %v, after it: %v, an interval later: %v", never, now, later)
+		if later := contact.Reached(time.Second); never || !now || later {
+			t.Errorf("reached before a ping: %v, after it: %v, a second later: %v", never, now, later)
 		}
 	})
 }

@@ -42,7 +42,7 @@ type Ring struct {
 }
 
 // New returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
-// of gossip; the turns fall on those moments, for waking up is most of what an idle node costs.
+// of gossip; where rounds divide the interval, as in every profile, the turns fall on those moments, for waking up is most of what an idle node costs.
 func New(node Node, name string, interval, round time.Duration) *Ring {
 	return &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
 }
