@@ -8,7 +8,7 @@
 # Exit code: 1 when the median pair has over 2 % more bytes or 5 % more processor time, 2 when it could not run.
 set -uo pipefail
 export LC_ALL=C
-new=$(realpath -e "$1") || exit 2
+new=$(realpath -e "${1:?usage: scripts/idle-cost.sh BINARY}") || exit 2
 base=${BASE:-6bfede0}
 dir=$(mktemp -d) || exit 2
 pairs=${PAIRS:-10}
@@ -47,15 +47,15 @@ for i in $(seq "$pairs"); do
 	sleep 0.13 # so that they do not all wake together
 done
 sleep 20 # until the start has died down
-for net in 127.19.1 127.19.2; do
-	alive=$("$new" members --address "$net.1:7980" --state alive --format names | wc -l)
-	((alive == pairs)) || { echo "$alive of $pairs agents are alive at $net.1:" && tail "$dir/log"; exit 2; } >&2
-done
 for agent in "${!pid[@]}"; do spent[$agent]=$(milliseconds "${pid[$agent]}"); done
 sleep 60
 for i in $(seq "$pairs"); do
 	echo $(($(milliseconds "${pid[old$i]}") - spent[old$i])) $(($(milliseconds "${pid[new$i]}") - spent[new$i]))
 done >"$dir/agents"
+for net in 127.19.1 127.19.2; do
+	alive=$("$new" members --address "$net.1:7980" --state alive --format names | wc -l)
+	((alive == pairs)) || { echo "$alive of $pairs agents are alive at $net.1:" && tail "$dir/log"; exit 2; } >&2
+done
 
 # median EXPRESSION: over the pairs, whose fields are bytes and time of the base, those of BINARY, and the time of an agent of each.
 median() {
