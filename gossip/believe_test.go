@@ -214,6 +214,22 @@ func TestDroppedRefutationCountsWhenRepeated(t *testing.T) {
 	}
 }
 
+// The engine names no incarnation. When its word makes the core begin anew with a member, an echo tells it again.
+func TestEchoAfterTheEnginesWord(t *testing.T) {
+	for name, notify := range map[string]func(delegate, *memberlist.Node){"joined": delegate.NotifyJoin, "updated": delegate.NotifyUpdate} {
+		n, s := believing(t), &memberlist.Node{Name: "s", Addr: net.IP{127, 0, 0, 1}, Port: 9}
+		delegate{n}.NotifyJoin(s)
+		echo := packetOf(t, n, aliveForm(t, "s", 5, func(*aliveBody) {}))
+		n.tap.Inbound(echo)
+		n.inbox.Put(membership.EngineFailed{Name: "s"}) // for the core alone, as by a verdict
+		notify(delegate{n}, s)
+		n.tap.Inbound(echo)
+		if m, _ := n.View().Member("s"); m.State != membership.Alive || m.Incarnation != 5 {
+			t.Errorf("%s: it is %v at incarnation %d, want alive at 5", name, m.State, m.Incarnation)
+		}
+	}
+}
+
 func packetOf(t *testing.T, n *Node, message []byte) *memberlist.Packet {
 	t.Helper()
 	buf, err := wire.Wrap(message, n.cfg.Cluster, nil)

@@ -381,3 +381,19 @@ func TestJoiningThroughANameAsksFewOfItsAddresses(t *testing.T) {
 		}
 	})
 }
+
+// A node of a whole cluster sleeps for as many intervals as there are members. A failure wakes it.
+func TestAFailureWakesHealing(t *testing.T) {
+	const size, interval = 8, 10 * time.Minute
+	divide(t, func(c *gossip.Config) { c.HealInterval = interval }, func(d *divided) {
+		d.form(size)
+		d.pass(interval * 3 / 2)
+		for i := 1; i < size; i++ {
+			d.kill(fmt.Sprint("n", i))
+		}
+		d.pass(interval * 5 / 2)
+		if d.attempts() == 0 {
+			t.Error("nobody was tried")
+		}
+	})
+}
