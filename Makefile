@@ -135,10 +135,6 @@ lead-world: ## HOURS (1000) of leads among faults, one every 12 s: never two hol
 takeovers: build ## how a floating address moves when its holder is in trouble (root; FLAGS="-with keepalived", -lease 3s, -rounds 5)
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
 
-.PHONY: database-takeovers
-database-takeovers: build ## the machine of a PostgreSQL dies 20 times while clients write: no acknowledged row may be lost
-	HEARTBEAT_BIN=$(CURDIR)/$(BIN) $(GO) test -count=1 -v -timeout 30m -run '^TestDatabaseTakeover$$' ./$(INTERNAL)/e2e/ -database-takeovers 20
-
 .PHONY: engines-agree
 engines-agree: build ## compare the virtual engine with real agents in namespaces (root, a quarter of an hour), figures in docs/figures/
 	mkdir -p docs/figures

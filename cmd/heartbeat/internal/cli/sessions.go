@@ -71,7 +71,7 @@ func (a *app) sessionsVerb() *cli.Command {
 				Description: "With --release, at every node, the program runs for each ending that is this node's\n" +
 					"to release: a session here that has expired, or one of a dead node. It gets the event as\n" +
 					"JSON on standard input and as HEARTBEAT_EVENT_SESSION, _KIND, _NAME (of the node), _NOTE,\n" +
-					"_EPOCH, _AT and _ID. It runs at least once for each, mostly once, so it must bear a second time:\n\n" +
+					"_EPOCH, _AT and _ID. A release can be repeated or lost; see docs/sessions.md:\n\n" +
 					"  heartbeat sessions watch --remember /var/lib/release --release -- ./release.sh",
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "since", Usage: "begin after the event with this `ID`"},

@@ -22,7 +22,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-var databaseTakeovers = flag.Int("database-takeovers", 1, "how often the machine of the primary dies: make database-takeovers")
+var databaseTakeovers = flag.Int("database-takeovers", 1, "how often the machine of the primary dies")
 
 // databaseUser is whom PostgreSQL runs as, which is never root, and a folder of his.
 func databaseUser(t *testing.T) (bin, dir string, as *syscall.Credential) {
@@ -68,7 +68,7 @@ type databases struct {
 	t        *testing.T
 	bin, dir string
 	as       *syscall.Credential
-	script   string // the manual's be-primary
+	script   string // a copy of testdata/promote.sh
 	machines [2]*databaseMachine
 }
 
@@ -240,13 +240,14 @@ func (d *databases) rows() (map[int]bool, error) {
 	return rows, nil
 }
 
-// TestDatabaseTakeover has the machine of a PostgreSQL die while clients write. By the manual's script the other one takes over, and has each row that was acknowledged.
+// TestDatabaseTakeover checks that a daemonized server dies with its leader and that the next leader's copy has every
+// acknowledged row. It does not show that writes resume: the test rebuilds the standby itself.
 func TestDatabaseTakeover(t *testing.T) {
 	t.Parallel() // it mostly waits
 	d := &databases{t: t}
 	d.bin, d.dir, d.as = databaseUser(t)
 	d.script = filepath.Join(d.dir, "be-primary")
-	text, err := os.ReadFile(pageFile(t, "lead.md", "be-primary"))
+	text, err := os.ReadFile("testdata/promote.sh")
 	if err := errors.Join(err, os.WriteFile(d.script, text, 0o755)); err != nil {
 		t.Fatal(err)
 	}
@@ -320,7 +321,7 @@ func TestDatabaseTakeover(t *testing.T) {
 				lost++
 			}
 		}
-		t.Logf("%s died, and %s took writes after %v; %d of %d acknowledged rows are lost", primary.name, standby.name, took.Round(10*time.Millisecond), lost, len(acked))
+		t.Logf("%s died, and %s answered a SELECT after %v; %d of %d acknowledged rows are lost", primary.name, standby.name, took.Round(10*time.Millisecond), lost, len(acked))
 		if lost > 0 {
 			t.Errorf("%d of %d acknowledged rows are lost", lost, len(acked))
 		}
