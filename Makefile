@@ -77,7 +77,7 @@ lint: ## staticcheck, from its own module file
 # These begin first: otherwise one of them runs alone at the end, on one core.
 LONGEST = ./simulator ./$(INTERNAL)/cli ./gossip
 # The race detector would make much of these ten times as long, so that part runs without it.
-UNRACED = ./simulator/virtual ./$(INTERNAL)/deptest ./gossip/internal/lead
+UNRACED = ./simulator/virtual ./$(INTERNAL)/deptest ./gossip/internal/leading/lead
 
 .PHONY: race
 race: ## all tests, with the race detector but for what would take too long
@@ -129,7 +129,7 @@ boards: ## 50 seeds of churn, partitions and restarts, after which no node may h
 
 .PHONY: lead-world
 lead-world: ## HOURS (1000) of leads among faults, one every 12 s: never two holders
-	nice $(GO) test ./gossip/internal/lead -count=1 -run TestNeverTwoHolders -world-hours $(or $(HOURS),1000) -v -timeout 6h
+	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run TestNeverTwoHolders -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
 .PHONY: takeovers
 takeovers: build ## how a floating address moves when its holder is in trouble (root; FLAGS="-with keepalived", -lease 3s, -rounds 5)

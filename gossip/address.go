@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/budget"
-	"heartbeat/gossip/internal/engine"
-	"heartbeat/gossip/internal/random"
+	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/budget"
+	"heartbeat/gossip/internal/base/budget"
 )
 
 // otherProgram is a program that gossips by memberlist itself, and what it hears that is not its own.

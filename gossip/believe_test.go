@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/inbox"
+	"heartbeat/gossip/internal/swim/inbox"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"

@@ -7,8 +7,8 @@ import (
 	"iter"
 	"slices"
 
-	"heartbeat/gossip/internal/board"
 	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/boards/board"
 )
 
 // SlotKind says what a slot is about. Kinds from SlotCustom on are for programs that embed a node; those between SlotAnnouncement and it belong to later releases.

@@ -3,7 +3,7 @@ package gossip
 import (
 	"time"
 
-	"heartbeat/gossip/internal/clock"
+	"heartbeat/gossip/internal/base/clock"
 )
 
 // Clock is the time since the machine was started: the clock by which the holders of leads count. It goes on while the machine sleeps, nobody can set it, and all

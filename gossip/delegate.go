@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/engine"
-	"heartbeat/gossip/internal/heal"
+	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

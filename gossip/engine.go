@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/engine"
+	"heartbeat/gossip/internal/swim/engine"
 )
 
 // engineConfig translates the Config into memberlist's.

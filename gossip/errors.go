@@ -3,7 +3,7 @@ package gossip
 import (
 	"errors"
 
-	"heartbeat/gossip/internal/keys"
+	"heartbeat/gossip/internal/swim/keys"
 )
 
 var (

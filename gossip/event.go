@@ -6,7 +6,7 @@ import (
 	"maps"
 	"time"
 
-	"heartbeat/gossip/internal/eventlog"
+	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/membership"
 )
 

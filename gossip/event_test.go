@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"heartbeat/gossip/internal/eventlog"
+	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/membership"
 )
 

@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"heartbeat/gossip/internal/inbox"
+	"heartbeat/gossip/internal/swim/inbox"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/gossip/internal/engine"
+	"heartbeat/gossip/internal/swim/engine"
 )
 
 // maxDials bounds the seeds that are tried at the same time.

@@ -3,8 +3,8 @@ package gossip
 import (
 	"io/fs"
 
-	"heartbeat/gossip/internal/atomicfile"
-	"heartbeat/gossip/internal/keys"
+	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/internal/swim/keys"
 )
 
 // Keyring holds the AES keys of a node. The primary key encrypts; all of them

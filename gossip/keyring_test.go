@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"heartbeat/gossip/internal/keys"
+	"heartbeat/gossip/internal/swim/keys"
 	"heartbeat/gossip/usertext/usertexttest"
 	"heartbeat/membership"
 )

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/clock"
+	"heartbeat/gossip/internal/base/clock"
 	"heartbeat/gossip/internal/leading"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"

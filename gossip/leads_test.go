@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 	"heartbeat/simulator/virtual/bubble"
 )
 

@@ -3,7 +3,7 @@ package gossip
 import (
 	"context"
 
-	"heartbeat/gossip/internal/packet"
+	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

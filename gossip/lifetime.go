@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/wait"
+	"heartbeat/gossip/internal/base/wait"
 )
 
 // lifetime bounds what a node does: nothing of it begins once Close has, and Close awaits what is under way.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/session"
+	"heartbeat/gossip/internal/sessions/session"
 	"heartbeat/membership"
 	"heartbeat/simulator/virtual/bubble"
 )

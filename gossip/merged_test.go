@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/heal"
+	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/membership"
 )
 

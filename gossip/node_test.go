@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
 
-	"heartbeat/gossip/internal/engine"
+	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/membership"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/random"
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

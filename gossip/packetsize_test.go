@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/gossip/internal/packet"
+	"heartbeat/gossip/internal/base/packet"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"

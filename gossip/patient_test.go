@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/looks"
+	"heartbeat/gossip/internal/swim/looks"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

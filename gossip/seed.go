@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"heartbeat/gossip/internal/seeds"
+	"heartbeat/gossip/internal/swim/seeds"
 )
 
 // Resolver looks names of seeds up. *net.Resolver is one.

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"heartbeat/gossip/internal/service"
+	"heartbeat/gossip/internal/services/service"
 )
 
 // ServiceState is how an instance of a service is doing.

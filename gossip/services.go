@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/service"
 	"heartbeat/gossip/internal/services"
+	"heartbeat/gossip/internal/services/service"
 )
 
 // Instance is one instance of a service, as the asked node sees it.

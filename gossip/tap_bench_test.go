@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/engine"
-	"heartbeat/gossip/internal/inbox"
-	"heartbeat/gossip/internal/reach"
+	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/inbox"
+	"heartbeat/gossip/internal/swim/reach"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

@@ -11,7 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"heartbeat/gossip/internal/packet"
+	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/wire"
 )

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/gossip/internal/clock"
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/base/clock"
 	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 func (s *Server) leadRoutes() []Route {

@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/net/netutil"
 
-	"heartbeat/gossip/internal/acceptlog"
+	"heartbeat/gossip/internal/base/acceptlog"
 )
 
 // Route is one line of an API.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"heartbeat/gossip/internal/session"
 	"heartbeat/gossip/internal/sessions"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 func (s *Server) sessionRoutes() []Route {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/acceptlog"
+	"heartbeat/gossip/internal/base/acceptlog"
 )
 
 const (

@@ -33,7 +33,7 @@ type Boards struct {
 // Board is what is told of a member's board.
 type Board struct {
 	Owner string      // 1 to MaxName bytes
-	Run   uint64      // of the owner's process; see package gossip/internal/board
+	Run   uint64      // of the owner's process; see package gossip/internal/boards/board
 	Slots []BoardSlot // by number, each once
 }
 

@@ -11,8 +11,8 @@ const MaxLetter = 128<<10 + 512
 
 // What letters are about. Their numbers are part of the protocol.
 const (
-	AboutLeads    = 1 // see package gossip/internal/lead
-	AboutSessions = 2 // see package gossip/internal/session
+	AboutLeads    = 1 // see package gossip/internal/leading/lead
+	AboutSessions = 2 // see package gossip/internal/sessions/session
 )
 
 // Letter carries what one member has to tell another alone. Nodes of versions that do not know it, or what it is about, ignore it.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
-	"heartbeat/gossip/internal/wait"
 	"heartbeat/membership"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/board"
-	"heartbeat/gossip/internal/broadcast"
-	"heartbeat/gossip/internal/wait"
+	"heartbeat/gossip/internal/base/broadcast"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

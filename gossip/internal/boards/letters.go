@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/budget"
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

@@ -4,8 +4,8 @@ import (
 	"math"
 	"strconv"
 
-	"heartbeat/gossip/internal/board"
-	"heartbeat/gossip/internal/broadcast"
+	"heartbeat/gossip/internal/base/broadcast"
+	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/board"
+	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

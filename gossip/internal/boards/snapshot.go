@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"heartbeat/gossip/internal/board"
+	"heartbeat/gossip/internal/boards/board"
 )
 
 // Snapshot has the boards of all members as the node knew them at one moment. It is never changed, and neither is what it returns.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // Whoever is cut off from all voters knows of them by their boards, and founds no second group beside theirs.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // question is what a caller wants to know of the voters.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // bench is where the node's voter sits, if it has one. All of it is guarded by the keeper's lock.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // cluster is a few nodes whose letters and boards reach all others at once, in virtual time.

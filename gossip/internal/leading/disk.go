@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // Disk is where a voter keeps what it has promised. It is a File, but in simulations, whose machines have no disks.

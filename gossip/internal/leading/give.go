@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // giving is a lead that is being given back: it is repeated until a voter answers, for one lost packet would cost a lease.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/clock"
-	"heartbeat/gossip/internal/lead"
-	"heartbeat/gossip/internal/mail"
-	"heartbeat/gossip/internal/wait"
+	"heartbeat/gossip/internal/base/clock"
+	"heartbeat/gossip/internal/base/mail"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // Node is what a Keeper needs of the node that it belongs to.

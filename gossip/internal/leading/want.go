@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/gossip/internal/lead"
+	"heartbeat/gossip/internal/leading/lead"
 )
 
 // State is what has become of a lead that somebody wants.

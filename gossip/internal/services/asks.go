@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"heartbeat/gossip/internal/service"
+	"heartbeat/gossip/internal/services/service"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/boards"
-	"heartbeat/gossip/internal/service"
+	"heartbeat/gossip/internal/services/service"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )

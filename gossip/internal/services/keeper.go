@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/gossip/internal/board"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
-	"heartbeat/gossip/internal/service"
-	"heartbeat/gossip/internal/wait"
+	"heartbeat/gossip/internal/boards/board"
+	"heartbeat/gossip/internal/services/service"
 	"heartbeat/membership"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"heartbeat/gossip/internal/service"
+	"heartbeat/gossip/internal/services/service"
 )
 
 // Anybody in the cluster can tell of new services.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/session"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 // cluster is a few nodes in virtual time that see at once who is up.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/mail"
-	"heartbeat/gossip/internal/pack"
-	"heartbeat/gossip/internal/session"
-	"heartbeat/gossip/internal/wait"
+	"heartbeat/gossip/internal/base/mail"
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 // Node is what a Keeper needs of the node that it belongs to.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/session"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 // still is a member of three whose keeper does nothing by itself.

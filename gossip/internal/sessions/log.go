@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/gossip/internal/session"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 // Event is what has become of a session, with its place in the order of this node.

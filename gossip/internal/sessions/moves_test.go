@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"heartbeat/gossip/internal/session"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 const many = 200

@@ -117,18 +117,18 @@ func TestImports(t *testing.T) {
 			deep:   true,
 		},
 		{
-			who:    module + "/gossip/internal/service",
+			who:    module + "/gossip/internal/services/service",
 			reason: "who serves follows from what is known, so that the table of the rules can be tested without a network or a clock",
 			forbid: func(p string) bool {
-				return under(p, module) && !under(p, module+"/membership", module+"/gossip/internal/service", usertext+"/words") || under(p, "net", "os", "log") && p != "net/netip"
+				return under(p, module) && !under(p, module+"/membership", module+"/gossip/internal/services/service", usertext+"/words") || under(p, "net", "os", "log") && p != "net/netip"
 			},
 			deep: true,
 		},
 		{
-			who:    module + "/gossip/internal/board",
+			who:    module + "/gossip/internal/boards/board",
 			reason: "which board is newer is decided without a clock, a network or a lock, so that a model can try every order",
 			forbid: func(p string) bool {
-				return !std(p) && p != module+"/gossip/internal/board" || under(p, "net", "os", "log", "sync")
+				return !std(p) && p != module+"/gossip/internal/boards/board" || under(p, "net", "os", "log", "sync")
 			},
 		},
 		{
@@ -210,7 +210,7 @@ func TestImports(t *testing.T) {
 // enginesOwners are the packages that know the engine.
 var enginesOwners = []string{
 	module + "/gossip", module + "/gossip/transport", module + "/gossip/transport/transporttest",
-	module + "/gossip/internal/engine", module + "/gossip/internal/keys", module + "/gossip/internal/broadcast", module + "/gossip/internal/tap", module + "/simulator/fabric",
+	module + "/gossip/internal/swim/engine", module + "/gossip/internal/swim/keys", module + "/gossip/internal/base/broadcast", module + "/gossip/internal/swim/tap", module + "/simulator/fabric",
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {

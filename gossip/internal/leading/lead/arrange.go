@@ -1,0 +1,379 @@
+package lead
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"heartbeat/gossip/internal/base/pack"
+)
+
+// Found makes this voter one of a new group. All of its members do so alike; who misses it is taken in by the others. A voter that belongs to a group stays there.
+func (v *Voter) Found(now time.Duration, f Founding) error {
+	if v.group != 0 || !slices.ContainsFunc(f.Members, func(m Member) bool { return m.ID == v.id }) {
+		return nil
+	}
+	ids := make([]uint64, len(f.Members))
+	for i, m := range f.Members {
+		ids[i] = m.ID
+	}
+	first := &pb.Snapshot{
+		Data:     pack.Encode(&Table{Lease: f.Lease, Members: f.Members, Changed: 1, Earlier: f.Earlier}),
+		Metadata: &pb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &pb.ConfState{Voters: ids}},
+	}
+	if err := errors.Join(v.log.ApplySnapshot(first), v.log.SetHardState(&pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}), v.restore(now, first)); err != nil {
+		return err
+	}
+	v.group, v.unsaved = f.Group, true
+	return v.start()
+}
+
+// Change brings the voters one step nearer to those wanted, if this one leads them and no other change is under way: one comes, one goes. It is to be called until Standing
+// says that all is as wanted.
+func (v *Voter) Change(want []Member) {
+	if !v.leads() || len(v.conf.GetVotersOutgoing()) > 0 {
+		return
+	}
+	var old uint64
+	for _, id := range v.conf.GetVoters() {
+		if !hasID(want, id) && (old == 0 || old == v.id) { // who leads goes last
+			old = id
+		}
+	}
+	i := slices.IndexFunc(want, func(m Member) bool { return !slices.Contains(v.conf.GetVoters(), m.ID) })
+	for n, m := range want {
+		for _, id := range v.conf.GetVoters() {
+			if id != m.ID && v.table.name(id) == m.Name { // its disk was lost: that one cannot answer any more, so it goes first
+				old, i = id, n
+			}
+		}
+	}
+	if old == 0 && i < 0 {
+		return
+	}
+	var c pb.ConfChangeV2
+	if old != 0 {
+		c.Changes = append(c.Changes, &pb.ConfChangeSingle{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(old)})
+	}
+	if i >= 0 {
+		c.Changes = append(c.Changes, &pb.ConfChangeSingle{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(want[i].ID)})
+		c.Context = pack.Encode([]Member{want[i]})
+	}
+	if err := v.node.ProposeConfChange(&c); errors.Is(err, raft.ErrProposalDropped) {
+		return // it is asked for again
+	}
+}
+
+// Wish is which members are to be the voters.
+type Wish struct {
+	Names []string
+	New   bool          // found a group
+	Lease time.Duration // of a new group
+	Gone  []string      // voters of an earlier group that will never come back
+}
+
+// Check says what is wrong with a wish, whatever the cluster is like.
+func (w *Wish) Check() error {
+	if n := len(w.Names); n != 1 && n != 3 && n != 5 {
+		return fmt.Errorf("%d voters: take 1, 3 or 5, for with an even number one more failure is not survived", n)
+	}
+	if w.New && (w.Lease < MinLease || w.Lease > MaxLease) {
+		return fmt.Errorf("a lease of %v is out of range: %v to %v", w.Lease, MinLease, MaxLease)
+	}
+	for i, name := range w.Names {
+		if slices.Contains(w.Names[:i], name) {
+			return fmt.Errorf("%.80q is named twice", name)
+		}
+	}
+	return nil
+}
+
+// Arrangement carries out a Wish: it asks members what they are, and has them found a group or change it. Whoever drives it sends what Tick returns and hands it what is
+// answered, until Done.
+type Arrangement struct {
+	wish     Wish
+	members  []string // those that are up
+	known    *Voters  // as boards tell: nobody that answers may know of them any more
+	began    time.Duration
+	next     time.Duration
+	question uint64 // the first; each round has the next one
+	round    uint64
+	rounds   map[string]uint64 // in which a member was asked for what it has told
+	told     map[string]Standing
+	founding *Founding
+	done     bool
+	err      error
+}
+
+const (
+	arrangeEvery    = 300 * time.Millisecond
+	arrangeListen   = 2 * time.Second // for who has not been asked to be a voter, but may know of a group
+	arrangePatience = 15 * time.Second
+)
+
+// Arrange begins to carry out a wish that Check has passed. members are those that are up, known the newest voters that boards tell of, if any; question is a random number.
+func Arrange(now time.Duration, wish Wish, members []string, known *Voters, question uint64) *Arrangement {
+	a := &Arrangement{wish: wish, members: members, known: known, began: now, next: now, question: question | 1, rounds: map[string]uint64{}, told: map[string]Standing{}}
+	for _, name := range wish.Names {
+		if !slices.Contains(members, name) && !wish.New {
+			continue // it may be a voter that is down
+		}
+		if !slices.Contains(members, name) {
+			a.fail("%.80q is no member that is up; heartbeat members lists them", name)
+		}
+	}
+	return a
+}
+
+func (a *Arrangement) fail(format string, args ...any) {
+	if !a.done {
+		a.done, a.err = true, fmt.Errorf(format, args...)
+	}
+}
+
+// Done says whether the arrangement has ended, and how.
+func (a *Arrangement) Done() (bool, error) { return a.done, a.err }
+
+// Hear takes what a member has answered, unless it has answered a later question already.
+func (a *Arrangement) Hear(from string, l *Letter) {
+	if round := l.Reply - a.question; round <= a.round && round >= a.rounds[from] && l.Standing != nil {
+		a.rounds[from], a.told[from] = round, *l.Standing
+	}
+}
+
+// Tick returns what is to be asked now.
+func (a *Arrangement) Tick(now time.Duration, wall time.Time) (out []Out) {
+	if a.done || now < a.next {
+		return nil
+	}
+	a.next = now + arrangeEvery
+	a.round++
+	if a.wish.New {
+		out = a.found(now, wall)
+	} else {
+		out = a.change(now)
+	}
+	if now-a.began > arrangePatience {
+		a.fail("the voters are not ready after %v: %s", arrangePatience, a.awaited())
+	}
+	if a.done {
+		return nil
+	}
+	return out
+}
+
+// ask asks members for their standing. Those that are to be voters get ready for it.
+func (a *Arrangement) ask(members []string) (out []Out) {
+	for _, name := range members {
+		out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: slices.Contains(a.wish.Names, name)}})
+	}
+	return out
+}
+
+func (a *Arrangement) awaited() string {
+	var missing []string
+	for _, name := range a.wish.Names {
+		switch s, answered := a.told[name]; {
+		case !answered:
+			missing = append(missing, fmt.Sprintf("%.80s does not answer (is it up, and of a version that knows leads?)", name))
+		case s.Trouble != "":
+			missing = append(missing, fmt.Sprintf("%.80s cannot be a voter: %.200s", name, s.Trouble))
+		case !s.Led:
+			missing = append(missing, fmt.Sprintf("%.80s knows no majority", name))
+		}
+	}
+	if len(missing) == 0 {
+		return "the change is under way; heartbeat leads shows how far it is"
+	}
+	return strings.Join(missing, "; ")
+}
+
+// ready says whether all named members have answered and can be voters.
+func (a *Arrangement) ready() bool {
+	for _, name := range a.wish.Names {
+		if s, ok := a.told[name]; !ok || s.ID == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
+	if a.founding != nil {
+		return a.follow()
+	}
+	out = a.ask(a.members)
+	if !a.ready() || len(a.told) < len(a.members) && now-a.began < arrangeListen {
+		return out
+	}
+	group, earlier := groupNumber(wall, len(a.members)), time.Duration(0)
+	for _, s := range a.groups() {
+		group, earlier = max(group, s.Group+1), max(earlier, s.Lease, s.Earlier)
+		if a.refuse(s) {
+			return nil
+		}
+	}
+	var founders []Member
+	for _, name := range a.wish.Names {
+		s := a.told[name]
+		if s.Group != 0 { // what is left of a group whose majority is gone for good
+			delete(a.told, name)
+			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group}})
+			continue
+		}
+		founders = append(founders, Member{Name: name, ID: s.ID})
+	}
+	if len(founders) < len(a.wish.Names) {
+		return out
+	}
+	a.founding = &Founding{Group: group, Lease: a.wish.Lease, Members: founders, Earlier: earlier}
+	return a.follow()
+}
+
+// groupNumber orders groups whose founders knew nothing of each other, as when a machine with voters of its own joins a cluster: the one that was founded among more members
+// goes on, then the older one. A group that is founded in place of others gets a greater number than theirs.
+func groupNumber(founded time.Time, members int) uint64 {
+	const times = 1 << 43 // milliseconds since 1970, for 278 years
+	return uint64(members)*times + times - 1 - uint64(min(max(founded.UnixMilli(), 1), times-1))
+}
+
+// groups are those of which anybody has told.
+func (a *Arrangement) groups() (all []Standing) {
+	if a.known != nil {
+		all = append(all, Standing{Group: a.known.Group, Members: a.known.Members, Changed: a.known.Changed, Lease: a.known.Lease})
+	}
+	for _, name := range sortedKeys(a.told) {
+		if s := a.told[name]; s.Group != 0 && len(s.Members) > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// refuse ends the arrangement if that group may still decide something: two groups give one lead to two.
+func (a *Arrangement) refuse(s Standing) bool {
+	names, answer := make([]string, 0, len(s.Members)), 0
+	var silent []string
+	for _, m := range s.Members {
+		names = append(names, m.Name)
+		switch told, ok := a.told[m.Name]; {
+		case ok && told.ID == m.ID && (told.Group == s.Group || told.Group == 0): // 0: it belongs to the first that speaks to it
+			answer++
+		case ok: // its disk was lost, or it is another group's
+		case !slices.Contains(a.wish.Gone, m.Name):
+			silent = append(silent, m.Name)
+		}
+	}
+	list := strings.Join(names, " ")
+	switch {
+	case s.Led || answer > len(s.Members)/2:
+		a.fail("there are voters already: %s. To change them, leave --new out", list)
+	case len(silent) > 0:
+		a.fail("the voters were %s, and %s may still run where nobody here reaches them: a second group beside theirs could give one lead to two. "+
+			"If they are gone for good, say so: %s", list, strings.Join(silent, " and "), gone(silent))
+	}
+	return a.done
+}
+
+// follow tells the founders of their group until one of them leads the others.
+func (a *Arrangement) follow() (out []Out) {
+	for _, m := range a.founding.Members {
+		s := a.told[m.Name]
+		if s.Group == a.founding.Group && s.Leads {
+			a.done = true
+			return nil
+		}
+		l := Letter{Ask: a.question + a.round}
+		if s.Group == 0 {
+			l.Found = a.founding
+		}
+		out = append(out, Out{m.Name, l})
+	}
+	return out
+}
+
+func (a *Arrangement) change(now time.Duration) (out []Out) {
+	out = a.ask(a.members)
+	leader, group := "", Standing{}
+	for _, name := range sortedKeys(a.told) {
+		if s := a.told[name]; s.Leads && s.Group >= group.Group {
+			leader, group = name, s
+		}
+	}
+	if leader == "" {
+		if now-a.began > arrangePatience/3 && len(a.told) > 0 {
+			a.withoutMajority()
+		}
+		return out
+	}
+	if slices.ContainsFunc(group.Members, func(m Member) bool {
+		s, answered := a.told[m.Name]
+		return answered && s.ID == m.ID && len(s.Members) == 0
+	}) {
+		return out // a newcomer has not got the table yet: until then it is one more that may not fail
+	}
+	var want []Member
+	for _, name := range a.wish.Names {
+		s, answered := a.told[name]
+		present := slices.IndexFunc(group.Members, func(m Member) bool { return m.Name == name })
+		switch {
+		case answered && s.Trouble != "":
+			a.fail("%.80s cannot be a voter: %.200s", name, s.Trouble)
+		case answered && s.ID == 0:
+			return out
+		case answered && s.Group != 0 && s.Group != group.Group:
+			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group}})
+			return out
+		case answered:
+			want = append(want, Member{Name: name, ID: s.ID})
+		case present >= 0 && now-a.began > arrangeListen: // it is down, and stays a voter
+			want = append(want, group.Members[present])
+		default:
+			return out
+		}
+	}
+	if !group.Joint && len(group.Members) == len(want) && !slices.ContainsFunc(want, func(m Member) bool { return !hasID(group.Members, m.ID) }) {
+		a.done = true
+		return nil
+	}
+	return append(out, Out{leader, Letter{Ask: a.question + a.round, Want: want}})
+}
+
+func hasID(members []Member, id uint64) bool {
+	return slices.ContainsFunc(members, func(m Member) bool { return m.ID == id })
+}
+
+// gone is how the command line says that voters will not come back.
+func gone(names []string) string { return "--gone " + strings.Join(names, " --gone ") }
+
+// withoutMajority ends a change that nobody can decide on.
+func (a *Arrangement) withoutMajority() {
+	var present Standing
+	for _, s := range a.groups() {
+		if s.Group > present.Group || s.Group == present.Group && s.Changed > present.Changed {
+			present = s
+		}
+	}
+	if present.Group == 0 {
+		a.fail("there are no voters yet: add --new")
+		return
+	}
+	var silent []string
+	for _, m := range present.Members {
+		if told, ok := a.told[m.Name]; !ok || told.ID != m.ID {
+			silent = append(silent, m.Name)
+		}
+	}
+	if len(silent) > 0 {
+		a.fail("without %s no majority of the present voters answers. Bring one back; if they are gone for good, begin anew with: heartbeat lead voters %s --new %s",
+			strings.Join(silent, " and "), strings.Join(a.wish.Names, " "), gone(silent))
+	}
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,0 +1,130 @@
+package lead
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+)
+
+// MaxLetter bounds a Letter, in bytes.
+const MaxLetter = 128 << 10
+
+// Letter is what nodes tell each other about leads. Most of it is empty in each. What a later version adds comes behind.
+type Letter struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool     `codec:",toarray"`
+	Group   uint64   // of the voters that it is about; 0: of none
+	Raft    []byte   // one of raft's own messages, from one voter to another
+	Claims  []Claim  // to each voter: the one that leads them decides
+	Answers []Answer // to a claimant, or one that has asked for the list
+
+	Ask      uint64    // asks for a Standing, and gives the question a number
+	List     bool      // asks for all leads as well
+	Summon   bool      // asks the node to become ready to be a voter
+	Forget   uint64    // asks it to leave that group, which is gone for good
+	Found    *Founding // asks it to found a group with others
+	Want     []Member  // asks it to change the voters to these, if it leads them
+	Reply    uint64    // the number of the question that Standing answers
+	Standing *Standing
+	Yield    *Yield
+}
+
+// Answer is what a voter knows of a lead.
+type Answer struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool `codec:",toarray"`
+	Lead    string
+	Row     Row
+	Left    time.Duration // until it can be taken
+	Lease   time.Duration
+	Waiting []string // who wants it, MaxListed at most; only in a list
+	Renewed bool     // the voter itself has seen a renewal; else the row may be of long ago
+}
+
+// Founding is a new group of voters.
+type Founding struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool   `codec:",toarray"`
+	Group   uint64 // later ones are greater
+	Lease   time.Duration
+	Members []Member
+	Earlier time.Duration // see Table
+}
+
+// Standing is what a node says of itself as a voter.
+type Standing struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool   `codec:",toarray"`
+	ID      uint64 // of its store; 0: it has none
+	Group   uint64 // 0: it belongs to none
+	Members []Member
+	Changed uint64 // grows with each change of Members
+	Joint   bool   // a change is under way
+	Led     bool   // it knows who leads the voters
+	Leads   bool   // it does so itself
+	Lease   time.Duration
+	Trouble string // why it cannot be a voter, for people
+	Earlier time.Duration
+}
+
+// Yield asks a holder to give a lead to somebody else.
+type Yield struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool `codec:",toarray"`
+	Lead    string
+	To      string // empty: to anybody
+}
+
+// Encode returns the letter as it travels.
+func (l *Letter) Encode() []byte { return pack.Encode(l) }
+
+// DecodeLetter reads what Encode has returned. Whatever b is, the memory taken is proportional to its length.
+func DecodeLetter(b []byte) (*Letter, error) {
+	if len(b) > MaxLetter {
+		return nil, fmt.Errorf("a letter about leads has %d bytes, at most %d are allowed", len(b), MaxLetter)
+	}
+	var l Letter
+	if err := pack.Decode(b, &l); err != nil {
+		return nil, err
+	}
+	if len(l.Claims) > MaxClaims {
+		return nil, fmt.Errorf("%d claims in a letter, at most %d are allowed", len(l.Claims), MaxClaims)
+	}
+	for i := range l.Claims {
+		if err := l.Claims[i].validate(); err != nil {
+			return nil, err
+		}
+		l.Claims[i].Take, l.Claims[i].SeenTerm, l.Claims[i].Next = false, 0, 0 // the voter decides that
+	}
+	if f := l.Found; f != nil && (f.Group == 0 || f.Lease < MinLease || f.Lease > MaxLease || f.Earlier < 0 || f.Earlier > MaxLease || checkMembers(f.Members) != nil) {
+		return nil, errors.New("a founding without a group, with a wrong lease or wrong voters")
+	}
+	if len(l.Want) > 0 {
+		if err := checkMembers(l.Want); err != nil {
+			return nil, err
+		}
+	}
+	return &l, nil
+}
+
+// MaxVoters bounds a group of voters.
+const MaxVoters = 5
+
+func checkMembers(members []Member) error {
+	if len(members) == 0 || len(members) > MaxVoters {
+		return fmt.Errorf("%d voters, must be 1 to %d", len(members), MaxVoters)
+	}
+	for i, m := range members {
+		if m.Name == "" || m.ID == 0 {
+			return errors.New("a voter without a name or number")
+		}
+		for _, other := range members[:i] {
+			if other.Name == m.Name || other.ID == m.ID {
+				return fmt.Errorf("%.80q is a voter twice", m.Name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package session
+
+import (
+	"errors"
+	"fmt"
+
+	"heartbeat/gossip/internal/base/pack"
+)
+
+// Letter is what nodes tell each other about sessions. Most of it is empty in each.
+type Letter struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool   `codec:",toarray"`
+	Run     uint64 // when the sender's process began, in milliseconds since 1970: of two runs of a node the later counts
+
+	// From an owner to a keeper.
+	Copies []Copy
+	Whole  bool // the keeper is to forget all other pages of the owner
+	Check  bool // Count and Sum are to be compared with what the keeper has
+	Count  int
+	Sum    uint64
+
+	// From a keeper to an owner.
+	Taken  []Taken
+	Differ bool      // the keeper has not what Check spoke of: it wants all
+	Recall []Copy    // what an earlier process of the owner's had
+	Raise  []Dispute // somebody else has these sessions with higher epochs, though the owner has only just told of them
+	Moved  []Dispute // somebody else has them now
+
+	// To and from a keeper.
+	Find  uint64 // the number of the question
+	ID    string
+	Found *Found // the answer; nil when the keeper has no copy
+
+	Back   []Taken // from an owner to a keeper: pages of Recall that he has read
+	Handed *Handed // between keepers
+	Told   *Told   // from and to a node that was cut off
+}
+
+// Copy is a page of an owner's as it was at a version.
+type Copy struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct  bool `codec:",toarray"`
+	Page     int
+	Version  uint64
+	Sessions []Session
+}
+
+// Taken says that a keeper has a page at a version.
+type Taken struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool `codec:",toarray"`
+	Page    int
+	Version uint64
+}
+
+// Dispute is a session that two owners have, and the epoch that it has elsewhere.
+type Dispute struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool `codec:",toarray"`
+	ID      string
+	Epoch   uint64
+}
+
+// Found says who owns a session.
+type Found struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct bool `codec:",toarray"`
+	Owner   string
+	Session Session
+}
+
+// MaxLetter bounds a Letter, in bytes.
+const MaxLetter = 64 << 10
+
+// Encode returns the letter as it travels.
+func (l *Letter) Encode() []byte { return pack.Encode(l) }
+
+// DecodeLetter reads what Encode has returned.
+func DecodeLetter(b []byte) (*Letter, error) {
+	if len(b) > MaxLetter {
+		return nil, fmt.Errorf("a letter about sessions has %d bytes, at most %d are allowed", len(b), MaxLetter)
+	}
+	var l Letter
+	if err := pack.Decode(b, &l); err != nil {
+		return nil, err
+	}
+	if err := l.check(); err != nil {
+		return nil, err
+	}
+	return &l, nil
+}
+
+// check says what is wrong with a letter that somebody else has written. Whatever it passes, a node can bear.
+func (l *Letter) check() error {
+	handed := l.Handed
+	if handed == nil {
+		handed = &Handed{}
+	}
+	for _, copies := range [][]Copy{l.Copies, l.Recall, handed.Copies} {
+		for _, c := range copies {
+			if err := checkPage(c.Page); err != nil {
+				return err
+			}
+			for i := range c.Sessions {
+				if err := c.Sessions[i].Check(); err != nil {
+					return fmt.Errorf("a session: %w", err)
+				}
+				if PageOf(c.Sessions[i].ID) != c.Page {
+					return errors.New("a session on a page that is not its own")
+				}
+			}
+		}
+	}
+	for _, taken := range [][]Taken{l.Taken, l.Back, handed.Taken} {
+		for _, t := range taken {
+			if err := checkPage(t.Page); err != nil {
+				return err
+			}
+		}
+	}
+	for _, disputes := range [][]Dispute{l.Raise, l.Moved} {
+		for _, d := range disputes {
+			if d.Epoch > maxEpoch {
+				return fmt.Errorf("the epoch %d of a session, at most %d is allowed", d.Epoch, uint64(maxEpoch))
+			}
+		}
+	}
+	if l.Told != nil && len(l.Told.Groups) != Groups/8 {
+		return fmt.Errorf("groups of pages are told in %d bytes, not %d", Groups/8, len(l.Told.Groups))
+	}
+	if l.Found != nil {
+		if err := l.Found.Session.Check(); err != nil {
+			return fmt.Errorf("a session that was found: %w", err)
+		}
+	}
+	return nil
+}
+
+func checkPage(page int) error {
+	if page < 0 || page >= Pages {
+		return fmt.Errorf("page %d of sessions does not exist", page)
+	}
+	return nil
+}
+
+// Out is a letter to a member.
+type Out struct {
+	To     string
+	Letter Letter
+}

@@ -1,0 +1,172 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/packet"
+	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// fake is a node that sends nothing.
+type fake struct {
+	Node
+	offered []membership.Input
+}
+
+func (f *fake) Offer(in membership.Input) bool {
+	f.offered = append(f.offered, in)
+	return true
+}
+func (*fake) Go(func(context.Context)) bool               { return true }
+func (*fake) Send(netip.AddrPort, []byte) bool            { return true }
+func (*fake) SendAsEngine(membership.Target, []byte) bool { return true }
+
+func book() *engine.Book { return engine.NewBook(9, func(int) time.Duration { return time.Minute }) }
+
+func newOutbox(node Node) *Outbox {
+	b := book()
+	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, Book: b, Boards: boards.New(nil, boards.Config{Nodes: b.Size})})
+}
+
+// What a node is told is what another one knew.
+func TestFindingsTravel(t *testing.T) {
+	node := new(fake)
+	o := newOutbox(node)
+	for _, want := range []membership.Findings{
+		{Subject: "n9", Incarnation: 3, Age: 200 * time.Millisecond, Witnesses: []string{"n2", "n3"}, Refused: []bool{true, false}, Hearers: []string{"n4"}, Before: 1500 * time.Millisecond, Asker: "n5"},
+		{Subject: "n9", Incarnation: 3, Witnesses: []string{"n2"}, Refused: []bool{false}, Before: -ageUnit},
+		{Subject: "n9", Incarnation: 3, Witnesses: []string{}, Before: 0},
+	} {
+		msg, err := wire.Decode(encodeTestimony(membership.Testify{Findings: want}, 1400))
+		if err != nil {
+			t.Fatal(err)
+		}
+		node.offered = nil
+		o.HearTestimony(msg.(*wire.Testimony))
+		if diff := cmp.Diff([]membership.Input{membership.Testified{Findings: want}}, node.offered, cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("told (-), and arrived (+):\n%s", diff)
+		}
+	}
+}
+
+// With the longest names, too, what is queued can be sent, and has a quorum of witnesses and somebody who hears.
+func TestTestimonyQueueHasRoomForAQuorum(t *testing.T) {
+	const longest = 128 // bytes of a name
+	long := func(prefix string, count int) []string {
+		names := make([]string, count)
+		for i := range names {
+			names[i] = prefix + fmt.Sprintf("%0*d", longest-len(prefix), i)
+		}
+		return names
+	}
+	subject := long("s", 1)[0]
+	for _, tt := range []struct{ packet, witnesses, hearers, wantWitnesses, wantHearers int }{
+		{1400, 5, 2, 5, 1},
+		{1400, 5, 0, 5, 0},
+		{1400, 1, 4, 1, 4},
+		{1400, wire.MaxWitnesses, 4, 5, 1},
+		{1024, 5, 4, 3, 1},
+		{9000, 5, 4, 5, 4},
+		{9000, wire.MaxWitnesses, 4, 11, 3},
+		{65507, wire.MaxWitnesses, 4, 11, 3},
+	} {
+		o := New(new(fake), Config{PacketSize: tt.packet, RetransmitMult: 4, Book: book()})
+		witnesses := long("w", tt.witnesses)
+		refused := make([]bool, len(witnesses))
+		refused[len(refused)-1] = true
+		o.Testify(membership.Testify{Findings: membership.Findings{Subject: subject, Incarnation: math.MaxUint32, Witnesses: witnesses, Refused: refused,
+			Hearers: long("h", tt.hearers), Age: time.Hour, Before: time.Hour}})
+		sent := o.testimonies.Take(packet.Message, tt.packet-packet.MaxFrame+packet.Message)
+		if len(sent) != 1 {
+			t.Errorf("%+v: %d messages", tt, len(sent))
+			continue
+		}
+		msg, err := wire.Decode(sent[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := msg.(*wire.Testimony)
+		if len(m.Witnesses) != tt.wantWitnesses || len(m.Hearers) != tt.wantHearers {
+			t.Errorf("%+v: %d witnesses and %d hearers travel", tt, len(m.Witnesses), len(m.Hearers))
+		}
+		if m.Witnesses[len(m.Witnesses)-1] != witnesses[len(witnesses)-1] {
+			t.Errorf("%+v: the newest witness is left out", tt)
+		}
+		if want := uint16(1) << (tt.wantWitnesses - 1); m.Refused != want {
+			t.Errorf("%+v: refused %b, want %b", tt, m.Refused, want)
+		}
+	}
+}
+
+// What does not fit into half a packet is left out, the oldest first.
+func TestTestimonyQueueKeepsTheNewest(t *testing.T) {
+	o := newOutbox(new(fake))
+	names := make([]string, wire.MaxWitnesses)
+	for i := range names {
+		names[i] = fmt.Sprint(i, strings.Repeat("x", 100))
+	}
+	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n1", Incarnation: 1, Witnesses: names[:2]}})
+	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n1", Incarnation: 1, Witnesses: names, Age: 1000 * time.Hour}})
+	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n2", Incarnation: 1, Witnesses: names[:1]}})
+	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n3", Incarnation: 1, Witnesses: names[:1]}, Quietly: true})
+	if n := o.testimonies.Len(); n != 2 {
+		t.Fatalf("%d messages wait, want one for each subject", n)
+	}
+	for _, b := range o.testimonies.Take(0, 1400) {
+		msg, err := wire.Decode(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := msg.(*wire.Testimony)
+		if len(b) > 700 || m.Witnesses[len(m.Witnesses)-1] != names[len(names)-1] && m.Subject == "n1" {
+			t.Errorf("%d bytes about %s by %d witnesses", len(b), m.Subject, len(m.Witnesses))
+		}
+		if m.Subject == "n1" && (len(m.Witnesses) < 5 || m.Age != 65535) {
+			t.Errorf("about n1: age %d, witnesses %q", m.Age, m.Witnesses)
+		}
+	}
+}
+
+// What is asked does not use up what is to be known at once, and is not gossiped: the core asks again.
+func TestAskingHasABudgetOfItsOwn(t *testing.T) {
+	o, to := newOutbox(new(fake)), make([]membership.Target, budget.Burst)
+	findings := membership.Findings{Subject: "n3", Incarnation: 1, Witnesses: []string{"n2"}, Before: -1}
+	question := findings
+	question.Asker = "n1"
+	began := time.Now()
+	for range 2 {
+		o.Testify(membership.Testify{Findings: question, Quietly: true, To: to})
+	}
+	wantSpent(t, o.atOnce, o.questions, began)
+	for range 2 {
+		o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to})
+	}
+	wantSpent(t, o.atOnce, o.answers, began)
+	if got := o.testimonies.Len(); got != 0 {
+		t.Errorf("%d messages are to be gossiped though they are for few", got)
+	}
+}
+
+// wantSpent fails unless one budget is whole and not half of the other one is left.
+func wantSpent(t *testing.T, whole, spent budget.Budget, now time.Time) {
+	t.Helper()
+	if !whole.Take(budget.Burst, now) {
+		t.Error("what is to be known at once has been used up")
+	}
+	if spent.Take(budget.Burst/2+1, now) {
+		t.Error("more than half of the budget for this is left")
+	}
+}

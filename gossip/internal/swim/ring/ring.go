@@ -1,0 +1,91 @@
+// Package ring has each member probed at known times. The engine probes all members in random order: on average somebody probes each of them once in an
+// interval, but it may take many until somebody does. So the nodes stand in a ring, by a hash of their names, and every second turn to probe
+// belongs to the successor there, and the engine has the others.
+package ring
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/membership"
+)
+
+// Node is what is done by way of the node.
+type Node interface {
+	// View says who is alive.
+	View() *membership.View
+	// Probe pings the member and says whether it answered within probe.timeout, or nobody would. If not, the node goes on to look for a sign of life by
+	// itself, and accuses the member when there is none.
+	Probe(m membership.Member) (answered bool)
+	// Left says whether the node has left its cluster.
+	Left() bool
+}
+
+// mostInTurn is how many members are probed in one turn, should they be silent: neighbours in the ring may have failed together. With half of all members gone,
+// one run of them in 16 is longer, and those behind it are reached in the next turn.
+const mostInTurn = 4
+
+// Ring shares a node's turns to probe between the ring and the engine. Its methods are safe for concurrent use, but for Run, which is called once; on a nil one,
+// that of a node without a ring, Yield does nothing.
+type Ring struct {
+	node     Node
+	name     string
+	interval time.Duration // between two turns
+	began    time.Time     // the ring's first turn
+
+	// The successor as of a version of the view, for Run alone: it changes rarely.
+	next    membership.Member
+	known   bool
+	version uint64
+}
+
+// New returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
+// of gossip; where rounds divide the interval, as in every profile, the turns fall on those moments, for waking up is most of what an idle node costs.
+func New(node Node, name string, interval, round time.Duration) *Ring {
+	return &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
+}
+
+// Run takes the ring's turns until ctx ends.
+func (r *Ring) Run(ctx context.Context) {
+	for wait.For(ctx, r.until(r.began)) {
+		if !r.node.Left() {
+			r.turn(ctx)
+		}
+	}
+}
+
+// Yield waits until it is the engine's turn again. The engine calls it after a probe that was answered, and probes nobody until it returns. After one that was not
+// the engine goes on in the next interval.
+func (r *Ring) Yield(ctx context.Context) {
+	if r != nil {
+		wait.For(ctx, r.until(r.began.Add(r.interval)))
+	}
+}
+
+// until is the time until the next of the moments that are two intervals apart, of which one is given.
+func (r *Ring) until(one time.Time) time.Duration {
+	period := 2 * r.interval
+	since := time.Since(one)
+	if since < 0 {
+		return -since % period
+	}
+	return period - since%period
+}
+
+// turn probes the successor, and those behind it until one answers.
+func (r *Ring) turn(ctx context.Context) {
+	view := r.node.View()
+	if !r.known || view.Version() != r.version {
+		r.next, r.known = Successor(r.name, view.All())
+		r.version = view.Version()
+	}
+	var silent []string
+	for next, ok := r.next, r.known; ok && len(silent) < mostInTurn; next, ok = Successor(r.name, r.node.View().All(), silent...) {
+		if r.node.Probe(next) || ctx.Err() != nil {
+			return
+		}
+		silent = append(silent, next.Name)
+	}
+}

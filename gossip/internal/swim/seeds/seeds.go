@@ -1,0 +1,137 @@
+// Package seeds reads seeds, by which nodes find their cluster, and looks them up.
+package seeds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"heartbeat/gossip/internal/base/random"
+)
+
+// Seed is one that was read, as gossip.Seed says.
+type Seed struct {
+	Host string
+	Port int
+	SRV  bool
+}
+
+// Resolver looks names up, as gossip.Resolver says.
+type Resolver interface {
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
+	LookupSRV(ctx context.Context, service, proto, name string) (cname string, addrs []*net.SRV, err error)
+}
+
+// srvPrefix marks the name of a service that does not begin as one should.
+const srvPrefix = "srv:"
+
+// Parse reads a seed, as gossip.ParseSeed says.
+func Parse(seed string, defaultPort int) (Seed, error) {
+	seed = strings.TrimSpace(seed)
+	name, marked := strings.CutPrefix(seed, srvPrefix)
+	if !marked && !strings.HasPrefix(seed, "_") {
+		host, port, err := splitHostPort(seed, defaultPort)
+		return Seed{Host: host, Port: port}, err
+	}
+	if name == "" || strings.ContainsAny(name, " /\t\r\n@[]:") {
+		return Seed{}, fmt.Errorf("%q is no name with SRV records, such as _heartbeat._udp.example.com: it has no port, for the records tell it", seed)
+	}
+	return Seed{Host: name, SRV: true}, nil
+}
+
+func splitHostPort(seed string, defaultPort int) (host string, port int, err error) {
+	host, port = seed, defaultPort
+	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
+		return ip.String(), port, nil
+	}
+	if strings.Contains(host, ":") {
+		var text string
+		if host, text, err = net.SplitHostPort(host); err != nil {
+			return "", 0, fmt.Errorf("%q is not host, host:port or [IPv6]:port", seed)
+		}
+		n, err := strconv.ParseUint(text, 10, 16)
+		if err != nil || n == 0 {
+			return "", 0, fmt.Errorf("%q has no port from 1 to 65535", seed)
+		}
+		port = int(n)
+	}
+	if host == "" || strings.ContainsAny(host, " /\t\r\n@[]") {
+		return "", 0, fmt.Errorf("%q is not host, host:port or [IPv6]:port", seed)
+	}
+	return host, port, nil
+}
+
+// Literal returns the address of a seed that is one; false for a name.
+func (s Seed) Literal() (netip.AddrPort, bool) {
+	ip, err := netip.ParseAddr(s.Host)
+	return netip.AddrPortFrom(ip.Unmap(), uint16(s.Port)), err == nil && !s.SRV
+}
+
+// Most bounds the addresses that one seed may stand for at a time.
+const Most = 64
+
+// Resolve looks a seed up. What it returns is of the family of the node's own address, or of any if that is the zero one. Of more addresses than Most each
+// call picks some at random, so that all get their turn.
+func Resolve(ctx context.Context, by Resolver, s Seed, own netip.Addr) ([]netip.AddrPort, error) {
+	if !s.SRV {
+		return resolveHost(ctx, by, own, s.Host, uint16(s.Port))
+	}
+	_, records, err := by.LookupSRV(ctx, "", "", s.Host)
+	if err != nil && len(records) == 0 { // malformed records are an error beside the others
+		return nil, fmt.Errorf("the service %q cannot be looked up: %w", s.Host, err)
+	}
+	var addrs []netip.AddrPort
+	var errs []error
+	for _, r := range random.Some(records, Most) {
+		if r.Port == 0 || r.Target == "." { // "not available here" (RFC 2782)
+			continue
+		}
+		found, err := resolveHost(ctx, by, own, r.Target, r.Port)
+		if err != nil {
+			errs = append(errs, err)
+		}
+		addrs = append(addrs, found...)
+	}
+	if len(addrs) == 0 {
+		return nil, fmt.Errorf("the service %q has no host that can be used: %w", s.Host, errors.Join(append(errs, errNoRecords)...))
+	}
+	return random.Some(addrs, Most), nil
+}
+
+var errNoRecords = errors.New("no SRV record gives an address")
+
+// resolveHost returns the addresses of a host.
+func resolveHost(ctx context.Context, by Resolver, own netip.Addr, host string, port uint16) ([]netip.AddrPort, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		if ip.Is6() && ip.IsLinkLocalUnicast() {
+			return nil, fmt.Errorf("%v is a link-local address, by which members cannot find each other: give another address of that machine", ip)
+		}
+		return []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), port)}, nil
+	}
+	ips, err := by.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return nil, fmt.Errorf("the name %q cannot be resolved: %w", host, err)
+	}
+	if own.IsValid() {
+		if ips = sameFamily(ips, own); len(ips) == 0 {
+			return nil, fmt.Errorf("the name %q has no address of the family of this node's own (%v)", host, own)
+		}
+	}
+	ips = random.Some(ips, Most)
+	addrs := make([]netip.AddrPort, len(ips))
+	for i := range addrs {
+		addrs[i] = netip.AddrPortFrom(ips[i].Unmap(), port)
+	}
+	return addrs, nil
+}
+
+// sameFamily returns those of ips that a node bound to own's family can send
+// to. A name such as localhost mostly has addresses of both.
+func sameFamily(ips []netip.Addr, own netip.Addr) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(ips), func(ip netip.Addr) bool { return ip.Unmap().Is4() != own.Is4() })
+}

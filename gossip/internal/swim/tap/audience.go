@@ -1,0 +1,89 @@
+package tap
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/wire"
+)
+
+// Audience is who listens at an address, who need not be whom this node means. Programs that gossip by memberlist as well, such as Serf, Consul and
+// Alertmanager, understand the engine's packets, and without a cluster name or a key nothing tells theirs from ours. One that starts
+// where a member has failed would take our members into its own cluster. So what the engine puts into a packet
+// depends on who is known to be there.
+type Audience uint8
+
+const (
+	Strangers    Audience = iota // get pings and their answers, and what concerns the addressed alone: a member that is held failed and runs has to refute it
+	PlainMembers                 // plain memberlists that are members get the engine's news, and not our own messages, of which they understand nothing
+	Agents                       // nodes of this package get everything
+)
+
+// AudienceOf says who is at an address.
+func (t *Tap) AudienceOf(addr netip.AddrPort) Audience {
+	switch there, vouched := t.cfg.Book.At(engine.PlainAddr(addr)); {
+	case there.Agents > 0, vouched:
+		return Agents
+	case there.Plain > 0:
+		return PlainMembers
+	}
+	return Strangers
+}
+
+// Vouch notes that a node of this package runs at the address, whose member may be gone here.
+func (t *Tap) Vouch(addr netip.AddrPort) { t.cfg.Book.Vouch(addr, time.Now().Add(t.cfg.VouchFor)) }
+
+// mayHear says whether a message is for the audience, when it is addressed to the member of that name.
+func (a Audience) mayHear(s wire.Seen, addressed string) bool {
+	switch s.Kind {
+	case wire.User:
+		return a == Agents
+	case wire.Alive:
+		return a != Strangers
+	case wire.Suspect, wire.Dead:
+		return a != Strangers || s.Node == addressed
+	}
+	return true
+}
+
+// outboundTo looks at a packet to somebody, and returns what of it may be sent there; nil for nothing.
+func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
+	there := Strangers
+	if addr, err := netip.ParseAddrPort(to.Addr); err == nil {
+		there = t.AudienceOf(addr)
+	}
+	watched := to.Name != "" && t.Pings.Watches() > 0
+	if there == Agents && !watched {
+		_ = t.peeker.Peek(b, t.seenOut)
+		return b
+	}
+	whole := true
+	err := t.peeker.Peek(b, func(s wire.Seen) {
+		t.seenOut(s)
+		whole = whole && there.mayHear(s, to.Name)
+		if watched && s.Kind == wire.Ping {
+			t.Pings.Addressed(s.SeqNo, to.Name)
+		}
+	})
+	if there == Agents || whole && err == nil {
+		return b
+	}
+	return t.fitFor(there, to, b)
+}
+
+// fitFor returns what may be sent of a packet of the engine's; nil for nothing. Our own messages in it, which are sent a few times only, go to
+// somebody else who understands them.
+func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
+	rest, ours, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool { return a.mayHear(s, to.Name) })
+	if err != nil { // as good as lost: nobody can say what is in it
+		t.cfg.Logger.Debug().Err(err).Str("to", to.Addr).Msg("a packet to somebody who may not get all of it was not sent")
+		return nil
+	}
+	if len(ours) > 0 {
+		t.node.Redirect(ours)
+	}
+	return rest
+}

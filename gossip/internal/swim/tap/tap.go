@@ -1,0 +1,230 @@
+// Package tap sits between a node's engine, memberlist, and its transport. It reads what the engine does not tell: who accuses whom, and at which incarnation. What
+// comes in it changes in nothing; of what goes out, everybody gets what is for him (audience.go). And it sends what the node itself has to say in the engine's words (send.go).
+package tap
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/rs/zerolog"
+
+	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/reach"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Node is what is done by way of the node. The tap calls it while packets pass, so none of it waits.
+type Node interface {
+	// Offer tells the node's core what the network would tell again. It says whether there was room.
+	Offer(membership.Input) bool
+	// Address is where the others reach this node.
+	Address() netip.AddrPort
+	// HearsOthers says whether this node may say what it hears: not while it reads late itself.
+	HearsOthers() bool
+	// Disputed takes that somebody holds a member alive that is gone here.
+	Disputed(name string)
+	// Remind tells the accuser of a member that it has left, if it has.
+	Remind(accuser, subject string, incarnation uint32)
+	// Refused takes that the machine of a member refuses packets.
+	Refused(netip.AddrPort)
+	// Redirect sends messages of ours to a member that understands them.
+	Redirect(messages [][]byte)
+	// Metered returns the connection, or one that counts its bytes.
+	Metered(conn net.Conn, addr string) net.Conn
+}
+
+// Config is what a Tap goes by.
+type Config struct {
+	Name, Cluster          string
+	Port                   uint16                // of an alive message that names none
+	Allowed                func(netip.Addr) bool // whether members may have that address
+	Keys                   func() [][]byte       // the primary one first; nil without encryption
+	AcceptPlain, SendPlain bool                  // while the cluster moves to encryption
+	Verdicts               bool                  // witnesses decide who has failed, so every sign of life counts
+	HidePort               bool                  // the engine's pings name no port to answer at
+	VouchFor               time.Duration         // how long it is believed that a node of ours runs where a member is gone
+	Book                   *engine.Book          // of the node's peers
+	Contact                *reach.Contact        // with them
+	Logger                 zerolog.Logger
+}
+
+// Tap is that of one node. Its methods are safe for concurrent use.
+//
+// Outbound packets show what the engine itself has accepted, for it gossips on
+// every suspicion, refutation and death that it believes; inbound ones show
+// the same one gossip round earlier, and who said it.
+type Tap struct {
+	Suspects engine.Listener
+	Pings    engine.Pings // that wait for an answer
+	Hush     engine.Hush  // over the node's memory of failed and left members
+
+	node   Node
+	cfg    Config
+	peeker *wire.Peeker
+	// Bound once: a function value made for each packet would be an allocation for each packet.
+	seenIn, seenOut func(wire.Seen)
+	seenUnheeded    func(wire.Seen)               // seenIn for a packet whose alive messages the engine does not take
+	inner           memberlist.Transport          // to the others
+	carrier         memberlist.NodeAwareTransport // what Wrap has returned
+	Inject          func(*memberlist.Packet)      // hands the engine a packet as if it had arrived; drops it rather than wait
+	relay           sync.WaitGroup                // the goroutine of a transport without hooks
+	stop            chan struct{}
+
+	reading sync.Mutex // held by Inbound: two goroutines may bring packets while the sockets change
+	// Of the packet that Inbound looks at.
+	from       net.Addr // guarded by reading
+	byStranger bool     // guarded by reading; it answers a question of this node's own, and nothing says that the sender is of this cluster
+}
+
+// New returns the tap of a node, which begins with Wrap.
+func New(node Node, cfg Config) *Tap {
+	var options []wire.PeekerOption
+	if cfg.AcceptPlain {
+		options = append(options, wire.AcceptPlain())
+	}
+	t := &Tap{node: node, cfg: cfg, peeker: wire.NewPeeker(cfg.Cluster, cfg.Keys, options...), stop: make(chan struct{})}
+	t.seenIn = func(s wire.Seen) { t.see(s, membership.SourceInbound) }
+	t.seenUnheeded = func(s wire.Seen) {
+		if s.Kind != wire.Alive {
+			t.seenIn(s)
+		}
+	}
+	t.seenOut = func(s wire.Seen) { t.see(s, membership.SourceOutbound) }
+	return t
+}
+
+// Stats counts what was read.
+func (t *Tap) Stats() wire.Stats { return t.peeker.Stats() }
+
+// Inbound looks at a packet that has arrived and returns it for the engine, or nil to drop it.
+func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
+	// A packet that the tap cannot read is the engine's to judge, but for
+	// those that it may not survive.
+	visit := t.seenIn
+	if !t.heeds(p.From) {
+		visit = t.seenUnheeded
+	}
+	t.reading.Lock()
+	defer t.reading.Unlock()
+	t.from, t.byStranger = p.From, false
+	err := t.peeker.Peek(p.Buf, visit)
+	if errors.Is(err, wire.ErrUnsafe) || t.byStranger { // the news beside the answer would make his cluster's members ours
+		return nil
+	}
+	if err == nil && t.cfg.Verdicts {
+		name, addr := t.Suspects.Heard(p.From, p.Timestamp)
+		if name != "" && !t.Taken(addr, name) && t.node.HearsOthers() {
+			t.node.Offer(membership.Heard{Subject: name})
+		}
+	}
+	return p
+}
+
+// Taken says whether another member, or this node, is where the suspect is or was: a packet from there is no sign of it.
+func (t *Tap) Taken(addr netip.AddrPort, suspect string) bool {
+	return addr == engine.PlainAddr(t.node.Address()) || t.cfg.Book.HasOther(suspect, addr)
+}
+
+// heeds says whether the engine takes alive messages from the sender of a packet, whomever they are about.
+func (t *Tap) heeds(from net.Addr) bool {
+	udp, ok := from.(*net.UDPAddr)
+	return !ok || t.cfg.Allowed(udp.AddrPort().Addr().Unmap())
+}
+
+// engineTakes says whether the engine takes such an alive message, as far as the message itself tells: it must pass
+// what aliveNode of memberlist and the node's delegate look at before anything changes. The peeker shows none with more meta
+// data than is possible, and versions of 0 when some are missing.
+func (t *Tap) engineTakes(s wire.Seen) bool {
+	return engine.Usable(s.Addr) && engine.SpeaksOurs(s.Versions) && engine.CheckName(s.Node) == nil && t.cfg.Allowed(s.Addr.Addr().Unmap())
+}
+
+func (t *Tap) see(s wire.Seen, source membership.Source) {
+	inbound, book := source == membership.SourceInbound, t.cfg.Book
+	switch s.Kind {
+	case wire.Suspect:
+		if engine.CheckName(s.From) != nil {
+			return
+		}
+		t.accusedBySender(s, source)
+		book.Suspect(s.Node, s.Incarnation)
+		t.node.Offer(membership.Accused{Subject: s.Node, Incarnation: s.Incarnation, Accuser: s.From, Source: source})
+		if inbound {
+			t.node.Remind(s.From, s.Node, s.Incarnation)
+		}
+	case wire.Alive:
+		t.seeAlive(s)
+	case wire.Dead:
+		t.accusedBySender(s, source)
+		leaves := s.From == s.Node
+		if known := book.Dead(s.Node, s.Incarnation, leaves); known && leaves {
+			// The engine tells the core itself when it still holds the member; when it gave the member up as failed before, only this record turns failed into left.
+			t.node.Offer(membership.Record{Name: s.Node, Incarnation: s.Incarnation, State: membership.Left, By: s.Node})
+		}
+		if !leaves && inbound {
+			t.node.Remind(s.From, s.Node, s.Incarnation)
+		}
+	case wire.Ack:
+		switch {
+		case !inbound:
+		case s.SeqNo >= wire.OwnPings:
+			t.Pings.Answered(s)
+			from, ok := t.from.(*net.UDPAddr)
+			t.byStranger = ok && !s.Told && t.AudienceOf(from.AddrPort()) == Strangers
+		case t.Pings.Acked(s.SeqNo):
+			t.cfg.Contact.Answered()
+		}
+	case wire.Nack:
+		if inbound {
+			t.Pings.Answered(s)
+		}
+	case wire.Ping:
+		if inbound {
+			t.cfg.Contact.Pinged()
+		} else {
+			t.Pings.Sent(s.SeqNo)
+			t.cfg.Contact.PingSent()
+		}
+	}
+}
+
+func (t *Tap) seeAlive(s wire.Seen) {
+	if s.Addr.Port() == 0 { // the engine reads it so
+		s.Addr = netip.AddrPortFrom(s.Addr.Addr(), t.cfg.Port)
+	}
+	if !t.engineTakes(s) {
+		return
+	}
+	book := t.cfg.Book
+	disputed := book.Disputed(s.Node, s.Incarnation)
+	if disputed {
+		t.node.Disputed(s.Node)
+	}
+	if !book.Alive(s.Node, s.Incarnation, s.Addr) {
+		return
+	}
+	if !disputed {
+		t.Suspects.Take(s.Node, engine.PlainAddr(s.Addr))
+	}
+	if !book.Accused(s.Node) { // it has refuted
+		book.Doubt(s.Node, false)
+	}
+	if book.Untold(s.Node, s.Incarnation) && !t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation}) {
+		book.Retell(s.Node)
+	}
+}
+
+// accusedBySender takes an accusation. Who accuses this node knows it, so a node of this package runs where the packet comes from. It may be held failed
+// here, and shall hear of the refutation all the same.
+func (t *Tap) accusedBySender(s wire.Seen, source membership.Source) {
+	if source != membership.SourceInbound || s.Node != t.cfg.Name {
+		return
+	}
+	if from, ok := t.from.(*net.UDPAddr); ok {
+		t.Vouch(from.AddrPort())
+	}
+}

@@ -1,0 +1,174 @@
+package tap
+
+import (
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/internal/swim/engine"
+)
+
+// hooked is a transport that shows and takes inbound packets without a
+// goroutine in between, as gossip/transport and the simulator's fabric do.
+type hooked interface {
+	// SetInbound sets what sees each inbound packet; it returns the packet
+	// for the engine, or nil to drop it. To be called before packets flow.
+	SetInbound(func(*memberlist.Packet) *memberlist.Packet)
+	// Inject queues a packet for the engine as if it had arrived.
+	Inject(*memberlist.Packet)
+}
+
+// listening is a transport that shows inbound streams, as gossip/transport does.
+type listening interface {
+	// SetAccepted sets what sees each inbound stream; it returns the one for the engine. To be called before streams come in.
+	SetAccepted(func(net.Conn) net.Conn)
+}
+
+// refusing is a transport that tells when a machine answers packets with the word that nobody listens there.
+type refusing interface {
+	// SetRefused sets what is told the address. To be called before packets flow.
+	SetRefused(func(netip.AddrPort))
+}
+
+// remembering is a transport that knows which machines have told so. Without it crashes are judged by silence alone.
+type remembering interface {
+	// Refused says whether the machine at the address has answered so to a packet from here, at that time or since.
+	Refused(addr netip.AddrPort, since time.Time) bool
+}
+
+// RefusedBy says whether the machine at the address has refused a packet from here since then.
+func (t *Tap) RefusedBy(addr netip.AddrPort, since time.Time) bool {
+	r, ok := t.inner.(remembering)
+	return ok && r.Refused(addr, since)
+}
+
+// Wrap returns the transport to give to the engine.
+func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
+	w := &tapped{Transport: inner, tap: t}
+	w.aware, _ = inner.(memberlist.NodeAwareTransport)
+	t.inner, t.carrier = inner, w
+	if l, ok := inner.(listening); ok {
+		l.SetAccepted(t.Hush.Accepted)
+	}
+	if r, ok := inner.(refusing); ok && t.cfg.Verdicts {
+		r.SetRefused(t.hearRefusal)
+	}
+	if h, ok := inner.(hooked); ok {
+		h.SetInbound(t.Inbound)
+		t.Inject = h.Inject
+		return w
+	}
+	relayed := make(chan *memberlist.Packet, engine.MaxPings)
+	w.relayed = relayed
+	t.Inject = func(p *memberlist.Packet) {
+		select {
+		case relayed <- p:
+		default:
+		}
+	}
+	t.relay.Go(func() {
+		for {
+			select {
+			case p := <-inner.PacketCh():
+				if p = t.Inbound(p); p == nil {
+					continue
+				}
+				select {
+				case relayed <- p:
+				case <-t.stop:
+					return
+				}
+			case <-t.stop:
+				return
+			}
+		}
+	})
+	return w
+}
+
+// Close ends the relay goroutine, if there is one.
+func (t *Tap) Close() {
+	close(t.stop)
+	t.relay.Wait()
+}
+
+// hearRefusal takes that a machine refuses packets. Others may run there than a member, and anybody can forge the answer, so only what a member's machine says counts.
+func (t *Tap) hearRefusal(at netip.AddrPort) {
+	if there, _ := t.cfg.Book.At(at); there.All > 0 {
+		t.node.Refused(at)
+	}
+}
+
+// tapped is the transport as the engine sees it.
+type tapped struct {
+	memberlist.Transport
+	aware   memberlist.NodeAwareTransport // the same transport, when it takes names; else nil
+	tap     *Tap
+	relayed chan *memberlist.Packet // nil when the transport has hooks
+}
+
+var _ memberlist.NodeAwareTransport = (*tapped)(nil)
+
+// FinalAdvertiseAddr leaves out the port where the node's address may change.
+func (w *tapped) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	addr, port, err := w.Transport.FinalAdvertiseAddr(ip, port)
+	if w.tap.cfg.HidePort {
+		port = 0
+	}
+	return addr, port, err
+}
+
+func (w *tapped) PacketCh() <-chan *memberlist.Packet {
+	if w.relayed != nil {
+		return w.relayed
+	}
+	return w.Transport.PacketCh()
+}
+
+func (w *tapped) WriteTo(b []byte, addr string) (time.Time, error) {
+	return w.WriteToAddress(b, memberlist.Address{Addr: addr})
+}
+
+func (w *tapped) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
+	if b = w.tap.outboundTo(addr, b); b == nil {
+		return time.Now(), nil
+	}
+	if w.aware != nil {
+		return w.aware.WriteToAddress(b, addr)
+	}
+	return w.Transport.WriteTo(b, addr.Addr)
+}
+
+func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	dial := func() (net.Conn, error) { return w.Transport.DialTimeout(addr.Addr, timeout) }
+	if w.aware != nil {
+		dial = func() (net.Conn, error) { return w.aware.DialAddressTimeout(addr, timeout) }
+	}
+	conn, err := dial()
+	if err != nil {
+		return nil, err
+	}
+	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap}, addr.Addr)
+	if to, err := netip.ParseAddrPort(addr.Addr); err == nil && w.tap.cfg.Book.AgentAt(to) {
+		return conn, nil
+	}
+	return w.tap.Hush.Dialled(conn), nil // a seed may be anybody, and a newcomer has no memory
+}
+
+// answering is a connection to a member that may be all that it answers by, when packets are dropped.
+type answering struct {
+	net.Conn
+	tap   *Tap
+	heard bool
+}
+
+func (c *answering) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 && !c.heard {
+		c.heard = true
+		c.tap.cfg.Contact.Answered()
+	}
+	return n, err
+}
