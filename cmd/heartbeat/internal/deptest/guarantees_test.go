@@ -1,0 +1,49 @@
+package deptest
+
+import (
+	"io/fs"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Renaming or deleting a test must not leave a documented guarantee without one.
+func TestGuaranteesNameExistingTests(t *testing.T) {
+	tree := os.DirFS(root(t))
+	declaration := regexp.MustCompile(`\nfunc ((?:Test|Fuzz)\w+)\(`)
+	exists := map[string]bool{}
+	err := fs.WalkDir(tree, ".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		source, err := fs.ReadFile(tree, path)
+		for _, m := range declaration.FindAllSubmatch(source, -1) {
+			exists[string(m[1])] = true
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := fs.ReadFile(tree, "docs/guarantees.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(string(page), -1)
+	if len(rows) < 3 {
+		t.Fatal("docs/guarantees.md has no table")
+	}
+	reference := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
+	for _, row := range rows[2:] {
+		names := reference.FindAllString(row, -1)
+		if len(names) == 0 {
+			t.Errorf("this row names no test: %s", row)
+		}
+		for _, name := range names {
+			if !exists[name] {
+				t.Errorf("docs/guarantees.md names %s, which does not exist", name)
+			}
+		}
+	}
+}
