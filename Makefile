@@ -58,35 +58,57 @@ STORY    ?= servers
 demo-traffic: build ## requests through HAProxy (or BALANCER=nginx, nginx-file) while servers are killed and drained (STORY=agent: while the agent beside it is in trouble)
 	@$(GO) run ./scripts/demo-traffic -heartbeat $(BIN) -balancer $(BALANCER) -story $(STORY)
 
+# Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
+TEST_ENV = GO=$(GO) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
+
 .PHONY: check
-check: ## the quick answer for who changes a line: vet, quick tests and lint, what has changed first
-	@GO=$(GO) TAGS=$(TAGS) scripts/check.sh
+check: ## vet, short tests and lint, changed packages first; stops at the first failure
+	@$(TEST_ENV) scripts/check.sh
 
 .PHONY: test
-test: vet lint race e2e ## everything that CI runs: vet, lint, race tests, end-to-end tests
+test: ## test every package and a cluster of real processes; needs only Go and make
+	@$(TEST_ENV) scripts/test.sh quick $(TESTFLAGS)
+
+# The targets that test-system runs, one at a time: several of them measure time or memory.
+SYSTEM_PARTS := vet lint race test-long test-kernel test-e2e
+
+.PHONY: test-system
+test-system: ## all that `make test` leaves out (root, Docker, Chromium and more); reports every part that fails
+	@status=0; summary=; for part in $(SYSTEM_PARTS); do \
+		printf '\n=== make %s\n' $$part; start=$$(date +%s); \
+		if $(MAKE) --no-print-directory $$part; then result=passed; else result=FAILED; status=1; fi; \
+		summary="$$summary$$result  make $$part ($$(($$(date +%s) - start)) s)\n"; \
+	done; printf '\n=== summary\n%b' "$$summary"; exit $$status
 
 .PHONY: vet
 vet: ## go vet and gofmt
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted"; exit 1; fi
-	$(GO) vet ./...
+	@$(TEST_ENV) $(GO) vet ./...; status=$$?; \
+	unformatted=$$(gofmt -l cmd gossip membership scripts simulator) || status=1; \
+	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted"; status=1; fi; exit $$status
 
 .PHONY: lint
 lint: ## staticcheck, from its own module file
-	$(GO) tool -modfile=tools.mod staticcheck ./...
-
-# These begin first: otherwise one of them runs alone at the end, on one core.
-LONGEST = ./simulator ./$(INTERNAL)/cli ./gossip
-# The race detector would make much of these ten times as long, so that part runs without it.
-UNRACED = ./simulator/virtual ./$(INTERNAL)/deptest ./gossip/internal/leading/lead
+	@$(TEST_ENV) $(GO) tool -modfile=tools.mod staticcheck ./...
 
 .PHONY: race
-race: ## all tests, with the race detector but for what would take too long
-	$(GO) test -race -timeout 15m $(TESTFLAGS) $(LONGEST) ./...
-	$(GO) test $(TESTFLAGS) $(UNRACED)
+race: ## the package tests of `make test` with the race detector (needs a C compiler)
+	@$(TEST_ENV) scripts/test.sh race $(TESTFLAGS)
+
+.PHONY: test-long
+test-long: ## system tests of packages: many seeds, other platforms, the public API, shells, reports in a browser
+	@$(TEST_ENV) scripts/test.sh long $(TESTFLAGS)
+
+.PHONY: test-kernel
+test-kernel: ## system tests of packages that use namespaces, nftables or mounts, with the race detector (root)
+	@$(TEST_ENV) scripts/test.sh kernel $(TESTFLAGS)
+
+.PHONY: test-e2e
+test-e2e: build ## end-to-end system tests: containers, packages, upgrades, third-party servers, the live page (root)
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' scripts/test.sh e2e $(TESTFLAGS)
 
 .PHONY: e2e
-e2e: build ## end-to-end tests with real processes, packet storm and containers
-	HEARTBEAT_BIN=$(CURDIR)/$(BIN) $(GO) test -count=1 -timeout 20m $(TESTFLAGS) ./$(INTERNAL)/e2e/
+e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/e2e/ $(TESTFLAGS)
 
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME each

@@ -5,7 +5,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
-export GOFLAGS="${GOFLAGS:-} -tags=${TAGS:-}" # lint, too, reads what is built
 module=$("$go" list -m)
 
 # changed_files lists what differs from where this branch left its upstream; without an upstream, from the last commit.
@@ -43,7 +42,7 @@ changed=$(changed_files 2>/dev/null | packages_of) || changed= # no git checkout
 groups=$("$go" list -f '{{.ImportPath}} {{join .Deps " "}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./... | sorted)
 
 doing="gofmt -l (gofmt -w FILE mends it)"
-unformatted=$(gofmt -l cmd gossip membership simulator)
+unformatted=$(gofmt -l cmd gossip membership scripts simulator)
 [ -z "$unformatted" ] || { echo "$unformatted"; false; }
 
 for group in changed importers rest; do
@@ -57,4 +56,4 @@ for group in changed importers rest; do
 	doing="staticcheck"
 	"$go" tool -modfile=tools.mod staticcheck "${packages[@]}"
 done
-echo "make check: all is well; make test runs the slow tests as well"
+echo "make check: passed; make test and make test-system run the slower tests"

@@ -10,6 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"heartbeat/simulator/testtier"
 )
 
 const (
@@ -29,12 +31,8 @@ func readText(t *testing.T, path string) string {
 // Prometheus's own tool plays the alerts against series that should and should
 // not set them off.
 func TestAlertsFire(t *testing.T) {
-	if _, err := exec.LookPath("promtool"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("CI has no promtool")
-		}
-		t.Skip("SKIPPED: this needs promtool (Debian: prometheus)")
-	}
+	testtier.System(t)
+	testtier.NeedProgram(t, "promtool")
 	for _, args := range [][]string{{"check", "rules", "--lint-fatal", alertRules}, {"test", "rules", alertTests}} {
 		if out, err := exec.Command("promtool", args...).CombinedOutput(); err != nil {
 			t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)

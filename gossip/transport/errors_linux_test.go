@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"runtime"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"github.com/vishvananda/netns"
 
 	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/simulator/testtier"
 )
 
 // inNamespace runs f on a thread of its own in a fresh network namespace, which ends with the sockets that f opens there. f gets
@@ -49,13 +49,7 @@ func inNamespace(t *testing.T, f func(*lo)) {
 		done <- nil
 	}()
 	err := <-done
-	switch {
-	case err == nil:
-	case os.Getenv("CI") == "true" && os.Getuid() == 0:
-		t.Fatalf("CI must have it: %v", err)
-	default:
-		t.Skipf("SKIPPED, INTERFACES THAT GO DOWN ARE NOT TESTED HERE: this needs %v", err)
-	}
+	testtier.Need(t, err == nil, fmt.Sprint(err))
 }
 
 // lo is a loopback interface.
@@ -109,6 +103,7 @@ func arrives(t *testing.T, from, to *Transport) {
 
 // An interface that goes down loses packets and refuses streams. When it is up again all works as before, without a new socket.
 func TestInterfaceDownAndUp(t *testing.T) {
+	testtier.System(t)
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
 		a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Logger: zerolog.Nop()})
@@ -147,6 +142,7 @@ func TestInterfaceDownAndUp(t *testing.T) {
 
 // Bound to an interface, the transport moves with its address, and its user notices nothing.
 func TestTheSocketsFollowTheInterface(t *testing.T) {
+	testtier.System(t)
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
 		lo.readdress("", "10.0.0.5")
@@ -201,6 +197,7 @@ func TestTheSocketsFollowTheInterface(t *testing.T) {
 
 // A machine that has only loopback is there, whether or not anybody has asked before.
 func TestFollowBeforeAnybodyAsksForTheAddress(t *testing.T) {
+	testtier.System(t)
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
 		if addr, err := open(t, Config{Bind: "0.0.0.0", Logger: zerolog.Nop()}).Follow(); err != nil || !addr.IsLoopback() {

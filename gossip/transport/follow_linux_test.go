@@ -2,22 +2,24 @@ package transport
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"os"
 	"runtime"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // Where any address can be bound, as keepalived wants it, one that has gone is noticed all the same.
 func TestAnAddressThatCanBeBoundNeedNotBeHere(t *testing.T) {
+	testtier.System(t)
 	runtime.LockOSThread() // for good: the thread ends with the test, and the namespace with it
-	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-		t.Skipf("this needs a network namespace of its own: %v", err)
-	}
-	if err := os.WriteFile("/proc/sys/net/ipv4/ip_nonlocal_bind", []byte("1"), 0); err != nil {
-		t.Skip(err)
-	}
+	err := syscall.Unshare(syscall.CLONE_NEWNET)
+	testtier.Need(t, err == nil, fmt.Sprintf("a network namespace of its own (%v)", err))
+	err = os.WriteFile("/proc/sys/net/ipv4/ip_nonlocal_bind", []byte("1"), 0)
+	testtier.Need(t, err == nil, fmt.Sprintf("a writable /proc/sys (%v)", err))
 	gone := netip.MustParseAddr("10.0.0.5")
 	if !canBind(gone) {
 		t.Fatal("it cannot be bound")

@@ -1,8 +1,13 @@
 package kernelfault
 
-import "testing"
+import (
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
 
 func TestCapabilitiesLeaveNothing(t *testing.T) {
+	testtier.System(t)
 	h := host{ns: newNamespace(t)}
 	newTable(t, h)
 	before := list(t, h)

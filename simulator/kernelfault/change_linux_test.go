@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/nftables"
+
+	"heartbeat/simulator/testtier"
 )
 
 // randomFault draws a fault that is valid.
@@ -49,6 +51,7 @@ func randomFault(r *rand.Rand, id string) Fault {
 // TestRandomChanges makes many changes and compares the kernel, after each,
 // with a model that is a map.
 func TestRandomChanges(t *testing.T) {
+	testtier.System(t)
 	h := host{ns: newNamespace(t)}
 	table := newTable(t, h)
 	seed := time.Now().UnixNano()
@@ -164,6 +167,7 @@ func countRules(t *testing.T, h host, table *Table) int {
 // TestChangeWhilePacketsFlow has packets flow while a cut comes and goes, and
 // looks at when the first is lost.
 func TestChangeWhilePacketsFlow(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)
@@ -199,6 +203,7 @@ func TestChangeWhilePacketsFlow(t *testing.T) {
 
 // TestManyPeers fills a table to its bounds.
 func TestManyPeers(t *testing.T) {
+	testtier.System(t)
 	h := host{ns: newNamespace(t)}
 	table := newTable(t, h)
 	var put []Fault
@@ -220,6 +225,7 @@ func TestManyPeers(t *testing.T) {
 }
 
 func BenchmarkChange(b *testing.B) {
+	testtier.System(b)
 	for _, n := range []int{1, 20} {
 		b.Run(fmt.Sprintf("namespaces=%d", n), func(b *testing.B) {
 			tables := make([]*Table, n)

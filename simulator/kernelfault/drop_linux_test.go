@@ -5,11 +5,14 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 const quiet = 150 * time.Millisecond
 
 func TestCut(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	for _, family := range []string{"IPv4", "IPv6"} {
@@ -57,6 +60,7 @@ func TestCut(t *testing.T) {
 }
 
 func TestLoss(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)
@@ -91,6 +95,7 @@ func TestLoss(t *testing.T) {
 }
 
 func TestTimeToLive(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)

@@ -14,18 +14,14 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"heartbeat/simulator/testtier"
 )
 
 // need skips a test loudly, or fails it in CI.
 func need(t testing.TB, what string, err error) {
 	t.Helper()
-	if err == nil {
-		return
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("CI must have it: %s: %v", what, err)
-	}
-	t.Skipf("SKIPPED: this needs %s: %v", what, err)
+	testtier.Need(t, err == nil, fmt.Sprintf("%s (%v)", what, err))
 }
 
 // host is a network namespace without a name, with one end of a veth pair.
@@ -60,9 +56,6 @@ func within(ns netns.NsHandle, f func() error) error {
 // newNamespace makes a network namespace that ends with its last descriptor.
 func newNamespace(t testing.TB) netns.NsHandle {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("slow: waits for packets in network namespaces")
-	}
 	var ns netns.NsHandle
 	result := make(chan error)
 	go func() {

@@ -1,6 +1,10 @@
 package kernelfault
 
-import "testing"
+import (
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
 
 // FuzzKernel feeds what comes from the kernel, or from another program's
 // tables, to what reads it.
@@ -24,6 +28,7 @@ func FuzzKernel(f *testing.F) {
 }
 
 func TestCommentSurvivesTheKernel(t *testing.T) {
+	testtier.System(t)
 	h := host{ns: newNamespace(t)}
 	table := newTable(t, h)
 	f := longest()

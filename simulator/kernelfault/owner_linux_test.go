@@ -13,6 +13,8 @@ import (
 
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
+
+	"heartbeat/simulator/testtier"
 )
 
 // ownerVar makes the test binary an owner of faults in the namespace that is
@@ -91,6 +93,7 @@ func mustDup(t *testing.T, fd int) int {
 }
 
 func TestFaultsOutliveTheirOwnerOnlyByTheirTime(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)
 	listener := b.listen(t, b.addr)
@@ -113,6 +116,7 @@ func TestFaultsOutliveTheirOwnerOnlyByTheirTime(t *testing.T) {
 }
 
 func TestOpenRemovesWhatTheDeadLeftBehind(t *testing.T) {
+	testtier.System(t)
 	_, b := newPair(t)
 	killedOwner(t, b, time.Hour)
 	living := newTable(t, b) // the other's lease still runs
@@ -168,6 +172,7 @@ func list(t testing.TB, h host) []Owned {
 }
 
 func TestTwoOwnersAddUp(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	one, two := newTable(t, b), newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)
@@ -217,6 +222,7 @@ func TestTwoOwnersAddUp(t *testing.T) {
 
 // TestCloseLetsPacketsGo checks that what is held arrives when the table goes.
 func TestCloseLetsPacketsGo(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)

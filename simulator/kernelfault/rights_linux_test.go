@@ -15,6 +15,8 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"heartbeat/simulator/testtier"
 )
 
 // rightsVar makes the test binary try all effects in its own namespace, with
@@ -79,6 +81,7 @@ func runWith(t *testing.T, h host, rights ...uintptr) string {
 
 // TestRights holds what a sidecar container relies on: CAP_NET_ADMIN is enough.
 func TestRights(t *testing.T) {
+	testtier.System(t)
 	h := host{ns: newNamespace(t)}
 	newTable(t, h) // or skip
 	if got := runWith(t, h); !strings.Contains(got, "unsupported=true as=true missing=nftables,nftables IPv6,") || !strings.Contains(got, "CAP_NET_ADMIN") {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"heartbeat/simulator/testtier"
 )
 
 const ms = time.Millisecond
@@ -67,6 +69,7 @@ func median(of []arrival) time.Duration {
 }
 
 func TestDelayAndJitter(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	for _, c := range []struct {
@@ -120,6 +123,7 @@ func evenJitter(t *testing.T, from, to *net.UDPConn) error {
 }
 
 func TestReorder(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)
@@ -143,6 +147,7 @@ func TestReorder(t *testing.T) {
 }
 
 func TestRate(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub := a.udp(t, a.addr), b.udp(t, b.addr)
@@ -180,6 +185,7 @@ func TestRate(t *testing.T) {
 
 // TestStreamsKeepOrder sends much over TCP with a jitter that would confuse it.
 func TestStreamsKeepOrder(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	change(t, table, []Fault{{ID: "j", Peers: []netip.Addr{a.addr}, Effect: Effect{Delay: 20 * ms, Jitter: 20 * ms}, TTL: time.Minute}})
@@ -260,6 +266,7 @@ func tcpInfo(c *net.TCPConn) (*unix.TCPInfo, error) {
 }
 
 func TestDuplicate(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, a) // at the sender: packets are doubled before they arrive
 	for _, c := range []struct {
@@ -291,6 +298,7 @@ func TestDuplicate(t *testing.T) {
 // TestBusyStreamsDoNotStarve delays a flood and a stream, and looks at a few
 // packets among them.
 func TestBusyStreamsDoNotStarve(t *testing.T) {
+	testtier.System(t)
 	a, b := newPair(t)
 	table := newTable(t, b)
 	ua, ub, flood := a.udp(t, a.addr), b.udp(t, b.addr), b.udp(t, b.addr)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -17,7 +16,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 )
 
 // helperDir makes the test binary play a scenario in that directory, for a
@@ -40,13 +41,7 @@ func TestMain(m *testing.M) {
 // failure.
 func need(t *testing.T, what string, err error) {
 	t.Helper()
-	switch {
-	case err == nil:
-	case os.Getenv("CI") == "true":
-		t.Fatalf("CI must have %s: %v", what, err)
-	default:
-		t.Skipf("SKIPPED: this needs %s: %v", what, err)
-	}
+	testtier.Need(t, err == nil, fmt.Sprintf("%s (%v)", what, err))
 }
 
 // built is the directory of the program that build has made.
@@ -62,21 +57,13 @@ var build = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	built = dir
-	program := filepath.Join(dir, "heartbeat")
-	out, err := exec.Command("go", "build", "-o", program, "heartbeat/cmd/heartbeat").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
-	}
-	return program, nil
+	return racefree.Build(dir)
 })
 
 // newEngine returns an engine with a directory of its own, which must be empty
 // in the end, as must be everything else that a run makes.
 func newEngine(t *testing.T) *Engine {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("slow: starts agents in network namespaces")
-	}
 	program, err := build()
 	if err != nil {
 		t.Fatalf("build the agents' program: %v", err)

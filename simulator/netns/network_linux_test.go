@@ -6,11 +6,14 @@ import (
 	"github.com/vishvananda/netlink"
 	ns "github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
+
+	"heartbeat/simulator/testtier"
 )
 
 // The nodes need not ask for each other's hardware addresses: the table of
 // answers is the machine's, and full with 33 nodes.
 func TestNodesKnowEachOther(t *testing.T) {
+	testtier.System(t)
 	newEngine(t) // what it checks in the end holds here, too
 	thread := newThread()
 	defer thread.close()

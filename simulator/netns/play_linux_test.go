@@ -19,6 +19,7 @@ import (
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/live"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 )
 
 // first is when an observer first noted one of several things about a subject
@@ -33,6 +34,7 @@ func first(h *live.History, after time.Duration, observer int, subject string, k
 }
 
 func TestPlay(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	t.Setenv("HEARTBEAT_NODE_NAME", "somebody-else")
 	t.Setenv("HEARTBEAT_NO_SUCH_SETTING", "1")
@@ -109,6 +111,7 @@ timeline:
 
 // A machine refuses packets for an agent that was killed, but not when it has gone off itself; it is back with its node.
 func TestMachineGoesOff(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	sc := parse(t, "cluster: {nodes: 5, sessions: {each: 30}, "+quick+`}
 duration: 16s
@@ -154,6 +157,7 @@ timeline:
 }
 
 func TestInterrupted(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	stop := errors.New("enough")
 	for name, when := range map[string]func(cancel func()) func(time.Duration){
@@ -170,6 +174,7 @@ func TestInterrupted(t *testing.T) {
 
 // An agent that cannot start, and one that dies, end the run, with what they said.
 func TestAgentsThatEnd(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	_, err := e.play(t.Context(), parse(t, "cluster: {nodes: 2, settings: {no.such.setting: 1s}}"), 1, nil)
 	if err == nil || !strings.Contains(err.Error(), "HEARTBEAT_NO_SUCH_SETTING") || !strings.Contains(err.Error(), "start n") {
@@ -188,6 +193,7 @@ func TestAgentsThatEnd(t *testing.T) {
 // Every setting of a node can be given to an agent: it refuses variables that
 // it does not know.
 func TestSettingsReachTheAgents(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	cfg, err := gossip.Profile("wan")
 	if err != nil {
@@ -255,6 +261,7 @@ func killed(t *testing.T, e *Engine, mode string) []int {
 // Whatever ends the engine's process, its agents end with it, frozen ones too,
 // and the next run removes its directory.
 func TestEngineDies(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	for _, mode := range []string{"kill", "panic"} {
 		agents := killed(t, e, mode)
@@ -286,6 +293,7 @@ func TestEngineDies(t *testing.T) {
 // While the engine's process is stopped its faults end by themselves and what
 // it delays is held: such a run is no result.
 func TestEngineStandsStill(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), helperDir+"="+e.Dir, helperMode+"=stop", "HEARTBEAT_BIN="+e.Program)
@@ -322,6 +330,7 @@ func TestEngineStandsStill(t *testing.T) {
 
 // Faults that somebody else has removed are missed, even if none changes later.
 func TestRemovedFaults(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	sc := parse(t, "cluster: {nodes: 2, "+quick+"}\nnetwork: {loss: 1%}\nduration: 3s")
 	_, err := e.play(t.Context(), sc, 1, func(at time.Duration) {
@@ -346,6 +355,7 @@ func TestRemovedFaults(t *testing.T) {
 
 // Without what it needs it says what is missing, and leaves nothing.
 func TestWhatIsMissing(t *testing.T) {
+	testtier.System(t)
 	e := newEngine(t)
 	weak := newThread()
 	defer weak.close()

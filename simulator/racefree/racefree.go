@@ -3,20 +3,31 @@
 package racefree
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 )
 
-// Program builds the program for a test and returns its path. It does so as `make build` does, so that the compiler's cache serves both.
+// Program builds the program for a test and returns its path.
 func Program(t testing.TB) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "heartbeat")
-	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-o", program, "heartbeat/cmd/heartbeat")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", build, err, out)
+	program, err := Build(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
 	}
 	return program
+}
+
+// Build builds the program in dir and returns its path. It uses the flags of `make build`, to share the build cache.
+func Build(dir string) (string, error) {
+	program := filepath.Join(dir, "heartbeat")
+	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w",
+		"-o", program, "heartbeat/cmd/heartbeat")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%v: %w\n%s", build, err, out)
+	}
+	return program, nil
 }

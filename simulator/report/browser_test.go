@@ -15,14 +15,12 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"heartbeat/simulator/report/browsertest"
+	"heartbeat/simulator/testtier"
 )
 
 // start starts a browser.
 func start(t *testing.T) context.Context {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("slow: starts a browser")
-	}
 	return browsertest.Start(t, "the HTML report")
 }
 
@@ -40,6 +38,7 @@ func open(t *testing.T, browser context.Context, name string) *browsertest.Page 
 }
 
 func TestPagesInABrowser(t *testing.T) {
+	testtier.System(t)
 	ctx := start(t)
 	for name := range pages(t) {
 		t.Run(name, func(t *testing.T) {
@@ -116,6 +115,7 @@ const allCells = `(() => {
 })()`
 
 func TestHeatmapHasTheRightCells(t *testing.T) {
+	testtier.System(t)
 	ctx := start(t)
 	for _, name := range []string{"mass-crash", "frozen-minority"} {
 		t.Run(name, func(t *testing.T) {
@@ -154,6 +154,7 @@ func TestHeatmapHasTheRightCells(t *testing.T) {
 }
 
 func TestPageCanBeUsed(t *testing.T) {
+	testtier.System(t)
 	b := open(t, start(t), "mass-crash")
 	background := "getComputedStyle(document.body).backgroundColor"
 	before := browsertest.Eval[string](b, background)

@@ -15,6 +15,7 @@ import (
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/simulator/testtier"
 )
 
 // The roles that this test's own program takes as a child.
@@ -346,6 +347,7 @@ func TestRefusedSignalsAreTold(t *testing.T) {
 // With `pid: service:NAME` the fault agent is the first process, to which
 // orphans of the agent's container are given.
 func TestOrphansAreReaped(t *testing.T) {
+	testtier.System(t)
 	if os.Getuid() != 0 {
 		missing(t, "root, to make a namespace of process ids")
 	}
@@ -393,8 +395,5 @@ func TestOrphansAreReaped(t *testing.T) {
 // to be there.
 func missing(t *testing.T, what string) {
 	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("this needs %s", what)
-	}
-	t.Skipf("SKIPPED: this needs %s", what)
+	testtier.Need(t, false, what)
 }

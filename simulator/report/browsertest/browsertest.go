@@ -18,13 +18,15 @@ import (
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"heartbeat/simulator/testtier"
 )
 
 // Start starts a browser, in which each page has a tab of its own; it ends with the test. Without a browser the test is skipped, and fails in
 // continuous integration, which must have one. pages are what nobody has looked at then.
 func Start(t testing.TB, pages string) context.Context {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(find(t, pages)), chromedp.NoSandbox,
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(Need(t, pages)), chromedp.NoSandbox,
 		chromedp.DisableGPU, chromedp.UserDataDir(t.TempDir()), chromedp.WindowSize(1240, 900))
 	ctx, cancel := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(cancel)
@@ -36,18 +38,15 @@ func Start(t testing.TB, pages string) context.Context {
 	return ctx
 }
 
-func find(t testing.TB, pages string) string {
+// Need returns the path of the browser, or skips the test as Start does.
+func Need(t testing.TB, pages string) string {
 	t.Helper()
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
-			return path
+			return testtier.NeedProgram(t, path)
 		}
 	}
-	lacking := "there is no Chromium, so nobody has looked at " + pages + "; install Debian's package chromium"
-	if os.Getenv("CI") == "true" {
-		t.Fatal(lacking)
-	}
-	t.Skip("SKIPPED: " + lacking)
+	testtier.Need(t, false, "Chromium (Debian: chromium), to check "+pages)
 	return ""
 }
 

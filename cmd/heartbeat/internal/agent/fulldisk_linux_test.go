@@ -2,24 +2,21 @@ package agent
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestAFullDiskIsReportedOnceAndSavingGoesOn(t *testing.T) {
+	testtier.System(t)
 	dir := t.TempDir()
-	if os.Getuid() != 0 {
-		t.Skip("NOT TESTED: a full disk needs a tmpfs of its own, and mounting one needs root")
-	}
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("cannot mount a tmpfs: %v", err)
-		}
-		t.Skipf("NOT TESTED: cannot mount a tmpfs: %v", err)
-	}
+	mountErr := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64k")
+	testtier.Need(t, mountErr == nil, fmt.Sprintf("root, to mount a tmpfs (%v)", mountErr))
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
 			t.Error(err)

@@ -48,12 +48,19 @@ func TestTheReaderOfTheLogGoesAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := spawn(t, childFile("b", "network: {port: 0}\ncluster: {seeds: [\""+a.gossip+"\"]}"), func(cmd *exec.Cmd) {
-		r.open(cmd.Stderr)
+		// Opening a FIFO for writing needs a reader, but reading one without a writer returns EOF at once.
+		// An idle reader holds the FIFO open until the writer exists.
+		idle, err := os.OpenFile(r.path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer idle.Close()
 		end, err := os.OpenFile(r.path, os.O_WRONLY, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = end.Close() })
+		r.open(cmd.Stderr)
 		cmd.Stderr, cmd.Stdout = end, end
 	})
 	waitState(t, a.api, "b", "alive")

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestCodePages(t *testing.T) {
@@ -45,15 +47,13 @@ func TestTrim(t *testing.T) {
 // A position-independent program has read-only pages that no file holds: the
 // addresses that it was relocated to. A trim must spare them.
 func TestTrimOfPositionIndependentProgram(t *testing.T) {
+	testtier.System(t)
 	if os.Getenv("TRIM_HERE") != "" {
 		TestTrim(t)
 		runtime.GC() // walks the relocated types
 		return
 	}
 	program := filepath.Join(t.TempDir(), "agent.test")
-	if testing.Short() {
-		t.Skip("slow: builds this package's tests")
-	}
 	if out, err := exec.Command("go", "test", "-c", "-buildmode=pie", "-o", program, ".").CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: cannot build a position-independent program here: %v\n%s", err, out)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 // hostileNames are names that other members may have chosen. They run commands, or
@@ -23,6 +24,7 @@ var hostileNames = []string{
 // real shells, with and without an open quote. The agent must be asked for that
 // very name, and no name may run anything.
 func TestCompletionKeepsNamesWhole(t *testing.T) {
+	testtier.System(t)
 	for shell, start := range map[string]struct {
 		args  []string
 		setup string
@@ -33,7 +35,7 @@ func TestCompletionKeepsNamesWhole(t *testing.T) {
 	} {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
-			program := need(t, shell)
+			program := testtier.NeedProgram(t, shell)
 			asked := make(chan string, 1)
 			address := startNamed(t, hostileNames, asked)
 			dir := t.TempDir()

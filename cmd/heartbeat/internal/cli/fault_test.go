@@ -15,29 +15,19 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/sidecar"
+	"heartbeat/simulator/testtier"
 )
 
 // TestFaultsForReal plays testdata/script-kernel, each script in a network
 // namespace of its own, which ends with it.
 func TestFaultsForReal(t *testing.T) {
-	missing := func(what string) {
-		t.Helper()
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("this needs %s", what)
-		}
-		t.Skipf("SKIPPED: this needs %s", what)
-	}
-	if os.Getuid() != 0 {
-		missing("root")
-	}
+	testtier.System(t)
+	testtier.Need(t, os.Getuid() == 0, "root")
 	for _, tool := range []string{"unshare", "ip", "nft", "setpriv"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			missing(tool)
-		}
+		testtier.NeedProgram(t, tool)
 	}
-	if out, err := exec.Command("unshare", "-n", "nft", "add", "table", "ip", "probe").CombinedOutput(); err != nil {
-		missing("nftables in a network namespace: " + strings.TrimSpace(string(out)))
-	}
+	out, err := exec.Command("unshare", "-n", "nft", "add", "table", "ip", "probe").CombinedOutput()
+	testtier.Need(t, err == nil, "nftables in a network namespace: "+strings.TrimSpace(string(out)))
 	runScripts(t, "script-kernel")
 }
 

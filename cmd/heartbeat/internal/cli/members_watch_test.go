@@ -28,7 +28,7 @@ func quietAgent() fakeAgent {
 // Who came too late for the events learns how to see them.
 func TestEventsOnATerminal(t *testing.T) {
 	address := quietAgent().start(t)
-	cmd := exec.Command(need(t, "sh"), "-c", "heartbeat events; echo code $?")
+	cmd := exec.Command("sh", "-c", "heartbeat events; echo code $?")
 	cmd.Env = append(os.Environ(), "HEARTBEAT_ADDRESS="+address, "TERM=xterm")
 	s := onTerminal(t, cmd)
 	s.waitFor("note: waiting for changes; --last 9 begins with the newest nine of the past\r\n")
@@ -48,7 +48,7 @@ func TestEventsOnATerminal(t *testing.T) {
 // A watch on a terminal says who is up, ends with q, and gives the terminal back.
 func TestWatchOnATerminal(t *testing.T) {
 	agent := quietAgent()
-	cmd := exec.Command(need(t, "sh"), "-c", "before=$(stty -g); heartbeat members --watch; echo code $?; [ $(stty -g) = $before ] && echo as before")
+	cmd := exec.Command("sh", "-c", "before=$(stty -g); heartbeat members --watch; echo code $?; [ $(stty -g) = $before ] && echo as before")
 	cmd.Env = append(os.Environ(), "HEARTBEAT_ADDRESS="+agent.start(t), "TERM=xterm")
 	s := onTerminal(t, cmd)
 	shown := s.waitFor(`n1 \(connected\) at \d\d:\d\d:\d\d: 2 alive, 1 suspect, 1 failed, 1 left; q ends`)

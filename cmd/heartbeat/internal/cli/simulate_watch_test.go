@@ -10,7 +10,7 @@ import (
 // With --no-open the address is printed, and no browser gets to know it.
 func TestWatchWithoutABrowser(t *testing.T) {
 	temp := t.TempDir()
-	cmd := exec.Command(need(t, "heartbeat"), simulateName, "run", "crash", "--watch", "--no-open")
+	cmd := exec.Command("heartbeat", simulateName, "run", "crash", "--watch", "--no-open")
 	cmd.Env = append(os.Environ(), "DISPLAY=:none", "PATH="+t.TempDir(), "TMPDIR="+temp)
 	s := onTerminal(t, cmd)
 	shown := s.waitFor("the clock starts when the page is opened")

@@ -109,22 +109,8 @@ func TestMessagesOnATerminal(t *testing.T) {
 		"simulate run crash --watch --engine netns": "heartbeat: --watch shows virtual time: leave out --engine netns, or look at\r\n" +
 			"    its agents with `heartbeat ui`\r\n",
 	} {
-		cmd := exec.Command(need(t, "heartbeat"), strings.Fields(line)...)
+		cmd := exec.Command("heartbeat", strings.Fields(line)...)
 		cmd.Env = append(os.Environ(), "HEARTBEAT_ADDRESS="+agent.start(t), "TERM=xterm")
 		onTerminal(t, cmd).waitFor(regexp.QuoteMeta(want))
 	}
-}
-
-// need skips a test that needs a program which is not here, and fails in CI, where
-// .ci/run installs it.
-func need(t *testing.T, program string) string {
-	t.Helper()
-	path, err := exec.LookPath(program)
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("CI needs %s: %v", program, err)
-		}
-		t.Skipf("SKIPPED: no %s here", program)
-	}
-	return path
 }

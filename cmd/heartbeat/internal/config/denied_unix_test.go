@@ -9,21 +9,19 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // TestDeniedFilesNameTheirOwner runs itself again as a user without rights.
 func TestDeniedFilesNameTheirOwner(t *testing.T) {
+	testtier.System(t)
 	if path := os.Getenv("TEST_DENIED_FILE"); path != "" {
 		_, err := os.ReadFile(path)
 		t.Log(explainDenied(err))
 		return
 	}
-	if os.Getuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("CI runs this without root")
-		}
-		t.Skip("SKIPPED: this needs root, to make files of one user and read them as another")
-	}
+	testtier.Need(t, os.Getuid() == 0, "root, to create files as one user and read them as another")
 	// Below a folder that everybody may enter, which t.TempDir is not.
 	dir, err := os.MkdirTemp("", "denied")
 	if err != nil {

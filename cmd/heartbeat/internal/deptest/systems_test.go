@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/tools/go/packages"
 
-	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 )
 
 // systems are those that the project is compiled for beside the one that tests run on; docs/reference/systems.md says what works where.
@@ -15,9 +15,7 @@ var systems = []string{"darwin/arm64", "freebsd/amd64", "linux/386", "linux/arm6
 
 // Everything compiles on every system, its tests as well. Types are checked from the sources, which takes seconds where a build takes minutes.
 func TestCompilesOnOtherSystems(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow: reads the standard library for each system")
-	}
+	testtier.System(t)
 	for _, system := range systems {
 		t.Run(system, func(t *testing.T) {
 			goos, goarch, _ := strings.Cut(system, "/")

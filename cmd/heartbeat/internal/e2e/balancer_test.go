@@ -11,11 +11,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // TestBalancers has real balancers with the configurations of docs/traffic.md follow the cluster: make demo-traffic. Requests may fail for five seconds after a crash, none
 // may when a server is drained before it ends, and a server that runs gets requests whatever becomes of the agent beside the balancer.
 func TestBalancers(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	demo := filepath.Join(t.TempDir(), "demo-traffic")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", demo, "../../../../scripts/demo-traffic").CombinedOutput(); err != nil {

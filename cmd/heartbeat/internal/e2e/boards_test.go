@@ -10,11 +10,13 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/simulator/testtier"
 )
 
 // Nodes that have boards run beside agents of the first release, which know nothing of them: boards reach all who have some, even who joins through an
 // old agent, and the old ones notice nothing.
 func TestBoardsBesideOldAgents(t *testing.T) {
+	testtier.System(t)
 	binary, host := oldProgram(t), transporttest.Host()
 	var old []*agent
 	for i := range 2 {

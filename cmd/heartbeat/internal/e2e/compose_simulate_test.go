@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // simulated is the compose project with the cluster to break.
@@ -38,6 +40,7 @@ func owner() (uid, gid int) {
 }
 
 func TestComposeSimulate(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	need(t, exec.Command("docker", "info").Run() == nil, "a Docker engine that this user may use")
 	all := composers()

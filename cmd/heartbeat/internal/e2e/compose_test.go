@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // project is one compose cluster with a name, a network and ports of its own,
@@ -121,6 +123,7 @@ func repository(t *testing.T) string {
 // The same life as TestClusterOfProcesses, in containers: from the image to
 // nothing left, by the commands that people use.
 func TestCompose(t *testing.T) {
+	testtier.System(t)
 	need(t, exec.Command("docker", "info").Run() == nil, "a Docker engine that this user may use")
 	all := composers()
 	need(t, len(all) > 0, "docker-compose or docker compose")

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // tmpfs mounts a small file system of its own; the size is rounded up to pages.
@@ -24,6 +26,7 @@ func tmpfs(t *testing.T, flags uintptr, size string) string {
 }
 
 func TestAgentRefusesReadOnlyDataDirectory(t *testing.T) {
+	testtier.System(t)
 	dir := tmpfs(t, syscall.MS_RDONLY, "64k")
 	a := newAgent(t, "n1", "DATA_DIR="+dir)
 	out := a.fails()
@@ -33,6 +36,7 @@ func TestAgentRefusesReadOnlyDataDirectory(t *testing.T) {
 
 // A full disk costs the memory of the cluster, not the node.
 func TestFullDisk(t *testing.T) {
+	testtier.System(t)
 	dir := tmpfs(t, 0, "64k")
 	filler := filepath.Join(dir, "filler")
 	fill := func() {

@@ -1,7 +1,7 @@
 //go:build unix
 
 // Package e2e tests the built binary with real processes, sockets and
-// containers. It needs HEARTBEAT_BIN (make e2e sets it).
+// containers. HEARTBEAT_BIN names the binary; without it, the tests build one.
 package e2e
 
 import (
@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -23,33 +24,35 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 )
 
 // program is the binary under test.
 var program = os.Getenv("HEARTBEAT_BIN")
 
 func TestMain(m *testing.M) {
+	flag.Parse()
 	if program == "" {
-		fmt.Println("SKIPPED: end-to-end tests need HEARTBEAT_BIN, the built binary; run make e2e")
-		os.Exit(0)
+		if testing.Short() {
+			fmt.Println("SKIPPED: with -short, end-to-end tests run only if HEARTBEAT_BIN names a built binary")
+			return
+		}
+		dir, err := os.MkdirTemp("", "heartbeat-e2e-")
+		if err != nil {
+			panic(err)
+		}
+		defer os.RemoveAll(dir)
+		if program, err = racefree.Build(dir); err != nil {
+			panic(err)
+		}
 	}
-	os.Exit(m.Run())
+	m.Run()
 }
 
-// inCI tells that what a machine should have must be there.
-func inCI() bool { return os.Getenv("CI") == "true" }
-
-// need skips a test on a machine that lacks something, loudly; in CI that is a
-// failure.
 func need(t *testing.T, ok bool, what string) {
 	t.Helper()
-	switch {
-	case ok:
-	case inCI():
-		t.Fatalf("CI has no %s", what)
-	default:
-		t.Skipf("SKIPPED: this needs %s", what)
-	}
+	testtier.Need(t, ok, what)
 }
 
 // agent is one running `heartbeat agent`.

@@ -17,6 +17,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
+
+	"heartbeat/simulator/testtier"
 )
 
 // machine is a fresh Debian that was booted with its own systemd, in a container
@@ -198,6 +200,7 @@ func headCommands(t *testing.T, unit string) []string {
 // The unit that is shipped runs by the lines in its head, waits for an address
 // that comes late, and its agent may change the keys.
 func TestServiceOnDebian(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	stage := t.TempDir()
 	if out, err := installer(t, "install", t.TempDir(), "DESTDIR="+stage); err != nil {
@@ -256,6 +259,7 @@ func TestServiceOnDebian(t *testing.T) {
 
 // An ordinary user runs an agent by the lines in the head of their own unit.
 func TestServiceOfAUser(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	const home = "/home/somebody"
 	stage := t.TempDir()
@@ -285,6 +289,7 @@ func TestServiceOfAUser(t *testing.T) {
 
 // Below another folder than systemd looks, the lines of docs/install.md lead to it.
 func TestServiceElsewhere(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	stage := t.TempDir()
 	if out, err := installer(t, "install", t.TempDir(), "DESTDIR="+stage, "PREFIX=/opt/heartbeat"); err != nil {

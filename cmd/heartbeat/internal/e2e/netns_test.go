@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/result"
+	"heartbeat/simulator/testtier"
 )
 
 // needNamespaces skips on machines on which no network namespaces with
@@ -108,6 +109,7 @@ func simulate(t *testing.T, temp string, args ...string) *simulation {
 // What holds in virtual time must hold with real processes, real sockets and a
 // kernel that drops the packets.
 func TestScenariosInNamespaces(t *testing.T) {
+	testtier.System(t)
 	needNamespaces(t)
 	temp := t.TempDir()
 	before := machineTraces(t, temp)
@@ -158,6 +160,7 @@ func runInNamespaces(t *testing.T, temp, file string) {
 // Whatever ends a run, nothing stays: neither Ctrl-C nor the death of the
 // engine's own process may leave agents or namespaces.
 func TestNothingStaysOfBrokenRuns(t *testing.T) {
+	testtier.System(t)
 	needNamespaces(t)
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL} {
 		t.Run(sig.String(), func(t *testing.T) {

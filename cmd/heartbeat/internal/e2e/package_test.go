@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // files lists everything on the machine that a package could leave behind: files,
@@ -69,6 +71,7 @@ func buildPackages(t *testing.T, folder, version string) {
 // what the operator wrote, and a purge nothing. The .rpm and the archive bring and
 // take the same.
 func TestPackageOnDebian(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	out := t.TempDir()
 	buildPackages(t, filepath.Join(out, "old"), "v1.2.3")

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 var databaseTakeovers = flag.Int("database-takeovers", 1, "how often the machine of the primary dies")
@@ -243,6 +244,7 @@ func (d *databases) rows() (map[int]bool, error) {
 // TestDatabaseTakeover checks that a daemonized server dies with its leader and that the next leader's copy has every
 // acknowledged row. It does not show that writes resume: the test rebuilds the standby itself.
 func TestDatabaseTakeover(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	d := &databases{t: t}
 	d.bin, d.dir, d.as = databaseUser(t)

@@ -18,6 +18,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 // pageFile writes a file of a page of the manual, with other words in place of some, and returns its path.
@@ -77,6 +78,7 @@ func TestFileForTraefik(t *testing.T) {
 
 // TestPrometheus has the real one find the members by the configuration in the manual, and keep one that has failed.
 func TestPrometheus(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	program, err := exec.LookPath("prometheus")
 	need(t, err == nil, "prometheus")

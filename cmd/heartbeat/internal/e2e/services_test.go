@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 // How the services of these tests are checked.
@@ -107,6 +108,7 @@ func nginx(t *testing.T) (s *server, port int, unwell string) {
 // answer with errors, hang and die: all five take them off their lists in time, and put
 // them back.
 func TestServicesThatBreak(t *testing.T) {
+	testtier.System(t)
 	web, webPort, unwell := nginx(t)
 	db, dbPort, isReady := postgres(t)
 	dir := t.TempDir()

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/result"
+	"heartbeat/simulator/testtier"
 )
 
 // soak prepares scripts/soak.sh; its report goes to out.
@@ -49,6 +50,7 @@ func wantSoak(t *testing.T, err error, output string, code int, first, last stri
 // A minute of what `make soak` does for hours. What agents keep still fills in the first minutes, so their memory may
 // grow here.
 func TestSoak(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	needNamespaces(t)
 	out := t.TempDir()
@@ -70,6 +72,7 @@ func TestSoak(t *testing.T) {
 
 // A soak finds an agent that crashes, and says when it cannot run.
 func TestSoakThatFails(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	needNamespaces(t)
 	cmd, output := soak(t, t.TempDir(), "NODES=3")

@@ -22,6 +22,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 const (
@@ -246,6 +247,7 @@ func (f *front) survived() {
 // or let it grow, and when it is over the true members must find each other
 // again.
 func TestStorm(t *testing.T) {
+	testtier.System(t)
 	var random [8]byte
 	rand.Read(random[:])
 	seed := binary.BigEndian.Uint64(random[:])

@@ -18,6 +18,7 @@ import (
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/wire"
+	"heartbeat/simulator/testtier"
 )
 
 // served is an agent with a server beside it.
@@ -101,6 +102,7 @@ func (a *agent) throughout(want string) (stop func()) {
 
 // Traffic follows the servers: it stays where an agent is restarted, leaves a machine that dies, and a node that is left alone keeps those that it reaches.
 func TestTrafficFollowsServers(t *testing.T) {
+	testtier.System(t)
 	n1 := newAgent(t, "n1")
 	seed := "CLUSTER_SEEDS=" + n1.start().Advertise
 	began := time.Now()

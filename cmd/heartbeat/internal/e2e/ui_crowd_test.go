@@ -12,12 +12,14 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"heartbeat/simulator/report/browsertest"
+	"heartbeat/simulator/testtier"
 )
 
 var pageBars = flag.Bool("page-bars", false, "let TestPageOfAThousand measure for a minute how long the page is busy at a time, and what it grows to: make ui-bars")
 
 // A change must not cost the page more for the many members that it is not about.
 func TestPageOfAThousand(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	lasts := 3 * time.Second
 	if *pageBars {

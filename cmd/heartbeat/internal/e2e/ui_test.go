@@ -20,6 +20,7 @@ import (
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/report/browsertest"
+	"heartbeat/simulator/testtier"
 )
 
 // openedBy is an xdg-open that only notes what it was told.
@@ -149,6 +150,7 @@ func looksRight(b *browser, name string) {
 
 // Whatever befalls the members, the page says it within a second of `heartbeat members`.
 func TestPageKeepsUp(t *testing.T) {
+	testtier.System(t)
 	here, away := twoIslands(t)
 	agents := make([]*agent, 7)
 	seed := ""
@@ -222,6 +224,7 @@ func TestPageKeepsUp(t *testing.T) {
 
 // Two agents that do not agree: each side of a cut would do, and so does one that has not joined.
 func TestPageComparesAgents(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	agents := startCluster(t, 2)
 	stranger := newAgent(t, "n3")
@@ -246,6 +249,7 @@ func TestPageComparesAgents(t *testing.T) {
 }
 
 func TestPageChanges(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	agents := startCluster(t, 2, "PROFILE=local")
 	_, address := showPage(t, agents[:1], "--allow-changes")
@@ -314,6 +318,7 @@ func TestPageChanges(t *testing.T) {
 
 // Agents that tell no vitals in their events are asked for them again and again.
 func TestPageOfAnOldAgent(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	old, agents := oldProgram(t), []*agent{newAgent(t, "n1", "PROFILE=local"), newAgent(t, "n2", "PROFILE=local")}
 	for _, a := range agents {
@@ -338,6 +343,7 @@ func TestPageOfAnOldAgent(t *testing.T) {
 }
 
 func TestPageInABrowser(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()               // it mostly waits
 	const odd = `<b>"n5'&amp;` // all that a name may hold
 	agents := startCluster(t, 4)

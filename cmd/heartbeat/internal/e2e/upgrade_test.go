@@ -16,6 +16,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 // oldest is the commit of the oldest program that agents of today run beside.
@@ -48,6 +49,7 @@ func oldProgram(t *testing.T) string {
 // No agent has a seed: each finds the others by the members that the other version
 // has saved.
 func TestUpgrade(t *testing.T) {
+	testtier.System(t)
 	old := oldProgram(t)
 	c := startOld(t, old)
 	c.restart(c.agents[0], program)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/report/browsertest"
+	"heartbeat/simulator/testtier"
 )
 
 const watched = `version: 1
@@ -27,6 +28,9 @@ expect:
 //
 // The test's Ctrl-C at the end is one after the scenario's end: no interruption.
 func TestPageShowsASimulation(t *testing.T) {
+	testtier.System(t)
+	// A skip after the simulation has started would interrupt it, which its cleanup reports as a failure.
+	browsertest.Need(t, "the page of a simulation")
 	t.Parallel() // it mostly waits
 	file := filepath.Join(t.TempDir(), "watched.yaml")
 	if err := os.WriteFile(file, []byte(watched), 0o600); err != nil {

@@ -15,17 +15,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/testtier"
 )
 
 // wire puts the test into a network namespace of its own, which ends with it, with two devices at one cable. It returns a socket that hears all at the far end.
 func wire(t *testing.T) (heard func() []byte) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("CI has no root")
-		}
-		t.Skip("SKIPPED: this needs root, for a network namespace")
-	}
+	testtier.Need(t, os.Getuid() == 0, "root, for a network namespace")
 	runtime.LockOSThread() // never unlocked: the thread ends with the test, and its namespace too
 	ns, err := netns.New()
 	if err != nil {
@@ -81,6 +77,7 @@ func has(t *testing.T, a *Address) bool {
 }
 
 func TestAddressIsAnnouncedAndGivenBack(t *testing.T) {
+	testtier.System(t)
 	for prefix, kind := range map[string][]byte{
 		"10.9.0.9/24": {8, 6, 0, 1, 8, 0, 6, 4, 0, 1}, // ARP
 		"fd09::9/64":  {0x86, 0xdd},
@@ -120,6 +117,7 @@ func TestAddressIsAnnouncedAndGivenBack(t *testing.T) {
 
 // TestAddressGoesByItself has nobody who would take the address away.
 func TestAddressGoesByItself(t *testing.T) {
+	testtier.System(t)
 	wire(t)
 	a, err := New(netip.MustParsePrefix("10.9.0.9/24"), "near")
 	if err != nil {
@@ -140,6 +138,7 @@ func TestAddressGoesByItself(t *testing.T) {
 }
 
 func TestAddressOfAnother(t *testing.T) {
+	testtier.System(t)
 	wire(t)
 	link, err := netlink.LinkByName("near")
 	if err != nil {

@@ -18,18 +18,15 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/membership"
+	"heartbeat/simulator/testtier"
 )
 
 // TestEmbedding builds the program of docs/embedding.md outside of the checkout, by the
 // commands there, and runs it as a member of a cluster.
 func TestEmbedding(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: builds a program twice")
-	}
+	testtier.System(t)
 	root, work := repository(t), t.TempDir()
-	if out, err := exec.Command("git", "-C", root, "rev-parse", "HEAD").CombinedOutput(); err != nil && os.Getenv("CI") != "true" {
-		t.Skipf("SKIPPED: this needs git and a clone of the repository: %v: %s", err, out)
-	}
+	testtier.Need(t, exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() == nil, "git and a clone of the repository")
 	program := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindSubmatch(read(t, filepath.Join(root, "docs", "embedding.md")))
 	if program == nil {
 		t.Fatal("docs/embedding.md has no program")

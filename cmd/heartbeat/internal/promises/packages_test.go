@@ -25,6 +25,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // The packages that programs embed.
@@ -34,9 +36,7 @@ var add = flag.Bool("add", false, "write what is offered and not yet in the list
 
 // TestGo holds each embedded package against what testdata/go promises of it.
 func TestGo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: builds apidiff and reads all dependencies")
-	}
+	testtier.System(t)
 	root := repository(t)
 	// The promised packages form a module of the same name, so that types and
 	// paths are the same ones.
