@@ -1,9 +1,6 @@
 package gossip
 
 import (
-	"io/fs"
-
-	"heartbeat/gossip/internal/base/atomicfile"
 	"heartbeat/gossip/internal/swim/keys"
 )
 
@@ -77,10 +74,3 @@ func (k *Keyring) Use(id string) error { return k.ring.Use(id) }
 // Remove takes out the key with that ID. It fails with ErrNoSuchKey when it is
 // not installed and with ErrPrimaryKey when it is the primary one.
 func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
-
-// WriteFileAtomic replaces a file in one step: after a crash or on a full disk
-// the old content is whole or the new one is. Readers never see a part. Behind a
-// symbolic link the file is replaced and the link stays.
-func WriteFileAtomic(path string, data []byte, mode fs.FileMode) error {
-	return atomicfile.Write(path, data, mode)
-}

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 
+	"heartbeat/gossip/internal/base/atomicfile"
 	"heartbeat/gossip/internal/leading/lead"
 )
 
@@ -56,8 +58,8 @@ func (f *file) Close() error {
 }
 
 func (f *file) Remove() error {
-	if err := os.Remove(f.path); !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(f.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return nil
+	return atomicfile.SyncDir(filepath.Dir(f.path))
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"heartbeat/gossip"
 )
 
 // dataDir is the directory where an agent keeps what a restart needs, locked
@@ -26,7 +28,7 @@ const lockName = "agent.lock"
 // openDataDir creates the directory when it is missing and locks it. The lock
 // ends with the process, however that ends; its file stays.
 func openDataDir(path string) (*dataDir, error) {
-	if err := os.MkdirAll(path, 0o700); err != nil {
+	if err := makeDir(path); err != nil {
 		return nil, dataDirError(path, err)
 	}
 	lock, err := os.OpenFile(filepath.Join(path, lockName), os.O_RDWR|os.O_CREATE, 0o600)
@@ -52,11 +54,30 @@ func openDataDir(path string) (*dataDir, error) {
 	return &dataDir{path: path, lock: lock}, nil
 }
 
+// makeDir creates a directory and its parents durably: a synced file is lost with a directory that is not.
+func makeDir(path string) error {
+	path = filepath.Clean(path)
+	parent := filepath.Dir(path)
+	if _, err := os.Stat(parent); err != nil && parent != path {
+		if err := makeDir(parent); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	// Also if it existed: the service manager may have created it a moment ago.
+	if err := gossip.SyncDir(parent); !errors.Is(err, syscall.EROFS) {
+		return err
+	}
+	return nil
+}
+
 // probeWritable tells whether files can be made in the directory. A full disk
 // is no reason to refuse it: space may come back.
 func probeWritable(path string) error {
 	f, err := os.CreateTemp(path, ".probe.*")
-	if errors.Is(err, syscall.ENOSPC) {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return nil
 	}
 	if err != nil {

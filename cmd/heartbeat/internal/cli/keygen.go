@@ -112,7 +112,7 @@ func (a *app) copyToken(from string, copies []tokenCopy) error {
 		if err := writeNew(f.path, token+"\n"); err != nil {
 			return fmt.Errorf("cannot write a copy of the token: %w", err)
 		}
-		if err := os.Chown(f.path, f.uid, f.gid); err != nil {
+		if err := giveAway(f.path, f.uid, f.gid); err != nil {
 			return errors.Join(fmt.Errorf("cannot give the token's copy away, it was removed: %w", err), os.Remove(f.path))
 		}
 		if err := a.print(fmt.Sprintf("wrote the token to %s for user %d\n", f.path, f.uid)); err != nil {
@@ -136,15 +136,14 @@ func (a *app) writeSecret(path, what string, ifMissing bool, write func(string) 
 }
 
 // writeNew creates a file for its owner alone. A file that is there already is
-// left as it is; one that could not be written whole is removed.
-func writeNew(path, text string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+// left as it is.
+func writeNew(path, text string) error { return gossip.CreateFileAtomic(path, []byte(text), 0o600) }
+
+// giveAway changes the owner of a file durably.
+func giveAway(path string, uid, gid int) error {
+	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
+	return errors.Join(f.Chown(uid, gid), f.Sync(), f.Close())
 }

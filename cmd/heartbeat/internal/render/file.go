@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -56,16 +57,18 @@ func (f *File) write(ctx context.Context, old []byte, isNew bool, content []byte
 	if info, err := os.Stat(f.Path); err == nil {
 		mode = info.Mode().Perm()
 	}
-	if err := gossip.WriteFileAtomic(f.Path, content, mode); err != nil {
-		return err
+	refused := gossip.WriteFileAtomic(f.Path, content, mode)
+	if refused == nil {
+		refused = f.run(ctx, f.Check)
+	} else if now, err := os.ReadFile(f.Path); err != nil || !bytes.Equal(now, content) {
+		return refused // nothing to undo; only a failed directory sync leaves the new content in place
 	}
-	refused := f.run(ctx, f.Check)
 	if refused == nil {
 		return nil
 	}
 	back := func() error { return gossip.WriteFileAtomic(f.Path, old, mode) }
 	if isNew {
-		back = func() error { return os.Remove(f.Path) }
+		back = func() error { return errors.Join(os.Remove(f.Path), gossip.SyncDir(filepath.Dir(f.Path))) }
 	}
 	if err := back(); err != nil {
 		return fmt.Errorf("%s was refused, and stays all the same: %w; %w", f.Path, err, refused)

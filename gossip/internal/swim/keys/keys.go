@@ -115,15 +115,8 @@ func Create(path, primary string) (*Ring, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The empty file is the claim to the name: of several that create it at the
-	// same moment one succeeds.
-	claim, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
+	if err := atomicfile.Create(path, encodeFile(k.keys), 0o600); err != nil {
 		return nil, fmt.Errorf("cannot create the keyring: %w", err)
-	}
-	_ = claim.Close() // nothing was written
-	if err := k.save(k.keys); err != nil {
-		return nil, errors.Join(err, os.Remove(path))
 	}
 	return k, nil
 }
@@ -286,16 +279,13 @@ func (k *Ring) save(keys [][]byte) error {
 	if k.path == "" {
 		return nil
 	}
-	texts := make([]string, len(keys))
-	for i, key := range keys {
-		texts[i] = base64.StdEncoding.EncodeToString(key)
-	}
-	data, err := json.MarshalIndent(texts, "", "  ")
-	if err != nil {
-		return fmt.Errorf("cannot encode the keyring: %w", err)
-	}
-	if err := atomicfile.Write(k.path, append(data, '\n'), 0o600); err != nil {
+	if err := atomicfile.Write(k.path, encodeFile(keys), 0o600); err != nil {
 		return fmt.Errorf("cannot save the keyring, its keys stay as they were: %w", err)
 	}
 	return nil
+}
+
+func encodeFile(keys [][]byte) []byte {
+	data, _ := json.MarshalIndent(keys, "", "  ") // bytes always encode, as base64
+	return append(data, '\n')
 }

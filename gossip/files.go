@@ -1,0 +1,23 @@
+package gossip
+
+import (
+	"io/fs"
+
+	"heartbeat/gossip/internal/base/atomicfile"
+)
+
+// WriteFileAtomic replaces a file in one step: after a crash or on a full disk
+// the old content is whole or the new one is. Readers never see a part. Behind a
+// symbolic link the file is replaced and the link stays. It syncs the file and its directory.
+func WriteFileAtomic(path string, data []byte, mode fs.FileMode) error {
+	return atomicfile.Write(path, data, mode)
+}
+
+// CreateFileAtomic is like WriteFileAtomic, but fails with fs.ErrExist if the path exists.
+func CreateFileAtomic(path string, data []byte, mode fs.FileMode) error {
+	return atomicfile.Create(path, data, mode)
+}
+
+// SyncDir makes the creations, renames and removals in a directory survive a power loss. It does nothing on Windows,
+// on file systems that cannot sync a directory, and in a directory that the user may not read.
+func SyncDir(path string) error { return atomicfile.SyncDir(path) }
