@@ -1,103 +1,155 @@
 package lead
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
+	"path/filepath"
+
+	"heartbeat/gossip/internal/base/atomicfile"
 )
 
-// Store keeps what a voter must remember, a few kB, in one file with two halves that are written in turn: a write that a power cut has torn leaves the other. It is not
-// safe for concurrent use.
+// Store keeps a voter's state, a few kB, as two copies in one file. It is not safe for concurrent use.
+//
+// A damaged copy cannot be told from a torn write, so either copy alone must be safe to continue from:
+//   - Both copies hold a state before the voter acts on it, whether it was saved or read.
+//   - One copy is synced before the other is touched, so a power loss tears at most one.
+//
+// A later format must overwrite both copies before it relies on either.
 type Store struct {
-	file *os.File
-	turn uint64
+	path  string
+	file  *os.File
+	fsync func(*os.File) error
+	empty bool   // nothing was ever saved
+	turn  uint64 // numbers the last write; its parity is the half of the file that it went to
 }
 
 // Each half begins with magic and version, the number of its write, and the length and sum of what follows.
 const (
-	storeMagic  = "hbvoter1"
+	storeFamily = "hbvoter"
+	storeMagic  = storeFamily + "1"
 	storeHeader = len(storeMagic) + 8 + 4 + 4
 	storeHalf   = 1 << 20
 )
 
-// ErrNotStore: the file is another program's, or of a later version.
-var ErrNotStore = errors.New("it is not what a voter of this version has written")
+// ErrNotStore: the file is of a later version.
+var ErrNotStore = errors.New("a later version wrote it; upgrade this agent, or remove the file and run heartbeat lead voters again")
 
 // ErrDamaged: nobody knows any more what the voter has promised.
 var ErrDamaged = errors.New("both copies in it are damaged, so this node does not know what it has promised; run heartbeat lead voters again")
 
-// OpenStore opens or makes the file and returns what was saved last; nil when nothing was. An error names the file.
-func OpenStore(path string) (*Store, []byte, error) {
+// OpenStore opens or creates the file, repairs a damaged or outdated copy, and returns what was saved last; nil when
+// nothing was. An error names the file.
+func OpenStore(path string) (*Store, []byte, error) { return openStore(path, (*os.File).Sync) }
+
+func openStore(path string, fsync func(*os.File) error) (*Store, []byte, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot open what a voter keeps: %w", err)
 	}
-	s := &Store{file: file}
+	s := &Store{path: path, file: file, fsync: fsync}
 	saved, err := s.newest()
+	if s.empty = saved == nil; !s.empty {
+		// If the last process was killed, what was just read may be in the page cache only.
+		if err = errors.Join(fsync(file), atomicfile.SyncDir(filepath.Dir(path))); err == nil {
+			err = s.Save(saved)
+		}
+	}
 	if err != nil {
 		_ = file.Close()
-		return nil, nil, fmt.Errorf("cannot read %s: %w", path, err)
+		return nil, nil, fmt.Errorf("cannot use %s: %w", path, err)
 	}
 	return s, saved, nil
 }
 
 func (s *Store) newest() (saved []byte, err error) {
-	written := false
-	for half := range int64(2) {
+	var written, later int
+	for half := range uint64(2) {
 		b := make([]byte, storeHalf)
-		n, err := s.file.ReadAt(b, half*storeHalf)
+		n, err := s.file.ReadAt(b, int64(half)*storeHalf)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, err
 		}
-		if n == 0 || allZero(b[:min(n, storeHeader)]) {
+		if len(bytes.TrimLeft(b[:n], "\x00")) > 0 {
+			written++
+		}
+		if n < storeHeader || !bytes.HasPrefix(b, []byte(storeFamily)) {
 			continue
 		}
-		if n < storeHeader || string(b[:len(storeMagic)]) != storeMagic {
-			return nil, ErrNotStore
+		rest, ours := bytes.CutPrefix(b[:n], []byte(storeMagic))
+		if !ours {
+			later++
+			continue
 		}
-		written = true
-		rest := b[len(storeMagic):n]
 		turn, size, sum := binary.LittleEndian.Uint64(rest), binary.LittleEndian.Uint32(rest[8:]), binary.LittleEndian.Uint32(rest[12:])
+		turn = turn&^1 | half // the sum does not cover it, and the next write must go to the other half
 		body := rest[16:]
-		if turn > s.turn && int64(size) <= int64(len(body)) && crc32.ChecksumIEEE(body[:size]) == sum {
+		valid := size > 0 && int64(size) <= int64(len(body)) && crc32.ChecksumIEEE(body[:size]) == sum // zeros sum to 0
+		if valid && turn >= s.turn {
 			s.turn, saved = turn, body[:size]
 		}
 	}
-	if written && saved == nil {
-		return nil, ErrDamaged
+	switch {
+	case saved != nil || written == 0:
+		return saved, nil
+	case later == written:
+		return nil, ErrNotStore
 	}
-	return saved, nil
+	return nil, ErrDamaged
 }
 
-func allZero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// Save returns when the state is on disk: one write and one sync. After an error the store must not be used.
+// Save returns when both copies of the state are on disk. After an error the store must not be used.
 func (s *Store) Save(state []byte) error {
 	if len(state) > storeHalf-storeHeader {
-		return fmt.Errorf("cannot keep %d bytes of a voter in %s: at most %d fit", len(state), s.file.Name(), storeHalf-storeHeader)
+		return fmt.Errorf("cannot keep %d bytes of a voter in %s: at most %d fit", len(state), s.path, storeHalf-storeHeader)
 	}
-	s.turn++
-	b := append(make([]byte, 0, storeHeader+len(state)), storeMagic...)
-	b = binary.LittleEndian.AppendUint64(b, s.turn)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(state)))
-	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(state))
-	if _, err := s.file.WriteAt(append(b, state...), int64(s.turn%2)*storeHalf); err != nil {
-		return fmt.Errorf("cannot save what a voter has promised: %w", err)
-	}
-	if err := s.file.Sync(); err != nil {
-		return fmt.Errorf("cannot save what a voter has promised: %w", err)
+	for range 2 {
+		write := s.overwrite
+		if s.empty {
+			write = s.create
+		}
+		if err := write(state); err != nil {
+			return fmt.Errorf("cannot save what a voter has promised: %w", err)
+		}
 	}
 	return nil
+}
+
+// create writes the first copy atomically: torn, with no other beside it, it would look like lost state.
+func (s *Store) create(state []byte) (err error) {
+	_ = s.file.Close()         // nothing was written
+	s.turn, s.empty = 2, false // the first half; earlier releases ignore write 0
+	if err = atomicfile.Write(s.path, encodeCopy(s.turn, state), 0o600); err == nil {
+		s.file, err = os.OpenFile(s.path, os.O_RDWR, 0)
+	}
+	return err
+}
+
+// overwrite replaces the older copy.
+func (s *Store) overwrite(state []byte) error {
+	s.turn++
+	offset := int64(s.turn%2) * storeHalf
+	_, err := s.file.WriteAt(encodeCopy(s.turn, state), offset)
+	if err == nil {
+		err = s.fsync(s.file)
+	}
+	if err != nil {
+		// The page cache may go on showing a copy that the disk never got. The next open must not rely on it.
+		_, _ = s.file.WriteAt(make([]byte, storeHeader), offset)
+	}
+	return err
+}
+
+func encodeCopy(turn uint64, state []byte) []byte {
+	b := append(make([]byte, 0, storeHeader+len(state)), storeMagic...)
+	b = binary.LittleEndian.AppendUint64(b, turn)
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(state)))
+	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(state))
+	return append(b, state...)
 }
 
 // Close closes the file.

@@ -2,58 +2,160 @@ package lead
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 	"testing"
 	"time"
 )
 
-// saved opens a store anew, and returns what it has.
-func saved(t *testing.T, path string) []byte {
+func noError(t *testing.T, err error) {
 	t.Helper()
-	s, state, err := OpenStore(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return state
 }
 
-// A write that a power cut has torn leaves what was saved before.
-func TestStoreOutlivesATornWrite(t *testing.T) {
+func fileImage(t *testing.T, path string) []byte {
+	t.Helper()
+	image, err := os.ReadFile(path)
+	noError(t, err)
+	return image
+}
+
+func imageOf(first, second []byte) []byte {
+	return slices.Concat(first, make([]byte, storeHalf-len(first)), second)
+}
+
+func flipped(image []byte, offsets ...int) []byte {
+	image = slices.Clone(image)
+	for _, at := range offsets {
+		image[at] ^= 3
+	}
+	return image
+}
+
+// openImage opens a file with that content, and returns its state and its content afterwards.
+func openImage(t *testing.T, image []byte) (state string, after []byte, err error) {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "voter")
-	if got := saved(t, path); got != nil {
-		t.Fatalf("a new file has %q", got)
+	noError(t, os.WriteFile(path, image, 0o600))
+	defer os.Remove(path)
+	s, saved, err := openStore(path, func(*os.File) error { return nil })
+	if err == nil {
+		noError(t, s.Close())
 	}
-	s, _, err := OpenStore(path)
-	if err != nil {
-		t.Fatal(err)
+	return string(saved), fileImage(t, path), err
+}
+
+func wantInBothCopies(t *testing.T, image []byte, want string) {
+	t.Helper()
+	for half := range 2 {
+		b := image[min(len(image), half*storeHalf):]
+		expected := encodeCopy(0, []byte(want))
+		if !bytes.HasPrefix(b, expected[:8]) || !bytes.HasPrefix(b[16:], expected[16:]) { // all but the write's number
+			t.Fatalf("copy %d is %.40q, want the state %.20q", half, b, want)
+		}
 	}
-	states := [][]byte{[]byte("one"), bytes.Repeat([]byte("two"), 5000), []byte("three")}
-	for _, state := range states {
-		if err := s.Save(state); err != nil {
-			t.Fatal(err)
+}
+
+// The disk holds only what was synced, and a power loss tears every copy that was written since.
+func TestStoreSurvivesAPowerLossAtEveryPoint(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "voter")
+	var disk []byte
+	var acknowledged, saving string
+	s, _, err := openStore(path, func(*os.File) error {
+		cached := fileImage(t, path)
+		if disk != nil {
+			torn := cached
+			if !bytes.Equal(cached[:storeHalf], disk[:storeHalf]) {
+				torn = flipped(torn, storeHeader)
+			}
+			if !bytes.Equal(cached[storeHalf:], disk[storeHalf:]) {
+				torn = flipped(torn, storeHalf+storeHeader)
+			}
+			if got, _, err := openImage(t, torn); err != nil || got != acknowledged && got != saving {
+				t.Errorf("a power loss while saving %.20q leaves %.20q, %v", saving, got, err)
+			}
 		}
-		if got := saved(t, path); !bytes.Equal(got, state) {
-			t.Fatalf("%d bytes are saved, want %d", len(got), len(state))
-		}
+		disk = cached
+		return nil
+	})
+	noError(t, err)
+	defer s.Close()
+	for _, saving = range []string{"one", string(bytes.Repeat([]byte("two"), 5000)), "three"} {
+		noError(t, s.Save([]byte(saving)))
+		acknowledged = saving
+		wantInBothCopies(t, disk, acknowledged)
 	}
 	if err := s.Save(make([]byte, storeHalf)); err == nil {
 		t.Error("more was saved than fits")
 	}
-	if _, err := s.file.WriteAt([]byte("torn"), int64(s.turn%2)*storeHalf+int64(storeHeader)); err != nil { // where the newest is
-		t.Fatal(err)
+}
+
+func TestStoreRepairsOneBadCopy(t *testing.T) {
+	state := []byte("new")
+	whole := imageOf(encodeCopy(4, state), encodeCopy(5, state))
+	images := [][]byte{
+		whole[:storeHalf], whole[:storeHalf+4], whole[:len(whole)-1], imageOf(nil, encodeCopy(5, state)),
+		imageOf(encodeCopy(4, state), encodeCopy(5, nil)), // zeroed from the length on
+		// An interrupted save, or a file of a release that wrote one copy per save.
+		imageOf(encodeCopy(4, []byte("old")), encodeCopy(5, state)),
+		imageOf(encodeCopy(6, state), encodeCopy(5, []byte("old"))),
 	}
-	if got := saved(t, path); !bytes.Equal(got, states[1]) {
-		t.Errorf("after a torn write there are %d bytes, want those of before", len(got))
+	for at := range storeHeader + len(state) {
+		images = append(images, flipped(whole, at), flipped(whole, storeHalf+at))
 	}
-	if _, err := s.file.WriteAt([]byte("torn"), int64(1-s.turn%2)*storeHalf+int64(storeHeader)); err != nil {
-		t.Fatal(err)
+	for i, image := range images {
+		got, after, err := openImage(t, image)
+		if err != nil || got != "new" {
+			t.Fatalf("image %d: got %q, %v", i, got, err)
+		}
+		wantInBothCopies(t, after, "new")
 	}
-	if _, _, err := OpenStore(path); err == nil {
-		t.Error("a voter goes on though it does not know what it has promised")
+}
+
+func TestStoreWithoutAValidCopy(t *testing.T) {
+	whole := imageOf(encodeCopy(4, []byte("new")), encodeCopy(5, []byte("new")))
+	version := len(storeFamily)
+	for name, c := range map[string]struct {
+		image []byte
+		want  error
+	}{
+		"never saved":           {nil, nil},
+		"both bodies":           {flipped(whole, storeHeader, storeHalf+storeHeader), ErrDamaged},
+		"both magics":           {flipped(whole, 0, storeHalf), ErrDamaged},
+		"one version, one body": {flipped(whole, version, storeHalf+storeHeader), ErrDamaged},
+		"truncated":             {whole[:10], ErrDamaged},
+		"later version":         {flipped(whole, version, storeHalf+version), ErrNotStore},
+	} {
+		if got, after, err := openImage(t, c.image); got != "" || !errors.Is(err, c.want) || !bytes.Equal(after, c.image) {
+			t.Errorf("%s: got %q, %v; want %v and an unchanged file", name, got, err, c.want)
+		}
+	}
+}
+
+func TestStoreDistrustsACopyThatFailedToSync(t *testing.T) {
+	for succeed, want := range []string{"old", "new"} {
+		path := filepath.Join(t.TempDir(), "voter")
+		s, _, err := OpenStore(path)
+		noError(t, err)
+		noError(t, s.Save([]byte("old")))
+		s.fsync = func(*os.File) error {
+			if succeed--; succeed < 0 {
+				return syscall.EIO
+			}
+			return nil
+		}
+		if err := s.Save([]byte("new")); !errors.Is(err, syscall.EIO) {
+			t.Errorf("Save returned %v", err)
+		}
+		noError(t, s.Close())
+		if got, _, err := openImage(t, fileImage(t, path)); err != nil || got != want {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
 	}
 }
 

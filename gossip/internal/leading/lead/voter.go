@@ -380,6 +380,7 @@ func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
 		must(proto.Unmarshal(e.GetData(), &change))
 		v.conf = v.node.ApplyConfChange(&change)
 		v.rename(change.GetContext(), e.GetIndex())
+		v.unsaved = true // raft does not sync the commit index, and removed voters will not repeat it after a restart
 		return nil
 	}
 	if len(e.GetData()) == 0 {
