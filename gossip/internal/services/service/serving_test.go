@@ -260,3 +260,30 @@ func TestOrderIsFairAndMovesOnlyTheKeysOfWhoGoes(t *testing.T) {
 		t.Errorf("the order is %v, want %v", names, want)
 	}
 }
+
+// A member's own report holds only if its current process made it and this node can tell that the member is up.
+func TestWhoseReportIsTrusted(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		condition membership.Condition
+		place     place
+		want      State
+		probed    bool
+	}{
+		{"alive", membership.Connected, place{state: membership.Alive, answer: Silent}, Passing, false},
+		{"restarted", membership.Connected, place{state: membership.Alive, old: true}, Unwatched, true},
+		{"restarted, port closed", membership.Connected, place{state: membership.Alive, old: true, answer: Silent}, Lost, true},
+		{"this node restarted", membership.Connected, place{state: membership.Alive, old: true, local: true}, Passing, false},
+		{"suspect", membership.Connected, place{state: membership.Suspect, answer: Silent}, Passing, true},
+		{"suspect, from a minority", membership.Minority, place{state: membership.Suspect}, Unwatched, true},
+		{"alive, from a minority", membership.Minority, place{state: membership.Alive}, Passing, true},
+		{"failed", membership.Connected, place{state: membership.Failed, answer: Accepts}, Unwatched, true},
+		{"left, port closed", membership.Connected, place{state: membership.Left, answer: Silent}, Lost, true},
+	} {
+		c.place.says, c.place.port = Passing, 80
+		list := find(c.condition, []place{c.place})
+		if got, probed := list.Of("web")[0].State, len(list.Ask) > 0; got != c.want || probed != c.probed {
+			t.Errorf("%s: got %v, probed %v; want %v, probed %v", c.name, got, probed, c.want, c.probed)
+		}
+	}
+}
