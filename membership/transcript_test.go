@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/usertext/words"
+	"heartbeat/membership/internal/reason"
 
 	"github.com/cockroachdb/datadriven"
 )
@@ -409,15 +409,15 @@ func formatEffects(effects []Effect) string {
 				}
 			}
 			fmt.Fprintf(&out, "%s that %s inc=%d, accused %v ago, did not answer %s%s%s%s%s%s\n", map[bool]string{false: "broadcast", true: "tell"}[e.Quietly],
-				e.Subject, e.Incarnation, e.Age, cmp.Or(words.List(e.Witnesses), "anybody yet"),
-				map[bool]string{true: fmt.Sprintf("; refused to %s", words.List(refused))}[len(refused) > 0],
-				map[bool]string{true: fmt.Sprintf("; heard by %s", words.List(e.Hearers))}[len(e.Hearers) > 0],
+				e.Subject, e.Incarnation, e.Age, cmp.Or(reason.List(e.Witnesses), "anybody yet"),
+				map[bool]string{true: fmt.Sprintf("; refused to %s", reason.List(refused))}[len(refused) > 0],
+				map[bool]string{true: fmt.Sprintf("; heard by %s", reason.List(e.Hearers))}[len(e.Hearers) > 0],
 				map[bool]string{true: fmt.Sprintf("; heard of %v before", e.Before)}[e.Before >= 0],
-				map[bool]string{true: fmt.Sprintf("; at once to %s", words.List(targetNames(e.To)))}[len(e.To) > 0],
+				map[bool]string{true: fmt.Sprintf("; at once to %s", reason.List(targetNames(e.To)))}[len(e.To) > 0],
 				map[bool]string{true: "; who knows more?"}[e.Asker != ""])
 			continue
 		case Summon:
-			fmt.Fprintf(&out, "tell %s at once that %s inc=%d is accused\n", words.List(targetNames(e.To)), e.Subject, e.Incarnation)
+			fmt.Fprintf(&out, "tell %s at once that %s inc=%d is accused\n", reason.List(targetNames(e.To)), e.Subject, e.Incarnation)
 			continue
 		case GiveUp:
 			fmt.Fprintf(&out, "give up %s inc=%d\n", e.Subject, e.Incarnation)

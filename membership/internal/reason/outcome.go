@@ -1,10 +1,9 @@
 package reason
 
 import (
+	"cmp"
 	"fmt"
 	"time"
-
-	"heartbeat/gossip/usertext/words"
 )
 
 // How a member turns out to be alive.
@@ -25,7 +24,7 @@ type Verdict struct {
 }
 
 func (r Verdict) String() string {
-	s := fmt.Sprintf("confirmed by %s within %v, their controls answered", words.List(r.Witnesses), r.Within.Round(time.Millisecond))
+	s := fmt.Sprintf("confirmed by %s within %v, their controls answered", List(r.Witnesses), r.Within.Round(time.Millisecond))
 	if len(r.Accusers) > 0 {
 		s = fmt.Sprintf("accused by %s, %s", briefly(r.Accusers), s)
 	}
@@ -97,7 +96,8 @@ type Probation struct {
 func (r Probation) String() string {
 	cause := "it answers too little"
 	if r.Flaps > 0 {
-		cause = fmt.Sprintf("it came back, but has failed %s soon after coming back", words.Times(r.Flaps))
+		times := cmp.Or(map[int]string{1: "once", 2: "twice"}[r.Flaps], fmt.Sprintf("%d times", r.Flaps))
+		cause = fmt.Sprintf("it came back, but has failed %s soon after coming back", times)
 	}
 	return fmt.Sprintf("%s: it stays failed here until nobody has accused it for %v", cause, r.Takes)
 }

@@ -9,8 +9,6 @@ package reason
 import (
 	"fmt"
 	"strings"
-
-	"heartbeat/gossip/usertext/words"
 )
 
 // Reason says why something has happened.
@@ -32,5 +30,13 @@ func briefly(names []string) string {
 	if n := len(names); n > 4 {
 		return fmt.Sprintf("%s and %d others", strings.Join(names[:3], ", "), n-3)
 	}
-	return words.List(names)
+	return List(names)
+}
+
+// List is "a", "a and b", "a, b and c". It repeats words.List because membership imports nothing from gossip.
+func List(names []string) string {
+	if last := len(names) - 1; last > 0 {
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
 }

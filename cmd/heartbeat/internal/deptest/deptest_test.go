@@ -107,7 +107,7 @@ func TestImports(t *testing.T) {
 			who: module + "/membership", deep: true,
 			reason: "the core is pure, so that every rule can be tested with a clock in hand and no network",
 			forbid: func(p string) bool {
-				return !std(p) && !under(p, module+"/membership") && p != usertext+"/words" || under(p, "net", "os", "log") && p != "net/netip"
+				return !std(p) && !under(p, module+"/membership") || under(p, "net", "os", "log") && p != "net/netip"
 			},
 		},
 		{
