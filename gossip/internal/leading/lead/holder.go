@@ -99,9 +99,7 @@ func (l *Lease) Give(to string) Claim {
 }
 
 func (l *Lease) drop(next time.Duration) {
-	if !without.newNumber {
-		l.number = 0
-	}
+	l.number = 0
 	l.term, l.stamp, l.until, l.next = 0, 0, 0, next
 }
 
@@ -113,7 +111,7 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 	heard := l.hears(now)
 	l.heard = now
 	if l.number == 0 || a.Row.Number != l.number {
-		if l.term > 0 && a.Row.Term > l.term && !without.giveUp {
+		if l.term > 0 && a.Row.Term > l.term {
 			l.drop(now) // somebody else has it
 		}
 		if l.term == 0 {
@@ -128,9 +126,6 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 		return
 	}
 	from := time.Duration(a.Row.Stamp)
-	if without.fromAsking {
-		from = now
-	}
 	l.length, l.term = a.Lease, a.Row.Term
 	if until := from + own(l.length); until > l.until {
 		l.stamp, l.until, l.next = a.Row.Stamp, until, from+l.length/3

@@ -104,7 +104,7 @@ func (m *machine) crash(down time.Duration) {
 	}
 	m.end()
 	m.up = false
-	if without.diskFirst {
+	if withoutDiskFirst {
 		m.disk = m.older
 	}
 	m.later(down, m.boot)
@@ -304,7 +304,7 @@ func (m *machine) forget() { m.voter, m.disk, m.older = nil, nil, nil }
 
 // tellVoters has the others know who the voters are, as boards do.
 func (m *machine) tellVoters() {
-	if !without.diskFirst || m.world.r.IntN(5) == 0 {
+	if !withoutDiskFirst || m.world.r.IntN(5) == 0 {
 		m.older = m.disk
 	}
 	if !m.runs() {
@@ -340,3 +340,6 @@ func (m *machine) notice(told *Voters) {
 		m.forget()
 	}
 }
+
+// withoutDiskFirst makes the simulated machines send before they save.
+var withoutDiskFirst bool

@@ -71,6 +71,10 @@ func inHours(c conditions, hours int, done func(seed uint64, w *world)) {
 
 // Each rule of the package's comment is needed: without it something goes wrong.
 func TestEachRuleIsNeeded(t *testing.T) {
+	if !*switchable {
+		rerunWithSwitches(t)
+		return
+	}
 	among := func(change func(*conditions)) func(*testing.T) string {
 		return func(t *testing.T) string {
 			c := rough(3)
@@ -89,7 +93,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{"a voter that joins lets a lease pass", &without.afterJoin, givenAtOnce},
 		{"each attempt has its own number", &without.newNumber, among(func(*conditions) {})},
 		{"who takes a lead names the renewal that ran out", &without.expected, takenAfterARenewal},
-		{"promises are on disk before anybody hears of them", &without.diskFirst, among(func(*conditions) {})},
+		{"promises are on disk before anybody hears of them", &withoutDiskFirst, among(func(*conditions) {})},
 		{"clocks go on while a machine is stopped", new(bool), among(func(c *conditions) { c.clocksStop = true })},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

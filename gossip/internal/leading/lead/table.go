@@ -106,7 +106,7 @@ func (t *Table) Apply(c Claim) bool {
 		row.Number = 0
 	case mine && c.Stamp > row.Stamp:
 		row.Stamp = c.Stamp
-	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && (row.Stamp == c.Seen || without.expected):
+	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen:
 		row = Row{Node: c.Node, Number: c.Number, Term: c.Next, Stamp: c.Stamp}
 	default:
 		return false
@@ -145,20 +145,6 @@ func (t *Table) name(id uint64) string {
 	return ""
 }
 
-// without is what tests take out of the rules to see that each of them is needed.
-var without struct{ fromAsking, margins, afterJoin, newNumber, expected, diskFirst, giveUp bool }
-
 // own is how much of a lease its holder uses, others what the others let pass.
-func own(lease time.Duration) time.Duration {
-	if without.margins {
-		return lease
-	}
-	return lease - lease/100
-}
-
-func others(lease time.Duration) time.Duration {
-	if without.margins {
-		return lease
-	}
-	return lease + lease/50
-}
+func own(lease time.Duration) time.Duration    { return lease - lease/100 }
+func others(lease time.Duration) time.Duration { return lease + lease/50 }

@@ -446,7 +446,7 @@ func (v *Voter) restore(now time.Duration, s *pb.Snapshot) error {
 	if err := pack.Decode(s.GetData(), &table); err != nil {
 		return err
 	}
-	if v.fresh() && !without.afterJoin {
+	if v.fresh() {
 		v.started = now // leads of which no row speaks may be held until now
 	}
 	for lead, row := range table.Rows {
