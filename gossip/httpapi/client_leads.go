@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -23,16 +22,7 @@ func (c *Client) NameVoters(ctx context.Context, req VotersRequest) (*LeadsAnswe
 // HoldLead asks for a lead and keeps it for as long as ctx lives. It calls handle with what becomes of it, in order, one at a time, until ctx ends, handle fails, or the
 // connection breaks, and returns the cause as Events does. From then on nobody renews the lead, but others get it only once it has run out or ReleaseLead has given it back.
 func (c *Client) HoldLead(ctx context.Context, name string, req HoldRequest, handle func(LeadEvent) error) error {
-	return c.stream(ctx, streamRequest{path: leadPath(name, "hold"), body: req}, func(ev sseEvent) error {
-		if ev.data == nil {
-			return nil
-		}
-		var out LeadEvent
-		if err := json.Unmarshal(ev.data, &out); err != nil {
-			return fmt.Errorf("the agent at %s tells something of lead %.80q that cannot be read (another version?): %w", c.address, name, err)
-		}
-		return handle(out)
-	})
+	return c.stream(ctx, streamRequest{path: leadPath(name, "hold"), body: req}, decoded(c, handle))
 }
 
 // ReleaseLead gives a lead back, once the work under it has ended. Until it returns nil the voters may not know, and others wait until the lead has run out.

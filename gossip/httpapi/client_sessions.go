@@ -2,8 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 )
@@ -44,26 +42,5 @@ func (c *Client) FindSession(ctx context.Context, id string) (*Session, error) {
 // SessionEvents calls handle with what becomes of sessions, in order, one at a time: those of the agent's node, and those of dead nodes of which it keeps copies. It begins
 // after the event of the id since, or with the next one when that is empty, and goes on after a broken connection for as long as ctx lives. The first connection must succeed.
 func (c *Client) SessionEvents(ctx context.Context, since string, handle func(SessionEvent) error) error {
-	var failed error
-	read := func() error {
-		return c.stream(ctx, streamRequest{path: "/v1/sessions/events", position: since}, func(ev sseEvent) error {
-			var out SessionEvent
-			if ev.data != nil {
-				if err := json.Unmarshal(ev.data, &out); err != nil {
-					failed = fmt.Errorf("the agent at %s tells something of a session that cannot be read (another version?): %w", c.address, err)
-					return failed
-				}
-				if failed = handle(out); failed != nil {
-					return failed
-				}
-			}
-			since = ev.id // only now: what was not handled is told again
-			return nil
-		})
-	}
-	err := read()
-	for failed == nil && ctx.Err() == nil && since != "" && resumable(err) {
-		err = c.retry(ctx, read)
-	}
-	return err
+	return c.follow(ctx, streamRequest{path: "/v1/sessions/events", position: since}, FollowOptions{}, decoded(c, handle))
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,35 +40,46 @@ type EventOptions struct {
 // ends, handle fails, or the stream breaks; it returns the cause. An agent
 // that stops gives ErrStreamEnded, one that is gone ErrNotReachable.
 func (c *Client) Events(ctx context.Context, opts EventOptions, handle func(Event) error) error {
+	follow := FollowOptions{EventOptions: opts}
+	if !opts.Reconnect {
+		follow.Broken = func(err error) error { return err }
+	}
+	return c.Follow(ctx, follow, handle)
+}
+
+// FollowOptions selects the events that Follow reads, and controls how it reconnects.
+type FollowOptions struct {
+	// EventOptions selects the events. Follow ignores its Reconnect field.
+	EventOptions
+	// Broken is called when a connection fails or ends. Follow returns its error, or reconnects if that is nil.
+	// By default Follow reconnects unless the agent rejects the request or there is no event ID to resume from yet.
+	Broken func(error) error
+	// Wait is the delay before each reconnection. Zero backs off from 250ms to 5s, with jitter.
+	Wait time.Duration
+}
+
+// Follow calls handle with each event, in order, and resumes after the last one when the connection breaks. A gap is
+// reported as an EventLost or EventReset notice. It returns when ctx ends, handle fails or opts.Broken gives up.
+func (c *Client) Follow(ctx context.Context, opts FollowOptions, handle func(Event) error) error {
 	q := Filter{States: opts.States, Name: opts.Name}.query()
 	if opts.Backlog > 0 && opts.Since == "" {
 		q.Set("backlog", strconv.Itoa(opts.Backlog))
 	}
-	position := opts.Since
-	var failed error // handle's, which ends everything
-	read := func() error {
-		return c.stream(ctx, streamRequest{path: "/v1/events", query: q, position: position}, func(ev sseEvent) error {
-			if ev.id != "" {
-				position = ev.id
-				q.Del("backlog")
-			}
-			if ev.data == nil {
-				return nil
-			}
-			var out Event
-			if err := json.Unmarshal(ev.data, &out); err != nil {
-				failed = fmt.Errorf("the agent at %s sent an event that cannot be read (another version?): %w", c.address, err)
-			} else {
-				failed = handle(out)
-			}
-			return failed
-		})
+	return c.follow(ctx, streamRequest{path: "/v1/events", query: q, position: opts.Since}, opts, decoded(c, handle))
+}
+
+// decoded adapts a handler of JSON events to a stream.
+func decoded[T any](c *Client, handle func(T) error) func(sseEvent) error {
+	return func(ev sseEvent) error {
+		if ev.data == nil {
+			return nil
+		}
+		var out T
+		if err := json.Unmarshal(ev.data, &out); err != nil {
+			return fmt.Errorf("the agent at %s sent an event that cannot be read (another version?): %w", c.address, err)
+		}
+		return handle(out)
 	}
-	err := read()
-	for opts.Reconnect && failed == nil && ctx.Err() == nil && position != "" && resumable(err) {
-		err = c.retry(ctx, read)
-	}
-	return err
 }
 
 // Logs calls handle with each line of the agent's log of that level (debug,
@@ -78,17 +90,10 @@ func (c *Client) Logs(ctx context.Context, level string, handle func(LogLine) er
 		q.Set("level", level)
 	}
 	return c.stream(ctx, streamRequest{path: "/v1/logs", query: q}, func(ev sseEvent) error {
-		if ev.data == nil {
-			return nil
-		}
-		if ev.name != EventLost {
+		if ev.data != nil && ev.name != EventLost {
 			return handle(LogLine{Line: ev.data})
 		}
-		var lost LogLine
-		if err := json.Unmarshal(ev.data, &lost); err != nil {
-			return fmt.Errorf("the agent at %s sent a notice that cannot be read (another version?): %w", c.address, err)
-		}
-		return handle(lost)
+		return decoded(c, handle)(ev)
 	})
 }
 
@@ -107,24 +112,37 @@ const (
 	retryMost  = 5 * time.Second
 )
 
-// retry calls read again, with growing and jittered waits, until one call
-// lasted longer than the longest wait or the error is final.
-func (c *Client) retry(ctx context.Context, read func() error) error {
-	wait := retryFirst
-	for {
-		timer := time.NewTimer(wait/2 + rand.N(wait))
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return context.Cause(ctx)
-		case <-timer.C:
-		}
+// follow reads a stream across connections.
+func (c *Client) follow(ctx context.Context, want streamRequest, opts FollowOptions, handle func(sseEvent) error) error {
+	for wait := retryFirst; ; wait = min(2*wait, retryMost) {
+		var failed error // the handler's error is final, even if it looks like a broken connection
 		begin := time.Now()
-		err := read()
-		if ctx.Err() != nil || !resumable(err) || time.Since(begin) > retryMost {
+		err := c.stream(ctx, want, func(ev sseEvent) error {
+			if ev.id != "" {
+				want.position = ev.id
+				want.query.Del("backlog")
+			}
+			failed = handle(ev)
+			return failed
+		})
+		switch {
+		case failed != nil || ctx.Err() != nil:
+		case opts.Broken != nil:
+			err = opts.Broken(err)
+		case want.position != "" && resumable(err):
+			err = nil
+		}
+		if err != nil {
 			return err
 		}
-		wait = min(2*wait, retryMost)
+		if time.Since(begin) > retryMost {
+			wait = retryFirst
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(cmp.Or(opts.Wait, wait/2+rand.N(wait))):
+		}
 	}
 }
 

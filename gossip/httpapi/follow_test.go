@@ -33,7 +33,8 @@ func follow(ctx context.Context, client *Client, changed func(map[string]Member)
 			members[m.Name] = m
 		}
 		changed(members)
-		err = client.Events(ctx, EventOptions{Since: list.EventID, Reconnect: true}, func(ev Event) error {
+		from := EventOptions{Since: list.EventID}
+		err = client.Follow(ctx, FollowOptions{EventOptions: from}, func(ev Event) error {
 			switch {
 			case ev.Kind == EventLost || ev.Kind == EventReset:
 				return errStale

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -443,3 +444,40 @@ func newCutter(t *testing.T, to string) *cutter {
 
 // cut closes the oldest connection.
 func (c *cutter) cut() { _ = (<-c.conns).Close() }
+
+// The server sends one event per connection, so every event after the first needs a reconnection.
+func TestFollowEndsWhenItsCallerSaysSo(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		last := r.Header.Get("Last-Event-ID")
+		if r.URL.Query().Has("backlog") != (last == "") {
+			t.Errorf("%s after event %q", r.URL, last)
+		}
+		w.Header().Set("Content-Type", typeStream)
+		fmt.Fprintf(w, "id: %s\ndata: {\"id\": %[1]q}\n\n", last+"x")
+	}))
+	defer server.Close()
+	c, err := NewClient(ClientConfig{Address: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, tt := range []struct {
+		name, events string
+		broken       func(error) error
+		want         error
+	}{
+		{"the handler's error looks like a broken connection", "x xx xxx ", nil, ErrNotReachable},
+		{"Broken continues", "x xx xxx ", func(error) error { return nil }, ErrNotReachable},
+		{"Broken gives up", "x ", func(err error) error { return err }, ErrStreamEnded},
+	} {
+		got := ""
+		opts := FollowOptions{EventOptions: EventOptions{Backlog: 5}, Broken: tt.broken, Wait: time.Millisecond}
+		err := c.Follow(t.Context(), opts, func(ev Event) error {
+			got += ev.ID + " "
+			return map[string]error{"xxx": ErrNotReachable, "xxxx": errEnough}[ev.ID]
+		})
+		if got != tt.events || !errors.Is(err, tt.want) {
+			t.Errorf("%s: events %q, error %v", tt.name, got, err)
+		}
+	}
+}

@@ -93,31 +93,18 @@ func (l *life) follow(ctx context.Context) {
 	releasing, done := context.WithCancel(ctx)
 	defer done()
 	l.followReleases(releasing)
-	for {
-		var bad error
-		err := l.node.api().Events(ctx, httpapi.EventOptions{Since: l.position()}, func(ev httpapi.Event) error {
-			bad = l.take(ev)
-			return bad
-		})
+	opts := httpapi.FollowOptions{EventOptions: httpapi.EventOptions{Since: l.position()}, Wait: retryStream}
+	opts.Broken = func(err error) error {
 		switch {
-		case ctx.Err() != nil:
-			return
-		case bad != nil:
-			l.node.play.fail(bad)
-			return
 		case l.isTold():
-			return
+			return errOver
+		case l.isFrozen(): // a frozen process ends nothing, but its silence breaks the stream
+			return nil
 		}
-		// A frozen process ends nothing, but its silence breaks the stream.
-		if !l.isFrozen() {
-			if gone := l.gone(ctx, err); gone != nil {
-				l.node.play.fail(gone)
-				return
-			}
-		}
-		if sleepUntil(ctx, time.Now().Add(retryStream)) != nil {
-			return
-		}
+		return l.gone(ctx, err)
+	}
+	if err := l.node.api().Follow(ctx, opts, l.take); ctx.Err() == nil && !errors.Is(err, errOver) {
+		l.node.play.fail(err)
 	}
 }
 
