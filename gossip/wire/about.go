@@ -1,12 +1,13 @@
 package wire
 
 import (
-	"bytes"
 	"fmt"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"heartbeat/gossip/internal/base/pack"
 )
 
 // About is what a member tells of itself in slot 0 of its board. Readers skip what a later version adds.
@@ -28,11 +29,7 @@ func (a About) Encode() ([]byte, error) {
 	if err := a.validate(); err != nil {
 		return nil, fmt.Errorf("encode what a node tells of itself: %w", err)
 	}
-	var buf bytes.Buffer
-	if err := codec.NewEncoder(&buf, msgpack).Encode(a); err != nil {
-		return nil, fmt.Errorf("encode what a node tells of itself: %w", err)
-	}
-	return buf.Bytes(), nil
+	return pack.Encode(a), nil
 }
 
 // DecodeAbout reads the body of the slot. It fails with ErrInvalid.
@@ -41,7 +38,7 @@ func DecodeAbout(body []byte) (About, error) {
 	if len(body) > MaxBoardBody {
 		return a, fmt.Errorf("decode what a member tells of itself: %w: it has %d bytes, at most %d fit", ErrInvalid, len(body), MaxBoardBody)
 	}
-	if err := codec.NewDecoderBytes(body, msgpack).Decode(&a); err != nil {
+	if err := codec.NewDecoderBytes(body, pack.Handle).Decode(&a); err != nil {
 		return About{}, fmt.Errorf("decode what a member tells of itself: %w: %w", ErrInvalid, err)
 	}
 	if err := a.validate(); err != nil {

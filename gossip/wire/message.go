@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"heartbeat/gossip/internal/base/pack"
 )
 
 // The header of our messages. Metadata has magic and version only.
@@ -111,17 +113,6 @@ func (m *Merged) validate() error {
 	return nil
 }
 
-// msgpack is how all our bodies are encoded. Canonical sorts maps; the limits keep a length that the input merely
-// claims from costing memory, and nesting from costing stack.
-var msgpack = func() *codec.MsgpackHandle {
-	h := &codec.MsgpackHandle{WriteExt: true, PositiveIntUnsigned: true}
-	h.RawToString = true
-	h.Canonical = true
-	h.MaxInitLen = 1024
-	h.MaxDepth = 16
-	return h
-}()
-
 // Encode returns m with its header. It fails with ErrInvalid if a field is out of its bounds, with ErrTooLarge if the
 // message as a whole is.
 func Encode(m Message) ([]byte, error) {
@@ -130,7 +121,7 @@ func Encode(m Message) ([]byte, error) {
 	}
 	var buf bytes.Buffer
 	buf.Write([]byte{magic, version, m.kind()})
-	if err := m.encode(codec.NewEncoder(&buf, msgpack)); err != nil {
+	if err := m.encode(codec.NewEncoder(&buf, pack.Handle)); err != nil {
 		return nil, fmt.Errorf("encode %T: %w", m, err)
 	}
 	if buf.Len() > m.limit() {
@@ -170,7 +161,7 @@ func Decode(b []byte) (Message, error) {
 		return nil, fmt.Errorf("decode %T: %w: it has %d bytes, at most %d are allowed", m, ErrTooLarge, len(b), m.limit())
 	}
 	body := b[headerSize:]
-	dec := codec.NewDecoderBytes(body, msgpack)
+	dec := codec.NewDecoderBytes(body, pack.Handle)
 	if err := m.decode(dec); err != nil {
 		return nil, fmt.Errorf("decode %T of %d bytes: %w: %w", m, len(b), ErrInvalid, err)
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"pgregory.net/rapid"
+
+	"heartbeat/gossip/internal/base/pack"
 )
 
 // compareAddrs lets cmp compare addresses.
@@ -344,7 +346,7 @@ func TestDecodeSkipsFieldsItDoesNotKnow(t *testing.T) {
 	var buf bytes.Buffer
 	buf.WriteString("\xb7\x01\x01")
 	body := map[string]any{"s": "n1", "i": 3, "new": map[string]any{"deep": []int{1, 2, 3}}, "x": "y"}
-	if err := codec.NewEncoder(&buf, msgpack).Encode(body); err != nil {
+	if err := codec.NewEncoder(&buf, pack.Handle).Encode(body); err != nil {
 		t.Fatal(err)
 	}
 	got, err := Decode(buf.Bytes())

@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// pack encodes a message as the engine does; h is its handle, or one of the new specification.
-func pack(kind Kind, body any, h *codec.MsgpackHandle) []byte {
+// packKind encodes a message as the engine does; h is its handle, or one of the new specification.
+func packKind(kind Kind, body any, h *codec.MsgpackHandle) []byte {
 	buf := bytes.NewBuffer([]byte{byte(kind)})
 	if err := codec.NewEncoder(buf, h).Encode(body); err != nil {
 		panic(err)
@@ -42,7 +42,7 @@ func compress(message []byte) []byte {
 	w := lzw.NewWriter(&buf, lzw.LSB, 8)
 	_, _ = w.Write(message)
 	_ = w.Close()
-	return pack(9, engineCompressed{Buf: buf.Bytes()}, oldSpec)
+	return packKind(9, engineCompressed{Buf: buf.Bytes()}, oldSpec)
 }
 
 func checksum(message []byte) []byte {
@@ -93,16 +93,16 @@ func diffSeen(want, got []Seen) string {
 }
 
 var samples = struct{ ping, indirect, ack, nack, suspect, alive, dead, user []byte }{
-	ping: pack(Ping, enginePing{SeqNo: 77, Node: "n2", SourceAddr: []byte{10, 0, 0, 1}, SourcePort: 7946,
+	ping: packKind(Ping, enginePing{SeqNo: 77, Node: "n2", SourceAddr: []byte{10, 0, 0, 1}, SourcePort: 7946,
 		SourceNode: "n1"}, oldSpec),
-	indirect: pack(IndirectPing, engineIndirectPing{SeqNo: 1 << 20, Target: []byte{10, 0, 0, 2}, Port: 7946, Node: "n3",
+	indirect: packKind(IndirectPing, engineIndirectPing{SeqNo: 1 << 20, Target: []byte{10, 0, 0, 2}, Port: 7946, Node: "n3",
 		Nack: true, SourceAddr: []byte{10, 0, 0, 1}, SourcePort: 7946, SourceNode: "n1"}, oldSpec),
-	ack:     pack(Ack, engineAck{SeqNo: 77, Payload: []byte("digest..")}, oldSpec),
-	nack:    pack(Nack, engineNack{SeqNo: 300}, oldSpec),
-	suspect: pack(Suspect, engineAccusation{Incarnation: 5, Node: "n2", From: "n1"}, oldSpec),
-	alive: pack(Alive, engineAlive{Incarnation: 6, Node: "n2", Addr: netip.MustParseAddr("::ffff:10.0.0.2").AsSlice(),
+	ack:     packKind(Ack, engineAck{SeqNo: 77, Payload: []byte("digest..")}, oldSpec),
+	nack:    packKind(Nack, engineNack{SeqNo: 300}, oldSpec),
+	suspect: packKind(Suspect, engineAccusation{Incarnation: 5, Node: "n2", From: "n1"}, oldSpec),
+	alive: packKind(Alive, engineAlive{Incarnation: 6, Node: "n2", Addr: netip.MustParseAddr("::ffff:10.0.0.2").AsSlice(),
 		Port: 7946, Meta: []byte("meta"), Vsn: []uint8{1, 5, 2, 0, 0, 0}}, oldSpec),
-	dead: pack(Dead, engineAccusation{Incarnation: 7, Node: "n2", From: "n2"}, oldSpec),
+	dead: packKind(Dead, engineAccusation{Incarnation: 7, Node: "n2", From: "n2"}, oldSpec),
 	user: []byte{8, 1, 2, 3},
 }
 

@@ -27,7 +27,7 @@ func TestProbeAndAckAllocateNothing(t *testing.T) {
 func BenchmarkPeek(b *testing.B) {
 	var ten [][]byte
 	for i := range 10 {
-		ten = append(ten, pack(Suspect, engineAccusation{Incarnation: uint32(i), Node: "node-17", From: "node-42"}, oldSpec))
+		ten = append(ten, packKind(Suspect, engineAccusation{Incarnation: uint32(i), Node: "node-17", From: "node-42"}, oldSpec))
 	}
 	benchmarks := []struct {
 		name   string

@@ -56,8 +56,8 @@ func TestPeekRefuses(t *testing.T) {
 	}
 	wrongSum := checksum(samples.suspect)
 	wrongSum[4]++
-	unknown := pack(9, engineCompressed{Algo: 1}, oldSpec)
-	longName := pack(Suspect, engineAccusation{Node: strings.Repeat("n", MaxName+1)}, oldSpec)
+	unknown := packKind(9, engineCompressed{Algo: 1}, oldSpec)
+	longName := packKind(Suspect, engineAccusation{Node: strings.Repeat("n", MaxName+1)}, oldSpec)
 	changed := encrypt(1, samples.suspect, key(1), "")
 	changed[0] = 0
 	tests := []struct {
@@ -83,7 +83,7 @@ func TestPeekRefuses(t *testing.T) {
 		{"checksum", wrongSum, "", nil, "checksum"},
 		{"checksum within compound", compound(checksum(samples.suspect)), "", nil, "kind 12"},
 		{"compressed otherwise", unknown, "", nil, "compression"},
-		{"compressed nonsense", pack(9, engineCompressed{Buf: []byte{1, 2, 3}}, oldSpec), "", nil, "compressed message"},
+		{"compressed nonsense", packKind(9, engineCompressed{Buf: []byte{1, 2, 3}}, oldSpec), "", nil, "compressed message"},
 		{"compressed too well", compress(everything), "", nil, "65536"},
 		{"nested too deep", deep, "", nil, "nested"},
 		{"compound without count", []byte{7}, "", nil, "too early"},
@@ -92,10 +92,10 @@ func TestPeekRefuses(t *testing.T) {
 		{"no body", []byte{byte(Suspect)}, "", nil, "suspect message: it ends too early"},
 		{"not a map", []byte{byte(Ping), 0x01}, "", nil, "ping message: it is not a map"},
 		{"long name", longName, "", nil, "longer than"},
-		{"large meta", pack(Alive, engineAlive{Meta: make([]byte, MaxMeta+1)}, oldSpec), "", nil, "longer than"},
-		{"negative incarnation", pack(Dead, map[string]int{"Incarnation": -1}, oldSpec), "", nil, "number"},
-		{"incarnation out of range", pack(Dead, map[string]int64{"Incarnation": 1 << 32}, oldSpec), "", nil, "number"},
-		{"a name that is a number", pack(Dead, map[string]int{"Node": 1}, oldSpec), "", nil, "string"},
+		{"large meta", packKind(Alive, engineAlive{Meta: make([]byte, MaxMeta+1)}, oldSpec), "", nil, "longer than"},
+		{"negative incarnation", packKind(Dead, map[string]int{"Incarnation": -1}, oldSpec), "", nil, "number"},
+		{"incarnation out of range", packKind(Dead, map[string]int64{"Incarnation": 1 << 32}, oldSpec), "", nil, "number"},
+		{"a name that is a number", packKind(Dead, map[string]int{"Node": 1}, oldSpec), "", nil, "string"},
 		{"msgpack has no 0xc1", append([]byte{byte(Dead)}, "\x81\xa1x\xc1"...), "", nil, "not msgpack"},
 		{"an extension of 4 GB in an array that is cut off", append([]byte{byte(Nack)}, "\x81\xa1x\xdc\xff\xff\xc9\xff\xff\xff\xff\xff..."...), "", nil, errOverlong.Error()},
 		{"an extension of 4 GB in a map that is cut off", append([]byte{byte(Nack)}, "\xdf\xff\xff\xff\xff\xa1x\xc9\xff\xff\xff\xff\xff..."...), "", nil, errOverlong.Error()},

@@ -16,20 +16,20 @@ func genMessageBytes() *rapid.Generator[[]byte] {
 		kind := rapid.SampledFrom([]Kind{Ping, IndirectPing, Ack, Nack, Suspect, Alive, Dead, User}).Draw(t, "kind")
 		switch kind {
 		case Ping:
-			return pack(kind, enginePing{SeqNo: rapid.Uint32().Draw(t, "seq"), Node: name.Draw(t, "node"),
+			return packKind(kind, enginePing{SeqNo: rapid.Uint32().Draw(t, "seq"), Node: name.Draw(t, "node"),
 				SourceAddr: []byte{1, 2, 3, 4}, SourcePort: rapid.Uint16().Draw(t, "port")}, h)
 		case IndirectPing:
-			return pack(kind, engineIndirectPing{SeqNo: rapid.Uint32().Draw(t, "seq"), Target: []byte{1, 2, 3, 4},
+			return packKind(kind, engineIndirectPing{SeqNo: rapid.Uint32().Draw(t, "seq"), Target: []byte{1, 2, 3, 4},
 				Node: name.Draw(t, "node"), Nack: rapid.Bool().Draw(t, "nack")}, h)
 		case Ack:
-			return pack(kind, engineAck{SeqNo: rapid.Uint32().Draw(t, "seq"),
+			return packKind(kind, engineAck{SeqNo: rapid.Uint32().Draw(t, "seq"),
 				Payload: rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "payload")}, h)
 		case Nack:
-			return pack(kind, engineNack{SeqNo: rapid.Uint32().Draw(t, "seq")}, h)
+			return packKind(kind, engineNack{SeqNo: rapid.Uint32().Draw(t, "seq")}, h)
 		case User:
 			return append([]byte{byte(User)}, rapid.SliceOf(rapid.Byte()).Draw(t, "user message")...)
 		case Alive:
-			return pack(kind, engineAlive{Incarnation: rapid.Uint32().Draw(t, "incarnation"), Node: name.Draw(t, "node"),
+			return packKind(kind, engineAlive{Incarnation: rapid.Uint32().Draw(t, "incarnation"), Node: name.Draw(t, "node"),
 				Addr: rapid.SliceOfN(rapid.Byte(), 0, 17).Draw(t, "addr"), Port: rapid.Uint16().Draw(t, "port"),
 				Meta: rapid.SliceOfN(rapid.Byte(), 0, MaxMeta).Draw(t, "meta"), Vsn: rapid.SliceOfN(rapid.Byte(), 0, 8).Draw(t, "versions")}, h)
 		default:
@@ -54,7 +54,7 @@ func genMessageBytes() *rapid.Generator[[]byte] {
 					fields[strings.Repeat("x", i+1)] = i
 				}
 			}
-			return pack(kind, fields, h)
+			return packKind(kind, fields, h)
 		}
 	})
 }
@@ -112,7 +112,7 @@ func FuzzPeek(f *testing.F) {
 	f.Add(compound(samples.ping, compress(compound(samples.suspect, samples.alive))))
 	f.Add(checksum(compound(samples.ack, samples.dead)))
 	f.Add(labelled(samples.suspect, "blue"))
-	f.Add(pack(Suspect, engineAccusation{Incarnation: 1 << 31, Node: strings.Repeat("n", 300)}, newSpec))
+	f.Add(packKind(Suspect, engineAccusation{Incarnation: 1 << 31, Node: strings.Repeat("n", 300)}, newSpec))
 	for i := range 20 {
 		f.Add(genPacket("", nil).Example(i))
 	}

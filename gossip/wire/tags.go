@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
@@ -9,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"heartbeat/gossip/internal/base/pack"
 )
 
 // The limits of a node's tags, beside MaxMeta for all of them together.
@@ -61,15 +62,11 @@ func EncodeTags(tags map[string]string) ([]byte, error) {
 	if tags == nil {
 		tags = map[string]string{}
 	}
-	var buf bytes.Buffer
-	buf.Write([]byte{magic, version})
-	if err := codec.NewEncoder(&buf, msgpack).Encode(tags); err != nil {
-		return nil, fmt.Errorf("encode tags: %w", err)
+	meta := append([]byte{magic, version}, pack.Encode(tags)...)
+	if len(meta) > MaxMeta {
+		return nil, fmt.Errorf("encode tags: %w: %d tags take %d bytes, and there are %d", ErrTooLarge, len(tags), len(meta), MaxMeta)
 	}
-	if buf.Len() > MaxMeta {
-		return nil, fmt.Errorf("encode tags: %w: %d tags take %d bytes, and there are %d", ErrTooLarge, len(tags), buf.Len(), MaxMeta)
-	}
-	return buf.Bytes(), nil
+	return meta, nil
 }
 
 // DecodeTags returns the tags that a node's metadata carries; they are never nil without an error. It fails with
@@ -83,7 +80,7 @@ func DecodeTags(meta []byte) (map[string]string, error) {
 	}
 	tags := map[string]string{}
 	body := meta[2:]
-	dec := codec.NewDecoderBytes(body, msgpack)
+	dec := codec.NewDecoderBytes(body, pack.Handle)
 	if err := dec.Decode(&tags); err != nil {
 		return nil, fmt.Errorf("decode tags of %d bytes: %w: %w", len(meta), ErrInvalid, err)
 	}

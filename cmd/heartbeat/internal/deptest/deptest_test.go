@@ -120,7 +120,7 @@ func TestImports(t *testing.T) {
 			who:    module + "/gossip/internal/services/service",
 			reason: "who serves follows from what is known, so that the table of the rules can be tested without a network or a clock",
 			forbid: func(p string) bool {
-				return under(p, module) && !under(p, module+"/membership", module+"/gossip/internal/services/service", usertext+"/words") || under(p, "net", "os", "log") && p != "net/netip"
+				return under(p, module) && !under(p, module+"/membership", module+"/gossip/internal/services/service", module+"/gossip/internal/base/pack") || under(p, "net", "os", "log") && p != "net/netip"
 			},
 			deep: true,
 		},

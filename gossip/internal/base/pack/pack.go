@@ -8,20 +8,22 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// The limits keep a length that the input merely claims from costing memory, and nesting from costing stack.
-var handle = func() *codec.MsgpackHandle {
+// Handle is the encoding of all our messages and files.
+var Handle = Bounded(1024, 16)
+
+// Bounded returns that encoding with given decode limits. maxInitLen keeps a length that the input merely claims from
+// costing memory, and maxDepth keeps nesting from costing stack.
+func Bounded(maxInitLen int, maxDepth int16) *codec.MsgpackHandle {
 	h := &codec.MsgpackHandle{WriteExt: true, PositiveIntUnsigned: true}
-	h.RawToString = true
-	h.Canonical = true
-	h.MaxInitLen = 1024
-	h.MaxDepth = 16
+	h.RawToString, h.Canonical = true, true
+	h.MaxInitLen, h.MaxDepth = maxInitLen, maxDepth
 	return h
-}()
+}
 
 // Encode returns v, which must consist of numbers, text, bytes, and lists, maps and structs of them.
 func Encode(v any) []byte {
 	var b bytes.Buffer
-	if err := codec.NewEncoder(&b, handle).Encode(v); err != nil {
+	if err := codec.NewEncoder(&b, Handle).Encode(v); err != nil {
 		panic(fmt.Sprintf("cannot encode %T: %v", v, err))
 	}
 	return b.Bytes()
@@ -29,7 +31,7 @@ func Encode(v any) []byte {
 
 // Decode reads into v what Encode has returned. Whatever b is, the memory taken is proportional to its length.
 func Decode(b []byte, v any) error {
-	if err := codec.NewDecoderBytes(b, handle).Decode(v); err != nil {
+	if err := codec.NewDecoderBytes(b, Handle).Decode(v); err != nil {
 		return fmt.Errorf("%T of %d bytes: %w", v, len(b), err)
 	}
 	return nil

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"heartbeat/gossip/internal/base/pack"
 )
 
 // Bounds of what a member may say of a service.
@@ -86,14 +88,8 @@ type body struct {
 	NoneIsNone bool              `codec:"e,omitempty"`
 }
 
-var msgpack = func() *codec.MsgpackHandle {
-	h := &codec.MsgpackHandle{WriteExt: true, PositiveIntUnsigned: true}
-	h.RawToString = true
-	h.Canonical = true
-	h.MaxInitLen = 64 // what a length merely claims costs no more
-	h.MaxDepth = 8
-	return h
-}()
+// msgpack has tighter decode limits than messages have, because a body is small and flat.
+var msgpack = pack.Bounded(64, 8)
 
 // Encode returns the body of the slot. It fails when a field is out of its bounds, but for a reason, which is cut off.
 func Encode(b Body) ([]byte, error) {
@@ -108,10 +104,7 @@ func Encode(b Body) ([]byte, error) {
 	if b.Addr.IsValid() {
 		out.Addr = b.Addr.AsSlice()
 	}
-	var encoded []byte
-	if err := codec.NewEncoderBytes(&encoded, msgpack).Encode(&out); err != nil {
-		return nil, fmt.Errorf("cannot encode service %s: %w", b.Name, err)
-	}
+	encoded := pack.Encode(&out)
 	if len(encoded) > MaxBody {
 		return nil, fmt.Errorf("service %s takes %d bytes with its tags, and %d are possible: use fewer or shorter tags", b.Name, len(encoded), MaxBody)
 	}
