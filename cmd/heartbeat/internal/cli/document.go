@@ -1,13 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/token"
+	"go.yaml.in/yaml/v4"
 
 	"heartbeat/cmd/heartbeat/internal/plaintext"
 )
@@ -51,28 +52,47 @@ func (a *app) jsonLine(v any) error {
 
 // toYAML turns a JSON document into YAML and keeps the order of the fields.
 func toYAML(data []byte) (string, error) {
-	var v any
-	if err := yaml.UnmarshalWithOptions(data, &v, yaml.UseOrderedMap()); err != nil {
-		return "", err
-	}
-	node, err := yaml.ValueToNode(v)
+	dec := json.NewDecoder(bytes.NewReader(data))
+	dec.UseNumber()
+	node, err := yamlNode(dec)
 	if err != nil {
 		return "", err
 	}
-	ast.Walk(quoteUnsafe{}, node)
-	return node.String(), nil
+	text, err := yaml.Dump(node, yaml.WithV4Defaults(), yaml.WithLineWidth(-1), yaml.WithQuotePreference(yaml.QuoteDouble))
+	// The library escapes control characters but not format characters. yamlNode has put both in double quotes.
+	escape := func(char string) string { return strings.Trim(strconv.QuoteToASCII(char), `"`) }
+	return formatChar.ReplaceAllStringFunc(strings.TrimSuffix(string(text), "\n"), escape), err
 }
 
-// quoteUnsafe puts strings with characters that a terminal may act upon, which
-// the library writes as they are, into double quotes with escapes.
-type quoteUnsafe struct{}
+var (
+	formatChar = regexp.MustCompile(`\p{Cf}`)
+	// needsQuotes matches text that is unsafe on a terminal, and text that YAML 1.1 reads as another type.
+	needsQuotes = regexp.MustCompile(`[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|^(?i:y|n|yes|no|on|off|<<|=|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?)$`)
+)
 
-// Visit implements ast.Visitor.
-func (q quoteUnsafe) Visit(n ast.Node) ast.Visitor {
-	if s, ok := n.(*ast.StringNode); ok && strings.ContainsFunc(s.Value, plaintext.IsUnsafe) {
-		s.Token.Type = token.DoubleQuoteType
+// yamlNode reads the next JSON value.
+func yamlNode(dec *json.Decoder) (*yaml.Node, error) {
+	token, err := dec.Token()
+	node := &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(token)}
+	switch v := token.(type) {
+	case nil:
+		node.Value = "null"
+	case string:
+		if node.Tag = "!!str"; needsQuotes.MatchString(v) {
+			node.Style = yaml.DoubleQuotedStyle
+		}
+	case json.Delim:
+		node = &yaml.Node{Kind: map[json.Delim]yaml.Kind{'{': yaml.MappingNode, '[': yaml.SequenceNode}[v]}
+		for dec.More() {
+			child, err := yamlNode(dec)
+			if err != nil {
+				return nil, err
+			}
+			node.Content = append(node.Content, child)
+		}
+		_, err = dec.Token()
 	}
-	return q
+	return node, err
 }
 
 // note tells on stderr what the answer alone would leave out. What others chose must

@@ -2,12 +2,13 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
 	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 
 	"heartbeat/cmd/heartbeat/internal/plaintext"
@@ -57,4 +58,12 @@ func TestCleanLeavesNothingUnsafe(t *testing.T) {
 			t.Errorf("clean changes %q to %q for no reason", text, got)
 		}
 	})
+}
+
+func TestYAMLQuotesTextThatLooksLikeAnotherType(t *testing.T) {
+	for _, text := range []string{"", "~", "null", "true", "No", "on", "1.10", "010", "0x1f", "1e3", "12:30", "2026-03-04", "<<", "="} {
+		if got, err := toYAML(fmt.Appendf(nil, `{"a": %q}`, text)); err != nil || got != fmt.Sprintf("a: %q", text) {
+			t.Errorf("%q became %s, %v", text, got, err)
+		}
+	}
 }

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v4"
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
@@ -67,7 +67,7 @@ func TestFileForTraefik(t *testing.T) {
 			}
 		}
 	}
-	if err := yaml.UnmarshalWithOptions(text, &config, yaml.Strict()); err != nil {
+	if err := yaml.Load(text, &config, yaml.WithKnownFields()); err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
 	want := fmt.Sprintf("{Routers:map[web:{Rule:PathPrefix(`/`) Service:web}] Services:map[web:{LoadBalancer:{Servers:[{URL:http://127.0.0.1:%d}]}}]}", a.port)

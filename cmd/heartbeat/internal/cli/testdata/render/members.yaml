@@ -27,12 +27,12 @@ members:
   local: false
   accused_by:
   - n1
-  - "n3\x1b"
+  - "n3\e"
   rtt_ms: 0.71234
 - name: n3
   addr: "[fd00::3]:7946"
   tags:
-    note: "evil\x1b[2J\u202e\nn9"
+    note: "evil\e[2J\u202e\nn9"
   state: failed
   incarnation: 2
   since: "2026-03-04T09:00:00Z"
