@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -61,18 +60,6 @@ func sortByPosition(problems []Problem) {
 		}
 		return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.column, b.column))
 	})
-}
-
-// fileProblem is a problem at a place of a file.
-func fileProblem(file string, line, column int, format string, args ...any) Problem {
-	return Problem{
-		Source: position(file, line, column), Err: fmt.Errorf(format, args...),
-		line: line, column: column,
-	}
-}
-
-func position(file string, line, column int) string {
-	return fmt.Sprintf("%s:%d:%d", file, line, column)
 }
 
 // listError puts the errors about the values of one list into one line.

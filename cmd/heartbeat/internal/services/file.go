@@ -1,9 +1,11 @@
 package services
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -124,22 +126,14 @@ type placed struct {
 
 // parse reads the services of a file: one, or a list of them.
 func parse(file string, data []byte) ([]placed, []config.Problem) {
-	r := &reader{file: file}
-	root, err := yamltext.Parse(data)
-	if err != nil {
-		at := &yaml.Node{}
-		if e := (*yamltext.Error)(nil); errors.As(err, &e) {
-			at.Line, at.Column, err = e.Line, e.Column, errors.New(e.Message)
-		}
-		r.wrong(at, "%w", err)
-		return nil, r.problems
-	}
-	text, _ := usertext.Decode(data) // Parse has read it
-	r.lines = strings.Split(string(text), "\n")
+	w, root := config.Walk(file, data)
+	r := &reader{w}
+	text, _ := usertext.Decode(data) // Walk has reported the error
 	var nodes []*yaml.Node
 	switch {
+	case len(r.Problems) > 0:
 	case len(strings.TrimSpace(string(text))) == 0: // as a copy that failed leaves it
-		r.wrong(&yaml.Node{}, "the file is empty: remove it when there is no such service any more")
+		r.Wrong(&yaml.Node{}, "the file is empty: remove it when there is no such service any more")
 	case yamltext.IsNull(root): // all is commented out
 	case root.Kind == yaml.SequenceNode:
 		nodes = root.Content
@@ -151,52 +145,31 @@ func parse(file string, data []byte) ([]placed, []config.Problem) {
 	for _, node := range nodes {
 		d := r.service(node)
 		if first, twice := lines[d.Name]; twice && d.Name != "" {
-			r.wrong(node, "there is a service %s already, in line %d", d.Name, first)
+			r.Wrong(node, "there is a service %s already, in line %d", d.Name, first)
 		}
 		lines[d.Name] = node.Line
-		list = append(list, placed{d, r.place(node)})
+		list = append(list, placed{d, r.Place(node)})
 	}
-	return list, r.problems
+	return list, r.Problems
 }
 
 // reader turns the tree of one file into services.
-type reader struct {
-	file     string
-	lines    []string
-	problems []config.Problem
-}
-
-func (r *reader) place(at *yaml.Node) string {
-	if at.Line == 0 {
-		return r.file
-	}
-	return fmt.Sprintf("%s:%d:%d", r.file, at.Line, at.Column)
-}
-
-func (r *reader) wrong(at *yaml.Node, format string, args ...any) {
-	err := fmt.Errorf(format, args...)
-	if at.Line > 0 && at.Line <= len(r.lines) {
-		if odd := yamltext.OddSpace(r.lines[at.Line-1]); odd != "" {
-			err = fmt.Errorf("%w; %s", err, odd)
-		}
-	}
-	r.problems = append(r.problems, config.Problem{Source: r.place(at), Err: err})
-}
+type reader struct{ *config.Walker }
 
 func (r *reader) service(node *yaml.Node) Definition {
 	d := newDefinition()
-	before := len(r.problems)
+	before := len(r.Problems)
 	fill(r, "a service", node, fields, &d, map[string]func(*yaml.Node){
 		"tags":   func(n *yaml.Node) { d.Tags = r.tags(n) },
 		"checks": func(n *yaml.Node) { d.Checks = r.checks(n) },
 	})
 	switch {
-	case len(r.problems) > before:
+	case len(r.Problems) > before:
 	case d.Name == "":
-		r.wrong(node, "the service has no name: begin with name: web")
+		r.Wrong(node, "the service has no name: begin with name: web")
 	default:
 		if err := d.service().Validate(); err != nil {
-			r.wrong(node, "%w", err)
+			r.Wrong(node, "%w", err)
 		}
 	}
 	return d
@@ -204,21 +177,21 @@ func (r *reader) service(node *yaml.Node) Definition {
 
 func (r *reader) checks(node *yaml.Node) []check.Check {
 	if node.Kind != yaml.SequenceNode {
-		r.wrong(node, "checks takes a list, each with a - before it, not %s", yamltext.KindOf(node))
+		r.Wrong(node, "checks takes a list, each with a - before it, not %s", yamltext.KindOf(node))
 		return nil
 	}
 	if len(node.Content) > maxChecks {
-		r.wrong(node, "%d checks are too many: at most %d", len(node.Content), maxChecks)
+		r.Wrong(node, "%d checks are too many: at most %d", len(node.Content), maxChecks)
 		return nil
 	}
 	var list []check.Check
 	for _, item := range node.Content {
 		var c check.Check
-		before := len(r.problems)
+		before := len(r.Problems)
 		fill(r, "a check", item, checkFields, &c, map[string]func(*yaml.Node){"run": func(n *yaml.Node) { c.Run = r.command(n) }})
-		if len(r.problems) == before {
+		if len(r.Problems) == before {
 			if err := complete(&c); err != nil {
-				r.wrong(item, "%w", err)
+				r.Wrong(item, "%w", err)
 			}
 		}
 		list = append(list, c)
@@ -228,93 +201,50 @@ func (r *reader) checks(node *yaml.Node) []check.Check {
 
 func (r *reader) command(node *yaml.Node) []string {
 	if node.Kind != yaml.SequenceNode || len(node.Content) == 0 {
-		r.wrong(node, "run takes the program and its arguments as a list, such as [pg_isready, -h, 127.0.0.1], not %s: no shell reads it", yamltext.KindOf(node))
+		r.Wrong(node, "run takes the program and its arguments as a list, such as [pg_isready, -h, 127.0.0.1], not %s: no shell reads it", yamltext.KindOf(node))
 		return nil
 	}
 	var words []string
 	for _, item := range node.Content {
 		if item.Kind != yaml.ScalarNode || yamltext.IsNull(item) {
-			r.wrong(item, "run takes a list of words, not %s in it", yamltext.KindOf(item))
+			r.Wrong(item, "run takes a list of words, not %s in it", yamltext.KindOf(item))
 			return nil
 		}
 		words = append(words, yamltext.Text(item))
 	}
 	if words[0] == "" {
-		r.wrong(node, "run begins with an empty word where the program should stand")
+		r.Wrong(node, "run begins with an empty word where the program should stand")
 	}
 	return words
 }
 
 func (r *reader) tags(node *yaml.Node) map[string]string {
 	tags := map[string]string{}
-	for key, value := range r.pairs("tags", node) {
-		if value.Kind != yaml.ScalarNode || yamltext.IsNull(value) {
-			r.wrong(value, "tags: %s takes text, not %s", key.Value, yamltext.KindOf(value))
-			continue
-		}
-		if _, twice := tags[key.Value]; twice {
-			r.wrong(key, "tag %s is given twice", key.Value)
-		}
-		tags[key.Value] = yamltext.Text(value)
-	}
+	r.Tags("tags", node, func(key *yaml.Node, text string) { tags[key.Value] = text })
 	return tags
-}
-
-// pairs yields the keys of a mapping that are plain words, and their values.
-func (r *reader) pairs(what string, node *yaml.Node) func(func(key, value *yaml.Node) bool) {
-	return func(yield func(key, value *yaml.Node) bool) {
-		if node.Kind != yaml.MappingNode {
-			r.wrong(node, "%s takes key: value pairs, not %s", what, yamltext.KindOf(node))
-			return
-		}
-		for pair := range slices.Chunk(node.Content, 2) {
-			if pair[0].Kind != yaml.ScalarNode || yamltext.IsNull(pair[0]) {
-				r.wrong(pair[0], "a key is a plain word, not %s", yamltext.KindOf(pair[0]))
-			} else if !yield(pair[0], pair[1]) {
-				return
-			}
-		}
-	}
 }
 
 // fill sets the fields that a mapping gives; those in special are not plain values.
 // A null, as where all below a key is commented out, leaves the default.
 func fill[C any](r *reader, what string, node *yaml.Node, table []setting.Of[C], into *C, special map[string]func(*yaml.Node)) {
-	var keys []string
+	keys := slices.Collect(maps.Keys(special))
 	for _, f := range table {
 		keys = append(keys, f.Key)
 	}
-	for key := range special {
-		keys = append(keys, key)
-	}
 	slices.Sort(keys)
-	seen := map[string]int{}
-	for k, value := range r.pairs(what, node) {
-		key := strings.ReplaceAll(strings.ToLower(k.Value), "-", "_")
-		first, twice := seen[key]
-		seen[key] = k.Line
-		i := slices.IndexFunc(table, func(f setting.Of[C]) bool { return f.Key == key })
-		switch {
-		case !slices.Contains(keys, key):
-			r.wrong(k, "%s has no key %q%s", what, k.Value, gossip.Nearest(key, keys))
-		case twice:
-			r.wrong(k, "%s is given twice, first in line %d", key, first)
+	r.Fields(what, "", node, func(name string, key, value *yaml.Node) {
+		switch i := slices.IndexFunc(table, func(f setting.Of[C]) bool { return f.Key == name }); {
+		case !slices.Contains(keys, name):
+			r.Wrong(key, "%s has no key %q%s", what, key.Value, gossip.Nearest(name, keys))
 		case yamltext.IsNull(value):
 		case i < 0:
-			special[key](value)
-		case value.Kind != yaml.ScalarNode:
-			r.wrong(value, "%s takes %s, not %s", key, kinds[table[i].Kind], yamltext.KindOf(value))
+			special[name](value)
 		default:
-			err := table[i].Set(into, yamltext.Text(value))
-			if err == nil {
-				err = table[i].Check(into)
-			}
-			if err != nil {
-				r.wrong(value, "%s: %w", key, err)
+			if text, ok := r.Scalar(name, table[i].Kind, value); ok {
+				if err := cmp.Or(table[i].Set(into, text), table[i].Check(into)); err != nil {
+					r.Wrong(value, "%s: %w", name, err)
+				}
 			}
 		}
-	}
+	})
 }
-
-// kinds say what a field takes.
-var kinds = map[string]string{"string": "text", "choice": "a word", "int": "a whole number", "bool": "true or false", "duration": "a duration such as 500ms, 2s or 1m30s"}

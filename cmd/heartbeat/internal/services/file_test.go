@@ -75,7 +75,7 @@ func TestParseSaysWhereAndWhy(t *testing.T) {
 		"name: web\naddress: web.example":               `f.yaml:2:10: address: "web.example" is not the IP address of a machine; without one it is the node's`,
 		"name: web\nnone: nobody":                       `f.yaml:2:7: none: "nobody" is not possible: choose all or empty`,
 		"name: web\ntags: [a]":                          "f.yaml:2:7: tags takes key: value pairs, not a list",
-		"name: web\ntags: {a: [b]}":                     "f.yaml:2:11: tags: a takes text, not a list",
+		"name: web\ntags: {a: [b]}":                     "f.yaml:2:11: tags.a takes text, not a list",
 		"name: web\nchecks: {tcp: x:1}":                 "f.yaml:2:9: checks takes a list, each with a - before it, not key: value pairs",
 		"- name: a\n- name: b\n- name: a":               "f.yaml:3:3: there is a service a already, in line 1",
 		"web":                                           `f.yaml:1:1: a service takes key: value pairs, not the text "web"`,
