@@ -50,7 +50,7 @@ func Parse(data []byte) (root *yaml.Node, err error) {
 			root, err = nil, &Error{Message: fmt.Sprintf("it is not valid YAML: the parser gave up: %v", r)}
 		}
 	}()
-	loader, err := yaml.NewLoader(bytes.NewReader(version.ReplaceAll(text, []byte("$1#$2"))))
+	loader, err := yaml.NewLoader(bytes.NewReader(version.ReplaceAll(fromJSON(text), []byte("$1#$2"))))
 	if err != nil {
 		return nil, &Error{Message: err.Error()}
 	}

@@ -133,3 +133,24 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestParseReadsJSONEscapes(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"name": "shop", "port": 8080, "tags": {"icon": "\ud83d\uded2"}}`: "{name: shop, port: 8080, tags: {icon: 🛒}}",
+		`{"\uD83D\uDED2":"\"\u00e9\ud83d\uded2\ud83d\uded2"}`:              `{🛒: "é🛒🛒}`,
+		`["\\ud83d\\uded2", "a\/b", "a\\/b"]`:                              `[\ud83d\uded2, a/b, a\/b]`,
+		`a: '"\ud83d\uded2"'`:                                              `{a: "\ud83d\uded2"}`,
+	} {
+		for name, saved := range usertexttest.Savings(text) {
+			if root, err := Parse([]byte(saved)); err != nil || plain(root) != want {
+				t.Errorf("%s, %s: %v, %v, want %s", text, name, plain(root), err, want)
+			}
+		}
+	}
+	if root, err := Parse([]byte(`["\ud83d\uded2", 1]`)); err != nil || root.Content[1].Column != 18 {
+		t.Errorf("the value after an escape is not in column 18: %v", err)
+	}
+	if _, err := Parse([]byte(`["\ud83d"]`)); err == nil || !strings.Contains(err.Error(), "write the character itself") {
+		t.Errorf("half a surrogate pair: %v", err)
+	}
+}

@@ -19,6 +19,9 @@ func syntaxError(text []byte, err error) *Error {
 		mark = syntax.ContextMark // what is not complete begins there; the other one is where the library gave up
 	}
 	e := &Error{Line: mark.Line, Column: max(1, mark.Column), Message: "it is not valid YAML: " + syntax.Message}
+	if strings.Contains(syntax.Message, "invalid Unicode character escape") {
+		e.Message += `: write the character itself, or one escape such as \U0001F6D2`
+	}
 	lines := strings.Split(string(text), "\n")
 	if mark.Line < 1 || mark.Line > len(lines) {
 		return e
