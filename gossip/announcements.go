@@ -23,8 +23,13 @@ const (
 	MaxAnnouncementText = announcements.MaxText // bytes
 )
 
-// announcedKey begins the names that announcements have among what the node posts.
-const announcedKey = "announcement "
+func (n *Node) announced() *announcements.Keeper {
+	return n.Component(announcements.Name).(*announcements.Keeper)
+}
+
+func (n *Node) tellAnnouncement(a announcements.Announcement) {
+	n.tellWatchers(Event{Announcement: new(Announcement(a))})
+}
 
 // Announce tells all members a text, within a second or so; an empty one takes down what was announced under the key. What this node has announced outlives its
 // restart when it recalls its board or joins members that know it. The error says which bound is exceeded.
@@ -34,10 +39,10 @@ func (n *Node) Announce(key, text string) error {
 		return err
 	}
 	if text == "" {
-		return n.Clear(announcedKey + key)
+		return n.Clear(announcements.KeyPrefix + key)
 	}
 	var own int
-	for _, a := range n.announced.List() {
+	for _, a := range n.announced().List() {
 		if a.Node == n.cfg.Name && a.Key != key {
 			own++
 		}
@@ -45,13 +50,13 @@ func (n *Node) Announce(key, text string) error {
 	if own >= MaxAnnouncements {
 		return fmt.Errorf("announce %s: this node has %d announcements already: take one down first", key, own)
 	}
-	return n.Post(announcedKey+key, SlotAnnouncement, body)
+	return n.Post(announcements.KeyPrefix+key, SlotAnnouncement, body)
 }
 
 // Announcements returns what members announce now, the newest last.
 func (n *Node) Announcements() []Announcement {
 	var all []Announcement
-	for _, a := range n.announced.List() {
+	for _, a := range n.announced().List() {
 		all = append(all, Announcement(a))
 	}
 	return all

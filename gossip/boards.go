@@ -115,7 +115,7 @@ func (n *Node) RecallBoard(saved []byte) error {
 	}
 	err = n.write("what was saved", func() error { return n.boards.Recall(earlier) })
 	if err == nil {
-		n.announced.Renew()
+		n.announced().Renew()
 	}
 	return err
 }

@@ -167,7 +167,7 @@ func (d delegate) NotifyMsg(b []byte) {
 	case *wire.Boards, *wire.AskBoards, *wire.BoardsSum:
 		d.n.boards.Hear(msg, len(b))
 	case *wire.Letter:
-		d.n.hearLetter(msg)
+		d.n.dispatch(msg)
 	}
 }
 

@@ -1,12 +1,10 @@
 package gossip
 
 import (
-	"context"
-	"errors"
-	"maps"
 	"time"
 
-	"heartbeat/gossip/internal/base/eventlog"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/leading"
 	"heartbeat/membership"
 )
 
@@ -29,10 +27,25 @@ type Event struct {
 	// Announcement is what a member tells all others; nil for any other event. It must
 	// not be changed.
 	Announcement *Announcement
+	// Detail is set for events of opt-in kinds (see Watcher.Include). They repeat the ID of the event before them.
+	Detail *EventDetail
 }
 
+// EventDetail is an event of an opt-in Kind about the member Node, with a Message for people and Fields for programs.
+type EventDetail = component.Event
+
+// Kinds for Watcher.Include.
+const (
+	// EventLead reports a leader change. Its fields are lead, term, state, cause and previous: see docs/lead.md.
+	EventLead = leading.EventKind
+	// EventAll selects every opt-in kind, including those of later releases.
+	EventAll = "all"
+)
+
 // AboutMembers tells whether Change is what the event is about.
-func (e Event) AboutMembers() bool { return e.Service == nil && e.Announcement == nil }
+func (e Event) AboutMembers() bool {
+	return e.Service == nil && e.Announcement == nil && e.Detail == nil
+}
 
 // ServiceChange is what became of one instance of a service, as this node sees
 // it. There is none when only a reason or a time is another.
@@ -58,28 +71,4 @@ func (n *Node) tellWatchers(events ...Event) uint64 {
 		n.events.Append(ev)
 	}
 	return n.core.View(now).Changes()
-}
-
-// Watcher reads a node's events in order. It is made by Node.Watch, needs no
-// closing, and must be used by one goroutine at a time.
-type Watcher struct{ events *eventlog.Reader[Event] }
-
-// Next returns the next event and waits for it when there is none yet. When
-// the watcher has fallen behind the log's bound (Config.EventBuffer) it first
-// gets one notice with Event.Lost set. Next fails with ctx's error, or with
-// ErrClosed once the node is closed and all events were handed out.
-func (w *Watcher) Next(ctx context.Context) (Event, error) {
-	read, err := w.events.Next(ctx)
-	if errors.Is(err, eventlog.ErrEnd) {
-		err = ErrClosed
-	}
-	ev := read.Event
-	ev.ID, ev.Lost = read.ID, read.Lost
-	ev.Change.Member = ev.Change.Member.Clone()
-	if ev.Service != nil {
-		own := *ev.Service
-		own.Instance.Tags = maps.Clone(own.Instance.Tags)
-		ev.Service = &own
-	}
-	return ev, err
 }

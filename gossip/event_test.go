@@ -9,7 +9,7 @@ import (
 
 func TestWatchersShareNothing(t *testing.T) {
 	l := eventlog.New[Event](8)
-	a, b := &Watcher{l.Read(0)}, &Watcher{l.Read(0)}
+	a, b := &Watcher{events: l.Read(0)}, &Watcher{events: l.Read(0)}
 	l.Append(Event{Change: membership.Change{Member: membership.Member{Name: "n1", Tags: map[string]string{"k": "v"}}}})
 	ev, _ := a.Next(t.Context())
 	ev.Change.Member.Tags["k"] = "spoilt"

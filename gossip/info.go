@@ -155,7 +155,7 @@ func (n *Node) Stats() Stats {
 		s.Transport = n.sockets.Stats()
 	}
 	s.Digest = DigestCounts(n.digests.Counts())
-	s.ServiceChanges = n.services.Counts()
+	s.ServiceChanges = n.services().Counts()
 	s.Boards = toBoardStats(n.boards.Stats())
 	n.mu.Lock()
 	defer n.mu.Unlock()

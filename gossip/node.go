@@ -22,6 +22,7 @@ import (
 	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/leading"
 	"heartbeat/gossip/internal/services"
 	"heartbeat/gossip/internal/sessions"
@@ -63,18 +64,16 @@ type Node struct {
 	life      uint32 // tells the others this process from an earlier one of the same name
 	started   time.Time
 
-	inbox     *inbox.Inbox
-	events    *eventlog.Log[Event]
-	book      *engine.Book
-	health    engine.Health  // as the core was told it
-	contact   *reach.Contact // with the others
-	healer    *heal.Healer
-	digests   *digest.Comparer // nil with sync.digest off
-	boards    *boards.Keeper
-	services  *services.Keeper
-	announced *announcements.Keeper
-	leading   *leading.Keeper
-	sessions  *sessions.Keeper
+	inbox      *inbox.Inbox
+	events     *eventlog.Log[Event]
+	optIn      *eventlog.Log[Event] // separate, so that the IDs of events have no gaps
+	book       *engine.Book
+	health     engine.Health  // as the core was told it
+	contact    *reach.Contact // with the others
+	healer     *heal.Healer
+	digests    *digest.Comparer // nil with sync.digest off
+	boards     *boards.Keeper
+	components []component.Component // fixed before the network starts
 	// servicesEnded: this node tells of no service any more.
 	servicesEnded atomic.Bool
 
@@ -119,9 +118,11 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		started: time.Now(),
 		inbox:   inbox.New(),
 		events:  eventlog.New[Event](cfg.EventBuffer),
+		optIn:   eventlog.New[Event](cfg.EventBuffer),
 		book:    engine.NewBook(cfg.MaxMembers, cfg.engineMemory),
 	}
-	n.boards = boards.New(verbs{n}, boards.Config{
+	h := componentHost{verbs{n}}
+	n.boards = boards.New(h, boards.Config{
 		Name: cfg.Name, Life: n.life, MaxBytes: cfg.MaxBoardBytes, MaxMessage: cfg.packetSize() - packet.MaxFrame,
 		GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, Nodes: n.book.Size, Logger: cfg.Logger,
 	})
@@ -129,17 +130,19 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		Name: cfg.Name, Cluster: cfg.Cluster, Encrypted: cfg.Keyring != nil && !cfg.SendPlain, PacketSize: cfg.PacketSize, RetransmitMult: cfg.RetransmitMult,
 		GossipNodes: cfg.GossipNodes, GossipInterval: cfg.GossipInterval, GossipToTheDead: cfg.GossipToTheDead, Book: n.book, Boards: n.boards,
 	})
-	n.services = services.New(verbs{n}, uint8(SlotService))
-	n.announced = announcements.New(verbs{n}, announcements.Config{Name: cfg.Name, Kind: uint8(SlotAnnouncement), Started: n.started, Logger: cfg.Logger})
-	n.boards.OnChange(n.services.Rouse)
-	n.boards.OnChange(n.announced.Tell)
+	n.components = []component.Component{
+		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
+		services.Component(h, uint8(SlotService), n.tellServices),
+		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
+		leading.Component(h, uint8(SlotLead), cfg.Clock),
+		sessions.Component(h, cfg.MaxSessions),
+	}
+	n.boards.OnChange(n.stateChanged)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.healer = heal.New(verbs{n}, heal.Config{
 		Name: cfg.Name, Interval: cfg.HealInterval, Apart: cfg.Cluster != "" || cfg.Keyring != nil, GossipInterval: cfg.GossipInterval,
 		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, StreamTimeout: cfg.StreamTimeout, Logger: cfg.Logger,
 	})
-	n.leading = n.newLeading()
-	n.sessions = sessions.New(sessionVerbs{verbs{n}}, cfg.Name, cfg.MaxSessions, n.started, n.log)
 	if err := n.initCore(); err != nil {
 		return nil, err
 	}
@@ -345,13 +348,19 @@ func (n *Node) drainLocked() {
 // logChanges writes changes to the log, in a goroutine of its own and without a
 // lock: the writer may be slow, and may ask the node. It ends with the events.
 func (n *Node) logChanges() {
-	for w := (&Watcher{n.events.Read(1)}); ; {
+	for w := n.watch(1).Include(EventAll); ; {
 		ev, err := w.Next(context.Background())
 		switch {
 		case err != nil:
 			return
 		case ev.Lost > 0:
 			n.log.Warn().Uint64("lost", ev.Lost).Msg("the log is slower than what happens; changes are missing here")
+		case ev.Detail != nil:
+			line := n.log.Info().Str("event", ev.Detail.Kind).Str("member", ev.Detail.Node)
+			for _, key := range slices.Sorted(maps.Keys(ev.Detail.Fields)) {
+				line.Str(key, ev.Detail.Fields[key])
+			}
+			line.Msg(ev.Detail.Message)
 		case ev.Service != nil:
 			n.logService(*ev.Service)
 		case ev.Announcement != nil:
@@ -406,7 +415,7 @@ func (n *Node) Self() membership.Member { return n.View().Self() }
 //	changes := node.Watch(view.Changes() + 1)
 func (n *Node) Watch(from uint64) *Watcher {
 	n.drain() // what happened before this call is not "from now on"
-	return &Watcher{n.events.Read(from)}
+	return n.watch(from)
 }
 
 // Epoch names this run of the node. Event IDs of different epochs are not

@@ -71,7 +71,9 @@ func (s *Services) Incomplete() bool { return s.seen.Incomplete }
 
 // Services returns who serves, as this node sees it. It costs little as long as
 // nothing has changed since the last call.
-func (n *Node) Services() *Services { return &Services{n.services.Now()} }
+func (n *Node) Services() *Services { return &Services{n.services().Now()} }
+
+func (n *Node) services() *services.Keeper { return n.Component(services.Name).(*services.Keeper) }
 
 func toInstances(found []service.Instance) []Instance {
 	if found == nil {

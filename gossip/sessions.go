@@ -1,85 +1,112 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
-	"sync/atomic"
-	"syscall"
+	"fmt"
 	"time"
 
 	"heartbeat/gossip/internal/sessions"
-	"heartbeat/gossip/wire"
-	"heartbeat/membership"
+	"heartbeat/gossip/internal/sessions/session"
 )
 
 // Sessions is for the API in package httpapi, which knows its type: what this node has of clients' sessions.
-func (n *Node) Sessions() *sessions.Keeper { return n.sessions }
+func (n *Node) Sessions() *sessions.Keeper { return n.Component(sessions.Name).(*sessions.Keeper) }
 
 // SaveSessions returns the sessions that clients have at this node, for RestoreSessions after an orderly restart; nil when there has never been one. It is worth saving when all
 // have ended, too: other members may not know yet.
-func (n *Node) SaveSessions() []byte { return n.sessions.Save() }
+func (n *Node) SaveSessions() []byte { return n.Sessions().Save() }
 
 // RestoreSessions takes what SaveSessions has returned in an earlier process of this node. Without it the node has its sessions back from the members that keep copies.
-func (n *Node) RestoreSessions(saved []byte) error { return n.sessions.Restore(saved) }
+func (n *Node) RestoreSessions(saved []byte) error { return n.Sessions().Restore(saved) }
 
-// sessionVerbs are what package sessions does by way of the node.
-type sessionVerbs struct{ verbs }
+// Session is a client's presence at one node.
+type Session struct {
+	ID   string        // 1 to 128 bytes; the client keeps it when it reconnects to another node
+	Note string        // up to 256 bytes for whoever releases the session
+	TTL  time.Duration // the session expires after this long without a keepalive
+	Idle time.Duration // it is reported idle after this long without activity; 0 means never
 
-var _ sessions.Node = sessionVerbs{}
-
-// vanishTime is within what the members of a side that was cut off are found to be gone, one after the other.
-const vanishTime = 30 * time.Second
-
-func (v sessionVerbs) Peers() sessions.Peers {
-	view, well, vanishing := v.n.View(), 0, 0
-	p := sessions.Peers{
-		Version: view.Version(), Down: map[string]time.Time{}, CutOff: view.Condition() == membership.Minority || view.Condition() == membership.Isolated,
-	}
-	for m := range view.All() {
-		switch {
-		case m.State == membership.Alive:
-			well++
-		case m.State == membership.Suspect, m.State == membership.Failed && !m.Probation && time.Since(m.Since) < vanishTime:
-			vanishing++
-		}
-		switch {
-		case m.State == membership.Alive, m.State == membership.Suspect, m.Probation: // whoever is on probation runs, and its clients are there
-			if m.Local || v.Understands(m.Addr) {
-				p.Up = append(p.Up, m.Name)
-			}
-		default:
-			p.Down[m.Name] = m.Since
-		}
-	}
-	p.CutOff = p.CutOff || well < vanishing // the condition will say so once they have all failed
-	return p
+	// Node and Epoch are set by the node. The epoch grows when the client reconnects, so it can fence a late release.
+	Node  string
+	Epoch uint64
 }
 
-func (v sessionVerbs) Process(name string) uint32 { return v.n.book.Lives([]string{name})[name] }
+// Errors of session operations.
+var (
+	ErrSessionsFull  = session.ErrFull // Config.MaxSessions is reached
+	ErrNoSuchSession = errors.New("no such session")
+)
 
-func (v sessionVerbs) SendLetter(to string, letter []byte) {
-	v.n.sendLetter(to, wire.AboutSessions, letter)
+func toSession(owner string, s session.Session) Session {
+	return Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle, Node: owner, Epoch: s.Epoch}
 }
 
-func (v sessionVerbs) MachineAnswers(_ context.Context, name string) bool {
-	m, known := v.n.View().Member(name)
-	if !known {
-		return false
+// OpenSession opens a session at this node, or updates an open one. It is replicated within about a second.
+func (n *Node) OpenSession(s Session) (Session, error) {
+	if err := n.begin(); err != nil {
+		return Session{}, err
 	}
-	var answers atomic.Bool
-	var dials sync.WaitGroup
-	for range 4 { // one lost packet costs a dial its second
-		dials.Go(func() {
-			conn, err := v.Dial(m.Addr, time.Second)
-			if err == nil {
-				_ = conn.Close()
-			}
-			if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
-				answers.Store(true)
-			}
-		})
+	defer n.ops.Done()
+	own, err := n.Sessions().Open(session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle})
+	if err != nil {
+		return Session{}, fmt.Errorf("open session %.80q: %w", s.ID, err)
 	}
-	dials.Wait()
-	return answers.Load()
+	return toSession(n.cfg.Name, own.Session), nil
+}
+
+// KeepAliveSessions renews the sessions in ids and marks those in active as not idle. Call it every third of the TTL.
+// It returns the IDs that are not open at this node; open them again if their clients are still connected.
+func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err error) {
+	if err := n.begin(); err != nil {
+		return nil, err
+	}
+	defer n.ops.Done()
+	return n.Sessions().Beat(ids, active), nil
+}
+
+// CloseSession ends a session of this node without a release.
+func (n *Node) CloseSession(id string) error {
+	if err := n.begin(); err != nil {
+		return err
+	}
+	defer n.ops.Done()
+	if !n.Sessions().Close(id) {
+		return fmt.Errorf("close session %.80q: %w", id, ErrNoSuchSession)
+	}
+	return nil
+}
+
+// FindSession looks a session up across the cluster. ErrNoSuchSession means that no replica reported it within a second.
+func (n *Node) FindSession(ctx context.Context, id string) (Session, error) {
+	ctx, end, err := n.during(ctx)
+	if err != nil {
+		return Session{}, err
+	}
+	defer end()
+	found, ok := n.Sessions().Find(ctx, id)
+	if !ok {
+		return Session{}, fmt.Errorf("find session %.80q: %w", id, cmp.Or(context.Cause(ctx), ErrNoSuchSession))
+	}
+	return toSession(found.Owner, found.Session), nil
+}
+
+// SessionEvent is a change of a session.
+type SessionEvent struct {
+	ID      uint64 // counts this node's session events from 1
+	At      time.Time
+	Kind    string // opened, idle, active, expired, closed, moved, or lost with its node
+	Session Session
+	Release bool   // the session has ended, and this node should release what it held
+	Lost    uint64 // the number of events before this one that were dropped because the reader was too slow
+}
+
+// NextSessionEvent waits for the first session event with an ID above after. Events are kept in memory only.
+func (n *Node) NextSessionEvent(ctx context.Context, after uint64) (SessionEvent, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(n.ctx, func() { cancel(ErrClosed) })()
+	ev, err := n.Sessions().Next(ctx, after+1)
+	return SessionEvent{ev.ID, ev.At, string(ev.Kind), toSession(ev.Owner, ev.Session), ev.Yours, ev.Lost}, err
 }

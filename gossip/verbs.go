@@ -6,12 +6,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
-	"heartbeat/gossip/internal/announcements"
-	"heartbeat/gossip/internal/boards"
-	"heartbeat/gossip/internal/services"
-	"heartbeat/gossip/internal/services/service"
 	"heartbeat/gossip/internal/swim/digest"
 	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/heal"
@@ -25,21 +19,18 @@ import (
 	"heartbeat/membership"
 )
 
-// verbs are what the packages below internal, which know neither a Node nor its engine, do by way of both. None of it begins once Close has, and what is under
+// verbs are what the packages below internal/swim, which know neither a Node nor its engine, do by way of both. None of it begins once Close has, and what is under
 // way then ends soon.
 type verbs struct{ n *Node }
 
 var (
-	_ announcements.Node = verbs{}
-	_ boards.Node        = verbs{}
-	_ digest.Node        = verbs{}
-	_ heal.Node          = verbs{}
-	_ looks.Node         = verbs{}
-	_ outbox.Node        = verbs{}
-	_ reach.Node         = verbs{}
-	_ ring.Node          = verbs{}
-	_ services.Node      = verbs{}
-	_ tap.Node           = verbs{}
+	_ digest.Node = verbs{}
+	_ heal.Node   = verbs{}
+	_ looks.Node  = verbs{}
+	_ outbox.Node = verbs{}
+	_ reach.Node  = verbs{}
+	_ ring.Node   = verbs{}
+	_ tap.Node    = verbs{}
 )
 
 // Who is there.
@@ -51,12 +42,10 @@ func (v verbs) Holds(name string) bool      { return v.n.book.Holds(name) }
 func (v verbs) Known() int                  { return v.n.book.Size() }
 func (v verbs) Left() bool                  { return v.n.left.Load() }
 
-func (v verbs) Lives(names []string) map[string]uint32 { return v.n.book.Lives(names) }
-func (v verbs) Reborn() uint64                         { return v.n.book.Reborn() }
-func (v verbs) PlainAt(addr netip.AddrPort) bool       { return v.n.book.PlainAt(addr) }
-func (v verbs) Plain(addr netip.AddrPort) bool         { return v.n.tap.AudienceOf(addr) == tap.PlainMembers }
-func (v verbs) Understands(addr netip.AddrPort) bool   { return v.n.tap.AudienceOf(addr) == tap.Agents }
-func (v verbs) Vouch(addr netip.AddrPort)              { v.n.tap.Vouch(addr) }
+func (v verbs) PlainAt(addr netip.AddrPort) bool     { return v.n.book.PlainAt(addr) }
+func (v verbs) Plain(addr netip.AddrPort) bool       { return v.n.tap.AudienceOf(addr) == tap.PlainMembers }
+func (v verbs) Understands(addr netip.AddrPort) bool { return v.n.tap.AudienceOf(addr) == tap.Agents }
+func (v verbs) Vouch(addr netip.AddrPort)            { v.n.tap.Vouch(addr) }
 
 func (v verbs) Address() netip.AddrPort           { return v.n.address() }
 func (v verbs) IsSelf() func(netip.AddrPort) bool { return v.n.selfCheck() }
@@ -86,20 +75,12 @@ func (v verbs) Offer(in membership.Input) bool { return v.n.inbox.Offer(in) }
 func (v verbs) Spread(id uint64, message []byte, says membership.Input) {
 	v.n.outbox.Spread(id, message, says)
 }
-func (v verbs) TellServices(changes []service.Change) uint64 { return v.n.tellServices(changes) }
-func (v verbs) TellAnnouncement(a announcements.Announcement) {
-	told := Announcement(a)
-	v.n.tellWatchers(Event{Announcement: &told})
-}
 
 // What rooms tell each other.
 
 func (v verbs) Disputed(name string)       { v.n.healer.Disputed(name) }
 func (v verbs) Refused(at netip.AddrPort)  { v.n.eye.HearRefusal(at) }
 func (v verbs) Redirect(messages [][]byte) { v.n.outbox.Redirect(messages) }
-func (v verbs) Slots() *boards.Snapshot    { return v.n.boards.Snapshot() }
-func (v verbs) Incomplete() bool           { return v.n.boards.Incomplete() }
-func (v verbs) About() []byte              { return v.n.about() }
 func (v verbs) Heard(m membership.Member, a engine.Answer) {
 	v.n.digests.Hear(m.Name, m.Addr, a.Digest, a.Who == engine.Agent)
 }
@@ -107,9 +88,6 @@ func (v verbs) Remind(accuser, subject string, incarnation uint32) {
 	v.n.outbox.Remind(accuser, subject, incarnation)
 }
 func (v verbs) Metered(conn net.Conn, addr string) net.Conn { return v.n.digests.Metered(conn, addr) }
-func (v verbs) PostAnnouncement(key string, body []byte) error {
-	return v.n.Post(announcedKey+key, SlotAnnouncement, body)
-}
 
 // How this node is.
 
@@ -162,10 +140,6 @@ func (v verbs) SendAsEngine(to membership.Target, message []byte) bool {
 	return v.n.tap.SendAsEngine(to, message)
 }
 
-func (v verbs) SendOnStream(to membership.Member, message []byte) error {
-	return v.n.engine.SendReliable(&memberlist.Node{Name: to.Name, Addr: to.Addr.Addr().AsSlice(), Port: to.Addr.Port()}, message)
-}
-
 func (v verbs) Accuse(name string, addr netip.AddrPort, incarnation uint32) {
 	v.Send(addr, wire.EncodeSuspect(name, v.n.cfg.Name, incarnation))
 }
@@ -175,21 +149,6 @@ func (v verbs) Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, erro
 		return nil, ErrClosed
 	}
 	return v.n.transport.DialTimeout(addr.String(), patience)
-}
-
-// Connect goes by the node's transport when that is a caller's, over which there may be another network than that of this machine.
-func (v verbs) Connect(ctx context.Context, addr netip.AddrPort, patience time.Duration) error {
-	var conn net.Conn
-	var err error
-	if v.n.sockets != nil {
-		conn, err = (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", addr.String())
-	} else {
-		conn, err = v.n.transport.DialTimeout(addr.String(), patience)
-	}
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err
 }
 
 func (v verbs) Exchange(addr netip.AddrPort) error {

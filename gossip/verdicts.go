@@ -54,10 +54,7 @@ func (n *Node) carryOut(effect membership.Effect) {
 	switch e := effect.(type) {
 	case membership.Changed:
 		n.events.Append(Event{Change: e.Change})
-		if n.boards.Running() {
-			n.services.Rouse()
-		}
-		n.sessions.Changed()
+		n.viewChanged()
 		if e.Change.Kind == membership.ChangeFailed {
 			n.healer.Failed()
 		}

@@ -3,7 +3,8 @@ package httpapi
 import (
 	"bytes"
 	"context"
-	"sync"
+
+	"heartbeat/gossip/internal/base/eventlog"
 
 	"github.com/rs/zerolog"
 )
@@ -21,12 +22,7 @@ const maxLogLine = 16 << 10
 // Readers are only cursors into it, so a slow one never holds the logger up
 // and costs nothing; what it misses is counted for it. A LogRing is safe for
 // concurrent use.
-type LogRing struct {
-	mu   sync.Mutex
-	ring []logLine     // guarded by mu; ring[n % len] holds line n
-	next uint64        // guarded by mu; number of the next line, from 0
-	wake chan struct{} // guarded by mu; closed and replaced when lines come; nil while nobody waits
-}
+type LogRing struct{ lines *eventlog.Log[logLine] }
 
 type logLine struct {
 	level zerolog.Level
@@ -35,7 +31,7 @@ type logLine struct {
 
 // NewLogRing keeps up to that many lines, at least one.
 func NewLogRing(lines int) *LogRing {
-	return &LogRing{ring: make([]logLine, max(lines, 1))}
+	return &LogRing{eventlog.New[logLine](max(lines, 1))}
 }
 
 // Write takes a line without a level, which every reader gets.
@@ -47,72 +43,38 @@ func (l *LogRing) WriteLevel(level zerolog.Level, p []byte) (int, error) {
 	if text := bytes.TrimRight(p, "\r\n"); len(text) <= maxLogLine && !bytes.ContainsAny(text, "\r\n") {
 		line.text = bytes.Clone(text)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.ring[l.next%uint64(len(l.ring))] = line
-	l.next++
-	if l.wake != nil {
-		close(l.wake)
-		l.wake = nil
-	}
+	l.lines.Append(line)
 	return len(p), nil
 }
 
 // Subscribe implements LogSource.
 func (l *LogRing) Subscribe(level zerolog.Level) LogReader {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return &ringReader{from: l, level: level, cursor: l.next}
+	return &ringReader{lines: l.lines.Read(0), level: level}
 }
 
 type ringReader struct {
-	from   *LogRing
-	level  zerolog.Level
-	cursor uint64 // number of the next line to look at
-	lost   uint64 // lines missed since the last one handed out
+	lines *eventlog.Reader[logLine]
+	level zerolog.Level
+	lost  uint64 // lines missed since the last one handed out
 }
 
 // Next implements LogReader. Lines that were overwritten count as lost whatever
 // their level was: nobody knows any more.
 func (r *ringReader) Next(ctx context.Context) ([]byte, uint64, error) {
 	for {
-		line, wait := r.poll()
-		if wait == nil {
-			lost := r.lost
-			r.lost = 0
-			return line, lost, nil
-		}
-		select {
-		case <-wait:
-		case <-ctx.Done():
-			return nil, 0, ctx.Err()
-		}
-	}
-}
-
-// poll returns a line, or a channel that is closed when it is worth to ask
-// again.
-func (r *ringReader) poll() ([]byte, <-chan struct{}) {
-	l := r.from
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n := uint64(len(l.ring)); l.next > n && r.cursor < l.next-n {
-		r.lost += l.next - n - r.cursor
-		r.cursor = l.next - n
-	}
-	for ; r.cursor < l.next; r.cursor++ {
-		line := l.ring[r.cursor%uint64(len(l.ring))]
+		read, err := r.lines.Next(ctx)
 		switch {
-		case line.level < r.level:
-		case line.text == nil:
+		case err != nil:
+			return nil, 0, err
+		case read.Lost > 0:
+			r.lost += read.Lost
+		case read.Event.level < r.level:
+		case read.Event.text == nil:
 			r.lost++
 		default:
-			r.cursor++
-			return line.text, nil
+			lost := r.lost
+			r.lost = 0
+			return read.Event.text, lost, nil
 		}
 	}
-	if l.wake == nil {
-		l.wake = make(chan struct{})
-	}
-	return nil, l.wake
 }

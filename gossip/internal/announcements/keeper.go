@@ -10,46 +10,33 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/boards"
-	"heartbeat/membership"
+	"heartbeat/gossip/internal/component"
 )
 
-// Node is what is done by way of the node.
-type Node interface {
-	View() *membership.View
-	Slots() *boards.Snapshot
-	// PostAnnouncement puts the body on the node's board, in place of the one of that key.
-	PostAnnouncement(key string, body []byte) error
-	// TellAnnouncement tells the node's watchers.
-	TellAnnouncement(Announcement)
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
-	Go(f func(context.Context)) bool
-}
+// Name is the component's feature name.
+const Name = "announcements"
 
-// Config is what a Keeper goes by.
-type Config struct {
-	Name    string // of the node
-	Kind    uint8  // of slots with announcements
-	Started time.Time
-	Logger  zerolog.Logger
-}
+// KeyPrefix begins the keys of announcements in the node's gossiped state.
+const KeyPrefix = "announcement "
 
 // Keeper remembers what a node has told its watchers. Its methods are safe for concurrent use.
 type Keeper struct {
-	node Node
-	cfg  Config
+	node    component.Host
+	kind    uint8 // of slots with announcements
+	publish func(Announcement)
 
 	mu      sync.Mutex                         // held while watchers are told
 	known   map[string]map[string]Announcement // guarded by mu; the newest told of each, by owner and key, also of those that were taken down
 	renewed map[string]bool                    // guarded by mu; the keys of an earlier process that are seen to
 }
 
-// New returns the keeper of a node.
-func New(node Node, cfg Config) *Keeper {
-	return &Keeper{node: node, cfg: cfg, known: make(map[string]map[string]Announcement), renewed: make(map[string]bool)}
+// Component adds announcements to a node. It calls publish for each new one.
+func Component(h component.Host, kind uint8, publish func(Announcement)) component.Component {
+	k := &Keeper{
+		node: h, kind: kind, publish: publish, known: map[string]map[string]Announcement{}, renewed: map[string]bool{},
+	}
+	return component.Component{Name: Name, API: k, OnState: k.Tell}
 }
 
 // List returns what members announce now, the newest last.
@@ -58,7 +45,7 @@ func (k *Keeper) List() []Announcement {
 	for owner, slots := range k.node.Slots().All() {
 		var byKey map[string]Announcement
 		for _, s := range slots {
-			if s.Kind != k.cfg.Kind {
+			if s.Kind != k.kind {
 				continue
 			}
 			a, ok := decode(s.Body)
@@ -98,8 +85,8 @@ func (k *Keeper) Tell() {
 			continue
 		}
 		told[a.Key] = a
-		if seen || !a.At.Before(k.cfg.Started.Truncate(time.Second)) {
-			k.node.TellAnnouncement(a)
+		if seen || !a.At.Before(k.node.Started().Truncate(time.Second)) {
+			k.publish(a)
 		}
 	}
 	if len(k.known) > 0 {
@@ -117,8 +104,8 @@ const renewAfter = 4500 * time.Millisecond
 
 // Renew has what an earlier process of this node has announced posted again.
 func (k *Keeper) Renew() {
-	for _, slot := range k.node.Slots().Of(k.cfg.Name) {
-		if !slot.Old || slot.Kind != k.cfg.Kind {
+	for _, slot := range k.node.Slots().Of(k.node.Name()) {
+		if !slot.Old || slot.Kind != k.kind {
 			continue
 		}
 		if a, ok := decode(slot.Body); ok && k.firstTime(a.Key) {
@@ -136,11 +123,12 @@ func (k *Keeper) firstTime(key string) bool {
 }
 
 func (k *Keeper) renew(ctx context.Context, a Announcement, body []byte) {
-	replaced := func(b Announcement) bool { return b.Node == k.cfg.Name && b.Key == a.Key && b.At.After(a.At) }
+	replaced := func(b Announcement) bool { return b.Node == k.node.Name() && b.Key == a.Key && b.At.After(a.At) }
 	if !wait.For(ctx, renewAfter) || slices.ContainsFunc(k.List(), replaced) {
 		return
 	}
-	if err := k.node.PostAnnouncement(a.Key, body); err != nil {
-		k.cfg.Logger.Warn().Err(err).Str("key", a.Key).Msg("an announcement of the last run is lost")
+	if err := k.node.Post(KeyPrefix+a.Key, k.kind, body); err != nil {
+		log := k.node.Logger()
+		log.Warn().Err(err).Str("key", a.Key).Msg("an announcement of the last run is lost")
 	}
 }

@@ -52,13 +52,12 @@ type Config struct {
 
 // Keeper keeps the boards of one node. Its methods are safe for concurrent use.
 type Keeper struct {
-	node    Node
-	cfg     Config
-	news    *broadcast.Queue
-	told    toldSum
-	wake    chan struct{} // has room for one
-	running atomic.Bool   // the goroutine that keeps the boards
-	counts  counts
+	node   Node
+	cfg    Config
+	news   *broadcast.Queue
+	told   toldSum
+	worker *wait.Worker
+	counts counts
 	// When this node last asked others to take it in, or for all boards, and when it first got these, in nanoseconds since 1970; 0: it has not.
 	asked, answered atomic.Int64
 
@@ -79,6 +78,7 @@ type Keeper struct {
 	looked whom
 	alive  int // members at the last look
 	sent   posting
+	due    time.Time // of the next scheduled step
 }
 
 // whom tells what this node knew of the members when it looked at those with a board: while neither changes, nothing about them does.
@@ -89,11 +89,13 @@ type whom struct {
 
 // New returns the keeper of a node that starts now.
 func New(node Node, cfg Config) *Keeper {
-	return &Keeper{
-		node: node, cfg: cfg, news: newQueue(cfg.Nodes), wake: make(chan struct{}, 1),
+	k := &Keeper{
+		node: node, cfg: cfg, news: newQueue(cfg.Nodes),
 		store: board.NewStore(cfg.Name, cfg.MaxBytes), own: board.NewWriter(cfg.Life),
 		repair: board.Repair{Quiet: 10 * cfg.GossipInterval, Spacing: cfg.ProbeInterval},
 	}
+	k.worker = wait.NewWorker(node.Go, k.work, nil)
+	return k
 }
 
 // maxHeardBytes bounds what waits to be looked at; the rest is repaired.
@@ -157,7 +159,7 @@ func (k *Keeper) write(change func(*board.Writer) error) error {
 	err := change(k.own)
 	k.shown = nil
 	k.mu.Unlock()
-	k.rouse()
+	k.worker.Rouse()
 	return err
 }
 
@@ -184,11 +186,11 @@ func (k *Keeper) OnChange(f func()) {
 }
 
 // Running says whether anybody has ever posted anything, as far as this node knows.
-func (k *Keeper) Running() bool { return k.running.Load() }
+func (k *Keeper) Running() bool { return k.worker.Running() }
 
 // Hear takes a message about boards of that many bytes. It is called by the engine, and waits for nothing.
 func (k *Keeper) Hear(msg wire.Message, size int) {
-	if ask, ok := msg.(*wire.AskBoards); ok && len(ask.Have) == 0 && !k.running.Load() {
+	if ask, ok := msg.(*wire.AskBoards); ok && len(ask.Have) == 0 && !k.worker.Running() {
 		return // neither has any
 	}
 	k.heardMu.Lock()
@@ -202,7 +204,7 @@ func (k *Keeper) Hear(msg wire.Message, size int) {
 		k.counts.crowd.Add(1)
 		return
 	}
-	k.rouse()
+	k.worker.Rouse()
 }
 
 func (k *Keeper) takeHeard() []wire.Message {
@@ -213,32 +215,14 @@ func (k *Keeper) takeHeard() []wire.Message {
 	return all
 }
 
-// rouse has the goroutine that keeps the boards look at what is new. The first time it starts it.
-func (k *Keeper) rouse() {
-	if !k.running.Load() && !k.running.Swap(true) && !k.node.Go(k.keep) {
-		k.running.Store(false)
-		return
+// work is never idle: anti-entropy goes on for as long as the node does.
+func (k *Keeper) work(ctx context.Context) (pause time.Duration, idle bool) {
+	if time.Now().Before(k.due) { // woken by a change, and more may follow
+		wait.For(ctx, batch)
 	}
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
-
-// keep takes what was told of boards, writes this node's own and hands on what is new, until ctx ends.
-func (k *Keeper) keep(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		timer.Reset(k.Step(time.Now()))
-		select {
-		case <-k.wake:
-			wait.For(ctx, batch)
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	pause = k.Step(time.Now())
+	k.due = time.Now().Add(pause)
+	return pause, false
 }
 
 // look is one look at what was told and what is due.

@@ -56,17 +56,29 @@ func (k *Keeper) Release(ctx context.Context, name string, number uint64, to str
 	k.mu.Lock()
 	now := k.now()
 	c := lead.Claim{Lead: name, Node: k.cfg.Name, Number: number, Free: true, To: to}
-	var term uint64
+	last := k.ending(name) // the caller may have ended its Want already
 	for _, w := range k.wants {
 		if w.lease.Lead == name && w.held.Number == number {
-			term = w.held.Term
+			last = ending{held: w.held, asked: w.asked}
 			c = w.lease.Give(to)
 			w.held = lead.Held{}
 			w.lease.Rest(now + k.leaseLength()/4) // others go first
-			k.notice(name, lead.Held{})
 		}
 	}
+	var term uint64
+	if last.held.Number == number {
+		cause := causeReleased
+		if now >= last.held.Until {
+			cause = causeExpired
+		} else if last.asked {
+			cause = causeMoved
+		}
+		term = last.held.Term
+		k.ended(name, last.held, cause, last.asked)
+	}
 	done := k.give(now, c, term)
+	ctx, cancel := context.WithTimeout(ctx, k.leaseLength()) // the claim is not repeated after that
+	defer cancel()
 	k.mu.Unlock()
 	k.worker.Rouse()
 	select {

@@ -52,6 +52,7 @@ type Keeper struct {
 	wants    []*Want      // by callers of this node
 	taken    uint64       // how often they got one
 	givings  []giving     // leads that were given back, and whose voters have not answered yet
+	endings  []ending     // oldest first
 	asked    []*question  // what callers want to know of the voters
 	arranges []*arranging // calls of Arrange
 	out      []lead.Out   // to be sent once mu is not held
@@ -126,7 +127,8 @@ func (k *Keeper) step() (pause time.Duration, idle bool) {
 	for _, l := range letters {
 		k.read(now, l.From, l.Text)
 	}
-	next := min(k.bench.step(now), k.tickWants(now), k.tickGivings(now), k.tickArranges(now), k.dropQuestions(now))
+	next := min(k.bench.step(now), k.tickWants(now), k.tickGivings(now), k.tickArranges(now), k.dropQuestions(now),
+		k.tickEndings(now))
 	out := k.out
 	k.out = nil
 	idle = next == forever && len(out) == 0

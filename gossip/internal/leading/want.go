@@ -55,6 +55,7 @@ type Want struct {
 	holder string
 	reason string
 	ended  bool
+	asked  bool // a handover was requested
 }
 
 // ErrEnded: the node has ended, or the caller has.
@@ -83,6 +84,9 @@ func (k *Keeper) Want(ctx context.Context, name string, opts Options) (*Want, er
 	w := &Want{
 		keeper: k, opts: opts, since: now, told: now, more: make(chan struct{}, 1),
 		lease: lead.Lease{Lead: name, Node: k.cfg.Name, Random: k.cfg.Random},
+	}
+	if e := k.ending(name); e.asked {
+		w.lease.Rest(e.at + k.leaseLength()/2) // or this node would take the lead right back
 	}
 	w.lease.Resume(now, opts.Resume)
 	w.held.Number = w.lease.Held(now).Number
@@ -162,7 +166,7 @@ func (w *Want) End() {
 func (k *Keeper) drop(w *Want) {
 	k.wants = slices.DeleteFunc(k.wants, func(other *Want) bool { return other == w })
 	if w.held.Number != 0 {
-		k.notice(w.lease.Lead, lead.Held{})
+		k.ended(w.lease.Lead, w.held, causeAbandoned, w.asked)
 	}
 	w.end()
 }
@@ -252,7 +256,7 @@ func (w *Want) look(now time.Duration) {
 		w.tell(Event{State: Got, Held: held, Holder: k.cfg.Name})
 		w.holder, w.reason = "", ""
 		k.taken++
-		k.notice(w.lease.Lead, held)
+		w.asked = false
 	case w.held.Number != 0:
 		reason := "no majority of the voters has renewed it in time"
 		if w.holder != "" && w.holder != k.cfg.Name {
@@ -260,12 +264,15 @@ func (w *Want) look(now time.Duration) {
 		}
 		w.tell(Event{State: Lost, Held: w.held, Reason: reason})
 		w.since = now
-		k.notice(w.lease.Lead, held)
+		k.ended(w.lease.Lead, w.held, causeExpired, false)
 	default:
 		if reason := k.whyNot(w, now); reason != "" && reason != w.reason {
 			w.reason = reason
 			w.tell(Event{State: Waiting, Holder: w.holder, Reason: reason})
 		}
+	}
+	if held.Number != 0 && held.Term != w.held.Term { // acquired, or resumed after the agent restarted
+		k.notice(w.lease.Lead, &lead.Notice{Holding: &lead.Holding{Lead: w.lease.Lead, Term: held.Term}})
 	}
 	w.held = held
 }
@@ -296,17 +303,6 @@ func (k *Keeper) whyNot(w *Want, now time.Duration) string {
 // NoVoters is why nobody can have a lead before there are voters.
 const NoVoters = "there are no voters yet"
 
-// notice writes on the node's board that it has a lead, or takes that down.
-func (k *Keeper) notice(name string, held lead.Held) {
-	var text []byte
-	if held.Number != 0 {
-		text = (&lead.Notice{Holding: &lead.Holding{Lead: name, Term: held.Term}}).Encode()
-	}
-	if err := k.node.PostNotice("lead/"+name, text); err != nil {
-		k.cfg.Logger.Debug().Err(err).Str("lead", name).Msg("the others are not told who has a lead; that changes nothing for it")
-	}
-}
-
 // answered takes what a voter says of a lead.
 func (k *Keeper) answered(now time.Duration, a lead.Answer) {
 	for _, w := range k.wants {
@@ -328,6 +324,7 @@ func (k *Keeper) answered(now time.Duration, a lead.Answer) {
 func (k *Keeper) yield(y lead.Yield) {
 	for _, w := range k.wants {
 		if w.lease.Lead == y.Lead && w.held.Number != 0 {
+			w.asked = true
 			w.tell(Event{State: Asked, Held: w.held, To: y.To, Reason: "somebody wants another node to have it"})
 		}
 	}

@@ -89,9 +89,9 @@ func (a *asks) heard(addr netip.AddrPort, err error) bool {
 	return true
 }
 
-// askAll tries to connect to all of these addresses, and closes done in the end.
-func (k *Keeper) askAll(ctx context.Context, addrs []netip.AddrPort, done chan struct{}) {
-	defer close(done)
+// askAll tries to connect to all of these addresses.
+func (k *Keeper) askAll(ctx context.Context, addrs []netip.AddrPort) {
+	defer k.asking.Store(false)
 	places := make(chan struct{}, askAtOnce)
 	var asking sync.WaitGroup
 	for _, addr := range addrs {
@@ -101,7 +101,7 @@ func (k *Keeper) askAll(ctx context.Context, addrs []netip.AddrPort, done chan s
 		}
 		asking.Go(func() {
 			if k.asks.heard(addr, k.node.Connect(ctx, addr, askTimeout)) {
-				k.Rouse()
+				k.worker.Rouse()
 			}
 			<-places
 		})

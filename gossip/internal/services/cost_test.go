@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/services/service"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -16,19 +17,20 @@ import (
 // members is a node whose goroutines do not run: what they do is done by the test.
 type members struct {
 	boards.Node
+	component.Host
 	core   *membership.Core
 	boards *boards.Keeper
 }
 
-func (m *members) View() *membership.View               { return m.core.View(time.Now()) }
-func (*members) Lives([]string) map[string]uint32       { return nil }
-func (*members) Reborn() uint64                         { return 0 }
-func (*members) About() []byte                          { return []byte("about") }
-func (*members) Go(func(context.Context)) bool          { return true }
-func (m *members) Slots() *boards.Snapshot              { return m.boards.Snapshot() }
-func (*members) Incomplete() bool                       { return false }
-func (*members) Known() int                             { return 1 }
-func (*members) TellServices(c []service.Change) uint64 { return uint64(len(c)) }
+func (m *members) View() *membership.View         { return m.core.View(time.Now()) }
+func (*members) Lives([]string) map[string]uint32 { return nil }
+func (*members) Reborn() uint64                   { return 0 }
+func (*members) About() []byte                    { return []byte("about") }
+func (*members) Go(func(context.Context)) bool    { return true }
+func (m *members) Slots() *boards.Snapshot        { return m.boards.Snapshot() }
+func (*members) Incomplete() bool                 { return false }
+func (*members) Known() int                       { return 1 }
+func (*members) Understands(netip.AddrPort) bool  { return true }
 func (*members) Connect(context.Context, netip.AddrPort, time.Duration) error {
 	return nil
 }
@@ -47,7 +49,8 @@ func amongManyBoards(tb testing.TB, count int) (change func()) {
 	node.boards = boards.New(node, boards.Config{
 		Name: "n", MaxBytes: 1 << 26, MaxMessage: 1000, GossipInterval: time.Second, ProbeInterval: time.Second, Nodes: func() int { return count },
 	})
-	keeper, run := New(node, kind), uint64(now.Unix())<<32
+	publish := func(c []service.Change) uint64 { return uint64(len(c)) }
+	keeper, run := Component(node, kind, publish).API.(*Keeper), uint64(now.Unix())<<32
 	told := func(i int, version uint32) wire.Board {
 		state := service.Passing
 		if version%2 == 0 {

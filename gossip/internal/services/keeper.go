@@ -7,32 +7,17 @@ import (
 	"context"
 	"iter"
 	"maps"
-	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/boards/board"
+	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/services/service"
 	"heartbeat/membership"
 )
-
-// Node is what is done by way of the node. Once that is being closed none of it begins, and what is under way ends soon.
-type Node interface {
-	View() *membership.View
-	Slots() *boards.Snapshot
-	// Incomplete says whether the node has joined others just now, and may lack boards that they have.
-	Incomplete() bool
-	// Known is how many members there are, roughly.
-	Known() int
-	// Connect opens a connection to an instance, closes it, and says why it could not.
-	Connect(ctx context.Context, addr netip.AddrPort, patience time.Duration) error
-	// TellServices tells the node's watchers of changes, and returns the number of the last.
-	TellServices(changes []service.Change) uint64
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
-	Go(f func(context.Context)) bool
-}
 
 // Seen is who serves as the node saw it at one moment. It is never changed.
 type Seen struct {
@@ -46,14 +31,14 @@ type Seen struct {
 // Keeper keeps the list of who serves. Where no member tells of a service there is no goroutine for it, and what it takes otherwise ends when nobody has to be
 // asked and nothing changes. Its methods are safe for concurrent use.
 type Keeper struct {
-	node Node
-	kind uint8         // of slots about services
-	wake chan struct{} // has room for one
-	asks asks
+	node    component.Host
+	kind    uint8 // of slots about services
+	publish func([]service.Change) uint64
+	worker  *wait.Worker
+	asks    asks
 
-	workMu  sync.Mutex // nothing else is locked while it is held
-	working bool       // guarded by workMu; the goroutine runs
-	again   bool       // guarded by workMu; it must look once more before it ends
+	nextAsk time.Time   // for the worker alone
+	asking  atomic.Bool // a round of probes is under way
 
 	mu      sync.Mutex                    // held while the node is asked for its view
 	slots   *boards.Snapshot              // guarded by mu, as all below: that of which the list is made
@@ -63,11 +48,6 @@ type Keeper struct {
 	shown   *Seen
 	read    []readBoard       // by owner
 	changes map[string]uint64 // told so far, by service
-}
-
-// New returns the keeper of a node, whose members tell of services in slots of that kind.
-func New(node Node, kind uint8) *Keeper {
-	return &Keeper{node: node, kind: kind, wake: make(chan struct{}, 1), shown: &Seen{List: new(service.List)}}
 }
 
 // readBoard is what a board says of services.
@@ -90,76 +70,19 @@ const maxCounted = 200
 // Beyond is the name under which the changes of all services are counted that are beyond those.
 const Beyond = "_others"
 
-// Rouse has the goroutine look at who serves. It waits for nothing, and is called under locks.
-func (k *Keeper) Rouse() {
-	k.workMu.Lock()
-	k.again = true
-	start := !k.working
-	k.working = true
-	k.workMu.Unlock()
-	if start {
-		if !k.node.Go(k.keep) {
-			k.workMu.Lock()
-			k.working = false
-			k.workMu.Unlock()
-		}
-		return
+// step updates the list and probes the instances for which nobody can vouch.
+func (k *Keeper) step(ctx context.Context) (pause time.Duration, idle bool) {
+	began := time.Now()
+	list := k.Now()
+	idle = len(list.Ask) == 0 && !list.Expires && !k.asking.Load()
+	if now := time.Now(); idle {
+		k.nextAsk = time.Time{}
+	} else if !now.Before(k.nextAsk) && !k.asking.Swap(true) {
+		k.nextAsk = now.Add(askEvery * time.Duration(max(k.node.Known()/askCrowd, 1)))
+		idle = !k.node.Go(func(ctx context.Context) { k.askAll(ctx, list.Ask) })
 	}
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
-
-// keep keeps the list up to date and asks instances for which nobody can vouch, until there is nothing more to do.
-func (k *Keeper) keep(ctx context.Context) {
-	var nextAsk time.Time
-	var round chan struct{} // closed when the last one is over; nil before the first
-	for ctx.Err() == nil {
-		k.workMu.Lock()
-		k.again = false
-		k.workMu.Unlock()
-		began := time.Now()
-		list := k.Now()
-		pause := min(10*time.Since(began), time.Second) // so that a storm of changes does not take all of a processor
-		if round != nil && closed(round) {
-			round = nil
-		}
-		if len(list.Ask) == 0 && !list.Expires && round == nil {
-			if k.mayEnd() {
-				return
-			}
-			wait.For(ctx, pause)
-			continue
-		}
-		if now := time.Now(); round == nil && !now.Before(nextAsk) {
-			nextAsk = now.Add(askEvery * time.Duration(max(k.node.Known()/askCrowd, 1)))
-			round = make(chan struct{})
-			go k.askAll(ctx, list.Ask, round)
-		}
-		wait.For(ctx, pause)
-		wait.Unless(ctx, k.wake, max(time.Until(nextAsk), askEvery/10))
-	}
-	if round != nil {
-		<-round
-	}
-}
-
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
-// mayEnd says whether the goroutine is to end, for nobody has roused it since it looked last.
-func (k *Keeper) mayEnd() bool {
-	k.workMu.Lock()
-	defer k.workMu.Unlock()
-	k.working = k.again
-	return !k.working
+	wait.For(ctx, min(10*time.Since(began), time.Second)) // so that a storm of changes does not take a whole core
+	return max(time.Until(k.nextAsk), askEvery/10), idle
 }
 
 // Now brings the list up to date, tells what has changed, and returns it.
@@ -186,7 +109,7 @@ func (k *Keeper) Now() *Seen {
 	k.asks.keepOnly(next.Ask)
 	if changes := service.Changes(before.List, next.List); len(changes) > 0 {
 		k.countLocked(changes)
-		next.Changes = k.node.TellServices(changes)
+		next.Changes = k.publish(changes)
 	}
 	k.shown, k.slots, k.version, k.answers = next, slots, view.Version(), answers
 	return next

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/gossip/internal/base/mail"
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/base/wait"
@@ -47,7 +48,7 @@ type Keeper struct {
 	self   string
 	node   Node
 	logger zerolog.Logger
-	log    log
+	log    *eventlog.Log[Event]
 	heard  mail.Box[*session.Letter]
 	worker *wait.Worker // takes the steps, while there are sessions or copies
 
@@ -80,7 +81,7 @@ const looksEvery = time.Second
 func New(node Node, self string, most int, started time.Time, logger zerolog.Logger) *Keeper {
 	own := session.NewTable(self, most)
 	k := &Keeper{
-		self: self, node: node, logger: logger,
+		self: self, node: node, logger: logger, log: eventlog.New[Event](logSize),
 		own: own, telling: session.NewTelling(self, uint64(started.UnixMilli())), copies: session.NewCopies(self, own),
 		keepers: &session.Keepers{}, process: map[string]uint32{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{},
@@ -151,24 +152,15 @@ func (k *Keeper) All() []session.Own {
 	return k.own.All()
 }
 
-// Next returns the event of that number, or the oldest that is held after it, and waits for it.
-func (k *Keeper) Next(ctx context.Context, id uint64) (Event, error) { return k.log.next(ctx, id) }
-
-// Newest is the number of the newest event; 0 before the first.
-func (k *Keeper) Newest() uint64 { return k.log.newest() }
-
 // happened tells what has become of sessions.
 func (k *Keeper) happened(changes []session.Change) {
-	if len(changes) == 0 {
-		return
-	}
 	for _, c := range changes {
+		k.log.Append(Event{At: time.Now(), Change: c})
 		switch c.Kind {
 		case session.Expired, session.Closed, session.Lost, session.Moved:
 			k.ends[c.Kind]++
 		}
 	}
-	k.log.add(time.Now(), changes)
 }
 
 // Stats are counts for metrics.

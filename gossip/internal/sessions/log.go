@@ -2,7 +2,6 @@ package sessions
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"heartbeat/gossip/internal/sessions/session"
@@ -19,60 +18,19 @@ type Event struct {
 // logSize is how many events are held for those who read them.
 const logSize = 1 << 16
 
-// log has the newest events. It is safe for concurrent use.
-type log struct {
-	mu     sync.Mutex
-	events []Event       // guarded by mu; a ring once there are logSize
-	last   uint64        // guarded by mu
-	more   chan struct{} // guarded by mu; closed with the next event; nil while nobody waits
-}
-
-func (l *log) add(at time.Time, changes []session.Change) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, c := range changes {
-		l.last++
-		ev := Event{ID: l.last, At: at, Change: c}
-		if len(l.events) < logSize {
-			l.events = append(l.events, ev)
-			continue
-		}
-		l.events[(l.last-1)%logSize] = ev
-	}
-	if l.more != nil && len(changes) > 0 {
-		close(l.more)
-		l.more = nil
-	}
-}
-
-// next returns the event of that number, or the oldest one that is held, and waits for it.
-func (l *log) next(ctx context.Context, id uint64) (Event, error) {
-	for {
-		l.mu.Lock()
-		if id <= l.last {
-			oldest := l.last - uint64(len(l.events)) + 1
-			ev := l.events[(max(id, oldest)-1)%logSize]
-			l.mu.Unlock()
-			if id < oldest {
-				ev.Lost = oldest - id
-			}
-			return ev, nil
-		}
-		if l.more == nil {
-			l.more = make(chan struct{})
-		}
-		more := l.more
-		l.mu.Unlock()
-		select {
-		case <-more:
-		case <-ctx.Done():
+// Next returns the event of that number, or the oldest that is held after it, and waits for it.
+func (k *Keeper) Next(ctx context.Context, id uint64) (Event, error) {
+	for events := k.log.Read(max(id, 1)); ; {
+		read, err := events.Next(ctx)
+		if err != nil {
 			return Event{}, context.Cause(ctx)
 		}
+		if read.Lost == 0 && read.ID >= id {
+			read.Event.ID, read.Event.Lost = read.ID, read.ID-id
+			return read.Event, nil
+		}
 	}
 }
 
-func (l *log) newest() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.last
-}
+// Newest is the number of the newest event; 0 before the first.
+func (k *Keeper) Newest() uint64 { return k.log.Last() }

@@ -4,6 +4,7 @@ package eventlog
 import (
 	"context"
 	"errors"
+	"sort"
 	"sync"
 )
 
@@ -70,6 +71,19 @@ func (l *Log[E]) Read(from uint64) *Reader[E] {
 	return &Reader[E]{log: l, cursor: from}
 }
 
+// Search returns the ID of the first event that satisfies match, which must hold for all later events too. If that
+// event may have been dropped, it returns a dropped ID, so that a reader reports a loss.
+func (l *Log[E]) Search(match func(E) bool) uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	oldest := l.next - uint64(len(l.ring))
+	i := sort.Search(len(l.ring), func(i int) bool { return match(l.ring[l.slot(oldest+uint64(i))]) })
+	if i == 0 && oldest > 1 {
+		return oldest - 1
+	}
+	return oldest + uint64(i)
+}
+
 // ErrEnd: the log is closed, and the reader has had all of it.
 var ErrEnd = errors.New("the log is closed")
 
@@ -78,6 +92,12 @@ type Reader[E any] struct {
 	log    *Log[E]
 	cursor uint64 // ID of the next event to hand out
 }
+
+// Passed is the ID before the one that the reader returns next.
+func (r *Reader[E]) Passed() uint64 { return r.cursor - 1 }
+
+// MoveTo positions the reader as Log.Read does.
+func (r *Reader[E]) MoveTo(from uint64) { *r = *r.log.Read(from) }
 
 // Read is an event with its ID or, when the reader was too slow, how many events before that ID it has lost, and no event.
 type Read[E any] struct {

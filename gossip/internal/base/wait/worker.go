@@ -43,12 +43,16 @@ func (w *Worker) Rouse() bool {
 
 // Nudge does so only if the worker runs: what is new concerns nobody else.
 func (w *Worker) Nudge() {
-	w.mu.Lock()
-	running := w.running
-	w.mu.Unlock()
-	if running {
+	if w.Running() {
 		w.Rouse()
 	}
+}
+
+// Running reports whether the worker has a goroutine.
+func (w *Worker) Running() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.running
 }
 
 func (w *Worker) stopped() {

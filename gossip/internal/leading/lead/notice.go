@@ -12,6 +12,8 @@ type Notice struct {
 	_struct bool     `codec:",toarray"`
 	Voters  *Voters  // of a voter
 	Holding *Holding // of a holder; one for each lead
+	Ended   *Holding // replaces Holding for a while, so that observers learn the Cause
+	Cause   string
 }
 
 // Voters are the members of a group as one of them knows it.

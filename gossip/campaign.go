@@ -1,0 +1,127 @@
+package gossip
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/leading/lead"
+)
+
+// Lead is a named lease that at most one node holds at a time. Its holder is the leader while Context lasts.
+type Lead struct {
+	want      *leading.Want
+	node      *Node
+	name      string
+	number    uint64
+	term      uint64
+	ctx       context.Context
+	lose      context.CancelCauseFunc
+	until     atomic.Int64 // by the clock that the node counts leases by
+	successor atomic.Value // string: the node that an operator wants to lead next
+}
+
+// Causes for the end of a Lead's context.
+var (
+	// ErrLeadLost means that the lease was not renewed in time, or that the node is closing.
+	ErrLeadLost = errors.New("the lead is lost")
+	// ErrLeadMoved means that an operator asked for a handover. Stop the work, then call Release.
+	ErrLeadMoved = errors.New("a handover of the lead was requested")
+)
+
+// CampaignOptions configure Campaign. The zero value is valid.
+type CampaignOptions struct {
+	// Grace is how long before the lease ends the Lead's context is canceled, so that the work can stop in time.
+	// The default and the maximum is a third of the lease. A shorter grace rides out longer voter outages.
+	Grace time.Duration
+}
+
+// Campaign waits until this node is the leader for name. ctx bounds only the wait. The cluster needs voters: see
+// BootstrapVoters. Do the work under Lead.Context, and call Release when it has stopped.
+//
+// A paused process or virtual machine can act briefly after its lease has ended. Have the resource check Term.
+func (n *Node) Campaign(ctx context.Context, name string, opts CampaignOptions) (*Lead, error) {
+	if opts.Grace < 0 {
+		return nil, fmt.Errorf("lead %q: the grace of %v is negative; use 0 for the default", name, opts.Grace)
+	}
+	return n.campaign(ctx, name, cmp.Or(opts.Grace, lead.MaxLease), true)
+}
+
+// Lead is like Campaign, but has no grace period and ignores requests for a handover. New programs should use Campaign.
+func (n *Node) Lead(ctx context.Context, name string) (*Lead, error) {
+	return n.campaign(ctx, name, 0, false)
+}
+
+func (n *Node) campaign(ctx context.Context, name string, grace time.Duration, movable bool) (_ *Lead, err error) {
+	l := &Lead{node: n, name: name}
+	l.ctx, l.lose = context.WithCancelCause(context.WithoutCancel(ctx))
+	if l.want, err = n.Leading().Want(ctx, name, leading.Options{Caller: l.ctx}); err != nil {
+		l.lose(err)
+		return nil, fmt.Errorf("lead %q: %w", name, err)
+	}
+	for {
+		ev, err := l.want.Next(ctx)
+		if err != nil {
+			l.lose(err)
+			l.want.End()
+			return nil, fmt.Errorf("lead %q: %w", name, err)
+		}
+		l.until.Store(int64(ev.Held.Until))
+		grace := min(grace, ev.Held.Lease/3)
+		// A grant that arrives too late to be used counts from its first renewal.
+		if (ev.State == leading.Got || ev.State == leading.Renewed) && l.remaining() > grace {
+			l.number, l.term = ev.Held.Number, ev.Held.Term
+			go l.count(grace)
+			go l.watch(movable)
+			return l, nil
+		}
+	}
+}
+
+// watch notes renewals, and ends the context when the lead is lost.
+func (l *Lead) watch(movable bool) {
+	defer l.want.End()
+	for {
+		switch ev, err := l.want.Next(l.ctx); {
+		case err != nil || ev.State == leading.Lost:
+			l.lose(ErrLeadLost)
+			return
+		case ev.State == leading.Renewed:
+			l.until.Store(int64(ev.Held.Until))
+		case ev.State == leading.Asked && movable:
+			l.successor.Store(ev.To)
+			l.lose(ErrLeadMoved)
+		}
+	}
+}
+
+// count cancels the context in time even if a voter's disk blocks watch. It polls because timers stop while the machine
+// is suspended.
+func (l *Lead) count(grace time.Duration) {
+	for l.remaining() > grace && wait.For(l.ctx, min(l.remaining()-grace, 50*time.Millisecond)) {
+	}
+	l.lose(ErrLeadLost)
+}
+
+func (l *Lead) remaining() time.Duration {
+	return time.Duration(l.until.Load()) - l.node.Leading().Clock().Now()
+}
+
+// Context is canceled when the work must stop. context.Cause says why.
+func (l *Lead) Context() context.Context { return l.ctx }
+
+// Term is the fencing token. It grows with each leader, so a resource can reject writes under an older one.
+func (l *Lead) Term() uint64 { return l.term }
+
+// Release gives up the lead, so that the next leader need not wait for the lease to expire. Call it only after the work
+// has stopped. It fails if the voters do not confirm within one lease or before ctx ends; the lease then expires.
+func (l *Lead) Release(ctx context.Context) error {
+	l.lose(context.Canceled)
+	to, _ := l.successor.Load().(string)
+	return l.node.Leading().Release(ctx, l.name, l.number, to)
+}

@@ -1,0 +1,76 @@
+package gossip
+
+import (
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
+)
+
+// Store is a part of a node's state that should survive a restart. Persist the result of Save under Name, unless it is
+// nil, and pass it to Restore before the next Join. With AtShutdown, it is valid only after a clean stop.
+type Store = component.Store
+
+// Problem is a condition that needs an operator's attention: a stable Code, and Args that say what is affected.
+type Problem = component.Problem
+
+// Features lists the node's capabilities by name.
+func (n *Node) Features() (names []string) {
+	for _, c := range n.components {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// Component is for package httpapi. It returns the internal API of a feature, or nil.
+func (n *Node) Component(feature string) any {
+	for _, c := range n.components {
+		if c.Name == feature {
+			return c.API
+		}
+	}
+	return nil
+}
+
+// Stores lists the state to persist, in the order in which to restore it. A voter has its own file: see OpenVoter.
+func (n *Node) Stores() (stores []Store) {
+	for _, c := range n.components {
+		if c.Store != nil {
+			stores = append(stores, *c.Store)
+		}
+	}
+	return stores
+}
+
+// Problems lists what the node's capabilities currently find wrong.
+func (n *Node) Problems() (problems []Problem) {
+	for _, c := range n.components {
+		if c.Problems != nil {
+			problems = append(problems, c.Problems()...)
+		}
+	}
+	return problems
+}
+
+// dispatch ignores unknown topics, which belong to later releases.
+func (n *Node) dispatch(l *wire.Letter) {
+	for _, c := range n.components {
+		if c.OnMessage != nil && c.Topic == l.About {
+			c.OnMessage(l.From, l.Body)
+		}
+	}
+}
+
+func (n *Node) viewChanged() {
+	for _, c := range n.components {
+		if c.OnView != nil {
+			c.OnView()
+		}
+	}
+}
+
+func (n *Node) stateChanged() {
+	for _, c := range n.components {
+		if c.OnState != nil {
+			c.OnState()
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package gossip
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/rs/zerolog"
+
+	"heartbeat/gossip/internal/base/packet"
+	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// componentHost implements component.Host, and the transport of the gossiped state that Host offers.
+type componentHost struct{ verbs }
+
+func (h componentHost) Name() string                           { return h.n.cfg.Name }
+func (h componentHost) Started() time.Time                     { return h.n.started }
+func (h componentHost) Logger() zerolog.Logger                 { return h.n.log }
+func (h componentHost) Lives(names []string) map[string]uint32 { return h.n.book.Lives(names) }
+func (h componentHost) Reborn() uint64                         { return h.n.book.Reborn() }
+func (h componentHost) About() []byte                          { return h.n.about() }
+func (h componentHost) Slots() *boards.Snapshot                { return h.n.boards.Snapshot() }
+func (h componentHost) Incomplete() bool                       { return h.n.boards.Incomplete() }
+
+func (h componentHost) Post(key string, kind uint8, body []byte) error {
+	if body == nil {
+		return h.n.Clear(key)
+	}
+	return h.n.Post(key, SlotKind(kind), body)
+}
+
+func (h componentHost) Emit(e component.Event) {
+	h.n.mu.Lock() // orders it among the numbered events
+	defer h.n.mu.Unlock()
+	h.n.optIn.Append(Event{ID: h.n.events.Last(), Change: membership.Change{At: time.Now()}, Detail: &e})
+}
+
+// Unicast uses a packet if the message fits into one, and otherwise a stream.
+func (h componentHost) Unicast(to string, topic uint8, body []byte) {
+	m, known := h.View().Member(to)
+	if !known || m.State == membership.Left || h.Plain(m.Addr) {
+		return
+	}
+	message, err := wire.Encode(&wire.Letter{About: topic, From: h.n.cfg.Name, Body: body})
+	if err != nil {
+		h.n.log.Debug().Err(err).Str("member", to).Msg("a message was not sent")
+		return
+	}
+	if len(message) <= h.n.cfg.packetSize()-packet.MaxFrame {
+		h.Send(m.Addr, wire.EncodeUsers([][]byte{message}))
+		return
+	}
+	h.Go(func(context.Context) {
+		if err := h.SendOnStream(m, message); err != nil {
+			h.n.log.Debug().Err(err).Str("member", to).Msg("a message was not sent; it is sent again when it is needed")
+		}
+	})
+}
+
+func (h componentHost) SendOnStream(to membership.Member, message []byte) error {
+	return h.n.engine.SendReliable(&memberlist.Node{Name: to.Name, Addr: to.Addr.Addr().AsSlice(), Port: to.Addr.Port()}, message)
+}
+
+// Connect goes by the node's transport when that is a caller's, over which there may be another network than that of this machine.
+func (h componentHost) Connect(ctx context.Context, addr netip.AddrPort, patience time.Duration) error {
+	var conn net.Conn
+	var err error
+	if h.n.sockets != nil {
+		conn, err = (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", addr.String())
+	} else {
+		conn, err = h.n.transport.DialTimeout(addr.String(), patience)
+	}
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err
+}

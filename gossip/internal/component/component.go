@@ -1,0 +1,89 @@
+// Package component is the interface between a node and its capabilities. A capability reaches the node only through
+// Host, and the node reaches a capability only through its Component.
+//
+// Invariants:
+//   - A component is constructed before the network starts. Its constructor may call only Name, Started and Logger.
+//   - OnMessage and OnView run under the node's locks. They must not block, and may call no Host method but Go.
+//   - An unused component costs no goroutine and no traffic: start work with a wait.Worker.
+package component
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"heartbeat/gossip/internal/boards"
+	"heartbeat/membership"
+)
+
+// Host is the node as a capability sees it. Its methods are safe for concurrent use.
+type Host interface {
+	Name() string
+	Started() time.Time
+	Logger() zerolog.Logger
+
+	View() *membership.View
+	// Known is the approximate cluster size.
+	Known() int
+	// Lives maps members to a number that changes with each restart; 0 if unknown.
+	Lives(names []string) map[string]uint32
+	// Understands reports whether the member at addr runs heartbeat rather than plain memberlist.
+	Understands(addr netip.AddrPort) bool
+
+	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
+	Go(f func(context.Context)) bool
+
+	// Unicast sends a message to the component with that Topic on a member, even a failed one. It may be lost.
+	Unicast(member string, topic uint8, body []byte)
+	// Dial connects to a member's gossip port. Connect tests any TCP address and closes the connection.
+	Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error)
+	Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error
+
+	// Post sets an entry of this node's gossiped state. A nil body removes it.
+	Post(key string, kind uint8, body []byte) error
+	// Slots is the gossiped state of all members. It is Incomplete for a moment after a join.
+	Slots() *boards.Snapshot
+	Incomplete() bool
+
+	// Emit logs an event and delivers it to the watchers that include its kind.
+	Emit(Event)
+}
+
+// Component describes a capability to the node. Only Name is required.
+type Component struct {
+	Name string // also the feature name in the HTTP API
+	API  any    // what the capability's routes call
+
+	Topic     uint8 // selects the messages for OnMessage; part of the wire protocol
+	OnMessage func(from string, body []byte)
+	OnView    func() // membership changed
+	OnState   func() // a member's gossiped state changed
+
+	Store    *Store
+	Problems func() []Problem
+}
+
+// Store is state that should survive a restart.
+type Store struct {
+	Name       string             // of its file in the agent's data directory
+	Save       func() []byte      // returns nil if there is nothing to save
+	Restore    func([]byte) error // called before the node joins
+	AtShutdown bool               // valid only after a clean stop: save it then, and consume it at the next start
+}
+
+// Problem is a condition that needs an operator's attention.
+type Problem struct {
+	Code string
+	Args map[string]string
+}
+
+// Event is an event of an opt-in kind.
+type Event struct {
+	Kind    string
+	Node    string // the member that it is about
+	Message string // for people
+	Fields  map[string]string
+}

@@ -1,0 +1,42 @@
+package services
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/services/service"
+)
+
+// Name is the component's feature name.
+const Name = "services"
+
+// Component adds service discovery to a node. publish delivers changes to watchers and returns the ID of the last.
+func Component(h component.Host, kind uint8, publish func([]service.Change) uint64) component.Component {
+	k := &Keeper{node: h, kind: kind, publish: publish, shown: &Seen{List: new(service.List)}}
+	k.worker = wait.NewWorker(h.Go, k.step, nil)
+	var used atomic.Bool // membership changes matter only once there is gossiped state
+	return component.Component{
+		Name: Name, API: k, Problems: k.problems,
+		OnState: func() {
+			used.Store(true)
+			k.worker.Rouse()
+		},
+		OnView: func() {
+			if used.Load() {
+				k.worker.Rouse()
+			}
+		},
+	}
+}
+
+func (k *Keeper) problems() (found []component.Problem) {
+	seen := k.Now()
+	for _, name := range seen.Names {
+		if !slices.ContainsFunc(seen.Of(name), func(i service.Instance) bool { return i.Serving && !i.FailOpen }) {
+			found = append(found, component.Problem{Code: "service_down", Args: map[string]string{"service": name}})
+		}
+	}
+	return found
+}

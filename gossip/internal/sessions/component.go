@@ -1,0 +1,92 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Name is the component's feature name.
+const Name = "sessions"
+
+// Component adds client sessions to a node, which may own up to limit of them.
+func Component(h component.Host, limit int) component.Component {
+	k := New(hostNode{h}, h.Name(), limit, h.Started(), h.Logger())
+	return component.Component{
+		Name: Name, API: k, Topic: wire.AboutSessions, OnMessage: k.Hear, OnView: k.Changed,
+		Store: &component.Store{Name: Name, Save: k.Save, Restore: k.Restore, AtShutdown: true},
+		Problems: func() []component.Problem {
+			if s := k.Stats(); s.Active+s.Idle < max(limit, 1) {
+				return nil
+			}
+			return []component.Problem{{Code: "sessions_full", Args: map[string]string{"limit": strconv.Itoa(limit)}}}
+		},
+	}
+}
+
+// hostNode derives a Node from the Host.
+type hostNode struct{ component.Host }
+
+// vanishTime is within what the members of a side that was cut off are found to be gone, one after the other.
+const vanishTime = 30 * time.Second
+
+func (v hostNode) Peers() Peers {
+	view, well, vanishing := v.View(), 0, 0
+	p := Peers{
+		Version: view.Version(), Down: map[string]time.Time{}, CutOff: view.Condition() == membership.Minority || view.Condition() == membership.Isolated,
+	}
+	for m := range view.All() {
+		switch {
+		case m.State == membership.Alive:
+			well++
+		case m.State == membership.Suspect, m.State == membership.Failed && !m.Probation && time.Since(m.Since) < vanishTime:
+			vanishing++
+		}
+		switch {
+		case m.State == membership.Alive, m.State == membership.Suspect, m.Probation: // whoever is on probation runs, and its clients are there
+			if m.Local || v.Understands(m.Addr) {
+				p.Up = append(p.Up, m.Name)
+			}
+		default:
+			p.Down[m.Name] = m.Since
+		}
+	}
+	p.CutOff = p.CutOff || well < vanishing // the condition will say so once they have all failed
+	return p
+}
+
+func (v hostNode) Process(name string) uint32 { return v.Lives([]string{name})[name] }
+
+func (v hostNode) SendLetter(to string, letter []byte) {
+	v.Unicast(to, wire.AboutSessions, letter)
+}
+
+func (v hostNode) MachineAnswers(_ context.Context, name string) bool {
+	m, known := v.View().Member(name)
+	if !known {
+		return false
+	}
+	var answers atomic.Bool
+	var dials sync.WaitGroup
+	for range 4 { // one lost packet costs a dial its second
+		dials.Go(func() {
+			conn, err := v.Dial(m.Addr, time.Second)
+			if err == nil {
+				_ = conn.Close()
+			}
+			if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+				answers.Store(true)
+			}
+		})
+	}
+	dials.Wait()
+	return answers.Load()
+}
