@@ -3,15 +3,15 @@ package promises
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -32,23 +32,32 @@ func TestRoutes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, api := range []struct {
-		list, docs string
-		serve      func(context.Context, net.Listener) error
-	}{
-		{"routes", "reference/api.md", agent.Serve},
-		{"fault-routes", "reference/faults.md", faults.Serve},
-	} {
+		list   string
+		server interface {
+			Serve(context.Context, net.Listener) error
+		}
+	}{{"routes", agent}, {"fault-routes", faults}} {
 		t.Run(api.list, func(t *testing.T) {
-			_, client := serve(t, api.serve)
-			keep(t, api.list, routes(t, api.docs), func(promise string) error { return routed(client, promise) })
+			offered := routes(reflect.ValueOf(api.server), 4)
+			if len(offered) == 0 {
+				t.Fatal("found no []httpapi.Route in the server")
+			}
+			_, client := serve(t, api.server.Serve)
+			keep(t, api.list, offered, func(promise string) error { return routed(client, promise) })
+			if api.server == agent {
+				found := parameters(t, client, offered)
+				keep(t, "parameters", found, among(found))
+			}
 		})
 	}
 }
 
+var wildcard = regexp.MustCompile(`{.*?}`)
+
 // routed asks which methods a path has, which changes nothing.
 func routed(client *http.Client, promise string) error {
 	method, path, _ := strings.Cut(promise, " ")
-	req, err := http.NewRequest(http.MethodOptions, "http://localhost"+strings.ReplaceAll(path, "{name}", "n1"), nil)
+	req, err := http.NewRequest(http.MethodOptions, "http://localhost"+wildcard.ReplaceAllString(path, "n1"), nil)
 	if err != nil {
 		return err
 	}
@@ -64,46 +73,54 @@ func routed(client *http.Client, promise string) error {
 	return nil
 }
 
-// routes reads them from a page that names them all, as package httpapi tests.
-func routes(t *testing.T, page string) []string {
-	text := read(t, filepath.Join(repository(t), "docs", page))
+// routes finds the table that a server routes by, however it was assembled, at most depth fields below v.
+func routes(v reflect.Value, depth int) []string {
 	var lines []string
-	for _, m := range regexp.MustCompile("`((?:GET|POST|PATCH|PUT|DELETE) /[^`?]*)`").FindAllSubmatch(text, -1) {
-		lines = append(lines, string(m[1]))
+	switch v = reflect.Indirect(v); {
+	case v.Kind() == reflect.Slice && v.Type().Elem() == reflect.TypeFor[httpapi.Route]():
+		for _, route := range v.Seq2() {
+			lines = append(lines, route.FieldByName("Method").String()+" "+route.FieldByName("Path").String())
+		}
+	case v.Kind() == reflect.Struct && depth > 0:
+		for i := range v.NumField() {
+			lines = append(lines, routes(v.Field(i), depth-1)...)
+		}
 	}
 	return lines
 }
 
-// TestMetrics keeps the names of the agent's own metrics, each with its labels.
-func TestMetrics(t *testing.T) {
-	registry := prometheus.NewRegistry()
-	if _, err := httpapi.New(httpapi.ServerConfig{Node: startNode(t), Ready: func() (bool, string) { return true, "" }, Registry: registry}); err != nil {
-		t.Fatal(err)
+// parameters lists the query parameters of the GET routes. A route that rejects an unknown parameter names the known
+// ones, so each word of that error is tried: it is a parameter unless it is rejected in the same way.
+func parameters(t *testing.T, client *http.Client, routes []string) []string {
+	rejection := func(path, name string) string {
+		resp, err := client.Get("http://localhost" + wildcard.ReplaceAllString(path, "n1") + "?" + name + "=")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusBadRequest {
+			return ""
+		}
+		body, err := io.ReadAll(resp.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(body)
 	}
-	metrics := described(registry)
-	keep(t, "metrics", metrics, among(metrics))
-}
-
-// described lists all metrics, also those that have no value yet, as
-// "name{label,label}".
-func described(registry *prometheus.Registry) []string {
-	descs := make(chan *prometheus.Desc)
-	go func() {
-		registry.Describe(descs)
-		close(descs)
-	}()
-	form := regexp.MustCompile(`fqName: "([^"]*)".*constLabels: {([^}]*)}, variableLabels: {([^}]*)}`)
+	const unknown = "zzzzzzzz"
+	message, word := regexp.MustCompile(`(\\"|[^"])*`+unknown+`(\\"|[^"])*`), regexp.MustCompile(`[a-z][a-z0-9_-]*`)
 	var lines []string
-	for d := range descs {
-		m := form.FindStringSubmatch(d.String())
-		var labels []string
-		for _, label := range slices.Concat(strings.Split(m[2], ","), strings.Split(m[3], ",")) {
-			if name, _, _ := strings.Cut(label, "="); name != "" {
-				labels = append(labels, name)
+	for _, route := range routes {
+		path, ok := strings.CutPrefix(route, "GET ")
+		if !ok {
+			continue
+		}
+		body := rejection(path, unknown)
+		for _, name := range distinct(word.FindAllString(body, -1)) {
+			if !strings.Contains(rejection(path, name), strings.ReplaceAll(message.FindString(body), unknown, name)) {
+				lines = append(lines, route+"?"+name)
 			}
 		}
-		slices.Sort(labels)
-		lines = append(lines, m[1]+"{"+strings.Join(labels, ",")+"}")
 	}
 	return lines
 }

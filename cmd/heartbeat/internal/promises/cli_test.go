@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"go/ast"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	urfave "github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/cli"
 )
@@ -27,6 +30,9 @@ func TestCommandLine(t *testing.T) {
 	offered := commandLines(t)
 	keep(t, "cli", offered, func(line string) error {
 		m := valueOf.FindStringSubmatch(line)
+		if strings.HasPrefix(line, "help ") || strings.HasPrefix(line, "completion ") {
+			return accepted(t, line)
+		}
 		if m == nil {
 			return accepted(t, line+" --help")
 		}
@@ -64,66 +70,75 @@ func accepted(t *testing.T, line string) error {
 	return nil
 }
 
-var (
-	// helpRow is a line of a section of help: names, two spaces, what they mean.
-	helpRow = regexp.MustCompile(`(?m)^  (\S.*?)  (.*)$`)
-	// usageOf finds the subcommands in "Usage: heartbeat keys list|install [flags]".
-	usageOf = regexp.MustCompile(`(?m)^Usage: heartbeat \S+ ([a-z-]+(?:\|[a-z-]+)+)`)
-	// valueOf finds the value of a flag that ends a line.
-	valueOf = regexp.MustCompile(`^((?:.* )?-\S+) ([^-]\S*)$`)
-	// variableOf finds where help says which variable stands for a flag.
-	variableOf = regexp.MustCompile(`environment (HEARTBEAT_\w+)`)
-)
+// valueOf finds the value of a flag that ends a line.
+var valueOf = regexp.MustCompile(`^((?:.* )?-\S+) ([^-]\S*)$`)
 
-// commandLines reads from the program's help what it offers.
+// commandLines lists the visible commands, their aliases and flags, and the help topics.
 func commandLines(t *testing.T) []string {
-	_, overview, _ := heartbeat(t, "help")
-	overview, topics, _ := strings.Cut(overview, "\nTopics:")
-	var lines []string
-	for _, row := range helpRow.FindAllStringSubmatch(topics, -1) {
-		lines = append(lines, "help "+row[1])
-	}
-	verbs, _, _ := strings.Cut(overview, "\nGlobal flags")
-	lines = append(lines, flagLines(t, "", overview)...)
-	for _, row := range helpRow.FindAllStringSubmatch(verbs, -1) {
-		paths := []string{row[1]}
-		_, help, _ := heartbeat(t, "help "+row[1])
-		if sub := usageOf.FindStringSubmatch(help); sub != nil {
-			for name := range strings.SplitSeq(sub[1], "|") {
-				paths = append(paths, row[1]+" "+name)
+	root := cli.Definition()
+	lines := flagLines(t, "", root.Flags)
+	var visit func(before string, commands []*urfave.Command)
+	visit = func(before string, commands []*urfave.Command) {
+		for _, c := range commands {
+			if c.Hidden {
+				continue
 			}
+			for _, name := range c.Names() {
+				lines = append(lines, before+name)
+			}
+			lines = append(lines, flagLines(t, before+c.Name+" ", c.Flags)...)
+			visit(before+c.Name+" ", c.Subcommands)
 		}
-		for _, path := range paths {
-			_, help, _ := heartbeat(t, "help "+path)
-			help, _, _ = strings.Cut(help, "\nFlags for the way to the agent") // the global ones
-			lines = append(append(lines, path), flagLines(t, path+" ", help)...)
+	}
+	visit("", root.Commands)
+	for _, topic := range completions(t, "help") {
+		if root.Command(topic) == nil {
+			lines = append(lines, "help "+topic)
+		}
+	}
+	for _, shell := range completions(t, "completion") {
+		lines = append(lines, "completion "+shell)
+	}
+	return lines
+}
+
+// flagLines returns a line for each name, variable and output format of the flags.
+func flagLines(t *testing.T, before string, flags []urfave.Flag) []string {
+	var lines []string
+	for _, f := range flags {
+		flag, value := f.(urfave.DocGenerationFlag), ""
+		if flag.TakesValue() {
+			value = " VALUE"
+		}
+		for _, name := range flag.Names() {
+			lines = append(lines, before+"--"[:min(2, len(name))]+name+value)
+		}
+		long := before + "--" + flag.Names()[0]
+		for _, variable := range flag.GetEnvVars() {
+			lines = append(lines, long+" $"+variable)
+		}
+		if flag.Names()[0] == "format" {
+			for _, choice := range completions(t, long) {
+				lines = append(lines, long+" "+choice)
+			}
 		}
 	}
 	return lines
 }
 
-// flagLines turns "--format, -o FORMAT" into a line for each name, variable and format.
-func flagLines(t *testing.T, before, help string) []string {
-	var lines []string
-	for _, row := range helpRow.FindAllStringSubmatch(help, -1) {
-		if !strings.HasPrefix(row[1], "-") {
+// TestCommandOutput pins the JSON that commands compose themselves. The rest is the API's, which TestGo pins.
+func TestCommandOutput(t *testing.T) {
+	var fields []string
+	for node := range syntax(t, "/internal/cli") {
+		spec, ok := node.(*ast.TypeSpec)
+		if !ok {
 			continue
 		}
-		names, value := strings.Split(row[1], ", "), ""
-		if last := strings.Fields(names[len(names)-1]); len(last) == 2 {
-			names[len(names)-1], value = last[0], " "+last[1]
-		}
-		for _, name := range names {
-			lines = append(lines, before+name+value)
-		}
-		if variable := variableOf.FindStringSubmatch(row[2]); variable != nil {
-			lines = append(lines, before+names[0]+" $"+variable[1])
-		}
-		if names[0] == "--format" {
-			for _, choice := range completions(t, before+names[0]) {
-				lines = append(lines, before+names[0]+" "+choice)
+		for node := range ast.Preorder(spec) {
+			if kind, name := jsonField(literal(node)); name != "" {
+				fields = append(fields, spec.Name.Name+" "+kind+" "+name)
 			}
 		}
 	}
-	return lines
+	keep(t, "cli-json", fields, compatible(fields))
 }

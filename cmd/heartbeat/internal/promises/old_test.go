@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator"
@@ -38,7 +39,26 @@ func TestOldConfiguration(t *testing.T) {
 	for _, r := range s.List() {
 		values = append(values, r.Setting.Key+"="+r.Value)
 	}
-	keep(t, "old/agent", values, among(values))
+	holds(t, old("agent.txt"), among(values))
+}
+
+// The definitions use every key of the format. definitions.json is how f3e54e8 understood them.
+func TestOldServiceDefinitions(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "services") // a checkout may be group-writable
+	for _, file := range glob(t, old("f3e54e8"), "definitions", "*") {
+		write(t, filepath.Join(dir, filepath.Base(file)), read(t, file))
+	}
+	files, err := services.ReadFiles(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	now, err := json.Marshal(files.Services)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, lost := range lostJSON(t, read(t, old("f3e54e8/definitions.json")), now) {
+		t.Error(lost)
+	}
 }
 
 func TestOldKeyring(t *testing.T) {
@@ -82,7 +102,7 @@ func TestOldScenario(t *testing.T) {
 	}
 	var values []string
 	inWords("", reflect.ValueOf(*s), &values)
-	keep(t, "old/scenario", values, among(values))
+	holds(t, old("scenario.txt"), among(values))
 }
 
 // inWords lists what a scenario says in the words of the format, such as

@@ -3,6 +3,8 @@ package promises
 import (
 	"errors"
 	"fmt"
+	"go/ast"
+	"go/types"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -88,4 +90,15 @@ func settings(t *testing.T) []string {
 		}
 	}
 	return lines
+}
+
+// TestServiceKeys pins the keys in the tables that service definitions are read by.
+func TestServiceKeys(t *testing.T) {
+	var keys []string
+	for node := range syntax(t, "cmd/heartbeat/internal/services") {
+		if pair, ok := node.(*ast.KeyValueExpr); ok && types.ExprString(pair.Key) == "Key" {
+			keys = append(keys, literals(ast.Preorder(pair.Value), `\w+`)...)
+		}
+	}
+	keep(t, "service-keys", keys, among(keys))
 }

@@ -1,0 +1,10 @@
+package cli
+
+import (
+	"io"
+
+	"github.com/urfave/cli/v2"
+)
+
+// Definition returns the tree of commands and flags, for tools that list them. Use Run to execute a command.
+func Definition() *cli.App { return newApp(nil, io.Discard, io.Discard).root }
