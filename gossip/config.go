@@ -19,209 +19,209 @@ import (
 // flags and the simulator know a field are in the table that Settings returns.
 type Config struct {
 	// Name is node.name: 1 to 128 bytes without spaces, slashes and control characters. The node's name, unique in the
-	// cluster. Two machines of one name are a conflict, and the later one is refused. Neither "." nor ".." is one.
-	// Default: the host's name.
+	// cluster. If two hosts use the same name, the later one is rejected. "." and ".." are not valid names. Default: the
+	// host's name.
 	Name string
-	// Cluster is cluster.name: at most 255 bytes. Nodes of another cluster name are refused. So two clusters never merge
-	// by accident (say, staging and production on one network). It is no secret and protects from nobody: encryption does.
-	// Each packet and stream grows by its length and 2 bytes, unless it is empty. Changing it means restarting all nodes.
+	// Cluster is cluster.name: at most 255 bytes. Name of the cluster; nodes with a different name are rejected. This
+	// prevents accidental merges, for example of staging and production on one network. It is not a security measure: use
+	// encryption for that. A non-empty name adds its length plus 2 bytes to each packet and stream. Changing it requires
+	// restarting all nodes.
 	Cluster string
-	// Tags is node.tags: 512 bytes encoded in all. Key=value pairs that all members see. They tell of a role or a zone,
-	// say; keys and values are text. They travel with every message about this node, so keep them small; a change costs
-	// one gossip round of the whole cluster.
+	// Tags is node.tags: 512 bytes in total, encoded. Key=value pairs that all members see. Use them for a role or a zone;
+	// keys and values are text. Keep them small: they are sent with the node's membership messages, and each change is
+	// gossiped to the whole cluster.
 	Tags map[string]string
 
-	// Bind is network.bind. Address or interface to listen on. It is for UDP and TCP: an IPv4 or IPv6 address, 0.0.0.0,
-	// "::" (IPv4 as well) or an interface's name, whose first fitting address is taken.
+	// Bind is network.bind. Address or interface to listen on. It applies to UDP and TCP: an IPv4 or IPv6 address,
+	// 0.0.0.0, "::" (which includes IPv4), or an interface name, whose first suitable address is used.
 	Bind string
-	// Port is network.port: 0 to 65535. UDP and TCP port, 0 takes a free one. Both must be open between all members. A
-	// free one fits tests.
+	// Port is network.port: 0 to 65535. UDP and TCP port for gossip; 0 picks a free port. Both protocols must be open
+	// between all members. A free port is useful in tests.
 	Port int
-	// Advertise is network.advertise. Address told to the others, when it is not the bound one. It is an IP address, for a
-	// node behind NAT or in a container. Empty: the bound one, or a private address of the host when bound to a wildcard.
-	// Bound to that or to an interface, the node leaves the old address and joins at the new one when the host's address
-	// changes.
+	// Advertise is network.advertise. IP address advertised to other members, if it differs from the bind address. Set it
+	// behind NAT or in a container. If empty, the node advertises the bind address, or a private address of the host when
+	// bound to a wildcard. A node bound to a wildcard or an interface follows changes of the host's address: it leaves and
+	// rejoins at the new one.
 	Advertise string
-	// AdvertisePort is network.advertise_port: 0 to 65535. Port told to the others, 0 means the bound one. It goes with
-	// network.advertise.
+	// AdvertisePort is network.advertise_port: 0 to 65535. Port advertised to other members; 0 means the bound port. Use
+	// it with network.advertise.
 	AdvertisePort int
-	// AllowedNetworks is network.allowed: networks such as 10.0.0.0/8 and fd00::/8. Networks that members may have
-	// addresses of. This node's address is included. Empty: any. A narrow list keeps strangers and typos out of the table;
-	// a too narrow one keeps members out.
+	// AllowedNetworks is network.allowed: networks such as 10.0.0.0/8 and fd00::/8. Networks that member addresses must
+	// belong to. This applies to the node's own address too. Empty allows all. The list keeps unknown hosts and mistyped
+	// addresses out of the member table; if too narrow, it rejects real members.
 	AllowedNetworks []netip.Prefix
 
 	// Profile tells which profile the fields below came from.
 	Profile string
 
-	// ProbeInterval is probe.interval: 10ms to 1h. Time between two probes of this node. Every second one is of the same
-	// neighbour, and the others of all members in random order: so on average every member is probed once an interval by
-	// somebody, and nearly always within two. Shorter finds crashes sooner, at 2 packets a probe, and shortens suspicion
-	// with it: too short raises false alarms. Longer saves packets.
+	// ProbeInterval is probe.interval: 10ms to 1h. Time between probes sent by this node. Probes alternate between the
+	// node's ring neighbor and all members in random order, so each member is probed once per interval on average, and
+	// almost always within two. A shorter interval detects crashes sooner and costs more packets (2 per probe). It also
+	// shortens the suspicion timeout, so too short a value causes false positives.
 	ProbeInterval time.Duration
-	// ProbeTimeout is probe.timeout: 1ms to 1h. Wait for a direct probe before others are asked. Take the 99th percentile
-	// of the round trips, generously. Shorter asks sooner, at more packets; longer leaves less of the interval for the
-	// others' answers: from half of it on they come too late to count, and each crash of another node looks as if this one
-	// were slow. Less than probe.interval.
+	// ProbeTimeout is probe.timeout: 1ms to 1h. Time to wait for a direct probe before sending indirect probes. Set it
+	// well above the 99th percentile of the round-trip time. A shorter timeout costs more packets. At half of
+	// probe.interval or more, indirect responses arrive too late to count, and another node's crash makes this node
+	// consider itself slow. Must be less than probe.interval.
 	ProbeTimeout time.Duration
-	// IndirectProbes is probe.indirect: 0 to 64. Members asked when a direct probe stays unanswered. More hide more packet
-	// loss, at up to 4 packets each; fewer save them.
+	// IndirectProbes is probe.indirect: 0 to 64. Number of members asked to probe indirectly after a direct probe times
+	// out. More tolerate more packet loss, at up to 4 packets each.
 	IndirectProbes int
-	// DisableTCPProbes is probe.disable_tcp. No TCP probe beside the indirect ones. With true, a node whose UDP is blocked
-	// counts as failed; with false it counts as alive, though gossip reaches it late.
+	// DisableTCPProbes is probe.disable_tcp. Disable the TCP probe that accompanies indirect probes. If true, a node whose
+	// UDP is blocked is declared failed. If false, it stays alive, but receives updates late.
 	DisableTCPProbes bool
-	// AwarenessMax is probe.awareness_max: 1 to 64. How far a slow node stretches its probes, 1 = not at all. A node
-	// notices that it is slow itself (Lifeguard's local health). Higher forgives slow machines more, and such a machine
-	// then finds crashes later.
+	// AwarenessMax is probe.awareness_max: 1 to 64. Maximum factor by which a slow node lengthens its probes; 1 disables
+	// this. This is Lifeguard's local health multiplier. A higher value is more tolerant of slow hosts, which then detect
+	// crashes later.
 	AwarenessMax int
 
-	// SuspicionMult is suspicion.mult: 1 to 64. Suspicion timeout in units of log10(N) probe intervals. A suspect has that
-	// long to refute, and at least as long as in a cluster of ten. Higher means fewer false alarms and later detection,
-	// lower the reverse. That is the shortest timeout: it holds once suspicion.mult - 2 others accuse the suspect, too.
+	// SuspicionMult is suspicion.mult: 1 to 64. Minimum suspicion timeout, in units of log10(N) probe intervals. A suspect
+	// has this long to refute; N counts as at least 10. A higher value means fewer false positives and slower detection.
+	// The minimum applies once suspicion.mult - 2 other members also accuse the suspect.
 	SuspicionMult int
-	// SuspicionMaxTimeoutMult is suspicion.max_timeout_mult: 1 to 64. Longest suspicion in units of the shortest. It is
-	// the wait while nobody else accuses the suspect (Lifeguard). Higher protects better from one accuser that is slow
-	// itself; lower finds crashes sooner in small clusters. 1 turns it off.
+	// SuspicionMaxTimeoutMult is suspicion.max_timeout_mult: 1 to 64. Maximum suspicion timeout, as a multiple of the
+	// minimum. It applies while no other member confirms the suspicion (Lifeguard). A higher value protects better against
+	// one slow accuser; a lower value detects crashes sooner in small clusters. 1 disables the extension.
 	SuspicionMaxTimeoutMult int
 
-	// Detector is detector: verdicts or memberlist. Who decides that a member failed: memberlist (the engine alone) or
-	// verdicts (witnesses). A quorum of witnesses who looked for themselves decides about three times as fast, with the
-	// engine as the slower fallback; what the engine alone says is held back until this node has found the member silent
-	// itself. All nodes should have the same, since witnesses are found among those that have verdicts too.
-	// docs/deciding.md tells how it works.
+	// Detector is detector: verdicts or memberlist. Failure detector: verdicts (a quorum of witnesses) or memberlist
+	// (memberlist alone). With verdicts, selected members probe a suspect and confirm the failure, and memberlist is the
+	// slower fallback. A failure that only memberlist reports is held back until this node's own probes fail too. Use the
+	// same value on all nodes, because only nodes with verdicts act as witnesses. See docs/deciding.md.
 	Detector string
-	// VerdictWitnesses is verdict.witnesses: 1 to 16. Members that look for themselves after an accusation. More make a
-	// quorum surer when some are down or slow, at one look and one broadcast each.
+	// VerdictWitnesses is verdict.witnesses: 1 to 16. Number of members that probe a suspect after an accusation. More
+	// make a quorum likelier when some are down or slow, at one probe and one broadcast each.
 	//
-	// Deprecated: leave it out, for no other value was found to be better.
+	// Deprecated: remove it; no other value has proved better.
 	VerdictWitnesses int
-	// VerdictQuorum is verdict.quorum: 1 to 16. Witnesses that must have got no answer. Most of their controls must have
-	// answered. Higher means fewer false alarms; close to verdict.witnesses, lost packets leave crashes to the engine. In
-	// a small cluster it shrinks to a majority of the witnesses that there are. At most verdict.witnesses.
+	// VerdictQuorum is verdict.quorum: 1 to 16. Number of witnesses that must confirm a failure. A witness counts only if
+	// most of its control probes succeed. A higher value means fewer false positives; close to verdict.witnesses, packet
+	// loss leaves detection to memberlist. In a small cluster it shrinks to a majority of the available witnesses. At most
+	// verdict.witnesses.
 	//
-	// Deprecated: leave it out, for no other value was found to be better.
+	// Deprecated: remove it; no other value has proved better.
 	VerdictQuorum int
-	// VerdictControls is verdict.controls: 1 to 8. Other members that a witness probes to tell whether the fault is its
-	// own. Unless most of them answer, it abstains. More tell that more surely, at two packets each.
+	// VerdictControls is verdict.controls: 1 to 8. Number of other members that a witness probes to check its own
+	// connectivity. The witness abstains unless most of them respond. More make the check more reliable, at two packets
+	// each.
 	//
-	// Deprecated: leave it out, for no other value was found to be better.
+	// Deprecated: remove it; no other value has proved better.
 	VerdictControls int
-	// VerdictPatience is verdict.patience: 100ms to 1h. Least time from the first accusation to a verdict, unless the
-	// member's machine refuses packets for it. A failure that the engine reports alone is held back for as long. Shorter
-	// finds crashes sooner, and declares members failed that pause for little longer. More than the profile has raises
-	// verdict.silence to the same.
+	// VerdictPatience is verdict.patience: 100ms to 1h. Minimum time from the first accusation to a verdict, unless the
+	// member's host refuses packets. A failure that only memberlist reports is held back equally long. A shorter time
+	// detects crashes sooner and tolerates shorter pauses. A value above the profile's default raises verdict.silence to
+	// match.
 	//
 	// Deprecated: set verdict.silence.
 	VerdictPatience time.Duration
-	// VerdictSilence is verdict.silence: 1ms to 1h. How long nobody in the cluster may have heard of a member before a
-	// verdict. It counts from the last packet of the member that arrived anywhere. Who pauses was heard just before; who
-	// crashed mostly longer ago. Longer forgives longer pauses and finds crashes later; less than probe.interval means
-	// little.
+	// VerdictSilence is verdict.silence: 1ms to 1h. How long a member must be silent before it is declared failed. The
+	// time runs from the last packet that any node received from it. A longer time tolerates longer pauses and detects
+	// failures later. Values below probe.interval have little effect.
 	VerdictSilence time.Duration
-	// VerdictRestart is verdict.restart: 0s to 1h. Time from the first accusation to a verdict when the member's machine
-	// refuses packets for it, 0 = none. So it does after a crash of the agent: the machine is up, and the agent does not
-	// run. An agent that crashes and starts again within that time has not failed; crashes are seen that much later.
+	// VerdictRestart is verdict.restart: 0s to 1h. Time from the first accusation to a verdict when the member's host
+	// refuses packets; 0 means no wait. A host refuses packets when it is up and its agent is not running. An agent that
+	// restarts within this time is not declared failed; process crashes are detected this much later.
 	VerdictRestart time.Duration
-	// VerdictPatienceMax is verdict.patience_max: 100ms to 24h. Most patience with a member that came back after a
-	// verdict. For the next 10 minutes or so it is twice the silence from which the member came back; longer silences do
-	// not count. Higher spares members that stall again and again, and notices their crash later.
+	// VerdictPatienceMax is verdict.patience_max: 100ms to 24h. Maximum extended timeout for a member that returned after
+	// a verdict. For about 10 minutes, its timeout is twice the silence that it returned from; longer silences are
+	// ignored. A higher value tolerates members that stall repeatedly, and detects their crashes later.
 	//
-	// Deprecated: leave it out, for the default remembers pauses of up to a minute.
+	// Deprecated: remove it; the default covers pauses of up to a minute.
 	VerdictPatienceMax time.Duration
-	// VerdictProbation is verdict.probation: 0s to 1h. How long nobody must have accused a member that failed again soon
-	// after it had come back, 0 = it is back at once. Soon is within ten times that. Until then it stays failed, however
-	// well it answers. It is twice as long when the member passes that and fails as soon again, and for a member that many
-	// accuse, that refutes, and that answers hardly any ping. Longer holds members failed that fail now and then; shorter
-	// lets them come and go.
+	// VerdictProbation is verdict.probation: 0s to 1h. How long a flapping member must go without an accusation before it
+	// is alive again; 0 disables probation. A member is flapping if it fails again within ten times this period after
+	// returning. It stays failed during probation even if it responds. The period doubles if it flaps again, and for a
+	// widely accused member that refutes but answers few pings. A longer period damps flapping more and delays recovery.
 	VerdictProbation time.Duration
 
-	// GossipInterval is gossip.interval: 1ms to 1h. Time between two gossip rounds. Shorter spreads news faster, at that
-	// many more packets while there are news; idle it costs little.
+	// GossipInterval is gossip.interval: 1ms to 1h. Time between gossip rounds. A shorter interval spreads updates faster
+	// and sends more packets while there are updates. It costs little when idle.
 	GossipInterval time.Duration
-	// GossipNodes is gossip.nodes: 1 to 64. Members that get each round's packet. More spread news faster and cost more,
-	// fewer the reverse.
+	// GossipNodes is gossip.nodes: 1 to 64. Number of members that receive each gossip round (the fanout). More spread
+	// updates faster and cost more packets.
 	GossipNodes int
-	// GossipToTheDead is gossip.to_the_dead: 0s to 24h. How long failed members still get gossip. So one that was declared
-	// failed in error can refute; the engine forgets a failed member after it, this node's view does not. Longer helps
-	// those to come back by themselves; shorter saves packets to machines that are gone.
+	// GossipToTheDead is gossip.to_the_dead: 0s to 24h. How long failed members still receive gossip. This lets a member
+	// refute a false positive. After this time memberlist forgets the member, but it stays in this node's view. A longer
+	// time helps members recover; a shorter one saves packets to dead hosts.
 	GossipToTheDead time.Duration
-	// RetransmitMult is gossip.retransmit_mult: 1 to 64. Sends of each piece of news in units of log10(N+1). Higher
-	// reaches everybody more surely under loss, at that many more bytes.
+	// RetransmitMult is gossip.retransmit_mult: 1 to 64. Transmissions of each update, in units of log10(N+1). A higher
+	// value is more reliable under packet loss and sends proportionally more bytes.
 	RetransmitMult int
-	// PacketSize is gossip.packet_size: 1024 to 65507. Most bytes in one UDP packet. Larger carries more news at once;
-	// beyond the path's MTU less 28 (IPv4) or 48 (IPv6) packets are fragmented and lost more easily. The least has room
-	// for a member with the longest name and the largest tags. Above 7915 the engine could lose pings: more has the effect
-	// of 7915.
+	// PacketSize is gossip.packet_size: 1024 to 65507. Maximum UDP payload in bytes. Larger packets carry more updates.
+	// Above the path MTU minus 28 (IPv4) or 48 (IPv6), they are fragmented and lost more often. The minimum fits a member
+	// with the longest name and the largest tags. Values above 7915 act as 7915, because memberlist could otherwise lose
+	// pings.
 	PacketSize int
-	// Compression is gossip.compression. LZW compression of messages. It saves bytes only when much is gossiped at once,
-	// and costs about ten times the CPU time. All nodes understand both.
+	// Compression is gossip.compression. LZW compression of messages. It costs CPU time, and saves bytes only when many
+	// updates are gossiped at once. Every node accepts both forms.
 	Compression bool
-	// QueueDepth is gossip.queue_depth: 16 to 1048576. Messages received and not yet handled. Beyond it they are dropped.
-	// Higher rides out bursts, at some kB of memory each.
+	// QueueDepth is gossip.queue_depth: 16 to 1048576. Maximum number of received messages waiting to be handled. Further
+	// messages are dropped. A deeper queue absorbs larger bursts and uses more memory.
 	QueueDepth int
 
-	// SyncDigest is sync.digest. Tell a digest of the view with each ack, and exchange state where they differ. It takes
-	// 11 bytes or so. Nodes whose views differ for good then exchange their whole state within seconds. Members without
-	// it, and plain memberlist, take no part and no harm.
+	// SyncDigest is sync.digest. Send a digest of the view with each ack, and exchange state when digests differ. This is
+	// anti-entropy: nodes whose views stay different synchronize within seconds. The digest adds about 11 bytes. Members
+	// without this setting, including plain memberlist, ignore it.
 	SyncDigest bool
-	// SyncInterval is sync.interval: 0s to 24h. Time between two full exchanges of state, 0 = none; with sync.digest a
-	// safety net, without it 30s or so is needed. They are with a random member and repair what gossip has lost; each
-	// carries the whole table twice over TCP. With digests one comes when there was none for so long, stretched by N/32
-	// above 32 members, so that its cost does not grow with the cluster. Without, they are all that repairs: set 30s (1m
-	// in the wan profile); the engine stretches it by log2(N/32).
+	// SyncInterval is sync.interval: 0s to 24h. Time between full state exchanges (push/pull); 0 disables them. An
+	// exchange with a random member repairs missed gossip, and sends the member table both ways over TCP. With sync.digest
+	// it is a safety net that runs only after this long without an exchange; above 32 members the interval is scaled by
+	// N/32 to keep the cost constant. Without sync.digest it is the only repair: set 30s (1m in the wan profile), which
+	// memberlist scales logarithmically above 32 members.
 	SyncInterval time.Duration
-	// HealInterval is heal.interval: 0s to 1h. Time in which the cluster makes one attempt to reach failed members and
-	// seeds again, 0 = none. The nodes that see each other make it together: each of n tries with probability 1/n in each
-	// interval. So it is the mean time until the end of a partition is noticed; then all failed members are tried at once.
-	// Shorter heals sooner; an attempt that meets nobody costs one packet, whatever the size of the cluster. 0 turns
-	// healing off, and a split cluster stays split until somebody joins its sides. Else it is 10ms at least.
+	// HealInterval is heal.interval: 0s to 1h. Mean time between the cluster's attempts to reconnect to failed members and
+	// seeds; 0 disables healing. Each of n connected nodes tries with probability 1/n per interval, so this is the mean
+	// time to notice that a partition has ended. All failed members are then tried at once. An unsuccessful attempt costs
+	// one packet at any cluster size. With 0, a split cluster stays split until you join the sides. Other values must be
+	// at least 10ms.
 	HealInterval time.Duration
-	// StreamTimeout is network.stream_timeout: 100ms to 10m. Bound of a TCP dial and of a whole exchange. Shorter gives up
-	// on dead peers sooner; longer suits slow links and big clusters.
+	// StreamTimeout is network.stream_timeout: 100ms to 10m. Timeout for a TCP dial and for a whole exchange. A shorter
+	// timeout gives up on dead peers sooner; a longer one suits slow links and large clusters.
 	StreamTimeout time.Duration
-	// MaxStreams is network.max_streams: 8 to 65536. TCP streams that others may have open here. Higher lets more nodes
-	// join through this one at the same moment; each costs a file descriptor and up to some hundred kB.
+	// MaxStreams is network.max_streams: 8 to 65536. Maximum number of inbound TCP streams. A higher limit lets more nodes
+	// join through this one at once. Each stream uses a file descriptor and buffer memory.
 	MaxStreams int
 
-	// ReclaimAfter is members.reclaim_after: 0s to 24h. How long failed before a name may move to another address, 0 = at
-	// once. At once lets a replaced machine or a restarted container in as soon as the old one has failed. Longer protects
-	// the name of a member that is only cut off, but a replacement that joins too early is then passed over until the next
-	// exchange of state.
+	// ReclaimAfter is members.reclaim_after: 0s to 24h. How long a member must be failed before another address can use
+	// its name; 0 means immediately. With 0, a replacement host or container can join as soon as the old one has failed. A
+	// longer time protects the name of a partitioned member, but a replacement that joins too early is ignored until the
+	// next state exchange.
 	ReclaimAfter time.Duration
-	// MaxMembers is members.max: 2 to 1048576. Most members in the table. Beyond it new ones are refused. It bounds memory
-	// (about 2 kB a member) against forged joins.
+	// MaxMembers is members.max: 2 to 1048576. Maximum number of members. Further members are rejected, which limits the
+	// memory that forged joins can use.
 	MaxMembers int
-	// ForgetFailed is members.forget_failed: 1m to 365d. How long a failed member stays in the view. So long it is tried
-	// again, too. Longer lets a machine that was away for days come back by itself; shorter tidies up.
+	// ForgetFailed is members.forget_failed: 1m to 365d. How long a failed member stays in the view. Reconnection attempts
+	// continue for this long, so a longer time lets a host rejoin automatically after a longer outage.
 	ForgetFailed time.Duration
-	// ForgetLeft is members.forget_left: 1m to 365d. How long a left member stays in the view. It is there for people to
-	// see.
+	// ForgetLeft is members.forget_left: 1m to 365d. How long a member that left stays in the view. The entry is
+	// informational.
 	ForgetLeft time.Duration
-	// MaxSessions is sessions.max: 0 to 1048576. Most sessions of clients at this node, at about 0.5 kB each. Beyond it
-	// new ones are refused.
+	// MaxSessions is sessions.max: 0 to 1048576. Maximum number of client sessions on this node. Further sessions are
+	// rejected.
 	MaxSessions int
 
-	// MaxBoardBytes is boards.max_bytes: 1048576 to 1073741824. Most memory for the boards of all members, on which they
-	// tell of their services. Beyond it the largest boards are left out, so a member that writes too much does not harm
-	// the others.
+	// MaxBoardBytes is boards.max_bytes: 1048576 to 1073741824. Memory limit for the gossiped state of all members, such
+	// as their services. Each member's state is called its board. Above the limit the largest boards are dropped, so that
+	// one member cannot crowd out the others.
 	MaxBoardBytes int
-	// EventBuffer is events.buffer: 16 to 1048576. Newest events kept for watchers. Higher lets a slow or absent watcher
-	// catch up, at about 0.5 kB each.
+	// EventBuffer is events.buffer: 16 to 1048576. Number of recent events kept for watchers. A larger buffer lets a slow
+	// or disconnected watcher catch up, and uses more memory.
 	EventBuffer int
-	// JournalSize is journal.size: 64 to 1048576. Entries that the journal holds in all. They are the newest; at most 64
-	// are about one member. Higher remembers longer why a member was declared failed, at about 0.1 kB each.
+	// JournalSize is journal.size: 64 to 1048576. Number of recent journal entries kept. At most 64 are about any one
+	// member. A larger journal can explain older failures, and uses more memory.
 	JournalSize int
 
 	// Keyring turns on encryption (AES-GCM) of all packets and streams. Nil:
 	// everything is readable, and forged messages are believed, by anyone who
 	// reaches the port.
 	Keyring *Keyring
-	// AcceptPlain is encryption.accept_plain. Accept unencrypted messages while moving to encryption. A running cluster
-	// moves one node at a time: first give all nodes a keyring with this and encryption.send_plain true, then take away
-	// send_plain everywhere, then accept_plain. What no key opens counts as plain, so forged messages are believed while
-	// it is true.
+	// AcceptPlain is encryption.accept_plain. Accept unencrypted messages while migrating to encryption. Migrate a running
+	// cluster in three rolling restarts: add a keyring with this setting and encryption.send_plain, then remove
+	// send_plain, then remove accept_plain. A message that no key decrypts is treated as plaintext, so forged messages are
+	// accepted while this is true.
 	AcceptPlain bool
-	// SendPlain is encryption.send_plain. Send unencrypted messages while moving to encryption. It needs
-	// encryption.accept_plain. Others can read this node's messages while it is true.
+	// SendPlain is encryption.send_plain. Send unencrypted messages while migrating to encryption. Requires
+	// encryption.accept_plain. Anyone on the network can read this node's messages while this is true.
 	SendPlain bool
 
 	// Version and API are told to the other members once this node posts something: the version of its program (empty: that of this module), and where

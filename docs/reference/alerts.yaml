@@ -1,5 +1,5 @@
-# Alerts for Prometheus about clusters of heartbeat agents. They expect one job a
-# cluster, with all of its agents:
+# Prometheus alerting rules for heartbeat. They expect one job per cluster, which
+# scrapes all of its agents:
 #
 #   rule_files: [alerts.yaml]
 #   scrape_configs:
@@ -7,43 +7,43 @@
 #       authorization: {credentials_file: /etc/prometheus/heartbeat.token}
 #       static_configs: [{targets: ["10.0.0.1:7980", "10.0.0.2:7980"]}]
 #
-# The token is that of api.token_file, without which an agent answers its own
-# machine alone.
+# The token is the one in api.token_file. An API that listens beyond loopback
+# requires a token or mutual TLS.
 groups:
   - name: heartbeat
     rules:
-      # Half of the agents must say so: one alone may be wrong, or cut off.
+      # Uses the median over all agents, because a single agent may be partitioned.
       - alert: HeartbeatMembersFailed
         expr: floor(quantile by (job) (0.5, heartbeat_members{state="failed"})) >= 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} members of {{ $labels.job }} have failed'
-          description: '`heartbeat members --state failed` on any node names them, `heartbeat why NAME` says why. Of a machine that will not come back: `heartbeat force-leave NAME`.'
+          description: 'List them with `heartbeat members --state failed` on any node, then run `heartbeat why NAME`. If a host is gone permanently, run `heartbeat force-leave NAME`.'
 
       - alert: HeartbeatViewsDiffer
         expr: max by (job) (heartbeat_members{state="alive"}) - min by (job) (heartbeat_members{state="alive"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'the agents of {{ $labels.job }} do not see the same members'
-          description: 'The network may be split. `heartbeat partitions` on a node of each side says who agrees with whom.'
+          summary: 'Agents of {{ $labels.job }} disagree about the number of alive members'
+          description: 'The network may be partitioned. Run `heartbeat partitions` on each side to compare the views.'
 
       - alert: HeartbeatCutOff
         expr: heartbeat_condition{condition=~"minority|isolated"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} sees few others or none'
-          description: 'It may be cut off itself: what it says of others counts little. Look at its network, and at port 7946 for UDP and TCP.'
+          summary: '{{ $labels.instance }} is isolated or in a minority partition'
+          description: 'Its view of other members is unreliable. Check its network, and that port 7946 is open for UDP and TCP.'
 
       - alert: HeartbeatDegraded
         expr: heartbeat_condition{condition="degraded"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} is slow itself, and finds failures late'
-          description: 'Look at the load of its machine and at lost packets.'
+          summary: '{{ $labels.instance }} is degraded and detects failures late'
+          description: 'Check the host for CPU starvation and packet loss.'
 
       - alert: HeartbeatNotReady
         expr: heartbeat_ready == 0
@@ -51,27 +51,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has not joined its cluster'
-          description: '`heartbeat health --ready` on it says what the seeds answer.'
+          description: 'Run `heartbeat health --ready` on the host to see the error for each seed.'
 
-      # Its machine may be well: the others tell that by HeartbeatMembersFailed.
+      # The agent may still be healthy. If it is down, HeartbeatMembersFailed fires too.
       - alert: HeartbeatAgentNotScraped
         expr: up{job="heartbeat"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Prometheus gets no metrics of {{ $labels.instance }}'
-          description: '`systemctl status heartbeat` on it says whether the agent runs; else look at its api.address and token.'
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}'
+          description: 'Run `systemctl status heartbeat` on the host. If the agent is running, check api.address and the token.'
 
       - alert: HeartbeatFalseAlarms
         expr: quantile by (job) (0.5, increase(heartbeat_verdicts_overturned_total[1h])) > 3
         labels: {severity: warning}
         annotations:
-          summary: 'members of {{ $labels.job }} fail and come back'
-          description: 'Agents crash and restart, or packets get lost. `heartbeat journal` shows whom it concerns; a longer verdict.silence forgives longer pauses.'
+          summary: 'Members of {{ $labels.job }} are flapping'
+          description: 'Agents are crashing and restarting, or packets are being lost. `heartbeat journal` shows the affected members. Raise verdict.silence to tolerate longer pauses.'
 
       - alert: HeartbeatTableFull
         expr: increase(heartbeat_members_ignored_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has no room for more members'
-          description: 'Raise members.max on all nodes, or find out who forges names: without encryption, everybody can.'
+          summary: 'The member table of {{ $labels.instance }} is full'
+          description: 'Raise members.max on all nodes, or look for forged members. Without encryption, anyone who reaches the gossip port can add them.'

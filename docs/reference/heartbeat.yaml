@@ -1,402 +1,391 @@
 # Configuration of the heartbeat agent: every setting with its default.
 #
-# A line "#key: value", without a space after the sign, is a setting at its
-# default in the lan profile: remove the sign and change the value. Lines
-# "# like this" explain.
+# A line "#key: value", with no space after the #, shows a setting's default in
+# the lan profile. To change it, remove the # and edit the value.
 #
 # Each setting can also be given as an environment variable
 # (HEARTBEAT_PROBE_INTERVAL=500ms) or as a flag (--set probe.interval=500ms).
-# Flags count over variables, variables over this file, this file over the
-# profile. "heartbeat config check FILE" says what is wrong with a file, with
-# line and column; "heartbeat config show" prints what an agent would run with
-# and where each value came from.
+# Flags override variables, variables override this file, and this file
+# overrides the profile. "heartbeat config check FILE" reports errors with line
+# and column. "heartbeat config show" prints each effective value and its source.
 #
-# Keys and tokens never stand here, nor in variables or flags: settings only
-# name the files that hold them, which must be readable by their owner alone.
+# Never put keys or tokens here, in variables or in flags. Settings name the
+# files that hold them, and only the owner may be able to read those files.
 #
-# [reload] marks what a running agent takes over by
-# "heartbeat reload", as on SIGHUP; everything else needs a restart.
+# [reload] marks settings that "heartbeat reload" or SIGHUP applies to a running
+# agent. All others need a restart.
 #
 # Durations have a unit: 500ms, 2s, 1m30s, 1 minute, 3d. A path may begin with ~/.
 
-# Set of defaults that the other settings start from. It is lan for one site
-# (round trips below 100 ms), wan for several sites, local for processes on one
-# machine. All nodes of a cluster should use the same one: nodes of differing
-# patience judge each other unfairly.
+# Set of defaults for the other settings. Use lan for one site (round trips
+# below 100 ms), wan for several sites, and local for processes on one host. Use
+# the same profile on all nodes: mismatched timeouts cause false positives.
 # Allowed: lan, wan or local.
 #profile: lan
 
 node:
-  # The node's name, unique in the cluster. Two machines of one name are a
-  # conflict, and the later one is refused. Neither "." nor ".." is one.
-  # Default: the host's name.
+  # The node's name, unique in the cluster. If two hosts use the same name, the
+  # later one is rejected. "." and ".." are not valid names. Default: the host's
+  # name.
   # Allowed: 1 to 128 bytes without spaces, slashes and control characters.
   #name: node1
 
-  # Key=value pairs that all members see. They tell of a role or a zone, say;
-  # keys and values are text. They travel with every message about this node, so
-  # keep them small; a change costs one gossip round of the whole cluster.
-  # Allowed: 512 bytes encoded in all. [reload]
+  # Key=value pairs that all members see. Use them for a role or a zone; keys
+  # and values are text. Keep them small: they are sent with the node's
+  # membership messages, and each change is gossiped to the whole cluster.
+  # Allowed: 512 bytes in total, encoded. [reload]
   #tags: {}
 
 cluster:
-  # Nodes of another cluster name are refused. So two clusters never merge by
-  # accident (say, staging and production on one network). It is no secret and
-  # protects from nobody: encryption does. Each packet and stream grows by its
-  # length and 2 bytes, unless it is empty. Changing it means restarting all
-  # nodes.
+  # Name of the cluster; nodes with a different name are rejected. This prevents
+  # accidental merges, for example of staging and production on one network. It
+  # is not a security measure: use encryption for that. A non-empty name adds
+  # its length plus 2 bytes to each packet and stream. Changing it requires
+  # restarting all nodes.
   # Allowed: at most 255 bytes.
   #name: ""
 
-  # Addresses to join through. Any running members will do, and two or three on
-  # different machines are enough. Names are resolved anew at each attempt. One
-  # answer is success; until then all are tried again, ever more rarely. They
-  # are also what a split cluster heals through when its members have moved
-  # (heal.interval). A name that begins with _ or comes after srv: has SRV
-  # records, which tell hosts and ports: _heartbeat._udp.example.com,
-  # srv:heartbeat.internal. One without a port means network.port and, where no
-  # other node listens at that, 7946.
+  # Addresses to join the cluster through. Any running members work; two or
+  # three on different hosts are enough. The agent retries with backoff until
+  # one responds, and resolves names on every attempt. Seeds also heal a split
+  # cluster whose members have changed address (heal.interval). A name that
+  # starts with _ or srv: is looked up as SRV records:
+  # _heartbeat._udp.example.com, srv:heartbeat.internal. A seed without a port
+  # uses network.port, and then 7946 if no other node listens there.
   # Allowed: host, host:port, [v6]:port or srv:name, at most 64. [reload]
   #seeds: []
 
 network:
-  # Address or interface to listen on. It is for UDP and TCP: an IPv4 or IPv6
-  # address, 0.0.0.0, "::" (IPv4 as well) or an interface's name, whose first
-  # fitting address is taken.
+  # Address or interface to listen on. It applies to UDP and TCP: an IPv4 or
+  # IPv6 address, 0.0.0.0, "::" (which includes IPv4), or an interface name,
+  # whose first suitable address is used.
   #bind: 0.0.0.0
 
-  # UDP and TCP port, 0 takes a free one. Both must be open between all members.
-  # A free one fits tests.
+  # UDP and TCP port for gossip; 0 picks a free port. Both protocols must be
+  # open between all members. A free port is useful in tests.
   # Allowed: 0 to 65535.
   #port: 7946
 
-  # Address told to the others, when it is not the bound one. It is an IP
-  # address, for a node behind NAT or in a container. Empty: the bound one, or a
-  # private address of the host when bound to a wildcard. Bound to that or to an
-  # interface, the node leaves the old address and joins at the new one when the
-  # host's address changes.
+  # IP address advertised to other members, if it differs from the bind address.
+  # Set it behind NAT or in a container. If empty, the node advertises the bind
+  # address, or a private address of the host when bound to a wildcard. A node
+  # bound to a wildcard or an interface follows changes of the host's address:
+  # it leaves and rejoins at the new one.
   #advertise: ""
 
-  # Port told to the others, 0 means the bound one. It goes with
+  # Port advertised to other members; 0 means the bound port. Use it with
   # network.advertise.
   # Allowed: 0 to 65535.
   #advertise_port: 0
 
-  # Networks that members may have addresses of. This node's address is
-  # included. Empty: any. A narrow list keeps strangers and typos out of the
-  # table; a too narrow one keeps members out.
+  # Networks that member addresses must belong to. This applies to the node's
+  # own address too. Empty allows all. The list keeps unknown hosts and mistyped
+  # addresses out of the member table; if too narrow, it rejects real members.
   # Allowed: networks such as 10.0.0.0/8 and fd00::/8.
   #allowed: []
 
-  # TCP streams that others may have open here. Higher lets more nodes join
-  # through this one at the same moment; each costs a file descriptor and up to
-  # some hundred kB.
+  # Maximum number of inbound TCP streams. A higher limit lets more nodes join
+  # through this one at once. Each stream uses a file descriptor and buffer
+  # memory.
   # Allowed: 8 to 65536.
   #max_streams: 256
 
-  # Bound of a TCP dial and of a whole exchange. Shorter gives up on dead peers
-  # sooner; longer suits slow links and big clusters.
+  # Timeout for a TCP dial and for a whole exchange. A shorter timeout gives up
+  # on dead peers sooner; a longer one suits slow links and large clusters.
   # Allowed: 100ms to 10m.
   #stream_timeout: 10s
 
 probe:
-  # Time between two probes of this node. Every second one is of the same
-  # neighbour, and the others of all members in random order: so on average
-  # every member is probed once an interval by somebody, and nearly always
-  # within two. Shorter finds crashes sooner, at 2 packets a probe, and shortens
-  # suspicion with it: too short raises false alarms. Longer saves packets.
+  # Time between probes sent by this node. Probes alternate between the node's
+  # ring neighbor and all members in random order, so each member is probed once
+  # per interval on average, and almost always within two. A shorter interval
+  # detects crashes sooner and costs more packets (2 per probe). It also
+  # shortens the suspicion timeout, so too short a value causes false positives.
   # Allowed: 10ms to 1h.
   #interval: 1s
 
-  # Wait for a direct probe before others are asked. Take the 99th percentile of
-  # the round trips, generously. Shorter asks sooner, at more packets; longer
-  # leaves less of the interval for the others' answers: from half of it on they
-  # come too late to count, and each crash of another node looks as if this one
-  # were slow. Less than probe.interval.
+  # Time to wait for a direct probe before sending indirect probes. Set it well
+  # above the 99th percentile of the round-trip time. A shorter timeout costs
+  # more packets. At half of probe.interval or more, indirect responses arrive
+  # too late to count, and another node's crash makes this node consider itself
+  # slow. Must be less than probe.interval.
   # Allowed: 1ms to 1h.
   #timeout: 400ms
 
-  # Members asked when a direct probe stays unanswered. More hide more packet
-  # loss, at up to 4 packets each; fewer save them.
+  # Number of members asked to probe indirectly after a direct probe times out.
+  # More tolerate more packet loss, at up to 4 packets each.
   # Allowed: 0 to 64.
   #indirect: 3
 
-  # No TCP probe beside the indirect ones. With true, a node whose UDP is
-  # blocked counts as failed; with false it counts as alive, though gossip
-  # reaches it late.
+  # Disable the TCP probe that accompanies indirect probes. If true, a node
+  # whose UDP is blocked is declared failed. If false, it stays alive, but
+  # receives updates late.
   #disable_tcp: false
 
-  # How far a slow node stretches its probes, 1 = not at all. A node notices
-  # that it is slow itself (Lifeguard's local health). Higher forgives slow
-  # machines more, and such a machine then finds crashes later.
+  # Maximum factor by which a slow node lengthens its probes; 1 disables this.
+  # This is Lifeguard's local health multiplier. A higher value is more tolerant
+  # of slow hosts, which then detect crashes later.
   # Allowed: 1 to 64.
   #awareness_max: 8
 
 suspicion:
-  # Suspicion timeout in units of log10(N) probe intervals. A suspect has that
-  # long to refute, and at least as long as in a cluster of ten. Higher means
-  # fewer false alarms and later detection, lower the reverse. That is the
-  # shortest timeout: it holds once suspicion.mult - 2 others accuse the
-  # suspect, too.
+  # Minimum suspicion timeout, in units of log10(N) probe intervals. A suspect
+  # has this long to refute; N counts as at least 10. A higher value means fewer
+  # false positives and slower detection. The minimum applies once
+  # suspicion.mult - 2 other members also accuse the suspect.
   # Allowed: 1 to 64.
   #mult: 4
 
-  # Longest suspicion in units of the shortest. It is the wait while nobody else
-  # accuses the suspect (Lifeguard). Higher protects better from one accuser
-  # that is slow itself; lower finds crashes sooner in small clusters. 1 turns
-  # it off.
+  # Maximum suspicion timeout, as a multiple of the minimum. It applies while no
+  # other member confirms the suspicion (Lifeguard). A higher value protects
+  # better against one slow accuser; a lower value detects crashes sooner in
+  # small clusters. 1 disables the extension.
   # Allowed: 1 to 64.
   #max_timeout_mult: 6
 
-# Who decides that a member failed: memberlist (the engine alone) or verdicts
-# (witnesses). A quorum of witnesses who looked for themselves decides about
-# three times as fast, with the engine as the slower fallback; what the engine
-# alone says is held back until this node has found the member silent itself.
-# All nodes should have the same, since witnesses are found among those that
-# have verdicts too. docs/deciding.md tells how it works.
+# Failure detector: verdicts (a quorum of witnesses) or memberlist (memberlist
+# alone). With verdicts, selected members probe a suspect and confirm the
+# failure, and memberlist is the slower fallback. A failure that only memberlist
+# reports is held back until this node's own probes fail too. Use the same value
+# on all nodes, because only nodes with verdicts act as witnesses. See
+# docs/deciding.md.
 # Allowed: verdicts or memberlist.
 #detector: verdicts
 
 verdict:
-  # How long nobody in the cluster may have heard of a member before a verdict.
-  # It counts from the last packet of the member that arrived anywhere. Who
-  # pauses was heard just before; who crashed mostly longer ago. Longer forgives
-  # longer pauses and finds crashes later; less than probe.interval means
-  # little.
+  # How long a member must be silent before it is declared failed. The time runs
+  # from the last packet that any node received from it. A longer time tolerates
+  # longer pauses and detects failures later. Values below probe.interval have
+  # little effect.
   # Allowed: 1ms to 1h.
   #silence: 3s
 
-  # Time from the first accusation to a verdict when the member's machine
-  # refuses packets for it, 0 = none. So it does after a crash of the agent: the
-  # machine is up, and the agent does not run. An agent that crashes and starts
-  # again within that time has not failed; crashes are seen that much later.
+  # Time from the first accusation to a verdict when the member's host refuses
+  # packets; 0 means no wait. A host refuses packets when it is up and its agent
+  # is not running. An agent that restarts within this time is not declared
+  # failed; process crashes are detected this much later.
   # Allowed: 0s to 1h.
   #restart: 500ms
 
-  # How long nobody must have accused a member that failed again soon after it
-  # had come back, 0 = it is back at once. Soon is within ten times that. Until
-  # then it stays failed, however well it answers. It is twice as long when the
-  # member passes that and fails as soon again, and for a member that many
-  # accuse, that refutes, and that answers hardly any ping. Longer holds members
-  # failed that fail now and then; shorter lets them come and go.
+  # How long a flapping member must go without an accusation before it is alive
+  # again; 0 disables probation. A member is flapping if it fails again within
+  # ten times this period after returning. It stays failed during probation even
+  # if it responds. The period doubles if it flaps again, and for a widely
+  # accused member that refutes but answers few pings. A longer period damps
+  # flapping more and delays recovery.
   # Allowed: 0s to 1h.
   #probation: 30s
 
 gossip:
-  # Time between two gossip rounds. Shorter spreads news faster, at that many
-  # more packets while there are news; idle it costs little.
+  # Time between gossip rounds. A shorter interval spreads updates faster and
+  # sends more packets while there are updates. It costs little when idle.
   # Allowed: 1ms to 1h.
   #interval: 200ms
 
-  # Members that get each round's packet. More spread news faster and cost more,
-  # fewer the reverse.
+  # Number of members that receive each gossip round (the fanout). More spread
+  # updates faster and cost more packets.
   # Allowed: 1 to 64.
   #nodes: 3
 
-  # How long failed members still get gossip. So one that was declared failed in
-  # error can refute; the engine forgets a failed member after it, this node's
-  # view does not. Longer helps those to come back by themselves; shorter saves
-  # packets to machines that are gone.
+  # How long failed members still receive gossip. This lets a member refute a
+  # false positive. After this time memberlist forgets the member, but it stays
+  # in this node's view. A longer time helps members recover; a shorter one
+  # saves packets to dead hosts.
   # Allowed: 0s to 24h.
   #to_the_dead: 30s
 
-  # Sends of each piece of news in units of log10(N+1). Higher reaches everybody
-  # more surely under loss, at that many more bytes.
+  # Transmissions of each update, in units of log10(N+1). A higher value is more
+  # reliable under packet loss and sends proportionally more bytes.
   # Allowed: 1 to 64.
   #retransmit_mult: 4
 
-  # Most bytes in one UDP packet. Larger carries more news at once; beyond the
-  # path's MTU less 28 (IPv4) or 48 (IPv6) packets are fragmented and lost more
-  # easily. The least has room for a member with the longest name and the
-  # largest tags. Above 7915 the engine could lose pings: more has the effect of
-  # 7915.
+  # Maximum UDP payload in bytes. Larger packets carry more updates. Above the
+  # path MTU minus 28 (IPv4) or 48 (IPv6), they are fragmented and lost more
+  # often. The minimum fits a member with the longest name and the largest tags.
+  # Values above 7915 act as 7915, because memberlist could otherwise lose
+  # pings.
   # Allowed: 1024 to 65507.
   #packet_size: 1400
 
-  # LZW compression of messages. It saves bytes only when much is gossiped at
-  # once, and costs about ten times the CPU time. All nodes understand both.
+  # LZW compression of messages. It costs CPU time, and saves bytes only when
+  # many updates are gossiped at once. Every node accepts both forms.
   #compression: false
 
-  # Messages received and not yet handled. Beyond it they are dropped. Higher
-  # rides out bursts, at some kB of memory each.
+  # Maximum number of received messages waiting to be handled. Further messages
+  # are dropped. A deeper queue absorbs larger bursts and uses more memory.
   # Allowed: 16 to 1048576.
   #queue_depth: 1024
 
 sync:
-  # Tell a digest of the view with each ack, and exchange state where they
-  # differ. It takes 11 bytes or so. Nodes whose views differ for good then
-  # exchange their whole state within seconds. Members without it, and plain
-  # memberlist, take no part and no harm.
+  # Send a digest of the view with each ack, and exchange state when digests
+  # differ. This is anti-entropy: nodes whose views stay different synchronize
+  # within seconds. The digest adds about 11 bytes. Members without this
+  # setting, including plain memberlist, ignore it.
   #digest: true
 
-  # Time between two full exchanges of state, 0 = none; with sync.digest a
-  # safety net, without it 30s or so is needed. They are with a random member
-  # and repair what gossip has lost; each carries the whole table twice over
-  # TCP. With digests one comes when there was none for so long, stretched by
-  # N/32 above 32 members, so that its cost does not grow with the cluster.
-  # Without, they are all that repairs: set 30s (1m in the wan profile); the
-  # engine stretches it by log2(N/32).
+  # Time between full state exchanges (push/pull); 0 disables them. An exchange
+  # with a random member repairs missed gossip, and sends the member table both
+  # ways over TCP. With sync.digest it is a safety net that runs only after this
+  # long without an exchange; above 32 members the interval is scaled by N/32 to
+  # keep the cost constant. Without sync.digest it is the only repair: set 30s
+  # (1m in the wan profile), which memberlist scales logarithmically above 32
+  # members.
   # Allowed: 0s to 24h.
   #interval: 10m
 
 heal:
-  # Time in which the cluster makes one attempt to reach failed members and
-  # seeds again, 0 = none. The nodes that see each other make it together: each
-  # of n tries with probability 1/n in each interval. So it is the mean time
-  # until the end of a partition is noticed; then all failed members are tried
-  # at once. Shorter heals sooner; an attempt that meets nobody costs one
-  # packet, whatever the size of the cluster. 0 turns healing off, and a split
-  # cluster stays split until somebody joins its sides. Else it is 10ms at
-  # least.
+  # Mean time between the cluster's attempts to reconnect to failed members and
+  # seeds; 0 disables healing. Each of n connected nodes tries with probability
+  # 1/n per interval, so this is the mean time to notice that a partition has
+  # ended. All failed members are then tried at once. An unsuccessful attempt
+  # costs one packet at any cluster size. With 0, a split cluster stays split
+  # until you join the sides. Other values must be at least 10ms.
   # Allowed: 0s to 1h.
   #interval: 1s
 
 members:
-  # How long failed before a name may move to another address, 0 = at once. At
-  # once lets a replaced machine or a restarted container in as soon as the old
-  # one has failed. Longer protects the name of a member that is only cut off,
-  # but a replacement that joins too early is then passed over until the next
-  # exchange of state.
+  # How long a member must be failed before another address can use its name; 0
+  # means immediately. With 0, a replacement host or container can join as soon
+  # as the old one has failed. A longer time protects the name of a partitioned
+  # member, but a replacement that joins too early is ignored until the next
+  # state exchange.
   # Allowed: 0s to 24h.
   #reclaim_after: 0s
 
-  # Most members in the table. Beyond it new ones are refused. It bounds memory
-  # (about 2 kB a member) against forged joins.
+  # Maximum number of members. Further members are rejected, which limits the
+  # memory that forged joins can use.
   # Allowed: 2 to 1048576.
   #max: 16384
 
-  # How long a failed member stays in the view. So long it is tried again, too.
-  # Longer lets a machine that was away for days come back by itself; shorter
-  # tidies up.
+  # How long a failed member stays in the view. Reconnection attempts continue
+  # for this long, so a longer time lets a host rejoin automatically after a
+  # longer outage.
   # Allowed: 1m to 365d.
   #forget_failed: 72h
 
-  # How long a left member stays in the view. It is there for people to see.
+  # How long a member that left stays in the view. The entry is informational.
   # Allowed: 1m to 365d.
   #forget_left: 24h
 
 boards:
-  # Most memory for the boards of all members, on which they tell of their
-  # services. Beyond it the largest boards are left out, so a member that writes
-  # too much does not harm the others.
+  # Memory limit for the gossiped state of all members, such as their services.
+  # Each member's state is called its board. Above the limit the largest boards
+  # are dropped, so that one member cannot crowd out the others.
   # Allowed: 1048576 to 1073741824.
   #max_bytes: 67108864
 
 sessions:
-  # Most sessions of clients at this node, at about 0.5 kB each. Beyond it new
-  # ones are refused.
+  # Maximum number of client sessions on this node. Further sessions are
+  # rejected.
   # Allowed: 0 to 1048576.
   #max: 100000
 
 events:
-  # Newest events kept for watchers. Higher lets a slow or absent watcher catch
-  # up, at about 0.5 kB each.
+  # Number of recent events kept for watchers. A larger buffer lets a slow or
+  # disconnected watcher catch up, and uses more memory.
   # Allowed: 16 to 1048576.
   #buffer: 4096
 
 journal:
-  # Entries that the journal holds in all. They are the newest; at most 64 are
-  # about one member. Higher remembers longer why a member was declared failed,
-  # at about 0.1 kB each.
+  # Number of recent journal entries kept. At most 64 are about any one member.
+  # A larger journal can explain older failures, and uses more memory.
   # Allowed: 64 to 1048576.
   #size: 8192
 
 encryption:
-  # Accept unencrypted messages while moving to encryption. A running cluster
-  # moves one node at a time: first give all nodes a keyring with this and
-  # encryption.send_plain true, then take away send_plain everywhere, then
-  # accept_plain. What no key opens counts as plain, so forged messages are
-  # believed while it is true.
+  # Accept unencrypted messages while migrating to encryption. Migrate a running
+  # cluster in three rolling restarts: add a keyring with this setting and
+  # encryption.send_plain, then remove send_plain, then remove accept_plain. A
+  # message that no key decrypts is treated as plaintext, so forged messages are
+  # accepted while this is true.
   #accept_plain: false
 
-  # Send unencrypted messages while moving to encryption. It needs
-  # encryption.accept_plain. Others can read this node's messages while it is
-  # true.
+  # Send unencrypted messages while migrating to encryption. Requires
+  # encryption.accept_plain. Anyone on the network can read this node's messages
+  # while this is true.
   #send_plain: false
 
-  # File with the encryption keys, empty: no encryption. "heartbeat keygen"
-  # makes it: mode 0600, the same first key on all nodes. Without encryption
-  # everyone who reaches the port can read all messages and make members look
-  # failed or alive.
+  # File with the gossip encryption keys; empty disables encryption. Create it
+  # with "heartbeat keygen". It needs mode 0600 and the same first key on all
+  # nodes. Without encryption, anyone who reaches the port can read all messages
+  # and make members appear failed or alive.
   #keyring: ""
 
 api:
-  # Where the HTTP API listens, empty: nowhere. It serves the command line tool
-  # and programs, at a port or at the path of a socket. Anything but the machine
-  # itself needs a token, and TLS to keep that token from listeners.
+  # Listen address of the HTTP API; empty disables it. The command line and
+  # other programs use this API. An address other than loopback or a Unix socket
+  # requires a token or mutual TLS. Use TLS to protect the token in transit.
   # Allowed: host:port or unix:/path.
   #address: 127.0.0.1:7980
 
-  # File with the token that clients of the API must show. It has mode 0600.
-  # Empty: anyone who reaches the address may use the API.
+  # File with the bearer token that API clients must send. It needs mode 0600.
+  # If empty, no token is required.
   #token_file: ""
 
   tls:
-    # Certificate of the API (PEM), turns TLS on. It goes with api.tls.key: both
-    # or neither.
+    # TLS certificate of the API (PEM); enables TLS. Requires api.tls.key.
     #cert: ""
 
-    # Private key of that certificate (PEM).
+    # Private key for api.tls.cert (PEM).
     #key: ""
 
-    # CA that certificates of clients must come from (PEM). Empty: clients need
-    # none.
+    # CA that must have signed client certificates (PEM). If empty, clients need
+    # no certificate.
     #client_ca: ""
 
 dns:
-  # Where the agent answers DNS questions for services and members, by UDP and
-  # TCP, empty: nowhere. Balancers and programs that know nothing of heartbeat
-  # follow the cluster by it: web.service.heartbeat, n3.node.heartbeat.
+  # Listen address of the DNS server, UDP and TCP; empty disables it. Load
+  # balancers and other programs use it for service discovery:
+  # web.service.heartbeat, n3.node.heartbeat.
   # Allowed: host:port.
   #address: ""
 
-  # Name below which the DNS server answers. It refuses all others, for it is no
-  # resolver.
+  # Zone that the DNS server is authoritative for. It is not a resolver, and
+  # refuses other names.
   # Allowed: a domain name.
   #zone: heartbeat
 
-  # For how long others may keep an answer, in whole seconds. Longer spares
-  # questions, and sends traffic to dead servers for that much longer.
+  # TTL of DNS responses, in whole seconds. A longer TTL saves queries, and
+  # sends traffic to dead servers for that much longer.
   # Allowed: 1s to 1h.
   #ttl: 1s
 
-  # Networks that may ask the DNS server; others are refused. What it tells is
-  # what "heartbeat services" shows: names, addresses and ports.
+  # Networks that may query the DNS server; others are refused. Responses reveal
+  # the names, addresses and ports that "heartbeat services" shows.
   # Allowed: networks such as 10.0.0.0/8 and fd00::/8.
   #allowed: 127.0.0.0/8,::1/128
 
-# Directory for what a restart needs, empty: nothing is kept. It is for the
-# members that the agent knew, to rejoin through them when the seeds are gone;
-# without it a restart relies on the seeds alone. One directory serves one
-# agent.
+# Directory for state that survives a restart; empty disables persistence. It
+# holds known members, their history, service state, sessions and a voter's Raft
+# state. Without it, a restarted agent can rejoin only through its seeds. Each
+# agent needs its own directory.
 #data_dir: ""
 
 services:
-  # Directory with the services of this machine, one or several in each file
-  # whose name ends in .yaml; empty: none. The agent runs their checks, and
-  # tells all members how they are. It need not be there.
+  # Directory of this host's service definitions; empty disables it. Each .yaml
+  # file defines one or more services. The agent runs their health checks and
+  # gossips the results. The directory does not have to exist.
   # [reload]
   #dir: /etc/heartbeat/services
 
 leave:
-  # How long a graceful leave may take. Longer reaches more members before the
-  # agent ends; what it does not reach sees a failure instead. Keep it below
-  # what the supervisor grants (docker stop: 10 s, systemd: 90 s).
+  # Time limit for a graceful leave. Members that are not reached in time see a
+  # failure instead. Keep it below the supervisor's stop timeout (docker stop:
+  # 10 s, systemd: 90 s).
   # Allowed: 100ms to 1m.
   #timeout: 5s
 
-  # Use the snapshot of members even after a graceful leave. With false only the
-  # seeds are used at the next start; true suits an agent that is stopped and
-  # started on purpose and has no seeds of its own.
+  # Rejoin through the persisted members even after a graceful leave. If false,
+  # the next start uses only the seeds. Set it on an agent that has no seeds.
   #rejoin: false
 
 log:
-  # Least severe lines to log. With debug they tell about single messages;
-  # "heartbeat monitor" shows them without changing this.
+  # Minimum severity to log. The debug level logs individual messages;
+  # "heartbeat monitor" can show them without changing this setting.
   # Allowed: trace, debug, info, warn or error. [reload]
   #level: info
 
-  # Console for people, json for machines, auto by what stderr is. On a terminal
-  # that is console.
+  # Log format: console, json or auto. With auto, the agent uses console if
+  # stderr is a terminal and json otherwise.
   # Allowed: auto, console or json.
   #format: auto

@@ -44,37 +44,31 @@ func reference(t *testing.T) string {
 		defaults = append(defaults, s)
 	}
 	var b strings.Builder
-	b.WriteString(`# Settings of the agent
+	b.WriteString(`# Configuration reference
 
-<!-- Made from the table of settings by: go test ./cmd/heartbeat/internal/config -update -->
+<!-- Generated from the table of settings by: go test ./cmd/heartbeat/internal/config -update -->
 
-Each setting can be given in four places; the later ones count over the
-earlier ones:
+A setting can come from four sources. Later sources override earlier ones:
 
-1. the defaults of the profile (lan, wan or local),
-2. the file: YAML, keys nested at the dots (` + "`probe: {interval: 1s}`" + `),
-3. the environment variable,
-4. the flag ` + "`--set key=value`" + `.
+1. The profile's defaults (lan, wan or local).
+2. The YAML file, with keys nested at the dots: ` + "`probe: {interval: 1s}`" + `.
+3. The environment variable.
+4. The flag ` + "`--set key=value`" + `.
 
-The profile is settled first, wherever it is given. Lists and tags are
-replaced as a whole, never added to; in variables and flags their values are
-separated by commas. Keys and tokens are no settings: settings only name the
-files that hold them. What each setting costs in both directions is in the
-annotated sample, [heartbeat.yaml](heartbeat.yaml).
+The profile is resolved first, whichever source sets it. Lists and tags are replaced, not merged; in variables and flags
+their values are separated by commas. Keys and tokens are never settings: settings name the files that hold them. The
+annotated sample, [heartbeat.yaml](heartbeat.yaml), explains the trade-off of each setting.
 
-An unknown key or variable, a wrong type and a bad value are errors; all of
-them are reported at once, with file, line and column. Variables that
-Kubernetes and Docker make for a service called "heartbeat" are passed over.
+Unknown keys or variables, wrong types and invalid values are errors. All errors are reported together, with file, line
+and column. The variables that Kubernetes and Docker create for a service named "heartbeat" are ignored.
 
-Letter case means nothing in keys, booleans and choices. Durations have a unit
-(500ms, 2s, 1m30s, 1 minute, 3d); numbers may be written 1000, 1_000, 1e3 or
-0x3e8; booleans true, yes, on or 1 and their opposites. A path may begin with
-~/. The file is YAML 1.2 without merge keys, in UTF-8, UTF-16 or UTF-32 with any
-line ends. What could mean two things is an error that shows the right form, or
-a note in the agent's log and in ` + "`heartbeat config check`" + `.
+Keys, booleans and choices are case-insensitive. Durations need a unit (500ms, 2s, 1m30s, 1 minute, 3d). Numbers can be
+written 1000, 1_000, 1e3 or 0x3e8, and booleans true, yes, on or 1 and their opposites. A path may begin with ~/. The
+file is YAML 1.2 without merge keys, in UTF-8, UTF-16 or UTF-32, with any line endings. An ambiguous value causes either
+an error that shows the correct form, or a note in the agent's log and in ` + "`heartbeat config check`" + `.
 
-A setting marked "yes" under reload is taken over by ` + "`heartbeat reload`" + `, as on
-SIGHUP; the others need a restart, and the answer and the agent's log say so.
+` + "`heartbeat reload`" + ` or SIGHUP applies the settings marked "yes" under reload. Other changes need a restart, and both the
+command and the agent's log list them.
 
 `)
 	rows := func(deprecated bool) {
@@ -107,8 +101,7 @@ SIGHUP; the others need a restart, and the answer and the agent's log say so.
 	b.WriteString(`
 ## Deprecated settings
 
-They are accepted wherever a setting may stand and do what they did. An agent
-that is given one says so in its log, and ` + "`heartbeat config check`" + ` as well.
+These settings still work. The agent's log and ` + "`heartbeat config check`" + ` warn when one is used.
 
 `)
 	rows(true)

@@ -9,22 +9,20 @@ import (
 
 const sampleHead = `# Configuration of the heartbeat agent: every setting with its default.
 #
-# A line "#key: value", without a space after the sign, is a setting at its
-# default in the lan profile: remove the sign and change the value. Lines
-# "# like this" explain.
+# A line "#key: value", with no space after the #, shows a setting's default in
+# the lan profile. To change it, remove the # and edit the value.
 #
 # Each setting can also be given as an environment variable
 # (HEARTBEAT_PROBE_INTERVAL=500ms) or as a flag (--set probe.interval=500ms).
-# Flags count over variables, variables over this file, this file over the
-# profile. "heartbeat config check FILE" says what is wrong with a file, with
-# line and column; "heartbeat config show" prints what an agent would run with
-# and where each value came from.
+# Flags override variables, variables override this file, and this file
+# overrides the profile. "heartbeat config check FILE" reports errors with line
+# and column. "heartbeat config show" prints each effective value and its source.
 #
-# Keys and tokens never stand here, nor in variables or flags: settings only
-# name the files that hold them, which must be readable by their owner alone.
+# Never put keys or tokens here, in variables or in flags. Settings name the
+# files that hold them, and only the owner may be able to read those files.
 #
-# [reload] marks what a running agent takes over by
-# "heartbeat reload", as on SIGHUP; everything else needs a restart.
+# [reload] marks settings that "heartbeat reload" or SIGHUP applies to a running
+# agent. All others need a restart.
 #
 # Durations have a unit: 500ms, 2s, 1m30s, 1 minute, 3d. A path may begin with ~/.
 `

@@ -26,78 +26,83 @@ var table = bySection(slices.Concat(
 	[]Setting{{
 		Key: "profile", Kind: "choice", Bounds: "lan, wan or local", Default: "lan", WAN: "wan", Local: "local",
 		Field: func(s *Settings) any { return &s.Gossip.Profile },
-		Text: `Set of defaults that the other settings start from. It is lan for one site (round trips below 100 ms), wan for several
-			sites, local for processes on one machine. All nodes of a cluster should use the same one: nodes of differing patience judge
-			each other unfairly.`,
+		Text: `Set of defaults for the other settings. Use lan for one site (round trips below 100 ms), wan for
+			several sites, and local for processes on one host. Use the same profile on all nodes: mismatched timeouts
+			cause false positives.`,
 	}},
 	ofNode(),
 	[]Setting{
 		{Key: "cluster.seeds", Kind: "list", Bounds: fmt.Sprintf("host, host:port, [v6]:port or srv:name, at most %d", maxSeeds), Reload: true,
 			Field: func(s *Settings) any { return (*seeds)(&s.Seeds) },
-			Text: `Addresses to join through. Any running members will do, and two or three on different machines are enough. Names are
-				resolved anew at each attempt. One answer is success; until then all are tried again, ever more rarely. They are also what a
-				split cluster heals through when its members have moved (heal.interval). A name that begins with _ or comes after srv: has
-				SRV records, which tell hosts and ports: _heartbeat._udp.example.com, srv:heartbeat.internal. One without a port means
-				network.port and, where no other node listens at that, 7946.`},
+			Text: `Addresses to join the cluster through. Any running members work; two or three on different hosts
+				are enough. The agent retries with backoff until one responds, and resolves names on every attempt.
+				Seeds also heal a split cluster whose members have changed address (heal.interval). A name that starts
+				with _ or srv: is looked up as SRV records: _heartbeat._udp.example.com, srv:heartbeat.internal. A
+				seed without a port uses network.port, and then 7946 if no other node listens there.`},
 		{Key: "encryption.keyring", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.KeyringPath) },
-			Text: `File with the encryption keys, empty: no encryption. "heartbeat keygen" makes it: mode 0600, the same first key on all
-				nodes. Without encryption everyone who reaches the port can read all messages and make members look failed or alive.`},
+			Text: `File with the gossip encryption keys; empty disables encryption. Create it with "heartbeat keygen".
+				It needs mode 0600 and the same first key on all nodes. Without encryption, anyone who reaches the
+				port can read all messages and make members appear failed or alive.`},
 		{Key: "api.address", Kind: "string", Bounds: "host:port or unix:/path", Default: DefaultAPIAddress,
 			Field: func(s *Settings) any { return (*apiAddress)(&s.API.Address) },
-			Text: `Where the HTTP API listens, empty: nowhere. It serves the command line tool and programs, at a port or at the path of a
-				socket. Anything but the machine itself needs a token, and TLS to keep that token from listeners.`},
+			Text: `Listen address of the HTTP API; empty disables it. The command line and other programs use this
+				API. An address other than loopback or a Unix socket requires a token or mutual TLS. Use TLS to
+				protect the token in transit.`},
 		{Key: "api.token_file", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.API.TokenFile) },
-			Text: `File with the token that clients of the API must show. It has mode 0600. Empty: anyone who reaches the address may use
-				the API.`},
+			Text: `File with the bearer token that API clients must send. It needs mode 0600. If empty, no token is
+				required.`},
 		{Key: "api.tls.cert", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.API.TLSCert) },
-			Text:  `Certificate of the API (PEM), turns TLS on. It goes with api.tls.key: both or neither.`},
+			Text:  `TLS certificate of the API (PEM); enables TLS. Requires api.tls.key.`},
 		{Key: "api.tls.key", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.API.TLSKey) },
-			Text:  `Private key of that certificate (PEM).`},
+			Text:  `Private key for api.tls.cert (PEM).`},
 		{Key: "api.tls.client_ca", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.API.TLSClientCA) },
-			Text:  `CA that certificates of clients must come from (PEM). Empty: clients need none.`},
+			Text:  `CA that must have signed client certificates (PEM). If empty, clients need no certificate.`},
 		{Key: "dns.address", Kind: "string", Bounds: "host:port",
 			Field: func(s *Settings) any { return &s.DNS.Address },
-			Text: `Where the agent answers DNS questions for services and members, by UDP and TCP, empty: nowhere. Balancers and programs that
-				know nothing of heartbeat follow the cluster by it: web.service.heartbeat, n3.node.heartbeat.`},
+			Text: `Listen address of the DNS server, UDP and TCP; empty disables it. Load balancers and other programs
+				use it for service discovery: web.service.heartbeat, n3.node.heartbeat.`},
 		{Key: "dns.zone", Kind: "string", Bounds: "a domain name", Default: "heartbeat",
 			Field: func(s *Settings) any { return (*zone)(&s.DNS.Zone) },
-			Text:  `Name below which the DNS server answers. It refuses all others, for it is no resolver.`},
+			Text:  `Zone that the DNS server is authoritative for. It is not a resolver, and refuses other names.`},
 		{Key: "dns.ttl", Kind: "duration", Bounds: "1s to 1h", Default: "1s",
 			Field: func(s *Settings) any { return &s.DNS.TTL },
-			Text: `For how long others may keep an answer, in whole seconds. Longer spares questions, and sends traffic to dead servers for that
-				much longer.`},
+			Text: `TTL of DNS responses, in whole seconds. A longer TTL saves queries, and sends traffic to dead
+				servers for that much longer.`},
 		{Key: "dns.allowed", Kind: "networks", Bounds: "networks such as 10.0.0.0/8 and fd00::/8", Default: "127.0.0.0/8,::1/128",
 			Field: func(s *Settings) any { return (*setting.Networks)(&s.DNS.Allowed) },
-			Text: `Networks that may ask the DNS server; others are refused. What it tells is what "heartbeat services" shows: names, addresses
-				and ports.`},
+			Text: `Networks that may query the DNS server; others are refused. Responses reveal the names, addresses
+				and ports that "heartbeat services" shows.`},
 		{Key: "data_dir", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.DataDir) },
-			Text: `Directory for what a restart needs, empty: nothing is kept. It is for the members that the agent knew, to rejoin through
-				them when the seeds are gone; without it a restart relies on the seeds alone. One directory serves one agent.`},
+			Text: `Directory for state that survives a restart; empty disables persistence. It holds known members,
+				their history, service state, sessions and a voter's Raft state. Without it, a restarted agent can
+				rejoin only through its seeds. Each agent needs its own directory.`},
 		{Key: "services.dir", Kind: "path", Default: "/etc/heartbeat/services", Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.ServicesDir) },
-			Text: `Directory with the services of this machine, one or several in each file whose name ends in .yaml; empty: none. The
-				agent runs their checks, and tells all members how they are. It need not be there.`},
+			Text: `Directory of this host's service definitions; empty disables it. Each .yaml file defines one or
+				more services. The agent runs their health checks and gossips the results. The directory does not have
+				to exist.`},
 		{Key: "leave.timeout", Kind: "duration", Bounds: "100ms to 1m", Default: "5s",
 			Field: func(s *Settings) any { return &s.Leave.Timeout },
-			Text: `How long a graceful leave may take. Longer reaches more members before the agent ends; what it does not reach sees a
-				failure instead. Keep it below what the supervisor grants (docker stop: 10 s, systemd: 90 s).`},
+			Text: `Time limit for a graceful leave. Members that are not reached in time see a failure instead. Keep
+				it below the supervisor's stop timeout (docker stop: 10 s, systemd: 90 s).`},
 		{Key: "leave.rejoin", Kind: "bool", Default: "false",
 			Field: func(s *Settings) any { return &s.Leave.Rejoin },
-			Text: `Use the snapshot of members even after a graceful leave. With false only the seeds are used at the next start; true suits
-				an agent that is stopped and started on purpose and has no seeds of its own.`},
+			Text: `Rejoin through the persisted members even after a graceful leave. If false, the next start uses
+				only the seeds. Set it on an agent that has no seeds.`},
 		{Key: "log.level", Kind: "choice", Bounds: "trace, debug, info, warn or error", Default: "info", Reload: true,
 			Field: func(s *Settings) any { return &s.Log.Level },
-			Text: `Least severe lines to log. With debug they tell about single messages; "heartbeat monitor" shows them without changing
-				this.`},
+			Text: `Minimum severity to log. The debug level logs individual messages; "heartbeat monitor" can show
+				them without changing this setting.`},
 		{Key: "log.format", Kind: "choice", Bounds: "auto, console or json", Default: "auto",
 			Field: func(s *Settings) any { return &s.Log.Format },
-			Text:  `Console for people, json for machines, auto by what stderr is. On a terminal that is console.`},
+			Text: `Log format: console, json or auto. With auto, the agent uses console if stderr is a terminal and
+				json otherwise.`},
 	},
 ))
 
