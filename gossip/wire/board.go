@@ -45,50 +45,31 @@ type BoardSlot struct {
 	Body    []byte // at most MaxBoardBody bytes
 }
 
-// boardsBody is Boards as it is encoded, in this order, and so are the parts of it. What a later version adds comes behind.
-type boardsBody struct {
-	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
-	_struct bool         `codec:",toarray"`
-	Boards  []*boardBody // pointers: what claims to be many and is nil then takes little memory
-	From    string
-	Lacks   []uint64
-	Yours   uint32
-}
-
-type boardBody struct {
-	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
-	_struct bool `codec:",toarray"`
-	Owner   string
-	Run     uint64
-	Slots   []*slotBody
-}
-
-type slotBody struct {
-	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
-	_struct bool `codec:",toarray"`
-	Number  uint8
-	Version uint32
-	Kind    uint8
-	Body    []byte
-}
-
 func (*Boards) kind() byte { return typeBoards }
 func (*Boards) limit() int { return MaxBoardMessage }
 
 func (b *Boards) encode(enc *codec.Encoder) error {
-	body := boardsBody{Boards: make([]*boardBody, len(b.Boards)), From: b.From, Lacks: b.Lacks, Yours: b.Yours}
-	for i, board := range b.Boards {
-		slots := make([]*slotBody, len(board.Slots))
-		for j, s := range board.Slots {
-			slots[j] = &slotBody{Number: s.Number, Version: s.Version, Kind: s.Kind, Body: s.Body}
+	body := *b // with empty lists for nil ones, as all versions send them
+	body.Boards = append([]Board{}, b.Boards...)
+	for i, board := range body.Boards {
+		if board.Slots == nil {
+			body.Boards[i].Slots = []BoardSlot{}
 		}
-		body.Boards[i] = &boardBody{Owner: board.Owner, Run: board.Run, Slots: slots}
 	}
 	return enc.Encode(&body)
 }
 
 func (b *Boards) decode(dec *codec.Decoder) error {
-	var body boardsBody
+	var body struct { // pointers: what claims to be many and is nil then takes little memory
+		Boards []*struct {
+			Owner string
+			Run   uint64
+			Slots []*BoardSlot
+		}
+		From  string
+		Lacks []uint64
+		Yours uint32
+	}
 	if err := dec.Decode(&body); err != nil {
 		return err
 	}
@@ -99,7 +80,7 @@ func (b *Boards) decode(dec *codec.Decoder) error {
 		}
 		told := Board{Owner: board.Owner, Run: board.Run, Slots: make([]BoardSlot, len(board.Slots))}
 		for i, s := range board.Slots {
-			told.Slots[i] = BoardSlot{Number: s.Number, Version: s.Version, Kind: s.Kind, Body: s.Body}
+			told.Slots[i] = *s
 		}
 		b.Boards = append(b.Boards, told)
 	}
@@ -107,12 +88,9 @@ func (b *Boards) decode(dec *codec.Decoder) error {
 }
 
 func (b *Boards) validate() error {
-	if len(b.From) > MaxName {
-		return fmt.Errorf("%w: who answers has %d bytes, at most %d fit", ErrInvalid, len(b.From), MaxName)
-	}
 	for _, board := range b.Boards {
-		if len(board.Owner) == 0 || len(board.Owner) > MaxName {
-			return fmt.Errorf("%w: the owner of a board has %d bytes, must be 1 to %d", ErrInvalid, len(board.Owner), MaxName)
+		if err := checkNames("the owner of a board", 1, board.Owner); err != nil {
+			return err
 		}
 		last := -1
 		for _, s := range board.Slots {
@@ -129,5 +107,5 @@ func (b *Boards) validate() error {
 			last = int(s.Number)
 		}
 	}
-	return nil
+	return checkNames("who answers", 0, b.From)
 }

@@ -2,8 +2,10 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
@@ -49,13 +51,11 @@ var (
 )
 
 // Message is one of ours: *ForcedOut, *StateSync, *Testimony, *Merged, *Boards,
-// *AskBoards, *BoardsSum or *Letter.
+// *AskBoards, *BoardsSum or *Letter. Most travel as an array of their fields, so a new field goes last.
 type Message interface {
 	kind() byte
 	// limit is how many bytes the encoded message may have.
 	limit() int
-	encode(*codec.Encoder) error
-	decode(*codec.Decoder) error
 	validate() error
 }
 
@@ -72,17 +72,8 @@ type ForcedOut struct {
 func (*ForcedOut) kind() byte { return typeForcedOut }
 func (*ForcedOut) limit() int { return MaxBroadcast }
 
-func (f *ForcedOut) encode(enc *codec.Encoder) error { return enc.Encode(f) }
-func (f *ForcedOut) decode(dec *codec.Decoder) error { return dec.Decode(f) }
-
 func (f *ForcedOut) validate() error {
-	if len(f.Subject) == 0 || len(f.Subject) > MaxName {
-		return fmt.Errorf("%w: the subject has %d bytes, must be 1 to %d", ErrInvalid, len(f.Subject), MaxName)
-	}
-	if len(f.By) > MaxName {
-		return fmt.Errorf("%w: who forced it out has %d bytes, at most %d fit", ErrInvalid, len(f.By), MaxName)
-	}
-	return nil
+	return cmp.Or(checkNames("the subject", 1, f.Subject), checkNames("who forced it out", 0, f.By))
 }
 
 // Merged says that two clusters have become one, because a node of the other one was found where a failed member was sought. Nodes of versions
@@ -98,19 +89,8 @@ type Merged struct {
 func (*Merged) kind() byte { return typeMerged }
 func (*Merged) limit() int { return MaxBroadcast }
 
-func (m *Merged) encode(enc *codec.Encoder) error { return enc.Encode(m) }
-func (m *Merged) decode(dec *codec.Decoder) error { return dec.Decode(m) }
-
 func (m *Merged) validate() error {
-	for _, name := range []string{m.Sought, m.Found} {
-		if len(name) == 0 || len(name) > MaxName {
-			return fmt.Errorf("%w: a name has %d bytes, must be 1 to %d", ErrInvalid, len(name), MaxName)
-		}
-	}
-	if len(m.By) > MaxName {
-		return fmt.Errorf("%w: who sought has %d bytes, at most %d fit", ErrInvalid, len(m.By), MaxName)
-	}
-	return nil
+	return cmp.Or(checkNames("a name", 1, m.Sought, m.Found), checkNames("who sought", 0, m.By))
 }
 
 // Encode returns m with its header. It fails with ErrInvalid if a field is out of its bounds, with ErrTooLarge if the
@@ -121,13 +101,42 @@ func Encode(m Message) ([]byte, error) {
 	}
 	var buf bytes.Buffer
 	buf.Write([]byte{magic, version, m.kind()})
-	if err := m.encode(codec.NewEncoder(&buf, pack.Handle)); err != nil {
+	if err := encodeBody(&buf, m); err != nil {
 		return nil, fmt.Errorf("encode %T: %w", m, err)
 	}
 	if buf.Len() > m.limit() {
 		return nil, fmt.Errorf("encode %T: %w: it takes %d bytes, at most %d are allowed", m, ErrTooLarge, buf.Len(), m.limit())
 	}
 	return buf.Bytes(), nil
+}
+
+func encodeBody(w io.Writer, m Message) error {
+	switch m := m.(type) {
+	case *ForcedOut, *Merged:
+		return codec.NewEncoder(w, pack.Handle).Encode(m)
+	case *StateSync:
+		return m.encode(codec.NewEncoder(w, pack.Handle))
+	case *Boards:
+		return m.encode(codec.NewEncoder(w, pack.Arrays))
+	}
+	return codec.NewEncoder(w, pack.Arrays).Encode(m)
+}
+
+func decodeBody(dec *codec.Decoder, m Message) error {
+	if custom, ok := m.(interface{ decode(*codec.Decoder) error }); ok {
+		return custom.decode(dec)
+	}
+	return dec.Decode(m)
+}
+
+// checkNames checks that each name has from least to MaxName bytes.
+func checkNames(what string, least int, names ...string) error {
+	for _, name := range names {
+		if len(name) < least || len(name) > MaxName {
+			return fmt.Errorf("%w: %s has %d bytes, must be %d to %d", ErrInvalid, what, len(name), least, MaxName)
+		}
+	}
+	return nil
 }
 
 // Decode returns the message that b holds; it shares no memory with b. The errors are ErrUnknown, ErrTooLarge and
@@ -162,7 +171,7 @@ func Decode(b []byte) (Message, error) {
 	}
 	body := b[headerSize:]
 	dec := codec.NewDecoderBytes(body, pack.Handle)
-	if err := m.decode(dec); err != nil {
+	if err := decodeBody(dec, m); err != nil {
 		return nil, fmt.Errorf("decode %T of %d bytes: %w: %w", m, len(b), ErrInvalid, err)
 	}
 	if rest := len(body) - dec.NumBytesRead(); rest != 0 {

@@ -1,10 +1,10 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
+	"slices"
 )
 
 // MaxWitnesses bounds the witnesses of a Testimony.
@@ -27,62 +27,21 @@ type Testimony struct {
 	Asker       string   // the sender, if it lacks witnesses and wants to hear of those that others know; mostly empty, at most MaxName bytes; older versions neither send nor read it
 }
 
-// testimonyBody is a Testimony as it is encoded, in this order.
-type testimonyBody struct {
-	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
-	_struct     bool `codec:",toarray"`
-	Subject     string
-	Incarnation uint32
-	Age         uint16
-	Witnesses   []string
-	Hearers     []string
-	Before      uint16
-	Asked       uint16
-	Refused     uint16
-	Asker       string
-}
-
 func (*Testimony) kind() byte { return typeTestimony }
 func (*Testimony) limit() int { return MaxBroadcast }
 
-func (t *Testimony) encode(enc *codec.Encoder) error {
-	return enc.Encode(&testimonyBody{Subject: t.Subject, Incarnation: t.Incarnation, Age: t.Age, Witnesses: t.Witnesses, Hearers: t.Hearers, Before: t.Before, Asked: t.Asked, Refused: t.Refused, Asker: t.Asker})
-}
-
-func (t *Testimony) decode(dec *codec.Decoder) error {
-	var body testimonyBody
-	err := dec.Decode(&body)
-	*t = Testimony{Subject: body.Subject, Incarnation: body.Incarnation, Age: body.Age, Witnesses: body.Witnesses, Hearers: body.Hearers, Before: body.Before, Asked: body.Asked, Refused: body.Refused, Asker: body.Asker}
-	return err
-}
-
 func (t *Testimony) validate() error {
-	if len(t.Subject) == 0 || len(t.Subject) > MaxName {
-		return fmt.Errorf("%w: the subject has %d bytes, must be 1 to %d", ErrInvalid, len(t.Subject), MaxName)
-	}
 	if len(t.Witnesses) == 0 && t.Before == 0 && t.Asker == "" || len(t.Witnesses) > MaxWitnesses {
 		return fmt.Errorf("%w: %d witnesses, must be 1 to %d", ErrInvalid, len(t.Witnesses), MaxWitnesses)
 	}
 	if len(t.Hearers) > MaxWitnesses {
 		return fmt.Errorf("%w: %d hearers, must be at most %d", ErrInvalid, len(t.Hearers), MaxWitnesses)
 	}
-	if len(t.Asker) > MaxName {
-		return fmt.Errorf("%w: the asker has %d bytes, must be at most %d", ErrInvalid, len(t.Asker), MaxName)
+	if slices.Contains(t.Witnesses, t.Subject) {
+		return fmt.Errorf("%w: a witness is the subject", ErrInvalid)
 	}
-	for _, h := range t.Hearers {
-		if len(h) == 0 || len(h) > MaxName {
-			return fmt.Errorf("%w: a hearer has %d bytes, must be 1 to %d", ErrInvalid, len(h), MaxName)
-		}
-	}
-	for _, w := range t.Witnesses {
-		switch {
-		case len(w) == 0 || len(w) > MaxName:
-			return fmt.Errorf("%w: a witness has %d bytes, must be 1 to %d", ErrInvalid, len(w), MaxName)
-		case w == t.Subject:
-			return fmt.Errorf("%w: a witness is the subject", ErrInvalid)
-		}
-	}
-	return nil
+	return cmp.Or(checkNames("the subject", 1, t.Subject), checkNames("the asker", 0, t.Asker),
+		checkNames("a hearer", 1, t.Hearers...), checkNames("a witness", 1, t.Witnesses...))
 }
 
 // EncodeSuspect returns the engine's accusation of node by from. A node hands it to its own engine, put into a packet by

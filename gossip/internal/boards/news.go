@@ -43,17 +43,7 @@ func (k *Keeper) spread(news owned) {
 func (k *Keeper) News() *broadcast.Queue { return k.news }
 
 func onWire(owner string, b board.Board) wire.Board {
-	out := wire.Board{Owner: owner, Run: b.Run, Slots: make([]wire.BoardSlot, len(b.Slots))}
-	for i, s := range b.Slots {
-		out.Slots[i] = wire.BoardSlot(s)
-	}
-	return out
+	return wire.Board{Owner: owner, Run: b.Run, Slots: b.Slots}
 }
 
-func fromWire(b wire.Board) board.Board {
-	told := board.Board{Run: b.Run, Slots: make([]board.Slot, len(b.Slots))}
-	for i, s := range b.Slots {
-		told.Slots[i] = board.Slot(s)
-	}
-	return told
-}
+func fromWire(b wire.Board) board.Board { return board.Board{Run: b.Run, Slots: b.Slots} }

@@ -128,7 +128,7 @@ func TestImports(t *testing.T) {
 			who:    module + "/gossip/internal/boards/board",
 			reason: "which board is newer is decided without a clock, a network or a lock, so that a model can try every order",
 			forbid: func(p string) bool {
-				return !std(p) && p != module+"/gossip/internal/boards/board" || under(p, "net", "os", "log", "sync")
+				return !std(p) && p != module+"/gossip/wire" || under(p, "net", "os", "log", "sync")
 			},
 		},
 		{

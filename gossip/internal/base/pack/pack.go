@@ -11,6 +11,13 @@ import (
 // Handle is the encoding of all our messages and files.
 var Handle = Bounded(1024, 16)
 
+// Arrays is Handle for public structs, which cannot have the unexported toarray field: it writes them all as arrays.
+var Arrays = func() *codec.MsgpackHandle {
+	h := Bounded(Handle.MaxInitLen, Handle.MaxDepth)
+	h.StructToArray = true
+	return h
+}()
+
 // Bounded returns that encoding with given decode limits. maxInitLen keeps a length that the input merely claims from
 // costing memory, and maxDepth keeps nesting from costing stack.
 func Bounded(maxInitLen int, maxDepth int16) *codec.MsgpackHandle {

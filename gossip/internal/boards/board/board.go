@@ -5,27 +5,24 @@ package board
 import (
 	"bytes"
 	"cmp"
+
+	"heartbeat/gossip/wire"
 )
 
 const (
 	// MaxSlots is how many slots a board has, numbered from 0.
-	MaxSlots = 64
+	MaxSlots = wire.MaxBoardSlots
 	// MaxBody is how many bytes a slot's body may have, so that a slot always fits into a packet.
-	MaxBody = 900
+	MaxBody = wire.MaxBoardBody
 )
 
 // Slot is one slot as its owner wrote it. To take something down is to write an empty slot, which is kept: so nothing comes back that was
-// taken down.
-type Slot struct {
-	Number  uint8
-	Version uint32 // one count for the whole board, from 1
-	Kind    uint8  // 0: empty
-	Body    []byte // never changed
-}
+// taken down. Version is one count for the whole board, and Body is never changed.
+type Slot = wire.BoardSlot
 
 // beats says whether the slot replaces another one of its number. At equal versions, which a machine that was set back writes, any rule does that is the
 // same everywhere.
-func (s Slot) beats(other Slot) bool {
+func beats(s, other Slot) bool {
 	return cmp.Or(cmp.Compare(s.Version, other.Version), cmp.Compare(s.Kind, other.Kind), bytes.Compare(s.Body, other.Body)) > 0
 }
 
@@ -54,7 +51,7 @@ func Merge(a, b Board) (merged Board, fresh []Slot) {
 		if len(old) > 0 && old[0].Number == s.Number {
 			was := old[0]
 			old = old[1:]
-			if !s.beats(was) {
+			if !beats(s, was) {
 				merged.Slots = append(merged.Slots, was)
 				continue
 			}
