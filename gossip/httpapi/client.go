@@ -146,6 +146,25 @@ func (c *Client) call(ctx context.Context, timeout time.Duration, method, path s
 		return &APIError{Status: http.StatusBadRequest, Type: ProblemBadRequest, Title: "the request cannot be understood",
 			Detail: field + " is not UTF-8 text", Hint: "write it in UTF-8"}
 	}
+	return c.exchange(ctx, timeout, method, path, query, in, out, c.checkStatus)
+}
+
+// check reads a route for load balancers, whose response has the same form for yes (200) and no (503).
+func (c *Client) check(ctx context.Context, path string, out any) error {
+	return c.exchange(ctx, c.timeout, http.MethodGet, path, nil, nil, out, func(resp *http.Response) error {
+		if resp.StatusCode == http.StatusServiceUnavailable && mediaType(resp.Header) == typeJSON {
+			return nil
+		}
+		return c.checkStatus(resp)
+	})
+}
+
+// rawBody receives a response that is not JSON.
+type rawBody []byte
+
+// exchange makes one request and, unless status returns an error, reads the whole response into out.
+func (c *Client) exchange(ctx context.Context, timeout time.Duration, method, path string, query url.Values,
+	in, out any, status func(*http.Response) error) error {
 	callCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := c.send(callCtx, method, path, query, in, nil)
@@ -153,14 +172,9 @@ func (c *Client) call(ctx context.Context, timeout time.Duration, method, path s
 		return c.transportError(ctx, err)
 	}
 	defer resp.Body.Close()
-	if err := c.checkStatus(resp); err != nil {
+	if err := status(resp); err != nil {
 		return err
 	}
-	return c.decode(ctx, resp, out)
-}
-
-// decode reads the whole answer into out.
-func (c *Client) decode(ctx context.Context, resp *http.Response, out any) error {
 	data, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err != nil {
 		return c.transportError(ctx, err)
@@ -168,7 +182,9 @@ func (c *Client) decode(ctx context.Context, resp *http.Response, out any) error
 	if len(data) > maxAnswer {
 		return fmt.Errorf("the answer of %s at %s is larger than %d bytes", c.name, c.address, maxAnswer)
 	}
-	if err := json.Unmarshal(data, out); err != nil {
+	if raw, ok := out.(*rawBody); ok {
+		*raw = data
+	} else if err := json.Unmarshal(data, out); err != nil {
 		return fmt.Errorf("%s at %s gave an answer to %s %s that cannot be read (another version?): %w",
 			c.name, c.address, resp.Request.Method, resp.Request.URL.Path, err)
 	}

@@ -177,21 +177,8 @@ func (c *Client) Health(ctx context.Context) error {
 // Ready tells whether the node has joined and takes part; not being ready is
 // an answer, no error.
 func (c *Client) Ready(ctx context.Context) (*Readiness, error) {
-	callCtx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	resp, err := c.send(callCtx, http.MethodGet, "/readyz", nil, nil, nil)
-	if err != nil {
-		return nil, c.transportError(ctx, err)
-	}
-	defer resp.Body.Close()
-	unready := resp.StatusCode == http.StatusServiceUnavailable && mediaType(resp.Header) == typeJSON
-	if !unready {
-		if err := c.checkStatus(resp); err != nil {
-			return nil, err
-		}
-	}
 	var out Readiness
-	return answer(&out, c.decode(ctx, resp, &out))
+	return answer(&out, c.check(ctx, "/readyz", &out))
 }
 
 func answer[T any](out *T, err error) (*T, error) {

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 )
@@ -47,24 +46,6 @@ func (c *Client) HoldsLead(ctx context.Context, name string) (bool, error) {
 func (c *Client) ServesHere(ctx context.Context, name string) (*ServiceCheckAnswer, error) {
 	var out ServiceCheckAnswer
 	return answer(&out, c.check(ctx, "/check/"+url.PathEscape(name), &out))
-}
-
-// check reads the answer of a route for balancers, which is the same for yes (200) and no (503).
-func (c *Client) check(ctx context.Context, path string, out any) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("%s is %w at %s: no answer in time", c.name, ErrNotReachable, c.address))
-	defer cancel()
-	resp, err := c.Get(ctx, path, nil, nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusServiceUnavailable && mediaType(resp.Header) != typeProblem {
-		return c.decode(ctx, resp, out)
-	}
-	if err := c.checkStatus(resp); err != nil {
-		return err
-	}
-	return c.decode(ctx, resp, out)
 }
 
 func leadPath(name, what string) string { return "/v1/leads/" + url.PathEscape(name) + "/" + what }

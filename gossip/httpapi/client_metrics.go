@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -14,22 +12,9 @@ import (
 // Metrics reads /metrics: each value by its name with labels, as it is printed
 // there, such as heartbeat_transport_packets_total{direction="in"}.
 func (c *Client) Metrics(ctx context.Context) (map[string]float64, error) {
-	callCtx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
-	resp, err := c.send(callCtx, http.MethodGet, "/metrics", nil, nil, nil)
-	if err != nil {
-		return nil, c.transportError(ctx, err)
-	}
-	defer resp.Body.Close()
-	if err := c.checkStatus(resp); err != nil {
+	var data rawBody
+	if err := c.call(ctx, c.timeout, http.MethodGet, "/metrics", nil, nil, &data); err != nil {
 		return nil, err
-	}
-	data, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
-	if err != nil {
-		return nil, c.transportError(ctx, err)
-	}
-	if len(data) > maxAnswer {
-		return nil, fmt.Errorf("the answer of the agent at %s is larger than %d bytes", c.address, maxAnswer)
 	}
 	return parseMetrics(data), nil
 }
