@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -119,50 +120,47 @@ const tryAgain = 2 * time.Second
 
 // keep writes the file after each change, until ctx ends. What goes wrong is told once, and tried again.
 func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
-	told := ""
-	tell := func(err error) {
-		text := ""
+	changes := make(chan error, 1) // nil for a change, or why the stream broke
+	wake := func(broken error) error {
+		select {
+		case changes <- broken:
+		default: // one write covers any number of changes
+		}
+		return nil
+	}
+	opts := httpapi.FollowOptions{Broken: wake, Wait: tryAgain}
+	var broken error
+	for told := ""; ctx.Err() == nil; {
+		event, err := r.write(ctx, api)
+		if opts.Since == "" && event != "" {
+			opts.Since = event
+			go api.Follow(ctx, opts, func(ev httpapi.Event) error { // it ends only with ctx
+				if ev.Service != nil || ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
+					return wake(nil)
+				}
+				return nil
+			})
+		}
+		var retry <-chan time.Time
 		if err != nil {
+			retry = time.After(tryAgain)
+		}
+		text := ""
+		if err = cmp.Or(err, broken); err != nil {
 			text = explain(ctx, api, err).Error()
 		}
 		if text != "" && text != told && ctx.Err() == nil {
 			r.app.note("%s", plaintext.CleanLines(text))
 		}
-		told = text
-	}
-	for ctx.Err() == nil {
-		event, err := r.write(ctx, api)
-		tell(err)
-		wait := r.settle
-		switch {
-		case event == "":
-			wait = tryAgain
-		case err != nil:
-			soon, cancel := context.WithTimeout(ctx, tryAgain)
-			_ = r.change(soon, api, event) // the next attempt tells more
-			cancel()
-		default:
-			tell(r.change(ctx, api, event))
-		}
+		told, broken = text, nil
 		select {
-		case <-time.After(wait):
+		case broken = <-changes:
+			if sleep(ctx, r.settle) == nil && len(changes) > 0 {
+				broken = <-changes
+			}
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
 	return ctx.Err()
-}
-
-// change waits for the next change of a service after an event.
-func (r *rendering) change(ctx context.Context, api *httpapi.Client, event string) error {
-	changed := errors.New("a service has changed")
-	err := api.Events(ctx, httpapi.EventOptions{Since: event}, func(ev httpapi.Event) error {
-		if ev.Service != nil || ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
-			return changed
-		}
-		return nil
-	})
-	if errors.Is(err, changed) {
-		return nil
-	}
-	return err
 }
