@@ -54,9 +54,6 @@ func (e *Experiment) With(set ...string) (*Experiment, error) {
 	return Parse(e.name, []byte(e.source), append(append([]string(nil), e.set...), set...)...)
 }
 
-// Overrides are the overrides that were applied, in order.
-func (e *Experiment) Overrides() []string { return append([]string(nil), e.set...) }
-
 func (e *Experiment) override(set []string) error {
 	for _, kv := range set {
 		key, value, ok := strings.Cut(kv, "=")

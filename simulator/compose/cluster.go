@@ -79,7 +79,7 @@ func (m *member) answer(ctx context.Context, agent sidecar.Agent) error {
 		if err == nil || !passing(err) {
 			return err
 		}
-		if err := pause(ctx, retry); err != nil {
+		if err := live.Sleep(ctx, retry); err != nil {
 			return err
 		}
 		if agent, err = m.sidecar.Agent(ctx); err != nil {
@@ -110,7 +110,7 @@ func (c *cluster) Ended(ctx context.Context, i int) (time.Time, error) {
 		case m.hasEnded(agent) && agent.Ended != nil:
 			return *agent.Ended, nil
 		}
-		if err := pause(ctx, retry); err != nil {
+		if err := live.Sleep(ctx, retry); err != nil {
 			return time.Time{}, err
 		}
 	}

@@ -257,7 +257,7 @@ func (n *node) persist(ctx context.Context, ask func() error) error {
 		case ctx.Err() == nil:
 			return fmt.Errorf("the fault agent of %s: %w", n.name, err)
 		}
-		_ = pause(ctx, retry)
+		_ = live.Sleep(ctx, retry)
 	}
 	return fmt.Errorf("%s does not come up: %w", n.name, why)
 }
@@ -284,16 +284,4 @@ func (n *node) try(ctx context.Context, needs []kernelfault.Fault) error {
 		}
 	}
 	return nil
-}
-
-// pause waits, or returns why ctx ended.
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -1,12 +1,5 @@
 package fabric
 
-// Header bytes of a packet and of a segment on the wire (IPv4 without options;
-// TCP with timestamps), for those who want to add them to the payload.
-const (
-	UDPOverhead = 28
-	TCPOverhead = 52
-)
-
 // Drop is the reason why a packet did not reach its node.
 type Drop int
 

@@ -208,14 +208,14 @@ func (p *play) measureClocks(ctx context.Context) error {
 	})
 }
 
-// sleepUntil waits for a moment, or for the end of ctx.
-func sleepUntil(ctx context.Context, moment time.Time) error {
-	timer := time.NewTimer(time.Until(moment))
-	defer timer.Stop()
+// Sleep waits, or returns why ctx ended.
+func Sleep(ctx context.Context, d time.Duration) error {
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
+
+func sleepUntil(ctx context.Context, moment time.Time) error { return Sleep(ctx, time.Until(moment)) }

@@ -303,7 +303,7 @@ func unknownKey(path, key string, fields []field) string {
 	if path != "" {
 		where = " in " + path
 	}
-	if guess := similar(key, names); guess != "" {
+	if guess := usertext.Nearest(plain(key), names); guess != "" {
 		return fmt.Sprintf("there is no key %q%s: did you mean %s?", key, where, guess)
 	}
 	return fmt.Sprintf("there is no key %q%s: the keys are %s", key, where, strings.Join(names, ", "))
@@ -312,38 +312,6 @@ func unknownKey(path, key string, fields []field) string {
 // plain is a key as the format has it, whatever its letter case and the way to join words.
 func plain(key string) string {
 	return strings.NewReplacer("-", "_", " ", "_").Replace(strings.ToLower(key))
-}
-
-// similar returns the first name that key turns into by one letter changed, added, left out or swapped with
-// its neighbour; or nothing.
-func similar(key string, names []string) string {
-	for _, name := range names {
-		if oneEdit(plain(key), name) {
-			return name
-		}
-	}
-	return ""
-}
-
-func oneEdit(a, b string) bool {
-	if len(a) > len(b) {
-		a, b = b, a
-	}
-	if len(b)-len(a) > 1 {
-		return false
-	}
-	i := 0
-	for i < len(a) && a[i] == b[i] {
-		i++
-	}
-	if len(a) < len(b) {
-		return len(a) > 2 && a[i:] == b[i+1:]
-	}
-	if len(a) < 3 || i == len(a) {
-		return false
-	}
-	swapped := i+1 < len(a) && a[i] == b[i+1] && a[i+1] == b[i] && a[i+2:] == b[i+2:]
-	return swapped || a[i+1:] == b[i+1:]
 }
 
 // decodeNode reads a partition, whose groups say what its shape is when it has none.
