@@ -95,8 +95,8 @@ race: ## the package tests of `make test` with the race detector (needs a C comp
 	@$(TEST_ENV) scripts/test.sh race $(TESTFLAGS)
 
 .PHONY: test-long
-test-long: ## system tests of packages: many seeds, other platforms, the public API, shells, reports in a browser
-	@$(TEST_ENV) scripts/test.sh long $(TESTFLAGS)
+test-long: build ## system tests of packages: many seeds, other platforms, the public API, shells, reports in a browser, a minute of chaos
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' scripts/test.sh long $(TESTFLAGS)
 
 .PHONY: test-kernel
 test-kernel: ## system tests of packages that use namespaces, nftables or mounts, with the race detector (root)
@@ -162,9 +162,10 @@ engines-agree: build ## compare the virtual engine with real agents in namespace
 	mkdir -p docs/figures
 	@bash -o pipefail -c 'scripts/engines-agree.sh $(BIN) | tee docs/figures/engines.txt'
 
-.PHONY: soak
-soak: build ## real agents for DURATION (2h) under random faults from SEED (1), in NODES (12) namespaces (root), report in reports/soak/
-	@scripts/soak.sh $(BIN)
+.PHONY: chaos
+chaos: build ## five real hosts under random faults (root; SEED, DURATION=5m, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
+		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
 
 .PHONY: verdicts-netns
 verdicts-netns: build ## verdicts against memberlist on real agents, SIGKILL and SIGSTOP (root, a quarter of an hour), figures in docs/figures/

@@ -1,0 +1,174 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const second = time.Second
+
+// begin is the start of a history with two hosts.
+var begin = history{{Kind: kindHost, Host: "n1"}, {Kind: kindHost, Host: "n2"}, {Kind: kindHealed, Text: "the start"}}
+
+func faultAt(s time.Duration) history {
+	return history{{At: s * second, Kind: kindFault}, {At: s * second, Kind: kindHealed, Text: "round 1"}}
+}
+
+// repeat returns the events once for every second in a range.
+func repeat(from, to time.Duration, events ...event) (h history) {
+	for s := from; s <= to; s++ {
+		for _, e := range events {
+			e.At = s * second
+			h = append(h, e)
+		}
+	}
+	return h
+}
+
+type checkerCase struct {
+	name  string
+	parts []history
+	want  string // part of a violation; empty for a valid history
+}
+
+func testChecker(t *testing.T, check func(history, *findings), cases []checkerCase) {
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			var f findings
+			check(slices.Concat(begin, slices.Concat(c.parts...)), &f)
+			if got := strings.Join(f.violations, "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+				t.Errorf("got violations %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestLeaderChecker(t *testing.T) {
+	writes := func(from, to time.Duration, host string, token uint64) history {
+		return repeat(from, to,
+			event{Kind: kindWrite, Host: host, Key: "a", Value: token}, event{Kind: kindWrite, Host: host, Key: "b", Value: token})
+	}
+	thaw := func(host string) history { return repeat(20, 20, event{Kind: kindThaw, Host: host}) }
+	first := slices.Concat(writes(0, 9, "n1", 1), faultAt(10))
+	failover := slices.Concat(first, writes(12, 19, "n2", 2))
+	testChecker(t, leaderWorkload().judge, []checkerCase{
+		{"failover", []history{failover}, ""},
+		{"old token", []history{failover, writes(20, 20, "n1", 1)}, "n1 wrote under token 1, after n2 wrote under 2"},
+		{"shared token", []history{failover, writes(20, 20, "n1", 2)}, "belongs to n2"},
+		{"old token on waking", []history{failover, thaw("n1"), writes(20, 20, "n1", 1)}, ""},
+		{"shared token on waking", []history{failover, thaw("n1"), writes(20, 20, "n1", 2)}, "belongs to n2"},
+		{"long after waking", []history{failover, thaw("n1"), writes(20, 21, "n1", 1)}, "at 21.0s"},
+		{"another host woke", []history{failover, thaw("n2"), writes(20, 20, "n1", 1)}, "token 1"},
+		{"rest of the old lease", []history{first, writes(10, 12, "n1", 1)}, "no recovery"},
+		{"no renewal", []history{first, writes(11, 13, "n2", 2), writes(14, 16, "n1", 3)}, "no recovery"},
+		{"late leader", []history{first, writes(50, 60, "n2", 2)}, "no recovery"},
+		{"one lead only", []history{repeat(0, 9, event{Kind: kindWrite, Host: "n1", Key: "a", Value: 1})}, "no leader of b"},
+		{"no writes", nil, "never worked"},
+	})
+}
+
+func TestMembershipChecker(t *testing.T) {
+	const right = "n1=alive n2=alive"
+	views := func(from, to time.Duration, n2 string) history {
+		return repeat(from, to, event{Kind: kindView, Host: "n1", Text: right}, event{Kind: kindView, Host: "n2", Text: n2})
+	}
+	testChecker(t, membershipWorkload().judge, []checkerCase{
+		{"converges", []history{views(0, 14, "n1=failed n2=alive"), views(15, 20, right)}, ""},
+		{"too late", []history{views(0, 15, "n1=failed n2=alive"), views(16, 20, right)}, "n1=failed"},
+		{"agrees only at first", []history{views(0, 0, right), views(1, 20, "n1=failed n2=alive")}, "n1=failed"},
+		{"missing member", []history{views(0, 20, "n2=alive")}, "no recovery"},
+		{"extra member", []history{views(0, 20, right+" n9=alive")}, "n9"},
+		{"no response", []history{views(0, 20, "connection refused")}, "refused"},
+		{"probation ends", []history{views(0, 30, "n1=probation n2=alive"), views(31, 35, right)}, ""},
+		{"suspicion ends", []history{views(0, 30, "n1=suspect n2=alive"), views(31, 35, right)}, ""},
+		{"suspicion stays", []history{views(0, 60, "n1=suspect n2=alive")}, "at the end"},
+		{"probation stays", []history{views(0, 60, "n1=probation n2=alive")}, "at the end"},
+		{"repaired by the next fault", []history{views(0, 4, "n2=alive"), faultAt(5), views(5, 9, right)}, "after the start"},
+		{"no views", nil, "never worked"},
+	})
+}
+
+func TestLeakChecker(t *testing.T) {
+	usage := func(from, to time.Duration, grown string, value uint64) history {
+		var events history
+		for _, u := range usageLimits {
+			e := event{Kind: kindUsage, Host: "n1", Key: u.metric, Value: 100}
+			if u.metric == grown {
+				e.Value = value
+			}
+			events = append(events, e)
+		}
+		return repeat(from, to, events...)
+	}
+	spared := history{{Kind: kindSpared, Host: "n1"}}
+	early := slices.Concat(spared, usage(0, 20, "", 0), faultAt(21))
+	cases := []checkerCase{
+		{"busy during the cooldown", []history{early, usage(21, 30, "go_goroutines", 900), usage(31, 36, "", 0)}, ""},
+		{"no samples", []history{spared}, "too few samples"},
+	}
+	for metric, limit := range map[string]uint64{
+		"go_goroutines": 105, "process_open_fds": 105, "process_resident_memory_bytes": 115, "go_memstats_heap_alloc_bytes": 115,
+	} {
+		cases = append(cases,
+			checkerCase{metric + " at the limit", []history{early, usage(21, 40, metric, limit)}, ""},
+			checkerCase{metric + " above it", []history{early, usage(21, 40, metric, limit+1)}, metric})
+	}
+	testChecker(t, leaksWorkload().judge, cases)
+}
+
+func TestVotersChecker(t *testing.T) {
+	changed := history{{Kind: kindVotersSet, Text: "n1"}, {Kind: kindVotersSet, Text: "n2"}}
+	testChecker(t, checkVoters, []checkerCase{
+		{"as acknowledged", []history{changed, {{Kind: kindVotersSeen, Text: "n2"}}}, ""},
+		{"rolled back", []history{changed, {{Kind: kindVotersSeen, Text: "n1"}}}, "should be n2"},
+		{"state lost", []history{changed, {{Kind: kindVotersSeen, Text: "n2 (cannot vote: damaged)"}}}, "damaged"},
+		{"never listed", []history{changed}, "no host"},
+	})
+}
+
+func TestCrashChecker(t *testing.T) {
+	testChecker(t, checkCrashes, []checkerCase{
+		{"a client exits", []history{{{Kind: kindExit, Key: "lead-a"}}}, ""},
+		{"an agent exits", []history{{{Kind: kindExit, Key: agentUnit, Host: "n2"}}}, "n2 exited"},
+		{"panic", []history{{{Kind: kindPanic, Text: "panic: oops"}}}, "oops"},
+	})
+}
+
+func TestScheduleIsSeededAndCoversEveryFault(t *testing.T) {
+	deal := func(seed uint64) (plan string) {
+		s, seen := newSchedule(seed, commonFaults), map[string]bool{}
+		for len(seen) < len(commonFaults) {
+			r := s.next()
+			plan += fmt.Sprintln(r.faults, r.gap, r.hold, r.seed)
+			for _, f := range r.faults {
+				if seen[f.name] {
+					t.Fatalf("seed %d repeats %s before all faults have occurred", seed, f)
+				}
+				seen[f.name] = true
+			}
+		}
+		return plan
+	}
+	for seed := range uint64(50) {
+		if plan := deal(seed); plan != deal(seed) || plan == deal(seed+1) {
+			t.Fatalf("seed %d does not determine the schedule", seed)
+		}
+	}
+}
+
+func TestHistoryReaderHandlesPartialRecords(t *testing.T) {
+	live := bytes.NewBufferString("\x1e{\"kind\":\"a\"}\n\x1e{\"kind\":\"kil\x1e{\"kind\":")
+	r := historyReader{live: live, report: io.Discard}
+	r.read()
+	live.WriteString("\"b\"}\n")
+	if got, want := r.read(), (history{{Kind: "a"}, {Kind: "b"}}); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

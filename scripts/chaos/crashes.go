@@ -1,0 +1,39 @@
+//go:build linux
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+)
+
+// panicLine matches a Go program's crash, and a recovered panic in a log.
+var panicLine = regexp.MustCompile(`(?m)(^fatal error: |panic: |panic=|"panic":).{0,300}`)
+
+func recordPanics(dir string) {
+	files, err := os.ReadDir(dir)
+	must(err)
+	for _, file := range files {
+		if file.Name() == "history.jsonl" {
+			continue
+		}
+		log, err := os.ReadFile(filepath.Join(dir, file.Name()))
+		must(err)
+		if line := panicLine.Find(log); line != nil {
+			record(event{Kind: kindPanic, Key: file.Name(), Text: string(line)})
+		}
+	}
+}
+
+// checkCrashes runs with every workload, because automatic restarts would otherwise hide a crash.
+func checkCrashes(h history, f *findings) {
+	for _, e := range h {
+		switch {
+		case e.Kind == kindPanic:
+			f.violation("%s: %s", e.Key, e.Text)
+		case e.Kind == kindExit && e.Key == agentUnit:
+			f.violation("the agent on %s exited by itself at %.1fs: %s", e.Host, (e.At - h[0].At).Seconds(), e.Text)
+		}
+	}
+}

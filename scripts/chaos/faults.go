@@ -1,0 +1,142 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"syscall"
+	"time"
+
+	"heartbeat/simulator/kernelfault"
+)
+
+// fault is one kind of fault. inject returns a description and, unless the fault ends by itself, a function that ends
+// it. It must cope with any other fault being in effect on the same host.
+type fault struct {
+	name   string
+	inject func(c *cluster, r *rand.Rand) (detail string, heal func())
+}
+
+func (f fault) String() string { return f.name }
+
+var commonFaults = []fault{
+	{"power-loss", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.killable())
+		return h.name, powerOff(h)
+	}},
+	{"power-loss-all", func(c *cluster, _ *rand.Rand) (string, func()) {
+		return fmt.Sprint(c.killable()), powerOff(c.killable()...)
+	}},
+	{"kill-all", func(c *cluster, _ *rand.Rand) (string, func()) {
+		boot := kill(c.killable()...)
+		boot()
+		return fmt.Sprint(c.killable()), nil
+	}},
+	{"kill-agent", terminateAgent(syscall.SIGKILL)},
+	{"restart-agent", terminateAgent(syscall.SIGTERM)},
+	{"pause-agent", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.hosts)
+		return h.name, h.pause(agentUnit)
+	}},
+	{"freeze", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.hosts)
+		return h.name, h.freeze()
+	}},
+
+	{"unplug", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.hosts)
+		return h.name, h.unplug()
+	}},
+	{"partition", func(c *cluster, r *rand.Rand) (string, func()) {
+		hosts, n := shuffled(r, c.hosts), 1+r.IntN(len(c.hosts)/2)
+		i := slices.Index(hosts, c.target(r, hosts))
+		hosts[0], hosts[i] = hosts[i], hosts[0]
+		a, b := hosts[:n], hosts[n+oneOf(r, 0, 0, 1):] // sometimes one host reaches both sides
+		return fmt.Sprint(a, " from ", b), all([]func(){impair(a, b, cut), impair(b, a, cut)})
+	}},
+	{"drop-inbound", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.hosts)
+		return h.name, impair(c.hosts, []*host{h}, cut)
+	}},
+	{"drop-outbound", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.hosts)
+		return h.name, impair([]*host{h}, c.hosts, cut)
+	}},
+	{"one-way-links", func(c *cluster, r *rand.Rand) (string, func()) {
+		var links []string
+		var heals []func()
+		for range c.hosts {
+			pair := shuffled(r, c.hosts)
+			links = append(links, pair[0].name+">"+pair[1].name)
+			heals = append(heals, impair(pair[:1], pair[1:2], cut))
+		}
+		return fmt.Sprint(links), all(heals)
+	}},
+	{"loss", func(c *cluster, r *rand.Rand) (string, func()) {
+		percent := oneOf(r, 5.0, 20, 40)
+		return fmt.Sprint(percent, "%"), impair(c.hosts, c.hosts, kernelfault.Effect{Loss: percent / 100})
+	}},
+	{"delay", func(c *cluster, r *rand.Rand) (string, func()) {
+		h, d := c.target(r, c.hosts), oneOf[time.Duration](r, 100, 500, 1500)*time.Millisecond
+		return fmt.Sprint(h, " by ", d), impair(c.hosts, []*host{h}, kernelfault.Effect{Delay: d, Jitter: d / 2})
+	}},
+
+	{"full-disk", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.hosts)
+		must(h.disk.fill())
+		return h.name, func() { must(h.disk.free()) }
+	}},
+	// Overwriting a file succeeds on a full ext4, so full-disk alone would not reach every error path.
+	{"sync-error", func(c *cluster, r *rand.Rand) (string, func()) {
+		h, errno := c.target(r, c.hosts), oneOf(r, syscall.ENOSPC, syscall.EIO)
+		h.syncs.errno.Store(int32(errno))
+		return fmt.Sprint(h, ": ", errno), func() { h.syncs.errno.Store(0) }
+	}},
+	{"slow-disk", func(c *cluster, r *rand.Rand) (string, func()) {
+		h, d := c.target(r, c.hosts), oneOf[time.Duration](r, 200, 700, 3000)*time.Millisecond
+		h.syncs.delay.Store(int64(d))
+		return fmt.Sprint(h, " by ", d), func() { h.syncs.delay.Store(0) }
+	}},
+	{"wipe-disk", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.killable())
+		powerOn := powerOff(h)
+		must(h.disk.format())
+		powerOn()
+		c.voters.needOperator = c.voters.needOperator || slices.Contains(c.voters.names, h.name)
+		return h.name, nil
+	}},
+}
+
+func terminateAgent(sig syscall.Signal) func(*cluster, *rand.Rand) (string, func()) {
+	return func(c *cluster, r *rand.Rand) (string, func()) {
+		staysDown, h := oneOf(r, true, false), c.target(r, c.killable())
+		if staysDown {
+			return h.name + ", down until healing", h.stop(agentUnit, sig)
+		}
+		h.signal(agentUnit, sig)
+		return h.name, nil
+	}
+}
+
+var cut = kernelfault.Effect{Cut: true}
+
+// impair applies an effect to the packets from some hosts to others.
+func impair(from, to []*host, effect kernelfault.Effect) (heal func()) {
+	var heals []func()
+	for _, receiver := range to {
+		f := kernelfault.Fault{ID: fmt.Sprint(rand.Uint64()), Effect: effect, TTL: kernelfault.MaxTTL}
+		for _, sender := range from {
+			if sender != receiver {
+				f.Peers = append(f.Peers, sender.addr)
+			}
+		}
+		if len(f.Peers) == 0 {
+			continue
+		}
+		must(receiver.packets.Change([]kernelfault.Fault{f}, nil))
+		heals = append(heals, func() { must(receiver.packets.Change(nil, []string{f.ID})) })
+	}
+	return all(heals)
+}

@@ -1,0 +1,200 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/netns"
+)
+
+// host is a network namespace, a disk, and the processes in that namespace.
+type host struct {
+	name     string
+	addr     netip.Addr
+	dir      string // for configuration and sockets; no fault touches it
+	disk     *disk
+	api      *httpapi.Client
+	settings []string // KEY=VALUE, for the agent
+	spared   bool     // no fault terminates its agent
+
+	lan     *netns.LAN
+	index   int
+	logs    string
+	packets *kernelfault.Table
+	syncs   syncGate
+	thread  chan func() // runs on the thread whose namespace and seccomp filter the host's processes inherit
+
+	mu    sync.Mutex
+	units map[string]*unit
+	// These count faults, because two can overlap on one host.
+	halted, unplugged int
+}
+
+func (h *host) String() string { return h.name }
+
+func newHost(lan *netns.LAN, index int, logs string) *host {
+	name := fmt.Sprintf("n%d", index+1)
+	h := &host{
+		name: name, addr: lan.Address(index), dir: filepath.Join(scratch, name),
+		lan: lan, index: index, logs: logs, thread: make(chan func()), units: map[string]*unit{},
+	}
+	h.disk = &disk{dir: filepath.Join(h.dir, "disk")}
+	must(os.MkdirAll(h.disk.dir, 0o755))
+	must(h.disk.format())
+	var err error
+	h.api, err = httpapi.NewClient(httpapi.ClientConfig{Address: "unix:" + h.dir + "/api.sock", Timeout: 3 * time.Second})
+	must(err)
+	h.packets, err = kernelfault.Open(kernelfault.Config{Namespace: lan.Namespace(index)})
+	must(err)
+	go func() {
+		runtime.LockOSThread()
+		must(os.NewSyscallError("setns", unix.Setns(lan.Namespace(index), unix.CLONE_NEWNET)))
+		must(h.syncs.install())
+		for f := range h.thread {
+			f()
+		}
+	}()
+	go h.supervise()
+	return h
+}
+
+// start starts a process on the host. The caller holds h.mu.
+func (h *host) start(cmd *exec.Cmd) {
+	cmd.Dir = h.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + h.dir, "HEARTBEAT_ADDRESS=" + h.api.Address()}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	started := make(chan error)
+	h.thread <- func() { started <- cmd.Start() }
+	must(<-started)
+}
+
+// run runs a command for up to two minutes, and returns its output and exit code. As with ssh, the code is 255 if the
+// host is down or the command was killed.
+func (h *host) run(args ...string) (output string, code uint8) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	var out bytes.Buffer
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &out, time.Second
+	h.mu.Lock()
+	if h.halted > 0 {
+		h.mu.Unlock()
+		return "the host is down", 255
+	}
+	h.start(cmd)
+	h.mu.Unlock()
+	_ = cmd.Wait() // the exit code says it all
+	return strings.TrimSpace(out.String()), uint8(cmd.ProcessState.ExitCode())
+}
+
+// signalAll signals every process of the host and returns their number. /proc shows only this run's processes.
+func (h *host) signalAll(sig syscall.Signal) (n int) {
+	var own, other unix.Stat_t
+	must(unix.Fstat(h.lan.Namespace(h.index), &own))
+	entries, err := os.ReadDir("/proc")
+	must(err)
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil || pid == os.Getpid() || unix.Stat("/proc/"+e.Name()+"/ns/net", &other) != nil {
+			continue
+		}
+		if other.Ino == own.Ino && unix.Kill(pid, sig) == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// adjust changes one of the counters that h.mu guards and returns its new value.
+func (h *host) adjust(counter *int, by int) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	*counter += by
+	return *counter
+}
+
+func (h *host) unplug() (plugIn func()) {
+	set := func(by int) { must(h.lan.SetCarrier(h.index, h.adjust(&h.unplugged, by) == 0)) }
+	set(1)
+	return func() { set(-1) }
+}
+
+func (h *host) freeze() (thaw func()) {
+	h.adjust(&h.halted, 1)
+	h.signalAll(unix.SIGSTOP)
+	return func() {
+		record(event{Kind: kindThaw, Host: h.name})
+		h.signalAll(unix.SIGCONT)
+		h.adjust(&h.halted, -1)
+	}
+}
+
+// kill kills all processes of the hosts. It stops them first, so that none can react to the death of another.
+func kill(hosts ...*host) (boot func()) {
+	for _, h := range hosts {
+		h.mu.Lock()
+		h.halted++
+		for _, u := range h.units {
+			u.signaled = true
+		}
+		h.mu.Unlock()
+		h.signalAll(unix.SIGSTOP)
+	}
+	for _, h := range hosts {
+		h.signalAll(unix.SIGKILL)
+	}
+	for _, h := range hosts {
+		if !poll(time.Minute, func() bool { return h.signalAll(unix.SIGKILL) == 0 }) {
+			must(fmt.Errorf("processes on %s survive SIGKILL", h))
+		}
+	}
+	return func() {
+		for _, h := range hosts {
+			h.mu.Lock()
+			h.halted--
+			for _, u := range h.units {
+				u.due = 0
+			}
+			h.mu.Unlock()
+		}
+	}
+}
+
+// powerOff silences the hosts at the same moment and discards their unsynced writes.
+func powerOff(hosts ...*host) (powerOn func()) {
+	var undo []func()
+	for _, h := range hosts {
+		undo = append(undo, h.unplug()) // first, or the kernel would close connections in good order
+	}
+	undo = append(undo, kill(hosts...))
+	for _, h := range hosts {
+		must(h.disk.losePower())
+		must(h.lan.ResetAddresses(h.index))
+	}
+	return all(undo)
+}
+
+func all(steps []func()) func() {
+	return func() {
+		for _, step := range steps {
+			step()
+		}
+	}
+}

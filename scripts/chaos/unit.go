@@ -1,0 +1,83 @@
+//go:build linux
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+)
+
+// unit is a service with systemd's Restart=always. Its host's mutex guards it.
+type unit struct {
+	args       []string
+	restartSec time.Duration
+	log        *os.File
+
+	process  *os.Process   // nil while it is not running
+	due      time.Duration // the earliest time of the next start
+	held     int           // faults that keep it from restarting
+	signaled bool          // the harness has terminated this process
+}
+
+// install enables and starts a unit. Its output goes to HOST-NAME.log in the report.
+func (h *host) install(name string, restartSec time.Duration, args ...string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.units[name] = &unit{args: args, restartSec: restartSec, log: appendTo(h.logs, h.name+"-"+name+".log")}
+}
+
+// supervise starts the units that are due, in random order.
+func (h *host) supervise() {
+	for range time.Tick(100 * time.Millisecond) {
+		h.mu.Lock()
+		for name, u := range h.units {
+			if h.halted == 0 && u.held == 0 && u.process == nil && now() >= u.due {
+				h.startUnit(name, u)
+			}
+		}
+		h.mu.Unlock()
+	}
+}
+
+func (h *host) startUnit(name string, u *unit) {
+	cmd := exec.Command(u.args[0], u.args[1:]...)
+	cmd.Stdout, cmd.Stderr = u.log, u.log
+	h.start(cmd)
+	u.process, u.signaled = cmd.Process, false
+	go func() {
+		_ = cmd.Wait() // recorded below
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if !u.signaled {
+			record(event{Kind: kindExit, Host: h.name, Key: name, Text: cmd.ProcessState.String()})
+		}
+		u.process, u.due = nil, now()+u.restartSec
+	}()
+}
+
+// signal signals a unit's main process, if it is running.
+func (h *host) signal(name string, sig syscall.Signal) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if u := h.units[name]; u.process != nil {
+		u.signaled = u.signaled || sig == syscall.SIGKILL || sig == syscall.SIGTERM
+		_ = u.process.Signal(sig) // it may just have exited
+	}
+}
+
+// stop terminates a unit's main process and keeps the unit down.
+func (h *host) stop(name string, sig syscall.Signal) (restart func()) {
+	h.mu.Lock()
+	u := h.units[name]
+	u.held++
+	h.mu.Unlock()
+	h.signal(name, sig)
+	return func() { h.adjust(&u.held, -1) }
+}
+
+func (h *host) pause(name string) (resume func()) {
+	h.signal(name, syscall.SIGSTOP)
+	return func() { h.signal(name, syscall.SIGCONT) }
+}
