@@ -223,7 +223,8 @@ func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {
 
 func TestTopLevel(t *testing.T) {
 	allowed := []string{"cmd", "gossip", "membership", "simulator", "scripts", "docs", "bin", "reports",
-		"go.mod", "go.sum", "tools.mod", "tools.sum", "docker-compose.yml", "Dockerfile", "Makefile", "README.md", "ARCHITECTURE.md"}
+		"go.mod", "go.sum", "tools.mod", "tools.sum", "docker-compose.yml", "Dockerfile", "Makefile", "README.md", "ARCHITECTURE.md",
+		"CONTRIBUTING.md"}
 	entries, err := os.ReadDir(root(t))
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,179 @@
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"heartbeat/simulator/testtier"
+)
+
+// TestManual types the examples of each page into a shell, unchanged and in order. Each page has its own network and
+// process namespaces, so the default ports are free and nothing outlives the test.
+//
+//   - Every command of a ```sh block must succeed.
+//   - A ```console block has commands after "$ ", which must succeed and print the lines shown, if any. A command with
+//     output is repeated until it matches, as a reader would wait. See outputPattern for what may differ.
+//   - A block after <!-- NAME --> is saved as the file NAME, and one after <!-- not run: REASON --> is skipped.
+func TestManual(t *testing.T) {
+	testtier.System(t)
+	testtier.Need(t, os.Getuid() == 0, "root")
+	for _, name := range []string{"bash", "ip", "curl"} {
+		testtier.NeedProgram(t, name)
+	}
+	t.Parallel()
+	for page, needsCluster := range map[string]bool{
+		"README.md":               false,
+		"docs/simulate.md":        false,
+		"docs/migrate.md":         false,
+		"docs/operate.md":         true,
+		"docs/troubleshooting.md": true,
+		"docs/lead.md":            true,
+		"docs/sessions.md":        true,
+		"docs/ui.md":              true,
+	} {
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			t.Parallel()
+			steps := manualSteps(t, page)
+			if needsCluster { // start the README's agents, and list them
+				steps = append(manualSteps(t, "README.md")[:2], steps...)
+			}
+			sh := newReaderShell(t)
+			for _, step := range steps {
+				sh.follow(step)
+			}
+		})
+	}
+}
+
+// manualStep is shell input from a page, and the output that the page shows for it.
+type manualStep struct{ command, output string }
+
+func manualSteps(t *testing.T, page string) []manualStep {
+	text, err := os.ReadFile(filepath.Join(repository(t), page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?ms)^(?:<!-- ([^\n]*) -->\n)?```(\\w*)\n(.*?)^```$")
+	command := regexp.MustCompile(`^(?:.*\\\n)*.*`)
+	var steps []manualStep
+	for _, block := range blocks.FindAllStringSubmatch(string(text), -1) {
+		switch note, language, body := block[1], block[2], block[3]; {
+		case strings.HasPrefix(note, "not run: "):
+			t.Logf("%s: %s", page, note)
+		case note != "" && !strings.Contains(note, " "):
+			steps = append(steps, manualStep{command: fmt.Sprintf("cat >%s <<'END'\n%sEND", note, body)})
+		case language == "sh":
+			steps = append(steps, manualStep{command: body})
+		case language == "console":
+			for _, part := range strings.Split("\n"+body, "\n$ ")[1:] {
+				typed := command.FindString(part)
+				steps = append(steps, manualStep{typed, strings.TrimSpace(part[len(typed):])})
+			}
+		case language == "":
+			t.Errorf("%s has a block without a language, which would not be run:\n%s", page, body)
+		}
+	}
+	if len(steps) == 0 {
+		t.Fatalf("%s has no example", page)
+	}
+	return steps
+}
+
+// outputPattern matches whole output. "..." stands for any text. Spacing, ages, times, fencing tokens and measured
+// values may differ; names, addresses, states and counts may not.
+func outputPattern(shown string) *regexp.Regexp {
+	variable := regexp.MustCompile(`^([\d-]+T[\d:.]+Z|\d{10,}|[+\[]?\d+\.\d+[s,]?)$`)
+	shown = regexp.MustCompile(`\d+s ago`).ReplaceAllString(shown, "AGE")
+	var words []string
+	for _, word := range strings.Fields(shown) {
+		switch {
+		case word == "AGE":
+			word = `(now|\w+ ago)`
+		case variable.MatchString(word):
+			word = `\S*\d\S*`
+		default:
+			word = strings.ReplaceAll(regexp.QuoteMeta(word), `\.\.\.`, `.*`)
+		}
+		words = append(words, word)
+	}
+	return regexp.MustCompile(`(?s)^\s*` + strings.Join(words, `\s*`) + `\s*$`)
+}
+
+// readerShell is a shell on a host with the program installed, an empty home directory and an interface eth0.
+type readerShell struct {
+	t        *testing.T
+	input    io.Writer
+	statuses *bufio.Scanner
+}
+
+func newReaderShell(t *testing.T) *readerShell {
+	home, bin := t.TempDir(), t.TempDir()
+	if err := os.Symlink(program, filepath.Join(bin, "heartbeat")); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	cmd := exec.CommandContext(ctx, "bash")
+	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "TMPDIR=" + home, "PATH=" + bin + ":" + os.Getenv("PATH")}
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags:   syscall.CLONE_NEWNET | syscall.CLONE_NEWPID,
+		Unshareflags: syscall.CLONE_NEWNS, // unlike Cloneflags, this also makes the mounts private
+	}
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	statuses, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { cancel(); _ = cmd.Wait() })
+	err = cmd.Start()
+	testtier.Need(t, err == nil, fmt.Sprintf("namespaces (%v)", err))
+	sh := &readerShell{t, input, bufio.NewScanner(statuses)}
+	sh.follow(manualStep{command: `trap 'failed=$?' ERR
+		mount -t proc proc /proc
+		ip link add eth0 type veth peer name switch
+		for link in lo eth0 switch; do ip link set $link up; done`})
+	return sh
+}
+
+// run returns "0", or the exit status of the last command that failed.
+func (sh *readerShell) run(command, outputFile string) string {
+	fmt.Fprintf(sh.input, "failed=; {\n%s\n} </dev/null >%q 2>&1; echo ${failed:-$?}\n", command, outputFile)
+	if !sh.statuses.Scan() {
+		sh.t.Fatalf("the shell exited or timed out in:\n%s", command)
+	}
+	return sh.statuses.Text()
+}
+
+func (sh *readerShell) follow(step manualStep) {
+	file := filepath.Join(sh.t.TempDir(), "output")
+	background := strings.HasSuffix(step.command, "&")
+	status := sh.run(step.command, file)
+	for deadline := time.Now().Add(time.Minute); ; {
+		got, err := os.ReadFile(file)
+		if err != nil {
+			sh.t.Fatal(err)
+		}
+		if status == "0" && (step.output == "" || outputPattern(step.output).Match(got)) {
+			return
+		}
+		if step.output == "" || time.Now().After(deadline) {
+			sh.t.Fatalf("$ %s\nexit status %s, output:\n%s\nthe page shows:\n%s", step.command, status, got, step.output)
+		}
+		wait(sh.t.Context(), 300*time.Millisecond)
+		if !background {
+			status = sh.run(step.command, file)
+		}
+	}
+}
