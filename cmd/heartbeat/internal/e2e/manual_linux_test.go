@@ -69,7 +69,6 @@ func manualSteps(t *testing.T, page string) []manualStep {
 	for _, block := range blocks.FindAllStringSubmatch(string(text), -1) {
 		switch note, language, body := block[1], block[2], block[3]; {
 		case strings.HasPrefix(note, "not run: "):
-			t.Logf("%s: %s", page, note)
 		case note != "" && !strings.Contains(note, " "):
 			steps = append(steps, manualStep{command: fmt.Sprintf("cat >%s <<'END'\n%sEND", note, body)})
 		case language == "sh":
