@@ -39,6 +39,7 @@ func (n *Node) Announce(key, text string) error {
 		return err
 	}
 	if text == "" {
+		n.announced().Withdraw(key)
 		return n.Clear(announcements.KeyPrefix + key)
 	}
 	var own int

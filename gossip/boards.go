@@ -108,14 +108,15 @@ func (n *Node) SaveBoard() []byte { return n.boards.Save() }
 
 // RecallBoard takes what SaveBoard has returned in an earlier process of this node. Call it before Post. Boards then shows it, marked as old, until this process
 // has posted its own, for 5 s at most: so a service can go on from the state that it had. Without it the node has its earlier board from the member that it joins through.
+// Its announcements stay posted, whatever other members remember, so save the board after each Announce.
 func (n *Node) RecallBoard(saved []byte) error {
 	earlier, err := board.DecodeSaved(saved)
 	if err != nil {
 		return fmt.Errorf("the saved board cannot be used: %w", err)
 	}
-	err = n.write("what was saved", func() error { return n.boards.Recall(earlier) })
+	err = n.write("what was saved", func() error { return n.boards.Recall(earlier, uint8(SlotAnnouncement)) })
 	if err == nil {
-		n.announced().Renew()
+		n.announced().Restored()
 	}
 	return err
 }

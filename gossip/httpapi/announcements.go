@@ -62,11 +62,17 @@ func (s *Server) postAnnouncement(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return err
 	}
+	if err := TakeTime(w); err != nil {
+		return err
+	}
 	if err := node.Announce(req.Key, req.Text); err != nil {
 		if s.cfg.Node.Info().Left {
 			return err
 		}
 		return badRequest(err.Error(), "see docs/reference/api.md for the bounds")
+	}
+	if err := s.cfg.Persist(r.Context()); err != nil {
+		return NotSaved(err)
 	}
 	writeAnnouncements(w, node)
 	return nil
@@ -99,5 +105,5 @@ func (c *Client) Announcements(ctx context.Context) ([]Announcement, error) {
 // Announce tells all members a text of the node under a key; an empty text takes it
 // down.
 func (c *Client) Announce(ctx context.Context, key, text string) error {
-	return c.call(ctx, c.timeout, http.MethodPost, "/v1/announcements", nil, AnnouncementRequest{Key: key, Text: text}, &Announcements{})
+	return c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/announcements", nil, AnnouncementRequest{Key: key, Text: text}, &Announcements{})
 }

@@ -179,6 +179,10 @@ func (s *Server) postLeave(w http.ResponseWriter, r *http.Request) error {
 	}
 	switch {
 	case err == nil:
+		if err := s.cfg.Persist(ctx); err != nil {
+			return newProblem(http.StatusInsufficientStorage, ProblemNotSaved, "the node has left, but could not save that: "+err.Error(),
+				"the agent exits anyway; remove members.snapshot from its data_dir if its next start must not rejoin")
+		}
 		WriteJSON(w, LeaveAnswer{Left: true})
 		return nil
 	case errors.Is(err, gossip.ErrClosed):

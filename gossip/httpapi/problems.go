@@ -36,6 +36,7 @@ const (
 	ProblemTooManyStreams = "urn:heartbeat:problem:too-many-streams"
 	ProblemUnavailable    = "urn:heartbeat:problem:unavailable"
 	ProblemTimeout        = "urn:heartbeat:problem:timeout"
+	ProblemNotSaved       = "urn:heartbeat:problem:not-saved"
 	ProblemInternal       = "urn:heartbeat:problem:internal"
 )
 
@@ -66,6 +67,7 @@ var titles = map[string]string{
 	ProblemTooManyStreams: "too many streams",
 	ProblemUnavailable:    "the node cannot do this now",
 	ProblemTimeout:        "it took too long",
+	ProblemNotSaved:       "the change was not saved",
 	ProblemInternal:       "the agent failed",
 }
 
@@ -91,6 +93,16 @@ func BadRequest(detail, hint string) error { return badRequest(detail, hint) }
 
 func badRequest(detail, hint string) *problem {
 	return newProblem(http.StatusBadRequest, ProblemBadRequest, detail, hint)
+}
+
+// NotSaved is an error that is answered with 507: a change is in effect, but not on disk. It returns nil for nil.
+func NotSaved(cause error) error {
+	if cause == nil {
+		return nil
+	}
+	return newProblem(http.StatusInsufficientStorage, ProblemNotSaved,
+		"the change is in effect, but a restart of the agent may undo it: "+cause.Error(),
+		"free space in the agent's data_dir or repair its disk; the agent keeps trying, and repeating the request is safe")
 }
 
 // asProblem finds the answer to an error of a handler or of the node.

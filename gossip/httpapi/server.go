@@ -60,6 +60,9 @@ type ServerConfig struct {
 	History HistorySource
 	// OwnServices are the services of this node; nil: there are none to change.
 	OwnServices OwnServices
+	// Persist returns nil once the node's state is on disk. An announcement or a leave is acknowledged only after
+	// that. Nil: nothing is persisted.
+	Persist func(ctx context.Context) error
 	// Token is asked for with every request but /healthz, /readyz,
 	// /check/NAME and /lead/NAME;
 	// empty: none is.
@@ -97,6 +100,9 @@ type Server struct {
 func New(cfg ServerConfig) (*Server, error) {
 	if cfg.Node == nil || cfg.Ready == nil {
 		return nil, errors.New("the API needs a node and a way to tell whether it is ready")
+	}
+	if cfg.Persist == nil {
+		cfg.Persist = func(context.Context) error { return nil }
 	}
 	if cfg.Registry == nil {
 		cfg.Registry = prometheus.NewRegistry()

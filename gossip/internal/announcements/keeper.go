@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -26,9 +27,11 @@ type Keeper struct {
 	kind    uint8 // of slots with announcements
 	publish func(Announcement)
 
+	restored atomic.Bool // the node has its saved board
+
 	mu      sync.Mutex                         // held while watchers are told
 	known   map[string]map[string]Announcement // guarded by mu; the newest told of each, by owner and key, also of those that were taken down
-	renewed map[string]bool                    // guarded by mu; the keys of an earlier process that are seen to
+	renewed map[string]bool                    // guarded by mu; the keys of an earlier process that are seen to; false once withdrawn
 }
 
 // Component adds announcements to a node. It calls publish for each new one.
@@ -45,7 +48,7 @@ func (k *Keeper) List() []Announcement {
 	for owner, slots := range k.node.Slots().All() {
 		var byKey map[string]Announcement
 		for _, s := range slots {
-			if s.Kind != k.kind {
+			if s.Kind != k.kind || s.Old && owner == k.node.Name() && k.restored.Load() {
 				continue
 			}
 			a, ok := decode(s.Body)
@@ -117,14 +120,35 @@ func (k *Keeper) Renew() {
 func (k *Keeper) firstTime(key string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	known := k.renewed[key]
-	k.renewed[key] = true
+	_, known := k.renewed[key]
+	if !known {
+		k.renewed[key] = true
+	}
 	return !known
+}
+
+// Restored says that the node has its saved board. That overrides what other members remember of its announcements:
+// they may have missed the last change before a crash.
+func (k *Keeper) Restored() { k.restored.Store(true) }
+
+// Withdraw keeps an announcement of an earlier process from being posted again.
+func (k *Keeper) Withdraw(key string) {
+	k.Renew()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.renewed[key] {
+		k.renewed[key] = false
+	}
 }
 
 func (k *Keeper) renew(ctx context.Context, a Announcement, body []byte) {
 	replaced := func(b Announcement) bool { return b.Node == k.node.Name() && b.Key == a.Key && b.At.After(a.At) }
 	if !wait.For(ctx, renewAfter) || slices.ContainsFunc(k.List(), replaced) {
+		return
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.restored.Load() || !k.renewed[a.Key] {
 		return
 	}
 	if err := k.node.Post(KeyPrefix+a.Key, k.kind, body); err != nil {

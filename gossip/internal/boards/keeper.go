@@ -150,8 +150,15 @@ func (k *Keeper) Clear(key string) {
 }
 
 // Recall takes the board that an earlier process of this node has saved.
-func (k *Keeper) Recall(saved board.Saved) error {
-	return k.write(func(w *board.Writer) error { return w.Recall(saved, time.Now()) })
+// Slots of the kind carried stay posted.
+func (k *Keeper) Recall(saved board.Saved, carried uint8) error {
+	return k.write(func(w *board.Writer) error {
+		err := w.Recall(saved, time.Now())
+		if err == nil {
+			w.Carry(carried)
+		}
+		return err
+	})
 }
 
 func (k *Keeper) write(change func(*board.Writer) error) error {

@@ -147,6 +147,7 @@ func (k *Keeper) Stats() Stats {
 			s.Left[w.lease.Lead] = held.Until - now
 		}
 	}
+	s.Voter = k.bench.trouble != nil // a voter whose disk fails must not vanish from the metrics
 	if k.bench.voter != nil {
 		standing := k.bench.voter.Standing()
 		s.Voter, s.Led = standing.Group != 0, standing.Led

@@ -95,11 +95,8 @@ type agent struct {
 	log      zerolog.Logger
 	notify   *notifier
 	dir      *dataDir // nil without one
-	keeper   *keeper  // owned by remember while that runs
+	savers   savers
 	history  *history
-	board    *boardKeeper // owned by remember while that runs
-	sessions *sessionKeeper
-	kept     keptFile // of the services; used by Keep
 	node     *gossip.Node
 	services *services.Services
 	api      *api               // nil without one
@@ -116,11 +113,12 @@ type agent struct {
 	// the last look.
 	joined, accompanied atomic.Bool
 	known               []string // addresses of members of the last run
+	// failed says that an error stops the agent, so its next run rejoins.
+	failed atomic.Bool
 	// refusals are why the last attempt to join failed; nil before one has.
 	refusals atomic.Pointer[[]string]
 
 	work       sync.WaitGroup // goroutines that end with cancelWork
-	saving     sync.WaitGroup // the same for the one that writes to the disk, which may hang
 	cancelWork context.CancelFunc
 	stopJoin   context.CancelFunc // ends the joining under way; owned by serve
 	settled    <-chan struct{}    // closed once its first attempt is over; nil without one; owned by serve
@@ -174,30 +172,6 @@ func (a *agent) start(ctx context.Context) error {
 	return a.listenNames(ctx)
 }
 
-// recall reads what the last run has left in the data directory.
-func (a *agent) recall(self, cluster string) {
-	file := keptFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log}
-	if file.replace == nil {
-		file.replace = gossip.WriteFileAtomic
-	}
-	a.keeper = newKeeper(file, cluster)
-	a.keeper.load(self, a.settings.Leave.Rejoin)
-	a.known = a.keeper.rejoinAddrs()
-	a.history = newHistory(file, cluster)
-	a.history.load()
-	a.history.begin(a.node.View())
-	a.board = newBoardKeeper(file, self, cluster)
-	a.board.recall(a.node)
-	a.sessions = newSessionKeeper(file, self, cluster)
-	a.sessions.recall(a.node)
-	if a.dir != nil {
-		if err := a.node.OpenVoter(a.dir.file("voter")); err != nil {
-			a.log.Error().Err(err).Msg("the other voters decide without this node")
-		}
-	}
-	a.lookAfterServices(file)
-}
-
 // explainStart adds to an error of the node's start what to do about it.
 func explainStart(s *config.Settings, err error) error {
 	switch {
@@ -229,6 +203,7 @@ func (a *agent) serve(ctx context.Context) error {
 	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	a.cancelWork = cancel
+	a.savers.start()
 	if a.api != nil {
 		a.work.Go(func() {
 			if err := a.api.serve(work); err != nil {
@@ -248,9 +223,8 @@ func (a *agent) serve(ctx context.Context) error {
 	a.warn(a.settings)
 	a.work.Go(func() { a.tell(work) })
 	a.work.Go(func() { a.record(work) })
-	a.saving.Go(func() { a.remember(work) })
+	a.work.Go(func() { a.remember(work) })
 	a.work.Go(func() { a.services.Run(work) })
-	a.saving.Go(func() { a.services.Keep(work, a.keepServices) })
 	if a.notify.watchdog > 0 {
 		a.work.Go(func() { a.feedWatchdog(work) })
 	}
@@ -306,41 +280,24 @@ func (a *agent) announce() {
 
 // end leaves the cluster, ends everything that runs beside serve, and saves what
 // the node knew. It returns cause; with one the node shall rejoin by itself when
-// the agent is started again.
+// the agent is started again. State that could not be saved is an error, too.
 func (a *agent) end(cause error) error {
 	close(a.ending)
 	a.notify.stopping()
-	if !a.node.Info().Left {
+	a.failed.Store(cause != nil)
+	leftByAPI := a.node.Info().Left
+	if !leftByAPI {
 		a.leave()
 	}
 	a.stopJoin()
 	a.cancelWork()
 	a.work.Wait()
-	a.saveLast(cause == nil)
+	// After an error exit the service manager would restart an agent that was told to leave.
+	if lost := a.saveLast(); lost != nil && !leftByAPI {
+		cause = errors.Join(cause, lost)
+	}
 	a.log.Info().Msg("the agent has ended")
 	return cause
-}
-
-// saveTime is how long the last saving may take.
-const saveTime = 3 * time.Second
-
-// saveLast saves what the node knew, unless the disk hangs.
-func (a *agent) saveLast(left bool) {
-	view, saved := a.node.View(), make(chan struct{})
-	go func() {
-		defer close(saved)
-		a.saving.Wait()
-		a.keeper.save(view, left)
-		a.history.save(true)
-		a.board.save(a.node)
-		a.sessions.save(a.node)
-	}()
-	select {
-	case <-saved:
-	case <-time.After(saveTime):
-		a.log.Warn().Str("directory", a.dir.path).Msg("the data directory does not answer: the known members stay as they were saved last")
-		a.dir = nil // the end of the process closes it
-	}
 }
 
 func (a *agent) leave() {

@@ -85,14 +85,15 @@ func newAPI(a *agent, listener net.Listener, sec secrets) (*api, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := registry.Register(a.services); err != nil {
+	saves := a.savers.metrics
+	if err := errors.Join(registry.Register(a.services), registry.Register(saves.errors), registry.Register(saves.unsaved)); err != nil {
 		return nil, fmt.Errorf("cannot register metrics: %w", err)
 	}
 	p := &api{listener: listener}
 	cfg := httpapi.ServerConfig{
 		Node: a.node, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services, Token: sec.token,
-		OnLeave:  func() { close(a.leaving) }, // called once
-		Registry: registry, Logger: a.log,
+		OnLeave: func() { close(a.leaving) }, // called once
+		Persist: a.savers.flush, Registry: registry, Logger: a.log,
 	}
 	if a.opts.Reload != nil {
 		cfg.Reload = a.askReload

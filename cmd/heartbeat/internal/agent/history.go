@@ -182,9 +182,6 @@ func (h *history) note(ev gossip.Event) {
 // to date. Without any change it is still written now and then: that is how the next
 // run learns until when this one has lived. At the end it is never too early.
 func (h *history) save(atEnd bool) bool {
-	if h.file.dir == nil {
-		return true
-	}
 	if pause := time.Duration(h.size) * time.Second / historyPace; !atEnd && time.Since(h.saved) < pause {
 		return false
 	}

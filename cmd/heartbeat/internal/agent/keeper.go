@@ -20,8 +20,7 @@ type keeper struct {
 	// run has joined somebody: an agent that is killed while it is still alone
 	// must not have forgotten its cluster.
 	earlier []knownMember
-	last    snapshot // as saved last
-	saved   bool     // something was saved in this run
+	last    snapshot // as of its last change
 }
 
 func newKeeper(file keptFile, cluster string) *keeper {
@@ -54,19 +53,12 @@ func (k *keeper) joined() { k.earlier = nil }
 // save writes the members of the view unless they are as they were. It reports
 // whether the file is up to date.
 func (k *keeper) save(view *membership.View, left bool) bool {
-	if k.dir == nil {
-		return true
-	}
 	s := snapshotOf(view, k.cluster, k.earlier)
 	s.Left = left
-	if k.saved && sameMembers(k.last, s) && k.isThere() {
-		return true
+	if !sameMembers(k.last, s) { // or the new time alone would have the file written
+		k.last = s
 	}
-	if !k.keptFile.save(s.encode()) {
-		return false
-	}
-	k.last, k.saved = s, true
-	return true
+	return k.keptFile.save(k.last.encode())
 }
 
 // maxRejoin bounds how many addresses of the snapshot are tried together.

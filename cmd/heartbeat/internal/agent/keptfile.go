@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -10,12 +11,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"heartbeat/gossip"
 )
 
 const (
@@ -32,11 +33,24 @@ type keptFile struct {
 	name    string
 	replace func(path string, data []byte, mode fs.FileMode) error
 	log     zerolog.Logger
+	metrics *saveMetrics
+	limit   int // bytes; 0: maxKeptBytes
 
 	// For people, in the plural: what the file has, and what an agent does without it.
 	content, ofLastRun, without string
 
-	failing bool // the last attempt to save failed; it was logged
+	err error             // why the last attempt to save failed; it was logged
+	sum [sha256.Size]byte // of what was saved last
+}
+
+func (f *keptFile) maxBytes() int { return cmp.Or(f.limit, maxKeptBytes) }
+
+// checkSize applies to reading and writing alike, so whatever was saved can be loaded.
+func (f *keptFile) checkSize(data []byte) error {
+	if len(data) > f.maxBytes() {
+		return fmt.Errorf("it has more than %d bytes", f.maxBytes())
+	}
+	return nil
 }
 
 // load lets decode read the file, if there is one. A file that decode refuses is set
@@ -46,7 +60,8 @@ func (f *keptFile) load(decode func([]byte) error) {
 		return
 	}
 	path := f.dir.file(f.name)
-	data, err := readBounded(path)
+	f.prune("."+f.name+".[0-9]*", 0) // temporary files of writes that a crash interrupted
+	data, err := readBounded(path, f.maxBytes()+1)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -54,37 +69,51 @@ func (f *keptFile) load(decode func([]byte) error) {
 		f.log.Warn().Err(err).Msgf("cannot read %s: %s", f.ofLastRun, f.without)
 		return
 	}
-	if err := decode(data); err != nil {
+	if err = f.checkSize(data); err == nil {
+		err = decode(data)
+	}
+	if err != nil {
 		f.setAside(path, err)
 	}
 }
 
-func readBounded(path string) ([]byte, error) {
+func readBounded(path string, limit int) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, maxKeptBytes+1)) // one more than unseal takes
+	return io.ReadAll(io.LimitReader(f, int64(limit)))
 }
 
 func (f *keptFile) setAside(path string, cause error) {
 	aside := fmt.Sprintf("%s.corrupt-%s", path, time.Now().UTC().Format("20060102T150405.000000000"))
-	if err := os.Rename(path, aside); err != nil {
+	if err := errors.Join(os.Rename(path, aside), gossip.SyncDir(f.dir.path)); err != nil {
 		f.log.Warn().AnErr("cause", cause).Err(err).Str("file", path).
 			Msgf("%s cannot be used, and their file cannot be set aside: %s", f.ofLastRun, f.without)
 		return
 	}
 	f.log.Warn().Err(cause).Str("file", aside).Msgf("%s cannot be used: their file was set aside, %s", f.ofLastRun, f.without)
-	old, err := filepath.Glob(path + ".corrupt-*")
-	if err != nil {
-		return // only a bad pattern: the directory's name holds special characters
-	}
-	slices.Sort(old) // by time
-	for _, name := range old[:max(0, len(old)-maxAside)] {
-		if err := os.Remove(name); err != nil {
-			f.log.Warn().Err(err).Msg("cannot remove an old file that was set aside")
+	f.prune(f.name+".corrupt-*", maxAside)
+}
+
+// prune removes the files that match a pattern, except the last few by name.
+func (f *keptFile) prune(pattern string, keep int) {
+	names, _ := fs.Glob(os.DirFS(f.dir.path), pattern) // sorted; only a bad pattern fails
+	for _, name := range names[:max(0, len(names)-keep)] {
+		if err := os.Remove(f.dir.file(name)); err != nil {
+			f.log.Warn().Err(err).Msg("cannot remove a leftover file")
 		}
+	}
+}
+
+// remove deletes the file durably.
+func (f *keptFile) remove() {
+	if f.dir == nil || !f.isThere() {
+		return
+	}
+	if err := errors.Join(os.Remove(f.dir.file(f.name)), gossip.SyncDir(f.dir.path)); err != nil {
+		f.log.Warn().Err(err).Msgf("cannot remove %s: after a crash they would be restored again", f.ofLastRun)
 	}
 }
 
@@ -94,27 +123,27 @@ func (f *keptFile) isThere() bool {
 	return err == nil
 }
 
-// save replaces the file and reports whether it could. A failure is logged once,
-// until saving works again.
+// save replaces the file unless it has that content already, and reports whether it is up to date. A failure is
+// logged once, until saving works again.
 func (f *keptFile) save(data []byte, err error) bool {
-	if err == nil {
-		err = f.dir.hold()
+	sum := sha256.Sum256(data)
+	if err == nil && f.err == nil && sum == f.sum && f.isThere() {
+		return true
 	}
-	if err == nil {
+	if err = cmp.Or(err, f.checkSize(data), f.dir.hold()); err == nil {
 		err = f.replace(f.dir.file(f.name), data, 0o600)
 	}
 	if err != nil {
-		if !f.failing {
-			f.failing = true
-			f.log.Warn().Err(err).Msgf("cannot save %s: the file stays as it was; it is tried again until it works", f.content)
-		}
-		return false
+		f.metrics.failed(f.name)
 	}
-	if f.failing {
-		f.failing = false
+	switch {
+	case err != nil && f.err == nil:
+		f.log.Warn().Err(err).Msgf("cannot save %s: the file stays as it was; it is tried again until it works", f.content)
+	case err == nil && f.err != nil:
 		f.log.Info().Msgf("%s are saved again", f.content)
 	}
-	return true
+	f.err, f.sum = err, sum
+	return err == nil
 }
 
 // seal makes the content of a file: one line of text and a JSON object.
@@ -126,21 +155,18 @@ func seal(kind, version string, content any) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode its content: %w", err)
 	}
+	return sealJSON(kind, version, body), nil
+}
+
+func sealJSON(kind, version string, body []byte) []byte {
 	body = append(body, '\n')
 	sum := sha256.Sum256(body)
-	data := append([]byte("heartbeat "+kind+" "+version+" "+hex.EncodeToString(sum[:])+"\n"), body...)
-	if len(data) > maxKeptBytes {
-		return nil, fmt.Errorf("it would have %d bytes: at most %d are possible", len(data), maxKeptBytes)
-	}
-	return data, nil
+	return append([]byte("heartbeat "+kind+" "+version+" "+hex.EncodeToString(sum[:])+"\n"), body...)
 }
 
 // unseal reads back what seal has made. It fails on anything that is not whole and
 // of this kind and version.
-func unseal(kind, version string, data []byte, content any) error {
-	if len(data) > maxKeptBytes {
-		return fmt.Errorf("it has more than %d bytes", maxKeptBytes)
-	}
+func unseal(kind, version string, data []byte, into ...any) error {
 	head, body, whole := bytes.Cut(data, []byte("\n"))
 	rest, ours := strings.CutPrefix(string(head), "heartbeat "+kind+" ")
 	its, sum, hasSum := strings.Cut(rest, " ")
@@ -153,8 +179,10 @@ func unseal(kind, version string, data []byte, content any) error {
 	if got := sha256.Sum256(body); !whole || !hasSum || sum != hex.EncodeToString(got[:]) {
 		return errors.New("its checksum does not match: it is torn or was changed")
 	}
-	if err := json.Unmarshal(body, content); err != nil {
-		return fmt.Errorf("its content cannot be read: %w", err)
+	for _, content := range into {
+		if err := json.Unmarshal(body, content); err != nil {
+			return fmt.Errorf("its content cannot be read: %w", err)
+		}
 	}
 	return nil
 }

@@ -44,3 +44,34 @@ func newRegistry() (*prometheus.Registry, error) {
 	}
 	return registry, nil
 }
+
+// saveMetrics show which files of the data directory cannot be saved. A nil *saveMetrics records nothing.
+type saveMetrics struct {
+	errors  *prometheus.CounterVec
+	unsaved *prometheus.GaugeVec
+}
+
+func newSaveMetrics() *saveMetrics {
+	return &saveMetrics{
+		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "heartbeat_state_save_errors_total", Help: "Saves of a file in the data directory that failed or timed out.",
+		}, []string{"file"}),
+		unsaved: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "heartbeat_state_unsaved", Help: "1 from a failed or timed-out save of a file until a save succeeds.",
+		}, []string{"file"}),
+	}
+}
+
+func (m *saveMetrics) failed(file string) {
+	if m != nil {
+		m.errors.WithLabelValues(file).Inc()
+		m.unsaved.WithLabelValues(file).Set(1)
+	}
+}
+
+func (m *saveMetrics) saved(file string) {
+	if m != nil {
+		m.errors.WithLabelValues(file) // exports 0
+		m.unsaved.WithLabelValues(file).Set(0)
+	}
+}

@@ -74,18 +74,6 @@ func (a *agent) record(ctx context.Context) {
 	}
 }
 
-// remember saves the known members, the history and the node's board.
-func (a *agent) remember(ctx context.Context) {
-	a.observe(ctx, func(view *membership.View) bool {
-		if a.joined.Load() {
-			a.keeper.joined()
-		}
-		saved := a.keeper.save(view, false)
-		saved = a.board.save(a.node) && saved
-		return a.history.save(false) && saved
-	})
-}
-
 func statusOf(view *membership.View) string {
 	return fmt.Sprintf("%d members: %d alive, %d suspect, %d failed; %s", view.Len()-view.Count(membership.Left),
 		view.Count(membership.Alive), view.Count(membership.Suspect), view.Count(membership.Failed), view.Condition())

@@ -18,9 +18,12 @@ const (
 func (a *agent) lookAfterServices(file keptFile) {
 	file.name, file.content = servicesName, "the states of services"
 	file.ofLastRun, file.without = "the services of the last run", "drains and registered services are forgotten"
-	a.kept = file
-	a.services = services.New(a.node, a.log, boot(), a.settings.DNS.TTL) // all agents have the same, mostly, and any of them may have a balancer beside it
-	a.kept.load(func(data []byte) error {
+	a.savers.services = newSaver(&file, func(bool) bool {
+		kept, changed := a.services.Snapshot()
+		return !changed || file.save(seal(servicesKind, servicesVersion, kept))
+	})
+	a.services = services.New(a.node, a.savers.services, a.log, boot(), a.settings.DNS.TTL) // all agents have the same, mostly, and any of them may have a balancer beside it
+	file.load(func(data []byte) error {
 		var kept services.Kept
 		err := unseal(servicesKind, servicesVersion, data, &kept)
 		if err == nil {
@@ -36,12 +39,6 @@ func (a *agent) lookAfterServices(file keptFile) {
 		a.log.Info().Strs("files", files.Ignored).Msg("no services are read from files whose names do not end in .yaml")
 	}
 	a.services.Load(files.Services, err == nil)
-}
-
-// keepServices writes the states of services; without a data directory there is
-// nothing to do.
-func (a *agent) keepServices(kept services.Kept) bool {
-	return a.kept.dir == nil || a.kept.save(seal(servicesKind, servicesVersion, kept))
 }
 
 // boot names the present start of the machine; empty where the system does not tell.

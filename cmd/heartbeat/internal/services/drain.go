@@ -2,8 +2,10 @@ package services
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/plaintext"
@@ -31,9 +33,9 @@ func (s *Services) Drain(ctx context.Context, name string, d httpapi.Drain) (htt
 	if err != nil {
 		return answer, err
 	}
-	s.awaitKept(ctx)
+	unsaved := s.saver.Flush(ctx) // the drain is in effect either way, so the wait still applies
 	if !d.Wait || len(answer.Services) == 0 {
-		return answer, nil
+		return answer, httpapi.NotSaved(unsaved)
 	}
 	waiting, cancel := context.WithTimeout(ctx, waitTime)
 	defer cancel()
@@ -43,9 +45,12 @@ func (s *Services) Drain(ctx context.Context, name string, d httpapi.Drain) (htt
 	if err != nil && len(answer.Silent) == 0 {
 		return answer, err
 	}
+	if unsaved != nil && len(answer.Silent) > 0 {
+		unsaved = fmt.Errorf("%w; also, the drain is not confirmed by %s", unsaved, strings.Join(answer.Silent, ", "))
+	}
 	select { // who is silent is no error, but the answer
 	case <-time.After(min(s.held, waitTime)):
-		return answer, nil
+		return answer, httpapi.NotSaved(unsaved)
 	case <-ctx.Done():
 		return answer, ctx.Err()
 	}
@@ -59,7 +64,7 @@ func (s *Services) Undrain(ctx context.Context, name string) ([]string, error) {
 		return was
 	})
 	if err == nil {
-		s.awaitKept(ctx)
+		err = s.flush(ctx)
 	}
 	return names, err
 }

@@ -3,7 +3,8 @@ package services
 import (
 	"context"
 	"maps"
-	"time"
+
+	"heartbeat/gossip/httpapi"
 )
 
 // Kept is what the next run of the agent is to know of its services.
@@ -45,8 +46,11 @@ func (s *Services) restore(svc *service) {
 	}
 }
 
-func (s *Services) snapshot() Kept {
-	k := Kept{Boot: s.boot, Services: map[string]KeptService{}}
+// Snapshot returns the state to persist, and whether this run has changed any.
+func (s *Services) Snapshot() (k Kept, changed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k = Kept{Boot: s.boot, Services: map[string]KeptService{}}
 	maps.Copy(k.Services, s.kept) // of services whose files cannot be read at present
 	for name, svc := range s.own {
 		one := KeptService{Was: svc.well, Beat: svc.beat, Drain: svc.drain}
@@ -55,59 +59,19 @@ func (s *Services) snapshot() Kept {
 		}
 		k.Services[name] = one
 	}
-	return k
+	return k, s.version > 0
 }
 
-// Keep hands what is to be kept to write whenever it has changed, until ctx ends, and
-// once more then. What write could not save, it gets again.
-func (s *Services) Keep(ctx context.Context, write func(Kept) bool) {
-	for done := false; !done; {
-		s.mu.Lock()
-		s.keeping = true
-		k, version, saved, news := s.snapshot(), s.version, s.saved, s.news.next()
-		s.mu.Unlock()
-		pause := time.Duration(1 << 62)
-		if version != saved {
-			if write(k) {
-				s.mu.Lock()
-				s.saved = version
-				s.written.send()
-				s.mu.Unlock()
-			} else {
-				pause = retryTime
-			}
-		}
-		done = ctx.Err() != nil
-		timer := time.NewTimer(pause)
-		select {
-		case <-news:
-		case <-timer.C:
-		case <-ctx.Done():
-		}
-		timer.Stop()
-	}
+// Saver persists the Snapshot.
+type Saver interface {
+	// Schedule has it saved soon. It does not block.
+	Schedule()
+	// Flush returns nil once every change made before the call is on disk.
+	Flush(context.Context) error
 }
 
-// keepTime is how long a change waits for the disk at most. It is in effect whether or
-// not a restart will know of it.
-const keepTime = 2 * time.Second
-
-// awaitKept waits until all changes up to now are written.
-func (s *Services) awaitKept(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, keepTime)
-	defer cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for version := s.version; s.keeping && s.saved < version && ctx.Err() == nil; {
-		written := s.written.next()
-		s.mu.Unlock()
-		select {
-		case <-written:
-		case <-ctx.Done():
-		}
-		s.mu.Lock()
-	}
-}
+// flush precedes every acknowledgement, also of a request that changed nothing: it may repeat one that was not saved.
+func (s *Services) flush(ctx context.Context) error { return httpapi.NotSaved(s.saver.Flush(ctx)) }
 
 // signal wakes all that wait for its next. It is guarded by Services.mu.
 type signal struct{ c chan struct{} }

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -28,7 +29,13 @@ func (s *Services) Register(ctx context.Context, r httpapi.ServiceRegistration) 
 	if err != nil {
 		return httpapi.BadRequest(err.Error(), "see docs/services.md for what a service can have")
 	}
-	defer s.awaitKept(ctx)
+	if err := s.register(d); err != nil {
+		return err
+	}
+	return s.flush(ctx)
+}
+
+func (s *Services) register(d Definition) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.mayChange(d.Name); err != nil {
@@ -139,17 +146,17 @@ func isOwn(ip netip.Addr) bool {
 
 // Remove implements httpapi.OwnServices.
 func (s *Services) Remove(ctx context.Context, name string) error {
-	defer s.awaitKept(ctx)
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	svc, err := s.find(name)
-	if err == nil {
-		err = s.mayChange(name)
-	}
-	if err == nil {
+	svc, missing := s.find(name)
+	if missing == nil {
+		if err := s.mayChange(name); err != nil {
+			s.mu.Unlock()
+			return err
+		}
 		s.drop(svc)
 	}
-	return err
+	s.mu.Unlock()
+	return cmp.Or(s.flush(ctx), missing) // a client that retries takes "no such service" for success
 }
 
 func (s *Services) find(name string) (*service, error) {
@@ -161,9 +168,13 @@ func (s *Services) find(name string) (*service, error) {
 
 // Beat implements httpapi.OwnServices.
 func (s *Services) Beat(ctx context.Context, name string, every time.Duration, tags map[string]string) error {
-	if every == 0 || every >= longBeat {
-		defer s.awaitKept(ctx)
+	if err := s.beat(name, every, tags); err != nil {
+		return err
 	}
+	return s.flush(ctx)
+}
+
+func (s *Services) beat(name string, every time.Duration, tags map[string]string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	svc := s.own[name]

@@ -29,11 +29,12 @@ type Node interface {
 // Services are those of one node. All methods may be called at any time, by any
 // goroutine.
 type Services struct {
-	node Node
-	log  zerolog.Logger
-	boot string
-	held time.Duration
-	look func(context.Context, check.Check) health.Outcome
+	node  Node
+	saver Saver
+	log   zerolog.Logger
+	boot  string
+	held  time.Duration
+	look  func(context.Context, check.Check) health.Outcome
 
 	runs   sync.WaitGroup  // of checks
 	ctx    context.Context // of checks
@@ -48,17 +49,15 @@ type Services struct {
 	// no traffic moves because it was started anew.
 	silent time.Time
 
-	news           signal // something may have to be done, or kept
-	version, saved uint64 // count the changes of what is kept
-	written        signal // saved has grown
-	keeping        bool
+	news    signal // something may have to be done
+	version uint64 // counts the changes of what is kept
 }
 
 // New returns no services yet. Boot names the present start of the machine, if that is
 // known; held is for how long balancers may go by what a member has told them of services.
-func New(node Node, log zerolog.Logger, boot string, held time.Duration) *Services {
+func New(node Node, saver Saver, log zerolog.Logger, boot string, held time.Duration) *Services {
 	s := &Services{
-		node: node, log: log, boot: boot, held: held, own: map[string]*service{},
+		node: node, saver: saver, log: log, boot: boot, held: held, own: map[string]*service{},
 		look: func(ctx context.Context, c check.Check) health.Outcome { return c.Look(ctx) },
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -160,6 +159,7 @@ func (s *Services) begin(svc *service, c check.Check, label string) *watched {
 // touch tells that what is kept has changed.
 func (s *Services) touch() {
 	s.version++
+	s.saver.Schedule()
 	s.news.send()
 }
 

@@ -105,17 +105,16 @@ func run(t *testing.T, f func(t *testing.T, m *machine, start func(Kept) (s *Ser
 	synctest.Test(t, func(t *testing.T) {
 		m := &machine{begin: time.Now(), found: map[string]health.Outcome{}, slow: map[string]time.Duration{}}
 		f(t, m, func(before Kept) (*Services, func() Kept) {
-			s := New(m, zerolog.Nop(), "today", time.Second)
+			s := New(m, noDisk{}, zerolog.Nop(), "today", time.Second)
 			s.look = m.look
 			s.Restore(before)
 			ctx, cancel := context.WithCancel(t.Context())
 			var work sync.WaitGroup
-			var kept Kept
 			work.Go(func() { s.Run(ctx) })
-			work.Go(func() { s.Keep(ctx, func(k Kept) bool { kept = k; return true }) })
 			stop := sync.OnceValue(func() Kept {
 				cancel()
 				work.Wait()
+				kept, _ := s.Snapshot()
 				return kept
 			})
 			t.Cleanup(func() { stop() })
@@ -123,6 +122,11 @@ func run(t *testing.T, f func(t *testing.T, m *machine, start func(Kept) (s *Ser
 		})
 	})
 }
+
+type noDisk struct{}
+
+func (noDisk) Schedule()                   {}
+func (noDisk) Flush(context.Context) error { return nil }
 
 func tcp(name, address string) Definition {
 	d := newDefinition()

@@ -36,6 +36,9 @@ func (w *Writer) Save() (Saved, bool) {
 		if !known { // recalled, and not posted again yet
 			s, _ = w.former.slot(number)
 		}
+		if s.Kind == 0 { // others know that the earlier process cleared it
+			continue
+		}
 		saved.Slots = append(saved.Slots, SavedSlot{Number: number, Key: key, Kind: s.Kind, Body: s.Body})
 	}
 	slices.SortFunc(saved.Slots, func(a, b SavedSlot) int { return int(a.Number) - int(b.Number) })
@@ -71,4 +74,18 @@ func (w *Writer) Recall(saved Saved, now time.Time) error {
 	w.above, w.until = saved.Run, now.Add(formerLasts)
 	w.begin = w.until
 	return nil
+}
+
+// carryAhead is the time that carried slots have to reach other members before those drop the earlier board.
+const carryAhead = 500 * time.Millisecond
+
+// Carry posts the recalled slots of one kind again, so that Save and Clear cover them from the start. Unlike Post it
+// does not hasten the first write, which takes down all other slots of the earlier process.
+func (w *Writer) Carry(kind uint8) {
+	for _, s := range w.former.Slots {
+		if s.Kind == kind {
+			w.waiting[s.Number] = Slot{Number: s.Number, Kind: kind, Body: s.Body}
+			w.begin = w.until.Add(-carryAhead)
+		}
+	}
 }

@@ -1,0 +1,118 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+)
+
+// savers are those of all files in the data directory, except the voter's.
+type savers struct {
+	members, history, services *saver
+	stores                     []*saver // of Node.Stores
+	metrics                    *saveMetrics
+	stop                       context.CancelFunc
+}
+
+func (s *savers) all() []*saver {
+	return append([]*saver{s.members, s.history, s.services}, s.stores...)
+}
+
+// start runs the savers until stop, which comes after the API has answered its last request.
+func (s *savers) start() {
+	ctx, stop := context.WithCancel(context.Background())
+	s.stop = stop
+	for _, one := range s.all() {
+		go one.run(ctx)
+	}
+}
+
+// flush implements httpapi.ServerConfig.Persist.
+func (s *savers) flush(ctx context.Context) error {
+	for _, one := range slices.Concat(s.stores, []*saver{s.members}) {
+		if err := one.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recall reads what the last run has left in the data directory.
+func (a *agent) recall(self, cluster string) {
+	a.savers.metrics = newSaveMetrics()
+	file := keptFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log, metrics: a.savers.metrics}
+	if file.replace == nil {
+		file.replace = gossip.WriteFileAtomic
+	}
+	members := newKeeper(file, cluster)
+	members.load(self, a.settings.Leave.Rejoin)
+	a.known = members.rejoinAddrs()
+	a.savers.members = newSaver(&members.keptFile, func(final bool) bool {
+		if a.joined.Load() {
+			members.joined()
+		}
+		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
+	})
+	a.history = newHistory(file, cluster)
+	a.history.load()
+	a.history.begin(a.node.View())
+	a.savers.history = newSaver(&a.history.file, a.history.save)
+	for _, store := range a.node.Stores() {
+		a.savers.stores = append(a.savers.stores, openStore(file, store, storeHeader{Node: self, Cluster: cluster}))
+	}
+	if a.dir != nil {
+		if err := a.node.OpenVoter(a.dir.file("voter")); err != nil {
+			a.log.Error().Err(err).Msg("the other voters decide without this node")
+		}
+	}
+	a.lookAfterServices(file)
+}
+
+// remember saves changes that no request waits for, and files that somebody removed.
+func (a *agent) remember(ctx context.Context) {
+	a.observe(ctx, func(*membership.View) bool {
+		for _, s := range a.savers.all() {
+			s.Schedule()
+		}
+		return true
+	})
+}
+
+// How long a shutdown waits for caches, and for state that clients gave the agent.
+const (
+	cacheSaveTime = 3 * time.Second
+	stateSaveTime = 15 * time.Second
+)
+
+// saveLast saves everything once more. The error says which state is lost; a lost cache is only logged.
+func (a *agent) saveLast() (lost error) {
+	a.savers.stop()
+	began := time.Now()
+	for _, s := range a.savers.all() {
+		cache, limit := s == a.savers.members || s == a.savers.history, stateSaveTime
+		if cache {
+			limit = cacheSaveTime
+		}
+		err := s.await(context.Background(), s.last, limit-time.Since(began))
+		select {
+		case <-s.last.done:
+			err = s.last.err // also if the limit has passed while waiting for another file
+		default:
+			a.dir = nil // it stays locked while a write may still land: the end of the process closes it
+		}
+		switch {
+		case err == nil:
+		case cache:
+			a.log.Warn().Msgf("%v; %s stay as they were saved last", err, s.file.content)
+		default:
+			a.log.Error().Err(err).Msgf("%s were not saved at shutdown", s.file.content)
+			lost = errors.Join(lost, fmt.Errorf("%s was not saved, so the next start lacks its latest changes: %w", s.file.name, err))
+		}
+	}
+	return lost
+}

@@ -1,0 +1,91 @@
+package agent
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"heartbeat/gossip"
+)
+
+const (
+	storeVersion = "1"
+	// maxStoreBytes has room for the highest sessions.max with the longest IDs and notes, about 600 MB.
+	maxStoreBytes = 1 << 30
+	// restartTime is how long state saved at shutdown stays valid: a little less than until other members report the
+	// node's sessions lost.
+	restartTime = 28 * time.Second
+)
+
+// storeFile persists one gossip.Store in a file of its name. The content is a storeHeader with one more field, also
+// of that name, for the state: verbatim if that is a compact JSON object, and in base64 otherwise.
+type storeFile struct {
+	keptFile
+	store gossip.Store
+	owner storeHeader
+}
+
+type storeHeader struct {
+	Node    string    `json:"node"`
+	Cluster string    `json:"cluster"`
+	At      time.Time `json:"at,omitzero"` // only for state saved at shutdown
+}
+
+// openStore restores a store from its file and returns its saver.
+func openStore(file keptFile, store gossip.Store, owner storeHeader) *saver {
+	file.name, file.limit, file.content = store.Name, maxStoreBytes, "the contents of the "+store.Name+" file"
+	file.ofLastRun, file.without = file.content, "only what other members have copies of comes back"
+	f := &storeFile{keptFile: file, store: store, owner: owner}
+	f.load(f.restore)
+	if store.AtShutdown {
+		f.remove() // after a crash it would bring back outdated state
+	}
+	return newSaver(&f.keptFile, f.write)
+}
+
+func (f *storeFile) restore(data []byte) error {
+	var fields map[string]json.RawMessage
+	var head storeHeader
+	if err := unseal(f.name, storeVersion, data, &fields, &head); err != nil {
+		return err
+	}
+	if head.Node != f.owner.Node || head.Cluster != f.owner.Cluster {
+		return fmt.Errorf("it is of node %q in cluster %q", head.Node, head.Cluster)
+	}
+	if away := time.Since(head.At); f.store.AtShutdown && away > restartTime {
+		f.log.Info().Dur("away", away).Msgf("%s have expired: the agent was down for more than %v", f.content, restartTime)
+		return nil
+	}
+	state := []byte(fields[f.name])
+	if !bytes.HasPrefix(state, []byte("{")) {
+		if err := json.Unmarshal(fields[f.name], &state); err != nil {
+			return fmt.Errorf("its field %q cannot be read: %w", f.name, err)
+		}
+	}
+	return f.store.Restore(state)
+}
+
+func (f *storeFile) write(final bool) bool {
+	if f.store.AtShutdown && !final {
+		return true
+	}
+	state := f.store.Save()
+	return state == nil || f.save(f.encode(state))
+}
+
+func (f *storeFile) encode(state []byte) ([]byte, error) {
+	head := f.owner
+	if f.store.AtShutdown {
+		head.At = time.Now()
+	}
+	object, err := json.Marshal(head)
+	if err != nil {
+		return nil, err
+	}
+	value, err := json.Marshal(json.RawMessage(state))
+	if err != nil || value[0] != '{' || !bytes.Equal(value, state) {
+		value, _ = json.Marshal(state) // bytes always encode
+	}
+	return sealJSON(f.name, storeVersion, fmt.Appendf(object[:len(object)-1], ",%q:%s}", f.name, value)), nil
+}
