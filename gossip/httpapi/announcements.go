@@ -5,8 +5,30 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"heartbeat/gossip"
 )
+
+func (s *Server) announcementsAPI() capability {
+	return capability{
+		feature: FeatureAnnouncements,
+		routes: []route{
+			get[Announcements]("/v1/announcements", accessRead, s.getAnnouncements),
+			post[AnnouncementRequest, Announcements]("/v1/announcements", accessApp, s.postAnnouncement),
+		},
+		metrics: []*prometheus.Desc{descAnnouncements},
+		collect: s.collectAnnouncements,
+	}
+}
+
+var descAnnouncements = describe("announcements", "Current announcements of all members.")
+
+func (s *Server) collectAnnouncements(m *scrape) {
+	if node, err := s.announcer(); err == nil {
+		m.gauge(descAnnouncements, float64(len(node.Announcements())))
+	}
+}
 
 // AnnouncingNode is what a Node also has when its members can announce something.
 type AnnouncingNode interface {
@@ -43,9 +65,6 @@ func (s *Server) announcer() (AnnouncingNode, error) {
 }
 
 func (s *Server) getAnnouncements(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	node, err := s.announcer()
 	if err == nil {
 		writeAnnouncements(w, node)

@@ -34,6 +34,8 @@ type EventOptions struct {
 	// Reconnect resumes after a broken connection, for as long as the context
 	// lives. The first connection must succeed.
 	Reconnect bool
+	// Include adds opt-in kinds: see OptInEvents. An agent that does not know one rejects the request.
+	Include []string
 }
 
 // Events calls handle with each event, in order, one at a time, until ctx
@@ -62,6 +64,7 @@ type FollowOptions struct {
 // reported as an EventLost or EventReset notice. It returns when ctx ends, handle fails or opts.Broken gives up.
 func (c *Client) Follow(ctx context.Context, opts FollowOptions, handle func(Event) error) error {
 	q := Filter{States: opts.States, Name: opts.Name}.query()
+	q["include"] = opts.Include
 	if opts.Backlog > 0 && opts.Since == "" {
 		q.Set("backlog", strconv.Itoa(opts.Backlog))
 	}

@@ -22,10 +22,7 @@ type TargetGroup struct {
 // getDiscovery lists members at a port, or the instances of a service. Those that have failed stay in, with their state as a label: else no alert about them would
 // ever fire. Before the node is part of its cluster there is no answer, nor about a service that nobody tells of, for Prometheus keeps the list that it has then.
 func (s *Server) getDiscovery(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "port", "service", "state", "name", "tag")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	filter, err := readFilter(q)
 	if err != nil {
 		return err

@@ -18,6 +18,11 @@ const (
 	FeatureServices = "services"
 	// FeatureVitals: streams of events take the parameter vitals.
 	FeatureVitals = "vitals"
+
+	FeatureAnnouncements = "announcements"
+	FeatureBoards        = "boards" // gossiped state
+	FeatureLeads         = "leads"  // leader election, with events of kind EventLead
+	FeatureSessions      = "sessions"
 )
 
 // FeatureList has the names of features with spaces between them. In JSON it is a

@@ -16,10 +16,7 @@ import (
 )
 
 func (s *Server) getMembers(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "state", "name", "tag")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	filter, err := readFilter(q)
 	if err != nil {
 		return err
@@ -58,9 +55,6 @@ func hasTag(header, tag string) bool {
 }
 
 func (s *Server) getMember(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	view := s.cfg.Node.View()
 	name := r.PathValue("name")
 	m, ok := view.Member(name)
@@ -81,9 +75,6 @@ func (s *Server) newestEvent(view *membership.View) string {
 }
 
 func (s *Server) getInfo(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	info := toInfo(s.cfg.Node.Info(), s.now())
 	info.Version = s.cfg.Version
 	info.Ready, info.ReadyReason = s.ready(true)
@@ -94,7 +85,9 @@ func (s *Server) getInfo(w http.ResponseWriter, r *http.Request) error {
 	if info.Digest != nil {
 		info.Features += " " + FeaturePartitions
 	}
-	if _, ok := s.cfg.Node.(ServiceNode); ok {
+	if node, ok := s.cfg.Node.(interface{ Features() []string }); ok {
+		info.Features += FeatureList(" " + strings.Join(node.Features(), " "))
+	} else if _, ok := s.cfg.Node.(ServiceNode); ok { // an embedder's own Node
 		info.Features += " " + FeatureServices
 	}
 	WriteJSON(w, info)
@@ -102,10 +95,7 @@ func (s *Server) getInfo(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) getJournal(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "member")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	name := q.Get("member")
 	view := s.cfg.Node.View()
 	entries := s.cfg.Node.Journal(name)
@@ -240,9 +230,6 @@ func (s *Server) postForceLeave(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) getTags(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	WriteJSON(w, Tags{Tags: toMember(s.cfg.Node.View().Self()).Tags})
 	return nil
 }
@@ -282,9 +269,6 @@ func (s *Server) patchTags(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) getKeys(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	ring := s.cfg.Node.Keyring()
 	if ring == nil {
 		return gossip.ErrNoKeyring

@@ -52,12 +52,10 @@ type HistorySource interface {
 }
 
 func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "for")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	last := time.Hour
 	if q.Has("for") {
+var err error
 		if last, err = usertext.Duration(q.Get("for")); err != nil || last <= 0 {
 			return badRequest(fmt.Sprintf("for %.32q is no duration", q.Get("for")), "give one as in for=1h")
 		}

@@ -11,28 +11,54 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"heartbeat/gossip/internal/base/clock"
 	"heartbeat/gossip/internal/leading"
 	"heartbeat/gossip/internal/leading/lead"
 )
 
-func (s *Server) leadRoutes() []Route {
-	return []Route{
-		{http.MethodGet, "/v1/leads", s.getLeads},
-		{http.MethodPost, "/v1/leads/voters", s.postVoters},
-		{http.MethodPost, "/v1/leads/{name}/hold", s.postHold},
-		{http.MethodPost, "/v1/leads/{name}/release", s.postRelease},
-		{http.MethodPost, "/v1/leads/{name}/move", s.postMove},
-		{http.MethodGet, "/lead/{name}", s.getLead},
+func (s *Server) leadsAPI() capability {
+	return capability{
+		feature: FeatureLeads,
+		events:  []string{EventLead},
+		routes: []route{
+			get[LeadsAnswer]("/v1/leads", accessRead, s.getLeads),
+			post[VotersRequest, LeadsAnswer]("/v1/leads/voters", accessAdmin, s.postVoters),
+			post[HoldRequest, LeadEvent]("/v1/leads/{name}/hold", accessApp, s.postHold).streaming(),
+			post[ReleaseRequest, struct{}]("/v1/leads/{name}/release", accessApp, s.postRelease),
+			post[MoveRequest, Lead]("/v1/leads/{name}/move", accessAdmin, s.postMove),
+			get[LeadCheckAnswer]("/lead/{name}", accessOpen, s.getLead),
+		},
+		metrics: []*prometheus.Desc{descLeadHeld, descLeadLeft, descLeadTaken, descLeadVoter},
+		collect: s.collectLeads,
+	}
+}
+
+var (
+	descLeadHeld  = describe("lead_held", "1 for each lead that this node holds.", "lead")
+	descLeadLeft  = describe("lead_left_seconds", "How long this node may hold a lead if the voters do not answer again.", "lead")
+	descLeadTaken = describe("lead_taken_total", "Times when this node got a lead.")
+	descLeadVoter = describe("lead_voter", "On voters: 1 while this one reaches a majority of them, else 0.")
+)
+
+func (s *Server) collectLeads(m *scrape) {
+	if k, err := s.leading(); err == nil {
+		leads := k.Stats()
+		for name, left := range leads.Left {
+			m.gauge(descLeadHeld, 1, name)
+			m.gauge(descLeadLeft, left.Seconds(), name)
+		}
+		m.count(descLeadTaken, leads.Taken)
+		if leads.Voter {
+			m.gauge(descLeadVoter, oneIf(leads.Led))
+		}
 	}
 }
 
 // leading is the node's part in who leads.
 func (s *Server) leading() (*leading.Keeper, error) {
-	if node, ok := s.cfg.Node.(interface{ Leading() *leading.Keeper }); ok {
-		return node.Leading(), nil
-	}
-	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node knows nothing of leads", "ask an agent of heartbeat")
+	return componentOf[*leading.Keeper](s, FeatureLeads)
 }
 
 // leadProblem is the answer to what the voters or holders do not allow.
@@ -47,9 +73,6 @@ func leadProblem(err error) error {
 const leadTime = 20 * time.Second
 
 func (s *Server) getLeads(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	k, err := s.leading()
 	if err == nil {
 		WriteJSON(w, s.leadsAnswer(r.Context(), k))

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"heartbeat/gossip/internal/sessions/session"
+	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
 	"heartbeat/membership"
 )
@@ -115,22 +115,6 @@ var (
 	descSyncs       = describe("digest_syncs_total", "Exchanges of state begun for a difference or as the safety net, by outcome.", "outcome")
 	descSyncBytes   = describe("digest_sync_bytes_total", "Bytes sent and received by these exchanges.")
 
-	descSlots       = describe("board_slots", "Slots in use on the boards of all members, by what they are about.", "kind")
-	descBoardBytes  = describe("board_bytes", "Memory that the boards of all members take, roughly.")
-	descSlotChanges = describe("board_changes_total", "Changes of slots: written by this node (out) and by others (in).", "direction")
-	descRepairs     = describe("board_repairs_total", "Exchanges with members whose boards differed, by outcome.", "outcome")
-	descUntaken     = describe("board_refused_total", "Boards and slots that were not taken, by reason.", "reason")
-
-	descLeadHeld  = describe("lead_held", "1 for each lead that this node holds.", "lead")
-	descLeadLeft  = describe("lead_left_seconds", "How long this node may hold a lead if the voters do not answer again.", "lead")
-	descLeadTaken = describe("lead_taken_total", "Times when this node got a lead.")
-	descLeadVoter = describe("lead_voter", "On voters: 1 while this one reaches a majority of them, else 0.")
-
-	descSessions      = describe("sessions", "Sessions of clients at this node, by state.", "state")
-	descSessionEnds   = describe("session_ends_total", "Sessions that have ended as this node tells, by reason.", "reason")
-	descSessionCopies = describe("session_copies", "Copies that this node keeps of others' sessions.")
-	descSessionUnsafe = describe("session_pages_unsafe", "Pages of this node's sessions of which fewer than two others have the newest copy.")
-
 	descPackets     = describe("transport_packets_total", "UDP packets by direction.", "direction")
 	descStreams     = describe("transport_streams_total", "TCP streams by direction: accepted and dialled.", "direction")
 	descBytes       = describe("transport_bytes_total", "Bytes of payload by protocol and direction.", "protocol", "direction")
@@ -142,10 +126,7 @@ var (
 	descDirect      = describe("direct_packets_total", "Accusations, questions about the accused and testimonies that were sent directly to a witness or another member, beside gossip, and goodbyes repeated to accusers.")
 	descUserAlone   = describe("user_packets_total", "Packets sent that hold this program's own messages alone, because the engine had left them no room.")
 	descTapPackets  = describe("tap_packets_total", "Packets whose messages were peeked at, by outcome.", "outcome")
-	descInstances   = describe("service_instances", "Instances of services as this node sees them, by state; _others are those of all services beyond the first 200.", "service", "state")
-	descService     = describe("service_changes_total", "Changes of instances of services since the node's start.", "service")
-
-	descTapKinds = describe("tap_messages_total", "Messages of interest seen in passing packets, by kind.", "kind")
+	descTapKinds    = describe("tap_messages_total", "Messages of interest seen in passing packets, by kind.", "kind")
 )
 
 // Describe implements prometheus.Collector.
@@ -155,24 +136,40 @@ func (c *nodeCollector) Describe(ch chan<- *prometheus.Desc) {
 		descAccusations, descRefutations, descTestimonies, descAbstentions, descVerdicts, descOverturned, descHeldBack, descSpared, descProbations, descUnreliable, descDetection,
 		descHealAttempts, descHealReached, descHeals,
 		descComparisons, descSyncs, descSyncBytes,
-		descSlots, descBoardBytes, descSlotChanges, descRepairs, descUntaken,
 		descPackets, descStreams, descBytes, descPeerPackets, descPeerStreams, descPeerBytes, descOpen, descDrops, descUserAlone, descDirect, descTapPackets, descTapKinds,
-		descInstances, descService, descLeadHeld, descLeadLeft, descLeadTaken, descLeadVoter,
-		descSessions, descSessionEnds, descSessionCopies, descSessionUnsafe,
 	} {
 		ch <- d
 	}
+	for _, capability := range c.server.capabilities() {
+		for _, d := range capability.metrics {
+			ch <- d
+		}
+	}
+}
+
+// scrape receives the samples for one request to /metrics.
+type scrape struct {
+	out   chan<- prometheus.Metric
+	stats gossip.Stats
+}
+
+func (m *scrape) gauge(d *prometheus.Desc, v float64, labels ...string) {
+	m.out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+}
+
+func (m *scrape) count(d *prometheus.Desc, v uint64, labels ...string) {
+	m.out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 }
 
 // Collect implements prometheus.Collector.
 func (c *nodeCollector) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+	m := &scrape{ch, c.server.cfg.Node.Stats()}
+	for _, capability := range c.server.capabilities() {
+		if capability.collect != nil {
+			capability.collect(m)
+		}
 	}
-	count := func(d *prometheus.Desc, v uint64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
-	}
-	info, stats := c.server.cfg.Node.Info(), c.server.cfg.Node.Stats()
+	gauge, count, info, stats := m.gauge, m.count, c.server.cfg.Node.Info(), m.stats
 	gauge(descBuild, 1, validText(c.server.cfg.Version), validText(info.Name), validText(info.Cluster))
 	for _, state := range []membership.State{membership.Alive, membership.Suspect, membership.Failed, membership.Left} {
 		gauge(descMembers, float64(info.Members[state]), state.String())
@@ -205,33 +202,6 @@ func (c *nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	count(descProbations, verdicts.Probations)
 	count(descUnreliable, verdicts.Unreliable)
 	ch <- detectionTimes(heard)
-	for name, changes := range stats.ServiceChanges {
-		count(descService, changes, validText(name))
-	}
-	for label, instances := range c.server.countInstances() {
-		gauge(descInstances, float64(instances), label.service, label.state)
-	}
-	if k, err := c.server.leading(); err == nil {
-		leads := k.Stats()
-		for name, left := range leads.Left {
-			gauge(descLeadHeld, 1, name)
-			gauge(descLeadLeft, left.Seconds(), name)
-		}
-		count(descLeadTaken, leads.Taken)
-		if leads.Voter {
-			gauge(descLeadVoter, oneIf(leads.Led))
-		}
-	}
-	if k, err := c.server.sessions(); err == nil {
-		of := k.Stats()
-		gauge(descSessions, float64(of.Active), "active")
-		gauge(descSessions, float64(of.Idle), "idle")
-		for _, reason := range []string{SessionClosed, SessionExpired, SessionLost, SessionMoved} {
-			count(descSessionEnds, of.Ends[session.Kind(reason)], reason)
-		}
-		gauge(descSessionCopies, float64(of.Copies))
-		gauge(descSessionUnsafe, float64(of.Unsafe))
-	}
 	count(descUserAlone, stats.UserPackets)
 	count(descDirect, stats.DirectPackets)
 	digest := stats.Digest
@@ -240,19 +210,6 @@ func (c *nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	count(descSyncs, digest.Syncs-digest.SyncsFailed, "done")
 	count(descSyncs, digest.SyncsFailed, "failed")
 	count(descSyncBytes, digest.SyncBytes)
-	boards := stats.Boards
-	for kind, name := range []string{"other", "about", "service", "lead", "links", "announcement"} {
-		gauge(descSlots, float64(boards.Slots[kind]), name)
-	}
-	gauge(descBoardBytes, float64(boards.Bytes))
-	count(descSlotChanges, boards.Written, "out")
-	count(descSlotChanges, boards.Received, "in")
-	count(descRepairs, boards.Repairs, "done")
-	count(descRepairs, boards.RepairsVain, "nothing")
-	count(descUntaken, boards.Refused.Clock, "clock")
-	count(descUntaken, boards.Refused.Full, "full")
-	count(descUntaken, boards.Refused.Unknown, "unknown")
-	count(descUntaken, boards.Refused.Busy, "busy")
 	tr := stats.Transport
 	count(descPackets, tr.PacketsIn, "in")
 	count(descPackets, tr.PacketsOut, "out")

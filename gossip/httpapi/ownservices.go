@@ -97,18 +97,6 @@ func ServiceFromFile(name string) error {
 		"change that file, and make the agent read it: heartbeat reload")
 }
 
-func (s *Server) ownServiceRoutes() []Route {
-	return []Route{
-		{http.MethodPost, "/v1/services", s.own(s.postService)},
-		{http.MethodPost, "/v1/services/{name}/remove", s.own(s.postRemove)},
-		{http.MethodPost, "/v1/services/{name}/beat", s.own(s.postBeat)},
-		{http.MethodPost, "/v1/services/{name}/drain", s.own(s.postDrain)},
-		{http.MethodPost, "/v1/services/{name}/undrain", s.own(s.postUndrain)},
-		{http.MethodPost, "/v1/drain", s.own(s.postDrain)},
-		{http.MethodPost, "/v1/undrain", s.own(s.postUndrain)},
-	}
-}
-
 // own is a handler that needs OwnServices.
 func (s *Server) own(h func(r *http.Request, own OwnServices) (any, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {

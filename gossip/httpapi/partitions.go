@@ -16,9 +16,6 @@ import (
 const recent = time.Minute
 
 func (s *Server) getPartitions(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	if err := TakeTime(w); err != nil {
 		return err
 	}

@@ -3,40 +3,48 @@ package httpapi
 import (
 	stdlog "log"
 	"net/http"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-func (s *Server) table() []Route {
-	return append([]Route{
-		{http.MethodGet, "/v1/members", s.getMembers},
-		{http.MethodGet, "/v1/members/{name}", s.getMember},
-		{http.MethodGet, "/v1/info", s.getInfo},
-		{http.MethodGet, "/v1/journal", s.getJournal},
-		{http.MethodGet, "/v1/history", s.getHistory},
-		{http.MethodGet, "/v1/why/{name}", s.getWhy},
-		{http.MethodGet, "/v1/partitions", s.getPartitions},
-		{http.MethodPost, "/v1/join", s.postJoin},
-		{http.MethodPost, "/v1/leave", s.postLeave},
-		{http.MethodPost, "/v1/reload", s.postReload},
-		{http.MethodPost, "/v1/force-leave", s.postForceLeave},
-		{http.MethodGet, "/v1/tags", s.getTags},
-		{http.MethodPatch, "/v1/tags", s.patchTags},
-		{http.MethodGet, "/v1/keys", s.getKeys},
-		{http.MethodPost, "/v1/keys", s.postKeys},
-		{http.MethodGet, "/v1/events", s.getEvents},
-		{http.MethodGet, "/v1/logs", s.getLogs},
-		{http.MethodGet, "/healthz", s.getHealth},
-		{http.MethodGet, "/readyz", s.getReady},
-		{http.MethodGet, "/metrics", s.getMetrics},
-		{http.MethodGet, "/v1/discovery/prometheus", s.getDiscovery},
-		{http.MethodGet, "/v1/services", s.getServices},
-		{http.MethodGet, "/v1/services/{name}", s.getService},
-		{http.MethodGet, "/check/{name}", s.getCheck},
-		{http.MethodGet, "/v1/announcements", s.getAnnouncements},
-		{http.MethodPost, "/v1/announcements", s.postAnnouncement},
-	}, slices.Concat(s.ownServiceRoutes(), s.leadRoutes(), s.sessionRoutes())...)
+func (s *Server) capabilities() []capability {
+	return []capability{
+		s.membershipAPI(),
+		s.boardsAPI(),
+		s.servicesAPI(),
+		s.announcementsAPI(),
+		s.leadsAPI(),
+		s.sessionsAPI(),
+	}
+}
+
+// membershipAPI is what every node offers, so it has no feature name.
+func (s *Server) membershipAPI() capability {
+	return capability{routes: []route{
+		get[Members]("/v1/members", accessRead, s.getMembers, "state", "name", "tag"),
+		get[MemberAnswer]("/v1/members/{name}", accessRead, s.getMember),
+		get[Info]("/v1/info", accessRead, s.getInfo),
+		get[Journal]("/v1/journal", accessRead, s.getJournal, "member"),
+		get[History]("/v1/history", accessRead, s.getHistory, "for"),
+		get[Why]("/v1/why/{name}", accessRead, s.getWhy),
+		get[Partitions]("/v1/partitions", accessRead, s.getPartitions),
+		post[JoinRequest, JoinAnswer]("/v1/join", accessAdmin, s.postJoin),
+		post[struct{}, LeaveAnswer]("/v1/leave", accessAdmin, s.postLeave),
+		post[struct{}, ReloadAnswer]("/v1/reload", accessAdmin, s.postReload),
+		post[ForceLeaveRequest, ForceLeaveAnswer]("/v1/force-leave", accessAdmin, s.postForceLeave),
+		get[Tags]("/v1/tags", accessRead, s.getTags),
+		patch[TagsRequest, Tags]("/v1/tags", accessAdmin, s.patchTags),
+		get[Keys]("/v1/keys", accessRead, s.getKeys),
+		post[KeyRequest, Keys]("/v1/keys", accessAdmin, s.postKeys),
+		get[Event]("/v1/events", accessRead, s.getEvents,
+			"since", "backlog", "beat", "vitals", "state", "name", "include").streaming(),
+		get[LogLine]("/v1/logs", accessAdmin, s.getLogs, "level").streaming(),
+		get[Health]("/healthz", accessOpen, s.getHealth),
+		get[Readiness]("/readyz", accessOpen, s.getReady),
+		get[string]("/metrics", accessRead, s.getMetrics),
+		get[[]TargetGroup]("/v1/discovery/prometheus", accessRead, s.getDiscovery,
+			"port", "service", "state", "name", "tag"),
+	}}
 }
 
 func (s *Server) getHealth(w http.ResponseWriter, _ *http.Request) error {

@@ -113,12 +113,11 @@ func New(cfg ServerConfig) (*Server, error) {
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	var err error
-	s.Service, err = NewService(ServiceConfig{
+	s.Service, err = NewService(s.withRoutes(ServiceConfig{
 		Name: "agent", TokenFile: "the agent's api.token_file", Docs: "docs/reference/api.md",
-		Routes: s.table(), Streams: []string{"/v1/events", "/v1/logs", "/v1/sessions/events"}, Open: []string{"/healthz", "/readyz", "/check/", "/lead/"},
 		Token: cfg.Token, Hosts: cfg.Hosts, TLS: cfg.TLS, Logger: cfg.Logger,
 		Stopping: s.stop, Answered: s.count,
-	})
+	}))
 	if err != nil {
 		return nil, err
 	}

@@ -10,8 +10,44 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"heartbeat/gossip"
 )
+
+func (s *Server) servicesAPI() capability {
+	return capability{
+		feature: FeatureServices,
+		routes: []route{
+			get[ServicesAnswer]("/v1/services", accessRead, s.getServices),
+			get[ServiceAnswer]("/v1/services/{name}", accessRead, s.getService, "serving", "tag", "for"),
+			get[ServiceCheckAnswer]("/check/{name}", accessOpen, s.getCheck),
+			post[ServiceRegistration, ServiceNames]("/v1/services", accessApp, s.own(s.postService)),
+			post[struct{}, ServiceNames]("/v1/services/{name}/remove", accessApp, s.own(s.postRemove)),
+			post[BeatRequest, ServiceNames]("/v1/services/{name}/beat", accessApp, s.own(s.postBeat)),
+			post[DrainRequest, DrainAnswer]("/v1/services/{name}/drain", accessApp, s.own(s.postDrain)),
+			post[struct{}, ServiceNames]("/v1/services/{name}/undrain", accessApp, s.own(s.postUndrain)),
+			post[DrainRequest, DrainAnswer]("/v1/drain", accessAdmin, s.own(s.postDrain)),
+			post[struct{}, ServiceNames]("/v1/undrain", accessAdmin, s.own(s.postUndrain)),
+		},
+		metrics: []*prometheus.Desc{descInstances, descService},
+		collect: s.collectServices,
+	}
+}
+
+var (
+	descInstances = describe("service_instances", "Instances of services as this node sees them, by state; _others are those of all services beyond the first 200.", "service", "state")
+	descService   = describe("service_changes_total", "Changes of instances of services since the node's start.", "service")
+)
+
+func (s *Server) collectServices(m *scrape) {
+	for name, changes := range m.stats.ServiceChanges {
+		m.count(descService, changes, validText(name))
+	}
+	for label, instances := range s.countInstances() {
+		m.gauge(descInstances, float64(instances), label.service, label.state)
+	}
+}
 
 // ServiceNode is what a Node also has when it knows who serves; others answer as if
 // there were no services.
@@ -55,9 +91,6 @@ func (s *Server) endServices(ctx context.Context) {
 const endServicesTime = 3 * time.Second
 
 func (s *Server) getServices(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	services, err := s.services()
 	if err != nil {
 		return err
@@ -81,10 +114,7 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) getService(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "serving", "tag", "for")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	onlyServing, err := strconv.ParseBool(cmp.Or(q.Get("serving"), "false"))
 	if err != nil {
 		return badRequest(fmt.Sprintf("serving %.32q is neither true nor false", q.Get("serving")), "leave it out for all instances")

@@ -8,26 +8,50 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/sessions/session"
 )
 
-func (s *Server) sessionRoutes() []Route {
-	return []Route{
-		{http.MethodGet, "/v1/sessions", s.getSessions},
-		{http.MethodPost, "/v1/sessions", s.postSession},
-		{http.MethodPost, "/v1/sessions/beat", s.postSessionBeats},
-		{http.MethodGet, "/v1/sessions/events", s.getSessionEvents},
-		{http.MethodGet, "/v1/sessions/{id}/owner", s.getSession},
-		{http.MethodPost, "/v1/sessions/{id}/close", s.postSessionClose},
+func (s *Server) sessionsAPI() capability {
+	return capability{
+		feature: FeatureSessions,
+		routes: []route{
+			get[SessionsAnswer]("/v1/sessions", accessRead, s.getSessions),
+			post[SessionRequest, Session]("/v1/sessions", accessApp, s.postSession),
+			post[SessionBeats, SessionsUnknown]("/v1/sessions/beat", accessApp, s.postSessionBeats),
+			get[SessionEvent]("/v1/sessions/events", accessRead, s.getSessionEvents, "since").streaming(),
+			get[Session]("/v1/sessions/{id}/owner", accessRead, s.getSession),
+			post[struct{}, struct{}]("/v1/sessions/{id}/close", accessApp, s.postSessionClose),
+		},
+		metrics: []*prometheus.Desc{descSessions, descSessionEnds, descSessionCopies, descSessionUnsafe},
+		collect: s.collectSessions,
+	}
+}
+
+var (
+	descSessions      = describe("sessions", "Sessions of clients at this node, by state.", "state")
+	descSessionEnds   = describe("session_ends_total", "Sessions that have ended as this node tells, by reason.", "reason")
+	descSessionCopies = describe("session_copies", "Copies that this node keeps of others' sessions.")
+	descSessionUnsafe = describe("session_pages_unsafe", "Pages of this node's sessions of which fewer than two others have the newest copy.")
+)
+
+func (s *Server) collectSessions(m *scrape) {
+	if k, err := s.sessions(); err == nil {
+		of := k.Stats()
+		m.gauge(descSessions, float64(of.Active), "active")
+		m.gauge(descSessions, float64(of.Idle), "idle")
+		for _, reason := range []string{SessionClosed, SessionExpired, SessionLost, SessionMoved} {
+			m.count(descSessionEnds, of.Ends[session.Kind(reason)], reason)
+		}
+		m.gauge(descSessionCopies, float64(of.Copies))
+		m.gauge(descSessionUnsafe, float64(of.Unsafe))
 	}
 }
 
 func (s *Server) sessions() (*sessions.Keeper, error) {
-	if node, ok := s.cfg.Node.(interface{ Sessions() *sessions.Keeper }); ok {
-		return node.Sessions(), nil
-	}
-	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node knows nothing of sessions", "ask an agent of heartbeat")
+	return componentOf[*sessions.Keeper](s, FeatureSessions)
 }
 
 func (s *Server) self() string { return s.cfg.Node.View().Self().Name }
@@ -37,9 +61,6 @@ func noSuchSession(id string) error {
 }
 
 func (s *Server) getSessions(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	k, err := s.sessions()
 	if err != nil {
 		return err
@@ -103,9 +124,6 @@ func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error 
 }
 
 func (s *Server) getSession(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	k, err := s.sessions()
 	if err != nil {
 		return err
@@ -139,10 +157,7 @@ func (s *Server) postSessionClose(w http.ResponseWriter, r *http.Request) error 
 }
 
 func (s *Server) getSessionEvents(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "since")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	k, err := s.sessions()
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"os"
@@ -130,10 +131,7 @@ func (s *Server) pump(ctx context.Context, st *stream, position func() string, n
 }
 
 func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "since", "backlog", "beat", "vitals", "state", "name")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	filter, err := readFilter(q)
 	if err != nil {
 		return err
@@ -150,13 +148,17 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	events := &eventStream{source: s.watch(begin.next), epoch: begin.epoch, passed: begin.next - 1, filter: filter, now: s.now, forgive: begin.backlog}
+	if err := s.include(events, q, begin); err != nil {
+		return err
+	}
 	ctx, st, done, err := s.openStream(w, r, "events")
 	if err != nil {
 		return err
 	}
 	defer done()
 	st.beat = beat
-	first := sseEvent{id: eventID(begin.epoch, begin.next-1)}
+	first := sseEvent{id: events.position()}
 	if begin.reset {
 		first = encodeEvent(Event{ID: first.id, Kind: EventReset, At: s.now().UTC(),
 			Reason: "the node was restarted since then: its events count anew, and the members should be read again"})
@@ -164,7 +166,6 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
 	if st.send(first) != nil {
 		return nil // gone already
 	}
-	events := &eventStream{source: s.watch(begin.next), epoch: begin.epoch, passed: begin.next - 1, filter: filter, now: s.now, forgive: begin.backlog}
 	next := events.next
 	if every > 0 {
 		next = (&vitals{node: s.cfg.Node, filter: filter, now: s.now, every: every, changes: next, rtt: make(map[string]time.Duration)}).next
@@ -176,9 +177,10 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
 // start is where a stream of events begins.
 type start struct {
 	epoch   string
-	next    uint64 // the first event wanted
-	reset   bool   // the id to resume from is of another run
-	backlog bool   // the newest ones were asked for, as many as there are
+	next    uint64  // the first event wanted
+	reset   bool    // the id to resume from is of another run
+	optIn   *uint64 // the cursor among opt-in events; nil: all from next on
+	backlog bool    // the newest ones were asked for, as many as there are
 }
 
 // beginAt reads where to begin: Last-Event-ID, which a client that connects
@@ -195,10 +197,11 @@ func (s *Server) beginAt(r *http.Request, q url.Values) (start, error) {
 	if since == "" {
 		n, err := readBacklog(q)
 		if err != nil || !backlog {
-			return start{epoch: epoch, next: newest + 1}, err
+			return start{epoch: epoch, next: newest + 1, optIn: new(uint64(math.MaxInt64))}, err
 		}
 		return start{epoch: epoch, next: newest + 1 - min(n, newest), backlog: true}, nil
 	}
+	since, optIn := cutOptInCursor(since)
 	from, passed, err := parseEventID(since)
 	switch {
 	case err != nil:
@@ -206,12 +209,13 @@ func (s *Server) beginAt(r *http.Request, q url.Values) (start, error) {
 	case from != epoch || passed > newest:
 		return start{epoch: epoch, next: 1, reset: true}, nil
 	}
-	return start{epoch: epoch, next: passed + 1}, nil
+	return start{epoch: epoch, next: passed + 1, optIn: optIn}, nil
 }
 
 // eventStream turns the events of a node into those of a stream.
 type eventStream struct {
 	source  eventSource
+	optIn   *gossip.Watcher // source, if it includes opt-in kinds
 	epoch   string
 	passed  uint64 // the newest event that was sent or filtered out
 	filter  memberFilter
@@ -219,7 +223,12 @@ type eventStream struct {
 	forgive bool // a notice of loss at the very beginning says nothing new
 }
 
-func (e *eventStream) position() string { return eventID(e.epoch, e.passed) }
+func (e *eventStream) position() string {
+	if e.optIn != nil {
+		return fmt.Sprintf("%s.%d", eventID(e.epoch, e.passed), e.optIn.OptInCursor())
+	}
+	return eventID(e.epoch, e.passed)
+}
 
 // next returns nil for an event that the filter holds back.
 func (e *eventStream) next(ctx context.Context) (*sseEvent, error) {
@@ -239,27 +248,27 @@ func (e *eventStream) next(ctx context.Context) (*sseEvent, error) {
 		return &out, nil
 	}
 	e.passed = ev.ID
-	if ev.Service != nil {
-		if !e.filter.matchTeller(ev.Service.Instance.Node) {
-			return nil, nil
-		}
-		out := encodeEvent(toServiceEvent(e.position(), ev.Change.At, *ev.Service))
-		return &out, nil
+	var out Event
+	var wanted bool
+	switch id, at := e.position(), ev.Change.At; {
+	case ev.Service != nil:
+		out, wanted = toServiceEvent(id, at, *ev.Service), e.filter.matchTeller(ev.Service.Instance.Node)
+	case ev.Announcement != nil:
+		out, wanted = toAnnouncementEvent(id, at, *ev.Announcement), e.filter.matchTeller(ev.Announcement.Node)
+	case ev.Detail != nil:
+		d := ev.Detail
+		out = Event{ID: id, Kind: d.Kind, At: at.UTC(), Node: d.Node, Reason: d.Message, Fields: d.Fields}
+		wanted = e.filter.matchTeller(d.Node)
+	default:
+		// A change of the node's own condition passes every filter: it says how
+		// far all others can be trusted.
+		out = toEvent(id, ev.Change)
+		wanted = ev.Change.Kind == membership.ChangeCondition || e.filter.match(ev.Change.Member)
 	}
-	if ev.Announcement != nil {
-		if !e.filter.matchTeller(ev.Announcement.Node) {
-			return nil, nil
-		}
-		out := encodeEvent(toAnnouncementEvent(e.position(), ev.Change.At, *ev.Announcement))
-		return &out, nil
-	}
-	// A change of the node's own condition passes every filter: it says how
-	// far all others can be trusted.
-	if ev.Change.Kind != membership.ChangeCondition && !e.filter.match(ev.Change.Member) {
+	if !wanted {
 		return nil, nil
 	}
-	out := encodeEvent(toEvent(e.position(), ev.Change))
-	return &out, nil
+	return new(encodeEvent(out)), nil
 }
 
 // encodeEvent encodes an event.
@@ -272,12 +281,10 @@ func encodeEvent(ev Event) sseEvent {
 }
 
 func (s *Server) getLogs(w http.ResponseWriter, r *http.Request) error {
-	q, err := readQuery(r.URL.RawQuery, "level")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	level := zerolog.InfoLevel
 	if text := q.Get("level"); text != "" {
+		var err error
 		if level, err = parseLevel(text); err != nil {
 			return err
 		}

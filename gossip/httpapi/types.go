@@ -3,6 +3,8 @@ package httpapi
 import (
 	"encoding/json"
 	"time"
+
+	"heartbeat/gossip"
 )
 
 // The types of this file are what travels as JSON. They are apart from the
@@ -211,7 +213,17 @@ type Event struct {
 	Announcement *Announcement `json:"announcement,omitempty"`
 	// Lost is how many events before this one are gone (EventLost only).
 	Lost uint64 `json:"lost,omitempty"`
+	// Node is the member that an event of an opt-in kind is about.
+	Node string `json:"node,omitempty"`
+	// Fields describe an event of an opt-in kind. For a leader change they are lead, term, state, cause and previous.
+	Fields map[string]string `json:"fields,omitempty"`
 }
+
+// Kinds for EventOptions.Include.
+const (
+	EventLead = gossip.EventLead // a leader change
+	EventAll  = gossip.EventAll  // every opt-in kind
+)
 
 // Notices among the events.
 const (

@@ -9,9 +9,6 @@ import (
 )
 
 func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) error {
-	if _, err := readQuery(r.URL.RawQuery); err != nil {
-		return err
-	}
 	name, node := r.PathValue("name"), s.cfg.Node
 	view, entries := atOneMoment(node, name)
 	m, known := view.Member(name)

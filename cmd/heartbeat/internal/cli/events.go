@@ -20,7 +20,10 @@ func (a *app) eventsVerb() *cli.Command {
 			"With --run the program gets each event as JSON on standard input and as the\n" +
 			"variables HEARTBEAT_EVENT_KIND, _NAME (of the node), _ADDR, _STATE, _BEFORE, _SERVICE,\n" +
 			"_KEY and _TEXT (of an announcement), _REASON, _BY, _AT, _ID, _CONDITION and _LOST. It runs once at a time, in order, and without a shell:\n\n" +
-			"  heartbeat events --kind failed --failed-for 10m --run -- ./replace.sh",
+			"  heartbeat events --kind failed --failed-for 10m --run -- ./replace.sh\n\n" +
+			"Leader changes (kind lead) appear in the text output. --run and --format jsonl\n" +
+			"get them only with --kind lead. They set HEARTBEAT_EVENT_LEAD, _TERM, _STATE,\n" +
+			"_CAUSE and _PREVIOUS.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "begin after the event with this `ID`"},
 			&cli.IntFlag{Name: "last", Usage: "begin with the newest `N` events of the past"},
@@ -88,6 +91,8 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 	case ev.Announcement != nil:
 		said := ev.Announcement
 		return strings.Join(append(parts, clean(said.Node), clean(said.Key)+": "+clean(said.Text)), gutter)
+	case ev.Node != "":
+		return strings.Join(append(parts, clean(ev.Reason)), gutter)
 	case ev.Member != nil:
 		parts = append(parts, clean(ev.Member.Name), clean(ev.Member.Addr))
 	case ev.Condition != "":

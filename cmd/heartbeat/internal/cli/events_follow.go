@@ -38,6 +38,10 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	if f.kinds, err = eventKinds(c.StringSlice("kind")); err != nil {
 		return nil, err
 	}
+	f.opts.Include = slices.DeleteFunc(httpapi.OptInEvents(), func(k string) bool { return !slices.Contains(f.kinds, k) })
+	if len(f.kinds) == 0 && !c.Bool("run") && c.String("format") != formatJSONL {
+		f.opts.Include = []string{httpapi.EventAll}
+	}
 	if f.members, err = (httpapi.Filter{States: filter.States, Tags: filter.Tags}).Matcher(); err != nil {
 		return nil, usagef("%w", err)
 	}
@@ -114,6 +118,7 @@ func eventKinds(lists []string) ([]string, error) {
 		known = append(known, k.String())
 	}
 	known = append(known, httpapi.EventService, httpapi.EventAnnouncement, httpapi.EventLost, httpapi.EventReset)
+	known = append(known, httpapi.OptInEvents()...)
 	for _, list := range lists {
 		for kind := range strings.SplitSeq(list, ",") {
 			kind = strings.ToLower(strings.TrimSpace(kind))
@@ -194,6 +199,8 @@ func (f *following) pass(ctx context.Context, ev httpapi.Event) error {
 		passes = passes && f.service == "" && f.members(*ev.Member)
 	case ev.Service != nil:
 		passes = passes && (f.service == "" || f.service == ev.Service.Name) && f.members(httpapi.Member{Name: ev.Service.Node, Tags: ev.Service.Tags})
+	case ev.Node != "":
+		passes = passes && f.service == "" && f.members(httpapi.Member{Name: ev.Node})
 	case ev.Announcement != nil:
 		passes = passes && f.service == "" && f.members(httpapi.Member{Name: ev.Announcement.Node})
 	}

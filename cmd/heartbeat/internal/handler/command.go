@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -157,6 +159,12 @@ func variables(ev httpapi.Event) []string {
 		add("NAME", a.Node)
 		add("KEY", a.Key)
 		add("TEXT", a.Text)
+	}
+	if ev.Node != "" {
+		add("NAME", ev.Node)
+	}
+	for _, key := range slices.Sorted(maps.Keys(ev.Fields)) {
+		add(strings.ToUpper(key), ev.Fields[key])
 	}
 	return o.Env
 }

@@ -1,0 +1,35 @@
+package httpapi
+
+import "github.com/prometheus/client_golang/prometheus"
+
+func (s *Server) boardsAPI() capability {
+	return capability{
+		feature: FeatureBoards,
+		metrics: []*prometheus.Desc{descSlots, descBoardBytes, descSlotChanges, descRepairs, descUntaken},
+		collect: s.collectBoards,
+	}
+}
+
+var (
+	descSlots       = describe("board_slots", "Slots in use on the boards of all members, by what they are about.", "kind")
+	descBoardBytes  = describe("board_bytes", "Memory that the boards of all members take, roughly.")
+	descSlotChanges = describe("board_changes_total", "Changes of slots: written by this node (out) and by others (in).", "direction")
+	descRepairs     = describe("board_repairs_total", "Exchanges with members whose boards differed, by outcome.", "outcome")
+	descUntaken     = describe("board_refused_total", "Boards and slots that were not taken, by reason.", "reason")
+)
+
+func (s *Server) collectBoards(m *scrape) {
+	boards := m.stats.Boards
+	for kind, name := range []string{"other", "about", "service", "lead", "links", "announcement"} {
+		m.gauge(descSlots, float64(boards.Slots[kind]), name)
+	}
+	m.gauge(descBoardBytes, float64(boards.Bytes))
+	m.count(descSlotChanges, boards.Written, "out")
+	m.count(descSlotChanges, boards.Received, "in")
+	m.count(descRepairs, boards.Repairs, "done")
+	m.count(descRepairs, boards.RepairsVain, "nothing")
+	m.count(descUntaken, boards.Refused.Clock, "clock")
+	m.count(descUntaken, boards.Refused.Full, "full")
+	m.count(descUntaken, boards.Refused.Unknown, "unknown")
+	m.count(descUntaken, boards.Refused.Busy, "busy")
+}
