@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -50,4 +51,10 @@ func (s *Server) include(e *eventStream, q url.Values, begin start) error {
 		}
 	}
 	return err
+}
+
+// predatesInclude recognizes how agents without opt-in kinds reject the parameter.
+func predatesInclude(err error) bool {
+	refused, ok := errors.AsType[*APIError](err)
+	return ok && refused.Type == ProblemBadRequest && strings.Contains(refused.Detail, `parameter "include"`)
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -95,6 +96,16 @@ func member(t *testing.T, dir string) {
 		if !lines.Scan() || lines.Text() != want {
 			t.Errorf("the program says %q, not %q: %s", lines.Text(), want, &problems)
 		}
+	}
+	web := gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}
+	if err := errors.Join(node.PostService(web), node.Announce("deploy", "v2")); err != nil {
+		t.Fatal(err)
+	}
+	for missing := []string{"service web n1 passing", "announcement n1 deploy v2"}; len(missing) > 0; {
+		if !lines.Scan() || strings.HasPrefix(lines.Text(), "unknown") {
+			t.Fatalf("the program printed %q, want %q", lines.Text(), missing)
+		}
+		missing = slices.DeleteFunc(missing, func(want string) bool { return want == lines.Text() })
 	}
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,6 @@ import (
 	"heartbeat/gossip/internal/base/broadcast"
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/packet"
-	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/membership"
 )
@@ -42,8 +41,15 @@ type Config struct {
 	GossipNodes     int
 	GossipInterval  time.Duration
 	GossipToTheDead time.Duration
-	Book            *engine.Book   // of the node's peers
-	Boards          *boards.Keeper // whose news are gossiped as well
+	Book            *engine.Book // of the node's peers
+	Boards          State        // whose news are gossiped as well
+}
+
+// State is gossiped in the room that the detector's messages leave.
+type State interface {
+	News() *broadcast.Queue
+	// Sum returns the anti-entropy checksum if it is due and fits, and otherwise nil.
+	Sum(room int) []byte
 }
 
 // Outbox is that of one node. Its methods are safe for concurrent use, but for Testify and Summon.

@@ -1,0 +1,39 @@
+package deptest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Every directory of gossip/internal that is not named here is a capability, so a new one needs no rule of its own.
+func TestCapabilitiesAndSwimStayApart(t *testing.T) {
+	type layer struct {
+		imports []string
+		reason  string
+	}
+	layers := map[string]layer{
+		"base":      {nil, "utilities know nothing of their users"},
+		"swim":      {[]string{"base"}, "failure detection must work without any capability"},
+		"boards":    {[]string{"base"}, "gossiped state does not know what it carries"},
+		"component": {[]string{"base", "boards"}, "the interface depends on neither of its sides"},
+	}
+	capability := layer{[]string{"base", "boards", "component"}, "a capability reaches the node only through its Host"}
+	directory := func(path string) (string, bool) {
+		rest, ok := strings.CutPrefix(path, module+"/gossip/internal/")
+		name, _, _ := strings.Cut(rest, "/")
+		return name, ok
+	}
+	for _, p := range list(t) {
+		from, inside := directory(p.ImportPath)
+		rule, named := layers[from]
+		if !named {
+			rule = capability
+		}
+		for _, dep := range p.Deps {
+			if to, ok := directory(dep); inside && ok && to != from && !slices.Contains(rule.imports, to) {
+				t.Errorf("%s imports %s, but %s", p.ImportPath, dep, rule.reason)
+			}
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package gossip_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/simulator/virtual/bubble"
+)
+
+// n2 leads and n3 waits. Each case ends n2's tenure in another way, and n5, which takes no part, reports why.
+func TestLeaderChangesHaveACause(t *testing.T) {
+	for how, want := range map[string]string{
+		"release":           "n2 ended released, n3 acquired released",
+		"move":              "n2 ended moved, n3 acquired moved",
+		"crash":             "n3 acquired failed",
+		"leave":             "n3 acquired left",
+		"voter unreachable": "n3 acquired abandoned",
+	} {
+		t.Run(how, func(t *testing.T) {
+			voter := filepath.Join(t.TempDir(), "voter")
+			err := bubble.Run(t, func(ctx context.Context) error {
+				var cut atomic.Bool
+				m := startMachines(ctx, t, func(from, to int) bool { return cut.Load() && from+to == 1 })
+				defer m.die(0, 1, 2, 3, 4)
+				watcher := m.nodes[4].Watch(0).Include(gossip.EventLead)
+				if err := errors.Join(m.nodes[0].OpenVoter(voter), m.nodes[0].BootstrapVoters(ctx, 0, "n1")); err != nil {
+					return err
+				}
+				if err := failOver(ctx, m, how, &cut); err != nil {
+					return err
+				}
+				wait, cancel := context.WithTimeout(ctx, time.Minute)
+				defer cancel()
+				var got []string
+				for ev, err := watcher.Next(wait); err == nil; ev, err = watcher.Next(wait) {
+					if d := ev.Detail; d != nil {
+						got = append(got, d.Node+" "+d.Fields["state"]+" "+d.Fields["cause"])
+					}
+				}
+				if want := "n2 acquired first, " + want; strings.Join(got, ", ") != want {
+					t.Errorf("events: %q, want %s", got, want)
+				}
+				return nil
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+func failOver(ctx context.Context, m *machines, how string, cut *atomic.Bool) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	first, err := m.nodes[1].Campaign(ctx, "db", gossip.CampaignOptions{})
+	if err != nil {
+		return err
+	}
+	elected := make(chan error, 1)
+	go func() {
+		_, err := m.nodes[2].Campaign(ctx, "db", gossip.CampaignOptions{})
+		elected <- err
+	}()
+	time.Sleep(20 * time.Second) // virtual time, over several renewals
+	if first.Context().Err() != nil {
+		return errors.New("a healthy leader lost the lead")
+	}
+	cause := gossip.ErrLeadLost
+	switch how {
+	case "release":
+		cause, err = context.Canceled, first.Release(ctx)
+	case "move":
+		context.AfterFunc(first.Context(), func() { _ = first.Release(ctx) }) // Move reports the outcome
+		cause = gossip.ErrLeadMoved
+		_, err = m.nodes[3].Leading().Move(ctx, "db", "n3")
+	case "crash":
+		err = m.nodes[1].Close()
+	case "leave":
+		err = errors.Join(m.nodes[1].Leave(ctx), m.nodes[1].Close())
+	default:
+		cut.Store(true)
+	}
+	if err != nil {
+		return err
+	}
+	<-first.Context().Done()
+	stopped := time.Now()
+	if err := <-elected; err != nil {
+		return err
+	}
+	got, gap := context.Cause(first.Context()), time.Since(stopped)
+	if got != cause || cause == gossip.ErrLeadLost && gap < 10*time.Second/3 {
+		return fmt.Errorf("the context ended with %q, %v before the failover", got, gap)
+	}
+	return nil
+}
