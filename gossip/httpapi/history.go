@@ -55,7 +55,7 @@ func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	last := time.Hour
 	if q.Has("for") {
-var err error
+		var err error
 		if last, err = usertext.Duration(q.Get("for")); err != nil || last <= 0 {
 			return badRequest(fmt.Sprintf("for %.32q is no duration", q.Get("for")), "give one as in for=1h")
 		}
