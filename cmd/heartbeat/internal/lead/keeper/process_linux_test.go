@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/testtier"
 )
 
 const holderEnv = "TEST_HOLDER_LEASE"
@@ -28,12 +29,16 @@ func TestMain(m *testing.M) {
 		}
 	case os.Getenv(holderEnv) != "":
 		length, _ := time.ParseDuration(os.Getenv(holderEnv))
-		r, err := Start(Lease{Until: gossip.Clock() + length, Notice: 500 * time.Millisecond, Grace: time.Second}, os.Args[1:], nil, nil, os.Stderr, os.Stderr)
+		expires := gossip.Clock() + length
+		r, err := Start(Lease{Until: expires, Notice: 500 * time.Millisecond, Grace: time.Second}, os.Args[1:], nil, nil, os.Stderr, os.Stderr)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
-		fmt.Println(r.keeper.Process.Pid)
+		// Wait from the start, as `lead run` does: Wait is what kills the orphans of a keeper that was too slow.
+		result := make(chan Result, 1)
+		go func() { result <- r.Wait() }()
+		fmt.Println(r.keeper.Process.Pid, int64(expires))
 		for in := bufio.NewScanner(os.Stdin); in.Scan(); {
 			if in.Text() == "stop" {
 				r.Stop()
@@ -42,7 +47,7 @@ func TestMain(m *testing.M) {
 				break
 			}
 		}
-		_ = json.NewEncoder(os.Stdout).Encode(r.Wait())
+		_ = json.NewEncoder(os.Stdout).Encode(<-result)
 	default:
 		os.Exit(m.Run())
 	}
@@ -51,19 +56,19 @@ func TestMain(m *testing.M) {
 // scene is a holder, its keeper, and a program with a child and a grandchild that has left its group.
 type scene struct {
 	*testing.T
-	holder *exec.Cmd
-	keeper int
-	out    *bufio.Reader
-	tell   func(string)
-	dir    string
-	began  time.Time
+	holder  *exec.Cmd
+	keeper  int
+	out     *bufio.Reader
+	tell    func(string)
+	dir     string
+	expires time.Duration // the end of the lease, by gossip.Clock
 }
 
 const family = `setsid sh -c 'echo $$ > far; exec sleep 60' & sleep 60 & echo $! > near; echo $$ > program; `
 
 func play(t *testing.T, lease time.Duration, script string) *scene {
 	t.Helper()
-	s := &scene{T: t, dir: t.TempDir(), began: time.Now()}
+	s := &scene{T: t, dir: t.TempDir()}
 	s.holder = exec.Command(os.Args[0], "sh", "-c", script)
 	s.holder.Dir, s.holder.Env, s.holder.Stderr = s.dir, append(os.Environ(), holderEnv+"="+lease.String()), os.Stderr
 	in, err := s.holder.StdinPipe()
@@ -83,7 +88,9 @@ func play(t *testing.T, lease time.Duration, script string) *scene {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.keeper, _ = strconv.Atoi(strings.TrimSpace(line))
+	if _, err := fmt.Sscan(line, &s.keeper, &s.expires); err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
 		_ = s.holder.Process.Kill()
 		_ = s.holder.Wait()
@@ -128,8 +135,12 @@ func (s *scene) until(within time.Duration, complaint string, done func() bool) 
 	s.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(within); !done(); <-tick.C {
-		if time.Now().After(deadline) {
+	for deadline := time.Now().Add(within); ; <-tick.C {
+		late := time.Now().After(deadline) // read first: only an observation made after the deadline proves a miss
+		if done() {
+			return
+		}
+		if late {
 			s.Fatal(complaint)
 		}
 	}
@@ -160,8 +171,16 @@ func TestAllDieWithTheKeeper(t *testing.T) {
 	s.ended(0)
 }
 
-// TestAllDieInTime stops who should renew the lease, or who should end the program, or both.
+func TestAllDieWithTheLease(t *testing.T) { expireWhileStopped(t, 20*time.Second) }
+
+// The deadline holds only if the processes are scheduled within Margin, which an overloaded machine cannot promise.
 func TestAllDieInTime(t *testing.T) {
+	testtier.System(t)
+	expireWhileStopped(t, 0)
+}
+
+// expireWhileStopped stops the holder, the keeper or both. The program must be gone within slack of the lease's end.
+func expireWhileStopped(t *testing.T, slack time.Duration) {
 	for name, stopped := range map[string]func(s *scene) []int{
 		"holder": func(s *scene) []int { return []int{s.holder.Process.Pid} },
 		"keeper": func(s *scene) []int { return []int{s.keeper} },
@@ -176,7 +195,7 @@ func TestAllDieInTime(t *testing.T) {
 			for _, pid := range stopped(s) {
 				s.signal(pid, syscall.SIGSTOP)
 			}
-			s.ended(lease - time.Since(s.began))
+			s.ended(s.expires + slack - gossip.Clock())
 		})
 	}
 }
