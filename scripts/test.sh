@@ -12,7 +12,9 @@ e2e=cmd/heartbeat/internal/e2e
 # These packages drive the kernel from several goroutines, so their system tests run with the race detector.
 kernel='simulator/(kernelfault|netns|sidecar)|gossip/transport|cmd/heartbeat/internal/(agent|floating)'
 # These start first. Otherwise one of them runs alone at the end.
-longest='./gossip ./cmd/heartbeat/internal/cli ./simulator'
+longest='./gossip ./cmd/heartbeat/internal/cli ./simulator/virtual'
+# The longest packages mostly wait for timers, so more packages than cores run at once.
+cores=$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
 
 # system_tests prints "DIRECTORY TEST" for each test that calls testtier.System.
 system_tests() {
@@ -33,15 +35,13 @@ run_listed() {
 
 case $selection in
 quick)
-	# Most tests wait for timers, so more packages than cores can run at once.
-	jobs=$(($(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 2))
-	TEST_SKIP_SYSTEM=1 "$go" test -count=1 -vet=off -timeout 15m -p $jobs $longest ./$e2e ./... "$@"
+	TEST_SKIP_SYSTEM=1 "$go" test -count=1 -vet=off -timeout 15m -p $((cores + 3)) $longest ./$e2e ./... "$@"
 	;;
 race)
 	# The end-to-end tests run a binary that has no race detector.
 	packages=$("$go" list $longest ./...)
 	packages=$(echo "$packages" | grep -v "/$e2e\$")
-	TEST_SKIP_SYSTEM=1 CGO_ENABLED=1 "$go" test -count=1 -vet=off -timeout 15m -race $packages "$@"
+	TEST_SKIP_SYSTEM=1 CGO_ENABLED=1 "$go" test -count=1 -vet=off -timeout 15m -p $((cores + 1)) -race $packages "$@"
 	;;
 long) system_tests | grep -Ev "^($e2e|$kernel) " | run_listed "$@" ;;
 kernel)

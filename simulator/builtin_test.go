@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"flag"
 	"path/filepath"
 	"strings"
@@ -8,19 +9,22 @@ import (
 
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 )
 
-var builtinSeeds = flag.String("builtin-seeds", "1-2", "the seeds with which every built-in scenario is run")
+var builtinSeeds = flag.String("builtin-seeds", "", "the seeds with which every built-in scenario is run")
+
+// percentileSeeds gives more runs to scenarios that bound a 99th percentile. Two runs yield fewer than 100 samples, so
+// that percentile would be the maximum, and one update that gossip leaves to anti-entropy would fail the test.
+var percentileSeeds = map[string]string{"unwell": "1-13"}
 
 // TestBuiltinScenariosHold runs every built-in scenario as it is. What they
 // expect was measured over many more seeds: see docs/reference/scenario.md.
 func TestBuiltinScenariosHold(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	for _, b := range scenario.Builtins() {
 		t.Run(b.Name, func(t *testing.T) {
-			e, err := Load(b.Name, []string{"seeds=" + *builtinSeeds})
+			e, err := Load(b.Name, []string{"seeds=" + cmp.Or(*builtinSeeds, percentileSeeds[b.Name], "1-2")})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -35,6 +39,7 @@ func TestBuiltinScenariosHold(t *testing.T) {
 // TestHardScenariosHold runs those in testdata, which go to the edge of what verdicts can bear. Whoever noticed a crash, no observer is
 // left behind until memberlist's own timer ends, which takes ten seconds longer.
 func TestHardScenariosHold(t *testing.T) {
+	testtier.System(t)
 	files, err := filepath.Glob("testdata/*.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d scenarios: %v", len(files), err)

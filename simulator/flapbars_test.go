@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // barsOfFlapping measures members that are reachable now and then. How long the cluster runs well before does not matter to
@@ -124,9 +126,7 @@ func steadinessAboutOne(t *testing.T, set, fault string, from time.Duration) ste
 // Who loses most of what it should receive hears enough to refute every accusation: without probation it is never
 // failed.
 func TestWhoAnswersTooLittleIsHeldFailed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	for _, set := range []string{"", "verdict.probation=0s"} {
 		s := steadinessAboutOne(t, set, "link: {from: all, to: n1, loss: 80%}", 130*time.Second)
 		if set == "" && (s.held < 0.8 || s.mean > 2) || set != "" && s.held > 0.2 || s.healthy > 0 {
@@ -137,9 +137,7 @@ func TestWhoAnswersTooLittleIsHeldFailed(t *testing.T) {
 
 // Who is late and no more answers in the end.
 func TestWhoIsLateIsNotTakenForUnreliable(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	run := cell{nodes: 20, loss: "2%", seeds: "1-3", duration: "310s", arms: []string{"heartbeat"}, traces: t.TempDir(),
 		timeline: "  - {at: 10s, for: 5m, stall: {nodes: n1..n2, late: 500ms..2s}}\n"}
 	run.play(t)
@@ -160,9 +158,7 @@ func TestWhoIsLateIsNotTakenForUnreliable(t *testing.T) {
 
 // A member that is out of reach half of the time fails twice, and then stays failed while that goes on.
 func TestWhoFailsAgainStaysFailed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	for _, set := range []string{"", "verdict.probation=0s"} {
 		s := steadinessAboutOne(t, set, "flap: {down: 20s, up: 20s}, link: {from: all, to: n1, cut: true}", 70*time.Second)
 		if stays := s.held == 1 && s.most <= 3; stays != (set == "") || s.healthy > 0 {

@@ -2,14 +2,14 @@ package simulator
 
 import (
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // A crash is noticed within two probe intervals and verdict.restart, for somebody probes each member at known times. By random probes alone one in
 // fifteen crashes would wait longer for the first ping.
 func TestCrashesAreProbedSoon(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	e := parse(t, `
 version: 1
 name: probed-soon

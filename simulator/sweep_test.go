@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"heartbeat/simulator/result"
+	"heartbeat/simulator/testtier"
 )
 
 func TestParseParameter(t *testing.T) {
@@ -169,9 +170,7 @@ func TestParseArm(t *testing.T) {
 }
 
 func TestCompareFindsARealDifference(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	arms := []Arm{AsItIs(), {Label: "hasty", Set: []string{"suspicion.mult=1"}}, {Label: "the same", Set: []string{"suspicion.mult=4"}}}
 	c, err := Compare(t.Context(), parse(t, crash, "seeds=1-12", "detector=memberlist"), arms, Options{Child: child(t)})
 	if err != nil {

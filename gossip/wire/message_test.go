@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -250,6 +251,9 @@ func TestFitTakesWhatOneSyncCanCarry(t *testing.T) {
 			got, err := Decode(b)
 			if err != nil {
 				t.Fatal(err)
+			}
+			if reflect.DeepEqual(fit, got.(*StateSync).Records) {
+				return // cmp takes seconds for a megabyte
 			}
 			if diff := cmp.Diff(fit, got.(*StateSync).Records, compareAddrs, cmpopts.EquateEmpty()); diff != "" {
 				t.Fatalf("(-sent +got)\n%s", diff)

@@ -14,8 +14,8 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/engine"
-	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -84,9 +84,7 @@ func posted(at *gossip.Node, owner string) string {
 
 // A change reaches the last of 100 nodes in about a second, though one packet in a hundred is lost, and costs each node at most 1 kB.
 func TestChangeOfABoardReachesAll(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	const nodes, changes = 100, 30
 	text := fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %d, warmup: 20s}\nnetwork: {latency: 1ms, jitter: 500us, loss: 1%%}\nduration: %ds\n", nodes, 2*changes+20)
 	var last []time.Duration
@@ -135,9 +133,7 @@ func sent(n *notes) (bytes float64) {
 
 // While nothing changes, boards cost a cluster that has some next to nothing.
 func TestBoardsAtRest(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	const text = "version: 1\nname: test\ncluster: {nodes: 10}\nduration: 10m\n"
 	rest := func(post func(*gossip.Node)) (bytes uint64) {
 		withBoards(t, 1, text, func(ctx context.Context, p *play) {
@@ -165,9 +161,7 @@ func TestBoardsAtRest(t *testing.T) {
 
 // What one side of a partition has posted reaches the other within seconds once the members have found each other again.
 func TestBoardsAfterAPartition(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	const nodes = 20
 	text := fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %d}\nnetwork: {latency: 1ms, jitter: 500us}\ntimeline:\n  - {at: 10s, for: 1m, partition: {shape: halves}}\nduration: 3m\n", nodes)
 	var took []time.Duration
@@ -199,9 +193,7 @@ func TestBoardsAfterAPartition(t *testing.T) {
 
 // Whatever happens to the nodes meanwhile, in the end each has what the others have posted last.
 func TestBoardsAreRepaired(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	for _, name := range []string{"churn", "halves", "rolling-restart"} {
 		t.Run(name, func(t *testing.T) {
 			text, err := os.ReadFile("../scenario/builtin/" + name + ".yaml")

@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
-	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -92,8 +92,8 @@ func TestNodeThatIsCutOffSaysSo(t *testing.T) {
 	for _, size := range []int{3, 5, 12, 30, 50} {
 		for _, detector := range gossip.Detectors() {
 			t.Run(fmt.Sprintf("%d/%s", size, detector), func(t *testing.T) {
-				if (testing.Short() || racefree.Detector) && size > 12 {
-					t.Skip("slow: a large cluster")
+				if size > 12 {
+					testtier.System(t)
 				}
 				cfg := gossip.LAN()
 				cfg.Detector = detector
@@ -126,9 +126,7 @@ func TestNodeThatIsCutOffSaysSo(t *testing.T) {
 
 // With many members it takes hardly longer: they are asked together.
 func TestNodeThatIsCutOffFromManySaysSo(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow: a cluster of 150")
-	}
+	testtier.System(t)
 	observe(t, 150, 150, 0.01, gossip.LAN(), func(o *observed) {
 		o.cut.Store(1)
 		o.await("it says that it is isolated", 10*time.Second, func() bool { return o.nodes[0].View().Condition() == membership.Isolated })

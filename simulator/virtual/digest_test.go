@@ -15,7 +15,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
-	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -140,9 +140,7 @@ func missedUpdate(t *testing.T, size, missed int, seed uint64, within time.Durat
 
 // What gossip has not brought to some nodes, digests repair within seconds, and with few exchanges.
 func TestMissedUpdate(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("virtual minutes of a cluster")
-	}
+	testtier.System(t)
 	times, syncs := missedUpdate(t, 20, 1, 1, 10*time.Second, func(c *gossip.Config) { c.SyncInterval = 0 })
 	if slowest := slices.Max(times); slowest > 5*time.Second || syncs == 0 || syncs > 4 {
 		t.Errorf("repaired after %v, with %d exchanges", times, syncs)
@@ -155,9 +153,7 @@ func TestMissedUpdate(t *testing.T) {
 
 // What gossip does bring to everybody is left to it: nobody begins an exchange.
 func TestUpdateWithoutExchange(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("virtual minutes of a cluster")
-	}
+	testtier.System(t)
 	if _, syncs := missedUpdate(t, 40, 0, 1, 10*time.Second, func(c *gossip.Config) { c.SyncInterval = 0 }); syncs > 1 {
 		t.Errorf("%d exchanges for an update that nobody missed", syncs)
 	}

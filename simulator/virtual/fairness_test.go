@@ -16,7 +16,7 @@ import (
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
-	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -177,9 +177,7 @@ func stateIs(name string, want membership.State) func(*gossip.Node) bool {
 
 // However much the engine has to say, an order gets through, and however many orders there are, the engine's messages do.
 func TestNeitherMembershipNorUserMessagesStarve(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	const size, calm = 60, 20
 	for _, flood := range []struct {
 		name               string

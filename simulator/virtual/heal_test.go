@@ -13,7 +13,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
-	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -168,9 +168,7 @@ func (d *divided) attempts() (sum uint64) {
 // engine does for half a minute and up to a round of probes more), have
 // forgotten each other, or one of both.
 func TestSplitsHealWheneverTheyEnd(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	key, err := gossip.GenerateKey(256)
 	if err != nil {
 		t.Fatal(err)
@@ -300,9 +298,7 @@ func TestSeedsAreLookedUpAnew(t *testing.T) {
 // Who left, or was forced out, is not tried, and neither are seeds that are
 // members.
 func TestNobodyIsTriedWithoutNeed(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	divide(t, nil, func(d *divided) {
 		d.form(6)
 		if err := d.nodes["n5"].Leave(d.ctx); err != nil {
@@ -342,9 +338,7 @@ func TestNodeThatLeftHealsNobody(t *testing.T) {
 
 // What is really dead costs one attempt a second of the whole cluster, for ever.
 func TestTheDeadAreTriedForEverAtAConstantRate(t *testing.T) {
-	if testing.Short() || racefree.Detector {
-		t.Skip("slow")
-	}
+	testtier.System(t)
 	divide(t, nil, func(d *divided) {
 		d.form(10)
 		for _, name := range []string{"n2", "n5", "n7"} {

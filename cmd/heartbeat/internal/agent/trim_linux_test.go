@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -55,7 +56,7 @@ func TestTrimOfPositionIndependentProgram(t *testing.T) {
 	}
 	program := filepath.Join(t.TempDir(), "agent.test")
 	if out, err := exec.Command("go", "test", "-c", "-buildmode=pie", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Skipf("SKIPPED: cannot build a position-independent program here: %v\n%s", err, out)
+		testtier.Need(t, false, fmt.Sprintf("a toolchain for position-independent programs: %v\n%s", err, out))
 	}
 	cmd := exec.Command(program, "-test.run", "^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), "TRIM_HERE=1")

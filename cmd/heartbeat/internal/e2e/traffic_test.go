@@ -174,6 +174,7 @@ func (a *agent) holds(name, state string) func() error {
 
 // A thousand members with five services each cost an agent little, and the list of them hardly more than to start the program.
 func TestServicesOfAThousandMembers(t *testing.T) {
+	testtier.System(t)
 	const size, each = 1000, 5
 	a := newAgent(t, "n1", "LOG_LEVEL=error")
 	c := newCrowd(t, a, a.start().Advertise, size)
