@@ -22,27 +22,37 @@ import (
 // oldest is the commit of the oldest program that agents of today run beside.
 const oldest = "6bfede0"
 
-// oldProgram builds it from the repository's history.
+// firstWithServices is the oldest supported commit that has services, leads, sessions and packages.
+const firstWithServices = "f3e54e8"
+
+// oldProgram builds the oldest program.
 func oldProgram(t *testing.T) string {
 	t.Helper()
-	source, binary := t.TempDir(), filepath.Join(t.TempDir(), "heartbeat")
+	_, binary := buildCommit(t, oldest)
+	return binary
+}
+
+// buildCommit unpacks a commit from the repository's history and builds it.
+func buildCommit(t *testing.T, commit string) (source, binary string) {
+	t.Helper()
+	source, binary = t.TempDir(), filepath.Join(t.TempDir(), "heartbeat")
 	var archive, problem bytes.Buffer
-	git := exec.Command("git", "archive", oldest)
+	git := exec.Command("git", "archive", commit)
 	git.Dir, git.Stdout, git.Stderr = "../../../..", &archive, &problem
 	if err := git.Run(); err != nil {
-		need(t, false, fmt.Sprintf("commit %s, from which the old program is built (a clone without its history gets it with `git fetch --unshallow`): git archive: %v: %s", oldest, err, &problem))
+		need(t, false, fmt.Sprintf("commit %s, from which the old program is built (a clone without its history gets it with `git fetch --unshallow`): git archive: %v: %s", commit, err, &problem))
 	}
 	unpack := exec.Command("tar", "-x", "-C", source)
 	unpack.Stdin = &archive
 	// As make build compiles it, so that the build cache serves both.
-	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w -X heartbeat/cmd/heartbeat/internal/cli.version="+oldest, "-o", binary, "./cmd/heartbeat")
+	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w -X heartbeat/cmd/heartbeat/internal/cli.version="+commit, "-o", binary, "./cmd/heartbeat")
 	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
 	for _, cmd := range []*exec.Cmd{unpack, build} {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
 		}
 	}
-	return binary
+	return source, binary
 }
 
 // A running cluster is upgraded agent by agent, as docs/upgrade.md says, and back.
@@ -51,7 +61,7 @@ func oldProgram(t *testing.T) string {
 func TestUpgrade(t *testing.T) {
 	testtier.System(t)
 	old := oldProgram(t)
-	c := startOld(t, old)
+	c := startOld(t, old, 5)
 	c.restart(c.agents[0], program)
 	c.restart(c.agents[1], program)
 	c.askEachOther(old)
@@ -70,12 +80,13 @@ func TestUpgrade(t *testing.T) {
 type upgrading struct {
 	t       *testing.T
 	agents  []*agent
-	key     string // fingerprint of the one that encrypts
-	crashed string // who was held failed with good reason
+	version string   // of the old program
+	key     string   // fingerprint of the one that encrypts
+	crashed []string // who was held failed with good reason
 }
 
-// startOld starts five agents with tags and changes their key.
-func startOld(t *testing.T, old string) *upgrading {
+// startOld starts agents with tags and changes their key.
+func startOld(t *testing.T, old string, size int) *upgrading {
 	key := func() string {
 		text, err := gossip.GenerateKey(256)
 		if err != nil {
@@ -85,14 +96,16 @@ func startOld(t *testing.T, old string) *upgrading {
 	}
 	c, first, second := &upgrading{t: t}, key(), key()
 	var seed []string
-	for i := range 5 {
+	for i := range size {
 		a := newAgent(t, fmt.Sprintf("n%d", i+1), "CLUSTER_NAME=upgrade", "LEAVE_REJOIN=true", fmt.Sprintf("NODE_TAGS=role=web,rack=%d", i+1))
 		ring := filepath.Join(a.home, "keyring.json")
 		if _, err := gossip.CreateKeyring(ring, first); err != nil {
 			t.Fatal(err)
 		}
 		a.binary, a.env = old, append(a.env, "HEARTBEAT_ENCRYPTION_KEYRING="+ring)
-		address := a.start().Advertise
+		info := a.start()
+		address := info.Advertise
+		c.version = info.Version
 		a.env = append(a.env, "HEARTBEAT_NETWORK_PORT="+address[strings.LastIndex(address, ":")+1:])
 		if seed == nil {
 			seed = []string{address}
@@ -144,12 +157,17 @@ func (c *upgrading) restart(a *agent, version string) {
 // crash ends an agent without a goodbye. The others, of both versions, notice.
 func (c *upgrading) crash(a *agent, version string) {
 	c.t.Helper()
+	c.kill(a)
+	c.startAs(a, version)
+}
+
+func (c *upgrading) kill(a *agent) {
+	c.t.Helper()
 	c.noFalseAlarm(a)
-	c.crashed = a.name
+	c.crashed = append(c.crashed, a.name)
 	a.signal(syscall.SIGKILL)
 	<-a.done
 	c.othersSee(a, 1, 0)
-	c.startAs(a, version)
 }
 
 // othersSee waits until all others hold the one that is down failed, or left.
@@ -166,7 +184,7 @@ func (c *upgrading) othersSee(down *agent, failed, left int) {
 func (c *upgrading) startAs(a *agent, version string) {
 	c.t.Helper()
 	a.binary = version
-	if info := a.start(); (info.Version == oldest) == (version == program) {
+	if info := a.start(); (info.Version == c.version) == (version == program) {
 		c.t.Errorf("%s is of version %s", a.name, info.Version)
 	}
 	c.settled()
@@ -191,7 +209,7 @@ func (c *upgrading) noFalseAlarm(a *agent) {
 		c.t.Fatal(err)
 	}
 	for _, ev := range a.eventsSince(info.Epoch, 0) {
-		if ev.Kind == "failed" && ev.Member.Name != c.crashed {
+		if ev.Kind == "failed" && !slices.Contains(c.crashed, ev.Member.Name) {
 			c.t.Errorf("%s held %s failed at %v: %s", a.name, ev.Member.Name, ev.At, ev.Reason)
 		}
 	}
