@@ -42,7 +42,10 @@ func TestAgent(t *testing.T) {
 	}
 	hook := a.background(t, "--address", "unix:"+a.socket, "lead", "run", "db", "--", "sh", "-c", "env; echo done; exec sleep 600")
 	await(t, hook, "\ndone\n")
-	t.Run("variables", func(t *testing.T) { testVariables(t, hook()) })
+	event := a.background(t, "--address", "unix:"+a.socket, "events", "--last", "1000", "--kind", "lead", "--run", "--",
+		"sh", "-c", "env; echo done; exec sleep 600")
+	await(t, event, "\ndone\n")
+	t.Run("variables", func(t *testing.T) { testVariables(t, hook(), event()) })
 	t.Run("dns", func(t *testing.T) { testDNS(t, a) })
 	t.Run("templates", func(t *testing.T) { testTemplates(t, a) })
 	t.Run("metrics", func(t *testing.T) { testMetrics(t, a) })

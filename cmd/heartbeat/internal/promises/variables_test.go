@@ -17,7 +17,7 @@ import (
 
 // testVariables pins the HEARTBEAT_* variables that each kind of hook receives, and any other that the source names.
 // leadEnv is the output of env under `heartbeat lead run`. TestSettings covers the variables of settings.
-func testVariables(t *testing.T, leadEnv string) {
+func testVariables(t *testing.T, leadEnv, leadEventEnv string) {
 	var event httpapi.Event
 	var session httpapi.SessionEvent
 	fill(reflect.ValueOf(&event).Elem(), 6)
@@ -31,6 +31,7 @@ func testVariables(t *testing.T, leadEnv string) {
 	covered := map[string]bool{}
 	for hook, env := range map[string][]string{
 		"lead-run":           strings.Split(leadEnv, "\n"),
+		"lead-event":         strings.Split(leadEventEnv, "\n"),
 		"member-event":       handler.OfEvent(member).Env,
 		"service-event":      handler.OfEvent(service).Env,
 		"announcement-event": handler.OfEvent(announcement).Env,
