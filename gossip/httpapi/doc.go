@@ -6,7 +6,7 @@
 // added, never removed or given another meaning, so a client must ignore
 // fields it does not know; the server, however, refuses unknown fields in a
 // request, because a misspelt field of a change must not be skipped silently.
-// docs/reference/api.md describes every route and field; a test keeps it complete.
+// docs/reference/api.md has concepts and examples, and docs/reference/openapi.yaml every route and field.
 //
 // Times are RFC 3339 with nanoseconds, in UTC; fields that end in _ms are
 // milliseconds, possibly with a fraction. Errors are application/problem+json

@@ -39,6 +39,7 @@ func TestManual(t *testing.T) {
 		"docs/troubleshooting.md": true,
 		"docs/lead.md":            true,
 		"docs/sessions.md":        true,
+		"docs/reference/api.md":   true,
 		"docs/ui.md":              true,
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {

@@ -1,0 +1,2879 @@
+# Generated from the route tables by: go test ./gossip/httpapi -run TestOpenAPI -update
+openapi: 3.0.3
+info:
+  description: See api.md for concepts.
+  title: heartbeat agent API
+  version: '1'
+servers:
+- url: http://127.0.0.1:7980
+security:
+- token: []
+- {}
+paths:
+  /check/{name}:
+    get:
+      description: The status is 200 if it is healthy and 503 otherwise.
+      operationId: getCheckByName
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceCheckAnswer'
+          description: Success.
+        '503':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceCheckAnswer'
+          description: The check failed.
+        default:
+          $ref: '#/components/responses/Problem'
+      security: []
+      summary: Check this node's instance of a service
+      tags:
+      - services
+  /healthz:
+    get:
+      operationId: getHealthz
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Health'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      security: []
+      summary: Check that the process responds
+      tags:
+      - membership
+  /lead/{name}:
+    get:
+      description: The status is 200 if it is and 503 otherwise.
+      operationId: getLeadByName
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LeadCheckAnswer'
+          description: Success.
+        '503':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LeadCheckAnswer'
+          description: The check failed.
+        default:
+          $ref: '#/components/responses/Problem'
+      security: []
+      summary: Check whether this node is the leader
+      tags:
+      - leads
+  /metrics:
+    get:
+      operationId: getMetrics
+      responses:
+        '200':
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get Prometheus metrics
+      tags:
+      - membership
+  /readyz:
+    get:
+      description: The status is 503 before it has joined, while others cannot reach its advertised address, and
+        after it has left. An isolated node stays ready, because a restart would not help.
+      operationId: getReadyz
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Readiness'
+          description: Success.
+        '503':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Readiness'
+          description: The check failed.
+        default:
+          $ref: '#/components/responses/Problem'
+      security: []
+      summary: Check that the node has joined
+      tags:
+      - membership
+  /v1/announcements:
+    get:
+      operationId: getAnnouncements
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Announcements'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List all members' announcements
+      tags:
+      - announcements
+    post:
+      description: It becomes an event on every node.
+      operationId: postAnnouncements
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AnnouncementRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Announcements'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Publish a short text to all members
+      tags:
+      - announcements
+  /v1/discovery/prometheus:
+    get:
+      description: Failed targets stay listed so that alerts about them can fire; members that left are omitted.
+        The status is 503 until the node has joined, and 404 for an unknown service, which makes Prometheus keep
+        its previous list.
+      operationId: getDiscoveryPrometheus
+      parameters:
+      - description: List all members with this port.
+        in: query
+        name: port
+        schema:
+          type: string
+      - description: List the instances of this service. Of the filters, only `tag` then applies.
+        in: query
+        name: service
+        schema:
+          type: string
+      - description: Match any of `alive`, `suspect`, `failed`, `left`. Separate them with commas or repeat the
+          parameter.
+        in: query
+        name: state
+        schema:
+          type: string
+      - description: Pattern for the member's name; `*` matches any text and `?` one character.
+        in: query
+        name: name
+        schema:
+          type: string
+      - description: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
+        in: query
+        name: tag
+        schema:
+          items:
+            type: string
+          type: array
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                items:
+                  $ref: '#/components/schemas/TargetGroup'
+                type: array
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List targets for Prometheus HTTP service discovery
+      tags:
+      - membership
+  /v1/drain:
+    post:
+      operationId: postDrain
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DrainRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DrainAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Drain all services currently on this node
+      tags:
+      - services
+  /v1/events:
+    get:
+      description: Without `since` or `backlog`, the stream starts with the next change. The notices `lost` and
+        `reset`, and changes of the node's condition, pass every filter.
+      operationId: getEvents
+      parameters:
+      - description: Resume after this event ID. A Last-Event-ID header takes precedence.
+        in: query
+        name: since
+        schema:
+          type: string
+      - description: Start with up to this many recent events. Cannot be combined with `since`.
+        in: query
+        name: backlog
+        schema:
+          type: string
+      - description: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
+        in: query
+        name: beat
+        schema:
+          type: string
+      - description: Also send `vitals` events when the node's health or round-trip times change, at most this often
+          (`1s` to `1m`). They have no ID, and are sent when no other event is waiting. The first has all round-trip
+          times.
+        in: query
+        name: vitals
+        schema:
+          type: string
+      - description: Match the member's state after the change, as in GET /v1/members. This excludes service events.
+        in: query
+        name: state
+        schema:
+          type: string
+      - description: Pattern for the member's name, or for service events, the name of the instance's node.
+        in: query
+        name: name
+        schema:
+          type: string
+      - description: Opt-in event kinds, separated by commas; `lead` for leader changes, or `all`. IDs then have
+          the form `epoch-number.cursor`.
+        in: query
+        name: include
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            text/event-stream:
+              schema:
+                anyOf:
+                - $ref: '#/components/schemas/Event'
+                - $ref: '#/components/schemas/Vitals'
+          description: Server-sent events. The schema describes each event's data.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Stream changes of the node's view
+      tags:
+      - membership
+  /v1/force-leave:
+    post:
+      description: The change is gossiped to the whole cluster.
+      operationId: postForceLeave
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ForceLeaveRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ForceLeaveAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Mark a failed member as left
+      tags:
+      - membership
+  /v1/history:
+    get:
+      description: With a `data_dir`, the history survives restarts. A client that also reads the member list should
+        resume events from the older of the two event IDs; changes that it already has then repeat with the same
+        `at`.
+      operationId: getHistory
+      parameters:
+      - description: A shorter period, such as `10m`.
+        in: query
+        name: for
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/History'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get member states for the last hour
+      tags:
+      - membership
+  /v1/info:
+    get:
+      operationId: getInfo
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Info'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get this node's status
+      tags:
+      - membership
+  /v1/join:
+    post:
+      description: Seeds are tried in parallel, and one success is enough. The node skips its own address. If all
+        fail, the response is 502 `join-failed`, with the reasons in `failed`.
+      operationId: postJoin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/JoinRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/JoinAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Join a cluster through seeds
+      tags:
+      - membership
+  /v1/journal:
+    get:
+      description: The journal is bounded by `journal.size`. A name that is neither known nor in the journal gives
+        404 `no-such-member`.
+      operationId: getJournal
+      parameters:
+      - description: Only entries about this member.
+        in: query
+        name: member
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Journal'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List what the node has recorded about members
+      tags:
+      - membership
+  /v1/keys:
+    get:
+      description: The keys themselves are never returned.
+      operationId: getKeys
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Keys'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List this node's gossip encryption keys
+      tags:
+      - membership
+    post:
+      description: To rotate, install the new key on every node, then use it on every node, then remove the old
+        one on every node.
+      operationId: postKeys
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/KeyRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Keys'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Install, use or remove a key on this node
+      tags:
+      - membership
+  /v1/leads:
+    get:
+      description: The node queries the voters, and waits at most a second.
+      operationId: getLeads
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LeadsAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List leads, their leaders and the voters
+      tags:
+      - leads
+  /v1/leads/{name}/hold:
+    post:
+      description: When the connection closes, renewals stop and the lease expires. To resume, even after an agent
+        restart, send `number`, `term`, `stamp` and `until` from the last event.
+      operationId: postLeadsByNameHold
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/HoldRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            text/event-stream:
+              schema:
+                $ref: '#/components/schemas/LeadEvent'
+          description: Server-sent events. The schema describes each event's data.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Campaign for a lead and keep renewing it
+      tags:
+      - leads
+  /v1/leads/{name}/move:
+    post:
+      description: The response comes once another node holds the lead.
+      operationId: postLeadsByNameMove
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/MoveRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Lead'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Ask the leader to hand over
+      tags:
+      - leads
+  /v1/leads/{name}/release:
+    post:
+      description: Stop the work first. The response comes once the voters have agreed.
+      operationId: postLeadsByNameRelease
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReleaseRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Release a lead
+      tags:
+      - leads
+  /v1/leads/voters:
+    post:
+      description: The response comes once the change is complete.
+      operationId: postLeadsVoters
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/VotersRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LeadsAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Bootstrap or reconfigure the Raft voters
+      tags:
+      - leads
+  /v1/leave:
+    post:
+      description: The node's services are deregistered first. The leave continues if the client disconnects. After
+        504 `timeout` the agent still exits, but other members may declare it failed.
+      operationId: postLeave
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LeaveAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Leave gracefully and stop the agent
+      tags:
+      - membership
+  /v1/logs:
+    get:
+      description: The stream starts now and has no IDs. The data of each `log` event is one JSON log line. A slow
+        subscriber, or a line over 16 kB, causes a `lost` event.
+      operationId: getLogs
+      parameters:
+      - description: Minimum severity, one of `debug`, `info` (the default), `warn` or `error`. It is independent
+          of `log.level`.
+        in: query
+        name: level
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            text/event-stream:
+              schema:
+                $ref: '#/components/schemas/LogLine'
+          description: Server-sent events. The schema describes each event's data.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Stream the agent's log
+      tags:
+      - membership
+  /v1/members:
+    get:
+      description: A member must match all given filters. Send the response's ETag as If-None-Match to get 304 while
+        the members and `condition` are unchanged; `at`, `rtt_ms` and `accused_by` may still have changed.
+      operationId: getMembers
+      parameters:
+      - description: Match any of `alive`, `suspect`, `failed`, `left`. Separate them with commas or repeat the
+          parameter.
+        in: query
+        name: state
+        schema:
+          type: string
+      - description: Pattern for the member's name; `*` matches any text and `?` one character.
+        in: query
+        name: name
+        schema:
+          type: string
+      - description: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
+        in: query
+        name: tag
+        schema:
+          items:
+            type: string
+          type: array
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Members'
+          description: Success.
+        '304':
+          description: If-None-Match has the current ETag.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List members
+      tags:
+      - membership
+  /v1/members/{name}:
+    get:
+      description: An unknown name gives 404 `no-such-member`.
+      operationId: getMembersByName
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MemberAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get one member
+      tags:
+      - membership
+  /v1/partitions:
+    get:
+      description: The node asks each alive or suspect member for its digest, or a random sample of 512 in a larger
+        cluster. This takes as long as a probe, or twice that if a member does not respond. Digests differ for a
+        second or two after each change. Failed members are not asked, so each side of a partition gives its own
+        result. With `sync.digest` off, the response is 409 `no-digest`.
+      operationId: getPartitions
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Partitions'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Group members by their view
+      tags:
+      - membership
+  /v1/reload:
+    post:
+      description: Like SIGHUP, this reads the file again and applies the agent's original variables and flags.
+        After 409 `configuration`, nothing has changed.
+      operationId: postReload
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReloadAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Reload the configuration
+      tags:
+      - membership
+  /v1/services:
+    get:
+      operationId: getServices
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServicesAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Summarize all services
+      tags:
+      - services
+    post:
+      description: A service defined in a file gives 409 `service-file`.
+      operationId: postServices
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ServiceRegistration'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceNames'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Register or update a service on this node
+      tags:
+      - services
+  /v1/services/{name}:
+    get:
+      description: An unknown name gives 404 `no-such-service`.
+      operationId: getServicesByName
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      - description: With `true`, only instances that get traffic.
+        in: query
+        name: serving
+        schema:
+          type: string
+      - description: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
+        in: query
+        name: tag
+        schema:
+          items:
+            type: string
+          type: array
+      - description: Order the instances by weighted consistent hashing of this key, such as a user name. Every
+          node puts the same instance first while it serves. When an instance is removed, only its keys move.
+        in: query
+        name: for
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List a service's instances
+      tags:
+      - services
+  /v1/services/{name}/beat:
+    post:
+      description: The first request creates the service. It becomes `failing` unless the next request arrives within
+        `every`.
+      operationId: postServicesByNameBeat
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/BeatRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceNames'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Pass a TTL check
+      tags:
+      - services
+  /v1/services/{name}/drain:
+    post:
+      operationId: postServicesByNameDrain
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DrainRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DrainAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Drain a service on this node
+      tags:
+      - services
+  /v1/services/{name}/remove:
+    post:
+      operationId: postServicesByNameRemove
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceNames'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Deregister a service from this node
+      tags:
+      - services
+  /v1/services/{name}/undrain:
+    post:
+      operationId: postServicesByNameUndrain
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceNames'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: End a service's drain
+      tags:
+      - services
+  /v1/sessions:
+    get:
+      operationId: getSessions
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SessionsAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List this node's sessions
+      tags:
+      - sessions
+    post:
+      operationId: postSessions
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SessionRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Session'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Open or update a session on this node
+      tags:
+      - sessions
+  /v1/sessions/{id}/close:
+    post:
+      operationId: postSessionsByIdClose
+      parameters:
+      - in: path
+        name: id
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Close a session on this node
+      tags:
+      - sessions
+  /v1/sessions/{id}/owner:
+    get:
+      description: The node asks two members. An unknown ID gives 404 `no-such-session`.
+      operationId: getSessionsByIdOwner
+      parameters:
+      - in: path
+        name: id
+        required: true
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Session'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Find a session anywhere in the cluster
+      tags:
+      - sessions
+  /v1/sessions/beat:
+    post:
+      operationId: postSessionsBeat
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SessionBeats'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SessionsUnknown'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Send keepalives for many sessions
+      tags:
+      - sessions
+  /v1/sessions/events:
+    get:
+      description: It covers this node's sessions, and those of dead nodes that it replicates.
+      operationId: getSessionsEvents
+      parameters:
+      - description: Resume after this event ID. A Last-Event-ID header takes precedence.
+        in: query
+        name: since
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            text/event-stream:
+              schema:
+                $ref: '#/components/schemas/SessionEvent'
+          description: Server-sent events. The schema describes each event's data.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Stream session events
+      tags:
+      - sessions
+  /v1/tags:
+    get:
+      operationId: getTags
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Tags'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get this node's tags
+      tags:
+      - membership
+    patch:
+      description: The change is atomic, and the response has all tags.
+      operationId: patchTags
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/TagsRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Tags'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Change this node's tags
+      tags:
+      - membership
+  /v1/undrain:
+    post:
+      operationId: postUndrain
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceNames'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: End the drain of all services on this node
+      tags:
+      - services
+  /v1/why/{name}:
+    get:
+      description: The node knows its own probes and what it was told, but not which other witnesses abstained.
+        A name that is neither known nor in the journal gives 404 `no-such-member`.
+      operationId: getWhyByName
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Why'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Explain a member's state
+      tags:
+      - membership
+components:
+  responses:
+    Problem:
+      content:
+        application/problem+json:
+          schema:
+            $ref: '#/components/schemas/Problem'
+      description: An error (RFC 9457).
+  schemas:
+    Announcement:
+      properties:
+        at:
+          description: When it was published, by that member's clock.
+          format: date-time
+          type: string
+        key:
+          description: Its key on that member.
+          type: string
+        node:
+          description: The member that published it.
+          type: string
+        text:
+          description: The announced text.
+          type: string
+      required:
+      - node
+      - key
+      - text
+      - at
+      type: object
+    AnnouncementRequest:
+      example:
+        key: deploy
+        text: v2.5
+      properties:
+        key:
+          description: Up to 64 bytes. It replaces this node's earlier announcement with that key. A node can have
+            16.
+          type: string
+        text:
+          description: Up to 512 bytes. An empty text withdraws the announcement.
+          type: string
+      required:
+      - key
+      - text
+      type: object
+    Announcements:
+      properties:
+        announcements:
+          description: Announcements of all members, newest last.
+          items:
+            $ref: '#/components/schemas/Announcement'
+          type: array
+      required:
+      - announcements
+      type: object
+    BeatRequest:
+      example:
+        every: 25h
+        tags:
+          size: 3 GB
+      properties:
+        every:
+          description: The TTL, `1s` to `9600h`. Required in the first request.
+          type: string
+        tags:
+          additionalProperties:
+            type: string
+          description: Replaces the service's tags.
+          type: object
+      type: object
+    Case:
+      properties:
+        abstentions:
+          description: This node's probes whose control probes failed too.
+          items:
+            $ref: '#/components/schemas/Statement'
+          type: array
+        accusers:
+          description: Members whose probes of it failed.
+          items:
+            $ref: '#/components/schemas/Statement'
+          type: array
+        answers:
+          description: This node's probes that the member answered.
+          items:
+            $ref: '#/components/schemas/Statement'
+          type: array
+        began:
+          description: Time of the first accusation or testimony.
+          format: date-time
+          type: string
+        ended:
+          description: When the case was decided.
+          format: date-time
+          type: string
+        heard_before:
+          description: When this node last recorded that a packet had arrived somewhere shortly before the accusation;
+            that entry's note says how shortly. The verdict waits for `verdict.patience` and `verdict.silence`.
+          format: date-time
+          type: string
+        hearers:
+          description: Members that received its packets after the accusation. It may only be slow, so the verdict
+            waits for memberlist's timeout.
+          items:
+            $ref: '#/components/schemas/Statement'
+          type: array
+        held_back:
+          description: Since when memberlist's failure report has been held back.
+          format: date-time
+          type: string
+        incarnation:
+          description: The accused incarnation.
+          format: int64
+          minimum: 0
+          type: integer
+        outcome:
+          description: Kind of the journal entry that ended it, such as `verdict`, `failed` (memberlist alone) or
+            `refuted`.
+          type: string
+        testimonies:
+          description: Witnesses that confirmed the failure.
+          items:
+            $ref: '#/components/schemas/Statement'
+          type: array
+        took_ms:
+          description: Time from `began` to `ended`.
+          format: double
+          type: number
+      required:
+      - incarnation
+      - began
+      - accusers
+      - testimonies
+      - abstentions
+      - answers
+      - hearers
+      type: object
+    Counts:
+      properties:
+        alive:
+          description: Members that are alive.
+          type: integer
+        failed:
+          description: Members that have failed.
+          type: integer
+        left:
+          description: Members that have left.
+          type: integer
+        suspect:
+          description: Members that are suspect.
+          type: integer
+      required:
+      - alive
+      - suspect
+      - failed
+      - left
+      type: object
+    Digest:
+      properties:
+        held:
+          description: Number of members covered by the digest.
+          type: integer
+        last_agreed:
+          description: When a probed peer last had the same digest.
+          format: date-time
+          type: string
+        last_differed:
+          description: When a probed peer last had a different digest.
+          format: date-time
+          type: string
+        sum:
+          description: Digest of the members' names, addresses and tags. Nodes with the same view have the same
+            digest.
+          type: string
+      required:
+      - sum
+      - held
+      type: object
+    DrainAnswer:
+      properties:
+        services:
+          description: The drained services.
+          items:
+            type: string
+          type: array
+        silent:
+          description: Members that did not acknowledge in time, and may still send traffic.
+          items:
+            type: string
+          type: array
+        until:
+          description: When the drain ends.
+          format: date-time
+          type: string
+        waited_ms:
+          description: Time spent waiting for acknowledgments.
+          format: double
+          type: number
+      required:
+      - services
+      - silent
+      - waited_ms
+      type: object
+    DrainRequest:
+      example:
+        for: 10m
+        message: deploy of 2.5
+        wait: true
+      properties:
+        for:
+          description: End the drain automatically after this duration, `1s` to `9600h`.
+          type: string
+        message:
+          description: A reason for operators. The first 120 bytes are gossiped.
+          type: string
+        wait:
+          description: Respond after all live members have acknowledged the drain (at most 10 s), plus `dns.ttl`.
+          type: boolean
+      type: object
+    Event:
+      properties:
+        announcement:
+          allOf:
+          - $ref: '#/components/schemas/Announcement'
+          description: The announcement, for `announcement`.
+        at:
+          description: When the node saw the change.
+          format: date-time
+          type: string
+        before:
+          description: The member's previous state; absent for a new member.
+          type: string
+        by:
+          description: Accusers or witnesses.
+          items:
+            type: string
+          type: array
+        condition:
+          description: The node's own condition after the change. Always present for `condition`.
+          type: string
+        condition_before:
+          description: The previous condition, for `condition`.
+          type: string
+        fields:
+          additionalProperties:
+            type: string
+          description: Details of an opt-in event.
+          type: object
+        id:
+          description: Pass it as `since` or Last-Event-ID to resume.
+          type: string
+        kind:
+          description: One of `joined`, `updated`, `suspected`, `refuted`, `lapsed`, `failed`, `left`, `removed`,
+            `condition`, `conflict`, `merged`, `announcement`, `service`, an opt-in kind, or the notices `lost`
+            and `reset`. In `merged`, the member belonged to another cluster, or was alone, and had the address
+            of a failed member.
+          type: string
+        lost:
+          description: Number of missed events, for `lost`.
+          format: int64
+          minimum: 0
+          type: integer
+        member:
+          allOf:
+          - $ref: '#/components/schemas/Member'
+          description: The member after the change. Absent for `condition` and notices.
+        node:
+          description: The member that an opt-in event is about.
+          type: string
+        reason:
+          description: A human-readable description.
+          type: string
+        service:
+          allOf:
+          - $ref: '#/components/schemas/ServiceEvent'
+          description: The instance, for `service`. A change of only a check's output is not an event.
+      required:
+      - id
+      - kind
+      - at
+      type: object
+    ForceLeaveAnswer:
+      properties:
+        name:
+          description: The member.
+          type: string
+        pruned:
+          description: The request's `prune`.
+          type: boolean
+      required:
+      - name
+      - pruned
+      type: object
+    ForceLeaveRequest:
+      example:
+        name: n4
+        prune: true
+      properties:
+        name:
+          description: The failed member.
+          type: string
+        prune:
+          description: Optional. Also delete it from all views, which works for a member that has left too. Just
+            after a verdict, the deletion waits until memberlist also considers it dead.
+          type: boolean
+      required:
+      - name
+      type: object
+    Health:
+      properties:
+        status:
+          description: Always `ok`.
+          type: string
+      required:
+      - status
+      type: object
+    History:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        conditions:
+          description: The node's own conditions as [time, condition] pairs, oldest first.
+          items:
+            items:
+              type: string
+            minItems: 2
+            type: array
+          type: array
+        event_id:
+          description: The latest event reflected in this response. Pass it as `since` to GET /v1/events.
+          type: string
+        members:
+          additionalProperties:
+            items:
+              items:
+                type: string
+              minItems: 2
+              type: array
+            type: array
+          description: Each member's [time, state] pairs, from `since` or from when it was first seen. The state
+            `unknown` means that it was no longer listed or the agent was down. After a crash, `unknown` can begin
+            up to a minute early.
+          type: object
+        node:
+          description: The node that responded.
+          type: string
+        since:
+          description: The history is complete from this time. It is later than requested if the agent was not running,
+            or there were more than 16384 changes.
+          format: date-time
+          type: string
+      required:
+      - node
+      - condition
+      - event_id
+      - at
+      - since
+      - conditions
+      - members
+      type: object
+    HoldRequest:
+      example:
+        apart: primaries
+        wait: 5s
+      properties:
+        apart:
+          description: An anti-affinity group. A node that holds one of its leads waits one more lease before taking
+            another.
+          type: string
+        number:
+          description: From the last event, to resume.
+          type: string
+        stamp:
+          description: From the last event, to resume.
+          format: int64
+          type: integer
+        term:
+          description: From the last event, to resume.
+          format: int64
+          minimum: 0
+          type: integer
+        until:
+          description: From the last event, to resume.
+          format: int64
+          type: integer
+        wait:
+          description: Give other candidates a head start of this duration.
+          type: string
+      type: object
+    Info:
+      properties:
+        address_problem:
+          description: Why other members cannot reach this node's advertised address, and how to fix it.
+          type: string
+        advertise:
+          description: Gossip address that other members use.
+          type: string
+        bind:
+          description: Gossip listen address.
+          type: string
+        cluster:
+          description: The cluster's name, which may be empty.
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        detector:
+          description: The failure detector, `verdicts` or `memberlist`.
+          type: string
+        digest:
+          allOf:
+          - $ref: '#/components/schemas/Digest'
+          description: Absent if `sync.digest` is off.
+        encrypted:
+          description: Gossip is encrypted.
+          type: boolean
+        epoch:
+          description: Identifies this run of the node. Event IDs start with it.
+          type: string
+        features:
+          description: What this agent supports. `beat` and `vitals` are parameters of GET /v1/events; `history`
+            and `partitions` are routes, the latter only with `sync.digest`; `boards`, `services`, `announcements`,
+            `leads` and `sessions` are capabilities. The oldest agents omit this field.
+          items:
+            type: string
+          type: array
+        health_score:
+          description: Lifeguard's local health multiplier; 0 is best.
+          type: integer
+        left:
+          description: The node has left and is about to exit.
+          type: boolean
+        members:
+          allOf:
+          - $ref: '#/components/schemas/Counts'
+          description: Member counts, including this node.
+        name:
+          description: The node's name.
+          type: string
+        pending_broadcasts:
+          description: Messages queued for gossip.
+          type: integer
+        profile:
+          description: One of `lan`, `wan`, `local`.
+          type: string
+        ready:
+          description: As in GET /readyz.
+          type: boolean
+        ready_reason:
+          description: Why the node is not ready.
+          type: string
+        started:
+          description: When the node started.
+          format: date-time
+          type: string
+        uptime_ms:
+          description: Time since the start.
+          format: double
+          type: number
+        version:
+          description: The agent's version.
+          type: string
+        view_version:
+          description: Increases with each change of the view, until the node restarts.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - name
+      - cluster
+      - profile
+      - detector
+      - version
+      - bind
+      - advertise
+      - epoch
+      - started
+      - uptime_ms
+      - condition
+      - health_score
+      - ready
+      - ready_reason
+      - left
+      - encrypted
+      - members
+      - pending_broadcasts
+      - view_version
+      - features
+      type: object
+    JoinAnswer:
+      properties:
+        failed:
+          description: Seeds or addresses that failed.
+          items:
+            $ref: '#/components/schemas/SeedFailure'
+          type: array
+        joined:
+          description: Addresses that were joined.
+          items:
+            type: string
+          type: array
+      required:
+      - joined
+      - failed
+      type: object
+    JoinRequest:
+      example:
+        seeds:
+        - 10.0.0.2
+        - node3.example:7946
+        - '[fd00::4]:7946'
+      properties:
+        seeds:
+          description: 1 to 64 of `host`, `host:port`, `[v6]:port`, `srv:name`. The default port is this node's
+            gossip port, and then 7946 if no other node listens there.
+          items:
+            type: string
+          type: array
+      required:
+      - seeds
+      type: object
+    Journal:
+      properties:
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        entries:
+          description: Oldest first.
+          items:
+            $ref: '#/components/schemas/JournalEntry'
+          type: array
+        node:
+          description: The node that responded.
+          type: string
+      required:
+      - node
+      - condition
+      - entries
+      type: object
+    JournalEntry:
+      properties:
+        at:
+          description: When the node recorded it.
+          format: date-time
+          type: string
+        by:
+          description: The member that reported it; empty for memberlist and local rules.
+          type: string
+        incarnation:
+          description: The incarnation known or claimed at the time; 0 if unknown.
+          format: int64
+          minimum: 0
+          type: integer
+        kind:
+          description: See "Journal entries" in api.md.
+          type: string
+        member:
+          description: The member that it is about.
+          type: string
+        note:
+          description: A human-readable description, which may be empty.
+          type: string
+        via:
+          description: How it was learned, one of `inbound`, `outbound`, `engine` (memberlist), `operator`, `memory`,
+            `rule`.
+          type: string
+      required:
+      - at
+      - member
+      - kind
+      - incarnation
+      - by
+      - via
+      - note
+      type: object
+    Key:
+      properties:
+        bits:
+          description: 128, 192 or 256.
+          type: integer
+        id:
+          description: The first 8 bytes of the key's SHA-256, in hex.
+          type: string
+        primary:
+          description: This key encrypts. All keys decrypt.
+          type: boolean
+      required:
+      - id
+      - bits
+      - primary
+      type: object
+    KeyRequest:
+      example:
+        action: use
+        id: fc2e2c73072bfa2b
+      properties:
+        action:
+          description: One of `install` (with `key`), `use` or `remove` (with `id`).
+          type: string
+        id:
+          description: ID of an installed key.
+          type: string
+        key:
+          description: 16, 24 or 32 bytes in base64.
+          type: string
+      required:
+      - action
+      type: object
+    Keys:
+      properties:
+        id:
+          description: After a change, the key that it affected.
+          type: string
+        keys:
+          description: Installed keys, with the primary first.
+          items:
+            $ref: '#/components/schemas/Key'
+          type: array
+      required:
+      - keys
+      type: object
+    Lead:
+      properties:
+        holder:
+          description: The leader; empty if there is none or no majority of the voters responds.
+          type: string
+        name:
+          description: The lead's name.
+          type: string
+        since:
+          description: When it became leader; null if `holder` is empty.
+          format: date-time
+          nullable: true
+          type: string
+        term:
+          description: The fencing token, which increases with each new leader.
+          format: int64
+          minimum: 0
+          type: integer
+        waiting:
+          description: The first 16 candidates, by name.
+          items:
+            type: string
+          type: array
+      required:
+      - name
+      - holder
+      - term
+      - since
+      - waiting
+      type: object
+    LeadCheckAnswer:
+      properties:
+        held:
+          description: This node is the leader.
+          type: boolean
+        name:
+          description: The lead's name.
+          type: string
+      required:
+      - name
+      - held
+      type: object
+    LeadEvent:
+      properties:
+        clock:
+          description: Identifies the boot that this clock counts from. A client on another host cannot use the
+            clock.
+          type: string
+        holder:
+          description: The leader, as far as this node knows.
+          type: string
+        lease_ms:
+          description: Lease duration.
+          format: double
+          type: number
+        left_ms:
+          description: Remaining lease time when the event was sent.
+          format: double
+          type: number
+        name:
+          description: The lead's name.
+          type: string
+        number:
+          description: Identifies this attempt to hold the lead.
+          type: string
+        reason:
+          description: A human-readable description.
+          type: string
+        stamp:
+          description: When this renewal was requested, in nanoseconds of CLOCK_BOOTTIME on the agent's host.
+          format: int64
+          type: integer
+        state:
+          description: Also the event's name. One of `waiting`, `held`, `renewed`, `asked` (stop, then release)
+            and `lost` (stop immediately).
+          type: string
+        term:
+          description: The fencing token, which increases with each new leader.
+          format: int64
+          minimum: 0
+          type: integer
+        to:
+          description: With `asked`, the requested successor.
+          type: string
+        until:
+          description: When the lease ends without another renewal, on the same clock.
+          format: int64
+          type: integer
+      required:
+      - state
+      - name
+      type: object
+    LeadsAnswer:
+      properties:
+        leads:
+          description: Every lead that has been held or has a candidate.
+          items:
+            $ref: '#/components/schemas/Lead'
+          type: array
+        lease_ms:
+          description: Lease duration.
+          format: double
+          type: number
+        node:
+          description: The node that responded.
+          type: string
+        voters:
+          description: Empty until the voters are bootstrapped.
+          items:
+            $ref: '#/components/schemas/Voter'
+          type: array
+      required:
+      - node
+      - leads
+      - voters
+      - lease_ms
+      type: object
+    LeaveAnswer:
+      properties:
+        left:
+          description: The node has left.
+          type: boolean
+      required:
+      - left
+      type: object
+    LogLine:
+      additionalProperties: true
+      properties:
+        line:
+          description: Only in the Go client. On the wire, the log line is the event's whole data.
+        lost:
+          description: Number of missed lines, in a `lost` event.
+          format: int64
+          minimum: 0
+          type: integer
+      type: object
+    Member:
+      properties:
+        accused_by:
+          description: Accusers and witnesses of a suspect. Events have `by` instead.
+          items:
+            type: string
+          type: array
+        addr:
+          description: Gossip address; empty if unknown.
+          type: string
+        first_seen:
+          description: When the responding node first learned of it.
+          format: date-time
+          type: string
+        forced_out:
+          description: An operator ran force-leave on it.
+          type: boolean
+        incarnation:
+          description: The counter that the member raises to refute an accusation; 0 if unknown.
+          format: int64
+          minimum: 0
+          type: integer
+        local:
+          description: It is the responding node.
+          type: boolean
+        name:
+          description: Unique in the cluster.
+          type: string
+        probation:
+          description: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
+            `verdict.probation`, or twice that, without an accusation.
+          type: boolean
+        rtt_ms:
+          description: Round-trip time of the last successful direct probe.
+          format: double
+          type: number
+        since:
+          description: When it entered this state, by the responding node's clock.
+          format: date-time
+          type: string
+        state:
+          description: One of `alive`, `suspect`, `failed`, `left`.
+          type: string
+        tags:
+          additionalProperties:
+            type: string
+          description: The member's key-value pairs.
+          type: object
+      required:
+      - name
+      - addr
+      - tags
+      - state
+      - incarnation
+      - since
+      - first_seen
+      - forced_out
+      - local
+      type: object
+    MemberAbout:
+      properties:
+        api:
+          description: API address, if other hosts may use it. Without a host part, use the member's address.
+          type: string
+        features:
+          description: Features that older versions lack.
+          items:
+            type: string
+          type: array
+        version:
+          description: The member's software version; empty if not reported.
+          type: string
+      required:
+      - version
+      - features
+      type: object
+    MemberAnswer:
+      properties:
+        about:
+          allOf:
+          - $ref: '#/components/schemas/MemberAbout'
+          description: Present if the member gossips services or other state.
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        event_id:
+          description: The latest event reflected in this response. Pass it as `since` to GET /v1/events.
+          type: string
+        member:
+          allOf:
+          - $ref: '#/components/schemas/Member'
+          description: The requested member.
+        node:
+          description: The node that responded.
+          type: string
+        view_version:
+          description: Increases with each change of the view, until the node restarts.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - node
+      - condition
+      - view_version
+      - event_id
+      - at
+      - member
+      type: object
+    Members:
+      properties:
+        address_problem:
+          description: Why other members cannot reach this node's advertised address, and how to fix it.
+          type: string
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        event_id:
+          description: The latest event reflected in this response. Pass it as `since` to GET /v1/events.
+          type: string
+        members:
+          description: The matching members, sorted by name.
+          items:
+            $ref: '#/components/schemas/Member'
+          type: array
+        node:
+          description: The node that responded.
+          type: string
+        total:
+          description: Number of members in all states, before filtering.
+          type: integer
+        view_version:
+          description: Increases with each change of the view, until the node restarts.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - node
+      - condition
+      - view_version
+      - event_id
+      - at
+      - total
+      - members
+      type: object
+    MoveRequest:
+      example:
+        to: n2
+      properties:
+        to:
+          description: The successor. The default is any candidate.
+          type: string
+      type: object
+    PartitionGroup:
+      properties:
+        held:
+          description: Number of members covered by the digest.
+          type: integer
+        nodes:
+          description: Nodes with this view, sorted.
+          items:
+            type: string
+          type: array
+        own:
+          description: This is the responding node's view.
+          type: boolean
+        sum:
+          description: Digest of the members' names, addresses and tags. Nodes with the same view have the same
+            digest.
+          type: string
+      required:
+      - sum
+      - held
+      - own
+      - nodes
+      type: object
+    Partitions:
+      properties:
+        agree:
+          description: All reported digests equal this node's. False if there are other members and none reported
+            one.
+          type: boolean
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        failed:
+          description: Failed members, which were not asked. Any that are running are across a partition.
+          items:
+            type: string
+          type: array
+        groups:
+          description: The distinct views, with this node's first, then the most common.
+          items:
+            $ref: '#/components/schemas/PartitionGroup'
+          type: array
+        no_digest:
+          description: Members that responded without a digest (plain memberlist, or `sync.digest` off).
+          items:
+            type: string
+          type: array
+        node:
+          description: The node that responded.
+          type: string
+        not_asked:
+          description: Members outside the sample of 512. Their last digest counts if it is less than a minute old.
+          type: integer
+        silent:
+          description: Members that did not respond.
+          items:
+            type: string
+          type: array
+        unknown:
+          description: Members outside the sample that have no recent digest.
+          type: integer
+      required:
+      - node
+      - condition
+      - at
+      - agree
+      - groups
+      - silent
+      - no_digest
+      - failed
+      - not_asked
+      - unknown
+      type: object
+    Problem:
+      properties:
+        detail:
+          description: What went wrong in this request.
+          type: string
+        failed:
+          description: After a failed join, the error for each seed.
+          items:
+            $ref: '#/components/schemas/SeedFailure'
+          type: array
+        hint:
+          description: What to do next.
+          type: string
+        status:
+          description: The HTTP status code.
+          type: integer
+        title:
+          description: A short description of the type.
+          type: string
+        type:
+          description: A stable identifier. See "Errors" in api.md.
+          type: string
+      required:
+      - type
+      - title
+      - status
+      type: object
+    Readiness:
+      properties:
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        ready:
+          description: The node takes part in the cluster.
+          type: boolean
+        reason:
+          description: Why it is not ready. If a token is configured, only requests with it see each seed's error.
+          type: string
+      required:
+      - ready
+      - reason
+      - condition
+      type: object
+    ReleaseRequest:
+      example:
+        number: 9f3c1a
+        to: n2
+      properties:
+        number:
+          description: From the hold stream.
+          type: string
+        to:
+          description: The requested successor.
+          type: string
+      required:
+      - number
+      type: object
+    ReloadAnswer:
+      properties:
+        need_a_restart:
+          description: Changes that apply at the next start.
+          items:
+            type: string
+          type: array
+        taken_over:
+          description: Changes that were applied, including a new API certificate.
+          items:
+            type: string
+          type: array
+      required:
+      - taken_over
+      - need_a_restart
+      type: object
+    Rules:
+      properties:
+        majority:
+          description: The responding node is not in a minority, so it may reach a verdict.
+          type: boolean
+        patience_ms:
+          description: Minimum time from the first accusation to a verdict. If the host refuses packets, `verdict.restart`
+            applies.
+          format: double
+          type: number
+        quorum:
+          description: Number of witnesses that must confirm; 0 if memberlist decides alone.
+          type: integer
+        stall_ms:
+          description: An earlier silence of this member that has extended `patience_ms`.
+          format: double
+          type: number
+        witnesses:
+          description: Members that would probe it, most certain first. Empty if memberlist decides alone or the
+            incarnation is unknown.
+          items:
+            type: string
+          type: array
+      required:
+      - witnesses
+      - quorum
+      - patience_ms
+      - majority
+      type: object
+    SeedFailure:
+      properties:
+        addr:
+          description: The address that was tried; empty if the name did not resolve.
+          type: string
+        error:
+          description: Why it failed.
+          type: string
+        seed:
+          description: The seed as given.
+          type: string
+      required:
+      - seed
+      - addr
+      - error
+      type: object
+    ServiceAnswer:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        event_id:
+          description: The latest event reflected in this response. Pass it as `since` to GET /v1/events.
+          type: string
+        frozen_since:
+          description: Since when the node has been in a minority or isolated, and relies on its own connections
+            to instances. Null otherwise.
+          format: date-time
+          nullable: true
+          type: string
+        incomplete:
+          description: The node has just joined and may be missing instances. Do not pass this list to a load balancer
+            yet.
+          type: boolean
+        instances:
+          description: The matching instances, sorted by node unless `for` is given.
+          items:
+            $ref: '#/components/schemas/ServiceInstance'
+          type: array
+        name:
+          description: The service's name.
+          type: string
+        node:
+          description: The node that responded.
+          type: string
+      required:
+      - node
+      - condition
+      - at
+      - event_id
+      - frozen_since
+      - name
+      - instances
+      type: object
+    ServiceCheck:
+      properties:
+        every:
+          description: Check interval. The default is `2s`.
+          type: string
+        http:
+          description: URL that must return 2xx.
+          type: string
+        tcp:
+          description: Host and port that must accept a connection.
+          type: string
+        timeout:
+          description: Check timeout. The default is `1s`.
+          type: string
+      type: object
+    ServiceCheckAnswer:
+      properties:
+        name:
+          description: The service's name.
+          type: string
+        serving:
+          description: This node's instance is healthy. Fail-open does not count.
+          type: boolean
+        state:
+          description: The instance's state, or `unknown` if there is none.
+          type: string
+      required:
+      - name
+      - serving
+      - state
+      type: object
+    ServiceEvent:
+      properties:
+        addr:
+          description: Host and port; empty for a service without a port.
+          type: string
+        before:
+          description: The previous state; absent for a new instance.
+          type: string
+        fail_open:
+          description: Gets traffic only because no instance is healthy.
+          type: boolean
+        gone:
+          description: The instance no longer exists.
+          type: boolean
+        name:
+          description: The service's name.
+          type: string
+        node:
+          description: The node that runs it.
+          type: string
+        reason:
+          description: Why it is in this state.
+          type: string
+        served:
+          description: It got traffic before the change.
+          type: boolean
+        serving:
+          description: It gets traffic.
+          type: boolean
+        since:
+          description: When it entered this state, by its node's clock. For `lost` and `unwatched`, by the responding
+            node's.
+          format: date-time
+          type: string
+        state:
+          description: One of `starting`, `passing`, `warning`, `failing`, `draining`, as its node reports; or `lost`
+            or `unwatched` if that node is gone.
+          type: string
+        tags:
+          additionalProperties:
+            type: string
+          description: The instance's key-value pairs.
+          type: object
+        until:
+          description: When its drain ends or its TTL check expires.
+          format: date-time
+          type: string
+        weight:
+          description: Share of the traffic, 0 to 255.
+          type: integer
+      required:
+      - name
+      - node
+      - addr
+      - state
+      - since
+      - serving
+      - weight
+      - tags
+      - served
+      type: object
+    ServiceInstance:
+      properties:
+        addr:
+          description: Host and port; empty for a service without a port.
+          type: string
+        fail_open:
+          description: Gets traffic only because no instance is healthy.
+          type: boolean
+        node:
+          description: The node that runs it.
+          type: string
+        reason:
+          description: Why it is in this state.
+          type: string
+        serving:
+          description: It gets traffic.
+          type: boolean
+        since:
+          description: When it entered this state, by its node's clock. For `lost` and `unwatched`, by the responding
+            node's.
+          format: date-time
+          type: string
+        state:
+          description: One of `starting`, `passing`, `warning`, `failing`, `draining`, as its node reports; or `lost`
+            or `unwatched` if that node is gone.
+          type: string
+        tags:
+          additionalProperties:
+            type: string
+          description: The instance's key-value pairs.
+          type: object
+        until:
+          description: When its drain ends or its TTL check expires.
+          format: date-time
+          type: string
+        weight:
+          description: Share of the traffic, 0 to 255.
+          type: integer
+      required:
+      - node
+      - addr
+      - state
+      - since
+      - serving
+      - weight
+      - tags
+      type: object
+    ServiceNames:
+      properties:
+        services:
+          description: The affected services.
+          items:
+            type: string
+          type: array
+      required:
+      - services
+      type: object
+    ServiceRegistration:
+      example:
+        checks:
+        - http: http://127.0.0.1:8080/healthz
+        name: web
+        port: 8080
+      properties:
+        address:
+          description: The service's address. The default is the node's.
+          type: string
+        checks:
+          description: Up to 16 health checks. They may only target localhost and this host's IP addresses.
+          items:
+            $ref: '#/components/schemas/ServiceCheck'
+          type: array
+        fail:
+          description: Consecutive failures needed to become unhealthy. The default is 3.
+          type: integer
+        name:
+          description: 1 to 63 letters, digits, dashes and underscores.
+          type: string
+        none:
+          description: What to list when no instance is healthy; `all` (the default) fails open, and `empty` lists
+            none.
+          type: string
+        pass:
+          description: Consecutive successes needed to become healthy. The default is 2.
+          type: integer
+        port:
+          description: The service's port. The default is none.
+          type: integer
+        tags:
+          additionalProperties:
+            type: string
+          description: Key-value pairs visible to all members.
+          type: object
+        weight:
+          description: Share of the traffic, 0 to 255. The default is 100.
+          type: integer
+      required:
+      - name
+      type: object
+    ServiceSummary:
+      properties:
+        fail_open:
+          description: Gets traffic only because no instance is healthy.
+          type: boolean
+        name:
+          description: The service's name.
+          type: string
+        not_serving:
+          description: The other instances.
+          items:
+            $ref: '#/components/schemas/ServiceInstance'
+          type: array
+        'on':
+          description: Nodes whose instances get traffic.
+          items:
+            type: string
+          type: array
+        serving:
+          description: Number of instances that get traffic.
+          type: integer
+        total:
+          description: Number of instances.
+          type: integer
+      required:
+      - name
+      - total
+      - serving
+      - 'on'
+      - not_serving
+      type: object
+    ServicesAnswer:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        event_id:
+          description: The latest event reflected in this response. Pass it as `since` to GET /v1/events.
+          type: string
+        frozen_since:
+          description: Since when the node has been in a minority or isolated, and relies on its own connections
+            to instances. Null otherwise.
+          format: date-time
+          nullable: true
+          type: string
+        incomplete:
+          description: The node has just joined and may be missing instances. Do not pass this list to a load balancer
+            yet.
+          type: boolean
+        node:
+          description: The node that responded.
+          type: string
+        services:
+          description: One summary per service.
+          items:
+            $ref: '#/components/schemas/ServiceSummary'
+          type: array
+      required:
+      - node
+      - condition
+      - at
+      - event_id
+      - frozen_since
+      - services
+      type: object
+    Session:
+      properties:
+        epoch:
+          description: When the client connected to that node, in Unix milliseconds. It increases when the session
+            moves or is reopened after ending.
+          format: int64
+          minimum: 0
+          type: integer
+        id:
+          description: The session's ID.
+          type: string
+        idle_since:
+          description: When it became idle. Only the owner reports it.
+          format: date-time
+          type: string
+        last_beat:
+          description: Time of the last keepalive. Only the owner reports it.
+          format: date-time
+          type: string
+        left_ms:
+          description: Time until expiry. Only the owner reports it.
+          format: int64
+          type: integer
+        node:
+          description: The node that owns it.
+          type: string
+        note:
+          description: The note given when it was opened.
+          type: string
+        opened:
+          description: When it was opened.
+          format: date-time
+          type: string
+        ttl_ms:
+          description: Its TTL.
+          format: int64
+          type: integer
+      required:
+      - id
+      - node
+      - epoch
+      - opened
+      - ttl_ms
+      type: object
+    SessionBeats:
+      example:
+        active:
+        - user-42
+        ids:
+        - user-42
+        - user-43
+      properties:
+        active:
+          description: Those whose clients were active.
+          items:
+            type: string
+          type: array
+        ids:
+          description: Sessions to keep alive.
+          items:
+            type: string
+          type: array
+      required:
+      - ids
+      type: object
+    SessionEvent:
+      properties:
+        at:
+          description: When it happened.
+          format: date-time
+          type: string
+        epoch:
+          description: The session's epoch.
+          format: int64
+          minimum: 0
+          type: integer
+        event_id:
+          description: Pass it as `since` or Last-Event-ID to resume.
+          type: string
+        id:
+          description: The session's ID.
+          type: string
+        kind:
+          description: One of `opened`, `idle`, `active`, `expired`, `closed`, `lost` (its node is gone), `moved`
+            (opened elsewhere), or `events_lost` (the stream has a gap).
+          type: string
+        lost:
+          description: For `events_lost`, the number of missed events if known.
+          format: int64
+          minimum: 0
+          type: integer
+        node:
+          description: The session's node.
+          type: string
+        note:
+          description: The session's note.
+          type: string
+        yours:
+          description: The session has ended, and this node's consumer must release its resources.
+          type: boolean
+      required:
+      - event_id
+      - kind
+      - at
+      type: object
+    SessionRequest:
+      example:
+        id: user-42
+        idle_ms: 300000
+        note: room 7
+        ttl_ms: 30000
+      properties:
+        id:
+          description: 1 to 128 bytes. A client keeps its ID when it reconnects to another node.
+          type: string
+        idle_ms:
+          description: It becomes idle after this long without activity. The default is never.
+          format: int64
+          type: integer
+        note:
+          description: Up to 256 bytes for the release program.
+          type: string
+        ttl_ms:
+          description: The session expires after this long without a keepalive; 1 s to 30 days.
+          format: int64
+          type: integer
+      required:
+      - id
+      - ttl_ms
+      type: object
+    SessionsAnswer:
+      properties:
+        node:
+          description: The node that responded.
+          type: string
+        sessions:
+          description: Sorted by ID.
+          items:
+            $ref: '#/components/schemas/Session'
+          type: array
+      required:
+      - node
+      - sessions
+      type: object
+    SessionsUnknown:
+      properties:
+        unknown:
+          description: IDs that are not open on this node. Open them again.
+          items:
+            type: string
+          type: array
+      required:
+      - unknown
+      type: object
+    Statement:
+      properties:
+        after_ms:
+          description: Time since the case began.
+          format: double
+          type: number
+        at:
+          description: When this node learned of it.
+          format: date-time
+          type: string
+        by:
+          description: The member that reported it.
+          type: string
+        late:
+          description: It arrived after the case had ended.
+          type: boolean
+      required:
+      - by
+      - at
+      - after_ms
+      - late
+      type: object
+    Tags:
+      properties:
+        tags:
+          additionalProperties:
+            type: string
+          description: All tags of this node.
+          type: object
+      required:
+      - tags
+      type: object
+    TagsRequest:
+      example:
+        remove:
+        - zone
+        set:
+          role: web
+      properties:
+        remove:
+          description: Keys to remove. A missing key is not an error.
+          items:
+            type: string
+          type: array
+        set:
+          additionalProperties:
+            type: string
+          description: Tags to set.
+          type: object
+      type: object
+    TargetGroup:
+      properties:
+        labels:
+          additionalProperties:
+            type: string
+          description: Has `__meta_heartbeat_node`, `__meta_heartbeat_state`, `__meta_heartbeat_tag_KEY`, and for
+            instances `__meta_heartbeat_service`. Invalid characters in tag keys become underscores.
+          type: object
+        targets:
+          description: One host and port.
+          items:
+            type: string
+          type: array
+      required:
+      - targets
+      - labels
+      type: object
+    Vitals:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        health_score:
+          description: Lifeguard's local health multiplier; 0 is best.
+          type: integer
+        kind:
+          description: Always `vitals`.
+          type: string
+        rtt_ms:
+          additionalProperties:
+            format: double
+            nullable: true
+            type: number
+          description: Round-trip times by member that are new, or have changed by more than 25% and 0.5 ms. Null
+            removes one. An event has at most 1000, and the rest follow in the next. The filters `state` and `name`
+            apply.
+          type: object
+      required:
+      - kind
+      - at
+      - condition
+      - health_score
+      - rtt_ms
+      type: object
+    Voter:
+      properties:
+        answers:
+          description: It responded to this query.
+          type: boolean
+        leads:
+          description: It is the Raft leader.
+          type: boolean
+        name:
+          description: The member's name.
+          type: string
+        reason:
+          description: Why it cannot vote, and how to fix that.
+          type: string
+      required:
+      - name
+      - answers
+      - leads
+      type: object
+    VotersRequest:
+      example:
+        gone:
+        - n4
+        lease: 10s
+        names:
+        - n1
+        - n2
+        - n3
+        new: true
+      properties:
+        gone:
+          description: With `new`, former voters that will never return.
+          items:
+            type: string
+          type: array
+        lease:
+          description: With `new`, the lease duration, `3s` to `10m`.
+          type: string
+        names:
+          description: The 1, 3 or 5 voters.
+          items:
+            type: string
+          type: array
+        new:
+          description: Bootstrap a new group. Rejected while an earlier group may still be able to decide.
+          type: boolean
+      required:
+      - names
+      type: object
+    Why:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        case:
+          allOf:
+          - $ref: '#/components/schemas/Case'
+          description: The latest accusation and its outcome, if any.
+        condition:
+          description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+          type: string
+        detector:
+          description: The failure detector, `verdicts` or `memberlist`.
+          type: string
+        evidence:
+          description: Journal entries about the member, oldest first.
+          items:
+            $ref: '#/components/schemas/JournalEntry'
+          type: array
+        journal_since:
+          description: Start of the journal about this member. Earlier events are not included.
+          format: date-time
+          type: string
+        member:
+          allOf:
+          - $ref: '#/components/schemas/Member'
+          description: Absent if only the journal knows the member.
+        name:
+          description: The member being explained.
+          type: string
+        node:
+          description: The node that responded.
+          type: string
+        rules:
+          allOf:
+          - $ref: '#/components/schemas/Rules'
+          description: How an accusation would be judged now. Absent if `member` is.
+        story:
+          description: A human-readable explanation, one statement per line.
+          items:
+            type: string
+          type: array
+      required:
+      - node
+      - condition
+      - at
+      - name
+      - detector
+      - journal_since
+      - story
+      - evidence
+      type: object
+  securitySchemes:
+    token:
+      description: Required if the agent has an api.token_file.
+      scheme: bearer
+      type: http

@@ -1,0 +1,476 @@
+# Text for docs/reference/openapi.yaml. After a change: go test ./gossip/httpapi -run TestOpenAPI -update
+#
+# routes:     the first sentence is the summary.
+# parameters: "PATH NAME" takes precedence over "NAME".
+# fields:     by Go type, with "*" as the fallback. A field is required unless it has omitempty or its text begins with
+#             "Optional."
+# examples:   by Go type.
+
+routes:
+  GET /v1/members: List members. A member must match all given filters. Send the response's ETag as If-None-Match to get
+    304 while the members and `condition` are unchanged; `at`, `rtt_ms` and `accused_by` may still have changed.
+  GET /v1/members/{name}: Get one member. An unknown name gives 404 `no-such-member`.
+  GET /v1/info: Get this node's status.
+  GET /v1/journal: List what the node has recorded about members. The journal is bounded by `journal.size`. A name that
+    is neither known nor in the journal gives 404 `no-such-member`.
+  GET /v1/history: Get member states for the last hour. With a `data_dir`, the history survives restarts. A client that
+    also reads the member list should resume events from the older of the two event IDs; changes that it already has
+    then repeat with the same `at`.
+  GET /v1/why/{name}: Explain a member's state. The node knows its own probes and what it was told, but not which other
+    witnesses abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
+  GET /v1/partitions: Group members by their view. The node asks each alive or suspect member for its digest, or a
+    random sample of 512 in a larger cluster. This takes as long as a probe, or twice that if a member does not respond.
+    Digests differ for a second or two after each change. Failed members are not asked, so each side of a partition
+    gives its own result. With `sync.digest` off, the response is 409 `no-digest`.
+  POST /v1/join: Join a cluster through seeds. Seeds are tried in parallel, and one success is enough. The node skips
+    its own address. If all fail, the response is 502 `join-failed`, with the reasons in `failed`.
+  POST /v1/leave: Leave gracefully and stop the agent. The node's services are deregistered first. The leave continues
+    if the client disconnects. After 504 `timeout` the agent still exits, but other members may declare it failed.
+  POST /v1/reload: Reload the configuration. Like SIGHUP, this reads the file again and applies the agent's original
+    variables and flags. After 409 `configuration`, nothing has changed.
+  POST /v1/force-leave: Mark a failed member as left. The change is gossiped to the whole cluster.
+  GET /v1/tags: Get this node's tags.
+  PATCH /v1/tags: Change this node's tags. The change is atomic, and the response has all tags.
+  GET /v1/keys: List this node's gossip encryption keys. The keys themselves are never returned.
+  POST /v1/keys: Install, use or remove a key on this node. To rotate, install the new key on every node, then use it on
+    every node, then remove the old one on every node.
+  GET /v1/events: Stream changes of the node's view. Without `since` or `backlog`, the stream starts with the next
+    change. The notices `lost` and `reset`, and changes of the node's condition, pass every filter.
+  GET /v1/logs: Stream the agent's log. The stream starts now and has no IDs. The data of each `log` event is one JSON
+    log line. A slow subscriber, or a line over 16 kB, causes a `lost` event.
+  GET /healthz: Check that the process responds.
+  GET /readyz: Check that the node has joined. The status is 503 before it has joined, while others cannot reach its
+    advertised address, and after it has left. An isolated node stays ready, because a restart would not help.
+  GET /metrics: Get Prometheus metrics.
+  GET /v1/discovery/prometheus: List targets for Prometheus HTTP service discovery. Failed targets stay listed so that
+    alerts about them can fire; members that left are omitted. The status is 503 until the node has joined, and 404 for
+    an unknown service, which makes Prometheus keep its previous list.
+  GET /v1/services: Summarize all services.
+  GET /v1/services/{name}: List a service's instances. An unknown name gives 404 `no-such-service`.
+  GET /check/{name}: Check this node's instance of a service. The status is 200 if it is healthy and 503 otherwise.
+  POST /v1/services: Register or update a service on this node. A service defined in a file gives 409 `service-file`.
+  POST /v1/services/{name}/remove: Deregister a service from this node.
+  POST /v1/services/{name}/beat: Pass a TTL check. The first request creates the service. It becomes `failing` unless
+    the next request arrives within `every`.
+  POST /v1/services/{name}/drain: Drain a service on this node.
+  POST /v1/services/{name}/undrain: End a service's drain.
+  POST /v1/drain: Drain all services currently on this node.
+  POST /v1/undrain: End the drain of all services on this node.
+  GET /v1/announcements: List all members' announcements.
+  POST /v1/announcements: Publish a short text to all members. It becomes an event on every node.
+  GET /v1/leads: List leads, their leaders and the voters. The node queries the voters, and waits at most a second.
+  POST /v1/leads/voters: Bootstrap or reconfigure the Raft voters. The response comes once the change is complete.
+  POST /v1/leads/{name}/hold: Campaign for a lead and keep renewing it. When the connection closes, renewals stop and
+    the lease expires. To resume, even after an agent restart, send `number`, `term`, `stamp` and `until` from the last
+    event.
+  POST /v1/leads/{name}/release: Release a lead. Stop the work first. The response comes once the voters have agreed.
+  POST /v1/leads/{name}/move: Ask the leader to hand over. The response comes once another node holds the lead.
+  GET /lead/{name}: Check whether this node is the leader. The status is 200 if it is and 503 otherwise.
+  GET /v1/sessions: List this node's sessions.
+  POST /v1/sessions: Open or update a session on this node.
+  POST /v1/sessions/beat: Send keepalives for many sessions.
+  GET /v1/sessions/events: Stream session events. It covers this node's sessions, and those of dead nodes that it
+    replicates.
+  GET /v1/sessions/{id}/owner: Find a session anywhere in the cluster. The node asks two members. An unknown ID gives
+    404 `no-such-session`.
+  POST /v1/sessions/{id}/close: Close a session on this node.
+
+parameters:
+  state: Match any of `alive`, `suspect`, `failed`, `left`. Separate them with commas or repeat the parameter.
+  name: Pattern for the member's name; `*` matches any text and `?` one character.
+  tag: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
+  member: Only entries about this member.
+  since: Resume after this event ID. A Last-Event-ID header takes precedence.
+  backlog: Start with up to this many recent events. Cannot be combined with `since`.
+  beat: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
+  vitals: Also send `vitals` events when the node's health or round-trip times change, at most this often (`1s` to
+    `1m`). They have no ID, and are sent when no other event is waiting. The first has all round-trip times.
+  include: Opt-in event kinds, separated by commas; `lead` for leader changes, or `all`. IDs then have the form
+    `epoch-number.cursor`.
+  level: Minimum severity, one of `debug`, `info` (the default), `warn` or `error`. It is independent of `log.level`.
+  port: List all members with this port.
+  service: List the instances of this service. Of the filters, only `tag` then applies.
+  serving: With `true`, only instances that get traffic.
+  /v1/events state: Match the member's state after the change, as in GET /v1/members. This excludes service events.
+  /v1/events name: Pattern for the member's name, or for service events, the name of the instance's node.
+  /v1/history for: A shorter period, such as `10m`.
+  /v1/services/{name} for: Order the instances by weighted consistent hashing of this key, such as a user name. Every
+    node puts the same instance first while it serves. When an instance is removed, only its keys move.
+
+fields:
+  "*":
+    node: The node that responded.
+    condition: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
+    at: When the response was produced.
+    event_id: The latest event reflected in this response. Pass it as `since` to GET /v1/events.
+    view_version: Increases with each change of the view, until the node restarts.
+    address_problem: Why other members cannot reach this node's advertised address, and how to fix it.
+    health_score: Lifeguard's local health multiplier; 0 is best.
+    detector: The failure detector, `verdicts` or `memberlist`.
+    lease_ms: Lease duration.
+    term: The fencing token, which increases with each new leader.
+    fail_open: Gets traffic only because no instance is healthy.
+    sum: Digest of the members' names, addresses and tags. Nodes with the same view have the same digest.
+    held: Number of members covered by the digest.
+  Members:
+    total: Number of members in all states, before filtering.
+    members: The matching members, sorted by name.
+  Member:
+    name: Unique in the cluster.
+    addr: Gossip address; empty if unknown.
+    tags: The member's key-value pairs.
+    state: One of `alive`, `suspect`, `failed`, `left`.
+    incarnation: The counter that the member raises to refute an accusation; 0 if unknown.
+    since: When it entered this state, by the responding node's clock.
+    first_seen: When the responding node first learned of it.
+    forced_out: An operator ran force-leave on it.
+    probation: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
+      `verdict.probation`, or twice that, without an accusation.
+    local: It is the responding node.
+    accused_by: Accusers and witnesses of a suspect. Events have `by` instead.
+    rtt_ms: Round-trip time of the last successful direct probe.
+  MemberAnswer:
+    member: The requested member.
+    about: Present if the member gossips services or other state.
+  MemberAbout:
+    version: The member's software version; empty if not reported.
+    features: Features that older versions lack.
+    api: API address, if other hosts may use it. Without a host part, use the member's address.
+  ForceLeaveRequest:
+    name: The failed member.
+    prune: Optional. Also delete it from all views, which works for a member that has left too. Just after a verdict,
+      the deletion waits until memberlist also considers it dead.
+  ForceLeaveAnswer:
+    name: The member.
+    pruned: The request's `prune`.
+  Info:
+    name: The node's name.
+    cluster: The cluster's name, which may be empty.
+    profile: One of `lan`, `wan`, `local`.
+    version: The agent's version.
+    bind: Gossip listen address.
+    advertise: Gossip address that other members use.
+    epoch: Identifies this run of the node. Event IDs start with it.
+    started: When the node started.
+    uptime_ms: Time since the start.
+    ready: As in GET /readyz.
+    ready_reason: Why the node is not ready.
+    left: The node has left and is about to exit.
+    encrypted: Gossip is encrypted.
+    members: Member counts, including this node.
+    pending_broadcasts: Messages queued for gossip.
+    features: What this agent supports. `beat` and `vitals` are parameters of GET /v1/events; `history` and `partitions`
+      are routes, the latter only with `sync.digest`; `boards`, `services`, `announcements`, `leads` and `sessions` are
+      capabilities. The oldest agents omit this field.
+    digest: Absent if `sync.digest` is off.
+  Counts:
+    alive: Members that are alive.
+    suspect: Members that are suspect.
+    failed: Members that have failed.
+    left: Members that have left.
+  Digest:
+    last_agreed: When a probed peer last had the same digest.
+    last_differed: When a probed peer last had a different digest.
+  Partitions:
+    agree: All reported digests equal this node's. False if there are other members and none reported one.
+    groups: The distinct views, with this node's first, then the most common.
+    silent: Members that did not respond.
+    no_digest: Members that responded without a digest (plain memberlist, or `sync.digest` off).
+    failed: Failed members, which were not asked. Any that are running are across a partition.
+    not_asked: Members outside the sample of 512. Their last digest counts if it is less than a minute old.
+    unknown: Members outside the sample that have no recent digest.
+  PartitionGroup:
+    own: This is the responding node's view.
+    nodes: Nodes with this view, sorted.
+  JoinRequest:
+    seeds: 1 to 64 of `host`, `host:port`, `[v6]:port`, `srv:name`. The default port is this node's gossip port, and
+      then 7946 if no other node listens there.
+  JoinAnswer:
+    joined: Addresses that were joined.
+    failed: Seeds or addresses that failed.
+  SeedFailure:
+    seed: The seed as given.
+    addr: The address that was tried; empty if the name did not resolve.
+    error: Why it failed.
+  LeaveAnswer:
+    left: The node has left.
+  ReloadAnswer:
+    taken_over: Changes that were applied, including a new API certificate.
+    need_a_restart: Changes that apply at the next start.
+  TagsRequest:
+    set: Tags to set.
+    remove: Keys to remove. A missing key is not an error.
+  Tags:
+    tags: All tags of this node.
+  KeyRequest:
+    action: One of `install` (with `key`), `use` or `remove` (with `id`).
+    key: 16, 24 or 32 bytes in base64.
+    id: ID of an installed key.
+  Keys:
+    id: After a change, the key that it affected.
+    keys: Installed keys, with the primary first.
+  Key:
+    id: The first 8 bytes of the key's SHA-256, in hex.
+    bits: 128, 192 or 256.
+    primary: This key encrypts. All keys decrypt.
+  AnnouncementRequest:
+    key: Up to 64 bytes. It replaces this node's earlier announcement with that key. A node can have 16.
+    text: Up to 512 bytes. An empty text withdraws the announcement.
+  Announcements:
+    announcements: Announcements of all members, newest last.
+  Announcement:
+    node: The member that published it.
+    key: Its key on that member.
+    text: The announced text.
+    at: When it was published, by that member's clock.
+  ServiceRegistration:
+    name: 1 to 63 letters, digits, dashes and underscores.
+    address: The service's address. The default is the node's.
+    port: The service's port. The default is none.
+    weight: Share of the traffic, 0 to 255. The default is 100.
+    tags: Key-value pairs visible to all members.
+    checks: Up to 16 health checks. They may only target localhost and this host's IP addresses.
+    pass: Consecutive successes needed to become healthy. The default is 2.
+    fail: Consecutive failures needed to become unhealthy. The default is 3.
+    none: What to list when no instance is healthy; `all` (the default) fails open, and `empty` lists none.
+  ServiceCheck:
+    http: URL that must return 2xx.
+    tcp: Host and port that must accept a connection.
+    every: Check interval. The default is `2s`.
+    timeout: Check timeout. The default is `1s`.
+  ServiceNames:
+    services: The affected services.
+  BeatRequest:
+    every: The TTL, `1s` to `9600h`. Required in the first request.
+    tags: Replaces the service's tags.
+  DrainRequest:
+    for: End the drain automatically after this duration, `1s` to `9600h`.
+    wait: Respond after all live members have acknowledged the drain (at most 10 s), plus `dns.ttl`.
+    message: A reason for operators. The first 120 bytes are gossiped.
+  DrainAnswer:
+    services: The drained services.
+    until: When the drain ends.
+    silent: Members that did not acknowledge in time, and may still send traffic.
+    waited_ms: Time spent waiting for acknowledgments.
+  Journal:
+    entries: Oldest first.
+  JournalEntry:
+    at: When the node recorded it.
+    member: The member that it is about.
+    kind: See "Journal entries" in api.md.
+    incarnation: The incarnation known or claimed at the time; 0 if unknown.
+    by: The member that reported it; empty for memberlist and local rules.
+    via: How it was learned, one of `inbound`, `outbound`, `engine` (memberlist), `operator`, `memory`, `rule`.
+    note: A human-readable description, which may be empty.
+  History:
+    since: The history is complete from this time. It is later than requested if the agent was not running, or there
+      were more than 16384 changes.
+    conditions: The node's own conditions as [time, condition] pairs, oldest first.
+    members: Each member's [time, state] pairs, from `since` or from when it was first seen. The state `unknown` means
+      that it was no longer listed or the agent was down. After a crash, `unknown` can begin up to a minute early.
+  Why:
+    name: The member being explained.
+    member: Absent if only the journal knows the member.
+    journal_since: Start of the journal about this member. Earlier events are not included.
+    story: A human-readable explanation, one statement per line.
+    case: The latest accusation and its outcome, if any.
+    rules: How an accusation would be judged now. Absent if `member` is.
+    evidence: Journal entries about the member, oldest first.
+  Case:
+    incarnation: The accused incarnation.
+    began: Time of the first accusation or testimony.
+    ended: When the case was decided.
+    took_ms: Time from `began` to `ended`.
+    outcome: Kind of the journal entry that ended it, such as `verdict`, `failed` (memberlist alone) or `refuted`.
+    accusers: Members whose probes of it failed.
+    testimonies: Witnesses that confirmed the failure.
+    abstentions: This node's probes whose control probes failed too.
+    answers: This node's probes that the member answered.
+    hearers: Members that received its packets after the accusation. It may only be slow, so the verdict waits for
+      memberlist's timeout.
+    heard_before: When this node last recorded that a packet had arrived somewhere shortly before the accusation; that
+      entry's note says how shortly. The verdict waits for `verdict.patience` and `verdict.silence`.
+    held_back: Since when memberlist's failure report has been held back.
+  Statement:
+    by: The member that reported it.
+    at: When this node learned of it.
+    after_ms: Time since the case began.
+    late: It arrived after the case had ended.
+  Rules:
+    witnesses: Members that would probe it, most certain first. Empty if memberlist decides alone or the incarnation is
+      unknown.
+    quorum: Number of witnesses that must confirm; 0 if memberlist decides alone.
+    patience_ms: Minimum time from the first accusation to a verdict. If the host refuses packets, `verdict.restart`
+      applies.
+    stall_ms: An earlier silence of this member that has extended `patience_ms`.
+    majority: The responding node is not in a minority, so it may reach a verdict.
+  Event:
+    id: Pass it as `since` or Last-Event-ID to resume.
+    kind: One of `joined`, `updated`, `suspected`, `refuted`, `lapsed`, `failed`, `left`, `removed`, `condition`,
+      `conflict`, `merged`, `announcement`, `service`, an opt-in kind, or the notices `lost` and `reset`. In `merged`,
+      the member belonged to another cluster, or was alone, and had the address of a failed member.
+    at: When the node saw the change.
+    member: The member after the change. Absent for `condition` and notices.
+    before: The member's previous state; absent for a new member.
+    by: Accusers or witnesses.
+    reason: A human-readable description.
+    condition: The node's own condition after the change. Always present for `condition`.
+    condition_before: The previous condition, for `condition`.
+    service: The instance, for `service`. A change of only a check's output is not an event.
+    announcement: The announcement, for `announcement`.
+    lost: Number of missed events, for `lost`.
+    node: The member that an opt-in event is about.
+    fields: Details of an opt-in event.
+  Vitals:
+    kind: Always `vitals`.
+    rtt_ms: Round-trip times by member that are new, or have changed by more than 25% and 0.5 ms. Null removes one. An
+      event has at most 1000, and the rest follow in the next. The filters `state` and `name` apply.
+  LogLine:
+    line: Only in the Go client. On the wire, the log line is the event's whole data.
+    lost: Number of missed lines, in a `lost` event.
+  ServicesView:
+    frozen_since: Since when the node has been in a minority or isolated, and relies on its own connections to
+      instances. Null otherwise.
+    incomplete: The node has just joined and may be missing instances. Do not pass this list to a load balancer yet.
+  ServicesAnswer:
+    services: One summary per service.
+  ServiceSummary:
+    name: The service's name.
+    total: Number of instances.
+    serving: Number of instances that get traffic.
+    on: Nodes whose instances get traffic.
+    not_serving: The other instances.
+  ServiceAnswer:
+    name: The service's name.
+    instances: The matching instances, sorted by node unless `for` is given.
+  ServiceInstance:
+    node: The node that runs it.
+    addr: Host and port; empty for a service without a port.
+    state: One of `starting`, `passing`, `warning`, `failing`, `draining`, as its node reports; or `lost` or `unwatched`
+      if that node is gone.
+    since: When it entered this state, by its node's clock. For `lost` and `unwatched`, by the responding node's.
+    serving: It gets traffic.
+    weight: Share of the traffic, 0 to 255.
+    tags: The instance's key-value pairs.
+    reason: Why it is in this state.
+    until: When its drain ends or its TTL check expires.
+  ServiceEvent:
+    name: The service's name.
+    before: The previous state; absent for a new instance.
+    served: It got traffic before the change.
+    gone: The instance no longer exists.
+  ServiceCheckAnswer:
+    name: The service's name.
+    serving: This node's instance is healthy. Fail-open does not count.
+    state: The instance's state, or `unknown` if there is none.
+  TargetGroup:
+    targets: One host and port.
+    labels: Has `__meta_heartbeat_node`, `__meta_heartbeat_state`, `__meta_heartbeat_tag_KEY`, and for instances
+      `__meta_heartbeat_service`. Invalid characters in tag keys become underscores.
+  LeadsAnswer:
+    leads: Every lead that has been held or has a candidate.
+    voters: Empty until the voters are bootstrapped.
+  Lead:
+    name: The lead's name.
+    holder: The leader; empty if there is none or no majority of the voters responds.
+    since: When it became leader; null if `holder` is empty.
+    waiting: The first 16 candidates, by name.
+  Voter:
+    name: The member's name.
+    answers: It responded to this query.
+    leads: It is the Raft leader.
+    reason: Why it cannot vote, and how to fix that.
+  VotersRequest:
+    names: The 1, 3 or 5 voters.
+    new: Bootstrap a new group. Rejected while an earlier group may still be able to decide.
+    gone: With `new`, former voters that will never return.
+    lease: With `new`, the lease duration, `3s` to `10m`.
+  HoldRequest:
+    wait: Give other candidates a head start of this duration.
+    apart: An anti-affinity group. A node that holds one of its leads waits one more lease before taking another.
+    number: From the last event, to resume.
+    term: From the last event, to resume.
+    stamp: From the last event, to resume.
+    until: From the last event, to resume.
+  LeadEvent:
+    state: Also the event's name. One of `waiting`, `held`, `renewed`, `asked` (stop, then release) and `lost` (stop
+      immediately).
+    name: The lead's name.
+    holder: The leader, as far as this node knows.
+    number: Identifies this attempt to hold the lead.
+    stamp: When this renewal was requested, in nanoseconds of CLOCK_BOOTTIME on the agent's host.
+    until: When the lease ends without another renewal, on the same clock.
+    clock: Identifies the boot that this clock counts from. A client on another host cannot use the clock.
+    left_ms: Remaining lease time when the event was sent.
+    reason: A human-readable description.
+    to: With `asked`, the requested successor.
+  ReleaseRequest:
+    number: From the hold stream.
+    to: The requested successor.
+  MoveRequest:
+    to: The successor. The default is any candidate.
+  LeadCheckAnswer:
+    name: The lead's name.
+    held: This node is the leader.
+  SessionRequest:
+    id: 1 to 128 bytes. A client keeps its ID when it reconnects to another node.
+    ttl_ms: The session expires after this long without a keepalive; 1 s to 30 days.
+    idle_ms: It becomes idle after this long without activity. The default is never.
+    note: Up to 256 bytes for the release program.
+  Session:
+    id: The session's ID.
+    node: The node that owns it.
+    epoch: When the client connected to that node, in Unix milliseconds. It increases when the session moves or is
+      reopened after ending.
+    note: The note given when it was opened.
+    opened: When it was opened.
+    ttl_ms: Its TTL.
+    left_ms: Time until expiry. Only the owner reports it.
+    idle_since: When it became idle. Only the owner reports it.
+    last_beat: Time of the last keepalive. Only the owner reports it.
+  SessionsAnswer:
+    sessions: Sorted by ID.
+  SessionBeats:
+    ids: Sessions to keep alive.
+    active: Those whose clients were active.
+  SessionsUnknown:
+    unknown: IDs that are not open on this node. Open them again.
+  SessionEvent:
+    event_id: Pass it as `since` or Last-Event-ID to resume.
+    kind: One of `opened`, `idle`, `active`, `expired`, `closed`, `lost` (its node is gone), `moved` (opened elsewhere),
+      or `events_lost` (the stream has a gap).
+    at: When it happened.
+    yours: The session has ended, and this node's consumer must release its resources.
+    id: The session's ID.
+    node: The session's node.
+    epoch: The session's epoch.
+    note: The session's note.
+    lost: For `events_lost`, the number of missed events if known.
+  Health:
+    status: Always `ok`.
+  Readiness:
+    ready: The node takes part in the cluster.
+    reason: Why it is not ready. If a token is configured, only requests with it see each seed's error.
+  Problem:
+    type: A stable identifier. See "Errors" in api.md.
+    title: A short description of the type.
+    status: The HTTP status code.
+    detail: What went wrong in this request.
+    hint: What to do next.
+    failed: After a failed join, the error for each seed.
+
+examples:
+  ForceLeaveRequest: {"name": "n4", "prune": true}
+  JoinRequest: {"seeds": ["10.0.0.2", "node3.example:7946", "[fd00::4]:7946"]}
+  TagsRequest: {"set": {"role": "web"}, "remove": ["zone"]}
+  KeyRequest: {"action": "use", "id": "fc2e2c73072bfa2b"}
+  AnnouncementRequest: {"key": "deploy", "text": "v2.5"}
+  ServiceRegistration: {"name": "web", "port": 8080, "checks": [{"http": "http://127.0.0.1:8080/healthz"}]}
+  BeatRequest: {"every": "25h", "tags": {"size": "3 GB"}}
+  DrainRequest: {"for": "10m", "wait": true, "message": "deploy of 2.5"}
+  VotersRequest: {"names": ["n1", "n2", "n3"], "new": true, "gone": ["n4"], "lease": "10s"}
+  HoldRequest: {"wait": "5s", "apart": "primaries"}
+  ReleaseRequest: {"number": "9f3c1a", "to": "n2"}
+  MoveRequest: {"to": "n2"}
+  SessionRequest: {"id": "user-42", "ttl_ms": 30000, "idle_ms": 300000, "note": "room 7"}
+  SessionBeats: {"ids": ["user-42", "user-43"], "active": ["user-42"]}
