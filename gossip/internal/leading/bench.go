@@ -22,6 +22,9 @@ type bench struct {
 	lost    bool   // the trouble is that the voter does not know what it has promised: it must not vote again, and a new one may take its place
 	posted  uint64 // the change of the members that the node's board tells
 	group   uint64 // and their group
+
+	saver   saver
+	leaving bool // the voter was removed, and rests once its state is saved
 }
 
 // reopenAfter is how long a voter rests that had to end.
@@ -88,10 +91,11 @@ func (b *bench) fail(now time.Duration, err error) error {
 }
 
 func (b *bench) close() {
+	b.saver.discard()
 	if b.disk != nil {
 		_ = b.disk.Close() // what was promised is on it already
 	}
-	b.voter = nil
+	b.voter, b.leaving = nil, false
 }
 
 // forget ends the voter for good: it has no voice any more.
@@ -154,20 +158,21 @@ func (b *bench) step(now time.Duration) time.Duration {
 			b.voter.Tick()
 			b.nextRun = now + lead.TickEvery
 		}
-		out, err := b.voter.Work(now, b.disk.Save)
+		out, err := b.voter.Work(now, b.saver.queue)
 		if err != nil {
 			return err
 		}
-		b.keeper.out = append(b.keeper.out, out...)
-		b.post()
-		return nil
+		b.saver.next.hold(out...)
+		return b.flush(now)
 	})
+	if b.leaving {
+		b.compare(b.keeper.voters)
+	}
 	return b.nextRun
 }
 
 // post tells all members who the voters are, once this voter knows of a change.
-func (b *bench) post() {
-	s := b.voter.Standing()
+func (b *bench) post(s lead.Standing) {
 	if len(s.Members) == 0 || s.Joint || s.Group == b.group && s.Changed == b.posted {
 		return
 	}
@@ -187,7 +192,8 @@ func (b *bench) compare(voters *lead.Voters) {
 		return
 	}
 	outdated, forGood := b.voter.Outdated(lead.Standing{Group: voters.Group, Changed: voters.Changed, Members: voters.Members})
-	if !outdated {
+	b.leaving = outdated && !forGood && b.saver.done != nil
+	if !outdated || b.leaving {
 		return
 	}
 	b.keeper.cfg.Logger.Info().Msg("this node has no voice in who leads any more: the voters were changed")
@@ -215,11 +221,9 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 			return nil
 		})
 	}
-	if len(l.Claims) > 0 {
+	if len(l.Claims) > 0 || l.Forward != nil {
 		b.guard(now, func() error {
-			if answers := b.voter.Ask(now, uint64(max(time.Now().Unix(), 1)), l.Claims); len(answers) > 0 {
-				b.keeper.reply(from, lead.Letter{Answers: answers})
-			}
+			b.saver.next.hold(b.voter.Receive(now, uint64(max(time.Now().Unix(), 1)), from, l)...)
 			return nil
 		})
 	}
@@ -245,7 +249,11 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 		}
 		return nil
 	})
-	b.keeper.reply(from, b.standing(now, l))
+	if b.voter == nil {
+		b.keeper.reply(from, b.standing(now, l))
+		return
+	}
+	b.saver.next.hold(lead.Out{To: from, Letter: b.standing(now, l)})
 }
 
 // summon opens the voter, or makes one that belongs to no group yet.

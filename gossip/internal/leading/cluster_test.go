@@ -28,6 +28,8 @@ type cluster struct {
 	mu    sync.Mutex
 	nodes map[string]*node             // guarded by mu
 	notes map[string]map[string][]byte // guarded by mu; what stands on boards, by owner and key
+
+	cutLinks map[[2]string]bool // guarded by mu; by sender and receiver
 }
 
 // node is one run of a member.
@@ -121,7 +123,7 @@ func (n *node) SendLetter(to string, letter []byte) {
 	c := n.cluster
 	c.mu.Lock()
 	other := c.nodes[to]
-	reaches := other != nil && !other.cut && !other.deaf && !n.cut
+	reaches := other != nil && !other.cut && !other.deaf && !n.cut && !c.cutLinks[[2]string{n.name, to}]
 	c.mu.Unlock()
 	if reaches {
 		time.AfterFunc(time.Millisecond, func() { other.Hear(n.name, letter) })

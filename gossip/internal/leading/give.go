@@ -13,6 +13,7 @@ type giving struct {
 	claim      lead.Claim
 	term       uint64 // under which it was held; 0: not known
 	next, last time.Duration
+	sent       bool
 	done       chan struct{} // closed when the voters have agreed
 }
 
@@ -41,8 +42,8 @@ func (k *Keeper) tickGivings(now time.Duration) time.Duration {
 			continue // it has run out by itself
 		}
 		if now >= g.next {
-			k.toVoters(lead.Letter{Claims: []lead.Claim{g.claim}})
-			g.next = now + giveEvery
+			k.toVoters(lead.Letter{Claims: []lead.Claim{g.claim}, Retry: g.sent})
+			g.next, g.sent = now+giveEvery, true
 		}
 		next = min(next, g.next)
 		left = append(left, g)

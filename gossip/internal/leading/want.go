@@ -198,6 +198,7 @@ func (w *Want) tell(ev Event) {
 func (k *Keeper) tickWants(now time.Duration) time.Duration {
 	next := forever
 	var claims []lead.Claim
+	retry := false
 	renew := slices.ContainsFunc(k.wants, func(w *Want) bool { return w.lease.Holds(now) && w.lease.Next() <= now })
 	for _, w := range k.wants {
 		if renew { // all that is held together, which is one entry for the voters instead of many
@@ -217,13 +218,13 @@ func (k *Keeper) tickWants(now time.Duration) time.Duration {
 				k.give(now, c, w.held.Term)
 				continue
 			}
-			claims = append(claims, c)
+			claims, retry = append(claims, c), retry || w.lease.Retrying()
 		}
 		w.look(now)
 		next = min(next, w.lease.Next())
 	}
 	for part := range slices.Chunk(claims, lead.MaxClaims) {
-		k.toVoters(lead.Letter{Claims: part})
+		k.toVoters(lead.Letter{Claims: part, Retry: retry})
 	}
 	return next
 }

@@ -3,6 +3,7 @@
 //
 //   - table.go is what the voters agree on, without a clock.
 //   - voter.go keeps it with the others, store.go on disk.
+//   - forward.go and slowdisk.go keep one bad link or disk from stalling it.
 //   - holder.go is the side of whoever wants or has a lead.
 //   - arrange.go founds the voters and changes them.
 //

@@ -8,15 +8,19 @@ type Lease struct {
 	Wait       time.Duration // lets others take a free lead first for so long
 	Random     func() uint64
 
-	number uint64 // this attempt's; a new one after each loss
-	term   uint64
-	stamp  int64
-	until  time.Duration
-	next   time.Duration // when to ask again
-	rest   time.Duration // until when others go first
-	heard  time.Duration // when a voter answered last; 0: none has
-	length time.Duration // as the voters told; 0: they have not
+	number     uint64 // this attempt's; a new one after each loss
+	term       uint64
+	stamp      int64
+	until      time.Duration
+	next       time.Duration // when to ask again
+	rest       time.Duration // until when others go first
+	heard      time.Duration // when a voter answered last; 0: none has
+	length     time.Duration // as the voters told; 0: they have not
+	unanswered int           // claims since the last answer
 }
+
+// Retrying reports whether the latest claim follows one that got no answer.
+func (l *Lease) Retrying() bool { return l.unanswered > 1 }
 
 // Held is a lead that its holder has.
 type Held struct {
@@ -74,6 +78,7 @@ func (l *Lease) Tick(now time.Duration) (claims []Claim) {
 		l.number = l.Random() | 1
 	}
 	l.next = now + l.lease()/20
+	l.unanswered++
 	wait := l.Wait
 	if !l.hears(now) { // it would have the lead without knowing it, so others go first
 		wait = min(wait+l.lease(), MaxLease)
@@ -109,7 +114,7 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 		return
 	}
 	heard := l.hears(now)
-	l.heard = now
+	l.heard, l.unanswered = now, 0
 	if l.number == 0 || a.Row.Number != l.number {
 		if l.term > 0 && a.Row.Term > l.term {
 			l.drop(now) // somebody else has it

@@ -29,6 +29,9 @@ type Letter struct {
 	Reply    uint64    // the number of the question that Standing answers
 	Standing *Standing
 	Yield    *Yield
+
+	Retry   bool // the previous Claims got no answer, so followers forward these
+	Forward *Forward
 }
 
 // Answer is what a voter knows of a lead.
@@ -89,14 +92,13 @@ func DecodeLetter(b []byte) (*Letter, error) {
 	if err := pack.Decode(b, &l); err != nil {
 		return nil, err
 	}
-	if len(l.Claims) > MaxClaims {
-		return nil, fmt.Errorf("%d claims in a letter, at most %d are allowed", len(l.Claims), MaxClaims)
+	if err := sanitize(l.Claims); err != nil {
+		return nil, err
 	}
-	for i := range l.Claims {
-		if err := l.Claims[i].validate(); err != nil {
+	if l.Forward != nil {
+		if err := sanitize(l.Forward.Claims); err != nil {
 			return nil, err
 		}
-		l.Claims[i].Take, l.Claims[i].SeenTerm, l.Claims[i].Next = false, 0, 0 // the voter decides that
 	}
 	if f := l.Found; f != nil && (f.Group == 0 || f.Lease < MinLease || f.Lease > MaxLease || f.Earlier < 0 || f.Earlier > MaxLease || checkMembers(f.Members) != nil) {
 		return nil, errors.New("a founding without a group, with a wrong lease or wrong voters")
@@ -107,6 +109,20 @@ func DecodeLetter(b []byte) (*Letter, error) {
 		}
 	}
 	return &l, nil
+}
+
+// sanitize validates claims from the network.
+func sanitize(claims []Claim) error {
+	if len(claims) > MaxClaims {
+		return fmt.Errorf("%d claims in a letter, at most %d are allowed", len(claims), MaxClaims)
+	}
+	for i := range claims {
+		if err := claims[i].validate(); err != nil {
+			return err
+		}
+		claims[i].Take, claims[i].SeenTerm, claims[i].Next = false, 0, 0 // the voter decides that
+	}
+	return nil
 }
 
 // MaxVoters bounds a group of voters.

@@ -215,7 +215,7 @@ func (m *machine) tick() {
 	}
 	m.gives = left
 	for part := range slices.Chunk(claims, MaxClaims) {
-		m.toVoters(Letter{Claims: part})
+		m.toVoters(Letter{Claims: part, Retry: slices.ContainsFunc(m.leases, (*Lease).Retrying)})
 	}
 	if a := m.arrangement; a != nil {
 		m.out = append(m.out, a.Tick(now, m.timeOfDay())...)
@@ -223,7 +223,12 @@ func (m *machine) tick() {
 			m.arrangement = nil
 		}
 	}
-	m.guard(func() { m.voter.Tick() })
+	m.guard(func() {
+		m.voter.Tick()
+		if m.voter.disk.ticks%1000 == 0 { // a slow save, so that leadership transfers meet the other faults
+			m.out = append(m.out, m.voter.Saving(MaxLease)...)
+		}
+	})
 	m.work()
 }
 
@@ -241,9 +246,7 @@ func (m *machine) read(from string, l *Letter) {
 				panic(err)
 			}
 		}
-		if answers := m.voter.Ask(now, uint64(m.timeOfDay().Unix()), l.Claims); len(answers) > 0 {
-			m.reply(from, Letter{Answers: answers})
-		}
+		m.out = append(m.out, m.voter.Receive(now, uint64(m.timeOfDay().Unix()), from, l)...)
 	})
 	for _, a := range l.Answers {
 		m.answered(now, a)

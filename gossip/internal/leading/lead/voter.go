@@ -37,6 +37,9 @@ type Voter struct {
 	waiting map[string]map[string]time.Duration
 	turns   map[string]turn
 	callers map[uint64]string // voters that have spoken to this one and are not in its table yet, with their names
+
+	routes map[route]time.Duration // when each was last used
+	disk   diskWatch
 }
 
 // turn says who may have a lead first that was given back.
@@ -103,6 +106,7 @@ func empty(now time.Duration) *Voter {
 	return &Voter{
 		log: raft.NewMemoryStorage(), started: now, conf: &pb.ConfState{}, changed: map[string]time.Duration{}, renewed: map[string]bool{},
 		waiting: map[string]map[string]time.Duration{}, turns: map[string]turn{}, callers: map[uint64]string{},
+		routes: map[route]time.Duration{}, disk: diskWatch{heard: map[uint64]int64{}},
 	}
 }
 
@@ -140,11 +144,15 @@ func (v *Voter) Outdated(s Standing) (outdated, forGood bool) {
 }
 
 // Tick lets TickEvery pass.
-func (v *Voter) Tick() { v.node.Tick() }
+func (v *Voter) Tick() {
+	v.disk.ticks++
+	v.node.Tick()
+}
 
 // fromOthers are raft's messages that come from other voters; the rest are a voter's own.
 var fromOthers = []pb.MessageType{
 	pb.MsgApp, pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgSnap, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgPreVote, pb.MsgPreVoteResp,
+	pb.MsgTimeoutNow,
 }
 
 // Hear takes a message of raft from another voter. A voter without a group belongs to that of the first one that speaks to it, for good: it must not vote in two.
@@ -164,6 +172,11 @@ func (v *Voter) Hear(from string, group uint64, message []byte) error {
 			clear(v.callers) // they speak again
 		}
 		v.callers[m.GetFrom()] = from
+	} else {
+		v.disk.heard[m.GetFrom()] = v.disk.ticks
+	}
+	if m.GetType() == pb.MsgTimeoutNow && v.disk.ticks < v.disk.slowUntil {
+		return nil // this disk is no better
 	}
 	_ = v.node.Step(m) // refusals are part of raft: the sender asks again
 	return nil
@@ -327,7 +340,7 @@ type Out struct {
 }
 
 // Work saves, sends and applies, in this order: what a voter promises must be on disk before anybody hears of it. When save fails, nothing is sent, and the voter must
-// not be used any more.
+// not be used any more. If save only queues the state, the caller must hold back all later output until it is written.
 func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err error) {
 	for v.node.HasReady() || v.unsaved {
 		if !v.node.HasReady() {
@@ -408,10 +421,10 @@ func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
 			continue
 		}
 		a := v.answer(now, c.Lead)
-		out = append(out, Out{c.Node, Letter{Answers: []Answer{a}}})
+		out = append(out, v.respond(now, c.Node, a)...)
 		if a.Row.Number == 0 {
 			for _, node := range sortedKeys(v.waiting[c.Lead]) {
-				out = append(out, Out{node, Letter{Answers: []Answer{a}}})
+				out = append(out, v.respond(now, node, a)...)
 				if _, given := v.turns[c.Lead]; !given && node != c.Node { // who wants it again at once would be faster than all who wait
 					v.turns[c.Lead] = turn{by: c.Node, until: now + v.table.Lease/4}
 				}
@@ -438,6 +451,7 @@ func (v *Voter) rename(newcomers []byte, index uint64) {
 		}
 	}
 	v.table.Changed, v.moved = index, true
+	clear(v.disk.heard)
 }
 
 // restore takes a whole table. What differs from the rows before has changed now, as far as this voter can know.
