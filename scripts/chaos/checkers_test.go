@@ -134,7 +134,12 @@ func TestVotersChecker(t *testing.T) {
 }
 
 func TestCrashChecker(t *testing.T) {
+	wipe, full := event{Kind: kindFault, Key: "wipe-disk"}, event{Kind: kindFault, Key: "full-disk"}
+	refusal := event{Kind: kindExit, Key: agentUnit, Text: "cannot use the data directory"}
 	testChecker(t, checkCrashes, []checkerCase{
+		{"no room for a new data directory", []history{{wipe, full, refusal}}, ""},
+		{"an existing data directory is refused", []history{{wipe, {Kind: kindHealed}, full, refusal}}, "exited"},
+		{"another exit on a new full disk", []history{{wipe, full, {Kind: kindExit, Key: agentUnit}}}, "exited"},
 		{"a client exits", []history{{{Kind: kindExit, Key: "lead-a"}}}, ""},
 		{"an agent exits", []history{{{Kind: kindExit, Key: agentUnit, Host: "n2"}}}, "n2 exited"},
 		{"panic", []history{{{Kind: kindPanic, Text: "panic: oops"}}}, "oops"},

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 )
 
 // panicLine matches a Go program's crash, and a recovered panic in a log.
@@ -28,8 +29,19 @@ func recordPanics(dir string) {
 
 // checkCrashes runs with every workload, because automatic restarts would otherwise hide a crash.
 func checkCrashes(h history, f *findings) {
+	round, healed := map[string]bool{}, false // the faults of the latest round
 	for _, e := range h {
 		switch {
+		case e.Kind == kindHealed:
+			healed = true
+		case e.Kind == kindFault:
+			if healed {
+				clear(round)
+			}
+			round[e.Key], healed = true, false
+		case e.Kind == kindExit && round["wipe-disk"] && (round["full-disk"] || round["sync-error"]) &&
+			strings.Contains(e.Text, "cannot use the data directory"):
+			f.note("exempt: %s could not create its data directory at %.1fs", e.Host, (e.At - h[0].At).Seconds())
 		case e.Kind == kindPanic:
 			f.violation("%s: %s", e.Key, e.Text)
 		case e.Kind == kindExit && e.Key == agentUnit:

@@ -32,7 +32,7 @@ const (
 	kindHealed   = "healed"   // no fault is in effect from now on; Text names the round
 	kindThaw     = "thaw"     // the frozen Host is about to wake
 	kindOperator = "operator" // the command Key ran on Host, with exit code Value and output Text
-	kindExit     = "exit"     // the unit Key exited on Host without having been signaled
+	kindExit     = "exit"     // the unit Key exited on Host by itself; Text has its status and last output
 	kindPanic    = "panic"    // the log Key has the line Text
 )
 

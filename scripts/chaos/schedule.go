@@ -37,8 +37,8 @@ func (s *schedule) next() round {
 		hold:   time.Second + between(s.rand, *lease/5, *lease*5/2),
 		seed:   s.rand.Uint64(),
 	}
-	if s.rand.IntN(15) == 0 { // long enough for memberlist to stop gossiping to failed members
-		r.hold += 40 * time.Second
+	if s.rand.IntN(30) == 0 { // long enough for memberlist to give up on the other side of a partition
+		r.hold += 90 * time.Second
 	}
 	s.deck = s.deck[n:]
 	return r

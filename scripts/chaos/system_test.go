@@ -52,11 +52,13 @@ func chaosCommand(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// The seed is fixed so that a failure points to a change in the code. `make chaos` explores other seeds.
+// A minute has room for about eight faults. These catch a lease that is granted early and a missing fsync, and naming
+// them keeps the schedule the same when a workload adds faults.
 func TestChaos(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	output, err := chaosCommand(t, "-seed", "2", "-duration", "1m").CombinedOutput()
+	const faults = "power-loss,power-loss-all,partition,unplug,freeze,slow-disk,change-voters,kill-lead-run"
+	output, err := chaosCommand(t, "-seed", "2", "-duration", "1m", "-faults", faults).CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil || !strings.Contains(string(output), "chaos: PASS") {
 		t.Errorf("the run did not pass: %v", err)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"syscall"
@@ -51,10 +52,17 @@ func (h *host) startUnit(name string, u *unit) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if !u.signaled {
-			record(event{Kind: kindExit, Host: h.name, Key: name, Text: cmd.ProcessState.String()})
+			record(event{Kind: kindExit, Host: h.name, Key: name, Text: cmd.ProcessState.String() + ": " + u.lastLine()})
 		}
 		u.process, u.due = nil, now()+u.restartSec
 	}()
+}
+
+func (u *unit) lastLine() string {
+	log, err := os.ReadFile(u.log.Name())
+	must(err)
+	log = bytes.TrimSpace(log)
+	return string(log[bytes.LastIndexByte(log, '\n')+1:])
 }
 
 // signal signals a unit's main process, if it is running.

@@ -16,8 +16,8 @@ import (
 // kindView records the members that Host lists, as NAME=STATE words in Text, or why it did not respond.
 const kindView = "view"
 
-// probationLimit is twice the default verdict.probation.
-const probationLimit = time.Minute
+// probationLimit covers memberlist's longest suspicion, followed by the default verdict.probation.
+const probationLimit = 90 * time.Second
 
 // membershipWorkload checks that all views converge after healing. docs/deciding.md has two exceptions: a flapping
 // member stays on probation, and a member stays suspect where its refutation was missed. Both must end with the run.
