@@ -71,10 +71,9 @@ func TestAReportedReconfigurationSurvivesARestart(t *testing.T) {
 	members := []Member{{Name: "n1", ID: 1}, {Name: "n2", ID: 3}}
 	q := newQuorum(t, members...)
 	noError(t, q.voters["n1"].node.Campaign())
+	q.until("n1's first commit", func() bool { return q.voters["n1"].applied > 1 })
+	q.voters["n1"].Change(members[:1]) // once: any further entry would save the commit index with it
 	q.until("the removal of n2", func() bool {
-		for _, v := range q.voters {
-			v.Change(members[:1])
-		}
 		s := q.voters["n1"].Standing()
 		return len(s.Members) == 1 && !s.Joint
 	})
