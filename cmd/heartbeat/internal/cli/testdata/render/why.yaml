@@ -16,7 +16,7 @@ detector: verdicts
 journal_since: "2026-03-04T11:59:00Z"
 story:
 - n7 has been failed since then, says n1.
-- "A name may hold \x1b[2J."
+- "A name may hold \e[2J."
 case:
   incarnation: 3
   began: "2026-03-04T12:00:00Z"
