@@ -76,6 +76,7 @@ type Node struct {
 	components []component.Component // fixed before the network starts
 	// servicesEnded: this node tells of no service any more.
 	servicesEnded atomic.Bool
+	lastServices  atomic.Pointer[Services]
 
 	ring *ring.Ring // nil when the engine alone probes
 

@@ -35,6 +35,9 @@ type Services struct{ seen *services.Seen }
 // and hears none twice.
 func (s *Services) Changes() uint64 { return s.seen.Changes }
 
+// Names yields the names of the services in sort order.
+func (s *Services) Names() iter.Seq[string] { return slices.Values(s.seen.Names) }
+
 // All yields the services by name, each with its instances by node. The slices
 // are the caller's.
 func (s *Services) All() iter.Seq2[string, []Instance] {
@@ -69,9 +72,16 @@ func (s *Services) FrozenSince() time.Time { return s.seen.Frozen }
 // takes a second or less after a restart, and five where nobody tells of services.
 func (s *Services) Incomplete() bool { return s.seen.Incomplete }
 
-// Services returns who serves, as this node sees it. It costs little as long as
-// nothing has changed since the last call.
-func (n *Node) Services() *Services { return &Services{n.services().Now()} }
+// Services returns a snapshot of all services as this node sees them. Calls normally return the same pointer until a
+// service or the View changes, and never after that, so the pointer can be the key of a cache.
+func (n *Node) Services() *Services {
+	seen, last := n.services().Now(), n.lastServices.Load()
+	if last == nil || last.seen != seen {
+		last = &Services{seen}
+		n.lastServices.Store(last)
+	}
+	return last
+}
 
 func (n *Node) services() *services.Keeper { return n.Component(services.Name).(*services.Keeper) }
 

@@ -16,6 +16,9 @@ type ServiceOptions struct {
 	// For sorts by a key: the first instance is the same for equal keys, at whichever
 	// node one asks, as long as it serves.
 	For string
+	// Prefer names a tag such as "zone". While an instance that shares the agent's value of it is serving, instances
+	// with other values are left out.
+	Prefer string
 }
 
 // Services returns all services with their counts, sorted by name.
@@ -33,6 +36,9 @@ func (c *Client) Service(ctx context.Context, name string, opts ServiceOptions) 
 	}
 	if opts.For != "" {
 		q.Set("for", opts.For)
+	}
+	if opts.Prefer != "" {
+		q.Set("prefer", opts.Prefer)
 	}
 	var out ServiceAnswer
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/services/"+url.PathEscape(name), q, nil, &out))

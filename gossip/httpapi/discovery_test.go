@@ -20,6 +20,17 @@ func TestDiscovery(t *testing.T) {
 		"port=9100&tag=role=web":      `200 []`,
 		"port=9100&state=failed":      `200 []`,
 		"service=web":                 `200 [{"targets":["127.0.0.1:8080"],"labels":{"__meta_heartbeat_node":"n1","__meta_heartbeat_service":"web","__meta_heartbeat_state":"failing","__meta_heartbeat_tag_app_version":"2.4"}}]`,
+		"service=web&port=9100":       `200 [{"targets":["127.0.0.1:9100"]`,
+		"service=web&state=failing":   `200 [{`,
+		"service=web&state=alive":     `200 [{`,
+		"service=web&name=n?":         `200 [{`,
+		"service=web&state=passing":   `200 []`,
+		"service=web&state=failed":    `200 []`,
+		"service=web&name=n2":         `200 []`,
+		"service=web&state=x":         "400 use starting",
+		"service=web&port=x":          "400 give the port",
+		"service=web&service=db":      "400 use one entry",
+		"port=1&port=2":               "400 use one entry",
 		"service=nosuch":              "404 list the services",
 		"":                            "400 give the port",
 		"port=0":                      "400 give the port",
@@ -58,4 +69,16 @@ func discover(t *testing.T, h *harness, query string) string {
 		return status + " " + p.Hint
 	}
 	return status + " " + string(body)
+}
+
+func TestCollidingLabels(t *testing.T) {
+	tags := map[string]string{"a-b": "1", "a_b": "2", "a~b": "3", "c-d": "4", "c.d": "5", "blue": ""}
+	for range 50 {
+		labels := target("10.0.0.1", 80, "n1", "alive", tags).Labels
+		for name, want := range map[string]string{"tag_a_b": "2", "tag_c_d": "4", "tagpresent_blue": "true"} {
+			if got := labels["__meta_heartbeat_"+name]; got != want {
+				t.Fatalf("%s is %q, want %q", name, got, want)
+			}
+		}
+	}
 }

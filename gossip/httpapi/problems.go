@@ -156,11 +156,14 @@ func writeAs(w http.ResponseWriter, status int, mediaType string, body any) {
 	if err != nil {
 		panic(err) // the types of this package can be encoded; the recovery answers 500
 	}
-	h := w.Header()
-	h.Set("Content-Type", mediaType)
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Content-Type-Options", "nosniff")
+	setContentHeaders(w.Header(), mediaType)
 	w.WriteHeader(status)
 	// A reader that went away cannot be told anything.
 	_, _ = w.Write(append(data, '\n'))
+}
+
+// setContentHeaders runs for every response, so it allocates once and skips the canonicalization of Header.Set.
+func setContentHeaders(h http.Header, mediaType string) {
+	values := []string{mediaType, "no-store", "nosniff"}
+	h["Content-Type"], h["Cache-Control"], h["X-Content-Type-Options"] = values[0:1:1], values[1:2:2], values[2:3:3]
 }

@@ -84,6 +84,7 @@ type Server struct {
 	*Service
 	cfg     ServerConfig
 	metrics *apiMetrics
+	lookups lookupCache
 	watch   func(from uint64) eventSource
 
 	now      func() time.Time
@@ -121,7 +122,10 @@ func New(cfg ServerConfig) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.metrics, err = newAPIMetrics(cfg.Registry, s); err != nil {
+	if s.metrics, err = newAPIMetrics(cfg.Registry, s); err == nil {
+		err = s.lookups.register(cfg.Registry)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cannot register the API's metrics: %w", err)
 	}
 	return s, nil

@@ -19,8 +19,8 @@ func (s *Server) servicesAPI() capability {
 	return capability{
 		feature: FeatureServices,
 		routes: []route{
-			get[ServicesAnswer]("/v1/services", accessRead, s.getServices),
-			get[ServiceAnswer]("/v1/services/{name}", accessRead, s.getService, "serving", "tag", "for"),
+			get[ServicesAnswer]("/v1/services", accessRead, s.cached(s.getServices)),
+			get[ServiceAnswer]("/v1/services/{name}", accessRead, s.cached(s.getService), "serving", "tag", "for", "prefer"),
 			get[ServiceCheckAnswer]("/check/{name}", accessOpen, s.getCheck),
 			post[ServiceRegistration, ServiceNames]("/v1/services", accessApp, s.own(s.postService)),
 			post[struct{}, ServiceNames]("/v1/services/{name}/remove", accessApp, s.own(s.postRemove)),
@@ -90,11 +90,7 @@ func (s *Server) endServices(ctx context.Context) {
 // endServicesTime is how long a leave waits for that.
 const endServicesTime = 3 * time.Second
 
-func (s *Server) getServices(w http.ResponseWriter, r *http.Request) error {
-	services, err := s.services()
-	if err != nil {
-		return err
-	}
+func (s *Server) getServices(r *http.Request, services *gossip.Services) (any, error) {
 	out := ServicesAnswer{ServicesView: s.asked(services), Services: []ServiceSummary{}}
 	for name, instances := range services.All() {
 		sum := ServiceSummary{Name: name, Total: len(instances), On: []string{}, NotServing: []ServiceInstance{}}
@@ -109,43 +105,49 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) error {
 		sum.Serving = len(sum.On)
 		out.Services = append(out.Services, sum)
 	}
-	WriteJSON(w, out)
-	return nil
+	return out, nil
 }
 
-func (s *Server) getService(w http.ResponseWriter, r *http.Request) error {
+func (s *Server) getService(r *http.Request, services *gossip.Services) (any, error) {
 	q := r.URL.Query()
 	onlyServing, err := strconv.ParseBool(cmp.Or(q.Get("serving"), "false"))
 	if err != nil {
-		return badRequest(fmt.Sprintf("serving %.32q is neither true nor false", q.Get("serving")), "leave it out for all instances")
+		return nil, badRequest(fmt.Sprintf("serving %.32q is neither true nor false", q.Get("serving")), "leave it out for all instances")
 	}
 	if len(q.Get("for")) > maxPattern {
-		return badRequest(fmt.Sprintf("the key after for has %d bytes, and %d are possible", len(q.Get("for")), maxPattern), "use a shorter key, such as a hash of yours")
+		return nil, badRequest(fmt.Sprintf("the key after for has %d bytes, and %d are possible", len(q.Get("for")), maxPattern), "use a shorter key, such as a hash of yours")
 	}
 	filter, err := readFilter(q)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	name := r.PathValue("name")
-	services, err := s.services()
-	if err != nil {
-		return err
-	}
 	out := ServiceAnswer{ServicesView: s.asked(services), Name: name, Instances: []ServiceInstance{}}
 	instances := services.Of(name)
 	if instances == nil {
-		return noSuchService(name)
+		return nil, noSuchService(name)
 	}
 	if q.Has("for") {
 		instances = services.For(name, q.Get("for"))
 	}
-	for _, i := range instances {
-		if (i.Serving || !onlyServing) && filter.matchTags(i.Tags) {
-			out.Instances = append(out.Instances, toServiceInstance(i))
-		}
+	instances = slices.DeleteFunc(instances, func(i gossip.Instance) bool {
+		return onlyServing && !i.Serving || !filter.matchTags(i.Tags)
+	})
+	for _, i := range s.preferZone(instances, q.Get("prefer")) {
+		out.Instances = append(out.Instances, toServiceInstance(i))
 	}
-	WriteJSON(w, out)
-	return nil
+	return out, nil
+}
+
+// preferZone keeps the instances that share this node's value of a tag, provided that one of them is serving.
+func (s *Server) preferZone(instances []gossip.Instance, tag string) []gossip.Instance {
+	view := s.cfg.Node.View()
+	own := view.Self().Tags[tag]
+	remote := func(i gossip.Instance) bool { return i.Zone(tag, view.Member) != own }
+	if own == "" || !slices.ContainsFunc(instances, func(i gossip.Instance) bool { return i.Serving && !remote(i) }) {
+		return instances
+	}
+	return slices.DeleteFunc(instances, remote)
 }
 
 func noSuchService(name string) *problem {

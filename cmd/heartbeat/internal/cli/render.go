@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
+	"os/signal"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -18,11 +22,14 @@ import (
 func (a *app) renderVerb() *cli.Command {
 	return &cli.Command{
 		Name: "render", Category: categoryAsk,
-		Usage:     "keep a file up to date with who serves, for programs that read their servers from one",
+		Usage:     "keep a configuration file up to date with services and members",
 		ArgsUsage: "TEMPLATE FILE [COMMAND...]",
-		Description: "The template is one of Go's text/template. After each change that matters FILE is\n" +
-			"written anew, and COMMAND runs, without a shell. While the agent is away, and when the\n" +
-			"new file is refused, the old one stays.\n\n" +
+		Description: "Renders TEMPLATE, a Go text/template. When the result changes, it replaces FILE and\n" +
+			"runs COMMAND. All commands run without a shell. FILE keeps its content while the agent\n" +
+			"is unreachable or the new content is rejected. A failed or interrupted check or COMMAND\n" +
+			"is retried, even by a later run. SIGHUP reads TEMPLATE again and renders it.\n\n" +
+			"Functions: serving, instances, services, members, env, split, join, quote, quoteShell,\n" +
+			"quoteNginx, quoteHAProxy. See docs/traffic.md.\n\n" +
 			"  upstream web {\n" +
 			"  {{- range serving \"web\"}}\n" +
 			"    server {{.Addr}} weight={{.Weight}};  # {{.Node}}, {{.Tags.version}}\n" +
@@ -31,10 +38,11 @@ func (a *app) renderVerb() *cli.Command {
 			"  heartbeat render web.tmpl /etc/nginx/conf.d/web.conf --check 'nginx -t' \\\n" +
 			"    -- nginx -s reload",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "check", Usage: "`COMMAND`, in words without quotes, that must succeed with the new file, or the old one is put back"},
-			&cli.BoolFlag{Name: "once", Usage: "write the file and end"},
+			&cli.StringFlag{Name: "validate", Usage: "`COMMAND` that tests the new file, named {}, before it replaces FILE"},
+			&cli.StringFlag{Name: "check", Usage: "`COMMAND` that tests FILE in place; if it fails, the old content is restored"},
+			&cli.BoolFlag{Name: "once", Usage: "render once and exit"},
 			&cli.DurationFlag{Name: "settle", Value: 500 * time.Millisecond, Usage: "collect changes for this `DURATION` before writing"},
-			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "end a command that takes longer than this `DURATION`"},
+			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "stop a command that takes longer than this `DURATION`"},
 		},
 		Action: func(c *cli.Context) error {
 			r, err := a.readRendering(c)
@@ -55,25 +63,58 @@ type rendering struct {
 	template *render.Template
 	file     render.File
 	settle   time.Duration
+	source   string   // the template's path
+	warned   []string // the warnings of the last rendering
 }
 
 func (a *app) readRendering(c *cli.Context) (*rendering, error) {
 	args := c.Args().Slice()
-	if strings.ContainsAny(c.String("check"), `'"\$;&|<>*?`+"`") {
-		return nil, usagef("--check runs its command without a shell, so quotes and signs of one mean nothing: put %s into a script", quoted(c.String("check")))
+	for _, flag := range []string{"validate", "check"} {
+		if strings.ContainsAny(c.String(flag), `'"\$;&|<>*?`+"`") {
+			return nil, usagef("--%s does not use a shell, so it cannot run %s; put the command in a script", flag, quoted(c.String(flag)))
+		}
+	}
+	if c.String("validate") != "" && !strings.Contains(c.String("validate"), render.CandidateArg) {
+		return nil, usagef("--validate needs {} for the new file, as in 'haproxy -c -f {}'; use --check to test FILE in place")
 	}
 	if c.Duration("limit") <= 0 || c.Duration("settle") < 0 {
 		return nil, usagef("--limit must be positive, and --settle must not be negative")
 	}
-	text, err := usertext.ReadFile(args[0], maxTemplate)
+	target, err := render.Target(args[1])
+	if errors.Is(err, render.ErrNotRegular) { // other errors may pass, and are retried
+		return nil, &failure{code: exitFailed, err: err}
+	}
+	if source, err := render.Target(args[0]); err == nil && source == target {
+		return nil, usagef("TEMPLATE and FILE are the same file; rendering would overwrite the template")
+	}
+	r := &rendering{app: a, source: args[0], settle: c.Duration("settle"), file: render.File{
+		Path: args[1], Validate: strings.Fields(c.String("validate")), Check: strings.Fields(c.String("check")),
+		Then: args[2:], Limit: c.Duration("limit"),
+	}}
+	return r, r.readTemplate()
+}
+
+func (r *rendering) readTemplate() error {
+	text, err := usertext.ReadFile(r.source, maxTemplate)
 	if err != nil {
-		return nil, usagef("cannot read the template: %w", err)
+		return usagef("cannot read the template: %w", err)
 	}
-	r := &rendering{app: a, settle: c.Duration("settle"), file: render.File{Path: args[1], Check: strings.Fields(c.String("check")), Then: args[2:], Limit: c.Duration("limit")}}
-	if r.template, err = render.Parse(args[0], string(text)); err != nil {
-		return nil, usagef("%w", err)
+	parsed, err := render.Parse(r.source, string(text))
+	if err != nil {
+		return usagef("%w", err)
 	}
-	return r, nil
+	r.template = parsed
+	return nil
+}
+
+// rereadTemplate handles SIGHUP. A pipe is not read again: it would yield an empty template.
+func (r *rendering) rereadTemplate() {
+	if info, err := os.Stat(r.source); err == nil && !info.Mode().IsRegular() {
+		return
+	}
+	if err := r.readTemplate(); err != nil {
+		r.app.note("keeping the previous template: %s", plaintext.CleanLines(err.Error()))
+	}
 }
 
 // maxTemplate bounds a template, in bytes.
@@ -86,33 +127,59 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 		return "", err
 	}
 	if !ready.Ready {
-		return "", &failure{code: exitFailed, err: errors.New("the agent does not know its cluster yet, so the file stays as it is: " + ready.Reason)}
+		return "", &failure{code: exitFailed, err: errors.New("the agent has not joined its cluster yet, so the file is unchanged: " + ready.Reason)}
 	}
 	all, err := api.Services(ctx)
 	if err != nil {
 		return "", err
 	}
 	if all.Incomplete {
-		return "", &failure{code: exitFailed, err: errors.New("the agent has joined just now and may not know all instances yet, so the file stays as it is")}
+		return "", &failure{code: exitFailed, err: errors.New("the agent has just joined and may not know all instances yet, so the file is unchanged")}
 	}
-	content, err := r.template.Render(func(service string) ([]httpapi.ServiceInstance, error) {
-		answer, err := api.Service(ctx, service, httpapi.ServiceOptions{})
-		if errors.Is(err, httpapi.ErrNoSuchService) {
+	result, err := r.template.Render(templateSource(ctx, api, all))
+	if err != nil {
+		return all.EventID, err
+	}
+	for _, warning := range result.Warnings {
+		if !slices.Contains(r.warned, warning) {
+			r.app.note("%s", plaintext.CleanLines(warning))
+		}
+	}
+	r.warned = result.Warnings
+	done, err := r.file.Replace(ctx, result.Content)
+	if err != nil { // as text, or explain would blame the agent's socket for a file's permissions
+		return all.EventID, errors.New(plaintext.CleanLines(err.Error()))
+	}
+	if done {
+		err = r.app.print(stamp(r.app.now()) + "  " + r.file.Path + " is new\n")
+	}
+	return all.EventID, cmp.Or(err, result.Missing)
+}
+
+func templateSource(ctx context.Context, api *httpapi.Client, all *httpapi.ServicesAnswer) render.Source {
+	var source render.Source
+	for _, s := range all.Services {
+		source.Services = append(source.Services, s.Name)
+	}
+	source.Instances = func(service, preferTag string) ([]httpapi.ServiceInstance, error) {
+		if !slices.Contains(source.Services, service) {
 			return nil, nil
 		}
+		// A service that has vanished since the listing is an error, because the agent may have restarted.
+		answer, err := api.Service(ctx, service, httpapi.ServiceOptions{Prefer: preferTag})
 		if err != nil {
 			return nil, err
 		}
 		return answer.Instances, nil
-	})
-	if err != nil {
-		return all.EventID, err
 	}
-	done, err := r.file.Replace(ctx, content)
-	if done && err == nil {
-		err = r.app.print(stamp(r.app.now()) + "  " + r.file.Path + " is new\n")
+	source.Members = func() ([]httpapi.Member, error) {
+		answer, err := api.Members(ctx, httpapi.Filter{})
+		if err != nil {
+			return nil, err
+		}
+		return answer.Members, nil
 	}
-	return all.EventID, err
+	return source
 }
 
 // tryAgain is how long a file waits at most that could not be written, or whose agent was away.
@@ -120,6 +187,9 @@ const tryAgain = 2 * time.Second
 
 // keep writes the file after each change, until ctx ends. What goes wrong is told once, and tried again.
 func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
+	hup := make(chan os.Signal, 1)
+	signal.Notify(hup, syscall.SIGHUP)
+	defer signal.Stop(hup)
 	changes := make(chan error, 1) // nil for a change, or why the stream broke
 	wake := func(broken error) error {
 		select {
@@ -135,7 +205,7 @@ func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
 		if opts.Since == "" && event != "" {
 			opts.Since = event
 			go api.Follow(ctx, opts, func(ev httpapi.Event) error { // it ends only with ctx
-				if ev.Service != nil || ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
+				if ev.Service != nil || ev.Member != nil || ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
 					return wake(nil)
 				}
 				return nil
@@ -158,6 +228,8 @@ func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
 			if sleep(ctx, r.settle) == nil && len(changes) > 0 {
 				broken = <-changes
 			}
+		case <-hup:
+			r.rereadTemplate()
 		case <-retry:
 		case <-ctx.Done():
 		}

@@ -7,91 +7,124 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/offspring"
-	"heartbeat/gossip"
 )
 
-// File is a file that another program reads.
-type File struct {
-	Path string
-	// Check is the command that says whether the program would take the file, which has been written by then; empty: nobody does.
-	Check []string
-	// Then is the command that has the program read it; empty: it does so by itself.
-	Then []string
-	// Limit is how long each of them may take.
-	Limit time.Duration
+// CandidateArg stands for the path of the candidate file in File.Validate.
+const CandidateArg = "{}"
 
-	untold bool // the file has changed, and Then has not succeeded since
+// File is a file that another program reads. All commands are optional.
+type File struct {
+	Path     string
+	Validate []string      // tests a candidate before it replaces the file
+	Check    []string      // tests the file in place; if it fails, the previous content is restored
+	Then     []string      // reloads the program
+	Limit    time.Duration // timeout of each command
 }
 
-// Replace gives the file a new content, and has it read. It says whether anything was done. When the check refuses the file, the old one is put back. When only the last
-// command fails the new one stays, and the next call runs that again.
+// Replace updates the file and reloads its reader, and finishes whatever an earlier call or process left undone.
+// It reports whether there was anything to do.
 func (f *File) Replace(ctx context.Context, content []byte) (done bool, err error) {
-	old, err := os.ReadFile(f.Path)
-	isNew := errors.Is(err, fs.ErrNotExist)
-	if err != nil && !isNew {
+	path, err := Target(f.Path)
+	if err != nil {
 		return false, err
 	}
-	if isNew || !bytes.Equal(old, content) {
-		if err := f.write(ctx, old, isNew, content); err != nil {
-			return false, err
+	todo, err := readPending(path)
+	if err != nil {
+		return false, err
+	}
+	done, err = f.install(ctx, path, content, todo)
+	// Each step runs even if the new content was rejected: it may be owed for the content that is in place.
+	if todo.Unchecked != nil {
+		done, err = true, errors.Join(err, f.check(ctx, path, todo))
+	}
+	if todo.Reload && todo.Unchecked == nil && len(f.Then) > 0 {
+		done, err = true, errors.Join(err, f.reload(ctx, todo))
+	}
+	return done && err == nil, err
+}
+
+// install puts changed content in place, after recording what must follow.
+func (f *File) install(ctx context.Context, path string, content []byte, todo *pending) (changed bool, err error) {
+	old, err := os.ReadFile(path)
+	existed := !errors.Is(err, fs.ErrNotExist)
+	if existed && (err != nil || bytes.Equal(old, content)) {
+		return false, err
+	}
+	candidate, err := stage(path, content)
+	if err != nil {
+		return false, err
+	}
+	defer os.Remove(candidate)
+	var validate []string
+	for _, arg := range f.Validate {
+		validate = append(validate, strings.ReplaceAll(arg, CandidateArg, candidate))
+	}
+	if err := f.run(ctx, validate); err != nil {
+		return false, fmt.Errorf("%s is unchanged because the new content failed validation: %w", f.Path, err)
+	}
+	before := *todo
+	if len(f.Check) > 0 && todo.Unchecked == nil {
+		todo.Unchecked = &rollback{Existed: existed, Content: old, Reload: todo.Reload}
+	}
+	todo.Reload = todo.Reload || len(f.Then) > 0
+	if err = todo.save(); err == nil {
+		err = rename(candidate, path)
+	}
+	if err != nil {
+		*todo = before
+		_ = todo.save() // a leftover record only costs one more check and reload
+		return false, err
+	}
+	return true, syncParent(path)
+}
+
+func (f *File) check(ctx context.Context, path string, todo *pending) error {
+	err := f.run(ctx, f.Check)
+	if err != nil {
+		if failed := todo.Unchecked.restore(path); failed != nil {
+			return fmt.Errorf("%s failed its check, and restoring the previous content failed: %w; %w", f.Path, failed, err)
 		}
-		f.untold = true
+		err = fmt.Errorf("%s was restored because the new content failed its check: %w", f.Path, err)
+		todo.Reload = todo.Unchecked.Reload
 	}
-	if !f.untold {
-		return false, nil
-	}
+	todo.Unchecked = nil
+	return errors.Join(err, todo.save())
+}
+
+func (f *File) reload(ctx context.Context, todo *pending) error {
 	if err := f.run(ctx, f.Then); err != nil {
-		return false, fmt.Errorf("%s is written, but nobody has read it: %w", f.Path, err)
+		return fmt.Errorf("%s was written, but the reload failed and is still pending: %w", f.Path, err)
 	}
-	f.untold = false
-	return true, nil
+	todo.Reload = false
+	return todo.save()
 }
-
-func (f *File) write(ctx context.Context, old []byte, isNew bool, content []byte) error {
-	mode := fs.FileMode(0o644)
-	if info, err := os.Stat(f.Path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	refused := gossip.WriteFileAtomic(f.Path, content, mode)
-	if refused == nil {
-		refused = f.run(ctx, f.Check)
-	} else if now, err := os.ReadFile(f.Path); err != nil || !bytes.Equal(now, content) {
-		return refused // nothing to undo; only a failed directory sync leaves the new content in place
-	}
-	if refused == nil {
-		return nil
-	}
-	back := func() error { return gossip.WriteFileAtomic(f.Path, old, mode) }
-	if isNew {
-		back = func() error { return errors.Join(os.Remove(f.Path), gossip.SyncDir(filepath.Dir(f.Path))) }
-	}
-	if err := back(); err != nil {
-		return fmt.Errorf("%s was refused, and stays all the same: %w; %w", f.Path, err, refused)
-	}
-	return fmt.Errorf("%s stays as it was, for its new content was refused: %w", f.Path, refused)
-}
-
-// maxShown bounds what is shown of a command's output, from its end.
-const maxShown = 2000
 
 func (f *File) run(ctx context.Context, command []string) error {
 	if len(command) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, f.Limit, fmt.Errorf("it took longer than %v and was ended", f.Limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, f.Limit, fmt.Errorf("timed out after %v (--limit)", f.Limit))
 	defer cancel()
-	var out bytes.Buffer
+	var out tail
 	cmd := offspring.Command(ctx, time.Second, command[0], command[1:]...)
 	cmd.Stdout, cmd.Stderr = &out, &out
-	err := cmd.Run(ctx)
-	if err == nil {
-		return nil
+	if err := cmd.Run(ctx); err != nil {
+		return fmt.Errorf("%s: %w%s", strings.Join(command, " "), err, strings.TrimRight("\n"+string(out), " \r\n"))
 	}
-	text := strings.TrimSpace(out.String())
-	return fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, text[max(0, len(text)-maxShown):])
+	return nil
+}
+
+// tail keeps the last maxShown bytes of a command's output.
+type tail []byte
+
+const maxShown = 2000
+
+func (t *tail) Write(p []byte) (int, error) {
+	all := append(*t, p...)
+	*t = all[max(0, len(all)-maxShown):]
+	return len(p), nil
 }

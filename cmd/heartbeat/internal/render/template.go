@@ -1,103 +1,127 @@
-// Package render writes files for programs that read who serves from a file of theirs: from a template, and so that a bad one never stays.
+// Package render keeps a configuration file in step with service discovery.
+//
+// Invariants: text from other members reaches the file unchanged only where the template asks for it; readers see a
+// whole file; and a check or reload that has not succeeded is recorded on disk, so that the next run repeats it.
 package render
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
-	"net"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"text/template"
 
 	"heartbeat/gossip/httpapi"
 )
 
-// Instance is what a template has of an instance. Its texts are those of other members: they hold letters, digits and a few signs that mean nothing in configuration files,
-// and _ in place of all else.
-type Instance struct {
-	Node  string
-	Addr  string // host:port, [v6]:port
-	Host  string
-	Port  int
-	State string
-	// Weight is its share of the traffic, 0 to 255.
-	Weight int
-	Tags   map[string]string
+// Source is the cluster as one agent sees it.
+type Source struct {
+	Services []string
+	// Instances returns none for an unknown service. preferTag is the tag for zone preference, or empty.
+	Instances func(service, preferTag string) ([]httpapi.ServiceInstance, error)
+	Members   func() ([]httpapi.Member, error)
 }
 
-// Template turns lists of instances into the text of a file.
+// Result is a rendered template.
+type Result struct {
+	Content  []byte
+	Warnings []string
+	// Missing names the services for which Content has a placeholder. It is nil if there are none.
+	Missing error
+}
+
+// Template is a parsed template.
 type Template struct {
 	parsed *template.Template
 }
 
-// orEmpty allows a service without instances.
-const orEmpty = "or-empty"
-
-// Parse reads a template of package text/template. It has the functions serving and instances, with the name of a service.
+// Parse parses a text/template with the functions that docs/traffic.md lists.
 func Parse(name, text string) (*Template, error) {
-	none := func(string, ...string) ([]Instance, error) { return nil, nil }
-	t, err := template.New(name).Option("missingkey=zero").Funcs(template.FuncMap{"serving": none, "instances": none}).Parse(text)
+	t, err := template.New(name).Option("missingkey=zero").Funcs(new(execution).functions()).Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("the template cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot parse the template: %w", err)
 	}
 	return &Template{t}, nil
 }
 
-// Render fills the template in. list returns the instances of a service. A service of which none serves is an error unless the template allows it, for most
-// programs refuse a file without servers, and others send everybody away.
-func (t *Template) Render(list func(service string) ([]httpapi.ServiceInstance, error)) ([]byte, error) {
-	get := func(service string, onlyServing bool, options []string) ([]Instance, error) {
-		if len(options) > 0 && !slices.Equal(options, []string{orEmpty}) {
-			return nil, fmt.Errorf("%q means nothing behind the name of a service: only %q does", strings.Join(options, " "), orEmpty)
-		}
-		all, err := list(service)
-		if err != nil {
-			return nil, err
-		}
-		var found []Instance
-		for _, i := range all {
-			if i.Addr != "" && (i.Serving || !onlyServing) {
-				found = append(found, toInstance(i))
-			}
-		}
-		if len(found) == 0 && len(options) == 0 {
-			return nil, fmt.Errorf("no instance of %s serves; if the file may be without, write {{serving %q %q}}", service, service, orEmpty)
-		}
-		return found, nil
+// Render executes the template. An empty service gets a placeholder, so that the rest of the file stays current. If
+// there is nothing else to keep current, Render fails instead.
+func (t *Template) Render(source Source) (Result, error) {
+	data := &snapshot{source: source, instances: map[lookup][]httpapi.ServiceInstance{}}
+	e := newExecution(data)
+	content, err := e.run(t)
+	if err != nil {
+		return Result{}, err
 	}
-	filled, err := t.parsed.Clone()
+	result := Result{Content: content}
+	if empty := slices.Sorted(maps.Keys(e.empty)); len(empty) > 0 {
+		problem := fmt.Sprintf("no instance of %s serves", strings.Join(empty, " or "))
+		hint := fmt.Sprintf("to handle this in the template, write {{serving %q %q}}", empty[0], orEmpty)
+		if !data.hasOtherContent() {
+			return Result{}, errors.New(problem + ", so the file is unchanged; " + hint)
+		}
+		result.Missing = fmt.Errorf("%s, so the file has the unreachable placeholder %s; %s", problem, placeholder.Addr, hint)
+	}
+	// Most altered tags are never printed. They matter only if the original text would give another file.
+	if len(e.altered) > 0 {
+		original := newExecution(data)
+		original.verbatim = true
+		if other, err := original.run(t); err != nil || !bytes.Equal(other, content) {
+			e.warnAltered(content)
+		}
+	}
+	result.Warnings = slices.Sorted(maps.Keys(e.warnings))
+	if more := len(result.Warnings) - maxWarnings; more > 0 {
+		result.Warnings = append(result.Warnings[:maxWarnings], fmt.Sprintf("%d more warnings", more))
+	}
+	return result, nil
+}
+
+const maxWarnings = 20
+
+// snapshot remembers the agent's responses, so that a lookup gives the same result everywhere in a file.
+type snapshot struct {
+	source    Source
+	instances map[lookup][]httpapi.ServiceInstance
+	members   []httpapi.Member
+	listed    bool // the template has called services
+}
+
+type lookup struct{ service, preferTag string }
+
+// hasOtherContent reports whether the file depends on more than one service. An agent that knows no instance of any
+// of them has probably lost its cluster, and must not empty the whole file.
+func (s *snapshot) hasOtherContent() bool {
+	names, known := map[string]bool{}, false
+	for l, instances := range s.instances {
+		names[l.service], known = true, known || len(instances) > 0
+	}
+	return len(names) > 1 && known || s.members != nil || s.listed
+}
+
+// execution is the state of one pass over a template.
+type execution struct {
+	data     *snapshot
+	verbatim bool              // do not sanitize; the output is only compared
+	empty    map[string]bool   // services that got the placeholder
+	altered  map[string]string // the origin of each text that was sanitized
+	warnings map[string]bool
+}
+
+func newExecution(data *snapshot) *execution {
+	return &execution{data: data, empty: map[string]bool{}, altered: map[string]string{}, warnings: map[string]bool{}}
+}
+
+func (e *execution) run(t *Template) ([]byte, error) {
+	bound, err := t.parsed.Clone()
 	if err != nil {
 		return nil, err
 	}
-	filled.Funcs(template.FuncMap{
-		"serving":   func(service string, options ...string) ([]Instance, error) { return get(service, true, options) },
-		"instances": func(service string, options ...string) ([]Instance, error) { return get(service, false, options) },
-	})
 	var out bytes.Buffer
-	if err := filled.Execute(&out, nil); err != nil {
-		return nil, err
-	}
-	return out.Bytes(), nil
+	err = bound.Funcs(e.functions()).Execute(&out, nil)
+	return out.Bytes(), err
 }
 
-func toInstance(i httpapi.ServiceInstance) Instance {
-	out := Instance{Node: harmless(i.Node), Addr: i.Addr, State: i.State, Weight: i.Weight, Tags: make(map[string]string, len(i.Tags))}
-	if host, port, err := net.SplitHostPort(i.Addr); err == nil {
-		out.Host = host
-		out.Port, _ = strconv.Atoi(port) // the agent writes numbers
-	}
-	for k, v := range i.Tags {
-		out.Tags[k] = harmless(v)
-	}
-	return out
-}
-
-func harmless(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:/@+,", r) {
-			return r
-		}
-		return '_'
-	}, text)
-}
+func (e *execution) warn(format string, args ...any) { e.warnings[fmt.Sprintf(format, args...)] = true }

@@ -1,0 +1,108 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"heartbeat/gossip"
+)
+
+const (
+	maxLookupBytes = 4 << 20 // a full cache starts over
+	lookupOverhead = 128     // approximate bytes of bookkeeping per entry
+)
+
+// lookupCache holds the encoded responses to service lookups for one snapshot of the services.
+type lookupCache struct {
+	hits, misses prometheus.Counter
+
+	mu        sync.Mutex
+	snapshot  *gossip.Services
+	responses map[lookupKey]encodedLookup
+	size      int
+}
+
+type lookupKey struct{ path, query string }
+
+// encodedLookup is a JSON response, split around the value of "at". Nothing else differs between two requests.
+type encodedLookup struct{ head, tail []byte }
+
+func (c *lookupCache) register(registry *prometheus.Registry) error {
+	lookups := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "heartbeat_api_cache_lookups_total", Help: "Service lookups over HTTP, by cache result.",
+	}, []string{"result"})
+	c.hits, c.misses = lookups.WithLabelValues("hit"), lookups.WithLabelValues("miss")
+	return registry.Register(lookups)
+}
+
+func (c *lookupCache) get(snapshot *gossip.Services, key lookupKey) (encodedLookup, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e, ok := c.responses[key]; ok && c.snapshot == snapshot {
+		c.hits.Inc()
+		return e, true
+	}
+	c.misses.Inc()
+	return encodedLookup{}, false
+}
+
+func (c *lookupCache) put(snapshot *gossip.Services, key lookupKey, e encodedLookup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.snapshot != snapshot || c.size > maxLookupBytes {
+		c.snapshot, c.responses, c.size = snapshot, map[lookupKey]encodedLookup{}, 0
+	}
+	c.responses[key] = e
+	c.size += len(key.path) + len(key.query) + len(e.head) + len(e.tail) + lookupOverhead
+}
+
+// cached serves a lookup whose response begins with a ServicesView and depends only on the URL and the snapshot.
+func (s *Server) cached(lookUp func(*http.Request, *gossip.Services) (any, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		snapshot, err := s.services()
+		if err != nil {
+			return err
+		}
+		key := lookupKey{r.URL.Path, r.URL.RawQuery}
+		e, ok := s.lookups.get(snapshot, key)
+		if !ok {
+			response, err := lookUp(r, snapshot)
+			if err != nil {
+				return err
+			}
+			if e, err = encodeLookup(response); err != nil {
+				return err
+			}
+			s.lookups.put(snapshot, key, e)
+		}
+		e.write(w, s.now())
+		return nil
+	}
+}
+
+func encodeLookup(response any) (encodedLookup, error) {
+	data, err := json.Marshal(response)
+	if err != nil {
+		return encodedLookup{}, err
+	}
+	data = append(data, '\n')
+	const field = `,"at":"` // cannot occur inside a string, where quotes are escaped
+	start := bytes.Index(data, []byte(field)) + len(field)
+	end := start + bytes.IndexByte(data[start:], '"')
+	return encodedLookup{data[:start], data[end:]}, nil
+}
+
+func (e encodedLookup) write(w http.ResponseWriter, now time.Time) {
+	head := append(make([]byte, 0, len(e.head)+len(time.RFC3339Nano)), e.head...)
+	head = now.UTC().AppendFormat(head, time.RFC3339Nano)
+	setContentHeaders(w.Header(), typeJSON)
+	w.Header()["Content-Length"] = []string{strconv.Itoa(len(head) + len(e.tail))} // avoids chunking
+	_, _ = w.Write(head)
+	_, _ = w.Write(e.tail) // fails only if the client is gone
+}
