@@ -118,6 +118,10 @@ fuzz: ## every fuzz target for FUZZTIME each
 bench: ## benchmarks beside the code
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
+.PHONY: bench-lookups
+bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and a bare Go server (Linux; FLAGS)
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
+
 .PHONY: bench-transport
 bench-transport: ## packets per second of CPU against memberlist's transport, and what the tap costs
 	mkdir -p docs/figures

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 )
@@ -77,6 +79,7 @@ func openAddress(listener net.Listener) string {
 type api struct {
 	server   *httpapi.Server
 	listener net.Listener
+	registry prometheus.Registerer
 	certs    atomic.Pointer[tls.Config] // what new connections get; nil without TLS
 }
 
@@ -89,7 +92,7 @@ func newAPI(a *agent, listener net.Listener, sec secrets) (*api, error) {
 	if err := errors.Join(registry.Register(a.services), registry.Register(saves.errors), registry.Register(saves.unsaved)); err != nil {
 		return nil, fmt.Errorf("cannot register metrics: %w", err)
 	}
-	p := &api{listener: listener}
+	p := &api{listener: listener, registry: registry}
 	cfg := httpapi.ServerConfig{
 		Node: a.node, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services, Token: sec.token,
 		OnLeave: func() { close(a.leaving) }, // called once

@@ -17,7 +17,7 @@ func (a *agent) listenNames(ctx context.Context) error {
 	}
 	var err error
 	a.names, err = nameserver.Listen(ctx, nameserver.Config{
-		Address: s.Address, Zone: s.Zone, TTL: s.TTL, Allowed: s.Allowed, Logger: a.log,
+		Address: s.Address, Zone: s.Zone, TTL: s.TTL, Allowed: s.Allowed, PreferTag: s.PreferTag, Logger: a.log,
 		Ready:    func() bool { return a.takenIn() && !a.node.Services().Incomplete() },
 		Members:  func() nameserver.Members { return a.node.View() },
 		Services: func() nameserver.Services { return a.node.Services() },
@@ -32,5 +32,11 @@ func (a *agent) listenNames(ctx context.Context) error {
 	if err != nil {
 		return a.settings.Blame("dns.address", err)
 	}
-	return nil
+	if s.PreferTag != "" && a.node.Self().Tags[s.PreferTag] == "" {
+		a.log.Warn().Str("tag", s.PreferTag).Msg("dns.prefer_tag has no effect for local clients until this node has the tag")
+	}
+	if a.api == nil {
+		return nil
+	}
+	return a.names.RegisterMetrics(a.api.registry)
 }

@@ -63,6 +63,8 @@ type DNS struct {
 	Zone    string // without the dot at its end
 	TTL     time.Duration
 	Allowed []netip.Prefix
+
+	PreferTag string // empty: no zone preference
 }
 
 // Leave says how the agent leaves its cluster.

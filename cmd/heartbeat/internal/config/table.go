@@ -77,6 +77,10 @@ var table = bySection(slices.Concat(
 			Field: func(s *Settings) any { return (*setting.Networks)(&s.DNS.Allowed) },
 			Text: `Networks that may query the DNS server; others are refused. Responses reveal the names, addresses
 				and ports that "heartbeat services" shows.`},
+		{Key: "dns.prefer_tag", Kind: "string", Bounds: "a tag key",
+			Field: func(s *Settings) any { return &s.DNS.PreferTag },
+			Text: `Tag for zone preference, such as "zone"; empty disables it. DNS responses prefer instances that
+				share the client's value of this tag, and fall back to the others when none of them is serving.`},
 		{Key: "data_dir", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.DataDir) },
 			Text: `Directory for state that survives a restart; empty disables persistence. It holds known members,

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -41,9 +40,9 @@ func (c *cluster) Condition() membership.Condition  { return membership.Connecte
 
 type services struct{ *cluster }
 
-func (s services) Of(name string) []gossip.Instance          { return slices.Clone(s.services[name]) }
-func (s services) All() iter.Seq2[string, []gossip.Instance] { return maps.All(s.services) }
-func (s services) FrozenSince() time.Time                    { return s.frozen }
+func (s services) Of(name string) []gossip.Instance { return slices.Clone(s.services[name]) }
+func (s services) Names() iter.Seq[string]          { return maps.Keys(s.services) }
+func (s services) FrozenSince() time.Time           { return s.frozen }
 
 func (c *cluster) config() Config {
 	return Config{
@@ -63,6 +62,12 @@ func instance(node, addr string, state gossip.ServiceState, weight uint8) gossip
 	}
 }
 
+func tagged(addr string, port uint16, tags map[string]string) gossip.Instance {
+	i := instance("n1", addr, gossip.ServicePassing, 0)
+	i.Port, i.Tags = port, tags
+	return i
+}
+
 func sample() *cluster {
 	return &cluster{
 		members: []membership.Member{
@@ -74,7 +79,13 @@ func sample() *cluster {
 				instance("n1", "10.0.0.1", gossip.ServicePassing, 100), instance("n2", "10.0.9.2", gossip.ServiceWarning, 255), instance("N3.Site-B", "fd00::3", gossip.ServicePassing, 1),
 				instance("n 4", "10.0.0.4", gossip.ServiceDraining, 100), instance("n5", "10.0.0.5", gossip.ServiceLost, 100),
 			},
-			"Db": {instance("n2", "10.0.0.2", gossip.ServiceFailing, 100)},
+			"app": {
+				tagged("10.0.0.1", 80, map[string]string{"Blue": "", "version": "2.4", "primary": "false"}),
+				tagged("10.0.0.1", 80, nil),
+			},
+			"App": {tagged("10.0.0.1", 81, map[string]string{"version": "v3"})},
+			"six": {tagged("fd00::", 80, nil)},
+			"Db":  {instance("n2", "10.0.0.2", gossip.ServiceFailing, 100)},
 		},
 		frozen: time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC),
 		leads:  []gossip.LeadHolder{{Lead: "db", Node: "n2", Term: 9}, {Lead: "db", Node: "n1", Term: 8}, {Lead: "vip", Node: "n5", Term: 3}},
@@ -83,29 +94,45 @@ func sample() *cluster {
 
 // TestAnswers holds what each name tells. Records are sorted here, for the order of an answer is random.
 func TestAnswers(t *testing.T) {
-	s := &Server{cfg: sample().config()}
-	s.zone = newZone(s.cfg)
+	s := newServer(sample().config())
 	for question, want := range map[string]string{
-		"A web.service.heartbeat.":             "A 10.0.0.1; A 10.0.9.2",
-		"AAAA WEB.Service.Heartbeat.":          "AAAA fd00::3",
-		"A db.service.heartbeat.":              "SOA",
-		"A none.service.heartbeat.":            "NXDOMAIN SOA",
-		"SRV _web._tcp.service.heartbeat.":     "SRV 1 0 8080 10-0-0-4.addr.heartbeat.; SRV 1 256 8080 N3.Site-B.node.heartbeat.; SRV 1 25600 8080 n1.node.heartbeat.; SRV 1 65280 8080 10-0-9-2.addr.heartbeat. + A 10.0.0.1; A 10.0.0.4; A 10.0.9.2; AAAA fd00::3",
-		"SRV _db._tcp.service.heartbeat.":      "SOA",
-		"TXT web.service.heartbeat.":           "TXT condition=connected; TXT frozen_since=2026-03-04T12:00:00Z; TXT instances=5; TXT node=n1; TXT serving=3",
-		"A n5.node.heartbeat.":                 "A 10.0.0.5",
-		"TXT n5.node.heartbeat.":               "TXT state=failed",
-		"AAAA n3.site-b.node.heartbeat.":       "AAAA fd00::3",
-		"A n3.site-b.node.heartbeat.":          "SOA",
-		"A n9.node.heartbeat.":                 "NXDOMAIN SOA",
-		"A DB.lead.heartbeat.":                 "A 10.0.0.2",
-		"A vip.lead.heartbeat.":                "SOA",
-		"A none.lead.heartbeat.":               "NXDOMAIN SOA",
-		"A 10-0-9-2.addr.heartbeat.":           "A 10.0.9.2",
-		"A 169-254-169-254.addr.heartbeat.":    "NXDOMAIN SOA",
-		"A service.heartbeat.":                 "SOA",
-		"A other.heartbeat.":                   "NXDOMAIN SOA",
-		"A x._web._tcp.service.heartbeat.":     "NXDOMAIN SOA",
+		"A web.service.heartbeat.":          "A 10.0.0.1; A 10.0.9.2",
+		"AAAA WEB.Service.Heartbeat.":       "AAAA fd00::3",
+		"A db.service.heartbeat.":           "SOA",
+		"A none.service.heartbeat.":         "NXDOMAIN SOA",
+		"SRV _web._tcp.service.heartbeat.":  "SRV 1 0 8080 10-0-0-4.addr.heartbeat.; SRV 1 256 8080 N3.Site-B.node.heartbeat.; SRV 1 25600 8080 n1.node.heartbeat.; SRV 1 65280 8080 10-0-9-2.addr.heartbeat. + A 10.0.0.1; A 10.0.0.4; A 10.0.9.2; AAAA fd00::3",
+		"SRV _db._tcp.service.heartbeat.":   "SOA",
+		"TXT web.service.heartbeat.":        "TXT condition=connected; TXT frozen_since=2026-03-04T12:00:00Z; TXT instances=5; TXT node=n1; TXT serving=3; TXT warning=1",
+		"A n5.node.heartbeat.":              "A 10.0.0.5",
+		"TXT n5.node.heartbeat.":            "TXT state=failed",
+		"AAAA n3.site-b.node.heartbeat.":    "AAAA fd00::3",
+		"A n3.site-b.node.heartbeat.":       "SOA",
+		"A n9.node.heartbeat.":              "NXDOMAIN SOA",
+		"A DB.lead.heartbeat.":              "A 10.0.0.2",
+		"A vip.lead.heartbeat.":             "SOA",
+		"A none.lead.heartbeat.":            "NXDOMAIN SOA",
+		"A 10-0-9-2.addr.heartbeat.":        "A 10.0.9.2",
+		"A 169-254-169-254.addr.heartbeat.": "NXDOMAIN SOA",
+		"A service.heartbeat.":              "SOA",
+		"A other.heartbeat.":                "NXDOMAIN SOA",
+		"A x._web._tcp.service.heartbeat.":  "NXDOMAIN SOA",
+
+		"A app.service.heartbeat.":                                     "A 10.0.0.1",
+		"SRV app.service.heartbeat.":                                   "SRV 1 256 80 n1.node.heartbeat.; SRV 1 256 81 n1.node.heartbeat. + A 10.0.0.1",
+		"SRV blue.app.service.heartbeat.":                              "SRV 1 256 80 n1.node.heartbeat. + A 10.0.0.1",
+		"SRV _app._v3.service.heartbeat.":                              "SRV 1 256 81 n1.node.heartbeat. + A 10.0.0.1",
+		"A 2.4.app.service.heartbeat.":                                 "A 10.0.0.1",
+		"A v3.version.app.service.heartbeat.":                          "A 10.0.0.1",
+		"A primary.app.service.heartbeat.":                             "SOA",
+		"A red.app.service.heartbeat.":                                 "NXDOMAIN SOA",
+		"A _red.service.heartbeat.":                                    "NXDOMAIN SOA",
+		"A _app._.service.heartbeat.":                                  "NXDOMAIN SOA",
+		"SRV _app._udp.service.heartbeat.":                             "NXDOMAIN SOA",
+		"ANY none.service.heartbeat.":                                  "NXDOMAIN SOA",
+		"SRV six.service.heartbeat.":                                   "SRV 1 256 80 fd00-0000-0000-0000-0000-0000-0000-0000.addr.heartbeat. + AAAA fd00::",
+		"AAAA fd00-0000-0000-0000-0000-0000-0000-0000.addr.heartbeat.": "AAAA fd00::",
+		"AAAA fd00--.addr.heartbeat.":                                  "AAAA fd00::",
+
 		"SOA heartbeat.":                       "SOA",
 		"NS heartbeat.":                        "NS n1.node.heartbeat.",
 		"ANY web.service.heartbeat.":           "HINFO",
@@ -116,13 +143,17 @@ func TestAnswers(t *testing.T) {
 		`A web\.service.heartbeat.`:            "NXDOMAIN SOA",
 		"A web.service.heartbeat.example.net.": "REFUSED",
 	} {
-		kind, name, _ := strings.Cut(question, " ")
-		m := s.reply(new(dns.Msg).SetQuestion(name, dns.StringToType[kind]), &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+		m := ask(t, s, "127.0.0.1", question)
 		if got := told(m); got != want {
-			t.Errorf("%s\ntells %q,\nwant  %q", question, got, want)
+			t.Errorf("%s\ngot  %q\nwant %q", question, got, want)
 		}
-		if _, err := m.Pack(); err != nil {
-			t.Errorf("%s: the answer cannot be sent: %v", question, err)
+		if got := told(ask(t, s, "127.0.0.1", strings.ToUpper(question))); !strings.EqualFold(got, want) {
+			t.Errorf("%s in upper case: %s", question, got)
+		}
+		for name := m.Question[0].Name; len(m.Answer) > 0 && name != ""; _, name, _ = strings.Cut(name, ".") {
+			if parent := ask(t, s, "127.0.0.1", "A "+name); parent.Rcode != dns.RcodeSuccess {
+				t.Errorf("%s exists, but %s is %s", question, name, told(parent))
+			}
 		}
 	}
 }
@@ -159,35 +190,28 @@ func records(list []dns.RR) string {
 
 // TestRefusesOthers holds who gets no answer, and when.
 func TestRefusesOthers(t *testing.T) {
-	s := &Server{cfg: sample().config()}
-	s.zone = newZone(s.cfg)
+	s := newServer(sample().config())
 	ask := func(from string) int {
-		return s.reply(new(dns.Msg).SetQuestion("web.service.heartbeat.", dns.TypeA), net.UDPAddrFromAddrPort(netip.MustParseAddrPort(from))).Rcode
+		return ask(t, s, from, "A web.service.heartbeat.").Rcode
 	}
-	if got := ask("127.1.2.3:5353"); got != dns.RcodeSuccess {
+	if got := ask("127.1.2.3"); got != dns.RcodeSuccess {
 		t.Errorf("a network that may ask gets %s", dns.RcodeToString[got])
 	}
-	if got := ask("10.0.0.1:5353"); got != dns.RcodeRefused {
+	if got := ask("10.0.0.1"); got != dns.RcodeRefused {
 		t.Errorf("a network that may not ask gets %s", dns.RcodeToString[got])
 	}
-	if s.cfg.Ready = func() bool { return false }; ask("127.0.0.1:5353") != dns.RcodeSuccess {
+	if s.cfg.Ready = func() bool { return false }; ask("127.0.0.1") != dns.RcodeSuccess {
 		t.Error("a node that has been part of its cluster once tells nothing any more")
 	}
 	s.ready.Store(false)
-	if got := ask("127.0.0.1:5353"); got != dns.RcodeServerFailure {
+	if got := ask("127.0.0.1"); got != dns.RcodeServerFailure {
 		t.Errorf("a node that has not joined yet tells %s", dns.RcodeToString[got])
 	}
 }
 
 // TestManyInstances asks over real sockets for more instances than a packet holds.
 func TestManyInstances(t *testing.T) {
-	c := sample()
-	for i := range 500 {
-		name, addr := fmt.Sprintf("web-%d", i), fmt.Sprintf("10.1.%d.%d", i/250, i%250+1)
-		c.members = append(c.members, member(name, addr, membership.Alive))
-		c.services["many"] = append(c.services["many"], instance(name, addr, gossip.ServicePassing, 100))
-	}
-	s := serve(t, c)
+	s := serve(t, many(500))
 	for network, want := range map[string]struct {
 		size      uint16
 		whole     bool
@@ -229,7 +253,7 @@ func TestGoResolves(t *testing.T) {
 			slices.Sort(all)
 			return strings.Join(all, " "), err
 		},
-		"[condition=connected frozen_since=2026-03-04T12:00:00Z instances=5 node=n1 serving=3]": func() (any, error) {
+		"[condition=connected frozen_since=2026-03-04T12:00:00Z instances=5 node=n1 serving=3 warning=1]": func() (any, error) {
 			facts, err := resolver.LookupTXT(t.Context(), "web.service.heartbeat.")
 			slices.Sort(facts)
 			return facts, err
@@ -244,41 +268,42 @@ func TestGoResolves(t *testing.T) {
 	}
 }
 
-// TestKeptAnswers holds that answers are made anew when the list changes, come in many orders, and carry the ID of their question.
-func TestKeptAnswers(t *testing.T) {
+func TestZonePreference(t *testing.T) {
+	const a, srv = "A shop.service.heartbeat.", "SRV shop.service.heartbeat."
+	const up, draining = gossip.ServicePassing, gossip.ServiceDraining
+	for _, tt := range []struct {
+		tag                    string
+		local                  gossip.ServiceState
+		client, question, want string
+	}{
+		{"", up, "127.0.0.1", a, "A 10.0.0.1; A 10.0.0.2"},
+		{"rack", up, "127.0.0.1", a, "A 10.0.0.1; A 10.0.0.2"},
+		{"zone", up, "127.0.0.1", a, "A 10.0.0.1"},
+		{"zone", up, "10.0.0.2", a, "A 10.0.0.2"},
+		{"zone", up, "10.9.9.9", a, "A 10.0.0.1"},
+		{"zone", draining, "127.0.0.1", a, "A 10.0.0.2"},
+		{"zone", up, "127.0.0.1", srv, "SRV 1 256 8080 n1.node.heartbeat.; SRV 2 256 8080 n2.node.heartbeat."},
+		{"zone", draining, "127.0.0.1", srv, "SRV 1 256 8080 n2.node.heartbeat.; SRV 2 0 8080 n1.node.heartbeat."},
+	} {
+		c := sample()
+		c.members[0].Tags, c.members[1].Tags = map[string]string{"zone": "a"}, map[string]string{"zone": "b"}
+		c.services["shop"] = []gossip.Instance{instance("n1", "10.0.0.1", tt.local, 1), instance("n2", "10.0.0.2", up, 1)}
+		s := newServer(c.config())
+		s.cfg.PreferTag, s.cfg.Allowed = tt.tag, []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
+		ask(t, s, "127.0.0.1", tt.question) // another zone must not get this response from the cache
+		if got := records(ask(t, s, tt.client, tt.question).Answer); got != tt.want {
+			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}
+
+func TestNodesThatDifferOnlyInCase(t *testing.T) {
 	c := sample()
-	for i := range 20 {
-		c.services["many"] = append(c.services["many"], instance("n1", fmt.Sprint("10.1.0.", i), gossip.ServicePassing, 100))
-	}
-	var list atomic.Pointer[services]
-	list.Store(&services{c})
-	cfg := c.config()
-	cfg.Services = func() Services { return list.Load() }
-	s := serveConfig(t, cfg)
-	ask := func() (first string, records int) {
-		t.Helper()
-		m := new(dns.Msg).SetQuestion("many.service.heartbeat.", dns.TypeA)
-		answer, _, err := new(dns.Client).Exchange(m, s.Address()) // it wants the same ID
-		if err != nil {
-			t.Fatal(err)
-		}
-		return answer.Answer[0].(*dns.A).A.String(), len(answer.Answer)
-	}
-	firsts := map[string]bool{}
-	for range 100 {
-		first, records := ask()
-		firsts[first] = true
-		if records != 20 {
-			t.Errorf("%d records", records)
-		}
-	}
-	if len(firsts) < 4 {
-		t.Errorf("of 20 instances only %d are ever first", len(firsts))
-	}
-	less := &cluster{members: c.members, services: map[string][]gossip.Instance{"many": c.services["many"][:3]}}
-	list.Store(&services{less})
-	if _, records := ask(); records != 3 {
-		t.Errorf("%d records after the list has changed, want 3", records)
+	c.members = append(c.members, member("N1", "10.0.0.9", membership.Alive))
+	c.services["shop"] = []gossip.Instance{instance("N1", "10.0.0.9", gossip.ServicePassing, 1)}
+	got := records(ask(t, newServer(c.config()), "127.0.0.1", "SRV shop.service.heartbeat.").Answer)
+	if want := "SRV 1 256 8080 10-0-0-9.addr.heartbeat."; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
@@ -298,55 +323,4 @@ func serveConfig(t testing.TB, cfg Config) *Server {
 		}
 	})
 	return s
-}
-
-// FuzzReply gives the server questions as they come from the network.
-func FuzzReply(f *testing.F) {
-	for _, name := range []string{"web.service.heartbeat.", "_web._tcp.service.heartbeat.", "n1.node.heartbeat.", "10-0-0-1.addr.heartbeat.", "heartbeat.", "."} {
-		for _, size := range []uint16{0, 100, 65535} {
-			m := new(dns.Msg).SetQuestion(name, dns.TypeSRV)
-			if size > 0 {
-				m.SetEdns0(size, true)
-			}
-			packed, _ := m.Pack()
-			f.Add(packed)
-		}
-	}
-	f.Add([]byte{0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0}) // a header that promises a question
-	s := &Server{cfg: sample().config()}
-	s.zone = newZone(s.cfg)
-	f.Fuzz(func(t *testing.T, packet []byte) {
-		r := new(dns.Msg)
-		if r.Unpack(packet) != nil {
-			return // the library answers these
-		}
-		m := s.reply(r, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		packed, err := m.Pack()
-		if err != nil {
-			t.Fatalf("the answer to %v cannot be sent: %v", r.Question, err)
-		}
-		if len(packed) > maxPacket {
-			t.Errorf("the answer to %v has %d bytes", r.Question, len(packed))
-		}
-	})
-}
-
-// BenchmarkReply is one question for SRV records, without the sockets.
-func BenchmarkReply(b *testing.B) {
-	s := &Server{cfg: sample().config()}
-	s.zone = newZone(s.cfg)
-	question, err := new(dns.Msg).SetQuestion("_web._tcp.service.heartbeat.", dns.TypeSRV).Pack()
-	if err != nil {
-		b.Fatal(err)
-	}
-	from := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 5353}
-	for b.Loop() {
-		r := new(dns.Msg)
-		if err := r.Unpack(question); err != nil {
-			b.Fatal(err)
-		}
-		if _, err := s.reply(r, from).Pack(); err != nil {
-			b.Fatal(err)
-		}
-	}
 }

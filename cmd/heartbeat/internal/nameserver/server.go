@@ -1,5 +1,8 @@
-// Package nameserver answers DNS questions for the services and members of a cluster, so that balancers and programs that know nothing of heartbeat follow it. It is no
-// resolver: whatever is not below its zone is refused.
+// Package nameserver is the authoritative DNS server for a cluster's services, members and leaders. It is not a
+// resolver.
+//
+// Every query takes the same path: parseQuery, the cache, and response.write. On a cache miss, zone.answer selects the
+// records and encode packs them. The cache lives as long as one snapshot of the cluster, so it is never stale.
 package nameserver
 
 import (
@@ -19,152 +22,123 @@ import (
 	"heartbeat/gossip"
 )
 
-// Config is what a Server is made of.
+// Config configures a Server. Its functions are called from several goroutines.
 type Config struct {
-	// Address is where it listens, host:port, by UDP and TCP.
-	Address string
-	// Zone is the name under which everything stands, such as heartbeat.
-	Zone string
-	// TTL is for how long others may keep an answer, in whole seconds.
-	TTL time.Duration
-	// Allowed are the networks that may ask.
-	Allowed []netip.Prefix
-	// Members and Services are what is known now. They are called for each question, from several goroutines.
-	Members  func() Members
+	Address   string         // host:port, for UDP and TCP
+	Zone      string         // such as "heartbeat"
+	TTL       time.Duration  // whole seconds
+	Allowed   []netip.Prefix // networks that may query
+	PreferTag string         // the tag for zone preference, or empty
+
+	Members func() Members
+	// Services must return a different value after any change of the services or the members.
 	Services func() Services
-	// Leads is who has which lead, the newest term of each first; called likewise.
+	// Leads returns the leaders, the newest term of each lead first.
 	Leads func() []gossip.LeadHolder
-	// Ready says whether the node has ever been part of its cluster and known all of it: what it knows before that would take servers away from whoever asks.
+	// Ready reports whether the node knows its whole cluster. Until it first does, a response would omit servers.
 	Ready  func() bool
 	Logger zerolog.Logger
 }
 
-// Server is a name server. It is made by Listen and serves once.
+// Server is a DNS server. It is made by Listen and serves once.
 type Server struct {
 	cfg     Config
-	zone    zone
 	ready   atomic.Bool // Config.Ready was true once
-	memory  memory
-	servers []*dns.Server
+	cache   cache
+	metrics metrics
+	udp     *net.UDPConn
+	tcp     net.Listener
 }
 
 const (
-	// maxConns bounds the TCP connections, each of which may ask maxQuestions before it has to come again.
-	maxConns     = 256
-	maxQuestions = 1024
-	// maxPacket is the largest answer by UDP, whatever the asker would take: whoever needs more asks again by TCP.
-	maxPacket = 8192
+	maxConns   = 256  // TCP connections
+	maxQueries = 1024 // per TCP connection
+	maxPacket  = 8192 // bytes of a UDP query or response
 )
+
+func newServer(cfg Config) *Server { return &Server{cfg: cfg, metrics: newMetrics()} }
 
 // Listen opens the sockets.
 func Listen(ctx context.Context, cfg Config) (*Server, error) {
-	s := &Server{cfg: cfg, zone: newZone(cfg)}
-	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", cfg.Address)
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.Address)
 	if err != nil {
-		return nil, fmt.Errorf("cannot answer DNS questions: %w", err)
+		return nil, fmt.Errorf("cannot start the DNS server: %w", err)
 	}
-	packets, err := lc.ListenPacket(ctx, "udp", ln.Addr().String()) // port 0 must become one port
-	if err != nil {
+	s := newServer(cfg)
+	s.tcp = netutil.LimitListener(ln, maxConns)
+	if s.udp, err = listenUDP(ln.Addr().(*net.TCPAddr).AddrPort()); err != nil { // port 0 must become one port
 		_ = ln.Close()
-		return nil, fmt.Errorf("cannot answer DNS questions: %w", err)
-	}
-	s.servers = []*dns.Server{
-		{Listener: netutil.LimitListener(ln, maxConns), Handler: s, MaxTCPQueries: maxQuestions},
-		s.packetServer(packets),
+		return nil, fmt.Errorf("cannot start the DNS server: %w", err)
 	}
 	return s, nil
 }
 
 // Address is where the server listens.
-func (s *Server) Address() string { return s.servers[1].PacketConn.LocalAddr().String() }
+func (s *Server) Address() string { return s.udp.LocalAddr().String() }
 
-// Serve answers until ctx ends, and closes the sockets. Ending by ctx is no error.
+// Serve responds to queries until ctx ends or a socket fails, and closes the sockets. The end of ctx is not an error.
 func (s *Server) Serve(ctx context.Context) error {
-	ended := make(chan error, len(s.servers))
-	for _, server := range s.servers {
-		go func() { ended <- server.ActivateAndServe() }()
+	tcp := &dns.Server{Listener: s.tcp, Handler: dns.HandlerFunc(s.serveTCP), MaxTCPQueries: maxQueries}
+	stop := func() {
+		_ = s.udp.Close()
+		_ = s.tcp.Close()
+		_ = tcp.Shutdown() // fails if it has not started yet; the closed listener then stops it
 	}
-	var failed error
-	left := len(s.servers)
-	select {
-	case failed = <-ended:
-		left--
-	case <-ctx.Done():
-	}
-	s.close()
-	for range left {
-		failed = errors.Join(failed, <-ended)
-	}
-	if ctx.Err() != nil {
+	defer context.AfterFunc(ctx, stop)()
+	ended := make(chan error)
+	go func() { ended <- tcp.ActivateAndServe() }()
+	go func() { ended <- s.serveUDP() }()
+	err := <-ended
+	stop()
+	if err = errors.Join(err, <-ended); ctx.Err() != nil {
 		return nil
 	}
-	return fmt.Errorf("the name server at %s has stopped: %w", s.cfg.Address, failed)
+	return fmt.Errorf("the DNS server at %s has stopped: %w", s.cfg.Address, err)
 }
 
-// close closes the sockets, which ends servers that have begun and such that have not alike.
-func (s *Server) close() {
-	for _, server := range s.servers {
-		if server.Listener != nil {
-			_ = server.Listener.Close()
-		} else {
-			_ = server.PacketConn.Close()
-		}
-	}
-	for _, server := range s.servers {
-		_ = server.Shutdown() // it may not have begun
-	}
-}
-
-// ServeDNS implements dns.Handler.
-func (s *Server) ServeDNS(w dns.ResponseWriter, r *dns.Msg) {
-	from, list := w.RemoteAddr(), s.cfg.Services() // which may change meanwhile: the answer is then made of a newer one, and forgotten
-	answer, err := s.reply(r, from).Pack()
+func (s *Server) serveTCP(w dns.ResponseWriter, r *dns.Msg) {
+	client := w.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()
+	packet, err := r.Pack()
 	if err == nil {
-		_, err = w.Write(answer)
+		_, err = w.Write(s.respond(nil, packet, client, true))
 	}
 	if err != nil {
-		s.notSent(from, err)
-		return
-	}
-	if _, udp := from.(*net.UDPAddr); !udp || !s.ready.Load() || !s.allowed(from) || s.zone.aboutLead(r) {
-		return
-	}
-	if question, err := r.Pack(); err == nil {
-		s.memory.keep(list, question[2:], answer[2:])
+		s.notSent(client, err)
 	}
 }
 
-func (s *Server) notSent(to net.Addr, err error) {
-	s.cfg.Logger.Debug().Str("part", "dns").Stringer("to", to).Err(err).Msg("an answer was not sent")
+func (s *Server) notSent(client netip.Addr, err error) {
+	s.metrics.notSent.Inc()
+	s.cfg.Logger.Debug().Str("part", "dns").Stringer("to", client).Err(err).Msg("cannot send a DNS response")
 }
 
-func (s *Server) reply(r *dns.Msg, from net.Addr) *dns.Msg {
-	m := new(dns.Msg).SetReply(r)
-	m.RecursionAvailable = false
+// respond builds the response to a packet in buf. It is empty if the packet is not a request.
+func (s *Server) respond(buf, packet []byte, client netip.Addr, tcp bool) []byte {
+	if len(packet) < headerSize || wire.Uint16(packet[2:])&flagResponse != 0 {
+		return buf[:0]
+	}
+	client = client.Unmap().WithZone("")
+	q, rcode := parseQuery(packet)
+	r := &response{rcode: rcode}
 	switch {
-	case !s.allowed(from) || r.Opcode != dns.OpcodeQuery:
-		m.Rcode = dns.RcodeRefused
-	case len(r.Question) != 1: // a packet may end behind its header, whatever that says
-		m.Rcode = dns.RcodeFormatError
+	case !slices.ContainsFunc(s.cfg.Allowed, func(p netip.Prefix) bool { return p.Contains(client) }):
+		r.rcode = dns.RcodeRefused
+	case rcode != dns.RcodeSuccess:
 	case !s.isReady():
-		m.Rcode = dns.RcodeServerFailure
+		r.rcode = dns.RcodeServerFailure
 	default:
-		s.zone.answer(m, r.Question[0])
+		r = s.lookUp(q.question, client)
 	}
-	room := dns.MinMsgSize
-	if opt := r.IsEdns0(); opt != nil {
-		m.SetEdns0(maxPacket, false)
-		room = min(max(int(opt.UDPSize()), dns.MinMsgSize), maxPacket)
-		if opt.Version() != 0 {
-			m.Answer, m.Ns, m.Extra, m.Rcode = nil, nil, m.Extra[len(m.Extra)-1:], dns.RcodeBadVers
-		}
+	limit := q.udpSize
+	if tcp {
+		limit = dns.MaxMsgSize
 	}
-	if _, tcp := from.(*net.TCPAddr); tcp {
-		room = dns.MaxMsgSize
+	out, truncated := r.write(buf, &q, limit)
+	s.metrics.byRcode[r.rcode].Inc()
+	if truncated {
+		s.metrics.truncated.Inc()
 	}
-	m.Truncate(room)
-	return m
+	return out
 }
 
 func (s *Server) isReady() bool {
@@ -172,16 +146,4 @@ func (s *Server) isReady() bool {
 		s.ready.Store(true)
 	}
 	return s.ready.Load()
-}
-
-func (s *Server) allowed(from net.Addr) bool {
-	var addr netip.Addr
-	switch from := from.(type) {
-	case *net.UDPAddr:
-		addr = from.AddrPort().Addr()
-	case *net.TCPAddr:
-		addr = from.AddrPort().Addr()
-	}
-	addr = addr.Unmap().WithZone("")
-	return slices.ContainsFunc(s.cfg.Allowed, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
