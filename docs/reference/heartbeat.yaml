@@ -355,6 +355,12 @@ dns:
   # Allowed: networks such as 10.0.0.0/8 and fd00::/8.
   #allowed: 127.0.0.0/8,::1/128
 
+  # Tag for zone preference, such as "zone"; empty disables it. DNS responses
+  # prefer instances that share the client's value of this tag, and fall back to
+  # the others when none of them is serving.
+  # Allowed: a tag key.
+  #prefer_tag: ""
+
 # Directory for state that survives a restart; empty disables persistence. It
 # holds known members, their history, service state, sessions and a voter's Raft
 # state. Without it, a restarted agent can rejoin only through its seeds. Each
