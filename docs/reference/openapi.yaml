@@ -161,17 +161,19 @@ paths:
       - announcements
   /v1/discovery/prometheus:
     get:
-      description: Failed targets stay listed so that alerts about them can fire; members that left are omitted.
-        The status is 503 until the node has joined, and 404 for an unknown service, which makes Prometheus keep
-        its previous list.
+      description: Failed targets stay listed so that alerts about them can fire; members that left are omitted
+        unless `state` selects them. The status is 503 until the node has joined, and 404 for an unknown service,
+        which makes Prometheus keep its previous list.
       operationId: getDiscoveryPrometheus
       parameters:
-      - description: List all members with this port.
+      - description: List all members with this port. With `service`, it replaces the instances' ports.
         in: query
         name: port
         schema:
           type: string
-      - description: List the instances of this service. Of the filters, only `tag` then applies.
+      - description: List the instances of this service. Then `name` matches their nodes, `tag` matches their own
+          tags, and `state` also takes instance states such as `passing`. If it has both kinds of state, both must
+          match.
         in: query
         name: service
         schema:
@@ -766,6 +768,12 @@ paths:
           node puts the same instance first while it serves. When an instance is removed, only its keys move.
         in: query
         name: for
+        schema:
+          type: string
+      - description: A tag such as `zone`. While an instance that shares this node's value of it is serving, others
+          are omitted.
+        in: query
+        name: prefer
         schema:
           type: string
       responses:
@@ -2727,7 +2735,9 @@ components:
           additionalProperties:
             type: string
           description: Has `__meta_heartbeat_node`, `__meta_heartbeat_state`, `__meta_heartbeat_tag_KEY`, and for
-            instances `__meta_heartbeat_service`. Invalid characters in tag keys become underscores.
+            instances `__meta_heartbeat_service`. Invalid characters in tag keys become underscores. If keys then
+            collide, the one that needed no change wins, or else the first in sort order. A tag without a value
+            also sets `__meta_heartbeat_tagpresent_KEY` to `true`.
           type: object
         targets:
           description: One host and port.

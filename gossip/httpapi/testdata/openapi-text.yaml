@@ -43,7 +43,8 @@ routes:
     advertised address, and after it has left. An isolated node stays ready, because a restart would not help.
   GET /metrics: Get Prometheus metrics.
   GET /v1/discovery/prometheus: List targets for Prometheus HTTP service discovery. Failed targets stay listed so that
-    alerts about them can fire; members that left are omitted. The status is 503 until the node has joined, and 404 for
+    alerts about them can fire; members that left are omitted unless `state` selects them.
+    The status is 503 until the node has joined, and 404 for
     an unknown service, which makes Prometheus keep its previous list.
   GET /v1/services: Summarize all services.
   GET /v1/services/{name}: List a service's instances. An unknown name gives 404 `no-such-service`.
@@ -88,8 +89,10 @@ parameters:
   include: Opt-in event kinds, separated by commas; `lead` for leader changes, or `all`. IDs then have the form
     `epoch-number.cursor`.
   level: Minimum severity, one of `debug`, `info` (the default), `warn` or `error`. It is independent of `log.level`.
-  port: List all members with this port.
-  service: List the instances of this service. Of the filters, only `tag` then applies.
+  port: List all members with this port. With `service`, it replaces the instances' ports.
+  service: List the instances of this service. Then `name` matches their nodes, `tag` matches their own tags, and
+    `state` also takes instance states such as `passing`. If it has both kinds of state, both must match.
+  prefer: A tag such as `zone`. While an instance that shares this node's value of it is serving, others are omitted.
   serving: With `true`, only instances that get traffic.
   /v1/events state: Match the member's state after the change, as in GET /v1/members. This excludes service events.
   /v1/events name: Pattern for the member's name, or for service events, the name of the instance's node.
@@ -366,7 +369,9 @@ fields:
   TargetGroup:
     targets: One host and port.
     labels: Has `__meta_heartbeat_node`, `__meta_heartbeat_state`, `__meta_heartbeat_tag_KEY`, and for instances
-      `__meta_heartbeat_service`. Invalid characters in tag keys become underscores.
+      `__meta_heartbeat_service`. Invalid characters in tag keys become underscores. If keys then collide, the one that
+      needed no change wins, or else the first in sort order. A tag without a value also sets
+      `__meta_heartbeat_tagpresent_KEY` to `true`.
   LeadsAnswer:
     leads: Every lead that has been held or has a candidate.
     voters: Empty until the voters are bootstrapped.
