@@ -63,6 +63,14 @@ func leaderWorkload() *workload {
 				return lead + " to " + to.name, nil
 			}},
 			{"change-voters", changeVoters},
+			{"cut-raft-link", func(c *cluster, r *rand.Rand) (string, func()) {
+				h, _ := leaderUnit(c, r)
+				pair := []*host{h, named(r, c.hosts, c.voters.raftLeader)}
+				for pair[0] == pair[1] {
+					pair[0] = oneOf(r, c.hosts...)
+				}
+				return fmt.Sprint(pair), impair(pair, pair, cut)
+			}},
 		},
 	}
 }
