@@ -45,7 +45,7 @@ type Keeper struct {
 	worker *wait.Worker // takes the steps
 	heard  mail.Box[*lead.Letter]
 
-	// mu is held while a voter writes to its disk.
+	// mu is held while the voter's file is opened, closed or removed, but not during saves: see saver.
 	mu       sync.Mutex
 	bench    bench        // guarded by mu, as all below: this node's voter
 	voters   *lead.Voters // the newest that any board tells of; nil: there are none
