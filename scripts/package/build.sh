@@ -31,6 +31,7 @@ for pair in "$@"; do
 	for prefix in /usr /usr/local; do
 		HOME=/nowhere PREFIX=$prefix DESTDIR=$tree/$arch$prefix scripts/package/install.sh install "$program" "$native"
 	done
+	gzip -9n "$tree/$arch/usr/usr/share/man/man1/heartbeat.1"
 	find "$tree/$arch" -exec touch --no-dereference --date="@$SOURCE_DATE_EPOCH" {} +
 	for format in deb rpm; do
 		ARCH=$arch TREE=$tree/$arch/usr ${GO:-go} tool -modfile=scripts/package/nfpm.mod nfpm package \

@@ -19,9 +19,9 @@ home=${HOME:-/nowhere} dest=${DESTDIR:-} prefix=${PREFIX:-/usr/local}
 case $prefix in "~" | "~/"*) prefix=$home${prefix#"~"} ;; esac # not every shell does it behind PREFIX=
 prefix=${prefix%/}
 case $prefix in
-*[!A-Za-z0-9/._+@-]*) die "PREFIX=$prefix has a sign that systemd or a shell takes for something else: use letters, digits and / . _ + @ -" ;;
+*[!A-Za-z0-9/._+@-]*) die "PREFIX=$prefix contains a character that is special to systemd or the shell: use letters, digits and / . _ + @ -" ;;
 /*) ;;
-*) die "PREFIX=$prefix is no whole path: take one such as /usr/local or $home/.local" ;;
+*) die "PREFIX=$prefix is not an absolute path: use one such as /usr/local or $home/.local" ;;
 esac
 
 case $prefix/ in
@@ -29,7 +29,7 @@ case $prefix/ in
 	config=${XDG_CONFIG_HOME:-$home/.config}/heartbeat state=${XDG_CONFIG_HOME:-$home/.config}/heartbeat
 	unit=scripts/package/heartbeat-user.service units=$prefix/share/systemd/user systemctl="systemctl --user" ;;
 /home/* | /root/*)
-	die "PREFIX=$prefix is in somebody else's home: run it as that user, without sudo" ;;
+	die "PREFIX=$prefix is in another user's home: run it as that user, without sudo" ;;
 *) # the agent of the machine
 	config=/etc/heartbeat state=/var/lib/heartbeat
 	unit=docs/heartbeat.service units=$prefix/lib/systemd/system systemctl=systemctl ;;
@@ -38,8 +38,11 @@ doc=$prefix/share/doc/heartbeat
 
 # adapted prints a file of the repository with the folders of this installation.
 adapted() {
-	sed -e "s|/usr/local/|$prefix/|g" -e "s|/etc/heartbeat|$config|g" -e "s|/var/lib/heartbeat|$state|g" -e "s|systemctl reload|$systemctl reload|" "$1"
+	sed -e "s|/usr/local/|$prefix/|g" -e "s|/etc/heartbeat|$config|g" -e "s|/var/lib/heartbeat|$state|g" -e "s|systemctl reload|$systemctl reload|" "$@"
 }
+
+guides() (cd docs && find . -type f ! -name '*.gz' ! -name '.*')
+manpage() { awk -f scripts/package/manpage.awk docs/reference/cli.md | adapted; }
 
 # put MODE FILE COMMAND... makes FILE of what the command prints, or removes it.
 put() {
@@ -48,7 +51,7 @@ put() {
 		rm -f "$file"
 		return
 	fi
-	mkdir -p "$(dirname "$file")"
+	[ -d "${file%/*}" ] || mkdir -p "${file%/*}"
 	"${@:3}" >"$made"
 	install -m "$1" "$made" "$file" # a running agent keeps the program that it was started from
 }
@@ -60,7 +63,7 @@ uninstall) ;;
 esac
 target=$dest$prefix/bin
 while [ ! -e "$target" ]; do target=$(dirname "$target"); done
-[ -w "$target" ] || die "you may not write to $target: run sudo make $action, or take PREFIX=$home/.local for yourself alone"
+[ -w "$target" ] || die "you may not write to $target: run sudo make $action, or use PREFIX=$home/.local to install for yourself"
 made=$(mktemp)
 trap 'rm -f "$made"' EXIT
 
@@ -73,9 +76,17 @@ if [ "$systemctl" = systemctl ]; then
 	put 644 "$prefix/lib/sysusers.d/heartbeat.conf" cat scripts/package/sysusers.conf
 	put 644 "$prefix/lib/tmpfiles.d/heartbeat.conf" adapted scripts/package/tmpfiles.conf
 fi
-put 644 "$doc/heartbeat.yaml" cat docs/reference/heartbeat.yaml
-for page in reference/configuration.md install.md services.md upgrade.md reference/alerts.yaml; do
-	put 644 "$doc/${page##*/}" cat "docs/$page"
+put 644 "$prefix/share/man/man1/heartbeat.1" manpage
+if [ "$action" = install ]; then
+	mkdir -p "$dest$doc"
+	guides | tar -C docs -cf - -T - | tar -C "$dest$doc" --no-same-owner -xf -
+	chmod -R u=rwX,go=rX "$dest$doc"
+elif [ -d "$dest$doc" ]; then
+	guides | (cd "$dest$doc" && xargs rm -f)
+fi
+# The .deb must contain every path of the earlier package: see nfpm.yaml.
+for page in alerts.yaml configuration.md heartbeat.yaml; do
+	put 644 "$doc/$page" cat "docs/reference/$page"
 done
 put 644 "$prefix/share/heartbeat/agent.yaml" adapted scripts/package/agent.yaml
 
@@ -85,9 +96,10 @@ if [ "$action" = uninstall ]; then
 	if cmp -s "$made" "$dest$config/agent.yaml"; then
 		rm "$dest$config/agent.yaml"
 	elif [ -e "$dest$config/agent.yaml" ]; then
-		echo "$dest$config/agent.yaml stays: it was changed"
+		echo "keeping $dest$config/agent.yaml, which was modified"
 	fi
-	for folder in "$doc" "$prefix/share/heartbeat" "$config/services" "$config"; do
+	[ ! -d "$dest$doc" ] || find "$dest$doc" -depth -type d -empty -delete
+	for folder in "$prefix/share/heartbeat" "$config/services" "$config"; do
 		[ ! -d "$dest$folder" ] || rmdir --ignore-fail-on-non-empty "$dest$folder"
 	done
 	exit
@@ -100,6 +112,6 @@ if [ -z "$dest" ]; then
 	echo "to run it as a service, see $units/heartbeat.service"
 	case :$PATH: in
 	*:"$prefix/bin":*) ;;
-	*) echo "your shell does not look into $prefix/bin yet: log in again, or run export PATH=$prefix/bin:\$PATH" ;;
+	*) echo "$prefix/bin is not in your PATH: log in again, or run export PATH=$prefix/bin:\$PATH" ;;
 	esac
 fi

@@ -1,5 +1,5 @@
 # What the .deb and the .rpm are made of; build.sh fills in the variables.
-name: heartbeat
+name: heartbeat-agent # "heartbeat" is Linux-HA in Debian and others
 arch: ${ARCH}
 platform: linux
 version: ${PACKAGE_VERSION}
@@ -8,9 +8,10 @@ section: net
 priority: optional
 maintainer: The developers of heartbeat
 description: |-
-  live list of which machines in a cluster are up
-  Each machine runs an agent. Agents find each other through a seed address, watch
-  each other by SWIM probing and spread what they learn by gossip.
+  cluster membership and failure detection by SWIM gossip
+  Each host runs an agent. Agents join through a seed address and detect failed
+  hosts. They also provide service discovery, leader election and client sessions.
+  This package is unrelated to Linux-HA's heartbeat.
 
 contents:
   - src: ${TREE}/usr
@@ -38,9 +39,19 @@ scripts:
 
 rpm:
   buildhost: localhost # not the name of whoever's machine it is
+  scripts:
+    posttrans: scripts/package/rpm-posttrans.sh
 
 overrides:
   deb:
     depends: [systemd]
+    # Linux-HA has epoch 1; our earlier package had none. A conflict with ours would run its removal scripts, which
+    # delete state. Instead we replace every one of its files, so dpkg drops it without removing anything.
+    conflicts: ["heartbeat (>= 1:0)"]
+    replaces: ["heartbeat (<< 1:0)"]
   rpm:
     depends: [systemd]
+    conflicts: ["heartbeat >= 2"] # Linux-HA
+    replaces: ["heartbeat < 2"] # our earlier package
+    scripts:
+      preinstall: scripts/package/rpm-preinstall.sh

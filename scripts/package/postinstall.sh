@@ -3,13 +3,21 @@
 # and an agent that runs is the new one. Starting the first is left to the
 # operator, who decides about seeds and keys before.
 set -e
+# dpkg still has a record of our earlier package, named heartbeat, if it was removed without a purge or if another
+# package depends on it. Its removal scripts would stop this agent and delete its keys and state.
+if [ "$1" = configure ]; then
+	postrm=$(dpkg-query --control-path heartbeat postrm 2>/dev/null) || true
+	if [ -n "$postrm" ] && grep -q /var/lib/heartbeat/members.snapshot "$postrm"; then
+		rm -f "${postrm%postrm}prerm" "$postrm"
+	fi
+fi
 systemd-sysusers heartbeat.conf
 systemd-tmpfiles --create heartbeat.conf
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	if ! /usr/bin/heartbeat config check /etc/heartbeat/agent.yaml >/dev/null; then
-		echo "An agent that runs goes on as it was. Mend the configuration, then: systemctl restart heartbeat" >&2
+		echo "The agent was not restarted. Fix the configuration, then run: systemctl restart heartbeat" >&2
 	else
-		systemctl try-restart heartbeat.service || echo "the agent does not start again: journalctl -u heartbeat says why" >&2
+		systemctl try-restart heartbeat.service || echo "The agent failed to start. See: journalctl -u heartbeat" >&2
 	fi
 fi

@@ -1,17 +1,22 @@
 #!/bin/sh
-# After a removal: only what the operator wrote stays, such as a keyring, and with
-# it the user who owns it. `apt purge` takes that, too.
+# Removal keeps configuration, keys and state, and the user who owns them. Only `apt purge` deletes them.
 set -e
 case $1 in remove | purge | 0) ;; *) exit 0 ;; esac
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 fi
-rm -f /var/lib/heartbeat/agent.lock /var/lib/heartbeat/members.snapshot* /var/lib/heartbeat/members.history* /var/lib/heartbeat/board* /var/lib/heartbeat/services.state*
 if [ "$1" = purge ]; then
-	rm -rf /etc/heartbeat /var/lib/heartbeat
+	# Both our earlier package and Linux-HA are named heartbeat, and both use these directories.
+	case $(dpkg-query -W -f '${db:Status-Status}' heartbeat 2>/dev/null) in
+	"" | not-installed | config-files) rm -rf /etc/heartbeat /var/lib/heartbeat ;;
+	*)
+		echo "Keeping /etc/heartbeat and /var/lib/heartbeat: the installed package heartbeat uses them." >&2
+		exit 0
+		;;
+	esac
 fi
-for folder in /etc/heartbeat/services /etc/heartbeat /var/lib/heartbeat; do
-	[ ! -d $folder ] || rmdir --ignore-fail-on-non-empty $folder
+for dir in /etc/heartbeat/services /etc/heartbeat /var/lib/heartbeat; do
+	rmdir $dir 2>/dev/null || true # it may be in use, missing, a symbolic link or a mount point
 done
 if [ ! -d /etc/heartbeat ] && [ ! -d /var/lib/heartbeat ] && command -v userdel >/dev/null && id heartbeat >/dev/null 2>&1; then
 	userdel heartbeat || true # a process of another service may be theirs

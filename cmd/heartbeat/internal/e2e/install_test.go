@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"heartbeat/cmd/heartbeat/internal/cli"
 )
 
 // installer runs what `make install` and `make uninstall` run.
@@ -53,25 +55,28 @@ func TestInstallInAHome(t *testing.T) {
 		".config/heartbeat/agent.yaml",
 		".local/bin/heartbeat",
 		".local/share/bash-completion/completions/heartbeat",
-		".local/share/doc/heartbeat/alerts.yaml",
-		".local/share/doc/heartbeat/configuration.md",
-		".local/share/doc/heartbeat/heartbeat.yaml",
-		".local/share/doc/heartbeat/install.md",
-		".local/share/doc/heartbeat/services.md",
-		".local/share/doc/heartbeat/upgrade.md",
 		".local/share/fish/vendor_completions.d/heartbeat.fish",
 		".local/share/heartbeat/agent.yaml",
+		".local/share/man/man1/heartbeat.1",
 		".local/share/systemd/user/heartbeat.service",
 		".local/share/zsh/site-functions/_heartbeat",
 	}
-	if got := filesBelow(t, home); !slices.Equal(got, want) {
+	const doc = ".local/share/doc/heartbeat/"
+	for _, page := range filesBelow(t, "../../../../docs") {
+		if _, err := os.Stat(filepath.Join(home, doc, page)); err != nil && filepath.Ext(page) == ".md" {
+			t.Errorf("a guide is missing: %v", err)
+		}
+	}
+	checkManPage(t, filepath.Join(home, want[5]))
+	got := slices.DeleteFunc(filesBelow(t, home), func(name string) bool { return strings.HasPrefix(name, doc) })
+	if !slices.Equal(got, want) {
 		t.Errorf("installed are %q, want %q", got, want)
 	}
 	config := filepath.Join(home, want[0])
 	if out, err := exec.Command(filepath.Join(home, want[1]), "config", "check", config).CombinedOutput(); err != nil {
 		t.Errorf("the configuration is refused: %v\n%s", err, out)
 	}
-	for _, name := range []string{want[0], want[10]} {
+	for _, name := range []string{want[0], want[4], want[6]} {
 		text, err := os.ReadFile(filepath.Join(home, name))
 		if err != nil {
 			t.Fatal(err)
@@ -97,6 +102,31 @@ func TestInstallInAHome(t *testing.T) {
 	}
 	if got := filesBelow(t, home); !slices.Equal(got, want[:1]) {
 		t.Errorf("left are %q", got)
+	}
+}
+
+// checkManPage requires a section for every command, and every flag.
+func checkManPage(t *testing.T, file string) {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := strings.ReplaceAll(string(data), `\-`, "-")
+	var want []string
+	for _, command := range cli.Definition().VisibleCommands() {
+		want = append(want, ".SS heartbeat "+command.Name+"\n")
+		flags := command.VisibleFlags()
+		for _, sub := range command.VisibleCommands() {
+			want = append(want, ".SS heartbeat "+command.Name+" "+sub.Name+"\n")
+			flags = append(flags, sub.VisibleFlags()...)
+		}
+		for _, flag := range flags {
+			want = append(want, "-"+flag.Names()[0])
+		}
+	}
+	if missing := slices.DeleteFunc(want, func(part string) bool { return strings.Contains(page, part) }); len(missing) > 0 {
+		t.Errorf("the man page lacks %q", missing)
 	}
 }
 
@@ -126,7 +156,7 @@ func TestInstallForTheMachine(t *testing.T) {
 func TestInstallRefuses(t *testing.T) {
 	home := t.TempDir()
 	for _, tc := range []struct{ prefix, want string }{
-		{"local", "is no whole path"},
+		{"local", "is not an absolute path"},
 		{"/opt/two words", "use letters, digits"},
 		{"/home/somebody/.local", "run it as that user"},
 	} {

@@ -44,7 +44,7 @@ func bootDebian(t *testing.T, folder string) *machine {
 	if err != nil {
 		t.Fatalf("no Debian to boot: %v\n%s", err, &errs)
 	}
-	name := fmt.Sprintf("%s-%d", strings.ToLower(t.Name()), os.Getpid())
+	name := fmt.Sprintf("%s-%d", strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(t.Name())), os.Getpid())
 	args := []string{
 		"--quiet", "--machine=" + name, "--directory=" + strings.TrimSpace(string(root)), "--volatile=overlay", "--boot",
 		"--private-network", "--console=pipe", "--register=no", "--bind-ro=" + folder + ":/mnt",

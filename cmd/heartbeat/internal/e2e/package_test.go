@@ -34,10 +34,18 @@ func added(before, now []string) []string {
 	})
 }
 
+func isState(file string) bool { return strings.HasPrefix(file, "/var/lib/heartbeat/") }
+
 // recipe returns the lines of shell that docs/install.md has next after a text.
 func recipe(t *testing.T, after string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../../docs/install.md")
+	return guideRecipe(t, "install.md", after)
+}
+
+// guideRecipe returns the first code block that follows a text in a guide.
+func guideRecipe(t *testing.T, guide, after string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../../../docs/" + guide)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +54,7 @@ func recipe(t *testing.T, after string) string {
 	_, rest, _ = strings.Cut(rest, "\n")
 	block, _, closed := strings.Cut(rest, "```")
 	if !found || !opened || !closed {
-		t.Fatalf("docs/install.md has nothing to run after %q", after)
+		t.Fatalf("docs/%s has nothing to run after %q", guide, after)
 	}
 	return block
 }
@@ -54,8 +62,13 @@ func recipe(t *testing.T, after string) string {
 // buildPackages makes the packages of a version for this machine in a folder.
 func buildPackages(t *testing.T, folder, version string) {
 	t.Helper()
-	build := exec.Command("scripts/package/build.sh", folder, version, program, runtime.GOARCH+"="+program)
-	build.Dir = "../../../.."
+	buildPackagesFrom(t, "../../../..", program, folder, version)
+}
+
+func buildPackagesFrom(t *testing.T, source, binary, folder, version string) {
+	t.Helper()
+	build := exec.Command("scripts/package/build.sh", folder, version, binary, runtime.GOARCH+"="+binary)
+	build.Dir, build.Env = source, append(os.Environ(), "SOURCE_DATE_EPOCH=1700000000") // the source may have no history
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the packages: %v\n%s", err, text)
 	}
@@ -68,7 +81,7 @@ func buildPackages(t *testing.T, folder, version string) {
 
 // On a fresh Debian the lines of docs/install.md install the package, start the
 // agent and give it a cluster. It stays there over an upgrade, a removal leaves
-// what the operator wrote, and a purge nothing. The .rpm and the archive bring and
+// configuration and state, and a purge nothing. The .rpm and the archive bring and
 // take the same.
 func TestPackageOnDebian(t *testing.T) {
 	testtier.System(t)
@@ -79,17 +92,18 @@ func TestPackageOnDebian(t *testing.T) {
 	m := bootDebian(t, out)
 	before := m.files()
 
-	fromPackage := strings.ReplaceAll(recipe(t, "on Debian and its relatives"), "amd64", runtime.GOARCH)
+	fromPackage := strings.ReplaceAll(recipe(t, "On Debian or Ubuntu"), "amd64", runtime.GOARCH)
 	install := func(packages string) string { // as if /tmp were the checkout
 		return m.sh("set -e; mkdir -p /tmp/bin; ln -sfn " + packages + " /tmp/bin/package; cd /tmp; " + fromPackage)
 	}
 	wantIn(t, install("/mnt/old"), "alive")
+	m.sh("test -s /usr/share/man/man1/heartbeat.1.gz")
 	installed := added(before, m.files())
 
 	m.sh("cp /usr/bin/heartbeat /tmp/other") // which no package removes
-	m.sh("set -e; " + recipe(t, "Make one key") + "cp /var/lib/heartbeat/keyring.json /root")
+	m.sh("set -e; " + recipe(t, "Generate one key") + "cp /var/lib/heartbeat/keyring.json /root")
 	m.sh("systemd-run --unit=other /tmp/other agent --name other --bind 127.0.0.2 --port 7947 --api 127.0.0.2:7980 --keyring /root/keyring.json")
-	settings := strings.Replace(recipe(t, "Then say in `/etc/heartbeat/agent.yaml`"), "10.0.0.1, 10.0.0.2", "127.0.0.2:7947", 1)
+	settings := strings.Replace(recipe(t, "Add the seeds and the keyring to `/etc/heartbeat/agent.yaml`"), "10.0.0.1, 10.0.0.2", "127.0.0.2:7947", 1)
 	m.sh("cat >>/etc/heartbeat/agent.yaml <<'.'\n" + settings + ".\nsystemctl restart heartbeat")
 	others := "/tmp/other --address 127.0.0.2:7980 members --state "
 	m.shows(others+"alive", "127.0.0.1:7946")
@@ -109,28 +123,28 @@ func TestPackageOnDebian(t *testing.T) {
 	// What the other program would refuse must not end the agent that runs.
 	process = m.sh("systemctl show -P MainPID heartbeat")
 	m.sh("cp /etc/heartbeat/agent.yaml /root; echo 'prob: {}' >>/etc/heartbeat/agent.yaml")
-	wantIn(t, m.sh("apt install --yes --allow-downgrades /mnt/old/*.deb 2>&1"), "prob", "goes on as it was")
+	wantIn(t, m.sh("apt install --yes --allow-downgrades /mnt/old/*.deb 2>&1"), "prob", "was not restarted")
 	if m.sh("systemctl show -P MainPID heartbeat") != process {
 		t.Error("a package has ended the agent, whose configuration is refused")
 	}
 	m.sh("cp /root/agent.yaml /etc/heartbeat/agent.yaml; rm /root/agent.yaml")
 
-	m.sh("apt remove --yes heartbeat")
+	m.sh("apt remove --yes heartbeat-agent")
 	m.shows(others+"left", "127.0.0.1:7946")
 	kept := added(before, m.files())
 	if i := slices.IndexFunc(kept, func(line string) bool { return strings.HasPrefix(line, "heartbeat:x:") }); i < 0 {
 		t.Error("the user is gone whose files are among those that stay")
 	}
 	kept = slices.DeleteFunc(kept, func(line string) bool { return strings.HasPrefix(line, "heartbeat:x:") })
-	if want := []string{
-		"/etc/heartbeat", "/etc/heartbeat/agent.yaml", "/root/keyring.json", "/var/lib/heartbeat", "/var/lib/heartbeat/keyring.json",
-	}; !slices.Equal(kept, want) {
+	m.sh("cd /var/lib/heartbeat && ls keyring.json members.snapshot members.history")
+	kept = slices.DeleteFunc(kept, isState)
+	if want := []string{"/etc/heartbeat", "/etc/heartbeat/agent.yaml", "/root/keyring.json", "/var/lib/heartbeat"}; !slices.Equal(kept, want) {
 		t.Errorf("the removal leaves %q, want %q", kept, want)
 	}
 
 	install("/mnt/new")
 	m.shows("heartbeat members --state alive", "127.0.0.2:7947") // by what the operator wrote
-	m.sh("apt purge --yes heartbeat; systemctl stop other; rm /root/keyring.json")
+	m.sh("apt purge --yes heartbeat-agent; systemctl stop other; rm /root/keyring.json")
 	nothingLeft := func(by string) {
 		t.Helper()
 		if left := added(before, m.files()); len(left) > 0 {
@@ -143,8 +157,8 @@ func TestPackageOnDebian(t *testing.T) {
 	m.sh("rpm --install --nodeps /mnt/old/*.rpm && systemctl enable --now heartbeat")
 	m.shows("heartbeat members", "alive")
 	const link = "/usr/share/zsh/vendor-completions" // for Debian's zsh alone
-	want := slices.DeleteFunc(installed, func(line string) bool { return strings.HasPrefix(line, link) })
-	if got := added(before, m.files()); !slices.Equal(got, want) {
+	want := slices.DeleteFunc(installed, func(line string) bool { return strings.HasPrefix(line, link) || isState(line) })
+	if got := slices.DeleteFunc(added(before, m.files()), isState); !slices.Equal(got, want) {
 		t.Errorf("the .rpm brings %q, the .deb %q", got, want)
 	}
 	process = m.sh("systemctl show -P MainPID heartbeat")
@@ -153,13 +167,14 @@ func TestPackageOnDebian(t *testing.T) {
 		t.Error("after the upgrade by rpm the agent of before still runs")
 	}
 	m.shows("heartbeat members", "alive")
-	m.sh("rpm --erase heartbeat")
+	m.sh("rpm --erase heartbeat-agent && ls /var/lib/heartbeat/members.history")
+	m.sh("set -e; " + recipe(t, "rpm has no purge"))
 	nothingLeft("rpm --erase")
 
-	_, service, _ := strings.Cut(recipe(t, "From the source"), "make install\n")
+	_, service, _ := strings.Cut(recipe(t, "## Install from source"), "make install\n")
 	m.sh("set -e; tar -C /usr/local --strip-components=1 -xzf /mnt/new/*.tar.gz\n" + service)
 	m.shows("heartbeat members", "alive")
-	m.sh("set -e; " + strings.Replace(recipe(t, "Whoever installed from an archive"), "FILE", "/mnt/new/*.tar.gz", 1))
+	m.sh("set -e; " + strings.Replace(recipe(t, "To remove an installation from the archive"), "FILE", "/mnt/new/*.tar.gz", 1))
 	if files := m.sh("find /usr/local -type f"); files != "" {
 		t.Errorf("of the archive are left:\n%s", files)
 	}
