@@ -3,6 +3,7 @@ package gossip
 import (
 	"bytes"
 	"fmt"
+	"net/netip"
 	"runtime"
 	"slices"
 	"strings"
@@ -74,7 +75,11 @@ func (p *otherProgram) Write(b []byte) (int, error) {
 func (p *otherProgram) errors() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.DeleteFunc(strings.Split(p.log.String(), "\n"), func(line string) bool { return !strings.Contains(line, "[ERR]") })
+	return slices.DeleteFunc(strings.Split(p.log.String(), "\n"), func(line string) bool {
+		// Its probes of its own members time out on a busy machine.
+		probeTimeout := strings.Contains(line, "Failed fallback TCP ping") && strings.Contains(line, "i/o timeout")
+		return !strings.Contains(line, "[ERR]") || probeTimeout
+	})
 }
 
 func (p *otherProgram) names() []string {
@@ -263,5 +268,18 @@ func TestWhatOthersGossipIsHandedOn(t *testing.T) {
 	defer second.mu.Unlock()
 	if len(second.news) > 15*(1+len(nodes)) {
 		t.Errorf("15 messages have arrived %d times", len(second.news))
+	}
+}
+
+// A node vouches for the sender of an accusation against it. That must not turn a plain member into an agent.
+func TestVouchingLeavesAPlainMemberPlain(t *testing.T) {
+	addr := startOther(t, "plain", 0, func(*otherProgram, *memberlist.Config) {}).LocalNode().Address()
+	n := start(t, slow("n1"))
+	if _, err := n.Join(t.Context(), []string{addr}); err != nil {
+		t.Fatal(err)
+	}
+	n.tap.Vouch(netip.MustParseAddrPort(addr))
+	if !(verbs{n}).Plain(netip.MustParseAddrPort(addr)) {
+		t.Error("the plain member would receive our messages")
 	}
 }

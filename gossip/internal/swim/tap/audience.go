@@ -25,7 +25,7 @@ const (
 // AudienceOf says who is at an address.
 func (t *Tap) AudienceOf(addr netip.AddrPort) Audience {
 	switch there, vouched := t.cfg.Book.At(engine.PlainAddr(addr)); {
-	case there.Agents > 0, vouched:
+	case there.Agents > 0, vouched && there.Plain == 0: // a plain member is vouched for too when it accuses this node
 		return Agents
 	case there.Plain > 0:
 		return PlainMembers
