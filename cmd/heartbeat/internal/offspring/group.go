@@ -26,6 +26,9 @@ func (g Group) Run(ctx context.Context) error {
 	release := keepThread()
 	defer release()
 	if err := g.Start(); err != nil {
+		if errors.Is(err, ctx.Err()) {
+			return context.Cause(ctx)
+		}
 		return err
 	}
 	err := g.Wait()

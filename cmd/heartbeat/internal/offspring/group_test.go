@@ -5,6 +5,7 @@ package offspring
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -79,5 +80,14 @@ func poll(t *testing.T, complaint string, done func() bool) {
 			t.Error(complaint)
 			return
 		}
+	}
+}
+
+func TestCauseIsReportedBeforeTheStartToo(t *testing.T) {
+	cause := errors.New("time limit")
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(cause)
+	if err := Command(ctx, time.Second, "true").Run(ctx); !errors.Is(err, cause) {
+		t.Errorf("got %v, want %v", err, cause)
 	}
 }
