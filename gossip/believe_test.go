@@ -83,9 +83,12 @@ func TestEngineTakesAliveForms(t *testing.T) {
 		})
 	}
 	for i, f := range aliveForms {
-		if got := holds(fmt.Sprint("s", i)); got != f.taken {
-			t.Errorf("%s: the engine takes it: %v, want %v", f.name, got, f.taken)
-		}
+		eventually(t, func() error { // both markers may have overtaken it
+			if got := holds(fmt.Sprint("s", i)); got != f.taken {
+				return fmt.Errorf("%s: the engine takes it: %v, want %v", f.name, got, f.taken)
+			}
+			return nil
+		})
 	}
 }
 

@@ -3,6 +3,7 @@ package gossip
 import (
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -184,11 +185,19 @@ func TestKeyRotationInARunningCluster(t *testing.T) {
 		c.Keyring = k
 	})
 	old := rings[0].List()[0].ID
+	readAll := func(n *Node) {
+		if s := n.Stats().Tap; s.Unreadable > 0 {
+			t.Errorf("%s: the tap could not read %d of %d packets", n.cfg.Name, s.Unreadable, s.Packets)
+		}
+	}
 	for _, step := range []func(*Keyring) error{
 		func(k *Keyring) error { _, err := k.Install(b); return err },
 		func(k *Keyring) error { return k.Use(mustID(t, b)) },
 		func(k *Keyring) error { return k.Remove(old) },
 	} {
+		for _, n := range nodes {
+			readAll(n)
+		}
 		for _, k := range rings {
 			if err := step(k); err != nil {
 				t.Fatal(err)
@@ -209,13 +218,20 @@ func TestKeyRotationInARunningCluster(t *testing.T) {
 	}
 	for _, n := range append(nodes, n4) {
 		eventually(t, func() error { return wantCounts(n, 4, 0, 0) })
-		if s := n.Stats().Tap; s.Unreadable > 0 {
-			t.Errorf("%s: the tap could not read %d of %d packets", n.cfg.Name, s.Unreadable, s.Packets)
-		}
-		if n.View().Condition() != membership.Connected {
-			t.Errorf("%s is %v", n.cfg.Name, n.View().Condition())
-		}
+		// Packets in flight when the old key was removed are unreadable. Later ones must not be.
+		since := n.Stats().Tap
+		eventually(t, func() error {
+			now := n.Stats().Tap
+			if now.Unreadable > since.Unreadable {
+				since = now
+			}
+			if read, c := now.Packets-since.Packets, n.View().Condition(); read < 10 || c != membership.Connected {
+				return fmt.Errorf("%s is %v, and its tap has read %d packets in a row", n.cfg.Name, c, read)
+			}
+			return nil
+		})
 	}
+	readAll(n4)
 }
 
 func mustID(t *testing.T, text string) string {

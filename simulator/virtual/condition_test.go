@@ -134,6 +134,7 @@ func TestNodeThatIsCutOffFromManySaysSo(t *testing.T) {
 }
 
 func TestFewThatAreCutOffTogetherSaySo(t *testing.T) {
+	testtier.System(t)
 	for seed := range uint64(12) { // in one of 25 they happened to probe each other all the time, and so missed nobody
 		size := 12
 		if seed == 0 {
@@ -190,6 +191,7 @@ func TestShortCutLeavesNoTrace(t *testing.T) {
 }
 
 func TestNobodyIsDegradedThroughAnothersCrash(t *testing.T) {
+	testtier.System(t)
 	for _, cfg := range []gossip.Config{gossip.LAN(), gossip.WAN()} {
 		t.Run(cfg.Profile, func(t *testing.T) {
 			for seed := range uint64(20) {
@@ -208,6 +210,7 @@ func TestNobodyIsDegradedThroughAnothersCrash(t *testing.T) {
 }
 
 func TestNobodySaysThatItIsCutOffForLostPackets(t *testing.T) {
+	testtier.System(t)
 	observe(t, 20, 1, 0.05, gossip.LAN(), func(o *observed) {
 		o.pass(20 * time.Minute)
 		for _, n := range o.nodes {

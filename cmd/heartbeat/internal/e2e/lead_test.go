@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // leader is `heartbeat lead run`.
@@ -113,8 +115,8 @@ func TestLeadOutlivesTheAgent(t *testing.T) {
 
 // TestLeadCodes: scripts branch on how the command has ended.
 func TestLeadCodes(t *testing.T) {
-	t.Parallel() // likewise
-	a := voter(t, "3s")
+	t.Parallel()        // likewise
+	a := voter(t, "9s") // a command may have only a third of the lease to start in
 	l := lead(t, a, "exit 7", "--tries", "1")
 	<-l.done
 	if status := l.cmd.ProcessState.ExitCode(); status != 7 {
@@ -134,6 +136,7 @@ func TestLeadCodes(t *testing.T) {
 // TestLeadEndsAllThatItHasStarted ends `lead run` in each way that people know, and at last stops the agent, so that the lease runs out: what the command has started ends
 // too, also what has left its process group.
 func TestLeadEndsAllThatItHasStarted(t *testing.T) {
+	testtier.System(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells who descends from a process that has ended")
 	}

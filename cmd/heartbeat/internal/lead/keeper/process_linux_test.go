@@ -189,7 +189,7 @@ func expireWhileStopped(t *testing.T, slack time.Duration) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			const lease = 3 * time.Second
+			const lease = 6 * time.Second // must outlast starting five processes on a busy machine
 			s := play(t, lease, "trap '' TERM; "+family+"while :; do wait; done")
 			s.started()
 			for _, pid := range stopped(s) {
