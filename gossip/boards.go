@@ -68,7 +68,8 @@ func toSlots(shown []board.Shown) []Slot {
 }
 
 // Post writes something on this node's board for all members to read. key is this node's own name for it; what was posted with it before is replaced. Members
-// have it within a second or so. After 16 changes only one in two seconds is sent, and of each key the last: so what changes all the time is nothing for a board.
+// have it within a second or so. After 16 changes in quick succession, the latest value of each key is sent every two
+// seconds.
 //
 // The body has 1 to MaxSlotBody bytes and is copied; whoever is in the cluster can read it. Post fails when 63 keys are in use, and with ErrLeft or ErrClosed.
 func (n *Node) Post(key string, kind SlotKind, body []byte) error {
@@ -78,7 +79,7 @@ func (n *Node) Post(key string, kind SlotKind, body []byte) error {
 	case len(body) == 0 || len(body) > MaxSlotBody:
 		return fmt.Errorf("post %q: it has %d bytes, must be 1 to %d; put the rest where others can fetch it", key, len(body), MaxSlotBody)
 	}
-	return n.write(key, func() error { return n.boards.Post(key, uint8(kind), slices.Clone(body)) })
+	return n.write(key, func() error { return n.ownServices.PostOther(key, uint8(kind), slices.Clone(body)) })
 }
 
 // Clear takes down what was posted with the key, if anything was. It fails with ErrLeft or ErrClosed.

@@ -228,6 +228,10 @@ type Config struct {
 	// they may ask its HTTP API (empty: nowhere; without a host: at the node's own address). At most 64 bytes each.
 	Version, API string
 
+	// ServiceNetworks are networks, such as those of containers, in which this node may probe an instance whose agent is
+	// gone. Nil: it probes only the address of the instance's member.
+	ServiceNetworks []netip.Prefix
+
 	// Logger gets this node's lines and the engine's. The zero value is
 	// silent.
 	Logger zerolog.Logger

@@ -76,6 +76,7 @@ type Node struct {
 	components []component.Component // fixed before the network starts
 	// servicesEnded: this node tells of no service any more.
 	servicesEnded atomic.Bool
+	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
 
 	ring *ring.Ring // nil when the engine alone probes
@@ -127,6 +128,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		Name: cfg.Name, Life: n.life, MaxBytes: cfg.MaxBoardBytes, MaxMessage: cfg.packetSize() - packet.MaxFrame,
 		GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, Nodes: n.book.Size, Logger: cfg.Logger,
 	})
+	n.ownServices = services.NewPublisher(n.boards, n.cfg.Name, uint8(SlotService))
 	n.outbox = outbox.New(verbs{n}, outbox.Config{
 		Name: cfg.Name, Cluster: cfg.Cluster, Encrypted: cfg.Keyring != nil && !cfg.SendPlain, PacketSize: cfg.PacketSize, RetransmitMult: cfg.RetransmitMult,
 		GossipNodes: cfg.GossipNodes, GossipInterval: cfg.GossipInterval, GossipToTheDead: cfg.GossipToTheDead, Book: n.book, Boards: n.boards,

@@ -3,9 +3,12 @@ package gossip
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
+	"strings"
 	"time"
 
+	"heartbeat/gossip/internal/services"
 	"heartbeat/gossip/internal/services/service"
 )
 
@@ -51,21 +54,30 @@ func (s *ServiceState) UnmarshalText(text []byte) error {
 type Service struct {
 	// Name has 1 to 63 letters, digits, - and _, with a letter or a digit first.
 	Name string
+	// ID identifies the instance on its node, and defaults to Name. It has up to 128 letters, digits, and -_.: with a
+	// letter or a digit first.
+	ID string
 	// Addr is where the instance listens; the zero Addr is the member's own.
 	Addr netip.Addr
-	// Port is where the instance accepts TCP connections; 0: nowhere, as with a
-	// cron job.
+	// Host is a host name to use instead of Addr. Clients resolve it; nodes never do.
+	Host string
+	// Protocol is "tcp" or "udp". Empty means TCP, which is how an Instance reports it.
+	Protocol string
+	// Port is where the instance listens; 0: nowhere, as with a cron job.
 	Port uint16
-	// Weight is its share of the traffic among the instances that serve.
+	// Weight is its share of the traffic among the instances that serve. An omitted weight counts as 1.
 	Weight uint8
-	// Tags are at most 32. With all else they must fit into 900 bytes.
+	// ZeroWeight states that the weight is really 0: the instance is listed but gets no traffic.
+	ZeroWeight bool
+	// Tags are at most 64, with 4096 bytes in all, and the instance must compress to 847 bytes. A tag from a list is
+	// a key with an empty value.
 	Tags map[string]string
 	// State is one of ServiceStarting to ServiceDraining for one's own.
 	State ServiceState
 	// Since is when State began, by the clock of the instance's node, to the
 	// second. PostService takes the zero Time for when it was first told.
 	Since time.Time
-	// Reason says why, in a few words for people. 120 bytes of it travel.
+	// Reason says why, in a few words for people. Up to 120 bytes of it travel.
 	Reason string
 	// Until is when a drain ends or a beat is due, to the second; zero: never.
 	Until time.Time
@@ -73,22 +85,45 @@ type Service struct {
 	NoneIsNone bool
 }
 
-// PostService tells all members of this node's own instance of a service. It
-// replaces what was told of that name before, and returns at once: others know
-// within a second or two. The error says which field is out of its bounds.
-// To tell the same again costs nothing.
+// MaxServices is the number of instances that one node may have.
+const MaxServices = service.MaxInstances
+
+// ErrServiceLimit means that a node's instances would exceed MaxServices or its byte budget.
+var ErrServiceLimit = service.ErrLimit
+
+// PostService publishes an instance on this node, replacing the one with the same ID. It returns at once, and other
+// members know within a second or two. Failures and drains are never rate limited. Posting the same again sends nothing.
+//
+// An error names the invalid field or wraps ErrServiceLimit, and leaves all instances as they were. There is always room
+// to change the State, Since, Until and Reason of an accepted instance.
 func (n *Node) PostService(s Service) error {
 	if n.servicesEnded.Load() {
 		return fmt.Errorf("service %s: %w", s.Name, ErrLeft)
 	}
-	if s.Since.IsZero() {
-		s.Since = n.sinceThen(s.Name, s.State)
-	}
-	body, err := s.encode()
+	body, err := s.body()
 	if err != nil {
 		return err
 	}
-	return n.Post(slotOf(s.Name), SlotService, body)
+	return n.write(service.SingleKey(body.Key()), func() error { return n.ownServices.Post(body) })
+}
+
+// NodeDrain describes a drain of all instances on a node. Its fields replace those of each Service.
+type NodeDrain struct {
+	Since  time.Time // zero: now
+	Until  time.Time // for display only: the caller ends the drain
+	Reason string
+}
+
+// DrainServices publishes all instances on this node as draining, in one change. The drain covers instances posted
+// later, and lasts until UndrainServices or the end of the process. AwaitBoard waits until all members know.
+func (n *Node) DrainServices(d NodeDrain) error {
+	drain := &services.Drain{Since: d.Since, Until: d.Until, Reason: service.CleanReason(d.Reason)}
+	return n.write("node drain", func() error { return n.ownServices.SetDrain(drain) })
+}
+
+// UndrainServices returns each instance to the state that was last posted for it.
+func (n *Node) UndrainServices() error {
+	return n.write("node drain", func() error { return n.ownServices.SetDrain(nil) })
 }
 
 // EndServices takes all of this node's services off all lists, and waits until the
@@ -97,65 +132,63 @@ func (n *Node) PostService(s Service) error {
 // connections, for the node may be back at once. PostService fails from then on.
 func (n *Node) EndServices(ctx context.Context) error {
 	n.servicesEnded.Store(true)
-	any := false
-	for _, b := range n.ownServices() {
-		if err := n.ClearService(b.Name); err != nil {
-			return err
-		}
-		any = true
+	had, err := n.ownServices.ClearAll()
+	if had && err == nil {
+		_, err = n.AwaitBoard(ctx)
 	}
-	if !any {
-		return nil
-	}
-	_, err := n.AwaitBoard(ctx)
 	return err
-}
-
-// slotOf is the key of a service's slot.
-func slotOf(name string) string { return "service " + name }
-
-// sinceThen returns since when this node tells that state of its instance: now,
-// unless it does already.
-func (n *Node) sinceThen(name string, state ServiceState) time.Time {
-	for _, b := range n.ownServices() {
-		if b.Name == name && b.State == service.State(state) {
-			return b.Since
-		}
-	}
-	return time.Now()
-}
-
-// ownServices are what this node tells of its own.
-func (n *Node) ownServices() (own []service.Body) {
-	for _, slot := range n.Boards().Of(n.cfg.Name) {
-		if slot.Kind != SlotService {
-			continue
-		}
-		if b, err := service.Decode(slot.Body); err == nil {
-			own = append(own, b)
-		}
-	}
-	return own
 }
 
 // Validate says for which field PostService would refuse the service; nil: for none.
 func (s Service) Validate() error {
-	_, err := s.encode()
+	_, err := s.body()
 	return err
 }
 
-func (s Service) encode() ([]byte, error) {
-	return service.Encode(service.Body{
-		Name: s.Name, Addr: s.Addr, Port: s.Port, Weight: s.Weight, Tags: s.Tags, State: service.State(s.State),
-		Since: s.Since, Reason: s.Reason, Until: s.Until, NoneIsNone: s.NoneIsNone,
-	})
+// ValidateServices checks that one node can have all these instances: each is valid, their IDs differ, and together
+// they are within the limits. A node whose other gossiped entries are many has less room.
+func ValidateServices(all []Service) error {
+	var layout service.Layout
+	ids := make(map[string]bool, len(all))
+	for _, s := range all {
+		body, err := s.body()
+		if err != nil {
+			return err
+		}
+		if ids[body.Key()] {
+			return fmt.Errorf("two instances have the ID %s: give each its own id", body.Key())
+		}
+		ids[body.Key()] = true
+		if layout, err = layout.Put(body, service.MaxEntries); err != nil {
+			return fmt.Errorf("service %s: %w", body.Key(), err)
+		}
+	}
+	return nil
 }
 
-// ClearService takes this node's instance of a service off all lists. It is no
-// error when there is none.
-func (n *Node) ClearService(name string) error {
-	if err := service.CheckName(name); err != nil {
+func (s Service) body() (service.Body, error) {
+	b := service.Body{
+		Name: s.Name, Addr: s.Addr, Host: strings.TrimSuffix(s.Host, "."), Port: s.Port, UDP: strings.EqualFold(s.Protocol, "udp"),
+		Weight: s.Weight, ZeroWeight: s.ZeroWeight, Tags: maps.Clone(s.Tags), NoneIsNone: s.NoneIsNone,
+		State: service.State(s.State), Since: s.Since, Reason: service.CleanReason(s.Reason), Until: s.Until,
+	}
+	if s.ID != s.Name {
+		b.ID = s.ID
+	}
+	if b.Host == "" {
+		b.Host = s.Host // a lone dot is invalid, not absent
+	}
+	if !b.UDP && s.Protocol != "" && !strings.EqualFold(s.Protocol, "tcp") {
+		return b, fmt.Errorf("service %.80s: protocol %.32q is neither tcp nor udp", s.Name, s.Protocol)
+	}
+	return b, b.Validate()
+}
+
+// ClearService removes this node's instance with the given ID, which defaults to the service's name. It is no error if
+// there is none.
+func (n *Node) ClearService(id string) error {
+	if err := service.CheckID(id); err != nil {
 		return err
 	}
-	return n.Clear(slotOf(name))
+	return n.write(service.SingleKey(id), func() error { return n.ownServices.Clear(id) })
 }

@@ -11,7 +11,7 @@ func TestPostServiceSaysWhatDoesNotFit(t *testing.T) {
 		"no name of a service": {Name: "a b", State: ServicePassing},
 		"its state is lost":    {Name: "web", State: ServiceLost},
 		"its state is unknown": {Name: "web"},
-		"shorter tags":         {Name: "web", State: ServicePassing, Tags: map[string]string{"a": strings.Repeat("x", 900)}},
+		"shorter tags":         {Name: "web", State: ServicePassing, Tags: map[string]string{"a": strings.Repeat("x", 5000)}},
 	} {
 		if err := n.PostService(s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", s, err, want)

@@ -12,7 +12,7 @@ import (
 
 // Instance is one instance of a service, as the asked node sees it.
 type Instance struct {
-	// Service is what the instance's node tells, with Addr filled in. State, Since
+	// Service is what the instance's node tells, with ID and, unless it has a Host, Addr filled in. State, Since
 	// and Reason are as the asked node sees them.
 	Service
 	// Node is the member on which it runs.
@@ -50,7 +50,7 @@ func (s *Services) All() iter.Seq2[string, []Instance] {
 	}
 }
 
-// Of returns the instances of one service, sorted by node; nil when there is
+// Of returns the instances of one service, sorted by node and ID; nil when there is
 // no such service. The slice is the caller's.
 func (s *Services) Of(name string) []Instance { return toInstances(s.seen.Of(name)) }
 
@@ -97,13 +97,21 @@ func toInstances(found []service.Instance) []Instance {
 }
 
 func toInstance(i *service.Instance) Instance {
-	return Instance{
+	out := Instance{
 		Service: Service{
 			Name: i.Name, Addr: i.Address(), Port: i.Port, Weight: i.Weight, Tags: maps.Clone(i.Tags), State: ServiceState(i.State),
 			Since: i.Since(), Reason: i.Reason(), Until: i.Until, NoneIsNone: i.NoneIsNone,
+			ID: i.Key(), Host: i.Host, ZeroWeight: i.ZeroWeight,
 		},
 		Node: i.Member.Name, Serving: i.Serving, FailOpen: i.FailOpen,
 	}
+	if i.UDP {
+		out.Protocol = "udp"
+	}
+	if !i.ZeroWeight {
+		out.Weight = max(i.Weight, 1)
+	}
+	return out
 }
 
 // logService writes to the log when an instance gets traffic, or gets none any more.
@@ -112,6 +120,12 @@ func (n *Node) logService(c ServiceChange) {
 	ev := n.log.Debug()
 	if serving != c.Served {
 		ev = n.log.Info()
+	}
+	if i.ID != i.Name {
+		ev = ev.Str("id", i.ID)
+	}
+	if i.FailOpen {
+		ev = ev.Bool("fail_open", true)
 	}
 	ev.Str("event", "service").Str("service", i.Name).Str("member", i.Node).Stringer("state", i.State).Bool("serving", serving).Bool("gone", c.Gone).Msg(i.Reason)
 }

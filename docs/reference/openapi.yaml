@@ -2310,11 +2310,20 @@ components:
         gone:
           description: The instance no longer exists.
           type: boolean
+        host:
+          description: The host part of `addr`, if that is a host name.
+          type: string
+        id:
+          description: Identifies the instance on its node. It defaults to the service's name.
+          type: string
         name:
           description: The service's name.
           type: string
         node:
           description: The node that runs it.
+          type: string
+        protocol:
+          description: Is `udp` for a UDP service, and absent for TCP.
           type: string
         reason:
           description: Why it is in this state.
@@ -2365,8 +2374,17 @@ components:
         fail_open:
           description: Gets traffic only because no instance is healthy.
           type: boolean
+        host:
+          description: The host part of `addr`, if that is a host name.
+          type: string
+        id:
+          description: Identifies the instance on its node. It defaults to the service's name.
+          type: string
         node:
           description: The node that runs it.
+          type: string
+        protocol:
+          description: Is `udp` for a UDP service, and absent for TCP.
           type: string
         reason:
           description: Why it is in this state.
@@ -2479,6 +2497,9 @@ components:
           type: integer
         total:
           description: Number of instances.
+          type: integer
+        warning:
+          description: Number of serving instances in the `warning` state.
           type: integer
       required:
       - name

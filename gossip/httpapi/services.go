@@ -30,13 +30,14 @@ func (s *Server) servicesAPI() capability {
 			post[DrainRequest, DrainAnswer]("/v1/drain", accessAdmin, s.own(s.postDrain)),
 			post[struct{}, ServiceNames]("/v1/undrain", accessAdmin, s.own(s.postUndrain)),
 		},
-		metrics: []*prometheus.Desc{descInstances, descService},
+		metrics: []*prometheus.Desc{descInstances, descService, descFailOpen},
 		collect: s.collectServices,
 	}
 }
 
 var (
 	descInstances = describe("service_instances", "Instances of services as this node sees them, by state; _others are those of all services beyond the first 200.", "service", "state")
+	descFailOpen  = describe("services_fail_open", "Services whose unhealthy instances get traffic because none is healthy.")
 	descService   = describe("service_changes_total", "Changes of instances of services since the node's start.", "service")
 )
 
@@ -46,6 +47,15 @@ func (s *Server) collectServices(m *scrape) {
 	}
 	for label, instances := range s.countInstances() {
 		m.gauge(descInstances, float64(instances), label.service, label.state)
+	}
+	if services, err := s.services(); err == nil {
+		open := 0
+		for _, instances := range services.All() {
+			if slices.ContainsFunc(instances, func(i gossip.Instance) bool { return i.FailOpen }) {
+				open++
+			}
+		}
+		m.gauge(descFailOpen, float64(open))
 	}
 }
 
@@ -98,11 +108,15 @@ func (s *Server) getServices(r *http.Request, services *gossip.Services) (any, e
 			if i.Serving {
 				sum.On = append(sum.On, i.Node)
 				sum.FailOpen = i.FailOpen
+				if i.State == gossip.ServiceWarning {
+					sum.Warning++
+				}
 			} else {
 				sum.NotServing = append(sum.NotServing, toServiceInstance(i))
 			}
 		}
 		sum.Serving = len(sum.On)
+		sum.On = slices.Compact(sum.On)
 		out.Services = append(out.Services, sum)
 	}
 	return out, nil
@@ -164,15 +178,33 @@ func (s *Server) getCheck(w http.ResponseWriter, r *http.Request) error {
 	}
 	out := ServiceCheckAnswer{Name: r.PathValue("name"), State: "unknown"}
 	self, status := s.cfg.Node.View().Self().Name, http.StatusServiceUnavailable
-	instances := services.Of(out.Name)
-	if i := slices.IndexFunc(instances, func(i gossip.Instance) bool { return i.Node == self }); i >= 0 {
-		out.State, out.Serving = instances[i].State.String(), instances[i].Serving && !instances[i].FailOpen
+	for _, i := range ownInstances(services, self, out.Name) {
+		if !out.Serving {
+			out.State, out.Serving = i.State.String(), i.Serving && !i.FailOpen
+		}
 	}
 	if out.Serving {
 		status = http.StatusOK
 	}
 	writeAs(w, status, typeJSON, out)
 	return nil
+}
+
+// ownInstances returns the node's instance with the given ID, or else its instances of the service with that name.
+func ownInstances(services *gossip.Services, self, name string) []gossip.Instance {
+	hasID := func(i gossip.Instance) bool { return i.Node == self && i.ID == name }
+	own := slices.DeleteFunc(services.Of(name), func(i gossip.Instance) bool { return i.Node != self })
+	if i := slices.IndexFunc(own, hasID); i >= 0 {
+		return own[i : i+1]
+	}
+	if len(own) == 0 {
+		for _, instances := range services.All() {
+			if i := slices.IndexFunc(instances, hasID); i >= 0 {
+				return instances[i : i+1]
+			}
+		}
+	}
+	return own
 }
 
 // matchTeller lets through what a member of that name tells. Conditions about its
@@ -192,10 +224,11 @@ func timeOrNil(t time.Time) *time.Time {
 func toServiceInstance(i gossip.Instance) ServiceInstance {
 	out := ServiceInstance{
 		Node: i.Node, State: i.State.String(), Since: i.Since.UTC(), Serving: i.Serving, FailOpen: i.FailOpen,
+		ID: i.ID, Host: i.Host, Protocol: i.Protocol,
 		Weight: int(i.Weight), Tags: i.Tags, Reason: i.Reason, Until: timeOrNil(i.Until),
 	}
-	if i.Port != 0 && i.Addr.IsValid() {
-		out.Addr = net.JoinHostPort(i.Addr.String(), strconv.Itoa(int(i.Port)))
+	if i.Port != 0 && (i.Addr.IsValid() || i.Host != "") {
+		out.Addr = net.JoinHostPort(cmp.Or(i.Host, i.Addr.String()), strconv.Itoa(int(i.Port)))
 	}
 	if out.Tags == nil {
 		out.Tags = map[string]string{}
@@ -209,12 +242,18 @@ func toServiceEvent(id string, at time.Time, c gossip.ServiceChange) Event {
 	if c.Before != 0 {
 		out.Before = c.Before.String()
 	}
-	reason := fmt.Sprintf("%s on %s is %s", out.Name, out.Node, out.State)
+	name := out.Name
+	if out.ID != "" && out.ID != name {
+		name += " (" + out.ID + ")"
+	}
+	reason := fmt.Sprintf("%s on %s is %s", name, out.Node, out.State)
 	if c.Gone {
 		out.Serving = false
-		reason = fmt.Sprintf("%s is no longer on %s", out.Name, out.Node)
+		reason = fmt.Sprintf("%s is no longer on %s", name, out.Node)
 	}
 	switch {
+	case out.Serving && out.FailOpen:
+		reason += ", and gets traffic because no instance is healthy (fail-open)"
 	case out.Serving && !out.Served:
 		reason += ", and gets traffic"
 	case out.Served && !out.Serving:

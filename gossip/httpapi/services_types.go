@@ -32,9 +32,11 @@ type ServiceSummary struct {
 	// Total are all instances, Serving those that get traffic.
 	Total   int `json:"total"`
 	Serving int `json:"serving"`
+	// Warning counts the serving instances whose state is warning.
+	Warning int `json:"warning,omitempty"`
 	// FailOpen: those that serve do so only because no instance is well.
 	FailOpen bool `json:"fail_open,omitempty"`
-	// On are the nodes of those that serve, sorted.
+	// On are the nodes of those that serve, sorted, each once.
 	On []string `json:"on"`
 	// NotServing are the others, by node.
 	NotServing []ServiceInstance `json:"not_serving"`
@@ -51,6 +53,12 @@ type ServiceAnswer struct {
 // ServiceInstance is one instance of a service as the answering node sees it.
 type ServiceInstance struct {
 	Node string `json:"node"`
+	// ID identifies the instance on its node. Agents without instance IDs omit it.
+	ID string `json:"id,omitempty"`
+	// Host is the host part of Addr if that is a host name.
+	Host string `json:"host,omitempty"`
+	// Protocol is "udp", or empty for TCP.
+	Protocol string `json:"protocol,omitempty"`
 	// Addr is host:port ([v6]:port); empty for a service without a port.
 	Addr string `json:"addr"`
 	// State is starting, passing, warning, failing or draining, as its node says; lost or

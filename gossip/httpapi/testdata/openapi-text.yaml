@@ -341,6 +341,7 @@ fields:
     name: The service's name.
     total: Number of instances.
     serving: Number of instances that get traffic.
+    warning: Number of serving instances in the `warning` state.
     on: Nodes whose instances get traffic.
     not_serving: The other instances.
   ServiceAnswer:
@@ -348,6 +349,9 @@ fields:
     instances: The matching instances, sorted by node unless `for` is given.
   ServiceInstance:
     node: The node that runs it.
+    id: Identifies the instance on its node. It defaults to the service's name.
+    host: The host part of `addr`, if that is a host name.
+    protocol: Is `udp` for a UDP service, and absent for TCP.
     addr: Host and port; empty for a service without a port.
     state: One of `starting`, `passing`, `warning`, `failing`, `draining`, as its node reports; or `lost` or `unwatched`
       if that node is gone.

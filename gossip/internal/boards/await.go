@@ -18,8 +18,9 @@ const maxQuestions = 256
 func (k *Keeper) Await(ctx context.Context) (silent []string, err error) {
 	k.expectAnswers(1)
 	defer k.expectAnswers(-1)
+	write := k.flush()
 	for asked := false; ; {
-		written, lacking := k.lackedBy()
+		written, lacking := k.lackedBy(write)
 		if written && len(lacking) == 0 {
 			return nil, nil
 		}
@@ -52,17 +53,34 @@ func (k *Keeper) expectAnswers(more int) {
 	}
 }
 
-// lackedBy says whether all that this node has posted is written, and returns the members that have not said that they have it.
-func (k *Keeper) lackedBy() (written bool, lacking []membership.Member) {
+// flush returns the number of the write that has all that was posted so far, and hastens it.
+func (k *Keeper) flush() uint64 {
+	defer k.worker.Nudge()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.own.Flush()
+	return k.writes + uint64(min(k.own.Waiting(), 1))
+}
+
+// lackedBy reports whether a write has happened, and returns the members that have confirmed neither it nor a later
+// one. Waiting for the latest would never end beside an entry that keeps changing.
+func (k *Keeper) lackedBy(write uint64) (written bool, lacking []membership.Member) {
 	others := slices.DeleteFunc(k.node.Others(), func(m membership.Member) bool { return !k.node.Understands(m.Addr) })
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	written = k.own.Waiting() == 0
+	written = k.writes >= write || k.own.Waiting() == 0
 	sum := k.store.SumOf(k.cfg.Name)
 	if sum == 0 && written {
 		return true, nil
 	}
-	return written, slices.DeleteFunc(others, func(m membership.Member) bool { return sum != 0 && k.confirmed[m.Name] == sum })
+	if !written {
+		return false, others
+	}
+	recent, ring := map[uint32]bool{sum: true}, uint64(len(k.sums))
+	for w := k.writes; w >= max(write, 1) && k.writes-w < ring; w-- {
+		recent[k.sums[w%ring]] = true
+	}
+	return true, slices.DeleteFunc(others, func(m membership.Member) bool { return recent[k.confirmed[m.Name]] })
 }
 
 // askWhetherTheyHave asks members for what they have of this node's board.

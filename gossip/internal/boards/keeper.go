@@ -72,12 +72,15 @@ type Keeper struct {
 	listeners []func()          // guarded by mu
 	awaiting  int               // guarded by mu; calls of Await
 	confirmed map[string]uint32 // guarded by mu; the sum of this node's board that a member had last; nil while nobody waits for that
+	writes    uint64            // guarded by mu; of this node's board
+	sums      [64]uint32        // guarded by mu; of this node's board after its latest writes, a ring indexed by writes
 
 	// For the goroutine alone.
 	repair board.Repair
 	looked whom
 	alive  int // members at the last look
 	sent   posting
+	pushed posting
 	due    time.Time // of the next scheduled step
 }
 
@@ -142,6 +145,18 @@ func (k *Keeper) Stats() Stats {
 // Post has the slot of that key hold the body, which the caller leaves to it.
 func (k *Keeper) Post(key string, kind uint8, body []byte) error {
 	return k.write(func(w *board.Writer) error { return w.Post(key, kind, body, time.Now()) })
+}
+
+// Apply makes all changes in one write, or none.
+func (k *Keeper) Apply(changes []board.Change) error {
+	return k.write(func(w *board.Writer) error { return w.Apply(changes, time.Now()) })
+}
+
+// Free is the number of further keys that can be posted.
+func (k *Keeper) Free() int {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.own.Free()
 }
 
 // Clear empties the slot of that key, if there is one.
@@ -268,6 +283,8 @@ func (k *Keeper) Step(now time.Time) time.Duration {
 	written, next := k.own.Write(now)
 	if len(written.Slots) > 0 {
 		k.store.Take(board.Member{Name: k.cfg.Name, Up: true, Life: k.cfg.Life}, k.own.Board(), now)
+		k.writes++
+		k.sums[k.writes%uint64(len(k.sums))] = k.store.SumOf(k.cfg.Name)
 		s.news = append(s.news, owned{k.cfg.Name, written})
 		k.counts.written.Add(uint64(len(written.Slots)))
 		s.changed = true

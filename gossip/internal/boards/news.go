@@ -22,20 +22,32 @@ func newQueue(size func() int) *broadcast.Queue {
 	return broadcast.New(1, pretended, maxNews)
 }
 
-// spread queues the slots: in one message if that is not too long, else in several.
+// spread passes a change on to other members.
 func (k *Keeper) spread(news owned) {
-	message, err := wire.Encode(&wire.Boards{Boards: []wire.Board{onWire(news.owner, news.Board)}})
+	message, err := news.encode()
+	if err != nil || len(message) <= k.cfg.MaxMessage || !k.push(news, message) {
+		k.queue(news)
+	}
+}
+
+func (o owned) encode() ([]byte, error) {
+	return wire.Encode(&wire.Boards{Boards: []wire.Board{onWire(o.owner, o.Board)}})
+}
+
+// queue queues the slots for gossip: in one message if that is not too long, else in several.
+func (k *Keeper) queue(news owned) {
+	message, err := news.encode()
 	switch slots := news.Slots; {
 	case err == nil && len(message) <= k.cfg.MaxMessage:
-		about := news.owner + "/"
-		if len(slots) == 1 {
-			about += strconv.Itoa(int(slots[0].Number))
+		about := news.owner + "/" // a message may replace only one about the same slots
+		for _, s := range slots {
+			about += strconv.Itoa(int(s.Number)) + ","
 		}
 		k.news.Put(about, message)
 	case len(slots) > 1: // slot 0, which says that a new run is whole, comes last
 		half := len(slots) / 2
-		k.spread(owned{news.owner, board.Board{Run: news.Run, Slots: slots[half:]}})
-		k.spread(owned{news.owner, board.Board{Run: news.Run, Slots: slots[:half]}})
+		k.queue(owned{news.owner, board.Board{Run: news.Run, Slots: slots[half:]}})
+		k.queue(owned{news.owner, board.Board{Run: news.Run, Slots: slots[:half]}})
 	}
 }
 

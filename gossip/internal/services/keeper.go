@@ -4,9 +4,11 @@ package services
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"iter"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,13 +57,13 @@ type readBoard struct {
 	owner  string
 	shown  []board.Shown // which was read
 	bodies []readBody
+	slots  []service.Slot // one for each instance ID
 }
 
 // readBody is a slot that was read.
 type readBody struct {
-	raw  []byte
-	body *service.Body // nil: it is none that this node can read
-	old  bool
+	raw       []byte
+	instances []service.Body // none if this node cannot read it
 }
 
 // maxCounted bounds the services whose changes are counted by name.
@@ -147,8 +149,8 @@ func (k *Keeper) readLocked(slots *boards.Snapshot) iter.Seq[service.Slot] {
 				read = k.readAgain(read, shown)
 			}
 			k.read = append(k.read, read)
-			for _, r := range read.bodies {
-				if r.body != nil && !yield(service.Slot{Owner: owner, Body: r.body, Old: r.old}) {
+			for _, slot := range read.slots {
+				if !yield(slot) {
 					return
 				}
 			}
@@ -164,26 +166,35 @@ func (r readBoard) is(shown []board.Shown) bool {
 // readAgain reads what a board shows now, but for what it said before.
 func (k *Keeper) readAgain(r readBoard, shown []board.Shown) readBoard {
 	now := readBoard{owner: r.owner, shown: shown}
-	for _, slot := range shown {
-		if slot.Kind == k.kind {
-			now.bodies = append(now.bodies, readSlot(r.bodies, slot.Body, slot.Old))
+	// An instance is in two entries while a restart or a move has arrived only in part. The newer entry counts.
+	newest := slices.SortedFunc(slices.Values(shown), func(a, b board.Shown) int { return cmp.Compare(b.Version, a.Version) })
+	seen := make(map[string]bool)
+	for _, old := range []bool{false, true} {
+		for _, slot := range newest {
+			if slot.Kind != k.kind || slot.Old != old {
+				continue
+			}
+			read := readSlot(r.bodies, slot.Body)
+			now.bodies = append(now.bodies, read)
+			for i := range read.instances {
+				if b := &read.instances[i]; !seen[b.Key()] {
+					seen[b.Key()] = true
+					now.slots = append(now.slots, service.Slot{Owner: r.owner, Body: b, Old: old})
+				}
+			}
 		}
 	}
 	return now
 }
 
-func readSlot(known []readBody, raw []byte, old bool) readBody {
+func readSlot(known []readBody, raw []byte) readBody {
 	for _, r := range known {
 		if bytes.Equal(r.raw, raw) {
-			r.old = old
 			return r
 		}
 	}
-	r := readBody{raw: raw, old: old}
-	if body, err := service.Decode(raw); err == nil {
-		r.body = &body
-	}
-	return r
+	instances, _ := service.DecodeEntry(raw) // it may come from a later release
+	return readBody{raw: raw, instances: instances}
 }
 
 func (k *Keeper) countLocked(changes []service.Change) {

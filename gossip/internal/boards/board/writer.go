@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// Writer writes a node's own board. It holds back what changes too fast, so that a check that flaps costs the cluster little: what is
-// written last always gets out.
+// Writer writes a node's own board. It limits the rate of writes, so that a flapping check costs the cluster little.
+// A write takes all waiting slots, so none starves and related changes stay together. Bad news is exempt from the
+// limit: see Change.Offers.
 type Writer struct {
 	life    uint32
 	about   []byte // of slot 0, which is written last when a run begins
@@ -25,7 +26,12 @@ type Writer struct {
 	until  time.Time // so long it is shown
 	above  uint64    // the highest run heard of
 
-	spent   float64       // slots of the burst
+	offers, offered [MaxSlots][]string // of each slot as posted, and as written
+	flush           bool               // the waiting slots are exempt from the limit
+	first           time.Time          // of the first post
+	hurried         time.Time          // when the limit was last bypassed
+
+	spent   float64       // writes of the burst
 	counted time.Time     // when spent was
 	renew   bool          // a new run is to begin, because others tell of what this one has not written
 	renewed time.Time     // when one last was
@@ -36,11 +42,16 @@ const (
 	// about is the number and the kind of the slot about the node itself.
 	aboutNumber, aboutKind = 0, 1
 
-	burst = 16              // slots written at once
+	burst = 16              // writes without a pause
 	pace  = 2 * time.Second // between further ones
+	// urgentPace is the time between writes that bypass the limit. It merges a wave of failures into a few messages.
+	urgentPace = 200 * time.Millisecond
 
 	// collectFor is how long a node waits after its first slot for others, so that they travel together.
 	collectFor = 50 * time.Millisecond
+	// collectAtMost bounds that wait, which each further post renews: the first write replaces the whole board of
+	// the previous process.
+	collectAtMost = time.Second
 	// The least time between two new runs of one process. It doubles while they go on: two nodes that use one name would begin them for ever.
 	minRenewal = 10 * time.Second
 	maxRenewal = 10 * time.Minute
@@ -54,18 +65,82 @@ func NewWriter(life uint32) *Writer {
 	return &Writer{life: life, keys: make(map[string]uint8), waiting: make(map[uint8]Slot)}
 }
 
+// Change sets the slot of a key, or empties it if Kind is 0.
+type Change struct {
+	Key  string
+	Kind uint8
+	Body []byte
+	// Offers name what readers rely on, such as a healthy endpoint. Withdrawing an offer that was written is bad news.
+	Offers []string
+}
+
 // Post has the slot of that key hold the body, which it keeps. It fails with ErrNoSlot.
 func (w *Writer) Post(key string, kind uint8, body []byte, now time.Time) error {
-	number, known := w.keys[key]
-	if !known {
-		var free bool
-		if number, free = w.freeNumber(); !free {
-			return fmt.Errorf("%w: a node has %d slots beside the one about itself, and all are in use", ErrNoSlot, MaxSlots-1)
+	return w.Apply([]Change{{Key: key, Kind: kind, Body: body}}, now)
+}
+
+// Apply makes all changes, or fails with ErrNoSlot and makes none.
+func (w *Writer) Apply(changes []Change, now time.Time) error {
+	free := w.Free()
+	for _, c := range changes {
+		if w.inUse(c.Key) {
+			free++
 		}
-		w.keys[key] = number
+		if c.Kind != 0 {
+			free--
+		}
 	}
-	w.put(Slot{Number: number, Kind: kind, Body: body}, now)
+	if free < 0 {
+		return fmt.Errorf("%w: a node has %d slots beside the one about itself, and all are in use", ErrNoSlot, MaxSlots-1)
+	}
+	for _, c := range changes {
+		if c.Kind == 0 {
+			w.Clear(c.Key, now)
+		}
+	}
+	for _, c := range changes {
+		if c.Kind == 0 {
+			continue
+		}
+		number, known := w.keys[c.Key]
+		if !known {
+			number = w.takeNumber()
+			w.keys[c.Key] = number
+		}
+		w.offers[number] = c.Offers
+		w.put(Slot{Number: number, Kind: c.Kind, Body: c.Body}, now)
+	}
 	return nil
+}
+
+// inUse reports whether this process has posted the key. A key that is only recalled gives way to new ones.
+func (w *Writer) inUse(key string) bool {
+	number, known := w.keys[key]
+	return known && (w.board.Run != 0 || w.waiting[number].Kind != 0)
+}
+
+// Free is the number of further keys that can be posted.
+func (w *Writer) Free() int {
+	free := MaxSlots - 1
+	for key := range w.keys {
+		if w.inUse(key) {
+			free--
+		}
+	}
+	return free
+}
+
+// Flush exempts the slots that wait now from the rate limit.
+func (w *Writer) Flush() { w.flush = len(w.waiting) > 0 }
+
+func (w *Writer) urgent() bool {
+	for number := range w.waiting {
+		withdrawn := func(offer string) bool { return !slices.Contains(w.offers[number], offer) }
+		if w.flush || slices.ContainsFunc(w.offered[number], withdrawn) {
+			return true
+		}
+	}
+	return false
 }
 
 // Describe has the node say that about itself.
@@ -79,17 +154,24 @@ func (w *Writer) Describe(about []byte, now time.Time) {
 func (w *Writer) Clear(key string, now time.Time) {
 	if number, known := w.keys[key]; known {
 		delete(w.keys, key)
+		w.offers[number] = nil
 		w.put(Slot{Number: number}, now)
 	}
 }
 
-func (w *Writer) freeNumber() (uint8, bool) {
+// takeNumber requires that Free is positive.
+func (w *Writer) takeNumber() uint8 {
 	var used [MaxSlots]bool
 	for _, number := range w.keys {
 		used[number] = true
 	}
-	free := slices.Index(used[aboutNumber+1:], false)
-	return uint8(free + aboutNumber + 1), free >= 0
+	if free := slices.Index(used[aboutNumber+1:], false); free >= 0 {
+		return uint8(free + aboutNumber + 1)
+	}
+	recalled := slices.Max(slices.DeleteFunc(slices.Collect(maps.Keys(w.keys)), w.inUse))
+	number := w.keys[recalled]
+	delete(w.keys, recalled)
+	return number
 }
 
 func (w *Writer) put(s Slot, now time.Time) {
@@ -98,7 +180,10 @@ func (w *Writer) put(s Slot, now time.Time) {
 		return
 	}
 	w.waiting[s.Number] = s
-	if w.begin.IsZero() || w.board.Run == 0 && w.begin.After(now.Add(collectFor)) {
+	if w.first.IsZero() {
+		w.first = now
+	}
+	if w.board.Run == 0 && now.Sub(w.first) < collectAtMost && (w.begin.IsZero() || now.Before(w.begin)) {
 		w.begin = now.Add(collectFor)
 	}
 }
@@ -137,12 +222,20 @@ func (w *Writer) Write(now time.Time) (fresh Board, next time.Time) {
 	}
 	w.spent = max(0, w.spent-max(0, now.Sub(w.counted)).Seconds()/pace.Seconds()) // a machine set back to a snapshot may have an earlier clock
 	w.counted = now
-	numbers := slices.Sorted(maps.Keys(w.waiting))
-	numbers = numbers[:min(len(numbers), int(burst-w.spent))]
-	w.spent += float64(len(numbers))
-	fresh = Board{Run: w.board.Run, Slots: w.write(numbers)}
+	fresh = Board{Run: w.board.Run}
 	if len(w.waiting) > 0 {
-		next = now.Add(time.Duration((w.spent-burst+1)*float64(pace)) + time.Millisecond) // it may be rounded down
+		wait := time.Duration((w.spent - burst + 1) * float64(pace))
+		if wait > 0 && w.urgent() {
+			if wait = min(wait, urgentPace-now.Sub(w.hurried).Abs()); wait <= 0 {
+				w.hurried = now
+			}
+		}
+		if wait > 0 {
+			next = now.Add(wait + time.Millisecond) // it may be rounded down
+		} else {
+			w.spent = min(w.spent+1, burst)
+			fresh.Slots = w.write(slices.Sorted(maps.Keys(w.waiting)))
+		}
 	}
 	if again := w.renewed.Add(w.pause); w.renew && (next.IsZero() || again.Before(next)) {
 		next = again
@@ -159,6 +252,7 @@ func (w *Writer) write(numbers []uint8) (written []Slot) {
 		s.Version = w.version
 		written = append(written, s)
 	}
+	w.offered, w.flush = w.offers, false
 	w.board, _ = Merge(w.board, Board{Run: w.board.Run, Slots: written})
 	return written
 }

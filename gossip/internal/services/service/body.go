@@ -3,6 +3,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -20,8 +21,12 @@ import (
 const (
 	MaxName   = 63  // bytes of a name
 	MaxReason = 120 // bytes of a reason; what is longer is cut off
-	MaxTags   = 32
+	MaxTags   = 64
 	MaxBody   = 900 // bytes of all of it, so that it fits into one packet
+
+	maxID         = 128
+	maxTagBytes   = 4096 // of all keys and values, before compression
+	maxSingleTags = 32   // releases without pages reject more
 )
 
 // State is how an instance of a service is doing.
@@ -72,7 +77,18 @@ type Body struct {
 	Reason     string
 	Until      time.Time // to the second; zero: never
 	NoneIsNone bool
+	ID         string // empty: Name
+	Host       string // a host name instead of Addr
+	UDP        bool
+	ZeroWeight bool // the weight is an explicit 0, not an omitted one
+	Served     bool // the instance got traffic until Since
 }
+
+// Key identifies the instance on its node.
+func (b *Body) Key() string { return cmp.Or(b.ID, b.Name) }
+
+// Wanted reports whether the instance's own node wants it to get traffic.
+func (b *Body) Wanted() bool { return b.State.Serves() && !b.ZeroWeight }
 
 // body is a Body as it travels. Its keys are part of the protocol; readers skip those that they do not know.
 type body struct {
@@ -81,11 +97,16 @@ type body struct {
 	Port       uint16            `codec:"p,omitempty"`
 	Weight     uint8             `codec:"w,omitempty"`
 	Tags       map[string]string `codec:"t,omitempty"`
-	State      uint8             `codec:"s"`
+	State      uint8             `codec:"s,omitempty"`
 	Since      uint32            `codec:"b,omitempty"` // seconds since 1970
 	Reason     string            `codec:"r,omitempty"`
 	Until      uint32            `codec:"u,omitempty"` // seconds since 1970
 	NoneIsNone bool              `codec:"e,omitempty"`
+	ID         string            `codec:"i,omitempty"`
+	Host       string            `codec:"h,omitempty"`
+	UDP        bool              `codec:"d,omitempty"`
+	ZeroWeight bool              `codec:"0,omitempty"`
+	Served     bool              `codec:"v,omitempty"`
 }
 
 // msgpack has tighter decode limits than messages have, because a body is small and flat.
@@ -93,22 +114,41 @@ var msgpack = pack.Bounded(64, 8)
 
 // Encode returns the body of the slot. It fails when a field is out of its bounds, but for a reason, which is cut off.
 func Encode(b Body) ([]byte, error) {
-	b.Reason = clip(b.Reason)
+	b.Reason = clip(b.Reason, MaxReason)
 	if err := b.check(); err != nil {
 		return nil, err
 	}
-	out := body{
-		Name: b.Name, Port: b.Port, Weight: b.Weight, Tags: b.Tags, State: uint8(b.State),
-		Since: seconds(b.Since), Reason: b.Reason, Until: seconds(b.Until), NoneIsNone: b.NoneIsNone,
-	}
-	if b.Addr.IsValid() {
-		out.Addr = b.Addr.AsSlice()
-	}
+	out := b.definition()
+	out.State, out.Served, out.Reason = uint8(b.State), b.Served, b.Reason
+	out.Since, out.Until = seconds(b.Since), seconds(b.Until)
 	encoded := pack.Encode(&out)
 	if len(encoded) > MaxBody {
 		return nil, fmt.Errorf("service %s takes %d bytes with its tags, and %d are possible: use fewer or shorter tags", b.Name, len(encoded), MaxBody)
 	}
 	return encoded, nil
+}
+
+// definition is the part of the instance that does not change with its state.
+func (b *Body) definition() body {
+	return body{
+		Name: b.Name, ID: b.ID, Addr: b.Addr.AsSlice(), Host: b.Host, Port: b.Port, UDP: b.UDP,
+		Weight: b.Weight, ZeroWeight: b.ZeroWeight, Tags: b.Tags, NoneIsNone: b.NoneIsNone,
+	}
+}
+
+// Validate checks all fields, and that the instance fits into one entry in every state.
+func (b *Body) Validate() error {
+	if err := b.check(); err != nil {
+		return err
+	}
+	if len(pack.Encode(b.definition())) < MaxBody*3/4 { // fits even if it does not compress
+		return nil
+	}
+	if packed, fits := packDefinitions([]Body{*b}); !fits {
+		return fmt.Errorf("service %s takes %d bytes after compression, and the limit is %d: use fewer or shorter tags",
+			b.Key(), len(packed), definitionRoom(1))
+	}
+	return nil
 }
 
 var errForeign = errors.New("not a service as this node knows it")
@@ -123,9 +163,14 @@ func Decode(b []byte) (Body, error) {
 	if err := dec.Decode(&in); err != nil {
 		return Body{}, fmt.Errorf("%w: %w", errForeign, err)
 	}
+	return in.read()
+}
+
+func (in *body) read() (Body, error) {
 	out := Body{
+		ID: in.ID, Host: in.Host, UDP: in.UDP, ZeroWeight: in.ZeroWeight, Served: in.Served,
 		Name: in.Name, Port: in.Port, Weight: in.Weight, State: State(in.State),
-		Since: moment(in.Since), Reason: clip(in.Reason), Until: moment(in.Until), NoneIsNone: in.NoneIsNone,
+		Since: moment(in.Since), Reason: clip(in.Reason, MaxReason), Until: moment(in.Until), NoneIsNone: in.NoneIsNone,
 	}
 	if len(in.Tags) > 0 {
 		out.Tags = in.Tags
@@ -147,7 +192,16 @@ func (b *Body) check() error {
 	if err := CheckName(b.Name); err != nil {
 		return err
 	}
+	if err := CheckID(b.Key()); err != nil {
+		return err
+	}
 	switch {
+	case b.Host != "" && b.Addr.IsValid():
+		return fmt.Errorf("service %s has both an IP address and a host name: set only one", b.Name)
+	case b.Host != "" && !isHostName(b.Host):
+		return fmt.Errorf("service %s: %.80q is not a host name such as db.example.org", b.Name, b.Host)
+	case b.ZeroWeight && b.Weight != 0:
+		return fmt.Errorf("service %s has both ZeroWeight and weight %d: set only one", b.Name, b.Weight)
 	case b.State < Starting || b.State > Draining:
 		return fmt.Errorf("service %s: its state is %v, and a node can say starting, passing, warning, failing or draining of its own", b.Name, b.State)
 	case b.Addr.IsValid() && (b.Addr.IsUnspecified() || b.Addr.IsMulticast()):
@@ -159,31 +213,67 @@ func (b *Body) check() error {
 	case !utf8.ValidString(b.Reason):
 		return fmt.Errorf("service %s: its reason is not UTF-8 text", b.Name)
 	}
+	size := 0
 	for key, value := range b.Tags {
+		size += len(key) + len(value)
 		if key == "" || !utf8.ValidString(key) || !utf8.ValidString(value) {
 			return fmt.Errorf("service %s: tag %.64q has no name, or is not UTF-8 text", b.Name, key+"="+value)
 		}
 	}
+	if size > maxTagBytes {
+		return fmt.Errorf("service %s has %d bytes of tags, and the limit is %d: use fewer or shorter tags",
+			b.Name, size, maxTagBytes)
+	}
 	return nil
+}
+
+// CheckID validates the ID of an instance.
+func CheckID(id string) error {
+	if isWord(id, maxID, "-_.:") {
+		return nil
+	}
+	return fmt.Errorf("%.80q is not a valid instance ID: use 1 to %d letters, digits and -_.: with a letter or a digit first",
+		id, maxID)
+}
+
+// isHostName rejects a numeric last label, which is usually a mistyped IP address.
+func isHostName(host string) bool {
+	labels := strings.Split(host, ".")
+	for _, label := range labels {
+		if !isWord(label, 63, "-_") {
+			return false
+		}
+	}
+	return len(host) <= 253 && strings.Trim(labels[len(labels)-1], "0123456789") != ""
+}
+
+// isWord reports whether s has 1 to limit ASCII letters, digits and, except at its start, characters from extra.
+func isWord(s string, limit int, extra string) bool {
+	for i, r := range s {
+		if r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && (i == 0 || !strings.ContainsRune(extra, r)) {
+			return false
+		}
+	}
+	return s != "" && len(s) <= limit
 }
 
 // CheckName says what is wrong with the name of a service; nil when nothing is.
 func CheckName(name string) error {
-	if len(name) > 0 && len(name) <= MaxName && !strings.HasPrefix(name, "-") && !strings.HasPrefix(name, "_") &&
-		!strings.ContainsFunc(name, func(r rune) bool {
-			return r > unicode.MaxASCII || r != '-' && r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
-		}) {
+	if isWord(name, MaxName, "-_") {
 		return nil
 	}
 	return fmt.Errorf("%.80q is no name of a service: use 1 to %d letters, digits, - and _, with a letter or a digit first", name, MaxName)
 }
 
+// CleanReason makes any text a valid reason, so that a check's output cannot keep a failure from being published.
+func CleanReason(text string) string { return clip(strings.ToValidUTF8(text, "?"), MaxReason) }
+
 // clip cuts a reason off between two characters.
-func clip(reason string) string {
-	if len(reason) <= MaxReason {
+func clip(reason string, limit int) string {
+	if len(reason) <= limit {
 		return reason
 	}
-	end := MaxReason
+	end := limit
 	for end > 0 && !utf8.RuneStart(reason[end]) {
 		end--
 	}

@@ -19,10 +19,10 @@ func Changes(before, after *List) []Change {
 		old, now := before.Of(name), after.Of(name)
 		for len(old) > 0 || len(now) > 0 {
 			var c Change
-			if len(now) == 0 || len(old) > 0 && old[0].Member.Name <= now[0].Member.Name {
+			if len(now) == 0 || len(old) > 0 && compare(old[0], now[0]) <= 0 {
 				c.Before = &old[0]
 			}
-			if len(old) == 0 || len(now) > 0 && now[0].Member.Name <= old[0].Member.Name {
+			if len(old) == 0 || len(now) > 0 && compare(now[0], old[0]) <= 0 {
 				c.After = &now[0]
 			}
 			if c.Before != nil {
@@ -41,7 +41,8 @@ func Changes(before, after *List) []Change {
 
 func same(a, b *Instance) bool {
 	return a.State == b.State && a.Serving == b.Serving && a.FailOpen == b.FailOpen && a.Address() == b.Address() &&
-		(a.Body == b.Body || a.Port == b.Port && a.Weight == b.Weight && maps.Equal(a.Tags, b.Tags))
+		(a.Body == b.Body || a.Port == b.Port && a.Host == b.Host && a.UDP == b.UDP &&
+			a.Weight == b.Weight && a.ZeroWeight == b.ZeroWeight && maps.Equal(a.Tags, b.Tags))
 }
 
 // union merges two sorted lists.

@@ -9,9 +9,14 @@ import (
 // Order sorts instances for a key: equal keys have the same order at every node, each instance comes first for a share of the keys as large as its
 // weight, and when one goes only its own keys move. Those that serve come before the others. (Weighted rendezvous hashing.)
 func Order(instances []Instance, key string) {
-	score := make(map[string]float64, len(instances))
+	type identity struct{ node, id string }
+	score := make(map[identity]float64, len(instances))
 	for _, i := range instances {
-		score[i.Member.Name] = lot(key, i.Member.Name, i.Weight)
+		name := i.Member.Name
+		if i.Key() != i.Name { // an instance without an ID keeps the keys that it has in older releases
+			name += "\x00" + i.ID
+		}
+		score[identity{i.Member.Name, i.ID}] = lot(key, name, i.Weight)
 	}
 	slices.SortStableFunc(instances, func(a, b Instance) int {
 		if a.Serving != b.Serving {
@@ -20,7 +25,7 @@ func Order(instances []Instance, key string) {
 			}
 			return 1
 		}
-		return cmp.Or(cmp.Compare(score[b.Member.Name], score[a.Member.Name]), cmp.Compare(a.Member.Name, b.Member.Name))
+		return cmp.Or(cmp.Compare(score[identity{b.Member.Name, b.ID}], score[identity{a.Member.Name, a.ID}]), compare(a, b))
 	})
 }
 

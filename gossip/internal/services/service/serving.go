@@ -88,9 +88,6 @@ func Find(f Facts) *List {
 			others = new([]Instance)
 			found[slot.Body.Name] = others
 		}
-		if n := len(*others); n > 0 && (*others)[n-1].Member == owner { // it has said that already
-			continue
-		}
 		in := Instance{Body: slot.Body, Member: owner}
 		if addr, ok := in.question(); ok && (cutOff || owner.State == membership.Suspect || !vouched(owner, slot.Old, cutOff)) {
 			in.answer = f.Answer(addr)
@@ -104,10 +101,15 @@ func Find(f Facts) *List {
 	for _, name := range l.Names {
 		instances := *found[name]
 		l.byName[name] = instances
-		slices.SortFunc(instances, func(a, b Instance) int { return cmp.Compare(a.Member.Name, b.Member.Name) })
+		slices.SortFunc(instances, compare)
 		failOpen(instances, cutOff)
 	}
 	return l
+}
+
+// compare orders the instances of a service by node, then by ID.
+func compare(a, b Instance) int {
+	return cmp.Or(cmp.Compare(a.Member.Name, b.Member.Name), cmp.Compare(a.Key(), b.Key()))
 }
 
 // vouched says whether the member's own word about its services holds. A suspicion does not touch it, as long as this node can tell who is gone.
@@ -123,7 +125,7 @@ func gone(m *membership.Member) bool {
 // connect elsewhere.
 func (i *Instance) question() (netip.AddrPort, bool) {
 	own := i.Member.Addr.Addr().Unmap()
-	ok := !i.Member.Local && !i.Member.ForcedOut && i.Body.State.Serves() && i.Port != 0 && own.IsValid() && (!i.Body.Addr.IsValid() || i.Body.Addr.Unmap() == own)
+	ok := !i.Member.Local && !i.Member.ForcedOut && i.Body.State.Serves() && i.Port != 0 && !i.UDP && i.Host == "" && own.IsValid() && (!i.Body.Addr.IsValid() || i.Body.Addr.Unmap() == own)
 	return netip.AddrPortFrom(own, i.Port), ok
 }
 
@@ -145,7 +147,7 @@ func (i *Instance) judge(old, cutOff bool, now time.Time) (expires bool) {
 	default:
 		i.State = Lost
 	}
-	i.Serving = i.State.Serves() || i.State == Unwatched
+	i.Serving = (i.State.Serves() || i.State == Unwatched) && !i.ZeroWeight
 	return expires
 }
 
@@ -157,7 +159,7 @@ func failOpen(instances []Instance, cutOff bool) {
 	}
 	open := func(which func(*Instance) bool) (any bool) {
 		for n := range instances {
-			if i := &instances[n]; i.Port != 0 && !i.NoneIsNone && which(i) {
+			if i := &instances[n]; i.Port != 0 && !i.NoneIsNone && !i.ZeroWeight && which(i) {
 				i.Serving, i.FailOpen, any = true, true, true
 			}
 		}
@@ -169,9 +171,9 @@ func failOpen(instances []Instance, cutOff bool) {
 	open(func(i *Instance) bool { return i.State == Lost && i.Body.State.Serves() && !i.Member.ForcedOut })
 }
 
-// Address is where the instance listens.
+// Address is where the instance listens; the zero Addr if it has a host name.
 func (i *Instance) Address() netip.Addr {
-	if i.Body.Addr.IsValid() {
+	if i.Body.Addr.IsValid() || i.Host != "" {
 		return i.Body.Addr
 	}
 	return i.Member.Addr.Addr().Unmap()
