@@ -260,8 +260,18 @@ func (a *agent) tail() string {
 // stop ends the process gracefully and waits for it.
 func (a *agent) stop() error {
 	a.signal(syscall.SIGTERM)
-	<-a.done
+	awaitExit(a.t, a.name, a.done)
 	return a.err
+}
+
+// awaitExit waits for a process. The package's timeout would skip the cleanups, which stop processes and print logs.
+func awaitExit(t *testing.T, name string, done <-chan struct{}) {
+	t.Helper()
+	select {
+	case <-done:
+	case <-time.After(90 * time.Second):
+		t.Fatalf("%s has not exited", name)
+	}
 }
 
 // startCluster starts agents n1..nN that join through n1.

@@ -74,6 +74,7 @@ func said(t *testing.T, a *agent, file string, lines int) (all []string) {
 
 // TestLeadOutlivesTheAgent kills the agent through which a lead is held: the command goes on under the next one.
 func TestLeadOutlivesTheAgent(t *testing.T) {
+	testtier.System(t)
 	t.Parallel() // it mostly waits
 	a := voter(t, "10s")
 	l := lead(t, a, `echo $$ $HEARTBEAT_LEAD_TERM >> began; trap 'exit 0' USR1; while :; do sleep 0.1; done`)
@@ -95,16 +96,16 @@ func TestLeadOutlivesTheAgent(t *testing.T) {
 		t.Fatal("lead run has ended with the agent")
 	}
 	if again := said(t, a, "began", 2); len(again) != 2 {
-		t.Errorf("the command was started again: %v", again)
+		t.Fatalf("the command was started again: %v", again)
 	}
 	var pid int
 	if _, err := fmt.Sscan(first[0], &pid); err != nil {
 		t.Fatal(err)
 	}
 	if err := syscall.Kill(pid, syscall.SIGUSR1); err != nil {
-		t.Errorf("the command has ended with the agent: %v", err)
+		t.Fatalf("the command has ended with the agent: %v", err)
 	}
-	<-l.done
+	awaitExit(t, "lead run", l.done)
 	if status := l.cmd.ProcessState.ExitCode(); status != 0 {
 		t.Errorf("status %d", status)
 	}
@@ -118,7 +119,7 @@ func TestLeadCodes(t *testing.T) {
 	t.Parallel()        // likewise
 	a := voter(t, "9s") // a command may have only a third of the lease to start in
 	l := lead(t, a, "exit 7", "--tries", "1")
-	<-l.done
+	awaitExit(t, "lead run", l.done)
 	if status := l.cmd.ProcessState.ExitCode(); status != 7 {
 		t.Errorf("status %d, want that of the command", status)
 	}
@@ -127,7 +128,7 @@ func TestLeadCodes(t *testing.T) {
 	if err := l.cmd.Process.Signal(os.Interrupt); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		t.Fatal(err)
 	}
-	<-l.done
+	awaitExit(t, "lead run", l.done)
 	if status := l.cmd.ProcessState.ExitCode(); status != 130 {
 		t.Errorf("status %d after Ctrl-C", status)
 	}
@@ -170,7 +171,7 @@ func TestLeadEndsAllThatItHasStarted(t *testing.T) {
 		if err := l.cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
-		<-l.done
+		awaitExit(t, "lead run", l.done)
 		ended(sig.String(), pids)
 	}
 	_, pids := begin("agent")

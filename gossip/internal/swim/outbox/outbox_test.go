@@ -38,7 +38,7 @@ func book() *engine.Book { return engine.NewBook(9, func(int) time.Duration { re
 
 func newOutbox(node Node) *Outbox {
 	b := book()
-	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, Book: b, Boards: boards.New(nil, boards.Config{Nodes: b.Size})})
+	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, Book: b, Boards: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
 }
 
 // What a node is told is what another one knew.
