@@ -29,12 +29,11 @@ type LoadOptions struct {
 // with a chance of one in a million within a detection time.
 var DefaultAccuracy = oracle.Accuracy{Within: 10 * time.Second, Mistake: 1e-6, Loss: 0.01}
 
-// loadScenario is an idle cluster. The warm-up lets the news of the joining die
-// down, which is no load of an idle cluster.
+// loadScenario is an idle cluster. It starts converged, because gossip about joins is not idle load.
 const loadScenario = `version: 1
 name: load
 description: An idle cluster, to see what it costs.
-cluster: {nodes: 10, warmup: 60s, join: {within: 10s}}
+cluster: {nodes: 10, warmup: 10s, join: {within: 10s, converged: true}}
 network: {latency: 1ms, jitter: 500us}
 `
 

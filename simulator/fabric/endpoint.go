@@ -20,8 +20,8 @@ const (
 	// a full receive buffer can release in one instant.
 	packetBacklog = 1024
 
-	// streamBacklog is how many streams may wait to be accepted.
-	streamBacklog = 512
+	// streamBacklog is how many streams may wait to be accepted: Linux' default somaxconn.
+	streamBacklog = 4096
 
 	// bufferBytes bounds the packets that are held for a node that does not
 	// read, and those that a frozen node sends: Linux' default rmem_max,

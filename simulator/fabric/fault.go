@@ -15,8 +15,8 @@ type stallRange struct{ min, max time.Duration }
 //     size, and meet the link of that moment. WriteTo does not block.
 //   - Reads from streams wait for Thaw or their deadline. Writes fill the
 //     stream's window and then wait likewise.
-//   - Dials by the node wait for Thaw, within their timeout. Dials to it get no
-//     answer until it has thawed.
+//   - Dials by the node wait for Thaw, within their timeout. Dials to it
+//     succeed until its accept queue is full: the kernel completes handshakes.
 //
 // Freezing a frozen or closed endpoint does nothing.
 func (e *Endpoint) Freeze() {

@@ -169,7 +169,7 @@ func (f *faults) wanted(t *scenario.Truth) []map[string]kernelfault.Fault {
 				continue
 			}
 			udp, tcp := t.Link(from, to, scenario.UDP), t.Link(from, to, scenario.TCP)
-			if t.MachineOff(from) || t.MachineOff(to) { // its kernel is up, and must neither answer nor say goodbye
+			if t.MachineSilent(from) || t.MachineSilent(to) { // its kernel is up, and must neither answer nor say goodbye
 				udp.Cut, tcp.Cut = true, true
 			}
 			packets, streams := effectOf(udp), effectOf(tcp)

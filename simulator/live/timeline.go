@@ -105,7 +105,7 @@ func (p *play) act(ctx context.Context, first int, group []scenario.Action) erro
 		case scenario.Start:
 			p.nodes[a.Node].start(ctx, first+i)
 		}
-		if stops := a.Verb != scenario.On && a.Verb != scenario.Off; stops || a.Fault.Kind != scenario.PauseFault {
+		if stops := a.Verb != scenario.On && a.Verb != scenario.Off; stops || !pausesProcess(a.Fault) {
 			network = true // a stall ends with the process that it holds
 		}
 	}
@@ -114,6 +114,9 @@ func (p *play) act(ctx context.Context, first int, group []scenario.Action) erro
 			continue
 		}
 		for _, node := range a.Fault.Nodes {
+			if a.Fault.Machine {
+				p.nodes[node].await(ctx, applied)
+			}
 			p.nodes[node].hold(ctx, first+i, p.truth.Frozen(node))
 		}
 	}
@@ -126,7 +129,7 @@ func (p *play) act(ctx context.Context, first int, group []scenario.Action) erro
 	}
 	close(applied)
 	for i, a := range group {
-		if a.Fault == nil || a.Fault.Kind == scenario.PauseFault {
+		if a.Fault == nil || pausesProcess(a.Fault) {
 			continue
 		}
 		if late := at.Sub(p.time0.Add(a.At)); a.Verb == scenario.Off && late > faultGrace {
@@ -137,13 +140,16 @@ func (p *play) act(ctx context.Context, first int, group []scenario.Action) erro
 	return nil
 }
 
+// pausesProcess says whether a fault stops processes and leaves the network alone.
+func pausesProcess(f *scenario.Fault) bool { return f.Kind == scenario.PauseFault && !f.Machine }
+
 // strikes says what of the network an action lets set in, or end: a fault, or that
 // a node's machine is off. It is nil for all else.
 func strikes(a scenario.Action) (what any, on bool) {
 	switch {
 	case a.Fault == nil:
 		return a.Node, a.Machine
-	case a.Fault.Kind == scenario.PauseFault:
+	case pausesProcess(a.Fault):
 		return nil, false
 	}
 	return a.Fault, a.Verb == scenario.On

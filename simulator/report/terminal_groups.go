@@ -140,11 +140,12 @@ func (k keyFigure) text(s *oracle.Summary) string {
 	return figure(e.Value)
 }
 
-const keyFigureNote = "det: seconds from a crash to every observer's verdict; false: false alarms a run; right: seconds until all views are right (median); UDP, TCP: bytes a node sends a second"
+const keyFigureNote = "det: seconds from a crash to every observer's verdict; missed: times a run that an observer never noticed a crash; false: false alarms a run; right: seconds until all views are right (median); UDP, TCP: bytes a node sends a second"
 
 var keyFigures = []keyFigure{
 	{"det p50", "Detection, median", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
 	{"det p99", "Detection, 99th percentile", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P99 })},
+	{"missed", "Crashes that an observer never noticed, a run", "a run", countFigure("undetected")},
 	{"false", "False alarms a run", "a run", countFigure("false_alarms")},
 	{"suspicions", "Suspicions a run", "a run", countFigure("suspicions")},
 	{"right", "Until all views are right, median", "seconds", timeFigure("settled", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},

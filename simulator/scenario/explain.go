@@ -58,6 +58,8 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 		start = "within " + formatDuration(c.Join.Within)
 	}
 	switch {
+	case c.Join.Converged:
+		fmt.Fprintf(b, "In virtual time they start as a converged cluster; real agents join as usual.\n")
 	case c.Join.Seeds == c.Nodes:
 		fmt.Fprintf(b, "They start at once, all of them seeds.\n")
 	case c.Join.Seeds == 2:
@@ -146,6 +148,9 @@ func (s *Scenario) describeFault(st *Step) string {
 		return describeLink(st.Link, n)
 	case st.Pause != nil:
 		who, verb := subject(st.Pause.Nodes, n, "is", "are")
+		if st.Pause.Machine {
+			return fmt.Sprintf("%s %s frozen with the whole host: packets are lost and connections time out", who, verb)
+		}
 		return fmt.Sprintf("%s %s frozen: nothing is read or sent while timers run", who, verb)
 	case st.Stall != nil:
 		who, verb := subject(st.Stall.Nodes, n, "reads", "read")

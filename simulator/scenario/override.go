@@ -14,11 +14,12 @@ var shortNames = map[string]string{
 	"profile":    "cluster.profile",
 	"detector":   "cluster.detector",
 	"encryption": "cluster.encryption",
+	"converged":  "cluster.join.converged",
 	"loss":       "network.loss",
 }
 
 // Set overrides one value: a key of cluster or network with its place in the file (network.loss,
-// cluster.join.within), seeds, duration, one of the short names nodes, profile, detector, encryption and loss,
+// cluster.join.within), seeds, duration, one of the short names nodes, profile, detector, encryption, converged and loss,
 // or any setting of the nodes (probe.interval). The value is written as in a file.
 //
 // Set checks the value by itself. Whether it goes with the rest, such as fewer nodes with a timeline that

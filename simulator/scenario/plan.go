@@ -97,6 +97,8 @@ type Fault struct {
 	Kind FaultKind
 	// Nodes are those paused, stalled or unwell, sorted.
 	Nodes []int
+	// Machine says that a pause freezes the hosts, not only the processes.
+	Machine bool
 	// Service is the one that is unwell there.
 	Service string
 	// Late is how late stalled nodes read.
@@ -163,6 +165,10 @@ func (f *Fault) String() string {
 		return fmt.Sprintf("unwell %s %s", f.Service, nodeSet(f.Nodes))
 	case StallFault:
 		return fmt.Sprintf("stall %s %s", nodeSet(f.Nodes), f.Late)
+	case PauseFault:
+		if f.Machine {
+			return fmt.Sprintf("pause the machines of %s", nodeSet(f.Nodes))
+		}
 	}
 	return fmt.Sprintf("%s %s", f.Kind, nodeSet(f.Nodes))
 }

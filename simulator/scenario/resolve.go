@@ -123,6 +123,7 @@ func (r *resolver) occur(step, occurrence int, at time.Duration) {
 		r.link(f, st.Link, drawFor)
 	case st.Pause != nil:
 		f.Kind, f.Nodes = PauseFault, r.pick(st.Pause.Nodes, drawFor(0), r.truth.Running)
+		f.Machine = st.Pause.Machine
 	case st.Unwell != nil:
 		f.Kind, f.Service = UnwellFault, st.Unwell.Service
 		f.Nodes = r.pick(st.Unwell.Nodes, drawFor(0), func(i int) bool { return slices.Contains(r.plan.Services[f.Service], i) })

@@ -7,7 +7,7 @@ const (
 	// MinNodes is the smallest cluster in which there is anything to detect.
 	MinNodes = 2
 	// MaxNodes is the largest cluster.
-	MaxNodes = 2000
+	MaxNodes = 5000
 	// MaxSeeds bounds the number of runs of one scenario.
 	MaxSeeds = 10_000
 	// MaxTime bounds every time and duration, and with them the length of a run.
@@ -53,7 +53,7 @@ type Scenario struct {
 
 // Cluster says which nodes there are and how they are set.
 type Cluster struct {
-	// Nodes is the size of the cluster, 2 to 2000. The nodes are called n1, n2 and so on.
+	// Nodes is the size of the cluster, 2 to 5000. The nodes are called n1, n2 and so on.
 	Nodes int `yaml:"nodes,required"`
 	// Profile is the set of defaults that the nodes start from: lan, wan or local. Default: lan.
 	Profile Profile `yaml:"profile"`
@@ -83,6 +83,9 @@ type Join struct {
 	Seeds int `yaml:"seeds"`
 	// Timeout is how long after the first start the nodes may take to agree; after it the run is broken off. Default: 10m.
 	Timeout time.Duration `yaml:"timeout"`
+	// Converged skips joining in virtual time: every node is given the full member list. Joining takes most of the CPU
+	// time of a large run. Real engines ignore this key.
+	Converged bool `yaml:"converged"`
 }
 
 // Network is what every link is like when no fault strikes.

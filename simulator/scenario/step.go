@@ -138,6 +138,9 @@ type LinkFault struct {
 type Pause struct {
 	// Nodes are the nodes to freeze. When the seed picks them, it picks among those that run.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
+	// Machine freezes the whole host, like a suspended virtual machine: packets to it are lost and connections time
+	// out. Otherwise only the process stops, and its kernel still accepts connections.
+	Machine bool `yaml:"machine"`
 }
 
 // Stall makes nodes read late.

@@ -162,6 +162,15 @@ func (t *Truth) Left(node int) bool { return t.nodes[node].left }
 // MachineOff says whether the node is stopped and its machine is off, so that nothing there answers, not even to refuse.
 func (t *Truth) MachineOff(node int) bool { return t.nodes[node].machineOff }
 
+// MachineFrozen says whether a pause holds the node's whole host. Engines drop its traffic. Link does not show that,
+// because a verdict on a frozen host is a false positive and not the result of a partition.
+func (t *Truth) MachineFrozen(node int) bool {
+	return slices.ContainsFunc(t.nodes[node].faults, func(f *Fault) bool { return f.Machine })
+}
+
+// MachineSilent says whether the node's host is off or frozen.
+func (t *Truth) MachineSilent(node int) bool { return t.MachineOff(node) || t.MachineFrozen(node) }
+
 // Well says whether the checks of a service's instance on a node pass. The instance is a program of its own: it runs on when its node is stopped, unless
 // the machine goes off.
 func (t *Truth) Well(service string, node int) bool {
@@ -172,7 +181,7 @@ func (t *Truth) Well(service string, node int) bool {
 
 // Served says whether a client on one node gets an answer of a service's instance on another.
 func (t *Truth) Served(from int, service string, node int) bool {
-	return t.Well(service, node) && !t.Link(from, node, TCP).Cut && !t.Link(node, from, TCP).Cut
+	return t.Well(service, node) && !t.MachineFrozen(node) && !t.Link(from, node, TCP).Cut && !t.Link(node, from, TCP).Cut
 }
 
 // Frozen says whether a pause holds the node.

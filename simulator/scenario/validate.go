@@ -159,6 +159,9 @@ func (v *validator) expectation(path string, e *Expectation) {
 		v.detected(join(path, "detected"), e.Detected)
 	case e.Joined != nil:
 		v.positive(join(path, "joined.within"), e.Joined.Within)
+		if v.s.Cluster.Join.Converged {
+			v.report(join(path, "joined"), "cannot be measured, because cluster.join.converged skips joining")
+		}
 	case e.Converged != nil:
 		v.positive(join(path, "converged.within"), e.Converged.Within)
 		v.convergedInTime(join(path, "converged.within"), e.Converged.Within)

@@ -43,6 +43,7 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 		return nil, err
 	}
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
+	p.converged = sc.Cluster.Join.Converged
 	p.net = fabric.New(fabric.Config{Seed: seed, Links: p.link})
 	p.nodes = make([]*node, len(plan.Nodes))
 	for i := range p.nodes {
@@ -109,6 +110,8 @@ type play struct {
 	fail     context.CancelCauseFunc // ends the run with an error
 	nodes    []*node
 	notes    bool // the recorder wants them
+	// converged says that the nodes are given the member list at the start instead of joining.
+	converged bool
 
 	truthMu sync.RWMutex
 	truth   *scenario.Truth // guarded by truthMu; changed by the timeline only
@@ -144,6 +147,7 @@ func (p *play) link(from, to int, proto fabric.Proto) fabric.Link {
 	}
 	p.truthMu.RLock()
 	l := p.truth.Link(from, to, protocol)
+	l.Cut = l.Cut || p.truth.MachineFrozen(from) || p.truth.MachineFrozen(to)
 	p.truthMu.RUnlock()
 	return fabric.Link{
 		Cut: l.Cut, Loss: l.Loss, Duplicate: l.Duplicate, Reorder: l.Reorder,
@@ -172,6 +176,15 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
+		}
+	}
+	if p.converged {
+		nodes := make([]*gossip.Node, len(p.nodes))
+		for i, n := range p.nodes {
+			nodes[i] = n.current()
+		}
+		if err := gossip.Converge(ctx, nodes); err != nil {
+			return err
 		}
 	}
 	for i := 0; i < len(p.nodes); {

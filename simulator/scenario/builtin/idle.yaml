@@ -3,7 +3,7 @@
 version: 1
 name: idle
 description: Ten nodes, no fault, two minutes.
-cluster: {nodes: 10}
+cluster: {nodes: 10, join: {converged: true}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-3
 duration: 2m

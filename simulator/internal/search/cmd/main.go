@@ -1,0 +1,60 @@
+// Command cmd is "make search". It exits with 1 if it confirms a loss against memberlist, and with 2 on an error.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+
+	"heartbeat/simulator"
+	"heartbeat/simulator/internal/search"
+	"heartbeat/simulator/stats"
+)
+
+func main() {
+	class := flag.String("class", string(search.General), "general, frozen-host or short-outage")
+	first := flag.Uint64("first", 1, "number of the first situation")
+	count := flag.Uint64("count", 300, "how many situations to draw")
+	out := flag.String("out", "reports/search", "directory for the scenario files of confirmed losses")
+	flag.Parse()
+	losses, err := run(search.Class(*class), *first, *count, *out)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "search:", err)
+		os.Exit(2)
+	}
+	os.Exit(min(losses, 1))
+}
+
+func run(class search.Class, first, count uint64, out string) (losses int, err error) {
+	if !slices.Contains([]search.Class{search.General, search.FrozenHost, search.ShortOutage}, class) {
+		return 0, fmt.Errorf("unknown class %q: use general, frozen-host or short-outage", class)
+	}
+	var ratios []float64
+	var ours, theirs float64
+	for i := range count {
+		o, err := search.Try(context.Background(), search.Draw(class, first+i), simulator.Options{})
+		if err != nil {
+			return losses, err
+		}
+		fmt.Println(o)
+		if o.Memberlist.Median() > 0 && o.Heartbeat.Median() > 0 {
+			ratios = append(ratios, o.Heartbeat.Median()/o.Memberlist.Median())
+		}
+		ours += stats.Mean(o.Heartbeat.FalsePositives)
+		theirs += stats.Mean(o.Memberlist.FalsePositives)
+		if o.Lost() {
+			losses++
+			if err := o.Save(out); err != nil {
+				return losses, fmt.Errorf("cannot save %s: %w", o.Name, err)
+			}
+		}
+	}
+	slices.Sort(ratios)
+	fmt.Printf("%d situations, %d confirmed losses\n", count, losses)
+	fmt.Printf("detection time relative to memberlist: median %.2f, 90th percentile %.2f\n",
+		stats.Quantile(ratios, 0.5), stats.Quantile(ratios, 0.9))
+	fmt.Printf("false positives in one run of each: %.0f (memberlist %.0f)\n", ours, theirs)
+	return losses, nil
+}
