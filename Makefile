@@ -149,6 +149,10 @@ PART ?= crash
 verdict-bars: ## measure verdicts against memberlist (PART=crash and others, SEEDS=1-30), figures in docs/figures/verdicts/
 	nice $(GO) test ./simulator -count=1 -run 'TestVerdictBars/$(PART)$$' -verdict-bars $(if $(filter-out file,$(origin SEEDS)),-verdict-seeds=$(SEEDS)) -v -timeout 12h
 
+.PHONY: search
+search: ## look for situations in which memberlist detects better (FLAGS="-count 300 -class general"), losses in reports/search/
+	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
+
 .PHONY: boards
 boards: ## 50 seeds of churn, partitions and restarts, after which no node may have a wrong board
 	nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h

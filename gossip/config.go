@@ -118,6 +118,8 @@ type Config struct {
 	// time runs from the last packet that any node received from it. A longer time tolerates longer pauses and detects
 	// failures later. Values below probe.interval have little effect.
 	VerdictSilence time.Duration
+	// VerdictStall is verdict.stall.
+	VerdictStall time.Duration
 	// VerdictRestart is verdict.restart: 0s to 1h. Time from the first accusation to a verdict when the member's host
 	// refuses packets; 0 means no wait. A host refuses packets when it is up and its agent is not running. An agent that
 	// restarts within this time is not declared failed; process crashes are detected this much later.

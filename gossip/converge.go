@@ -1,9 +1,12 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -29,15 +32,23 @@ func Converge(ctx context.Context, nodes []*Node) error {
 		}
 		alive[n] = message
 	}
-	for _, n := range nodes {
-		// Batches fit into the queues of the transport and of memberlist, which drop what exceeds them.
-		for batch := range slices.Chunk(nodes, min(n.cfg.QueueDepth, 64)) {
-			if err := n.preload(ctx, batch, alive); err != nil {
-				return fmt.Errorf("cannot converge %s: %w", n.cfg.Name, err)
+	errs := make([]error, runtime.GOMAXPROCS(0))
+	var workers sync.WaitGroup
+	for w := range errs {
+		workers.Go(func() {
+			for i := w; i < len(nodes); i += len(errs) {
+				// Batches fit into the queues of the transport and of memberlist, which drop what exceeds them.
+				for batch := range slices.Chunk(nodes, min(nodes[i].cfg.QueueDepth, 256)) {
+					if err := nodes[i].preload(ctx, batch, alive); err != nil {
+						errs[w] = fmt.Errorf("cannot converge %s: %w", nodes[i].cfg.Name, err)
+						return
+					}
+				}
 			}
-		}
+		})
 	}
-	return nil
+	workers.Wait()
+	return cmp.Or(errs...)
 }
 
 // preload adds the peers to this node's tables and discards the gossip that this causes.

@@ -249,7 +249,7 @@ func (n *Node) makeTap() {
 	})
 	n.eye = looks.New(verbs{n}, looks.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, Silence: c.VerdictSilence, IndirectProbes: c.IndirectProbes,
-		DisableTCPProbes: c.DisableTCPProbes, Address: n.address, Tap: n.tap, Book: n.book, Contact: n.contact,
+		DisableTCPProbes: c.DisableTCPProbes, Address: n.address, Loopback: n.loopback, Tap: n.tap, Book: n.book, Contact: n.contact,
 	})
 }
 

@@ -230,9 +230,15 @@ var table = []setting.Of[Config]{
 			tolerates shorter pauses. A value above the profile's default raises verdict.silence to match.`},
 	{Key: "verdict.silence", Kind: "duration", Bounds: "1ms to 1h", Default: "3s", WAN: "15s",
 		Field: func(c *Config) any { return &c.VerdictSilence },
-		Text: `How long a member must be silent before it is declared failed. The time runs from the last packet that
-			any node received from it. A longer time tolerates longer pauses and detects failures later. Values below
-			probe.interval have little effect.`},
+		Text: `How long a host must be silent before a verdict. It counts from the member's last packet that arrived anywhere. Longer
+			tolerates frozen virtual machines and short network outages, and detects a power loss later; less than probe.interval
+			has little effect.`},
+	{Key: "verdict.stall", Kind: "duration", Bounds: "0s to 1h", Default: "0s",
+		Field: func(c *Config) any { return &c.VerdictStall },
+		Text: `Time from the first accusation to a verdict on a stalled process, 0 = about as long as memberlist waits. A process is
+			stalled when its host accepts TCP connections and it does not reply. With the lan profile, 0 means 5s for up to 10 nodes
+			and 9s for 100. Longer tolerates longer pauses and detects a hung process later; it does not delay the detection of a crash
+			or a power loss. A stalled process never gets less time than a silent host.`},
 	{Key: "verdict.restart", Kind: "duration", Bounds: "0s to 1h", Default: "500ms", WAN: "2s", Local: "200ms",
 		Field: func(c *Config) any { return &c.VerdictRestart },
 		Text: `Time from the first accusation to a verdict when the member's host refuses packets; 0 means no wait. A

@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"time"
 
 	"heartbeat/gossip/wire"
@@ -32,6 +33,7 @@ func (c Config) verdicts() *membership.Verdicts {
 		Controls:      c.VerdictControls,
 		Patience:      c.VerdictPatience,
 		Silence:       c.VerdictSilence,
+		Stall:         c.VerdictStall,
 		Restart:       c.VerdictRestart,
 		PatienceMax:   c.VerdictPatienceMax,
 		Probation:     cmp.Or(c.VerdictProbation, -1),
@@ -82,6 +84,21 @@ func (n *Node) carryOut(effect membership.Effect) {
 	case membership.Refute: // the engine does, unless the incarnation is older than its own
 		n.tap.TellEngine(wire.EncodeSuspect(n.cfg.Name, e.Witness, e.Incarnation))
 	}
+}
+
+// loopback is where this node reaches its own socket. Its advertised address may lead through a NAT.
+func (n *Node) loopback() netip.AddrPort {
+	if n.sockets == nil {
+		return n.address()
+	}
+	ip, err := netip.ParseAddr(cmp.Or(n.cfg.Bind, "0.0.0.0"))
+	switch {
+	case err != nil: // the name of an interface
+		ip = n.address().Addr()
+	case ip.IsUnspecified():
+		ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	return netip.AddrPortFrom(ip, uint16(n.sockets.Port()))
 }
 
 // look starts a look unless the node has left or is being closed.

@@ -22,8 +22,10 @@ type suspicion struct {
 	refused     bool          // its machine refused the packets of a quorum: it is up, and the process is not
 	heardOf     time.Duration // when a packet of it arrived anywhere before the accusation; neverHeard if nobody says so
 	hearers     []string      // at most maxHearers members where packets of it still arrive, in order of arrival
+	accepted    acceptance
 	untold      untold
 	hastened    bool // this node has told others directly of a quorum
+	abstained   int  // how often the controls of this node were silent too
 	witness     witnessing
 	own         lastLook
 }
@@ -107,6 +109,7 @@ func (c *Core) suspect(r *row, p phase, inc uint32, by string, why reason.Reason
 func (c *Core) evidence(r *row, inc uint32) *suspicion {
 	if before := r.suspicion; before == nil || inc > before.inc {
 		r.suspicion = &suspicion{inc: inc, since: c.now, first: c.now, heardOf: neverHeard, witness: witnessing{fresh: true}}
+		r.past.hostUp = r.past.hostUp && before != nil
 		if r.phase == phaseHeldBack && before != nil { // what this node found itself stands: anybody may accuse at any incarnation
 			r.suspicion.own = before.own
 		}

@@ -115,7 +115,7 @@ func (cfg Config) check() error {
 			{"Verdicts.Patience", v.Patience, maxDuration}, {"Verdicts.Silence", v.Silence, maxDuration}, {"Verdicts.Restart", v.Restart, maxDuration},
 			{"Verdicts.PatienceMax", v.PatienceMax, maxDuration}, {"Verdicts.Probation", v.Probation, time.Hour},
 			{"Verdicts.ProbeInterval", v.ProbeInterval, maxDuration}, {"Verdicts.ProbeTimeout", v.ProbeTimeout, maxDuration},
-			{"Verdicts.EngineTimeout", v.EngineTimeout, maxDuration},
+			{"Verdicts.EngineTimeout", v.EngineTimeout, maxDuration}, {"Verdicts.Stall", v.Stall, maxDuration},
 		}...)
 		counts = append(counts, []bounded[int]{
 			{"Verdicts.Witnesses", v.Witnesses, maxWitnesses}, {"Verdicts.Quorum", v.Quorum, v.Witnesses}, {"Verdicts.Controls", v.Controls, maxControls},
@@ -159,6 +159,11 @@ type Verdicts struct {
 	// crashed one has mostly been silent for long when it is accused and nothing is lost; one that pauses was heard
 	// just before. Longer forgives longer pauses. Default 3 s, at most 10 years. A last look at a member that is still heard waits that long for late answers, but at most EngineTimeout.
 	Silence time.Duration
+
+	// Stall is how long a verdict waits, counted as Patience is, while the host of the accused accepts connections and
+	// the process does not reply. Longer tolerates longer pauses and detects a hung process later. At most 10 years; 0,
+	// the default, is EngineTimeout for the size of the cluster plus ProbeInterval.
+	Stall time.Duration
 
 	// Restart is how long a verdict waits, counted as Patience is and in place of it and Silence, when the machine of the accused refused packets of witnesses enough for a
 	// quorum: mostly it is up, and the process has crashed. Longer spares agents that start again soon, without having left, a failure. At most 10 years; 0,

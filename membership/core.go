@@ -21,10 +21,9 @@ type Core struct {
 	health    int
 	condition Condition
 	version   uint64
-	effects   []Effect      // of the Step in progress
-	touched   []*row        // members of whom this Step has recorded something that is not settled yet
-	looking   []look        // this node's looks that are under way; see begin for how many
-	deafAt    time.Duration // when none or few of a look's controls answered last; 0 = never
+	effects   []Effect // of the Step in progress
+	touched   []*row   // members of whom this Step has recorded something that is not settled yet
+	looking   []look   // this node's looks that are under way; see begin for how many
 	totals    totals
 	shared    struct { // by views; valid while version is the core's
 		facts   []*fact

@@ -16,7 +16,7 @@
 // An input only records what it says: an accusation and its accusers in accusation.go, what witnesses and others know in
 // testimony.go, the outcome of this node's own look in look.go. Then Core.settle draws the conclusions, one member at a time, and
 // for a suspect they stand in follow and judge, in verdict.go: tell others, look as a witness, pass the verdict. How long a verdict
-// waits is Verdicts.due; who the witnesses are, panel.go; where a member stands, the phases in member.go. The rules state facts;
+// waits is Core.patience; who the witnesses are, panel.go; where a member stands, the phases in member.go. The rules state facts;
 // the sentences that people read stand in internal/reason.
 //
 // # Who decides what
@@ -27,7 +27,7 @@
 //   - What the engine reports without that ([EngineFailed]) is held back at first: heldback.go.
 //   - Who comes back and soon fails again, or hardly answers, stays failed on probation, though the engine holds it: past.go, unreliable.go.
 //
-// Without Verdicts, or with too few members for a quorum, the engine's word is taken as it comes. So is always that a member left
+// Without Verdicts the engine's word is taken as it comes. So is always that a member left
 // ([EngineLeft]) and, but for probation, that it joined ([Joined]). A node that most others do not answer shows them as failed in the end:
 // rollcall.go.
 //

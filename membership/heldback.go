@@ -8,7 +8,7 @@ import "heartbeat/membership/internal/reason"
 // believes its own timers, so a node that is cut off would hold everybody failed. To keep such a message from the engine as well came out
 // the same for subscribers, so packets stay as they are, and the member refutes what it was accused of.
 func (c *Core) holdBack(r *row, inc uint32) bool {
-	if !r.fact.state.held() || c.self == nil || c.panel(r, inc).quorum == 0 && r.missedAt == 0 {
+	if !r.fact.state.held() || c.self == nil {
 		return false
 	}
 	why := reason.HeldForQuorum
@@ -26,29 +26,29 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	c.totals.tally.HeldBack++
 	s := c.evidence(r, inc)
 	s.own, s.witness.fresh = own, true
-	if s.own.found != lookingNow {
+	if s.own.found != lookingNow && !(s.own.checked && s.own.found == foundSilent) {
 		s.own.found = notLooked
 	}
 	c.write(EntryHeld, r.fact, inc, "", SourceEngine, why)
-	r.hold = hold{since: c.now, until: max(c.now, s.since+c.patience(r)), inc: inc}
+	r.hold = hold{since: c.now, until: c.now, inc: inc}
 	c.suspect(r, phaseHeldBack, inc, "", why)
 	c.touch(r)
 	return true
 }
 
-// silencesAlone is how many last looks in a row must find a member silent when the engine reports it failed though
+// silencesAlone is how many probes, last looks and testimonies together, must find a member silent when the engine reports it failed though
 // witnesses enough for a quorum did not confirm it: that is more often the work of lost packets than a failure.
 const silencesAlone = 3
 
-// release passes on a failure that was held back and that no quorum confirms, if it is time to: when silencesAlone last looks in a row
+// release passes on a failure that was held back and that no quorum confirms, if it is time to: when silencesAlone probes
 // found the member silent and the controls not (one look, where this node sees no majority), and after longestSuspicion even if it answers.
 // It takes controls, for frozen observers called ten healthy members failed a run without them; and three silences, each of three pings,
 // for with 10 % loss one is not enough.
 func (c *Core) release(r *row) {
 	s, v, p, since := r.suspicion, c.cfg.Verdicts, c.panel(r, r.suspicion.inc), r.hold.since
-	alone := s.own.silences >= silencesAlone || !p.majority
-	if r.missedAt != 0 && p.quorum == 0 { // this node hears nobody, so it has no controls either
-		alone, since = false, min(since, r.missedAt)
+	alone := s.own.silences+len(s.testimonies) >= silencesAlone || !p.majority
+	if r.missedAt != 0 && p.quorum == 0 {
+		since = min(since, r.missedAt)
 	}
 	if c.isSilent(r) && alone || c.now-since >= c.longestSuspicion() {
 		c.gone(r, Claim{r.fact.inc, Failed})
@@ -57,7 +57,10 @@ func (c *Core) release(r *row) {
 	if s.own.found == foundAnswering && c.now-r.hold.since >= v.Patience {
 		c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 	}
-	if s.own.found != lookingNow {
+	if s.own.found == foundSilent || s.own.found == foundNobody {
+		s.own.found = notLooked
+		c.lookLast(r, !s.own.checked)
+	} else if s.own.found != lookingNow {
 		s.own.found, r.hold.until = notLooked, c.now+v.Patience // and then this node looks again
 	}
 }

@@ -120,6 +120,9 @@ type Findings struct {
 	Hearers     []string      // where packets of it still arrive, in order of arrival, at most 4
 	Before      time.Duration // how long before the accusation a packet of it arrived anywhere; negative = not known
 	Asker       string        // the member that tells this because it lacks a quorum and wants to hear of one; mostly nobody
+
+	AcceptedFrom  string        // the member whose connection the subject's host accepted last (see [Accepted]); empty = none
+	AcceptedAfter time.Duration // how long after the accusation that was
 }
 
 // Testified says what another node knows about an accusation. Of its witnesses those count that are held
@@ -182,13 +185,14 @@ type Changed struct{ Change }
 
 // Probe asks the owner to probe the subject, and at the same moment the controls, directly, to report with an early [Probed] if the subject has
 // not answered after a while, and to report the outcome with another. At most 16 with controls and 64 without are
-// under way at a time, and as many as 64 of each that wait; one whose outcome does not come within Wait and four probe intervals is given up.
+// under way at a time, and as many as 64 of each that wait; one whose outcome does not come within Wait and six probe intervals is given up.
 type Probe struct {
 	Subject     Target
 	Incarnation uint32
-	Controls    []Target      // at most Verdicts.Controls; mostly none for the look before a verdict
+	Controls    []Target      // at most Verdicts.Controls, or this node if no other is left; mostly none before a verdict
 	Last        bool          // it decides what this node tells; Probed has to repeat it
 	Wait        time.Duration // for how long after Verdicts.ProbeTimeout an answer of the subject still counts
+	Connect     bool          // also open a TCP connection to the subject, and report [Accepted] if it gets no reply
 }
 
 // Listen asks the owner whether a packet of the subject has arrived lately, to be told with [Heard].

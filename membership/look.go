@@ -23,7 +23,7 @@ type look struct {
 	inc        uint32
 	last       bool
 	controlled bool          // it has controls
-	blind      bool          // it lacks controls because nobody answered this node, so that silence proves nothing
+	alone      bool          // every other member was accused or gone when it began
 	waits      bool          // for late answers, which takes long; so these keep no others from beginning
 	givenUp    time.Duration // when its outcome is no longer waited for
 }
@@ -40,6 +40,9 @@ type lastLook struct {
 	at       time.Duration // when it began
 	wait     time.Duration // for how long it waits for late answers
 	silences int           // last looks in a row that found the member silent
+	// checked says that the member was silent in a probe whose controls answered, and has not answered since. Only
+	// witnesses get that far before memberlist gives up. It spares them the wait for slow controls afterwards.
+	checked bool
 }
 
 // finding is how far a look has come.
@@ -57,8 +60,8 @@ const (
 // long as wait.
 func (c *Core) begin(r *row, last bool, controls []Target, wait time.Duration) bool {
 	c.looking = slices.DeleteFunc(c.looking, func(l look) bool { return c.now >= l.givenUp })
-	l := look{subject: r.fact.name, inc: r.suspicion.inc, last: last, controlled: len(controls) > 0, waits: wait > 0, givenUp: c.now + 4*c.cfg.Verdicts.ProbeInterval + wait}
-	l.blind = !l.controlled && r.phase == phaseHeldBack && r.missedAt != 0
+	l := look{subject: r.fact.name, inc: r.suspicion.inc, last: last, controlled: len(controls) > 0, waits: wait > 0, givenUp: c.now + 6*c.cfg.Verdicts.ProbeInterval + wait}
+	l.alone = c.table.counts[Alive] == 1
 	alike, most := 0, maxLastLooks
 	if l.controlled && !l.waits {
 		most = maxLooks
@@ -75,17 +78,20 @@ func (c *Core) begin(r *row, last bool, controls []Target, wait time.Duration) b
 		return false
 	}
 	c.looking = append(c.looking, l)
-	c.effects = append(c.effects, Probe{Subject: Target{r.fact.name, r.fact.addr}, Incarnation: l.inc, Controls: controls, Last: last, Wait: wait})
+	connect := !r.suspicion.refused && (r.suspicion.accepted.from == "" || c.needsRenewal(r))
+	c.effects = append(c.effects, Probe{Subject: Target{r.fact.name, r.fact.addr}, Incarnation: l.inc, Controls: controls, Last: last, Wait: wait, Connect: connect})
 	return true
 }
 
-// lookAsWitness lets this node look at a suspect if it is a witness, has a reason to, and has not testified yet.
+// lookAsWitness lets this node look at a suspect if it is a witness, and has either a reason to testify or
+// evidence of a stall to renew.
 func (c *Core) lookAsWitness(r *row) {
 	s := r.suspicion
-	if w := s.witness; !w.fresh || w.at != 0 && c.now-w.at < c.cfg.Verdicts.ProbeInterval || s.by(c.cfg.Self) != nil {
+	renew, testify := c.needsRenewal(r), s.witness.fresh && s.by(c.cfg.Self) == nil
+	if !renew && !testify || s.witness.at != 0 && c.now-s.witness.at < c.cfg.Verdicts.ProbeInterval {
 		return
 	}
-	if p := c.panel(r, s.inc); p.quorum > 0 && slices.Contains(p.witnesses, c.self) && c.begin(r, false, c.controls(r, s.inc), 0) {
+	if p := c.panel(r, s.inc); slices.Contains(p.witnesses, c.self) && c.begin(r, false, c.controls(r, s.inc), 0) {
 		s.witness = witnessing{at: c.now}
 	}
 }
@@ -136,7 +142,7 @@ func (c *Core) probed(in Probed) {
 		}
 		return
 	}
-	blind := c.looking[i].blind
+	alone := c.looking[i].alone
 	c.looking = slices.Delete(c.looking, i, i+1)
 	if r == nil || (r.fact.state != Suspect || r.suspicion.inc != in.Incarnation && !(in.Last && r.phase == phaseHeldBack)) && !r.relays(in.Incarnation) {
 		return
@@ -144,19 +150,19 @@ func (c *Core) probed(in Probed) {
 	s := r.suspicion
 	switch {
 	case in.Answered:
-		s.own.found, s.own.at, s.own.silences = foundAnswering, c.now, 0
+		s.own = lastLook{found: foundAnswering, at: c.now, wait: s.own.wait}
 		c.write(EntryAnswered, r.fact, in.Incarnation, c.self.fact.name, SourceRule, reason.Answered)
 		if r.phase == phaseConvicted { // on the early report of this look
 			c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 		}
-	case blind && !in.Refused:
-		s.own.found, s.own.silences = foundNobody, 0
+	case alone && c.table.counts[Alive] > 1: // others are back, so this node was cut off and the silence proves nothing
+		s.own.found, s.own.silences, s.own.checked = foundNobody, 0, false
 	case in.Deaf():
 		if in.Last {
-			s.own.found, s.own.silences = foundNobody, 0
+			s.own.found = foundNobody
 		}
+		s.abstained++
 		s.witness.fresh = true
-		c.deafAt = max(c.now, 1)
 		c.totals.tally.Abstentions++
 		c.write(EntryAbstained, r.fact, in.Incarnation, c.self.fact.name, SourceRule,
 			reason.Abstained{Controls: in.ControlsAsked, Answering: in.ControlsAnswered})
@@ -172,6 +178,10 @@ func (c *Core) foundSilent(r *row, in Probed) {
 	s := r.suspicion
 	switch {
 	case !in.Last:
+		s.own.checked = true
+		if c.panel(r, s.inc).quorum == 0 { // this node may be cut off, and its testimony must not spread after healing
+			return
+		}
 		why := reason.Testified{Controls: in.ControlsAsked, Answering: in.ControlsAnswered, Refused: in.Refused}
 		c.addTestimony(r, in.Incarnation, testimony{witness: c.cfg.Self, refused: in.Refused}, why)
 	case !in.Early:

@@ -65,8 +65,17 @@ func (c *Core) helpers(r *row, inc uint32, salt time.Duration, most int) []Targe
 }
 
 // controls are the members that this node probes beside the subject, so that witnesses take different ones.
+// After an abstention it takes others, because the first may be slow or dead. If no other member is left, this node is
+// its own control: that rules out its own stall, but not its isolation.
 func (c *Core) controls(r *row, inc uint32) []Target {
-	return c.helpers(r, inc, 0, c.cfg.Verdicts.Controls)
+	var salt time.Duration
+	if r.suspicion != nil {
+		salt = time.Duration(r.suspicion.abstained)
+	}
+	if others := c.helpers(r, inc, salt, c.cfg.Verdicts.Controls); len(others) > 0 {
+		return others
+	}
+	return []Target{{c.self.fact.name, c.self.fact.addr}}
 }
 
 // targets are the first of the members, without this node.

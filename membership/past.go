@@ -36,6 +36,8 @@ const (
 // past is how a member behaved before, for which it is judged later, or not believed at once when it comes back.
 type past struct {
 	life     uint32        // the process that this is about; 0 = not known
+	hostUp   bool          // its host accepted a connection during the latest suspicion
+	outage   bool          // its host was silent during the stall
 	stall    time.Duration // the longest silence from which it came back, as of stallAt; it fades
 	stallAt  time.Duration
 	back     time.Duration // when it last came back after it had failed; 0 = never
@@ -103,7 +105,7 @@ func (c *Core) manyFell(at time.Duration, orSuspect bool) bool {
 // for longer than patience can be was really gone.
 func (c *Core) stalled(r *row, since time.Duration) {
 	if silence := c.now - since; silence <= c.cfg.Verdicts.PatienceMax && silence > c.stallOf(r) {
-		r.past.stall, r.past.stallAt = silence, c.now
+		r.past.stall, r.past.stallAt, r.past.outage = silence, c.now, !r.past.hostUp
 	}
 }
 
@@ -120,6 +122,15 @@ func (c *Core) allowance(r *row) time.Duration {
 		return 0
 	}
 	return min(2*stall, c.cfg.Verdicts.PatienceMax)
+}
+
+// outageAllowance is the part of the allowance that applies while r's host is silent. A stall of the process says
+// nothing about the host, and no history makes the verdict on a power loss later than memberlist's.
+func (c *Core) outageAllowance(r *row) time.Duration {
+	if !r.past.outage {
+		return 0
+	}
+	return min(c.allowance(r), c.engineTimeout())
 }
 
 // spared remembers the silence of r, which refutes now, if it would have got a verdict had it been granted no more time than others.

@@ -34,10 +34,11 @@ const (
 	EntryProbation                       // it is back for the engine, but failed too often to count as back at once
 	EntryStalled                         // it is accused, but stalled before, so a verdict waits longer
 	EntryUnreliable                      // it failed though it refutes, for many accuse it and it answers too little
+	EntryAccepted                        // its host accepted a connection from By and the process did not reply: it is stalled
 )
 
 var entryNames = []string{"", "joined", "updated", "accused", "refuted", "lapsed", "failed", "left", "forced-out",
-	"removed", "condition", "conflict", "testified", "abstained", "answered", "verdict", "overturned", "held-back", "heard", "healed", "probation", "stalled", "unreliable"}
+	"removed", "condition", "conflict", "testified", "abstained", "answered", "verdict", "overturned", "held-back", "heard", "healed", "probation", "stalled", "unreliable", "accepted"}
 
 // String returns the kind as one word, such as "joined" or "forced-out".
 func (k EntryKind) String() string { return nameOf(entryNames, k) }

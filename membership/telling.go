@@ -66,7 +66,8 @@ func (c *Core) tell(r *row) {
 func (c *Core) testimony(r *row, to []Target) Testify {
 	s := r.suspicion
 	f := Findings{Subject: r.fact.name, Incarnation: s.inc, Witnesses: make([]string, len(s.testimonies)),
-		Refused: make([]bool, len(s.testimonies)), Age: c.now - s.since, Hearers: slices.Clone(s.hearers), Before: s.before()}
+		Refused: make([]bool, len(s.testimonies)), Age: c.now - s.since, Hearers: slices.Clone(s.hearers), Before: s.before(),
+		AcceptedFrom: s.accepted.from, AcceptedAfter: s.accepted.after}
 	for i, t := range s.testimonies {
 		f.Witnesses[i], f.Refused[i] = t.witness, t.refused
 	}

@@ -157,7 +157,13 @@ func (c *Core) backdate(r *row, age time.Duration) {
 
 // takeSigns takes where packets of the suspect arrive, and when one had arrived before it was accused.
 func (c *Core) takeSigns(r *row, in Findings) {
+	if from := c.witness(r, in.AcceptedFrom); from != nil {
+		c.addAccepted(r, from, in.AcceptedAfter, SourceInbound)
+	}
 	for _, name := range in.Hearers {
+		if name == r.suspicion.accepted.from { // relayed by an older version, which cannot tell the two apart
+			continue
+		}
 		if by := c.witness(r, name); by != nil && by.fact.state == Alive {
 			c.addHearer(r, by, SourceInbound)
 		}

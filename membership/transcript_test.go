@@ -30,7 +30,7 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	probed NAME inc=N [last] [early] [answered] [refused] [controls=ANSWERED/ASKED]
 //	heard NAME [inc=N by=NAME]
 //	patient NAME answers=ANSWERS/PINGS [controls=ANSWERED/ASKED]
-//	refute|failed|left NAME [inc=N]
+//	refute|failed|left|accepted NAME [inc=N]
 //	force NAME [inc=N by=NAME] [prune]
 //	record NAME state=failed|left [inc=N age=D addr= tags= by=NAME] [forced] [pruned]
 //	conflict NAME ours=IP:PORT theirs=IP:PORT [moved]
@@ -338,6 +338,8 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 			in.At = now.Add(-ago)
 		}
 		return in
+	case "accepted":
+		return Accepted{Subject: a.name, Incarnation: a.inc()}
 	case "patient":
 		in := PatientlyProbed{Subject: a.name, Late: a.number("late")}
 		if _, err := fmt.Sscanf(a.text("controls", "3/3"), "%d/%d", &in.ControlsAnswered, &in.ControlsAsked); err != nil {

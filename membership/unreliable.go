@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -52,8 +53,8 @@ type blame struct {
 type patience struct {
 	at       time.Duration // when the latest began, or was over; 0 = never
 	underWay bool
-	answered int             // how often in a row it answered
-	before   PatientlyProbed // the first look, which found it answering too little, while a second one is under way: by chance one in twelve does where a quarter of all packets is lost
+	answered int              // how often in a row it answered
+	before   *PatientlyProbed // the first look, which found it answering too little, while a second one is under way: by chance one in twelve does where a quarter of all packets is lost
 }
 
 // PatientProbe asks the owner to ping the subject many times, to wait for late answers as well, and to report how many came with
@@ -158,9 +159,9 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 		return
 	}
 	p := &r.past.patient
-	first := p.before
+	first := cmp.Or(p.before, &PatientlyProbed{})
 	in.Pings, in.Answers, in.Late = in.Pings+first.Pings, in.Answers+first.Answers, in.Late+first.Late
-	p.underWay, p.before, p.at = false, PatientlyProbed{}, c.now
+	p.underWay, p.before, p.at = false, nil, c.now
 	switch late := 2*in.Late > in.Answers; {
 	case late && in.Late > 1, in.Answers*manyAnswers > in.Pings:
 		p.answered = min(p.answered+1, maxPatientDoublings)
@@ -173,7 +174,7 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 	switch doubters := c.doubters(r); {
 	case doubters == nil:
 	case first.Pings == 0:
-		p.answered, p.before = 0, in
+		p.answered, p.before = 0, &in
 		c.lookPatiently(r)
 	default:
 		c.doubt(r, doubters, in)

@@ -29,7 +29,7 @@ func (c *Core) follow(r *row, due bool) {
 	}
 	if opened {
 		c.effects = append(c.effects, Listen{Target{r.fact.name, r.fact.addr}})
-		if p := c.allowance(r); p > v.Patience {
+		if p := c.outageAllowance(r); p > v.Patience {
 			c.write(EntryStalled, r.fact, s.inc, "", SourceRule, reason.Stalled{Silence: r.past.stall, Ago: c.now - r.past.stallAt, Wait: p})
 		}
 	}
@@ -50,17 +50,12 @@ func (c *Core) follow(r *row, due bool) {
 // timed that it costs no time. Only a failure that the engine reported may come through all the same: see release.
 func (c *Core) judge(r *row) {
 	s, held, ripe := r.suspicion, r.phase == phaseHeldBack, c.verdictAt(r)
-	if c.now < ripe-c.lookTakes(r) || len(s.testimonies) < 2 && !held {
+	if c.now < ripe-c.lookTakes(r) || len(s.testimonies) < 2 && !held && !s.own.checked {
 		return
 	}
-	if held && c.deafAt != 0 && c.now-c.deafAt < c.cfg.Verdicts.Patience && s.own.found != lookingNow {
-		s.own.found, s.own.at = foundNobody, c.deafAt
-		r.lost = true
-	} else {
-		// When others hear it, it is late, and if this node is as well it sees no answer at all.
-		others := func(hearer string) bool { return hearer != c.cfg.Self }
-		c.lookLast(r, held || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
-	}
+	// When others hear it, it is late, and if this node is as well it sees no answer at all.
+	others := func(hearer string) bool { return hearer != c.cfg.Self }
+	c.lookLast(r, held && !s.own.checked || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
 	if c.now < ripe {
 		return
 	}
@@ -82,7 +77,7 @@ func (c *Core) judge(r *row) {
 // verdictAt is when the time for a verdict on a suspect has come.
 func (c *Core) verdictAt(r *row) time.Duration {
 	if r.phase == phaseHeldBack {
-		return r.hold.until
+		return max(r.hold.until, min(r.suspicion.since, r.hold.since)+c.patience(r)) // evidence may add time, accusations not
 	}
 	return r.suspicion.since + c.patience(r)
 }
@@ -96,28 +91,22 @@ func (c *Core) lookTakes(r *row) time.Duration {
 	return c.cfg.Verdicts.ProbeTimeout + c.lateness(r)
 }
 
-// patience is how long after suspicion.since a verdict about r must wait.
+// patience is how long after suspicion.since a verdict about r must wait. Each kind of evidence has its line here.
 func (c *Core) patience(r *row) time.Duration {
-	s := r.suspicion
+	s, v := r.suspicion, c.cfg.Verdicts
 	if s == nil { // nobody has accused it
 		s = &suspicion{heardOf: neverHeard}
 	}
-	return c.cfg.Verdicts.due(c.heldCount(), s.refused, c.isHeard(s), s.since-s.heardOf, c.allowance(r))
-}
-
-// due is how long after suspicion.since a verdict on a member is due at the earliest, in a cluster of that many members. All that it depends on
-// stands in its head:
-//   - refused: a quorum of witnesses was refused by its machine, which is up while its process is not;
-//   - heard: packets of it still arrive at somebody who is not accused, so it runs, and may only be late to refute;
-//   - silent: for how long nobody had heard of it when it was accused;
-//   - allowance: what it is granted because it stalled before.
-func (v *Verdicts) due(members int, refused, heard bool, silent, allowance time.Duration) time.Duration {
-	if refused {
+	if s.refused { // the host is up and the process is gone
 		return v.Restart
 	}
-	wait := max(v.Patience, v.Silence-silent, allowance) // word of who has heard of it takes Patience to reach everybody
-	if heard {
-		wait = max(wait, grown(v.EngineTimeout, members))
+	// The host is silent. Evidence to the contrary takes Patience to reach every node.
+	wait := max(v.Patience, v.Silence-(s.since-s.heardOf), c.outageAllowance(r))
+	if c.isHeard(s) { // the process still sends, so it is slow
+		wait = max(wait, c.engineTimeout())
+	}
+	if s.accepted.from != "" { // the host is up and the process is stalled
+		wait = max(wait, min(c.longestStall(r), s.accepted.after+c.usualStall()))
 	}
 	return wait
 }

@@ -261,6 +261,9 @@ func drawVerdictInput(t *rapid.T, asked *[]Probe, focused bool) Input {
 		}
 		return Refuted{Subject: name, Incarnation: inc}
 	case 12:
+		if rapid.IntRange(0, 3).Draw(t, "accepted") == 0 {
+			return Accepted{Subject: name, Incarnation: inc}
+		}
 		return EngineFailed{Name: name, Incarnation: inc}
 	case 13:
 		return Joined{Name: name, Incarnation: inc}

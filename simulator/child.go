@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/virtual"
 )
 
@@ -63,26 +64,33 @@ func playJob(ctx context.Context, j job, passed func(time.Duration)) (oracle.Run
 	return playSeed(ctx, &virtual.Engine{}, e, j, passed)
 }
 
-// collect is how much a child's heap may grow between two collections, in per
-// cent (GOGC): a lot, for it lives shortly; but a table of a thousand members
-// at each of a thousand nodes is most of what a machine has.
-func collect(nodes int) string {
-	if nodes >= 500 {
-		return "GOGC=75"
+// hugeCluster is the size from which one run needs most of a machine's memory. Seeds then take turns, with all cores.
+const hugeCluster = 2000
+
+// runtimeEnv tunes the Go runtime of a child. Its heap may grow a lot between collections, because it lives briefly,
+// unless the member tables of all nodes fill the machine. Without joins their size is predictable.
+func runtimeEnv(c scenario.Cluster) (env []string) {
+	if c.Nodes < hugeCluster {
+		env = append(env, "GOMAXPROCS=1") // its siblings have the other cores
 	}
-	return "GOGC=400"
+	switch n := int64(c.Nodes); {
+	case n < 500:
+		return append(env, "GOGC=400")
+	case c.Join.Converged:
+		return append(env, "GOGC=400", fmt.Sprint("GOMEMLIMIT=", 1<<30+1300*n*n))
+	}
+	return append(env, "GOGC=75")
 }
 
-// spawn plays one seed in a child process with one core, for its siblings have
-// the others.
-func spawn(ctx context.Context, command []string, nodes int, j job, passed func(time.Duration)) (oracle.RunResult, error) {
+// spawn plays one seed in a child process.
+func spawn(ctx context.Context, command []string, cluster scenario.Cluster, j job, passed func(time.Duration)) (oracle.RunResult, error) {
 	var none oracle.RunResult
 	input, err := json.Marshal(j)
 	if err != nil {
 		return none, fmt.Errorf("encode the job: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", collect(nodes))
+	cmd.Env = append(os.Environ(), runtimeEnv(cluster)...)
 	cmd.Stdin = bytes.NewReader(input)
 	var complaints bytes.Buffer
 	cmd.Stderr = &limitedWriter{w: &complaints, left: 64 << 10}

@@ -152,6 +152,9 @@ func runAll(ctx context.Context, e *Experiment, seeds []uint64, opts Options) ([
 	jobs := opts.Jobs
 	if jobs <= 0 {
 		jobs = runtime.NumCPU()
+		if e.Scenario.Cluster.Nodes >= hugeCluster {
+			jobs = 1
+		}
 	}
 	if len(opts.Child) == 0 || opts.Engine.RealTime() {
 		jobs = 1 // runs in one process, or on one machine's real clock, take turns
@@ -233,7 +236,7 @@ func TraceName(seed uint64) string { return fmt.Sprintf("seed-%d%s", seed, Trace
 
 func play(ctx context.Context, e *Experiment, j job, opts Options, passed func(time.Duration)) (oracle.RunResult, error) {
 	if len(opts.Child) > 0 && !opts.Engine.RealTime() {
-		return spawn(ctx, opts.Child, e.Scenario.Cluster.Nodes, j, passed)
+		return spawn(ctx, opts.Child, e.Scenario.Cluster, j, passed)
 	}
 	return playSeed(ctx, opts.Engine, e, j, passed)
 }

@@ -79,7 +79,7 @@ func (s *story) failed() {
 		s.say("It is on probation since %s: %s.", moment(e.At), e.Note)
 		return
 	}
-	s.say("%s has noted no sign of life from it since.", s.why.Node)
+	s.say("%s has not heard from it since.", s.why.Node)
 }
 
 // failure tells how the member came to be held failed.
@@ -88,13 +88,13 @@ func (s *story) failure() {
 	c := s.last()
 	switch {
 	case end == nil:
-		s.say("%s's journal does not reach back to that.", s.why.Node)
+		s.say("%s's journal no longer covers the failure.", s.why.Node)
 	case end.Kind == kindUnreliable:
-		s.say("It runs, but is of no use: %s.", inWords(end))
+		s.say("It is running but unreliable: %s.", inWords(end))
 	case end.Via == membership.SourceMemory.String():
-		s.say("%s did not see it happen: it learnt it from %s memory, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), whom(end.By))
+		s.say("%s did not observe the failure: it learned of it from %s memory, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), whom(end.By))
 	case c == nil || c.end != end:
-		s.say("%s saw no accusation: another node told its engine (memberlist) so.", s.why.Node)
+		s.say("%s saw no accusation: another node reported the failure through memberlist.", s.why.Node)
 	default:
 		s.accusation(c)
 		s.findings(c)
@@ -111,7 +111,7 @@ func whose(name string) string {
 
 func whom(name string) string {
 	if name == "" {
-		return "a node that ran then"
+		return "a node that was running then"
 	}
 	return name
 }
@@ -142,7 +142,7 @@ func (s *story) accusation(c *caseInJournal) {
 		also = fmt.Sprintf(" %s accused it as well.", words.List(later))
 	}
 	if c.silence != nil {
-		s.say("At %s %s asked all others, for hardly anybody answered it any more: %s.%s It may be cut off itself: ask another node.", moment(c.silence.At), s.why.Node, inWords(c.silence), also)
+		s.say("At %s %s probed all members, because few were answering: %s.%s It may be cut off itself: ask another node.", moment(c.silence.At), s.why.Node, inWords(c.silence), also)
 		return
 	}
 	s.say("Accused by %s at %s: it gave %s no answer.%s", first[0], moment(c.Accusers[0].At), first[0], also)
@@ -159,10 +159,10 @@ func (s *story) findings(c *caseInJournal) {
 		if len(in) > 1 {
 			who, whose = "witnesses "+words.List(in), "their"
 		}
-		s.say("Confirmed within %s by the %s, who looked and got no answer, while most of %s control probes to others were answered.", span(last), who, whose)
+		s.say("Confirmed within %s by the %s, whose probes got no answer while most of %s control probes succeeded.", span(last), who, whose)
 	}
 	if n := len(c.Abstentions); n > 0 {
-		s.say("%s itself abstained %s: its control probes to others were not answered either, so the fault may be its own.", s.why.Node, words.Times(n))
+		s.say("%s itself abstained %s: its control probes failed too, so the fault may be its own.", s.why.Node, words.Times(n))
 	}
 	if n := len(c.Answers); n > 0 {
 		s.say("%s's own probe of it was answered %s, the last time %s after the accusation.", s.why.Node, words.Times(n), span(afterOf(c.Answers[n-1])))
@@ -171,14 +171,17 @@ func (s *story) findings(c *caseInJournal) {
 	if c.heard != nil && !gone {
 		s.say("%s noted: %s. A verdict %s until it %s been silent for longer.", s.why.Node, inWords(c.heard), waits, has)
 	}
+	if c.accepted != nil {
+		s.say("%s noted: %s (verdict.stall).", s.why.Node, inWords(c.accepted))
+	}
 	if c.stalled != nil && !gone {
 		s.say("%s noted: %s.", s.why.Node, inWords(c.stalled))
 	}
 	if in, _ := inTime(c.Hearers); len(in) > 0 && !gone {
-		s.say("Packets of it still arrived at %s after the accusation: it may only be slow, so a verdict %s as long as the engine (memberlist) would.", words.List(in), waits)
+		s.say("Its packets still reached %s after the accusation: it may only be slow, so a verdict %s as long as memberlist would.", words.List(in), waits)
 	}
 	if c.held != nil {
-		s.say("At %s %s kept its failure back: %s.", moment(c.held.At), s.why.Node, inWords(c.held))
+		s.say("At %s %s held back the failure: %s.", moment(c.held.At), s.why.Node, inWords(c.held))
 	}
 }
 
@@ -188,16 +191,16 @@ func (s *story) decision(c *caseInJournal) {
 	if c.Outcome == kindVerdict {
 		s.say("Enough witnesses agreed, and %s's own last probe was not answered: the verdict came %s after the accusation.", s.why.Node, took)
 		if c.end.refused {
-			s.say("There was nothing more to wait for: %s.", membership.ProcessGone)
+			s.say("The process is gone, so only verdict.restart applied: %s.", membership.ProcessGone)
 		}
 		return
 	}
 	if c.silence != nil && c.end.Via == membership.SourceRule.String() {
-		s.say("So it was for %s, as long as the engine (memberlist) lets a suspicion stand; then %s held it failed.", took, s.why.Node)
+		s.say("That lasted for %s, memberlist's longest suspicion timeout; then %s held it failed.", took, s.why.Node)
 		return
 	}
 	if c.HeldBack != nil {
-		s.say("It did not refute that in time: %s passed on what the engine held, %s after it all began.", s.why.Node, took)
+		s.say("It did not refute that in time: %s accepted memberlist's decision %s after the first report.", s.why.Node, took)
 		return
 	}
 	if c.end.Via == membership.SourceRule.String() {
@@ -206,21 +209,21 @@ func (s *story) decision(c *caseInJournal) {
 	}
 	how := ""
 	if s.why.Detector == gossip.DetectorVerdicts {
-		how = " without a verdict of witnesses"
+		how = " without a quorum of witnesses"
 	}
-	s.say("It did not refute that for %s; then the engine (memberlist) decided%s that it failed.", took, how)
+	s.say("It did not refute that for %s; then memberlist decided%s that it failed.", took, how)
 }
 
 func (s *story) suspect() {
 	s.heading("has been suspect since")
 	c := s.last()
 	if c == nil || c.end != nil {
-		s.say("%s's journal does not reach back to the accusation.", s.why.Node)
+		s.say("%s's journal no longer covers the accusation.", s.why.Node)
 	} else {
 		s.accusation(c)
 		s.findings(c)
 		if c.silence != nil {
-			s.say("Awaited: an answer, which makes it alive again.")
+			s.say("It becomes alive again as soon as it answers.")
 			return
 		}
 	}
@@ -233,11 +236,11 @@ func (s *story) suspect() {
 		if rules.PatienceMS == 0 {
 			patience = "this node's own last probe"
 		}
-		s.say("Awaited: its own refutation, which makes it alive again; or the words of %d witnesses (%d spoke) and %s, which make it failed.",
+		s.say("It becomes alive again if it refutes. A verdict needs %d witnesses (%d testified) and %s.",
 			rules.Quorum, said, patience)
 		return
 	}
-	s.say("Awaited: its own refutation, which makes it alive again; without one the engine (memberlist) will hold it failed within seconds.")
+	s.say("It becomes alive again if it refutes. Otherwise it is declared failed after memberlist's suspicion timeout.")
 }
 
 func (s *story) alive() {
@@ -263,7 +266,7 @@ func (s *story) rescue(c *caseInJournal) {
 	back := s.turning(kindJoined, kindOverturned, kindRefuted, kindLapsed)
 	switch {
 	case c.end == nil:
-		s.say("What came of it is not decided.")
+		s.say("The outcome is still open.")
 	case c.Outcome == kindRefuted:
 		s.say("It refuted that %s later with incarnation %d.", span(c.end.At.Sub(c.Began)), c.end.Incarnation)
 	case c.Outcome == kindLapsed:
@@ -291,9 +294,9 @@ func (s *story) left() {
 	if !s.why.Member.ForcedOut {
 		s.heading("left at")
 		if e != nil && e.Via == membership.SourceMemory.String() {
-			s.say("It said goodbye itself; %s learnt that from %s memory.", s.why.Node, whose(e.By))
+			s.say("It left gracefully; %s learned that from %s memory.", s.why.Node, whose(e.By))
 		} else {
-			s.say("It said goodbye itself; it did not fail.")
+			s.say("It left gracefully; it did not fail.")
 		}
 		return
 	}
@@ -302,7 +305,7 @@ func (s *story) left() {
 	if e != nil && e.By != "" {
 		by = " at " + e.By
 	}
-	s.say("An operator%s forced it out. Before, it was held failed:", by)
+	s.say("An operator%s forced it out. It had failed before that:", by)
 	s.failure()
 }
 
@@ -324,10 +327,10 @@ func (s *story) reservations() {
 	case membership.Minority.String(), membership.Isolated.String():
 		s.say("But %s reaches few others or none (%s): it may itself be the one that is cut off.", s.why.Node, s.why.Condition)
 	case membership.Degraded.String():
-		s.say("But %s is in poor health itself: what it finds comes late.", s.why.Node)
+		s.say("But %s is degraded, so its findings may be late.", s.why.Node)
 	}
 	if m := s.why.Member; m != nil && s.why.JournalSince.After(m.FirstSeen) {
-		s.say("%s's journal about it begins at %s; what was before is not told here.", s.why.Node, moment(s.why.JournalSince))
+		s.say("%s's journal about it begins at %s; earlier events are not shown.", s.why.Node, moment(s.why.JournalSince))
 	}
 }
 

@@ -64,50 +64,50 @@ func TestStories(t *testing.T) {
 		{"failed by a verdict", verdict, "failed", nil},
 		{"failed by a verdict that waited for nothing: its machine refused packets", `
 			60 accused 3 n3 inbound n3 got no answer from it
-			60 heard 3 - rule a packet of it had arrived here 1.2s before the accusation
-			60.01 heard 3 n4 inbound packets of it still arrive there
+			60 heard 3 - rule its last packet arrived here 1.2s before the accusation
+			60.01 heard 3 n4 inbound that node still receives its packets
 			60.05 testified 3 n9 inbound
 			60.05 testified 3 n12 inbound
 			60.1 verdict 3 - rule accused by n3, confirmed by n9 and n12 within 51ms, their controls answered; ` + membership.ProcessGone, "failed", nil},
 		{"failed by a verdict, accused by one with an odd name", `
 			60 accused 3 x inbound
-			60.01 heard 3 n4 inbound packets of it still arrive there
+			60.01 heard 3 n4 inbound that node still receives its packets
 			60.1 verdict 3 - rule accused by x, their controls answered; its machine refuses packets for it, confirmed by n9 and n12 within 51ms, their controls answered`, "failed", nil},
 		{"failed by a verdict that waited: it had been heard just before", `
 			60 accused 3 n3 inbound n3 got no answer from it
-			60 heard 3 - rule a packet of it had arrived here 1.2s before the accusation
-			60.1 heard 3 - inbound a packet of it had arrived at another node 410ms before the accusation
+			60 heard 3 - rule its last packet arrived here 1.2s before the accusation
+			60.1 heard 3 - inbound its last packet arrived at another node 410ms before the accusation
 			60.5 testified 3 n9 inbound
 			60.6 testified 3 n12 inbound
 			62.59 verdict 3 - rule accused by n3, confirmed
-			62.6 heard 3 - inbound a packet of it had arrived at another node 100ms before the accusation`, "failed", nil},
+			62.6 heard 3 - inbound its last packet arrived at another node 100ms before the accusation`, "failed", nil},
 		{"failed by a verdict that waited: it was heard after the accusation", `
 			60 accused 3 n3 inbound n3 got no answer from it
-			60.1 heard 3 n1 rule packets of it still arrive there
-			60.4 heard 3 n4 inbound packets of it still arrive there
+			60.1 heard 3 n1 rule that node still receives its packets
+			60.4 heard 3 n4 inbound that node still receives its packets
 			60.5 testified 3 n9 inbound
 			65.2 verdict 3 - rule accused by n3, confirmed
-			65.3 heard 3 n5 inbound packets of it still arrive there`, "failed", nil},
+			65.3 heard 3 n5 inbound that node still receives its packets`, "failed", nil},
 		{"failed by a verdict that waited: it had stalled before", `
 			60 accused 3 n3 inbound n3 got no answer from it
-			60 stalled 3 - rule it had come back from a silence of 4s only 42s ago, so a verdict waits until 7.62s after the accusation
+			60 stalled 3 - rule it recovered from a silence of 4s only 42s ago, so a verdict waits until 7.62s after the accusation
 			60.5 testified 3 n9 inbound
 			60.6 testified 3 n12 inbound
 			67.63 verdict 3 - rule accused by n3, confirmed`, "failed", nil},
 		{"alive, heard once more after it had refuted", `
 			60 accused 3 n2 inbound n2 got no answer from it
-			60.52 refuted 4 n7 inbound it proved itself alive with incarnation 4
-			60.6 heard 3 - inbound a packet of it had arrived at another node 100ms before the accusation`, "alive", nil},
+			60.52 refuted 4 n7 inbound it refuted the accusation with incarnation 4
+			60.6 heard 3 - inbound its last packet arrived at another node 100ms before the accusation`, "alive", nil},
 		{"failed for the second time and back", verdict + `
 			80 probation 5 - rule it came back, but has failed once soon after coming back: it stays failed here until nobody has accused it for 30s`,
 			"failed", func(w *Why) { w.Member.Probation = true }},
-		{"failed though it refutes, for it answers too little", `
+		{"failed though it refutes, for it answers too few probes", `
 			60 accused 3 n2 inbound n2 got no answer from it
-			60.52 refuted 4 n7 inbound it proved itself alive with incarnation 4
+			60.52 refuted 4 n7 inbound it refuted the accusation with incarnation 4
 			70 accused 4 n3 inbound n3 got no answer from it
-			71 refuted 5 n7 inbound it proved itself alive with incarnation 5
-			77 unreliable 5 - rule n2, n3, n4, n5, n6 and n8 accused it in the last 2m0s, and it refuted that, but it answered only 2 of 8 pings of this node, late answers included
-			77 probation 5 - rule it answers too little: it stays failed here until nobody has accused it for 1m0s`,
+			71 refuted 5 n7 inbound it refuted the accusation with incarnation 5
+			77 unreliable 5 - rule n2, n3, n4, n5, n6 and n8 accused it in the last 2m0s, and it refuted that, but it answered only 2 of 8 pings from this node, including late answers
+			77 probation 5 - rule it answers too few probes: it stays failed here until nobody has accused it for 1m0s`,
 			"failed", func(w *Why) { w.Member.Probation = true }},
 		{"failed by a verdict, seen by a node in the minority", verdict, "failed", func(w *Why) { w.Condition = "minority" }},
 		{"failed by the engine", failed, "failed", func(w *Why) { w.Detector = "memberlist" }},
@@ -116,15 +116,15 @@ func TestStories(t *testing.T) {
 			60 accused 3 n1 rule it does not answer this node, and neither do most others
 			75.5 failed 3 n1 rule it has not answered this node for 16s, and neither did most others: this node may be cut off`, "failed", func(w *Why) { w.Condition = "isolated" }},
 		{"failed, held back first", `
-			60 held-back 3 - engine the engine was told that it failed, and no quorum here has confirmed it
+			60 held-back 3 - engine memberlist reported it failed, but no quorum has confirmed that
 			60.5 abstained 3 n1 rule
 			61.7 answered 3 n1 rule
 			64 accused 3 n5 inbound
 			66 failed 3 - engine`, "failed", nil},
 		{"failed, nobody accused it here", `
 			1 joined 3 - engine it joined the cluster
-			64 failed 3 - engine the engine declared it failed; no accusation was seen here`, "failed", nil},
-		{"failed, known by another's memory", `64 failed 3 n2 memory learnt from another node's memory: failed for 1h`, "failed", nil},
+			64 failed 3 - engine memberlist declared it failed; this node saw no accusation`, "failed", nil},
+		{"failed, known by another's memory", `64 failed 3 n2 memory learned from another node's records: failed for 1h`, "failed", nil},
 		{"failed, and the journal does not reach back", `64 updated 3 - engine`, "failed", func(w *Why) { w.JournalSince = w.Evidence[0].At }},
 		{"failed a second time", failed + `
 			80 joined 4 - engine it came back after it had failed
@@ -140,7 +140,7 @@ func TestStories(t *testing.T) {
 			240 joined 0 - engine it came back after it had failed
 			300 accused 3 n2 inbound n2 got no answer from it`, "suspect", nil},
 		{"failed again after a verdict was overturned", verdict + `
-			70 overturned 3 n7 rule the engine did not confirm in 1m0s that it is gone
+			70 overturned 3 n7 rule memberlist did not confirm within 1m0s that it is gone
 			90 accused 3 n2 inbound n2 got no answer from it
 			94 failed 3 - engine accused by n2 and not refuted for 4s`, "failed", nil},
 		{"alive after a second partition, at the same incarnation", failed + `
@@ -157,7 +157,7 @@ func TestStories(t *testing.T) {
 			60.9 abstained 3 n1 rule`, "suspect", nil},
 		{"suspect, heard just before", `
 			60 accused 3 n2 inbound n2 got no answer from it
-			60 heard 3 - rule a packet of it had arrived here 20ms before the accusation`, "suspect", func(w *Why) { w.Rules.PatienceMS = 2980 }},
+			60 heard 3 - rule its last packet arrived here 20ms before the accusation`, "suspect", func(w *Why) { w.Rules.PatienceMS = 2980 }},
 		{"suspect, heard of long ago", `
 			60 accused 3 n3 inbound n3 got no answer from it
 			60.3 testified 3 n9 inbound`, "suspect", func(w *Why) { w.Rules.PatienceMS = 0 }},
@@ -166,7 +166,7 @@ func TestStories(t *testing.T) {
 		{"alive, refuted", `
 			1 joined 3 - engine it joined the cluster
 			60 accused 3 n2 inbound n2 got no answer from it
-			60.52 refuted 4 n7 inbound it proved itself alive with incarnation 4`, "alive", nil},
+			60.52 refuted 4 n7 inbound it refuted the accusation with incarnation 4`, "alive", nil},
 		{"alive, accused three times", `
 			60 accused 3 n2 inbound
 			60.52 refuted 4 n7 inbound
@@ -175,14 +175,14 @@ func TestStories(t *testing.T) {
 			260 accused 5 n3 inbound
 			320 lapsed 5 - rule`, "alive", nil},
 		{"alive, a verdict was wrong", verdict + `
-			70 overturned 4 n7 inbound it proved itself alive with incarnation 4`, "alive", nil},
+			70 overturned 4 n7 inbound it refuted the accusation with incarnation 4`, "alive", nil},
 		{"alive, back after a failure", failed + `
 			70 joined 4 - engine it came back after it had failed`, "alive", nil},
 		{"alive, what was refuted was held back", `
-			60 held-back 3 - engine the engine was told that it failed, and no quorum here has confirmed it
-			60.7 refuted 4 n7 engine it proved itself alive after the engine had been told that it failed`, "alive", nil},
+			60 held-back 3 - engine memberlist reported it failed, but no quorum has confirmed that
+			60.7 refuted 4 n7 engine it refuted the failure that memberlist had reported`, "alive", nil},
 		{"alive, of itself", `
-			60 accused 3 n2 inbound this node is accused itself
+			60 accused 3 n2 inbound this node was accused
 			60 refuted 4 n7 inbound it raised its incarnation while it was not suspect here`, "alive", func(w *Why) {
 			w.Node, w.Member.Local = "n7", true
 		}},
@@ -192,7 +192,7 @@ func TestStories(t *testing.T) {
 		{"alive again, as most others", silence + `
 			66 lapsed 3 - rule it answers this node again`, "alive", nil},
 		{"left by itself", `64 left 3 - engine it left the cluster`, "left", nil},
-		{"left, known by another's memory", `64 left 3 n2 memory learnt from another node's memory: left for 1h`, "left", nil},
+		{"left, known by another's memory", `64 left 3 n2 memory learned from another node's records: left for 1h`, "left", nil},
 		{"forced out", failed + `
 			90 forced-out 3 n2 operator an operator at n2 forced it out`, "left", func(w *Why) { w.Member.ForcedOut = true }},
 		{"pruned", failed + `

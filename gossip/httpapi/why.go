@@ -71,12 +71,13 @@ func toRules(c membership.Case) *Rules {
 // caseInJournal is a case with the entry that ended it.
 type caseInJournal struct {
 	Case
-	end     *JournalEntry // nil while nothing is decided
-	heard   *JournalEntry // the latest word of a packet before the accusation, or nil
-	held    *JournalEntry // the first word of the engine that was held back, or nil
-	stalled *JournalEntry // why a verdict waits longer, or nil
-	silence *JournalEntry // this node missed it together with most others, or nil
-	back    bool          // the member was held alive again after it had ended
+	end      *JournalEntry // nil while nothing is decided
+	heard    *JournalEntry // the latest word of a packet before the accusation, or nil
+	held     *JournalEntry // the first word of the engine that was held back, or nil
+	stalled  *JournalEntry // why a verdict waits longer, or nil
+	accepted *JournalEntry // the evidence that the process is stalled, or nil
+	silence  *JournalEntry // this node missed it together with most others, or nil
+	back     bool          // the member was held alive again after it had ended
 }
 
 // over says whether what follows is about another case. After a failure the
@@ -106,6 +107,7 @@ var (
 	kindHeard      = membership.EntryHeard.String()
 	kindProbation  = membership.EntryProbation.String()
 	kindStalled    = membership.EntryStalled.String()
+	kindAccepted   = membership.EntryAccepted.String()
 	kindUnreliable = membership.EntryUnreliable.String()
 )
 
@@ -122,7 +124,7 @@ func tellCases(entries []JournalEntry) []*caseInJournal {
 				cases = append(cases, last)
 			}
 			last.add(e)
-		case kindHeard, kindStalled:
+		case kindHeard, kindStalled, kindAccepted:
 			if last != nil && !last.over(*e) {
 				last.add(e)
 			}
@@ -164,6 +166,8 @@ func (c *caseInJournal) add(e *JournalEntry) {
 		if c.held == nil {
 			c.held, c.HeldBack = e, &e.At
 		}
+	case kindAccepted:
+		c.accepted = e
 	case kindStalled:
 		if c.end == nil {
 			c.stalled = e

@@ -77,10 +77,11 @@ func genMessage() *rapid.Generator[Message] {
 				1, MaxWitnesses).Draw(t, "witnesses"),
 			Hearers: rapid.SliceOfN(rapid.Map(genName(0), func(name string) string { return "h" + name }),
 				0, MaxWitnesses).Draw(t, "hearers"),
-			Before:  rapid.Uint16().Draw(t, "before"),
-			Asked:   rapid.Uint16().Draw(t, "asked"),
-			Refused: rapid.Uint16().Draw(t, "refused"),
-			Asker:   genName(0).Draw(t, "asker"),
+			Before:   rapid.Uint16().Draw(t, "before"),
+			Asked:    rapid.Uint16().Draw(t, "asked"),
+			Refused:  rapid.Uint16().Draw(t, "refused"),
+			Asker:    genName(0).Draw(t, "asker"),
+			Accepted: rapid.Uint16().Draw(t, "accepted"),
 		}
 	})
 	merged := rapid.Custom(func(t *rapid.T) Message {
@@ -124,11 +125,11 @@ func TestMessageBytes(t *testing.T) {
 			State: StateLeft, AgeMillis: 1000, Meta: []byte{1, 2}, ForcedOut: true}}},
 			"\xb7\x01\x02\x81\xa1n\x01" +
 				"\x88\xa1a\xa4\x0a\x00\x00\x01\xa1f\xc3\xa1i\x01\xa1m\xa2\x01\x02\xa1n\xa2n1\xa1o\xcd\x1f\x0a\xa1s\x04\xa1t\xcd\x03\xe8"},
-		{&Testimony{Subject: "n1", Incarnation: 7, Age: 50, Witnesses: []string{"n2", "n3"}}, "\xb7\x01\x03\x99\xa2n1\x07\x32\x92\xa2n2\xa2n3\xc0\x00\x00\x00\xa0"},
-		{&Testimony{Subject: "n1", Witnesses: []string{"n2"}, Hearers: []string{"n3"}}, "\xb7\x01\x03\x99\xa2n1\x00\x00\x91\xa2n2\x91\xa2n3\x00\x00\x00\xa0"},
-		{&Testimony{Subject: "n1", Before: 31}, "\xb7\x01\x03\x99\xa2n1\x00\x00\xc0\xc0\x1f\x00\x00\xa0"},
-		{&Testimony{Subject: "n1", Witnesses: []string{"n2", "n3"}, Asked: 2, Refused: 3}, "\xb7\x01\x03\x99\xa2n1\x00\x00\x92\xa2n2\xa2n3\xc0\x00\x02\x03\xa0"},
-		{&Testimony{Subject: "n1", Witnesses: []string{"n2"}, Asker: "n4"}, "\xb7\x01\x03\x99\xa2n1\x00\x00\x91\xa2n2\xc0\x00\x00\x00\xa2n4"},
+		{&Testimony{Subject: "n1", Incarnation: 7, Age: 50, Witnesses: []string{"n2", "n3"}}, "\xb7\x01\x03\x9a\xa2n1\x07\x32\x92\xa2n2\xa2n3\xc0\x00\x00\x00\xa0\x00"},
+		{&Testimony{Subject: "n1", Witnesses: []string{"n2"}, Hearers: []string{"n3"}}, "\xb7\x01\x03\x9a\xa2n1\x00\x00\x91\xa2n2\x91\xa2n3\x00\x00\x00\xa0\x00"},
+		{&Testimony{Subject: "n1", Before: 31}, "\xb7\x01\x03\x9a\xa2n1\x00\x00\xc0\xc0\x1f\x00\x00\xa0\x00"},
+		{&Testimony{Subject: "n1", Witnesses: []string{"n2", "n3"}, Asked: 2, Refused: 3}, "\xb7\x01\x03\x9a\xa2n1\x00\x00\x92\xa2n2\xa2n3\xc0\x00\x02\x03\xa0\x00"},
+		{&Testimony{Subject: "n1", Witnesses: []string{"n2"}, Asker: "n4"}, "\xb7\x01\x03\x9a\xa2n1\x00\x00\x91\xa2n2\xc0\x00\x00\x00\xa2n4\x00"},
 		{&Merged{Sought: "n1", Found: "n2", Size: 2, By: "n3", ID: 300}, "\xb7\x01\x04\x85\xa1b\xa2n3\xa1d\xcd\x01\x2c\xa1f\xa2n2\xa1n\x02\xa1s\xa2n1"},
 		{&Boards{Boards: []Board{{Owner: "n1", Run: 300, Slots: []BoardSlot{{Number: 3, Version: 7, Kind: 2, Body: []byte("up")}, {Number: 4, Version: 8}}}}},
 			"\xb7\x01\x05\x94\x91\x93\xa2n1\xcd\x01\x2c\x92\x94\x03\x07\x02\xc4\x02up\x94\x04\x08\x00\xc0\xa0\xc0\x00"},

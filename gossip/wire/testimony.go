@@ -25,6 +25,10 @@ type Testimony struct {
 	Asked       uint16   // Deprecated: older versions send it, and nobody needs it.
 	Refused     uint16   // a bit for each witness, the lowest for the first: the subject's machine refused what it sent
 	Asker       string   // the sender, if it lacks witnesses and wants to hear of those that others know; mostly empty, at most MaxName bytes; older versions neither send nor read it
+	// Accepted, unless 0, says that the first of Hearers received no packet, but that the subject's host accepted its TCP
+	// connection: that long after the accusation, in tenths of a second plus one. Older versions see an ordinary hearer,
+	// so they too wait as long as memberlist would.
+	Accepted uint16
 }
 
 func (*Testimony) kind() byte { return typeTestimony }

@@ -286,10 +286,10 @@ func TestSetRefuses(t *testing.T) {
 	if _, err := s.Resolve(1); err == nil {
 		t.Error("a scenario that does not hold together is resolved")
 	}
-	if err := s.Set("nodes", "5000"); err != nil {
+	if err := s.Set("nodes", "9000"); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Validate(); err == nil || err.Error() != "--set nodes=5000: cluster.nodes: is 5000: a cluster has 2 to 2000 nodes" {
+	if err := s.Validate(); err == nil || err.Error() != "--set nodes=9000: cluster.nodes: is 9000: a cluster has 2 to 5000 nodes" {
 		t.Errorf("got %v", err)
 	}
 }
@@ -314,7 +314,7 @@ func TestSetWithoutEffect(t *testing.T) {
 func TestSetWithoutKnowingSettings(t *testing.T) {
 	s := parse(t, inCluster(3))
 	err := s.Set("probe.interval", "1s")
-	if want := "--set probe.interval=1s: there is no such key: give one of detector, encryption, loss, nodes, profile, or a place"; err == nil || !strings.HasPrefix(err.Error(), want) {
+	if want := "--set probe.interval=1s: there is no such key: give one of converged, detector, encryption, loss, nodes, profile, or a place"; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s...", err, want)
 	}
 }

@@ -161,6 +161,8 @@ func verb(kind string) string {
 		return "put on probation:"
 	case "stalled":
 		return "will wait longer than usual before a verdict, because of an earlier stall, on"
+	case "accepted":
+		return "learned that the host accepts connections while the process is stalled:"
 	case "heard":
 		return "learned that packets had lately come from"
 	}

@@ -79,9 +79,7 @@ func (n *node) start(ctx context.Context) error {
 	n.takePart(joining, g)
 	n.mu.Unlock()
 	n.release(joining, g)
-	if seeds := n.seeds(); n.play.converged && n.first() {
-		g.SetSeeds(seeds)
-	} else if len(seeds) > 0 {
+	if seeds := n.seeds(); len(seeds) > 0 && !(n.play.converged && n.first()) {
 		n.play.running.Go(func() {
 			_, _ = g.JoinUntil(joining, seeds, func(int, time.Duration, error) {
 				n.play.recMu.Lock()

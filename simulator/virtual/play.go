@@ -186,6 +186,9 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 		if err := gossip.Converge(ctx, nodes); err != nil {
 			return err
 		}
+		for i, n := range p.nodes {
+			nodes[i].SetSeeds(n.seeds())
+		}
 	}
 	for i := 0; i < len(p.nodes); {
 		if p.nodes[i].seesAll(len(p.nodes)) {

@@ -8,13 +8,13 @@ import (
 // What speaks against a member, or for it.
 const (
 	OwnProbeUnanswered Plain = "it did not answer this node's probe"
-	AccusedAnew        Plain = "accused anew at a higher incarnation"
-	AccusedItself      Plain = "this node is accused itself"
+	AccusedAnew        Plain = "accused again at a higher incarnation"
+	AccusedItself      Plain = "this node was accused"
 	SilentLikeMost     Plain = "it does not answer this node, and neither do most others"
 	Answered           Plain = "it answered this node's probe"
-	StillHeard         Plain = "packets of it still arrive there"
-	HeldForQuorum      Plain = "the engine was told that it failed, and no quorum here has confirmed it"
-	HeldForTime        Plain = "the engine was told that it failed, but the time for a verdict has not come"
+	StillHeard         Plain = "that node still receives its packets"
+	HeldForQuorum      Plain = "memberlist reported it failed, but no quorum has confirmed that"
+	HeldForTime        Plain = "memberlist reported it failed, but its timeout has not expired"
 )
 
 // Accused is an accusation or a testimony of another node.
@@ -33,7 +33,7 @@ type Testified struct {
 func (r Testified) String() string {
 	s := fmt.Sprintf("it did not answer this node, though %d of %d controls did", r.Answering, r.Controls)
 	if r.Refused {
-		s += ", and its machine refused a packet"
+		s += ", and its host refused a packet"
 	}
 	return s
 }
@@ -56,13 +56,24 @@ func (r HeardBefore) String() string {
 	if r.Here {
 		where = "here"
 	}
-	return fmt.Sprintf("a packet of it had arrived %s %v before the accusation", where, r.Before.Round(10*time.Millisecond))
+	return fmt.Sprintf("its last packet arrived %s %v before the accusation", where, r.Before.Round(10*time.Millisecond))
 }
 
 // Stalled is an earlier silence, for which a verdict waits longer.
 type Stalled struct{ Silence, Ago, Wait time.Duration }
 
 func (r Stalled) String() string {
-	return fmt.Sprintf("it had come back from a silence of %v only %v ago, so a verdict waits until %v after the accusation",
+	return fmt.Sprintf("it recovered from a silence of %v only %v ago, so a verdict waits until %v after the accusation",
 		r.Silence.Round(10*time.Millisecond), r.Ago.Round(time.Second), r.Wait.Round(10*time.Millisecond))
+}
+
+// Accepted is a connection that the member's host accepted while the process did not reply.
+type Accepted struct {
+	From string
+	Wait time.Duration
+}
+
+func (r Accepted) String() string {
+	return fmt.Sprintf("its host accepted a TCP connection from %s but the process did not reply, so it counts as stalled "+
+		"and has up to %v after the accusation to recover", r.From, r.Wait.Round(10*time.Millisecond))
 }

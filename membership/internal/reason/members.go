@@ -13,10 +13,10 @@ const (
 	Joined             Plain = "it joined the cluster"
 	JoinedAfterFailure Plain = "it came back after it had failed"
 	JoinedAfterLeave   Plain = "it joined again after it had left"
-	JoinedWhileSuspect Plain = "it joined anew while it was suspect"
+	JoinedWhileSuspect Plain = "it rejoined while it was suspect"
 	Left               Plain = "it left the cluster"
 	LeftEarlier        Plain = "it left the cluster, and this node heard of it late"
-	PrunedEarlier      Plain = "learnt from another node's memory: an operator pruned it"
+	PrunedEarlier      Plain = "learned from another node's records: an operator pruned it"
 )
 
 // Updated is a change of the address, of the tags, or of both.
@@ -57,7 +57,7 @@ type Remembered struct {
 }
 
 func (r Remembered) String() string {
-	return fmt.Sprintf("learnt from another node's memory: %v for %v", r.State, r.For.Round(time.Second))
+	return fmt.Sprintf("learned from another node's records: %v for %v", r.State, r.For.Round(time.Second))
 }
 
 // Forgotten is the end of the retention.

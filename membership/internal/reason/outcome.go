@@ -10,7 +10,7 @@ import (
 const (
 	AnswersAgain     Plain = "it answers this node again"
 	RefutedUnaccused Plain = "it raised its incarnation while it was not suspect here"
-	RefutedWhileHeld Plain = "it proved itself alive after the engine had been told that it failed"
+	RefutedWhileHeld Plain = "it refuted the failure that memberlist had reported"
 )
 
 // ProcessGone ends a Verdict on a member whose machine refused the witnesses.
@@ -42,7 +42,7 @@ type GivenUp struct {
 
 func (r GivenUp) String() string {
 	if len(r.Accusers) == 0 {
-		return "the engine declared it failed; no accusation was seen here"
+		return "memberlist declared it failed; this node saw no accusation"
 	}
 	return fmt.Sprintf("accused by %s and not refuted for %v", briefly(r.Accusers), r.After.Round(time.Millisecond))
 }
@@ -62,7 +62,7 @@ type Unreliable struct {
 }
 
 func (r Unreliable) String() string {
-	return fmt.Sprintf("%s accused it in the last %v, and it refuted that, but it answered only %d of %d pings of this node, late answers included",
+	return fmt.Sprintf("%s accused it in the last %v, and it refuted that, but it answered only %d of %d pings from this node, including late answers",
 		briefly(r.Accusers), r.Within, r.Answers, r.Pings)
 }
 
@@ -70,7 +70,7 @@ func (r Unreliable) String() string {
 type Refuted struct{ Incarnation uint32 }
 
 func (r Refuted) String() string {
-	return fmt.Sprintf("it proved itself alive with incarnation %d", r.Incarnation)
+	return fmt.Sprintf("it refuted the accusation with incarnation %d", r.Incarnation)
 }
 
 // Lapsed is a suspicion of which nothing came.
@@ -84,7 +84,7 @@ func (r Lapsed) String() string {
 type Unconfirmed struct{ After time.Duration }
 
 func (r Unconfirmed) String() string {
-	return fmt.Sprintf("the engine did not confirm in %v that it is gone", r.After)
+	return fmt.Sprintf("memberlist did not confirm within %v that it is gone", r.After)
 }
 
 // Probation is why a member that runs stays failed.
@@ -94,7 +94,7 @@ type Probation struct {
 }
 
 func (r Probation) String() string {
-	cause := "it answers too little"
+	cause := "it answers too few probes"
 	if r.Flaps > 0 {
 		times := cmp.Or(map[int]string{1: "once", 2: "twice"}[r.Flaps], fmt.Sprintf("%d times", r.Flaps))
 		cause = fmt.Sprintf("it came back, but has failed %s soon after coming back", times)

@@ -37,6 +37,7 @@ func Draw(class Class, number uint64) Situation {
 	if d.oneIn(2) {
 		loss = d.scale(1, 30)
 	}
+	d.step("at: 0s, for: 55s, link: {from: all, to: all, delay: %dms, jitter: %dus, loss: %d%%}", latency, latency*200, loss)
 	d.sites(600 - latency)
 	d.disturbances()
 	switch class {
@@ -51,11 +52,11 @@ func Draw(class Class, number uint64) Situation {
 	// The warm-up lets all members enter the last stable view.
 	s.YAML = fmt.Sprintf(`version: 1
 name: %s
-cluster: {nodes: %d, warmup: 35s, join: {converged: true}}
-network: {latency: %dms, jitter: %dus, loss: %d%%}
-duration: 80s
+cluster: {nodes: %d, warmup: 34s, join: {converged: true}}
+network: {latency: 1ms}
+duration: 55s
 timeline:
-%s`, s.Name, d.nodes, latency, latency*200, loss, d.timeline.String())
+%s`, s.Name, d.nodes, d.timeline.String())
 	return s
 }
 
@@ -92,7 +93,7 @@ func (d *drawing) sites(maxDelay int) {
 	sites := min(d.nodes, 2+d.IntN(3))
 	for site := range sites - 1 {
 		first, last := site*d.nodes/sites+1, (site+1)*d.nodes/sites
-		d.step("at: 0s, for: 80s, link: {from: n%d..n%d, to: n%d..n%d, both: true, delay: %dms}",
+		d.step("at: 0s, for: 55s, link: {from: n%d..n%d, to: n%d..n%d, both: true, delay: %dms}",
 			first, last, last+1, d.nodes, d.scale(10, maxDelay))
 	}
 }
@@ -100,16 +101,16 @@ func (d *drawing) sites(maxDelay int) {
 func (d *drawing) disturbances() {
 	if d.oneIn(3) {
 		late := d.scale(300, 2500)
-		d.step("at: 2s, for: 78s, stall: {nodes: %s, late: %dms..%dms}", d.some(1+d.IntN(d.nodes/2)), late/3, late)
+		d.step("at: 5s, for: 50s, stall: {nodes: %s, late: %dms..%dms}", d.some(1+d.IntN(d.nodes/2)), late/3, late)
 	}
 	if d.oneIn(3) {
-		d.step("at: %ds, for: %dms, pause: {nodes: %s}", 3+d.IntN(12), d.scale(1000, 12000), d.some(d.scale(1, d.nodes/2)))
+		d.step("at: %ds, for: %dms, pause: {nodes: %s}", 1+d.IntN(12), d.scale(1000, 12000), d.some(d.scale(1, d.nodes/2)))
 	}
 }
 
 func (d *drawing) partition() {
 	if d.oneIn(5) {
-		d.step("at: %ds, for: %ds, partition: {groups: [%s]}", 3+d.IntN(20), 10+d.IntN(30), d.some(1+d.IntN(d.nodes/2)))
+		d.step("at: %ds, for: %ds, partition: {groups: [%s]}", 1+d.IntN(15), 10+d.IntN(20), d.some(1+d.IntN(d.nodes/2)))
 	}
 }
 
@@ -119,7 +120,7 @@ func (d *drawing) crashes() {
 		count = 1 + d.IntN(d.nodes-1)
 	}
 	if d.oneIn(2) {
-		stagger = d.scale(2000, 20000) / count
+		stagger = d.scale(2000, 15000) / count
 	}
-	d.step("at: 30s, kill: {nodes: %s, stagger: %dms, machine: %t}", d.some(count), stagger, !d.oneIn(4))
+	d.step("at: 20s, kill: {nodes: %s, stagger: %dms, machine: %t}", d.some(count), stagger, !d.oneIn(4))
 }

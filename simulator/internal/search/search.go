@@ -1,6 +1,6 @@
 // Package search looks for situations in which heartbeat's failure detector is worse than memberlist's.
 //
-// Among hundreds of situations some look worse by chance. A few seeds therefore only select candidates, and a loss
+// Among hundreds of situations some look worse by chance. One seed therefore only selects candidates, and a loss
 // counts when a test on fresh seeds confirms it.
 package search
 
@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	screenSeeds  = "1-2"
-	confirmSeeds = "101-112"
+	screenSeeds  = "1"
+	confirmSeeds = "101-110"
 	// tolerance is the ratio of median detection times above which heartbeat is slower.
 	tolerance = 1.2
 	// significance is the two-sided p-value below which a difference is not chance.

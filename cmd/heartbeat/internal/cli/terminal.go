@@ -122,6 +122,7 @@ var (
 		"held-back":  styleStates["suspect"],
 		"answered":   styleStates["alive"],
 		"heard":      styleStates["alive"],
+		"accepted":   styleStates["alive"],
 		"stalled":    styleStates["alive"],
 		"overturned": styleStates["alive"],
 		"failed":     styleStates["failed"],

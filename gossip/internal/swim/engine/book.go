@@ -27,16 +27,21 @@ type Book struct {
 type entry struct {
 	addr  netip.AddrPort // as the engine holds and compares it; while gone, where it last said that it is alive
 	since time.Time      // when it was given up, or let in without having joined; zero while held
-	ended time.Time      // when it was given up as failed; zero while held, and after a leave
 	rtt   time.Duration  // of the last probe it answered; zero when there was none
 	agent bool           // it is a node of this package
 	plain bool           // it is a plain memberlist; neither while it has never joined, and for this node itself
 	home  resident       // as it is counted in places, while it is held
 	life  uint32         // of its process, as it said last; 0 when it did not
 
-	leftAt     time.Time // when it left; zero while held, and when it has failed
-	remindedAt time.Time // when an accuser was told of that last
+	gone *departure // nil while held; a pointer, because a simulation has millions of entries
 	rumour
+}
+
+// departure is how a member was given up.
+type departure struct {
+	failedAt   time.Time // zero after a leave
+	leftAt     time.Time // zero after a failure
+	remindedAt time.Time // when an accuser was last told of the leave
 }
 
 // NewBook returns an empty book for a table of that many members. linger tells how long the engine may still hold one that is gone, when it holds so many.
@@ -102,8 +107,10 @@ func (b *Book) Joined(name string, addr netip.AddrPort) (failed time.Time) {
 	if e.aliveAt <= e.endedAt || e.addr != addr {
 		e.rumour = rumour{}
 	}
-	failed = e.ended
-	e.addr, e.since, e.ended, e.leftAt, e.rtt, e.endedAt = addr, time.Time{}, time.Time{}, time.Time{}, 0, 0
+	if e.gone != nil {
+		failed = e.gone.failedAt
+	}
+	e.addr, e.since, e.gone, e.rtt, e.endedAt = addr, time.Time{}, nil, 0, 0
 	return failed
 }
 
@@ -256,9 +263,9 @@ func (b *Book) Gone(name string, now time.Time) (why membership.State, incarnati
 	e.rumour = rumour{endedAt: max(was.aliveAt, was.suspectAt, was.deadAt)}
 	defer func() {
 		if why == membership.Failed {
-			e.ended = now
+			e.gone = &departure{failedAt: now}
 		} else {
-			e.leftAt = now
+			e.gone = &departure{leftAt: now}
 		}
 	}()
 	switch {

@@ -128,13 +128,13 @@ func (b *Book) Farewell(name string, incarnation uint32, now time.Time, remember
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[name]
-	if e == nil || e.leftAt.IsZero() || now.Sub(e.leftAt) >= remembered || now.Sub(e.remindedAt) < between {
+	if e == nil || e.gone == nil || now.Sub(e.gone.leftAt) >= remembered || now.Sub(e.gone.remindedAt) < between {
 		return 0, false
 	}
 	left := max(e.endedAt, e.deadAt)
 	if left == 0 || incarnation > left {
 		return 0, false
 	}
-	e.remindedAt = now
+	e.gone.remindedAt = now
 	return left, true
 }

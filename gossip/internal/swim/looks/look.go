@@ -2,9 +2,11 @@ package looks
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -24,15 +26,13 @@ func (e *Eye) Look(ctx context.Context, p membership.Probe) {
 	if !ok {
 		return
 	}
-	if !outcome.Answered && outcome.Deaf() {
-		e.cfg.Contact.Doubt()
-	}
 	e.node.Tell(outcome)
 }
 
 // LookAt returns the outcome of a look after probe.timeout and p.Wait or, when the subject answers, at once; false when
 // the node is being closed. If the subject has not answered early on, it tells so, and sooner when the subject's machine refuses the pings.
-// While most controls are silent, too, it waits as long as the engine does for an ack: round trips may take longer than probe.timeout.
+// While most controls are silent too, it waits for them up to longestLook, and then gives the subject a little longer
+// than they took: the network, the controls or this node may be slow.
 func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(membership.Probed)) (membership.Probed, bool) {
 	pings := pingsAsWitness
 	if p.Last {
@@ -40,28 +40,54 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 	}
 	over := make(chan struct{})
 	defer close(over)
-	subject, began := make(chan bool, pings), time.Now()
+	subject, began := make(chan bool, pings+2), time.Now()
+	tcp := &handshake{reported: make(chan struct{})}
 	for i := range pings {
-		e.pingPatiently(time.Duration(i)*e.cfg.ProbeTimeout/time.Duration(2*pings), p.Subject, subject, over)
+		delay := time.Duration(i) * e.cfg.ProbeTimeout / time.Duration(2*pings)
+		e.pingPatiently(delay, p.Subject, subject, over)
+		if p.Connect && !e.cfg.DisableTCPProbes {
+			e.connect(delay+e.cfg.ProbeTimeout/heedRefusals, p, tcp, over) // a healthy member has answered by then
+		}
 	}
+	timeout := e.timeout(p.Subject.Name)
+	retry := make(chan struct{}) // closed when the controls have not answered in time
 	controls := make(chan bool, len(p.Controls))
 	for _, target := range p.Controls {
-		e.pingPatiently(0, target, controls, over)
+		if target.Name == e.cfg.Name {
+			e.controlSelf(timeout, controls, over)
+		} else {
+			e.control(target, retry, controls, over)
+		}
 	}
 	outcome := membership.Probed{Subject: p.Subject.Name, Incarnation: p.Incarnation, Last: p.Last, ControlsAsked: len(p.Controls)}
-	end := time.NewTimer(e.cfg.ProbeTimeout + p.Wait)
+	due := timeout + p.Wait
+	end := time.NewTimer(due)
 	defer end.Stop()
 	early := time.NewTimer(e.cfg.ProbeTimeout / 10 * earlyReport)
 	defer early.Stop()
 	heed := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals)
 	defer heed.Stop()
-	longer := e.cfg.ProbeInterval - e.cfg.ProbeTimeout - p.Wait
+	extend := func(by time.Duration) {
+		due = max(timeout+p.Wait, time.Since(began)+by)
+		end.Reset(due - time.Since(began))
+	}
+	// The subject gets every chance that the controls get, or the end of an outage would look like its failure.
+	pingAgain := sync.OnceFunc(func() {
+		close(retry)
+		e.pingPatiently(0, p.Subject, subject, over)
+		e.pingPatiently(e.cfg.ProbeTimeout/heedRefusals, p.Subject, subject, over)
+	})
+	alone := len(p.Controls) == 1 && p.Controls[0].Name == e.cfg.Name
 	for waiting := true; waiting && !outcome.Answered; {
 		select {
 		case outcome.Answered = <-subject:
-		case answered := <-controls:
-			if answered {
-				outcome.ControlsAnswered++
+		case <-controls:
+			wasDeaf := outcome.Deaf()
+			outcome.ControlsAnswered++
+			if alone {
+				extend(0)
+			} else if wasDeaf && !outcome.Deaf() {
+				extend(time.Since(began) / 4)
 			}
 		case <-heed.C:
 			if outcome.Refused = e.cfg.Tap.RefusedBy(p.Subject.Addr, began); outcome.Refused {
@@ -71,13 +97,23 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 			outcome.Refused = e.cfg.Tap.RefusedBy(p.Subject.Addr, began)
 			tellEarly(soFar(outcome))
 		case <-end.C:
-			if waiting = longer > 0 && outcome.Deaf(); waiting {
-				end.Reset(longer)
-				longer = 0
+			took := time.Since(began)
+			if outcome.Deaf() && took >= e.cfg.ProbeInterval {
+				e.cfg.Contact.Doubt()
+			}
+			if outcome.Deaf() && !alone {
+				pingAgain()
+			}
+			paused := took > due+e.cfg.ProbeTimeout // this process was; answers may wait in its socket
+			if waiting = paused || outcome.Deaf() && took < e.longestLook(); waiting {
+				extend(e.cfg.ProbeTimeout)
 			}
 		case <-ctx.Done():
 			return outcome, false
 		}
+	}
+	if !outcome.Answered && tcp.connected.Load() {
+		<-tcp.reported // evidence of a stall must reach the core before the silence does
 	}
 	outcome.Refused = outcome.Refused || e.cfg.Tap.RefusedBy(p.Subject.Addr, began)
 	select {
@@ -85,6 +121,56 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 	default:
 	}
 	return outcome, true
+}
+
+// longestLook is how long a probe waits for its controls and for a handshake.
+func (e *Eye) longestLook() time.Duration { return 3 * e.cfg.ProbeInterval }
+
+// timeout is how long to wait for the member's answer: probe.timeout, or longer if its round trips are.
+func (e *Eye) timeout(name string) time.Duration {
+	rtt, _ := e.cfg.Book.RTT(name)
+	return max(e.cfg.ProbeTimeout, min(rtt*3/2, e.cfg.ProbeInterval))
+}
+
+// control pings a control, and once more at retry unless it has answered.
+func (e *Eye) control(t membership.Target, retry <-chan struct{}, answered chan<- bool, over <-chan struct{}) {
+	answers := make(chan bool, 2)
+	e.pingPatiently(0, t, answers, over)
+	e.node.Go(func(context.Context) {
+		for {
+			select {
+			case <-answers:
+				answered <- true
+				return
+			case <-retry:
+				retry = nil
+				e.pingPatiently(0, t, answers, over)
+			case <-over:
+				return
+			}
+		}
+	})
+}
+
+// controlSelf is the control probe of a node that has no other member left. It sends two packets to its own socket, a
+// timeout apart. The first shows that the pings have been sent, the second that any answer has been read.
+func (e *Eye) controlSelf(timeout time.Duration, answered chan<- bool, over <-chan struct{}) {
+	e.node.Go(func(ctx context.Context) {
+		first, echoes := e.cfg.Tap.Pings.BeginQuestions(2)
+		defer e.cfg.Tap.Pings.EndQuestions(first, 2)
+		echo := func(seqNo uint32) bool {
+			e.node.Send(e.cfg.Loopback(), wire.EncodeAck(wire.OwnPings|seqNo))
+			select {
+			case <-echoes:
+				return true
+			case <-over:
+				return false
+			}
+		}
+		if echo(first) && wait.Unless(ctx, over, timeout) && echo(first+1) {
+			answered <- true
+		}
+	})
 }
 
 func soFar(outcome membership.Probed) membership.Probed {

@@ -49,6 +49,7 @@ type Config struct {
 	IndirectProbes   int
 	DisableTCPProbes bool
 	Address          func() netip.AddrPort // where the others reach the node
+	Loopback         func() netip.AddrPort // where it reaches itself
 	Tap              *tap.Tap
 	Book             *engine.Book
 	Contact          *reach.Contact

@@ -2,7 +2,6 @@ package looks
 
 import (
 	"context"
-	"io"
 	"slices"
 	"time"
 
@@ -58,8 +57,7 @@ func (e *Eye) Probe(ctx context.Context, m membership.Member) (answered bool) {
 // Inquire pings the member. The caller calls end, or Insist does. An answer tells that this node is not cut off; when there is none the engine, whose turn is
 // next, finds out.
 func (e *Eye) Inquire(m membership.Member) Inquiry {
-	rtt, _ := e.cfg.Book.RTT(m.Name)
-	q := Inquiry{eye: e, member: m, began: time.Now(), wait: max(e.cfg.ProbeTimeout, min(rtt*3/2, e.cfg.ProbeInterval))}
+	q := Inquiry{eye: e, member: m, began: time.Now(), wait: e.timeout(m.Name)}
 	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)
 	e.node.Send(m.Addr, wire.EncodePingTo(wire.OwnPings|q.first, m.Name, e.cfg.Name))
 	return q
@@ -101,7 +99,7 @@ func (q Inquiry) Insist(ctx context.Context) {
 	}
 	end := time.NewTimer(time.Until(q.began.Add(patience)))
 	defer end.Stop()
-	for silentToo := false; ; {
+	for silentToo := len(others) < 2; ; { // of two or three nodes, this may be the only survivor
 		select {
 		case a := <-q.answers:
 			if q.take(a) {
@@ -120,26 +118,4 @@ func (q Inquiry) Insist(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// AnswersStream says whether the member answers a ping by a stream until then: packets may be all that is blocked.
-func (e *Eye) AnswersStream(ctx context.Context, m membership.Member, until time.Time) bool {
-	ping, err := e.cfg.Tap.WrapStream(wire.EncodePingTo(wire.OwnPings, m.Name, e.cfg.Name))
-	if err != nil {
-		return false
-	}
-	conn, err := e.node.Dial(m.Addr, time.Until(until))
-	if err != nil {
-		return false
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if conn.SetDeadline(until) != nil {
-		return false
-	}
-	if _, err := conn.Write(ping); err != nil {
-		return false
-	}
-	_, err = io.ReadFull(conn, make([]byte, 1))
-	return err == nil
 }

@@ -21,6 +21,9 @@ func newTestimonies(retransmitMult int, nodes func() int) *broadcast.Queue {
 // encodeTestimony returns the message with the testimonies, the newest of them if not all fit into half a packet. Hearers get what room
 // witnesses leave, which is an eighth of a packet at least: a quorum of witnesses must not lack one, and one hearer is enough.
 func encodeTestimony(t membership.Testify, packetSize int) []byte {
+	if t.AcceptedFrom != "" {
+		t.Hearers = append([]string{t.AcceptedFrom}, t.Hearers...)
+	}
 	whole := min(packetSize-packet.MaxFrame, wire.MaxBroadcast) // what is larger would never be sent
 	room := min(packetSize*5/8, whole-testimonyFrame-nameSize(t.Subject)-nameSize(t.Asker))
 	forHearers, from := room/5, len(t.Witnesses)
@@ -39,6 +42,9 @@ func encodeTestimony(t membership.Testify, packetSize int) []byte {
 	message := &wire.Testimony{Subject: t.Subject, Incarnation: t.Incarnation,
 		Age: uint16(min(t.Age/ageUnit, math.MaxUint16)), Witnesses: t.Witnesses[from:], Hearers: t.Hearers[:hearers], Asker: t.Asker}
 	message.Refused = bits(t.Refused[min(from, len(t.Refused)):])
+	if t.AcceptedFrom != "" && hearers > 0 {
+		message.Accepted = uint16(min(t.AcceptedAfter/acceptedUnit+1, math.MaxUint16))
+	}
 	if t.Before >= 0 {
 		message.Before = uint16(min(t.Before/ageUnit+1, math.MaxUint16))
 	}
@@ -66,6 +72,9 @@ func (o *Outbox) HearTestimony(msg *wire.Testimony) {
 	for i := range f.Refused {
 		f.Refused[i] = msg.Refused>>i&1 != 0
 	}
+	if msg.Accepted > 0 && len(msg.Hearers) > 0 {
+		f.AcceptedFrom, f.AcceptedAfter, f.Hearers = msg.Hearers[0], time.Duration(msg.Accepted-1)*acceptedUnit, msg.Hearers[1:]
+	}
 	o.node.Offer(membership.Testified{Findings: f})
 	if len(msg.Witnesses) > 0 { // all accuse the subject, and who is told passes it on
 		o.Remind(msg.Witnesses[rand.IntN(len(msg.Witnesses))], msg.Subject, msg.Incarnation)
@@ -73,10 +82,13 @@ func (o *Outbox) HearTestimony(msg *wire.Testimony) {
 }
 
 // testimonyFrame is what a testimony takes at most beside the names.
-const testimonyFrame = 32
+const testimonyFrame = 35
 
 // nameSize is what a name takes at most in a testimony.
 func nameSize(name string) int { return len(name) + 3 }
 
 // ageUnit is what the age of an accusation is counted in on the wire.
 const ageUnit = 10 * time.Millisecond
+
+// acceptedUnit is the unit of wire.Testimony.Accepted, which must reach the longest verdict.stall.
+const acceptedUnit = 100 * time.Millisecond

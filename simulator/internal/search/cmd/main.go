@@ -5,8 +5,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"log"
 	"os"
+	"runtime"
 	"slices"
+	"sync/atomic"
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/internal/search"
@@ -18,8 +21,16 @@ func main() {
 	first := flag.Uint64("first", 1, "number of the first situation")
 	count := flag.Uint64("count", 300, "how many situations to draw")
 	out := flag.String("out", "reports/search", "directory for the scenario files of confirmed losses")
+	jobs := flag.Int("jobs", runtime.NumCPU(), "how many situations to run at a time")
+	child := flag.Bool("child", false, "internal: run the seed given on standard input")
 	flag.Parse()
-	losses, err := run(search.Class(*class), *first, *count, *out)
+	if *child {
+		if err := simulator.Child(context.Background(), os.Stdin, os.Stdout); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
+	losses, err := run(search.Class(*class), *first, *count, max(*jobs, 1), *out)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "search:", err)
 		os.Exit(2)
@@ -27,17 +38,40 @@ func main() {
 	os.Exit(min(losses, 1))
 }
 
-func run(class search.Class, first, count uint64, out string) (losses int, err error) {
+type trial struct {
+	outcome search.Outcome
+	err     error
+}
+
+// tryAll delivers count trials in the order in which they end.
+func tryAll(class search.Class, first, count uint64, jobs int) <-chan trial {
+	opts := simulator.Options{Child: []string{os.Args[0], "-child"}, Jobs: 1}
+	trials := make(chan trial)
+	var begun atomic.Uint64
+	for range jobs {
+		go func() {
+			for i := begun.Add(1); i <= count; i = begun.Add(1) {
+				o, err := search.Try(context.Background(), search.Draw(class, first+i-1), opts)
+				trials <- trial{o, err}
+			}
+		}()
+	}
+	return trials
+}
+
+func run(class search.Class, first, count uint64, jobs int, out string) (losses int, err error) {
 	if !slices.Contains([]search.Class{search.General, search.FrozenHost, search.ShortOutage}, class) {
 		return 0, fmt.Errorf("unknown class %q: use general, frozen-host or short-outage", class)
 	}
 	var ratios []float64
 	var ours, theirs float64
-	for i := range count {
-		o, err := search.Try(context.Background(), search.Draw(class, first+i), simulator.Options{})
-		if err != nil {
-			return losses, err
+	trials := tryAll(class, first, count, jobs)
+	for range count {
+		trial := <-trials
+		if trial.err != nil {
+			return losses, trial.err
 		}
+		o := trial.outcome
 		fmt.Println(o)
 		if o.Memberlist.Median() > 0 && o.Heartbeat.Median() > 0 {
 			ratios = append(ratios, o.Heartbeat.Median()/o.Memberlist.Median())
