@@ -114,11 +114,15 @@ type Config struct {
 	//
 	// Deprecated: set verdict.silence.
 	VerdictPatience time.Duration
-	// VerdictSilence is verdict.silence: 1ms to 1h. How long a member must be silent before it is declared failed. The
-	// time runs from the last packet that any node received from it. A longer time tolerates longer pauses and detects
-	// failures later. Values below probe.interval have little effect.
+	// VerdictSilence is verdict.silence: 1ms to 1h. How long a host must be silent before a verdict. It counts from the
+	// member's last packet that arrived anywhere. Longer tolerates frozen virtual machines and short network outages, and
+	// detects a power loss later; less than probe.interval has little effect.
 	VerdictSilence time.Duration
-	// VerdictStall is verdict.stall.
+	// VerdictStall is verdict.stall: 0s to 1h. Time from the first accusation to a verdict on a stalled process, 0 = about
+	// as long as memberlist waits. A process is stalled when its host accepts TCP connections and it does not reply. With
+	// the lan profile, 0 means 5s for up to 10 nodes and 9s for 100. Longer tolerates longer pauses and detects a hung
+	// process later; it does not delay the detection of a crash or a power loss. A stalled process never gets less time
+	// than a silent host.
 	VerdictStall time.Duration
 	// VerdictRestart is verdict.restart: 0s to 1h. Time from the first accusation to a verdict when the member's host
 	// refuses packets; 0 means no wait. A host refuses packets when it is up and its agent is not running. An agent that

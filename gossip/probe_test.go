@@ -41,7 +41,7 @@ func (u *unheard) WriteToAddress(b []byte, to memberlist.Address) (time.Time, er
 	return u.mutable.WriteToAddress(b, to)
 }
 
-// Whoever gives no sign of life by any way is accused, if somebody else has found the same; never one that runs.
+// Whoever gives no sign of life by any way is accused, if somebody else has found the same or too few are left to ask; never one that runs.
 func TestProbe(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
@@ -53,7 +53,7 @@ func TestProbe(t *testing.T) {
 	}{
 		{name: "it runs", others: 1, packets: true, streams: true, want: true},
 		{name: "it is silent", others: 1, accuse: true},
-		{name: "it is silent, and there is nobody to ask"},
+		{name: "it is silent, and there is nobody to ask", accuse: true},
 		{name: "packets are blocked", others: 1, streams: true},
 		{name: "packets are blocked, and streams do not count", others: 1, streams: true, disabledTCP: true, accuse: true},
 	} {

@@ -27,7 +27,7 @@
 //   - What the engine reports without that ([EngineFailed]) is held back at first: heldback.go.
 //   - Who comes back and soon fails again, or hardly answers, stays failed on probation, though the engine holds it: past.go, unreliable.go.
 //
-// Without Verdicts the engine's word is taken as it comes. So is always that a member left
+// Without Verdicts, or with two members and no sign of a stall, the engine's word is taken as it comes. So is always that a member left
 // ([EngineLeft]) and, but for probation, that it joined ([Joined]). A node that most others do not answer shows them as failed in the end:
 // rollcall.go.
 //

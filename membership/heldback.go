@@ -11,6 +11,10 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	if !r.fact.state.held() || c.self == nil {
 		return false
 	}
+	stalled := r.suspicion != nil && r.suspicion.accepted.from != ""
+	if c.heldCount() <= 2 && r.missedAt == 0 && !stalled { // no witnesses, and no reason to doubt it
+		return false
+	}
 	why := reason.HeldForQuorum
 	var own lastLook // what this node found itself stands, whatever the incarnation
 	if s := r.suspicion; s != nil {
@@ -49,6 +53,9 @@ func (c *Core) release(r *row) {
 	alone := s.own.silences+len(s.testimonies) >= silencesAlone || !p.majority
 	if r.missedAt != 0 && p.quorum == 0 {
 		since = min(since, r.missedAt)
+	}
+	if s.accepted.from != "" { // it could not refute while it was stalled
+		since += min(s.accepted.after, c.longestStall(r))
 	}
 	if c.isSilent(r) && alone || c.now-since >= c.longestSuspicion() {
 		c.gone(r, Claim{r.fact.inc, Failed})

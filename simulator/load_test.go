@@ -66,7 +66,7 @@ func TestLoadCurveRefuses(t *testing.T) {
 }
 
 func TestLoadCurveTellsThatARunWasBrokenOff(t *testing.T) {
-	opts := LoadOptions{Options: Options{T: t}, Set: []string{"network.loss=99%", "cluster.join.timeout=15s"}}
+	opts := LoadOptions{Options: Options{T: t}, Set: []string{"converged=false", "network.loss=99%", "cluster.join.timeout=15s"}}
 	if _, err := LoadCurve(t.Context(), []int{4}, opts); err == nil || !strings.Contains(err.Error(), "nodes=4: seed 1 was broken off") {
 		t.Error(err)
 	}

@@ -75,11 +75,11 @@ func TestDial(t *testing.T) {
 			},
 		},
 		{
-			name: "peer frozen", timeout: 2 * time.Second, want: timedOut, took: 2 * time.Second,
+			name: "peer frozen", timeout: 2 * time.Second, took: 20 * ms,
 			arrange: func(_ *fabric.Network, _, b *fabric.Endpoint) { b.Freeze() },
 		},
 		{
-			name: "peer thaws", timeout: 10 * time.Second, took: 3*time.Second + 20*ms,
+			name: "peer thaws", timeout: 10 * time.Second, took: 20 * ms,
 			arrange: func(_ *fabric.Network, _, b *fabric.Endpoint) { b.Freeze(); after(2*time.Second, b.Thaw) },
 		},
 		{

@@ -48,6 +48,7 @@ func TestFindingsTravel(t *testing.T) {
 	for _, want := range []membership.Findings{
 		{Subject: "n9", Incarnation: 3, Age: 200 * time.Millisecond, Witnesses: []string{"n2", "n3"}, Refused: []bool{true, false}, Hearers: []string{"n4"}, Before: 1500 * time.Millisecond, Asker: "n5"},
 		{Subject: "n9", Incarnation: 3, Witnesses: []string{"n2"}, Refused: []bool{false}, Before: -ageUnit},
+		{Subject: "n9", Hearers: []string{"n4"}, AcceptedFrom: "n6", AcceptedAfter: time.Hour},
 		{Subject: "n9", Incarnation: 3, Witnesses: []string{}, Before: 0},
 	} {
 		msg, err := wire.Decode(encodeTestimony(membership.Testify{Findings: want}, 1400))
