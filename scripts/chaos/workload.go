@@ -13,6 +13,7 @@ func allWorkloads() []*workload {
 		membershipWorkload(),
 		leaderWorkload(),
 		leaksWorkload(),
+		trafficWorkload(),
 	}
 }
 

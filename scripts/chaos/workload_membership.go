@@ -52,6 +52,9 @@ func pollView(h *host) {
 		}
 		var states []string
 		for _, m := range view.Members {
+			if strings.HasPrefix(m.Name, guestPrefix) {
+				continue
+			}
 			if m.Probation {
 				m.State = "probation"
 			}

@@ -1,0 +1,299 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+var recipes = flag.String("recipes", "docs/traffic.md", "traffic: the `page` with the load balancers' configurations")
+
+const (
+	kindRequest = "request" // the balancer Key responded with Text, "SERVICE HOST" or an error, to a request begun at Value
+	kindList    = "list"    // the list Key, a host's DNS or the rendered file, has the hosts in Text
+	kindDeploy  = "deploy"  // the server on Host was drained, killed and started again
+	kindReused  = "reused"  // the agent beside the balancer Key knows the new member at the address of Host
+
+	deployFault = "rolling-deploy"
+	reuseFault  = "reuse-address"
+	guestPrefix = "billing-" // members that borrow a host's address
+	renderedKey = "web.conf"
+
+	// reuseGrace is how long a balancer may take to follow its agent: the DNS interval, or --settle and a reload.
+	reuseGrace = 3 * time.Second
+)
+
+// balancers run on the first hosts, in this order.
+var balancers = []string{"haproxy", "nginx"}
+
+// trafficWorkload runs a web server on every host, behind HAProxy by DNS and nginx by `heartbeat render`.
+func trafficWorkload() *workload {
+	return &workload{
+		name:  "traffic",
+		optIn: true, // needs both programs
+		configure: func(c *cluster) {
+			for _, h := range c.hosts {
+				path := h.writeConfig("services/web.yaml", "{name: web, port: 8080, checks: [{http: 'http://127.0.0.1:8080/'}]}")
+				h.settings = append(h.settings, "services.dir="+filepath.Dir(path), "dns.address=127.0.0.1:8600")
+			}
+		},
+		start: startTraffic,
+		client: func(args []string) {
+			map[string]func(string){"serve": serveAs, "request": sendRequests, "dns": pollDNS, "file": pollFile}[args[0]](args[1])
+		},
+		faults:        []fault{{deployFault, rollingDeploy}, {reuseFault, reuseAddress}},
+		recovered:     trafficRecovered,
+		recoveryLimit: 10*time.Second + stableFor,
+		check:         checkTraffic,
+	}
+}
+
+func (h *host) writeConfig(name, text string) (path string) {
+	path = filepath.Join(h.dir, name)
+	must(os.MkdirAll(filepath.Dir(path), 0o755))
+	must(os.WriteFile(path, []byte(text), 0o644))
+	return path
+}
+
+func (h *host) writeRecipe(name string) (path string) {
+	page, err := os.ReadFile(*recipes)
+	must(err)
+	found := regexp.MustCompile("(?s)<!-- " + name + " -->\n```\n(.*?)```").FindSubmatch(page)
+	if found == nil {
+		must(fmt.Errorf("%s has no %s", *recipes, name))
+	}
+	return h.writeConfig(name, string(found[1]))
+}
+
+func startTraffic(c *cluster) {
+	for _, h := range c.hosts {
+		h.install("web", time.Second, clientCommand("traffic", "serve", "web "+h.name)...)
+		h.install("dns-client", time.Second, clientCommand("traffic", "dns", h.name)...)
+	}
+	for i, name := range balancers {
+		_, err := exec.LookPath(name)
+		must(err)
+		c.hosts[i].install("http-client", time.Second, clientCommand("traffic", "request", name)...)
+	}
+	c.hosts[0].install("haproxy", time.Second, "haproxy", "-db", "-n", "500", "-f", c.hosts[0].writeRecipe("haproxy.cfg"))
+
+	h := c.hosts[1]
+	rendered := filepath.Join(h.disk.dir, renderedKey)
+	nginx := "nginx -e stderr -p " + h.dir + " -c " + h.writeConfig("nginx.conf", `daemon off; pid nginx.pid; events {}
+http {
+  access_log off;
+  include `+rendered+`;
+  server { listen 127.0.0.1:8081; proxy_connect_timeout 1s; location / { proxy_pass http://web; } }
+}`)
+	h.install("nginx", time.Second, strings.Fields(nginx)...)
+	render := []string{*program, "render", h.writeRecipe("web.tmpl"), rendered, "--check", nginx + " -t", "--"}
+	h.install("render", time.Second, append(render, strings.Fields(nginx+" -s reload")...)...)
+	h.install("file-client", time.Second, clientCommand("traffic", "file", rendered)...)
+}
+
+// serveAs is slow enough that killing a server which still gets traffic breaks a request.
+func serveAs(identity string) {
+	must(http.ListenAndServe(":8080", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			time.Sleep(250 * time.Millisecond)
+		}
+		fmt.Fprint(w, identity)
+	})))
+}
+
+// sendRequests uses POST, which neither the client nor a balancer repeats once it has reached a server.
+func sendRequests(balancer string) {
+	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	post := func() string {
+		resp, err := client.Post("http://127.0.0.1:8081/", "text/plain", nil)
+		if err != nil {
+			return err.Error()
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if err != nil || resp.StatusCode != http.StatusOK {
+			return fmt.Sprint(resp.Status, ", ", err)
+		}
+		return string(body)
+	}
+	for range time.Tick(50 * time.Millisecond) {
+		go func() { record(event{Kind: kindRequest, Key: balancer, Value: uint64(now()), Text: post()}) }()
+	}
+}
+
+func pollDNS(host string) {
+	pollList(host, `SRV\t1 [1-9]\d* 8080 (\S+)\.node\.`, func() (string, error) {
+		query := new(dns.Msg).SetQuestion("_web._tcp.service.heartbeat.", dns.TypeSRV).SetEdns0(8192, false)
+		m, err := dns.Exchange(query, "127.0.0.1:8600")
+		return m.String(), err
+	})
+}
+
+func pollFile(path string) {
+	pollList(renderedKey, `weight=\d+; +# (\S+)`, func() (string, error) {
+		text, err := os.ReadFile(path)
+		return string(text), err
+	})
+}
+
+func pollList(key, hostPattern string, read func() (string, error)) {
+	pattern := regexp.MustCompile(hostPattern)
+	for range time.Tick(250 * time.Millisecond) {
+		text, err := read()
+		var hosts []string
+		for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+			hosts = append(hosts, match[1])
+		}
+		if slices.Sort(hosts); err != nil {
+			hosts = []string{err.Error()}
+		}
+		record(event{Kind: kindList, Key: key, Text: strings.Join(hosts, " ")})
+	}
+}
+
+// rollingDeploy restarts three servers as docs/services.md says. Like a deploy script, it stops at the first error.
+func rollingDeploy(c *cluster, r *rand.Rand) (string, func()) {
+	hosts := shuffled(r, c.hosts)[:3]
+	for _, h := range hosts {
+		drained := c.operate(h, "drain", "web", "--wait")
+		if drained {
+			h.signal("web", syscall.SIGKILL)
+			time.Sleep(time.Second)
+			poll(10*time.Second, func() bool { return responds(h) })
+			record(event{Kind: kindDeploy, Host: h.name})
+		}
+		if !drained || !c.operate(h, "undrain", "web") {
+			// Another fault is in the way. The script retries in the background, on the recovery clock.
+			return "stopped at " + h.name, func() {
+				go poll(time.Minute, func() bool { _, code := h.run(*program, "undrain", "web"); return code == 0 })
+			}
+		}
+	}
+	return fmt.Sprint(hosts), nil
+}
+
+func responds(h *host) bool {
+	resp, err := (&http.Client{Timeout: time.Second}).Get("http://" + h.addr.String() + ":8080/")
+	return err == nil && resp.Body.Close() == nil
+}
+
+// reuseAddress replaces a web host with a new member that has the same address, and another service on the same port.
+func reuseAddress(c *cluster, r *rand.Rand) (string, func()) {
+	h := oneOf(r, slices.DeleteFunc(c.killable(), func(h *host) bool { return h.index < len(balancers) })...)
+	restore := all([]func(){h.stop(agentUnit, syscall.SIGKILL), h.stop("web", syscall.SIGKILL)})
+	vacant := oneOf(r, time.Second, 15*time.Second) // before or after the old member is declared failed
+	time.Sleep(vacant)
+	guest := fmt.Sprint(guestPrefix, len(c.history.read().of(kindFault)))
+	h.install(guest+"-server", time.Second, clientCommand("traffic", "serve", "billing "+h.name)...)
+	h.install(guest, time.Second, *program, "agent", "--name", guest, "--bind", h.addr.String(),
+		"--api", "unix:"+filepath.Join(h.dir, guest), "--keyring", filepath.Join(h.dir, "keyring.json"),
+		"--join", c.hosts[0].addr.String(), "--join", c.hosts[1].addr.String())
+	for i, name := range balancers {
+		if poll(10*time.Second, func() bool { _, err := c.hosts[i].api.Member(context.Background(), guest); return err == nil }) {
+			record(event{Kind: kindReused, Host: h.name, Key: name})
+		}
+	}
+	time.Sleep(reuseGrace + 7*time.Second) // long enough for HAProxy's own checks to pass
+	return fmt.Sprint(h, " by ", guest, " after ", vacant), func() {
+		h.stop(guest, syscall.SIGKILL)
+		h.stop(guest+"-server", syscall.SIGKILL)
+		restore()
+	}
+}
+
+// trafficRecovered returns when every list began to have exactly all hosts for stableFor. By the end of that time,
+// the newest request through each balancer must have succeeded.
+func trafficRecovered(hosts []string, calm history) (since time.Duration, err error) {
+	want := strings.Join(slices.Sorted(slices.Values(hosts)), " ")
+	lists, newest, correct := append([]string{renderedKey}, hosts...), map[string]event{}, false
+	err = fmt.Errorf("no lists were recorded")
+	for _, e := range calm {
+		if e.Kind != kindList && e.Kind != kindRequest || e.Value < newest[e.Key].Value {
+			continue
+		}
+		newest[e.Key] = e
+		wrong := slices.IndexFunc(lists, func(key string) bool { return newest[key].Text != want })
+		failing := slices.IndexFunc(balancers, func(key string) bool { return !strings.HasPrefix(newest[key].Text, "web ") })
+		switch {
+		case wrong >= 0:
+			correct, err = false, fmt.Errorf("%s lists %q", lists[wrong], newest[lists[wrong]].Text)
+		case !correct:
+			correct, since = true, e.At
+		case failing >= 0:
+			err = fmt.Errorf("%s responds %q", balancers[failing], newest[balancers[failing]].Text)
+		case e.At-since >= stableFor:
+			return since, nil
+		}
+	}
+	return 0, err
+}
+
+// checkTraffic judges deploys and reused addresses while they are the only fault: another one can break requests by
+// itself, or keep the news from a balancer.
+func checkTraffic(h history, f *findings) {
+	judged := 0
+	for i, alone := 0, false; i < len(h); i++ {
+		e := h[i]
+		if e.Kind == kindFault && alone && (e.Key == deployFault || e.Key == reuseFault) {
+			check := map[string]func(history, string) (string, bool){deployFault: checkDeploy, reuseFault: checkReuse}[e.Key]
+			during := h[i+1:].until(func(e event) bool { return e.Kind == kindFault || e.Kind == kindHealed })
+			for _, balancer := range balancers {
+				report := f.violation
+				result, ok := check(h[i:][:1+len(during)], balancer)
+				if ok {
+					report = f.note
+				}
+				report("%s at %.1fs, %s: %s", e.Key, (e.At - h[0].At).Seconds(), balancer, result)
+			}
+			judged++
+		}
+		alone = e.Kind == kindHealed || alone && e.Kind != kindFault
+	}
+	f.note("%d requests; %d deploys or reused addresses judged", len(h.of(kindRequest)), judged)
+}
+
+func (h history) requestsSince(balancer string, since time.Duration) history {
+	return slices.DeleteFunc(h.of(kindRequest), func(e event) bool { return e.Key != balancer || e.Value < uint64(since) })
+}
+
+func checkDeploy(during history, balancer string) (result string, ok bool) {
+	requests, restarts, failed := during.requestsSince(balancer, during[0].At), len(during.of(kindDeploy)), 0
+	for _, e := range requests {
+		if !strings.HasPrefix(e.Text, "web ") {
+			failed, result = failed+1, ", the last with "+e.Text
+		}
+	}
+	result = fmt.Sprintf("%d restarts, %d of %d requests failed%s", restarts, failed, len(requests), result)
+	return result, restarts > 0 && len(requests) > 0 && failed == 0
+}
+
+func checkReuse(during history, balancer string) (result string, ok bool) {
+	joined := during.last(kindReused, balancer)
+	if joined.Kind == "" {
+		return "the new member did not join", false
+	}
+	requests, wrong, last := during.requestsSince(balancer, joined.At), 0, time.Duration(0)
+	for _, e := range requests {
+		if strings.HasPrefix(e.Text, "billing ") {
+			wrong, last = wrong+1, max(last, time.Duration(e.Value)-joined.At)
+			result = fmt.Sprintf(", the last after %.1fs (limit %v)", last.Seconds(), reuseGrace)
+		}
+	}
+	result = fmt.Sprintf("%d of %d requests since the join reached the wrong service%s", wrong, len(requests), result)
+	return result, last <= reuseGrace && len(during.requestsSince(balancer, joined.At+reuseGrace)) > 0
+}
