@@ -99,10 +99,10 @@ func encodeLookup(response any) (encodedLookup, error) {
 }
 
 func (e encodedLookup) write(w http.ResponseWriter, now time.Time) {
-	head := append(make([]byte, 0, len(e.head)+len(time.RFC3339Nano)), e.head...)
-	head = now.UTC().AppendFormat(head, time.RFC3339Nano)
+	at := now.UTC().AppendFormat(make([]byte, 0, len(time.RFC3339Nano)), time.RFC3339Nano)
 	setContentHeaders(w.Header(), typeJSON)
-	w.Header()["Content-Length"] = []string{strconv.Itoa(len(head) + len(e.tail))} // avoids chunking
-	_, _ = w.Write(head)
+	w.Header()["Content-Length"] = []string{strconv.Itoa(len(e.head) + len(at) + len(e.tail))} // avoids chunking
+	_, _ = w.Write(e.head)
+	_, _ = w.Write(at)
 	_, _ = w.Write(e.tail) // fails only if the client is gone
 }

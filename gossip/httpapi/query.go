@@ -18,6 +18,9 @@ import (
 // readQuery parses a query and refuses parameters that the route does not
 // have: a misspelt filter would otherwise select everything.
 func readQuery(raw string, known ...string) (url.Values, error) {
+	if raw == "" {
+		return nil, nil
+	}
 	q, err := url.ParseQuery(raw)
 	if err != nil {
 		return nil, badRequest("the query cannot be parsed", "escape its values")

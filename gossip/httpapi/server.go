@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -133,5 +134,5 @@ func New(cfg ServerConfig) (*Server, error) {
 
 // count is told of every answer.
 func (s *Server) count(route string, status int) {
-	s.metrics.requests.WithLabelValues(route, fmt.Sprint(status)).Inc()
+	s.metrics.requests.WithLabelValues(route, strconv.Itoa(status)).Inc()
 }

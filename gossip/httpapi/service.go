@@ -256,7 +256,9 @@ func (s *Service) wrap(router http.Handler) http.Handler {
 			writeProblem(rec, s.noSuchRoute())
 			return
 		}
-		r.Body = http.MaxBytesReader(rec, r.Body, maxBody)
+		if r.Body != http.NoBody {
+			r.Body = http.MaxBytesReader(rec, r.Body, maxBody)
+		}
 		router.ServeHTTP(rec, r)
 	})
 }

@@ -2,6 +2,7 @@ package nameserver
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"runtime"
 	"strings"
@@ -167,6 +168,32 @@ func TestWildcardRespondsFromTheQueriedAddress(t *testing.T) {
 	address := fmt.Sprint("127.35.0.9:", netip.MustParseAddrPort(serveConfig(t, cfg).Address()).Port())
 	if _, _, err := (&dns.Client{Timeout: 20 * time.Second}).Exchange(newQuery("SOA heartbeat."), address); err != nil {
 		t.Error(err)
+	}
+}
+
+// The packets queue up before the server starts, so it reads them in batches. Some of them get no response.
+func TestEachClientGetsItsOwnResponse(t *testing.T) {
+	s, err := Listen(t.Context(), many(40).config())
+	if err != nil {
+		t.Fatal(err)
+	}
+	clients := map[string]*dns.Conn{}
+	for i := range 40 {
+		conn, err := net.Dial("udp", s.Address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		_ = conn.SetDeadline(time.Now().Add(time.Minute))
+		_, _ = conn.Write(make([]byte, i%headerSize))
+		_, _ = conn.Write(packed(t, newQuery(fmt.Sprintf("A 10-1-0-%d.node.heartbeat.", i+1))))
+		clients[fmt.Sprint("A 10.1.0.", i+1)] = &dns.Conn{Conn: conn}
+	}
+	go s.Serve(t.Context())
+	for want, client := range clients {
+		if m, err := client.ReadMsg(); err != nil || told(m) != want {
+			t.Fatalf("got %v, %v; want %s", m, err, want)
+		}
 	}
 }
 
