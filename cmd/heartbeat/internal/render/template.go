@@ -39,6 +39,9 @@ type Template struct {
 
 // Parse parses a text/template with the functions that docs/traffic.md lists.
 func Parse(name, text string) (*Template, error) {
+	if text == "" { // probably truncated, or still being written
+		return nil, fmt.Errorf("the template %s is empty", name)
+	}
 	t, err := template.New(name).Option("missingkey=zero").Funcs(new(execution).functions()).Parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("cannot parse the template: %w", err)

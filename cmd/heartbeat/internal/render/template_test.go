@@ -66,6 +66,7 @@ func TestTemplate(t *testing.T) {
 		{`{{env "RENDER_TEST"}} {{env "RENDER_UNSET" "c"}}`, "a b c", ""},
 		{`x{{env "RENDER_UNSET"}}`, "x", "RENDER_UNSET is not set"},
 
+		{"", "", "is empty"},
 		{`{{members "sick"}}`, "", `unknown member state "sick"`},
 		{`{{serving "web" "orempty"}}`, "", `unknown option "orempty"`},
 		{`{{range serving "web"}}`, "", "cannot parse the template"},
