@@ -2756,9 +2756,10 @@ components:
           additionalProperties:
             type: string
           description: Has `__meta_heartbeat_node`, `__meta_heartbeat_state`, `__meta_heartbeat_tag_KEY`, and for
-            instances `__meta_heartbeat_service`. Invalid characters in tag keys become underscores. If keys then
-            collide, the one that needed no change wins, or else the first in sort order. A tag without a value
-            also sets `__meta_heartbeat_tagpresent_KEY` to `true`.
+            instances `__meta_heartbeat_service`, `__meta_heartbeat_service_id` and `__meta_heartbeat_service_protocol`.
+            Invalid characters in tag keys become underscores. If keys then collide, the one that needed no change
+            wins, or else the first in sort order. A tag without a value also sets `__meta_heartbeat_tagpresent_KEY`
+            to `true`.
           type: object
         targets:
           description: One host and port.

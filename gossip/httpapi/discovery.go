@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -96,9 +97,11 @@ func (s *Server) discoverService(q url.Values, port int) ([]TargetGroup, error) 
 		if port != 0 {
 			i.Port = uint16(port)
 		}
-		if i.Port != 0 && i.Addr.IsValid() && match(i) {
-			t := target(i.Addr.String(), int(i.Port), i.Node, i.State.String(), i.Tags)
+		if i.Port != 0 && (i.Addr.IsValid() || i.Host != "") && match(i) {
+			t := target(cmp.Or(i.Host, i.Addr.String()), int(i.Port), i.Node, i.State.String(), i.Tags)
 			t.Labels["__meta_heartbeat_service"] = i.Name
+			t.Labels["__meta_heartbeat_service_id"] = i.ID
+			t.Labels["__meta_heartbeat_service_protocol"] = cmp.Or(i.Protocol, "tcp")
 			targets = append(targets, t)
 		}
 	}

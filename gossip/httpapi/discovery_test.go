@@ -15,11 +15,14 @@ func TestDiscovery(t *testing.T) {
 	if _, err := node.UpdateTags(t.Context(), map[string]string{"role": "db"}, nil); err != nil {
 		t.Fatal(err)
 	}
+	if err := node.PostService(gossip.Service{Name: "db", Host: "db.example", Port: 5432, State: gossip.ServicePassing}); err != nil {
+		t.Fatal(err)
+	}
 	for query, want := range map[string]string{
 		"port=9100":                   `200 [{"targets":["127.0.0.1:9100"],"labels":{"__meta_heartbeat_node":"n1","__meta_heartbeat_state":"alive","__meta_heartbeat_tag_role":"db"}}]`,
 		"port=9100&tag=role=web":      `200 []`,
 		"port=9100&state=failed":      `200 []`,
-		"service=web":                 `200 [{"targets":["127.0.0.1:8080"],"labels":{"__meta_heartbeat_node":"n1","__meta_heartbeat_service":"web","__meta_heartbeat_state":"failing","__meta_heartbeat_tag_app_version":"2.4"}}]`,
+		"service=web":                 `200 [{"targets":["127.0.0.1:8080"],"labels":{"__meta_heartbeat_node":"n1","__meta_heartbeat_service":"web","__meta_heartbeat_service_id":"web","__meta_heartbeat_service_protocol":"tcp","__meta_heartbeat_state":"failing","__meta_heartbeat_tag_app_version":"2.4"}}]`,
 		"service=web&port=9100":       `200 [{"targets":["127.0.0.1:9100"]`,
 		"service=web&state=failing":   `200 [{`,
 		"service=web&state=alive":     `200 [{`,
@@ -31,6 +34,7 @@ func TestDiscovery(t *testing.T) {
 		"service=web&port=x":          "400 give the port",
 		"service=web&service=db":      "400 use one entry",
 		"port=1&port=2":               "400 use one entry",
+		"service=db":                  `200 [{"targets":["db.example:5432"]`,
 		"service=nosuch":              "404 list the services",
 		"":                            "400 give the port",
 		"port=0":                      "400 give the port",

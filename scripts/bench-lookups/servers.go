@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -55,7 +56,7 @@ func await(network, address string, c client) (err error) {
 	return err
 }
 
-// startAll starts the agent, one embedded node per instance, and the peers with copies of the agent's responses.
+// startAll starts the agent, an embedded node with the instances, and the peers with copies of the agent's responses.
 func (s *servers) startAll(ctx context.Context, instances int) (err error) {
 	if s.dir, err = os.MkdirTemp("", "bench-lookups"); err != nil {
 		return err
@@ -65,8 +66,8 @@ func (s *servers) startAll(ctx context.Context, instances int) (err error) {
 	if err == nil {
 		err = await("udp", agentDNS, dnsClient(dns.TypeA, 0))
 	}
-	for i := 1; err == nil && i <= instances; i++ {
-		err = s.startNode(ctx, i)
+	if err == nil {
+		err = s.startNode(ctx, instances)
 	}
 	if err == nil {
 		err = await("udp", agentDNS, dnsClient(dns.TypeA, instances))
@@ -80,20 +81,22 @@ func (s *servers) startAll(ctx context.Context, instances int) (err error) {
 	return errors.Join(await("udp", peerDNS, dnsClient(dns.TypeA, instances)), await("tcp", peerHTTP, httpClient(instances)))
 }
 
-func (s *servers) startNode(ctx context.Context, i int) error {
+func (s *servers) startNode(ctx context.Context, instances int) error {
 	cfg := gossip.LAN()
-	cfg.Name, cfg.Bind = fmt.Sprint("n", i), fmt.Sprint("127.35.4.", i)
+	cfg.Name, cfg.Bind = "n1", "127.35.3.2"
 	node, err := gossip.Start(ctx, cfg)
 	if err != nil {
 		return err
 	}
 	s.cleanups = append(s.cleanups, func() { _ = node.Close() })
-	if _, err := node.Join(ctx, []string{host}); err != nil {
-		return err
+	_, err = node.Join(ctx, []string{host})
+	for i := 1; err == nil && i <= instances; i++ {
+		err = node.PostService(gossip.Service{
+			Name: "web", ID: fmt.Sprint("web-", i), Addr: netip.AddrFrom4([4]byte{127, 35, 4, byte(i)}), Port: 8080,
+			Weight: 100, State: gossip.ServicePassing, Tags: map[string]string{"version": "2.4"},
+		})
 	}
-	return node.PostService(gossip.Service{
-		Name: "web", Port: 8080, Weight: 100, State: gossip.ServicePassing, Tags: map[string]string{"version": "2.4"},
-	})
+	return err
 }
 
 func (s *servers) startUnbound() (err error) {

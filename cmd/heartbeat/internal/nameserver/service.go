@@ -1,7 +1,9 @@
 package nameserver
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -25,7 +27,11 @@ func (a *answer) service(labels []string) (exists bool) {
 	}
 	switch a.q.Qtype {
 	case dns.TypeA, dns.TypeAAAA:
-		a.addServing(instances)
+		if slices.ContainsFunc(instances, func(i gossip.Instance) bool { return i.Serving && i.Host == "" }) {
+			a.addServing(instances)
+		} else if !strings.HasPrefix(labels[0], "_") { // a cached CNAME would hide the SRV records of that name
+			a.addAlias(instances)
+		}
 	case dns.TypeSRV:
 		a.addTargets(instances)
 	case dns.TypeTXT:
@@ -53,7 +59,7 @@ func (z *zone) selectInstances(labels []string) (found []gossip.Instance, hasChi
 		for _, other := range tagNames(i) {
 			match, hasChildren = match || other == tag, hasChildren || tag != "" && strings.HasSuffix(other, "."+tag)
 		}
-		if match && (protocol == "" || protocol == "tcp") {
+		if match && (protocol == "" || protocol == cmp.Or(i.Protocol, "tcp")) {
 			found = append(found, i)
 		}
 	}
@@ -109,21 +115,35 @@ func (a *answer) addServing(instances []gossip.Instance) {
 	}
 }
 
+// addAlias answers for instances that have host names. A name can have only one CNAME, so each query draws one.
+func (a *answer) addAlias(instances []gossip.Instance) {
+	preferred := a.preferred(instances)
+	instances = slices.DeleteFunc(instances, func(i gossip.Instance) bool { return !i.Serving || !preferred(i) })
+	if len(instances) > 0 {
+		target := dns.CanonicalName(instances[rand.N(len(instances))].Host)
+		a.Answer = []dns.RR{&dns.CNAME{Hdr: a.header(a.q.Name, dns.TypeCNAME), Target: target}}
+		a.volatile = len(instances) > 1
+	}
+}
+
 // addTargets includes draining instances with weight 0, so that load balancers finish the requests they have begun.
 func (a *answer) addTargets(instances []gossip.Instance) {
 	instances = slices.DeleteFunc(instances, func(i gossip.Instance) bool {
-		return i.Port == 0 || !i.Addr.IsValid() || !i.Serving && i.State != gossip.ServiceDraining
+		return i.Port == 0 || !i.Addr.IsValid() && i.Host == "" || !i.Serving && i.State != gossip.ServiceDraining
 	})
 	preferred, added := a.preferred(instances), map[string]*dns.SRV{}
 	for _, i := range instances {
-		target := a.zone.hostName(i.Node, i.Addr)
+		target := dns.CanonicalName(i.Host)
+		if i.Host == "" {
+			target = a.zone.hostName(i.Node, i.Addr)
+			a.Extra = append(a.Extra, a.addressRecord(target, i.Addr)) // encode keeps one per target
+		}
 		endpoint := fmt.Sprint(target, i.Port)
 		srv := added[endpoint]
 		if srv == nil {
 			srv = &dns.SRV{Hdr: a.header(a.q.Name, dns.TypeSRV), Priority: priorityOther, Port: i.Port, Target: target}
 			added[endpoint] = srv
 			a.Answer = append(a.Answer, srv)
-			a.Extra = append(a.Extra, a.addressRecord(target, i.Addr))
 		}
 		if preferred(i) {
 			srv.Priority = priorityPreferred

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -32,15 +33,17 @@ type endpoint = Member
 // Instance is a service instance in a template. Address, state and tags are the instance's, not its node's.
 type Instance struct {
 	endpoint
-	Weight  int // at least 1 if Serving: nginx rejects weight=0
-	Serving bool
+	Weight   int // at least 1 if Serving: nginx rejects weight=0
+	Serving  bool
+	ID       string // unique on its node
+	Protocol string // tcp or udp
 }
 
 // placeholder stands in for an empty service, because most load balancers reject an empty server list. TCP cannot
 // connect to a multicast address. Loopback would reach some local server if the template supplies its own port.
 var placeholder = Instance{
 	endpoint: endpoint{Node: "none", RawNode: "none", Addr: "224.0.0.0:1", Host: "224.0.0.0", Port: 1, State: "lost"},
-	Weight:   1,
+	Weight:   1, ID: "none", Protocol: "tcp",
 }
 
 const orEmpty = "or-empty"
@@ -88,6 +91,7 @@ func (e *execution) instances(service string, onlyServing bool, options []string
 		}
 		found = append(found, Instance{
 			endpoint: e.endpoint(i.Node, i.Addr, i.State, i.Tags), Weight: i.Weight, Serving: i.Serving,
+			ID: cmp.Or(i.ID, service), Protocol: cmp.Or(i.Protocol, "tcp"),
 		})
 	}
 	if len(found) == 0 && !slices.Contains(options, orEmpty) {
