@@ -145,7 +145,7 @@ func pollDNS(host string) {
 }
 
 func pollFile(path string) {
-	pollList(renderedKey, `weight=\d+; +# (\S+)`, func() (string, error) {
+	pollList(renderedKey, `weight=.*; +# (\S+)`, func() (string, error) {
 		text, err := os.ReadFile(path)
 		return string(text), err
 	})
