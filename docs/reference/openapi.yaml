@@ -212,6 +212,7 @@ paths:
       - membership
   /v1/drain:
     post:
+      description: The drain also covers instances that are added later.
       operationId: postDrain
       requestBody:
         content:
@@ -228,7 +229,7 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Problem'
-      summary: Drain all services currently on this node
+      summary: Drain this node
       tags:
       - services
   /v1/events:
@@ -814,7 +815,7 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Problem'
-      summary: Pass a TTL check
+      summary: Pass or fail a TTL check
       tags:
       - services
   /v1/services/{name}/drain:
@@ -1079,7 +1080,7 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Problem'
-      summary: End the drain of all services on this node
+      summary: End all drains on this node
       tags:
       - services
   /v1/why/{name}:
@@ -1167,8 +1168,18 @@ components:
         tags:
           size: 3 GB
       properties:
+        clear:
+          description: Remove a TTL check that a beat added, and keep the instance.
+          type: boolean
         every:
-          description: The TTL, `1s` to `9600h`. Required in the first request.
+          description: The TTL, `1s` to `9600h`. Required in the first request, unless the instance declares a `ttl`
+            check.
+          type: string
+        fail:
+          description: Fail the check until the next beat.
+          type: boolean
+        message:
+          description: The reason for `fail`.
           type: string
         tags:
           additionalProperties:
@@ -1286,13 +1297,29 @@ components:
       type: object
     DrainAnswer:
       properties:
+        dns_ttl_ms:
+          description: The agent's `dns.ttl`.
+          format: double
+          type: number
+        dns_waited_ms:
+          description: Time spent waiting for DNS caches after the acknowledgments, at most 10 s.
+          format: double
+          type: number
+        node_drain:
+          description: The drain also covers instances that are added later.
+          type: boolean
         services:
-          description: The drained services.
+          description: The IDs of the drained instances.
           items:
             type: string
           type: array
         silent:
           description: Members that did not acknowledge in time, and may still send traffic.
+          items:
+            type: string
+          type: array
+        unreachable:
+          description: Failed members, which were not waited for. Behind a partition they may still send traffic.
           items:
             type: string
           type: array
@@ -2270,14 +2297,42 @@ components:
         every:
           description: Check interval. The default is `2s`.
           type: string
-        http:
-          description: URL that must return 2xx.
+        grpc:
+          description: A gRPC health endpoint, as `HOST:PORT` or `HOST:PORT/SERVICE`.
           type: string
+        headers:
+          additionalProperties:
+            type: string
+          description: Request headers for `http` and `grpc`.
+          type: object
+        http:
+          description: URL that must return an accepted status.
+          type: string
+        method:
+          description: One of `GET` (the default), `HEAD`, `OPTIONS` and `POST`.
+          type: string
+        status:
+          description: Accepted status codes. The default is 2xx.
+          items:
+            type: integer
+          type: array
         tcp:
           description: Host and port that must accept a connection.
           type: string
         timeout:
           description: Check timeout. The default is `1s`.
+          type: string
+        tls:
+          description: Use TLS for `grpc`.
+          type: boolean
+        tls_server_name:
+          description: The name to request and verify.
+          type: string
+        tls_verify:
+          description: Verify the server's certificate.
+          type: boolean
+        ttl:
+          description: The longest time between two beats.
           type: string
       type: object
     ServiceCheckAnswer:
@@ -2425,7 +2480,7 @@ components:
     ServiceNames:
       properties:
         services:
-          description: The affected services.
+          description: The IDs of the affected instances.
           items:
             type: string
           type: array
@@ -2440,16 +2495,19 @@ components:
         port: 8080
       properties:
         address:
-          description: The service's address. The default is the node's.
+          description: An IP address or a host name. The default is the node's address.
           type: string
         checks:
-          description: Up to 16 health checks. They may only target localhost and this host's IP addresses.
+          description: Up to 16 health checks. They may only target localhost, this host's IP addresses and `services.networks`.
           items:
             $ref: '#/components/schemas/ServiceCheck'
           type: array
         fail:
           description: Consecutive failures needed to become unhealthy. The default is 3.
           type: integer
+        id:
+          description: Identifies the instance on this node. The default is the name.
+          type: string
         name:
           description: 1 to 63 letters, digits, dashes and underscores.
           type: string
@@ -2463,13 +2521,23 @@ components:
         port:
           description: The service's port. The default is none.
           type: integer
+        protocol:
+          description: Either `tcp` (the default) or `udp`.
+          type: string
+        remove_after:
+          description: Deregister the instance after it has failed for this duration. The default is never.
+          type: string
         tags:
-          additionalProperties:
-            type: string
-          description: Key-value pairs visible to all members.
-          type: object
+          description: A map, or a list of `KEY` and `KEY=VALUE`. All members can read them.
+          oneOf:
+          - additionalProperties:
+              type: string
+            type: object
+          - items:
+              type: string
+            type: array
         weight:
-          description: Share of the traffic, 0 to 255. The default is 100.
+          description: Share of the traffic, 0 to 255. The default is 100, and 0 means no traffic.
           type: integer
       required:
       - name

@@ -193,6 +193,9 @@ func (g *openAPIGenerator) refine(_ string, typ reflect.Type, _ reflect.StructTa
 	case typ.Kind() == reflect.Struct && typ != reflect.TypeFor[time.Time]():
 		named := *s
 		named.Nullable, named.Example = false, g.text.Examples[typ.Name()]
+		if typ == reflect.TypeFor[ServiceRegistration]() { // see registrationBody
+			named.Properties["tags"] = openapi3.NewOneOfSchema(named.Properties["tags"].Value, texts).NewRef()
+		}
 		g.describeFields(typ, &named)
 		g.doc.Components.Schemas[typ.Name()] = named.NewRef()
 		*s = openapi3.Schema{Nullable: s.Nullable, AllOf: openapi3.SchemaRefs{{Ref: "#/components/schemas/" + typ.Name()}}}

@@ -1,10 +1,15 @@
 package httpapi
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"heartbeat/gossip/usertext"
@@ -29,6 +34,14 @@ type OwnServices interface {
 	Undrain(ctx context.Context, name string) ([]string, error)
 }
 
+// TTLChecks is an optional extension of OwnServices.
+type TTLChecks interface {
+	// FailTTL is like Beat, but the check fails until the next Beat.
+	FailTTL(ctx context.Context, id string, every time.Duration, tags map[string]string, message string) error
+	// ClearTTL removes a TTL check that a Beat added, and keeps the instance.
+	ClearTTL(ctx context.Context, id string) error
+}
+
 // Drain says how a service is drained.
 type Drain struct {
 	For     time.Duration // after which it ends by itself; 0: never
@@ -48,21 +61,64 @@ type ServiceRegistration struct {
 	Pass    int               `json:"pass,omitempty"`
 	Fail    int               `json:"fail,omitempty"`
 	None    string            `json:"none,omitempty"`
+
+	// ID distinguishes instances of one service on a node, and defaults to Name.
+	ID          string `json:"id,omitempty"`
+	Protocol    string `json:"protocol,omitempty"`
+	RemoveAfter string `json:"remove_after,omitempty"`
 }
 
-// ServiceCheck is a check of a registered service: by HTTP or by TCP, at an address of
-// the node itself.
+// registrationBody is a ServiceRegistration whose tags may also be a list.
+type registrationBody struct {
+	ServiceRegistration
+	tagList []string
+}
+
+func (b *registrationBody) UnmarshalJSON(data []byte) error {
+	var into any = &b.ServiceRegistration
+	var probe struct{ Tags []json.RawMessage }
+	if json.Unmarshal(data, &probe) == nil {
+		into = &struct {
+			*ServiceRegistration
+			Tags *[]string `json:"tags"`
+		}{&b.ServiceRegistration, &b.tagList}
+	}
+	dec := json.NewDecoder(bytes.NewReader(data))
+	dec.DisallowUnknownFields()
+	err := dec.Decode(into)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		wrong.Field = strings.TrimPrefix(wrong.Field, "ServiceRegistration.")
+	}
+	return err
+}
+
+// ServiceCheck is a health check of a registered instance. Exactly one of HTTP, TCP, GRPC and TTL is set.
 type ServiceCheck struct {
 	HTTP    string `json:"http,omitempty"`
 	TCP     string `json:"tcp,omitempty"`
 	Every   string `json:"every,omitempty"`
 	Timeout string `json:"timeout,omitempty"`
+
+	GRPC   string `json:"grpc,omitempty"`
+	TTL    string `json:"ttl,omitempty"`
+	Method string `json:"method,omitempty"`
+	// Headers and Status are pointers so that ServiceCheck is comparable.
+	Headers       *map[string]string `json:"headers,omitempty"`
+	Status        *[]int             `json:"status,omitempty"`
+	TLS           bool               `json:"tls,omitempty"`
+	TLSVerify     bool               `json:"tls_verify,omitempty"`
+	TLSServerName string             `json:"tls_server_name,omitempty"`
 }
 
 // BeatRequest is the body of POST /v1/services/{name}/beat.
 type BeatRequest struct {
 	Every string            `json:"every,omitempty"`
 	Tags  map[string]string `json:"tags,omitempty"`
+	// Fail fails the check until the next beat, with Message as the reason.
+	Fail    bool   `json:"fail,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Clear removes a TTL check that a beat added. It excludes the other fields.
+	Clear bool `json:"clear,omitempty"`
 }
 
 // DrainRequest is the body of POST /v1/services/{name}/drain.
@@ -79,6 +135,13 @@ type DrainAnswer struct {
 	// Silent are the members that did not say in time that they know.
 	Silent   []string `json:"silent"`
 	WaitedMS float64  `json:"waited_ms"`
+	// Unreachable are the failed members, which were not waited for.
+	Unreachable []string `json:"unreachable,omitempty"`
+	// DNSWaitedMS is how much of the agent's DNS TTL passed after the acknowledgments.
+	DNSWaitedMS float64 `json:"dns_waited_ms,omitempty"`
+	DNSTTLMS    float64 `json:"dns_ttl_ms,omitempty"`
+	// NodeDrain means that instances added later are drained too.
+	NodeDrain bool `json:"node_drain,omitempty"`
 }
 
 // ServiceNames are the services that a change was about.
@@ -88,20 +151,25 @@ type ServiceNames struct {
 
 // NoSuchService is an error that is answered with 404.
 func NoSuchService(name string) error {
-	return newProblem(http.StatusNotFound, ProblemNoSuchService, fmt.Sprintf("this node has no service %.80q", name), "list the services to see who has it; each node changes its own alone")
+	return newProblem(http.StatusNotFound, ProblemNoSuchService, fmt.Sprintf("this node has no service %.80q", name), "send the request to the agent that runs it; `heartbeat services` lists the nodes")
 }
 
 // ServiceFromFile is an error that is answered with 409: the API changes no files.
 func ServiceFromFile(name string) error {
-	return newProblem(http.StatusConflict, ProblemServiceFile, fmt.Sprintf("service %.80q stands in a file of services.dir", name),
-		"change that file, and make the agent read it: heartbeat reload")
+	return newProblem(http.StatusConflict, ProblemServiceFile, fmt.Sprintf("service %.80q is defined in a file in services.dir", name),
+		"edit the file and run `heartbeat reload`")
+}
+
+// DrainConflict is an error that is answered with 409: an instance is not in the drain state that was requested.
+func DrainConflict(detail, hint string) error {
+	return newProblem(http.StatusConflict, ProblemDrainConflict, detail, hint)
 }
 
 // own is a handler that needs OwnServices.
 func (s *Server) own(h func(r *http.Request, own OwnServices) (any, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if s.cfg.OwnServices == nil {
-			return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node looks after no services", "run the agent of heartbeat")
+			return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node does not manage services", "send the request to a heartbeat agent")
 		}
 		if err := TakeTime(w); err != nil {
 			return err
@@ -115,14 +183,20 @@ func (s *Server) own(h func(r *http.Request, own OwnServices) (any, error)) hand
 }
 
 func (s *Server) postService(r *http.Request, own OwnServices) (any, error) {
-	var req ServiceRegistration
+	var req registrationBody
 	if err := readBody(r, &req); err != nil {
 		return nil, err
 	}
 	if req.Name == "" {
 		return nil, badRequest("the service's name is missing", `send {"name": "..."}`)
 	}
-	return ServiceNames{[]string{req.Name}}, own.Register(r.Context(), req)
+	if req.tagList != nil {
+		var err error
+		if req.Tags, err = usertext.TagList(req.tagList); err != nil {
+			return nil, badRequest(err.Error(), "write each tag as KEY or KEY=VALUE")
+		}
+	}
+	return ServiceNames{[]string{cmp.Or(req.ID, req.Name)}}, own.Register(r.Context(), req.ServiceRegistration)
 }
 
 func (s *Server) postRemove(r *http.Request, own OwnServices) (any, error) {
@@ -143,7 +217,21 @@ func (s *Server) postBeat(r *http.Request, own OwnServices) (any, error) {
 		return nil, err
 	}
 	name := r.PathValue("name")
-	return ServiceNames{[]string{name}}, own.Beat(r.Context(), name, every, req.Tags)
+	switch ttl, supported := own.(TTLChecks); {
+	case req.Message != "" && !req.Fail:
+		err = badRequest("message is the reason for a failure", `add "fail": true, or omit it`)
+	case req.Clear && (req.Fail || every != 0 || req.Tags != nil):
+		err = badRequest("clear cannot be combined with other fields", `send {"clear": true}`)
+	case !req.Fail && !req.Clear:
+		err = own.Beat(r.Context(), name, every, req.Tags)
+	case !supported:
+		err = badRequest("this node does not support fail and clear", "send the request to a heartbeat agent")
+	case req.Fail:
+		err = ttl.FailTTL(r.Context(), name, every, req.Tags, req.Message)
+	default:
+		err = ttl.ClearTTL(r.Context(), name)
+	}
+	return ServiceNames{[]string{name}}, err
 }
 
 func (s *Server) postDrain(r *http.Request, own OwnServices) (any, error) {
@@ -206,6 +294,17 @@ func (c *Client) RemoveService(ctx context.Context, name string) error {
 // as told before.
 func (c *Client) Beat(ctx context.Context, name string, every time.Duration, tags map[string]string) error {
 	return c.changeServices(ctx, name, "beat", BeatRequest{Every: durationText(every), Tags: tags}, &ServiceNames{})
+}
+
+// FailTTL is like Beat, but the check fails until the next Beat, with message as the reason.
+func (c *Client) FailTTL(ctx context.Context, id string, every time.Duration, tags map[string]string, message string) error {
+	req := BeatRequest{Every: durationText(every), Tags: tags, Fail: true, Message: message}
+	return c.changeServices(ctx, id, "beat", req, &ServiceNames{})
+}
+
+// ClearTTL removes a TTL check that a Beat added, and keeps the instance.
+func (c *Client) ClearTTL(ctx context.Context, id string) error {
+	return c.changeServices(ctx, id, "beat", BeatRequest{Clear: true}, &ServiceNames{})
 }
 
 // Drain takes the traffic from a service of the agent's node; from all when name is

@@ -22,6 +22,7 @@ const (
 	ProblemNoSuchService  = "urn:heartbeat:problem:no-such-service"
 	ProblemNoSuchSession  = "urn:heartbeat:problem:no-such-session"
 	ProblemServiceFile    = "urn:heartbeat:problem:service-file"
+	ProblemDrainConflict  = "urn:heartbeat:problem:drain-conflict"
 	ProblemLead           = "urn:heartbeat:problem:lead"
 	ProblemNotFailed      = "urn:heartbeat:problem:not-failed"
 	ProblemNoSuchKey      = "urn:heartbeat:problem:no-such-key"
@@ -52,7 +53,8 @@ var titles = map[string]string{
 	ProblemNoSuchMember:   "no such member",
 	ProblemNoSuchService:  "no such service",
 	ProblemNoSuchSession:  "no such session",
-	ProblemServiceFile:    "the service stands in a file",
+	ProblemServiceFile:    "the service is defined in a file",
+	ProblemDrainConflict:  "conflicting drain",
 	ProblemLead:           "voters and holders do not allow it",
 	ProblemNotFailed:      "the member is not failed",
 	ProblemNoSuchKey:      "no such key",

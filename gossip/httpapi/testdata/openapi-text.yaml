@@ -51,12 +51,12 @@ routes:
   GET /check/{name}: Check this node's instance of a service. The status is 200 if it is healthy and 503 otherwise.
   POST /v1/services: Register or update a service on this node. A service defined in a file gives 409 `service-file`.
   POST /v1/services/{name}/remove: Deregister a service from this node.
-  POST /v1/services/{name}/beat: Pass a TTL check. The first request creates the service. It becomes `failing` unless
+  POST /v1/services/{name}/beat: Pass or fail a TTL check. The first request creates the service. It becomes `failing` unless
     the next request arrives within `every`.
   POST /v1/services/{name}/drain: Drain a service on this node.
   POST /v1/services/{name}/undrain: End a service's drain.
-  POST /v1/drain: Drain all services currently on this node.
-  POST /v1/undrain: End the drain of all services on this node.
+  POST /v1/drain: Drain this node. The drain also covers instances that are added later.
+  POST /v1/undrain: End all drains on this node.
   GET /v1/announcements: List all members' announcements.
   POST /v1/announcements: Publish a short text to all members. It becomes an event on every node.
   GET /v1/leads: List leads, their leaders and the voters. The node queries the voters, and waits at most a second.
@@ -228,30 +228,48 @@ fields:
     at: When it was published, by that member's clock.
   ServiceRegistration:
     name: 1 to 63 letters, digits, dashes and underscores.
-    address: The service's address. The default is the node's.
+    id: Identifies the instance on this node. The default is the name.
+    protocol: Either `tcp` (the default) or `udp`.
+    remove_after: Deregister the instance after it has failed for this duration. The default is never.
+    address: An IP address or a host name. The default is the node's address.
     port: The service's port. The default is none.
-    weight: Share of the traffic, 0 to 255. The default is 100.
-    tags: Key-value pairs visible to all members.
-    checks: Up to 16 health checks. They may only target localhost and this host's IP addresses.
+    weight: Share of the traffic, 0 to 255. The default is 100, and 0 means no traffic.
+    tags: A map, or a list of `KEY` and `KEY=VALUE`. All members can read them.
+    checks: Up to 16 health checks. They may only target localhost, this host's IP addresses and `services.networks`.
     pass: Consecutive successes needed to become healthy. The default is 2.
     fail: Consecutive failures needed to become unhealthy. The default is 3.
     none: What to list when no instance is healthy; `all` (the default) fails open, and `empty` lists none.
   ServiceCheck:
-    http: URL that must return 2xx.
+    http: URL that must return an accepted status.
+    grpc: A gRPC health endpoint, as `HOST:PORT` or `HOST:PORT/SERVICE`.
+    ttl: The longest time between two beats.
+    method: One of `GET` (the default), `HEAD`, `OPTIONS` and `POST`.
+    headers: Request headers for `http` and `grpc`.
+    status: Accepted status codes. The default is 2xx.
+    tls: Use TLS for `grpc`.
+    tls_verify: Verify the server's certificate.
+    tls_server_name: The name to request and verify.
     tcp: Host and port that must accept a connection.
     every: Check interval. The default is `2s`.
     timeout: Check timeout. The default is `1s`.
   ServiceNames:
-    services: The affected services.
+    services: The IDs of the affected instances.
   BeatRequest:
-    every: The TTL, `1s` to `9600h`. Required in the first request.
+    every: The TTL, `1s` to `9600h`. Required in the first request, unless the instance declares a `ttl` check.
+    fail: Fail the check until the next beat.
+    message: The reason for `fail`.
+    clear: Remove a TTL check that a beat added, and keep the instance.
     tags: Replaces the service's tags.
   DrainRequest:
     for: End the drain automatically after this duration, `1s` to `9600h`.
     wait: Respond after all live members have acknowledged the drain (at most 10 s), plus `dns.ttl`.
     message: A reason for operators. The first 120 bytes are gossiped.
   DrainAnswer:
-    services: The drained services.
+    services: The IDs of the drained instances.
+    node_drain: The drain also covers instances that are added later.
+    unreachable: Failed members, which were not waited for. Behind a partition they may still send traffic.
+    dns_ttl_ms: The agent's `dns.ttl`.
+    dns_waited_ms: Time spent waiting for DNS caches after the acknowledgments, at most 10 s.
     until: When the drain ends.
     silent: Members that did not acknowledge in time, and may still send traffic.
     waited_ms: Time spent waiting for acknowledgments.

@@ -22,6 +22,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/nameserver"
+	"heartbeat/cmd/heartbeat/internal/offspring"
 	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
@@ -225,6 +226,9 @@ func (a *agent) serve(ctx context.Context) error {
 	a.work.Go(func() { a.record(work) })
 	a.work.Go(func() { a.remember(work) })
 	a.work.Go(func() { a.services.Run(work) })
+	if os.Getpid() == 1 {
+		a.work.Go(func() { offspring.ReapOrphans(work) })
+	}
 	if a.notify.watchdog > 0 {
 		a.work.Go(func() { a.feedWatchdog(work) })
 	}

@@ -15,6 +15,7 @@ const snapshotName = "members.snapshot"
 type keeper struct {
 	keptFile
 	cluster string
+	owner   storeHeader // of the snapshot that load found, if any
 
 	// earlier are the members of the last run. They stay in the file until this
 	// run has joined somebody: an agent that is killed while it is still alone
@@ -33,6 +34,7 @@ func newKeeper(file keptFile, cluster string) *keeper {
 func (k *keeper) load(self string, rejoin bool) {
 	k.keptFile.load(func(data []byte) error {
 		s, err := decodeSnapshot(data)
+		k.owner = storeHeader{Node: s.Node, Cluster: s.Cluster}
 		switch {
 		case err != nil:
 			return err

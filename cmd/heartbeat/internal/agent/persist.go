@@ -70,7 +70,7 @@ func (a *agent) recall(self, cluster string) {
 			a.log.Error().Err(err).Msg("the other voters decide without this node")
 		}
 	}
-	a.lookAfterServices(file)
+	a.lookAfterServices(file, storeHeader{Node: self, Cluster: cluster}, members.owner)
 }
 
 // remember saves changes that no request waits for, and files that somebody removed.

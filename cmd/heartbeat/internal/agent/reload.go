@@ -42,6 +42,10 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 	if err != nil {
 		return answer, err
 	}
+	servicesChanged, err := a.services.Reload(files) // the last step that can be refused
+	if err != nil {
+		return answer, err
+	}
 
 	for _, d := range a.settings.Changed(next) {
 		if d.Reload && a.takeOver(ctx, d.Key, next) {
@@ -54,7 +58,7 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 		a.api.certs.Store(sec.tls)
 		answer.TakenOver = append(answer.TakenOver, "the API's certificate")
 	}
-	if a.services.Load(files.Services, true) {
+	if servicesChanged {
 		answer.TakenOver = append(answer.TakenOver, "the services")
 	}
 	line := a.log.Info().Strs("taken_over", answer.TakenOver)

@@ -1,44 +1,73 @@
 package agent
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/services"
+	"heartbeat/gossip"
+	"heartbeat/membership"
 )
 
 const (
 	servicesName    = "services.state"
 	servicesKind    = "services"
 	servicesVersion = "1"
+	// maxServicesBytes has room for every instance at the API's body limit, with each byte escaped.
+	maxServicesBytes = 256 << 20
 )
 
-// lookAfterServices tells the others of the services of this machine, as the last run
-// has left them. A file with a fault is no reason not to start.
-func (a *agent) lookAfterServices(file keptFile) {
-	file.name, file.content = servicesName, "the states of services"
-	file.ofLastRun, file.without = "the services of the last run", "drains and registered services are forgotten"
+// lookAfterServices restores the services of the last run and loads the service files. An invalid file is no reason
+// not to start. dirOwner is taken for the owner of saved state that names none.
+func (a *agent) lookAfterServices(file keptFile, self, dirOwner storeHeader) {
+	file.name, file.limit, file.content = servicesName, maxServicesBytes, "the states of services"
+	file.ofLastRun, file.without = "the services of the last run", "drains and registered services are not restored"
+	type saved struct {
+		storeHeader
+		services.Kept
+	}
 	a.savers.services = newSaver(&file, func(bool) bool {
 		kept, changed := a.services.Snapshot()
-		return !changed || file.save(seal(servicesKind, servicesVersion, kept))
+		return !changed || file.save(seal(servicesKind, servicesVersion, saved{self, kept}))
 	})
-	a.services = services.New(a.node, a.savers.services, a.log, boot(), a.settings.DNS.TTL) // all agents have the same, mostly, and any of them may have a balancer beside it
+	a.services = services.New(serviceNode{a.node}, a.savers.services, a.log, services.Options{
+		Boot: boot(), Networks: a.settings.Gossip.ServiceNetworks,
+		DNSTTL: a.settings.DNS.TTL, // even if this agent serves no DNS: others may, usually with the same TTL
+	})
 	file.load(func(data []byte) error {
-		var kept services.Kept
-		err := unseal(servicesKind, servicesVersion, data, &kept)
-		if err == nil {
-			a.services.Restore(kept)
+		last := saved{storeHeader: cmp.Or(dirOwner, self)}
+		if err := unseal(servicesKind, servicesVersion, data, &last); err != nil {
+			return err
 		}
-		return err
+		if last.storeHeader != self {
+			return fmt.Errorf("the file belongs to node %q in cluster %q", last.Node, last.Cluster)
+		}
+		a.services.Restore(last.Kept)
+		return nil
 	})
 	files, err := services.ReadFiles(a.settings.ServicesDir)
 	if err != nil {
-		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("some services are left out: mend their files, and run heartbeat reload")
+		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).
+			Msg("some services were not loaded: fix their files and run heartbeat reload")
 	}
 	if len(files.Ignored) > 0 {
-		a.log.Info().Strs("files", files.Ignored).Msg("no services are read from files whose names do not end in .yaml")
+		a.log.Info().Strs("files", files.Ignored).Msg("ignoring service files that do not end in .yaml, .yml or .json")
 	}
-	a.services.Load(files.Services, err == nil)
+	a.services.Load(files.Services, err == nil && files.Missing == "")
+}
+
+// serviceNode implements services.Node.
+type serviceNode struct{ *gossip.Node }
+
+func (n serviceNode) FailedMembers() (names []string) {
+	for m := range n.View().All() {
+		if m.State == membership.Failed {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // boot names the present start of the machine; empty where the system does not tell.

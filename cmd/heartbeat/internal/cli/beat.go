@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"context"
+	"errors"
+	"net/http"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -12,15 +15,18 @@ import (
 func (a *app) beatVerb() *cli.Command {
 	return &cli.Command{
 		Name: "beat", Category: categoryAsk,
-		Usage:     "tell that a job has run; if it does not again in time, all members know",
+		Usage:     "pass or fail a TTL check, such as that of a cron job",
 		ArgsUsage: "SERVICE",
-		Description: "For the end of a cron job, where it has succeeded:\n" +
+		Description: "The instance fails if the next beat does not arrive within its TTL:\n" +
 			"  backup.sh && heartbeat beat backup --every 25h\n" +
-			"The first beat makes the service, and --remove forgets it.",
+			"SERVICE is an instance ID, which defaults to the service name. The first beat registers\n" +
+			"the instance if necessary. Omit --every if its definition has a ttl check.",
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "every", Usage: "the next beat comes within this `DURATION`", DefaultText: "as before"},
+			&cli.DurationFlag{Name: "every", Usage: "the TTL: expect the next beat within this `DURATION`", DefaultText: "unchanged"},
 			&cli.StringSliceFlag{Name: "tag", Usage: "`KEY=VALUE` that all members see (repeatable)"},
-			&cli.BoolFlag{Name: "remove", Usage: "expect no more beats: take the service off all lists"},
+			&cli.BoolFlag{Name: "fail", Usage: "fail the check until the next beat"},
+			&cli.StringFlag{Name: "message", Aliases: []string{"m"}, Usage: "the reason for --fail, a `TEXT` that all members see"},
+			&cli.BoolFlag{Name: "remove", Usage: "deregister the instance; if a file defines it, remove only the check that a beat added"},
 		},
 		Action: func(c *cli.Context) error {
 			var tags map[string]string
@@ -32,15 +38,39 @@ func (a *app) beatVerb() *cli.Command {
 			}
 			every := c.Duration("every")
 			if c.IsSet("every") && every < time.Second {
-				return usagef("--every %v is not possible: give a time of at least 1s", every)
+				return usagef("--every %v is too short: the minimum is 1s", every)
+			}
+			if c.IsSet("message") && !c.Bool("fail") {
+				return usagef("--message is the reason for a failure: add --fail")
+			}
+			if c.Bool("fail") && c.Bool("remove") {
+				return usagef("--fail and --remove cannot be combined")
 			}
 			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
 				name := c.Args().First()
 				if c.Bool("remove") {
-					return api.RemoveService(c.Context, name)
+					return a.undoBeat(c.Context, api, name)
+				}
+				if c.Bool("fail") {
+					return api.FailTTL(c.Context, name, every, tags, c.String("message"))
 				}
 				return api.Beat(c.Context, name, every, tags)
 			})(c)
 		},
 	}
+}
+
+func (a *app) undoBeat(ctx context.Context, api *httpapi.Client, id string) error {
+	refused := api.RemoveService(ctx, id)
+	if e, ok := errors.AsType[*httpapi.APIError](refused); !ok || e.Type != httpapi.ProblemServiceFile {
+		return refused
+	}
+	err := api.ClearTTL(ctx, id)
+	if e, ok := errors.AsType[*httpapi.APIError](err); ok && e.Status == http.StatusBadRequest {
+		return refused // no beat added a check, or the agent is too old to remove it
+	}
+	if err != nil {
+		return err
+	}
+	return a.print("removed the TTL check of " + clean(id) + "; the instance is still defined by its file\n")
 }

@@ -17,17 +17,24 @@ func (a *app) configVerb() *cli.Command {
 		Usage: "check a configuration, show what counts, print a sample",
 		Subcommands: []*cli.Command{
 			{
-				Name: "check", Usage: "check a configuration file, and the services that it names; nothing is started", ArgsUsage: "FILE",
+				Name: "check", Usage: "validate a configuration file and its service files without starting an agent", ArgsUsage: "FILE",
 				Action: func(c *cli.Context) error {
 					settings, err := config.Resolve(config.Sources{File: c.Args().First()})
 					if err != nil {
 						return badConfig(err)
 					}
 					a.noteSettings(settings)
-					if _, err := services.ReadFiles(settings.ServicesDir); err != nil {
+					files, err := services.ReadFiles(settings.ServicesDir)
+					if err != nil {
 						return badConfig(err)
 					}
-					return a.print(clean(c.Args().First()) + " is fine\n")
+					for _, note := range files.Notes {
+						a.note("%s", clean(note.String()))
+					}
+					for _, name := range files.Ignored {
+						a.note("%s is ignored: service files end in .yaml, .yml or .json", clean(name))
+					}
+					return a.print(clean(c.Args().First()) + " is valid\n")
 				},
 			},
 			{

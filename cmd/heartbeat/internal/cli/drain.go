@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -13,19 +14,21 @@ import (
 func (a *app) drainVerb() *cli.Command {
 	return &cli.Command{
 		Name: "drain", Category: categoryAsk,
-		Usage:     "take the traffic from a service of the agent's node, or from all of them",
+		Usage:     "stop new traffic to a local service, or to the whole node",
 		ArgsUsage: "[SERVICE]",
-		Description: "With --wait a script knows when it may stop the service: the exit code is 0 once every\n" +
-			"member that is up knows of it, and 1, with their names, when some did not say so.",
+		Description: "SERVICE is a service name or an instance ID. Without it the node is drained, including\n" +
+			"instances that are added later. --wait waits until all live members acknowledge, then for\n" +
+			"dns.ttl, at most 10s each. It exits with 1 if a member does not acknowledge. It does not\n" +
+			"wait for open connections, load balancer reloads or failed members.",
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "for", Usage: "end it by itself after this `DURATION`", DefaultText: "only by undrain"},
-			&cli.BoolFlag{Name: "wait", Usage: "until every member that is up knows, 10s at most"},
-			&cli.StringFlag{Name: "message", Aliases: []string{"m"}, Usage: "why, a `TEXT` that all members see"},
+			&cli.DurationFlag{Name: "for", Usage: "end the drain after this `DURATION`", DefaultText: "until undrain"},
+			&cli.BoolFlag{Name: "wait", Usage: "wait for all live members and for DNS caches"},
+			&cli.StringFlag{Name: "message", Aliases: []string{"m"}, Usage: "the reason, a `TEXT` that all members see"},
 		},
 		Action: func(c *cli.Context) error {
 			d := httpapi.Drain{For: c.Duration("for"), Wait: c.Bool("wait"), Message: c.String("message")}
 			if c.IsSet("for") && d.For < time.Second {
-				return usagef("--for %v is not possible: give a time of at least 1s", d.For)
+				return usagef("--for %v is too short: the minimum is 1s", d.For)
 			}
 			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
 				answer, err := api.Drain(c.Context, c.Args().First(), d)
@@ -36,8 +39,8 @@ func (a *app) drainVerb() *cli.Command {
 					return err
 				}
 				if len(answer.Silent) > 0 {
-					return &failure{code: exitFailed, err: errors.New(clean(listed(answer.Silent)) + " did not say in time that it is known there"),
-						hint: "traffic may still come from there; drain again to wait longer"}
+					return &failure{code: exitFailed, err: errors.New(clean(listed(answer.Silent)) + " did not acknowledge the drain in time"),
+						hint: "those members may still send traffic; drain again to wait longer"}
 				}
 				return nil
 			})(c)
@@ -47,33 +50,52 @@ func (a *app) drainVerb() *cli.Command {
 
 // drainText says what a drain has done.
 func drainText(answer *httpapi.DrainAnswer, d httpapi.Drain) string {
-	if len(answer.Services) == 0 {
-		return "this node has no services\n"
+	if len(answer.Services) == 0 && !answer.NodeDrain { // an older agent
+		return "this node has no services; nothing was drained\n"
 	}
-	text := clean(listed(answer.Services)) + ": no new traffic"
+	text := "drained " + clean(listed(answer.Services))
+	if answer.NodeDrain {
+		text = "drained this node (" + clean(listed(slices.Concat(answer.Services, []string{"any instance added later"}))) + ")"
+	}
 	if d.For > 0 {
 		text += " for " + span(d.For)
 	}
-	if d.Wait && len(answer.Silent) == 0 {
-		text += fmt.Sprintf("; every member that is up knows (%.1fs)", answer.WaitedMS/1000)
+	if !d.Wait {
+		return text + "\n"
 	}
-	return text + "\n"
+	outcome := "until all live members acknowledged"
+	if len(answer.Silent) > 0 {
+		outcome = "for acknowledgments, but some are missing"
+	}
+	text += fmt.Sprintf("\nwaited %.1fs %s\n", answer.WaitedMS/1000, outcome)
+	switch waited, ttl := answer.DNSWaitedMS/1000, answer.DNSTTLMS/1000; {
+	case waited < ttl:
+		text += fmt.Sprintf("waited %gs of dns.ttl; cached DNS answers stay valid for another %gs\n", waited, ttl-waited)
+	case waited > 0:
+		text += fmt.Sprintf("waited %gs for cached DNS answers to expire (dns.ttl)\n", waited)
+	}
+	if len(answer.Unreachable) > 0 {
+		text += "did not wait for failed members, which may still send traffic: " + clean(listed(answer.Unreachable)) + "\n"
+	}
+	return text + "did not wait for open connections or load balancer reloads\n"
 }
 
 func (a *app) undrainVerb() *cli.Command {
 	return &cli.Command{
 		Name: "undrain", Category: categoryAsk,
-		Usage:     "give the traffic back to a service of the agent's node, or to all of them",
+		Usage:     "end the drain of a local service, or all drains on the node",
 		ArgsUsage: "[SERVICE]",
+		Description: "On a drained node, this ends the drain of SERVICE itself and exits with 1, because the node\n" +
+			"drain still applies. A SERVICE without a drain of its own is exempted from the node drain.",
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			names, err := api.Undrain(c.Context, c.Args().First())
 			if err != nil {
 				return err
 			}
 			if len(names) == 0 {
-				return a.print("nothing was drained\n")
+				return a.print("no instance was drained\n")
 			}
-			return a.print(clean(listed(names)) + ": traffic again, while the checks pass\n")
+			return a.print("undrained " + clean(listed(names)) + "; healthy instances get traffic again\n")
 		}),
 	}
 }

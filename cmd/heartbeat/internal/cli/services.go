@@ -18,16 +18,15 @@ import (
 func (a *app) servicesVerb() *cli.Command {
 	return &cli.Command{
 		Name: "services", Category: categoryAsk,
-		Usage:     "show which instances of services get traffic, and why others do not",
+		Usage:     "show which service instances get traffic, and why others do not",
 		ArgsUsage: "[SERVICE]",
-		Description: "Without a name all services are listed, with one its instances. The list is that of one\n" +
-			"node: it joins what each agent says of its own services with what the node knows of the\n" +
-			"machines. With a name the exit code is 1 when no instance is well, and 5 when nobody\n" +
-			"tells of such a service.",
+		Description: "Lists all services, or the instances of SERVICE, as this agent sees them. An instance with\n" +
+			"a warning still gets traffic. With SERVICE, the exit code is 1 if no healthy instance gets\n" +
+			"traffic, and 5 if the service is unknown.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "serving", Usage: "of SERVICE, only instances that get traffic"},
-			&cli.StringSliceFlag{Name: "tag", Usage: "of SERVICE, only instances with the tag `KEY=PATTERN`, or with any value of KEY (repeat: all must match)"},
-			&cli.StringFlag{Name: "for", Usage: "sort the instances of SERVICE for a `KEY` of yours: equal keys have the same first one at every node"},
+			&cli.BoolFlag{Name: "serving", Usage: "list only instances that get traffic"},
+			&cli.StringSliceFlag{Name: "tag", Usage: "list only instances with the tag `KEY=PATTERN`, or with any value of KEY (repeatable; all must match)"},
+			&cli.StringFlag{Name: "for", Usage: "sort instances by consistent hash of `KEY`, so that every node lists the same one first"},
 			formatFlag(formatTable, formatJSON, formatJSONL, formatYAML, formatNames),
 		},
 		Action: func(c *cli.Context) error {
@@ -38,7 +37,7 @@ func (a *app) servicesVerb() *cli.Command {
 			}
 			opts := httpapi.ServiceOptions{Serving: c.Bool("serving"), Tags: filter.Tags, For: c.String("for")}
 			if name == "" && (opts.Serving || opts.Tags != nil || opts.For != "") {
-				return usagef("--serving, --tag and --for are about the instances of one service: name it, as in `heartbeat services web --serving`")
+				return usagef("--serving, --tag and --for need a service name, as in `heartbeat services web --serving`")
 			}
 			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
 				if name == "" {
@@ -63,7 +62,7 @@ func (a *app) allServices(ctx context.Context, api *httpapi.Client, format strin
 		return err
 	}
 	if len(names) == 0 {
-		a.note("no member that %s knows tells of a service", clean(all.Node))
+		a.note("%s knows of no services", clean(all.Node))
 	}
 	a.noteFrozen(ctx, api, all.ServicesView)
 	return nil
@@ -84,7 +83,7 @@ func (a *app) oneService(ctx context.Context, api *httpapi.Client, name string, 
 	}
 	a.noteFrozen(ctx, api, one.ServicesView)
 	if !well {
-		return &failure{code: exitFailed, err: fmt.Errorf("no instance of %s is well", name), hint: "the column WHY has the reasons"}
+		return &failure{code: exitFailed, err: fmt.Errorf("no healthy instance of %s gets traffic", name), hint: "the WHY column shows the reasons"}
 	}
 	return nil
 }
@@ -115,7 +114,7 @@ func printServices[T any](a *app, format string, answer any, items []T, names []
 func (a *app) noteFrozen(ctx context.Context, api *httpapi.Client, view httpapi.ServicesView) {
 	a.noteCondition(ctx, api, view.Node, view.Condition)
 	if view.FrozenSince != nil {
-		a.note("%s lists what it can connect to itself, since it lost sight of the others %s", clean(view.Node), ago(view.At, *view.FrozenSince))
+		a.note("%s lost contact with most members %s, and lists the instances that it can reach itself", clean(view.Node), ago(view.At, *view.FrozenSince))
 	}
 }
 
@@ -123,7 +122,7 @@ func noSuchService(ctx context.Context, api *httpapi.Client, name string, err er
 	if !errors.Is(err, httpapi.ErrNoSuchService) {
 		return err
 	}
-	hint := "`heartbeat services` lists those that are known"
+	hint := "`heartbeat services` lists the known services"
 	if all, err := api.Services(ctx); err == nil {
 		names := make([]string, len(all.Services))
 		for i, s := range all.Services {
@@ -133,7 +132,7 @@ func noSuchService(ctx context.Context, api *httpapi.Client, name string, err er
 			hint = fmt.Sprintf("did you mean %q?", near)
 		}
 	}
-	return &failure{code: exitNoMember, err: fmt.Errorf("no member tells of a service %q", name), hint: hint}
+	return &failure{code: exitNoMember, err: fmt.Errorf("unknown service %q", name), hint: hint}
 }
 
 func servicesTable(term *terminal, all *httpapi.ServicesAnswer) *table {
@@ -143,9 +142,13 @@ func servicesTable(term *terminal, all *httpapi.ServicesAnswer) *table {
 		on := fitNames(s.On)
 		if s.FailOpen {
 			well = 0
-			on += " (none is well)"
+			on += " (fail-open)"
 		}
-		t.add(plain(clean(s.Name)), plain(fmt.Sprintf("%d of %d", well, s.Total)), plain(on), plain(absent(s.NotServing, all.At)))
+		count := fmt.Sprintf("%d of %d", well, s.Total)
+		if s.Warning > 0 {
+			count += fmt.Sprintf(" (%d warning)", s.Warning)
+		}
+		t.add(plain(clean(s.Name)), plain(count), plain(on), plain(absent(s.Name, s.NotServing, all.At)))
 	}
 	return t
 }
@@ -172,13 +175,15 @@ func fitNames(names []string) string {
 // shownAbsent is how many instances without traffic a service's line explains; the service's own table has all.
 const shownAbsent = 4
 
-func absent(instances []httpapi.ServiceInstance, now time.Time) string {
+func absent(service string, instances []httpapi.ServiceInstance, now time.Time) string {
 	var parts []string
 	for _, i := range instances[:min(len(instances), shownAbsent)] {
-		node, reason, since := clean(i.Node), clean(i.Reason), ago(now, i.Since)
+		node, reason, since := instanceLabel(service, i), clean(i.Reason), ago(now, i.Since)
 		switch {
 		case i.State == gossip.ServiceLost.String():
 			parts = append(parts, fmt.Sprintf("%s: %s %s", node, cmp.Or(reason, "lost"), since))
+		case zeroWeight(i):
+			parts = append(parts, node+" has weight 0")
 		case reason == "":
 			parts = append(parts, fmt.Sprintf("%s %s for %s", node, clean(i.State), span(max(now.Sub(i.Since), 0))))
 		default:
@@ -203,9 +208,29 @@ func instancesTable(term *terminal, one *httpapi.ServiceAnswer) *table {
 			why = strings.TrimPrefix(why+"; "+left+span(max(i.Until.Sub(one.At), 0)), "; ")
 		}
 		if i.FailOpen {
-			why = strings.TrimPrefix(why+"; gets traffic, as none is well", "; ")
+			why = strings.TrimPrefix(why+"; gets traffic because no instance is healthy (fail-open)", "; ")
 		}
-		t.add(plain(clean(i.Node)), plain(cmp.Or(clean(i.Addr), "-")), styled(styleServices, clean(i.State)), plain(ago(one.At, i.Since)), plain(fmt.Sprint(i.Weight)), plain(why))
+		if zeroWeight(i) {
+			why = strings.TrimPrefix(why+"; weight 0 gets no traffic", "; ")
+		}
+		addr := cmp.Or(i.Addr, "-")
+		if i.Protocol == "udp" {
+			addr += "/udp"
+		}
+		t.add(plain(instanceLabel(one.Name, i)), plain(clean(addr)), styled(styleServices, clean(i.State)), plain(ago(one.At, i.Since)), plain(fmt.Sprint(i.Weight)), plain(why))
 	}
 	return t
+}
+
+// instanceLabel is the node, followed by the instance's ID unless that is the default.
+func instanceLabel(service string, i httpapi.ServiceInstance) string {
+	if i.ID == "" || i.ID == service {
+		return clean(i.Node)
+	}
+	return clean(i.Node + "/" + i.ID)
+}
+
+// zeroWeight reports whether only its weight keeps traffic from the instance.
+func zeroWeight(i httpapi.ServiceInstance) bool {
+	return i.Weight == 0 && !i.Serving && i.State == gossip.ServicePassing.String()
 }

@@ -31,7 +31,7 @@ func sampleServices() httpapi.ServicesAnswer {
 		{Name: "backup", Total: 1, On: []string{}, NotServing: []httpapi.ServiceInstance{{Node: "n3", State: "failing", Since: at.Add(-time.Hour), Tags: map[string]string{}, Reason: "no beat for 26h, expected every 25h"}}},
 		{Name: "db", Total: 2, Serving: 2, On: []string{"n1", "n2"}, NotServing: []httpapi.ServiceInstance{}},
 		{Name: "search", Total: 2, Serving: 2, FailOpen: true, On: []string{"n1", "n2"}, NotServing: []httpapi.ServiceInstance{}},
-		{Name: "web", Total: 9, Serving: 6, On: []string{"n1", "n3", "n6", "rack-7-machine-12", "n7", "n8"}, NotServing: []httpapi.ServiceInstance{web.Instances[1], broken, web.Instances[4]}},
+		{Name: "web", Total: 9, Serving: 6, Warning: 1, On: []string{"n1", "n3", "n6", "rack-7-machine-12", "n7", "n8"}, NotServing: []httpapi.ServiceInstance{web.Instances[1], broken, web.Instances[4]}},
 	}}
 }
 
@@ -48,10 +48,10 @@ func TestServicesVerb(t *testing.T) {
 	}{
 		{"services-web.txt", "services web", web, 0, ""},
 		{"services-web-names.txt", "services web -o names", web, 0, ""},
-		{"services-broken.txt", "services web", broken, 1, "no instance of web is well"},
-		{"services-cutoff.txt", "services web", cutOff, 0, "since it lost sight of the others 60s ago"},
+		{"services-broken.txt", "services web", broken, 1, "no healthy instance of web"},
+		{"services-cutoff.txt", "services web", cutOff, 0, "lost contact with most members 60s ago"},
 		{"", "services weeb", nil, 5, `did you mean "web"?`},
-		{"", "services --serving", nil, 2, "name it"},
+		{"", "services --serving", nil, 2, "need a service name"},
 		{"", "services web --tag =x", web, 2, "KEY=PATTERN"},
 	} {
 		t.Run(tt.line+tt.golden, func(t *testing.T) {

@@ -150,11 +150,11 @@ func TestServicesThatBreak(t *testing.T) {
 	}{
 		"web": {web, []fault{
 			{"answers 503", func() { touch(t, unwell) }, func() { _ = os.Remove(unwell) }, "http: 503, 3 times"},
-			{"hangs", signal(web, syscall.SIGSTOP), signal(web, syscall.SIGCONT), "http: no answer within 400ms, 3 times"},
+			{"hangs", signal(web, syscall.SIGSTOP), signal(web, syscall.SIGCONT), "http: no response within 400ms, 3 times"},
 			{"is killed", web.kill, web.start, "http: connection refused"},
 		}},
 		"db": {db, []fault{
-			{"hangs", signal(db, syscall.SIGSTOP), signal(db, syscall.SIGCONT), "pg_isready: no end within 400ms, 3 times"},
+			{"hangs", signal(db, syscall.SIGSTOP), signal(db, syscall.SIGCONT), "pg_isready: timed out after 400ms, 3 times"},
 			{"is killed", db.kill, db.start, "pg_isready: exit 2, 3 times"},
 		}},
 	} {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,13 +27,14 @@ func Command(ctx context.Context, grace time.Duration, name string, args ...stri
 func (g Group) Run(ctx context.Context) error {
 	release := keepThread()
 	defer release()
-	if err := g.Start(); err != nil {
+	if err := g.start(); err != nil {
 		if errors.Is(err, ctx.Err()) {
 			return context.Cause(ctx)
 		}
 		return err
 	}
 	err := g.Wait()
+	children.CompareAndDelete(g.Process.Pid, g.Cmd)
 	switch {
 	case ctx.Err() != nil:
 		_ = end(g.Process, true) // what outlasted the program; mostly nothing does
@@ -46,3 +49,19 @@ func (g Group) Run(ctx context.Context) error {
 
 // Kill ends what the program has left running, once Run has returned.
 func (g Group) Kill() error { return end(g.Process, true) }
+
+// ReapOrphans must leave the children of a Group alone.
+var (
+	children sync.Map     // *exec.Cmd by process ID
+	starting atomic.Int32 // children that may exist but are not recorded yet
+)
+
+func (g Group) start() error {
+	starting.Add(1)
+	defer starting.Add(-1)
+	err := g.Start()
+	if err == nil {
+		children.Store(g.Process.Pid, g.Cmd)
+	}
+	return err
+}

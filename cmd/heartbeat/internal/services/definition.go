@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -18,16 +19,21 @@ import (
 // Definition is what the owner of a service says about it. It is not changed once it
 // was read.
 type Definition struct {
-	Name    string            `json:"name"`
-	Address netip.Addr        `json:"address,omitzero"` // zero: the node's
-	Port    int               `json:"port,omitempty"`   // 0: none
-	Weight  int               `json:"weight"`
-	Tags    map[string]string `json:"tags,omitempty"`
-	Checks  []check.Check     `json:"checks,omitempty"`
-	Pass    int               `json:"pass"`
-	Fail    int               `json:"fail"`
+	Name     string            `json:"name"`
+	ID       string            `json:"id,omitempty"`       // empty: the name
+	Host     string            `json:"host,omitempty"`     // instead of Address
+	Protocol string            `json:"protocol,omitempty"` // empty: TCP
+	Address  netip.Addr        `json:"address,omitzero"`   // zero: the node's
+	Port     int               `json:"port,omitempty"`     // 0: none
+	Weight   int               `json:"weight"`
+	Tags     map[string]string `json:"tags,omitempty"`
+	Checks   []check.Check     `json:"checks,omitempty"`
+	Pass     int               `json:"pass"`
+	Fail     int               `json:"fail"`
 	// None says who is listed when no instance passes: all or empty.
 	None string `json:"none"`
+	// RemoveAfter is how long the instance may fail before it is removed; 0: forever.
+	RemoveAfter time.Duration `json:"remove_after,omitempty"`
 }
 
 // maxChecks bounds what one service may cost its machine.
@@ -36,7 +42,10 @@ const maxChecks = 16
 // fields are what a definition has beside its tags and checks.
 var fields = []setting.Of[Definition]{
 	{Key: "name", Kind: "string", Field: func(d *Definition) any { return (*name)(&d.Name) }},
-	{Key: "address", Kind: "string", Field: func(d *Definition) any { return (*address)(&d.Address) }},
+	{Key: "address", Kind: "string", Field: func(d *Definition) any { return address{d} }},
+	{Key: "id", Kind: "string", Field: func(d *Definition) any { return &d.ID }},
+	{Key: "protocol", Kind: "choice", Bounds: "tcp or udp", Field: func(d *Definition) any { return &d.Protocol }},
+	{Key: "remove_after", Kind: "duration", Bounds: "1s to 9600h", Field: func(d *Definition) any { return &d.RemoveAfter }},
 	{Key: "port", Kind: "int", Bounds: "0 to 65535", Default: "0", Field: func(d *Definition) any { return &d.Port }},
 	{Key: "weight", Kind: "int", Bounds: "0 to 255", Default: "100", Field: func(d *Definition) any { return &d.Weight }},
 	{Key: "pass", Kind: "int", Bounds: "1 to 64", Default: "2", Field: func(d *Definition) any { return &d.Pass }},
@@ -44,10 +53,18 @@ var fields = []setting.Of[Definition]{
 	{Key: "none", Kind: "choice", Bounds: "all or empty", Default: "all", Field: func(d *Definition) any { return &d.None }},
 }
 
-// checkFields are what a check has beside the command that it may run.
+// checkFields are the scalar fields of a check.
 var checkFields = []setting.Of[check.Check]{
 	{Key: "http", Kind: "string", Field: func(c *check.Check) any { return (*httpURL)(&c.HTTP) }},
 	{Key: "tcp", Kind: "string", Field: func(c *check.Check) any { return (*hostPort)(&c.TCP) }},
+	{Key: "grpc", Kind: "string", Field: func(c *check.Check) any { return (*grpcTarget)(&c.GRPC) }},
+	{Key: "ttl", Kind: "duration", Bounds: "1s to 9600h", Field: func(c *check.Check) any { return &c.TTL }},
+	{Key: "method", Kind: "choice", Bounds: "GET, HEAD, OPTIONS or POST", Field: func(c *check.Check) any { return &c.Method }},
+	{Key: "body", Kind: "string", Field: func(c *check.Check) any { return &c.Body }},
+	{Key: "tls", Kind: "bool", Field: func(c *check.Check) any { return &c.TLS }},
+	{Key: "tls_verify", Kind: "bool", Field: func(c *check.Check) any { return &c.TLSVerify }},
+	{Key: "tls_server_name", Kind: "string", Field: func(c *check.Check) any { return &c.TLSServerName }},
+	{Key: "tls_ca", Kind: "string", Field: func(c *check.Check) any { return &c.TLSCA }},
 	{Key: "strict", Kind: "bool", Field: func(c *check.Check) any { return &c.Strict }},
 	{Key: "every", Kind: "duration", Bounds: "100ms to 24h", Field: func(c *check.Check) any { return &c.Every }},
 	{Key: "timeout", Kind: "duration", Bounds: "10ms to 1h", Field: func(c *check.Check) any { return &c.Timeout }},
@@ -66,39 +83,42 @@ func newDefinition() Definition {
 func (d *Definition) service() gossip.Service {
 	return gossip.Service{
 		Name: d.Name, Addr: d.Address, Port: uint16(d.Port), Weight: uint8(d.Weight), Tags: d.Tags,
+		ID: d.ID, Host: d.Host, Protocol: d.Protocol, ZeroWeight: d.Weight == 0,
 		State: gossip.ServiceStarting, NoneIsNone: d.None == "empty",
 	}
 }
 
-// complete gives a check its defaults and says what is wrong with it as a whole. A
-// program takes longer to start than a connection.
-func complete(c *check.Check) error {
-	kinds := 0
-	for _, given := range []bool{c.HTTP != "", c.TCP != "", len(c.Run) > 0} {
-		if given {
-			kinds++
+func (d *Definition) id() string { return cmp.Or(d.ID, d.Name) }
+
+// ttl returns the duration of the declared TTL check, or 0.
+func (d *Definition) ttl() (ttl time.Duration) {
+	for _, c := range d.Checks {
+		ttl += c.TTL
+	}
+	return ttl
+}
+
+func (d *Definition) sameEndpoint(other *Definition) bool {
+	return d.Address == other.Address && d.Host == other.Host && d.Port == other.Port && d.Protocol == other.Protocol
+}
+
+// finish validates a definition from a file or the API, and normalizes it so that equivalent ones compare equal.
+func (d *Definition) finish() error {
+	if d.ID == d.Name {
+		d.ID = ""
+	}
+	if d.Protocol == "tcp" {
+		d.Protocol = ""
+	}
+	if len(d.Tags) == 0 {
+		d.Tags = nil
+	}
+	for _, c := range d.Checks {
+		if c.TTL != 0 && c.TTL != d.ttl() {
+			return errors.New("an instance can have only one ttl check")
 		}
 	}
-	if kinds != 1 {
-		return errors.New("a check has one of http, tcp and run")
-	}
-	if c.Strict && len(c.Run) == 0 {
-		return errors.New("strict is about the exit code of run")
-	}
-	every, timeout := 2*time.Second, time.Second
-	if len(c.Run) > 0 {
-		every, timeout = 10*time.Second, 5*time.Second
-	}
-	if c.Every == 0 {
-		c.Every = max(every, c.Timeout)
-	}
-	if c.Timeout == 0 {
-		c.Timeout = min(timeout, c.Every)
-	}
-	if c.Timeout > c.Every {
-		return fmt.Errorf("timeout: %v is longer than every (%v): the next run would begin before the last has ended", c.Timeout, c.Every)
-	}
-	return nil
+	return d.service().Validate()
 }
 
 // name is that of a service.
@@ -114,17 +134,23 @@ func (n *name) Set(text string) error {
 	return err
 }
 
-// address is that of one machine.
-type address netip.Addr
+// address sets either Address or Host.
+type address struct{ *Definition }
 
-func (a *address) String() string { return netip.Addr(*a).String() }
+func (a address) String() string { return cmp.Or(a.Host, a.Address.String()) }
 
-func (a *address) Set(text string) error {
-	ip, err := netip.ParseAddr(strings.TrimSpace(text))
-	if err != nil || ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "" {
-		return fmt.Errorf("%.80q is not the IP address of a machine; without one it is the node's", text)
+func (a address) Set(text string) error {
+	text = strings.TrimSpace(text)
+	ip, err := netip.ParseAddr(text)
+	if err == nil && !ip.Unmap().IsUnspecified() && !ip.IsMulticast() && ip.Zone() == "" {
+		a.Address = ip.Unmap()
+		return nil
 	}
-	*a = address(ip.Unmap())
+	numeric := strings.Trim(text, "0123456789.") == "" // a mistyped IPv4 address
+	if err == nil || numeric || (gossip.Service{Name: "x", Host: text, State: gossip.ServicePassing}).Validate() != nil {
+		return fmt.Errorf("%s is not a host's IP address or name; omit it to use the node's", withoutSecrets(text))
+	}
+	a.Host = text
 	return nil
 }
 
@@ -137,7 +163,7 @@ func (u *httpURL) Set(text string) error {
 	text = strings.TrimSpace(text)
 	parsed, err := url.Parse(text)
 	if err != nil || parsed.Scheme != "http" && parsed.Scheme != "https" || parsed.Hostname() == "" || !validPort(parsed.Port(), true) {
-		return fmt.Errorf("%s is no URL such as http://127.0.0.1:8080/healthz", withoutSecrets(text))
+		return fmt.Errorf("%s is not a URL such as http://127.0.0.1:8080/healthz", withoutSecrets(text))
 	}
 	*u = httpURL(text)
 	return nil
@@ -148,7 +174,7 @@ func (u *httpURL) Set(text string) error {
 func withoutSecrets(text string) string {
 	text, _, _ = strings.Cut(text, "?")
 	if strings.Contains(text, "@") {
-		return "what is given"
+		return "the value"
 	}
 	return fmt.Sprintf("%.80q", text)
 }
@@ -161,9 +187,23 @@ func (a *hostPort) String() string { return string(*a) }
 func (a *hostPort) Set(text string) error {
 	text = strings.TrimSpace(text)
 	if host, port, err := net.SplitHostPort(text); err != nil || host == "" || !validPort(port, false) {
-		return fmt.Errorf("%.80q is not host:port, such as 127.0.0.1:5432", text)
+		return fmt.Errorf("%s is not host:port, such as 127.0.0.1:5432", withoutSecrets(text))
 	}
 	*a = hostPort(text)
+	return nil
+}
+
+// grpcTarget is host:port, optionally followed by a slash and the service to ask about.
+type grpcTarget string
+
+func (g *grpcTarget) String() string { return string(*g) }
+
+func (g *grpcTarget) Set(text string) error {
+	text = strings.TrimSpace(text)
+	if target, _, _ := strings.Cut(text, "/"); new(hostPort).Set(target) != nil {
+		return fmt.Errorf("%s is not host:port or host:port/service, such as 127.0.0.1:9090", withoutSecrets(text))
+	}
+	*g = grpcTarget(text)
 	return nil
 }
 

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -23,8 +25,8 @@ import (
 )
 
 const (
-	maxFileSize = 256 << 10
-	maxFiles    = 256
+	maxFileSize = 1 << 20
+	maxFiles    = 2 * gossip.MaxServices
 )
 
 // Files are the services that a directory describes.
@@ -33,8 +35,12 @@ type Files struct {
 	Services []Definition
 	// Ignored are files whose names do not end in .yaml, .yml or .json.
 	Ignored []string
+	// Missing is the directory if it does not exist.
+	Missing string
+	// Notes point out valid definitions that are probably mistakes.
+	Notes []config.Problem
 
-	from map[string]string // file and line by the name of a service
+	from map[string]string // file and line by instance ID
 }
 
 // ReadFiles reads the files of a directory; one that is missing has none. A service
@@ -47,10 +53,11 @@ func ReadFiles(dir string) (Files, error) {
 	}
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
+		files.Missing = dir
 		return files, nil
 	}
 	if err != nil {
-		return files, &config.Error{Problems: []config.Problem{{Key: "services.dir", Err: fmt.Errorf("cannot read the services: %w", err)}}}
+		return files, &config.Error{Problems: []config.Problem{{Key: "services.dir", Err: fmt.Errorf("cannot read the service directory: %w", err)}}}
 	}
 	var problems []config.Problem
 	read := 0
@@ -72,15 +79,31 @@ func ReadFiles(dir string) (Files, error) {
 			err = guarded(path)
 		}
 		if err != nil {
-			problems = append(problems, config.Problem{Err: fmt.Errorf("cannot read a service: %w", err)})
+			problems = append(problems, config.Problem{Err: fmt.Errorf("cannot read a service file: %w", err)})
 			continue
 		}
 		problems = append(problems, files.add(path, data)...)
 	}
-	if len(problems) > 0 {
+	if problems = append(problems, files.limit()...); len(problems) > 0 {
 		return files, &config.Error{Problems: problems}
 	}
 	return files, nil
+}
+
+// limit leaves out the first instance that exceeds the node's limits, and all after it.
+func (f *Files) limit() []config.Problem {
+	var all []gossip.Service
+	for _, d := range f.Services[:min(len(f.Services), gossip.MaxServices+1)] {
+		all = append(all, d.service())
+	}
+	err := gossip.ValidateServices(all)
+	if err == nil {
+		return nil
+	}
+	n := sort.Search(len(all)-1, func(i int) bool { return gossip.ValidateServices(all[:i+1]) != nil })
+	problem := config.Problem{Source: f.from[f.Services[n].id()], Err: fmt.Errorf("only %d of %d instances fit: %w", n, len(f.Services), err)}
+	f.Services = f.Services[:n]
+	return []config.Problem{problem}
 }
 
 // guarded refuses a file that everybody may change: the agent runs the commands in it.
@@ -94,7 +117,7 @@ func guarded(path string) error {
 			return err
 		}
 		if info.Mode()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {
-			return fmt.Errorf("every user may write to %s, and so have the agent run commands: chmod o-w %[1]s", at)
+			return fmt.Errorf("%s is world-writable, so any user could make the agent run commands: chmod o-w %[1]s", at)
 		}
 	}
 	return nil
@@ -104,16 +127,17 @@ func guarded(path string) error {
 func (f *Files) add(path string, data []byte) []config.Problem {
 	list, problems := parse(path, data)
 	for _, d := range list {
-		if first, twice := f.from[d.Name]; twice {
-			problems = append(problems, config.Problem{Source: d.place, Err: fmt.Errorf("there is a service %s already, in %s", d.Name, first)})
+		if first, twice := f.from[d.id()]; twice {
+			problems = append(problems, config.Problem{Source: d.place, Err: fmt.Errorf("instance %s is already defined in %s; give each its own id", d.id(), first)})
 		}
 	}
 	if len(problems) > 0 {
 		return problems
 	}
 	for _, d := range list {
-		f.from[d.Name] = d.place
+		f.from[d.id()] = d.place
 		f.Services = append(f.Services, d.Definition)
+		f.Notes = append(f.Notes, d.notes...)
 	}
 	return nil
 }
@@ -122,18 +146,19 @@ func (f *Files) add(path string, data []byte) []config.Problem {
 type placed struct {
 	Definition
 	place string
+	notes []config.Problem
 }
 
 // parse reads the services of a file: one, or a list of them.
 func parse(file string, data []byte) ([]placed, []config.Problem) {
 	w, root := config.Walk(file, data)
-	r := &reader{w}
+	r := &reader{Walker: w}
 	text, _ := usertext.Decode(data) // Walk has reported the error
 	var nodes []*yaml.Node
 	switch {
 	case len(r.Problems) > 0:
 	case len(strings.TrimSpace(string(text))) == 0: // as a copy that failed leaves it
-		r.Wrong(&yaml.Node{}, "the file is empty: remove it when there is no such service any more")
+		r.Wrong(&yaml.Node{}, "the file is empty: delete it to remove its services")
 	case yamltext.IsNull(root): // all is commented out
 	case root.Kind == yaml.SequenceNode:
 		nodes = root.Content
@@ -144,17 +169,21 @@ func parse(file string, data []byte) ([]placed, []config.Problem) {
 	lines := map[string]int{}
 	for _, node := range nodes {
 		d := r.service(node)
-		if first, twice := lines[d.Name]; twice && d.Name != "" {
-			r.Wrong(node, "there is a service %s already, in line %d", d.Name, first)
+		if first, twice := lines[d.id()]; twice && d.Name != "" {
+			r.Wrong(node, "instance %s is already defined in line %d; give each its own id", d.id(), first)
 		}
-		lines[d.Name] = node.Line
-		list = append(list, placed{d, r.Place(node)})
+		lines[d.id()] = node.Line
+		list = append(list, placed{d, r.Place(node), r.notes})
+		r.notes = nil
 	}
 	return list, r.Problems
 }
 
 // reader turns the tree of one file into services.
-type reader struct{ *config.Walker }
+type reader struct {
+	*config.Walker
+	notes []config.Problem // about the current service
+}
 
 func (r *reader) service(node *yaml.Node) Definition {
 	d := newDefinition()
@@ -168,12 +197,15 @@ func (r *reader) service(node *yaml.Node) Definition {
 	case d.Name == "":
 		r.Wrong(node, "the service has no name: begin with name: web")
 	default:
-		if err := d.service().Validate(); err != nil {
+		if err := d.finish(); err != nil {
 			r.Wrong(node, "%w", err)
 		}
 	}
 	return d
 }
+
+var errNotStrict = errors.New("if this command exits with 1, the instance keeps its traffic with a warning: " +
+	"set strict: true to fail it, or strict: false for a Nagios plugin")
 
 func (r *reader) checks(node *yaml.Node) []check.Check {
 	if node.Kind != yaml.SequenceNode {
@@ -181,16 +213,23 @@ func (r *reader) checks(node *yaml.Node) []check.Check {
 		return nil
 	}
 	if len(node.Content) > maxChecks {
-		r.Wrong(node, "%d checks are too many: at most %d", len(node.Content), maxChecks)
+		r.Wrong(node, "%d checks exceed the limit of %d", len(node.Content), maxChecks)
 		return nil
 	}
 	var list []check.Check
 	for _, item := range node.Content {
 		var c check.Check
 		before := len(r.Problems)
-		fill(r, "a check", item, checkFields, &c, map[string]func(*yaml.Node){"run": func(n *yaml.Node) { c.Run = r.command(n) }})
+		given := fill(r, "a check", item, checkFields, &c, map[string]func(*yaml.Node){
+			"run":     func(n *yaml.Node) { c.Run = r.command(n) },
+			"headers": func(n *yaml.Node) { c.Headers = r.headers(n) },
+			"status":  func(n *yaml.Node) { c.Status = r.statusCodes(n) },
+		})
+		if given["run"] && !given["strict"] {
+			r.notes = append(r.notes, config.Problem{Source: r.Place(item), Err: errNotStrict})
+		}
 		if len(r.Problems) == before {
-			if err := complete(&c); err != nil {
+			if err := c.Complete(); err != nil {
 				r.Wrong(item, "%w", err)
 			}
 		}
@@ -201,7 +240,7 @@ func (r *reader) checks(node *yaml.Node) []check.Check {
 
 func (r *reader) command(node *yaml.Node) []string {
 	if node.Kind != yaml.SequenceNode || len(node.Content) == 0 {
-		r.Wrong(node, "run takes the program and its arguments as a list, such as [pg_isready, -h, 127.0.0.1], not %s: no shell reads it", yamltext.KindOf(node))
+		r.Wrong(node, "run takes the program and its arguments as a list, such as [pg_isready, -h, 127.0.0.1], not %s; it is not run by a shell", yamltext.KindOf(node))
 		return nil
 	}
 	var words []string
@@ -213,26 +252,89 @@ func (r *reader) command(node *yaml.Node) []string {
 		words = append(words, yamltext.Text(item))
 	}
 	if words[0] == "" {
-		r.Wrong(node, "run begins with an empty word where the program should stand")
+		r.Wrong(node, "run: the program name is empty")
 	}
 	return words
 }
 
 func (r *reader) tags(node *yaml.Node) map[string]string {
-	tags := map[string]string{}
-	r.Tags("tags", node, func(key *yaml.Node, text string) { tags[key.Value] = text })
+	if node.Kind == yaml.MappingNode {
+		return r.textMap("tags", node)
+	}
+	if node.Kind != yaml.SequenceNode {
+		r.Wrong(node, "tags takes a list or key: value pairs, not %s", yamltext.KindOf(node))
+	}
+	var items []string
+	for _, item := range node.Content {
+		if text, ok := r.Scalar("a tag in a list", "string", item); ok {
+			items = append(items, text)
+		}
+	}
+	tags, err := usertext.TagList(items)
+	if err != nil {
+		r.Wrong(node, "%w", err)
+	}
 	return tags
 }
 
+func (r *reader) headers(node *yaml.Node) map[string]string {
+	if node.Kind != yaml.MappingNode { // the usual error would quote the value, which may be a credential
+		r.Wrong(node, "headers takes key: value pairs, such as {Host: example.org}")
+		return nil
+	}
+	return r.textMap("headers", node)
+}
+
+func (r *reader) textMap(what string, node *yaml.Node) map[string]string {
+	pairs := map[string]string{}
+	r.Tags(what, node, func(key *yaml.Node, text string) { pairs[key.Value] = text })
+	return pairs
+}
+
+// statusCodes reads one or a list of 200, 2xx and 200-399.
+func (r *reader) statusCodes(node *yaml.Node) (codes []int) {
+	items := []*yaml.Node{node}
+	if node.Kind == yaml.SequenceNode {
+		items = node.Content
+	}
+	var listed [600]bool
+	for _, item := range items {
+		text, ok := r.Scalar("status", "int", item)
+		if !ok {
+			return nil
+		}
+		from, to, isRange := strings.Cut(text, "-")
+		if class, isClass := strings.CutSuffix(strings.ToLower(text), "xx"); isClass {
+			from, to = class+"00", class+"99"
+		} else if !isRange {
+			to = from
+		}
+		first, _ := strconv.Atoi(strings.TrimSpace(from)) // an error yields a value that is out of range
+		last, _ := strconv.Atoi(strings.TrimSpace(to))
+		if first < 200 || last < first || last >= len(listed) {
+			r.Wrong(item, "status: %.32q is not a code from 200 to 599; write a list such as [200, 3xx, 401-403]", text)
+			return nil
+		}
+		for code := first; code <= last; code++ {
+			if !listed[code] {
+				codes, listed[code] = append(codes, code), true
+			}
+		}
+	}
+	return codes
+}
+
 // fill sets the fields that a mapping gives; those in special are not plain values.
-// A null, as where all below a key is commented out, leaves the default.
-func fill[C any](r *reader, what string, node *yaml.Node, table []setting.Of[C], into *C, special map[string]func(*yaml.Node)) {
+// A null, as where all below a key is commented out, leaves the default. It returns the keys that have a value.
+func fill[C any](r *reader, what string, node *yaml.Node, table []setting.Of[C], into *C, special map[string]func(*yaml.Node)) map[string]bool {
+	given := map[string]bool{}
 	keys := slices.Collect(maps.Keys(special))
 	for _, f := range table {
 		keys = append(keys, f.Key)
 	}
 	slices.Sort(keys)
 	r.Fields(what, "", node, func(name string, key, value *yaml.Node) {
+		given[name] = !yamltext.IsNull(value)
 		switch i := slices.IndexFunc(table, func(f setting.Of[C]) bool { return f.Key == name }); {
 		case !slices.Contains(keys, name):
 			r.Wrong(key, "%s has no key %q%s", what, key.Value, gossip.Nearest(name, keys))
@@ -247,4 +349,5 @@ func fill[C any](r *reader, what string, node *yaml.Node, table []setting.Of[C],
 			}
 		}
 	})
+	return given
 }

@@ -1,9 +1,13 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"reflect"
+	"slices"
 
+	"heartbeat/cmd/heartbeat/internal/services/check"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -12,6 +16,10 @@ type Kept struct {
 	// Boot tells one start of the machine from another, which no process outlives.
 	Boot     string                 `json:"boot,omitempty"`
 	Services map[string]KeptService `json:"services"`
+	// Extended holds the registrations that versions without instance IDs would misread, where those do not see them.
+	Extended map[string]KeptService `json:"extended,omitempty"`
+	// Drain is the node drain. Each instance has a copy for versions that do not know this field.
+	Drain *Drain `json:"drain,omitempty"`
 }
 
 // KeptService is what is kept of one service.
@@ -22,42 +30,57 @@ type KeptService struct {
 	Registered *Definition `json:"registered,omitempty"` // nil: it stands in a file
 }
 
+// extended reports whether the definition belongs in Kept.Extended.
+func (d *Definition) extended() bool {
+	return d.ID != "" || d.Host != "" || d.Protocol != "" || slices.ContainsFunc(d.Checks, func(c check.Check) bool {
+		return !reflect.DeepEqual(c, check.Check{HTTP: c.HTTP, TCP: c.TCP, Every: c.Every, Timeout: c.Timeout})
+	})
+}
+
 // Restore goes on with what an earlier run has kept. It comes before the first Load.
 func (s *Services) Restore(k Kept) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.kept = maps.Clone(k.Services)
-	for name, old := range s.kept {
-		if k.Boot != s.boot || old.Was.Starting {
+	s.drain, s.kept = k.Drain, map[string]KeptService{}
+	maps.Copy(s.kept, k.Services)
+	maps.Copy(s.kept, k.Extended)
+	for id, old := range s.kept {
+		if k.Boot != s.opts.Boot || old.Was.Starting {
 			old.Was = standing{}
-			s.kept[name] = old
 		}
-		if old.Registered != nil {
-			s.put(*old.Registered, true)
+		if old.Drain != nil && old.Drain.Node {
+			old.Drain = nil
+		}
+		old.Was.Reason = check.Redact(old.Was.Reason) // earlier versions did not
+		if s.kept[id] = old; old.Registered != nil {
+			s.commit(s.prepare(*old.Registered, true))
 		}
 	}
 }
 
-// restore gives a service what an earlier run has kept of it.
-func (s *Services) restore(svc *service) {
-	if old, ok := s.kept[svc.Name]; ok {
-		svc.before, svc.well, svc.beat, svc.drain = old.Was, old.Was, old.Beat, old.Drain
-		delete(s.kept, svc.Name)
-	}
+func (s *service) restore(old KeptService) {
+	s.before, s.well, s.beat, s.drain = old.Was, old.Was, old.Beat, old.Drain
 }
 
 // Snapshot returns the state to persist, and whether this run has changed any.
 func (s *Services) Snapshot() (k Kept, changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	k = Kept{Boot: s.boot, Services: map[string]KeptService{}}
+	k = Kept{Boot: s.opts.Boot, Drain: s.drain, Services: map[string]KeptService{}, Extended: map[string]KeptService{}}
 	maps.Copy(k.Services, s.kept) // of services whose files cannot be read at present
-	for name, svc := range s.own {
+	for id, svc := range s.own {
 		one := KeptService{Was: svc.well, Beat: svc.beat, Drain: svc.drain}
+		if d := s.nodeDrain(id); d != nil {
+			one.Drain = cmp.Or(one.Drain, &Drain{Since: d.Since, Until: d.Until, Reason: d.Reason, Node: true})
+		}
 		if svc.registered {
 			one.Registered = &svc.Definition
 		}
-		k.Services[name] = one
+		if svc.registered && svc.extended() {
+			k.Extended[id] = one
+		} else {
+			k.Services[id] = one
+		}
 	}
 	return k, s.version > 0
 }

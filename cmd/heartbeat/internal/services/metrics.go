@@ -1,15 +1,21 @@
 package services
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"heartbeat/cmd/heartbeat/internal/services/health"
+)
 
 var (
-	passing = prometheus.NewDesc("heartbeat_check_passing", "Whether the last run of a check of this node's services was good.", []string{"service", "check"}, nil)
-	seconds = prometheus.NewDesc("heartbeat_check_seconds", "How long that run took.", []string{"service", "check"}, nil)
+	passing = prometheus.NewDesc("heartbeat_check_passing", "Whether the last run of a local health check passed or returned a warning.", []string{"service", "check"}, nil)
+	warning = prometheus.NewDesc("heartbeat_check_warning", "Whether the last run of a local health check returned a warning.", []string{"service", "check"}, nil)
+	seconds = prometheus.NewDesc("heartbeat_check_seconds", "Duration of the last run of a local health check.", []string{"service", "check"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (s *Services) Describe(descriptions chan<- *prometheus.Desc) {
 	descriptions <- passing
+	descriptions <- warning
 	descriptions <- seconds
 }
 
@@ -22,10 +28,14 @@ func (s *Services) Collect(metrics chan<- prometheus.Metric) {
 			if c.took == 0 {
 				continue // it has not run yet
 			}
-			good := 0.0
-			if c.passed {
-				good = 1
+			good, warned := 1.0, 0.0
+			switch c.last {
+			case health.Failing:
+				good = 0
+			case health.Warning:
+				warned = 1
 			}
+			metrics <- prometheus.MustNewConstMetric(warning, prometheus.GaugeValue, warned, name, c.label)
 			metrics <- prometheus.MustNewConstMetric(passing, prometheus.GaugeValue, good, name, c.label)
 			metrics <- prometheus.MustNewConstMetric(seconds, prometheus.GaugeValue, c.took.Seconds(), name, c.label)
 		}

@@ -3,16 +3,18 @@ package services
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/services/check"
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext/setting"
 )
@@ -20,14 +22,11 @@ import (
 // Services implements httpapi.OwnServices.
 var _ httpapi.OwnServices = (*Services)(nil)
 
-// maxServices is how many services a node can tell the others of.
-const maxServices = 40
-
 // Register implements httpapi.OwnServices.
 func (s *Services) Register(ctx context.Context, r httpapi.ServiceRegistration) error {
-	d, err := define(r)
+	d, err := s.define(r)
 	if err != nil {
-		return httpapi.BadRequest(err.Error(), "see docs/services.md for what a service can have")
+		return httpapi.BadRequest(err.Error(), "see docs/services.md for the fields of a service")
 	}
 	if err := s.register(d); err != nil {
 		return err
@@ -38,29 +37,59 @@ func (s *Services) Register(ctx context.Context, r httpapi.ServiceRegistration) 
 func (s *Services) register(d Definition) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.mayChange(d.Name); err != nil {
+	old := s.own[d.id()]
+	next := s.prepare(d, true)
+	next.graceFrom = time.Now()
+	if err := s.admit(next); err != nil {
 		return err
 	}
-	s.put(d, true)
+	if old != nil && !d.sameEndpoint(&old.Definition) {
+		s.log.Warn().Str("service", d.id()).Int("old_port", old.Port).Int("port", d.Port).
+			Msg("a registration moved the instance to another address; to run both, give each its own id")
+	}
 	return nil
 }
 
-// mayChange tells whether the API may add a service of that name, or change it.
-func (s *Services) mayChange(name string) error {
-	old := s.own[name]
-	switch {
-	case old != nil && !old.registered:
-		return httpapi.ServiceFromFile(name)
-	case old == nil && len(s.own) >= maxServices:
-		return httpapi.BadRequest(fmt.Sprintf("this node has %d services already", len(s.own)), "remove one first")
+// admit publishes and commits an instance from the API. After an error nothing has changed.
+func (s *Services) admit(next *service) (err error) {
+	old := s.own[next.id()]
+	if old != nil && !old.registered {
+		return httpapi.ServiceFromFile(next.id())
+	}
+	if old == nil && len(s.own) >= gossip.MaxServices { // the node does not count unlisted instances
+		return httpapi.BadRequest(fmt.Sprintf("this node already has %d instances", len(s.own)), "remove one first")
+	}
+	next.update(time.Now())
+	silent := !s.silent.IsZero()
+	if !silent {
+		err = s.publish(next)
+	} else if !old.is(next.Definition) { // the node has not seen the others yet
+		all := map[string]gossip.Service{}
+		for id, svc := range s.own {
+			all[id] = svc.service()
+		}
+		all[next.id()] = next.service()
+		err = fits(all)
+	}
+	if errors.Is(err, gossip.ErrServiceLimit) {
+		return httpapi.BadRequest(err.Error(), "remove an instance or shorten tags; docs/services.md lists the limits")
+	}
+	if err != nil {
+		return err
+	}
+	if s.commit(next); silent {
+		return s.refreshAll(s.ids())
 	}
 	return nil
 }
 
 // define reads a registration by the rules of a service's file.
-func define(r httpapi.ServiceRegistration) (Definition, error) {
+func (s *Services) define(r httpapi.ServiceRegistration) (Definition, error) {
 	d := newDefinition()
-	given := map[string]string{"name": r.Name, "address": r.Address, "none": r.None, "port": strconv.Itoa(r.Port)}
+	given := map[string]string{
+		"name": r.Name, "id": r.ID, "address": r.Address, "port": strconv.Itoa(r.Port), "protocol": r.Protocol,
+		"none": r.None, "remove_after": r.RemoveAfter,
+	}
 	if r.Weight != nil {
 		given["weight"] = strconv.Itoa(*r.Weight)
 	}
@@ -73,27 +102,35 @@ func define(r httpapi.ServiceRegistration) (Definition, error) {
 	if err := assign(fields, &d, given); err != nil {
 		return d, err
 	}
-	if len(r.Tags) > 0 {
-		d.Tags = maps.Clone(r.Tags)
-	}
+	d.Tags = maps.Clone(r.Tags)
 	if len(r.Checks) > maxChecks {
-		return d, fmt.Errorf("%d checks are too many: at most %d", len(r.Checks), maxChecks)
+		return d, fmt.Errorf("%d checks exceed the limit of %d", len(r.Checks), maxChecks)
 	}
 	for i, rc := range r.Checks {
-		var c check.Check
-		err := assign(checkFields, &c, map[string]string{"http": rc.HTTP, "tcp": rc.TCP, "every": rc.Every, "timeout": rc.Timeout})
+		c := check.Check{TLS: rc.TLS, TLSVerify: rc.TLSVerify, TLSServerName: rc.TLSServerName}
+		if rc.Headers != nil {
+			c.Headers = maps.Clone(*rc.Headers)
+		}
+		if rc.Status != nil {
+			c.Status = slices.Clone(*rc.Status)
+		}
+		err := assign(checkFields, &c, map[string]string{
+			"http": rc.HTTP, "tcp": rc.TCP, "grpc": rc.GRPC, "ttl": rc.TTL,
+			"method": rc.Method, "every": rc.Every, "timeout": rc.Timeout,
+		})
 		if err == nil {
-			err = complete(&c)
+			err = c.Complete()
 		}
 		if err == nil {
-			err = staysHere(c)
+			err = s.staysHere(c.Host())
 		}
 		if err != nil {
 			return d, fmt.Errorf("check %d: %w", i+1, err)
 		}
 		d.Checks = append(d.Checks, c)
 	}
-	return d, d.service().Validate()
+	err := d.finish()
+	return d, err
 }
 
 // assign sets the fields that are given; an empty text is none.
@@ -116,23 +153,18 @@ func assign[C any](table []setting.Of[C], into *C, given map[string]string) erro
 
 // staysHere says that a check looks elsewhere than at this machine. Whoever may use
 // the API could else have the agent ask what only the agent can reach.
-func staysHere(c check.Check) error {
-	host, _, _ := net.SplitHostPort(c.TCP)
-	if c.HTTP != "" {
-		u, err := url.Parse(c.HTTP)
-		if err != nil {
-			return err
-		}
-		host = u.Hostname()
-	}
-	if host == "localhost" {
+func (s *Services) staysHere(host string) error {
+	if host == "" || host == "localhost" {
 		return nil
 	}
 	ip, err := netip.ParseAddr(host)
-	if err == nil && (ip.Unmap().IsLoopback() || isOwn(ip.Unmap())) {
+	ip = ip.Unmap()
+	container := slices.ContainsFunc(s.opts.Networks, func(p netip.Prefix) bool { return p.Contains(ip) })
+	if err == nil && (ip.IsLoopback() || container || isOwn(ip)) {
 		return nil
 	}
-	return fmt.Errorf("%.80q is no address of this node: a registered service is checked where it runs; write localhost or an IP address of this machine", host)
+	return fmt.Errorf("%.80q is not an address of this node: a registered check may only target localhost, "+
+		"this host's IP addresses and services.networks", host)
 }
 
 // isOwn tells whether the machine has the address.
@@ -145,61 +177,31 @@ func isOwn(ip netip.Addr) bool {
 }
 
 // Remove implements httpapi.OwnServices.
-func (s *Services) Remove(ctx context.Context, name string) error {
+func (s *Services) Remove(ctx context.Context, id string) error {
 	s.mu.Lock()
-	svc, missing := s.find(name)
-	if missing == nil {
-		if err := s.mayChange(name); err != nil {
-			s.mu.Unlock()
-			return err
-		}
-		s.drop(svc)
+	svc, err := s.lookup(id)
+	switch {
+	case svc == nil:
+		err = cmp.Or(err, httpapi.NoSuchService(id))
+	case !svc.registered:
+		s.mu.Unlock()
+		return httpapi.ServiceFromFile(id)
+	default:
+		err = s.drop(svc)
 	}
 	s.mu.Unlock()
-	return cmp.Or(s.flush(ctx), missing) // a client that retries takes "no such service" for success
+	return cmp.Or(s.flush(ctx), err) // a client that retries takes "no such service" for success
 }
 
-func (s *Services) find(name string) (*service, error) {
-	if svc := s.own[name]; svc != nil {
+// lookup returns the instance with that ID, or nil. A service name in place of an ID is an error, because guessing
+// could remove or revive the wrong instance.
+func (s *Services) lookup(id string) (*service, error) {
+	if svc := s.own[id]; svc != nil {
 		return svc, nil
 	}
-	return nil, httpapi.NoSuchService(name)
-}
-
-// Beat implements httpapi.OwnServices.
-func (s *Services) Beat(ctx context.Context, name string, every time.Duration, tags map[string]string) error {
-	if err := s.beat(name, every, tags); err != nil {
-		return err
+	if ids, _ := s.match(id); len(ids) > 0 {
+		return nil, httpapi.BadRequest(fmt.Sprintf("no instance of %q has the service name as its ID", id),
+			fmt.Sprintf("give an ID: %.300s", strings.Join(ids, ", ")))
 	}
-	return s.flush(ctx)
-}
-
-func (s *Services) beat(name string, every time.Duration, tags map[string]string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	svc := s.own[name]
-	if every == 0 {
-		if svc == nil || svc.beat == nil {
-			return httpapi.BadRequest(fmt.Sprintf("nothing is known of how often %.80q beats", name), "say it with the first beat, as in every: 25h")
-		}
-		every = svc.beat.Every
-	}
-	if svc == nil || tags != nil {
-		d := newDefinition()
-		if svc != nil {
-			d = svc.Definition
-		}
-		d.Name, d.Tags = name, tags
-		if err := d.service().Validate(); err != nil {
-			return httpapi.BadRequest(err.Error(), "give it another name or other tags")
-		}
-		if err := s.mayChange(name); err != nil {
-			return err
-		}
-		svc = s.put(d, true)
-	}
-	svc.beat = &Beat{Every: every, Last: time.Now().UTC().Round(0)}
-	s.touch()
-	s.refresh(svc)
-	return nil
+	return nil, nil
 }

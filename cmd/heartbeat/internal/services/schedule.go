@@ -15,58 +15,60 @@ const (
 	// endTime is how long a program that was ended may take to go. Past that the run
 	// counts as failed, and the next one waits for it.
 	endTime = 500 * time.Millisecond
+	// confirmEvery and retryEvery cap the interval of a check that keeps its instance from getting traffic.
+	confirmEvery = 2 * time.Second
+	retryEvery   = 5 * time.Second
 )
 
-// watch runs a check every so often until ctx ends, one run at a time, and tells what
-// each has found and how long it took. When it returns, nothing of it runs.
-func watch(ctx context.Context, c check.Check, look func(context.Context, check.Check) health.Outcome, tell func(health.Outcome, time.Duration)) {
-	// Checks that begin together, as at the start of an agent, do not stay together:
-	// the second run comes up to half of the time between two early.
-	begin := time.Now()
-	next := begin.Add(rand.N(min(c.Every, firstLook)))
-	for first := true; ; first = false {
-		if !sleep(ctx, time.Until(next)) {
+// interval is the time from the start of the last run to the next.
+func (w *watched) interval() time.Duration {
+	switch grade, _ := w.state.Grade(); {
+	case w.state.Confirming():
+		return min(w.Every, confirmEvery)
+	case grade == health.Failing:
+		return min(w.Every, max(retryEvery, 10*w.took)) // an expensive check must not run all the time
+	}
+	return w.Every
+}
+
+// watch runs a check until ctx ends, one run at a time. report gets each outcome and its duration, and returns the
+// next interval. A signal on wake starts the next run early.
+func (s *Services) watch(ctx context.Context, c check.Check, wake <-chan struct{},
+	report func(health.Outcome, time.Duration) time.Duration) {
+	next := time.Now().Add(rand.N(min(c.Every, firstLook)))
+	for spread := false; ; {
+		select {
+		case <-time.After(time.Until(next)):
+		case <-wake:
+			next, spread = time.Now(), false
+		case <-ctx.Done():
 			return
 		}
-		begin = time.Now()
+		begin := time.Now()
 		done := make(chan health.Outcome, 1)
-		go func() { done <- look(ctx, c) }()
-		for running := true; running; {
-			late := time.NewTimer(c.Timeout + endTime)
+		go func() { done <- s.look(ctx, c) }()
+		var pause time.Duration
+		for pause == 0 {
 			select {
 			case outcome := <-done:
-				tell(outcome, time.Since(begin))
-				running = false
-			case <-late.C:
-				tell(health.Outcome{Grade: health.Failing, Text: "it cannot be ended, and has run for more than " + short(c.Timeout)}, time.Since(begin))
+				pause = report(outcome, time.Since(begin))
+			case <-time.After(c.Timeout + endTime):
+				stuck := "timed out after " + short(c.Timeout) + " and cannot be killed"
+				report(health.Outcome{Grade: health.Failing, Text: stuck}, time.Since(begin))
 			case <-ctx.Done():
-				late.Reset(endTime)
 				select {
 				case <-done:
-				case <-late.C:
+				case <-time.After(endTime):
 				}
 				return
 			}
-			late.Stop()
 		}
-		pause := c.Every
-		if first {
-			pause -= rand.N(c.Every / 2)
+		// Checks that start together must not stay together, so the first full interval is cut by up to half.
+		if !spread && pause == c.Every {
+			pause, spread = pause-rand.N(pause/2), true
 		}
 		if next = next.Add(pause); next.Before(time.Now()) {
 			next = time.Now()
 		}
-	}
-}
-
-// sleep reports whether ctx has not ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

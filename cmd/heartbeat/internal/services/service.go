@@ -1,8 +1,10 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/services/check"
@@ -17,7 +19,10 @@ type service struct {
 	registered bool // by the API or a beat; else it stands in a file
 	checks     []*watched
 	beat       *Beat
-	drain      *Drain
+	drain      *Drain // its own; see also Services.drain
+	// wasDrained is as of the last refresh. RemoveAfter counts from graceFrom at the earliest.
+	wasDrained bool
+	graceFrom  time.Time
 
 	before standing // of an earlier run or earlier checks: it stands in for checks that have not decided
 	well   standing // how it is, drained or not
@@ -28,11 +33,13 @@ type service struct {
 // watched is a check that runs.
 type watched struct {
 	check.Check
-	label  string // unique within the service
-	state  *health.Check
-	took   time.Duration // by the last run; 0 before one has ended
-	passed bool          // the last run
-	stop   context.CancelFunc
+	label      string // unique within the service
+	state      *health.Check
+	took       time.Duration      // by the last run; 0 before one has ended
+	last       health.Grade       // of the last run
+	afterDrain bool               // no run has passed since a drain ended
+	stop       context.CancelFunc // nil until it is started
+	wake       chan struct{}
 }
 
 // standing is a state and why it is so; the zero value: none.
@@ -43,20 +50,8 @@ type standing struct {
 	Reason   string       `json:"reason,omitempty"`
 }
 
-// Beat is a sign of life that must come again in time.
-type Beat struct {
-	Every time.Duration `json:"every"`
-	Last  time.Time     `json:"last"`
-}
-
-func (b *Beat) due() time.Time { return b.Last.Add(b.Every) }
-
-// Drain takes traffic from a service that is well.
-type Drain struct {
-	Since  time.Time `json:"since"`
-	Until  time.Time `json:"until,omitzero"` // zero: until it is undone
-	Reason string    `json:"reason,omitempty"`
-}
+// is reports whether the instance exists and has that definition.
+func (s *service) is(d Definition) bool { return s != nil && reflect.DeepEqual(s.Definition, d) }
 
 // labels names the checks of a service, each in its own way.
 func labels(checks []check.Check) []string {
@@ -82,7 +77,7 @@ func (s *service) find(at time.Time) standing {
 		}
 	}
 	if s.beat != nil && !at.Before(s.beat.due()) {
-		worse(health.Failing, "no beat in time: one is expected every "+short(s.beat.Every))
+		worse(health.Failing, cmp.Or(s.beat.Failure, "ttl: no beat within "+short(s.beat.Every)))
 	}
 	for _, c := range s.checks {
 		if grade, known := c.state.Grade(); known {
@@ -96,13 +91,16 @@ func (s *service) find(at time.Time) standing {
 	} else if undecided && found.Grade != health.Failing {
 		found = standing{Starting: true}
 	}
+	if s.beat.pending() && found.Grade != health.Failing {
+		found = standing{Starting: true, Reason: "ttl: waiting for the first beat"}
+	}
 	return found
 }
 
 // update brings the state up to that time, and reports whether it has changed.
 func (s *service) update(at time.Time) bool {
 	drained := s.drain
-	if s.drain != nil && !s.drain.Until.IsZero() && !at.Before(s.drain.Until) {
+	if s.drain.expired(at) {
 		s.drain = nil
 	}
 	found := s.find(at)
@@ -115,29 +113,46 @@ func (s *service) update(at time.Time) bool {
 	return changed
 }
 
-// next is when the state changes by itself; the zero time: never.
-func (s *service) next() time.Time {
-	var next time.Time
+// removal returns when RemoveAfter takes effect, or the zero time. A failure that no current check has confirmed does
+// not count.
+func (s *service) removal() time.Time {
+	if s.RemoveAfter == 0 || s.well.Grade != health.Failing || s.wasDrained {
+		return time.Time{}
+	}
+	for _, c := range s.checks {
+		if c.state.Confirming() {
+			return time.Time{}
+		}
+	}
+	if s.graceFrom.After(s.well.Since) {
+		return s.graceFrom.Add(s.RemoveAfter)
+	}
+	return s.well.Since.Add(s.RemoveAfter)
+}
+
+// deadlines returns the times at which the state changes by itself. Some may be zero or past.
+func (s *service) deadlines() []time.Time {
+	times := []time.Time{s.removal()}
 	if s.drain != nil {
-		next = s.drain.Until
+		times = append(times, s.drain.Until)
 	}
-	if s.beat != nil && s.well.Grade != health.Failing && (next.IsZero() || s.beat.due().Before(next)) {
-		next = s.beat.due()
+	if s.beat != nil {
+		times = append(times, s.beat.due())
 	}
-	return next
+	return times
 }
 
 // longBeat is the time between beats from which on others are told when the next one
 // is due. For shorter ones that would be a message to all again and again.
 const longBeat = 10 * time.Minute
 
-// post is what the others are to know.
-func (s *service) post() gossip.Service {
+// post is what the others are to know. A drain, if given, replaces the health state.
+func (s *service) post(drain *Drain) gossip.Service {
 	p := s.service()
 	p.State, p.Since, p.Reason = states[s.well.Grade], s.well.Since, s.well.Reason
 	switch {
-	case s.drain != nil:
-		p.State, p.Since, p.Reason, p.Until = gossip.ServiceDraining, s.drain.Since, s.drain.Reason, s.drain.Until
+	case drain != nil:
+		p.State, p.Since, p.Reason, p.Until = gossip.ServiceDraining, drain.Since, drain.Reason, drain.Until
 	case s.well.Starting:
 		p.State = gossip.ServiceStarting
 	case s.beat != nil && s.beat.Every >= longBeat && s.well.Grade != health.Failing:
@@ -150,10 +165,14 @@ var states = map[health.Grade]gossip.ServiceState{
 	health.Passing: gossip.ServicePassing, health.Warning: gossip.ServiceWarning, health.Failing: gossip.ServiceFailing,
 }
 
-// halt ends the checks; it does not wait for them.
-func (s *service) halt() {
+// recheck runs all checks when a drain ends, because their results may predate a restart of the service.
+func (s *service) recheck() {
 	for _, c := range s.checks {
-		c.stop()
+		c.afterDrain = true
+		select {
+		case c.wake <- struct{}{}:
+		default:
+		}
 	}
 }
 

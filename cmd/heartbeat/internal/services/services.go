@@ -3,8 +3,9 @@
 package services
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"sync"
@@ -20,7 +21,11 @@ import (
 // Node is what is needed of a gossip.Node.
 type Node interface {
 	PostService(gossip.Service) error
-	ClearService(name string) error
+	ClearService(id string) error
+	DrainServices(gossip.NodeDrain) error
+	UndrainServices() error
+	// FailedMembers names the members that AwaitBoard skips although they may be running.
+	FailedMembers() []string
 	// AwaitBoard waits until every member that is up knows what was posted. When ctx
 	// ends first it returns the names of those that did not say so, with an error.
 	AwaitBoard(ctx context.Context) (silent []string, err error)
@@ -32,8 +37,7 @@ type Services struct {
 	node  Node
 	saver Saver
 	log   zerolog.Logger
-	boot  string
-	held  time.Duration
+	opts  Options
 	look  func(context.Context, check.Check) health.Outcome
 
 	runs   sync.WaitGroup  // of checks
@@ -41,8 +45,10 @@ type Services struct {
 	cancel context.CancelFunc
 
 	mu   sync.Mutex
-	own  map[string]*service
+	own  map[string]*service    // by ID
 	kept map[string]KeptService // by an earlier run, of services that are not there yet
+
+	drain, toldDrain *Drain // of the node: in effect, and as published
 
 	// silent is until when nothing is told: all services together, once their checks have
 	// decided. Meanwhile the others go by what an earlier run of this agent has told, and
@@ -53,11 +59,17 @@ type Services struct {
 	version uint64 // counts the changes of what is kept
 }
 
-// New returns no services yet. Boot names the present start of the machine, if that is
-// known; held is for how long balancers may go by what a member has told them of services.
-func New(node Node, saver Saver, log zerolog.Logger, boot string, held time.Duration) *Services {
+// Options describe the agent's environment.
+type Options struct {
+	Boot     string         // identifies the current boot of the host, if known
+	DNSTTL   time.Duration  // how long clients may cache an answer
+	Networks []netip.Prefix // container networks that registered checks may target
+}
+
+// New returns an empty set of services.
+func New(node Node, saver Saver, log zerolog.Logger, opts Options) *Services {
 	s := &Services{
-		node: node, saver: saver, log: log, boot: boot, held: held, own: map[string]*service{},
+		node: node, saver: saver, log: log, opts: opts, own: map[string]*service{},
 		look: func(ctx context.Context, c check.Check) health.Outcome { return c.Look(ctx) },
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -71,89 +83,92 @@ const firstWords = 4 * time.Second
 
 // waits tells whether it is too early to tell the others anything.
 func (s *Services) waits() bool {
+	if s.silent.IsZero() {
+		return false
+	}
 	undecided := len(s.own) == 0 // they may be on their way
 	for _, svc := range s.own {
-		undecided = undecided || svc.well.Starting && svc.drain == nil
+		undecided = undecided || svc.well.Starting && !s.drained(svc) && !svc.beat.pending()
 	}
 	if !undecided || !time.Now().Before(s.silent) {
 		s.silent = time.Time{}
+		s.news.send() // Run publishes the other instances
 	}
 	return !s.silent.IsZero()
 }
 
-// Load takes over what the files say now. Services that stay as they are notice
-// nothing; one that changed keeps its state until its new checks have decided. Whole
-// tells that no file was left out for a fault. Load reports whether anything is new.
-func (s *Services) Load(list []Definition, whole bool) (changed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	before := s.version
-	for _, d := range list {
-		if old := s.own[d.Name]; old != nil && old.registered && (old.Port > 0 || len(old.checks) > 0) {
-			s.log.Warn().Str("service", d.Name).Msg("a file describes a service that a program has registered: the file counts from now on")
-		}
-		s.put(d, false)
-	}
-	for name, old := range s.own {
-		if !old.registered && !slices.ContainsFunc(list, func(d Definition) bool { return d.Name == name }) {
-			s.drop(old)
-		}
-	}
-	if whole {
-		s.kept = nil
-	}
-	return s.version != before
-}
-
-// put adds a service, or gives one that is there another definition.
-func (s *Services) put(d Definition, registered bool) *service {
-	old := s.own[d.Name]
-	if old != nil && reflect.DeepEqual(old.Definition, d) {
-		if old.registered != registered {
-			old.registered = registered
-			s.touch()
-		}
-		return old
-	}
-	next := &service{Definition: d, registered: registered}
-	if old == nil {
-		s.restore(next)
+// prepare returns an instance with the definition, and with the state and the unchanged checks of its predecessor. It
+// has no effect until commit.
+func (s *Services) prepare(d Definition, registered bool) *service {
+	now := time.Now()
+	next := &service{graceFrom: now}
+	var running []*watched
+	if old := s.own[d.id()]; old == nil {
+		next.restore(s.kept[d.id()])
 	} else {
-		old.halt()
-		next.beat, next.drain, next.told, next.well = old.beat, old.drain, old.told, old.well
-		if !old.well.Starting {
-			next.before = old.well
+		*next = *old
+		if next.before = old.well; old.well.Starting || !d.sameEndpoint(&old.Definition) {
+			next.before = standing{}
+		}
+		if d.Pass == old.Pass && d.Fail == old.Fail {
+			running = old.checks
 		}
 	}
-	s.own[d.Name] = next
+	next.Definition, next.registered, next.checks = d, registered, nil
+	next.beat = next.beat.declare(d.ttl(), now)
 	for i, label := range labels(d.Checks) {
-		next.checks = append(next.checks, s.begin(next, d.Checks[i], label))
-	}
-	s.touch()
-	if next.update(time.Now()); s.silent.IsZero() {
-		s.refresh(next)
+		c := d.Checks[i]
+		same := func(w *watched) bool { return w.label == label && reflect.DeepEqual(w.Check, c) }
+		if at := slices.IndexFunc(running, same); at >= 0 {
+			next.checks = append(next.checks, running[at])
+		} else if c.Every > 0 {
+			next.checks = append(next.checks, &watched{Check: c, label: label, state: health.New(label, d.Pass, d.Fail)})
+		}
 	}
 	return next
 }
 
+// commit puts a prepared instance in place.
+func (s *Services) commit(next *service) {
+	id := next.id()
+	if old := s.own[id]; old != nil {
+		for _, w := range old.checks {
+			if !slices.Contains(next.checks, w) {
+				w.stop()
+			}
+		}
+	}
+	for _, w := range next.checks {
+		if w.stop == nil {
+			s.begin(id, w)
+		}
+	}
+	next.update(time.Now())
+	s.own[id] = next
+	delete(s.kept, id)
+	s.touch()
+}
+
 // begin starts a check.
-func (s *Services) begin(svc *service, c check.Check, label string) *watched {
+func (s *Services) begin(id string, w *watched) {
 	ctx, cancel := context.WithCancel(s.ctx)
-	w := &watched{Check: c, label: label, state: health.New(label, svc.Pass, svc.Fail), stop: cancel}
+	w.stop, w.wake = cancel, make(chan struct{}, 1)
 	s.runs.Go(func() {
-		watch(ctx, c, s.look, func(found health.Outcome, took time.Duration) {
+		s.watch(ctx, w.Check, w.wake, func(found health.Outcome, took time.Duration) time.Duration {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if ctx.Err() != nil {
-				return // another definition has taken its place
+			if ctx.Err() == nil { // otherwise the check was removed
+				svc := s.own[id]
+				found.Planned = s.drained(svc) || w.afterDrain
+				w.afterDrain = w.afterDrain && found.Grade == health.Failing
+				w.took, w.last = took, found.Grade
+				if w.state.Add(time.Now(), found) || svc.RemoveAfter > 0 {
+					_ = s.refresh(svc) // logged, and retried by Run
+				}
 			}
-			w.took, w.passed = took, found.Grade != health.Failing
-			if w.state.Add(time.Now(), found) {
-				s.refresh(svc)
-			}
+			return w.interval()
 		})
 	})
-	return w
 }
 
 // touch tells that what is kept has changed.
@@ -163,33 +178,103 @@ func (s *Services) touch() {
 	s.news.send()
 }
 
-// refresh brings the state of a service up to date, and tells the others what is new.
-func (s *Services) refresh(svc *service) {
-	if svc.update(time.Now()) {
+// refresh updates the state of an instance and publishes it. An error is also logged, once.
+func (s *Services) refresh(svc *service) error {
+	now, was := time.Now(), svc.well.Grade
+	if svc.update(now) {
 		s.touch()
 	}
-	post := svc.post()
-	if reflect.DeepEqual(svc.told, post) || s.waits() {
-		return
+	if svc.well.Grade == health.Warning && was != health.Warning {
+		s.log.Warn().Str("service", svc.id()).Str("reason", svc.well.Reason).
+			Msg("a check reports a warning, which does not stop traffic; set strict: true if exit code 1 is a failure")
 	}
-	if err := s.node.PostService(post); err != nil {
-		if svc.failed != err.Error() {
-			s.log.Error().Err(err).Str("service", svc.Name).Msg("the others cannot be told of a service; it is tried again until it works")
-		}
+	drained := s.drained(svc)
+	if svc.wasDrained && !drained {
+		svc.graceFrom = now
+		svc.recheck()
+	}
+	svc.wasDrained = drained
+
+	var err error
+	if at := svc.removal(); !at.IsZero() && !now.Before(at) {
+		err = s.expire(svc)
+	} else if !s.waits() {
+		err = s.publish(svc)
+	}
+	if err == nil {
+		svc.failed = ""
+	} else if svc.failed != err.Error() {
 		svc.failed = err.Error()
-		return
+		s.log.Error().Err(err).Str("service", svc.id()).Msg("cannot publish the instance; retrying")
 	}
-	svc.told, svc.failed = post, ""
+	return err
 }
 
-// drop takes a service off all lists.
-func (s *Services) drop(svc *service) {
-	svc.halt()
-	delete(s.own, svc.Name)
-	s.touch()
-	if err := s.node.ClearService(svc.Name); err != nil {
-		s.log.Warn().Err(err).Str("service", svc.Name).Msg("a service that is gone may still be shown")
+// refreshAll refreshes instances and the node drain, and returns the first error.
+func (s *Services) refreshAll(ids []string) (err error) {
+	if s.drain.expired(time.Now()) {
+		s.drain = nil
+		s.touch()
 	}
+	for _, id := range ids {
+		if svc := s.own[id]; svc != nil {
+			err = cmp.Or(err, s.refresh(svc))
+		}
+	}
+	if s.waits() {
+		return err
+	}
+	return cmp.Or(err, s.publishDrain()) // a node drain ends last, so that it uncovers current states
+}
+
+// publish posts the instance if it has changed.
+func (s *Services) publish(svc *service) error {
+	drain := svc.drain
+	if s.fullDrain() == nil {
+		drain = cmp.Or(drain, s.nodeDrain(svc.id()))
+	} else if err := s.publishDrain(); err != nil { // first, or the instance would get traffic for a moment
+		return err
+	}
+	post := svc.post(drain)
+	if reflect.DeepEqual(svc.told, post) {
+		return nil
+	}
+	if err := s.node.PostService(post); err != nil {
+		return err
+	}
+	svc.told = post
+	return nil
+}
+
+// expire applies RemoveAfter. An instance from a file is only unlisted, because nobody would register it again.
+func (s *Services) expire(svc *service) (err error) {
+	switch {
+	case svc.registered:
+		err = s.drop(svc)
+	case svc.told.Name == "":
+		return nil
+	default:
+		err = s.node.ClearService(svc.id())
+	}
+	if err == nil {
+		svc.told = gossip.Service{}
+		s.log.Warn().Str("service", svc.id()).Str("reason", svc.well.Reason).
+			Msgf("removed the instance after it failed for %s (remove_after)", short(svc.RemoveAfter))
+	}
+	return err
+}
+
+// drop removes an instance. After an error it is still there.
+func (s *Services) drop(svc *service) error {
+	if err := s.node.ClearService(svc.id()); err != nil {
+		return err
+	}
+	for _, w := range svc.checks {
+		w.stop()
+	}
+	delete(s.own, svc.id())
+	s.touch()
+	return nil
 }
 
 // Run ends drains and notices missing beats until ctx ends. Then it ends all checks
@@ -218,16 +303,20 @@ const retryTime = 10 * time.Second
 func (s *Services) catchUp() (pause time.Duration, news <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pause = retryTime
-	if s.waits() {
-		pause = time.Until(s.silent)
+	began, news := time.Now(), s.news.next() // before the refresh, which may itself call for another
+	_ = s.refreshAll(s.ids())                // logged, and retried after the pause
+	deadlines := []time.Time{s.silent}
+	if s.drain != nil {
+		deadlines = append(deadlines, s.drain.Until)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.own)) {
-		svc := s.own[name]
-		s.refresh(svc)
-		if next := svc.next(); !next.IsZero() {
-			pause = min(pause, max(0, time.Until(next)))
+	for _, svc := range s.own {
+		deadlines = append(deadlines, svc.deadlines()...)
+	}
+	pause = retryTime
+	for _, at := range deadlines {
+		if at.After(began) {
+			pause = min(pause, time.Until(at))
 		}
 	}
-	return pause, s.news.next()
+	return pause, news
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,6 +31,7 @@ type machine struct {
 	slow  map[string]time.Duration  // how long a look takes
 	looks []time.Duration           // when each has begun
 	told  []string
+	full  atomic.Bool // the node refuses all changes
 }
 
 func (m *machine) look(ctx context.Context, c check.Check) health.Outcome {
@@ -47,8 +50,6 @@ func (m *machine) set(address string, o health.Outcome) {
 }
 
 func (m *machine) PostService(s gossip.Service) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	line := s.Name + " " + s.State.String()
 	if s.Reason != "" {
 		line += ": " + s.Reason
@@ -56,14 +57,21 @@ func (m *machine) PostService(s gossip.Service) error {
 	if !s.Until.IsZero() {
 		line += " until " + s.Until.Sub(m.begin).Round(time.Second).String()
 	}
-	m.told = append(m.told, line)
-	return s.Validate()
+	return errors.Join(m.record(line), s.Validate())
 }
 
-func (m *machine) ClearService(name string) error {
+func (m *machine) ClearService(id string) error         { return m.record(id + " gone") }
+func (m *machine) DrainServices(gossip.NodeDrain) error { return m.record("* drained") }
+func (m *machine) UndrainServices() error               { return m.record("* undrained") }
+func (m *machine) FailedMembers() []string              { return []string{"n4"} }
+
+func (m *machine) record(line string) error {
+	if m.full.Load() {
+		return gossip.ErrServiceLimit
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.told = append(m.told, name+" gone")
+	m.told = append(m.told, line)
 	return nil
 }
 
@@ -105,7 +113,9 @@ func run(t *testing.T, f func(t *testing.T, m *machine, start func(Kept) (s *Ser
 	synctest.Test(t, func(t *testing.T) {
 		m := &machine{begin: time.Now(), found: map[string]health.Outcome{}, slow: map[string]time.Duration{}}
 		f(t, m, func(before Kept) (*Services, func() Kept) {
-			s := New(m, noDisk{}, zerolog.Nop(), "today", time.Second)
+			s := New(m, noDisk{}, zerolog.Nop(), Options{
+				Boot: "today", DNSTTL: time.Second, Networks: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")},
+			})
 			s.look = m.look
 			s.Restore(before)
 			ctx, cancel := context.WithCancel(t.Context())
@@ -167,8 +177,10 @@ func TestLifeOfAService(t *testing.T) {
 
 		// What is the same goes on; what is new in a file keeps its state until its checks have decided.
 		changed := tcp("web", "c")
-		if !s.Load([]Definition{changed}, true) || s.Load([]Definition{changed}, true) {
-			t.Error("Load does not tell whether there is news")
+		for _, want := range []bool{true, false} {
+			if got, err := s.Reload(Files{Services: []Definition{changed}}); got != want || err != nil {
+				t.Errorf("Reload returned %v, %v; want %v", got, err, want)
+			}
 		}
 		expect(t, "another file", m.heard(), "db gone")
 		time.Sleep(4 * time.Second)
@@ -189,7 +201,7 @@ func TestDrain(t *testing.T) {
 		if took := time.Since(began); took != 1500*time.Millisecond {
 			t.Errorf("the drain took %v, want half a second for the others and one for balancers", took)
 		}
-		if fmt.Sprint(answer.Services, answer.Silent, answer.WaitedMS, err) != "[web] [n3] 500 <nil>" {
+		if fmt.Sprint(answer.Services, answer.Silent, answer.Unreachable, answer.WaitedMS, answer.DNSWaitedMS, err) != "[web] [n3] [n4] 500 1000 <nil>" {
 			t.Errorf("%+v, %v", answer, err)
 		}
 		expect(t, "drained", m.heard(), "web draining: deploy\ufffd[2J until 1m10s")
@@ -207,14 +219,14 @@ func TestDrain(t *testing.T) {
 		if _, err := s.Drain(t.Context(), "", httpapi.Drain{}); err != nil {
 			t.Error(err)
 		}
-		expect(t, "all", m.heard(), "db draining; web draining")
+		expect(t, "all", m.heard(), "* drained")
 		if names, err := s.Undrain(t.Context(), "db"); fmt.Sprint(names, err) != "[db] <nil>" {
 			t.Error(names, err)
 		}
 		if names, err := s.Undrain(t.Context(), ""); fmt.Sprint(names, err) != "[web] <nil>" {
 			t.Error(names, err)
 		}
-		expect(t, "undrained", m.heard(), "db passing; web failing: tcp: connection refused")
+		expect(t, "undrained", m.heard(), "* undrained; web draining; web failing: tcp: connection refused")
 		if _, err := s.Drain(t.Context(), "wbe", httpapi.Drain{}); err == nil {
 			t.Error("a service that is not there is drained")
 		}
@@ -238,7 +250,7 @@ func TestBeats(t *testing.T) {
 		s, _ = start(stop())
 		expect(t, "restarted", m.heard(), "backup passing until 49h0m0s")
 		time.Sleep(25*time.Hour + time.Second)
-		expect(t, "none in time", m.heard(), "backup failing: no beat in time: one is expected every 25h")
+		expect(t, "none in time", m.heard(), "backup failing: ttl: no beat within 25h")
 		if err := s.Beat(t.Context(), "backup", time.Minute, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -278,7 +290,7 @@ func TestRestartKeepsStates(t *testing.T) {
 		kept.Boot = "yesterday"
 		s, _ = start(kept)
 		slow := tcp("slow", "a")
-		slow.Checks[0].Every = time.Minute
+		slow.Pass = 10
 		s.Load([]Definition{tcp("web", "a"), slow}, true)
 		time.Sleep(firstWords - time.Millisecond)
 		expect(t, "another start of the machine", m.heard(), "")
@@ -291,16 +303,17 @@ func TestRegister(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start func(Kept) (*Services, func() Kept)) {
 		s, _ := start(Kept{})
 		s.Load([]Definition{tcp("web", "a")}, true)
+		time.Sleep(firstWords)
 		weight := 0
 		for want, r := range map[string]httpapi.ServiceRegistration{
-			"":                               {Name: "api", Weight: &weight, Checks: []httpapi.ServiceCheck{{HTTP: "http://[::1]:80/", Every: "1 min"}, {TCP: "127.0.0.1:80"}}},
-			"stands in a file":               {Name: "web"},
-			"no name of a service":           {Name: "a b"},
-			"port: 70000 is out of range":    {Name: "x", Port: 70000},
-			"check 1: a check has one of":    {Name: "x", Checks: []httpapi.ServiceCheck{{}}},
-			"is no address of this node":     {Name: "x", Checks: []httpapi.ServiceCheck{{TCP: "192.0.2.1:80"}}}, // refused before anything could connect
-			`"db.example" is no address of`:  {Name: "x", Checks: []httpapi.ServiceCheck{{HTTP: "http://db.example/"}}},
-			`"127.0.0.1.example" is no addr`: {Name: "x", Checks: []httpapi.ServiceCheck{{HTTP: "http://127.0.0.1.example/"}}},
+			"":                                   {Name: "api", Weight: &weight, Checks: []httpapi.ServiceCheck{{HTTP: "http://[::1]:80/", Every: "1 min"}, {GRPC: "198.51.100.7:80"}}},
+			"defined in a file":                  {Name: "web"},
+			`"a b"`:                              {Name: "a b"},
+			"port: 70000 is out of range":        {Name: "x", Port: 70000},
+			"check 1: a check needs":             {Name: "x", Checks: []httpapi.ServiceCheck{{}}},
+			"is not an address of this node":     {Name: "x", Checks: []httpapi.ServiceCheck{{TCP: "192.0.2.1:80"}}}, // refused before anything could connect
+			`"db.example" is not an address of`:  {Name: "x", Checks: []httpapi.ServiceCheck{{HTTP: "http://db.example/"}}},
+			`"127.0.0.1.example" is not an addr`: {Name: "x", Checks: []httpapi.ServiceCheck{{HTTP: "http://127.0.0.1.example/"}}},
 		} {
 			if err := s.Register(t.Context(), r); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %q", err, want)
@@ -312,8 +325,8 @@ func TestRegister(t *testing.T) {
 		if got := s.own["api"].Definition; got.Weight != 0 || got.Pass != 2 || got.Checks[0].Every != time.Minute {
 			t.Errorf("%+v", got)
 		}
-		for i := range maxServices {
-			if err := s.Register(t.Context(), httpapi.ServiceRegistration{Name: fmt.Sprint("s", i)}); (err == nil) != (i < maxServices-2) {
+		for i := range gossip.MaxServices {
+			if err := s.Register(t.Context(), httpapi.ServiceRegistration{Name: fmt.Sprint("s", i)}); (err == nil) != (i < gossip.MaxServices-2) {
 				t.Errorf("service %d: %v", i, err)
 			}
 		}
@@ -349,7 +362,7 @@ func TestSchedule(t *testing.T) {
 		m.heard()
 		m.seen(time.Hour)
 		time.Sleep(50 * time.Minute)
-		expect(t, "it hangs", m.heard(), "hangs failing: tcp: it cannot be ended, and has run for more than 1s, 3 times")
+		expect(t, "it hangs", m.heard(), "hangs failing: tcp: timed out after 1s and cannot be killed, 3 times")
 		if looks := m.seen(0); len(looks) > 0 {
 			t.Errorf("it runs again at %v", looks)
 		}
@@ -387,6 +400,7 @@ func TestMetrics(t *testing.T) {
 				got = append(got, fmt.Sprint(f.GetName(), " ", metric.Label[0].GetValue(), " ", metric.Label[1].GetValue(), " ", metric.Gauge.GetValue()))
 			}
 		}
-		expect(t, "metrics", strings.Join(got, "\n"), "heartbeat_check_passing tcp web 1\nheartbeat_check_passing tcp-2 web 0\nheartbeat_check_seconds tcp web 0.25\nheartbeat_check_seconds tcp-2 web 0.001")
+		expect(t, "metrics", strings.Join(got, "\n"), "heartbeat_check_passing tcp web 1\nheartbeat_check_passing tcp-2 web 0\nheartbeat_check_seconds tcp web 0.25\nheartbeat_check_seconds tcp-2 web 0.001"+
+			"\nheartbeat_check_warning tcp web 0\nheartbeat_check_warning tcp-2 web 0")
 	})
 }

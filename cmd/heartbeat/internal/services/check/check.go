@@ -1,5 +1,4 @@
-// Package check looks at a service of this machine, once: by HTTP, by TCP or by a
-// command. Whatever is there, a look ends in time and leaves nothing behind.
+// Package check runs a health check once. A run ends within its timeout and leaves no process or connection behind.
 package check
 
 import (
@@ -7,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
@@ -16,45 +13,59 @@ import (
 	"heartbeat/cmd/heartbeat/internal/services/health"
 )
 
-// Check says how to look, and how often. One of HTTP, TCP and Run is set.
+// Check is the definition of a health check. Exactly one field of the first group selects its kind.
 type Check struct {
-	HTTP string   `json:"http,omitempty"` // a URL; 2xx passes
-	TCP  string   `json:"tcp,omitempty"`  // host:port; a connection passes
-	Run  []string `json:"run,omitempty"`  // a program and its arguments; exit code 0 passes, 1 warns
+	HTTP string        `json:"http,omitempty"` // a URL
+	TCP  string        `json:"tcp,omitempty"`  // host:port
+	GRPC string        `json:"grpc,omitempty"` // host:port[/service]
+	Run  []string      `json:"run,omitempty"`  // a program and its arguments; exit code 0 passes, 1 warns
+	TTL  time.Duration `json:"ttl,omitempty"`
 
 	Strict bool `json:"strict,omitempty"` // exit code 1 fails as well
 
-	Every   time.Duration `json:"every"`
+	Method  string            `json:"method,omitempty"`
+	Body    string            `json:"body,omitempty"`
+	Headers map[string]string `json:"headers,omitempty"`
+	Status  []int             `json:"status,omitempty"` // empty: 2xx
+
+	TLS           bool   `json:"tls,omitempty"`
+	TLSVerify     bool   `json:"tls_verify,omitempty"`
+	TLSServerName string `json:"tls_server_name,omitempty"`
+	TLSCA         string `json:"tls_ca,omitempty"`
+
+	Every   time.Duration `json:"every"`   // 0 for a check that is not scheduled
 	Timeout time.Duration `json:"timeout"` // at most Every
 }
 
-// Name is what the check is called in reasons and metrics: http, tcp, or the name of
-// the program.
-func (c Check) Name() string {
-	switch {
-	case c.HTTP != "":
-		return "http"
-	case c.TCP != "":
-		return "tcp"
-	}
-	return plaintext.Clean(strings.ToValidUTF8(filepath.Base(c.Run[0]), "\ufffd"))
-}
+// Name labels the check in reasons and metrics: its kind, or the name of its program.
+func (c Check) Name() string { return c.kinds()[0].describe().name }
+
+// Host returns the host that the check connects to, or "".
+func (c Check) Host() string { return c.kinds()[0].describe().host }
 
 // Look makes one run of the check. It takes no longer than Timeout, but for a program
 // that the system cannot end, such as one that waits for a dead disk.
 func (c Check) Look(ctx context.Context) health.Outcome {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	switch {
-	case c.HTTP != "":
-		return c.lookHTTP(ctx)
-	case c.TCP != "":
-		return c.lookTCP(ctx)
-	}
-	return c.lookRun(ctx)
+	return c.kinds()[0].probe(ctx)
 }
 
-func (c Check) lookTCP(ctx context.Context) health.Outcome {
+func networkTraits(name, host, options string, secure bool) traits {
+	if secure {
+		options += " tls_verify tls_server_name tls_ca"
+	}
+	return traits{name: name, host: host, options: "every timeout " + options, every: 2 * time.Second, timeout: time.Second}
+}
+
+type tcpCheck struct{ *Check }
+
+func (c tcpCheck) describe() traits {
+	host, _, _ := net.SplitHostPort(c.TCP)
+	return networkTraits("tcp", host, "", false)
+}
+
+func (c tcpCheck) probe(ctx context.Context) health.Outcome {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.TCP)
 	if err != nil {
 		return c.unreached(ctx, err)
@@ -70,16 +81,16 @@ func (c Check) unreached(ctx context.Context, err error) health.Outcome {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return health.Outcome{Grade: health.Failing, Certain: true, Text: "connection refused"}
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
-		return failed("no answer within %v", c.Timeout)
+		return failed("no response within %v", c.Timeout)
 	case errors.As(err, &errno):
 		return failed("%v", errno)
 	}
 	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(err) {
 		err = inner
 	}
-	return failed("%s", plaintext.Clean(err.Error()))
+	return failed("%s", c.redact(err.Error()))
 }
 
 func failed(format string, args ...any) health.Outcome {
-	return health.Outcome{Grade: health.Failing, Text: fmt.Sprintf(format, args...)}
+	return health.Outcome{Grade: health.Failing, Text: plaintext.Clean(fmt.Sprintf(format, args...))}
 }

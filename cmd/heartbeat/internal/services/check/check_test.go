@@ -49,10 +49,10 @@ func TestHTTP(t *testing.T) {
 		secure.URL + "/ok":                          {Text: "204"},
 		server.URL + "/moved":                       {Grade: health.Failing, Text: "302"},
 		server.URL + "/broken":                      {Grade: health.Failing, Text: "503"},
-		server.URL + "/torn":                        {Grade: health.Failing, Text: "200, but the answer is not whole"},
-		server.URL + "/stops":                       {Grade: health.Failing, Text: "200, but the answer is not whole"},
-		server.URL + "/hangs":                       {Grade: health.Failing, Text: "no answer within 300ms"},
-		"http://" + silent.Addr().String():          {Grade: health.Failing, Text: "no answer within 300ms"},
+		server.URL + "/torn":                        {Grade: health.Failing, Text: "200, but the response is incomplete"},
+		server.URL + "/stops":                       {Grade: health.Failing, Text: "200, but the response is incomplete"},
+		server.URL + "/hangs":                       {Grade: health.Failing, Text: "no response within 300ms"},
+		"http://" + silent.Addr().String():          {Grade: health.Failing, Text: "no response within 300ms"},
 		"http://u:secret@" + closed.Addr().String(): {Grade: health.Failing, Certain: true, Text: "connection refused"},
 	} {
 		if diff := cmp.Diff(want, Check{HTTP: url, Timeout: 300 * time.Millisecond}.Look(t.Context())); diff != "" {

@@ -3,12 +3,22 @@ package check
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
 
 	"heartbeat/cmd/heartbeat/internal/services/health"
+	"heartbeat/gossip/usertext"
 )
 
 const (
@@ -18,34 +28,113 @@ const (
 	maxHeader = 64 << 10
 )
 
-// client opens a connection for each look: one that is kept open would go on working
-// while new ones are no longer taken. Certificates are not verified, for the one of a
-// service rarely names the address by which its own machine reaches it. A proxy or a
-// redirect could lead to another service.
-var client = &http.Client{
-	Transport: &http.Transport{
-		DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: maxHeader,
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
-	},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+type httpCheck struct{ *Check }
+
+func (c httpCheck) describe() traits {
+	u, err := url.Parse(c.HTTP)
+	if err != nil {
+		u = new(url.URL) // probe reports it
+	}
+	return networkTraits("http", u.Hostname(), "method body headers status", u.Scheme == "https")
 }
 
-func (c Check) lookHTTP(ctx context.Context) health.Outcome {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.HTTP, nil)
+func (c httpCheck) probe(ctx context.Context) health.Outcome {
+	req, err := c.request(ctx, c.Method, c.HTTP, c.Body)
 	if err != nil {
 		return c.unreached(ctx, err)
 	}
+	return c.exchange(req, nil, func(resp *http.Response) health.Outcome {
+		if code := resp.StatusCode; !slices.Contains(c.Status, code) && (len(c.Status) > 0 || code/100 != 2) {
+			return failed("%d", code)
+		}
+		if _, err := io.CopyN(io.Discard, resp.Body, maxAnswer); err != nil && !errors.Is(err, io.EOF) {
+			return failed("%d, but the response is incomplete", resp.StatusCode)
+		}
+		return health.Outcome{Text: strconv.Itoa(resp.StatusCode)}
+	})
+}
+
+// validateRequest never quotes a header, which may be a credential.
+func (c Check) validateRequest() error {
+	for name, value := range c.Headers {
+		if !httpguts.ValidHeaderFieldName(name) {
+			return errors.New("headers: invalid header name; write each header as Name: value")
+		}
+		if !httpguts.ValidHeaderFieldValue(value) {
+			return fmt.Errorf("headers: the value of %.64s contains a line break or control character", name)
+		}
+	}
+	for _, code := range c.Status {
+		if code < 200 || code > 599 {
+			return fmt.Errorf("status: %d is out of range: 200 to 599", code)
+		}
+	}
+	if c.TLSCA != "" && (!c.TLSVerify || !filepath.IsAbs(c.TLSCA)) {
+		return errors.New("tls_ca must be an absolute path, and requires tls_verify: true")
+	}
+	_, err := c.tlsConfig()
+	return err
+}
+
+// tlsConfig reads the CA file on every call, so that a rotated CA needs no reload.
+func (c Check) tlsConfig() (*tls.Config, error) {
+	cfg := &tls.Config{InsecureSkipVerify: !c.TLSVerify, ServerName: c.TLSServerName}
+	if c.TLSCA == "" {
+		return cfg, nil
+	}
+	pem, err := usertext.ReadFile(c.TLSCA, 4<<20)
+	if err != nil {
+		return nil, fmt.Errorf("tls_ca: %w", err)
+	}
+	if cfg.RootCAs = x509.NewCertPool(); !cfg.RootCAs.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("tls_ca: %s contains no PEM certificate", c.TLSCA)
+	}
+	return cfg, nil
+}
+
+func (c Check) request(ctx context.Context, method, target, body string) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
 	req.Header.Set("User-Agent", "heartbeat-check")
+	for name, value := range c.Headers {
+		if strings.EqualFold(name, "Host") {
+			req.Host = value
+		} else {
+			req.Header.Set(name, value)
+		}
+	}
+	return req, nil
+}
+
+// exchange uses a new connection, because an open one may keep working after the server has stopped accepting others.
+// It uses no proxy and follows no redirect: either could lead to another service.
+func (c Check) exchange(req *http.Request, protocols *http.Protocols, judge func(*http.Response) health.Outcome) health.Outcome {
+	cfg, err := c.tlsConfig()
+	if err != nil {
+		return failed("%v", err)
+	}
+	ctx := req.Context()
+	client := http.Client{
+		Transport: &http.Transport{
+			DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: maxHeader,
+			TLSClientConfig: cfg, Protocols: protocols,
+			// The transport lets a dial or handshake outlive its request, which leaks connections to a hung server.
+			DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
+				conn, err := new(net.Dialer).DialContext(ctx, network, address)
+				if err == nil {
+					context.AfterFunc(ctx, func() { _ = conn.Close() })
+				}
+				return conn, err
+			},
+		},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	resp, err := client.Do(req)
 	if err != nil {
 		return c.unreached(ctx, err)
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return failed("%d", resp.StatusCode)
-	}
-	if _, err := io.CopyN(io.Discard, resp.Body, maxAnswer); err != nil && !errors.Is(err, io.EOF) {
-		return failed("%d, but the answer is not whole", resp.StatusCode)
-	}
-	return health.Outcome{Text: strconv.Itoa(resp.StatusCode)}
+	return judge(resp)
 }

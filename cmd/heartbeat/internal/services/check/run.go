@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -22,7 +23,14 @@ const (
 	grace = 100 * time.Millisecond
 )
 
-func (c Check) lookRun(ctx context.Context) health.Outcome {
+type runCheck struct{ *Check }
+
+func (c runCheck) describe() traits {
+	name := plaintext.Clean(strings.ToValidUTF8(filepath.Base(c.Run[0]), "\ufffd"))
+	return traits{name: name, options: "every timeout strict", every: 10 * time.Second, timeout: 5 * time.Second}
+}
+
+func (c runCheck) probe(ctx context.Context) health.Outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	out := &output{full: cancel}
@@ -31,20 +39,20 @@ func (c Check) lookRun(ctx context.Context) health.Outcome {
 	err := program.Run(ctx)
 	if program.Process == nil { // it was not started
 		if errors.Is(err, exec.ErrNotFound) {
-			return failed("there is no such program")
+			return failed("program not found")
 		}
 		return c.unreached(ctx, err)
 	}
 	_ = program.Kill() // mostly nothing is left
 
-	found := health.Outcome{Grade: health.Failing, Detail: out.line()}
+	found := health.Outcome{Grade: health.Failing, Detail: out.line(c.redact)}
 	switch code := program.ProcessState.ExitCode(); {
 	case out.tooMuch:
-		return failed("it wrote more than %d kB", maxOutput>>10)
+		return failed("output exceeds %d kB", maxOutput>>10)
 	case ctx.Err() != nil:
-		found.Text = "no end within " + c.Timeout.String()
+		found.Text = "timed out after " + c.Timeout.String()
 	case code < 0:
-		found.Text = "ended by a " + program.ProcessState.String() // "signal: killed"
+		found.Text = "terminated by " + program.ProcessState.String() // "signal: killed"
 	case code == 1 && c.Strict:
 		found.Text = "exit 1"
 	default:
@@ -71,9 +79,12 @@ func (o *output) Write(p []byte) (int, error) {
 
 // line is the first line that says something. Plugins of Nagios put figures behind a
 // bar.
-func (o *output) line() string {
+func (o *output) line(redact func(string) string) string {
 	for line := range strings.Lines(o.text.String()) {
-		line, _, _ = strings.Cut(line, "|")
+		if line = strings.TrimSpace(line); line == "" || line[0] == '|' {
+			continue
+		}
+		line, _, _ = strings.Cut(redact(line), "|") // in this order: a secret may contain a bar
 		if line = strings.TrimSpace(line); line != "" {
 			return plaintext.Clean(strings.ToValidUTF8(line, "\ufffd"))
 		}

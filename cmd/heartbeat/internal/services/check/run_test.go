@@ -25,11 +25,12 @@ func TestRun(t *testing.T) {
 		"echo; echo '  DISK OK - 10% | /=10'; echo more": {Text: "exit 0", Detail: "DISK OK - 10%"},
 		"echo careful >&2; exit 1":                       {Grade: health.Warning, Text: "exit 1", Detail: "careful"},
 		"printf 'a\\033[31mb\\377'; exit 2":              {Grade: health.Failing, Text: "exit 2", Detail: "a\ufffd[31mb\ufffd"},
+		"echo 'token=a|b c'":                             {Text: "exit 0", Detail: "token=[redacted] c"},
 		"exit 77":                                        {Grade: health.Failing, Text: "exit 77"},
-		"kill -9 $$":                                     {Grade: health.Failing, Text: "ended by a signal: killed"},
-		"echo x; sleep 9":                                {Grade: health.Failing, Text: "no end within 700ms", Detail: "x"},
-		"yes":                                            {Grade: health.Failing, Text: "it wrote more than 64 kB"},
-		"trap '' TERM PIPE; while :; do echo xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx; done 2>/dev/null": {Grade: health.Failing, Text: "it wrote more than 64 kB"},
+		"kill -9 $$":                                     {Grade: health.Failing, Text: "terminated by signal: killed"},
+		"echo x; sleep 9":                                {Grade: health.Failing, Text: "timed out after 700ms", Detail: "x"},
+		"yes":                                            {Grade: health.Failing, Text: "output exceeds 64 kB"},
+		"trap '' TERM PIPE; while :; do echo xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx; done 2>/dev/null": {Grade: health.Failing, Text: "output exceeds 64 kB"},
 		"sleep 9 & exit 0": {Text: "exit 0"}, // and keeps the output open
 	} {
 		begin := time.Now()
@@ -41,7 +42,7 @@ func TestRun(t *testing.T) {
 		}
 	}
 	for program, want := range map[string]string{
-		"no-such-program-anywhere": "there is no such program", t.TempDir(): "permission denied", "/no/such/file": "no such file or directory",
+		"no-such-program-anywhere": "program not found", t.TempDir(): "permission denied", "/no/such/file": "no such file or directory",
 	} {
 		if found := (Check{Run: []string{program}, Timeout: time.Second}).Look(t.Context()); found.Grade != health.Failing || found.Text != want {
 			t.Errorf("%s: %+v, want %s", program, found, want)

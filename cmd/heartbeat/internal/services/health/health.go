@@ -26,6 +26,8 @@ type Outcome struct {
 	// Certain tells that looking again would find the same, as when nobody listens
 	// at the port. It counts like as many runs as it takes.
 	Certain bool
+	// Planned means that the instance was drained, so a failure is expected.
+	Planned bool
 	// Text says what was found in a few words, such as "503"; Detail, which may be
 	// empty, is what the check itself had to say.
 	Text, Detail string
@@ -43,6 +45,8 @@ type Check struct {
 	known  bool
 	grade  Grade
 	reason string
+	// excused means that the current outage began at startup or during a drain, so its end is no flap either.
+	excused bool
 
 	// How many outcomes in a row, up to now, were no better or no worse than that.
 	failing, warning, usable, passing int
@@ -57,6 +61,11 @@ func New(name string, pass, fail int) *Check {
 
 // Grade returns how well the check finds its service; false until enough runs agree.
 func (c *Check) Grade() (Grade, bool) { return c.grade, c.known }
+
+// Confirming reports whether the check has no grade yet, or has just begun to recover.
+func (c *Check) Confirming() bool {
+	return !c.known || c.grade == Failing && c.usable > 0 && c.usable < c.pass
+}
 
 // Reason says what made the check's state, in plain text of at most MaxReason bytes;
 // empty while nothing is wrong.
@@ -77,9 +86,11 @@ func (c *Check) Add(at time.Time, o Outcome) bool {
 	if !decided || c.known && next == c.grade {
 		return false
 	}
-	if c.known {
+	expected := !c.known || o.Planned || c.excused && next < c.grade
+	if !expected {
 		c.flaps.add(at, next > c.grade)
 	}
+	c.excused = expected && next != Passing
 	c.known, c.grade, c.reason = true, next, ""
 	if next != Passing {
 		c.reason = c.explain(at, o)
@@ -124,7 +135,7 @@ func (c *Check) explain(at time.Time, o Outcome) string {
 		text += fmt.Sprintf(", %d times", row)
 	}
 	if demand := c.flaps.demand(at, c.pass); demand > c.pass {
-		text += fmt.Sprintf(" (it comes and goes: %d passes needed)", demand)
+		text += fmt.Sprintf(" (flapping: %d passes needed)", demand)
 	}
 	if o.Detail != "" {
 		text += ": " + o.Detail

@@ -85,7 +85,7 @@ func TestFlapping(t *testing.T) {
 		t.Errorf("it takes %s passes", got)
 	}
 	until('f', Failing)
-	if !strings.HasSuffix(c.Reason(), "(it comes and goes: 64 passes needed)") {
+	if !strings.HasSuffix(c.Reason(), "(flapping: 64 passes needed)") {
 		t.Errorf("the reason is %q", c.Reason())
 	}
 	now = now.Add(time.Hour)

@@ -35,6 +35,7 @@ services:
 - name: web
   total: 9
   serving: 6
+  warning: 1
   "on":
   - n1
   - n3

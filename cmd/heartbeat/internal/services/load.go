@@ -1,0 +1,89 @@
+package services
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"heartbeat/gossip"
+)
+
+// Load applies the definitions that the agent found at startup. If they are not complete, the saved state of the
+// missing instances is retained for a later Reload. Publish errors are logged and retried.
+func (s *Services) Load(list []Definition, complete bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, _ = s.load(list, complete)
+}
+
+// Reload replaces the instances that files define, and reports whether any changed. It changes nothing if the
+// directory has disappeared, or if the files and the registered instances together exceed a limit.
+func (s *Services) Reload(files Files) (changed bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string]gossip.Service{}
+	for id, svc := range s.own {
+		if svc.registered {
+			all[id] = svc.service()
+		} else if files.Missing != "" {
+			return false, fmt.Errorf("services.dir %s does not exist: restore it, or create it empty to remove its services",
+				files.Missing)
+		}
+	}
+	grows := false
+	for _, d := range files.Services {
+		all[d.id()] = d.service()
+		grows = grows || !s.own[d.id()].is(d)
+	}
+	if grows {
+		if err := fits(all); err != nil {
+			return false, fmt.Errorf("the service files do not fit beside the registered instances: %w", err)
+		}
+	}
+	if changed, err = s.load(files.Services, files.Missing == ""); err != nil {
+		err = fmt.Errorf("the service files were applied but are not all published, and the agent keeps trying: %w", err)
+	}
+	return changed, err
+}
+
+func fits(byID map[string]gossip.Service) error {
+	var all []gossip.Service
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		all = append(all, byID[id])
+	}
+	return gossip.ValidateServices(all)
+}
+
+func (s *Services) load(list []Definition, complete bool) (changed bool, err error) {
+	var ids []string
+	for _, d := range list {
+		ids = append(ids, d.id())
+	}
+	for id, old := range s.own { // first, to make room
+		if !old.registered && !slices.Contains(ids, id) {
+			if err := s.drop(old); err != nil {
+				return changed, err
+			}
+			changed = true
+		}
+	}
+	for _, d := range list {
+		old := s.own[d.id()]
+		if old.is(d) && !old.registered {
+			continue
+		}
+		if old != nil && old.registered && (old.Port > 0 || len(old.checks) > 0) {
+			s.log.Warn().Str("service", d.id()).Msg("a service file replaces the registered instance with the same ID")
+		}
+		s.commit(s.prepare(d, false))
+		changed = true
+	}
+	if complete && len(s.kept) > 0 {
+		s.kept = nil
+		s.touch()
+	}
+	if err = s.refreshAll(ids); err != nil {
+		err = s.refreshAll(ids) // an instance that shrank may have made room for an earlier one
+	}
+	return changed, err
+}
