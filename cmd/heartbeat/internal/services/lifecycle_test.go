@@ -185,3 +185,14 @@ func TestSnapshotHidesNewFeaturesFromEarlierVersions(t *testing.T) {
 		expect(t, "saved", fmt.Sprint(slices.Sorted(maps.Keys(kept.Services)), slices.Sorted(maps.Keys(kept.Extended))), "[plain] [a-1 b c d]")
 	})
 }
+
+func TestReloadThatCannotBePublishedIsUndone(t *testing.T) {
+	run(t, func(t *testing.T, m *machine, start starter) {
+		s, _ := start(Kept{})
+		reload(t, s, "name: web")
+		wantError(t, errorOf(s.Drain(t.Context(), "web", httpapi.Drain{})), "")
+		m.heard()
+		wantError(t, errorOf(s.Reload(Files{Services: []Definition{tcp("oversized", "a")}})), "cannot publish")
+		m.after(t, time.Hour, "oversized gone; web gone; web draining")
+	})
+}

@@ -40,10 +40,33 @@ func (s *Services) Reload(files Files) (changed bool, err error) {
 			return false, fmt.Errorf("the service files do not fit beside the registered instances: %w", err)
 		}
 	}
+	own, kept := maps.Clone(s.own), maps.Clone(s.kept)
 	if changed, err = s.load(files.Services, files.Missing == ""); err != nil {
-		err = fmt.Errorf("the service files were applied but are not all published, and the agent keeps trying: %w", err)
+		s.rollBack(own)
+		s.kept = kept
+		return false, fmt.Errorf("cannot publish the service files: %w", err)
 	}
-	return changed, err
+	return changed, nil
+}
+
+// rollBack returns to earlier instances. The node can refuse a valid set, because its other gossiped state takes room.
+func (s *Services) rollBack(own map[string]*service) {
+	for id, svc := range s.own {
+		if own[id] == nil {
+			_ = s.drop(svc) // fails only on a node that has stopped
+		}
+	}
+	for id, old := range own {
+		if s.own[id] != old {
+			next := s.prepare(old.Definition, old.registered)
+			next.restore(KeptService{Was: old.well, Beat: old.beat, Drain: old.drain})
+			if old.well.Starting {
+				next.before = standing{}
+			}
+			s.commit(next)
+		}
+	}
+	_ = s.refreshAll(s.ids()) // logged, and retried by Run
 }
 
 func fits(byID map[string]gossip.Service) error {

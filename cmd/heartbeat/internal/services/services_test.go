@@ -66,7 +66,7 @@ func (m *machine) UndrainServices() error               { return m.record("* und
 func (m *machine) FailedMembers() []string              { return []string{"n4"} }
 
 func (m *machine) record(line string) error {
-	if m.full.Load() {
+	if m.full.Load() || line == "oversized starting" {
 		return gossip.ErrServiceLimit
 	}
 	m.mu.Lock()
