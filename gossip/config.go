@@ -234,8 +234,10 @@ type Config struct {
 	// they may ask its HTTP API (empty: nowhere; without a host: at the node's own address). At most 64 bytes each.
 	Version, API string
 
-	// ServiceNetworks are networks, such as those of containers, in which this node may probe an instance whose agent is
-	// gone. Nil: it probes only the address of the instance's member.
+	// ServiceNetworks is services.networks: networks such as 10.88.0.0/16. Networks in which service instances may be
+	// probed, such as those of containers. This node probes an instance there when the instance's agent is gone, and
+	// checks registered through the API may target them. Empty allows only the address of the instance's host. An address
+	// must mean the same container on every node.
 	ServiceNetworks []netip.Prefix
 
 	// Logger gets this node's lines and the engine's. The zero value is

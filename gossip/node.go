@@ -135,7 +135,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	})
 	n.components = []component.Component{
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
-		services.Component(h, uint8(SlotService), n.tellServices),
+		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
 		leading.Component(h, uint8(SlotLead), cfg.Clock),
 		sessions.Component(h, cfg.MaxSessions),

@@ -143,3 +143,39 @@ func TestWhoLeavesForGoodTakesItsServicesAlong(t *testing.T) {
 	nodes[2].Close()
 	eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ ") })
 }
+
+func TestReusedAddressIsNotListed(t *testing.T) {
+	nodes := cluster(t, 4, nil)
+	port, _ := server(t) // it accepts throughout, as the successor's own server would
+	post(t, nodes[3], Service{Name: "web", Port: port, State: ServicePassing})
+	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 passing+ ") })
+	successor := quick("billing")
+	successor.Port = int(nodes[3].address().Port())
+	nodes[3].Close()
+	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 unwatched+ ") })
+	if _, err := start(t, successor).Join(t.Context(), seedOf(nodes[0])); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 lost ") })
+	if got := nodes[0].Services().Of("web")[0].Reason; got != "its address now belongs to billing" {
+		t.Errorf("the reason is %q", got)
+	}
+}
+
+// A node that joins during the outage has not seen which instances served, and must still agree.
+func TestFailOpenCoversOnlyInstancesThatServed(t *testing.T) {
+	owner := start(t, quick("n1"))
+	post(t, owner, Service{Name: "db", ID: "replica", Port: 1, State: ServiceFailing})
+	for _, state := range []ServiceState{ServicePassing, ServiceFailing} {
+		post(t, owner, Service{Name: "db", ID: "a", Port: 2, State: state})
+		post(t, owner, Service{Name: "db", ID: "b", Port: 3, State: state, Host: "db.test"})
+		post(t, owner, Service{Name: "db", ID: "spare", Port: 4, State: state, ZeroWeight: true})
+	}
+	late := start(t, quick("n2"))
+	if _, err := late.Join(t.Context(), seedOf(owner)); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range []*Node{owner, late} {
+		eventually(t, func() error { return wantServices(n, "db", "n1 failing+ n1 failing+ n1 failing n1 failing ") })
+	}
+}

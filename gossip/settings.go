@@ -331,6 +331,12 @@ var table = []setting.Of[Config]{
 		Text: `Memory limit for the gossiped state of all members, such as their services. Each member's state is
 			called its board. Above the limit the largest boards are dropped, so that one member cannot crowd out the
 			others.`},
+	{Key: "services.networks", Kind: "networks", Bounds: "networks such as 10.88.0.0/16",
+		Field: func(c *Config) any { return (*setting.Networks)(&c.ServiceNetworks) },
+		Text: `Networks in which service instances may be probed, such as those of containers. This node probes an
+			instance there when the instance's agent is gone, and checks registered through the API may target them.
+			Empty allows only the address of the instance's host. An address must mean the same container on every
+			node.`},
 	{Key: "sessions.max", Kind: "int", Bounds: "0 to 1048576", Default: "100000",
 		Field: func(c *Config) any { return &c.MaxSessions },
 		Text:  `Maximum number of client sessions on this node. Further sessions are rejected.`},

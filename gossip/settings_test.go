@@ -86,8 +86,6 @@ func TestEveryFieldHasASetting(t *testing.T) {
 		"Version":   "known to the program",
 		"API":       "known to the program",
 		"VoterFile": "known to the program",
-
-		"ServiceNetworks": "set with the services",
 	}
 	documented := settingsByField(t)
 	for i := range reflect.TypeFor[Config]().NumField() {

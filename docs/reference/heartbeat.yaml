@@ -283,6 +283,21 @@ boards:
   # Allowed: 1048576 to 1073741824.
   #max_bytes: 67108864
 
+services:
+  # Networks in which service instances may be probed, such as those of
+  # containers. This node probes an instance there when the instance's agent is
+  # gone, and checks registered through the API may target them. Empty allows
+  # only the address of the instance's host. An address must mean the same
+  # container on every node.
+  # Allowed: networks such as 10.88.0.0/16.
+  #networks: []
+
+  # Directory of this host's service definitions; empty disables it. Each .yaml
+  # file defines one or more services. The agent runs their health checks and
+  # gossips the results. The directory does not have to exist.
+  # [reload]
+  #dir: /etc/heartbeat/services
+
 sessions:
   # Maximum number of client sessions on this node. Further sessions are
   # rejected.
@@ -375,13 +390,6 @@ dns:
 # state. Without it, a restarted agent can rejoin only through its seeds. Each
 # agent needs its own directory.
 #data_dir: ""
-
-services:
-  # Directory of this host's service definitions; empty disables it. Each .yaml
-  # file defines one or more services. The agent runs their health checks and
-  # gossips the results. The directory does not have to exist.
-  # [reload]
-  #dir: /etc/heartbeat/services
 
 leave:
   # Time limit for a graceful leave. Members that are not reached in time see a

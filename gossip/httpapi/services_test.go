@@ -114,3 +114,30 @@ func TestServices(t *testing.T) {
 		}
 	}
 }
+
+func TestSeveralInstancesOnANode(t *testing.T) {
+	h, _ := serve127(t,
+		gossip.Service{Name: "dns", ID: "a", Host: "ns.test", Port: 53, Protocol: "udp", State: gossip.ServiceWarning},
+		gossip.Service{Name: "dns", ID: "b", Host: "ns.test", Port: 54, Weight: 7, State: gossip.ServicePassing},
+		gossip.Service{Name: "dns", ID: "c", Host: "ns.test", Port: 55, ZeroWeight: true, State: gossip.ServicePassing})
+	dns, err := h.client.Service(t.Context(), "dns", ServiceOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	for _, i := range dns.Instances {
+		got += fmt.Sprintf("%s %s/%s %d %v; ", i.ID, i.Addr, i.Protocol, i.Weight, i.Serving)
+	}
+	if want := "a ns.test:53/udp 1 true; b ns.test:54/ 7 true; c ns.test:55/ 0 false; "; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	all, err := h.client.Services(t.Context())
+	if err != nil || all.Services[0].Serving != 2 || all.Services[0].Warning != 1 || len(all.Services[0].On) != 1 {
+		t.Errorf("%+v, %v", all, err)
+	}
+	for name, want := range map[string]int{"dns": 200, "b": 200, "c": 503} {
+		if status, _, body := h.do(t, "GET", "/check/"+name, ""); status != want {
+			t.Errorf("check %s: %d %s, want %d", name, status, body, want)
+		}
+	}
+}

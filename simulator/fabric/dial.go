@@ -125,6 +125,8 @@ func (e *Endpoint) knock(to netip.AddrPort, again bool) (answer, time.Duration) 
 	e.stats.SegmentsOut++
 	if again {
 		e.stats.Retransmits++
+	} else {
+		e.stats.DialAttempts++
 	}
 	dst := n.hosts[to]
 	if dst == nil || dst.gone {

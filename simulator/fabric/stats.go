@@ -36,6 +36,7 @@ type Stats struct {
 	Duplicates              uint64 // extra copies of packets that the link made
 	Drops                   [numDrops]uint64
 
+	DialAttempts            uint64 // whether they succeeded or not
 	Dials, Accepts          uint64 // streams opened and accepted
 	SegmentsOut, SegmentsIn uint64 // SYN, data and FIN; pure acknowledgements are not counted
 	Retransmits             uint64 // segments sent again; part of SegmentsOut
@@ -51,6 +52,7 @@ func (s *Stats) add(o *Stats) {
 	for i, v := range o.Drops {
 		s.Drops[i] += v
 	}
+	s.DialAttempts += o.DialAttempts
 	s.Dials += o.Dials
 	s.Accepts += o.Accepts
 	s.SegmentsOut += o.SegmentsOut

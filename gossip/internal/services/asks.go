@@ -2,35 +2,68 @@ package services
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"net/netip"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
 
+	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/internal/services/service"
+	"heartbeat/gossip/wire"
 )
 
+// A node believes only its own probes, yet its steady load does not grow with the cluster. It probes a target once when
+// the target comes into doubt. After that, a few watchers probe it every second and send a hint to all members when it
+// goes down, which makes each probe it again. A slow rotation covers lost hints and watchers of older releases.
 const (
-	askEvery   = time.Second // between two tries to connect to an instance
+	askEvery   = time.Second
+	askBackoff = 8 * time.Second // the longest interval for a target that is down
 	askTimeout = time.Second
-	askMisses  = 2   // tries in a row without an answer until an instance counts as gone; a refusal is an answer
-	askAtOnce  = 256 // connections that are tried at the same time
-	// askCrowd is how many members may each ask every second. Where there are more, each asks less often, for all of them ask the same instance.
-	askCrowd = 100
+	askMisses  = 2   // timeouts in a row until a target is down
+	askAtOnce  = 256 // probes in progress
+	askCrowd   = 100 // members per second that may reach one target in their rotations
+	askTick    = askEvery / 4
+
+	maxHints = 100 // in one message, so that it fits a packet
 )
 
-// asks is what came of connecting to instances. Its zero value is ready.
+// A lane is a reason to probe, with its own rate limit.
+const (
+	urgent = iota
+	watching
+	rotation
+	recovery // the rotation of targets that are down and whose member is gone
+	lanes
+)
+
+// askRate is the limit of each lane in probes per second.
+var askRate = [lanes]float64{urgent: 256, watching: 32, rotation: 4, recovery: 1}
+
+// asks schedules probes and holds their results. Its zero value is ready.
 type asks struct {
-	mu     sync.Mutex                // nothing else is locked while it is held
-	of     map[netip.AddrPort]*tries // guarded by mu
-	turned int                       // guarded by mu; how many answers have changed
+	mu      sync.Mutex // guards all fields; nothing else is locked while it is held
+	of      map[service.Probe]*tries
+	turned  int // how many answers have changed
+	running int
+	spent   [lanes]float64
+	counted time.Time // when spent was
+	hints   []byte    // hashes of targets that went down, to be sent
+	hinted  time.Time // when the last were sent
 }
 
-// tries is what came of connecting to one instance.
+// tries is the state of one target.
 type tries struct {
-	answer service.Answer
-	missed int // in a row without any answer
+	service.Target
+	hash    uint64
+	answer  service.Answer
+	missed  int // failed probes in a row
+	last    time.Time
+	backoff time.Duration
+
+	urgent, watched, running bool
 }
 
 // turns is how many answers have changed so far.
@@ -40,71 +73,186 @@ func (a *asks) turns() int {
 	return a.turned
 }
 
-// answer returns what came of the last tries to connect there.
-func (a *asks) answer(addr netip.AddrPort) service.Answer {
+// answer returns the result of the latest probes.
+func (a *asks) answer(target service.Target) service.Answer {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if t := a.of[addr]; t != nil {
+	if t := a.findLocked(target); t != nil {
 		return t.answer
 	}
 	return service.NotKnown
 }
 
-// keepOnly forgets the answers of all but those that are still to be asked.
-func (a *asks) keepOnly(addrs []netip.AddrPort) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	known := a.of
-	a.of = make(map[netip.AddrPort]*tries, len(addrs))
-	for _, addr := range addrs {
-		if a.of[addr] = known[addr]; a.of[addr] == nil {
-			a.of[addr] = new(tries)
-		}
+// findLocked ignores results from before the target's agent came back.
+func (a *asks) findLocked(target service.Target) *tries {
+	if t := a.of[target.Probe]; t != nil && (t.Trusted || !target.Trusted) {
+		return t
 	}
+	return nil
 }
 
-// heard notes what came of a try, and says whether that changes the answer.
-func (a *asks) heard(addr netip.AddrPort, err error) bool {
+// keepOnly replaces the set of targets.
+func (a *asks) keepOnly(targets []service.Target, watches func(hash uint64) bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	t := a.of[addr]
-	if t == nil || errors.Is(err, context.Canceled) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
-		return false // nobody wants to know any more, or it says nothing about the instance
+	next := make(map[service.Probe]*tries, len(targets))
+	for _, target := range targets {
+		if next[target.Probe] != nil {
+			continue
+		}
+		t := a.findLocked(target)
+		if t == nil {
+			t = &tries{hash: board.HashName(target.Addr.String())}
+		}
+		if t.Target != target && !target.Optional && (!t.answer.Down() || t.Gone && !target.Gone) {
+			t.urgent = true
+		}
+		t.Target, t.watched = target, watches(t.hash)
+		next[target.Probe] = t
 	}
-	before := t.answer
-	switch {
-	case err == nil:
-		t.answer, t.missed = service.Accepts, 0
-	case errors.Is(err, syscall.ECONNREFUSED):
-		t.answer = service.Silent
-	default:
-		if t.missed++; t.missed >= askMisses {
-			t.answer = service.Silent
+	a.of = next
+}
+
+// due returns the targets to probe now, each with a copy of its state. The caller reports each result to heard.
+func (a *asks) due(now time.Time, members int) map[*tries]tries {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var waiting [lanes][]*tries
+	for _, t := range a.of {
+		switch age := now.Sub(t.last); {
+		case t.running:
+		case t.urgent && age >= askTick:
+			waiting[urgent] = append(waiting[urgent], t)
+		case age < max(t.backoff, askEvery):
+		case t.answer.Down() && !t.Gone && !t.Optional && t.backoff < askBackoff: // it may have been a short interruption
+			waiting[urgent] = append(waiting[urgent], t)
+		case t.watched:
+			waiting[watching] = append(waiting[watching], t)
+		case age < askEvery*time.Duration(members/askCrowd):
+		case t.answer.Down() && t.Gone:
+			waiting[recovery] = append(waiting[recovery], t)
+		default:
+			waiting[rotation] = append(waiting[rotation], t)
 		}
 	}
-	if t.answer == before {
+	due := make(map[*tries]tries)
+	for lane, all := range waiting {
+		a.spent[lane] = max(0, a.spent[lane]-askRate[lane]*now.Sub(a.counted).Seconds())
+		slices.SortFunc(all, func(a, b *tries) int { return a.last.Compare(b.last) })
+		for _, t := range all[:min(len(all), int(askRate[lane]-a.spent[lane]), askAtOnce-a.running)] {
+			t.running, t.urgent, t.last = true, false, now
+			a.spent[lane]++
+			a.running++
+			due[t] = *t
+		}
+	}
+	a.counted = now
+	return due
+}
+
+// heard records the result of one probe, and reports whether there is something to do because of it.
+func (a *asks) heard(t *tries, result service.Answer) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	t.running = false
+	a.running--
+	switch {
+	case result == service.NotKnown:
+		return false
+	case result == service.Accepts:
+		t.missed, t.backoff = 0, 0
+	case result == service.Silent && !t.answer.Down() && t.missed+1 < askMisses:
+		t.missed++
+		t.urgent = true
+		return true
+	default:
+		t.urgent, t.backoff = false, min(max(2*t.backoff, askEvery), askBackoff)
+	}
+	before := t.answer
+	if result == before {
 		return false
 	}
+	t.answer = result
 	a.turned++
+	if t.Optional && result == service.Dead || !t.Optional && before == service.Accepts {
+		if t.watched && len(a.hints) < 8*maxHints {
+			a.hints = binary.BigEndian.AppendUint64(a.hints, t.hash)
+		}
+		for _, other := range a.of { // the whole host may be down
+			other.urgent = other.urgent || other.Agent == t.Agent && !other.answer.Down()
+		}
+	}
 	return true
 }
 
-// askAll tries to connect to all of these addresses.
-func (k *Keeper) askAll(ctx context.Context, addrs []netip.AddrPort) {
-	defer k.asking.Store(false)
-	places := make(chan struct{}, askAtOnce)
-	var asking sync.WaitGroup
-	for _, addr := range addrs {
-		places <- struct{}{}
-		if ctx.Err() != nil {
-			break
-		}
-		asking.Go(func() {
-			if k.asks.heard(addr, k.node.Connect(ctx, addr, askTimeout)) {
+// takeHints returns the message for the other members, at most once a second; nil if there is none.
+func (a *asks) takeHints(now time.Time) (hints []byte) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(a.hints) > 0 && now.Sub(a.hinted) >= askEvery {
+		hints, a.hints, a.hinted = a.hints, nil, now
+	}
+	return hints
+}
+
+// hint takes another member's hints. They can only hasten probes that this node would make anyway.
+func (a *asks) hint(hints []byte) {
+	down := make(map[uint64]bool)
+	for hints = hints[:min(len(hints), 8*maxHints)]; len(hints) >= 8; hints = hints[8:] {
+		down[binary.BigEndian.Uint64(hints)] = true
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, t := range a.of {
+		t.urgent = t.urgent || down[t.hash] && !t.answer.Down()
+	}
+}
+
+// ask starts the probes that are due and sends the hints.
+func (k *Keeper) ask(now time.Time) {
+	for t, target := range k.asks.due(now, k.node.Known()) {
+		k.node.Go(func(ctx context.Context) { // it refuses only when the node stops
+			if k.asks.heard(t, k.probe(ctx, target)) {
 				k.worker.Rouse()
 			}
-			<-places
 		})
 	}
-	asking.Wait()
+	if hints := k.asks.takeHints(now); hints != nil {
+		k.mu.Lock()
+		members := k.residents
+		k.mu.Unlock()
+		for _, m := range members.ring {
+			if !m.local && k.node.Understands(members.byName[m.name].Addr) {
+				k.node.Unicast(m.name, wire.AboutServices, hints)
+			}
+		}
+	}
+}
+
+func (k *Keeper) probe(ctx context.Context, t tries) service.Answer {
+	agent := sync.OnceValue(func() service.Answer { return k.connect(ctx, t.Agent) })
+	again := !t.Gone && (t.missed > 0 || t.answer.Down())
+	if again { // in parallel, so that two timeouts take the time of one
+		k.node.Go(func(context.Context) { agent() })
+	}
+	answer := k.connect(ctx, t.Addr)
+	switch {
+	case answer == service.Refused && (t.Gone || agent() == service.Refused):
+		return service.Dead
+	case answer == service.Silent && again && agent() == service.Silent:
+		return service.Unreachable
+	}
+	return answer
+}
+
+func (k *Keeper) connect(ctx context.Context, addr netip.AddrPort) service.Answer {
+	switch err := k.node.Connect(ctx, addr, askTimeout); {
+	case err == nil:
+		return service.Accepts
+	case errors.Is(err, context.Canceled), errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
+		return service.NotKnown // it says nothing about the target
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return service.Refused
+	}
+	return service.Silent
 }

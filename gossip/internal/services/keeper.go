@@ -8,9 +8,9 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -39,17 +39,17 @@ type Keeper struct {
 	worker  *wait.Worker
 	asks    asks
 
-	nextAsk time.Time   // for the worker alone
-	asking  atomic.Bool // a round of probes is under way
+	networks []netip.Prefix
 
-	mu      sync.Mutex                    // held while the node is asked for its view
-	slots   *boards.Snapshot              // guarded by mu, as all below: that of which the list is made
-	version uint64                        // of the view of which it is made
-	members map[string]*membership.Member // looked up in a view of that version, without their tags; nil: not known there
-	answers int                           // how many answers had changed by then
-	shown   *Seen
-	read    []readBoard       // by owner
-	changes map[string]uint64 // told so far, by service
+	mu        sync.Mutex                    // held while the node is asked for its view
+	slots     *boards.Snapshot              // guarded by mu, as all below: that of which the list is made
+	version   uint64                        // of the view of which it is made
+	members   map[string]*membership.Member // looked up in a view of that version, without their tags; nil: not known there
+	answers   int                           // how many answers had changed by then
+	shown     *Seen
+	residents residents
+	read      []readBoard       // by owner
+	changes   map[string]uint64 // told so far, by service
 }
 
 // readBoard is what a board says of services.
@@ -76,15 +76,16 @@ const Beyond = "_others"
 func (k *Keeper) step(ctx context.Context) (pause time.Duration, idle bool) {
 	began := time.Now()
 	list := k.Now()
-	idle = len(list.Ask) == 0 && !list.Expires && !k.asking.Load()
-	if now := time.Now(); idle {
-		k.nextAsk = time.Time{}
-	} else if !now.Before(k.nextAsk) && !k.asking.Swap(true) {
-		k.nextAsk = now.Add(askEvery * time.Duration(max(k.node.Known()/askCrowd, 1)))
-		idle = !k.node.Go(func(ctx context.Context) { k.askAll(ctx, list.Ask) })
-	}
+	k.ask(time.Now())
 	wait.For(ctx, min(10*time.Since(began), time.Second)) // so that a storm of changes does not take a whole core
-	return max(time.Until(k.nextAsk), askEvery/10), idle
+	if len(list.Ask) > 0 {
+		wait.For(ctx, askTick/5) // results that arrive together make one new list
+		return askTick * 4 / 5, false
+	}
+	if list.Expires.IsZero() {
+		return askEvery, true
+	}
+	return time.Until(list.Expires), false
 }
 
 // Now brings the list up to date, tells what has changed, and returns it.
@@ -93,14 +94,20 @@ func (k *Keeper) Now() *Seen {
 	defer k.mu.Unlock()
 	view, slots, answers := k.node.View(), k.node.Slots(), k.asks.turns()
 	before, incomplete := k.shown, k.node.Incomplete()
-	if !before.Expires && k.slots == slots && k.version == view.Version() && k.answers == answers && before.Incomplete == incomplete {
+	now := time.Now()
+	fresh := before.Expires.IsZero() || now.Before(before.Expires)
+	if fresh && k.slots == slots && k.version == view.Version() && k.answers == answers && before.Incomplete == incomplete {
 		return before
 	}
 	if k.members == nil || k.version != view.Version() {
 		k.members = make(map[string]*membership.Member)
 	}
+	if slots.Len() > 1 { // else no other member has instances
+		k.residents = k.residents.update(view, now)
+	}
 	next := &Seen{Incomplete: incomplete, Frozen: before.Frozen, Changes: view.Changes(), List: service.Find(service.Facts{
-		Now: time.Now(), Condition: view.Condition(), Member: k.memberLocked(view), Slots: k.readLocked(slots), Answer: k.asks.answer,
+		Before: before.List, Residents: k.residents.byIP, Networks: k.networks,
+		Now: now, Condition: view.Condition(), Member: k.memberLocked(view), Slots: k.readLocked(slots), Answer: k.asks.answer,
 	})}
 	switch cutOff := service.CutOff(view.Condition()); {
 	case !cutOff:
@@ -108,7 +115,7 @@ func (k *Keeper) Now() *Seen {
 	case next.Frozen.IsZero():
 		next.Frozen = time.Now()
 	}
-	k.asks.keepOnly(next.Ask)
+	k.asks.keepOnly(next.Ask, k.residents.watches)
 	if changes := service.Changes(before.List, next.List); len(changes) > 0 {
 		k.countLocked(changes)
 		next.Changes = k.publish(changes)

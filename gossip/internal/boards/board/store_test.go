@@ -200,3 +200,32 @@ func TestSaveWhatIsNotWrittenYet(t *testing.T) {
 		t.Errorf("%+v, %t; want both", saved, ok)
 	}
 }
+
+func TestBadNewsBypassesTheLimitAndNothingStarves(t *testing.T) {
+	w, now, writes := NewWriter(1), noon, 0
+	tick := func(changes ...Change) string {
+		now = now.Add(100 * time.Millisecond)
+		if err := w.Apply(append([]Change{{Key: "chatty", Kind: 2, Body: []byte(now.String())}}, changes...), now); err != nil {
+			t.Fatal(err)
+		}
+		news, _ := w.Write(now)
+		writes += min(len(news.Slots), 1)
+		s, _ := w.Board().slot(2)
+		return string(s.Body)
+	}
+	up, down := Change{Key: "web", Kind: 2, Body: []byte("up"), Offers: []string{"web"}}, Change{Key: "web", Kind: 2, Body: []byte("down")}
+	for range 300 {
+		tick(up)
+		if got := tick(down); got != "down" && now.Sub(noon) > 5*time.Second {
+			t.Fatalf("after %v a failure waits", now.Sub(noon))
+		}
+	}
+	if writes > burst+2*31 {
+		t.Errorf("a flapping entry caused %d writes in a minute", writes)
+	}
+	for began := now; tick(up) != "up"; {
+		if now.Sub(began) > pace {
+			t.Fatal("good news starves")
+		}
+	}
+}

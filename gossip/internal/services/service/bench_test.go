@@ -20,7 +20,7 @@ func BenchmarkFind(b *testing.B) {
 		}
 	}
 	facts := Facts{
-		Now: now, Condition: membership.Connected, Answer: func(netip.AddrPort) Answer { return NotKnown },
+		Now: now, Condition: membership.Connected, Answer: func(Target) Answer { return NotKnown },
 		Member: func(name string) *membership.Member { return members[name] },
 		Slots: func(yield func(Slot) bool) {
 			for _, s := range slots {
@@ -31,6 +31,7 @@ func BenchmarkFind(b *testing.B) {
 		},
 	}
 	before := Find(facts)
+	facts.Before = before
 	b.ReportAllocs()
 	for b.Loop() {
 		if changes := Changes(before, Find(facts)); len(changes) > 0 {

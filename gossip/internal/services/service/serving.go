@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"heartbeat/membership"
@@ -25,8 +26,25 @@ type Answer uint8
 const (
 	NotKnown Answer = iota
 	Accepts
-	Silent
+	Silent      // connections time out
+	Unreachable // and so do those to its agent
+	Refused     // the instance's port is closed
+	Dead        // and its agent is not running either
 )
+
+// Down reports whether connections fail.
+func (a Answer) Down() bool { return a >= Silent }
+
+// Probe has the addresses of an instance and of its agent.
+type Probe struct{ Addr, Agent netip.AddrPort }
+
+// Target is an instance that this node should probe.
+type Target struct {
+	Probe
+	Trusted  bool // its member is alive, and the member's current process has posted it
+	Gone     bool // its member has failed or left
+	Optional bool // it is probed only because other hosts have just died
+}
 
 // Facts are what a node goes by when it says who serves.
 type Facts struct {
@@ -34,7 +52,10 @@ type Facts struct {
 	Condition membership.Condition                 // of this node
 	Member    func(name string) *membership.Member // without its tags, and never changed; nil: it is not known
 	Slots     iter.Seq[Slot]                       // those of one owner after the other
-	Answer    func(netip.AddrPort) Answer
+	Answer    func(Target) Answer
+	Before    *List                     // the previous result; nil: none
+	Residents map[netip.Addr][]Resident // the members that are up
+	Networks  []netip.Prefix            // where instances may be probed, besides their member's address
 }
 
 // Instance is one instance of a service as this node sees it. What it points to is never changed.
@@ -45,19 +66,34 @@ type Instance struct {
 	Serving  bool
 	FailOpen bool
 	answer   Answer
+	old      bool // posted by an earlier process of the member
+
+	served    time.Time // see lastServed
+	doubted   time.Time // since when its member is not alive
+	lost      time.Time // since when it is lost while its member is gone
+	hostDown  bool      // probes outweigh the state of its member: see alarm
+	abandoned bool      // only its own agent can bring it back
+	takenBy   string    // the member that has its address now
 }
 
 // restart is for how long nothing changes for an instance that cannot be asked when its agent has said goodbye: it is back by then after an upgrade.
 const restart = 30 * time.Second
+
+// abandonAfter is how long a lost instance can come back by accepting connections. After that, the listener is more
+// likely another host that has been given the address.
+const abandonAfter = time.Minute
 
 // List says who serves. It is never changed.
 type List struct {
 	Names  []string
 	byName map[string][]Instance
 	// Ask are the addresses to which this node is to connect, for nobody else can say whether something answers there.
-	Ask []netip.AddrPort
-	// Expires: time alone changes the list soon.
-	Expires bool
+	Ask []Target
+	// Expires is when time alone changes the list; zero: never.
+	Expires time.Time
+
+	outages map[string]time.Time // when each service last had a healthy instance
+	alarm   alarm
 }
 
 // Of returns the instances of a service by node. The slice must not be changed.
@@ -70,46 +106,99 @@ func CutOff(c membership.Condition) bool {
 
 // Find says who serves.
 func Find(f Facts) *List {
-	l := &List{byName: make(map[string][]Instance)}
-	found := make(map[string]*[]Instance)
-	var owner *membership.Member
-	last := ""
-	ask := make(map[netip.AddrPort]struct{})
-	cutOff := CutOff(f.Condition)
-	for slot := range f.Slots {
-		if slot.Owner != last {
-			owner, last = f.Member(slot.Owner), slot.Owner
-		}
-		if owner == nil {
-			continue
-		}
-		others := found[slot.Body.Name]
-		if others == nil {
-			others = new([]Instance)
-			found[slot.Body.Name] = others
-		}
-		in := Instance{Body: slot.Body, Member: owner}
-		if addr, ok := in.question(); ok && (cutOff || owner.State == membership.Suspect || !vouched(owner, slot.Old, cutOff)) {
-			in.answer = f.Answer(addr)
-			ask[addr] = struct{}{}
-		}
-		l.Expires = in.judge(slot.Old, cutOff, f.Now) || l.Expires
-		*others = append(*others, in)
-	}
-	l.Names = slices.Sorted(maps.Keys(found))
-	l.Ask = slices.SortedFunc(maps.Keys(ask), netip.AddrPort.Compare)
+	f.Before = cmp.Or(f.Before, new(List))
+	l := collect(&f)
+	l.alarm.raise(f.Before.alarm, f.Now)
+	claims := sync.OnceValue(l.claims)
 	for _, name := range l.Names {
-		instances := *found[name]
-		l.byName[name] = instances
-		slices.SortFunc(instances, compare)
-		failOpen(instances, cutOff)
+		instances, earlier, outage := l.Of(name), f.Before.Of(name), f.Before.outages[name]
+		if slices.ContainsFunc(earlier, func(i Instance) bool { return i.Serving && !i.FailOpen }) {
+			outage = f.Now
+		}
+		for n := range instances {
+			i := &instances[n]
+			var before *Instance
+			for ; len(earlier) > 0 && compare(earlier[0], *i) <= 0; earlier = earlier[1:] {
+				if compare(earlier[0], *i) == 0 {
+					before = &earlier[0]
+				}
+			}
+			i.remember(before, f.Now)
+			if i.takenBy == "" {
+				i.takenBy = i.successor(&f, claims)
+			}
+			l.judge(i, before, &f)
+			if i.served = i.lastServed(before, f.Now); i.served.After(outage) {
+				outage = i.served
+			}
+		}
+		l.outages[name] = outage
+		failOpen(instances, outage, CutOff(f.Condition))
+	}
+	if at := l.alarm.next(f.Before.alarm, f.Now); !at.IsZero() {
+		l.expire(at)
 	}
 	return l
 }
 
+// collect returns the instances of all known members, sorted and not yet judged.
+func collect(f *Facts) *List {
+	l := &List{byName: make(map[string][]Instance), outages: make(map[string]time.Time)}
+	var owner *membership.Member
+	last := ""
+	for slot := range f.Slots {
+		if slot.Owner != last {
+			owner, last = f.Member(slot.Owner), slot.Owner
+			l.alarm.count(owner, f.Now)
+		}
+		if owner == nil {
+			continue
+		}
+		others := l.byName[slot.Body.Name]
+		if others == nil {
+			others = make([]Instance, 0, len(f.Before.Of(slot.Body.Name)))
+		}
+		l.byName[slot.Body.Name] = append(others, Instance{Body: slot.Body, Member: owner, old: slot.Old})
+	}
+	l.Names = slices.Sorted(maps.Keys(l.byName))
+	for _, instances := range l.byName {
+		slices.SortFunc(instances, compare)
+	}
+	return l
+}
+
+func (l *List) expire(at time.Time) {
+	if l.Expires.IsZero() || at.Before(l.Expires) {
+		l.Expires = at
+	}
+}
+
+// remember carries over what happened to the instance while its member was away. The member's return clears it.
+func (i *Instance) remember(before *Instance, now time.Time) {
+	m := i.Member
+	if m.State == membership.Alive || m.Local {
+		return
+	}
+	i.doubted = m.Since
+	if before != nil && !before.doubted.IsZero() {
+		i.doubted = before.doubted
+	}
+	switch {
+	case !gone(m):
+	case before == nil: // this node cannot know what has happened at the address since
+		i.abandoned = now.Sub(m.Since) >= abandonAfter
+	default:
+		i.lost, i.takenBy, i.answer = before.lost, before.takenBy, before.answer
+		i.abandoned = before.abandoned || !i.lost.IsZero() && now.Sub(i.lost) >= abandonAfter
+	}
+}
+
 // compare orders the instances of a service by node, then by ID.
 func compare(a, b Instance) int {
-	return cmp.Or(cmp.Compare(a.Member.Name, b.Member.Name), cmp.Compare(a.Key(), b.Key()))
+	if a.Member.Name != b.Member.Name {
+		return cmp.Compare(a.Member.Name, b.Member.Name)
+	}
+	return cmp.Compare(a.Key(), b.Key())
 }
 
 // vouched says whether the member's own word about its services holds. A suspicion does not touch it, as long as this node can tell who is gone.
@@ -121,54 +210,53 @@ func gone(m *membership.Member) bool {
 	return m.State == membership.Failed || m.State == membership.Left
 }
 
-// question returns where this node may ask whether the instance is there: only at the member's own address, for a board must not send nodes to
-// connect elsewhere.
-func (i *Instance) question() (netip.AddrPort, bool) {
-	own := i.Member.Addr.Addr().Unmap()
-	ok := !i.Member.Local && !i.Member.ForcedOut && i.Body.State.Serves() && i.Port != 0 && !i.UDP && i.Host == "" && own.IsValid() && (!i.Body.Addr.IsValid() || i.Body.Addr.Unmap() == own)
-	return netip.AddrPortFrom(own, i.Port), ok
+// target returns where to probe the instance, if anywhere. Gossip must not make nodes connect to arbitrary hosts, so
+// that is only the member's own address or one in a configured network.
+func (i *Instance) target(networks []netip.Prefix) (Target, bool) {
+	m, addr := i.Member, i.endpoint().addr
+	allowed := addr.Addr() == m.Addr.Addr().Unmap() ||
+		slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(addr.Addr()) })
+	ok := allowed && addr.IsValid() && i.Port != 0 && !i.UDP && i.Body.State.Serves() &&
+		!m.Local && !m.ForcedOut && !i.abandoned && i.takenBy == ""
+	return Target{Probe: Probe{addr, m.Addr}, Trusted: m.State == membership.Alive && !i.old, Gone: gone(m)}, ok
 }
 
-// judge says how the instance does, and whether time alone will change that.
-func (i *Instance) judge(old, cutOff bool, now time.Time) (expires bool) {
-	_, canAsk := i.question()
-	m := i.Member
+// judge sets the state of an instance, and adds the probe and the timer that it needs to the list.
+func (l *List) judge(i, before *Instance, f *Facts) {
+	m, cutOff := i.Member, CutOff(f.Condition)
+	target, canAsk := i.target(f.Networks)
+	target.Optional = target.Trusted && !cutOff && !l.alarm.mass.After(f.Now)
+	wasDown := before != nil && before.hostDown
+	if canAsk && (!target.Optional || wasDown || f.Before.alarm.sweep.After(f.Now)) {
+		i.answer = f.Answer(target)
+		l.Ask = append(l.Ask, target)
+		i.hostDown = i.answer == Dead || i.answer == Unreachable && (wasDown || f.Before.alarm.confirmed(f.Now))
+		l.alarm.note(i, wasDown, f.Now)
+	}
 	switch {
-	case vouched(m, old, cutOff) && (!cutOff || i.answer != Silent): // who is cut off may not have noticed yet that a member is gone
+	case i.takenBy != "", i.abandoned, i.hostDown:
+		i.State = Lost
+	case vouched(m, i.old, cutOff) && (!cutOff || !i.answer.Down()): // who is cut off may not have noticed yet that a member is gone
 		i.State = i.Body.State
 	case !i.Body.State.Serves() && !gone(m):
 		i.State = i.Body.State
-	case !i.Body.State.Serves(), m.ForcedOut, i.answer == Silent:
+	case !i.Body.State.Serves(), m.ForcedOut, i.answer.Down():
 		i.State = Lost
 	case canAsk, !gone(m):
 		i.State = Unwatched
-	case m.State == membership.Left && now.Sub(m.Since) < restart:
-		i.State, expires = Unwatched, true
+	case m.State == membership.Left && f.Now.Sub(m.Since) < restart:
+		i.State = Unwatched
+		l.expire(m.Since.Add(restart))
 	default:
 		i.State = Lost
 	}
 	i.Serving = (i.State.Serves() || i.State == Unwatched) && !i.ZeroWeight
-	return expires
-}
-
-// failOpen lets instances serve though they are not well, when otherwise none would: a check that fails everywhere is mostly a wrong check, and a node
-// that reaches nobody is mostly cut off itself. Those whose nodes are up come first. One that is alone and fails is believed, but for a node that is cut off.
-func failOpen(instances []Instance, cutOff bool) {
-	if slices.ContainsFunc(instances, func(i Instance) bool { return i.Serving }) || len(instances) < 2 && !cutOff {
-		return
+	if i.State != Lost || !gone(m) {
+		i.lost = time.Time{}
+	} else if !i.abandoned {
+		i.lost = cmp.Or(i.lost, f.Now)
+		l.expire(i.lost.Add(abandonAfter))
 	}
-	open := func(which func(*Instance) bool) (any bool) {
-		for n := range instances {
-			if i := &instances[n]; i.Port != 0 && !i.NoneIsNone && !i.ZeroWeight && which(i) {
-				i.Serving, i.FailOpen, any = true, true, true
-			}
-		}
-		return any
-	}
-	if len(instances) >= 2 && open(func(i *Instance) bool { return i.State == Failing }) {
-		return
-	}
-	open(func(i *Instance) bool { return i.State == Lost && i.Body.State.Serves() && !i.Member.ForcedOut })
 }
 
 // Address is where the instance listens; the zero Addr if it has a host name.
@@ -195,11 +283,13 @@ func (i *Instance) Reason() string {
 		return i.Body.Reason
 	case m.ForcedOut:
 		return "its node was forced out"
+	case i.takenBy != "":
+		return "its address now belongs to " + i.takenBy
 	case m.State == membership.Failed:
 		about = "its node failed"
 	case m.State == membership.Left:
 		about = "its agent has ended"
-	case i.answer == Silent:
+	case i.answer.Down():
 		return "this node cannot connect to it"
 	case m.State == membership.Suspect:
 		about = "its node is suspected"

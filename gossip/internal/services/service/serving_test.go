@@ -45,8 +45,19 @@ func anyPlace(t *rapid.T) place {
 
 func addrOf(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(n + 1)}) }
 
+// find judges instances that were all healthy a moment ago.
 func find(condition membership.Condition, places []place) *List {
-	return Find(Facts{
+	healthy := slices.Clone(places)
+	for n, p := range places {
+		healthy[n] = place{state: membership.Alive, says: Passing, port: p.port, elsewhere: p.elsewhere}
+	}
+	f := facts(condition, places)
+	f.Before = Find(facts(membership.Connected, healthy))
+	return Find(f)
+}
+
+func facts(condition membership.Condition, places []place) Facts {
+	return Facts{
 		Now: now, Condition: condition,
 		Member: func(name string) *membership.Member {
 			var n int
@@ -67,7 +78,8 @@ func find(condition membership.Condition, places []place) *List {
 				}
 			}
 		},
-		Answer: func(a netip.AddrPort) Answer {
+		Answer: func(target Target) Answer {
+			a := target.Addr
 			if a.Port() != 80 {
 				panic("somebody asks at a port that is not the service's")
 			}
@@ -78,7 +90,7 @@ func find(condition membership.Condition, places []place) *List {
 			}
 			panic("somebody asks elsewhere")
 		},
-	})
+	}
 }
 
 // twin says the same as Find, line by line as the manual's table has it.
