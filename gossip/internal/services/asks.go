@@ -230,10 +230,11 @@ func (k *Keeper) ask(now time.Time) {
 }
 
 func (k *Keeper) probe(ctx context.Context, t tries) service.Answer {
-	agent := sync.OnceValue(func() service.Answer { return k.connect(ctx, t.Agent) })
+	agent := func() service.Answer { return k.connect(ctx, t.Agent) }
 	again := !t.Gone && (t.missed > 0 || t.answer.Down())
-	if again { // in parallel, so that two timeouts take the time of one
-		k.node.Go(func(context.Context) { agent() })
+	result := make(chan service.Answer, 1)
+	if again && k.node.Go(func(context.Context) { result <- k.connect(ctx, t.Agent) }) {
+		agent = func() service.Answer { return <-result } // in parallel, so that two timeouts take the time of one
 	}
 	answer := k.connect(ctx, t.Addr)
 	switch {
