@@ -90,6 +90,36 @@ func TestServiceFilesAsOthersSeeThem(t *testing.T) {
 	a.waitSRV(t, "web", 8081) // the instance with weight 0 has port 8080 too
 }
 
+func TestServiceReplicasNeverStandInForThePrimary(t *testing.T) {
+	t.Parallel()
+	a := begin(t, "a", "services.dir=")
+	start := func(name, role string) *child {
+		bin := t.TempDir()
+		noError(t, os.WriteFile(filepath.Join(bin, "redis-cli"), []byte("#!/bin/sh\necho "+role+"\n"), 0o700))
+		settings := fmt.Sprintf("network: {bind: 127.64.3.%s, port: 0}\ncluster: {seeds: [%q]}\nservices: {dir: %q}",
+			name[1:], a.gossip, serviceDir(t, "primary-only.yaml"))
+		return spawn(t, childFile(name, settings), func(cmd *exec.Cmd) {
+			cmd.Env = append(cmd.Env, "PATH="+bin+":"+os.Getenv("PATH"))
+		})
+	}
+	primary := start("r1", "master")
+	start("r2", "slave")
+	start("r3", "slave")
+	const replicas = " r2/redis-primary:failing r3/redis-primary:failing"
+	waitInstances(t, a.api, "redis-primary", "r1/redis-primary:passing+"+replicas)
+	primary.crash(t)
+	eventually(t, func() string {
+		answer, err := a.api.Service(t.Context(), "redis-primary", httpapi.ServiceOptions{})
+		noError(t, err)
+		if i := answer.Instances; i[1].Serving || i[2].Serving {
+			t.Fatalf("a replica gets traffic: %+v", i)
+		} else if i[0].State != "lost" {
+			return "the primary is " + i[0].State
+		}
+		return ""
+	})
+}
+
 func TestServiceRegistrationOverHTTP(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
