@@ -99,6 +99,27 @@ func TestLookupsFollowZones(t *testing.T) {
 	}
 }
 
+func TestLookupsOfEveryKindOfInstance(t *testing.T) {
+	t.Parallel()
+	a, _, resolver := withServices(t, "n1", `
+- {name: web, id: web-blue, port: 8080, tags: [blue, v2]}
+- {name: web, id: web-green, port: 8081, tags: [green, v3]}
+- {name: web, id: spare, address: 127.0.0.9, port: 8082, weight: 0}
+- {name: syslog, address: localhost, port: 514, protocol: udp}
+`)
+	for question, want := range map[string]string{
+		"A web.service":            "127.0.0.1",
+		"SRV web.service":          "1 25600 8080 n1.node.heartbeat., 1 25600 8081 n1.node.heartbeat.",
+		"SRV blue.web.service":     "1 25600 8080 n1.node.heartbeat.",
+		"SRV _syslog._udp.service": "1 25600 514 localhost.",
+		"A syslog.service":         "localhost.",
+	} {
+		eventually(t, resolves(resolver, question, want))
+	}
+	template := scratchFile(t, "all.tmpl", `{{range services}}{{range serving .}}{{.ID}} {{.Addr}}/{{.Protocol}};{{end}}{{end}}`)
+	eventually(t, a.renders(template, "syslog localhost:514/udp;web-blue 127.0.0.1:8080/tcp;web-green 127.0.0.1:8081/tcp;"))
+}
+
 // With these options, unbound asks for each parent of a name, gives up at NXDOMAIN, and randomizes the case.
 func TestUnboundWithStrictMinimization(t *testing.T) {
 	testtier.System(t)
