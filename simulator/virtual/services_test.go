@@ -92,8 +92,10 @@ func TestBadNewsGoesFirst(t *testing.T) {
 	}
 }
 
+// withWeb has a long warmup: when a large cluster starts at once, anti-entropy takes most of a minute to complete all
+// lists, and that would count as time to remove a server.
 func withWeb(nodes int, duration, fault string) string {
-	return fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %[1]d, warmup: 20s, services: {web: n1..n%[1]d}}\n"+
+	return fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %[1]d, warmup: 70s, services: {web: n1..n%[1]d}}\n"+
 		"network: {latency: 1ms, jitter: 500us}\nduration: %s\ntimeline: [{at: 10s, %s}]\n", nodes, duration, fault)
 }
 
@@ -179,7 +181,7 @@ func TestServiceLoadDuringFaults(t *testing.T) {
 			if large.bytes > 2*small.bytes || large.dials > 2*small.dials || large.dials > 12 {
 				t.Errorf("load grows from %+v to %+v", small, large)
 			}
-			if name == "agents" && removal > 2*time.Second {
+			if removal > 15*time.Second || name == "agents" && removal > 2*time.Second {
 				t.Errorf("a dead server was listed for %v", removal)
 			}
 		})
