@@ -1,9 +1,9 @@
-# How soon a hundred nodes notice a crash: see docs/measurements.md.
+# Detection time in a cluster of a hundred nodes: see docs/measurements.md.
 version: 1
 name: crashes-100
-cluster: {nodes: 100}
-network: {loss: 1%}
-seeds: 1-30
+cluster: {nodes: 100, join: {converged: true}}
+network: {latency: 2ms, jitter: 1ms, loss: 1%}
+seeds: 1-15
 timeline:
-  - {at: 20s, every: 12s, times: 4, kill: {nodes: one}}
-duration: 70s
+  - {at: 2s, every: 15300ms, times: 4, kill: {nodes: one, machine: false}}
+duration: 66s

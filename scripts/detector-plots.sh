@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures and draws a chart of docs/measurements.md. The load chart needs 14 GB of memory for its last point.
+# Measures and draws a chart of docs/measurements.md.
 # Results that exist in reports/plots/ are reused, so an interrupted run can continue; delete them to measure again.
 #
 #   scripts/detector-plots.sh BINARY load|pauses [FLAG OF simulate run...]
@@ -20,7 +20,7 @@ point() {
 }
 
 # idle SERIES NODES WARMUP DURATION
-idle() { point "$1" "$2" "cluster: {nodes: $2, warmup: $3, join: {converged: true}}, network: {latency: 1ms}, duration: $4"; }
+idle() { point "$1" "$2" "cluster: {nodes: $2, warmup: $3, join: {converged: true}}, network: {latency: 1ms, jitter: 500us}, duration: $4"; }
 
 # pause SERIES SECONDS MACHINE
 pause() {
@@ -36,10 +36,10 @@ for arm in heartbeat memberlist; do
 		done
 	else
 		# Each duration is a whole number of memberlist's push/pull intervals at that size.
-		for size in 10:120s 30:120s 100:90s 300:150s 1000:180s; do
+		for size in 10:120s 30:120s 100:90s 300:150s; do
 			idle $arm "${size%:*}" 40s "${size#*:}"
 		done
 	fi
 done
-[ "$chart" = pauses ] || idle heartbeat 3000 5s 20s
+[ "$chart" = pauses ] || idle heartbeat 1000 5s 120s
 go run ./scripts/plot "$chart" "$dir" >"docs/images/$chart.svg"

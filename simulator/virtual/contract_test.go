@@ -14,7 +14,7 @@ import (
 )
 
 func TestNetworkContract(t *testing.T) {
-	withBoards(t, 1, contract.Scenario(), func(_ context.Context, p *play) {
+	withBoards(t, 1, "version: 1\nname: contract\n"+contract.Scenario(), func(_ context.Context, p *play) {
 		time.Sleep(contract.Settled)
 		sockets := make([]*fabric.Endpoint, len(p.nodes))
 		for i := range sockets {

@@ -36,9 +36,9 @@ var faults = []struct{ step, udp, tcp string }{
 // Settled is the time in the Scenario at which to call Check.
 const Settled = 4 * time.Second
 
-// Scenario returns the scenario with all faults.
+// Scenario returns the scenario with all faults, without its version and name.
 func Scenario() string {
-	text := fmt.Sprintf("version: 1\nname: contract\nduration: 13s\ncluster: {nodes: %d, warmup: 1s}\ntimeline:\n", len(faults)+1)
+	text := fmt.Sprintf("duration: 13s\ncluster: {nodes: %d, warmup: 1s}\ntimeline:\n", len(faults)+1)
 	for i, f := range faults {
 		text += "  - {at: 100ms, " + fmt.Sprintf(f.step, fmt.Sprint("n", i+2)) + "}\n"
 	}

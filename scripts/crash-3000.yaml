@@ -1,0 +1,11 @@
+# The largest measured cluster. It needs up to 14 GB of memory: see docs/measurements.md.
+version: 1
+name: crash-3000
+cluster: {nodes: 3000, warmup: 2s, join: {converged: true}}
+network: {latency: 1ms, jitter: 500us}
+timeline:
+  - {at: 1s, kill: {node: n4}}
+duration: 10s
+expect:
+  - {false_alarms: {max: 0}}
+  - {detected: {by: all-live, max: 8s}}
