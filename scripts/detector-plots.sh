@@ -41,5 +41,8 @@ for arm in heartbeat memberlist; do
 		done
 	fi
 done
-[ "$chart" = pauses ] || idle heartbeat 1000 5s 120s
+if [ "$chart" = load ]; then
+	idle heartbeat 1000 5s 120s
+	idle heartbeat 3000 3s 10s # needs 14 GB of memory
+fi
 go run ./scripts/plot "$chart" "$dir" >"docs/images/$chart.svg"
