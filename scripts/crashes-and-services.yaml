@@ -1,4 +1,4 @@
-# crashes-100 while five services change a second: see docs/measurements.md.
+# crashes-100 while five services change a second.
 version: 1
 name: crashes-and-services
 cluster: {nodes: 100, services: {web: n1..n100}}

@@ -1,4 +1,4 @@
-# How soon a hundred nodes agree after a split: see docs/measurements.md.
+# How soon a hundred nodes agree after a split.
 version: 1
 name: halves-100
 cluster: {nodes: 100}

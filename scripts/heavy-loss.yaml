@@ -1,4 +1,4 @@
-# Never slower than memberlist: see docs/measurements.md.
+# Never slower than memberlist.
 version: 1
 name: heavy-loss
 description: A quarter of all packets is lost for a minute, and meanwhile two of 24 nodes crash, one with its machine.

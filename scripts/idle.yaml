@@ -1,4 +1,4 @@
-# What an idle node sends: see docs/measurements.md.
+# What an idle node sends.
 version: 1
 name: idle-load
 description: An idle cluster, to see what it costs.

@@ -1,4 +1,4 @@
-# How soon a thousand nodes that start together agree: see docs/measurements.md.
+# How soon a thousand nodes that start together agree.
 version: 1
 name: start-1000
 description: All start through one seed.

@@ -1,4 +1,4 @@
-# The size at which others have measured members that receive a fifth (Rapid, 2018): see docs/measurements.md. It takes ten
+# The size at which others have measured members that receive a fifth (Rapid, 2018). It takes ten
 # minutes of one core.
 version: 1
 name: ten-of-a-thousand
