@@ -25,7 +25,6 @@ type suspicion struct {
 	accepted    acceptance
 	untold      untold
 	hastened    bool // this node has told others directly of a quorum
-	abstained   int  // how often the controls of this node were silent too
 	witness     witnessing
 	own         lastLook
 }

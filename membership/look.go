@@ -30,8 +30,9 @@ type look struct {
 
 // witnessing is what this node does about a suspicion as one of its witnesses.
 type witnessing struct {
-	at    time.Duration // when it looked last; 0 = never
-	fresh bool          // there is a reason to look
+	at        time.Duration // when it looked last; 0 = never
+	fresh     bool          // there is a reason to look
+	abstained int           // how often its controls were silent too
 }
 
 // lastLook is this node's own look before it tells its subscribers.
@@ -92,7 +93,7 @@ func (c *Core) lookAsWitness(r *row) {
 		return
 	}
 	if p := c.panel(r, s.inc); slices.Contains(p.witnesses, c.self) && c.begin(r, false, c.controls(r, s.inc), 0) {
-		s.witness = witnessing{at: c.now}
+		s.witness.at, s.witness.fresh = c.now, false
 	}
 }
 
@@ -161,7 +162,7 @@ func (c *Core) probed(in Probed) {
 		if in.Last {
 			s.own.found = foundNobody
 		}
-		s.abstained++
+		s.witness.abstained++
 		s.witness.fresh = true
 		c.totals.tally.Abstentions++
 		c.write(EntryAbstained, r.fact, in.Incarnation, c.self.fact.name, SourceRule,

@@ -70,7 +70,7 @@ func (c *Core) helpers(r *row, inc uint32, salt time.Duration, most int) []Targe
 func (c *Core) controls(r *row, inc uint32) []Target {
 	var salt time.Duration
 	if r.suspicion != nil {
-		salt = time.Duration(r.suspicion.abstained)
+		salt = time.Duration(r.suspicion.witness.abstained)
 	}
 	if others := c.helpers(r, inc, salt, c.cfg.Verdicts.Controls); len(others) > 0 {
 		return others
