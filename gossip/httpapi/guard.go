@@ -112,3 +112,8 @@ func onLoopback(r *http.Request) bool {
 func cleanPath(p string) bool {
 	return p != "" && (p == path.Clean(p) || p == path.Clean(p)+"/")
 }
+
+// openToLocalUsers reports whether any local user can change the agent without credentials.
+func (s *Service) openToLocalUsers() bool {
+	return s.shared.Load() && s.guard.token == nil && (s.cfg.TLS == nil || s.cfg.TLS.ClientCAs == nil)
+}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -63,6 +64,7 @@ type Service struct {
 	guard   guard
 	handler http.Handler
 	conns   sync.WaitGroup // one for each connection whose goroutine runs
+	shared  atomic.Bool    // a listener is open to all local users
 }
 
 // NewService fails for a token that is too short.
@@ -164,6 +166,9 @@ func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 	if err := s.checkListener(ln); err != nil {
 		_ = ln.Close()
 		return err
+	}
+	if addr, unix := ln.Addr().(*net.UnixAddr); !unix || isAbstract(addr.Name) {
+		s.shared.Store(true)
 	}
 	requests, cancelRequests := context.WithCancel(context.Background())
 	defer cancelRequests()
