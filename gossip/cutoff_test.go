@@ -135,8 +135,11 @@ func TestANodeThatIsCutOffAsksForItself(t *testing.T) {
 		m.see("without its own", 10*time.Second, "n2 n3 n4 n5")
 		cut.Store(1)
 		m.see("when it reaches nobody", time.Minute, "n2! n3! n4! n5!")
-		if m.nodes[0].Services().FrozenSince().IsZero() {
-			t.Error("n1 does not say since when it is cut off")
+		began := time.Now()
+		for ; m.nodes[0].Services().FrozenSince().IsZero(); m.keep("while it is cut off", time.Second, "n2! n3! n4! n5!") {
+			if time.Since(began) > 20*time.Second {
+				t.Fatal("n1 does not say since when it is cut off")
+			}
 		}
 		cut.Store(0)
 		m.see("when all are back again", time.Minute, "n2 n3 n4 n5")

@@ -131,11 +131,15 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 // stillHeld are those of the members that the engine holds, or the view: while a failure is held back the core must hear that the member answers, and
 // must not hear of its silence as news, which would begin it anew.
 func (c *Contact) stillHeld(members []membership.Member) []membership.Member {
-	up := make(map[string]bool)
+	incarnations := make(map[string]uint32)
 	for _, m := range c.node.Others() {
-		up[m.Name] = true
+		incarnations[m.Name] = m.Incarnation
 	}
-	return slices.DeleteFunc(members, func(m membership.Member) bool { return !up[m.Name] && !c.node.Holds(m.Name) })
+	return slices.DeleteFunc(members, func(m membership.Member) bool {
+		// A refutation makes the core forget the silence, so a member that is silent again must be reported again.
+		latest, up := incarnations[m.Name]
+		return latest > m.Incarnation || !up && !c.node.Holds(m.Name)
+	})
 }
 
 func (c *Contact) tellSilent(silent []membership.Member) {

@@ -24,6 +24,7 @@ type cluster struct {
 	silent map[string]bool       // guarded by mu
 	gone   map[string]bool       // guarded by mu; given up by the engine
 	told   []membership.RollCall // guarded by mu
+	inc    uint32                // guarded by mu; of all members
 	asked  int                   // guarded by mu
 	late   time.Duration         // guarded by mu; after which answers are read
 	pings  func(netip.AddrPort) (engine.Who, bool)
@@ -33,7 +34,7 @@ func (c *cluster) Others() (others []membership.Member) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := range c.members {
-		others = append(others, membership.Member{Name: fmt.Sprint("m", i), State: membership.Alive})
+		others = append(others, membership.Member{Name: fmt.Sprint("m", i), State: membership.Alive, Incarnation: c.inc})
 	}
 	return others
 }
@@ -124,6 +125,30 @@ func TestRollCall(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The network returns just long enough for refutations to arrive, but not for a ping.
+func TestSilenceAfterARefutationIsReportedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		c := &cluster{ctx: ctx, members: 2}
+		c.silence(0)
+		contact := New(c, time.Second, 400*time.Millisecond)
+		for range 2 {
+			for range 10 {
+				time.Sleep(time.Second)
+				contact.PingSent()
+			}
+			c.mu.Lock()
+			c.inc++
+			c.mu.Unlock()
+		}
+		cancel()
+		c.routines.Wait()
+		if got, want := fmt.Sprint(c.told), "[{[m0 m1] []} {[m0 m1] []}]"; got != want {
+			t.Errorf("the core was told %s, want %s", got, want)
+		}
+	})
 }
 
 // A node that is frozen again and again reads for a few hundredths of a second in between. That may be too short to find out who answers, but whatever it waits for
