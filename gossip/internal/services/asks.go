@@ -208,6 +208,15 @@ func (a *asks) hint(hints []byte) {
 	}
 }
 
+// retryTimeouts ends the backoff of targets that timed out, for when this node was the one that was cut off.
+func (a *asks) retryTimeouts() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, t := range a.of {
+		t.urgent = t.urgent || t.answer == service.Silent || t.answer == service.Unreachable
+	}
+}
+
 // ask starts the probes that are due and sends the hints.
 func (k *Keeper) ask(now time.Time) {
 	for t, target := range k.asks.due(now, k.node.Known()) {

@@ -110,8 +110,10 @@ func (k *Keeper) Now() *Seen {
 		Now: now, Condition: view.Condition(), Member: k.memberLocked(view), Slots: k.readLocked(slots), Answer: k.asks.answer,
 	})}
 	switch cutOff := service.CutOff(view.Condition()); {
-	case !cutOff:
+	case !cutOff && !next.Frozen.IsZero():
 		next.Frozen = time.Time{}
+		k.asks.retryTimeouts()
+	case !cutOff:
 	case next.Frozen.IsZero():
 		next.Frozen = time.Now()
 	}
