@@ -305,7 +305,7 @@ func TestDecodeRefuses(t *testing.T) {
 
 // So is one that a later release adds to a testimony.
 func TestDecodeSkipsMoreOfATestimony(t *testing.T) {
-	got, err := Decode([]byte("\xb7\x01\x03\x9b\xa2n1\x07\x32\x91\xa2n2\xc0\x00\x00\x00\xa0\x92\x01\x02\xa1x"))
+	got, err := Decode([]byte("\xb7\x01\x03\x9c\xa2n1\x07\x32\x91\xa2n2\xc0\x00\x00\x00\xa0\x00\x92\x01\x02\xa1x"))
 	if err != nil {
 		t.Fatal(err)
 	}

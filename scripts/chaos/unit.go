@@ -12,9 +12,9 @@ import (
 
 // unit is a service with systemd's Restart=always. Its host's mutex guards it.
 type unit struct {
-	args       []string
-	restartSec time.Duration
-	log        *os.File
+	args         []string
+	restartAfter time.Duration
+	log          *os.File
 
 	process  *os.Process   // nil while it is not running
 	due      time.Duration // the earliest time of the next start
@@ -23,10 +23,10 @@ type unit struct {
 }
 
 // install enables and starts a unit. Its output goes to HOST-NAME.log in the report.
-func (h *host) install(name string, restartSec time.Duration, args ...string) {
+func (h *host) install(name string, restartAfter time.Duration, args ...string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.units[name] = &unit{args: args, restartSec: restartSec, log: appendTo(h.logs, h.name+"-"+name+".log")}
+	h.units[name] = &unit{args: args, restartAfter: restartAfter, log: appendTo(h.logs, h.name+"-"+name+".log")}
 }
 
 // supervise starts the units that are due, in random order.
@@ -54,7 +54,7 @@ func (h *host) startUnit(name string, u *unit) {
 		if !u.signaled {
 			record(event{Kind: kindExit, Host: h.name, Key: name, Text: cmd.ProcessState.String() + ": " + u.lastLine()})
 		}
-		u.process, u.due = nil, now()+u.restartSec
+		u.process, u.due = nil, now()+u.restartAfter
 	}()
 }
 

@@ -109,7 +109,7 @@ func TestWrongTokenIsNoReasonToWait(t *testing.T) {
 func TestSettingsCanBeGiven(t *testing.T) {
 	for _, s := range gossip.Settings() {
 		section, _, _ := strings.Cut(s.Key, ".")
-		fixed := section == "node" || section == "network" || section == "encryption"
+		fixed := section == "node" || section == "network" || section == "encryption" || section == "services"
 		if sidecar.Settable(variable(s.Key)) == fixed {
 			t.Errorf("%s: settable is %v", s.Key, !fixed)
 		}
