@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"heartbeat/cmd/heartbeat/internal/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/plaintext"
 )
 
@@ -98,7 +99,8 @@ func yamlNode(dec *json.Decoder) (*yaml.Node, error) {
 // note tells on stderr what the answer alone would leave out. What others chose must
 // be clean.
 func (a *app) note(format string, args ...any) {
-	fmt.Fprint(a.stderr, newTerminal(a.stderr).wrap("note: "+fmt.Sprintf(format, args...)+"\n"))
+	text := newTerminal(a.stderr).wrap("note: " + fmt.Sprintf(format, args...) + "\n")
+	fmt.Fprint(a.stderr, daemonlog.Warning.Mark(a.stderr, text))
 }
 
 // print writes text as it is.

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"heartbeat/cmd/heartbeat/internal/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/plaintext"
 )
 
@@ -68,7 +69,8 @@ func usagef(format string, args ...any) error {
 // message on stderr.
 func finish(ctx context.Context, stderr io.Writer, err error) int {
 	say := func(message string) {
-		fmt.Fprint(stderr, newTerminal(stderr).wrap("heartbeat: "+plaintext.CleanLines(message)+"\n"))
+		text := newTerminal(stderr).wrap("heartbeat: " + plaintext.CleanLines(message) + "\n")
+		fmt.Fprint(stderr, daemonlog.Error.Mark(stderr, text))
 	}
 	var f *failure
 	var code status

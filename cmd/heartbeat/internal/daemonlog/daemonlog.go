@@ -85,17 +85,28 @@ func (w *Writer) run(to *output) {
 
 // output is where the lines go, and what it has failed to take.
 type output struct {
-	out   io.Writer
+	out   io.Writer // formats lines for end
+	end   *wholeLines
 	lost  uint64 // lines since it began to fail
 	cause error  // why it did
 }
 
 func newOutput(out io.Writer) *output {
 	if console, ok := out.(zerolog.ConsoleWriter); ok {
-		console.Out = &wholeLines{out: console.Out}
-		return &output{out: console}
+		end := &wholeLines{out: console.Out, journal: isJournal(console.Out)}
+		console.Out = end
+		return &output{out: console, end: end}
 	}
-	return &output{out: &wholeLines{out: out}}
+	end := &wholeLines{out: out, journal: isJournal(out)}
+	return &output{out: end, end: end}
+}
+
+func (o *output) write(line []byte) error {
+	if o.end.journal {
+		o.end.priority = priorityOf(line)
+	}
+	_, err := o.out.Write(line)
+	return err
 }
 
 // pass writes a line. The first one that is taken after others were lost is
@@ -107,7 +118,7 @@ func (o *output) pass(line []byte) {
 	}
 	if err == nil {
 		o.lost = 0
-		_, err = o.out.Write(line)
+		err = o.write(line)
 	}
 	if err != nil {
 		o.lost++
@@ -120,15 +131,16 @@ func (o *output) say(lines uint64, fate string) error {
 	var line bytes.Buffer
 	log := zerolog.New(&line).With().Timestamp().Logger()
 	log.Warn().Uint64("lines", lines).Msg("lines of the log were " + fate)
-	_, err := o.out.Write(line.Bytes())
-	return err
+	return o.write(line.Bytes())
 }
 
 // wholeLines ends a line of which only a part could be written, as on a full
 // disk, before the next one begins.
 type wholeLines struct {
-	out  io.Writer
-	torn bool
+	out      io.Writer
+	torn     bool
+	journal  bool
+	priority Priority // of the next line
 }
 
 func (w *wholeLines) Write(line []byte) (int, error) {
@@ -138,7 +150,7 @@ func (w *wholeLines) Write(line []byte) (int, error) {
 		}
 		w.torn = false
 	}
-	n, err := w.out.Write(line)
+	n, err := w.out.Write(append([]byte(w.priority), line...))
 	w.torn = err != nil && n > 0
-	return n, err
+	return max(n-len(w.priority), 0), err
 }

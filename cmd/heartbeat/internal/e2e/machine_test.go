@@ -241,7 +241,7 @@ func TestServiceOnDebian(t *testing.T) {
 		m.sh("rm -f /etc/heartbeat/keyring.json; heartbeat keygen --keyring " + ring)
 		m.sh("sed -i '/^encryption/d' /etc/heartbeat/agent.yaml; echo 'encryption: {keyring: " + ring + "}' >>/etc/heartbeat/agent.yaml")
 		m.sh("systemctl restart heartbeat || true")
-		m.shows("journalctl -o cat -u heartbeat", "run chown heartbeat "+ring)
+		m.shows("journalctl -o cat -u heartbeat -p warning", "run chown heartbeat "+ring)
 		m.sh("chown heartbeat " + ring)
 		m.shows("heartbeat keys list", "256")
 		m.sh("heartbeat keygen --out /root/new && heartbeat keys install /root/new && rm /root/new")

@@ -59,6 +59,9 @@ func JSON(out io.Writer) io.Writer { return jsonWriter{out} }
 
 type jsonWriter struct{ out io.Writer }
 
+// Unwrap returns the destination.
+func (w jsonWriter) Unwrap() io.Writer { return w.out }
+
 func (w jsonWriter) Write(line []byte) (int, error) {
 	if _, err := io.WriteString(w.out, EscapeJSON(line)); err != nil {
 		return 0, err

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package daemonlog
+
+import "os"
+
+func streamID(*os.File) string { return "" }
