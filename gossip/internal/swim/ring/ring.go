@@ -6,6 +6,8 @@ package ring
 import (
 	"context"
 	"math/rand/v2"
+	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -28,7 +30,7 @@ type Node interface {
 const mostInTurn = 4
 
 // Ring shares a node's turns to probe between the ring and the engine. Its methods are safe for concurrent use, but for Run, which is called once; on a nil one,
-// that of a node without a ring, Yield does nothing.
+// that of a node without a ring, Yield and Pinged do nothing.
 type Ring struct {
 	node     Node
 	name     string
@@ -39,19 +41,54 @@ type Ring struct {
 	next    membership.Member
 	known   bool
 	version uint64
+
+	previous atomic.Pointer[membership.Member] // the predecessor as of that version; nil until there is one
+	overdue  *time.Timer                       // fires when the predecessor has missed its turn
 }
 
 // New returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
 // of gossip; where rounds divide the interval, as in every profile, the turns fall on those moments, for waking up is most of what an idle node costs.
 func New(node Node, name string, interval, round time.Duration) *Ring {
-	return &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
+	r := &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
+	r.overdue = time.NewTimer(interval)
+	r.overdue.Stop()
+	return r
 }
 
 // Run takes the ring's turns until ctx ends.
 func (r *Ring) Run(ctx context.Context) {
-	for wait.For(ctx, r.until(r.began)) {
-		if !r.node.Left() {
-			r.turn(ctx)
+	turn := time.NewTimer(r.until(r.began))
+	defer turn.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.overdue.C:
+			r.probePredecessor()
+		case <-turn.C:
+			if !r.node.Left() {
+				r.turn(ctx)
+			}
+			turn.Reset(r.until(r.began))
+		}
+	}
+}
+
+// Pinged notes a ping from another node's ring. The predecessor's pings arrive every two intervals, so a missing one is
+// a second chance to notice its crash, and costs no packet while it runs. The allowance covers jitter.
+func (r *Ring) Pinged(from netip.AddrPort) {
+	if r == nil {
+		return
+	}
+	if m := r.previous.Load(); m != nil && m.Addr == from {
+		r.overdue.Reset(2*r.interval + r.interval/10)
+	}
+}
+
+func (r *Ring) probePredecessor() {
+	if m := r.previous.Load(); m != nil && !r.node.Left() {
+		if now, ok := r.node.View().Member(m.Name); ok && now.State == membership.Alive {
+			r.node.Probe(now)
 		}
 	}
 }
@@ -80,6 +117,9 @@ func (r *Ring) turn(ctx context.Context) {
 	if !r.known || view.Version() != r.version {
 		r.next, r.known = Successor(r.name, view.All())
 		r.version = view.Version()
+		if m, ok := Predecessor(r.name, view.All()); ok {
+			r.previous.Store(&m)
+		}
 	}
 	var silent []string
 	for next, ok := r.next, r.known; ok && len(silent) < mostInTurn; next, ok = Successor(r.name, r.node.View().All(), silent...) {

@@ -33,8 +33,9 @@ func viewOf(t *testing.T, count int) *membership.View {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range alive(count) {
-		core.Step(time.Now(), membership.Joined{Name: m.Name, Addr: netip.MustParseAddrPort("10.0.0.1:7946")})
+	for i, m := range alive(count) {
+		addr := netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(7946+i))
+		core.Step(time.Now(), membership.Joined{Name: m.Name, Addr: addr})
 	}
 	return core.View(time.Now())
 }
@@ -116,6 +117,36 @@ func TestSilentNeighbours(t *testing.T) {
 			if want := order[:min(silent+1, mostInTurn)]; !slices.Equal(probed, want) {
 				t.Errorf("%d are silent: %v are probed, want %v", silent, probed, want)
 			}
+		}
+	})
+}
+
+// The predecessor is probed once when its pings stop, and never while they arrive. Pings of others change nothing.
+func TestOverduePredecessorIsProbed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &prober{view: viewOf(t, 9)}
+		previous, _ := Predecessor("n1", p.view.All())
+		next, _ := Successor("n1", p.view.All())
+		if m, _ := Successor(previous.Name, p.view.All()); m.Name != "n1" {
+			t.Fatalf("the successor of n1's predecessor is %s", m.Name)
+		}
+		r, began := New(p, "n1", time.Second, round), time.Now()
+		go func() {
+			for i := range 10 {
+				time.Sleep(2 * time.Second)
+				if r.Pinged(next.Addr); i < 5 {
+					r.Pinged(previous.Addr)
+				}
+			}
+		}()
+		var at []time.Duration
+		for i, name := range p.run(t, r, time.Minute) {
+			if name == previous.Name {
+				at = append(at, p.at[i].Sub(began))
+			}
+		}
+		if want := []time.Duration{12100 * time.Millisecond}; !slices.Equal(at, want) {
+			t.Errorf("the predecessor was probed at %v, want %v", at, want)
 		}
 	})
 }

@@ -11,12 +11,23 @@ import (
 // Successor returns whom the node of that name probes in its turns: of the others who are alive to it, the one whose place follows its own, but for some that it
 // has probed already. false when there is none. Who is suspect is passed over, and so does not hide whoever stands behind.
 func Successor(name string, members iter.Seq[membership.Member], but ...string) (next membership.Member, ok bool) {
+	return closest(name, members, but, func(self, other uint64) uint64 { return other - self })
+}
+
+// Predecessor returns the live member whose successor is the node of that name.
+func Predecessor(name string, members iter.Seq[membership.Member]) (membership.Member, bool) {
+	return closest(name, members, nil, func(self, other uint64) uint64 { return self - other })
+}
+
+func closest(
+	name string, members iter.Seq[membership.Member], but []string, between func(self, other uint64) uint64,
+) (next membership.Member, ok bool) {
 	self, nearest := place(name), uint64(0)
 	for m := range members {
 		if m.State != membership.Alive || m.Name == name || slices.Contains(but, m.Name) {
 			continue
 		}
-		if distance := place(m.Name) - self; !ok || distance < nearest {
+		if distance := between(self, place(m.Name)); !ok || distance < nearest {
 			next, nearest, ok = m, distance, true
 		}
 	}

@@ -32,6 +32,8 @@ type Node interface {
 	Remind(accuser, subject string, incarnation uint32)
 	// Refused takes that the machine of a member refuses packets.
 	Refused(netip.AddrPort)
+	// PingedBy takes a ping that another heartbeat node sent itself, rather than its memberlist.
+	PingedBy(netip.AddrPort)
 	// Redirect sends messages of ours to a member that understands them.
 	Redirect(messages [][]byte)
 	// Metered returns the connection, or one that counts its bytes.
@@ -185,6 +187,9 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 	case wire.Ping:
 		if inbound {
 			t.cfg.Contact.Pinged()
+			if from, ok := t.from.(*net.UDPAddr); ok && s.SeqNo >= wire.OwnPings {
+				t.node.PingedBy(engine.PlainAddr(from.AddrPort()))
+			}
 		} else {
 			t.Pings.Sent(s.SeqNo)
 			t.cfg.Contact.PingSent()
