@@ -294,7 +294,9 @@ services:
 
   # Directory of this host's service definitions; empty disables it. Each .yaml
   # file defines one or more services. The agent runs their health checks and
-  # gossips the results. The directory does not have to exist.
+  # gossips the results. The default directory does not have to exist. The
+  # configuration file can also list definitions itself, under
+  # services.instances.
   # [reload]
   #dir: /etc/heartbeat/services
 
@@ -390,6 +392,15 @@ dns:
 # state. Without it, a restarted agent can rejoin only through its seeds. Each
 # agent needs its own directory.
 #data_dir: ""
+
+voters:
+  # Raft voters of a new cluster, for leader election. The agent bootstraps them
+  # when all have joined, but only if its data_dir has the file
+  # bootstrap-voters, which it then deletes. "heartbeat init" creates that file
+  # on the first host, so hosts that lose their state never form a second group.
+  # Use "heartbeat lead voters" to change existing voters.
+  # Allowed: 1, 3 or 5 node names.
+  #bootstrap: []
 
 leave:
   # Time limit for a graceful leave. Members that are not reached in time see a

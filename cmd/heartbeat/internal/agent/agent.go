@@ -131,15 +131,9 @@ func (a *agent) start(ctx context.Context) error {
 	s := a.settings
 	cfg := s.Gossip
 	cfg.Logger = a.log
-	if s.KeyringPath != "" {
-		ring, err := gossip.LoadKeyring(s.KeyringPath)
-		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("%w; copy the file from another node, or make the cluster's first one with heartbeat keygen --keyring FILE", err)
-		}
-		if err != nil {
-			return s.Blame("encryption.keyring", err)
-		}
-		cfg.Keyring = ring
+	var err error
+	if cfg.Keyring, err = loadKeyring(s); err != nil {
+		return err
 	}
 	secrets, err := loadSecrets(s)
 	if err != nil {
@@ -219,6 +213,7 @@ func (a *agent) serve(ctx context.Context) error {
 			}
 		})
 	}
+	a.serveControl(work)
 	a.join(work, a.settings.Seeds)
 	a.announce()
 	a.warn(a.settings)
@@ -226,6 +221,8 @@ func (a *agent) serve(ctx context.Context) error {
 	a.work.Go(func() { a.record(work) })
 	a.work.Go(func() { a.remember(work) })
 	a.work.Go(func() { a.services.Run(work) })
+	voters := a.settings.BootstrapVoters
+	a.work.Go(func() { a.bootstrapVoters(work, voters) })
 	if os.Getpid() == 1 {
 		a.work.Go(func() { offspring.ReapOrphans(work) })
 	}

@@ -130,3 +130,13 @@ func (d *dataDir) hold() error {
 	d.lock = again.lock
 	return nil
 }
+
+// Running reports whether an agent is using the data directory.
+func Running(dataDir string) bool {
+	lock, err := os.Open(filepath.Join(dataDir, lockName))
+	if err != nil {
+		return false
+	}
+	defer lock.Close()
+	return errors.Is(lockFile(lock), syscall.EWOULDBLOCK)
+}

@@ -38,7 +38,7 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 		}
 	}
 
-	files, err := services.ReadFiles(next.ServicesDir)
+	files, err := services.Read(next)
 	if err != nil {
 		return answer, err
 	}

@@ -47,10 +47,13 @@ func (a *agent) lookAfterServices(file keptFile, self, dirOwner storeHeader) {
 		a.services.Restore(last.Kept)
 		return nil
 	})
-	files, err := services.ReadFiles(a.settings.ServicesDir)
+	files, err := services.Read(a.settings)
 	if err != nil {
 		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).
 			Msg("some services were not loaded: fix their files and run heartbeat reload")
+	}
+	if err := missingServicesDir(a.settings, files); err != nil {
+		a.log.Warn().Msg(err.Error())
 	}
 	if len(files.Ignored) > 0 {
 		a.log.Info().Strs("files", files.Ignored).Msg("ignoring service files that do not end in .yaml, .yml or .json")

@@ -21,3 +21,5 @@ func monotonicMicros() (int64, error) {
 	err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)
 	return now.Nano() / 1000, err
 }
+
+func mayWrite(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }

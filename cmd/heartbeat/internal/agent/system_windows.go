@@ -14,3 +14,5 @@ func Supported() error {
 func lockFile(*os.File) error { return errors.ErrUnsupported }
 
 func monotonicMicros() (int64, error) { return 0, errors.ErrUnsupported }
+
+func mayWrite(string) error { return nil }

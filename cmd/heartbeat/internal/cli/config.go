@@ -8,37 +8,16 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/services"
 )
 
 func (a *app) configVerb() *cli.Command {
 	return &cli.Command{
 		Name: "config", Category: categoryPrepare,
-		Usage: "check a configuration, show what counts, print a sample",
+		Usage: "validate a configuration, show its effective values, or print a sample",
 		Subcommands: []*cli.Command{
+			a.configCheckVerb(),
 			{
-				Name: "check", Usage: "validate a configuration file and its service files without starting an agent", ArgsUsage: "FILE",
-				Action: func(c *cli.Context) error {
-					settings, err := config.Resolve(config.Sources{File: c.Args().First()})
-					if err != nil {
-						return badConfig(err)
-					}
-					a.noteSettings(settings)
-					files, err := services.ReadFiles(settings.ServicesDir)
-					if err != nil {
-						return badConfig(err)
-					}
-					for _, note := range files.Notes {
-						a.note("%s", clean(note.String()))
-					}
-					for _, name := range files.Ignored {
-						a.note("%s is ignored: service files end in .yaml, .yml or .json", clean(name))
-					}
-					return a.print(clean(c.Args().First()) + " is valid\n")
-				},
-			},
-			{
-				Name: "show", Usage: "show every setting as an agent with these flags would have it, and where it comes from",
+				Name: "show", Usage: "show the value and source of every setting, for an agent with these flags",
 				Flags: settingFlags(),
 				Action: func(c *cli.Context) error {
 					settings, err := resolve(c)

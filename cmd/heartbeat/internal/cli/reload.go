@@ -5,6 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -14,13 +15,23 @@ func (a *app) reloadVerb() *cli.Command {
 		Usage: "make the agent read its configuration anew, and say what needs a restart",
 		Description: "It reads its file again, and the variables and flags that it was started with, as on\n" +
 			"SIGHUP. A configuration that is wrong changes nothing; the exit code is then 2.",
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-			answer, err := api.Reload(c.Context)
-			if err != nil {
-				return err
+		Flags: []cli.Flag{&cli.StringFlag{Name: flagControl, Usage: "use the agent's control socket at `PATH` instead of the API, as its systemd unit does"}},
+		Action: func(c *cli.Context) error {
+			if c.IsSet(flagControl) {
+				var answer httpapi.ReloadAnswer
+				if err := callControl(c, agent.ReloadCommand, &answer, "restart the agent with systemctl restart heartbeat"); err != nil {
+					return err
+				}
+				return a.print(reloadText(&answer))
 			}
-			return a.print(reloadText(answer))
-		}),
+			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
+				answer, err := api.Reload(c.Context)
+				if err != nil {
+					return err
+				}
+				return a.print(reloadText(answer))
+			})(c)
+		},
 	}
 }
 

@@ -40,6 +40,10 @@ type Settings struct {
 	DataDir string
 	// ServicesDir has a file for each service of the machine; empty: there are none.
 	ServicesDir string
+	// Instances are the service definitions in the configuration file itself.
+	Instances Section
+	// BootstrapVoters are the first Raft voters of a new cluster.
+	BootstrapVoters []string
 	// Leave is how the agent goes.
 	Leave Leave
 	// Log is how the agent logs.
@@ -84,6 +88,9 @@ type Log struct {
 
 // DefaultAPIAddress is where the API listens unless another address is set.
 const DefaultAPIAddress = "127.0.0.1:7980"
+
+// DefaultServicesDir is the default of services.dir.
+const DefaultServicesDir = "/etc/heartbeat/services"
 
 // Defaults returns the settings of a profile (lan, wan or local) before any
 // source has changed them.

@@ -379,7 +379,7 @@ func TestSampleHoldsEverySettingAtItsDefault(t *testing.T) {
 func TestSampleNamesTheBounds(t *testing.T) {
 	text := string(Sample())
 	uncommented := settingLine.ReplaceAllString(text, "$1$2")
-	given, problems := parse("sample", []byte(uncommented))
+	given, _, problems := parse("sample", []byte(uncommented))
 	if len(problems) > 0 {
 		t.Fatal(&Error{problems})
 	}

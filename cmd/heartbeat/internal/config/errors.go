@@ -70,3 +70,19 @@ func listError(errs []error) error {
 	}
 	return errors.New(strings.Join(texts, "; "))
 }
+
+// Join merges the problems of several errors into one *Error. It returns nil if all errors are nil.
+func Join(errs ...error) error {
+	var all []Problem
+	for _, err := range errs {
+		if list, ok := errors.AsType[*Error](err); ok {
+			all = append(all, list.Problems...)
+		} else if err != nil {
+			all = append(all, Problem{Err: err})
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return &Error{Problems: all}
+}

@@ -24,7 +24,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		given, problems := parse("f", data)
+		given, _, problems := parse("f", data)
 		for _, p := range problems {
 			if len(p.Source) == 0 || p.Source[0] != 'f' || p.Err == nil {
 				t.Errorf("problem without source or cause: %+v", p)

@@ -44,6 +44,7 @@ func ParseSet(arg string) (Flag, error) {
 // no settings then.
 func Resolve(src Sources) (*Settings, error) {
 	var given []assignment
+	var instances Section
 	var problems []Problem
 	if src.File != "" {
 		file, err := usertext.Path(src.File)
@@ -54,7 +55,7 @@ func Resolve(src Sources) (*Settings, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the configuration: %w", explainDenied(err))
 		}
-		given, problems = parse(file, data)
+		given, instances, problems = parse(file, data)
 	}
 	fromEnv, wrong := environment(src.Env)
 	given, problems = append(given, fromEnv...), append(problems, wrong...)
@@ -76,6 +77,7 @@ func Resolve(src Sources) (*Settings, error) {
 		sortByPosition(problems)
 		return nil, &Error{Problems: problems}
 	}
+	s.Instances = instances
 	return s, nil
 }
 

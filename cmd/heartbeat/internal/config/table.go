@@ -86,11 +86,17 @@ var table = bySection(slices.Concat(
 			Text: `Directory for state that survives a restart; empty disables persistence. It holds known members,
 				their history, service state, sessions and a voter's Raft state. Without it, a restarted agent can
 				rejoin only through its seeds. Each agent needs its own directory.`},
-		{Key: "services.dir", Kind: "path", Default: "/etc/heartbeat/services", Reload: true,
+		{Key: "services.dir", Kind: "path", Default: DefaultServicesDir, Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.ServicesDir) },
 			Text: `Directory of this host's service definitions; empty disables it. Each .yaml file defines one or
-				more services. The agent runs their health checks and gossips the results. The directory does not have
-				to exist.`},
+				more services. The agent runs their health checks and gossips the results. The default directory does not
+				have to exist. The configuration file can also list definitions itself, under services.instances.`},
+		{Key: "voters.bootstrap", Kind: "list", Bounds: "1, 3 or 5 node names",
+			Field: func(s *Settings) any { return (*voters)(&s.BootstrapVoters) },
+			Text: `Raft voters of a new cluster, for leader election. The agent bootstraps them when all have joined, but
+				only if its data_dir has the file bootstrap-voters, which it then deletes. "heartbeat init" creates that
+				file on the first host, so hosts that lose their state never form a second group. Use "heartbeat lead
+				voters" to change existing voters.`},
 		{Key: "leave.timeout", Kind: "duration", Bounds: "100ms to 1m", Default: "5s",
 			Field: func(s *Settings) any { return &s.Leave.Timeout },
 			Text: `Time limit for a graceful leave. Members that are not reached in time see a failure instead. Keep
@@ -228,6 +234,25 @@ func (z *zone) Set(text string) error {
 		}
 	}
 	*z = zone(text)
+	return nil
+}
+
+// voters are the names of 1, 3 or 5 nodes, or of none.
+type voters []string
+
+func (l *voters) String() string { return strings.Join(*l, ",") }
+
+func (l *voters) Set(text string) error {
+	list := usertext.List(text)
+	if n := len(list); n > 5 || n == 2 || n == 4 {
+		return fmt.Errorf("%d voters are not possible: name 1, 3 or 5", n)
+	}
+	for i, name := range list {
+		if slices.Contains(list[:i], name) {
+			return fmt.Errorf("%q is named twice", name)
+		}
+	}
+	*l = list
 	return nil
 }
 

@@ -11,19 +11,33 @@ import (
 	"heartbeat/gossip/usertext/yamltext"
 )
 
+// InstancesKey holds service definitions. It is not a setting: only the file can give it.
+const InstancesKey = "services.instances"
+
+// Section is a part of the configuration file that another package interprets. The zero value is an absent section.
+type Section struct {
+	File  string
+	lines []string
+	node  *yaml.Node
+}
+
+// Walk is like the function Walk, for the section.
+func (s Section) Walk() (*Walker, *yaml.Node) { return &Walker{file: s.File, lines: s.lines}, s.node }
+
 // parse reads the YAML of a file. Everything that is wrong is reported, with
 // its place; only a syntax error ends the reading at once.
-func parse(file string, data []byte) ([]assignment, []Problem) {
+func parse(file string, data []byte) ([]assignment, Section, []Problem) {
 	w, root := Walk(file, data)
 	r := &reader{Walker: w}
 	r.section("a configuration", "", root)
-	return r.given, r.Problems
+	return r.given, r.instances, r.Problems
 }
 
 // reader collects the settings of one file.
 type reader struct {
 	*Walker
-	given []assignment
+	given     []assignment
+	instances Section
 }
 
 // section reads the pairs below a prefix such as "probe.".
@@ -34,10 +48,12 @@ func (r *reader) section(what, prefix string, node *yaml.Node) {
 			r.Wrong(key, "key %q: keys are nested, not dotted: write %s", key.Value, nested(key.Value))
 		case isSetting:
 			r.setting(d, value)
+		case name == InstancesKey:
+			r.instances = Section{File: r.file, lines: r.lines, node: value}
 		case isSection(name):
 			r.section(name, name+".", value)
 		default:
-			r.Wrong(key, "setting %q is not known%s", prefix+key.Value, gossip.Nearest(name, append(keys(), sections()...)))
+			r.Wrong(key, "setting %q is not known%s", prefix+key.Value, gossip.Nearest(name, slices.Concat(keys(), sections(), []string{InstancesKey})))
 		}
 	})
 }

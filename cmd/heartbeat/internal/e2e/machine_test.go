@@ -220,7 +220,14 @@ func TestServiceOnDebian(t *testing.T) {
 	wantIn(t, m.sh("stat -c %U /proc/$(systemctl show -P MainPID heartbeat)"), "heartbeat")
 
 	m.sh("systemctl reload heartbeat")
-	m.shows("journalctl -o cat -u heartbeat", "the configuration was read anew")
+	m.shows("journalctl -o cat -u heartbeat", "nothing has changed")
+	m.sh("cp /etc/heartbeat/agent.yaml /root; echo 'prob: {}' >>/etc/heartbeat/agent.yaml; ! systemctl reload heartbeat")
+	m.shows("journalctl -o cat -u heartbeat", `"prob" is not known`)
+	m.sh("cp /root/agent.yaml /etc/heartbeat; systemctl is-active heartbeat")
+
+	// Root can read this keyring, but the agent cannot.
+	m.sh("heartbeat keygen --keyring /etc/heartbeat/root.json; echo 'encryption: {keyring: /etc/heartbeat/root.json}' >/etc/heartbeat/next.yaml")
+	wantIn(t, m.sh("! heartbeat config check /etc/heartbeat/next.yaml"), "run chown heartbeat /etc/heartbeat/root.json")
 
 	// Five failed starts in ten seconds are what systemd puts up with by itself.
 	m.sh(`mkdir -p /run/systemd/system/heartbeat.service.d

@@ -43,6 +43,23 @@ type Files struct {
 	from map[string]string // file and line by instance ID
 }
 
+// Read reads the definitions in services.dir and in the configuration file itself, by the rules of ReadFiles.
+func Read(s *config.Settings) (Files, error) {
+	files, err := ReadFiles(s.ServicesDir)
+	w, node := s.Instances.Walk()
+	if yamltext.IsNull(node) {
+		return files, err
+	}
+	if unsafe := guarded(s.Instances.File); unsafe != nil {
+		return files, config.Join(err, fmt.Errorf("%s: %w", config.InstancesKey, unsafe))
+	}
+	problems := files.add(parseTree(w, node))
+	if problems = append(problems, files.limit()...); len(problems) > 0 {
+		err = config.Join(err, &config.Error{Problems: problems})
+	}
+	return files, err
+}
+
 // ReadFiles reads the files of a directory; one that is missing has none. A service
 // with a fault is left out, and so are all others of its file. The error is a
 // *config.Error that says what is wrong and where.
@@ -82,7 +99,7 @@ func ReadFiles(dir string) (Files, error) {
 			problems = append(problems, config.Problem{Err: fmt.Errorf("cannot read a service file: %w", err)})
 			continue
 		}
-		problems = append(problems, files.add(path, data)...)
+		problems = append(problems, files.add(parse(path, data))...)
 	}
 	if problems = append(problems, files.limit()...); len(problems) > 0 {
 		return files, &config.Error{Problems: problems}
@@ -124,8 +141,7 @@ func guarded(path string) error {
 }
 
 // add takes in the services of one file, or none of them and says why.
-func (f *Files) add(path string, data []byte) []config.Problem {
-	list, problems := parse(path, data)
+func (f *Files) add(list []placed, problems []config.Problem) []config.Problem {
 	for _, d := range list {
 		if first, twice := f.from[d.id()]; twice {
 			problems = append(problems, config.Problem{Source: d.place, Err: fmt.Errorf("instance %s is already defined in %s; give each its own id", d.id(), first)})
@@ -152,13 +168,18 @@ type placed struct {
 // parse reads the services of a file: one, or a list of them.
 func parse(file string, data []byte) ([]placed, []config.Problem) {
 	w, root := config.Walk(file, data)
+	text, _ := usertext.Decode(data)                                       // Walk has reported the error
+	if len(w.Problems) == 0 && len(strings.TrimSpace(string(text))) == 0 { // as a copy that failed leaves it
+		w.Wrong(&yaml.Node{}, "the file is empty: delete it to remove its services")
+	}
+	return parseTree(w, root)
+}
+
+func parseTree(w *config.Walker, root *yaml.Node) ([]placed, []config.Problem) {
 	r := &reader{Walker: w}
-	text, _ := usertext.Decode(data) // Walk has reported the error
 	var nodes []*yaml.Node
 	switch {
 	case len(r.Problems) > 0:
-	case len(strings.TrimSpace(string(text))) == 0: // as a copy that failed leaves it
-		r.Wrong(&yaml.Node{}, "the file is empty: delete it to remove its services")
 	case yamltext.IsNull(root): // all is commented out
 	case root.Kind == yaml.SequenceNode:
 		nodes = root.Content

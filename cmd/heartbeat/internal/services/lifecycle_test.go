@@ -18,7 +18,7 @@ type starter = func(Kept) (*Services, func() Kept)
 func reload(t *testing.T, s *Services, text string) {
 	t.Helper()
 	files := Files{from: map[string]string{}}
-	if problems := files.add("f.yaml", []byte(text)); problems != nil {
+	if problems := files.add(parse("f.yaml", []byte(text))); problems != nil {
 		t.Fatal(problems)
 	}
 	wantError(t, errorOf(s.Reload(files)), "")

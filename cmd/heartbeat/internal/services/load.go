@@ -25,7 +25,7 @@ func (s *Services) Reload(files Files) (changed bool, err error) {
 	for id, svc := range s.own {
 		if svc.registered {
 			all[id] = svc.service()
-		} else if files.Missing != "" {
+		} else if files.Missing != "" && files.from[id] == "" {
 			return false, fmt.Errorf("services.dir %s does not exist: restore it, or create it empty to remove its services",
 				files.Missing)
 		}

@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/cmd/heartbeat/internal/control"
+)
+
+const flagControl = "control"
+
+// callControl sends a command to the socket that --control names. hint says what to do if nothing listens there.
+func callControl(c *cli.Context, command string, result any, hint string) error {
+	ctx, path := c.Context, c.String(flagControl)
+	if d := c.Duration(flagTimeout); d > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, d, fmt.Errorf("no response on %s within %v", path, d))
+		defer cancel()
+	}
+	err := control.Call(ctx, path, command, result)
+	switch _, refused := errors.AsType[control.Refused](err); {
+	case err == nil || c.Context.Err() != nil:
+		return err
+	case refused:
+		return usagef("%s failed, and nothing has changed:\n%w", command, err)
+	case errors.Is(err, fs.ErrPermission):
+		return &failure{code: exitUnauthorised, err: err, hint: "run this command as root"}
+	}
+	return &failure{code: exitUnreachable, err: err, hint: hint}
+}
