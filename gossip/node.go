@@ -26,6 +26,7 @@ import (
 	"heartbeat/gossip/internal/leading"
 	"heartbeat/gossip/internal/services"
 	"heartbeat/gossip/internal/sessions"
+	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/internal/swim/digest"
 	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/heal"
@@ -139,6 +140,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
 		leading.Component(h, uint8(SlotLead), cfg.Clock),
 		sessions.Component(h, cfg.MaxSessions),
+		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 	}
 	n.boards.OnChange(n.stateChanged)
 	n.ctx, n.cancel = context.WithCancel(context.Background())

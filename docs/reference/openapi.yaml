@@ -1026,6 +1026,23 @@ paths:
       summary: Stream session events
       tags:
       - sessions
+  /v1/status:
+    get:
+      description: The node asks every live member, and waits a few seconds for those that do not respond. The HTTP
+        status is 200 even if there are problems, so check `ok`. See monitoring.md.
+      operationId: getStatus
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Status'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get the problems of the whole cluster
+      tags:
+      - status
   /v1/tags:
     get:
       operationId: getTags
@@ -2542,6 +2559,29 @@ components:
       required:
       - name
       type: object
+    ServiceStatus:
+      properties:
+        draining:
+          description: Instances that are drained.
+          type: integer
+        fail_open:
+          description: Gets traffic only because no instance is healthy.
+          type: boolean
+        healthy:
+          description: Instances that are healthy and get traffic.
+          type: integer
+        name:
+          description: The service's name.
+          type: string
+        total:
+          description: Number of instances.
+          type: integer
+      required:
+      - name
+      - total
+      - healthy
+      - draining
+      type: object
     ServiceSummary:
       properties:
         fail_open:
@@ -2789,6 +2829,109 @@ components:
       - at
       - after_ms
       - late
+      type: object
+    Status:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        cluster:
+          description: The cluster's name; empty if it has none.
+          type: string
+        leads:
+          description: As in GET /v1/leads.
+          items:
+            $ref: '#/components/schemas/Lead'
+          type: array
+        members:
+          allOf:
+          - $ref: '#/components/schemas/Counts'
+          description: Number of members in each state.
+        node:
+          description: The node that responded.
+          type: string
+        ok:
+          description: All live members have reported, and every problem is only advice.
+          type: boolean
+        pending_releases:
+          description: Ended sessions that no releaser has acknowledged, on the reporting members.
+          type: integer
+        problems:
+          description: Sorted by severity, worst first.
+          items:
+            $ref: '#/components/schemas/StatusProblem'
+          type: array
+        reporting:
+          description: Number of members whose reports are included.
+          type: integer
+        services:
+          description: All services, sorted by name.
+          items:
+            $ref: '#/components/schemas/ServiceStatus'
+          type: array
+        sessions:
+          description: Open sessions on the reporting members.
+          type: integer
+        summary:
+          description: One line for people.
+          type: string
+        voters:
+          description: As in GET /v1/leads.
+          items:
+            $ref: '#/components/schemas/Voter'
+          type: array
+      required:
+      - node
+      - cluster
+      - at
+      - ok
+      - summary
+      - problems
+      - members
+      - reporting
+      - services
+      - leads
+      - voters
+      - sessions
+      - pending_releases
+      type: object
+    StatusProblem:
+      properties:
+        args:
+          additionalProperties:
+            type: string
+          description: Details, which depend on the code.
+          type: object
+        code:
+          description: Identifies the kind of problem. Later releases add codes.
+          type: string
+        command:
+          description: The shell command to run next.
+          type: string
+        message:
+          description: The problem in words.
+          type: string
+        nodes:
+          description: The members that have or report the problem.
+          items:
+            type: string
+          type: array
+        run_on:
+          description: The member on which to run the command; absent if any will do.
+          type: string
+        severity:
+          description: One of `critical`, `warning`, `unknown`, `advice`.
+          type: string
+        subject:
+          description: The affected member, service, lead or file.
+          type: string
+      required:
+      - code
+      - severity
+      - nodes
+      - message
+      - command
       type: object
     Tags:
       properties:

@@ -38,6 +38,13 @@ var contracts = map[string]contract{
 		metric:   `heartbeat_service_instances{service="web",state="failing"} 1`,
 		restored: `heartbeat_service_instances{service="queue",state="draining"} 1`,
 	},
+	FeatureStatus: {
+		use: func(_ *testing.T, n *gossip.Node) error {
+			n.ReportProblems(func() []gossip.Problem { return []gossip.Problem{{Code: "custom"}, {Code: "custom"}} })
+			return nil
+		},
+		metric: `heartbeat_problem{code="custom",severity="warning",subject=""} 1`,
+	},
 	FeatureAnnouncements: {
 		use:    func(_ *testing.T, n *gossip.Node) error { return n.Announce("deploy", "v2") },
 		stream: "/v1/events", event: EventAnnouncement,

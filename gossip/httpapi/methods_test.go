@@ -16,6 +16,8 @@ var allowed = map[string]string{
 	"/v1/services/{name}/drain": "POST", "/v1/services/{name}/undrain": "POST", "/v1/drain": "POST", "/v1/undrain": "POST", "/v1/announcements": "GET, HEAD, POST", "/v1/discovery/prometheus": "GET, HEAD",
 	"/v1/leads": "GET, HEAD", "/v1/leads/voters": "POST", "/v1/leads/{name}/hold": "POST", "/v1/leads/{name}/release": "POST", "/v1/leads/{name}/move": "POST", "/lead/{name}": "GET, HEAD",
 	"/v1/sessions": "GET, HEAD, POST", "/v1/sessions/beat": "POST", "/v1/sessions/events": "GET", "/v1/sessions/{id}/owner": "GET, HEAD", "/v1/sessions/{id}/close": "POST",
+	"/v1/status": "GET, HEAD",
+
 	"/healthz": "GET, HEAD", "/readyz": "GET, HEAD", "/metrics": "GET, HEAD",
 }
 

@@ -129,6 +129,7 @@ func New(cfg ServerConfig) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot register the API's metrics: %w", err)
 	}
+	s.reportProblems()
 	return s, nil
 }
 

@@ -8,6 +8,7 @@ const (
 	AboutLeads    = 1 // see package gossip/internal/leading/lead
 	AboutSessions = 2 // see package gossip/internal/sessions/session
 	AboutServices = 3 // see package gossip/internal/services
+	AboutStatus   = 4 // see package gossip/internal/status
 )
 
 // Letter carries what one member has to tell another alone. Nodes of versions that do not know it, or what it is about, ignore it.

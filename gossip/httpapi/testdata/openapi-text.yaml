@@ -75,6 +75,8 @@ routes:
   GET /v1/sessions/{id}/owner: Find a session anywhere in the cluster. The node asks two members. An unknown ID gives
     404 `no-such-session`.
   POST /v1/sessions/{id}/close: Close a session on this node.
+  GET /v1/status: Get the problems of the whole cluster. The node asks every live member, and waits a few seconds for
+    those that do not respond. The HTTP status is 200 even if there are problems, so check `ok`. See monitoring.md.
 
 parameters:
   state: Match any of `alive`, `suspect`, `failed`, `left`. Separate them with commas or repeat the parameter.
@@ -403,6 +405,32 @@ fields:
     holder: The leader; empty if there is none or no majority of the voters responds.
     since: When it became leader; null if `holder` is empty.
     waiting: The first 16 candidates, by name.
+  Status:
+    cluster: The cluster's name; empty if it has none.
+    ok: All live members have reported, and every problem is only advice.
+    summary: One line for people.
+    problems: Sorted by severity, worst first.
+    members: Number of members in each state.
+    reporting: Number of members whose reports are included.
+    services: All services, sorted by name.
+    leads: As in GET /v1/leads.
+    voters: As in GET /v1/leads.
+    sessions: Open sessions on the reporting members.
+    pending_releases: Ended sessions that no releaser has acknowledged, on the reporting members.
+  StatusProblem:
+    code: Identifies the kind of problem. Later releases add codes.
+    severity: One of `critical`, `warning`, `unknown`, `advice`.
+    subject: The affected member, service, lead or file.
+    args: Details, which depend on the code.
+    nodes: The members that have or report the problem.
+    message: The problem in words.
+    command: The shell command to run next.
+    run_on: The member on which to run the command; absent if any will do.
+  ServiceStatus:
+    name: The service's name.
+    total: Number of instances.
+    healthy: Instances that are healthy and get traffic.
+    draining: Instances that are drained.
   Voter:
     name: The member's name.
     answers: It responded to this query.

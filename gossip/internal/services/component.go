@@ -37,13 +37,3 @@ func Component(h component.Host, kind uint8, networks []netip.Prefix, publish fu
 		},
 	}
 }
-
-func (k *Keeper) problems() (found []component.Problem) {
-	seen := k.Now()
-	for _, name := range seen.Names {
-		if !slices.ContainsFunc(seen.Of(name), func(i service.Instance) bool { return i.Serving && !i.FailOpen }) {
-			found = append(found, component.Problem{Code: "service_down", Args: map[string]string{"service": name}})
-		}
-	}
-	return found
-}

@@ -134,7 +134,7 @@ func (f *keptFile) save(data []byte, err error) bool {
 		err = f.replace(f.dir.file(f.name), data, 0o600)
 	}
 	if err != nil {
-		f.metrics.failed(f.name)
+		f.metrics.failed(f.name, err)
 	}
 	switch {
 	case err != nil && f.err == nil:

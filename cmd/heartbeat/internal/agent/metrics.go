@@ -1,13 +1,17 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 
 	"github.com/hashicorp/go-metrics"
 	sink "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"heartbeat/gossip"
 )
 
 // engineMetrics is where the engine's own metrics are collected. The engine
@@ -49,6 +53,7 @@ func newRegistry() (*prometheus.Registry, error) {
 type saveMetrics struct {
 	errors  *prometheus.CounterVec
 	unsaved *prometheus.GaugeVec
+	causes  sync.Map // the error of each unsaved file, by name
 }
 
 func newSaveMetrics() *saveMetrics {
@@ -62,8 +67,9 @@ func newSaveMetrics() *saveMetrics {
 	}
 }
 
-func (m *saveMetrics) failed(file string) {
+func (m *saveMetrics) failed(file string, cause error) {
 	if m != nil {
+		m.causes.Store(file, cause)
 		m.errors.WithLabelValues(file).Inc()
 		m.unsaved.WithLabelValues(file).Set(1)
 	}
@@ -71,7 +77,21 @@ func (m *saveMetrics) failed(file string) {
 
 func (m *saveMetrics) saved(file string) {
 	if m != nil {
+		m.causes.Delete(file)
 		m.errors.WithLabelValues(file) // exports 0
 		m.unsaved.WithLabelValues(file).Set(0)
 	}
+}
+
+// problems lists the unsaved files for the cluster's status.
+func (m *saveMetrics) problems() (found []gossip.Problem) {
+	for file, cause := range m.causes.Range {
+		err := cause.(error)
+		if errno, ok := errors.AsType[syscall.Errno](err); ok {
+			err = errno // without the name of a temporary file, which changes with each attempt
+		}
+		args := map[string]string{"file": file.(string), "error": oneLine(err)}
+		found = append(found, gossip.Problem{Code: "state_unsaved", Args: args})
+	}
+	return found
 }

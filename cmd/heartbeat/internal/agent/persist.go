@@ -45,6 +45,7 @@ func (s *savers) flush(ctx context.Context) error {
 // recall reads what the last run has left in the data directory.
 func (a *agent) recall(self, cluster string) {
 	a.savers.metrics = newSaveMetrics()
+	a.node.ReportProblems(a.savers.metrics.problems)
 	file := keptFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log, metrics: a.savers.metrics}
 	if file.replace == nil {
 		file.replace = gossip.WriteFileAtomic

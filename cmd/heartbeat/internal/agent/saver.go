@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -13,6 +14,8 @@ const (
 	// saveRetry is the pause after a failed save.
 	saveRetry = 2 * time.Second
 )
+
+var errDiskHangs = errors.New("the disk does not respond")
 
 // saver keeps one file up to date from a goroutine of its own, so that a hung disk blocks nothing else. Requests that
 // arrive during a write share the next one.
@@ -64,7 +67,7 @@ func (s *saver) await(ctx context.Context, a *attempt, limit time.Duration) erro
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(limit):
-		s.file.metrics.failed(s.file.name)
+		s.file.metrics.failed(s.file.name, errDiskHangs)
 		return fmt.Errorf("the data directory does not answer: %s is not written yet", s.file.name)
 	}
 }

@@ -30,7 +30,7 @@ const exitCodesTopic = `0    done; also a stream (events, monitor, members --wat
 1    the operation failed, "health" found the agent unwell, or what a simulated
      scenario expects does not hold; or those that "why --cluster" or
      "partitions" asked do not agree, or no instance of a service is well, or
-     "lead held" asks a node that does not lead
+     "lead held" asks a node that does not lead, or "status" finds a problem
 2    the command line, the configuration or the scenario is wrong, and nothing
      was done; or this machine cannot run the simulation or make the fault
 3    no agent answers at the address

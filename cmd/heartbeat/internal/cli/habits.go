@@ -2,7 +2,6 @@ package cli
 
 // habits are verbs of other programs, and what does the same here.
 var habits = map[string]string{
-	"status":  "`heartbeat members` lists who is up, `heartbeat info` tells about the agent's own node",
 	"ls":      "`heartbeat members` lists who is up",
 	"list":    "`heartbeat members` lists who is up",
 	"nodes":   "`heartbeat members` lists who is up",

@@ -85,7 +85,8 @@ func TestAnswersStayText(t *testing.T) {
 		"GET /v1/services": hostile[httpapi.ServicesAnswer](), "GET /v1/services/web": hostile[httpapi.ServiceAnswer](),
 		"GET /v1/keys": hostile[httpapi.Keys](), "POST /v1/keys": hostile[httpapi.Keys](), "GET /v1/tags": hostile[httpapi.Tags](), "PATCH /v1/tags": hostile[httpapi.Tags](),
 		"POST /v1/join": hostile[httpapi.JoinAnswer](), "POST /v1/leave": hostile[httpapi.LeaveAnswer](), "POST /v1/reload": hostile[httpapi.ReloadAnswer](), "POST /v1/force-leave": hostile[httpapi.ForceLeaveAnswer](),
-		"GET /readyz": hostile[httpapi.Readiness](), "GET /v1/logs": stream, "GET /v1/events": stream,
+		"GET /v1/status": hostile[httpapi.Status](),
+		"GET /readyz":    hostile[httpapi.Readiness](), "GET /v1/logs": stream, "GET /v1/events": stream,
 	}
 	refusing := fakeAgent{}
 	for route := range answering {
@@ -93,7 +94,7 @@ func TestAnswersStayText(t *testing.T) {
 	}
 	verbs := []string{"members", "members -o wide", "members -o names", "members --watch", "info", "info n3", "journal", "journal n3", "why n3", "observers n3", "partitions", "services", "services web",
 		"keys list", "keys use 0011223344556677", "keys remove 0011223344556677", "tags show", "tags set a=b", "tags remove a", "join 10.0.0.1", "leave", "reload", "force-leave n3",
-		"health", "health --ready", "monitor", "events"}
+		"status", "health", "health --ready", "monitor", "events"}
 	for _, verb := range verbs[:len(verbs):len(verbs)] {
 		for _, format := range []string{"json", "jsonl", "yaml"} {
 			verbs = append(verbs, verb+" --format "+format) // not all have them all, and say so

@@ -76,7 +76,7 @@ func TestUsageErrors(t *testing.T) {
 		"health n3":                           `heartbeat health takes no arguments, not even "n3"`,
 		"events -f":                           `heartbeat events has no flag -f, for it always goes on until Ctrl-C`,
 		"monitor --follow":                    `heartbeat monitor has no flag --follow, for it always goes on until Ctrl-C`,
-		"status":                              "\"status\" is not a verb: `heartbeat members` lists who is up",
+		"nodes":                               "\"nodes\" is not a verb: `heartbeat members` lists who is up",
 		"logs":                                "`heartbeat monitor` follows the agent's log",
 		"ls":                                  "`heartbeat members` lists who is up",
 		"list":                                "`heartbeat members` lists who is up",

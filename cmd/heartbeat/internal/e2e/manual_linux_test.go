@@ -37,6 +37,7 @@ func TestManual(t *testing.T) {
 		"docs/migrate.md":         false,
 		"docs/operate.md":         true,
 		"docs/troubleshooting.md": true,
+		"docs/monitoring.md":      true,
 		"docs/lead.md":            true,
 		"docs/sessions.md":        true,
 		"docs/reference/api.md":   true,

@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"charm.land/lipgloss/v2"
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/gossip/httpapi"
+)
+
+func (a *app) statusVerb() *cli.Command {
+	return &cli.Command{
+		Name: "status", Category: categoryAsk,
+		Usage: "show the cluster's problems, each with the next command to run",
+		Description: "The agent asks every live member for its problems, so any node shows those of all. The exit\n" +
+			"code is 0 if nothing is broken, and 1 if something is or the agent cannot tell, as when a\n" +
+			"member does not report. Advice does not change the exit code.",
+		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
+		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+			s, err := api.Status(c.Context)
+			if err != nil {
+				return err
+			}
+			if format := c.String("format"); format != formatTable {
+				err = a.document(format, s)
+			} else {
+				err = a.print(statusText(a.stdout, s))
+			}
+			// A reader that closes the pipe early must not turn a broken cluster into exit code 0.
+			if !s.OK && (err == nil || isClosedPipe(err)) {
+				return status(exitFailed)
+			}
+			return err
+		}),
+	}
+}
+
+var styleSeverities = map[string]lipgloss.Style{
+	"critical": styleStates["failed"],
+	"warning":  styleStates["suspect"],
+	"unknown":  styleStates["suspect"],
+	"advice":   styleDim,
+}
+
+// These keep the status on one screen. JSON has everything.
+const (
+	shownPerCode = 5
+	shownItems   = 8
+)
+
+func statusText(term *terminal, s *httpapi.Status) string {
+	var b strings.Builder
+	title := fmt.Sprintf("%s: %s", clean(cmp.Or(s.Cluster, "cluster")), clean(s.Summary))
+	fmt.Fprintf(&b, "%s (asked %s)\n\n", term.style(styleHeader, title), clean(s.Node))
+	shown := make(map[string]int)
+	for i, p := range s.Problems {
+		if shown[p.Code]++; shown[p.Code] <= shownPerCode {
+			where := ""
+			if p.RunOn != "" && p.RunOn != s.Node {
+				where = " on " + clean(p.RunOn)
+			}
+			writeProblem(&b, term, clean(p.Severity), clean(p.Message))
+			fmt.Fprintf(&b, "%*snext%s: %s\n", severityWidth, "", where, clean(p.Command)) // unwrapped, for pasting
+		} else if i+1 == len(s.Problems) || s.Problems[i+1].Code != p.Code {
+			more := fmt.Sprintf("%d more like this; --format json lists all", shown[p.Code]-shownPerCode)
+			writeProblem(&b, term, clean(p.Severity), more)
+		}
+	}
+	if len(s.Problems) > 0 {
+		b.WriteString("\n")
+	}
+	for _, row := range statusRows(s) {
+		if row[1] != "" {
+			writeLabeled(&b, term, term.style(styleHeader, row[0]), clean(row[1]))
+		}
+	}
+	return b.String()
+}
+
+const severityWidth = len("critical  ")
+
+func writeProblem(b *strings.Builder, term *terminal, severity, message string) {
+	writeLabeled(b, term, term.paint(styleSeverities, severity), message)
+}
+
+// writeLabeled writes text in a second column, which it wraps on a terminal.
+func writeLabeled(b *strings.Builder, term *terminal, label, text string) {
+	if columns, _ := term.size(); term.tty && columns >= severityWidth+leastRoom {
+		text = strings.ReplaceAll(wrapWords(text, columns-severityWidth), "\n", "\n"+strings.Repeat(" ", severityWidth))
+	}
+	fmt.Fprintf(b, "%s%*s%s\n", label, max(1, severityWidth-width(label)), "", text)
+}
+
+func statusRows(s *httpapi.Status) [][2]string {
+	members := fmt.Sprintf("%d alive", s.Members.Alive) + countIfAny(s.Members.Suspect, "suspect") +
+		countIfAny(s.Members.Failed, "failed") + countIfAny(s.Members.Left, "left")
+	var impaired, healthy, leads, voters []string
+	for _, service := range s.Services {
+		text := fmt.Sprintf("%s %d/%d healthy", service.Name, service.Healthy, service.Total)
+		if service.Draining > 0 {
+			text += fmt.Sprintf(" (%d draining)", service.Draining)
+		}
+		if service.Healthy < service.Total {
+			impaired = append(impaired, text)
+		} else {
+			healthy = append(healthy, text)
+		}
+	}
+	for _, l := range s.Leads {
+		if l.Holder == "" {
+			leads = append(leads, l.Name+" has no leader")
+		} else {
+			leads = append(leads, l.Name+" on "+l.Holder)
+		}
+	}
+	for _, v := range s.Voters {
+		if v.Answers && v.Reason == "" {
+			voters = append(voters, v.Name)
+		} else {
+			voters = append(voters, v.Name+" (not voting)")
+		}
+	}
+	sessions := ""
+	if s.Sessions+s.PendingReleases > 0 {
+		sessions = fmt.Sprintf("%d open, %d pending release", s.Sessions, s.PendingReleases)
+	}
+	return [][2]string{
+		{"members", members}, {"services", someItems(append(impaired, healthy...))},
+		{"leads", someItems(leads)}, {"voters", someItems(voters)}, {"sessions", sessions},
+	}
+}
+
+func countIfAny(n int, what string) string {
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", %d %s", n, what)
+}
+
+func someItems(items []string) string {
+	return strings.Join(items[:min(len(items), shownItems)], ", ") + countIfAny(max(0, len(items)-shownItems), "more")
+}

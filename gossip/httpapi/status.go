@@ -1,0 +1,216 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"heartbeat/gossip"
+	"heartbeat/gossip/internal/status"
+)
+
+// FeatureStatus means that the node has GET /v1/status and responds to other nodes' status requests.
+const FeatureStatus = status.Name
+
+// Status is the response to GET /v1/status.
+type Status struct {
+	Node    string    `json:"node"`
+	Cluster string    `json:"cluster"`
+	At      time.Time `json:"at"`
+	// OK is true if all live members have reported, and every problem is only advice.
+	OK bool `json:"ok"`
+	// Summary is one line for people.
+	Summary string `json:"summary"`
+	// Problems are sorted by severity, worst first.
+	Problems []StatusProblem `json:"problems"`
+	Members  Counts          `json:"members"`
+	// Reporting counts the members whose reports are included.
+	Reporting int             `json:"reporting"`
+	Services  []ServiceStatus `json:"services"`
+	Leads     []Lead          `json:"leads"`
+	Voters    []Voter         `json:"voters"`
+	// Sessions and PendingReleases are totals over the reporting members.
+	Sessions        int `json:"sessions"`
+	PendingReleases int `json:"pending_releases"`
+}
+
+// StatusProblem is something that needs an operator's attention. Programs should use Code and Args, not the texts.
+type StatusProblem struct {
+	Code string `json:"code"`
+	// Severity is critical, warning, unknown or advice.
+	Severity string `json:"severity"`
+	// Subject names the affected member, service, lead or file, if there is one.
+	Subject string            `json:"subject,omitempty"`
+	Args    map[string]string `json:"args,omitempty"`
+	// Nodes are the members that have or report the problem.
+	Nodes   []string `json:"nodes"`
+	Message string   `json:"message"`
+	// Command is the shell command to run next, on the member RunOn if that is set.
+	Command string `json:"command"`
+	RunOn   string `json:"run_on,omitempty"`
+}
+
+// ServiceStatus counts the instances of a service.
+type ServiceStatus struct {
+	Name     string `json:"name"`
+	Total    int    `json:"total"`
+	Healthy  int    `json:"healthy"`
+	Draining int    `json:"draining"`
+	FailOpen bool   `json:"fail_open,omitempty"`
+}
+
+// Status returns the problems of the whole cluster. The agent waits a few seconds for members that do not respond.
+func (c *Client) Status(ctx context.Context) (*Status, error) {
+	var out Status
+	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/status", nil, nil, &out))
+}
+
+func (s *Server) statusAPI() capability {
+	return capability{
+		feature: FeatureStatus,
+		routes:  []route{get[Status]("/v1/status", accessRead, s.getStatus)},
+		metrics: []*prometheus.Desc{descProblem, descProblems},
+		collect: s.collectProblems,
+	}
+}
+
+// reportProblems adds what only the server knows to the node's problems.
+func (s *Server) reportProblems() {
+	reporter, err := componentOf[*status.Reporter](s, FeatureStatus)
+	if err != nil {
+		return
+	}
+	reporter.AddSource(func() (problems []gossip.Problem) {
+		// A node that leaves on purpose is no problem of the cluster, and an unreachable address has its own code.
+		info := s.cfg.Node.Info()
+		if ready, reason := s.ready(true); !ready && !info.Left && info.AddressProblem == "" {
+			problems = append(problems, gossip.Problem{Code: "not_ready", Args: map[string]string{"reason": reason}})
+		}
+		if s.openToLocalUsers() {
+			problems = append(problems, gossip.Problem{Code: "api_open"})
+		}
+		return problems
+	})
+}
+
+func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
+	reporter, err := componentOf[*status.Reporter](s, FeatureStatus)
+	if err != nil {
+		return err
+	}
+	if s.cfg.Node.Info().Left {
+		return gossip.ErrLeft
+	}
+	if err := TakeTime(w); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), maxSlowRequest)
+	defer cancel()
+	leads := LeadsAnswer{Leads: []Lead{}, Voters: []Voter{}}
+	var asking sync.WaitGroup
+	if k, err := s.leading(); err == nil {
+		asking.Go(func() { leads = s.leadsAnswer(ctx, k) })
+	}
+	survey, err := reporter.Survey(ctx)
+	asking.Wait()
+	if err != nil {
+		return err
+	}
+	info := s.cfg.Node.Info()
+	out := Status{
+		Node: info.Name, Cluster: info.Cluster, At: s.now().UTC(), Problems: []StatusProblem{},
+		Members: toCounts(info.Members), Reporting: survey.Reporting, Services: s.serviceStatuses(),
+		Leads: leads.Leads, Voters: leads.Voters, Sessions: survey.Sessions, PendingReleases: survey.Pending,
+	}
+	for _, f := range survey.Findings {
+		out.Problems = append(out.Problems, StatusProblem{
+			Code: f.Code, Severity: string(f.Severity), Subject: f.Subject, Args: f.Args, Nodes: f.Nodes,
+			Message: f.Message, Command: f.Command, RunOn: f.RunOn,
+		})
+	}
+	out.OK, out.Summary = summarize(survey.Findings)
+	WriteJSON(w, out)
+	return nil
+}
+
+func summarize(findings []status.Finding) (ok bool, summary string) {
+	counts := countBySeverity(findings)
+	var parts []string
+	switch broken := counts[status.Critical] + counts[status.Warning]; {
+	case broken == 1:
+		parts = append(parts, "1 problem")
+	case broken > 1:
+		parts = append(parts, fmt.Sprintf("%d problems", broken))
+	}
+	if counts[status.Unknown] > 0 {
+		parts = append(parts, "status incomplete")
+	}
+	if len(parts) == 0 {
+		return true, "no problems"
+	}
+	return false, strings.Join(parts, ", ")
+}
+
+func countBySeverity(findings []status.Finding) map[status.Severity]int {
+	counts := make(map[status.Severity]int)
+	for _, f := range findings {
+		counts[f.Severity]++
+	}
+	return counts
+}
+
+func (s *Server) serviceStatuses() []ServiceStatus {
+	out := []ServiceStatus{}
+	services, err := s.services()
+	if err != nil {
+		return out
+	}
+	for name, instances := range services.All() {
+		one := ServiceStatus{Name: name, Total: len(instances)}
+		one.FailOpen = slices.ContainsFunc(instances, func(i gossip.Instance) bool { return i.FailOpen })
+		for _, i := range instances {
+			if i.Serving && !i.FailOpen {
+				one.Healthy++
+			} else if i.State == gossip.ServiceDraining {
+				one.Draining++
+			}
+		}
+		out = append(out, one)
+	}
+	return out
+}
+
+var (
+	descProblem  = describe("problem", "1 for each problem that this node knows.", "code", "severity", "subject")
+	descProblems = describe("problems", "Number of problems that this node knows, by severity.", "severity")
+)
+
+// collectProblems asks no other node: Prometheus scrapes them all.
+func (s *Server) collectProblems(m *scrape) {
+	reporter, err := componentOf[*status.Reporter](s, FeatureStatus)
+	if err != nil {
+		return
+	}
+	findings := reporter.Local()
+	counts := countBySeverity(findings)
+	for _, severity := range status.Severities {
+		m.gauge(descProblems, float64(counts[severity]), string(severity))
+	}
+	perCode, exported := make(map[string]int), make(map[[2]string]bool)
+	for _, f := range findings {
+		code, subject := validText(f.Code), validText(f.Subject)
+		if perCode[code]++; perCode[code] > maxLabels {
+			subject = gossip.ServicesBeyond
+		}
+		if series := [2]string{code, subject}; !exported[series] {
+			exported[series] = true
+			m.gauge(descProblem, 1, code, string(f.Severity), subject)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package status
+
+import (
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/component"
+)
+
+const (
+	maxReportBytes = 32 << 10
+	maxArgBytes    = 256
+)
+
+// message is a request or a report. It is encoded as a map, so that releases can add fields.
+type message struct {
+	ID     uint64 `codec:"i"`
+	Report bool   `codec:"r,omitempty"`
+	// Derived is a checksum of the sender's derived problems. A report lists them only if the request had another one.
+	Derived uint64 `codec:"d,omitempty"`
+
+	Problems []reported `codec:"p,omitempty"`
+	Digest   uint64     `codec:"v,omitempty"` // of the member list; 0 with sync.digest off
+	HasState bool       `codec:"e,omitempty"` // the sender knows some gossiped state
+	Sessions int        `codec:"s,omitempty"`
+	Pending  int        `codec:"q,omitempty"`
+}
+
+// reported has a severity for receivers that do not know the code.
+type reported struct {
+	Code     string            `codec:"c"`
+	Severity Severity          `codec:"s"`
+	Args     map[string]string `codec:"a,omitempty"`
+}
+
+func (r reported) finding(node string) Finding {
+	f := classify(component.Problem{Code: clip(r.Code), Args: clipArgs(r.Args)}, node)
+	if r.Severity.rank() >= 0 {
+		f.Severity = r.Severity
+	}
+	return f
+}
+
+func checksumDerived(findings []Finding) (sum uint64) {
+	for _, f := range findings {
+		if lookup(f.Code).derived {
+			h := fnv.New64a()
+			h.Write([]byte(f.key()))
+			sum += h.Sum64()
+		}
+	}
+	return sum
+}
+
+// toReported takes findings in the order of severity, and replaces those that do not fit by a count.
+func toReported(findings []Finding) (out []reported) {
+	room := maxReportBytes / 2
+	for i, f := range findings {
+		r := reported{f.Code, f.Severity, clipArgs(f.Args)}
+		if room -= len(pack.Encode(r)); room < 0 {
+			count := map[string]string{"count": strconv.Itoa(len(findings) - i)}
+			return append(out, reported{"more_problems", f.Severity, count})
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+func clipArgs(args map[string]string) map[string]string {
+	const maxArgs = 16
+	clipped := make(map[string]string)
+	for _, name := range slices.Sorted(maps.Keys(args))[:min(len(args), maxArgs)] {
+		clipped[clip(name)] = clip(args[name])
+	}
+	return clipped
+}
+
+func clip(text string) string {
+	if len(text) > maxArgBytes {
+		text = text[:maxArgBytes-3] + "..."
+	}
+	return strings.ToValidUTF8(text, "")
+}

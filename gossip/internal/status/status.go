@@ -1,0 +1,136 @@
+// Package status collects the problems of a whole cluster.
+//
+// Nothing is gossiped. A node that is asked for the status requests a report from every live member, so an idle cluster
+// sends nothing, and a member that does not respond is known to be missing from the result.
+//
+// Invariants:
+//   - A survey has no finding but advice only if every live heartbeat member reported none after the survey began.
+//   - One survey runs at a time, and it sends about one request per millisecond at most.
+//   - Requests and reports from the network use bounded memory.
+package status
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
+)
+
+// Name is the component's feature name.
+const Name = "status"
+
+// Facts are what a node reports about itself.
+type Facts struct {
+	Problems          []component.Problem
+	Digest            uint64 // of the member list; 0 if there is none
+	Sessions, Pending int
+}
+
+// Reporter responds to other members' requests and runs this node's surveys.
+type Reporter struct {
+	host      component.Host
+	facts     func() Facts
+	timeout   time.Duration // for a member's report
+	responder *wait.Worker
+
+	turn chan struct{} // held during a survey
+	last *Survey       // guarded by turn
+
+	mu       sync.Mutex
+	sources  []func() []component.Problem
+	requests map[string]message // waiting for the responder, by member
+	inbox    *inbox             // of the running survey
+}
+
+// Component adds status reports to a node.
+func Component(h component.Host, probeInterval time.Duration, facts func() Facts) component.Component {
+	r := &Reporter{host: h, facts: facts, turn: make(chan struct{}, 1)}
+	r.timeout = min(max(2*probeInterval, 2*time.Second), 4*time.Second)
+	r.responder = wait.NewWorker(h.Go, r.respond, nil)
+	return component.Component{Name: Name, API: r, Topic: wire.AboutStatus, OnMessage: r.receive}
+}
+
+// AddSource adds problems from outside the node, such as those of the agent's files. source must not block.
+func (r *Reporter) AddSource(source func() []component.Problem) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sources = append(r.sources, source)
+}
+
+// Local lists the problems that this node knows without asking others, worst first and without texts.
+func (r *Reporter) Local() []Finding {
+	findings, _ := r.local()
+	return findings
+}
+
+func (r *Reporter) local() (findings []Finding, facts Facts) {
+	facts = r.facts()
+	r.mu.Lock()
+	sources := r.sources
+	r.mu.Unlock()
+	for _, source := range sources {
+		facts.Problems = append(facts.Problems, source()...)
+	}
+	for _, p := range facts.Problems {
+		findings = append(findings, classify(p, r.host.Name()))
+	}
+	slices.SortStableFunc(findings, compare)
+	return findings, facts
+}
+
+// maxRequests bounds the requests that wait for the responder. Their senders repeat the others.
+const maxRequests = 256
+
+func (r *Reporter) receive(from string, body []byte) {
+	var m message
+	if len(body) > maxReportBytes || pack.Decode(body, &m) != nil {
+		return
+	}
+	r.mu.Lock()
+	switch {
+	case m.Report && r.inbox != nil:
+		r.inbox.add(from, m, len(body))
+	case !m.Report && len(r.requests) < maxRequests:
+		if r.requests == nil {
+			r.requests = make(map[string]message)
+		}
+		r.requests[from] = message{ID: m.ID, Derived: m.Derived}
+	}
+	r.mu.Unlock()
+	if !m.Report {
+		r.responder.Rouse()
+	}
+}
+
+func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool) {
+	r.mu.Lock()
+	requests := r.requests
+	r.requests = nil
+	r.mu.Unlock()
+	if len(requests) == 0 {
+		return 0, true
+	}
+	all, facts := r.local()
+	own := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return lookup(f.Code).derived })
+	report := message{
+		Report: true, Derived: checksumDerived(all), Digest: facts.Digest, Sessions: facts.Sessions, Pending: facts.Pending,
+	}
+	for _, entries := range r.host.Slots().All() {
+		report.HasState = report.HasState || len(entries) > 0
+	}
+	short, long := toReported(own), toReported(all)
+	for member, request := range requests {
+		report.ID, report.Problems = request.ID, short
+		if request.Derived != report.Derived {
+			report.Problems = long
+		}
+		r.host.Unicast(member, wire.AboutStatus, pack.Encode(report))
+	}
+	wait.For(ctx, 20*time.Millisecond) // bounds the work that a flood of requests causes
+	return 0, true
+}

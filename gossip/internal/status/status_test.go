@@ -1,0 +1,232 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/membership"
+)
+
+// cluster delivers messages at once, unless drop says otherwise.
+type cluster struct {
+	t     *testing.T
+	nodes map[string]*node
+
+	mu   sync.Mutex
+	sent int
+	drop func(from, to string) bool
+}
+
+type node struct {
+	component.Host
+	cluster *cluster
+	name    string
+	view    *membership.View
+	facts   Facts
+	*Reporter
+}
+
+func (n *node) Name() string                    { return n.name }
+func (n *node) View() *membership.View          { return n.view }
+func (n *node) Understands(netip.AddrPort) bool { return true }
+func (n *node) Incomplete() bool                { return false }
+func (n *node) Slots() *boards.Snapshot         { return new(boards.Snapshot) }
+
+func (n *node) Go(f func(context.Context)) bool {
+	go f(n.cluster.t.Context())
+	return true
+}
+
+func (n *node) Unicast(to string, _ uint8, body []byte) {
+	c := n.cluster
+	c.mu.Lock()
+	c.sent++
+	dropped := c.drop != nil && c.drop(n.name, to)
+	c.mu.Unlock()
+	if !dropped && c.nodes[to] != nil {
+		c.nodes[to].receive(n.name, body)
+	}
+}
+
+// newCluster makes nodes n1 to nSIZE. Only n1 has a view, so only it can run a survey.
+func newCluster(t *testing.T, size int) *cluster {
+	c := &cluster{t: t, nodes: make(map[string]*node)}
+	core, err := membership.New(membership.Config{
+		Self: "n1", SuspicionLapse: time.Minute, LongestSuspicion: time.Minute, FailedRetention: time.Hour,
+		LeftRetention: time.Hour, MaxMembers: 4096, JournalTotal: 64,
+	}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := 1; i <= size; i++ {
+		n := &node{cluster: c, name: fmt.Sprint("n", i)}
+		n.Reporter = Component(n, time.Second, func() Facts { return n.facts }).API.(*Reporter)
+		c.nodes[n.name] = n
+		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 7946)
+		core.Step(time.Now(), membership.Joined{Name: n.name, Addr: addr})
+	}
+	c.nodes["n1"].view = core.View(time.Now())
+	return c
+}
+
+func (c *cluster) report(name, code string, args ...string) {
+	p := component.Problem{Code: code, Args: map[string]string{}}
+	for pair := range slices.Chunk(args, 2) {
+		p.Args[pair[0]] = pair[1]
+	}
+	c.nodes[name].facts.Problems = append(c.nodes[name].facts.Problems, p)
+}
+
+func (c *cluster) survey() *Survey {
+	s, err := c.nodes["n1"].Survey(c.t.Context())
+	if err != nil {
+		c.t.Error(err)
+	}
+	return s
+}
+
+func TestSurvey(t *testing.T) {
+	for name, tt := range map[string]struct {
+		arrange func(*cluster)
+		want    string // severity | message | where | command
+	}{
+		"healthy": {func(*cluster) {}, ""},
+		"one node's problem": {func(c *cluster) { c.report("n3", "state_unsaved", "file", "board", "error", "disk full") },
+			"warning | cannot save board on n3: disk full | n3 | journalctl -u heartbeat -p warning"},
+		"equal problems are merged": {func(c *cluster) {
+			c.report("n3", "sessions_full", "limit", "9")
+			c.report("n2", "sessions_full", "limit", "9")
+		}, "warning | new sessions are refused on n2 and n3: sessions.max (9) is reached | n2 | heartbeat sessions"},
+		"a failure that all see": {func(c *cluster) {
+			for name := range c.nodes {
+				c.report(name, "member_failed", "member", "n9")
+			}
+		}, "critical | member n9 has failed or is unreachable |  | heartbeat why n9"},
+		"a failure that this node has missed": {func(c *cluster) { c.report("n2", "member_failed", "member", "n9") },
+			"critical | member n9 has failed or is unreachable (as seen by n2) | n2 | heartbeat why n9"},
+		"no response": {func(c *cluster) { c.drop = func(from, _ string) bool { return from == "n2" } },
+			"unknown | no status report from n2: unreachable, overloaded, or running an older release | n2 | heartbeat info"},
+		"lost packets": {func(c *cluster) { c.drop = func(string, string) bool { return c.sent <= 5 } }, ""},
+		"another view": {func(c *cluster) { c.nodes["n1"].facts.Digest, c.nodes["n3"].facts.Digest = 1, 2 },
+			"unknown | the member list differs on n3; this is normal for a few seconds after a change |  | heartbeat partitions"},
+		"unknown code": {func(c *cluster) { c.report("n2", "fan_stuck", "rpm", "0") },
+			"warning | fan stuck on n2, rpm=0 | n2 | heartbeat status"},
+		"a reported command": {func(c *cluster) {
+			c.report("n2", "voter_state_lost", "voter", "a", "command", "heartbeat lead voters a b c")
+			c.report("n2", "voter_state_lost", "voter", "b", "command", "heartbeat lead voters a; id")
+		}, "warning | voter a lost its Raft state and cannot vote until it is added again |  | heartbeat lead voters a b c\n" +
+			"warning | voter b lost its Raft state and cannot vote until it is added again |  | heartbeat leads"},
+		"names stay text": {func(c *cluster) { c.report("n1", "member_failed", "member", "-x';$(id)") },
+			`critical | member -x';$(id) has failed or is unreachable |  | heartbeat why -- '-x'\'';$(id)'`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 3)
+				tt.arrange(c)
+				var got []string
+				for _, f := range c.survey().Findings {
+					got = append(got, strings.Join([]string{string(f.Severity), f.Message, f.RunOn, f.Command}, " | "))
+				}
+				if strings.Join(got, "\n") != tt.want {
+					t.Errorf("got  %s\nwant %s", strings.Join(got, "\n"), tt.want)
+				}
+			})
+		})
+	}
+}
+
+func TestALaterReleaseSetsTheSeverity(t *testing.T) {
+	for sent, want := range map[Severity]Severity{Advice: Advice, Critical: Critical, "fatal": Warning} {
+		if got := (reported{Code: "new_code", Severity: sent}).finding("n2").Severity; got != want {
+			t.Errorf("severity %s is shown as %s, want %s", sent, got, want)
+		}
+	}
+}
+
+func TestTrafficIsOnDemandAndShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 1000
+		c := newCluster(t, size)
+		for _, n := range c.nodes {
+			n.facts.Sessions = 2
+		}
+		time.Sleep(time.Hour)
+		if c.sent != 0 {
+			t.Errorf("an idle cluster sent %d messages", c.sent)
+		}
+		var callers sync.WaitGroup
+		for range 50 {
+			callers.Go(func() {
+				if s := c.survey(); s.Reporting != size || s.Sessions != 2*size || len(s.Findings) > 0 {
+					t.Errorf("survey: %+v", s)
+				}
+			})
+			time.Sleep(time.Millisecond)
+		}
+		callers.Wait()
+		time.Sleep(time.Hour)
+		if most := 2 * 2 * (size - 1); c.sent > most {
+			t.Errorf("%d messages for 50 callers, want two surveys (%d)", c.sent, most)
+		}
+	})
+}
+
+func TestLongListsAreCountedNotDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 20)
+		for name := range c.nodes {
+			for i := range 1000 {
+				c.report(name, "state_unsaved", "file", fmt.Sprint(name, i), "error", strings.Repeat("x", 1000))
+			}
+		}
+		s := c.survey()
+		if last := s.Findings[len(s.Findings)-1]; len(s.Findings) != maxFindings+1 || last.Code != "more_problems" {
+			t.Errorf("%d findings, the last is %+v", len(s.Findings), last)
+		}
+		if s.Reporting != 20 {
+			t.Errorf("%d members reported, want 20", s.Reporting)
+		}
+	})
+}
+
+func TestDocsListEveryCode(t *testing.T) {
+	doc, err := os.ReadFile("../../../docs/monitoring.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for code, e := range catalog {
+		if !regexp.MustCompile("(?m)^\\|[^|]*`" + code + "`[^|]*\\| " + string(e.severity) + " ").Match(doc) {
+			t.Errorf("docs/monitoring.md has no row for %s with severity %s", code, e.severity)
+		}
+	}
+}
+
+func FuzzMessage(f *testing.F) {
+	f.Add(pack.Encode(message{ID: 1}))
+	f.Add(pack.Encode(message{Report: true, Problems: []reported{{"member_failed", "", nil}, {"x", Advice, nil}}}))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var m message
+		if pack.Decode(body, &m) != nil {
+			return
+		}
+		var s Survey
+		s.merge("n1", progress{reports: map[string]*message{"n2": &m}})
+		for _, f := range s.Findings {
+			if f.Message == "" || f.Command == "" || f.Severity.rank() < 0 {
+				t.Errorf("incomplete finding: %+v", f)
+			}
+		}
+	})
+}

@@ -1,0 +1,213 @@
+package status
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+const (
+	// retryAfter is the time before a request is repeated: it was lost, or gossip was still under way.
+	retryAfter = 300 * time.Millisecond
+	// Requests are sent in bursts, so that the reports do not overflow the socket's buffer.
+	burst      = 32
+	perRequest = time.Millisecond
+
+	maxSurveyBytes = 8 << 20
+	maxFindings    = 500
+)
+
+// Survey is the status of the cluster. It must not be changed.
+type Survey struct {
+	Findings []Finding // worst first
+	// Reporting counts the members that sent a report, and this node. Sessions and Pending are their totals.
+	Reporting, Sessions, Pending int
+
+	began time.Time
+}
+
+// inbox collects the reports of one survey. Reporter.mu guards it.
+type inbox struct {
+	id      uint64
+	reports map[string]*message // has a key for each member that was asked
+	bytes   int
+	arrived chan struct{}
+}
+
+func (in *inbox) add(from string, m message, size int) {
+	if _, asked := in.reports[from]; !asked || m.ID != in.id || in.bytes+size > maxSurveyBytes {
+		return
+	}
+	in.reports[from], in.bytes = &m, in.bytes+size
+	select {
+	case in.arrived <- struct{}{}:
+	default:
+	}
+}
+
+// Survey asks all live members for their problems. Callers that wait at the same time share the next survey.
+func (r *Reporter) Survey(ctx context.Context) (*Survey, error) {
+	called := time.Now()
+	select {
+	case r.turn <- struct{}{}:
+		defer func() { <-r.turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if r.last == nil || !r.last.began.After(called) {
+		s := &Survey{began: time.Now()}
+		state := r.collect(ctx)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		s.merge(r.host.Name(), state)
+		r.last = s
+	}
+	return r.last, nil
+}
+
+// progress is this node's state beside the reports that it has so far.
+type progress struct {
+	own     []Finding
+	facts   Facts
+	derived uint64
+	reports map[string]*message
+
+	silent, otherView []string
+	unsettled         []string // members to ask again: those above, and those with other derived problems
+	unsynchronized    bool
+}
+
+func (r *Reporter) assess(in *inbox) progress {
+	var p progress
+	p.own, p.facts = r.local()
+	p.derived, p.reports = checksumDerived(p.own), make(map[string]*message)
+	r.mu.Lock()
+	received := maps.Clone(in.reports)
+	r.mu.Unlock()
+	incomplete := r.host.Incomplete()
+	for m := range r.host.View().All() {
+		live := m.State == membership.Alive || m.State == membership.Suspect
+		if m.Local || !live || !r.host.Understands(m.Addr) {
+			continue
+		}
+		report := received[m.Name]
+		if report != nil {
+			p.reports[m.Name] = report
+			p.unsynchronized = p.unsynchronized || incomplete && report.HasState
+		}
+		switch {
+		case report == nil:
+			p.silent = append(p.silent, m.Name)
+		case report.Digest != p.facts.Digest && report.Digest != 0 && p.facts.Digest != 0:
+			p.otherView = append(p.otherView, m.Name)
+		case report.Derived == p.derived:
+			continue
+		}
+		p.unsettled = append(p.unsettled, m.Name)
+	}
+	return p
+}
+
+// collect requests reports until all members have sent one that agrees with this node's view, or the time is up.
+func (r *Reporter) collect(ctx context.Context) progress {
+	in := &inbox{id: rand.Uint64(), reports: make(map[string]*message), arrived: make(chan struct{}, 1)}
+	r.setInbox(in)
+	defer r.setInbox(nil)
+	p := r.assess(in)
+	deadline := time.Now().Add(r.timeout + time.Duration(len(p.unsettled))*perRequest)
+	for retry := time.Now(); (len(p.unsettled) > 0 || p.unsynchronized) && ctx.Err() == nil; p = r.assess(in) {
+		if time.Now().After(deadline) {
+			break
+		}
+		if !time.Now().Before(retry) {
+			r.request(ctx, in, p, deadline)
+			retry = time.Now().Add(retryAfter)
+		}
+		select {
+		case <-in.arrived:
+			wait.For(ctx, 2*time.Millisecond+time.Duration(len(p.reports))*50*time.Microsecond) // more will follow
+		case <-time.After(time.Until(retry)):
+		case <-ctx.Done():
+		}
+	}
+	return p
+}
+
+func (r *Reporter) setInbox(in *inbox) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.inbox = in
+}
+
+func (r *Reporter) request(ctx context.Context, in *inbox, p progress, deadline time.Time) {
+	request := pack.Encode(message{ID: in.id, Derived: p.derived})
+	for members := range slices.Chunk(p.unsettled, burst) {
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return
+		}
+		for _, member := range members {
+			r.mu.Lock()
+			if _, asked := in.reports[member]; !asked {
+				in.reports[member] = nil
+			}
+			r.mu.Unlock()
+			r.host.Unicast(member, wire.AboutStatus, request)
+		}
+		wait.For(ctx, time.Duration(len(members))*perRequest)
+	}
+}
+
+// merge turns the reports into one list.
+func (s *Survey) merge(self string, p progress) {
+	byKey := make(map[string]*Finding)
+	add := func(f Finding) {
+		if first := byKey[f.key()]; first != nil {
+			first.Nodes = append(first.Nodes, f.Nodes...)
+		} else {
+			byKey[f.key()] = &f
+		}
+	}
+	for _, f := range p.own {
+		add(f)
+	}
+	s.Reporting, s.Sessions, s.Pending = 1+len(p.reports), p.facts.Sessions, p.facts.Pending
+	for _, member := range slices.Sorted(maps.Keys(p.reports)) {
+		report := p.reports[member]
+		s.Sessions, s.Pending = s.Sessions+max(report.Sessions, 0), s.Pending+max(report.Pending, 0)
+		for _, problem := range report.Problems {
+			add(problem.finding(member))
+		}
+	}
+	if len(p.silent) > 0 {
+		add(classify(component.Problem{Code: "no_report"}, p.silent...))
+	}
+	if len(p.otherView) > 0 {
+		add(classify(component.Problem{Code: "views_differ"}, p.otherView...))
+	}
+	if p.unsynchronized {
+		add(classify(component.Problem{Code: "not_synchronized"}, self))
+	}
+	for _, f := range byKey {
+		slices.Sort(f.Nodes)
+		f.Nodes = slices.Compact(f.Nodes)
+		s.Findings = append(s.Findings, *f)
+	}
+	slices.SortFunc(s.Findings, compare)
+	if more := len(s.Findings) - maxFindings; more > 0 {
+		rest := reported{"more_problems", s.Findings[maxFindings].Severity, map[string]string{"count": strconv.Itoa(more)}}
+		s.Findings = append(s.Findings[:maxFindings], rest.finding(self))
+	}
+	for i := range s.Findings {
+		s.Findings[i].describe(self)
+	}
+}

@@ -1,0 +1,45 @@
+package gossip
+
+import (
+	"heartbeat/gossip/internal/sessions"
+	"heartbeat/gossip/internal/status"
+	"heartbeat/membership"
+)
+
+// ReportProblems adds the problems of the program around the node to its status reports and metrics. A code that
+// heartbeat does not know is shown as a warning, with its arguments. source is called often and must not block.
+func (n *Node) ReportProblems(source func() []Problem) {
+	n.Component(status.Name).(*status.Reporter).AddSource(source)
+}
+
+// statusFacts adds the problems of failure detection to those of the components.
+func (n *Node) statusFacts() status.Facts {
+	facts := status.Facts{Problems: n.Problems()}
+	add := func(code string, args map[string]string) {
+		facts.Problems = append(facts.Problems, Problem{Code: code, Args: args})
+	}
+	view := n.View()
+	for m := range view.All() {
+		if m.State == membership.Failed {
+			add("member_failed", map[string]string{"member": m.Name})
+		}
+	}
+	switch view.Condition() {
+	case membership.Minority, membership.Isolated:
+		add("partitioned", nil)
+	case membership.Degraded:
+		add("degraded", nil)
+	}
+	if reason := n.addressProblem(); reason != "" {
+		add("address_unreachable", map[string]string{"reason": reason})
+	}
+	if n.cfg.Keyring == nil || n.cfg.SendPlain || n.cfg.AcceptPlain {
+		add("unencrypted", nil)
+	}
+	if digest, ok := n.digests.Own(); ok {
+		facts.Digest = digest.Sum
+	}
+	stats := n.Component(sessions.Name).(*sessions.Keeper).Stats()
+	facts.Sessions = stats.Active + stats.Idle
+	return facts
+}
