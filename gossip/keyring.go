@@ -36,7 +36,7 @@ func NewKeyring(primary string, others ...string) (*Keyring, error) {
 }
 
 // LoadKeyring reads a keyring file: a JSON list of base64 keys, the primary one
-// first. The file must be readable by its owner alone (mode 0600 or less).
+// first. Other users must not be able to read the file (usertext.CheckPrivate).
 // Later changes are written back to it.
 func LoadKeyring(path string) (*Keyring, error) { return keyring(keys.Load(path)) }
 

@@ -340,23 +340,60 @@ encryption:
 api:
   # Listen address of the HTTP API; empty disables it. The command line and
   # other programs use this API. An address other than loopback or a Unix socket
-  # requires a token or mutual TLS. Use TLS to protect the token in transit.
+  # requires api.roles, a token or mutual TLS. Use TLS to protect tokens in
+  # transit.
   # Allowed: host:port or unix:/path.
   #address: 127.0.0.1:7980
 
-  # File with the bearer token that API clients must send. It needs mode 0600.
-  # If empty, no token is required.
+  # Unix socket that serves the API in addition to api.address. There, api.roles
+  # can grant roles to users and groups. The command line uses
+  # /run/heartbeat/heartbeat.sock by default if it exists.
+  #socket: ""
+
+  # Second listen address that serves only /metrics, /healthz, /readyz,
+  # /check/NAME and /lead/NAME, in plain HTTP and without a token. Use it for
+  # Prometheus, load balancers and probes. Metrics reveal the names of services
+  # and leads.
+  # Allowed: host:port or unix:/path.
+  #read_address: ""
+
+  roles:
+    # Callers that may read everything but the agent's log. The entry local is
+    # any client on loopback or a Unix socket. Once any role has an entry, a
+    # caller has only the roles granted to it; root and the agent's user are
+    # always admins on a Unix socket. Without entries, every client that has the
+    # token of api.token_file, if one is set, is an admin.
+    # Allowed: local, user:NAME, group:NAME, token:FILE or cert:NAME. [reload]
+    #read: []
+
+    # Callers that may also register and drain services, pass TTL checks, make
+    # announcements, open sessions and hold leads.
+    # Allowed: local, user:NAME, group:NAME, token:FILE or cert:NAME. [reload]
+    #app: []
+
+    # Callers that may do everything, including stopping the agent, moving leads
+    # and changing keys.
+    # Allowed: local, user:NAME, group:NAME, token:FILE or cert:NAME. [reload]
+    #admin: []
+
+  # File with a bearer token that has the admin role. It needs mode 0600. Unless
+  # api.roles is set, all API clients must send this token.
+  # [reload]
   #token_file: ""
 
   tls:
-    # TLS certificate of the API (PEM); enables TLS. Requires api.tls.key.
+    # TLS certificate of api.address (PEM); enables TLS. Requires api.tls.key.
+    # Turning TLS on or off needs a restart.
+    # [reload]
     #cert: ""
 
     # Private key for api.tls.cert (PEM).
+    # [reload]
     #key: ""
 
     # CA that must have signed client certificates (PEM). If empty, clients need
     # no certificate.
+    # [reload]
     #client_ca: ""
 
 dns:

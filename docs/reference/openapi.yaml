@@ -99,6 +99,7 @@ paths:
       summary: Get Prometheus metrics
       tags:
       - membership
+      x-role: read
   /readyz:
     get:
       description: The status is 503 before it has joined, while others cannot reach its advertised address, and
@@ -138,6 +139,7 @@ paths:
       summary: List all members' announcements
       tags:
       - announcements
+      x-role: read
     post:
       description: It becomes an event on every node.
       operationId: postAnnouncements
@@ -159,6 +161,7 @@ paths:
       summary: Publish a short text to all members
       tags:
       - announcements
+      x-role: app
   /v1/discovery/prometheus:
     get:
       description: Failed targets stay listed so that alerts about them can fire; members that left are omitted
@@ -210,6 +213,7 @@ paths:
       summary: List targets for Prometheus HTTP service discovery
       tags:
       - membership
+      x-role: read
   /v1/drain:
     post:
       description: The drain also covers instances that are added later.
@@ -232,6 +236,7 @@ paths:
       summary: Drain this node
       tags:
       - services
+      x-role: admin
   /v1/events:
     get:
       description: Without `since` or `backlog`, the stream starts with the next change. The notices `lost` and
@@ -290,6 +295,7 @@ paths:
       summary: Stream changes of the node's view
       tags:
       - membership
+      x-role: read
   /v1/force-leave:
     post:
       description: The change is gossiped to the whole cluster.
@@ -312,6 +318,7 @@ paths:
       summary: Mark a failed member as left
       tags:
       - membership
+      x-role: admin
   /v1/history:
     get:
       description: With a `data_dir`, the history survives restarts. A client that also reads the member list should
@@ -336,6 +343,7 @@ paths:
       summary: Get member states for the last hour
       tags:
       - membership
+      x-role: read
   /v1/info:
     get:
       operationId: getInfo
@@ -351,6 +359,7 @@ paths:
       summary: Get this node's status
       tags:
       - membership
+      x-role: read
   /v1/join:
     post:
       description: Seeds are tried in parallel, and one success is enough. The node skips its own address. If all
@@ -374,6 +383,7 @@ paths:
       summary: Join a cluster through seeds
       tags:
       - membership
+      x-role: admin
   /v1/journal:
     get:
       description: The journal is bounded by `journal.size`. A name that is neither known nor in the journal gives
@@ -397,6 +407,7 @@ paths:
       summary: List what the node has recorded about members
       tags:
       - membership
+      x-role: read
   /v1/keys:
     get:
       description: The keys themselves are never returned.
@@ -413,6 +424,7 @@ paths:
       summary: List this node's gossip encryption keys
       tags:
       - membership
+      x-role: read
     post:
       description: To rotate, install the new key on every node, then use it on every node, then remove the old
         one on every node.
@@ -435,6 +447,7 @@ paths:
       summary: Install, use or remove a key on this node
       tags:
       - membership
+      x-role: admin
   /v1/leads:
     get:
       description: The node queries the voters, and waits at most a second.
@@ -451,6 +464,7 @@ paths:
       summary: List leads, their leaders and the voters
       tags:
       - leads
+      x-role: read
   /v1/leads/{name}/hold:
     post:
       description: When the connection closes, renewals stop and the lease expires. To resume, even after an agent
@@ -480,6 +494,7 @@ paths:
       summary: Campaign for a lead and keep renewing it
       tags:
       - leads
+      x-role: app
   /v1/leads/{name}/move:
     post:
       description: The response comes once another node holds the lead.
@@ -508,6 +523,7 @@ paths:
       summary: Ask the leader to hand over
       tags:
       - leads
+      x-role: admin
   /v1/leads/{name}/release:
     post:
       description: Stop the work first. The response comes once the voters have agreed.
@@ -536,6 +552,7 @@ paths:
       summary: Release a lead
       tags:
       - leads
+      x-role: app
   /v1/leads/voters:
     post:
       description: The response comes once the change is complete.
@@ -558,6 +575,7 @@ paths:
       summary: Bootstrap or reconfigure the Raft voters
       tags:
       - leads
+      x-role: admin
   /v1/leave:
     post:
       description: The node's services are deregistered first. The leave continues if the client disconnects. After
@@ -581,6 +599,7 @@ paths:
       summary: Leave gracefully and stop the agent
       tags:
       - membership
+      x-role: admin
   /v1/logs:
     get:
       description: The stream starts now and has no IDs. The data of each `log` event is one JSON log line. A slow
@@ -605,6 +624,7 @@ paths:
       summary: Stream the agent's log
       tags:
       - membership
+      x-role: admin
   /v1/members:
     get:
       description: A member must match all given filters. Send the response's ETag as If-None-Match to get 304 while
@@ -643,6 +663,7 @@ paths:
       summary: List members
       tags:
       - membership
+      x-role: read
   /v1/members/{name}:
     get:
       description: An unknown name gives 404 `no-such-member`.
@@ -665,6 +686,7 @@ paths:
       summary: Get one member
       tags:
       - membership
+      x-role: read
   /v1/partitions:
     get:
       description: The node asks each alive or suspect member for its digest, or a random sample of 512 in a larger
@@ -684,6 +706,7 @@ paths:
       summary: Group members by their view
       tags:
       - membership
+      x-role: read
   /v1/reload:
     post:
       description: Like SIGHUP, this reads the file again and applies the agent's original variables and flags.
@@ -707,6 +730,7 @@ paths:
       summary: Reload the configuration
       tags:
       - membership
+      x-role: admin
   /v1/services:
     get:
       operationId: getServices
@@ -722,6 +746,7 @@ paths:
       summary: Summarize all services
       tags:
       - services
+      x-role: read
     post:
       description: A service defined in a file gives 409 `service-file`.
       operationId: postServices
@@ -743,6 +768,7 @@ paths:
       summary: Register or update a service on this node
       tags:
       - services
+      x-role: app
   /v1/services/{name}:
     get:
       description: An unknown name gives 404 `no-such-service`.
@@ -789,6 +815,7 @@ paths:
       summary: List a service's instances
       tags:
       - services
+      x-role: read
   /v1/services/{name}/beat:
     post:
       description: The first request creates the service. It becomes `failing` unless the next request arrives within
@@ -818,6 +845,7 @@ paths:
       summary: Pass or fail a TTL check
       tags:
       - services
+      x-role: app
   /v1/services/{name}/drain:
     post:
       operationId: postServicesByNameDrain
@@ -845,6 +873,7 @@ paths:
       summary: Drain a service on this node
       tags:
       - services
+      x-role: app
   /v1/services/{name}/remove:
     post:
       operationId: postServicesByNameRemove
@@ -872,6 +901,7 @@ paths:
       summary: Deregister a service from this node
       tags:
       - services
+      x-role: app
   /v1/services/{name}/undrain:
     post:
       operationId: postServicesByNameUndrain
@@ -899,6 +929,7 @@ paths:
       summary: End a service's drain
       tags:
       - services
+      x-role: app
   /v1/sessions:
     get:
       operationId: getSessions
@@ -914,6 +945,7 @@ paths:
       summary: List this node's sessions
       tags:
       - sessions
+      x-role: read
     post:
       operationId: postSessions
       requestBody:
@@ -934,6 +966,7 @@ paths:
       summary: Open or update a session on this node
       tags:
       - sessions
+      x-role: app
   /v1/sessions/{id}/close:
     post:
       operationId: postSessionsByIdClose
@@ -961,6 +994,7 @@ paths:
       summary: Close a session on this node
       tags:
       - sessions
+      x-role: app
   /v1/sessions/{id}/owner:
     get:
       description: The node asks two members. An unknown ID gives 404 `no-such-session`.
@@ -983,6 +1017,7 @@ paths:
       summary: Find a session anywhere in the cluster
       tags:
       - sessions
+      x-role: read
   /v1/sessions/beat:
     post:
       operationId: postSessionsBeat
@@ -1004,6 +1039,7 @@ paths:
       summary: Send keepalives for many sessions
       tags:
       - sessions
+      x-role: app
   /v1/sessions/events:
     get:
       description: It covers this node's sessions, and those of dead nodes that it replicates.
@@ -1026,6 +1062,7 @@ paths:
       summary: Stream session events
       tags:
       - sessions
+      x-role: read
   /v1/status:
     get:
       description: The node asks every live member, and waits a few seconds for those that do not respond. The HTTP
@@ -1043,6 +1080,7 @@ paths:
       summary: Get the problems of the whole cluster
       tags:
       - status
+      x-role: read
   /v1/tags:
     get:
       operationId: getTags
@@ -1058,6 +1096,7 @@ paths:
       summary: Get this node's tags
       tags:
       - membership
+      x-role: read
     patch:
       description: The change is atomic, and the response has all tags.
       operationId: patchTags
@@ -1079,6 +1118,7 @@ paths:
       summary: Change this node's tags
       tags:
       - membership
+      x-role: admin
   /v1/undrain:
     post:
       operationId: postUndrain
@@ -1100,6 +1140,7 @@ paths:
       summary: End all drains on this node
       tags:
       - services
+      x-role: admin
   /v1/why/{name}:
     get:
       description: The node knows its own probes and what it was told, but not which other witnesses abstained.
@@ -1123,6 +1164,7 @@ paths:
       summary: Explain a member's state
       tags:
       - membership
+      x-role: read
 components:
   responses:
     Problem:
@@ -2185,7 +2227,7 @@ components:
           description: The node takes part in the cluster.
           type: boolean
         reason:
-          description: Why it is not ready. If a token is configured, only requests with it see each seed's error.
+          description: Why it is not ready. Only callers with a role see each seed's error.
           type: string
       required:
       - ready

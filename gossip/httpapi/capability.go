@@ -17,14 +17,14 @@ type capability struct {
 	collect func(*scrape)
 }
 
-// access is the privilege that a route needs. The API token grants all levels.
-type access string
+// access is the role that a route needs.
+type access = Role
 
 const (
-	accessOpen  access = "open" // no token
-	accessRead  access = "read"
-	accessApp   access = "app" // changes what an application on this host owns
-	accessAdmin access = "admin"
+	accessOpen  access = "open" // no role, and also served on api.read_address
+	accessRead         = RoleRead
+	accessApp          = RoleApp
+	accessAdmin        = RoleAdmin
 )
 
 type route struct {
@@ -70,8 +70,10 @@ func (s *Server) table() (routes []route) {
 }
 
 func (s *Server) withRoutes(cfg ServiceConfig) ServiceConfig {
+	cfg.roles = map[string]Role{}
 	for _, rt := range s.table() {
 		cfg.Routes = append(cfg.Routes, rt.Route)
+		cfg.roles[rt.Method+" "+rt.Path] = rt.access
 		if rt.stream {
 			cfg.Streams = append(cfg.Streams, rt.Path)
 		}

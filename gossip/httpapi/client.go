@@ -42,6 +42,8 @@ type ClientConfig struct {
 	// Timeout bounds one call that is no stream; zero means 10 seconds. Join
 	// and Leave, which wait for other nodes, have at least 65 seconds.
 	Timeout time.Duration
+	// Socket is the path of a Unix socket that each connection tries before Address. Empty: none.
+	Socket string
 }
 
 // Client talks to one agent. It is safe for concurrent use. It uses no proxy
@@ -66,6 +68,14 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	base, err := parseAddress(cfg.Address, cfg.TLS != nil, transport)
 	if err != nil {
 		return nil, err
+	}
+	if cfg.Socket != "" && transport.DialContext == nil {
+		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if conn, err := new(net.Dialer).DialContext(ctx, "unix", cfg.Socket); err == nil {
+				return conn, nil
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
 	}
 	if strings.ContainsFunc(cfg.Token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, errors.New("the token holds a space or a character that is not ASCII")

@@ -127,8 +127,8 @@ func CheckExposure(address string, hasToken, hasMTLS bool) error {
 		return fmt.Errorf("cannot tell who could reach the API's address %q: %w", address, err)
 	}
 	if !local {
-		return fmt.Errorf("the API's address %s can be reached from other machines, who could then change this node: "+
-			"set api.token_file or api.tls.client_ca, or listen on 127.0.0.1, [::1] or unix:/path", address)
+		return fmt.Errorf("the API's address %s can be reached from other machines, which could then change this node: "+
+			"set api.roles, api.token_file or api.tls.client_ca, or listen on 127.0.0.1, [::1] or unix:/path", address)
 	}
 	return nil
 }
@@ -154,8 +154,8 @@ func isLoopback(host string) (bool, error) {
 	return len(addrs) > 0, nil
 }
 
-// ReadTokenFile reads a bearer token: one line in a file that only its owner
-// can read (mode 0600 or less). Errors never show the content.
+// ReadTokenFile reads a bearer token: one line in a file that other users
+// cannot read (usertext.CheckPrivate). Errors never show the content.
 func ReadTokenFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -166,8 +166,8 @@ func ReadTokenFile(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot read the API's token: %w", err)
 	}
-	if mode := info.Mode().Perm(); mode&0o077 != 0 && runtime.GOOS != "windows" { // where modes say nothing of who may read
-		return "", fmt.Errorf("token file %s can be read by others (mode %04o): run chmod 600 on it", path, mode)
+	if err := usertext.CheckPrivate(path, info); err != nil {
+		return "", fmt.Errorf("token file %w", err)
 	}
 	data, err := usertext.Read(f, 2*maxTokenLength)
 	if err != nil {

@@ -1,8 +1,7 @@
 package httpapi
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
+	"fmt"
 	"mime"
 	"net"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // guard decides whether a request is looked at, before anything else does. In
@@ -23,8 +23,8 @@ import (
 // what pages send with Origin or Sec-Fetch-Site; curl and programs send
 // neither.
 //
-// Token: wherever one is set, everything but the open paths wants it, unknown
-// paths too.
+// Role: everything but the open paths needs one, unknown paths too. Each route
+// then checks for its own (Service.restrict).
 //
 // Content-Type: a change must say application/json, which a page cannot send
 // elsewhere without being asked about in advance (CORS preflight), even in
@@ -34,14 +34,14 @@ import (
 type guard struct {
 	name, tokenFile string // for messages: who answers, and where its token stands
 
-	token    *[sha256.Size]byte // nil when no token is asked for
-	open     []string           // paths that need no token
-	hosts    []string           // further names that a loopback listener answers to, in lower case
+	policy   atomic.Pointer[policy]
+	open     []string // paths that need no token
+	hosts    []string // further names that a loopback listener answers to, in lower case
 	loopback func(*http.Request) bool
 }
 
 // check returns the reason for which the request is refused, or nil.
-func (g *guard) check(r *http.Request) *problem {
+func (g *guard) check(r *http.Request, c caller) *problem {
 	if g.loopback(r) && !g.knownHost(r.Host) {
 		return newProblem(http.StatusForbidden, ProblemForbidden, "the Host header names none of this "+g.name+"'s loopback names",
 			"call it by 127.0.0.1, [::1] or localhost")
@@ -49,11 +49,32 @@ func (g *guard) check(r *http.Request) *problem {
 	if site := r.Header.Get("Sec-Fetch-Site"); r.Header.Get("Origin") != "" || site != "" && site != "none" {
 		return newProblem(http.StatusForbidden, ProblemForbidden, "requests from web pages are refused", "use the command line or a program of your own")
 	}
-	if !g.authorised(r) {
-		return newProblem(http.StatusUnauthorized, ProblemUnauthorised, "the request has no token, or not the "+g.name+"'s",
-			"send the content of "+g.tokenFile+" as Authorization: Bearer TOKEN")
+	if c.role == "" && !g.isOpen(r.URL.Path) {
+		return g.refusal(c, RoleRead)
 	}
 	return nil
+}
+
+// refusal is the response to a caller that lacks a role.
+func (g *guard) refusal(c caller, need Role) *problem {
+	anonymous := c.role == "" && c.cert == nil && c.peer == nil
+	hint := "send the content of " + g.tokenFile + " as Authorization: Bearer TOKEN"
+	roles := g.policy.Load().roles
+	if roles {
+		hint = "send a token from api.roles as Authorization: Bearer TOKEN"
+	}
+	switch {
+	case c.badToken:
+		return newProblem(http.StatusUnauthorized, ProblemUnauthorised, "the "+g.name+" does not accept this token", hint)
+	case anonymous || !roles:
+		return newProblem(http.StatusUnauthorized, ProblemUnauthorised, "the request has no valid credentials", hint)
+	}
+	has := "no role"
+	if c.role != "" {
+		has = fmt.Sprintf("the %s role, and this request needs %s", c.role, need)
+	}
+	return newProblem(http.StatusForbidden, ProblemForbidden, fmt.Sprintf("the caller (%v) has %s", c, has),
+		"use other credentials, such as root on the agent's Unix socket, or grant the role in api.roles")
 }
 
 // onlyJSON is the handler of a change: it refuses any other type of body.
@@ -67,20 +88,10 @@ func onlyJSON(change handler) handler {
 	}
 }
 
-func (g *guard) authorised(r *http.Request) bool {
+func (g *guard) isOpen(path string) bool {
 	return slices.ContainsFunc(g.open, func(open string) bool {
-		return r.URL.Path == open || strings.HasSuffix(open, "/") && strings.HasPrefix(r.URL.Path, open)
-	}) || g.trusts(r)
-}
-
-// trusts tells whether the sender may ask everything.
-func (g *guard) trusts(r *http.Request) bool {
-	if g.token == nil {
-		return true
-	}
-	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	given := hash(strings.TrimSpace(token))
-	return strings.EqualFold(scheme, "Bearer") && subtle.ConstantTimeCompare(given[:], g.token[:]) == 1
+		return path == open || strings.HasSuffix(open, "/") && strings.HasPrefix(path, open)
+	})
 }
 
 // knownHost tells whether a Host header, with or without port, is a loopback
@@ -113,7 +124,14 @@ func cleanPath(p string) bool {
 	return p != "" && (p == path.Clean(p) || p == path.Clean(p)+"/")
 }
 
-// openToLocalUsers reports whether any local user can change the agent without credentials.
-func (s *Service) openToLocalUsers() bool {
-	return s.shared.Load() && s.guard.token == nil && (s.cfg.TLS == nil || s.cfg.TLS.ClientCAs == nil)
+// fromThisHost reports whether a request came over a Unix socket, or from loopback to loopback.
+func fromThisHost(r *http.Request) bool {
+	switch local := r.Context().Value(http.LocalAddrContextKey).(type) {
+	case *net.UnixAddr:
+		return true
+	case *net.TCPAddr:
+		remote, err := netip.ParseAddrPort(r.RemoteAddr)
+		return err == nil && local.IP.IsLoopback() && remote.Addr().Unmap().IsLoopback()
+	}
+	return false
 }

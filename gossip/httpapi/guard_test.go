@@ -151,14 +151,14 @@ func TestHosts(t *testing.T) {
 		r := httptest.NewRequest("GET", "/v1/info", nil)
 		r.Host = tc.host
 		got := 200
-		if p := h.check(r); p != nil {
+		if p := h.check(r, caller{role: RoleAdmin}); p != nil {
 			got = p.Status
 		}
 		if got != tc.want {
 			t.Errorf("Host %q: %d, want %d", tc.host, got, tc.want)
 		}
 		h.loopback = func(*http.Request) bool { return false }
-		if p := h.check(r); p != nil {
+		if p := h.check(r, caller{role: RoleAdmin}); p != nil {
 			t.Errorf("Host %q elsewhere than on loopback: %d", tc.host, p.Status)
 		}
 	}
@@ -210,11 +210,11 @@ func TestServeRefusesExposure(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = s.checkListener(fakeListener{addr: &net.TCPAddr{IP: net.IPv4zero, Port: 7980}})
+		err = s.addListener(fakeListener{addr: &net.TCPAddr{IP: net.IPv4zero, Port: 7980}})
 		if (err == nil) != tc.served {
 			t.Errorf("%+v: %v", tc, err)
 		}
-		if err := s.checkListener(fakeListener{addr: &net.UnixAddr{Name: "/run/a.sock"}}); err != nil {
+		if err := s.addListener(fakeListener{addr: &net.UnixAddr{Name: "/run/a.sock"}}); err != nil {
 			t.Errorf("a unix socket: %v", err)
 		}
 	}
@@ -239,11 +239,11 @@ func (l fakeListener) Addr() net.Addr { return l.addr }
 func (l fakeListener) Close() error   { close(l.closed); return nil }
 
 func TestOpenAreOnlyHealthAndReadiness(t *testing.T) {
-	sum := hash(testToken)
-	g := guard{token: &sum, loopback: func(*http.Request) bool { return false }}
+	g := &start127(t, func(cfg *ServerConfig, _ *Server) { cfg.Token = testToken }).server.guard
+	g.loopback = func(*http.Request) bool { return false }
 	for _, path := range []string{"/healthz/", "/healthz/../v1/info", "//healthz", "/HEALTHZ", "/v1/info?x=/healthz", "/healthz%2f"} {
 		r := httptest.NewRequest("GET", path, nil)
-		if p := g.check(r); p == nil {
+		if p := g.check(r, caller{}); p == nil {
 			t.Errorf("%s needs no token", path)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -118,6 +120,7 @@ func (s *Server) postJoin(w http.ResponseWriter, r *http.Request) error {
 	if len(req.Seeds) == 0 || len(req.Seeds) > maxSeeds {
 		return badRequest(fmt.Sprintf("%d seeds are given", len(req.Seeds)), fmt.Sprintf("give 1 to %d addresses", maxSeeds))
 	}
+	auditSubject(w, "%s", strings.Join(req.Seeds, " "))
 	if err := TakeTime(w); err != nil {
 		return err
 	}
@@ -217,6 +220,7 @@ func (s *Server) postForceLeave(w http.ResponseWriter, r *http.Request) error {
 	if req.Name == "" {
 		return badRequest("the member's name is missing", `send {"name": "..."}`)
 	}
+	auditSubject(w, "%s", req.Name)
 	if err := TakeTime(w); err != nil {
 		return err
 	}
@@ -250,6 +254,7 @@ func (s *Server) patchTags(w http.ResponseWriter, r *http.Request) error {
 	if _, empty := req.Set[""]; empty {
 		return badRequest("a tag without a key is not possible", "give each tag a key")
 	}
+	auditSubject(w, "set %v, remove %v", slices.Sorted(maps.Keys(req.Set)), req.Remove)
 	if err := TakeTime(w); err != nil {
 		return err
 	}
@@ -289,6 +294,7 @@ func (s *Server) postKeys(w http.ResponseWriter, r *http.Request) error {
 	if err := changeKeyring(ring, &req); err != nil {
 		return err
 	}
+	auditSubject(w, "%s %s", req.Action, req.ID)
 	s.log.Info().Str("part", "api").Str("action", req.Action).Str("key_id", req.ID).Msg("the keyring was changed")
 	WriteJSON(w, Keys{ID: req.ID, Keys: toKeys(ring.List())})
 	return nil

@@ -51,6 +51,7 @@ type apiMetrics struct {
 	requests *prometheus.CounterVec
 	streams  *prometheus.GaugeVec
 	cut      prometheus.Counter
+	evicted  prometheus.Counter
 }
 
 func newAPIMetrics(reg prometheus.Registerer, s *Server) (*apiMetrics, error) {
@@ -64,11 +65,14 @@ func newAPIMetrics(reg prometheus.Registerer, s *Server) (*apiMetrics, error) {
 		cut: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "heartbeat_api_streams_cut_total", Help: "Subscribers that were cut off because they did not keep up.",
 		}),
+		evicted: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "heartbeat_api_connections_evicted_total", Help: "Idle or stalled connections closed to make room for new ones.",
+		}),
 	}
 	for _, kind := range []string{"events", "logs"} {
 		m.streams.WithLabelValues(kind) // shown as 0 from the beginning
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.streams, m.cut, &nodeCollector{server: s}} {
+	for _, c := range []prometheus.Collector{m.requests, m.streams, m.cut, m.evicted, &nodeCollector{server: s}} {
 		if err := reg.Register(c); err != nil {
 			return nil, err
 		}

@@ -27,13 +27,13 @@ const (
 // test so that the binary does not link it. TestResponsesMatchOpenAPI in package e2e checks the result against agents.
 func TestOpenAPI(t *testing.T) {
 	g := newOpenAPIGenerator(t)
-	index := "| Route | Purpose |\n|---|---|\n"
+	index := "| Route | Role | Purpose |\n|---|---|---|\n"
 	for _, c := range new(Server).capabilities() {
 		for _, rt := range c.routes {
 			op := g.operation(rt)
 			op.Tags = []string{cmp.Or(c.feature, "membership")}
 			g.doc.AddOperation(rt.Path, rt.Method, op)
-			index += fmt.Sprintf("| `%s %s` | %s |\n", rt.Method, rt.Path, op.Summary)
+			index += fmt.Sprintf("| `%s %s` | %s | %s |\n", rt.Method, rt.Path, rt.access, op.Summary)
 		}
 	}
 	text := g.yaml()
@@ -41,7 +41,7 @@ func TestOpenAPI(t *testing.T) {
 	g.must(err)
 	g.must(loaded.Validate(t.Context()))
 
-	oldIndex := regexp.MustCompile(`\| Route \| Purpose \|\n(\|.*\n)*`)
+	oldIndex := regexp.MustCompile(`\| Route \| Role \| Purpose \|\n(\|.*\n)*`)
 	for path, want := range map[string]string{
 		"../../docs/reference/openapi.yaml": text,
 		"../../docs/reference/api.md":       oldIndex.ReplaceAllLiteralString(apiDoc(t), index),
@@ -111,6 +111,8 @@ func (g *openAPIGenerator) operation(rt route) *openapi3.Operation {
 	op.Summary = strings.TrimSuffix(op.Summary, ".")
 	if rt.access == accessOpen {
 		op.Security = openapi3.NewSecurityRequirements()
+	} else {
+		op.Extensions = map[string]any{"x-role": rt.access}
 	}
 	for _, name := range regexp.MustCompile(`{(\w+)}`).FindAllStringSubmatch(rt.Path, -1) {
 		op.AddParameter(openapi3.NewPathParameter(name[1]).WithSchema(openapi3.NewStringSchema()))

@@ -54,7 +54,7 @@ func (s *Server) getHealth(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (s *Server) getReady(w http.ResponseWriter, r *http.Request) error {
-	ready, reason := s.ready(s.guard.trusts(r))
+	ready, reason := s.ready(recorderOf(w).caller.role != "")
 	status := http.StatusOK
 	if !ready {
 		status = http.StatusServiceUnavailable

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -68,6 +67,9 @@ type ServerConfig struct {
 	// /check/NAME and /lead/NAME;
 	// empty: none is.
 	Token string
+	// Grants give roles to callers. Without any, every caller that has the Token is an admin. With some, the Token is
+	// one way to be an admin, and root and the server's own user are admins on a Unix socket, whose mode becomes 0666.
+	Grants []Grant
 	// Hosts are further names in Host headers that a loopback listener answers
 	// to, as a proxy in front of it may send.
 	Hosts []string
@@ -76,7 +78,7 @@ type ServerConfig struct {
 	// Registry is where the API's and the node's metrics are registered and
 	// what /metrics shows. Nil makes a new one.
 	Registry *prometheus.Registry
-	// Logger gets a line for each request (debug) and each failure (error).
+	// Logger gets a line for each request (debug), change (info), refusal (warn) and failure (error).
 	Logger zerolog.Logger
 }
 
@@ -91,7 +93,7 @@ type Server struct {
 	now      func() time.Time
 	beat     time.Duration // between two signs of life in a stream
 	patience time.Duration // how long a stream's reader may take for one piece
-	streams  atomic.Int64
+	streams  streamBudget
 	leaving  sync.Once
 	stopping context.Context // ends when the streams must
 	stop     context.CancelFunc
@@ -119,6 +121,7 @@ func New(cfg ServerConfig) (*Server, error) {
 		Name: "agent", TokenFile: "the agent's api.token_file", Docs: "docs/reference/api.md",
 		Token: cfg.Token, Hosts: cfg.Hosts, TLS: cfg.TLS, Logger: cfg.Logger,
 		Stopping: s.stop, Answered: s.count,
+		grants: cfg.Grants, evicted: func() { s.metrics.evicted.Inc() },
 	}))
 	if err != nil {
 		return nil, err

@@ -11,11 +11,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
-	"golang.org/x/net/netutil"
 
 	"heartbeat/gossip/internal/base/acceptlog"
 )
@@ -53,18 +51,25 @@ type ServiceConfig struct {
 	// route or "none". Neither may block; nil: nothing.
 	Stopping func()
 	Answered func(route string, status int)
+
+	grants  []Grant
+	roles   map[string]Role // by "METHOD path"
+	evicted func()
 }
 
 // Service is an HTTP API with the manners of a node's: who may ask, bounds,
 // errors as problems, an orderly end. The routes are its user's. It is made by
-// NewService and serves once.
+// NewService and serves once, on one or more listeners.
 type Service struct {
 	cfg     ServiceConfig
 	log     zerolog.Logger
 	guard   guard
 	handler http.Handler
-	conns   sync.WaitGroup // one for each connection whose goroutine runs
-	shared  atomic.Bool    // a listener is open to all local users
+	audit   auditLog
+	slots   map[Role]chan struct{} // requests in progress, by the role that their route needs
+
+	mu    sync.Mutex // serializes changes of the policy
+	addrs []net.Addr // of the listeners
 }
 
 // NewService fails for a token that is too short.
@@ -75,16 +80,21 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 	if cfg.Answered == nil {
 		cfg.Answered = func(string, int) {}
 	}
+	if cfg.evicted == nil {
+		cfg.evicted = func() {}
+	}
 	s := &Service{cfg: cfg, log: cfg.Logger, guard: guard{name: cfg.Name, tokenFile: cfg.TokenFile, open: cfg.Open, loopback: onLoopback}}
 	for _, h := range cfg.Hosts {
 		s.guard.hosts = append(s.guard.hosts, strings.ToLower(h))
 	}
-	if cfg.Token != "" {
-		if err := checkToken(cfg.Token); err != nil {
-			return nil, err
-		}
-		sum := hash(cfg.Token)
-		s.guard.token = &sum
+	p, err := newPolicy(Access{Token: cfg.Token, Grants: cfg.grants, TLS: cfg.TLS})
+	if err != nil {
+		return nil, err
+	}
+	s.guard.policy.Store(p)
+	s.audit.log = cfg.Logger
+	s.slots = map[Role]chan struct{}{
+		RoleRead: make(chan struct{}, maxReadRequests), RoleApp: make(chan struct{}, maxAppRequests),
 	}
 	s.handler = s.wrap(s.router())
 	return s, nil
@@ -113,7 +123,7 @@ func (s *Service) router() http.Handler {
 		case slices.Contains(s.cfg.Streams, rt.Path):
 			handle = notHead(handle, noSuchMethod(methods[rt.Path]))
 		}
-		mux.Handle(rt.Method+" "+rt.Path, asHandler(handle))
+		mux.Handle(rt.Method+" "+rt.Path, asHandler(s.restrict(rt, handle)))
 	}
 	mux.Handle("/", asHandler(func(http.ResponseWriter, *http.Request) error { return s.noSuchRoute() }))
 	return mux
@@ -163,13 +173,12 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.
 // Ending by ctx is no error.
 func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 	defer s.cfg.Stopping()
-	if err := s.checkListener(ln); err != nil {
+	if err := s.addListener(ln); err != nil {
 		_ = ln.Close()
 		return err
 	}
-	if addr, unix := ln.Addr().(*net.UnixAddr); !unix || isAbstract(addr.Name) {
-		s.shared.Store(true)
-	}
+	defer s.audit.flush()
+	var conns sync.WaitGroup // one for each connection whose goroutine runs
 	requests, cancelRequests := context.WithCancel(context.Background())
 	defer cancelRequests()
 	srv := &http.Server{
@@ -180,16 +189,17 @@ func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeader,
 		BaseContext:       func(net.Listener) context.Context { return requests },
-		ConnState:         s.trackConn,
-		ErrorLog:          stdlog.New(serverLog{s.log}, "", 0),
+		ConnContext:       withConn,
+		ConnState:         func(_ net.Conn, state http.ConnState) { trackConn(&conns, state) },
+		ErrorLog:          stdlog.New(&s.audit, "", 0),
 		Protocols:         new(http.Protocols),
 	}
 	srv.Protocols.SetHTTP1(true) // one request a connection, so that the bound of connections bounds all work
-	ln = netutil.LimitListener(acceptlog.Listener{Listener: ln, Log: acceptlog.New(s.log, "the API of the "+s.cfg.Name)}, maxConns)
+	ln = limitConns(acceptlog.Listener{Listener: ln, Log: acceptlog.New(s.log, "the API of the "+s.cfg.Name)}, maxConns, s.cfg.evicted)
 	served := make(chan error, 1)
 	go func() {
 		if _, unix := ln.Addr().(*net.UnixAddr); s.cfg.TLS != nil && !unix {
-			srv.TLSConfig = s.cfg.TLS.Clone()
+			srv.TLSConfig = s.tlsConfig()
 			served <- srv.ServeTLS(ln, "", "")
 			return
 		}
@@ -200,7 +210,7 @@ func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 		_ = srv.Close()
 		cancelRequests()
 		s.cfg.Stopping()
-		s.conns.Wait()
+		conns.Wait()
 		return fmt.Errorf("the API stopped answering on %s: %w", ln.Addr(), err)
 	case <-ctx.Done():
 	}
@@ -212,28 +222,42 @@ func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 	}
 	cancelRequests()
 	<-served
-	s.conns.Wait()
+	conns.Wait()
 	return nil
 }
 
 // trackConn counts connections. New ones are told by the accepting goroutine,
 // so none is added once that has ended; net/http itself does not wait for
 // those that it closes.
-func (s *Service) trackConn(_ net.Conn, state http.ConnState) {
+func trackConn(conns *sync.WaitGroup, state http.ConnState) {
 	switch state {
 	case http.StateNew:
-		s.conns.Add(1)
+		conns.Add(1)
 	case http.StateClosed, http.StateHijacked:
-		s.conns.Done()
+		conns.Done()
 	}
 }
 
-func (s *Service) checkListener(ln net.Listener) error {
-	if _, unix := ln.Addr().(*net.UnixAddr); unix {
-		return nil
+func withConn(ctx context.Context, conn net.Conn) context.Context {
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
 	}
-	mutual := s.cfg.TLS != nil && s.cfg.TLS.ClientAuth == tls.RequireAndVerifyClientCert
-	return CheckExposure(ln.Addr().String(), s.guard.token != nil, mutual)
+	return context.WithValue(ctx, connKey{}, conn)
+}
+
+// tlsConfig follows SetAccess.
+func (s *Service) tlsConfig() *tls.Config {
+	cfg := s.cfg.TLS.Clone()
+	cfg.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		switch p := s.guard.policy.Load(); {
+		case p.tls.GetConfigForClient != nil:
+			return p.tls.GetConfigForClient(hello)
+		case p.reloaded:
+			return p.tls, nil
+		}
+		return nil, nil
+	}
+	return cfg
 }
 
 // serverLog passes on what net/http complains about: broken handshakes and the
@@ -251,9 +275,16 @@ func (l serverLog) Write(p []byte) (int, error) {
 func (s *Service) wrap(router http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
-		rec := &recorder{ResponseWriter: w}
+		rec := &recorder{ResponseWriter: w, conn: connOf(r)}
+		rec.conn.work()
+		defer rec.conn.wait()
 		defer s.finish(rec, r, begin)
-		if p := s.guard.check(r); p != nil {
+		rec.caller = s.guard.policy.Load().identify(r, rec.conn)
+		if p := s.guard.check(r, rec.caller); p != nil {
+			s.audit.refused(rec.caller, r, p)
+			if r.TLS != nil && rec.caller.cert == nil && s.guard.policy.Load().mutualTLS() {
+				w.Header().Set("Connection", "close") // only a new handshake can bring another certificate
+			}
 			writeProblem(rec, p)
 			return
 		}
@@ -262,7 +293,7 @@ func (s *Service) wrap(router http.Handler) http.Handler {
 			return
 		}
 		if r.Body != http.NoBody {
-			r.Body = http.MaxBytesReader(rec, r.Body, maxBody)
+			r.Body = http.MaxBytesReader(rec, &slowBody{ReadCloser: r.Body, conn: rec.conn}, maxBody)
 		}
 		router.ServeHTTP(rec, r)
 	})
@@ -298,23 +329,48 @@ func routeOf(r *http.Request) string {
 	return r.Pattern
 }
 
-// recorder remembers the status of an answer.
+// recorder is the state of one request, and remembers the status of its response.
 type recorder struct {
 	http.ResponseWriter
-	status int
+	conn     *clientConn
+	caller   caller
+	status   int
+	onStatus func() // called once the status is known; may be nil
+	subject  string // see auditSubject
+}
+
+// recorderOf finds the recorder behind a handler's writer.
+func recorderOf(w http.ResponseWriter) *recorder {
+	for {
+		switch outer := w.(type) {
+		case *recorder:
+			return outer
+		case interface{ Unwrap() http.ResponseWriter }:
+			w = outer.Unwrap()
+		default:
+			return &recorder{} // a caller without a role
+		}
+	}
+}
+
+func (r *recorder) setStatus(status int) {
+	if r.status != 0 {
+		return
+	}
+	r.status = status
+	if r.onStatus != nil {
+		r.onStatus()
+	}
+	r.conn.wait() // the work is done, and the rest depends on how fast the client reads
 }
 
 func (r *recorder) WriteHeader(status int) {
-	if r.status == 0 {
-		r.status = status
-	}
+	r.setStatus(status)
 	r.ResponseWriter.WriteHeader(status)
 }
 
 func (r *recorder) Write(p []byte) (int, error) {
-	if r.status == 0 {
-		r.status = http.StatusOK
-	}
+	r.setStatus(http.StatusOK)
 	return r.ResponseWriter.Write(p)
 }
 

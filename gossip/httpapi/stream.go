@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -71,15 +72,49 @@ func (st *stream) flush() error {
 	return st.rc.Flush()
 }
 
+// streamBudget counts open streams. Each class has its own limit, so that no kind of stream can lock out another, and
+// no role a higher one.
+type streamBudget struct {
+	mu   sync.Mutex
+	open map[streamClass]int
+}
+
+type streamClass struct {
+	kind string
+	role Role
+}
+
+func (b *streamBudget) take(class streamClass) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.open[class] >= maxStreams {
+		return false
+	}
+	if b.open == nil {
+		b.open = map[streamClass]int{}
+	}
+	b.open[class]++
+	return true
+}
+
+func (b *streamBudget) release(class streamClass) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.open[class]--
+}
+
 // openStream takes one of the bounded places and begins the answer. The
 // context ends with the request and when the server stops; the caller must call
 // done in the end.
 func (s *Server) openStream(w http.ResponseWriter, r *http.Request, kind string) (ctx context.Context, st *stream, done func(), err error) {
-	if s.streams.Add(1) > maxStreams {
-		s.streams.Add(-1)
+	rec := recorderOf(w)
+	class := streamClass{kind, rec.caller.role}
+	if !s.streams.take(class) {
 		return nil, nil, nil, newProblem(http.StatusServiceUnavailable, ProblemTooManyStreams,
-			fmt.Sprintf("%d subscribers are connected, which is all there is room for", maxStreams), "end some of them, or try again later")
+			fmt.Sprintf("callers with the %s role have %d open %s streams, which is the limit", class.role, maxStreams, kind),
+			"close some of them, or try again later")
 	}
+	rec.conn.setCounted(false)
 	gauge := s.metrics.streams.WithLabelValues(kind)
 	gauge.Inc()
 	ctx, cancel := context.WithCancelCause(r.Context())
@@ -88,7 +123,8 @@ func (s *Server) openStream(w http.ResponseWriter, r *http.Request, kind string)
 		stop()
 		cancel(nil)
 		gauge.Dec()
-		s.streams.Add(-1)
+		rec.conn.setCounted(true)
+		s.streams.release(class)
 	}
 	st = &stream{w: w, rc: http.NewResponseController(w), patience: s.patience, beat: s.beat}
 	if err := st.rc.SetReadDeadline(time.Time{}); err != nil { // the server's would end the request

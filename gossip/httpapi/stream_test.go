@@ -231,7 +231,7 @@ func TestTooManyStreams(t *testing.T) {
 	for range maxStreams {
 		raw(t, h, "/v1/events")
 	}
-	err := h.client.Logs(t.Context(), "", func(LogLine) error { return nil })
+	err := h.client.Events(t.Context(), EventOptions{}, func(Event) error { return nil })
 	var refused *APIError
 	if !errors.As(err, &refused) || refused.Status != 503 || refused.Type != ProblemTooManyStreams || refused.Hint == "" {
 		t.Errorf("one stream too many: %v", err)
@@ -480,4 +480,14 @@ func TestFollowEndsWhenItsCallerSaysSo(t *testing.T) {
 			t.Errorf("%s: events %q, error %v", tt.name, got, err)
 		}
 	}
+}
+
+// Load is the number of open streams.
+func (b *streamBudget) Load() (n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, open := range b.open {
+		n += int64(open)
+	}
+	return n
 }

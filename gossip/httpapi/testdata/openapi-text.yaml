@@ -506,7 +506,7 @@ fields:
     status: Always `ok`.
   Readiness:
     ready: The node takes part in the cluster.
-    reason: Why it is not ready. If a token is configured, only requests with it see each seed's error.
+    reason: Why it is not ready. Only callers with a role see each seed's error.
   Problem:
     type: A stable identifier. See "Errors" in api.md.
     title: A short description of the type.

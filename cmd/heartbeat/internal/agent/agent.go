@@ -144,22 +144,20 @@ func (a *agent) start(ctx context.Context) error {
 			return s.Blame("data_dir", err)
 		}
 	}
-	listener, err := listenAPI(ctx, s, secrets)
+	listeners, err := listenAPI(ctx, s, secrets)
 	if err != nil {
 		return err
 	}
-	cfg.Version, cfg.API = a.opts.Version, openAddress(listener)
+	cfg.Version, cfg.API = a.opts.Version, openAddress(listeners.main)
 	a.node, err = gossip.Start(ctx, cfg)
 	if err != nil {
-		if listener != nil {
-			_ = listener.Close()
-		}
+		listeners.close()
 		return explainStart(s, err)
 	}
 	a.recall(cfg.Name, cfg.Cluster)
-	if listener != nil {
-		if a.api, err = newAPI(a, listener, secrets); err != nil {
-			_ = listener.Close()
+	if listeners.any() {
+		if a.api, err = newAPI(a, listeners, secrets); err != nil {
+			listeners.close()
 			return err
 		}
 	}
@@ -262,7 +260,7 @@ func (a *agent) announce() {
 		line = line.Str("cluster", info.Cluster)
 	}
 	if a.api != nil {
-		line = line.Str("api", a.api.address())
+		a.api.logAddresses(line)
 	}
 	if a.names != nil {
 		line = line.Str("dns", a.names.Address())

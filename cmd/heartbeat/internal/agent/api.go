@@ -2,62 +2,71 @@ package agent
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/rs/zerolog"
+	"golang.org/x/sync/errgroup"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 )
 
-// secrets are what the API's settings name files of.
-type secrets struct {
-	token string
-	tls   *tls.Config // nil: no TLS
-}
+// listeners are the API's sockets. Each is nil if its setting is empty.
+type listeners struct{ main, socket, read net.Listener }
 
-// loadSecrets reads the API's token, certificate and CA.
-func loadSecrets(s *config.Settings) (secrets, error) {
-	var sec secrets
-	var err error
-	if s.API.TokenFile != "" {
-		if sec.token, err = httpapi.ReadTokenFile(s.API.TokenFile); err != nil {
-			return secrets{}, s.Blame("api.token_file", err)
+func (l listeners) any() bool { return l != listeners{} }
+
+func (l listeners) close() {
+	for _, ln := range []net.Listener{l.main, l.socket, l.read} {
+		if ln != nil {
+			_ = ln.Close()
 		}
 	}
-	if s.API.TLSCert != "" {
-		if sec.tls, err = httpapi.LoadTLS(s.API.TLSCert, s.API.TLSKey, s.API.TLSClientCA); err != nil {
-			return secrets{}, s.Blame("api.tls.cert", err)
-		}
-	}
-	return sec, nil
 }
 
-// listenAPI opens the API's listener; nil when no API is wanted.
-func listenAPI(ctx context.Context, s *config.Settings, sec secrets) (net.Listener, error) {
-	address := s.API.Address
-	if address == "" {
-		return nil, nil
+// listenAPI opens the API's listeners, or none of them.
+func listenAPI(ctx context.Context, s *config.Settings, sec secrets) (l listeners, err error) {
+	open := func(key, address string) (ln net.Listener) {
+		if err == nil && address != "" {
+			if ln, err = listen(ctx, key, address); err != nil {
+				err = s.Blame(key, err)
+			}
+		}
+		return ln
 	}
-	if err := httpapi.CheckExposure(address, sec.token != "", s.API.TLSClientCA != ""); err != nil {
-		return nil, s.Blame("api.address", err)
+	l.main = open("api.address", s.API.Address)
+	if s.API.Socket != "" {
+		l.socket = open("api.socket", "unix:"+s.API.Socket)
 	}
+	l.read = open("api.read_address", s.API.ReadAddress)
+	if err != nil {
+		l.close()
+		return listeners{}, err
+	}
+	// Serve does this too and reports errors, but it may run only after the agent has said that it is ready.
+	for _, ln := range []net.Listener{l.main, l.socket, l.read} {
+		if ln != nil && ln.Addr().Network() == "unix" && (len(sec.Grants) > 0 || ln == l.read) {
+			_ = os.Chmod(ln.Addr().String(), 0o666)
+		}
+	}
+	return l, nil
+}
+
+func listen(ctx context.Context, key, address string) (net.Listener, error) {
 	ln, err := httpapi.Listen(ctx, address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, s.Blame("api.address", fmt.Errorf("%w; another agent may run here: end it, or give this one another api.address", err))
+		err = fmt.Errorf("%w; another agent may be running here: stop it, or give this one another %s", err, key)
 	case errors.Is(err, syscall.EACCES):
-		return nil, s.Blame("api.address", fmt.Errorf("%w; this user may not listen there: choose a port above 1023 or a directory that it may write to", err))
-	case err != nil:
-		return nil, s.Blame("api.address", err)
+		err = fmt.Errorf("%w; this user may not listen there: choose a port above 1023 or a directory that it may write to", err)
 	}
-	return ln, nil
+	return ln, err
 }
 
 // openAddress is where other machines may ask the API; empty when they may not.
@@ -77,13 +86,13 @@ func openAddress(listener net.Listener) string {
 
 // api is the running HTTP API.
 type api struct {
-	server   *httpapi.Server
-	listener net.Listener
-	registry prometheus.Registerer
-	certs    atomic.Pointer[tls.Config] // what new connections get; nil without TLS
+	server    *httpapi.Server
+	listeners listeners
+	registry  prometheus.Registerer
+	secrets   secrets // in effect; owned by agent.serve
 }
 
-func newAPI(a *agent, listener net.Listener, sec secrets) (*api, error) {
+func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 	registry, err := newRegistry()
 	if err != nil {
 		return nil, err
@@ -92,19 +101,15 @@ func newAPI(a *agent, listener net.Listener, sec secrets) (*api, error) {
 	if err := errors.Join(registry.Register(a.services), registry.Register(saves.errors), registry.Register(saves.unsaved)); err != nil {
 		return nil, fmt.Errorf("cannot register metrics: %w", err)
 	}
-	p := &api{listener: listener, registry: registry}
+	p := &api{listeners: l, secrets: sec, registry: registry}
 	cfg := httpapi.ServerConfig{
-		Node: a.node, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services, Token: sec.token,
+		Node: a.node, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services,
+		Token: sec.Token, Grants: sec.Grants, TLS: sec.TLS,
 		OnLeave: func() { close(a.leaving) }, // called once
 		Persist: a.savers.flush, Registry: registry, Logger: a.log,
 	}
 	if a.opts.Reload != nil {
 		cfg.Reload = a.askReload
-	}
-	if sec.tls != nil {
-		p.certs.Store(sec.tls)
-		cfg.TLS = sec.tls.Clone()
-		cfg.TLS.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return p.certs.Load(), nil }
 	}
 	p.server, err = httpapi.New(cfg)
 	if err != nil {
@@ -113,18 +118,36 @@ func newAPI(a *agent, listener net.Listener, sec secrets) (*api, error) {
 	return p, nil
 }
 
-func (p *api) serve(ctx context.Context) error { return p.server.Serve(ctx, p.listener) }
-
-// address is the one that clients use.
-func (p *api) address() string {
-	addr := p.listener.Addr()
-	switch {
-	case addr.Network() == "unix":
-		return "unix:" + addr.String()
-	case p.certs.Load() != nil:
-		return "https://" + addr.String()
+// serve runs until ctx ends or one of the listeners fails.
+func (p *api) serve(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, ln := range []net.Listener{p.listeners.main, p.listeners.socket} {
+		if ln != nil {
+			group.Go(func() error { return p.server.Serve(ctx, ln) })
+		}
 	}
-	return addr.String()
+	if ln := p.listeners.read; ln != nil {
+		group.Go(func() error { return p.server.ServeReadOnly(ctx, ln) })
+	}
+	return group.Wait()
+}
+
+// logAddresses adds the addresses that clients use to a log line.
+func (p *api) logAddresses(line *zerolog.Event) {
+	add := func(field string, ln net.Listener, secure bool) {
+		switch {
+		case ln == nil:
+		case ln.Addr().Network() == "unix":
+			line.Str(field, "unix:"+ln.Addr().String())
+		case secure:
+			line.Str(field, "https://"+ln.Addr().String())
+		default:
+			line.Stringer(field, ln.Addr())
+		}
+	}
+	add("api", p.listeners.main, p.secrets.TLS != nil)
+	add("api_socket", p.listeners.socket, false)
+	add("api_read", p.listeners.read, false)
 }
 
 // ready tells whether the node takes part in its cluster.

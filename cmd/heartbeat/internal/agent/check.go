@@ -11,19 +11,13 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
-	"heartbeat/gossip/httpapi"
 )
 
 // Check reads every file that an agent with these settings would read, with the permissions of this process. It binds
 // and writes nothing, so it can run beside that agent. The error is a *config.Error with all problems.
 func Check(s *config.Settings) (services.Files, error) {
 	_, keyringErr := loadKeyring(s)
-	sec, apiErr := loadSecrets(s)
-	if apiErr == nil && s.API.Address != "" {
-		if err := httpapi.CheckExposure(s.API.Address, sec.token != "", s.API.TLSClientCA != ""); err != nil {
-			apiErr = s.Blame("api.address", err)
-		}
-	}
+	_, apiErr := loadSecrets(s)
 	files, servicesErr := services.Read(s)
 	errs := []error{
 		keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s),
@@ -31,6 +25,9 @@ func Check(s *config.Settings) (services.Files, error) {
 	}
 	if apiErr == nil && !strings.HasPrefix(s.API.Address, "unix:") {
 		errs = append(errs, checkListenAddress(s, "api.address", s.API.Address))
+	}
+	if !strings.HasPrefix(s.API.ReadAddress, "unix:") {
+		errs = append(errs, checkListenAddress(s, "api.read_address", s.API.ReadAddress))
 	}
 	return files, config.Join(errs...)
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -17,12 +18,11 @@ import (
 
 // reload takes over what can change while the agent runs: the settings that the
 // table marks so (log level, tags, seeds), the files of services and the content of
-// the API's certificate files. Everything that can be refused is looked at first, so that
+// the API's token and certificate files. Everything that can be refused is looked at first, so that
 // a broken configuration leaves all as it was.
 //
-// The token is read at the start only, and so are the encryption keys, which
-// "heartbeat keys" changes in the node and in the file alike: reading the file
-// anew could undo that.
+// The encryption keys are read only at the start. "heartbeat keys" changes both the
+// node and the file, and reading the file again could undo that.
 func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 	a.notify.reloading()
 	defer func() { a.notify.ready(statusOf(a.node.View())) }()
@@ -31,11 +31,9 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 	if err != nil {
 		return answer, err
 	}
-	var sec secrets
-	if a.api != nil && a.api.certs.Load() != nil {
-		if sec, err = loadSecrets(a.settings); err != nil {
-			return answer, err
-		}
+	access, err := a.prepareAccess(next)
+	if err != nil {
+		return answer, err
 	}
 
 	files, err := services.Read(next)
@@ -47,17 +45,19 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 		return answer, err
 	}
 
-	for _, d := range a.settings.Changed(next) {
+	changed := a.settings.Changed(next)
+	accessChanged, err := a.applyAccess(access)
+	if err != nil {
+		return answer, fmt.Errorf("service definitions were reloaded, but nothing else: %w", err)
+	}
+	for _, d := range changed {
 		if d.Reload && a.takeOver(ctx, d.Key, next) {
 			answer.TakenOver = append(answer.TakenOver, d.Key)
 		} else {
 			answer.NeedARestart = append(answer.NeedARestart, d.Key)
 		}
 	}
-	if sec.tls != nil {
-		a.api.certs.Store(sec.tls)
-		answer.TakenOver = append(answer.TakenOver, "the API's certificate")
-	}
+	answer.TakenOver = append(answer.TakenOver, accessChanged...)
 	if servicesChanged {
 		answer.TakenOver = append(answer.TakenOver, "the services")
 	}
@@ -110,6 +110,9 @@ func (a *agent) warn(s *config.Settings) {
 
 // takeOver brings one setting of next into effect and reports whether it could.
 func (a *agent) takeOver(ctx context.Context, key string, next *config.Settings) bool {
+	if strings.HasPrefix(key, "api.") { // applyAccess has applied those that it could
+		return !slices.ContainsFunc(a.settings.Changed(next), func(d config.Setting) bool { return d.Key == key })
+	}
 	now := *a.settings
 	switch key {
 	case "log.level":

@@ -36,7 +36,7 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 		return &failure{code: exitUnreachable, err: err, hint: "it was stopped, or it dropped us; start it again with `heartbeat agent`"}
 	case errors.Is(err, fs.ErrPermission):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("this user may not use %s", api.Address()),
-			hint: "run as the agent's user or as a member of the group that owns the socket"}
+			hint: "run as root or the agent's user, or give this user a role in api.roles"}
 	case isNoAPI(err):
 		return &failure{code: exitUnreachable, err: fmt.Errorf("what answers at %s is no agent's API (%s)", api.Address(), cause(err, api.Address())),
 			hint: "the API is at the agent's api.address, not at its gossip port; it speaks https only with api.tls.cert"}

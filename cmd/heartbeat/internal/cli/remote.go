@@ -7,8 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -31,7 +34,7 @@ const (
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: flagAddress, Aliases: []string{"a"}, Value: cli.NewStringSlice(config.DefaultAPIAddress), EnvVars: []string{"HEARTBEAT_ADDRESS"},
-			Usage: "`ADDRESS` of the agent's API: host:port, https://host:port or unix:/path (ui and why --cluster: repeat, or separate by commas)"},
+			Usage: "`ADDRESS` of the agent's API: host:port, https://host:port or unix:/path (ui and why --cluster: repeat, or separate by commas); without it and without a token, " + config.DefaultAPISocket + " is tried first"},
 		&cli.StringFlag{Name: flagTokenFile, EnvVars: []string{"HEARTBEAT_TOKEN_FILE"},
 			Usage: "`FILE` with the token that the agent asks for"},
 		&cli.StringFlag{Name: flagTLSCA, Usage: "`FILE` with the CA (PEM) that the agent's certificate comes from; turns TLS on"},
@@ -96,6 +99,13 @@ func newClient(c *cli.Context) (*httpapi.Client, error) {
 // addresses lists the agents to ask, at least one. Commas separate them, but the
 // path of a unix socket may hold one.
 func addresses(c *cli.Context) []string {
+	if prefersSocket(c) {
+		// A socket that is stale, or closed to this user, must not hide an agent on loopback.
+		if conn, err := net.DialTimeout("unix", config.DefaultAPISocket, time.Second); err == nil {
+			_ = conn.Close()
+			return []string{"unix:" + config.DefaultAPISocket}
+		}
+	}
 	var all []string
 	for _, list := range c.StringSlice(flagAddress) {
 		list = strings.TrimSpace(list)
@@ -113,12 +123,20 @@ func addresses(c *cli.Context) []string {
 	return all
 }
 
+// prefersSocket reports whether to try the local agent's socket, which identifies the user, before loopback.
+func prefersSocket(c *cli.Context) bool {
+	return !slices.ContainsFunc([]string{flagAddress, flagTokenFile, flagTLSCA, flagTLSCert}, c.IsSet)
+}
+
 // newClients makes a client for each of the addresses.
 func newClients(c *cli.Context) ([]*httpapi.Client, error) {
 	if c.IsSet(flagTimeout) && c.Duration(flagTimeout) <= 0 {
 		return nil, usagef("--%s %v is not possible: it must be positive", flagTimeout, c.Duration(flagTimeout))
 	}
 	cfg := httpapi.ClientConfig{Timeout: c.Duration(flagTimeout)}
+	if prefersSocket(c) {
+		cfg.Socket = config.DefaultAPISocket // a command that starts before the agent must find the socket later
+	}
 	var err error
 	if path := c.String(flagTokenFile); path != "" {
 		if cfg.Token, err = readSecret(path); err != nil {

@@ -16,6 +16,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"strings"
 	"time"
@@ -59,6 +60,11 @@ type API struct {
 	TLSCert     string
 	TLSKey      string
 	TLSClientCA string
+
+	Socket      string // path of a Unix socket in addition to Address; empty: none
+	ReadAddress string // serves only metrics and health checks; empty: none
+
+	Read, App, Admin Grants // all empty: no roles
 }
 
 // DNS says where and for whom the name server answers.
@@ -91,6 +97,9 @@ const DefaultAPIAddress = "127.0.0.1:7980"
 
 // DefaultServicesDir is the default of services.dir.
 const DefaultServicesDir = "/etc/heartbeat/services"
+
+// DefaultAPISocket is the api.socket that the command line uses, if it exists, when no address is given.
+const DefaultAPISocket = "/run/heartbeat/heartbeat.sock"
 
 // Defaults returns the settings of a profile (lan, wan or local) before any
 // source has changed them.
@@ -141,6 +150,16 @@ func (s *Settings) validate() []Problem {
 	}
 	if s.API.TLSClientCA != "" && s.API.TLSCert == "" {
 		add(errors.New("api.tls.client_ca: it means nothing without api.tls.cert and api.tls.key"))
+	}
+	if address := s.API.ReadAddress; address != "" && !strings.HasPrefix(address, "unix:") {
+		if _, port, err := net.SplitHostPort(address); err != nil {
+			add(fmt.Errorf("api.read_address: %q is not host:port, such as 0.0.0.0:7981", address))
+		} else if address == s.API.Address && port != "0" {
+			add(errors.New("api.read_address: it is the same as api.address; choose another port"))
+		}
+	}
+	if s.API.Socket != "" && s.API.Address == "unix:"+s.API.Socket {
+		add(errors.New("api.socket: it is the same as api.address; remove one of them"))
 	}
 	g := s.Gossip
 	if s.KeyringPath != "" {

@@ -166,7 +166,7 @@ func TestErrorsNameTheirSource(t *testing.T) {
 		`environment variable HEARTBEAT_TOKEN: it belongs to no setting`,
 		`environment variable HEARTBEAT_PORT: it belongs to no setting`,
 		`flag --set prob.interval: setting "prob.interval" is not known; did you mean "probe.interval"?`,
-		`flag --set api.token: setting "api.token" is not known; did you mean "api.tls.key"?`,
+		`flag --set api.token: setting "api.token" is not known; did you mean "api.socket"?`,
 		`environment variable HEARTBEAT_PROBE_TIMEOUT: probe.timeout: "x" is not a duration such as 500ms, 2s or 1m30s`,
 		`flag --set gossip.nodes: gossip.nodes: "many" is not a whole number`,
 		`flag --bind: network.port: "x" is not a whole number`,

@@ -47,19 +47,42 @@ var table = bySection(slices.Concat(
 		{Key: "api.address", Kind: "string", Bounds: "host:port or unix:/path", Default: DefaultAPIAddress,
 			Field: func(s *Settings) any { return (*apiAddress)(&s.API.Address) },
 			Text: `Listen address of the HTTP API; empty disables it. The command line and other programs use this
-				API. An address other than loopback or a Unix socket requires a token or mutual TLS. Use TLS to
-				protect the token in transit.`},
-		{Key: "api.token_file", Kind: "path",
+				API. An address other than loopback or a Unix socket requires api.roles, a token or mutual TLS. Use
+				TLS to protect tokens in transit.`},
+		{Key: "api.socket", Kind: "path",
+			Field: func(s *Settings) any { return (*socketPath)(&s.API.Socket) },
+			Text: `Unix socket that serves the API in addition to api.address. There, api.roles can grant roles to
+				users and groups. The command line uses ` + DefaultAPISocket + ` by default if it exists.`},
+		{Key: "api.read_address", Kind: "string", Bounds: "host:port or unix:/path",
+			Field: func(s *Settings) any { return (*apiAddress)(&s.API.ReadAddress) },
+			Text: `Second listen address that serves only /metrics, /healthz, /readyz, /check/NAME and /lead/NAME, in
+				plain HTTP and without a token. Use it for Prometheus, load balancers and probes. Metrics reveal the
+				names of services and leads.`},
+		{Key: "api.roles.read", Kind: "list", Bounds: grantForms, Reload: true,
+			Field: func(s *Settings) any { return &s.API.Read },
+			Text: `Callers that may read everything but the agent's log. The entry local is any client on loopback or
+				a Unix socket. Once any role has an entry, a caller has only the roles granted to it; root and the
+				agent's user are always admins on a Unix socket. Without entries, every client that has the token of
+				api.token_file, if one is set, is an admin.`},
+		{Key: "api.roles.app", Kind: "list", Bounds: grantForms, Reload: true,
+			Field: func(s *Settings) any { return &s.API.App },
+			Text: `Callers that may also register and drain services, pass TTL checks, make announcements, open
+				sessions and hold leads.`},
+		{Key: "api.roles.admin", Kind: "list", Bounds: grantForms, Reload: true,
+			Field: func(s *Settings) any { return &s.API.Admin },
+			Text:  `Callers that may do everything, including stopping the agent, moving leads and changing keys.`},
+		{Key: "api.token_file", Kind: "path", Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.API.TokenFile) },
-			Text: `File with the bearer token that API clients must send. It needs mode 0600. If empty, no token is
-				required.`},
-		{Key: "api.tls.cert", Kind: "path",
+			Text: `File with a bearer token that has the admin role. It needs mode 0600. Unless api.roles is set, all
+				API clients must send this token.`},
+		{Key: "api.tls.cert", Kind: "path", Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.API.TLSCert) },
-			Text:  `TLS certificate of the API (PEM); enables TLS. Requires api.tls.key.`},
-		{Key: "api.tls.key", Kind: "path",
+			Text: `TLS certificate of api.address (PEM); enables TLS. Requires api.tls.key. Turning TLS on or off
+				needs a restart.`},
+		{Key: "api.tls.key", Kind: "path", Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.API.TLSKey) },
 			Text:  `Private key for api.tls.cert (PEM).`},
-		{Key: "api.tls.client_ca", Kind: "path",
+		{Key: "api.tls.client_ca", Kind: "path", Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.API.TLSClientCA) },
 			Text:  `CA that must have signed client certificates (PEM). If empty, clients need no certificate.`},
 		{Key: "dns.address", Kind: "string", Bounds: "host:port",
@@ -220,6 +243,13 @@ func (a *apiAddress) Set(text string) error {
 	}
 	return err
 }
+
+// socketPath may be written like an address, with "unix:".
+type socketPath string
+
+func (p *socketPath) String() string { return string(*p) }
+
+func (p *socketPath) Set(text string) error { return (*path)(p).Set(strings.TrimPrefix(text, "unix:")) }
 
 // zone is a domain name. The dot at its end may be missing.
 type zone string

@@ -76,7 +76,7 @@ func (r *reader) setting(d Setting, node *yaml.Node) {
 		})
 	case d.Many() && node.Kind == yaml.SequenceNode:
 		for _, item := range node.Content {
-			text, _ := r.Scalar(d.Key, d.Kind, item)
+			text, _ := r.Scalar(d.Key, d.Kind, prefixed(item))
 			if len(usertext.List(text)) > 1 {
 				r.Wrong(item, "%s: %q holds several values: each has its own line in the list", d.Key, text)
 			}
@@ -89,6 +89,20 @@ func (r *reader) setting(d Setting, node *yaml.Node) {
 	if len(r.Problems) == before {
 		r.given = append(r.given, a)
 	}
+}
+
+// prefixed reads the list entry "group: adm", which YAML takes for a mapping, as "group:adm".
+func prefixed(item *yaml.Node) *yaml.Node {
+	if item.Kind != yaml.MappingNode || len(item.Content) != 2 {
+		return item
+	}
+	kind, value := item.Content[0].Value, *item.Content[1]
+	if !slices.Contains([]string{"user", "group", "token", "cert", "file", "srv"}, strings.ToLower(kind)) ||
+		value.Kind != yaml.ScalarNode || yamltext.IsNull(&value) {
+		return item
+	}
+	value.Value = kind + ":" + value.Value
+	return &value
 }
 
 // canonical is a key as the table has it.

@@ -133,11 +133,21 @@ func guarded(path string) error {
 		if err != nil {
 			return err
 		}
-		if info.Mode()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {
+		if info.Mode()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 && (at == path || !mountedByRoot(path)) {
 			return fmt.Errorf("%s is world-writable, so any user could make the agent run commands: chmod o-w %[1]s", at)
 		}
 	}
 	return nil
+}
+
+// mountedByRoot recognizes a file of a Kubernetes ConfigMap, whose directory has mode 0777. A read-only mount alone is
+// not enough: under systemd's ProtectSystem, other users can still write to a directory that is read-only for the
+// agent. They cannot create a file or link that belongs to root.
+func mountedByRoot(path string) bool {
+	link, linkErr := os.Lstat(path)
+	file, fileErr := os.Stat(path)
+	return linkErr == nil && fileErr == nil && usertext.OwnedByRoot(link) && usertext.OwnedByRoot(file) &&
+		usertext.ReadOnlyMount(filepath.Dir(path))
 }
 
 // add takes in the services of one file, or none of them and says why.

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -83,15 +82,15 @@ func New(primary string, others ...string) (*Ring, error) {
 }
 
 // Load reads a keyring file: a JSON list of base64 keys, the primary one
-// first. The file must be readable by its owner alone (mode 0600 or less).
+// first. Other users must not be able to read the file (usertext.CheckPrivate).
 // Later changes are written back to it.
 func Load(path string) (*Ring, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the keyring: %w", err)
 	}
-	if mode := info.Mode().Perm(); mode&0o077 != 0 && runtime.GOOS != "windows" { // where modes say nothing of who may read
-		return nil, fmt.Errorf("keyring %s can be read by others (mode %04o): run chmod 600 on it", path, mode)
+	if err := usertext.CheckPrivate(path, info); err != nil {
+		return nil, fmt.Errorf("keyring %w", err)
 	}
 	data, err := usertext.ReadFile(path, maxFile)
 	if err != nil {
