@@ -73,6 +73,7 @@ put 644 "$prefix/share/zsh/site-functions/_heartbeat" "$native" completion zsh
 put 644 "$prefix/share/fish/vendor_completions.d/heartbeat.fish" "$native" completion fish
 put 644 "$units/heartbeat.service" adapted "$unit"
 if [ "$systemctl" = systemctl ]; then
+	put 644 "$units/heartbeat-tasks.service" adapted docs/heartbeat-tasks.service
 	put 644 "$prefix/lib/sysusers.d/heartbeat.conf" cat scripts/package/sysusers.conf
 	put 644 "$prefix/lib/tmpfiles.d/heartbeat.conf" adapted scripts/package/tmpfiles.conf
 fi
@@ -99,7 +100,7 @@ if [ "$action" = uninstall ]; then
 		echo "keeping $dest$config/agent.yaml, which was modified"
 	fi
 	[ ! -d "$dest$doc" ] || find "$dest$doc" -depth -type d -empty -delete
-	for folder in "$prefix/share/heartbeat" "$config/services" "$config"; do
+	for folder in "$prefix/share/heartbeat" "$config/services" "$config/tasks" "$config"; do
 		[ ! -d "$dest$folder" ] || rmdir --ignore-fail-on-non-empty "$dest$folder"
 	done
 	exit

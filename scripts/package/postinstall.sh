@@ -15,9 +15,13 @@ systemd-sysusers heartbeat.conf
 systemd-tmpfiles --create heartbeat.conf
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	if ! /usr/bin/heartbeat config check /etc/heartbeat/agent.yaml >/dev/null; then
+	if ! /usr/bin/heartbeat config check --tasks= /etc/heartbeat/agent.yaml >/dev/null; then
 		echo "The agent was not restarted. Fix the configuration, then run: systemctl restart heartbeat" >&2
 	else
 		systemctl try-restart heartbeat.service || echo "The agent failed to start. See: journalctl -u heartbeat" >&2
+	fi
+	# A restart would move virtual IPs and interrupt jobs, so the operator chooses the time.
+	if systemctl is-active --quiet heartbeat-tasks.service; then
+		echo "Running tasks keep the previous version until you run: systemctl restart heartbeat-tasks" >&2
 	fi
 fi

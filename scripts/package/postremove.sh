@@ -15,9 +15,10 @@ if [ "$1" = purge ]; then
 		;;
 	esac
 fi
-for dir in /etc/heartbeat/services /etc/heartbeat /var/lib/heartbeat; do
+for dir in /etc/heartbeat/services /etc/heartbeat/tasks /etc/heartbeat /var/lib/heartbeat; do
 	rmdir $dir 2>/dev/null || true # it may be in use, missing, a symbolic link or a mount point
 done
 if [ ! -d /etc/heartbeat ] && [ ! -d /var/lib/heartbeat ] && command -v userdel >/dev/null && id heartbeat >/dev/null 2>&1; then
 	userdel heartbeat || true # a process of another service may be theirs
+	groupdel heartbeat-app || true
 fi

@@ -23,6 +23,6 @@ func (a *agent) serveControl(ctx context.Context) {
 		a.log.Warn().Err(err).Msg("systemctl reload will fail; use heartbeat reload or SIGHUP")
 		return
 	}
-	reload := func(ctx context.Context) (any, error) { return a.askReload(ctx) }
+	reload := func(ctx context.Context, _ string) (any, error) { return a.askReload(ctx) }
 	a.work.Go(func() { control.Serve(ctx, ln, control.Handlers{ReloadCommand: reload}) })
 }

@@ -3,7 +3,6 @@ package agent
 import (
 	"fmt"
 	"math"
-	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"heartbeat/cmd/heartbeat/internal/control"
 )
 
 // notifier tells the service manager about the agent's state, as sd_notify(3)
@@ -57,7 +58,7 @@ func (n *notifier) send(lines ...string) bool {
 	if n.address == "" {
 		return true
 	}
-	err := sendDatagram(n.address, strings.Join(lines, "\n"))
+	err := control.Notify(n.address, strings.Join(lines, "\n"))
 	switch failed := err != nil; {
 	case failed == n.failing.Swap(failed):
 	case failed:
@@ -66,23 +67,6 @@ func (n *notifier) send(lines ...string) bool {
 		n.log.Info().Msg("the service manager is told again how the agent is")
 	}
 	return err == nil
-}
-
-// sendDatagram sends from a socket of its own, for a service manager that was
-// started anew listens on another one at the same address. One that does not
-// read must not hold up the agent, so it takes at most a second.
-func sendDatagram(address, text string) error {
-	// Package net takes a leading @ for an abstract socket, as systemd does.
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: address, Net: "unixgram"})
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	if err := conn.SetWriteDeadline(time.Now().Add(time.Second)); err != nil {
-		return err
-	}
-	_, err = conn.Write([]byte(text))
-	return err
 }
 
 // ready says that the agent is up, also again: that ends a reload, and tells a

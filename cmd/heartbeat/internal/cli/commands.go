@@ -29,6 +29,7 @@ func (a *app) commands() []*cli.Command {
 		a.leadVerb(),
 		a.addressVerb(),
 		a.sessionsVerb(),
+		a.tasksVerb(),
 		a.uiVerb(),
 		a.keysVerb(),
 		a.reloadVerb(),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/account"
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/tasks"
 )
 
 // The packaged agent's user and configuration directory.
@@ -25,11 +27,13 @@ func (a *app) configCheckVerb() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "FILE",
 		Description: "Runs the agent's own validation of the settings, keyring, tokens, certificates and service\n" +
-			"definitions. It binds no port, so it can run beside the agent. HEARTBEAT_* variables are\n" +
-			"ignored.",
+			"definitions, and the runner's validation of the tasks. It binds no port and starts no task,\n" +
+			"so it can run beside them. HEARTBEAT_* variables are ignored.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "user", Usage: "read the agent's files as this `USER`",
 				DefaultText: agentUser + " if root checks a file in " + systemConfigDir},
+			&cli.StringFlag{Name: "tasks", Usage: "also check the task files in this `DIRECTORY`; empty for none",
+				DefaultText: tasks.DefaultDir + " for a file in " + systemConfigDir},
 		},
 		Action: a.checkConfig,
 	}
@@ -49,14 +53,42 @@ func (a *app) checkConfig(c *cli.Context) error {
 			user = packaged
 		}
 	}
-	if os.Geteuid() >= 0 && !user.IsSelf() { // Windows has no user IDs
-		if err := a.checkAgentAs(c.Context, user, file); err != nil {
-			return err
+	taskDir := c.String("tasks")
+	if !c.IsSet("tasks") && dir == systemConfigDir {
+		if _, err := os.Lstat(tasks.DefaultDir); !errors.Is(err, fs.ErrNotExist) {
+			taskDir = tasks.DefaultDir
 		}
-	} else if err := a.checkAgent(file); err != nil {
+	}
+	var agentErr error
+	if os.Geteuid() >= 0 && !user.IsSelf() { // Windows has no user IDs
+		agentErr = a.checkAgentAs(c.Context, user, file)
+	} else {
+		agentErr = a.checkAgent(file)
+	}
+	verdict, tasksErr := a.checkTasks(c.Context, taskDir)
+	if err := config.Join(agentErr, tasksErr); err != nil {
 		return badConfig(err)
 	}
-	return a.print(clean(file) + " is valid\n")
+	return a.print(clean(file) + " is valid\n" + verdict)
+}
+
+// checkTasks returns what to print if the tasks are valid.
+func (a *app) checkTasks(ctx context.Context, dir string) (string, error) {
+	if dir == "" {
+		return "", nil
+	}
+	o, err := a.taskOptions(dir)
+	if err != nil {
+		return "", err
+	}
+	declared, unchecked, err := o.Check(ctx)
+	for _, name := range declared.Ignored {
+		a.note("%s is ignored: task files end in .yaml, .yml or .json", clean(name))
+	}
+	if len(unchecked) > 0 {
+		a.note("only the syntax of %s was checked: run this as root to check tasks of other users", listed(unchecked))
+	}
+	return fmt.Sprintf("%s is valid: %s\n", clean(dir), plural(len(declared.Tasks), "task")), err
 }
 
 func (a *app) checkAgent(file string) error {
@@ -81,14 +113,14 @@ func (a *app) checkAgentAs(ctx context.Context, user account.Account, file strin
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, self, "config", "check", "--", file)
+	cmd := exec.CommandContext(ctx, self, "config", "check", "--tasks=", "--", file)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "HOME="+user.Home), a.stderr
 	if err := user.Apply(cmd); err != nil {
-		return usagef("--user: %w", err)
+		return fmt.Errorf("--user: %w", err)
 	}
 	err = cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
-		return status(exit.ExitCode())
+		return fmt.Errorf("user %s cannot run an agent with %s", user.Name, file)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot run the check as user %s: %w", user.Name, err)

@@ -14,14 +14,14 @@ import (
 const flagControl = "control"
 
 // callControl sends a command to the socket that --control names. hint says what to do if nothing listens there.
-func callControl(c *cli.Context, command string, result any, hint string) error {
+func callControl(c *cli.Context, command, argument string, result any, hint string) error {
 	ctx, path := c.Context, c.String(flagControl)
 	if d := c.Duration(flagTimeout); d > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, d, fmt.Errorf("no response on %s within %v", path, d))
 		defer cancel()
 	}
-	err := control.Call(ctx, path, command, result)
+	err := control.Call(ctx, path, command, argument, result)
 	switch _, refused := errors.AsType[control.Refused](err); {
 	case err == nil || c.Context.Err() != nil:
 		return err

@@ -87,8 +87,11 @@ func (a *app) teller(c *cli.Context) (func(context.Context, httpapi.Event) error
 		return nil, err
 	}
 	return func(ctx context.Context, ev httpapi.Event) error {
-		if err := command.Run(ctx, handler.OfEvent(ev)); err != nil && ctx.Err() == nil {
+		if err := command.Run(ctx, handler.OfEvent(ev)); err == nil {
+			a.task.report("")
+		} else if ctx.Err() == nil {
 			a.note("%s", clean(err.Error())) // the next event is another matter
+			a.task.report(err.Error())
 		}
 		return nil
 	}, nil

@@ -19,7 +19,7 @@ func (a *app) reloadVerb() *cli.Command {
 		Action: func(c *cli.Context) error {
 			if c.IsSet(flagControl) {
 				var answer httpapi.ReloadAnswer
-				if err := callControl(c, agent.ReloadCommand, &answer, "restart the agent with systemctl restart heartbeat"); err != nil {
+				if err := callControl(c, agent.ReloadCommand, "", &answer, "restart the agent with systemctl restart heartbeat"); err != nil {
 					return err
 				}
 				return a.print(reloadText(&answer))

@@ -80,6 +80,9 @@ func (a *app) call(f func(c *cli.Context, api *httpapi.Client) error) cli.Action
 			return err
 		}
 		defer api.Close()
+		if a.task.checkOnly {
+			return nil
+		}
 		return explain(c.Context, api, f(c, api))
 	}
 }

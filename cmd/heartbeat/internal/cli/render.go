@@ -27,7 +27,8 @@ func (a *app) renderVerb() *cli.Command {
 		Description: "Renders TEMPLATE, a Go text/template. When the result changes, it replaces FILE and\n" +
 			"runs COMMAND. All commands run without a shell. FILE keeps its content while the agent\n" +
 			"is unreachable or the new content is rejected. A failed or interrupted check or COMMAND\n" +
-			"is retried, even by a later run. SIGHUP reads TEMPLATE again and renders it.\n\n" +
+			"is retried, even by a later run. SIGHUP reads TEMPLATE again and renders it.\n" +
+			"A TEMPLATE of - is read from standard input.\n\n" +
 			"Functions: serving, instances, services, members, env, split, join, quote, quoteShell,\n" +
 			"quoteNginx, quoteHAProxy. See docs/traffic.md.\n\n" +
 			"  upstream web {\n" +
@@ -95,7 +96,13 @@ func (a *app) readRendering(c *cli.Context) (*rendering, error) {
 }
 
 func (r *rendering) readTemplate() error {
-	text, err := usertext.ReadFile(r.source, maxTemplate)
+	var text []byte
+	var err error
+	if r.source == fromStdin {
+		text, err = usertext.Read(r.app.stdin, maxTemplate)
+	} else {
+		text, err = usertext.ReadFile(r.source, maxTemplate)
+	}
 	if err != nil {
 		return usagef("cannot read the template: %w", err)
 	}
@@ -109,13 +116,16 @@ func (r *rendering) readTemplate() error {
 
 // rereadTemplate handles SIGHUP. A pipe is not read again: it would yield an empty template.
 func (r *rendering) rereadTemplate() {
-	if info, err := os.Stat(r.source); err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(r.source); r.source == fromStdin || err == nil && !info.Mode().IsRegular() {
 		return
 	}
 	if err := r.readTemplate(); err != nil {
 		r.app.note("keeping the previous template: %s", plaintext.CleanLines(err.Error()))
 	}
 }
+
+// fromStdin is the file name for standard input.
+const fromStdin = "-"
 
 // maxTemplate bounds a template, in bytes.
 const maxTemplate = 1 << 20
@@ -222,6 +232,7 @@ func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
 		if text != "" && text != told && ctx.Err() == nil {
 			r.app.note("%s", plaintext.CleanLines(text))
 		}
+		r.app.task.report(text)
 		told, broken = text, nil
 		select {
 		case broken = <-changes:

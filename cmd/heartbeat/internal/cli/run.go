@@ -29,6 +29,7 @@ type app struct {
 	stderr io.Writer
 	now    func() time.Time
 	root   *cli.App
+	task   taskMode
 }
 
 // Run carries out the command line args (the program's name first) and returns

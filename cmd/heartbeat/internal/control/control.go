@@ -1,7 +1,7 @@
 // Package control is a private Unix socket on which a daemon takes commands from its own user and root. Unlike a signal,
 // a command has a result. Unlike the HTTP API, the socket does not depend on the configuration that is being reloaded.
 //
-// A connection carries one command, a line of text, and one JSON response.
+// A connection carries one command with its argument, as a line of text, and one JSON response.
 package control
 
 import (
@@ -22,7 +22,7 @@ import (
 )
 
 // Handlers maps commands to their implementations. A result is sent as JSON.
-type Handlers map[string]func(context.Context) (any, error)
+type Handlers map[string]func(ctx context.Context, argument string) (any, error)
 
 // Refused is the error of a handler, as the caller gets it.
 type Refused string
@@ -74,11 +74,11 @@ func handle(ctx context.Context, conn net.Conn, handlers Handlers) {
 	if err != nil {
 		return
 	}
-	command := strings.TrimSpace(line)
+	command, argument, _ := strings.Cut(strings.TrimSpace(line), " ")
 	var r response
 	if handler := handlers[command]; handler == nil {
 		r.Error = Refused(fmt.Sprintf("unknown command %q", command))
-	} else if r.Result, err = handler(ctx); err != nil {
+	} else if r.Result, err = handler(ctx, argument); err != nil {
 		r = response{Error: Refused(err.Error())}
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(ioTimeout))
@@ -86,7 +86,7 @@ func handle(ctx context.Context, conn net.Conn, handlers Handlers) {
 }
 
 // Call sends a command and decodes its result. An error other than Refused means that no response arrived.
-func Call(ctx context.Context, path, command string, result any) error {
+func Call(ctx context.Context, path, command, argument string, result any) error {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", path)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func Call(ctx context.Context, path, command string, result any) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	r := response{Result: result}
-	if _, err = io.WriteString(conn, command+"\n"); err == nil {
+	if _, err = io.WriteString(conn, command+" "+argument+"\n"); err == nil {
 		err = json.NewDecoder(conn).Decode(&r)
 	}
 	switch {

@@ -135,7 +135,7 @@ func TestPackageOnDebian(t *testing.T) {
 	if i := slices.IndexFunc(kept, func(line string) bool { return strings.HasPrefix(line, "heartbeat:x:") }); i < 0 {
 		t.Error("the user is gone whose files are among those that stay")
 	}
-	kept = slices.DeleteFunc(kept, func(line string) bool { return strings.HasPrefix(line, "heartbeat:x:") })
+	kept = slices.DeleteFunc(kept, func(line string) bool { return strings.HasPrefix(line, "heartbeat") }) // users and groups
 	m.sh("cd /var/lib/heartbeat && ls keyring.json members.snapshot members.history")
 	kept = slices.DeleteFunc(kept, isState)
 	if want := []string{"/etc/heartbeat", "/etc/heartbeat/agent.yaml", "/root/keyring.json", "/var/lib/heartbeat"}; !slices.Equal(kept, want) {

@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/gossip/httpapi"
+)
+
+const startRunner = "start the runner with systemctl enable --now heartbeat-tasks"
+
+func (a *app) tasksVerb() *cli.Command {
+	control := func() cli.Flag {
+		return &cli.StringFlag{Name: flagControl, Value: tasks.DefaultControl, Usage: "`PATH` of the runner's control socket"}
+	}
+	return &cli.Command{
+		Name: "tasks", Category: categoryAsk,
+		Usage: "list this host's declared virtual IPs, jobs, templates and other tasks",
+		Description: "Tasks are declared in " + tasks.DefaultDir + " and run by the unit heartbeat-tasks. The exit\n" +
+			"code is 1 if a task is failing or a declaration could not be loaded. See docs/tasks.md.",
+		Flags:  []cli.Flag{control(), formatFlag(formatTable, formatJSON, formatYAML)},
+		Action: a.listTasks,
+		Subcommands: []*cli.Command{
+			{
+				Name: "run", Usage: "run the declared tasks in the foreground until Ctrl-C or SIGTERM",
+				Description: "SIGHUP reloads them. The tasks inherit the flags that select the agent.",
+				Flags:       []cli.Flag{&cli.StringFlag{Name: "dir", Value: tasks.DefaultDir, Usage: "`DIRECTORY` of the task files"}, control()},
+				Action:      a.runTasks,
+			},
+			{
+				Name: "reload", Usage: "read the task files again, and restart only the tasks that changed",
+				Description: "If a declaration is invalid, nothing changes and the exit code is 2.",
+				Flags:       []cli.Flag{control()},
+				Action:      func(c *cli.Context) error { return a.changeTasks(c, tasks.ReloadCommand, "") },
+			},
+			{
+				Name: "restart", Usage: "restart one task and clear its failures", ArgsUsage: "NAME",
+				Description: "A job is stopped if it is running, and waits for its next scheduled time.",
+				Flags:       []cli.Flag{control()},
+				Action:      func(c *cli.Context) error { return a.changeTasks(c, tasks.RestartCommand, c.Args().First()) },
+			},
+			a.taskExecVerb(),
+		},
+	}
+}
+
+func (a *app) taskOptions(dir string) (*tasks.Options, error) {
+	if runtime.GOOS == "windows" {
+		return nil, usagef("tasks are not supported on Windows")
+	}
+	self, err := os.Executable()
+	return &tasks.Options{Dir: dir, Self: self, Flags: a.flagTypes}, err
+}
+
+// flagTypes implements tasks.Flags.
+func (a *app) flagTypes(path []string) map[string]tasks.FlagType {
+	command := a.root.Command(path[0])
+	for _, name := range path[1:] {
+		command = command.Command(name)
+	}
+	types := map[string]tasks.FlagType{}
+	for _, flag := range command.Flags {
+		typ := tasks.FlagType("string")
+		switch flag.(type) {
+		case *cli.BoolFlag:
+			typ = "bool"
+		case *cli.IntFlag:
+			typ = "int"
+		case *cli.DurationFlag:
+			typ = "duration"
+		case *cli.StringSliceFlag:
+			typ = "list"
+		}
+		types[flag.Names()[0]] = typ
+	}
+	return types
+}
+
+func (a *app) runTasks(c *cli.Context) error {
+	o, err := a.taskOptions(c.String("dir"))
+	if err != nil {
+		return err
+	}
+	api, err := newClient(c)
+	if err != nil {
+		return err
+	}
+	api.Close()
+	o.AgentFlags = func() (flags []string) {
+		if c.IsSet(flagAddress) {
+			flags = append(flags, "--"+flagAddress+"="+addresses(c)[0])
+		}
+		for _, name := range []string{flagTokenFile, flagTLSCA, flagTLSCert, flagTLSKey} {
+			if path := c.String(name); path != "" {
+				flags = append(flags, "--"+name+"="+path)
+			}
+		}
+		return flags
+	}
+	return tasks.Run(c.Context, o, tasks.Daemon{
+		Control: c.String(flagControl), Stderr: a.stderr,
+		Agent: func() (*httpapi.Client, error) { return newClient(c) },
+	})
+}
+
+func (a *app) listTasks(c *cli.Context) error {
+	var list tasks.Listing
+	if err := callControl(c, tasks.ListCommand, "", &list, startRunner); err != nil {
+		return err
+	}
+	var err error
+	switch format := c.String("format"); {
+	case format != formatTable:
+		err = a.document(format, list)
+	case len(list.Tasks) > 0:
+		err = a.print(a.taskTable(list.Tasks))
+	case len(list.Problems) == 0:
+		a.note("no tasks are declared; see docs/tasks.md")
+	}
+	var problems []error
+	if len(list.Problems) > 0 {
+		problems = append(problems, errors.New("these declarations were not loaded; fix them, then run systemctl reload heartbeat-tasks:\n"+
+			strings.Join(list.Problems, "\n")))
+	}
+	if failing := list.Failing(); len(failing) > 0 {
+		problems = append(problems, errors.New("failing tasks: "+strings.Join(failing, ", ")+"; their output is in journalctl -u heartbeat-tasks"))
+	}
+	return errors.Join(append(problems, err)...)
+}
+
+func (a *app) taskTable(list []tasks.Status) string {
+	t := newTable(a.stdout, "TASK", "KIND", "USER", "STATE", "STARTED", "RESTARTS", "DETAIL")
+	for _, s := range list {
+		started, detail := "-", s.Problem
+		if !s.Started.IsZero() {
+			started = ago(a.now(), s.Started)
+		}
+		if detail == "" && !s.NextRun.IsZero() {
+			detail = "next run " + s.NextRun.Format(time.RFC3339)
+		}
+		t.add(plain(clean(s.Name)), plain(clean(s.Kind)), plain(clean(s.User)), plain(clean(s.State)), plain(started),
+			plain(strconv.Itoa(s.Restarts)), plain(clean(detail)))
+	}
+	return t.String()
+}
+
+func (a *app) changeTasks(c *cli.Context, command, name string) error {
+	var changes tasks.Changes
+	if err := callControl(c, command, name, &changes, startRunner); err != nil {
+		return err
+	}
+	text := ""
+	for _, part := range []struct {
+		verb  string
+		names []string
+	}{{"stopped", changes.Stopped}, {"restarted", changes.Restarted}, {"started", changes.Started}} {
+		if len(part.names) > 0 {
+			text += part.verb + ": " + clean(strings.Join(part.names, ", ")) + "\n"
+		}
+	}
+	if text == "" {
+		text = "no task has changed\n"
+	}
+	return a.print(text)
+}

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package tasks
+
+import "os/exec"
+
+func allowAddresses(*exec.Cmd) {}

@@ -1,0 +1,96 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/httpapi"
+)
+
+// HealthService is the service whose TTL check shows the whole cluster whether this host's tasks work. It also fails
+// when the runner has died.
+const HealthService = "heartbeat-tasks"
+
+const (
+	healthTTL     = time.Minute
+	healthRefresh = healthTTL / 3
+	healthTimeout = 5 * time.Second
+)
+
+// health is what the agent is told. The reason is gossiped, so it has names but no output, which could hold secrets.
+type health struct {
+	listed bool
+	reason string // empty: passing
+}
+
+func healthOf(l Listing) health {
+	var reasons []string
+	if failing := l.Failing(); len(failing) > 0 {
+		reasons = append(reasons, "failing tasks: "+strings.Join(failing, ", "))
+	}
+	if len(l.Problems) > 0 {
+		reasons = append(reasons, "some task declarations are invalid")
+	}
+	reason := strings.Join(reasons, "; ")
+	if len(reason) > 100 { // task names are ASCII
+		reason = reason[:100] + "..."
+	}
+	return health{listed: len(l.Tasks)+len(l.Problems) > 0, reason: reason}
+}
+
+// reportHealth keeps the check up to date. It deregisters it at the end, because a stop by the operator is no failure.
+func (r *runner) reportHealth(ctx context.Context, agent func() (*httpapi.Client, error)) {
+	var sent, logged health
+	var refresh time.Time
+	broken := false
+	for ok := true; ok; ok = sleep(ctx, time.Second) {
+		now := healthOf(r.list())
+		if now.reason != logged.reason && now.reason != "" {
+			r.log.Error().Msg(now.reason + "; heartbeat tasks shows why")
+		}
+		if logged = now; now == sent && time.Now().Before(refresh) {
+			continue
+		}
+		err := sendHealth(ctx, agent, now, broken || !sent.listed)
+		if err == nil {
+			sent, refresh = now, time.Now().Add(healthRefresh)
+		} else if !broken && ctx.Err() == nil {
+			r.log.Warn().Err(err).Msg("cannot report the health of the tasks to the agent; retrying")
+		}
+		broken = err != nil
+	}
+	if err := sendHealth(context.WithoutCancel(ctx), agent, health{}, false); err != nil && sent.listed {
+		r.log.Warn().Err(err).Msg("cannot deregister the service " + HealthService + ", so its check will fail")
+	}
+}
+
+func sendHealth(ctx context.Context, agent func() (*httpapi.Client, error), h health, register bool) error {
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+	api, err := agent()
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	if !h.listed {
+		err := api.RemoveService(ctx, HealthService)
+		if refused, ok := errors.AsType[*httpapi.APIError](err); ok && refused.Status == http.StatusNotFound {
+			return nil
+		}
+		return err
+	}
+	if register { // a beat alone would register it with fail-open
+		check := httpapi.ServiceCheck{TTL: healthTTL.String()}
+		err := api.RegisterService(ctx, httpapi.ServiceRegistration{Name: HealthService, None: "empty", Checks: []httpapi.ServiceCheck{check}})
+		if err != nil {
+			return err
+		}
+	}
+	if h.reason != "" {
+		return api.FailTTL(ctx, HealthService, 0, nil, h.reason)
+	}
+	return api.Beat(ctx, HealthService, 0, nil)
+}

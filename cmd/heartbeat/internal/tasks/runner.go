@@ -1,0 +1,232 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"heartbeat/cmd/heartbeat/internal/account"
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/control"
+	"heartbeat/cmd/heartbeat/internal/daemonlog"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+// The commands of the runner's control socket.
+const (
+	ListCommand    = "list"    // returns a Listing
+	ReloadCommand  = "reload"  // returns Changes
+	RestartCommand = "restart" // takes a task's name, and returns Changes
+)
+
+// Listing is the state of a runner.
+type Listing struct {
+	Tasks []Status `json:"tasks"`
+	// Problems are those of the declarations that the runner could not load when it started.
+	Problems []string `json:"problems,omitempty"`
+}
+
+// Failing returns the names of the failing tasks.
+func (l *Listing) Failing() (names []string) {
+	for _, s := range l.Tasks {
+		if s.State == Failing {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// Changes lists the tasks that a command has affected.
+type Changes struct {
+	Started   []string `json:"started,omitempty"`
+	Restarted []string `json:"restarted,omitempty"`
+	Stopped   []string `json:"stopped,omitempty"`
+}
+
+// Daemon is what Run needs beside the Options.
+type Daemon struct {
+	Control string // path of the control socket
+	Stderr  io.Writer
+	// Agent returns a new client for reporting the tasks' health.
+	Agent func() (*httpapi.Client, error)
+}
+
+type runner struct {
+	opts   *Options
+	log    zerolog.Logger
+	output io.Writer
+
+	changing sync.Mutex // held while tasks are stopped and started; taken before mu
+
+	mu       sync.Mutex
+	tasks    map[string]*supervisor // written with changing and mu
+	problems []string
+}
+
+// Run runs the declared tasks until ctx ends, and then stops them. An invalid declaration does not keep the others from
+// starting: after a reboot, a mistake in a hook must not cost the virtual IP.
+func Run(ctx context.Context, o *Options, d Daemon) error {
+	logs := daemonlog.New(d.Stderr)
+	defer logs.Close()
+	r := &runner{opts: o, log: zerolog.New(logs).With().Timestamp().Logger(), output: d.Stderr, tasks: map[string]*supervisor{}}
+	hup := make(chan os.Signal, 1)
+	signal.Notify(hup, syscall.SIGHUP)
+	defer signal.Stop(hup)
+	if err := os.MkdirAll(filepath.Dir(d.Control), 0o700); err != nil {
+		return fmt.Errorf("cannot create the control socket: %w", err)
+	}
+	ln, err := control.Listen(ctx, d.Control)
+	if err != nil {
+		return err
+	}
+	declared, err := o.read()
+	if err != nil {
+		r.problems = strings.Split(err.Error(), "\n")
+		r.log.Error().Strs("problems", r.problems).Msg("some tasks were not loaded: fix their files, then reload")
+	}
+	r.apply(ctx, declared)
+
+	var work sync.WaitGroup
+	work.Go(func() {
+		control.Serve(ctx, ln, control.Handlers{
+			ListCommand:    func(context.Context, string) (any, error) { return r.list(), nil },
+			ReloadCommand:  func(ctx context.Context, _ string) (any, error) { return r.reload(ctx) },
+			RestartCommand: func(ctx context.Context, name string) (any, error) { return r.restart(ctx, name) },
+		})
+	})
+	work.Go(func() { r.reportHealth(ctx, d.Agent) })
+	if address := os.Getenv("NOTIFY_SOCKET"); address != "" {
+		if err := control.Notify(address, "READY=1"); err != nil {
+			r.log.Warn().Err(err).Msg("cannot notify the service manager")
+		}
+	}
+	for ctx.Err() == nil {
+		select {
+		case <-hup:
+			_, _ = r.reload(ctx) // it logs its result
+		case <-ctx.Done():
+		}
+	}
+	work.Wait()
+	r.stop(slices.Collect(maps.Keys(r.tasks)))
+	r.log.Info().Msg("all tasks have stopped")
+	return nil
+}
+
+func (r *runner) list() Listing {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	l := Listing{Tasks: []Status{}, Problems: r.problems}
+	for _, name := range slices.Sorted(maps.Keys(r.tasks)) {
+		s := r.tasks[name].status(time.Now())
+		s.User = cmp.Or(s.User, ownName())
+		l.Tasks = append(l.Tasks, s)
+	}
+	return l
+}
+
+var ownName = sync.OnceValue(func() string { return account.Self().Name })
+
+func (r *runner) reload(ctx context.Context) (Changes, error) {
+	r.changing.Lock()
+	defer r.changing.Unlock()
+	declared, err := r.opts.read()
+	// A task that keeps running is not checked again: its own failure must not block changes to the others.
+	changed := slices.DeleteFunc(slices.Clone(declared.Tasks), r.runs)
+	if err = cmp.Or(config.Join(err, r.opts.check(ctx, changed)), ctx.Err()); err != nil {
+		r.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("the reload failed, and nothing has changed")
+		return Changes{}, err
+	}
+	changes := r.apply(ctx, declared)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.problems = nil
+	return changes, nil
+}
+
+func (r *runner) runs(t *Task) bool {
+	s := r.tasks[t.name]
+	return s != nil && s.task.same(t)
+}
+
+// apply stops tasks before it starts any, because a renamed task may use the same address or file.
+func (r *runner) apply(ctx context.Context, declared Declarations) (c Changes) {
+	var start []*Task
+	removed := maps.Clone(r.tasks)
+	for _, t := range declared.Tasks {
+		delete(removed, t.name)
+		switch {
+		case r.runs(t):
+			continue
+		case r.tasks[t.name] != nil:
+			c.Restarted = append(c.Restarted, t.name)
+		default:
+			c.Started = append(c.Started, t.name)
+		}
+		start = append(start, t)
+	}
+	c.Stopped = slices.Sorted(maps.Keys(removed))
+	r.stop(slices.Concat(c.Stopped, c.Restarted))
+	r.mu.Lock()
+	maps.DeleteFunc(r.tasks, func(name string, _ *supervisor) bool { return removed[name] != nil })
+	r.mu.Unlock()
+	for _, t := range start {
+		r.start(ctx, t)
+	}
+	if len(declared.Ignored) > 0 {
+		r.log.Info().Strs("files", declared.Ignored).Msg("ignoring files that do not end in .yaml, .yml or .json")
+	}
+	r.log.Info().Strs("started", c.Started).Strs("restarted", c.Restarted).Strs("stopped", c.Stopped).Msg("loaded the tasks")
+	return c
+}
+
+func (r *runner) restart(ctx context.Context, name string) (Changes, error) {
+	r.changing.Lock()
+	defer r.changing.Unlock()
+	s := r.tasks[name]
+	if s == nil {
+		return Changes{}, fmt.Errorf("there is no task %q%s", name, gossip.Nearest(name, slices.Sorted(maps.Keys(r.tasks))))
+	}
+	r.log.Info().Str("task", name).Msg("restarting the task on request")
+	r.stop([]string{name})
+	if ctx.Err() != nil {
+		return Changes{}, errors.New("the runner is stopping")
+	}
+	r.start(ctx, s.task)
+	return Changes{Restarted: []string{name}}, nil
+}
+
+func (r *runner) start(ctx context.Context, t *Task) {
+	ctx, cancel := context.WithCancel(ctx)
+	s := &supervisor{
+		task: t, opts: r.opts, log: r.log.With().Str("task", t.name).Logger(), output: r.output,
+		cancel: cancel, done: make(chan struct{}),
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tasks[t.name] = s
+	go s.supervise(ctx)
+}
+
+func (r *runner) stop(names []string) {
+	for _, name := range names {
+		r.tasks[name].cancel()
+	}
+	for _, name := range names {
+		<-r.tasks[name].done
+	}
+}

@@ -1,0 +1,117 @@
+// Package tasks runs what an operator has declared in YAML: virtual IPs, leader-only commands, scheduled jobs,
+// templates, event hooks and session releasers.
+//
+// A task is one of heartbeat's own commands in a supervised child process. Its keys are that command's flags, and the
+// command itself validates them, so a declaration cannot behave differently from the command line.
+//
+// The runner is usually root, and the agent is not. Therefore:
+//
+//   - It reads only files that no other user can create, change or replace (readTrusted).
+//   - Nothing that the agent sends decides what runs, or as whom.
+//   - A reload changes nothing unless all declarations are valid, and leaves unchanged tasks running.
+package tasks
+
+import (
+	"reflect"
+	"time"
+)
+
+// Defaults of the packaged unit.
+const (
+	DefaultDir     = "/etc/heartbeat/tasks"
+	DefaultControl = "/run/heartbeat-tasks/control.sock"
+	// AppGroup is the group to which heartbeat init grants the app role. Every task is a member.
+	AppGroup = "heartbeat-app"
+)
+
+// kind is a top-level section of a task file.
+type kind struct {
+	section, name string
+	command       []string // the heartbeat command whose flags are keys
+	fixed         []string // flags that every such task has
+	hidden        []string // flags that are not keys
+	keys          []string // keys that are not flags, beside commonKeys
+	required      []string
+}
+
+var commonKeys = []string{"user", "dir", "env"}
+
+var (
+	leadRun = []string{"lead", "run"}
+	// jobFlags make lead run a job.
+	jobFlags = []string{"keep", "run", "overdue"}
+
+	virtualIP = &kind{
+		section: "virtual_ips", name: "virtual IP", command: leadRun, hidden: jobFlags,
+		keys: []string{"address", "dev"}, required: []string{"address", "dev"},
+	}
+	leader = &kind{
+		section: "leaders", name: "leader", command: leadRun, hidden: jobFlags,
+		keys: []string{"command"}, required: []string{"command"},
+	}
+	job = &kind{
+		section: "jobs", name: "job", command: leadRun, hidden: []string{"keep", "run"},
+		keys: []string{"command", "schedule", "timezone"}, required: []string{"command", "schedule"},
+	}
+	template = &kind{
+		section: "templates", name: "template", command: []string{"render"}, hidden: []string{"once"},
+		keys: []string{"command", "file", "source", "text"}, required: []string{"file"},
+	}
+	hook = &kind{
+		section: "hooks", name: "hook", command: []string{"events"}, fixed: []string{"--reconnect", "--run"},
+		hidden: []string{"reconnect", "run", "format", "since", "last"},
+		keys:   []string{"command"}, required: []string{"command"},
+	}
+	releaser = &kind{
+		section: "releasers", name: "releaser", command: []string{"sessions", "watch"}, fixed: []string{"--release"},
+		hidden: []string{"release", "format", "since", "remember", "retries"},
+		keys:   []string{"command"}, required: []string{"command"},
+	}
+
+	kinds = []*kind{virtualIP, leader, job, template, hook, releaser}
+)
+
+// Task is one declaration.
+type Task struct {
+	name  string
+	place string // file, line and column
+	spec
+}
+
+// spec is everything that determines the process of a task. A reload restarts the task if it differs.
+type spec struct {
+	kind      *kind
+	user, dir string
+	env       []string // sorted
+	flags     []string // sorted by key
+	operands  []string // the command to run; the file first for a template; the arguments of address for a virtual IP
+	template  string
+	cron      string
+	timezone  string
+	grace     time.Duration
+}
+
+func (t *Task) same(other *Task) bool { return reflect.DeepEqual(t.spec, other.spec) }
+
+// args is the heartbeat command line of the task. For a job, due is the scheduled time of the run.
+func (t *Task) args(self string, due time.Time) []string {
+	args := append(append(append([]string{}, t.kind.command...), t.kind.fixed...), t.flags...)
+	if t.kind == job {
+		args = append(args, "--keep="+t.keep(due).String())
+	}
+	args = append(args, "--")
+	switch t.kind {
+	case virtualIP:
+		args = append(args, t.name, self, "address")
+	case leader, job:
+		args = append(args, t.name)
+	case template:
+		args = append(args, "-")
+	}
+	return append(args, t.operands...)
+}
+
+func (t *Task) keep(due time.Time) time.Duration {
+	s, _ := parseSchedule(t.cron, t.timezone)
+	return min(10*time.Minute, s.next(due).Sub(due)/2)
+}
