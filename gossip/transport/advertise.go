@@ -166,8 +166,9 @@ func addrsOf(iface net.Interface) ([]candidate, error) {
 		return nil, err
 	}
 	var list []candidate
+	transient := transientAddrs()
 	for _, a := range addrs {
-		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil && !transient[prefix.Addr().Unmap()] {
 			list = append(list, candidate{addr: prefix.Addr().Unmap(), iface: iface.Name})
 		}
 	}
