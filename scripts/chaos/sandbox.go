@@ -67,4 +67,8 @@ func enterSandbox() {
 	}
 	must(os.NewSyscallError("mount /proc", unix.Mount("proc", "/proc", "proc", 0, "")))
 	must(os.NewSyscallError("mount "+scratch, unix.Mount("tmpfs", scratch, "tmpfs", 0, "mode=755")))
+	// The cgroups that `lead run` creates would outlive the run.
+	if err := unix.Mount("tmpfs", "/sys/fs/cgroup", "tmpfs", 0, ""); err != unix.ENOENT {
+		must(os.NewSyscallError("mount /sys/fs/cgroup", err))
+	}
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"net/netip"
 	"os"
 
 	"github.com/urfave/cli/v2"
@@ -11,25 +10,18 @@ import (
 )
 
 func (a *app) address(c *cli.Context) error {
-	text, device := c.Args().First(), c.String("dev")
-	prefix, err := netip.ParsePrefix(text)
+	specs, err := floating.Parse(c.Args().Slice(), c.StringSlice("dev"))
 	if err != nil {
-		return usagef("%q is no address with its network, such as 10.0.0.9/24: %w", text, err)
-	}
-	if device == "" {
-		return usagef("on which device? `ip -brief address` lists them: heartbeat address %s --dev eth0", quoted(text))
+		return usagef("%w", err)
 	}
 	path := os.Getenv(until.Variable)
 	if path == "" {
-		return usagef("an address has to go in time, so it runs under a lead: heartbeat lead run vip -- heartbeat address %s --dev %s", quoted(text), quoted(device))
+		return usagef("a virtual IP needs a lead: heartbeat lead run vip -- heartbeat address %s --dev %s",
+			specs[0].Prefix, quoted(specs[0].Interface))
 	}
 	lease, err := until.Open(path)
 	if err != nil {
 		return err
 	}
-	address, err := floating.New(prefix, device)
-	if err != nil {
-		return err
-	}
-	return address.Hold(c.Context, lease.Until)
+	return floating.Hold(c.Context, specs, lease)
 }

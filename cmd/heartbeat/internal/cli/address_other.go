@@ -9,5 +9,5 @@ import (
 )
 
 func (a *app) address(*cli.Context) error {
-	return &failure{code: exitUsage, err: errors.New("`heartbeat address` is for Linux, whose kernel takes an address away in time whatever becomes of this program")}
+	return &failure{code: exitUsage, err: errors.New("`heartbeat address` needs Linux")}
 }

@@ -8,25 +8,28 @@ import (
 
 func (a *app) leadRunVerb() *cli.Command {
 	return &cli.Command{
-		Name: "run", Usage: "run a command while this machine leads", ArgsUsage: "NAME -- COMMAND...",
-		Description: "  heartbeat lead run db -- /usr/local/sbin/be-primary\n" +
-			"Waits until nobody else leads, then runs the command, and ends it before another node\n" +
-			"can lead: with SIGTERM, and with SIGKILL half a second before the lease ends. All that\n" +
-			"it has started ends with it, daemons too. When it ends with 0 the lead is given back,\n" +
-			"and so does this verb end; after an error it is started again.\n" +
-			"\n" +
-			"The command finds HEARTBEAT_LEAD_NAME, and HEARTBEAT_LEAD_TERM, which grows with each\n" +
-			"holder. The agent must run on the same machine. On Linux nothing gets away; elsewhere\n" +
-			"what has left the command's process group does, and who is stopped ends nothing. On\n" +
-			"Windows this verb is not available.",
+		Name: "run", Usage: "run a command while this host is the leader", ArgsUsage: "NAME -- COMMAND...",
+		Description: `  heartbeat lead run worker -- /usr/local/bin/worker
+Waits to acquire the lead, runs the command, and stops it before another host can become
+leader: with SIGTERM, then with SIGKILL shortly before the lease ends. A command that
+fails is restarted. If it exits 0, the lead is released and lead run exits.
+
+The command gets HEARTBEAT_LEAD_NAME and the fencing token HEARTBEAT_LEAD_TERM. The agent
+must run on the same host. On Linux, all child processes are killed with the command. On
+other systems only its process group is, and nothing is killed while lead run is paused.
+Not available on Windows. See docs/lead.md.`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "service", Usage: "lead only while this `SERVICE` passes at this node"},
-			&cli.DurationFlag{Name: "wait", Usage: "let others go first for this `DURATION`"},
-			&cli.StringFlag{Name: "apart", Usage: "a node that has another lead of this `GROUP` waits one lease longer"},
-			&cli.DurationFlag{Name: "grace", Value: 3 * time.Second, Usage: "what the command gets between SIGTERM and SIGKILL, a `DURATION`; at most a third of the lease when that runs out"},
-			&cli.StringFlag{Name: "fence", Usage: "a `COMMAND` for the shell that must succeed before; HEARTBEAT_LEAD_BEFORE names the last holder, if it is known"},
-			&cli.DurationFlag{Name: "keep", Usage: "for a job that each machine starts and one is to do: hold the lead for this `DURATION` after the end, and do not wait when another node leads"},
-			&cli.IntFlag{Name: "tries", Usage: "give the lead back after the command has failed `N` times, and end with its exit code", DefaultText: "start it again for ever"},
+			&cli.StringFlag{Name: "service", Usage: "be a candidate only while this local `SERVICE` is healthy"},
+			&cli.StringSliceFlag{Name: "track-interface", Usage: "be a candidate only while this `INTERFACE` has carrier (repeatable; automatic if the command is heartbeat address)"},
+			&cli.DurationFlag{Name: "wait", Usage: "leave a free lead to other hosts for this `DURATION`"},
+			&cli.StringFlag{Name: "apart", Usage: "wait one lease longer while this host holds another lead of this `GROUP`"},
+			&cli.DurationFlag{Name: "grace", Value: 3 * time.Second, Usage: "the `DURATION` between SIGTERM and SIGKILL; less if the lease is expiring"},
+			&cli.StringFlag{Name: "fence", Usage: "a shell `COMMAND` that must succeed first; HEARTBEAT_LEAD_BEFORE names the previous leader, if known"},
+			&cli.StringFlag{Name: "on-gain", Usage: "a shell `COMMAND` to run when this host becomes leader"},
+			&cli.StringFlag{Name: "on-loss", Usage: "a shell `COMMAND` to run when this host has stopped being leader"},
+			&cli.StringFlag{Name: "standby", Usage: "a shell `COMMAND` to keep running while this host is not the leader"},
+			&cli.DurationFlag{Name: "keep", Usage: "for a job that all hosts start and one runs: hold the lead for this `DURATION` after the job, and exit if another host is the leader"},
+			&cli.IntFlag{Name: "tries", Usage: "after `N` failures, release the lead and exit with the command's code", DefaultText: "no limit"},
 			agentWithinFlag(),
 		},
 		Action: a.leadRun,

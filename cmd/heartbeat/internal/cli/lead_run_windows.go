@@ -9,8 +9,8 @@ import (
 )
 
 func (a *app) leadRun(*cli.Context) error {
-	return &failure{code: exitUsage, err: errors.New("`heartbeat lead run` is not available on Windows, where nothing ends a program in time when the one that watches it is stopped"),
-		hint: "hold the lead by the API, POST /v1/leads/{name}/hold, and end your work by the times that it tells"}
+	return &failure{code: exitUsage, err: errors.New("`heartbeat lead run` is not available on Windows, which cannot stop a command in time if its supervisor is paused"),
+		hint: "hold the lead through POST /v1/leads/{name}/hold, and stop your work by the deadlines that it reports"}
 }
 
 func (a *app) leadKeepVerb() *cli.Command {

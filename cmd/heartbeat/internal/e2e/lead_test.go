@@ -134,6 +134,37 @@ func TestLeadCodes(t *testing.T) {
 	}
 }
 
+// TestLeadHooksAndStandby follows one host from standby to leader and on to its exit.
+func TestLeadHooksAndStandby(t *testing.T) {
+	t.Parallel()
+	a := newAgent(t, "n1")
+	a.start()
+	l := lead(t, a, `echo leader >> roles; until [ -e finish ]; do sleep 0.1; done`, "--grace", "1m",
+		"--standby", `trap 'echo stopped >> roles; exit' TERM; echo standby$HEARTBEAT_LEAD_TERM >> roles; sleep 600 & wait`,
+		"--on-gain", `echo gain $HEARTBEAT_LEAD_TERM >> hooks; exit 9`,
+		"--on-loss", `echo loss $HEARTBEAT_LEAD_TERM >> hooks`)
+	said(t, a, "roles", 1)
+	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "9s", "--address", a.api); status != 0 {
+		t.Fatal(errs)
+	}
+	said(t, a, "hooks", 2)
+	if err := os.WriteFile(filepath.Join(a.home, "finish"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	awaitExit(t, "lead run", l.done)
+	if roles := said(t, a, "roles", 3); strings.Join(roles[:3], " ") != "standby stopped leader" {
+		t.Errorf("roles: %v", roles)
+	}
+	data, _ := os.ReadFile(filepath.Join(a.home, "hooks")) // lead run waits for its hooks
+	if hooks := strings.Fields(string(data)); len(hooks) < 4 || hooks[0] != "gain" || hooks[2] != "loss" || hooks[1] != hooks[3] {
+		t.Errorf("hooks: %v", hooks)
+	}
+	wantIn(t, l.log.String(), "the --on-gain hook exited with code 9")
+	if status := l.cmd.ProcessState.ExitCode(); status != 0 {
+		t.Errorf("status %d", status)
+	}
+}
+
 // TestLeadEndsAllThatItHasStarted ends `lead run` in each way that people know, and at last stops the agent, so that the lease runs out: what the command has started ends
 // too, also what has left its process group.
 func TestLeadEndsAllThatItHasStarted(t *testing.T) {

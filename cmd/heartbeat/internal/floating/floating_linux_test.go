@@ -2,9 +2,10 @@ package floating
 
 import (
 	"bytes"
-	"context"
+	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"runtime"
 	"strings"
 	"testing"
@@ -14,7 +15,9 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"heartbeat/cmd/heartbeat/internal/lead/until"
 	"heartbeat/gossip"
+	"heartbeat/gossip/transport"
 	"heartbeat/simulator/testtier"
 )
 
@@ -62,18 +65,59 @@ func wire(t *testing.T) (heard func() []byte) {
 	}
 }
 
-func has(t *testing.T, a *Address) bool {
+// ip runs ip(8) in the test's namespace, which a child inherits from the locked thread.
+func ip(t *testing.T, args string) string {
 	t.Helper()
-	all, err := netlink.AddrList(a.link, netlink.FAMILY_ALL)
+	out, err := exec.Command(testtier.NeedProgram(t, "ip"), strings.Fields(args)...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("ip %s: %v: %s", args, err, out)
+	}
+	return string(out)
+}
+
+func has(t *testing.T, prefix string) bool {
+	t.Helper()
+	return strings.Contains(ip(t, "-brief address"), " "+prefix+" ")
+}
+
+// hold adds addresses to the interface near, under a lease that has this much left.
+func hold(t *testing.T, left time.Duration, prefixes ...string) *group {
+	t.Helper()
+	specs, err := Parse(prefixes, []string{"near"})
+	check(t, err)
+	g := &group{lease: newLease(t, left)}
+	g.addresses, err = resolve(specs)
+	check(t, err)
+	for _, a := range g.addresses {
+		check(t, a.protectSecondaries())
+	}
+	eventually(t, "the announcement", func() bool { check(t, g.refresh()); return g.addresses[0].announced != 0 })
+	return g
+}
+
+func newLease(t *testing.T, left time.Duration) *until.Lease {
+	shared, err := until.Share()
+	check(t, err)
+	shared.Set(gossip.Clock()+left, left)
+	lease, err := until.Open(shared.Path())
+	check(t, err)
+	return lease
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, one := range all {
-		if one.IP.Equal(a.addr.IP) {
-			return true
+}
+
+func eventually(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); !done(); <-time.After(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
-	return false
 }
 
 func TestAddressIsAnnouncedAndGivenBack(t *testing.T) {
@@ -84,30 +128,21 @@ func TestAddressIsAnnouncedAndGivenBack(t *testing.T) {
 	} {
 		t.Run(strings.ReplaceAll(prefix, "/", "-"), func(t *testing.T) {
 			heard := wire(t)
-			a, err := New(netip.MustParsePrefix(prefix), "near")
-			if err != nil {
-				t.Fatal(err)
+			g := hold(t, time.Hour, prefix)
+			addr := netip.MustParsePrefix(prefix).Addr()
+			if route := ip(t, "route get "+addr.Next().String()); !has(t, prefix) || !strings.Contains(route, "dev near") {
+				t.Errorf("the address or its route is missing: %s", route)
 			}
-			ctx, cancel := context.WithCancel(t.Context())
-			looks := 0
-			err = a.Hold(ctx, func() time.Duration {
-				if looks++; looks == 2 {
-					if !has(t, a) {
-						t.Error("the address is not there")
-					}
-					cancel()
-				}
-				return time.Hour + gossip.Clock()
-			})
-			if err != nil || has(t, a) {
-				t.Errorf("%v; the address is still there: %v", err, has(t, a))
+			check(t, g.remove())
+			if routes := ip(t, "route") + ip(t, "-6 route"); has(t, prefix) || strings.Contains(routes, prefix[:4]) {
+				t.Errorf("the address or its route is left: %s", routes)
 			}
 			for {
 				packet := heard()
-				if !bytes.HasPrefix(packet[12:], kind) || !bytes.Contains(packet[14:], a.ip.AsSlice()) {
+				if !bytes.HasPrefix(packet[12:], kind) || !bytes.Contains(packet[14:], addr.AsSlice()) {
 					continue
 				}
-				if a.ip.Is4() || len(packet) == 14+40+32 && packet[14+7] == 255 && packet[14+40] == 136 {
+				if addr.Is4() || len(packet) == 14+40+32 && packet[14+7] == 255 && packet[14+40] == 136 {
 					return
 				}
 			}
@@ -115,46 +150,134 @@ func TestAddressIsAnnouncedAndGivenBack(t *testing.T) {
 	}
 }
 
-// TestAddressGoesByItself has nobody who would take the address away.
+// TestAddressGoesByItself has nobody who would take the address away. Just before it expires, another address changes,
+// which postpones the kernel's next check by a second.
 func TestAddressGoesByItself(t *testing.T) {
 	testtier.System(t)
-	wire(t)
-	a, err := New(netip.MustParsePrefix("10.9.0.9/24"), "near")
-	if err != nil {
-		t.Fatal(err)
-	}
-	until := gossip.Clock() + 3*time.Second
-	if err := a.renew(until); err != nil || !has(t, a) {
-		t.Fatalf("the address is not there: %v", err)
-	}
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for has(t, a) {
-		if now := gossip.Clock(); now > until {
-			t.Fatalf("the address is still there %v after the lease", now-until)
-		}
-		<-tick.C
+	for prefix, other := range map[string]string{"10.9.0.9/24": "10.8.0.1/24", "fd09::9/64": "fd08::1/64 nodad"} {
+		t.Run(strings.ReplaceAll(prefix, "/", "-"), func(t *testing.T) {
+			t.Parallel()
+			wire(t)
+			g := hold(t, 3600*time.Millisecond, prefix)
+			eventually(t, "the end of the lifetime", func() bool { return gossip.Clock() > g.expires-80*time.Millisecond })
+			ip(t, "address add "+other+" dev far valid_lft 100 preferred_lft 100")
+			eventually(t, "the removal", func() bool {
+				late := gossip.Clock() - g.lease.Until()
+				present := has(t, prefix)
+				if present && late > 0 {
+					t.Fatalf("the address is still there %v after the lease", late)
+				}
+				return !present
+			})
+		})
 	}
 }
 
-func TestAddressOfAnother(t *testing.T) {
+func TestLongLeaseHasShortLifetime(t *testing.T) {
 	testtier.System(t)
 	wire(t)
-	link, err := netlink.LinkByName("near")
-	if err != nil {
-		t.Fatal(err)
+	g := hold(t, 10*time.Minute, "10.9.0.9/24")
+	all, err := netlink.AddrList(g.addresses[0].link, netlink.FAMILY_V4)
+	if err != nil || len(all) != 1 || all[0].ValidLft > 10 {
+		t.Errorf("got %+v, %v; the kernel is too late with lifetimes above 10 s", all, err)
 	}
-	addr, err := netlink.ParseAddr("10.9.0.9/16")
-	if err != nil {
-		t.Fatal(err)
+}
+
+func TestHostKeepsItsRouteAndSourceAddress(t *testing.T) {
+	testtier.System(t)
+	for _, c := range []struct{ own, virtual, peer string }{
+		{"fd09::1/64 nodad", "fd09::9/64", "fd09::8"},
+		{"10.9.0.1/24", "10.9.0.9/24", "10.9.0.8"},
+		{"10.9.0.1/16", "10.9.0.9/24", "10.9.0.8"},
+	} {
+		t.Run(strings.ReplaceAll(c.own, "/", "-"), func(t *testing.T) {
+			wire(t)
+			ip(t, "address add "+c.own+" dev near")
+			routes := func() string { return ip(t, "route show proto kernel") + ip(t, "-6 route show fd09::/64 proto kernel") }
+			eventually(t, "carrier", func() bool { return !strings.Contains(routes(), "linkdown") })
+			before := routes()
+			g := hold(t, time.Hour, c.virtual)
+			own, _, _ := strings.Cut(c.own, "/")
+			if route := ip(t, "route get "+c.peer); !strings.Contains(route, "src "+own+" ") {
+				t.Errorf("outgoing connections use %s", route)
+			}
+			during := routes()
+			check(t, g.remove())
+			if after := routes(); during != before || after != before {
+				t.Errorf("routes before:\n%sduring:\n%safter:\n%s", before, during, after)
+			}
+		})
 	}
-	if err := netlink.AddrAdd(link, addr); err != nil {
-		t.Fatal(err)
+}
+
+func TestRemovingOneAddressKeepsTheOthers(t *testing.T) {
+	testtier.System(t)
+	wire(t)
+	for _, name := range []string{"all", "near"} {
+		check(t, os.WriteFile("/proc/sys/net/ipv4/conf/"+name+"/promote_secondaries", []byte("0"), 0))
 	}
-	if _, err := New(netip.MustParsePrefix("10.9.0.9/24"), "near"); err == nil || !strings.Contains(err.Error(), "for good") {
-		t.Errorf("an address of the machine's own is taken: %v", err)
+	first := hold(t, time.Hour, "10.9.0.9/24", "fd09::9/64")
+	hold(t, time.Hour, "10.9.0.10/24", "fd09::10/64")
+	ip(t, "address add 10.9.0.1/24 dev near")
+	check(t, first.remove())
+	if !has(t, "10.9.0.10/24") || !has(t, "10.9.0.1/24") || !strings.Contains(ip(t, "route get fd09::1"), "dev near") {
+		t.Errorf("left are:\n%s", ip(t, "-brief address"))
 	}
-	if _, err := New(netip.MustParsePrefix("10.9.0.8/24"), "none"); err == nil {
-		t.Error("a device was found that is not there")
+}
+
+func TestAgentNeverAdvertisesAVirtualIP(t *testing.T) {
+	testtier.System(t)
+	wire(t)
+	ip(t, "address add 2001:db8::1/64 dev near nodad")
+	hold(t, time.Hour, "10.9.0.9/24", "fd09::9/64") // private addresses would be preferred
+	tr, err := transport.New(transport.Config{Bind: "::"})
+	check(t, err)
+	defer func() { check(t, tr.Shutdown()) }()
+	if got, _, err := tr.FinalAdvertiseAddr("", 0); err != nil || got.String() != "2001:db8::1" {
+		t.Errorf("advertises %v, %v", got, err)
+	}
+}
+
+func TestOwnAddressIsRefused(t *testing.T) {
+	testtier.System(t)
+	wire(t)
+	ip(t, "address add 10.9.0.1/16 dev near")
+	ip(t, "address add 10.9.0.2/24 dev near valid_lft 600 preferred_lft 600") // as from DHCP
+	ip(t, "address add 10.9.0.3/24 dev far")
+	ip(t, "address add fd09::4/64 dev near valid_lft 600 preferred_lft 0")
+	hold(t, time.Hour, "10.9.0.9/24")
+	for prefix, want := range map[string]bool{
+		"10.9.0.1/24": true, "10.9.0.2/24": true, "10.9.0.3/24": true, "fd09::4/64": true, "10.9.0.9/24": false,
+	} {
+		err := Check([]Spec{{netip.MustParsePrefix(prefix), "near"}})
+		if (err != nil) != want || want && !strings.Contains(err.Error(), "own address") {
+			t.Errorf("%s: %v", prefix, err)
+		}
+	}
+	if Check([]Spec{{netip.MustParsePrefix("10.9.0.8/24"), "none"}}) == nil {
+		t.Error("found an interface that does not exist")
+	}
+}
+
+func TestShortLeaseIsRefused(t *testing.T) {
+	if err := Hold(t.Context(), nil, newLease(t, 2*time.Second)); err == nil || !strings.Contains(err.Error(), "at least 3s") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestParse(t *testing.T) {
+	for _, c := range []struct{ addresses, interfaces, want string }{
+		{"10.0.0.9/24 fd00::9/64", "a", "[{10.0.0.9/24 a} {fd00::9/64 a}]"},
+		{"10.0.0.9/24 fd00::9/64", "a b", "[{10.0.0.9/24 a} {fd00::9/64 b}]"},
+		{"10.0.0.9/24", "a b", "once for each"},
+		{"10.0.0.9/24", "", "--dev is missing"},
+		{"10.0.0.9", "a", "prefix length"},
+		{"10.0.0.9/24 10.0.0.9/32", "a", "twice"},
+		{"224.0.0.9/24", "a", "unicast"},
+		{"10.0.0.9/0", "a", "unicast"},
+	} {
+		if got := fmt.Sprint(Parse(strings.Fields(c.addresses), strings.Fields(c.interfaces))); !strings.Contains(got, c.want) {
+			t.Errorf("%v: got %s", c, got)
+		}
 	}
 }

@@ -14,57 +14,6 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-// Rules are what the user has asked for.
-type Rules struct {
-	Name  string
-	Node  string        // this one
-	Asked time.Duration // when the user asked for it: the agent may have come up later
-	Wait  time.Duration // others go first for that long
-	Apart string
-	Grace time.Duration // what the program gets to end by itself
-	Keep  time.Duration // how long the lead is held on to after the program has ended well; who has it set does not wait for others
-	Tries int           // how often the program is started; 0: until it ends well
-	// Service is what must pass at this node; empty: nothing.
-	Service string
-	// Program and Fence are what runs, for messages; an empty Fence is none.
-	Program, Fence string
-}
-
-// Hands do what a Course says. Nothing here waits: what comes of it is told to the Course later.
-type Hands interface {
-	// Ask opens the stream in which the lead is held, and Hang ends it.
-	Ask(httpapi.HoldRequest)
-	Hang()
-	// Start runs the program, or what must succeed before it; Renew, Stop and Kill are about what runs.
-	Start(fence bool, lease Lease)
-	Renew(until time.Duration)
-	Stop()
-	Kill()
-	// Release gives the lead back, to a node if one is named.
-	Release(number, to string)
-	// Say tells the user a line.
-	Say(text string)
-}
-
-// Lease is a lead that is ours, for a while.
-type Lease struct {
-	Number string
-	Term   uint64
-	Stamp  int64
-	Until  time.Duration // by gossip.Clock, like all times here
-	Length time.Duration
-	Before string // who had the lead before, as far as is known
-}
-
-// Notice is how long before the end of the lease the program is asked to end.
-func (r Rules) Notice(l Lease) time.Duration { return min(r.Grace, l.Length/3) }
-
-// Outcome is how all has ended.
-type Outcome struct {
-	Code int   // that of the program
-	Err  error // why it could not be run
-}
-
 // job is what runs under the lead.
 type job int
 
@@ -80,21 +29,14 @@ type leaving int
 const (
 	staying leaving = iota
 	asked           // another node is to take it
-	unwell          // the service on which it depends does not pass here
+	unwell          // a requirement is not met here
 	ending          // for good: the outcome is set
 )
 
+// askFirst and askMost bound the wait before an agent that is away is asked again.
 const (
-	// askFirst and askMost bound the wait before an agent that is away is asked again.
 	askFirst = 100 * time.Millisecond
-	askMost  = 2 * time.Second
-	// politeness is for how long others go first once a lead was given to them.
-	politeness = 5 * time.Second
-	// startFirst and startMost bound the pause before a program that has failed is started again. One that has run for longer than startMost gets the first one.
-	startFirst = time.Second
-	startMost  = time.Minute
-	// spare is how much must be left of a lease, beside what the program gets to end, for it to be started.
-	spare = 500 * time.Millisecond
+	askMost  = time.Second
 )
 
 // Course is one run. Its methods are called one after the other, with the time of gossip.Clock, and each calls Hands as it needs to.
@@ -102,47 +44,52 @@ type Course struct {
 	rules Rules
 	hands Hands
 
-	lease   *Lease // nil while the lead is not ours
-	former  string // who had it before
-	job     job
-	stopped bool // what runs was told to end
-	dying   bool // what runs belongs to a lease that was lost
-	fenced  bool // what must succeed before the program has, in this term
-	leaving leaving
-	owed    string // the number of a lease that ran out here, but perhaps not for the agent: to be given back when nothing runs
-	next    string // the node that is to have the lead when others are asked; empty: any
-	outcome *Outcome
+	lease    *Lease // nil while the lead is not ours
+	former   string // who had it before
+	job      job
+	stopped  bool // what runs was told to end
+	dying    bool // what runs belongs to a lease that was lost
+	fenced   bool // the program needs no fence, or no further one, in this term
+	leaving  leaving
+	unmet    map[string]bool         // requirements, such as a healthy service
+	owed     *httpapi.ReleaseRequest // of a lease that ran out here, but perhaps not for the agent
+	next     string                  // the node that is to have the lead when others are asked; empty: any
+	notified *Lease                  // the term for which the gain was notified, and the loss not yet
+	standby  standby
+	outcome  *Outcome
 
 	connected bool          // a stream is open, or is being opened
 	away      time.Duration // the last pause before the agent was asked again; 0: it answers
 	askAt     time.Duration // when to ask for the lead
-	polite    time.Duration // for how long others go first the next time
-	courteous bool          // this stream was opened so; the agent has others go first for as long as it lasts
 
 	tries     int
-	began     time.Duration // when the program was started
-	pause     time.Duration // the last one before a start
-	startAt   time.Duration
+	restart   backoff
 	keepUntil time.Duration // 0: the program has not ended well
 	giveUp    time.Duration // when it is too late for a job that runs once; 0: never
 
 	releasing bool
 	releaseAt time.Duration
+	lingers   time.Duration // no release before then: the program has left a virtual IP behind
 
 	warned bool
 	said   string // the last line about waiting
 }
 
-// Begin starts a course, with or without a service that passes.
-func Begin(now time.Duration, rules Rules, hands Hands, passes bool) *Course {
-	c := &Course{rules: rules, hands: hands, askAt: now}
+// Requirement is the state of something without which this host must not lead.
+type Requirement struct {
+	Name    string // such as "interface eth0"
+	Problem string // such as "has no carrier"; empty: it is met
+}
+
+// Begin starts a course.
+func Begin(now time.Duration, rules Rules, hands Hands, requirements ...Requirement) *Course {
+	c := &Course{rules: rules, hands: hands, askAt: now, unmet: map[string]bool{}}
 	if rules.Keep > 0 {
 		// Somebody who held it all along keeps it for longer than this after the end, if the clocks of all machines start the job at about the same time.
 		c.giveUp = rules.Asked + rules.Keep/2
 	}
-	if !passes {
-		c.leaving = unwell
-		c.say("waiting: the service %s does not pass at this node", rules.Service)
+	for _, r := range requirements {
+		c.require(r)
 	}
 	c.settle(now)
 	return c
@@ -150,7 +97,7 @@ func Begin(now time.Duration, rules Rules, hands Hands, passes bool) *Course {
 
 // Outcome is nil until all has ended.
 func (c *Course) Outcome() *Outcome {
-	if c.leaving == ending && c.job == idle && c.lease == nil {
+	if c.leaving == ending && c.job == idle && c.lease == nil && !c.standby.running {
 		return c.outcome
 	}
 	return nil
@@ -167,11 +114,11 @@ func (c *Course) Told(now time.Duration, ev httpapi.LeadEvent) {
 	case httpapi.LeadAsked:
 		if c.lease != nil && c.leaving == staying {
 			c.leaving, c.next = asked, ev.To
-			c.say("%s is to go to another node%s", c.rules.Name, because(ev.Reason))
+			c.say("handing %s over to %s", c.rules.Name, cmp.Or(ev.To, "another host"))
 		}
 	case httpapi.LeadLost:
 		if c.lease != nil {
-			c.say("%s is not ours any more%s", c.rules.Name, because(ev.Reason))
+			c.say("warning: lost %s%s", c.rules.Name, because(ev.Reason))
 			c.lose()
 		}
 	}
@@ -183,16 +130,13 @@ func (c *Course) waits(ev httpapi.LeadEvent) {
 		return // the agent was started again, and cannot renew it yet
 	}
 	c.former = cmp.Or(ev.Holder, c.former)
-	line := "waiting: nobody leads " + c.rules.Name + because(ev.Reason)
+	line := "waiting: " + c.rules.Name + " has no leader" + because(ev.Reason)
 	if ev.Holder != "" {
-		line = fmt.Sprintf("waiting: %s leads %s%s", ev.Holder, c.rules.Name, underTerm(ev.Term))
+		line = fmt.Sprintf("waiting: %s is the leader of %s", ev.Holder, c.rules.Name)
 		if c.rules.Keep > 0 && ev.Holder != c.rules.Node && c.leaving == staying {
-			c.say("%s leads %s: nothing to do here", ev.Holder, c.rules.Name)
+			c.say("%s is the leader of %s: not running the job here", ev.Holder, c.rules.Name)
 			c.end(Outcome{})
 			return
-		}
-		if c.courteous && ev.Holder != c.rules.Node {
-			c.hang() // somebody has gone first; else the next takeover would take longer, too
 		}
 	}
 	if line != c.said {
@@ -206,26 +150,29 @@ func (c *Course) holds(now time.Duration, ev httpapi.LeadEvent) {
 	if until <= now {
 		return // told too late
 	}
-	next := Lease{Number: ev.Number, Term: ev.Term, Stamp: ev.Stamp, Until: until, Length: time.Duration(ev.LeaseMS * float64(time.Millisecond)), Before: c.former}
+	next := Lease{Number: ev.Number, Term: ev.Term, Stamp: ev.Stamp, Until: until, Length: milliseconds(ev.LeaseMS), Before: c.former}
 	if c.lease != nil && c.lease.Term != next.Term {
-		c.say("%s is ours again, under term %d", c.rules.Name, next.Term)
+		c.say("warning: lost %s and acquired it again", c.rules.Name)
 		c.lose() // the program under the old term must have ended before
 	}
 	if c.lease == nil {
-		c.fenced, c.startAt, c.said, c.keepUntil, c.giveUp = false, now, "", 0, 0
+		c.fenced, c.restart.due, c.said, c.keepUntil, c.giveUp = c.rules.Fence == "", now, "", 0, 0
+		c.say("acquired %s with fencing token %d", c.rules.Name, next.Term)
 	} else {
 		next.Before = c.lease.Before
-		if next.Length == 0 { // the agent was started again, and no voter has told it yet
+		// The length is missing if the agent was started again and no voter has told it yet. A lease that was
+		// shortened takes effect when it reaches beyond the earlier one.
+		if next.Length == 0 || next.Until < c.lease.Until {
 			next.Length = c.lease.Length
 		}
 		next.Until = max(next.Until, c.lease.Until)
 		if c.warned {
-			c.say("%s is renewed", c.rules.Name)
+			c.say("renewed the lease of %s", c.rules.Name)
 		}
 	}
 	c.lease, c.warned = &next, false
 	if c.job != idle && !c.dying {
-		c.hands.Renew(next.Until)
+		c.hands.Renew(next)
 	}
 }
 
@@ -245,7 +192,7 @@ func (c *Course) Broke(now time.Duration, err error, final bool) {
 		c.end(Outcome{Err: err})
 	} else {
 		if c.away == askFirst { // the second time
-			c.say("%s", err)
+			c.say("warning: %s", err)
 		}
 		c.away = min(max(2*c.away, askFirst), askMost)
 		if c.lease != nil {
@@ -262,47 +209,57 @@ func (c *Course) Ended(now time.Duration, r keeper.Result) {
 	c.job, c.stopped, c.dying = idle, false, false
 	name := c.rules.Program
 	if what == fencing {
-		name = c.rules.Fence
+		name = "the fence command"
+	}
+	if r.Lingers > now {
+		c.lingers = max(c.lingers, r.Lingers)
+		c.say("warning: %s left a virtual IP behind; %s is not released until it expires, within %.1fs",
+			name, c.rules.Name, (r.Lingers - now).Seconds())
 	}
 	switch {
+	case r.TooLate:
+		c.say("did not start %s: the lease is about to expire", name)
 	case r.Problem != "":
-		c.failed(now, name, Outcome{Code: r.Code, Err: fmt.Errorf("cannot run %s: %s", name, r.Problem)})
+		c.failed(now, name, r)
 	case stopped && c.lease != nil:
-		c.say("stopped %s %.1fs before the lease ended", name, (c.lease.Until - now).Seconds())
+		c.say("stopped %s %.1fs before the end of the lease", name, (c.lease.Until - now).Seconds())
 	case stopped:
 		c.say("stopped %s", name)
 	case r.Code != 0:
-		c.failed(now, name, Outcome{Code: r.Code})
+		c.failed(now, name, r)
 	case what == fencing:
 		c.fenced = true
 	case c.rules.Keep > 0:
 		c.keepUntil = now + c.rules.Keep
-		c.say("%s has ended well: %s stays ours for %v, so that nobody does it again", name, c.rules.Name, c.rules.Keep)
+		c.say("%s exited with code 0; keeping %s for %v", name, c.rules.Name, c.rules.Keep)
 	default:
-		c.say("%s has ended well: giving %s back", name, c.rules.Name)
+		c.say("%s exited with code 0; releasing %s", name, c.rules.Name)
 		c.end(Outcome{})
 	}
 	c.settle(now)
 }
 
 // failed decides whether what has failed is started again.
-func (c *Course) failed(now time.Duration, name string, o Outcome) {
-	why := fmt.Sprintf("%s ended with exit code %d", name, o.Code)
-	if o.Err != nil {
-		why = o.Err.Error()
-	}
+func (c *Course) failed(now time.Duration, name string, r keeper.Result) {
 	c.tries++
-	if c.rules.Tries > 0 && c.tries >= c.rules.Tries {
-		c.say("%s: giving %s back", why, c.rules.Name)
-		c.end(o)
+	if c.rules.Tries == 0 || c.tries < c.rules.Tries {
+		c.restart.failed(now)
+		c.say("warning: %s; restarting it in %v", failure(name, r), c.restart.pause)
 		return
 	}
-	c.pause = min(max(2*c.pause, startFirst), startMost)
-	if now-c.began > startMost {
-		c.pause = startFirst
+	c.say("warning: %s; releasing %s", failure(name, r), c.rules.Name)
+	if r.Problem != "" {
+		c.end(Outcome{Code: r.Code, Err: failure(name, r)})
+	} else {
+		c.end(Outcome{Code: r.Code})
 	}
-	c.startAt = now + c.pause
-	c.say("%s: starting it again in %v", why, c.pause)
+}
+
+func failure(name string, r keeper.Result) error {
+	if r.Problem != "" {
+		return fmt.Errorf("cannot run %s: %s", name, r.Problem)
+	}
+	return fmt.Errorf("%s exited with code %d", name, r.Code)
 }
 
 // Released takes the answer to Hands.Release; nil: the voters have agreed.
@@ -325,16 +282,21 @@ func (c *Course) Quit(now time.Duration, why error) {
 	c.settle(now)
 }
 
-// Service takes how the service is doing on which the lead depends.
-func (c *Course) Service(now time.Duration, passes bool, why string) {
-	switch {
-	case !passes && (c.leaving == staying || c.leaving == asked):
-		c.leaving = unwell
-		c.say("%s waits for its service here: %s", c.rules.Name, why)
-	case passes && c.leaving == unwell && c.lease == nil:
-		c.leaving = staying
-	}
+// Require takes a change of a requirement.
+func (c *Course) Require(now time.Duration, r Requirement) {
+	c.require(r)
 	c.settle(now)
+}
+
+func (c *Course) require(r Requirement) {
+	switch {
+	case r.Problem != "" && c.leaving != ending:
+		c.unmet[r.Name], c.leaving = true, unwell
+		c.say("warning: not a candidate for %s: %s %s", c.rules.Name, r.Name, r.Problem)
+	case r.Problem == "" && c.unmet[r.Name]:
+		delete(c.unmet, r.Name)
+		c.say("%s has recovered", r.Name)
+	}
 }
 
 // Tick does what is due.
@@ -350,14 +312,20 @@ func (c *Course) end(o Outcome) {
 // settle does what follows from all that is known.
 func (c *Course) settle(now time.Duration) {
 	if c.lease != nil && now >= c.lease.Until {
-		c.say("%s has run out", c.rules.Name)
-		c.owed, c.polite = c.lease.Number, politeness
+		c.say("warning: the lease of %s has expired", c.rules.Name)
+		c.owed = new(c.release())
 		c.lose()
 		c.hang()
 	}
-	if c.owed != "" && c.job == idle {
-		c.hands.Release(c.owed, "")
-		c.owed = ""
+	if c.job == idle {
+		if c.owed != nil && now >= c.lingers {
+			c.hands.Release(*c.owed)
+			c.owed = nil
+		}
+		if was := c.notified; was != nil && (c.lease == nil || c.lease.Term != was.Term || c.leaving != staying) {
+			c.notified = nil
+			c.hands.Notify(false, *was)
+		}
 	}
 	switch {
 	case c.job != idle:
@@ -366,12 +334,13 @@ func (c *Course) settle(now time.Duration) {
 		c.want(now)
 	case c.keepUntil > 0 && now >= c.keepUntil && c.leaving == staying:
 		c.end(Outcome{})
-		c.giveBack(now)
+		c.settle(now)
 	case c.leaving != staying:
 		c.giveBack(now)
-	case c.keepUntil == 0 && now >= c.startAt && now < c.lease.Until-c.rules.Notice(*c.lease)-spare:
+	case c.keepUntil == 0 && now >= c.restart.due && now < c.rules.lastStart(*c.lease):
 		c.start(now)
 	}
+	c.attendStandby(now)
 	if c.leaving == staying || c.lease != nil {
 		c.connect(now)
 	}
@@ -387,48 +356,57 @@ func (c *Course) attend(now time.Duration) {
 		return
 	}
 	c.warned = true
-	why := "no majority of the voters answers"
+	why := "no majority of the voters responds"
 	if !c.connected || c.away > 0 {
-		why = "the agent does not answer"
+		why = "the agent does not respond"
 	}
 	left := c.lease.Until - now
-	c.say("%s: %.1fs left; %s gets SIGTERM in %.1fs", why, left.Seconds(), c.rules.Program, max(left-c.rules.Notice(*c.lease), 0).Seconds())
+	c.say("warning: %s; the lease ends in %.1fs, and %s gets SIGTERM in %.1fs",
+		why, left.Seconds(), c.rules.Program, max(left-c.rules.limits(*c.lease).Notice, 0).Seconds())
 }
-
-// warnAt is when a lease is late: it is renewed each third of its length.
-func (l *Lease) warnAt() time.Duration { return l.Until - l.Length*11/20 }
 
 // want is for when the lead is not ours and nothing runs.
 func (c *Course) want(now time.Duration) {
-	switch {
-	case c.leaving == asked:
-		c.polite, c.leaving, c.next = politeness, staying, ""
-	case c.leaving != staying:
-		c.hang()
-	case c.giveUp > 0 && now >= c.giveUp:
-		c.say("%s was not to be had in %v: somebody else may have done it by now", c.rules.Name, c.rules.Keep/2)
-		c.end(Outcome{Err: fmt.Errorf("%s was not run here: nobody could tell who leads %s", c.rules.Program, c.rules.Name)})
+	if c.leaving == asked || c.leaving == unwell && len(c.unmet) == 0 {
+		c.leaving, c.next = staying, ""
+	}
+	if c.leaving != ending && c.giveUp > 0 && now >= c.giveUp {
+		c.end(Outcome{Err: fmt.Errorf("could not acquire %s within %v; the job did not run on this host", c.rules.Name, c.rules.Keep/2)})
+	}
+	if c.leaving != staying {
 		c.hang()
 	}
 }
 
+func (c *Course) release() httpapi.ReleaseRequest {
+	return httpapi.ReleaseRequest{Number: c.lease.Number, To: c.next}
+}
+
 func (c *Course) giveBack(now time.Duration) {
-	if !c.releasing && now >= c.releaseAt {
+	if !c.releasing && now >= max(c.releaseAt, c.lingers) {
 		c.releasing = true
-		c.hands.Release(c.lease.Number, c.next)
+		c.hands.Release(c.release())
 	}
 }
 
 func (c *Course) start(now time.Duration) {
-	c.began, c.job = now, running
 	lease := *c.lease
-	if c.rules.Fence != "" && !c.fenced {
+	switch {
+	case !c.fenced:
 		c.job = fencing
-		c.say("%s is ours%s: first %s", c.rules.Name, underTerm(lease.Term), c.rules.Fence)
-	} else {
-		c.say("%s is ours%s: starting %s", c.rules.Name, underTerm(lease.Term), c.rules.Program)
+		c.say("fencing %s", cmp.Or(lease.Before, "the previous leader, which is unknown"))
+	case c.standby.running:
+		return
+	default:
+		c.job = running
+		c.say("starting %s", c.rules.Program)
 	}
+	c.restart.began = now
 	c.hands.Start(c.job == fencing, lease)
+	if c.job == running && c.notified == nil {
+		c.notified = &lease
+		c.hands.Notify(true, lease)
+	}
 }
 
 // connect asks for the lead, or for more of it.
@@ -437,13 +415,13 @@ func (c *Course) connect(now time.Duration) {
 		return
 	}
 	req := httpapi.HoldRequest{Apart: c.rules.Apart}
-	if others := max(c.rules.Wait, c.polite); others > 0 {
-		req.Wait = others.String()
+	if c.rules.Wait > 0 {
+		req.Wait = c.rules.Wait.String()
 	}
 	if l := c.lease; l != nil {
 		req.Number, req.Term, req.Stamp, req.Until = l.Number, l.Term, l.Stamp, int64(l.Until)
 	}
-	c.connected, c.courteous, c.polite = true, c.polite > 0, 0
+	c.connected = true
 	c.hands.Ask(req)
 }
 
@@ -466,7 +444,7 @@ func (c *Course) Next(now time.Duration) time.Duration {
 		at(l.Until)
 		at(l.warnAt())
 	}
-	for _, t := range []time.Duration{c.askAt, c.startAt, c.keepUntil, c.giveUp, c.releaseAt} {
+	for _, t := range []time.Duration{c.askAt, c.restart.due, c.standby.due, c.keepUntil, c.giveUp, c.releaseAt, c.lingers} {
 		at(t)
 	}
 	return next
@@ -483,9 +461,4 @@ func because(reason string) string {
 	return ": " + reason
 }
 
-func underTerm(term uint64) string {
-	if term == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (term %d)", term)
-}
+func milliseconds(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }

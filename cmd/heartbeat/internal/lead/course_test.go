@@ -23,11 +23,13 @@ func (n *notes) Hang()                          { n.add("hang up") }
 func (n *notes) Start(fence bool, l Lease) {
 	n.add("start fence=%v term=%d before=%s", fence, l.Term, l.Before)
 }
-func (n *notes) Renew(until time.Duration) { n.add("renew %v", until) }
-func (n *notes) Stop()                     { n.add("stop") }
-func (n *notes) Kill()                     { n.add("kill") }
-func (n *notes) Release(number, to string) { n.add("release %s to=%s", number, to) }
-func (n *notes) Say(string)                {}
+func (n *notes) Renew(l Lease)                    { n.add("renew %v", l.Until) }
+func (n *notes) Standby(start bool)               { n.add("standby %v", start) }
+func (n *notes) Notify(bool, Lease)               {}
+func (n *notes) Stop()                            { n.add("stop") }
+func (n *notes) Kill()                            { n.add("kill") }
+func (n *notes) Release(r httpapi.ReleaseRequest) { n.add("release %s to=%s", r.Number, r.To) }
+func (n *notes) Say(string)                       {}
 
 const s = time.Second
 
@@ -42,6 +44,12 @@ func TestCourse(t *testing.T) {
 	released := func(at time.Duration, number string) step { return func(c *Course) { c.Released(at, number, nil) } }
 	tick := func(at time.Duration) step { return func(c *Course) { c.Tick(at) } }
 	broke := func(at time.Duration) step { return func(c *Course) { c.Broke(at, errors.New("gone"), false) } }
+	require := func(at time.Duration, name, problem string) step {
+		return func(c *Course) { c.Require(at, Requirement{name, problem}) }
+	}
+	standbyEnded := func(at time.Duration, code int) step {
+		return func(c *Course) { c.StandbyEnded(at, keeper.Result{Code: code}) }
+	}
 	got := told(0, held(httpapi.LeadHeld, 7, 10*s))
 	for _, tc := range []struct {
 		name  string
@@ -61,7 +69,7 @@ func TestCourse(t *testing.T) {
 		{"is not run while it is not fenced", Rules{Fence: "off"}, []step{got, ended(s, keeper.Result{Code: 1}), tick(2 * s)},
 			"ask wait= number=, start fence=true term=7 before=, start fence=true term=7 before=", -1},
 		{"another is to have it", Rules{}, []step{got, told(s, httpapi.LeadEvent{State: httpapi.LeadAsked, To: "n3"}), ended(2*s, keeper.Result{Asked: true}), released(2*s, "n7")},
-			"ask wait= number=, start fence=false term=7 before=, stop, release n7 to=n3, hang up, ask wait=5s number=", -1},
+			"ask wait= number=, start fence=false term=7 before=, stop, release n7 to=n3, hang up, ask wait= number=", -1},
 		{"is lost", Rules{}, []step{got, told(s, httpapi.LeadEvent{State: httpapi.LeadLost}), told(s, held(httpapi.LeadHeld, 9, 11*s)), ended(2*s, keeper.Result{Asked: true})},
 			"ask wait= number=, start fence=false term=7 before=, kill, start fence=false term=9 before=", -1},
 		{"is ours anew before it was known to be lost", Rules{}, []step{got, told(s, held(httpapi.LeadHeld, 9, 11*s)), ended(2*s, keeper.Result{Asked: true})},
@@ -69,16 +77,27 @@ func TestCourse(t *testing.T) {
 		{"the agent dies and comes back", Rules{}, []step{got, broke(s), tick(1100 * time.Millisecond), told(2*s, held(httpapi.LeadRenewed, 7, 12*s))},
 			"ask wait= number=, start fence=false term=7 before=, ask wait= number=n7, renew 12s", -1},
 		{"runs out", Rules{}, []step{got, ended(9*s, keeper.Result{Asked: true}), tick(10 * s)},
-			"ask wait= number=, start fence=false term=7 before=, hang up, release n7 to=, ask wait=5s number=", -1},
-		{"runs out, and another has gone first", Rules{Node: "n1"}, []step{got, ended(9*s, keeper.Result{Asked: true}), tick(10 * s),
-			told(10*s, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n1"}), told(11*s, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"}), told(11*s, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"})},
-			"ask wait= number=, start fence=false term=7 before=, hang up, release n7 to=, ask wait=5s number=, hang up, ask wait= number=", -1},
+			"ask wait= number=, start fence=false term=7 before=, hang up, release n7 to=, ask wait= number=", -1},
 		{"runs out unseen, as when this process was stopped", Rules{}, []step{got, tick(60 * s), ended(60*s, keeper.Result{Asked: true})},
-			"ask wait= number=, start fence=false term=7 before=, kill, hang up, ask wait=5s number=, release n7 to=", -1},
+			"ask wait= number=, start fence=false term=7 before=, kill, hang up, ask wait= number=, release n7 to=", -1},
 		{"the user ends it", Rules{}, []step{got, func(c *Course) { c.Quit(s, errors.New("enough")) }, ended(2*s, keeper.Result{Asked: true}), released(2*s, "n7")},
 			"ask wait= number=, start fence=false term=7 before=, stop, release n7 to=, hang up", 0},
-		{"its service fails and passes again", Rules{Service: "pg"}, []step{got, func(c *Course) { c.Service(s, false, "") }, ended(2*s, keeper.Result{Asked: true}), released(2*s, "n7"), func(c *Course) { c.Service(5*s, true, "") }},
+		{"its service fails and passes again", Rules{}, []step{got, require(s, "pg", "fails"), ended(2*s, keeper.Result{Asked: true}), released(2*s, "n7"), require(5*s, "pg", "")},
 			"ask wait= number=, start fence=false term=7 before=, stop, release n7 to=, hang up, ask wait= number=", -1},
+		{"a link comes back before the lead is released", Rules{}, []step{got, require(s, "eth0", "down"), require(s, "eth0", ""), ended(2*s, keeper.Result{Asked: true}), released(2*s, "n7")},
+			"ask wait= number=, start fence=false term=7 before=, stop, release n7 to=, hang up, ask wait= number=", -1},
+		{"one of two links stays down", Rules{}, []step{require(s, "eth0", "down"), require(s, "eth1", "down"), require(2*s, "eth0", "")},
+			"ask wait= number=, hang up", -1},
+		{"no release while an address lingers", Rules{Tries: 1}, []step{got, ended(s, keeper.Result{Code: 137, Lingers: 5 * s}), tick(4 * s)},
+			"ask wait= number=, start fence=false term=7 before=", -1},
+		{"release once the address has expired", Rules{Tries: 1}, []step{got, ended(s, keeper.Result{Code: 137, Lingers: 5 * s}), tick(5 * s), released(5*s, "n7")},
+			"ask wait= number=, start fence=false term=7 before=, release n7 to=, hang up", 137},
+		{"the program waits for the standby to exit", Rules{Standby: "x"}, []step{got, tick(s)},
+			"standby true, ask wait= number=, standby false", -1},
+		{"the standby returns after the program", Rules{Standby: "x"}, []step{got, standbyEnded(s, 143), told(2*s, httpapi.LeadEvent{State: httpapi.LeadLost}), ended(2*s, keeper.Result{Asked: true})},
+			"standby true, ask wait= number=, standby false, start fence=false term=7 before=, kill, standby true", -1},
+		{"the standby is restarted until it exits 0", Rules{Standby: "x"}, []step{standbyEnded(s, 1), tick(2 * s), standbyEnded(3*s, 0), tick(99 * s)},
+			"standby true, ask wait= number=, standby true", -1},
 		{"a job is kept", Rules{Keep: 20 * s}, []step{got, ended(s, keeper.Result{}), told(3*s, held(httpapi.LeadRenewed, 7, 30*s)), tick(20 * s), tick(21 * s), released(21*s, "n7")},
 			"ask wait= number=, start fence=false term=7 before=, release n7 to=, hang up", 0},
 		{"a job is another's", Rules{Keep: 20 * s, Node: "n1"}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"})},
@@ -91,7 +110,7 @@ func TestCourse(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			var done notes
 			tc.rules.Grace = 3 * s
-			c := Begin(0, tc.rules, &done, true)
+			c := Begin(0, tc.rules, &done)
 			for _, step := range tc.steps {
 				step(c)
 			}
@@ -112,6 +131,26 @@ type checked struct {
 	notes   // the log, for when it fails
 	running uint64
 	ending  bool
+	fence   bool
+	standby bool
+	gained  uint64 // the term of the last hook, if that was for a gain
+}
+
+func (h *checked) Standby(start bool) {
+	h.notes.Standby(start)
+	if start && (h.standby || h.running != 0 && !h.fence) {
+		h.t.Error("the standby is started beside itself or the program")
+	}
+	h.standby = true
+}
+
+func (h *checked) Notify(gained bool, l Lease) {
+	if gained && h.gained != 0 || !gained && (h.gained != l.Term || h.running != 0) {
+		h.t.Errorf("hook with gained=%v for term %d after a gain of %d, while %d runs", gained, l.Term, h.gained, h.running)
+	}
+	if h.gained = 0; gained {
+		h.gained = l.Term
+	}
 }
 
 func (h *checked) Start(fence bool, l Lease) {
@@ -119,16 +158,19 @@ func (h *checked) Start(fence bool, l Lease) {
 	if h.running != 0 {
 		h.t.Errorf("term %d is started while %d runs", l.Term, h.running)
 	}
-	h.running, h.ending = l.Term, false
+	if h.standby && !fence {
+		h.t.Error("the program is started beside the standby")
+	}
+	h.running, h.ending, h.fence = l.Term, false, fence
 }
 
 func (h *checked) Stop() { h.notes.Stop(); h.ending = true }
 func (h *checked) Kill() { h.notes.Kill(); h.ending = true }
 
-func (h *checked) Release(number, to string) {
-	h.notes.Release(number, to)
+func (h *checked) Release(r httpapi.ReleaseRequest) {
+	h.notes.Release(r)
 	if h.running != 0 {
-		h.t.Errorf("%s is given back while %d runs", number, h.running)
+		h.t.Errorf("%s is given back while %d runs", r.Number, h.running)
 	}
 }
 
@@ -137,11 +179,11 @@ func TestCourseInAnyOrder(t *testing.T) {
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		h := &checked{t: t}
-		c := Begin(0, Rules{Grace: 3 * s, Fence: []string{"", "off"}[r.IntN(2)], Keep: time.Duration(r.IntN(2)) * 20 * s}, h, r.IntN(4) > 0)
+		c := Begin(0, Rules{Grace: 3 * s, Fence: []string{"", "off"}[r.IntN(2)], Keep: time.Duration(r.IntN(2)) * 20 * s, Standby: []string{"", "x"}[r.IntN(2)]}, h)
 		now, term := time.Duration(0), uint64(1)
 		for range 60 {
 			now += time.Duration(r.Int64N(int64(4 * s)))
-			switch r.IntN(10) {
+			switch r.IntN(11) {
 			case 0, 1, 2:
 				c.Told(now, held(httpapi.LeadRenewed, term, now+10*s))
 			case 3:
@@ -159,7 +201,12 @@ func TestCourseInAnyOrder(t *testing.T) {
 			case 8:
 				c.Released(now, fmt.Sprint("n", term), []error{nil, errors.New("late")}[r.IntN(2)])
 			case 9:
-				c.Service(now, r.IntN(2) == 0, "")
+				c.Require(now, Requirement{"pg", []string{"", "fails"}[r.IntN(2)]})
+			case 10:
+				if h.standby {
+					h.standby = false
+					c.StandbyEnded(now, keeper.Result{Code: r.IntN(2)})
+				}
 			}
 			c.Tick(now)
 			if c.lease != nil && h.running != 0 && h.running != c.lease.Term && !h.ending {
@@ -175,6 +222,9 @@ func TestCourseInAnyOrder(t *testing.T) {
 				t.Fatalf("seed %d at %v: %s", seed, now, strings.Join(h.notes, ", "))
 			}
 			if c.Outcome() != nil {
+				if h.standby || h.gained != 0 {
+					t.Fatalf("seed %d ends with a standby or without the last hook: %s", seed, strings.Join(h.notes, ", "))
+				}
 				break
 			}
 		}

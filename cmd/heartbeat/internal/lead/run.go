@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/url"
 	"os"
-	"strings"
+	"sync"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/config"
@@ -23,6 +21,14 @@ import (
 // Options are all that Run needs. This process must have no children of its own.
 type Options struct {
 	Rules
+	// Service must be healthy at this node, unless it is empty, and Interfaces must have carrier.
+	Service    string
+	Interfaces []string
+	// OnGain and OnLoss are shell commands, or empty.
+	OnGain, OnLoss string
+	// Childless says that Command starts no other process.
+	Childless bool
+
 	Command []string
 	Env     []string // beside that of this process
 	Agent   *httpapi.Client
@@ -40,11 +46,14 @@ func Run(ctx context.Context, o Options) Outcome {
 		return Outcome{Err: err}
 	}
 	r := &run{Options: o, calls: calls, inputs: make(chan func(time.Duration)), alarm: alarm}
-	passes := true
-	if o.Service != "" {
-		passes = r.watchService()
-	}
-	r.course = Begin(gossip.Clock(), o.Rules, r, passes)
+	r.clock = clockCheck{id: gossip.ClockID(), local: isLocal(o.Agent.Address())}
+	r.hooks = make(chan hook, maxHooks)
+	var hooks sync.WaitGroup
+	hooks.Go(r.runHooks)
+	defer hooks.Wait()
+	defer close(r.hooks)
+	requirements := r.watchRequirements()
+	r.course = Begin(gossip.Clock(), o.Rules, r, requirements...)
 	quit := ctx.Done()
 	for {
 		if outcome := r.course.Outcome(); outcome != nil {
@@ -76,6 +85,10 @@ type run struct {
 	hang    context.CancelFunc           // ends the stream
 	stream  int                          // counts them, so that nothing is heard of an earlier one
 	program *keeper.Run
+	standby *keeper.Run
+	hooks   chan hook
+	clock   clockCheck
+	noted   bool          // that the program has no cgroup
 	alarm   *keeper.Alarm // rings when the lease ends: the agent renews it as long as this process is there, if only stopped
 }
 
@@ -120,11 +133,16 @@ func (r *run) Hang() {
 
 // told refuses times that are none of this machine's.
 func (r *run) told(now time.Duration, ev httpapi.LeadEvent) {
-	if ev.Until != 0 && !r.sameClock(ev.Clock) {
-		ctx, cancel := context.WithTimeout(r.calls, time.Second)
-		defer cancel()
-		_ = r.Agent.ReleaseLead(ctx, r.Name, httpapi.ReleaseRequest{Number: ev.Number}) // else it runs out
-		r.course.Quit(now, fmt.Errorf("the agent at %s runs on another machine, whose clock says nothing here: a lead is held through the agent of the same machine", r.Agent.Address()))
+	usable, err := r.clock.check(now, ev)
+	if err != nil {
+		if r.course.lease == nil && r.program == nil {
+			ctx, cancel := context.WithTimeout(r.calls, time.Second)
+			defer cancel()
+			_ = r.Agent.ReleaseLead(ctx, r.Name, httpapi.ReleaseRequest{Number: ev.Number}) // else it runs out
+		}
+		r.course.Quit(now, fmt.Errorf("the agent at %s has another clock: %w; use the agent on this host", r.Agent.Address(), err))
+	}
+	if !usable {
 		return
 	}
 	if ev.Until > 0 {
@@ -135,56 +153,58 @@ func (r *run) told(now time.Duration, ev httpapi.LeadEvent) {
 	r.course.Told(now, ev)
 }
 
-// sameClock tells whether a clock is this machine's. Where the system has no name for it, the agent's address decides.
-func (r *run) sameClock(id string) bool {
-	if id != "" || gossip.ClockID() != "" {
-		return id == gossip.ClockID()
-	}
-	address := r.Agent.Address()
-	if strings.HasPrefix(address, "unix:") {
-		return true
-	}
-	if u, err := url.Parse(address); err == nil && u.Host != "" {
-		address = u.Host
-	}
-	host, _, err := net.SplitHostPort(address)
-	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
-}
-
 // final tells whether asking again could not help: what the agent refuses until a person changes something.
 func final(err error) bool {
 	var refused *httpapi.APIError
 	return errors.As(err, &refused) && refused.Status < http.StatusInternalServerError && refused.Status != http.StatusConflict && refused.Status != http.StatusTooManyRequests
 }
 
+func shell(command string) []string { return []string{"sh", "-c", command} }
+
+// env is the environment of a command under a lease. The standby command has none, so its variables are empty.
+func (r *run) env(l Lease) []string {
+	term := ""
+	if l.Term != 0 {
+		term = fmt.Sprint(l.Term)
+	}
+	return append([]string{
+		config.LeadPrefix + "NAME=" + r.Name,
+		config.LeadPrefix + "TERM=" + term,
+		config.LeadPrefix + "BEFORE=" + l.Before,
+	}, r.Env...)
+}
+
+// await waits for the program that keeper.Start has returned.
+func await(program *keeper.Run, err error, executed func()) keeper.Result {
+	if err != nil {
+		return keeper.Result{Problem: err.Error()}
+	}
+	return program.Wait(executed)
+}
+
 // Start implements Hands.
 func (r *run) Start(fence bool, l Lease) {
 	command := r.Command
 	if fence {
-		command = []string{"sh", "-c", r.Fence}
+		command = shell(r.Fence)
 	}
-	env := append([]string{
-		config.LeadPrefix + "NAME=" + r.Name,
-		fmt.Sprintf("%sTERM=%d", config.LeadPrefix, l.Term),
-		config.LeadPrefix + "BEFORE=" + l.Before,
-	}, r.Env...)
-	program, err := keeper.Start(keeper.Lease{Until: l.Until, Notice: r.Notice(l), Grace: r.Grace}, command, env, r.Stdin, r.Stdout, r.Stderr)
+	program, err := keeper.Start(r.limits(l), command, r.env(l), r.Stdin, r.Stdout, r.Stderr)
 	r.program = program
+	if err == nil && program.Uncontained != nil && !r.noted && !r.Childless {
+		r.noted = true
+		r.Say(fmt.Sprintf("note: %v; if `lead run` and its supervisor get SIGKILL together, "+
+			"processes that have left the command's process group survive", program.Uncontained))
+	}
 	go func() {
-		result := keeper.Result{}
-		if err != nil {
-			result.Problem = err.Error()
-		} else {
-			result = program.Wait()
-		}
+		result := await(program, err, func() {})
 		_ = r.later(r.calls, func(now time.Duration) { r.program = nil; r.course.Ended(now, result) })
 	}()
 }
 
 // Renew implements Hands.
-func (r *run) Renew(until time.Duration) {
+func (r *run) Renew(l Lease) {
 	if r.program != nil {
-		r.program.Renew(until)
+		r.program.Renew(r.limits(l))
 	}
 }
 
@@ -203,44 +223,12 @@ func (r *run) Kill() {
 }
 
 // Release implements Hands.
-func (r *run) Release(number, to string) {
+func (r *run) Release(req httpapi.ReleaseRequest) {
 	go func() {
-		err := r.Agent.ReleaseLead(r.calls, r.Name, httpapi.ReleaseRequest{Number: number, To: to})
-		_ = r.later(r.calls, func(now time.Duration) { r.course.Released(now, number, err) })
+		err := r.Agent.ReleaseLead(r.calls, r.Name, req)
+		_ = r.later(r.calls, func(now time.Duration) { r.course.Released(now, req.Number, err) })
 	}()
 }
 
 // Say implements Hands.
 func (r *run) Say(text string) { _, _ = io.WriteString(r.Log, text+"\n") }
-
-// askService is how often the agent is asked for the service.
-const askService = time.Second
-
-// watchService tells the course when its service passes and when not; the result is how it is now.
-func (r *run) watchService() bool {
-	passes, _, _ := r.service()
-	go func() {
-		tick := time.NewTicker(askService)
-		defer tick.Stop()
-		for r.calls.Err() == nil {
-			if now, why, known := r.service(); known && now != passes {
-				passes = now
-				_ = r.later(r.calls, func(at time.Duration) { r.course.Service(at, now, why) })
-			}
-			select {
-			case <-tick.C:
-			case <-r.calls.Done():
-			}
-		}
-	}()
-	return passes
-}
-
-// service asks how the service is doing. What an agent says that has just been started, or that does not answer, changes nothing.
-func (r *run) service() (passes bool, why string, known bool) {
-	answer, err := r.Agent.ServesHere(r.calls, r.Service)
-	if err != nil || !answer.Serving && (answer.State == gossip.ServiceStarting.String() || answer.State == "unknown") {
-		return false, "", false
-	}
-	return answer.Serving, fmt.Sprintf("%s is %s", r.Service, answer.State), true
-}

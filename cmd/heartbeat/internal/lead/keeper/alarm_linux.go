@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"heartbeat/gossip"
 )
 
 // Alarm rings at a moment of gossip.Clock. It is a timer of the kernel that sends SIGCONT: so it counts while the machine sleeps, which Go's timers do not, and it wakes this
@@ -32,17 +34,23 @@ func NewAlarm() (*Alarm, error) {
 	a := &Alarm{C: c}
 	event := sigevent{signal: int32(unix.SIGCONT)} // notify 0 is SIGEV_SIGNAL
 	if _, _, errno := syscall.Syscall(unix.SYS_TIMER_CREATE, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&event)), uintptr(unsafe.Pointer(&a.timer))); errno != 0 {
-		return nil, fmt.Errorf("the kernel gives no timer that counts while the machine sleeps: timer_create: %w", errno)
+		return nil, fmt.Errorf("cannot create a timer that counts while the host sleeps: timer_create: %w", errno)
 	}
 	return a, nil
 }
 
 // Set replaces the moment at which it rings; one that has passed rings at once.
 func (a *Alarm) Set(at time.Duration) error {
+	// The timer counts in this time namespace, and gossip.Clock outside it. A pause between the readings rings it early.
+	var local unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &local); err != nil {
+		return fmt.Errorf("cannot read the clock: %w", err)
+	}
+	at += time.Duration(local.Nano()) - gossip.Clock()
 	const absolute = 1                                                     // TIMER_ABSTIME
 	when := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(max(at, 1)))} // 0 would disarm it
 	if _, _, errno := syscall.Syscall6(unix.SYS_TIMER_SETTIME, uintptr(a.timer), absolute, uintptr(unsafe.Pointer(&when)), 0, 0, 0); errno != 0 {
-		return fmt.Errorf("cannot set the timer that ends the program in time: timer_settime: %w", errno)
+		return fmt.Errorf("cannot set the timer that stops the command: timer_settime: %w", errno)
 	}
 	return nil
 }

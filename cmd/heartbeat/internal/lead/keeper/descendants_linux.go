@@ -13,13 +13,16 @@ import (
 // adopt makes this process the parent of all its descendants whose own parent ends, so that none can get away.
 func adopt() error {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("cannot become the parent of what the program leaves behind: %w", err)
+		return fmt.Errorf("cannot adopt the command's orphaned processes: %w", err)
 	}
 	return nil
 }
 
 // signalAll sends a signal to all descendants of this process, also to those that have left the group of the program. It returns what it found, for people.
-func signalAll(_ int, s syscall.Signal) []string {
+// It spares the helpers and their descendants. A holder also reaps the orphans that it finds.
+func signalAll(program int, s syscall.Signal) []string {
+	helpers.Lock()
+	defer helpers.Unlock()
 	type process struct {
 		name   string
 		parent int
@@ -45,13 +48,16 @@ func signalAll(_ int, s syscall.Signal) []string {
 	self := os.Getpid()
 	var found []string
 	for pid, p := range all {
-		above := p.parent
+		top, above := pid, p.parent
 		for steps := 0; above != self && above > 1 && steps < len(all); steps++ {
-			above = all[above].parent
+			top, above = above, all[above].parent
 		}
-		if above == self {
+		if above == self && !helpers.pids[top] {
 			found = append(found, fmt.Sprintf("%d (%s)", pid, p.name))
 			_ = syscall.Kill(pid, s) // it may have ended
+			if program == 0 && pid == top {
+				_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
+			}
 		}
 	}
 	return found

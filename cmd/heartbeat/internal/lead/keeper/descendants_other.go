@@ -4,6 +4,7 @@ package keeper
 
 import (
 	"fmt"
+	"os"
 	"syscall"
 )
 
@@ -17,3 +18,15 @@ func signalAll(program int, s syscall.Signal) []string {
 	}
 	return []string{fmt.Sprintf("group %d", program)}
 }
+
+// Only Linux can kill the program when the holder and the keeper die together.
+type (
+	tripwire struct{}
+	cgroup   struct{}
+)
+
+func newTripwire() (tripwire, error)        { return tripwire{}, nil }
+func (tripwire) aim(int)                    {}
+func newCgroup() (*cgroup, *os.File, error) { return nil, nil, nil }
+func (*cgroup) add(int) error               { return nil }
+func (*cgroup) remove()                     {}

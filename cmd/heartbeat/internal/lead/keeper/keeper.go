@@ -14,18 +14,23 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"heartbeat/cmd/heartbeat/internal/lead/until"
 	"heartbeat/cmd/heartbeat/internal/offspring"
 	"heartbeat/gossip"
 )
 
-// The keeper gets orders from one file and writes a Result to the other.
+// The keeper gets orders from one file and writes reports to the other. It only holds the third open: see cgroup.
 const (
 	ordersFile = 3
 	resultFile = 4
+	watchFile  = 5
 )
 
-// order is a change of what the keeper was told; the first one has a whole Lease.
+// report is a message to the holder: one when the program has been executed, and one with its Result.
+type report struct {
+	Result *Result
+}
+
+// order is a change of what the keeper was told. Its Lease is whole or zero.
 type order struct {
 	Lease
 	Stop bool // ask the program to end
@@ -41,20 +46,22 @@ func Main(command []string) error {
 	signal.Notify(make(chan os.Signal, 1), unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGPIPE, unix.SIGTSTP)
 	unix.CloseOnExec(ordersFile)
 	unix.CloseOnExec(resultFile)
+	unix.CloseOnExec(watchFile)
 	orders, result := os.NewFile(ordersFile, "orders"), os.NewFile(resultFile, "result")
 	if orders == nil || result == nil || len(command) == 0 {
-		return errors.New("this verb is for `heartbeat lead run`, which starts it")
+		return errors.New("this command is internal to `heartbeat lead run`")
 	}
 	in := json.NewDecoder(orders)
 	var first order
 	if err := in.Decode(&first); err != nil {
-		return fmt.Errorf("`heartbeat lead run` has ended before it said what to do: %w", err)
+		return fmt.Errorf("`heartbeat lead run` exited before it sent the lease: %w", err)
 	}
-	k := &keeper{sentence: sentence{until: first.Until, notice: first.Notice, grace: first.Grace}, killer: killer{name: command[0]}}
-	if err := k.run(command, in); err != nil {
+	k := &keeper{sentence: sentence{Lease: first.Lease}, killer: killer{name: command[0]}}
+	out := json.NewEncoder(result)
+	if err := k.run(command, in, out); err != nil {
 		k.result.Problem = err.Error()
 	}
-	_ = json.NewEncoder(result).Encode(k.result) // the holder may be gone
+	_ = out.Encode(report{&k.result}) // the holder may be gone
 	return nil
 }
 
@@ -62,35 +69,36 @@ type keeper struct {
 	sentence
 	killer
 	program int // its process; 0 before it was started
-	shared  *until.Shared
 	alarm   *Alarm
 	result  Result
 }
 
-func (k *keeper) run(command []string, in *json.Decoder) (err error) {
+func (k *keeper) run(command []string, in *json.Decoder, out *json.Encoder) (err error) {
 	if err := adopt(); err != nil {
 		return err
 	}
 	if k.alarm, err = NewAlarm(); err != nil {
 		return err
 	}
-	if k.shared, err = until.Share(); err != nil {
+	wire, err := newTripwire()
+	if err != nil {
 		return err
 	}
-	k.shared.Set(k.until)
 	if do, next := k.due(gossip.Clock()); do != wait {
-		return errors.New("too little is left of the lease")
+		k.result.TooLate = true
+		return nil
 	} else if err := k.alarm.Set(next); err != nil {
 		return err
 	}
 	program := exec.Command(command[0], command[1:]...)
 	program.SysProcAttr = offspring.Attr()
-	program.Env = append(os.Environ(), until.Variable+"="+k.shared.Path())
 	program.Stdin, program.Stdout, program.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := program.Start(); err != nil {
 		return err
 	}
 	k.program = program.Process.Pid
+	wire.aim(k.program)
+	_ = out.Encode(report{}) // the holder may be gone
 	return k.watch(orders(in), children(k.program))
 }
 
@@ -103,8 +111,9 @@ func (k *keeper) watch(orders <-chan order, ended <-chan syscall.WaitStatus) err
 				orders = nil // the holder is gone
 				o.Kill = true
 			}
-			k.until = max(k.until, o.Until)
-			k.shared.Set(k.until)
+			if o.Until >= k.Until {
+				k.Lease = o.Lease
+			}
 			if o.Stop && k.asked == 0 {
 				k.ask()
 			}

@@ -25,6 +25,7 @@ const (
 type killer struct {
 	name  string        // of the program
 	began time.Duration // by gossip.Clock; 0: not yet
+	left  int           // processes that the last call of kill found
 	told  bool          // that some do not end
 }
 
@@ -33,14 +34,18 @@ func (k *killer) kill(program int) time.Duration {
 	now := gossip.Clock()
 	if k.began == 0 {
 		k.began = now
+		if program > 0 { // at once, because finding all descendants takes a while on a large machine
+			_ = unix.Kill(-program, unix.SIGKILL)
+		}
 	}
 	left := signalAll(program, unix.SIGKILL)
+	k.left = len(left)
 	if now < k.began+complainAfter {
 		return now + killAgain
 	}
 	if !k.told && len(left) > 0 {
 		k.told = true
-		fmt.Fprintf(os.Stderr, "%s was killed and does not end: %s waits for a device that does not answer, or belongs to another user. Another node may lead already: see to it by hand.\n",
+		fmt.Fprintf(os.Stderr, "%s is still running after SIGKILL: %s is blocked on a device or belongs to another user. Another host may already be the leader, so stop it by hand.\n",
 			plaintext.Clean(k.name), plaintext.Clean(strings.Join(left, ", ")))
 	}
 	return now + time.Second

@@ -17,7 +17,10 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-const holderEnv = "TEST_HOLDER_LEASE"
+const (
+	holderEnv   = "TEST_HOLDER_LEASE"
+	noCgroupEnv = "TEST_NO_CGROUP"
+)
 
 // TestMain is also the holder and the keeper of the tests, which must be processes of their own.
 func TestMain(m *testing.M) {
@@ -29,16 +32,19 @@ func TestMain(m *testing.M) {
 		}
 	case os.Getenv(holderEnv) != "":
 		length, _ := time.ParseDuration(os.Getenv(holderEnv))
+		if os.Getenv(noCgroupEnv) != "" {
+			cgroupMounts = nil
+		}
 		expires := gossip.Clock() + length
-		r, err := Start(Lease{Until: expires, Notice: 500 * time.Millisecond, Grace: time.Second}, os.Args[1:], nil, nil, os.Stderr, os.Stderr)
+		r, err := Start(Lease{Until: expires, Length: length, Notice: 500 * time.Millisecond, Grace: time.Second}, os.Args[1:], nil, nil, os.Stderr, os.Stderr)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
 		// Wait from the start, as `lead run` does: Wait is what kills the orphans of a keeper that was too slow.
 		result := make(chan Result, 1)
-		go func() { result <- r.Wait() }()
-		fmt.Println(r.keeper.Process.Pid, int64(expires))
+		fmt.Println(r.keeper.Process.Pid, int64(expires), r.Uncontained == nil)
+		go func() { result <- r.Wait(func() { fmt.Println("executed") }) }()
 		for in := bufio.NewScanner(os.Stdin); in.Scan(); {
 			if in.Text() == "stop" {
 				r.Stop()
@@ -61,16 +67,18 @@ type scene struct {
 	out     *bufio.Reader
 	tell    func(string)
 	dir     string
+	cgroup  bool
 	expires time.Duration // the end of the lease, by gossip.Clock
 }
 
 const family = `setsid sh -c 'echo $$ > far; exec sleep 60' & sleep 60 & echo $! > near; echo $$ > program; `
 
-func play(t *testing.T, lease time.Duration, script string) *scene {
+func play(t *testing.T, lease time.Duration, script string, env ...string) *scene {
 	t.Helper()
 	s := &scene{T: t, dir: t.TempDir()}
 	s.holder = exec.Command(os.Args[0], "sh", "-c", script)
 	s.holder.Dir, s.holder.Env, s.holder.Stderr = s.dir, append(os.Environ(), holderEnv+"="+lease.String()), os.Stderr
+	s.holder.Env = append(s.holder.Env, env...)
 	in, err := s.holder.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +96,7 @@ func play(t *testing.T, lease time.Duration, script string) *scene {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := fmt.Sscan(line, &s.keeper, &s.expires); err != nil {
+	if _, err := fmt.Sscan(line, &s.keeper, &s.expires, &s.cgroup); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -125,6 +133,9 @@ func (s *scene) ended(within time.Duration) {
 func (s *scene) result() (r Result) {
 	s.Helper()
 	s.tell("wait")
+	if first, _ := s.out.Peek(1); string(first) == "e" {
+		_, _ = s.out.ReadString('\n')
+	}
 	if err := json.NewDecoder(s.out).Decode(&r); err != nil {
 		s.Fatal(err)
 	}
@@ -162,13 +173,42 @@ func TestAllDieWithTheHolder(t *testing.T) {
 
 func TestAllDieWithTheKeeper(t *testing.T) {
 	t.Parallel()
-	s := play(t, time.Minute, family+"wait")
+	s := play(t, time.Minute, family+"wait", noCgroupEnv+"=1")
 	s.started()
 	s.signal(s.keeper, syscall.SIGKILL)
 	if r := s.result(); !r.Asked {
 		t.Errorf("%+v", r)
 	}
 	s.ended(0)
+}
+
+// killBoth stops the holder and the keeper first, so that neither can react to the other's death.
+func (s *scene) killBoth() {
+	for _, sig := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
+		s.signal(s.keeper, sig)
+		s.signal(s.holder.Process.Pid, sig)
+	}
+}
+
+func TestProcessGroupDiesWithHolderAndKeeper(t *testing.T) {
+	t.Parallel()
+	s := play(t, time.Minute, "trap '' HUP TERM; sleep 60 & echo $! > near; wait", noCgroupEnv+"=1")
+	s.until(time.Minute, "the program has not started", func() bool { return s.pid("near") > 0 })
+	if line, err := s.out.ReadString('\n'); line != "executed\n" { // the keeper has aimed its tripwire
+		t.Fatal(line, err)
+	}
+	s.killBoth()
+	s.ended(20 * time.Second)
+}
+
+func TestDaemonsDieWithHolderAndKeeper(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	s := play(t, time.Minute, family+"wait")
+	testtier.Need(t, s.cgroup, "a writable cgroup v2 hierarchy")
+	s.started()
+	s.killBoth()
+	s.ended(20 * time.Second)
 }
 
 func TestAllDieWithTheLease(t *testing.T) { expireWhileStopped(t, 20*time.Second) }

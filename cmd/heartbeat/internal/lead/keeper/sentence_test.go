@@ -9,7 +9,8 @@ import (
 
 func TestSentence(t *testing.T) {
 	const s = time.Second
-	lease := sentence{until: 10 * s, notice: 3 * s, grace: 5 * s}
+	lease := sentence{Lease: Lease{Until: 10 * s, Length: 3 * s, Notice: 3 * s, Grace: 5 * s}}
+	short := sentence{Lease: Lease{Until: 10 * s, Length: s, Notice: 200 * time.Millisecond, Grace: 5 * s}}
 	asked := func(at time.Duration) sentence { l := lease; l.asked = at; return l }
 	killed := lease
 	killed.now = true
@@ -26,6 +27,7 @@ func TestSentence(t *testing.T) {
 		{"asked to end, and does", asked(2 * s), 3 * s, 7 * s, wait},
 		{"has used up its grace", asked(2 * s), 7 * s, 0, kill},
 		{"has grace, but the lease ends", asked(8 * s), 9500 * time.Millisecond, 0, kill},
+		{"a short lease has a short margin", short, 9800 * time.Millisecond, 9900 * time.Millisecond, ask},
 		{"to be killed", killed, 1 * s, 0, kill},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

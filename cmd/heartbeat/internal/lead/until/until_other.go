@@ -14,4 +14,7 @@ func Share() (*Shared, error) { return &Shared{}, nil }
 func (*Shared) Path() string { return "" }
 
 // Set tells nobody.
-func (*Shared) Set(time.Duration) {}
+func (*Shared) Set(_, _ time.Duration) {}
+
+// Close reports that nothing lingers.
+func (*Shared) Close() time.Duration { return 0 }
