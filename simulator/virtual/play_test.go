@@ -276,7 +276,7 @@ func TestCostOfIdleCluster(t *testing.T) {
 	n, err := playYAML(t, 1, fmt.Sprintf(`
 version: 1
 name: idle
-cluster: {nodes: %d}
+cluster: {nodes: %d, join: {converged: true}}
 network: {latency: 2ms, jitter: 1ms}
 duration: %v
 `, *costNodes, *costTime))
