@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,9 @@ type Lead struct {
 	name      string
 	number    uint64
 	term      uint64
+	previous  string
+	released  bool
+	began     time.Duration // when the campaign began
 	ctx       context.Context
 	lose      context.CancelCauseFunc
 	until     atomic.Int64 // by the clock that the node counts leases by
@@ -30,7 +34,7 @@ type Lead struct {
 var (
 	// ErrLeadLost means that the lease was not renewed in time, or that the node is closing.
 	ErrLeadLost = errors.New("the lead is lost")
-	// ErrLeadMoved means that an operator asked for a handover. Stop the work, then call Release.
+	// ErrLeadMoved means that an operator or a preferred candidate asked for a handover. Stop the work, then call Release.
 	ErrLeadMoved = errors.New("a handover of the lead was requested")
 )
 
@@ -39,6 +43,19 @@ type CampaignOptions struct {
 	// Grace is how long before the lease ends the Lead's context is canceled, so that the work can stop in time.
 	// The default and the maximum is a third of the lease. A shorter grace rides out longer voter outages.
 	Grace time.Duration
+
+	// The options below need all voters to run this release. Until they do, Campaign fails with ErrOldVoters.
+
+	// Lease is the lease of this candidate, 1s to 10m. The default is the cluster's. A shorter lease fails over faster,
+	// and costs the voters more CPU time and disk writes.
+	Lease time.Duration
+	// Priority is 0 to 255. The candidate with the highest gets a free lead first.
+	Priority int
+	// Preempt is 1s to 1h. After waiting that long without a break, the candidate asks a leader of lower priority to
+	// hand over. The default is never.
+	Preempt time.Duration
+	// Eligible makes the candidate wait while the lead has no eligible set: see Lead.SetEligible.
+	Eligible bool
 }
 
 // Campaign waits until this node is the leader for name. ctx bounds only the wait. The cluster needs voters: see
@@ -49,23 +66,27 @@ func (n *Node) Campaign(ctx context.Context, name string, opts CampaignOptions) 
 	if opts.Grace < 0 {
 		return nil, fmt.Errorf("lead %q: the grace of %v is negative; use 0 for the default", name, opts.Grace)
 	}
-	return n.campaign(ctx, name, cmp.Or(opts.Grace, lead.MaxLease), true)
+	terms := lead.Terms{Lease: opts.Lease, Priority: opts.Priority, Preempt: opts.Preempt, Eligible: opts.Eligible}
+	return n.campaign(ctx, name, terms, cmp.Or(opts.Grace, lead.MaxLease), true)
 }
 
 // Lead is like Campaign, but has no grace period and ignores requests for a handover. New programs should use Campaign.
 func (n *Node) Lead(ctx context.Context, name string) (*Lead, error) {
-	return n.campaign(ctx, name, 0, false)
+	return n.campaign(ctx, name, lead.Terms{}, 0, false)
 }
 
-func (n *Node) campaign(ctx context.Context, name string, grace time.Duration, movable bool) (_ *Lead, err error) {
-	l := &Lead{node: n, name: name}
+func (n *Node) campaign(ctx context.Context, name string, terms lead.Terms, grace time.Duration, movable bool) (_ *Lead, err error) {
+	l := &Lead{node: n, name: name, began: n.Leading().Clock().Now()}
 	l.ctx, l.lose = context.WithCancelCause(context.WithoutCancel(ctx))
-	if l.want, err = n.Leading().Want(ctx, name, leading.Options{Caller: l.ctx}); err != nil {
+	if l.want, err = n.Leading().Want(ctx, name, leading.Options{Caller: l.ctx, Terms: terms}); err != nil {
 		l.lose(err)
 		return nil, fmt.Errorf("lead %q: %w", name, err)
 	}
 	for {
 		ev, err := l.want.Next(ctx)
+		if ev.Cause == lead.OldVoters {
+			err = fmt.Errorf("%w%s", ErrOldVoters, strings.TrimPrefix(ev.Reason, ErrOldVoters.Error()))
+		}
 		if err != nil {
 			l.lose(err)
 			l.want.End()
@@ -75,7 +96,7 @@ func (n *Node) campaign(ctx context.Context, name string, grace time.Duration, m
 		grace := min(grace, ev.Held.Lease/3)
 		// A grant that arrives too late to be used counts from its first renewal.
 		if (ev.State == leading.Got || ev.State == leading.Renewed) && l.remaining() > grace {
-			l.number, l.term = ev.Held.Number, ev.Held.Term
+			l.number, l.term, l.previous, l.released = ev.Held.Number, ev.Held.Term, ev.Previous, ev.Released
 			go l.count(grace)
 			go l.watch(movable)
 			return l, nil
@@ -117,6 +138,10 @@ func (l *Lead) Context() context.Context { return l.ctx }
 
 // Term is the fencing token. It grows with each leader, so a resource can reject writes under an older one.
 func (l *Lead) Term() uint64 { return l.term }
+
+// Previous returns the previous leader, if the voters know one, and whether it stopped its work and released the lead.
+// If it did not, and the resource cannot check Term, fence that node before starting.
+func (l *Lead) Previous() (node string, released bool) { return l.previous, l.released }
 
 // Release gives up the lead, so that the next leader need not wait for the lease to expire. Call it only after the work
 // has stopped. It fails if the voters do not confirm within one lease or before ctx ends; the lease then expires.

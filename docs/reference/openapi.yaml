@@ -465,6 +465,63 @@ paths:
       tags:
       - leads
       x-role: read
+  /v1/leads/{name}/eligible:
+    post:
+      description: The voters grant the lead only to its members. An old token gives 409 `lead-stale-token`.
+      operationId: postLeadsByNameEligible
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/EligibleRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Replace the eligible set under the leader's fencing token
+      tags:
+      - leads
+      x-role: app
+  /v1/leads/{name}/forget:
+    post:
+      operationId: postLeadsByNameForget
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Delete the runs and the eligible set of a lead that has no leader
+      tags:
+      - leads
+      x-role: admin
   /v1/leads/{name}/hold:
     post:
       description: When the connection closes, renewals stop and the lease expires. To resume, even after an agent
@@ -524,6 +581,35 @@ paths:
       tags:
       - leads
       x-role: admin
+  /v1/leads/{name}/override:
+    post:
+      description: This can lose acknowledged writes.
+      operationId: postLeadsByNameOverride
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/OverrideRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Replace the eligible set of a lead that has no leader
+      tags:
+      - leads
+      x-role: admin
   /v1/leads/{name}/release:
     post:
       description: Stop the work first. The response comes once the voters have agreed.
@@ -550,6 +636,91 @@ paths:
         default:
           $ref: '#/components/responses/Problem'
       summary: Release a lead
+      tags:
+      - leads
+      x-role: app
+  /v1/leads/{name}/run/confirm:
+    post:
+      operationId: postLeadsByNameRunConfirm
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ConfirmRunRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RunAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Record that the run's command has been executed
+      tags:
+      - leads
+      x-role: app
+  /v1/leads/{name}/run/finish:
+    post:
+      operationId: postLeadsByNameRunFinish
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/FinishRunRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RunAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Record the end of a run
+      tags:
+      - leads
+      x-role: app
+  /v1/leads/{name}/run/start:
+    post:
+      description: Run the job only if `started` is true.
+      operationId: postLeadsByNameRunStart
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/StartRunRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RunAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Record the start of a scheduled job's run, unless a run already covers the invocation
       tags:
       - leads
       x-role: app
@@ -1313,6 +1484,21 @@ components:
       - answers
       - hearers
       type: object
+    ConfirmRunRequest:
+      example:
+        term: 1798201796
+      properties:
+        attempt:
+          description: From the started run.
+          type: integer
+        term:
+          description: From the started run.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - term
+      type: object
     Counts:
       properties:
         alive:
@@ -1411,6 +1597,27 @@ components:
           description: Respond after all live members have acknowledged the drain (at most 10 s), plus `dns.ttl`.
           type: boolean
       type: object
+    EligibleRequest:
+      example:
+        nodes:
+        - n1
+        - n2
+        term: 1798201796
+      properties:
+        nodes:
+          description: The 1 to 16 nodes that hold every acknowledged write.
+          items:
+            type: string
+          type: array
+        term:
+          description: The fencing token, which increases with each new leader.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - term
+      - nodes
+      type: object
     Event:
       properties:
         announcement:
@@ -1472,6 +1679,31 @@ components:
       - id
       - kind
       - at
+      type: object
+    FinishRunRequest:
+      example:
+        exit_code: 1
+        term: 1798201796
+      properties:
+        attempt:
+          description: From the started run.
+          type: integer
+        canceled:
+          description: The command was never executed. This also withdraws a start whose outcome is unknown.
+          type: boolean
+        exit_code:
+          description: 0 is success.
+          type: integer
+        interrupted:
+          description: The caller stopped the command.
+          type: boolean
+        term:
+          description: From the started run. It is accepted after the lease was lost, unless a later run has started.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - term
       type: object
     ForceLeaveAnswer:
       properties:
@@ -1566,9 +1798,22 @@ components:
           description: An anti-affinity group. A node that holds one of its leads waits one more lease before taking
             another.
           type: string
+        eligible:
+          description: Wait while the lead has no eligible set. An existing set binds every candidate.
+          type: boolean
+        lease:
+          description: This candidate's lease, `1s` to `10m`. The default is the cluster's.
+          type: string
         number:
           description: From the last event, to resume.
           type: string
+        preempt:
+          description: After waiting this long without a break, ask a leader of lower priority to hand over; `1s`
+            to `1h`.
+          type: string
+        priority:
+          description: 0 to 255. The highest gets a free lead first.
+          type: integer
         stamp:
           description: From the last event, to resume.
           format: int64
@@ -1820,12 +2065,33 @@ components:
       type: object
     Lead:
       properties:
+        cause:
+          description: Why there is no leader, one of `no_quorum`, `expiring`, `not_eligible`, `no_candidate`, `full`.
+            Absent if there is a leader or none is expected.
+          type: string
+        eligible:
+          description: The only nodes that may lead; empty if the lead has no eligible set.
+          items:
+            type: string
+          type: array
         holder:
           description: The leader; empty if there is none or no majority of the voters responds.
           type: string
+        lease_ms:
+          description: Lease duration.
+          format: double
+          type: number
         name:
           description: The lead's name.
           type: string
+        reason:
+          description: The cause in words, and what to do.
+          type: string
+        run:
+          allOf:
+          - $ref: '#/components/schemas/LeadRun'
+          description: The last run if the lead is a scheduled job; otherwise null.
+          nullable: true
         since:
           description: When it became leader; null if `holder` is empty.
           format: date-time
@@ -1847,6 +2113,9 @@ components:
       - term
       - since
       - waiting
+      - lease_ms
+      - run
+      - eligible
       type: object
     LeadCheckAnswer:
       properties:
@@ -1862,6 +2131,10 @@ components:
       type: object
     LeadEvent:
       properties:
+        cause:
+          description: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full`
+            and `old_voters` (`lease`, `priority`, `preempt` and `eligible` need all voters to be upgraded).
+          type: string
         clock:
           description: Identifies the boot that this clock counts from. A client on another host cannot use the
             clock.
@@ -1883,9 +2156,15 @@ components:
         number:
           description: Identifies this attempt to hold the lead.
           type: string
+        previous:
+          description: With `held` and `renewed`, the previous leader, if the voters know one. It can be this node.
+          type: string
         reason:
           description: A human-readable description.
           type: string
+        released:
+          description: The previous leader stopped its work and released the lead, so it needs no fencing.
+          type: boolean
         stamp:
           description: When this renewal was requested, in nanoseconds of CLOCK_BOOTTIME on the agent's host.
           format: int64
@@ -1909,6 +2188,59 @@ components:
       required:
       - state
       - name
+      type: object
+    LeadRun:
+      properties:
+        attempt:
+          description: Counts from 1.
+          type: integer
+        confirmed:
+          description: The node has reported that the command was executed. A run is recorded before that.
+          type: boolean
+        ended:
+          description: Null unless the node has reported the end.
+          format: date-time
+          nullable: true
+          type: string
+        exit_code:
+          description: Null unless it succeeded or failed.
+          nullable: true
+          type: integer
+        id:
+          description: The run's name; empty if it has none. Of a named run before the last, only `id` and `state`
+            are known.
+          type: string
+        node:
+          description: The node that ran it.
+          type: string
+        overdue:
+          description: The next run should have started by now.
+          type: boolean
+        started:
+          description: On the Raft leader's clock.
+          format: date-time
+          nullable: true
+          type: string
+        state:
+          description: One of `running`, `succeeded`, `failed`, `interrupted` and `canceled` (the command was never
+            executed).
+          type: string
+        term:
+          description: The fencing token under which it started.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+      - id
+      - node
+      - term
+      - attempt
+      - state
+      - confirmed
+      - started
+      - ended
+      - exit_code
+      - overdue
       type: object
     LeadsAnswer:
       properties:
@@ -2114,6 +2446,19 @@ components:
           description: The successor. The default is any candidate.
           type: string
       type: object
+    OverrideRequest:
+      example:
+        nodes:
+        - n2
+      properties:
+        nodes:
+          description: The 1 to 16 nodes that may lead.
+          items:
+            type: string
+          type: array
+      required:
+      - nodes
+      type: object
     PartitionGroup:
       properties:
         held:
@@ -2239,12 +2584,18 @@ components:
         number: 9f3c1a
         to: n2
       properties:
+        done:
+          description: The work is complete, so the missing leader is not reported as a problem.
+          type: boolean
         number:
           description: From the hold stream.
           type: string
         to:
           description: The requested successor.
           type: string
+        unfenced:
+          description: The previous leader could not be fenced. The next leader inherits `previous` and `released`.
+          type: boolean
       required:
       - number
       type: object
@@ -2292,6 +2643,20 @@ components:
       - quorum
       - patience_ms
       - majority
+      type: object
+    RunAnswer:
+      properties:
+        run:
+          allOf:
+          - $ref: '#/components/schemas/LeadRun'
+          description: The run that covers the invocation; null if there is none.
+          nullable: true
+        started:
+          description: The caller of `run/start` must execute the command now.
+          type: boolean
+      required:
+      - started
+      - run
       type: object
     SeedFailure:
       properties:
@@ -2849,6 +3214,33 @@ components:
           type: array
       required:
       - unknown
+      type: object
+    StartRunRequest:
+      example:
+        run: '2026-12-25'
+        term: 1798201796
+      properties:
+        age:
+          description: How long ago this invocation began.
+          type: string
+        attempt:
+          description: Attempt n+1 repeats attempt n if that failed or was interrupted. The default is 1.
+          type: integer
+        keep:
+          description: An unnamed run covers all invocations that began until this long after its end.
+          type: string
+        overdue:
+          description: Report a problem if the next run does not start within this time.
+          type: string
+        run:
+          description: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead.
+          type: string
+        term:
+          description: The leader's fencing token. With 0 nothing is written, and the response only has the covering
+            run.
+          format: int64
+          minimum: 0
+          type: integer
       type: object
     Statement:
       properties:

@@ -35,6 +35,44 @@ func (c *Client) MoveLead(ctx context.Context, name, to string) (*Lead, error) {
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, leadPath(name, "move"), nil, MoveRequest{To: to}, &out))
 }
 
+// StartRun records that the leader starts a run of a scheduled job, unless a run already covers the invocation.
+// Like the other writes to a lead's record, it returns after the voters have committed it, and can be repeated.
+func (c *Client) StartRun(ctx context.Context, name string, req StartRunRequest) (*RunAnswer, error) {
+	var out RunAnswer
+	return answer(&out, c.writeRecord(ctx, name, "run/start", req, &out))
+}
+
+// ConfirmRun records that the command of a started run has been executed.
+func (c *Client) ConfirmRun(ctx context.Context, name string, req ConfirmRunRequest) (*RunAnswer, error) {
+	var out RunAnswer
+	return answer(&out, c.writeRecord(ctx, name, "run/confirm", req, &out))
+}
+
+// FinishRun records the end of a run.
+func (c *Client) FinishRun(ctx context.Context, name string, req FinishRunRequest) (*RunAnswer, error) {
+	var out RunAnswer
+	return answer(&out, c.writeRecord(ctx, name, "run/finish", req, &out))
+}
+
+// SetEligible replaces a lead's eligible set under the leader's fencing token.
+func (c *Client) SetEligible(ctx context.Context, name string, req EligibleRequest) error {
+	return c.writeRecord(ctx, name, "eligible", req, &struct{}{})
+}
+
+// OverrideEligible replaces the eligible set of a lead that has no leader.
+func (c *Client) OverrideEligible(ctx context.Context, name string, req OverrideRequest) error {
+	return c.writeRecord(ctx, name, "override", req, &struct{}{})
+}
+
+// ForgetLead deletes the runs and the eligible set of a lead that has no leader, and removes it from the list.
+func (c *Client) ForgetLead(ctx context.Context, name string) error {
+	return c.writeRecord(ctx, name, "forget", struct{}{}, &struct{}{})
+}
+
+func (c *Client) writeRecord(ctx context.Context, name, what string, req, out any) error {
+	return c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, leadPath(name, what), nil, req, out)
+}
+
 // HoldsLead tells whether the agent's node has a lead.
 func (c *Client) HoldsLead(ctx context.Context, name string) (bool, error) {
 	var out LeadCheckAnswer

@@ -20,8 +20,9 @@ const (
 	FeatureVitals = "vitals"
 
 	FeatureAnnouncements = "announcements"
-	FeatureBoards        = "boards" // gossiped state
-	FeatureLeads         = "leads"  // leader election, with events of kind EventLead
+	FeatureBoards        = "boards"       // gossiped state
+	FeatureLeads         = "leads"        // leader election, with events of kind EventLead
+	FeatureLeadRecords   = "lead-records" // per-lead leases, priorities, job runs and eligible sets
 	FeatureSessions      = "sessions"
 )
 

@@ -80,7 +80,7 @@ func (s *Server) getInfo(w http.ResponseWriter, r *http.Request) error {
 	info := toInfo(s.cfg.Node.Info(), s.now())
 	info.Version = s.cfg.Version
 	info.Ready, info.ReadyReason = s.ready(true)
-	info.Features = FeatureBeat + " " + FeatureVitals
+	info.Features = FeatureBeat + " " + FeatureVitals + " " + FeatureLeadRecords
 	if s.cfg.History != nil {
 		info.Features += " " + FeatureHistory
 	}

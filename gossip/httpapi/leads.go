@@ -28,9 +28,15 @@ func (s *Server) leadsAPI() capability {
 			post[HoldRequest, LeadEvent]("/v1/leads/{name}/hold", accessApp, s.postHold).streaming(),
 			post[ReleaseRequest, struct{}]("/v1/leads/{name}/release", accessApp, s.postRelease),
 			post[MoveRequest, Lead]("/v1/leads/{name}/move", accessAdmin, s.postMove),
+			post[StartRunRequest, RunAnswer]("/v1/leads/{name}/run/start", accessApp, s.postStartRun),
+			post[ConfirmRunRequest, RunAnswer]("/v1/leads/{name}/run/confirm", accessApp, s.postConfirmRun),
+			post[FinishRunRequest, RunAnswer]("/v1/leads/{name}/run/finish", accessApp, s.postFinishRun),
+			post[EligibleRequest, struct{}]("/v1/leads/{name}/eligible", accessApp, s.postEligible),
+			post[OverrideRequest, struct{}]("/v1/leads/{name}/override", accessAdmin, s.postOverride),
+			post[struct{}, struct{}]("/v1/leads/{name}/forget", accessAdmin, s.postForgetLead),
 			get[LeadCheckAnswer]("/lead/{name}", accessOpen, s.getLead),
 		},
-		metrics: []*prometheus.Desc{descLeadHeld, descLeadLeft, descLeadTaken, descLeadVoter},
+		metrics: append([]*prometheus.Desc{descLeadHeld, descLeadLeft, descLeadTaken, descLeadVoter}, recordMetrics...),
 		collect: s.collectLeads,
 	}
 }
@@ -49,6 +55,9 @@ func (s *Server) collectLeads(m *scrape) {
 			m.gauge(descLeadHeld, 1, name)
 			m.gauge(descLeadLeft, left.Seconds(), name)
 		}
+		for _, a := range leads.Leads {
+			collectRecord(m, toLead(a, true))
+		}
 		m.count(descLeadTaken, leads.Taken)
 		if leads.Voter {
 			m.gauge(descLeadVoter, oneIf(leads.Led))
@@ -63,7 +72,12 @@ func (s *Server) leading() (*leading.Keeper, error) {
 
 // leadProblem is the answer to what the voters or holders do not allow.
 func leadProblem(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
+	switch {
+	case errors.Is(err, leading.ErrOldVoters):
+		return newProblem(http.StatusConflict, ProblemLeadOldVoters, err.Error(), "")
+	case errors.Is(err, leading.ErrStaleToken):
+		return newProblem(http.StatusConflict, ProblemLeadStale, err.Error(), "stop the work of that term")
+	case errors.Is(err, context.DeadlineExceeded):
 		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "heartbeat leads shows which voters answer")
 	}
 	return newProblem(http.StatusConflict, ProblemLead, err.Error(), "") // it says what to do
@@ -102,20 +116,30 @@ func toVoter(m lead.Member, list leading.List) Voter {
 	v := Voter{Name: m.Name, Answers: answers && told.ID == m.ID, Leads: told.Leads}
 	switch {
 	case !answers:
-		v.Reason = "it does not answer"
+		v.Reason = "it does not respond"
 	case told.Trouble != "":
 		v.Reason = told.Trouble
 	case told.ID != m.ID:
-		v.Reason = "it has lost what it had promised, so it has no voice until heartbeat lead voters names it again"
+		v.Reason = "it lost its Raft state and cannot vote; run `" + list.Repair() + "` to add it again"
+	case list.Voters.Sealed && told.Level < lead.Level:
+		v.Answers, v.Reason = false, "it runs an older release and cannot vote; upgrade it"
 	case !told.Led:
-		v.Reason = "it reaches no majority of the voters"
+		v.Reason = "it cannot reach a majority of the voters"
 	}
 	return v
 }
 
 // toLead says who has a lead. A voter that does not lead the others may be behind: it can tell who had it, not that he still has.
 func toLead(a lead.Answer, decided bool) Lead {
-	l := Lead{Name: a.Lead, Term: a.Row.Term, Waiting: append([]string{}, a.Waiting...)}
+	l := Lead{Name: a.Lead, Term: a.Row.Term, Waiting: append([]string{}, a.Waiting...), Eligible: []string{}}
+	l.LeaseMS = millis(a.Lease)
+	if a.Record != nil {
+		l.Run, l.Eligible = toLeadRun(a.Record.Run), append(l.Eligible, a.Record.Eligible...)
+	}
+	if !decided {
+		a.Cause = lead.NoQuorum
+	}
+	l.Cause, l.Reason = string(a.Cause), leading.Vacancy(a)
 	if a.Row.Number != 0 && decided && a.Left > 0 {
 		since := time.Unix(int64(min(a.Row.Term, 1<<40)), 0).UTC()
 		l.Holder, l.Since = a.Row.Node, &since
@@ -133,7 +157,7 @@ func (s *Server) postVoters(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if lease != 0 && !req.New {
-		return badRequest("lease is given without new", "the length of a lease is decided when the voters are founded; leave it out to change who they are")
+		return badRequest("lease is given without new", "the default lease is set when the voters are bootstrapped; omit it to reconfigure them, and set a lease per lead")
 	}
 	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
 		if err := k.Arrange(ctx, lead.Wish{Names: req.Names, New: req.New, Lease: lease, Gone: req.Gone}); err != nil {
@@ -168,7 +192,16 @@ func readHold(r *http.Request) (opts leading.Options, err error) {
 	if err := readBody(r, &req); err != nil {
 		return opts, err
 	}
-	opts.Apart = req.Apart
+	opts.Apart, opts.Terms = req.Apart, lead.Terms{Priority: req.Priority, Eligible: req.Eligible}
+	if opts.Terms.Lease, err = readSpan("lease", req.Lease, lead.MinOwnLease, lead.MaxLease); err != nil {
+		return opts, err
+	}
+	if opts.Terms.Preempt, err = readSpan("preempt", req.Preempt, lead.MinPreempt, lead.MaxPreempt); err != nil {
+		return opts, err
+	}
+	if err := opts.Terms.Check(); err != nil {
+		return opts, badRequest(err.Error(), "see docs/reference/api.md")
+	}
 	if opts.Wait, err = readSpan("wait", req.Wait, 0, lead.MaxLease); err != nil || req.Number == "" {
 		return opts, err
 	}
@@ -184,7 +217,7 @@ func readHold(r *http.Request) (opts leading.Options, err error) {
 func parseNumber(text string) (uint64, error) {
 	number, err := strconv.ParseUint(text, 16, 64)
 	if err != nil || number == 0 {
-		return 0, badRequest(fmt.Sprintf("number %.32q is none", text), "send the number of the last event of the lead")
+		return 0, badRequest(fmt.Sprintf("%.32q is not a valid number", text), "send the number of the last event of the lead")
 	}
 	return number, nil
 }
@@ -232,6 +265,7 @@ func (s *Server) postHold(w http.ResponseWriter, r *http.Request) error {
 
 func toLeadEvent(name string, ev leading.Event, by clock.Clock) LeadEvent {
 	out := LeadEvent{State: leadStates[ev.State], Name: name, Holder: ev.Holder, Reason: ev.Reason, To: ev.To}
+	out.Cause, out.Previous, out.Released = string(ev.Cause), ev.Previous, ev.Released
 	if ev.Held.Number != 0 {
 		out.Term, out.Number, out.Stamp, out.Until = ev.Held.Term, formatNumber(ev.Held.Number), ev.Held.Stamp, int64(ev.Held.Until)
 		out.Clock, out.LeaseMS = by.ID(), millis(ev.Held.Lease)
@@ -249,8 +283,14 @@ func (s *Server) postRelease(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	end := lead.Released
+	if req.Unfenced {
+		end = lead.Unfenced
+	} else if req.Done {
+		end = lead.Completed
+	}
 	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
-		return struct{}{}, k.Release(ctx, r.PathValue("name"), number, req.To)
+		return struct{}{}, k.ReleaseAs(ctx, r.PathValue("name"), number, req.To, end)
 	})
 }
 

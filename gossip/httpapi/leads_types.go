@@ -25,7 +25,28 @@ type Lead struct {
 	Since *time.Time `json:"since"`
 	// Waiting are the nodes that would take it: the first 16 by name.
 	Waiting []string `json:"waiting"`
+	// LeaseMS is the lease of the current or last leader.
+	LeaseMS float64 `json:"lease_ms"`
+	// Cause and Reason say why there is no leader, and what to do. They are empty if there is one or none is expected.
+	Cause  string `json:"cause,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	// Run is the last run if the lead is a scheduled job; otherwise null.
+	Run *LeadRun `json:"run"`
+	// Eligible are the only nodes that may lead; empty if the lead has no eligible set.
+	Eligible []string `json:"eligible"`
 }
+
+// Why a candidate waits, or a lead has no leader.
+const (
+	LeadCauseNoVoters    = "no_voters"
+	LeadCauseNoQuorum    = "no_quorum"
+	LeadCauseHeld        = "held"
+	LeadCauseExpiring    = "expiring" // an earlier lease, or another candidate's head start, has to end first
+	LeadCauseNotEligible = "not_eligible"
+	LeadCauseNoCandidate = "no_candidate"
+	LeadCauseOldVoters   = "old_voters" // the request needs all voters to be upgraded
+	LeadCauseFull        = "full"       // the voters are at their limit of leads
+)
 
 // Voter is a member that has a voice in who leads.
 type Voter struct {
@@ -62,6 +83,17 @@ type HoldRequest struct {
 	Term   uint64 `json:"term,omitempty"`
 	Stamp  int64  `json:"stamp,omitempty"`
 	Until  int64  `json:"until,omitempty"`
+
+	// Lease is 1s to 10m; the default is the cluster's. It and the fields below wait with LeadCauseOldVoters until all
+	// voters run this release.
+	Lease string `json:"lease,omitempty"`
+	// Priority is 0 to 255. The candidate with the highest gets a free lead first.
+	Priority int `json:"priority,omitempty"`
+	// Preempt is 1s to 1h. After waiting that long without a break, the candidate asks a leader of lower priority to hand
+	// over, unless a job is running. The default is never.
+	Preempt string `json:"preempt,omitempty"`
+	// Eligible makes the candidate wait while the lead has no eligible set. An existing set binds every candidate.
+	Eligible bool `json:"eligible,omitempty"`
 }
 
 // What a LeadEvent tells; also the name of the event in the stream.
@@ -96,6 +128,12 @@ type LeadEvent struct {
 	Reason string `json:"reason,omitempty"`
 	// To is the node that is to have the lead, with LeadAsked, if somebody has named one: ReleaseRequest takes it.
 	To string `json:"to,omitempty"`
+	// Cause is one of LeadCauseNoVoters to LeadCauseFull, with LeadWaiting.
+	Cause string `json:"cause,omitempty"`
+	// Previous is the previous leader, with LeadHeld and LeadRenewed, if the voters know one. It can be this node.
+	Previous string `json:"previous,omitempty"`
+	// Released is true if Previous stopped its work and released the lead, so that it needs no fencing.
+	Released bool `json:"released,omitempty"`
 }
 
 // ReleaseRequest is the body of POST /v1/leads/{name}/release: the work has ended, and others may begin theirs. It is answered once the voters have agreed.
@@ -104,6 +142,10 @@ type ReleaseRequest struct {
 	Number string `json:"number"`
 	// To is a node that is to have the lead first; empty: whoever comes.
 	To string `json:"to,omitempty"`
+	// Unfenced means that the previous leader could not be fenced. The next leader inherits Previous and Released.
+	Unfenced bool `json:"unfenced,omitempty"`
+	// Done means that the work is complete, so the missing leader is not reported as a problem.
+	Done bool `json:"done,omitempty"`
 }
 
 // MoveRequest is the body of POST /v1/leads/{name}/move, which may be left out.

@@ -15,6 +15,8 @@ var allowed = map[string]string{
 	"/v1/services": "GET, HEAD, POST", "/v1/services/{name}": "GET, HEAD", "/check/{name}": "GET, HEAD", "/v1/services/{name}/remove": "POST", "/v1/services/{name}/beat": "POST",
 	"/v1/services/{name}/drain": "POST", "/v1/services/{name}/undrain": "POST", "/v1/drain": "POST", "/v1/undrain": "POST", "/v1/announcements": "GET, HEAD, POST", "/v1/discovery/prometheus": "GET, HEAD",
 	"/v1/leads": "GET, HEAD", "/v1/leads/voters": "POST", "/v1/leads/{name}/hold": "POST", "/v1/leads/{name}/release": "POST", "/v1/leads/{name}/move": "POST", "/lead/{name}": "GET, HEAD",
+	"/v1/leads/{name}/run/start": "POST", "/v1/leads/{name}/run/confirm": "POST", "/v1/leads/{name}/run/finish": "POST",
+	"/v1/leads/{name}/eligible": "POST", "/v1/leads/{name}/override": "POST", "/v1/leads/{name}/forget": "POST",
 	"/v1/sessions": "GET, HEAD, POST", "/v1/sessions/beat": "POST", "/v1/sessions/events": "GET", "/v1/sessions/{id}/owner": "GET, HEAD", "/v1/sessions/{id}/close": "POST",
 	"/v1/status": "GET, HEAD",
 
@@ -28,6 +30,7 @@ func TestMethods(t *testing.T) {
 			t.Errorf("%s %s is not in the table of this test", rt.Method, rt.Path)
 		}
 	}
+	needFields := []string{"/release", "/confirm", "/finish", "/eligible", "/override"}
 	bodies := map[string]string{}
 	for _, m := range mutations {
 		bodies[m.method+" "+m.path] = m.body
@@ -54,7 +57,7 @@ func TestMethods(t *testing.T) {
 					want = http.StatusMethodNotAllowed
 				case bodies[method+" "+path] != "" && body == "":
 					want = http.StatusUnsupportedMediaType
-				case needsRealNode(path) && (body != "{}" || !strings.HasSuffix(path, "/release")):
+				case needsRealNode(path) && (body != "{}" || !slices.Contains(needFields, path[strings.LastIndex(path, "/"):])):
 					want = http.StatusServiceUnavailable
 				case body == "{}" && body != bodies[method+" "+path] && method != "GET" && method != "HEAD":
 					want = http.StatusBadRequest

@@ -24,6 +24,8 @@ const (
 	ProblemServiceFile    = "urn:heartbeat:problem:service-file"
 	ProblemDrainConflict  = "urn:heartbeat:problem:drain-conflict"
 	ProblemLead           = "urn:heartbeat:problem:lead"
+	ProblemLeadOldVoters  = "urn:heartbeat:problem:lead-old-voters"
+	ProblemLeadStale      = "urn:heartbeat:problem:lead-stale-token"
 	ProblemNotFailed      = "urn:heartbeat:problem:not-failed"
 	ProblemNoSuchKey      = "urn:heartbeat:problem:no-such-key"
 	ProblemPrimaryKey     = "urn:heartbeat:problem:primary-key"
@@ -55,7 +57,9 @@ var titles = map[string]string{
 	ProblemNoSuchSession:  "no such session",
 	ProblemServiceFile:    "the service is defined in a file",
 	ProblemDrainConflict:  "conflicting drain",
-	ProblemLead:           "voters and holders do not allow it",
+	ProblemLead:           "the voters refused the request",
+	ProblemLeadOldVoters:  "a voter must be upgraded first",
+	ProblemLeadStale:      "the fencing token is stale",
 	ProblemNotFailed:      "the member is not failed",
 	ProblemNoSuchKey:      "no such key",
 	ProblemPrimaryKey:     "the primary key cannot be removed",

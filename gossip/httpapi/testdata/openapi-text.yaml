@@ -66,6 +66,14 @@ routes:
     event.
   POST /v1/leads/{name}/release: Release a lead. Stop the work first. The response comes once the voters have agreed.
   POST /v1/leads/{name}/move: Ask the leader to hand over. The response comes once another node holds the lead.
+  POST /v1/leads/{name}/run/start: Record the start of a scheduled job's run, unless a run already covers the invocation.
+    Run the job only if `started` is true.
+  POST /v1/leads/{name}/run/confirm: Record that the run's command has been executed.
+  POST /v1/leads/{name}/run/finish: Record the end of a run.
+  POST /v1/leads/{name}/eligible: Replace the eligible set under the leader's fencing token. The voters grant the lead
+    only to its members. An old token gives 409 `lead-stale-token`.
+  POST /v1/leads/{name}/override: Replace the eligible set of a lead that has no leader. This can lose acknowledged writes.
+  POST /v1/leads/{name}/forget: Delete the runs and the eligible set of a lead that has no leader.
   GET /lead/{name}: Check whether this node is the leader. The status is 200 if it is and 503 otherwise.
   GET /v1/sessions: List this node's sessions.
   POST /v1/sessions: Open or update a session on this node.
@@ -405,6 +413,45 @@ fields:
     holder: The leader; empty if there is none or no majority of the voters responds.
     since: When it became leader; null if `holder` is empty.
     waiting: The first 16 candidates, by name.
+    cause: Why there is no leader, one of `no_quorum`, `expiring`, `not_eligible`, `no_candidate`, `full`. Absent if
+      there is a leader or none is expected.
+    reason: The cause in words, and what to do.
+    run: The last run if the lead is a scheduled job; otherwise null.
+    eligible: The only nodes that may lead; empty if the lead has no eligible set.
+  LeadRun:
+    id: The run's name; empty if it has none. Of a named run before the last, only `id` and `state` are known.
+    node: The node that ran it.
+    term: The fencing token under which it started.
+    attempt: Counts from 1.
+    state: One of `running`, `succeeded`, `failed`, `interrupted` and `canceled` (the command was never executed).
+    confirmed: The node has reported that the command was executed. A run is recorded before that.
+    started: On the Raft leader's clock.
+    ended: Null unless the node has reported the end.
+    exit_code: Null unless it succeeded or failed.
+    overdue: The next run should have started by now.
+  StartRunRequest:
+    term: The leader's fencing token. With 0 nothing is written, and the response only has the covering run.
+    run: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead.
+    keep: An unnamed run covers all invocations that began until this long after its end.
+    age: How long ago this invocation began.
+    attempt: Attempt n+1 repeats attempt n if that failed or was interrupted. The default is 1.
+    overdue: Report a problem if the next run does not start within this time.
+  ConfirmRunRequest:
+    term: From the started run.
+    attempt: From the started run.
+  FinishRunRequest:
+    term: From the started run. It is accepted after the lease was lost, unless a later run has started.
+    attempt: From the started run.
+    exit_code: 0 is success.
+    interrupted: The caller stopped the command.
+    canceled: The command was never executed. This also withdraws a start whose outcome is unknown.
+  RunAnswer:
+    started: The caller of `run/start` must execute the command now.
+    run: The run that covers the invocation; null if there is none.
+  EligibleRequest:
+    nodes: The 1 to 16 nodes that hold every acknowledged write.
+  OverrideRequest:
+    nodes: The 1 to 16 nodes that may lead.
   Status:
     cluster: The cluster's name; empty if it has none.
     ok: All live members have reported, and every problem is only advice.
@@ -448,6 +495,10 @@ fields:
     term: From the last event, to resume.
     stamp: From the last event, to resume.
     until: From the last event, to resume.
+    lease: This candidate's lease, `1s` to `10m`. The default is the cluster's.
+    priority: 0 to 255. The highest gets a free lead first.
+    preempt: After waiting this long without a break, ask a leader of lower priority to hand over; `1s` to `1h`.
+    eligible: Wait while the lead has no eligible set. An existing set binds every candidate.
   LeadEvent:
     state: Also the event's name. One of `waiting`, `held`, `renewed`, `asked` (stop, then release) and `lost` (stop
       immediately).
@@ -460,8 +511,14 @@ fields:
     left_ms: Remaining lease time when the event was sent.
     reason: A human-readable description.
     to: With `asked`, the requested successor.
+    cause: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full` and `old_voters`
+      (`lease`, `priority`, `preempt` and `eligible` need all voters to be upgraded).
+    previous: With `held` and `renewed`, the previous leader, if the voters know one. It can be this node.
+    released: The previous leader stopped its work and released the lead, so it needs no fencing.
   ReleaseRequest:
     number: From the hold stream.
+    unfenced: The previous leader could not be fenced. The next leader inherits `previous` and `released`.
+    done: The work is complete, so the missing leader is not reported as a problem.
     to: The requested successor.
   MoveRequest:
     to: The successor. The default is any candidate.
@@ -528,5 +585,10 @@ examples:
   HoldRequest: {"wait": "5s", "apart": "primaries"}
   ReleaseRequest: {"number": "9f3c1a", "to": "n2"}
   MoveRequest: {"to": "n2"}
+  StartRunRequest: {"term": 1798201796, "run": "2026-12-25"}
+  ConfirmRunRequest: {"term": 1798201796}
+  FinishRunRequest: {"term": 1798201796, "exit_code": 1}
+  EligibleRequest: {"term": 1798201796, "nodes": ["n1", "n2"]}
+  OverrideRequest: {"nodes": ["n2"]}
   SessionRequest: {"id": "user-42", "ttl_ms": 30000, "idle_ms": 300000, "note": "room 7"}
   SessionBeats: {"ids": ["user-42", "user-43"], "active": ["user-42"]}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"heartbeat/gossip/internal/leading/lead"
@@ -55,6 +56,9 @@ type List struct {
 	Decided bool // the answers are those of the voter that leads the others, not of one that may be behind
 }
 
+// Repair returns the command that adds a voter again after it has lost its state.
+func (l List) Repair() string { return votersCommand(l.Voters.Members, "", "") }
+
 const listPatience = time.Second
 
 // List asks all voters, and waits for them for up to a second.
@@ -105,6 +109,11 @@ func (k *Keeper) Move(ctx context.Context, name, to string) (lead.Answer, error)
 		return first, fmt.Errorf("nobody has lead %.80q yet; heartbeat leads shows who waits for it", name)
 	case to != "" && to == first.Row.Node:
 		return first, nil
+	case len(eligible(first)) > 0 && !slices.ContainsFunc(first.Waiting, func(node string) bool {
+		return slices.Contains(eligible(first), node) && (to == "" || to == node)
+	}):
+		return first, fmt.Errorf("cannot move %s: the next leader must be a waiting member of the eligible set (%s)",
+			name, strings.Join(eligible(first), ", "))
 	case to != "" && !slices.Contains(first.Waiting, to) && len(first.Waiting) < lead.MaxListed:
 		return first, fmt.Errorf("%.80s does not wait for lead %.80q: run heartbeat lead run there first", to, name)
 	case len(first.Waiting) == 0:
@@ -118,6 +127,9 @@ func (k *Keeper) Move(ctx context.Context, name, to string) (lead.Answer, error)
 		k.mu.Unlock()
 		k.worker.Rouse()
 		if now, ok := k.find(ctx, name); ok && now.Row.Number != 0 && now.Row.Number != first.Row.Number {
+			if to != "" && now.Row.Node != to {
+				return now, fmt.Errorf("%s acquired %s instead of %.80s, which did not campaign in time", now.Row.Node, name, to)
+			}
 			return now, nil
 		}
 		select {

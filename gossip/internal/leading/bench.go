@@ -19,9 +19,8 @@ type bench struct {
 	rests   bool          // the others go on without the voter, which is on its disk should they need it
 	trouble error         // why there is no voter though there should be one
 	retryAt time.Duration
-	lost    bool   // the trouble is that the voter does not know what it has promised: it must not vote again, and a new one may take its place
-	posted  uint64 // the change of the members that the node's board tells
-	group   uint64 // and their group
+	lost    bool         // the trouble is that the voter does not know what it has promised: it must not vote again, and a new one may take its place
+	posted  *lead.Voters // what the node's board tells
 
 	saver   saver
 	leaving bool // the voter was removed, and rests once its state is saved
@@ -103,14 +102,14 @@ func (b *bench) forget() {
 	b.close()
 	b.rests, b.trouble, b.lost = false, nil, false
 	if err := b.disk.Remove(); err != nil {
-		b.keeper.cfg.Logger.Error().Err(err).Msg("what an earlier voter has kept cannot be removed; remove it by hand")
+		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot remove the former voter's Raft state; remove the file by hand")
 	}
 	b.unpost()
 }
 
 func (b *bench) unpost() {
-	if b.posted != 0 {
-		b.posted, b.group = 0, 0
+	if b.posted != nil {
+		b.posted = nil
 		_ = b.keeper.node.PostNotice(votersKey, nil)
 	}
 }
@@ -118,7 +117,7 @@ func (b *bench) unpost() {
 const votersKey = "lead voters"
 
 // errSetBack: the others have heard more of the voter than it has on its disk.
-var errSetBack = errors.New("it does not know what it has promised, as when an old backup was restored")
+var errSetBack = errors.New("its Raft state is older than the other voters expect, for example after restoring a backup")
 
 // guard runs f with the voter. When raft finds its promises broken it panics, and what it holds cannot be relied on: the voter ends, not the node.
 func (b *bench) guard(now time.Duration, f func() error) {
@@ -129,14 +128,14 @@ func (b *bench) guard(now time.Duration, f func() error) {
 	func() {
 		defer func() {
 			if broken := recover(); broken != nil {
-				err = fmt.Errorf("%w; to make a new voter of it, run: %s (%v)", errSetBack, votersCommand(b.voter.Standing().Members, "", ""), broken)
+				err = fmt.Errorf("%w; to add it again, run: %s (%v)", errSetBack, votersCommand(b.voter.Standing().Members, "", ""), broken)
 			}
 		}()
 		err = f()
 	}()
 	if err != nil {
 		b.close()
-		b.keeper.cfg.Logger.Error().Err(b.fail(now, err)).Msg("this node's voter has ended; the others go on if they are a majority")
+		b.keeper.cfg.Logger.Error().Err(b.fail(now, err)).Msg("this node's voter has stopped; the others continue if they are a majority")
 	}
 }
 
@@ -154,15 +153,26 @@ func (b *bench) step(now time.Duration) time.Duration {
 		}
 	}
 	b.guard(now, func() error {
+		for name, level := range b.keeper.levels {
+			b.voter.Learn(name, level)
+		}
+		pace := b.voter.Pace()
 		if now >= b.nextRun {
 			b.voter.Tick()
-			b.nextRun = now + lead.TickEvery
+			b.nextRun = now + pace
 		}
+		b.nextRun = min(b.nextRun, now+pace)
 		out, err := b.voter.Work(now, b.saver.queue)
 		if err != nil {
 			return err
 		}
-		b.saver.next.hold(out...)
+		for _, o := range out {
+			if o.Immediate() {
+				b.keeper.out = append(b.keeper.out, o)
+			} else {
+				b.saver.next.hold(o)
+			}
+		}
 		return b.flush(now)
 	})
 	if b.leaving {
@@ -173,14 +183,16 @@ func (b *bench) step(now time.Duration) time.Duration {
 
 // post tells all members who the voters are, once this voter knows of a change.
 func (b *bench) post(s lead.Standing) {
-	if len(s.Members) == 0 || s.Joint || s.Group == b.group && s.Changed == b.posted {
+	voters := &lead.Voters{
+		Group: s.Group, Changed: s.Changed, Lease: s.Lease, Members: s.Members, Longest: s.Earlier, Sealed: s.Sealed,
+	}
+	if len(s.Members) == 0 || s.Joint || !voters.Newer(b.posted) {
 		return
 	}
-	voters := &lead.Voters{Group: s.Group, Changed: s.Changed, Lease: s.Lease, Members: s.Members}
-	if err := b.keeper.node.PostNotice(votersKey, (&lead.Notice{Voters: voters}).Encode()); err != nil {
-		b.keeper.cfg.Logger.Error().Err(err).Msg("the others are not told who the voters are")
+	if err := b.keeper.node.PostNotice(votersKey, (&lead.Notice{Voters: voters, Level: lead.Level}).Encode()); err != nil {
+		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot gossip the list of voters")
 	}
-	b.group, b.posted = s.Group, s.Changed
+	b.posted = voters
 	if voters.Newer(b.keeper.voters) {
 		b.keeper.voters = voters
 	}
@@ -196,7 +208,7 @@ func (b *bench) compare(voters *lead.Voters) {
 	if !outdated || b.leaving {
 		return
 	}
-	b.keeper.cfg.Logger.Info().Msg("this node has no voice in who leads any more: the voters were changed")
+	b.keeper.cfg.Logger.Info().Msg("this node is no longer a voter: the voters were reconfigured")
 	if forGood {
 		b.forget()
 		return
@@ -211,11 +223,11 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 	if len(l.Raft) > 0 {
 		if b.rests {
 			if err := b.open(now, false); err != nil {
-				b.keeper.cfg.Logger.Error().Err(err).Msg("another voter needs this node's, which cannot be opened")
+				b.keeper.cfg.Logger.Error().Err(err).Msg("another voter needs this node's vote, but its Raft state cannot be opened")
 			}
 		}
 		b.guard(now, func() error {
-			if err := b.voter.Hear(from, l.Group, l.Raft); err != nil {
+			if err := b.voter.Hear(from, l); err != nil {
 				b.keeper.cfg.Logger.Debug().Err(err).Str("from", from).Msg("a voter's message was not read")
 			}
 			return nil
@@ -223,7 +235,7 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 	}
 	if len(l.Claims) > 0 || l.Forward != nil {
 		b.guard(now, func() error {
-			b.saver.next.hold(b.voter.Receive(now, uint64(max(time.Now().Unix(), 1)), from, l)...)
+			b.saver.next.hold(b.voter.Receive(now, time.Now(), from, l)...)
 			return nil
 		})
 	}
@@ -234,7 +246,7 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 		b.summon(now) // also one that rests, for what it has promised may be what is to be forgotten
 	}
 	if l.Forget != 0 && b.voter != nil && b.voter.Standing().Group == l.Forget {
-		b.keeper.cfg.Logger.Warn().Str("by", from).Msg("this node forgets what it knew as a voter: its group is to be founded anew")
+		b.keeper.cfg.Logger.Warn().Str("by", from).Msg("discarding this node's Raft state: the voters are being bootstrapped again")
 		b.forget()
 		b.summon(now)
 	}
@@ -244,7 +256,7 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 				return err
 			}
 		}
-		if len(l.Want) > 0 {
+		if len(l.Want) > 0 && (l.Level >= lead.Level || !b.voter.Standing().Sealed) { // an old agent would add old voters
 			b.voter.Change(l.Want)
 		}
 		return nil
@@ -270,7 +282,7 @@ func (b *bench) summon(now time.Duration) {
 }
 
 func (b *bench) standing(now time.Duration, l *lead.Letter) lead.Letter {
-	answer := lead.Letter{Reply: l.Ask, Standing: &lead.Standing{}}
+	answer := lead.Letter{Reply: l.Ask, Standing: &lead.Standing{Level: lead.Level}}
 	switch {
 	case b.trouble != nil:
 		answer.Standing.Trouble = b.trouble.Error()
@@ -280,7 +292,7 @@ func (b *bench) standing(now time.Duration, l *lead.Letter) lead.Letter {
 			answer.Answers = b.voter.List(now)
 		}
 	case b.disk == nil:
-		answer.Standing.Trouble = "it has no data_dir to keep in what it promises"
+		answer.Standing.Trouble = "it has no data_dir for its Raft state"
 	}
 	return answer
 }

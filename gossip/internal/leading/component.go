@@ -30,20 +30,6 @@ func Component(h component.Host, kind uint8, now func() time.Duration) component
 	}
 }
 
-func (k *Keeper) problems() []component.Problem {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	switch b := &k.bench; {
-	case b.trouble != nil:
-		return []component.Problem{{Code: "voter_failed", Args: map[string]string{"error": b.trouble.Error()}}}
-	case b.voter != nil && b.voter.Standing().Group != 0 && !b.voter.Standing().Led:
-		return []component.Problem{{Code: "voter_no_quorum"}}
-	case k.voters == nil && len(k.wants) > 0:
-		return []component.Problem{{Code: "no_voters"}}
-	}
-	return nil
-}
-
 // hostNode derives a Node from the Host. Notices is not safe for concurrent use.
 type hostNode struct {
 	component.Host

@@ -54,6 +54,11 @@ func (k *Keeper) tickGivings(now time.Duration) time.Duration {
 
 // Release gives a lead back, in favour of to unless that is empty, and waits until the voters have agreed or ctx ends. number is that of the attempt.
 func (k *Keeper) Release(ctx context.Context, name string, number uint64, to string) error {
+	return k.ReleaseAs(ctx, name, number, to, lead.Released)
+}
+
+// ReleaseAs is Release with a statement about the work.
+func (k *Keeper) ReleaseAs(ctx context.Context, name string, number uint64, to string, end lead.End) error {
 	k.mu.Lock()
 	now := k.now()
 	c := lead.Claim{Lead: name, Node: k.cfg.Name, Number: number, Free: true, To: to}
@@ -63,9 +68,10 @@ func (k *Keeper) Release(ctx context.Context, name string, number uint64, to str
 			last = ending{held: w.held, asked: w.asked}
 			c = w.lease.Give(to)
 			w.held = lead.Held{}
-			w.lease.Rest(now + k.leaseLength()/4) // others go first
+			w.lease.Rest(now + k.leaseOf(w)/4) // others go first
 		}
 	}
+	c.End = end
 	var term uint64
 	if last.held.Number == number {
 		cause := causeReleased
@@ -86,6 +92,6 @@ func (k *Keeper) Release(ctx context.Context, name string, number uint64, to str
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("lead %q was given back, but no majority of the voters has agreed yet; otherwise it runs out by itself: %w", name, context.Cause(ctx))
+		return fmt.Errorf("no majority of the voters has confirmed the release of %q; the lease will expire instead: %w", name, context.Cause(ctx))
 	}
 }

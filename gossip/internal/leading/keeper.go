@@ -47,20 +47,22 @@ type Keeper struct {
 
 	// mu is held while the voter's file is opened, closed or removed, but not during saves: see saver.
 	mu       sync.Mutex
-	bench    bench        // guarded by mu, as all below: this node's voter
-	voters   *lead.Voters // the newest that any board tells of; nil: there are none
-	wants    []*Want      // by callers of this node
-	taken    uint64       // how often they got one
-	givings  []giving     // leads that were given back, and whose voters have not answered yet
-	endings  []ending     // oldest first
-	asked    []*question  // what callers want to know of the voters
-	arranges []*arranging // calls of Arrange
-	out      []lead.Out   // to be sent once mu is not held
+	bench    bench            // guarded by mu, as all below: this node's voter
+	voters   *lead.Voters     // the newest that any board tells of; nil: there are none
+	wants    []*Want          // by callers of this node
+	taken    uint64           // how often they got one
+	givings  []giving         // leads that were given back, and whose voters have not answered yet
+	writings []*writing       // calls of Write, oldest first
+	levels   map[string]uint8 // of the voters' releases, as gossiped
+	endings  []ending         // oldest first
+	asked    []*question      // what callers want to know of the voters
+	arranges []*arranging     // calls of Arrange
+	out      []lead.Out       // to be sent once mu is not held
 }
 
 // New returns the keeper of a node, which can be a voter after Open.
 func New(node Node, cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, node: node}
+	k := &Keeper{cfg: cfg, node: node, levels: map[string]uint8{}}
 	k.worker = wait.NewWorker(node.Go, func(context.Context) (time.Duration, bool) { return k.step() }, k.close)
 	k.bench = bench{keeper: k}
 	return k
@@ -83,7 +85,7 @@ func (k *Keeper) Open(disk Disk) error {
 		return ErrEnded
 	}
 	if err != nil {
-		return fmt.Errorf("this node has no voice in who leads: %w", err)
+		return fmt.Errorf("this node cannot vote in leader elections: %w", err)
 	}
 	return nil
 }
@@ -115,7 +117,10 @@ func (k *Keeper) close() {
 	for _, w := range k.wants {
 		w.end()
 	}
-	k.wants = nil
+	for _, w := range k.writings {
+		close(w.done)
+	}
+	k.wants, k.writings = nil, nil
 }
 
 // step does what is due, and returns when to do so again, and whether there is nothing to do until somebody comes.
@@ -128,7 +133,7 @@ func (k *Keeper) step() (pause time.Duration, idle bool) {
 		k.read(now, l.From, l.Text)
 	}
 	next := min(k.bench.step(now), k.tickWants(now), k.tickGivings(now), k.tickArranges(now), k.dropQuestions(now),
-		k.tickEndings(now))
+		k.tickEndings(now), k.tickWritings(now))
 	out := k.out
 	k.out = nil
 	idle = next == forever && len(out) == 0
@@ -145,6 +150,7 @@ const forever = time.Duration(1<<63 - 1)
 // send hands letters to the node, and those to the node itself to its own goroutine. It says whether there were such.
 func (k *Keeper) send(out []lead.Out) (own bool) {
 	for _, o := range out {
+		o.Letter.Level = lead.Level
 		if o.To == k.cfg.Name {
 			letter := o.Letter
 			k.heard.Put(o.To, &letter)
@@ -160,7 +166,11 @@ func (k *Keeper) send(out []lead.Out) (own bool) {
 func (k *Keeper) read(now time.Duration, from string, l *lead.Letter) {
 	k.bench.read(now, from, l)
 	for _, a := range l.Answers {
-		k.answered(now, a)
+		if a.Result != nil {
+			k.written(now, a)
+		} else if l.Reply == 0 {
+			k.answered(now, a)
+		}
 	}
 	if l.Reply != 0 {
 		for _, a := range k.arranges {
@@ -178,20 +188,24 @@ func (k *Keeper) read(now time.Duration, from string, l *lead.Letter) {
 // readBoards takes what members tell of voters.
 func (k *Keeper) readBoards() {
 	var newest *lead.Voters
+	levels := map[string]uint8{}
 	k.node.Notices(func(owner string, notice []byte) {
 		n, err := lead.DecodeNotice(notice)
 		if err != nil {
 			k.cfg.Logger.Debug().Err(err).Str("member", owner).Msg("a notice about leads was not read")
 			return
 		}
-		if n.Voters != nil && n.Voters.Newer(newest) {
+		if n.Voters == nil {
+			return
+		}
+		if levels[owner] = n.Level; n.Voters.Newer(newest) {
 			newest = n.Voters
 		}
 	})
 	if newest == nil {
 		return
 	}
-	if newest.Newer(k.voters) {
+	if k.levels = levels; newest.Newer(k.voters) {
 		k.voters = newest
 	}
 	k.bench.compare(k.voters)

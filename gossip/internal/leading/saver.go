@@ -8,7 +8,7 @@ import (
 )
 
 // saver writes the voter's state in the background, so that a slow disk blocks neither this node's leases nor its API.
-// The voter runs ahead in memory, but nothing it says leaves the node until the state behind it is on disk. To the
+// The voter runs ahead in memory, but nothing it promises leaves the node until the state behind it is on disk. To the
 // other nodes, a crash with unsaved state therefore looks like lost messages.
 type saver struct {
 	next    batch // collects while another is being written

@@ -1,6 +1,7 @@
 package leading
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,13 +31,18 @@ type Event struct {
 	Holder string // who has it, as far as this node knows
 	Reason string // for people
 	To     string // with Asked: who is to have it first
+
+	Cause    lead.Cause // with Waiting
+	Previous string     // with Got and Renewed: the leader before, if the voters know it
+	Released bool       // Previous stopped its work and released the lead
 }
 
 // Options say how somebody wants a lead.
 type Options struct {
 	Wait   time.Duration // lets others go first for so long
 	Apart  string        // a node that holds another lead of this group waits one lease longer
-	Resume lead.Held     // what the caller had from an earlier process of this node
+	Terms  lead.Terms
+	Resume lead.Held // what the caller had from an earlier process of this node
 	// Caller ends when the caller does not want the lead any more, if he cannot say so by End at once: from then on another Want may begin. Nil: never.
 	Caller context.Context
 }
@@ -54,19 +60,21 @@ type Want struct {
 	held   lead.Held     // as the last event told
 	holder string
 	reason string
+	last   lead.Answer // the latest from a voter
+	row    lead.Row    // the latest that granted the lead to this node
 	ended  bool
 	asked  bool // a handover was requested
 }
 
 // ErrEnded: the node has ended, or the caller has.
-var ErrEnded = errors.New("this node takes no part in leads any more")
+var ErrEnded = errors.New("leader election has stopped on this node")
 
 // ErrWanted: a node holds a lead once.
-var ErrWanted = errors.New("somebody at this node wants or holds the lead already; heartbeat leads shows who leads and who waits")
+var ErrWanted = errors.New("this node already has a candidate for the lead; heartbeat leads shows the leader and the candidates")
 
 // Want begins to ask for a lead, unless ctx has ended. End must be called.
 func (k *Keeper) Want(ctx context.Context, name string, opts Options) (*Want, error) {
-	if err := lead.CheckName(name); err != nil {
+	if err := errors.Join(lead.CheckName(name), opts.Terms.Check()); err != nil {
 		return nil, err
 	}
 	if ctx.Err() != nil {
@@ -83,10 +91,10 @@ func (k *Keeper) Want(ctx context.Context, name string, opts Options) (*Want, er
 	}
 	w := &Want{
 		keeper: k, opts: opts, since: now, told: now, more: make(chan struct{}, 1),
-		lease: lead.Lease{Lead: name, Node: k.cfg.Name, Random: k.cfg.Random},
+		lease: lead.Lease{Lead: name, Node: k.cfg.Name, Random: k.cfg.Random, Terms: opts.Terms},
 	}
 	if e := k.ending(name); e.asked {
-		w.lease.Rest(e.at + k.leaseLength()/2) // or this node would take the lead right back
+		w.lease.Rest(e.at + k.leaseOf(w)/2) // or this node would take the lead right back
 	}
 	w.lease.Resume(now, opts.Resume)
 	w.held.Number = w.lease.Held(now).Number
@@ -135,6 +143,7 @@ type Stats struct {
 	Voter, Led bool                     // it is a voter, and reaches a majority of them
 	Taken      uint64                   // times when it got a lead
 	Left       map[string]time.Duration // of each lead that it holds
+	Leads      []lead.Answer            // on the Raft leader: all leads
 }
 
 // Stats returns what the node does now.
@@ -151,6 +160,9 @@ func (k *Keeper) Stats() Stats {
 	if k.bench.voter != nil {
 		standing := k.bench.voter.Standing()
 		s.Voter, s.Led = standing.Group != 0, standing.Led
+		if standing.Leads {
+			s.Leads = k.bench.voter.List(now)
+		}
 	}
 	return s
 }
@@ -186,7 +198,7 @@ func (w *Want) signal() {
 
 // tell queues an event.
 func (w *Want) tell(ev Event) {
-	if last := len(w.events) - 1; last >= 0 && w.events[last].State == ev.State && (ev.State == Renewed || ev.State == Waiting) {
+	if last := len(w.events) - 1; last >= 0 && w.events[last].State == ev.State && (ev.State == Renewed || ev.State == Waiting || ev.State == Asked) {
 		w.events[last] = ev
 	} else {
 		w.events = append(w.events, ev)
@@ -197,11 +209,16 @@ func (w *Want) tell(ev Event) {
 // tickWants asks the voters for all leads that are due, in one letter, and returns when the next are.
 func (k *Keeper) tickWants(now time.Duration) time.Duration {
 	next := forever
-	var claims []lead.Claim
+	claims := map[bool][]lead.Claim{} // by Extended: earlier releases cannot read a letter with such a claim
 	retry := false
-	renew := slices.ContainsFunc(k.wants, func(w *Want) bool { return w.lease.Holds(now) && w.lease.Next() <= now })
+	due := map[time.Duration]bool{} // by lease
 	for _, w := range k.wants {
-		if renew { // all that is held together, which is one entry for the voters instead of many
+		if w.lease.Holds(now) && w.lease.Next() <= now {
+			due[w.opts.Terms.Lease] = true
+		}
+	}
+	for _, w := range k.wants {
+		if due[w.opts.Terms.Lease] { // equal leases together, which is one entry for the voters instead of many
 			w.lease.Hurry(now)
 		}
 		if w.lease.Next() > now {
@@ -211,20 +228,22 @@ func (k *Keeper) tickWants(now time.Duration) time.Duration {
 		}
 		w.lease.Wait = w.opts.Wait
 		if w.opts.Apart != "" && k.holdsOther(w) {
-			w.lease.Wait = min(w.lease.Wait+k.leaseLength(), lead.MaxLease)
+			w.lease.Wait = min(w.lease.Wait+k.leaseOf(w), lead.MaxLease)
 		}
 		for _, c := range w.lease.Tick(now) {
 			if c.Free {
 				k.give(now, c, w.held.Term)
 				continue
 			}
-			claims, retry = append(claims, c), retry || w.lease.Retrying()
+			claims[c.Extended()], retry = append(claims[c.Extended()], c), retry || w.lease.Retrying()
 		}
 		w.look(now)
 		next = min(next, w.lease.Next())
 	}
-	for part := range slices.Chunk(claims, lead.MaxClaims) {
-		k.toVoters(lead.Letter{Claims: part, Retry: retry})
+	for _, extended := range []bool{false, true} {
+		for part := range slices.Chunk(claims[extended], lead.MaxClaims) {
+			k.toVoters(lead.Letter{Claims: part, Retry: retry})
+		}
 	}
 	return next
 }
@@ -236,11 +255,17 @@ func (k *Keeper) leaseLength() time.Duration {
 	return k.voters.Lease
 }
 
+func (k *Keeper) leaseOf(w *Want) time.Duration { return cmp.Or(w.opts.Terms.Lease, k.leaseLength()) }
+
 // holdsOther says whether this node has another lead of the same group.
 func (k *Keeper) holdsOther(w *Want) bool {
 	return slices.ContainsFunc(k.wants, func(other *Want) bool {
 		return other != w && other.opts.Apart == w.opts.Apart && other.held.Number != 0
 	})
+}
+
+func (w *Want) holding(state State, held lead.Held) Event {
+	return Event{State: state, Held: held, Holder: w.keeper.cfg.Name, Previous: w.row.Previous, Released: w.row.Clean}
 }
 
 // look tells the caller what has changed.
@@ -250,27 +275,27 @@ func (w *Want) look(now time.Duration) {
 	case held == w.held && held.Number != 0:
 		return
 	case held.Number != 0 && held.Number == w.held.Number:
-		w.tell(Event{State: Renewed, Held: held, Holder: k.cfg.Name})
+		w.tell(w.holding(Renewed, held))
 	case held.Number != 0:
 		if w.held.Number != 0 {
-			w.tell(Event{State: Lost, Held: w.held, Reason: "it was lost and taken again"})
+			w.tell(Event{State: Lost, Held: w.held, Reason: "the lease expired and was acquired again"})
 		}
-		w.tell(Event{State: Got, Held: held, Holder: k.cfg.Name})
+		w.tell(w.holding(Got, held))
 		w.holder, w.reason = "", ""
 		k.taken++
 		w.asked = false
 	case w.held.Number != 0:
-		reason := "no majority of the voters has renewed it in time"
+		reason := "no majority of the voters renewed the lease in time"
 		if w.holder != "" && w.holder != k.cfg.Name {
-			reason = w.holder + " has it now"
+			reason = w.holder + " is the leader now"
 		}
 		w.tell(Event{State: Lost, Held: w.held, Reason: reason})
 		w.since = now
 		k.ended(w.lease.Lead, w.held, causeExpired, false)
 	default:
-		if reason := k.whyNot(w, now); reason != "" && reason != w.reason {
+		if cause, reason := k.whyNot(w, now); reason != "" && reason != w.reason {
 			w.reason = reason
-			w.tell(Event{State: Waiting, Holder: w.holder, Reason: reason})
+			w.tell(Event{State: Waiting, Holder: w.holder, Cause: cause, Reason: reason})
 		}
 	}
 	if held.Number != 0 && held.Term != w.held.Term { // acquired, or resumed after the agent restarted
@@ -280,26 +305,35 @@ func (w *Want) look(now time.Duration) {
 }
 
 // whyNot says why a lead is awaited; nothing while that is not clear yet.
-func (k *Keeper) whyNot(w *Want, now time.Duration) string {
+func (k *Keeper) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
+	old, silent := k.oldVoters(), now-w.told > k.leaseOf(w)/2+time.Second // it asks at least every quarter
 	switch {
 	case k.voters == nil && now-w.since >= time.Second:
-		return NoVoters
+		return lead.NoVoters, NoVoters
 	case k.voters == nil:
-		return ""
-	case now-w.told > k.voters.Lease/2+time.Second: // it asks at least every quarter
+		return "", ""
+	case w.opts.Terms != lead.Terms{} && len(old) > 0:
+		return lead.OldVoters, oldVotersError(old).Error()
+	case silent:
 		names := make([]string, len(k.voters.Members))
 		for i, m := range k.voters.Members {
 			names[i] = m.Name
 		}
-		return "no majority of the voters answers (" + strings.Join(names, ", ") + ")"
+		return lead.NoQuorum, "no majority of the voters answers (" + strings.Join(names, ", ") + ")"
+	case w.last.Cause == lead.OldVoters:
+		return lead.OldVoters, oldVotersError(w.last.Old).Error()
+	case w.last.Cause == lead.NotEligible && len(eligible(w.last)) > 0:
+		return lead.NotEligible, "this node is not in the eligible set (" + strings.Join(eligible(w.last), ", ") + ")"
+	case w.last.Cause == lead.NotEligible, w.last.Cause == lead.Full:
+		return w.last.Cause, Vacancy(w.last)
 	case w.holder == k.cfg.Name:
-		return "this node had it until now, and its time runs out first"
+		return lead.Expiring, "this node's previous lease has to expire first"
 	case w.holder != "":
-		return w.holder + " has it"
+		return lead.IsHeld, w.holder + " has it"
 	case w.told > w.since:
-		return "nobody has it, and the lease of who may have had it runs out first"
+		return lead.Expiring, "waiting for the previous lease to expire"
 	}
-	return ""
+	return "", ""
 }
 
 // NoVoters is why nobody can have a lead before there are voters.
@@ -311,13 +345,20 @@ func (k *Keeper) answered(now time.Duration, a lead.Answer) {
 		if w.lease.Lead != a.Lead {
 			continue
 		}
-		w.told = now
-		w.holder = ""
-		if a.Row.Number != 0 && a.Renewed { // else he may have died long ago, and the voters have only started
+		w.told, w.last, w.holder = now, a, ""
+		// Without a renewal he may have died long ago, and the voters have only started.
+		if a.Row.Number != 0 && a.Renewed && (a.Cause == "" || a.Cause == lead.IsHeld) {
 			w.holder = a.Row.Node
 		}
 		w.lease.Told(now, a)
+		mine := a.Row.Number != 0 && a.Row.Number == w.lease.Held(now).Number
+		if mine {
+			w.row = a.Row
+		}
 		w.look(now)
+		if mine && a.Successor != "" && !w.asked {
+			w.ask(a.Successor, a.Successor+" has a higher priority")
+		}
 	}
 	k.givings = slices.DeleteFunc(k.givings, func(g giving) bool { return g.claim.Lead == a.Lead && g.answered(a) })
 }
@@ -326,8 +367,12 @@ func (k *Keeper) answered(now time.Duration, a lead.Answer) {
 func (k *Keeper) yield(y lead.Yield) {
 	for _, w := range k.wants {
 		if w.lease.Lead == y.Lead && w.held.Number != 0 {
-			w.asked = true
-			w.tell(Event{State: Asked, Held: w.held, To: y.To, Reason: "somebody wants another node to have it"})
+			w.ask(y.To, "an operator requested a handover")
 		}
 	}
+}
+
+func (w *Want) ask(to, reason string) {
+	w.asked = true
+	w.tell(Event{State: Asked, Held: w.held, To: to, Reason: reason})
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,43 +14,64 @@ import (
 func (a *app) leadVerb() *cli.Command {
 	return &cli.Command{
 		Name: "lead", Category: categoryAsk,
-		Usage: "run a program on exactly one machine, and on another when that one dies",
-		Description: `What cannot be promised:
+		Usage: "leader election: run a program on one host, and fail over when that host dies",
+		Description: `A lead is a named lease, and its holder is the leader. The voters, 1, 3 or 5
+members, grant leases through Raft. docs/lead.md has recipes.
 
-  - that somebody leads while no majority of the voters answers. That is the
-    price of never having two;
-  - that a program which was frozen for longer than the lease does nothing
-    when it wakes: it acts for the milliseconds until it is killed. A virtual
-    machine that its host had stopped (snapshot, migration) finds its clock
-    stopped as well, and acts until its next renewal is refused. Let the
-    resource check the term, or cut the other machine's power with --fence;
-  - that a program which waits for a dead disk can be killed, or that a voter
-    which was set back to an old snapshot knows what it lent;
-  - that the next holder has all data. That is the matter of replication.
+Limits:
 
-Voters decide who leads: 1, 3 or 5 members, named once. docs/lead.md has recipes.`,
+  - There is no leader without a majority of the voters.
+  - A program that was frozen for longer than the lease acts for milliseconds
+    when it resumes. In a suspended virtual machine it acts until its next
+    renewal is rejected. Have the resource check the fencing token, or power
+    off the previous leader with --fence.
+  - A program that is blocked on a dead disk cannot be killed.
+  - A voter restored from an old snapshot forgets the leases that it granted.
+  - Leader election does not replicate data. Use an eligible set to keep stale
+    replicas from leading.`,
 		Subcommands: []*cli.Command{
 			a.leadRunVerb(),
 			{
-				Name: "voters", Usage: "say which members decide who leads: 1, 3 or 5 of them", ArgsUsage: "NODE...",
-				Description: "Once with --new, which founds them. Later without, to change them: more than half of\n" +
-					"the present ones must answer. A voter needs a data_dir, and may lead as well or not.\n" +
-					"--new again is for when more than half are gone for good. If they still run\n" +
-					"somewhere, there are two groups then, and two may lead.",
+				Name: "voters", Usage: "bootstrap or reconfigure the Raft voters: 1, 3 or 5 members", ArgsUsage: "NODE...",
+				Description: "Bootstrap once with --new. To reconfigure, omit it; a majority of the current\n" +
+					"voters must respond. A voter needs a data_dir, and can also be a leader.\n" +
+					"Use --new again only when a majority is lost permanently. That deletes all job\n" +
+					"records and eligible sets, and if the lost voters still run somewhere, there\n" +
+					"can be two leaders.",
 				Flags: []cli.Flag{
-					&cli.BoolFlag{Name: "new", Usage: "found the voters"},
-					&cli.StringSliceFlag{Name: "gone", Usage: "with --new: a `NODE` that voted before and will never come back (repeatable)"},
-					&cli.DurationFlag{Name: "lease", Usage: "with --new: how long a holder may go on without a majority, a `DURATION` of 3s to 10m", DefaultText: "10s"},
+					&cli.BoolFlag{Name: "new", Usage: "bootstrap the voters"},
+					&cli.StringSliceFlag{Name: "gone", Usage: "with --new: a former voter `NODE` that will never return (repeatable)"},
+					&cli.DurationFlag{Name: "lease", Usage: "with --new: the default lease, a `DURATION` of 3s to 10m", DefaultText: "10s"},
 				},
 				Action: a.leadVoters,
 			},
 			{
-				Name: "move", Usage: "have another node take a lead: its holder stops first", ArgsUsage: "NAME",
-				Flags:  []cli.Flag{&cli.StringFlag{Name: "to", Usage: "the `NODE` that is to take it", DefaultText: "any that waits"}},
+				Name: "eligible", Usage: "show or set the only nodes that may lead", ArgsUsage: "NAME [NODE...]",
+				Description: "Without nodes, prints the lead's eligible set. With nodes, replaces it.\n" +
+					"A leader passes its fencing token: --token \"$HEARTBEAT_LEAD_TERM\".\n" +
+					"Without --token this is an operator's override, which works only while the lead\n" +
+					"has no leader. Naming a node that lacks acknowledged writes loses them.",
+				Flags:  []cli.Flag{&cli.Uint64Flag{Name: "token", Usage: "the leader's fencing `TOKEN`", DefaultText: "none"}},
+				Action: a.ask(a.leadEligible),
+			},
+			{
+				Name: "forget", Usage: "delete the job record and the eligible set of a lead that has no leader", ArgsUsage: "NAME",
+				Description: "The lead is no longer listed or reported as a problem. A finished run can then be\n" +
+					"repeated, and any candidate without --eligible can lead.",
+				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+					if err := api.ForgetLead(c.Context, c.Args().First()); err != nil {
+						return err
+					}
+					return a.print("deleted the record of " + clean(c.Args().First()) + "\n")
+				}),
+			},
+			{
+				Name: "move", Usage: "hand a lead over to another node; the leader stops first", ArgsUsage: "NAME",
+				Flags:  []cli.Flag{&cli.StringFlag{Name: "to", Usage: "the `NODE` that should lead next", DefaultText: "any candidate"}},
 				Action: a.ask(a.moveLead),
 			},
 			{
-				Name: "held", Usage: "exit code 0 when the agent's node has a lead, 1 when not", ArgsUsage: "NAME",
+				Name: "held", Usage: "exit 0 if the agent's node is the leader, and 1 otherwise", ArgsUsage: "NAME",
 				Description: "Prints nothing, for cron and for keepalived's vrrp_script:\n  heartbeat lead held db && backup.sh",
 				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 					held, err := api.HoldsLead(c.Context, c.Args().First())
@@ -67,15 +89,15 @@ Voters decide who leads: 1, 3 or 5 members, named once. docs/lead.md has recipes
 func (a *app) leadVoters(c *cli.Context) error {
 	req := httpapi.VotersRequest{Names: c.Args().Slice(), New: c.Bool("new"), Gone: c.StringSlice("gone")}
 	if n := len(req.Names); n != 1 && n != 3 && n != 5 {
-		return usagef("%s cannot vote: name 1, 3 or 5, for an even number stands no more failures than one less", plural(n, "member"))
+		return usagef("%s cannot vote: name 1, 3 or 5, because an even number tolerates no more failures than one voter fewer", plural(n, "member"))
 	}
 	if !req.New && (c.IsSet("lease") || c.IsSet("gone")) {
-		return usagef("--lease and --gone go with --new alone")
+		return usagef("--lease and --gone need --new")
 	}
 	if c.IsSet("lease") {
 		lease := c.Duration("lease")
 		if lease < 3*time.Second || lease > 10*time.Minute {
-			return usagef("--lease %v is not possible: give 3s to 10m", lease)
+			return usagef("--lease %v is out of range: give 3s to 10m", lease)
 		}
 		req.Lease = lease.String()
 	}
@@ -89,9 +111,51 @@ func (a *app) leadVoters(c *cli.Context) error {
 			names[i] = clean(v.Name)
 		}
 		lease := time.Duration(all.LeaseMS * float64(time.Millisecond))
-		votes := map[bool]string{true: "votes", false: "vote"}[len(names) == 1]
-		return a.print(a.stdout.wrap(fmt.Sprintf("%s %s on who leads; a lease is %v: a takeover after a crash comes mostly within that and half a second\n", listed(names), votes, lease)))
+		votes := map[bool]string{true: "is the voter", false: "are the voters"}[len(names) == 1]
+		return a.print(a.stdout.wrap(fmt.Sprintf("%s %s; the default lease is %v\n", listed(names), votes, lease)))
 	})(c)
+}
+
+func (a *app) leadEligible(c *cli.Context, api *httpapi.Client) error {
+	name, nodes := c.Args().First(), c.Args().Tail()
+	switch {
+	case len(nodes) == 0 && c.IsSet("token"):
+		return usagef("name the eligible nodes: the set cannot be empty")
+	case len(nodes) == 0:
+		return a.showEligible(c, api, name)
+	case c.IsSet("token"):
+		return api.SetEligible(c.Context, name, httpapi.EligibleRequest{Term: c.Uint64("token"), Nodes: nodes})
+	}
+	if err := api.OverrideEligible(c.Context, name, httpapi.OverrideRequest{Nodes: nodes}); err != nil {
+		return err
+	}
+	if view, err := api.Members(c.Context, httpapi.Filter{}); err == nil {
+		for _, node := range nodes {
+			if !slices.ContainsFunc(view.Members, func(m httpapi.Member) bool { return m.Name == node }) {
+				a.note("%s is not a known member; heartbeat members lists them", clean(node))
+			}
+		}
+	}
+	return a.print(fmt.Sprintf("only %s may lead %s\n", clean(listed(nodes)), clean(name)))
+}
+
+func (a *app) showEligible(c *cli.Context, api *httpapi.Client, name string) error {
+	all, err := api.Leads(c.Context)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(all.Voters, func(v httpapi.Voter) bool { return v.Leads }) {
+		return fmt.Errorf("the eligible set of %s is unknown: no majority of the voters responds", clean(name))
+	}
+	i := slices.IndexFunc(all.Leads, func(l httpapi.Lead) bool { return l.Name == name && len(l.Eligible) > 0 })
+	if i < 0 {
+		return fmt.Errorf("%s has no eligible set", clean(name))
+	}
+	var text strings.Builder
+	for _, node := range all.Leads[i].Eligible {
+		text.WriteString(clean(node) + "\n")
+	}
+	return a.print(text.String())
 }
 
 func (a *app) moveLead(c *cli.Context, api *httpapi.Client) error {
@@ -104,7 +168,7 @@ func (a *app) moveLead(c *cli.Context, api *httpapi.Client) error {
 	if lead.Holder == "" {
 		text = "nobody leads " + clean(name) + " yet"
 		if len(lead.Waiting) > 0 {
-			text += "; it is awaited by " + clean(strings.Join(lead.Waiting, ", "))
+			text += "; the candidates are " + clean(strings.Join(lead.Waiting, ", "))
 		}
 	}
 	return a.print(text + "\n")

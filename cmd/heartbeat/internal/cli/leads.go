@@ -14,7 +14,7 @@ import (
 func (a *app) leadsVerb() *cli.Command {
 	return &cli.Command{
 		Name: "leads", Category: categoryAsk,
-		Usage: "show who leads what, who waits for it, and whether the voters answer",
+		Usage: "show the leaders, candidates and last job results, and whether the voters respond",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatJSONL, formatYAML, formatNames)},
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			all, err := api.Leads(c.Context)
@@ -31,11 +31,16 @@ func (a *app) leadsVerb() *cli.Command {
 			if len(all.Voters) == 0 {
 				a.note("%s", a.noVoters(c, api))
 			} else if len(names) == 0 {
-				a.note("nobody has led anything yet: `heartbeat lead run NAME -- COMMAND` does")
+				a.note("there are no leads yet: `heartbeat lead run NAME -- COMMAND` creates one")
+			}
+			for _, l := range all.Leads {
+				if l.Reason != "" {
+					a.note("%s has no leader: %s", clean(l.Name), clean(l.Reason))
+				}
 			}
 			for _, v := range all.Voters {
 				if v.Reason != "" {
-					a.note("%s votes, but: %s", clean(v.Name), clean(v.Reason))
+					a.note("voter %s: %s", clean(v.Name), clean(v.Reason))
 				}
 			}
 			return nil
@@ -44,7 +49,16 @@ func (a *app) leadsVerb() *cli.Command {
 }
 
 func (a *app) leadsTable(all *httpapi.LeadsAnswer) *table {
-	t := newTable(a.stdout, "LEAD", "HOLDER", "TERM", "SINCE", "VOTERS", "WAITING")
+	columns := []string{"LEAD", "HOLDER", "TERM", "SINCE", "VOTERS", "WAITING"}
+	sets := slices.ContainsFunc(all.Leads, func(l httpapi.Lead) bool { return len(l.Eligible) > 0 })
+	jobs := slices.ContainsFunc(all.Leads, func(l httpapi.Lead) bool { return l.Run != nil })
+	if sets {
+		columns = append(columns, "ELIGIBLE")
+	}
+	if jobs {
+		columns = append(columns, "LAST RUN")
+	}
+	t := newTable(a.stdout, columns...)
 	answer, silent := 0, []string{}
 	for _, v := range all.Voters {
 		if v.Answers {
@@ -66,9 +80,39 @@ func (a *app) leadsTable(all *httpapi.LeadsAnswer) *table {
 		if l.Since != nil {
 			since = ago(a.now(), *l.Since)
 		}
-		t.add(plain(clean(l.Name)), plain(holder), plain(term), plain(since), plain(voters), plain(waiting))
+		row := []cell{plain(clean(l.Name)), plain(holder), plain(term), plain(since), plain(voters), plain(waiting)}
+		if sets {
+			row = append(row, plain(clean(strings.Join(l.Eligible, ", "))))
+		}
+		if jobs {
+			row = append(row, plain(clean(a.lastRun(l.Run))))
+		}
+		t.add(row...)
 	}
 	return t
+}
+
+func (a *app) lastRun(r *httpapi.LeadRun) string {
+	if r == nil || r.Started == nil {
+		return ""
+	}
+	text := r.State
+	if r.ExitCode != nil && *r.ExitCode != 0 {
+		text += fmt.Sprintf(" (exit code %d)", *r.ExitCode)
+	}
+	text += " on " + r.Node
+	if r.Ended != nil {
+		text += " " + ago(a.now(), *r.Ended)
+	} else {
+		text += ", started " + ago(a.now(), *r.Started)
+	}
+	if r.ID != "" {
+		text = r.ID + ": " + text
+	}
+	if r.Overdue {
+		text += "; the next run is overdue"
+	}
+	return text
 }
 
 // noVoters says what makes voters: a line that can be copied, with the members that are up. A node that is still looking for its cluster shall make none.
@@ -76,7 +120,7 @@ func (a *app) noVoters(c *cli.Context, api *httpapi.Client) string {
 	names := []string{"NAME"}
 	if view, err := api.Members(c.Context, httpapi.Filter{States: []string{"alive"}}); err == nil && len(view.Members) > 0 {
 		if ready, err := api.Ready(c.Context); err == nil && !ready.Ready && len(view.Members) == 1 {
-			return fmt.Sprintf("%s is not part of a cluster yet, and knows nobody who votes: %s", clean(view.Node), clean(ready.Reason))
+			return fmt.Sprintf("%s has not joined a cluster yet and knows no voters: %s", clean(view.Node), clean(ready.Reason))
 		}
 		names = names[:0]
 		for _, m := range view.Members {
@@ -98,5 +142,5 @@ func (a *app) noVoters(c *cli.Context, api *httpapi.Client) string {
 	if c.IsSet(flagAddress) {
 		line += " --" + flagAddress + " " + quoted(api.Address())
 	}
-	return "nobody votes on who leads yet. Once, for the whole cluster: " + line
+	return "there are no voters yet. Bootstrap them once for the whole cluster: " + line
 }

@@ -33,18 +33,18 @@ func TestLeads(t *testing.T) {
 		line, address, out, err string
 		code                    int
 	}{
-		{"leads", agent, "LEAD  HOLDER  TERM        SINCE   VOTERS  WAITING\ndb    n1      1772355610  2h ago  2 of 3  n2\nvip\ufffd  none                        2 of 3\n", "note: n3 votes, but: it does not answer\n", 0},
-		{"leads -o names", agent, "db\nvip\ufffd\n", "note: n3 votes", 0},
+		{"leads", agent, "LEAD  HOLDER  TERM        SINCE   VOTERS  WAITING\ndb    n1      1772355610  2h ago  2 of 3  n2\nvip\ufffd  none                        2 of 3\n", "note: voter n3: it does not answer\n", 0},
+		{"leads -o names", agent, "db\nvip\ufffd\n", "note: voter n3", 0},
 		{"leads", young, "LEAD  HOLDER", "heartbeat lead voters n1 n2 n3 --new --address " + young, 0},
-		{"leads", alone, "LEAD  HOLDER", "n1 is not part of a cluster yet, and knows nobody who votes: joining: n2 does not answer\n", 0},
+		{"leads", alone, "LEAD  HOLDER", "n1 has not joined a cluster yet and knows no voters: joining: n2 does not answer\n", 0},
 		{"leads", old, "", "knows nothing of this", exitFailed},
 		{"lead held db", old, "", "knows nothing of this", exitFailed},
 		{"sessions", old, "", "knows nothing of this", exitFailed},
 		{"beat backup", old, "", "knows nothing of this", exitFailed},
 		{"drain", old, "", "knows nothing of this", exitFailed},
-		{"lead voters n1 n2 n3 --new", agent, "n1, n2 and n3 vote on who leads; a lease is 10s", "", 0},
+		{"lead voters n1 n2 n3 --new", agent, "n1, n2 and n3 are the voters; the default lease is 10s", "", 0},
 		{"lead voters n1 n2", agent, "", "name 1, 3 or 5", exitUsage},
-		{"lead voters n1 --lease 5s", agent, "", "go with --new alone", exitUsage},
+		{"lead voters n1 --lease 5s", agent, "", "need --new", exitUsage},
 		{"lead voters n1 --new --lease 1s", agent, "", "give 3s to 10m", exitUsage},
 		{"lead move db --to n2", agent, "n2 leads db now\n", "", 0},
 		{"lead held db", agent, "", "", 0},

@@ -53,7 +53,7 @@ func voter(t *testing.T, lease string) *agent {
 	a := newAgent(t, "n1")
 	a.start()
 	out, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", lease, "--address", a.api)
-	if status != 0 || !strings.HasPrefix(out, "n1 votes on who leads; a lease is "+lease) {
+	if status != 0 || !strings.HasPrefix(out, "n1 is the voter; the default lease is "+lease) {
 		t.Fatalf("status %d: %s%s", status, out, errs)
 	}
 	return a

@@ -73,7 +73,13 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 		}
 		return err
 	})
-	leader("held")
+	token := fmt.Sprintf(`{"term": %.0f`, leader("held")["term"])
+	for _, step := range []string{"start", "confirm", "finish"} {
+		post("/v1/leads/db/run/"+step, token+"}")
+	}
+	post("/v1/leads/db/eligible", token+`, "nodes": ["n1", "n2"]}`)
+	post("/v1/leads/other/override", `{"nodes": ["n1"]}`)
+	post("/v1/leads/other/forget", `{}`)
 	get("/lead/db")
 	get(lists...)
 	get("/v1/services/web", "/check/web", "/v1/sessions/a/owner", "/v1/discovery/prometheus?port=9100")

@@ -246,7 +246,8 @@ func groupNumber(founded time.Time, members int) uint64 {
 // groups are those of which anybody has told.
 func (a *Arrangement) groups() (all []Standing) {
 	if a.known != nil {
-		all = append(all, Standing{Group: a.known.Group, Members: a.known.Members, Changed: a.known.Changed, Lease: a.known.Lease})
+		all = append(all, Standing{Group: a.known.Group, Members: a.known.Members, Changed: a.known.Changed, Lease: a.known.Lease,
+			Earlier: min(a.known.Longest, MaxLease)})
 	}
 	for _, name := range sortedKeys(a.told) {
 		if s := a.told[name]; s.Group != 0 && len(s.Members) > 0 {
@@ -325,6 +326,9 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 		switch {
 		case answered && s.Trouble != "":
 			a.fail("%.80s cannot be a voter: %.200s", name, s.Trouble)
+		case answered && s.ID != 0 && group.Sealed && s.Level < Level:
+			a.fail("%.80s cannot be a voter: it runs an older release, and this cluster uses per-lead leases, "+
+				"priorities or records; upgrade it first", name)
 		case answered && s.ID == 0:
 			return out
 		case answered && s.Group != 0 && s.Group != group.Group:

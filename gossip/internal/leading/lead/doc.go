@@ -2,7 +2,9 @@
 // (etcd's raft does that) and a holder counts for itself how long its lease lasts.
 //
 //   - table.go is what the voters agree on, without a clock.
-//   - voter.go keeps it with the others, store.go on disk.
+//   - record.go adds job runs and the eligible set to it, and seal.go keeps earlier releases away from them.
+//   - voter.go keeps it with the others, store.go on disk. pace.go sets Raft's tick.
+//   - grant.go decides who gets a lead and when, and list.go reports on that.
 //   - forward.go and slowdisk.go keep one bad link or disk from stalling it.
 //   - holder.go is the side of whoever wants or has a lead.
 //   - arrange.go founds the voters and changes them.
@@ -15,5 +17,6 @@
 //   - A voter that joins lets a lease pass before it gives away a lead of which it has heard nothing.
 //   - Each attempt to get a lead has a number of its own, so that a late answer to an earlier one means nothing.
 //   - Who takes a lead names the renewal that it saw run out; if there was another one since, it gets nothing.
+//   - A renewal with a shorter lease does not shorten the wait for an earlier grant.
 //   - What a voter has promised is on disk before anybody hears of it.
 package lead

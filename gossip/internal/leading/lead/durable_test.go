@@ -37,7 +37,7 @@ func (q *quorum) until(what string, done func() bool) {
 			noError(q.t, err)
 			for _, o := range out {
 				if to := q.voters[o.To]; to != nil && o.Letter.Raft != nil {
-					noError(q.t, to.Hear(name, o.Letter.Group, o.Letter.Raft))
+					noError(q.t, to.Hear(name, &o.Letter))
 				}
 			}
 		}
@@ -51,7 +51,7 @@ func TestFencingTokenGrowsAfterAllStateIsLost(t *testing.T) {
 		t.Helper()
 		v := q.voters["n1"]
 		q.until("the grant", func() bool {
-			v.Ask(q.now, wall, []Claim{{Lead: "db", Node: "client", Number: attempt, Stamp: 1}})
+			v.Ask(q.now, time.Unix(int64(wall), 0), []Claim{{Lead: "db", Node: "client", Number: attempt, Stamp: 1}})
 			return v.table.Rows["db"].Number == attempt
 		})
 		token := v.table.Rows["db"].Term

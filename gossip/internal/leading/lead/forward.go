@@ -21,8 +21,8 @@ const (
 	maxRouteBytes = 1024
 )
 
-// Receive handles the claims in a letter, direct or forwarded. wall is as for Ask.
-func (v *Voter) Receive(now time.Duration, wall uint64, from string, l *Letter) []Out {
+// Receive handles the claims in a letter, direct or forwarded.
+func (v *Voter) Receive(now time.Duration, wall time.Time, from string, l *Letter) []Out {
 	f := l.Forward
 	switch {
 	case f == nil && v.leads():
@@ -49,6 +49,11 @@ func (v *Voter) Receive(now time.Duration, wall uint64, from string, l *Letter) 
 func (v *Voter) respond(now time.Duration, candidate string, answers ...Answer) []Out {
 	if len(answers) == 0 {
 		return nil
+	}
+	for i, a := range answers {
+		if a.Row.Node == candidate { // in this field, because the holder's agent may have been downgraded
+			answers[i].Lease = v.table.lease(a.Row.Lease)
+		}
 	}
 	out := []Out{{candidate, Letter{Answers: answers}}}
 	for _, m := range v.table.Members {

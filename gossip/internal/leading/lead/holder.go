@@ -1,12 +1,16 @@
 package lead
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Lease is the side of a node that wants a lead or has it: what it believes, and when it asks. It never compares its clock with another's.
 type Lease struct {
 	Lead, Node string
 	Wait       time.Duration // lets others take a free lead first for so long
 	Random     func() uint64
+	Terms      Terms
 
 	number     uint64 // this attempt's; a new one after each loss
 	term       uint64
@@ -79,26 +83,26 @@ func (l *Lease) Tick(now time.Duration) (claims []Claim) {
 	}
 	l.next = now + l.lease()/20
 	l.unanswered++
-	wait := l.Wait
-	if !l.hears(now) { // it would have the lead without knowing it, so others go first
+	wait, deaf := l.Wait, !l.hears(now)
+	if deaf { // it would have the lead without knowing it, so others go first
 		wait = min(wait+l.lease(), MaxLease)
 	}
-	return append(claims, Claim{Lead: l.Lead, Node: l.Node, Number: l.number, Term: l.term, Stamp: int64(now), Wait: wait, Seen: l.stamp})
+	return append(claims, Claim{
+		Lead: l.Lead, Node: l.Node, Number: l.number, Term: l.term, Stamp: int64(now), Wait: wait, Seen: l.stamp,
+		Terms: l.Terms, Deaf: deaf,
+	})
 }
 
 // hears says whether a voter has answered lately. One that is there answers each quarter of a lease.
 func (l *Lease) hears(now time.Duration) bool { return l.heard > 0 && now-l.heard < l.lease()/2 }
 
 func (l *Lease) lease() time.Duration {
-	if l.length == 0 {
-		return DefaultLease
-	}
-	return l.length
+	return cmp.Or(l.length, l.Terms.Lease, DefaultLease)
 }
 
 // Give ends the lease here and now, in favour of to if somebody is to have it first. Call it when the work has ended; the claim is to be sent until it was answered.
 func (l *Lease) Give(to string) Claim {
-	c := Claim{Lead: l.Lead, Node: l.Node, Number: l.number, Stamp: int64(l.until), Free: true, To: to}
+	c := Claim{Lead: l.Lead, Node: l.Node, Number: l.number, Stamp: int64(l.until), Free: true, To: to, End: Expired}
 	l.drop(0)
 	return c
 }
@@ -110,7 +114,7 @@ func (l *Lease) drop(next time.Duration) {
 
 // Told takes an answer of any voter.
 func (l *Lease) Told(now time.Duration, a Answer) {
-	if a.Lease < MinLease || a.Lease > MaxLease {
+	if a.Lease < MinOwnLease || a.Lease > MaxLease {
 		return
 	}
 	heard := l.hears(now)
@@ -120,7 +124,7 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 			l.drop(now) // somebody else has it
 		}
 		if l.term == 0 {
-			l.length = a.Lease
+			l.length = cmp.Or(l.Terms.Lease, a.Lease)
 			if !heard {
 				l.next = l.rest // it need not let others go first any more
 				return
@@ -131,8 +135,19 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 		return
 	}
 	from := time.Duration(a.Row.Stamp)
-	l.length, l.term = a.Lease, a.Row.Term
-	if until := from + own(l.length); until > l.until {
-		l.stamp, l.until, l.next = a.Row.Stamp, until, from+l.length/3
+	if l.term = a.Row.Term; a.Row.Stamp < l.stamp {
+		return
 	}
+	l.length = a.Lease
+	if until := from + own(l.length); until > l.until || a.Row.Stamp > l.stamp { // a shortened lease keeps the earlier end
+		l.stamp, l.until, l.next = a.Row.Stamp, max(until, l.until), from+renewAfter(l.length)
+	}
+}
+
+// renewAfter leaves a short lease more of its time for a Raft election.
+func renewAfter(lease time.Duration) time.Duration {
+	if lease <= MinLease {
+		return lease / 5
+	}
+	return lease / 3
 }

@@ -3,6 +3,7 @@ package lead
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
@@ -32,6 +33,12 @@ type Letter struct {
 
 	Retry   bool // the previous Claims got no answer, so followers forward these
 	Forward *Forward
+
+	Level   uint8  // of the sender's release
+	Sealed  bool   // Raft is from a sealed voter
+	Wrapped []byte // on the wire only: a whole letter that earlier releases must not act on
+
+	heartbeat bool // not encoded
 }
 
 // Answer is what a voter knows of a lead.
@@ -41,9 +48,15 @@ type Answer struct {
 	Lead    string
 	Row     Row
 	Left    time.Duration // until it can be taken
-	Lease   time.Duration
-	Waiting []string // who wants it, MaxListed at most; only in a list
-	Renewed bool     // the voter itself has seen a renewal; else the row may be of long ago
+	Lease   time.Duration // of Row, in a list or if the answer goes to its node; otherwise the table's
+	Waiting []string      // who wants it, MaxListed at most; only in a list
+	Renewed bool          // the voter itself has seen a renewal; else the row may be of long ago
+
+	Cause     Cause    // why the claimant waits; in a list, why nobody leads
+	Old       []string // the voters that keep a feature from being used
+	Successor string   // asks the holder to hand over to this node
+	Record    *Record  // in a list, and with NotEligible
+	Result    *Result  // of a write
 }
 
 // Founding is a new group of voters.
@@ -70,6 +83,8 @@ type Standing struct {
 	Lease   time.Duration
 	Trouble string // why it cannot be a voter, for people
 	Earlier time.Duration
+	Level   uint8
+	Sealed  bool
 }
 
 // Yield asks a holder to give a lead to somebody else.
@@ -81,7 +96,14 @@ type Yield struct {
 }
 
 // Encode returns the letter as it travels.
-func (l *Letter) Encode() []byte { return pack.Encode(l) }
+func (l *Letter) Encode() []byte {
+	extended := slices.ContainsFunc(l.Claims, Claim.Extended) ||
+		l.Forward != nil && slices.ContainsFunc(l.Forward.Claims, Claim.Extended)
+	if l.Sealed || extended {
+		return pack.Encode(&Letter{Wrapped: pack.Encode(l)})
+	}
+	return pack.Encode(l)
+}
 
 // DecodeLetter reads what Encode has returned. Whatever b is, the memory taken is proportional to its length.
 func DecodeLetter(b []byte) (*Letter, error) {
@@ -91,6 +113,12 @@ func DecodeLetter(b []byte) (*Letter, error) {
 	var l Letter
 	if err := pack.Decode(b, &l); err != nil {
 		return nil, err
+	}
+	if b = l.Wrapped; len(b) > 0 {
+		l = Letter{}
+		if err := pack.Decode(b, &l); err != nil {
+			return nil, err
+		}
 	}
 	if err := sanitize(l.Claims); err != nil {
 		return nil, err

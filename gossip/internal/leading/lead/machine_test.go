@@ -26,6 +26,7 @@ type machine struct {
 	leases      []*Lease // nil while the node is down
 	kept        []Held   // what the commands go on with meanwhile
 	gives       []give
+	writing     *Claim
 	arrangement *Arrangement
 	out         []Out
 }
@@ -64,7 +65,7 @@ func (m *machine) boot() {
 func (m *machine) start() {
 	m.lives++
 	for lead, held := range m.kept {
-		l := &Lease{Lead: leadName(lead), Node: m.name, Random: m.world.r.Uint64}
+		l := &Lease{Lead: leadName(lead), Node: m.name, Random: m.world.r.Uint64, Terms: m.world.terms()}
 		l.Resume(m.clock(), held)
 		m.leases = append(m.leases, l)
 	}
@@ -85,6 +86,7 @@ func (m *machine) open() {
 // end ends the node.
 func (m *machine) end() {
 	m.lives++
+	m.writing = nil
 	for lead, l := range m.leases {
 		m.kept[lead] = l.Held(m.clock())
 	}
@@ -144,6 +146,7 @@ func (m *machine) send() {
 				to = other
 			}
 		}
+		o.Letter.Level = Level
 		letter := o.Letter.Encode()
 		m.world.carry(m, to, func() {
 			l, err := DecodeLetter(letter)
@@ -217,6 +220,9 @@ func (m *machine) tick() {
 	for part := range slices.Chunk(claims, MaxClaims) {
 		m.toVoters(Letter{Claims: part, Retry: slices.ContainsFunc(m.leases, (*Lease).Retrying)})
 	}
+	if m.world.extended {
+		m.write(now)
+	}
 	if a := m.arrangement; a != nil {
 		m.out = append(m.out, a.Tick(now, m.timeOfDay())...)
 		if done, _ := a.Done(); done {
@@ -242,11 +248,11 @@ func (m *machine) read(from string, l *Letter) {
 	}
 	m.guard(func() {
 		if len(l.Raft) > 0 {
-			if err := m.voter.Hear(from, l.Group, l.Raft); err != nil {
+			if err := m.voter.Hear(from, l); err != nil {
 				panic(err)
 			}
 		}
-		m.out = append(m.out, m.voter.Receive(now, uint64(m.timeOfDay().Unix()), from, l)...)
+		m.out = append(m.out, m.voter.Receive(now, m.timeOfDay(), from, l)...)
 	})
 	for _, a := range l.Answers {
 		m.answered(now, a)
@@ -261,9 +267,13 @@ func (m *machine) read(from string, l *Letter) {
 }
 
 func (m *machine) answered(now time.Duration, a Answer) {
+	if a.Result != nil {
+		m.written(a.Result)
+		return
+	}
 	lead := int(a.Lead[0] - 'a')
 	m.leases[lead].Told(now, a)
-	m.world.note(lead, m.leases[lead].Held(now))
+	m.world.note(m.name, lead, m.leases[lead].Held(now))
 	left := m.gives[:0]
 	for _, g := range m.gives {
 		if g.claim.Lead != a.Lead || g.claim.Number == a.Row.Number || a.Row.Term == 0 {

@@ -14,6 +14,7 @@ type Notice struct {
 	Holding *Holding // of a holder; one for each lead
 	Ended   *Holding // replaces Holding for a while, so that observers learn the Cause
 	Cause   string
+	Level   uint8 // with Voters: of the writer's release
 }
 
 // Voters are the members of a group as one of them knows it.
@@ -24,11 +25,23 @@ type Voters struct {
 	Changed uint64
 	Lease   time.Duration
 	Members []Member
+	Longest time.Duration // the longest lease by which anybody may hold a lead
+	Sealed  bool
 }
 
 // Newer says whether v is what became of other.
 func (v *Voters) Newer(other *Voters) bool {
-	return other == nil || v.Group > other.Group || v.Group == other.Group && v.Changed > other.Changed
+	switch {
+	case other == nil:
+		return true
+	case v.Group != other.Group:
+		return v.Group > other.Group
+	case v.Changed != other.Changed:
+		return v.Changed > other.Changed
+	case v.Sealed != other.Sealed:
+		return v.Sealed
+	}
+	return v.Longest > other.Longest
 }
 
 // Holding says that a node has a lead. Nobody decides by it: that is for the voters.

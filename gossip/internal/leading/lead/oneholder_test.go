@@ -83,6 +83,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 			return wrongAmongFaults(c)
 		}
 	}
+	extended := func(c *conditions) { c.extended, c.leads = true, 2 }
 	for _, tt := range []struct {
 		name  string
 		rule  *bool
@@ -93,6 +94,9 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{"a voter that joins lets a lease pass", &without.afterJoin, givenAtOnce},
 		{"each attempt has its own number", &without.newNumber, among(func(*conditions) {})},
 		{"who takes a lead names the renewal that ran out", &without.expected, takenAfterARenewal},
+		{"a shortened lease waits out the earlier grant", &without.extra, among(extended)},
+		{"only eligible nodes are granted a lead", &without.eligible, among(extended)},
+		{"a delayed write does not undo a later one", &without.version, among(extended)},
 		{"promises are on disk before anybody hears of them", &withoutDiskFirst, among(func(*conditions) {})},
 		{"clocks go on while a machine is stopped", new(bool), among(func(c *conditions) { c.clocksStop = true })},
 	} {
@@ -119,7 +123,7 @@ func wrongAmongFaults(c conditions) string {
 		w := newWorld(c, seed)
 		for w.now < time.Hour {
 			w.run(time.Minute)
-			if wrong := slices.Concat(w.twice, w.broken); len(wrong) > 0 {
+			if wrong := slices.Concat(w.twice, w.broken, w.breaches); len(wrong) > 0 {
 				return fmt.Sprintf("after %d hours and %s", seed, wrong[0])
 			}
 		}
@@ -139,7 +143,7 @@ func givenAtOnce(t *testing.T) string {
 	}
 	for now := founded; now < founded+DefaultLease; now += TickEvery {
 		v.Tick()
-		v.Ask(now, 1, []Claim{{Lead: "db", Node: "n2", Number: 7, Stamp: 1}})
+		v.Ask(now, time.Unix(1, 0), []Claim{{Lead: "db", Node: "n2", Number: 7, Stamp: 1}})
 		if _, err := v.Work(now, func([]byte) error { return nil }); err != nil {
 			t.Fatal(err)
 		}

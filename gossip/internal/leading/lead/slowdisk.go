@@ -29,11 +29,12 @@ const (
 // drops proposals meanwhile. Its last step alone, MsgTimeoutNow, just starts an election, which is always safe.
 func (v *Voter) Saving(took time.Duration) []Out {
 	// A renewal can wait for two saves, and has a third of the lease before the holder's command gets SIGTERM.
-	if v.fresh() || took < v.table.Lease/8 {
+	lease := min(v.table.Lease, v.shortestLease())
+	if v.fresh() || took < lease/8 {
 		return nil
 	}
 	w := &v.disk
-	w.slowUntil = w.ticks + int64(v.table.Lease/TickEvery)
+	w.slowUntil = w.ticks + int64(lease/v.Pace())
 	if !v.leads() || w.ticks < w.nextTransfer {
 		return nil
 	}
@@ -51,5 +52,5 @@ func (v *Voter) Saving(took time.Duration) []Out {
 	term := v.node.BasicStatus().GetTerm()
 	b, err := proto.Marshal(&pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: &v.id, To: &to.ID, Term: &term})
 	must(err)
-	return []Out{{to.Name, Letter{Group: v.group, Raft: b}}}
+	return []Out{{to.Name, v.raftLetter(b)}}
 }

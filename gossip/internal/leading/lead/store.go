@@ -32,15 +32,16 @@ type Store struct {
 const (
 	storeFamily = "hbvoter"
 	storeMagic  = storeFamily + "1"
+	sealedMagic = storeFamily + "2" // the same layout, with a state that earlier releases must not use
 	storeHeader = len(storeMagic) + 8 + 4 + 4
 	storeHalf   = 1 << 20
 )
 
 // ErrNotStore: the file is of a later version.
-var ErrNotStore = errors.New("a later version wrote it; upgrade this agent, or remove the file and run heartbeat lead voters again")
+var ErrNotStore = errors.New("a later release wrote it; upgrade this agent, or remove the file and run heartbeat lead voters again")
 
 // ErrDamaged: nobody knows any more what the voter has promised.
-var ErrDamaged = errors.New("both copies in it are damaged, so this node does not know what it has promised; run heartbeat lead voters again")
+var ErrDamaged = errors.New("both copies of the Raft state are damaged; run heartbeat lead voters to add this voter again")
 
 // OpenStore opens or creates the file, repairs a damaged or outdated copy, and returns what was saved last; nil when
 // nothing was. An error names the file.
@@ -81,6 +82,9 @@ func (s *Store) newest() (saved []byte, err error) {
 			continue
 		}
 		rest, ours := bytes.CutPrefix(b[:n], []byte(storeMagic))
+		if !ours && n > storeHeader && b[storeHeader] == sealMark {
+			rest, ours = bytes.CutPrefix(b[:n], []byte(sealedMagic))
+		}
 		if !ours {
 			later++
 			continue
@@ -145,7 +149,11 @@ func (s *Store) overwrite(state []byte) error {
 }
 
 func encodeCopy(turn uint64, state []byte) []byte {
-	b := append(make([]byte, 0, storeHeader+len(state)), storeMagic...)
+	magic := storeMagic
+	if bytes.HasPrefix(state, []byte{sealMark}) {
+		magic = sealedMagic
+	}
+	b := append(make([]byte, 0, storeHeader+len(state)), magic...)
 	b = binary.LittleEndian.AppendUint64(b, turn)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(state)))
 	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(state))

@@ -23,6 +23,25 @@ const (
 	MaxLease     = 10 * time.Minute
 )
 
+// Bounds of what a candidate may ask for.
+const (
+	MinOwnLease = time.Second
+	MaxPriority = 255
+	MinPreempt  = time.Second
+	MaxPreempt  = time.Hour
+)
+
+// End says how a leader gave up its lease. Earlier releases send 0. The numbers are stored.
+type End uint8
+
+// The ways to give up a lease.
+const (
+	Expired   End = iota + 1 // the work may not have stopped
+	Released                 // the work has stopped
+	Completed                // the work is done, and no successor is expected
+	Unfenced                 // the work never started, because the previous leader could not be fenced
+)
+
 // CheckName says whether a lead can have that name: it stands in paths, in the environment of programs and in DNS.
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxName {
@@ -44,6 +63,14 @@ type Row struct {
 	Number  uint64 // of the holder's attempt; 0: it was given back
 	Term    uint64 // grows with each holder
 	Stamp   int64  // the holder's own clock when it asked for this renewal
+
+	Lease     time.Duration // of this renewal; 0: the table's
+	Extra     time.Duration // by how much an earlier, longer grant outlasts this renewal
+	Priority  int
+	Previous  string // the leader before Node
+	Clean     bool   // Previous stopped its work and released the lead
+	End       End    // once Number is 0
+	Forgotten bool   // an operator has removed the lead from lists
 }
 
 // Claim is one wish of a node about a lead.
@@ -64,6 +91,35 @@ type Claim struct {
 	SeenTerm uint64
 	Seen     int64  // what a holder sends here is the last renewal that it has heard of
 	Next     uint64 // the term if it succeeds
+	Wall     int64  // the time of day, in Unix milliseconds
+
+	Terms Terms
+	Deaf  bool // the node gets no answers
+	End   End  // with Free
+	Write *Write
+}
+
+// Terms are a candidate's conditions for a lead. All but the zero value need a sealed group.
+type Terms struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct  bool          `codec:",toarray"`
+	Lease    time.Duration // 0: the table's
+	Priority int           // the highest gets a free lead first
+	Preempt  time.Duration // after waiting so long, a leader of lower priority is asked to hand over; 0: never
+	Eligible bool          // no grant without an eligible set
+}
+
+// Check validates the terms.
+func (t Terms) Check() error {
+	switch {
+	case t.Lease != 0 && (t.Lease < MinOwnLease || t.Lease > MaxLease):
+		return fmt.Errorf("a lease of %v is out of range: use %v to %v", t.Lease, MinOwnLease, MaxLease)
+	case t.Priority < 0 || t.Priority > MaxPriority:
+		return fmt.Errorf("a priority of %d is out of range: use 0 to %d", t.Priority, MaxPriority)
+	case t.Preempt != 0 && (t.Preempt < MinPreempt || t.Preempt > MaxPreempt):
+		return fmt.Errorf("a preemption delay of %v is out of range: use %v to %v", t.Preempt, MinPreempt, MaxPreempt)
+	}
+	return nil
 }
 
 func (c *Claim) validate() error {
@@ -73,7 +129,10 @@ func (c *Claim) validate() error {
 	if c.Number == 0 || c.Node == "" || c.Wait < 0 || c.Wait > MaxLease {
 		return errors.New("a claim lacks its node or number, or waits for too long")
 	}
-	return nil
+	if c.Write != nil {
+		return c.Write.Check()
+	}
+	return c.Terms.Check()
 }
 
 // Table is what the voters agree on.
@@ -85,7 +144,17 @@ type Table struct {
 	Changed uint64   // the index of the last change of Members
 	Rows    map[string]Row
 	Earlier time.Duration // the longest lease of the groups before this one: somebody may still hold a lead by it
+
+	Longest time.Duration // the longest per-lead lease that this group has granted
+	Records map[string]Record
+	Writes  uint64 // counts writes to records
+	Barrier uint64 // the version of every absent record
 }
+
+func (t *Table) lease(own time.Duration) time.Duration { return cmp.Or(own, t.Lease) }
+
+// span is how long after the row's last renewal its holder may act.
+func (t *Table) span(row Row) time.Duration { return t.lease(row.Lease) + row.Extra }
 
 // Member is a voter: a name, and the number of its store, so that one whose disk was lost is another.
 type Member struct {
@@ -103,11 +172,20 @@ func (t *Table) Apply(c Claim) bool {
 	case mine && c.Free && c.SeenTerm != 0 && row.Stamp != c.Seen:
 		return false // a voter has seen it run out, but it was renewed since
 	case mine && c.Free:
-		row.Number = 0
+		row.Number, row.End = 0, c.End
 	case mine && c.Stamp > row.Stamp:
-		row.Stamp = c.Stamp
-	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen:
-		row = Row{Node: c.Node, Number: c.Number, Term: c.Next, Stamp: c.Stamp}
+		// Both stamps are of the holder's clock.
+		row.Extra = max(0, t.span(row)-time.Duration(c.Stamp-row.Stamp)-t.lease(c.Terms.Lease))
+		row.Stamp, row.Lease, row.Priority, row.Forgotten = c.Stamp, c.Terms.Lease, c.Terms.Priority, false
+	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen && t.eligible(c):
+		previous, clean := row.Node, row.End >= Released
+		if row.End == Unfenced && row.Previous != "" {
+			previous, clean = row.Previous, row.Clean
+		}
+		row = Row{
+			Node: c.Node, Number: c.Number, Term: c.Next, Stamp: c.Stamp,
+			Lease: c.Terms.Lease, Priority: c.Terms.Priority, Previous: previous, Clean: clean,
+		}
 	default:
 		return false
 	}
@@ -117,11 +195,16 @@ func (t *Table) Apply(c Claim) bool {
 	if t.Rows == nil {
 		t.Rows = make(map[string]Row)
 	}
-	t.Rows[c.Lead] = row
+	t.Rows[c.Lead], t.Longest = row, max(t.Longest, row.Lease)
+	if r := t.Records[c.Lead]; r.Run.State == Running && r.Run.Term == row.Term && !c.Free {
+		r.Run.Ended = c.Wall + t.span(row).Milliseconds()
+		t.Records[c.Lead] = r
+	}
 	return true
 }
 
 // makeRoom forgets the lead that was given back longest ago when the table is full. A term is at least the time of day, so it grows all the same when that lead is taken again.
+// Records are not affected.
 func (t *Table) makeRoom() bool {
 	if len(t.Rows) < MaxLeads {
 		return true

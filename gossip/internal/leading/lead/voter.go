@@ -1,6 +1,7 @@
 package lead
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 )
 
-// Voter keeps the table with others. Tick is to be called every TickEvery, and Work after everything that may have changed something. Some methods panic when raft finds
+// Voter keeps the table with others. Tick is to be called every Pace, and Work after everything that may have changed something. Some methods panic when raft finds
 // that its promises were broken: whoever drives a voter ends it then, and may open it again from its disk. It is not safe for concurrent use.
 type Voter struct {
 	id    uint64
@@ -34,33 +35,28 @@ type Voter struct {
 	started time.Duration
 	changed map[string]time.Duration // when this voter applied the last change of a lead
 	renewed map[string]bool          // leads that changed while it ran
-	waiting map[string]map[string]time.Duration
+	waiting map[string]map[string]waiter
 	turns   map[string]turn
 	callers map[uint64]string // voters that have spoken to this one and are not in its table yet, with their names
 
 	routes map[route]time.Duration // when each was last used
 	disk   diskWatch
+	out    []Out // for the next Work
+
+	sealed bool             // see seal.go
+	levels map[uint64]uint8 // of the members' releases
+
+	replayed    uint64                   // the last index that was read from disk
+	now         time.Duration            // as last observed
+	ledAt       time.Duration            // when it last knew a Raft leader
+	ledTerm     uint64                   // and in which Raft term
+	office      uint64                   // the last Raft term in which it was the leader
+	officeSince time.Duration            // when that began
+	changedAt   time.Duration            // when the members last changed
+	heardAt     map[uint64]time.Duration // when each member's last message arrived
 }
 
-// turn says who may have a lead first that was given back.
-type turn struct {
-	to, by string // that one; if nobody is named, any but who had it
-	until  time.Duration
-}
-
-func (t turn) of(node string) bool { return node == t.to || t.to == "" && node != t.by }
-
-// TickEvery is the time between two ticks. Voters elect one among them after 1 to 2 s without him.
-const TickEvery = 100 * time.Millisecond
-
-const (
-	keep       = 24            // entries beyond the last snapshot
-	maxWaiting = 64            // nodes that wait for one lead and are remembered
-	maxNames   = MaxLetter / 2 // bytes of their names in a list
-)
-
-// MaxListed is how many nodes that wait for a lead are named in a list.
-const MaxListed = 16
+const keep = 24 // entries beyond the last snapshot
 
 // kept is what a voter has on disk.
 type kept struct {
@@ -82,6 +78,7 @@ func NewVoter(now time.Duration, id uint64) (*Voter, error) {
 func OpenVoter(now time.Duration, saved []byte) (*Voter, error) {
 	v := empty(now)
 	var k kept
+	saved, v.sealed = bytes.CutPrefix(saved, []byte{sealMark})
 	if err := pack.Decode(saved, &k); err != nil {
 		return nil, err
 	}
@@ -99,14 +96,17 @@ func OpenVoter(now time.Duration, saved []byte) (*Voter, error) {
 	if err := errors.Join(v.log.SetHardState(hard), v.log.Append(m.Entries)); err != nil {
 		return nil, err
 	}
+	v.ledTerm = hard.GetTerm()
+	v.replayed, _ = v.log.LastIndex()
 	return v, v.start()
 }
 
 func empty(now time.Duration) *Voter {
 	return &Voter{
 		log: raft.NewMemoryStorage(), started: now, conf: &pb.ConfState{}, changed: map[string]time.Duration{}, renewed: map[string]bool{},
-		waiting: map[string]map[string]time.Duration{}, turns: map[string]turn{}, callers: map[uint64]string{},
+		waiting: map[string]map[string]waiter{}, turns: map[string]turn{}, callers: map[uint64]string{},
 		routes: map[route]time.Duration{}, disk: diskWatch{heard: map[uint64]int64{}},
+		levels: map[uint64]uint8{}, heardAt: map[uint64]time.Duration{}, now: now,
 	}
 }
 
@@ -130,7 +130,8 @@ func (v *Voter) Standing() Standing {
 	status := v.node.BasicStatus()
 	return Standing{
 		ID: v.id, Group: v.group, Members: slices.Clone(v.table.Members), Changed: v.table.Changed, Joint: len(v.conf.GetVotersOutgoing()) > 0,
-		Led: status.Lead != 0, Leads: status.RaftState == raft.StateLeader, Lease: v.table.Lease, Earlier: v.table.Earlier,
+		Led: status.Lead != 0, Leads: status.RaftState == raft.StateLeader, Lease: v.table.Lease,
+		Earlier: max(v.table.Earlier, v.table.Longest), Level: Level, Sealed: v.sealed,
 	}
 }
 
@@ -143,7 +144,7 @@ func (v *Voter) Outdated(s Standing) (outdated, forGood bool) {
 	return s.Group > v.group || s.Group == v.group && s.Changed >= v.table.Changed, s.Group > v.group
 }
 
-// Tick lets TickEvery pass.
+// Tick advances Raft's clock.
 func (v *Voter) Tick() {
 	v.disk.ticks++
 	v.node.Tick()
@@ -156,16 +157,22 @@ var fromOthers = []pb.MessageType{
 }
 
 // Hear takes a message of raft from another voter. A voter without a group belongs to that of the first one that speaks to it, for good: it must not vote in two.
-func (v *Voter) Hear(from string, group uint64, message []byte) error {
-	m := &pb.Message{}
-	if err := proto.Unmarshal(message, m); err != nil {
+func (v *Voter) Hear(from string, l *Letter) error {
+	m, group := &pb.Message{}, l.Group
+	if err := proto.Unmarshal(l.Raft, m); err != nil {
 		return fmt.Errorf("a message between voters: %w", err)
 	}
 	if m.GetTo() != v.id || group == 0 || v.group != 0 && group != v.group || !slices.Contains(fromOthers, m.GetType()) {
 		return nil // for an earlier store, or of an earlier group
 	}
+	if v.Learn(from, l.Level); v.sealed && l.Level < Level {
+		return nil
+	}
 	if v.group == 0 {
 		v.group, v.unsaved = group, true
+	}
+	if l.Sealed {
+		v.seal()
 	}
 	if v.table.name(m.GetFrom()) == "" { // it may have been taken in while this one was away, and need its vote
 		if len(v.callers) >= 2*MaxVoters {
@@ -173,7 +180,7 @@ func (v *Voter) Hear(from string, group uint64, message []byte) error {
 		}
 		v.callers[m.GetFrom()] = from
 	} else {
-		v.disk.heard[m.GetFrom()] = v.disk.ticks
+		v.disk.heard[m.GetFrom()], v.heardAt[m.GetFrom()] = v.disk.ticks, v.now
 	}
 	if m.GetType() == pb.MsgTimeoutNow && v.disk.ticks < v.disk.slowUntil {
 		return nil // this disk is no better
@@ -182,166 +189,21 @@ func (v *Voter) Hear(from string, group uint64, message []byte) error {
 	return nil
 }
 
-// left is how long until a lead can be taken by somebody who lets others go first for wait: what is left since this voter itself saw the last renewal.
-func (v *Voter) left(now time.Duration, lead string, wait time.Duration) time.Duration {
-	row := v.table.Rows[lead]
-	since, ok := v.changed[lead]
-	if !ok {
-		since = v.started
-	}
-	switch {
-	case row.Term == 0:
-		wait += others(max(v.table.Lease, v.table.Earlier))
-	case row.Number != 0:
-		wait += others(v.table.Lease)
-	}
-	return max(0, since+wait-now)
-}
-
-// Ask takes the claims of a node. Only the voter that leads the others acts on them; it answers at once where there is nothing to decide. wall is the time of day in
-// seconds since 1970.
-func (v *Voter) Ask(now time.Duration, wall uint64, claims []Claim) (answers []Answer) {
-	if !v.leads() {
-		return nil
-	}
-	var propose []Claim
-	for _, c := range claims {
-		row := v.table.Rows[c.Lead]
-		switch {
-		case row.Number == c.Number:
-			if c.Free && c.To != "" {
-				v.turns[c.Lead] = turn{to: c.To, until: now + v.table.Lease}
-			}
-			if c.Free || c.Stamp > row.Stamp && c.Term == row.Term && c.Seen >= row.Stamp {
-				propose = append(propose, c)
-			} else { // it is told again; a node that hears nobody would keep the lead from all others if each claim renewed it
-				answers = append(answers, v.answer(now, c.Lead))
-			}
-		case c.Free:
-			answers = append(answers, v.answer(now, c.Lead)) // it was given back already
-		case v.mayTake(now, c):
-			if row.Term == 0 {
-				propose = append(propose, v.runOut(now)...)
-			}
-			c.Take, c.SeenTerm, c.Seen, c.Next = true, row.Term, row.Stamp, max(row.Term+1, wall)
-			propose = append(propose, c)
-		default:
-			v.remember(now, c)
-			a := v.answer(now, c.Lead)
-			a.Left = max(v.left(now, c.Lead, c.Wait), TickEvery)
-			answers = append(answers, a)
-		}
-	}
-	if len(propose) > 0 {
-		_ = v.node.Propose(pack.Encode(propose)) // dropped while nobody leads for sure: the node asks again
-	}
-	return answers
-}
-
-// runOut gives back the lead that ran out longest ago when the table is full: its holder has died, and nobody has taken it.
-func (v *Voter) runOut(now time.Duration) []Claim {
-	var oldest Claim
-	for name, row := range v.table.Rows {
-		if len(v.table.Rows) < MaxLeads || row.Number == 0 {
-			return nil // there is room, or Apply makes some
-		}
-		if v.left(now, name, 0) == 0 && (oldest.Lead == "" || row.Term < oldest.SeenTerm || row.Term == oldest.SeenTerm && name < oldest.Lead) {
-			oldest = Claim{Lead: name, Node: row.Node, Number: row.Number, Free: true, SeenTerm: row.Term, Seen: row.Stamp}
-		}
-	}
-	if oldest.Lead == "" {
-		return nil
-	}
-	return []Claim{oldest}
-}
-
-func (v *Voter) mayTake(now time.Duration, c Claim) bool {
-	turn, given := v.turns[c.Lead]
-	if given && now >= turn.until {
-		delete(v.turns, c.Lead)
-		given = false
-	}
-	return (!given || turn.of(c.Node)) && v.left(now, c.Lead, c.Wait) == 0
-}
-
-// remember notes who waits, so that he can be told when the lead is free, and listed.
-func (v *Voter) remember(now time.Duration, c Claim) {
-	nodes := v.waiting[c.Lead]
-	if nodes == nil {
-		if len(v.waiting) >= MaxLeads {
-			maps.DeleteFunc(v.waiting, func(_ string, nodes map[string]time.Duration) bool {
-				for _, at := range nodes {
-					if now-at <= v.table.Lease {
-						return false
-					}
-				}
-				return true
-			})
-		}
-		if len(v.waiting) >= MaxLeads {
-			return
-		}
-		nodes = make(map[string]time.Duration)
-		v.waiting[c.Lead] = nodes
-	}
-	for node, at := range nodes {
-		if now-at > v.table.Lease {
-			delete(nodes, node)
-		}
-	}
-	if _, known := nodes[c.Node]; known || len(nodes) < maxWaiting {
-		nodes[c.Node] = now
-	}
-}
-
-func (v *Voter) answer(now time.Duration, lead string) Answer {
-	return Answer{Lead: lead, Row: v.table.Rows[lead], Left: v.left(now, lead, 0), Lease: v.table.Lease, Renewed: v.renewed[lead]}
-}
-
-// List is all that the voter knows of leads, sorted by name, with who waits for them if it leads the others.
-func (v *Voter) List(now time.Duration) []Answer {
-	var names []string
-	for name := range v.table.Rows {
-		names = append(names, name)
-	}
-	for name := range v.waiting {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	answers, room := make([]Answer, 0, len(names)), maxNames
-	for _, name := range names {
-		a := v.answer(now, name)
-		for node, at := range v.waiting[name] {
-			if now-at <= v.table.Lease {
-				a.Waiting = append(a.Waiting, node)
-			}
-		}
-		slices.Sort(a.Waiting)
-		a.Waiting = a.Waiting[:min(len(a.Waiting), MaxListed)]
-		for i, node := range a.Waiting {
-			if room -= len(node); room < 0 {
-				a.Waiting = a.Waiting[:i]
-				break
-			}
-		}
-		if len(a.Waiting) > 0 || a.Row.Term > 0 {
-			answers = append(answers, a)
-		}
-	}
-	return answers
-}
-
 // Out is a letter to a member.
 type Out struct {
 	To     string
 	Letter Letter
 }
 
+// Immediate reports whether the letter may overtake a save. Raft's heartbeats promise nothing: the commit index in one
+// is at most what its receiver has acknowledged. If they waited, a slow disk would cause elections at a fast pace.
+func (o Out) Immediate() bool { return o.Letter.heartbeat }
+
 // Work saves, sends and applies, in this order: what a voter promises must be on disk before anybody hears of it. When save fails, nothing is sent, and the voter must
 // not be used any more. If save only queues the state, the caller must hold back all later output until it is written.
 func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err error) {
+	v.observe(now)
+	out, v.out = v.out, nil
 	for v.node.HasReady() || v.unsaved {
 		if !v.node.HasReady() {
 			v.unsaved = false
@@ -369,7 +231,9 @@ func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err
 			if to := cmp.Or(v.table.name(m.GetTo()), v.callers[m.GetTo()]); to != "" {
 				b, err := proto.Marshal(m)
 				must(err)
-				out = append(out, Out{to, Letter{Group: v.group, Raft: b}})
+				l := v.raftLetter(b)
+				l.heartbeat = m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgHeartbeatResp
+				out = append(out, Out{to, l})
 			}
 		}
 		for _, e := range rd.CommittedEntries {
@@ -384,6 +248,10 @@ func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err
 		v.compact()
 	}
 	return out, nil
+}
+
+func (v *Voter) raftLetter(message []byte) Letter {
+	return Letter{Group: v.group, Raft: message, Level: Level, Sealed: v.sealed}
 }
 
 func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
@@ -402,35 +270,7 @@ func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
 	var claims []Claim
 	must(pack.Decode(e.GetData(), &claims))
 	for _, c := range claims {
-		if v.table.Apply(c) {
-			v.changed[c.Lead], v.renewed[c.Lead] = now, true
-			if len(v.changed) > 2*MaxLeads {
-				forgotten := func(lead string) bool { _, known := v.table.Rows[lead]; return !known }
-				maps.DeleteFunc(v.changed, func(lead string, _ time.Duration) bool { return forgotten(lead) })
-				maps.DeleteFunc(v.renewed, func(lead string, _ bool) bool { return forgotten(lead) })
-				maps.DeleteFunc(v.turns, func(lead string, _ turn) bool { return forgotten(lead) })
-			}
-			if !c.Free {
-				delete(v.waiting[c.Lead], c.Node)
-			}
-			if c.Take {
-				delete(v.turns, c.Lead)
-			}
-		}
-		if !v.leads() {
-			continue
-		}
-		a := v.answer(now, c.Lead)
-		out = append(out, v.respond(now, c.Node, a)...)
-		if a.Row.Number == 0 {
-			for _, node := range sortedKeys(v.waiting[c.Lead]) {
-				out = append(out, v.respond(now, node, a)...)
-				if _, given := v.turns[c.Lead]; !given && node != c.Node { // who wants it again at once would be faster than all who wait
-					v.turns[c.Lead] = turn{by: c.Node, until: now + v.table.Lease/4}
-				}
-			}
-			delete(v.waiting, c.Lead)
-		}
+		out = append(out, v.applyClaim(now, c, e.GetIndex() <= v.replayed)...)
 	}
 	return out
 }
@@ -452,6 +292,9 @@ func (v *Voter) rename(newcomers []byte, index uint64) {
 	}
 	v.table.Changed, v.moved = index, true
 	clear(v.disk.heard)
+	clear(v.heardAt)
+	maps.DeleteFunc(v.levels, func(id uint64, _ uint8) bool { return !hasID(v.table.Members, id) })
+	v.changedAt = v.now
 }
 
 // restore takes a whole table. What differs from the rows before has changed now, as far as this voter can know.
@@ -499,7 +342,11 @@ func (v *Voter) encode() []byte {
 	}
 	b, err := proto.Marshal(m)
 	must(err)
-	return pack.Encode(&kept{ID: v.id, Group: v.group, Raft: b})
+	state := pack.Encode(&kept{ID: v.id, Group: v.group, Raft: b})
+	if v.sealed {
+		return append([]byte{sealMark}, state...)
+	}
+	return state
 }
 
 // must ends a voter whose promises cannot be kept.

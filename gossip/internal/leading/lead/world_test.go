@@ -19,6 +19,7 @@ type conditions struct {
 	delay          time.Duration // of the others, on average
 	drift          float64       // each machine's clock runs this much faster or slower at most
 	clocksStop     bool          // while a machine is stopped its clock stands still, which package clock does not do
+	extended       bool          // candidates have their own leases and priorities, and leaders write records
 }
 
 // rough is a fault every 12 s, a tenth of the letters lost and a tenth late, and clocks 0.4 % wrong.
@@ -29,6 +30,7 @@ func rough(voters int) conditions {
 // world runs machines in virtual time and looks at every moment who believes to hold what.
 type world struct {
 	conditions
+	ledger
 	r        *rand.Rand
 	now      time.Duration
 	queue    queue
@@ -68,6 +70,7 @@ func (q *queue) Pop() any {
 
 func newWorld(c conditions, seed uint64) *world {
 	w := &world{conditions: c, r: rand.New(rand.NewPCG(seed, 3)), highest: make([]uint64, c.leads), known: map[uint64]bool{}}
+	w.started, w.inSync = map[string]uint64{}, map[string]bool{}
 	for i := range c.voters + c.others {
 		m := &machine{world: w, index: i, name: fmt.Sprint("n", i+1), rate: 1 + c.drift*(2*w.r.Float64()-1), wall: time.Hour + w.upTo(4*time.Second)}
 		w.machines = append(w.machines, m)
@@ -133,7 +136,7 @@ func (w *world) holding(lead int) (names []string) {
 }
 
 // note checks that terms grow from one holder to the next.
-func (w *world) note(lead int, h Held) {
+func (w *world) note(node string, lead int, h Held) {
 	if h.Number == 0 || w.known[h.Number] {
 		return
 	}
@@ -143,6 +146,9 @@ func (w *world) note(lead int, h Held) {
 	}
 	w.highest[lead] = max(w.highest[lead], h.Term)
 	w.holders++
+	if lead == 0 && w.sets > 0 && !w.inSync[node] {
+		w.breaches = append(w.breaches, fmt.Sprintf("%v: %s leads without all data", w.now, node))
+	}
 }
 
 // carry brings something from one machine to another, perhaps late, twice or not at all.

@@ -1,0 +1,326 @@
+package lead
+
+import (
+	"maps"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+)
+
+// This file is the Raft leader's policy: when to propose a grant, and to whom. Only left bears on mutual exclusion.
+
+const (
+	maxWaiting    = 64                 // nodes that wait for one lead and are remembered
+	maxTableBytes = MaxLetter - 16<<10 // above this no lead is added, so that a snapshot still fits into a message
+)
+
+// turn says who may have a lead first that was given back.
+type turn struct {
+	to, by string // that one; if nobody is named, any but who had it
+	until  time.Duration
+}
+
+func (t turn) of(node string) bool { return node == t.to || t.to == "" && node != t.by }
+
+// waiter is a candidate's last claim.
+type waiter struct {
+	claim Claim
+	at    time.Duration
+	since time.Duration // since when it has waited for this leader without a break
+}
+
+// left is how long until a lead can be taken by somebody who lets others go first for wait: what is left since this voter itself saw the last renewal.
+func (v *Voter) left(now time.Duration, lead string, wait time.Duration) time.Duration {
+	return max(0, v.opens(lead, 0)+wait-now)
+}
+
+// opens returns when the lead is free. Without a row, an earlier group may have granted the lease that is asked for.
+func (v *Voter) opens(lead string, asked time.Duration) time.Duration {
+	row := v.table.Rows[lead]
+	since, ok := v.changed[lead]
+	if !ok {
+		since = v.started
+	}
+	switch {
+	case row.Term == 0:
+		return since + others(max(v.table.Lease, v.table.Earlier, asked))
+	case row.Number != 0:
+		return since + others(v.table.span(row))
+	}
+	return since
+}
+
+func (v *Voter) held(now time.Duration, lead string) bool {
+	return v.table.Rows[lead].Number != 0 && v.left(now, lead, 0) > 0
+}
+
+// observe notes the time and changes of Raft leadership.
+func (v *Voter) observe(now time.Duration) {
+	v.now = now
+	status := v.node.BasicStatus()
+	if status.Lead != 0 {
+		v.ledAt, v.ledTerm = now, status.GetTerm()
+	}
+	if !v.leads() || v.office == status.GetTerm() {
+		return
+	}
+	v.office, v.officeSince = status.GetTerm(), now
+	for lead, row := range v.table.Rows {
+		// The lease was lost to a voter outage, so its holder is probably alive and has the freshest state.
+		lease, left := v.table.lease(row.Lease), v.left(now, lead, 0)
+		if row.Number != 0 && (!v.renewed[lead] || left <= lease/20) {
+			v.turns[lead] = turn{to: row.Node, until: now + left + lease/4}
+		}
+	}
+}
+
+// Ask takes the claims of a node. Only the voter that leads the others acts on them; it answers at once where there is
+// nothing to decide.
+func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers []Answer) {
+	if v.observe(now); !v.leads() {
+		return nil
+	}
+	var propose []Claim
+	for _, c := range claims {
+		row := v.table.Rows[c.Lead]
+		c.Wall = wall.UnixMilli()
+		if c.Write != nil {
+			if a := v.prepareWrite(now, &c); a.Result != nil {
+				answers = append(answers, a)
+			} else {
+				propose = append(propose, c)
+			}
+			continue
+		}
+		if c.Extended() {
+			if old := v.old(); len(old) > 0 {
+				a := v.answer(now, c.Lead)
+				a.Cause, a.Old, a.Left = OldVoters, old, v.table.Lease
+				answers = append(answers, a)
+				continue
+			}
+			v.seal()
+		}
+		switch {
+		case row.Number == c.Number:
+			if c.Free && c.To != "" {
+				v.turns[c.Lead] = turn{to: c.To, until: now + v.table.lease(row.Lease)}
+			}
+			if c.Free || c.Stamp > row.Stamp && c.Term == row.Term && c.Seen >= row.Stamp {
+				propose = append(propose, c)
+			} else { // it is told again; a node that hears nobody would keep the lead from all others if each claim renewed it
+				answers = append(answers, v.answer(now, c.Lead))
+			}
+		case c.Free:
+			answers = append(answers, v.answer(now, c.Lead)) // it was given back already
+		default:
+			v.remember(now, c)
+			if cause, left := v.obstacle(now, c); cause != "" {
+				a := v.answer(now, c.Lead)
+				a.Cause, a.Left = cause, max(left, min(TickEvery, v.table.lease(c.Terms.Lease)/20))
+				if cause == NotEligible {
+					a.Record = &Record{Eligible: v.table.Records[c.Lead].Eligible}
+				}
+				answers = append(answers, a)
+				v.preempt(now, c)
+				continue
+			}
+			if row.Term == 0 {
+				propose = append(propose, v.runOut(now)...)
+			}
+			c.Take, c.SeenTerm, c.Seen, c.Next = true, row.Term, row.Stamp, max(row.Term+1, uint64(max(wall.Unix(), 1)))
+			propose = append(propose, c)
+		}
+	}
+	if len(propose) > 0 {
+		_ = v.node.Propose(pack.Encode(propose)) // dropped while nobody leads for sure: the node asks again
+	}
+	return answers
+}
+
+// prepareWrite completes a write for the log, or answers it with a Result if it needs no entry.
+func (v *Voter) prepareWrite(now time.Duration, c *Claim) Answer {
+	a, op := v.answer(now, c.Lead), c.Write.Op
+	switch {
+	case op != Forget && len(v.old()) > 0:
+		a.Old, a.Result = v.old(), &Result{Number: c.Number, Outcome: Unsupported}
+	case op == StartRun && c.Term == 0:
+		a.Result = &Result{Number: c.Number, Outcome: NotCovered}
+		if run, ok := v.table.covering(*c, v.table.lastRun(c.Lead, a.Left == 0)); ok {
+			a.Result.Outcome, a.Result.Run = Covered, run
+		}
+	case v.table.outdated(*c):
+		a.Result = &Result{Number: c.Number, Outcome: Outdated, After: v.table.Writes + 1}
+	default:
+		if op != Forget {
+			v.seal()
+		}
+		// Earlier releases read this as the release of a lease that nobody has.
+		c.Free, c.Take, c.SeenTerm, c.Seen = true, !v.held(now, c.Lead), a.Row.Term, a.Row.Stamp
+	}
+	return a
+}
+
+// runOut gives back the lead that ran out longest ago when the table is full: its holder has died, and nobody has taken it.
+func (v *Voter) runOut(now time.Duration) []Claim {
+	var oldest Claim
+	for name, row := range v.table.Rows {
+		if len(v.table.Rows) < MaxLeads || row.Number == 0 {
+			return nil // there is room, or Apply makes some
+		}
+		if v.left(now, name, 0) == 0 && (oldest.Lead == "" || row.Term < oldest.SeenTerm || row.Term == oldest.SeenTerm && name < oldest.Lead) {
+			oldest = Claim{Lead: name, Node: row.Node, Number: row.Number, Free: true, SeenTerm: row.Term, Seen: row.Stamp}
+		}
+	}
+	if oldest.Lead == "" {
+		return nil
+	}
+	return []Claim{oldest}
+}
+
+// full reports whether the table has no room for another lead.
+func (v *Voter) full(now time.Duration) bool {
+	if len(v.table.Rows) < MaxLeads {
+		return len(pack.Encode(&v.table)) > maxTableBytes
+	}
+	for lead := range v.table.Rows {
+		if !v.held(now, lead) {
+			return false
+		}
+	}
+	return true
+}
+
+// obstacle returns why a candidate cannot have the lead now, if so, and for how long that lasts at least.
+func (v *Voter) obstacle(now time.Duration, c Claim) (Cause, time.Duration) {
+	turn := v.turns[c.Lead]
+	if now >= turn.until {
+		delete(v.turns, c.Lead)
+		turn.to, turn.by = "", ""
+	}
+	named, opens, lease := turn.to == c.Node, v.opens(c.Lead, c.Terms.Lease), v.table.lease(c.Terms.Lease)
+	if named && !c.Deaf {
+		c.Wait = 0
+	}
+	switch {
+	case !v.table.eligible(c):
+		return NotEligible, lease
+	case v.held(now, c.Lead) && v.renewed[c.Lead]:
+		return IsHeld, opens + c.Wait - now
+	case now < opens+c.Wait || !turn.of(c.Node):
+		return Expiring, opens + c.Wait - now
+	case v.table.Rows[c.Lead].Term == 0 && v.full(now):
+		return Full, lease
+	case named || now >= opens+lease/4: // a preferred candidate may have died
+		return "", 0
+	}
+	for node, w := range v.waiting[c.Lead] {
+		if w.claim.Terms.Priority > c.Terms.Priority && w.claim.Wait <= c.Wait && turn.of(node) && v.steady(now, w) {
+			return Expiring, 0
+		}
+	}
+	return "", 0
+}
+
+// steady reports whether a candidate asks on schedule, hears the answers and may be granted the lead.
+func (v *Voter) steady(now time.Duration, w waiter) bool {
+	return now-w.at <= v.table.lease(w.claim.Terms.Lease)/2 && !w.claim.Deaf && v.table.eligible(w.claim)
+}
+
+// preempt asks the leader to hand over to a preferred candidate that has been stable for long enough.
+func (v *Voter) preempt(now time.Duration, c Claim) {
+	w, row := v.waiting[c.Lead][c.Node], v.table.Rows[c.Lead]
+	if w.claim.Terms.Preempt == 0 || now-w.since < c.Terms.Preempt || c.Terms.Priority <= row.Priority || c.Node == row.Node ||
+		!v.steady(now, w) || !v.held(now, c.Lead) || v.table.lastRun(c.Lead, false).State == Running {
+		return
+	}
+	a := v.answer(now, c.Lead)
+	a.Successor = c.Node
+	v.out = append(v.out, v.respond(now, row.Node, a)...)
+}
+
+func (v *Voter) gone(now time.Duration, w waiter) bool {
+	return now-w.at > v.table.lease(w.claim.Terms.Lease)
+}
+
+// waiters returns the candidates for a lead, sorted.
+func (v *Voter) waiters(now time.Duration, lead string) []string {
+	maps.DeleteFunc(v.waiting[lead], func(_ string, w waiter) bool { return v.gone(now, w) })
+	return sortedKeys(v.waiting[lead])
+}
+
+// remember notes who waits, so that he can be told when the lead is free, and listed.
+func (v *Voter) remember(now time.Duration, c Claim) {
+	if v.waiting[c.Lead] == nil {
+		if len(v.waiting) >= MaxLeads {
+			maps.DeleteFunc(v.waiting, func(lead string, _ map[string]waiter) bool { return len(v.waiters(now, lead)) == 0 })
+		}
+		if len(v.waiting) >= MaxLeads {
+			return
+		}
+		v.waiting[c.Lead] = make(map[string]waiter)
+	}
+	w, known := v.waiting[c.Lead][c.Node]
+	if !known && len(v.waiters(now, c.Lead)) >= maxWaiting {
+		return
+	}
+	if !known || w.claim.Number != c.Number || !v.steady(now, w) {
+		w.since = now
+	}
+	w.claim, w.at = c, now
+	v.waiting[c.Lead][c.Node] = w
+}
+
+// applyClaim applies a committed claim. The Raft leader answers its sender, and tells the candidates of a free lead.
+func (v *Voter) applyClaim(now time.Duration, c Claim, replayed bool) (out []Out) {
+	if c.Write != nil {
+		result := v.table.Write(c)
+		if !v.leads() {
+			return nil
+		}
+		a := v.answer(now, c.Lead)
+		a.Result = &result
+		return v.respond(now, c.Node, a)
+	}
+	if v.table.Apply(c) {
+		v.changed[c.Lead], v.renewed[c.Lead] = now, !replayed
+		if len(v.changed) > 2*MaxLeads {
+			forgotten := func(lead string) bool { _, known := v.table.Rows[lead]; return !known }
+			maps.DeleteFunc(v.changed, func(lead string, _ time.Duration) bool { return forgotten(lead) })
+			maps.DeleteFunc(v.renewed, func(lead string, _ bool) bool { return forgotten(lead) })
+			maps.DeleteFunc(v.turns, func(lead string, _ turn) bool { return forgotten(lead) })
+		}
+		if !c.Free {
+			delete(v.waiting[c.Lead], c.Node)
+			delete(v.turns, c.Lead)
+		}
+		if c.Take { // each leader gets a full stable period before it is preempted
+			for node, w := range v.waiting[c.Lead] {
+				w.since = now
+				v.waiting[c.Lead][node] = w
+			}
+		}
+	}
+	if !v.leads() {
+		return nil
+	}
+	a := v.answer(now, c.Lead)
+	out = v.respond(now, c.Node, a)
+	if a.Row.Number != 0 || !c.Free {
+		return out
+	}
+	for _, node := range v.waiters(now, c.Lead) {
+		if !v.table.eligible(v.waiting[c.Lead][node].claim) {
+			continue
+		}
+		out = append(out, v.respond(now, node, a)...)
+		if now >= v.turns[c.Lead].until && node != c.Node { // who wants it again at once would be faster than all who wait
+			v.turns[c.Lead] = turn{by: c.Node, until: now + v.table.lease(a.Row.Lease)/4}
+		}
+	}
+	return out
+}
+
+func (v *Voter) answer(now time.Duration, lead string) Answer {
+	return Answer{Lead: lead, Row: v.table.Rows[lead], Left: v.left(now, lead, 0), Lease: v.table.Lease, Renewed: v.renewed[lead]}
+}

@@ -1,0 +1,89 @@
+//go:build !race
+
+package lead
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+)
+
+// ledger is what the leaders of lead 0 were told about its record.
+type ledger struct {
+	started  map[string]uint64 // the token under which each run was started
+	inSync   map[string]bool   // the nodes that have all data: a superset of every set that may be in force
+	sets     int
+	breaches []string
+}
+
+// terms returns random conditions for a candidate. A restarted agent resumes its lease under new ones.
+func (w *world) terms() Terms {
+	if !w.extended {
+		return Terms{}
+	}
+	leases := []time.Duration{0, time.Second, 3 * time.Second, 20 * time.Second}
+	return Terms{Lease: leases[w.r.IntN(len(leases))], Priority: w.r.IntN(3)}
+}
+
+// write has the leader of lead 0 start the job of this minute, or change the eligible set. It gives up on some writes,
+// which may still be applied later.
+func (m *machine) write(now time.Duration) {
+	w, held := m.world, m.leases[0].Held(now)
+	if m.writing != nil && w.r.IntN(10) == 0 {
+		m.writing = nil
+	}
+	if m.writing == nil && held.Number != 0 && w.r.IntN(10) == 0 {
+		write := &Write{Op: StartRun, Run: Run{ID: fmt.Sprint(int(w.now.Minutes()))}}
+		if w.r.IntN(2) == 0 {
+			write = &Write{Op: SetEligible, Eligible: []string{m.name}}
+			for _, other := range w.machines {
+				if w.r.IntN(4) > 0 {
+					write.Eligible = append(write.Eligible, other.name)
+				}
+			}
+			for _, node := range write.Eligible {
+				w.inSync[node] = true
+			}
+		}
+		m.writing = &Claim{Lead: leadName(0), Node: m.name, Number: w.r.Uint64() | 1, Term: held.Term, Write: write}
+	}
+	if m.writing != nil {
+		m.toVoters(Letter{Claims: []Claim{*m.writing}, Retry: true})
+	}
+}
+
+func (m *machine) written(r *Result) {
+	w, c := m.world, m.writing
+	switch {
+	case c == nil || c.Number != r.Number:
+		return
+	case r.Outcome == Outdated:
+		c.Write.After = max(c.Write.After, r.After)
+		return
+	case r.Outcome == Done && c.Write.Op == StartRun:
+		if token, ok := w.started[r.Run.ID]; ok && token != c.Term {
+			w.breaches = append(w.breaches, fmt.Sprintf("%v: run %s started twice", w.now, r.Run.ID))
+		}
+		w.started[r.Run.ID] = c.Term
+	case r.Outcome == Done && m.leases[0].Held(m.clock()).Term == c.Term:
+		// The leader stops waiting for the other nodes, and acknowledges writes that they lack.
+		maps.DeleteFunc(w.inSync, func(node string, _ bool) bool { return !slices.Contains(c.Write.Eligible, node) })
+		w.sets++
+	}
+	m.writing = nil
+}
+
+func TestRecordsAndOwnLeasesAmongFaults(t *testing.T) {
+	c := rough(3)
+	c.extended = true
+	inHours(c, max(1, *worldHours), func(seed uint64, w *world) {
+		if wrong := slices.Concat(w.twice, w.backward, w.broken, w.breaches); len(wrong) > 0 {
+			t.Errorf("seed %d: %s, and %d more", seed, wrong[0], len(wrong)-1)
+		}
+		if w.holders < 50 || len(w.started) < 10 || w.sets < 50 {
+			t.Errorf("seed %d: only %d leaders, %d runs and %d eligible sets", seed, w.holders, len(w.started), w.sets)
+		}
+	})
+}
