@@ -312,6 +312,16 @@ events:
   # Allowed: 16 to 1048576.
   #buffer: 4096
 
+  # How long events are kept in data_dir, for "heartbeat events --since"; 0
+  # disables the event history.
+  # Allowed: 0s to 87600h.
+  #max_age: 720h
+
+  # Size limit of the event history's file. The oldest events are removed first.
+  # Lowering the limit does not shrink an existing file.
+  # Allowed: 2097152 to 1073741824.
+  #max_bytes: 67108864
+
 journal:
   # Number of recent journal entries kept. At most 64 are about any one member.
   # A larger journal can explain older failures, and uses more memory.

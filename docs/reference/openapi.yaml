@@ -243,7 +243,8 @@ paths:
         `reset`, and changes of the node's condition, pass every filter.
       operationId: getEvents
       parameters:
-      - description: Resume after this event ID. A Last-Event-ID header takes precedence.
+      - description: Resume after this event ID, or start at a time, given in RFC 3339 or as a duration such as
+          `12h`. A Last-Event-ID header takes precedence.
         in: query
         name: since
         schema:
@@ -279,6 +280,11 @@ paths:
           the form `epoch-number.cursor`.
         in: query
         name: include
+        schema:
+          type: string
+      - description: With `false`, the stream ends after the latest event, with an event of the kind `end`.
+        in: query
+        name: follow
         schema:
           type: string
       responses:

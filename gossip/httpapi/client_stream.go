@@ -22,7 +22,7 @@ var ErrStreamEnded = errors.New("the agent ended the stream")
 // now on.
 type EventOptions struct {
 	// Since is the Event.ID after which to resume; what is gone by then is
-	// told by an EventLost or EventReset notice.
+	// told by an EventLost or EventReset notice. It may also be a time: a duration before now, or RFC 3339.
 	Since string
 	// Backlog starts with up to that many of the newest events; not together
 	// with Since.
@@ -36,6 +36,8 @@ type EventOptions struct {
 	Reconnect bool
 	// Include adds opt-in kinds: see OptInEvents. An agent that does not know one rejects the request.
 	Include []string
+	// NoFollow returns nil after the latest event, instead of waiting for more.
+	NoFollow bool
 }
 
 // Events calls handle with each event, in order, one at a time, until ctx
@@ -68,7 +70,20 @@ func (c *Client) Follow(ctx context.Context, opts FollowOptions, handle func(Eve
 	if opts.Backlog > 0 && opts.Since == "" {
 		q.Set("backlog", strconv.Itoa(opts.Backlog))
 	}
-	return c.follow(ctx, streamRequest{path: "/v1/events", query: q, position: opts.Since}, opts, decoded(c, handle))
+	if opts.NoFollow {
+		q.Set("follow", "false")
+	}
+	errEnd, decode := errors.New("no more events"), decoded(c, handle)
+	err := c.follow(ctx, streamRequest{path: "/v1/events", query: q, position: opts.Since}, opts, func(ev sseEvent) error {
+		if ev.name == EventEnd {
+			return errEnd
+		}
+		return decode(ev)
+	})
+	if err == errEnd {
+		return nil
+	}
+	return err
 }
 
 // decoded adapts a handler of JSON events to a stream.

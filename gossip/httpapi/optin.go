@@ -31,7 +31,7 @@ func (s *Server) include(e *eventStream, q url.Values, begin start) error {
 		}
 	}
 	e.optIn = s.cfg.Node.Watch(begin.next).Include(kinds...)
-	e.source = e.optIn
+	e.source, e.kinds = e.optIn, kinds
 	if begin.optIn != nil {
 		e.optIn.SeekOptIn(*begin.optIn)
 	}

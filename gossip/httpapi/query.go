@@ -173,5 +173,5 @@ func parseEventID(id string) (epoch string, n uint64, err error) {
 			return id[:i], n, nil
 		}
 	}
-	return "", 0, badRequest(fmt.Sprintf("event id %.64q is not of the form epoch-number", id), "hand back an id just as an event had it")
+	return "", 0, badRequest(fmt.Sprintf("event id %.64q is not of the form epoch-number", id), "give an event's id, a duration such as 12h, or an RFC 3339 time")
 }

@@ -38,7 +38,7 @@ func (s *Server) membershipAPI() capability {
 		get[Keys]("/v1/keys", accessRead, s.getKeys),
 		post[KeyRequest, Keys]("/v1/keys", accessAdmin, s.postKeys),
 		get[Event]("/v1/events", accessRead, s.getEvents,
-			"since", "backlog", "beat", "vitals", "state", "name", "include").streaming(),
+			"since", "backlog", "beat", "vitals", "state", "name", "include", "follow").streaming(),
 		get[LogLine]("/v1/logs", accessAdmin, s.getLogs, "level").streaming(),
 		get[Health]("/healthz", accessOpen, s.getHealth),
 		get[Readiness]("/readyz", accessOpen, s.getReady),

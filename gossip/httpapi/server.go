@@ -58,6 +58,8 @@ type ServerConfig struct {
 	Logs LogSource
 	// History remembers what became of the members; nil: nobody does.
 	History HistorySource
+	// Events has the events that have left the node's buffer, including those of earlier runs. Nil: they are lost.
+	Events EventStore
 	// OwnServices are the services of this node; nil: there are none to change.
 	OwnServices OwnServices
 	// Persist returns nil once the node's state is on disk. An announcement or a leave is acknowledged only after

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strconv"
 	"sync"
 	"time"
 
@@ -184,7 +186,14 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	events := &eventStream{source: s.watch(begin.next), epoch: begin.epoch, passed: begin.next - 1, filter: filter, now: s.now, forgive: begin.backlog}
+	follow, err := strconv.ParseBool(cmp.Or(q.Get("follow"), "true"))
+	if err != nil {
+		return badRequest(fmt.Sprintf("follow %.32q is neither true nor false", q.Get("follow")), "omit it to wait for new events")
+	}
+	events := &eventStream{
+		source: s.watch(begin.next), epoch: begin.epoch, passed: begin.next - 1, filter: filter, since: begin.since,
+		now: s.now, forgive: begin.backlog,
+	}
 	if err := s.include(events, q, begin); err != nil {
 		return err
 	}
@@ -194,29 +203,31 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer done()
 	st.beat = beat
-	first := sseEvent{id: events.position()}
-	if begin.reset {
-		first = encodeEvent(Event{ID: first.id, Kind: EventReset, At: s.now().UTC(),
-			Reason: "the node was restarted since then: its events count anew, and the members should be read again"})
+	source := s.newReplay(events, begin, follow)
+	first := &sseEvent{id: source.position()}
+	if source.notice != nil {
+		first, _ = source.next(ctx) // returns the notice
 	}
-	if st.send(first) != nil {
+	if st.send(*first) != nil {
 		return nil // gone already
 	}
-	next := events.next
+	next := source.next
 	if every > 0 {
 		next = (&vitals{node: s.cfg.Node, filter: filter, now: s.now, every: every, changes: next, rtt: make(map[string]time.Duration)}).next
 	}
-	s.pump(ctx, st, events.position, next)
+	s.pump(ctx, st, source.position, next)
 	return nil
 }
 
 // start is where a stream of events begins.
 type start struct {
 	epoch   string
-	next    uint64  // the first event wanted
-	reset   bool    // the id to resume from is of another run
-	optIn   *uint64 // the cursor among opt-in events; nil: all from next on
-	backlog bool    // the newest ones were asked for, as many as there are
+	next    uint64    // the first event wanted
+	reset   bool      // the id to resume from is of another run
+	optIn   *uint64   // the cursor among opt-in events; nil: all from next on
+	backlog bool      // the newest ones were asked for, as many as there are
+	earlier string    // that id, if an EventStore may know it
+	since   time.Time // older events are not wanted
 }
 
 // beginAt reads where to begin: Last-Event-ID, which a client that connects
@@ -237,12 +248,17 @@ func (s *Server) beginAt(r *http.Request, q url.Values) (start, error) {
 		}
 		return start{epoch: epoch, next: newest + 1 - min(n, newest), backlog: true}, nil
 	}
-	since, optIn := cutOptInCursor(since)
-	from, passed, err := parseEventID(since)
+	if t, ok := parseSinceTime(since, s.now()); ok {
+		return start{epoch: epoch, next: 1, since: t}, nil
+	}
+	numbered, optIn := cutOptInCursor(since)
+	from, passed, err := parseEventID(numbered)
 	switch {
 	case err != nil:
 		return start{}, err
-	case from != epoch || passed > newest:
+	case from != epoch:
+		return start{epoch: epoch, next: 1, reset: true, earlier: since}, nil
+	case passed > newest:
 		return start{epoch: epoch, next: 1, reset: true}, nil
 	}
 	return start{epoch: epoch, next: passed + 1, optIn: optIn}, nil
@@ -252,6 +268,8 @@ func (s *Server) beginAt(r *http.Request, q url.Values) (start, error) {
 type eventStream struct {
 	source  eventSource
 	optIn   *gossip.Watcher // source, if it includes opt-in kinds
+	kinds   []string        // those kinds
+	since   time.Time
 	epoch   string
 	passed  uint64 // the newest event that was sent or filtered out
 	filter  memberFilter
@@ -270,41 +288,53 @@ func (e *eventStream) position() string {
 func (e *eventStream) next(ctx context.Context) (*sseEvent, error) {
 	forgive := e.forgive
 	e.forgive = false
+	ev, err := e.read(ctx)
+	if err != nil || forgive && ev.Kind == EventLost || !e.wants(ev) {
+		return nil, err
+	}
+	return new(encodeEvent(ev)), nil
+}
+
+func (e *eventStream) read(ctx context.Context) (Event, error) {
 	ev, err := e.source.Next(ctx)
 	if err != nil {
-		return nil, err
+		return Event{}, err
 	}
 	if ev.Lost > 0 {
 		e.passed = ev.ID - 1
-		if forgive {
-			return nil, nil
-		}
-		out := encodeEvent(Event{ID: e.position(), Kind: EventLost, At: e.now().UTC(), Lost: ev.Lost,
-			Reason: "these events are no longer held; the members should be read again"})
-		return &out, nil
+		return Event{ID: e.position(), Kind: EventLost, At: e.now().UTC(), Lost: ev.Lost,
+			Reason: "these events are no longer held; the members should be read again"}, nil
 	}
 	e.passed = ev.ID
-	var out Event
-	var wanted bool
-	switch id, at := e.position(), ev.Change.At; {
+	id, at := e.position(), ev.Change.At
+	switch d := ev.Detail; {
 	case ev.Service != nil:
-		out, wanted = toServiceEvent(id, at, *ev.Service), e.filter.matchTeller(ev.Service.Instance.Node)
+		return toServiceEvent(id, at, *ev.Service), nil
 	case ev.Announcement != nil:
-		out, wanted = toAnnouncementEvent(id, at, *ev.Announcement), e.filter.matchTeller(ev.Announcement.Node)
-	case ev.Detail != nil:
-		d := ev.Detail
-		out = Event{ID: id, Kind: d.Kind, At: at.UTC(), Node: d.Node, Reason: d.Message, Fields: d.Fields}
-		wanted = e.filter.matchTeller(d.Node)
-	default:
-		// A change of the node's own condition passes every filter: it says how
-		// far all others can be trusted.
-		out = toEvent(id, ev.Change)
-		wanted = ev.Change.Kind == membership.ChangeCondition || e.filter.match(ev.Change.Member)
+		return toAnnouncementEvent(id, at, *ev.Announcement), nil
+	case d != nil:
+		return Event{ID: id, Kind: d.Kind, At: at.UTC(), Node: d.Node, Reason: d.Message, Fields: d.Fields}, nil
 	}
-	if !wanted {
-		return nil, nil
+	return toEvent(id, ev.Change), nil
+}
+
+// wants applies the filters. Notices and changes of the node's own condition say how far all other events can be
+// trusted, so they pass those about members.
+func (e *eventStream) wants(ev Event) bool {
+	switch {
+	case ev.Kind != EventLost && ev.At.Before(e.since):
+		return false
+	case ev.Service != nil:
+		return e.filter.matchTeller(ev.Service.Node)
+	case ev.Announcement != nil:
+		return e.filter.matchTeller(ev.Announcement.Node)
+	case ev.Node != "":
+		return e.filter.matchTeller(ev.Node)
+	case ev.Member != nil:
+		state, _ := membership.ParseState(ev.Member.State) // an unknown one matches no state filter
+		return e.filter.match(membership.Member{Name: ev.Member.Name, State: state, Tags: ev.Member.Tags})
 	}
-	return new(encodeEvent(out)), nil
+	return true
 }
 
 // encodeEvent encodes an event.

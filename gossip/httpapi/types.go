@@ -231,8 +231,8 @@ const (
 	// events are missing here.
 	EventLost = "lost"
 	// EventReset: the id to resume from belongs to another run of the node.
-	// What follows are the events of this run from its beginning; how many of
-	// the earlier run were missed is not known, so read the members anew.
+	// What follows are the events of the next run from its beginning. Events of
+	// the earlier run that were not stored are missing, so read the members again.
 	EventReset = "reset"
 )
 

@@ -92,6 +92,9 @@ parameters:
   tag: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
   member: Only entries about this member.
   since: Resume after this event ID. A Last-Event-ID header takes precedence.
+  /v1/events since: Resume after this event ID, or start at a time, given in RFC 3339 or as a duration such as `12h`. A
+    Last-Event-ID header takes precedence.
+  follow: With `false`, the stream ends after the latest event, with an event of the kind `end`.
   backlog: Start with up to this many recent events. Cannot be combined with `since`.
   beat: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
   vitals: Also send `vitals` events when the node's health or round-trip times change, at most this often (`1s` to

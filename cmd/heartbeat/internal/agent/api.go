@@ -108,6 +108,9 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 		OnLeave: func() { close(a.leaving) }, // called once
 		Persist: a.savers.flush, Registry: registry, Logger: a.log,
 	}
+	if events := a.savers.events; events != nil {
+		cfg.Events = events.store
+	}
 	if a.opts.Reload != nil {
 		cfg.Reload = a.askReload
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"heartbeat/gossip"
@@ -18,6 +19,8 @@ import (
 // against a second agent.
 type dataDir struct {
 	path string
+	// abandoned is set when the agent stops without waiting for a hung disk. No further write may begin then.
+	abandoned atomic.Bool
 
 	mu   sync.Mutex
 	lock *os.File // guarded by mu
@@ -116,6 +119,9 @@ func (d *dataDir) close() {
 // hold makes sure that the directory is there and locked by this agent. Somebody
 // may have removed it, or put another in its place.
 func (d *dataDir) hold() error {
+	if d.abandoned.Load() {
+		return errors.New("the agent has stopped")
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	mine, err := d.lock.Stat()

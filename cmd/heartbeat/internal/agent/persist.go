@@ -14,7 +14,8 @@ import (
 // savers are those of all files in the data directory, except the voter's.
 type savers struct {
 	members, history, services *saver
-	stores                     []*saver // of Node.Stores
+	stores                     []*saver       // of Node.Stores
+	events                     *eventRecorder // nil without an event history
 	metrics                    *saveMetrics
 	stop                       context.CancelFunc
 }
@@ -29,6 +30,9 @@ func (s *savers) start() {
 	s.stop = stop
 	for _, one := range s.all() {
 		go one.run(ctx)
+	}
+	if s.events != nil {
+		go s.events.run(ctx)
 	}
 }
 
@@ -71,6 +75,7 @@ func (a *agent) recall(self, cluster string) {
 			a.log.Error().Err(err).Msg("the other voters decide without this node")
 		}
 	}
+	a.savers.events = a.openEvents(file)
 	a.lookAfterServices(file, storeHeader{Node: self, Cluster: cluster}, members.owner)
 }
 
@@ -93,7 +98,12 @@ const (
 // saveLast saves everything once more. The error says which state is lost; a lost cache is only logged.
 func (a *agent) saveLast() (lost error) {
 	a.savers.stop()
-	began := time.Now()
+	began, dir := time.Now(), a.dir
+	defer func() {
+		if dir != a.dir {
+			dir.abandoned.Store(true)
+		}
+	}()
 	for _, s := range a.savers.all() {
 		cache, limit := s == a.savers.members || s == a.savers.history, stateSaveTime
 		if cache {
@@ -113,6 +123,14 @@ func (a *agent) saveLast() (lost error) {
 		default:
 			a.log.Error().Err(err).Msgf("%s were not saved at shutdown", s.file.content)
 			lost = errors.Join(lost, fmt.Errorf("%s was not saved, so the next start lacks its latest changes: %w", s.file.name, err))
+		}
+	}
+	if events := a.savers.events; events != nil {
+		select {
+		case <-events.done:
+		case <-time.After(max(cacheSaveTime-time.Since(began), 100*time.Millisecond)):
+			a.dir = nil
+			a.log.Warn().Msg("the disk does not respond, so the latest events are missing from the event history")
 		}
 	}
 	return lost

@@ -13,31 +13,35 @@ import (
 func (a *app) eventsVerb() *cli.Command {
 	return &cli.Command{
 		Name: "events", Category: categoryAsk,
-		Usage:     "follow the changes of the node's view, or run a program for each",
+		Usage:     "show past or live events, or run a program for each",
 		ArgsUsage: "[PROGRAM...]",
-		Description: "Each event has an id (--format jsonl shows it); --since takes up after one. Events\n" +
-			"that the agent no longer holds by then are told by a line \"lost\". Ctrl-C ends.\n\n" +
-			"With --run the program gets each event as JSON on standard input and as the\n" +
-			"variables HEARTBEAT_EVENT_KIND, _NAME (of the node), _ADDR, _STATE, _BEFORE, _SERVICE,\n" +
-			"_KEY and _TEXT (of an announcement), _REASON, _BY, _AT, _ID, _CONDITION and _LOST. It runs once at a time, in order, and without a shell:\n\n" +
+		Description: "Prints this node's events until Ctrl-C. With a time, as in --since 12h, it prints the history\n" +
+			"and exits; with a data_dir, that includes earlier runs of the agent. --since also takes\n" +
+			"the ID of an event (see --format jsonl), and resumes after it. A \"lost\" event marks a gap.\n\n" +
+			"With --run, the program gets each event as JSON on standard input and in the variables\n" +
+			"HEARTBEAT_EVENT_KIND, _NAME (of the node), _ADDR, _STATE, _BEFORE, _SERVICE, _KEY and _TEXT\n" +
+			"(of an announcement), _REASON, _BY, _AT, _ID, _CONDITION, _LOST and _INITIAL. It runs for\n" +
+			"one event at a time, in order, and without a shell:\n\n" +
 			"  heartbeat events --kind failed --failed-for 10m --run -- ./replace.sh\n\n" +
 			"Leader changes (kind lead) appear in the text output. --run and --format jsonl\n" +
 			"get them only with --kind lead. They set HEARTBEAT_EVENT_LEAD, _TERM, _STATE,\n" +
 			"_CAUSE and _PREVIOUS.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "since", Usage: "begin after the event with this `ID`"},
-			&cli.IntFlag{Name: "last", Usage: "begin with the newest `N` events of the past"},
+			&cli.StringFlag{Name: "since", Usage: "start at `WHEN`: a duration ago (12h), a time (\"2026-03-01 22:00\"), or after an event ID"},
+			&cli.IntFlag{Name: "last", Usage: "start with the latest `N` events of the agent's current run"},
+			&cli.BoolFlag{Name: "initial", Usage: "start with one event for each current member: joined, suspected, failed or left"},
+			&cli.BoolFlag{Name: "follow", Usage: "wait for new events, also after --since with a time; --follow=false exits after the latest"},
 			&cli.StringSliceFlag{Name: "kind", Usage: "only events of this `KIND`, such as failed or joined (repeatable)"},
-			&cli.StringSliceFlag{Name: "state", Usage: "only events of members that are in this `STATE` afterwards (repeatable)"},
+			&cli.StringSliceFlag{Name: "state", Usage: "only events that leave a member in this `STATE` (repeatable)"},
 			&cli.StringFlag{Name: "name", Usage: "only events of members whose name matches the `PATTERN`"},
-			&cli.StringSliceFlag{Name: "tag", Usage: "only events of members, or of instances of services, whose tag matches `KEY=PATTERN` (repeatable: all must)"},
+			&cli.StringSliceFlag{Name: "tag", Usage: "only events of members or service instances with the tag `KEY=PATTERN` (repeatable; all must match)"},
 			&cli.StringFlag{Name: "service", Usage: "only events of the service with this `NAME`"},
-			&cli.DurationFlag{Name: "failed-for", Usage: "tell a failure only once it has lasted for this `DURATION` while the node was connected"},
+			&cli.DurationFlag{Name: "failed-for", Usage: "report a failure only after it has lasted for this `DURATION` while the node was connected"},
 			formatFlag(formatText, formatJSONL),
-			&cli.BoolFlag{Name: "reconnect", Usage: "go on when the agent was away, and wait up to " + span(agentWithin) + " for one that is not up yet, instead of ending with exit code 3"},
-			&cli.BoolFlag{Name: "run", Usage: "run the program that follows after -- for each event, instead of printing it"},
-			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "end the program when one run takes longer than this `DURATION`"},
-			&cli.IntFlag{Name: "retries", Usage: "run the program again up to `N` times for an event when it fails, after 1s, 2s, 4s ..."},
+			&cli.BoolFlag{Name: "reconnect", Usage: "resume when the agent restarts, and wait up to " + span(agentWithin) + " for it at the start, instead of exiting with 3"},
+			&cli.BoolFlag{Name: "run", Usage: "run the program after -- for each event, instead of printing it"},
+			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "stop the program if one run takes longer than this `DURATION`"},
+			&cli.IntFlag{Name: "retries", Usage: "retry a failed run up to `N` times, after 1s, 2s, 4s ..."},
 		},
 		Action: func(c *cli.Context) error {
 			f, err := a.readFollowing(c)
@@ -50,8 +54,8 @@ func (a *app) eventsVerb() *cli.Command {
 						return stopped(c.Context, err)
 					}
 				}
-				if a.stdout.tty && !c.Bool("run") && f.opts.Backlog == 0 && f.opts.Since == "" && api.Health(c.Context) == nil {
-					a.note("waiting for changes; --last 9 begins with the newest nine of the past")
+				if a.stdout.tty && !c.Bool("run") && f.opts.Backlog == 0 && f.opts.Since == "" && !f.initial && !f.opts.NoFollow && api.Health(c.Context) == nil {
+					a.note("waiting for new events; --since 1h shows past ones")
 				}
 				return stopped(c.Context, f.run(c.Context, api))
 			})(c)
@@ -82,10 +86,12 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 	kind := clean(ev.Kind)
 	parts := []string{stamp(ev.At), term.paint(styleKinds, kind) + strings.Repeat(" ", max(0, kindWidth-len(kind)))}
 	switch {
+	case ev.Kind == httpapi.EventLost && ev.Lost == 0:
+		return strings.Join(append(parts, clean(ev.Reason)), gutter)
 	case ev.Kind == httpapi.EventLost:
 		parts = append(parts, "missing here: "+plural(int(ev.Lost), "event"))
 	case ev.Kind == httpapi.EventReset:
-		parts = append(parts, "the agent was started anew: what follows are its events since then")
+		return strings.Join(append(parts, "the agent started"), gutter)
 	case ev.Service != nil:
 		return strings.Join(append(parts, serviceLine(ev.Service)), gutter)
 	case ev.Announcement != nil:

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,20 +11,24 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/handler"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext"
 	"heartbeat/membership"
 )
 
 // following is what `heartbeat events` was asked for: which events, and what becomes of them.
 type following struct {
-	opts    httpapi.EventOptions
-	kinds   []string // empty: all
-	service string   // empty: all
-	members func(httpapi.Member) bool
-	lasting *handler.Lasting // nil: failures are told at once
-	tell    func(context.Context, httpapi.Event) error
-	now     func() time.Time
-	ahead   time.Duration // the agent's clock before this one's
-	away    time.Time     // until when nothing is asked of an agent that did not answer
+	opts      httpapi.EventOptions
+	kinds     []string // empty: all
+	service   string   // empty: all
+	members   func(httpapi.Member) bool
+	initial   bool // begin with the current members
+	failedFor time.Duration
+	gap       func(reason string) // reports missing events when --kind hides the notice
+	lasting   *handler.Lasting    // nil: failures are told at once
+	tell      func(context.Context, httpapi.Event) error
+	now       func() time.Time
+	ahead     time.Duration // the agent's clock before this one's
+	away      time.Time     // until when nothing is asked of an agent that did not answer
 }
 
 func (a *app) readFollowing(c *cli.Context) (*following, error) {
@@ -35,6 +40,19 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	if f.opts.Backlog < 0 || f.opts.Backlog > 0 && f.opts.Since != "" {
 		return nil, usagef("--last takes a positive number, and does not go with --since")
 	}
+	f.initial, f.failedFor = c.Bool("initial"), c.Duration("failed-for")
+	if f.initial && (f.opts.Backlog > 0 || f.opts.Since != "") {
+		return nil, usagef("--initial starts with the current members, so it cannot be combined with --since or --last")
+	}
+	var isTime bool
+	if f.opts.Since, isTime, err = readSince(f.opts.Since); err != nil {
+		return nil, err
+	}
+	f.opts.NoFollow = isTime && !c.Bool("run") && !f.opts.Reconnect && f.failedFor == 0
+	if c.IsSet("follow") {
+		f.opts.NoFollow = !c.Bool("follow")
+	}
+	f.gap = func(reason string) { a.note("%s", clean(reason)) }
 	if f.kinds, err = eventKinds(c.StringSlice("kind")); err != nil {
 		return nil, err
 	}
@@ -57,6 +75,24 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	f.tell, err = a.teller(c)
 	return f, err
 }
+
+// readSince returns the argument of --since as the API takes it. Times without a zone are local.
+func readSince(text string) (since string, isTime bool, err error) {
+	if ago, err := usertext.Duration(text); err == nil && ago >= 0 {
+		return ago.String(), true, nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), time.Local); err == nil {
+			return t.UTC().Format(time.RFC3339Nano), true, nil
+		}
+	}
+	if text != "" && !eventIDPattern.MatchString(text) {
+		return "", false, usagef("--since %q is not a duration (12h), a time (\"2026-03-01 22:00\") or an event ID", text)
+	}
+	return text, false, nil
+}
+
+var eventIDPattern = regexp.MustCompile(`^\w+-\d+(\.\d+)?$`)
 
 // teller prints events, or runs the program that the command line names.
 func (a *app) teller(c *cli.Context) (func(context.Context, httpapi.Event) error, error) {
@@ -139,8 +175,11 @@ const maxWaiting = 4096
 
 // run tells the events until ctx or the stream ends.
 func (f *following) run(ctx context.Context, api *httpapi.Client) error {
-	if f.lasting != nil {
+	if f.lasting != nil || f.initial {
 		view, err := f.sync(ctx, api)
+		if err == nil && f.initial {
+			err = f.tellInitial(ctx, view)
+		}
 		if err != nil {
 			return err
 		}
@@ -198,6 +237,8 @@ func (f *following) take(ctx context.Context, api *httpapi.Client, ev httpapi.Ev
 func (f *following) pass(ctx context.Context, ev httpapi.Event) error {
 	passes := len(f.kinds) == 0 || slices.Contains(f.kinds, ev.Kind)
 	switch {
+	case ev.Kind == httpapi.EventLost && !passes:
+		f.gap(ev.Reason)
 	case ev.Member != nil:
 		passes = passes && f.service == "" && f.members(*ev.Member)
 	case ev.Service != nil:
@@ -237,7 +278,9 @@ func (f *following) sync(ctx context.Context, api *httpapi.Client) (*httpapi.Mem
 		return nil, err
 	}
 	f.ahead = view.At.Sub(f.now())
-	f.lasting.Sync(view)
+	if f.lasting != nil {
+		f.lasting.Sync(view)
+	}
 	return view, nil
 }
 

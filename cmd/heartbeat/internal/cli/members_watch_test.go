@@ -31,7 +31,7 @@ func TestEventsOnATerminal(t *testing.T) {
 	cmd := exec.Command("sh", "-c", "heartbeat events; echo code $?")
 	cmd.Env = append(os.Environ(), "HEARTBEAT_ADDRESS="+address, "TERM=xterm")
 	s := onTerminal(t, cmd)
-	s.waitFor("note: waiting for changes; --last 9 begins with the newest nine of the past\r\n")
+	s.waitFor("note: waiting for new events; --since 1h shows past ones\r\n")
 	s.keys("\x03")
 	_ = s.ended() // the shell may have got the signal, too
 	for _, line := range []string{"events --last 9", "events"} {

@@ -45,6 +45,8 @@ type Settings struct {
 	Instances Section
 	// BootstrapVoters are the first Raft voters of a new cluster.
 	BootstrapVoters []string
+	// Events bounds the event history in DataDir.
+	Events Events
 	// Leave is how the agent goes.
 	Leave Leave
 	// Log is how the agent logs.
@@ -75,6 +77,12 @@ type DNS struct {
 	Allowed []netip.Prefix
 
 	PreferTag string // empty: no zone preference
+}
+
+// Events bounds the event history.
+type Events struct {
+	MaxAge   time.Duration // 0: there is none
+	MaxBytes int
 }
 
 // Leave says how the agent leaves its cluster.

@@ -109,6 +109,13 @@ var table = bySection(slices.Concat(
 			Text: `Directory for state that survives a restart; empty disables persistence. It holds known members,
 				their history, service state, sessions and a voter's Raft state. Without it, a restarted agent can
 				rejoin only through its seeds. Each agent needs its own directory.`},
+		{Key: "events.max_age", Kind: "duration", Bounds: "0s to 87600h", Default: "720h",
+			Field: func(s *Settings) any { return &s.Events.MaxAge },
+			Text:  `How long events are kept in data_dir, for "heartbeat events --since"; 0 disables the event history.`},
+		{Key: "events.max_bytes", Kind: "int", Bounds: "2097152 to 1073741824", Default: "67108864",
+			Field: func(s *Settings) any { return &s.Events.MaxBytes },
+			Text: `Size limit of the event history's file. The oldest events are removed first. Lowering the limit
+				does not shrink an existing file.`},
 		{Key: "services.dir", Kind: "path", Default: DefaultServicesDir, Reload: true,
 			Field: func(s *Settings) any { return (*path)(&s.ServicesDir) },
 			Text: `Directory of this host's service definitions; empty disables it. Each .yaml file defines one or

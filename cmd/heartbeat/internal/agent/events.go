@@ -1,0 +1,111 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"heartbeat/cmd/heartbeat/internal/eventstore"
+	"heartbeat/gossip/httpapi"
+)
+
+const (
+	eventsFile = "events.db"
+	// commitDelay lets a burst of events share one commit. A power loss can cost the events of this long.
+	commitDelay = 200 * time.Millisecond
+	// A commit is small beside the lowest events.max_bytes.
+	maxEventsPerCommit = 256
+)
+
+// eventRecorder copies the node's events to the event store. While the disk fails, they wait in the node's buffer.
+type eventRecorder struct {
+	file  keptFile
+	store *eventstore.Store
+	next  func(context.Context) (httpapi.Event, error)
+	batch []httpapi.Event // read, and not yet stored
+	done  chan struct{}
+}
+
+// openEvents returns nil if the agent keeps no event history.
+func (a *agent) openEvents(file keptFile) *eventRecorder {
+	limits := eventstore.Limits{MaxAge: a.settings.Events.MaxAge, MaxBytes: a.settings.Events.MaxBytes}
+	if a.dir == nil || limits.MaxAge == 0 {
+		return nil
+	}
+	file.name, file.ofLastRun, file.without = eventsFile, "the stored events", "the event history starts again"
+	r := &eventRecorder{file: file, next: httpapi.WatchEvents(a.node), done: make(chan struct{})}
+	path := a.dir.file(eventsFile)
+	r.store = eventstore.New(path, limits, func(cause error) { r.file.setAside(path, cause) })
+	r.commit() // opens the store before the API reads it
+	return r
+}
+
+// run records until ctx ends, and then the events that are still waiting.
+func (r *eventRecorder) run(ctx context.Context) {
+	defer close(r.done)
+	defer r.store.Close()
+	noWait, cancel := context.WithCancel(ctx)
+	cancel()
+	for {
+		switch {
+		case r.file.err != nil:
+			pause(ctx, saveRetry)
+		case !r.read(noWait):
+			wait, cancel := context.WithTimeout(ctx, checkTime) // events also expire while nothing happens
+			r.read(wait)
+			cancel()
+			pause(ctx, commitDelay)
+		}
+		stopping := ctx.Err() != nil
+		for r.read(noWait) {
+		}
+		more := len(r.batch) == maxEventsPerCommit
+		if saved := r.commit(); stopping && !(saved && more) {
+			return
+		}
+		if !more {
+			pause(ctx, commitDelay)
+		}
+	}
+}
+
+// read adds one event to the batch, if there is one and it fits.
+func (r *eventRecorder) read(ctx context.Context) bool {
+	if len(r.batch) == maxEventsPerCommit {
+		return false
+	}
+	ev, err := r.next(ctx)
+	if err == nil {
+		r.batch = append(r.batch, ev)
+	}
+	return err == nil
+}
+
+func (r *eventRecorder) commit() bool {
+	f := &r.file
+	hung := time.AfterFunc(flushTime, func() { f.metrics.failed(f.name, errDiskHangs) })
+	err := f.dir.hold()
+	if err == nil {
+		err = r.store.Append(r.batch, time.Now())
+	}
+	hung.Stop()
+	switch {
+	case err != nil && f.err == nil:
+		f.log.Warn().Err(err).Msg("cannot write the event history; retrying")
+	case err == nil && f.err != nil:
+		f.log.Info().Msg("the event history is being written again")
+	}
+	if f.err = err; err != nil {
+		f.metrics.failed(f.name, err)
+		return false
+	}
+	f.metrics.saved(f.name)
+	r.batch = nil
+	return true
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
