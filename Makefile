@@ -161,6 +161,10 @@ boards: ## 50 seeds of churn, partitions and restarts, after which no node may h
 lead-world: ## HOURS (1000) of leads among faults, one every 12 s: never two holders
 	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run TestNeverTwoHolders -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
+.PHONY: key-rotations
+key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h
+
 .PHONY: takeovers
 takeovers: build ## how a floating address moves when its holder is in trouble (root; FLAGS="-with keepalived", -lease 3s, -rounds 5)
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)

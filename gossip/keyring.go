@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"heartbeat/gossip/internal/rotation"
 	"heartbeat/gossip/internal/swim/keys"
 )
 
@@ -74,3 +75,11 @@ func (k *Keyring) Use(id string) error { return k.ring.Use(id) }
 // Remove takes out the key with that ID. It fails with ErrNoSuchKey when it is
 // not installed and with ErrPrimaryKey when it is the primary one.
 func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
+
+func (c *Config) rotation() rotation.Config {
+	cfg := rotation.Config{KeyID: keys.ID, Plain: c.AcceptPlain || c.SendPlain, ProbeInterval: c.ProbeInterval}
+	if c.Keyring != nil {
+		cfg.Keyring = c.Keyring.ring
+	}
+	return cfg
+}

@@ -24,6 +24,7 @@ import (
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/rotation"
 	"heartbeat/gossip/internal/services"
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/status"
@@ -141,6 +142,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		leading.Component(h, uint8(SlotLead), cfg.Clock),
 		sessions.Component(h, cfg.MaxSessions),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
+		rotation.Component(h, cfg.rotation()),
 	}
 	n.boards.OnChange(n.stateChanged)
 	n.ctx, n.cancel = context.WithCancel(context.Background())

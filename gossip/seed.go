@@ -26,12 +26,15 @@ type Seed struct {
 	Port int
 	// SRV tells that Host has SRV records.
 	SRV bool
+	// File is the path of a file: seed. Host is then empty, and Port is the default for its entries.
+	File string
 }
 
 // ParseSeed reads a seed: "host", "host:port", an IPv4 or IPv6 address with or
 // without port, the latter in brackets when a port follows; without a port it
 // is defaultPort. A name that begins like a service ("_heartbeat._udp.example.com") or comes
-// after "srv:" is one, whose SRV records tell hosts and ports.
+// after "srv:" is one, whose SRV records tell hosts and ports. "file:PATH" names a file of seeds, separated by
+// white space or commas, with comments after #. Each attempt to join reads it again.
 func ParseSeed(seed string, defaultPort int) (Seed, error) {
 	s, err := seeds.Parse(seed, defaultPort)
 	return Seed(s), err

@@ -51,8 +51,11 @@ cluster:
   # cluster whose members have changed address (heal.interval). A name that
   # starts with _ or srv: is looked up as SRV records:
   # _heartbeat._udp.example.com, srv:heartbeat.internal. A seed without a port
-  # uses network.port, and then 7946 if no other node listens there.
-  # Allowed: host, host:port, [v6]:port or srv:name, at most 64. [reload]
+  # uses network.port, and then 7946 if no other node listens there. A file:path
+  # seed names a file of seeds, one per line, which is read again on every
+  # attempt.
+  # Allowed: host, host:port, [v6]:port, srv:name or file:path, at most 64.
+  # [reload]
   #seeds: []
 
 network:

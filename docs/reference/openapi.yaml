@@ -432,8 +432,8 @@ paths:
       - membership
       x-role: read
     post:
-      description: To rotate, install the new key on every node, then use it on every node, then remove the old
-        one on every node.
+      description: To rotate by hand, install the new key on every node, then use it on every node, then remove
+        the old one.
       operationId: postKeys
       requestBody:
         content:
@@ -453,6 +453,47 @@ paths:
       summary: Install, use or remove a key on this node
       tags:
       - membership
+      x-role: admin
+  /v1/keys/cluster:
+    get:
+      description: The node asks each of them, and waits about two seconds for those that do not respond.
+      operationId: getKeysCluster
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ClusterKeys'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List the key IDs of all members
+      tags:
+      - keys
+      x-role: read
+  /v1/keys/rotate:
+    post:
+      description: It resumes an interrupted rotation. The response is 409 `rotation` if a member is missing or
+        cannot save its keyring.
+      operationId: postKeysRotate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RotateRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Rotation'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Rotate the gossip key on all members
+      tags:
+      - keys
       x-role: admin
   /v1/leads:
     get:
@@ -1490,6 +1531,16 @@ components:
       - answers
       - hearers
       type: object
+    ClusterKeys:
+      properties:
+        members:
+          description: All members but those that were forced to leave, by name.
+          items:
+            $ref: '#/components/schemas/MemberKeys'
+          type: array
+      required:
+      - members
+      type: object
     ConfirmRunRequest:
       example:
         term: 1798201796
@@ -2404,6 +2455,23 @@ components:
       - at
       - member
       type: object
+    MemberKeys:
+      properties:
+        keys:
+          description: Its key IDs, with the primary first. Empty if it did not respond.
+          items:
+            type: string
+          type: array
+        name:
+          description: The member's name.
+          type: string
+        problem:
+          description: Why a rotation would have to wait for this member.
+          type: string
+      required:
+      - name
+      - keys
+      type: object
     Members:
       properties:
         address_problem:
@@ -2620,6 +2688,40 @@ components:
       required:
       - taken_over
       - need_a_restart
+      type: object
+    RotateRequest:
+      properties:
+        force:
+          description: Do not wait for members that have failed or left.
+          type: boolean
+      type: object
+    Rotation:
+      properties:
+        id:
+          description: The new key.
+          type: string
+        members:
+          description: How many members use the new key.
+          type: integer
+        need_keyring:
+          description: Members that `force` skipped. They cannot rejoin without a copy of another node's keyring.
+          items:
+            type: string
+          type: array
+        resumed:
+          description: The key is that of an earlier, unfinished rotation.
+          type: boolean
+        retired:
+          description: The keys that were removed.
+          items:
+            type: string
+          type: array
+      required:
+      - id
+      - resumed
+      - retired
+      - members
+      - need_keyring
       type: object
     Rules:
       properties:

@@ -21,6 +21,7 @@ const (
 
 	FeatureAnnouncements = "announcements"
 	FeatureBoards        = "boards"       // gossiped state
+	FeatureKeys          = "keys"         // key rotation across the cluster
 	FeatureLeads         = "leads"        // leader election, with events of kind EventLead
 	FeatureLeadRecords   = "lead-records" // per-lead leases, priorities, job runs and eligible sets
 	FeatureSessions      = "sessions"

@@ -18,6 +18,7 @@ var mutations = []struct{ method, path, body string }{
 	{"POST", "/v1/force-leave", `{"name":"n4"}`},
 	{"PATCH", "/v1/tags", `{"set":{"a":"b"}}`},
 	{"POST", "/v1/keys", `{"action":"install","key":"` + otherKey + `"}`},
+	{"POST", "/v1/keys/rotate", `{}`},
 	{"POST", "/v1/services", `{"name":"web","port":8080}`},
 	{"POST", "/v1/services/{name}/remove", `{}`},
 	{"POST", "/v1/services/{name}/beat", `{"every":"25h"}`},
@@ -46,7 +47,7 @@ func needsRealNode(path string) bool {
 	if path == "/v1/status" {
 		return true
 	}
-	return strings.HasPrefix(path, "/v1/leads") || strings.HasPrefix(path, "/lead/") || strings.HasPrefix(path, "/v1/sessions")
+	return strings.HasPrefix(path, "/v1/keys/") || strings.HasPrefix(path, "/v1/leads") || strings.HasPrefix(path, "/lead/") || strings.HasPrefix(path, "/v1/sessions")
 }
 
 // Every route with a method other than GET has to be in mutations, so that the

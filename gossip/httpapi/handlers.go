@@ -120,6 +120,12 @@ func (s *Server) postJoin(w http.ResponseWriter, r *http.Request) error {
 	if len(req.Seeds) == 0 || len(req.Seeds) > maxSeeds {
 		return badRequest(fmt.Sprintf("%d seeds are given", len(req.Seeds)), fmt.Sprintf("give 1 to %d addresses", maxSeeds))
 	}
+	for _, text := range req.Seeds {
+		// A client must not make the agent read its private files, whose lines would show in the errors.
+		if seed, err := gossip.ParseSeed(text, gossip.DefaultPort); err == nil && seed.File != "" {
+			return badRequest("a file: seed cannot be given through the API", "give its addresses, or put it in cluster.seeds and reload")
+		}
+	}
 	auditSubject(w, "%s", strings.Join(req.Seeds, " "))
 	if err := TakeTime(w); err != nil {
 		return err

@@ -34,6 +34,7 @@ const (
 	ProblemNoDigest       = "urn:heartbeat:problem:no-digest"
 	ProblemConfiguration  = "urn:heartbeat:problem:configuration"
 	ProblemKeyring        = "urn:heartbeat:problem:keyring"
+	ProblemRotation       = "urn:heartbeat:problem:rotation"
 	ProblemLeft           = "urn:heartbeat:problem:left"
 	ProblemJoinFailed     = "urn:heartbeat:problem:join-failed"
 	ProblemTooManyStreams = "urn:heartbeat:problem:too-many-streams"
@@ -68,6 +69,7 @@ var titles = map[string]string{
 	ProblemNoDigest:       "digests are turned off",
 	ProblemConfiguration:  "the configuration is refused",
 	ProblemKeyring:        "the keyring could not be changed",
+	ProblemRotation:       "the key rotation is not finished",
 	ProblemLeft:           "the node has left",
 	ProblemJoinFailed:     "no seed let the node in",
 	ProblemTooManyStreams: "too many streams",

@@ -15,6 +15,7 @@ func (s *Server) capabilities() []capability {
 		s.announcementsAPI(),
 		s.leadsAPI(),
 		s.sessionsAPI(),
+		s.keysAPI(),
 		s.statusAPI(),
 	}
 }

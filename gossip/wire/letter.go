@@ -9,6 +9,7 @@ const (
 	AboutSessions = 2 // see package gossip/internal/sessions/session
 	AboutServices = 3 // see package gossip/internal/services
 	AboutStatus   = 4 // see package gossip/internal/status
+	AboutKeys     = 9 // see package gossip/internal/rotation
 )
 
 // Letter carries what one member has to tell another alone. Nodes of versions that do not know it, or what it is about, ignore it.

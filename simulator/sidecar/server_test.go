@@ -300,6 +300,9 @@ func TestSettings(t *testing.T) {
 		CheckSettings(map[string]string{"HEARTBEAT_PROFILE": "a\x00b"}) == nil {
 		t.Error("a value that is too long or no text is possible")
 	}
+	if CheckSettings(map[string]string{"HEARTBEAT_CLUSTER_SEEDS": "n1,file:/keys/token"}) == nil {
+		t.Error("a caller can make the agent read a file")
+	}
 	many := map[string]string{}
 	for i := range maxSettings + 1 {
 		many[fmt.Sprint("HEARTBEAT_PROBE_", i)] = ""

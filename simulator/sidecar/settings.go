@@ -49,6 +49,8 @@ func CheckSettings(env map[string]string) error {
 			return fmt.Errorf("environment variable %.64q is longer than %d bytes", name, maxSetting)
 		case !utf8.ValidString(value) || strings.ContainsRune(value, 0):
 			return fmt.Errorf("the value of environment variable %.64q is no text", name)
+		case name == "HEARTBEAT_CLUSTER_SEEDS" && strings.Contains(value, "file:"):
+			return fmt.Errorf("%s cannot name a file here: give the addresses", name)
 		}
 	}
 	return nil

@@ -32,8 +32,12 @@ routes:
   GET /v1/tags: Get this node's tags.
   PATCH /v1/tags: Change this node's tags. The change is atomic, and the response has all tags.
   GET /v1/keys: List this node's gossip encryption keys. The keys themselves are never returned.
-  POST /v1/keys: Install, use or remove a key on this node. To rotate, install the new key on every node, then use it on
-    every node, then remove the old one on every node.
+  POST /v1/keys: Install, use or remove a key on this node. To rotate by hand, install the new key on every node, then use
+    it on every node, then remove the old one.
+  GET /v1/keys/cluster: List the key IDs of all members. The node asks each of them, and waits about two seconds for those
+    that do not respond.
+  POST /v1/keys/rotate: Rotate the gossip key on all members. It resumes an interrupted rotation. The response is 409
+    `rotation` if a member is missing or cannot save its keyring.
   GET /v1/events: Stream changes of the node's view. Without `since` or `backlog`, the stream starts with the next
     change. The notices `lost` and `reset`, and changes of the node's condition, pass every filter.
   GET /v1/logs: Stream the agent's log. The stream starts now and has no IDs. The data of each `log` event is one JSON
@@ -222,6 +226,20 @@ fields:
     action: One of `install` (with `key`), `use` or `remove` (with `id`).
     key: 16, 24 or 32 bytes in base64.
     id: ID of an installed key.
+  ClusterKeys:
+    members: All members but those that were forced to leave, by name.
+  MemberKeys:
+    name: The member's name.
+    keys: Its key IDs, with the primary first. Empty if it did not respond.
+    problem: Why a rotation would have to wait for this member.
+  RotateRequest:
+    force: Do not wait for members that have failed or left.
+  Rotation:
+    id: The new key.
+    resumed: The key is that of an earlier, unfinished rotation.
+    retired: The keys that were removed.
+    members: How many members use the new key.
+    need_keyring: Members that `force` skipped. They cannot rejoin without a copy of another node's keyring.
   Keys:
     id: After a change, the key that it affected.
     keys: Installed keys, with the primary first.

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
@@ -14,14 +17,27 @@ import (
 func (a *app) keysVerb() *cli.Command {
 	return &cli.Command{
 		Name: "keys", Category: categoryAsk,
-		Usage: "list and change the encryption keys of the agent's node",
-		Description: "Keys are named by their id, a fingerprint; a key itself is never shown. Each node\n" +
-			"has its own keyring. To change the key of a cluster without a break, go through\n" +
-			"all nodes three times: install the new key, use it, remove the old one.",
+		Usage: "list, change and rotate the gossip encryption keys",
+		Description: "A key is named by its ID, a fingerprint; the key itself is never shown. Each node has\n" +
+			"its own keyring. `rotate` changes all of them. `install`, `use` and `remove` change\n" +
+			"one node, for a rotation in which the new key does not travel over gossip.",
 		Subcommands: []*cli.Command{
 			{
-				Name: "list", Usage: "list the installed keys", Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error { return a.listKeys(c, api) }),
+				Name: "list", Usage: "list the installed keys",
+				Flags: []cli.Flag{
+					formatFlag(formatTable, formatJSON, formatYAML),
+					&cli.BoolFlag{Name: "cluster", Usage: "list the keys of every member"},
+				},
+				Action: a.ask(a.listKeys),
+			},
+			{
+				Name: "rotate", Usage: "replace the key on all members, or resume doing so",
+				Description: "Installs a new key on every member, activates it, and removes all other keys. If a\n" +
+					"member is down or cannot save its keyring, it stops at a safe point and exits with 1.\n" +
+					"Run it again on any node to resume. The new key is encrypted with the old one, so\n" +
+					"this does not help against somebody who has the old key and listens.",
+				Flags:  []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "skip members that are down; they then need a copy of the keyring"}},
+				Action: a.ask(a.rotateKey),
 			},
 			{
 				Name: "install", Usage: "add a key, which then decrypts but does not encrypt yet", ArgsUsage: "[FILE]",
@@ -30,27 +46,104 @@ func (a *app) keysVerb() *cli.Command {
 			},
 			{
 				Name: "use", Usage: "encrypt with an installed key from now on", ArgsUsage: "ID",
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					if err := api.UseKey(c.Context, c.Args().First()); err != nil {
-						return err
-					}
-					return a.print("key " + c.Args().First() + " encrypts now\n")
-				}),
+				Action: a.ask(a.useKey),
 			},
 			{
-				Name: "remove", Usage: "take a key away that is no longer used", ArgsUsage: "ID",
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					if err := api.RemoveKey(c.Context, c.Args().First()); err != nil {
-						return err
-					}
-					return a.print("key " + c.Args().First() + " is removed\n")
-				}),
+				Name: "remove", Usage: "remove a key that is no longer used", ArgsUsage: "ID",
+				Action: a.ask(a.removeKey),
 			},
 		},
 	}
 }
 
+func (a *app) rotateKey(c *cli.Context, api *httpapi.Client) error {
+	r, err := api.RotateKey(c.Context, httpapi.RotateRequest{Force: c.Bool("force")})
+	if err != nil {
+		return err
+	}
+	var text string
+	if r.Resumed {
+		text = "resumed an unfinished rotation\n"
+	}
+	text += fmt.Sprintf("key %s is active on %s\n", clean(r.ID), plural(r.Members, "member"))
+	if len(r.Retired) > 0 {
+		text += "removed " + clean(strings.Join(r.Retired, ", ")) + "\n"
+	}
+	if len(r.NeedKeyring) > 0 {
+		text += "copy this node's keyring file to these hosts before they start, or they cannot rejoin: " +
+			clean(strings.Join(r.NeedKeyring, ", ")) + "\n"
+	}
+	return a.print(text)
+}
+
+func (a *app) useKey(c *cli.Context, api *httpapi.Client) error {
+	id := c.Args().First()
+	// Afterwards, the members that lack the key could not read the request.
+	lacking, unknown := membersWhose(c, api, func(keys []string) bool { return !slices.Contains(keys, id) })
+	if err := api.UseKey(c.Context, id); err != nil {
+		return err
+	}
+	if lacking != "" {
+		a.note("this key is not installed on %s, which cannot decrypt this node's messages now: install it there, or use the previous key again", lacking)
+	}
+	if unknown != "" {
+		a.note("could not check whether this key is installed on %s", unknown)
+	}
+	return a.print("key " + id + " is now the primary key\n")
+}
+
+func (a *app) removeKey(c *cli.Context, api *httpapi.Client) error {
+	id := c.Args().First()
+	using, _ := membersWhose(c, api, func(keys []string) bool { return keys[0] == id })
+	if err := api.RemoveKey(c.Context, id); err != nil {
+		return err
+	}
+	if using != "" {
+		a.note("this key is still the primary key of %s, whose messages this node cannot decrypt now: run `heartbeat keys use` there", using)
+	}
+	return a.print("key " + id + " is removed\n")
+}
+
+// membersWhose names the members whose keys match, and those whose keys are not known.
+func membersWhose(c *cli.Context, api *httpapi.Client, match func(keys []string) bool) (matching, unknown string) {
+	cluster, err := api.ClusterKeys(c.Context)
+	if err != nil {
+		return "", "the other members"
+	}
+	var matches, silent []string
+	for _, m := range cluster.Members {
+		if len(m.Keys) == 0 {
+			silent = append(silent, clean(m.Name))
+		} else if match(m.Keys) {
+			matches = append(matches, clean(m.Name))
+		}
+	}
+	return strings.Join(matches, ", "), strings.Join(silent, ", ")
+}
+
+func (a *app) listClusterKeys(c *cli.Context, api *httpapi.Client) error {
+	cluster, err := api.ClusterKeys(c.Context)
+	if err != nil {
+		return err
+	}
+	if format := c.String("format"); format != formatTable {
+		return a.document(format, cluster)
+	}
+	t := newTable(a.stdout, "MEMBER", "PRIMARY", "OTHER KEYS", "PROBLEM")
+	for _, m := range cluster.Members {
+		primary, others := "?", "?"
+		if len(m.Keys) > 0 {
+			primary, others = m.Keys[0], cmp.Or(strings.Join(m.Keys[1:], ","), "-")
+		}
+		t.add(plain(clean(m.Name)), plain(clean(primary)), plain(clean(others)), plain(clean(m.Problem)))
+	}
+	return a.print(t.String())
+}
+
 func (a *app) listKeys(c *cli.Context, api *httpapi.Client) error {
+	if c.Bool("cluster") {
+		return a.listClusterKeys(c, api)
+	}
 	keys, err := api.Keys(c.Context)
 	if err != nil {
 		return err
@@ -78,7 +171,7 @@ func (a *app) installKey(c *cli.Context) error {
 		if err != nil {
 			return err
 		}
-		return a.print("key " + clean(id) + " is installed; `heartbeat keys use` makes it encrypt, once all nodes have it\n")
+		return a.print("key " + clean(id) + " is installed; activate it with `heartbeat keys use` once all nodes have it\n")
 	})(c)
 }
 

@@ -283,7 +283,7 @@ func TestCompletion(t *testing.T) {
 	address := agent.start(t)
 	for line, want := range map[string]string{
 		"mem":                            "members",
-		"keys ":                          "list install use remove",
+		"keys ":                          "list rotate install use remove",
 		"members --fo":                   "--format",
 		"members --format ":              "table wide json jsonl yaml names",
 		"members --state f":              "failed",

@@ -32,13 +32,14 @@ var table = bySection(slices.Concat(
 	}},
 	ofNode(),
 	[]Setting{
-		{Key: "cluster.seeds", Kind: "list", Bounds: fmt.Sprintf("host, host:port, [v6]:port or srv:name, at most %d", maxSeeds), Reload: true,
+		{Key: "cluster.seeds", Kind: "list", Bounds: fmt.Sprintf("host, host:port, [v6]:port, srv:name or file:path, at most %d", maxSeeds), Reload: true,
 			Field: func(s *Settings) any { return (*seeds)(&s.Seeds) },
 			Text: `Addresses to join the cluster through. Any running members work; two or three on different hosts
 				are enough. The agent retries with backoff until one responds, and resolves names on every attempt.
 				Seeds also heal a split cluster whose members have changed address (heal.interval). A name that starts
 				with _ or srv: is looked up as SRV records: _heartbeat._udp.example.com, srv:heartbeat.internal. A
-				seed without a port uses network.port, and then 7946 if no other node listens there.`},
+				seed without a port uses network.port, and then 7946 if no other node listens there. A
+				file:path seed names a file of seeds, one per line, which is read again on every attempt.`},
 		{Key: "encryption.keyring", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.KeyringPath) },
 			Text: `File with the gossip encryption keys; empty disables encryption. Create it with "heartbeat keygen".

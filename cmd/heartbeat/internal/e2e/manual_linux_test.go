@@ -36,6 +36,7 @@ func TestManual(t *testing.T) {
 		"docs/simulate.md":        false,
 		"docs/migrate.md":         false,
 		"docs/operate.md":         true,
+		"docs/security.md":        true,
 		"docs/troubleshooting.md": true,
 		"docs/monitoring.md":      true,
 		"docs/lead.md":            true,

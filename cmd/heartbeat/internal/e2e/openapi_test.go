@@ -55,6 +55,8 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	post("/v1/join", fmt.Sprintf(`{"seeds": [%q]}`, api.call(n2, "GET /v1/info", "", 200)["advertise"]))
 	post("/v1/reload", `{}`)
 	post("/v1/keys", `{"action": "install", "key": "EBESExQVFhcYGRobHB0eHw=="}`)
+	get("/v1/keys/cluster")
+	post("/v1/keys/rotate", `{}`)
 	api.call(n1, "PATCH /v1/tags", `{"set": {"role": "web"}}`, 200)
 	post("/v1/announcements", `{"key": "deploy", "text": "v2"}`)
 	post("/v1/services", `{"name": "web", "port": 8080}`)

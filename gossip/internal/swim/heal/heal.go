@@ -243,7 +243,7 @@ func (h *Healer) try(ctx context.Context, t Target, s surroundings) (reached boo
 		return h.TryMember(t)
 	}
 	addrs, err := h.node.Resolve(ctx, t.seed)
-	if err != nil {
+	if err != nil && len(addrs) == 0 {
 		h.log.Debug().Err(err).Str("seed", t.seed).Msg("healing: the seed cannot be looked up; it is tried again")
 		return false, nil
 	}

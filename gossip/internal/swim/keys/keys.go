@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/memberlist"
 
@@ -35,9 +36,11 @@ type Ring struct {
 	// Engine is the engine's own, which changes with this one.
 	Engine *memberlist.Keyring
 
-	mu   sync.Mutex
-	path string   // file that keeps the keys, "" when they are in memory only
-	keys [][]byte // guarded by mu; primary first; never changed in place
+	mu   sync.Mutex // serializes changes
+	path string     // file that keeps the keys, "" when they are in memory only
+	// keys has the primary first and is never changed in place. Every packet reads it, so readers must not wait for a
+	// change that is syncing the file.
+	keys atomic.Pointer[[][]byte]
 }
 
 // Info tells about an installed key, as gossip.KeyInfo says.
@@ -114,7 +117,7 @@ func Create(path, primary string) (*Ring, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := atomicfile.Create(path, encodeFile(k.keys), 0o600); err != nil {
+	if err := atomicfile.Create(path, encodeFile(k.Active()), 0o600); err != nil {
 		return nil, fmt.Errorf("cannot create the keyring: %w", err)
 	}
 	return k, nil
@@ -138,7 +141,9 @@ func newRing(path string, texts []string) (*Ring, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the keyring: %w", err)
 	}
-	return &Ring{Engine: ring, path: path, keys: keys}, nil
+	k := &Ring{Engine: ring, path: path}
+	k.keys.Store(&keys)
+	return k, nil
 }
 
 // Most bounds a keyring: each received packet may be tried with every key.
@@ -167,10 +172,9 @@ func indexKey(keys [][]byte, key []byte) int {
 
 // List tells about the installed keys, the primary one first.
 func (k *Ring) List() []Info {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	infos := make([]Info, len(k.keys))
-	for i, key := range k.keys {
+	keys := k.Active()
+	infos := make([]Info, len(keys))
+	for i, key := range keys {
 		infos[i] = Info{ID: ID(key), Bits: len(key) * 8, Primary: i == 0}
 	}
 	return infos
@@ -231,7 +235,7 @@ func (k *Ring) Remove(id string) error {
 // decrypting with at the same moment, so only the last one is ever removed;
 // those behind the key come back at once.
 func (k *Ring) removeAt(at int, next [][]byte) error {
-	for _, key := range slices.Backward(k.keys[at:]) {
+	for _, key := range slices.Backward(k.Active()[at:]) {
 		if err := k.Engine.RemoveKey(key); err != nil {
 			return err
 		}
@@ -253,7 +257,7 @@ func indexID(keys [][]byte, id string) int {
 func (k *Ring) change(edit func([][]byte) ([][]byte, error), apply func(next [][]byte) error) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	next, err := edit(slices.Clone(k.keys))
+	next, err := edit(slices.Clone(k.Active()))
 	if err != nil {
 		return err
 	}
@@ -263,16 +267,15 @@ func (k *Ring) change(edit func([][]byte) ([][]byte, error), apply func(next [][
 	if err := apply(next); err != nil {
 		return fmt.Errorf("the engine refused the change of keys: %w", err)
 	}
-	k.keys = next
+	k.keys.Store(&next)
 	return nil
 }
 
 // Active returns the keys: primary first, not to be changed.
-func (k *Ring) Active() [][]byte {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.keys
-}
+func (k *Ring) Active() [][]byte { return *k.keys.Load() }
+
+// Persistent reports whether changes are saved in a file.
+func (k *Ring) Persistent() bool { return k.path != "" }
 
 func (k *Ring) save(keys [][]byte) error {
 	if k.path == "" {

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/usertext"
 )
 
 // Seed is one that was read, as gossip.Seed says.
@@ -19,6 +20,7 @@ type Seed struct {
 	Host string
 	Port int
 	SRV  bool
+	File string
 }
 
 // Resolver looks names up, as gossip.Resolver says.
@@ -33,6 +35,13 @@ const srvPrefix = "srv:"
 // Parse reads a seed, as gossip.ParseSeed says.
 func Parse(seed string, defaultPort int) (Seed, error) {
 	seed = strings.TrimSpace(seed)
+	if path, isFile := cutFile(seed); isFile {
+		if path == "" {
+			return Seed{}, errors.New("file: needs a path, as in file:/etc/heartbeat/seeds")
+		}
+		path, err := usertext.Path(path)
+		return Seed{File: path, Port: defaultPort}, err
+	}
 	name, marked := strings.CutPrefix(seed, srvPrefix)
 	if !marked && !strings.HasPrefix(seed, "_") {
 		host, port, err := splitHostPort(seed, defaultPort)
@@ -76,8 +85,11 @@ func (s Seed) Literal() (netip.AddrPort, bool) {
 const Most = 64
 
 // Resolve looks a seed up. What it returns is of the family of the node's own address, or of any if that is the zero one. Of more addresses than Most each
-// call picks some at random, so that all get their turn.
+// call picks some at random, so that all get their turn. A file may yield both addresses and an error.
 func Resolve(ctx context.Context, by Resolver, s Seed, own netip.Addr) ([]netip.AddrPort, error) {
+	if s.File != "" {
+		return resolveFile(ctx, by, s, own)
+	}
 	if !s.SRV {
 		return resolveHost(ctx, by, own, s.Host, uint16(s.Port))
 	}

@@ -1,0 +1,261 @@
+package rotation
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	mathrand "math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Member is a member's keyring, or the reason why it is not known or could not be changed.
+type Member struct {
+	Name    string
+	Keys    []string // the primary first
+	Down    bool     // it has failed or left, and did not respond
+	Problem string
+}
+
+// Result describes a rotation. It is complete if Step is Done.
+type Result struct {
+	Key     string
+	Resumed bool
+	Step    Step     // the first that is not finished
+	Retired []string // keys that this call removed
+	Members int      // that responded last
+	Blocked []Member // that keep Step from finishing
+	Skipped []string // down members that a forced rotation left behind
+}
+
+// Rotate replaces the cluster's key, or resumes doing so. With force it does not wait for members that are down. It
+// never proceeds without a live member, which would be cut off.
+func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err error) {
+	if err := m.changeable(); err != nil {
+		return result, err
+	}
+	if !m.rotating.TryLock() {
+		return result, errors.New("this node is already running a rotation")
+	}
+	defer m.rotating.Unlock()
+	var key []byte
+	for range maxSteps {
+		known, missing, err := m.survey(ctx, changeTimeout)
+		if err != nil {
+			return result, err
+		}
+		if key == nil {
+			key, result.Resumed = m.targetKey(known)
+			result.Key = m.cfg.KeyID(key)
+		}
+		step, members, old := known.next(result.Key)
+		result.Members, result.Blocked, result.Skipped = len(known), nil, nil
+		for _, member := range missing {
+			if force && member.Down {
+				result.Skipped = append(result.Skipped, member.Name)
+			} else {
+				result.Blocked = append(result.Blocked, member)
+			}
+		}
+		if result.Blocked != nil && step != Install {
+			// The missing members may not have finished the step before this one.
+			result.Step = map[Step]Step{Activate: Install, Retire: Activate, Done: Retire}[step]
+			for _, ring := range known {
+				if step == Activate && ring[0] == result.Key {
+					result.Step = Activate
+				}
+			}
+			return result, nil
+		}
+		request := message{Step: step, Target: result.Key}
+		switch result.Step = step; step {
+		case Done:
+			return result, nil
+		case Install:
+			request.Key = key
+		case Retire:
+			request.Old, result.Retired = old, old
+			wait.For(ctx, m.cfg.ProbeInterval) // for messages in flight with the old key
+		}
+		replies, err := m.ask(ctx, request, members, changeTimeout)
+		if err != nil {
+			return result, err
+		}
+		refused := false
+		for name, reply := range replies { // the next survey finds those that did not reply
+			if reply.Error != "" {
+				refused, result.Blocked = true, append(result.Blocked, Member{Name: name, Keys: reply.Ring, Problem: reply.Error})
+			}
+		}
+		if refused {
+			slices.SortFunc(result.Blocked, byName)
+			return result, nil
+		}
+	}
+	return result, errors.New("members or their keyrings keep changing")
+}
+
+const (
+	maxSteps      = 10 // four are needed, and more if members join meanwhile
+	changeTimeout = 5 * time.Second
+	listTimeout   = 2 * time.Second
+	resendEvery   = 250 * time.Millisecond
+)
+
+func byName(a, b Member) int { return strings.Compare(a.Name, b.Name) }
+
+// targetKey returns the key of the rotation in progress, or a new one.
+func (m *Manager) targetKey(known rings) (key []byte, resumed bool) {
+	target, base := known.choose(known[m.host.Name()])
+	for _, key := range m.cfg.Keyring.Active() {
+		if m.cfg.KeyID(key) == target {
+			return key, true
+		}
+	}
+	if base == "" { // the target has just been removed
+		base = target
+	}
+	key = make([]byte, 32)
+	for {
+		rand.Read(key)
+		if succeeds(m.cfg.KeyID(key), base) {
+			return key, false
+		}
+	}
+}
+
+// List returns the keyrings of all members but those that were forced to leave, by name.
+func (m *Manager) List(ctx context.Context) ([]Member, error) {
+	select {
+	case m.listing <- struct{}{}:
+		defer func() { <-m.listing }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	known, list, err := m.survey(ctx, listTimeout)
+	for name, ring := range known {
+		if !slices.ContainsFunc(list, func(m Member) bool { return m.Name == name }) {
+			list = append(list, Member{Name: name, Keys: ring})
+		}
+	}
+	slices.SortFunc(list, byName)
+	return list, err
+}
+
+// survey asks all members for their keys. A member that has left counts as missing, because a restart or a reboot
+// looks the same.
+func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known rings, missing []Member, err error) {
+	var names []string
+	for member := range m.host.View().All() {
+		if !member.ForcedOut {
+			names = append(names, member.Name)
+		}
+	}
+	replies, err := m.ask(ctx, message{}, names, timeout)
+	if err != nil {
+		return nil, nil, err
+	}
+	view := m.host.View()
+	known, absent := rings{}, map[string]Member{}
+	for name, reply := range replies {
+		known[name] = reply.Ring
+		for _, down := range reply.Down {
+			if _, listed := view.Member(down); !listed {
+				absent[down] = Member{Name: down, Down: true, Problem: "is down, according to " + name}
+			}
+		}
+		if reply.Live > view.Len() {
+			absent[name] = Member{Name: name, Keys: reply.Ring, Problem: "knows members that this node does not know yet"}
+		}
+	}
+	for member := range view.All() {
+		if known[member.Name] != nil || member.ForcedOut {
+			continue
+		}
+		problem := "does not respond; it may be starting, or too old to rotate keys"
+		if member.State == membership.Failed {
+			problem = "has failed"
+		} else if member.State == membership.Left {
+			problem = "is stopped or has left"
+		}
+		absent[member.Name] = Member{Name: member.Name, Down: !isLive(member), Problem: problem}
+	}
+	return known, slices.SortedFunc(maps.Values(absent), byName), nil
+}
+
+// exchange collects the replies to one request. It is guarded by Manager.mu.
+type exchange struct {
+	waiting map[string]bool
+	replies map[string]message
+	arrived chan struct{} // has room for one
+}
+
+func (e *exchange) add(from string, reply message) {
+	valid := len(reply.Ring) > 0 && len(reply.Ring) <= maxRing && len(reply.Down) <= maxDown &&
+		!slices.ContainsFunc(reply.Ring, func(id string) bool { return len(id) != 16 })
+	if !valid || !e.waiting[from] {
+		return
+	}
+	delete(e.waiting, from)
+	e.replies[from] = reply
+	select {
+	case e.arrived <- struct{}{}:
+	default:
+	}
+}
+
+// ask repeats a request until the live ones among the members have replied, or the timeout has passed.
+func (m *Manager) ask(ctx context.Context, request message, members []string, timeout time.Duration) (map[string]message, error) {
+	request.ID = mathrand.Uint64()
+	round := &exchange{waiting: map[string]bool{}, replies: map[string]message{}, arrived: make(chan struct{}, 1)}
+	for _, name := range members {
+		round.waiting[name] = true
+	}
+	if self := m.host.Name(); round.waiting[self] {
+		reply := m.handle(self, request)
+		if round.add(self, reply); reply.Error != "" {
+			return round.replies, nil // nobody else gets a key that this node could not save
+		}
+	}
+	m.mu.Lock()
+	m.rounds[request.ID] = round
+	m.mu.Unlock()
+	waiting := func() []string {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return slices.Collect(maps.Keys(round.waiting))
+	}
+	body := pack.Encode(request)
+	deadline := time.Now().Add(max(timeout, 2*m.cfg.ProbeInterval) + time.Duration(len(members))*time.Millisecond)
+	for resend := time.Now(); ctx.Err() == nil && time.Now().Before(deadline); {
+		if !time.Now().Before(resend) {
+			for i, name := range waiting() {
+				if i%16 == 15 { // so that the replies fit into the socket's buffer
+					wait.For(ctx, 16*time.Millisecond)
+				}
+				m.host.Unicast(name, wire.AboutKeys, body)
+			}
+			resend = time.Now().Add(resendEvery)
+		}
+		view := m.host.View()
+		if !slices.ContainsFunc(waiting(), func(name string) bool { member, _ := view.Member(name); return isLive(member) }) {
+			break
+		}
+		wait.Unless(ctx, round.arrived, time.Until(resend))
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.rounds, request.ID)
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("interrupted while waiting for members: %w", context.Cause(ctx))
+	}
+	return round.replies, nil
+}
