@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,6 +36,9 @@ func (a *app) leadRun(c *cli.Context) error {
 	for _, spec := range addresses {
 		o.Interfaces, o.Childless = append(o.Interfaces, spec.Interface), true
 	}
+	if addresses != nil && o.Lease != 0 && o.Lease < floating.MinLease {
+		return usagef("a virtual IP needs a --lease of at least %v, because the kernel counts address lifetimes in seconds", floating.MinLease)
+	}
 	slices.Sort(o.Interfaces)
 	o.Interfaces = slices.Compact(o.Interfaces)
 	return a.call(func(c *cli.Context, api *httpapi.Client) error {
@@ -51,6 +55,16 @@ func (a *app) leadRun(c *cli.Context) error {
 		}
 		if err := a.awaitAgent(c.Context, api, c.Duration(flagAgentWithin)); err != nil {
 			return err
+		}
+		info, err := api.Info(c.Context)
+		if err != nil {
+			return err
+		}
+		o.OldAgent = !info.Features.Has(httpapi.FeatureLeadRecords)
+		for _, name := range []string{"lease", "priority", "preempt", "eligible", "run"} {
+			if o.OldAgent && c.IsSet(name) {
+				return fmt.Errorf("the agent is too old for --%s: upgrade and restart it", name)
+			}
 		}
 		all, err := api.Leads(c.Context)
 		if err != nil {
@@ -90,6 +104,8 @@ func leadOptions(c *cli.Context) (lead.Options, error) {
 			Name: c.Args().First(), Asked: gossip.Clock(), Wait: c.Duration("wait"), Apart: c.String("apart"),
 			Program: command[0], Fence: c.String("fence"), Standby: c.String("standby"),
 			Grace: c.Duration("grace"), Keep: c.Duration("keep"), Tries: c.Int("tries"),
+			Lease: c.Duration("lease"), Priority: c.Int("priority"), Preempt: c.Duration("preempt"), Eligible: c.Bool("eligible"),
+			Run: c.String("run"), Overdue: c.Duration("overdue"),
 		},
 	}
 	if _, err := exec.LookPath(command[0]); err != nil {
@@ -98,13 +114,29 @@ func leadOptions(c *cli.Context) (lead.Options, error) {
 	if file := c.String(flagTokenFile); file != "" {
 		o.Env = append(o.Env, "HEARTBEAT_TOKEN_FILE="+file)
 	}
-	for name, d := range map[string]time.Duration{"wait": o.Wait, "grace": o.Grace, "keep": o.Keep} {
-		if d < 0 || c.IsSet(name) && d == 0 && name == "keep" {
+	for name, d := range map[string]time.Duration{"wait": o.Wait, "grace": o.Grace, "keep": o.Keep, "overdue": o.Overdue} {
+		if d < 0 || c.IsSet(name) && d == 0 && (name == "keep" || name == "overdue") {
 			return o, usagef("--%s must be positive, not %v", name, d)
 		}
 	}
-	if o.Tries < 0 {
+	job := o.Keep > 0 || o.Run != ""
+	switch {
+	case o.Tries < 0:
 		return o, usagef("--tries must be positive, not %d", o.Tries)
+	case c.IsSet("lease") && (o.Lease < time.Second || o.Lease > 10*time.Minute):
+		return o, usagef("--lease must be 1s to 10m, not %v", o.Lease)
+	case o.Priority < 0 || o.Priority > 255:
+		return o, usagef("--priority must be 0 to 255, not %d", o.Priority)
+	case c.IsSet("preempt") && (o.Preempt < time.Second || o.Preempt > time.Hour):
+		return o, usagef("--preempt must be 1s to 1h, not %v", o.Preempt)
+	case o.Preempt > 0 && o.Priority == 0:
+		return o, usagef("--preempt needs a --priority above 0, because it only replaces a leader of lower priority")
+	case c.IsSet("run") && (o.Run == "" || len(o.Run) > 128): // empty when a script's variable is unset
+		return o, usagef("--run needs an ID of 1 to 128 bytes, not %d", len(o.Run))
+	case o.Overdue > 0 && !job:
+		return o, usagef("--overdue is for scheduled jobs: add --keep or --run")
+	case job && !c.IsSet("tries"):
+		o.Tries = 1
 	}
 	return o, nil
 }

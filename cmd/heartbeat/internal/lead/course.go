@@ -6,7 +6,9 @@ package lead
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/lead/keeper"
@@ -44,8 +46,9 @@ type Course struct {
 	rules Rules
 	hands Hands
 
-	lease    *Lease // nil while the lead is not ours
-	former   string // who had it before
+	lease    *Lease  // nil while the lead is not ours
+	former   string  // the other node that was last seen to have it, for voters that do not tell
+	unfenced *string // the node that an earlier term of this process failed to fence
 	job      job
 	stopped  bool // what runs was told to end
 	dying    bool // what runs belongs to a lease that was lost
@@ -56,16 +59,16 @@ type Course struct {
 	next     string                  // the node that is to have the lead when others are asked; empty: any
 	notified *Lease                  // the term for which the gain was notified, and the loss not yet
 	standby  standby
+	schedule schedule
+	quit     bool // the user wants it to end
 	outcome  *Outcome
 
 	connected bool          // a stream is open, or is being opened
 	away      time.Duration // the last pause before the agent was asked again; 0: it answers
 	askAt     time.Duration // when to ask for the lead
 
-	tries     int
-	restart   backoff
-	keepUntil time.Duration // 0: the program has not ended well
-	giveUp    time.Duration // when it is too late for a job that runs once; 0: never
+	tries   int
+	restart backoff
 
 	releasing bool
 	releaseAt time.Duration
@@ -73,6 +76,7 @@ type Course struct {
 
 	warned bool
 	said   string // the last line about waiting
+	reason string // the agent's last reason for waiting
 }
 
 // Requirement is the state of something without which this host must not lead.
@@ -84,9 +88,9 @@ type Requirement struct {
 // Begin starts a course.
 func Begin(now time.Duration, rules Rules, hands Hands, requirements ...Requirement) *Course {
 	c := &Course{rules: rules, hands: hands, askAt: now, unmet: map[string]bool{}}
-	if rules.Keep > 0 {
-		// Somebody who held it all along keeps it for longer than this after the end, if the clocks of all machines start the job at about the same time.
-		c.giveUp = rules.Asked + rules.Keep/2
+	c.schedule = schedule{attempt: 1, giveUp: rules.Asked + rules.startWithin()}
+	if rules.scheduled() && rules.OldAgent {
+		c.withoutRecords(errors.New("the agent is too old for job records; upgrade it"))
 	}
 	for _, r := range requirements {
 		c.require(r)
@@ -97,7 +101,7 @@ func Begin(now time.Duration, rules Rules, hands Hands, requirements ...Requirem
 
 // Outcome is nil until all has ended.
 func (c *Course) Outcome() *Outcome {
-	if c.leaving == ending && c.job == idle && c.lease == nil && !c.standby.running {
+	if c.leaving == ending && c.job == idle && c.lease == nil && !c.standby.running && c.schedule.finish == nil {
 		return c.outcome
 	}
 	return nil
@@ -129,15 +133,13 @@ func (c *Course) waits(ev httpapi.LeadEvent) {
 	if c.lease != nil {
 		return // the agent was started again, and cannot renew it yet
 	}
-	c.former = cmp.Or(ev.Holder, c.former)
+	if ev.Holder != c.rules.Node {
+		c.former = cmp.Or(ev.Holder, c.former)
+	}
+	c.schedule.holder, c.reason = ev.Holder, ev.Reason
 	line := "waiting: " + c.rules.Name + " has no leader" + because(ev.Reason)
 	if ev.Holder != "" {
 		line = fmt.Sprintf("waiting: %s is the leader of %s", ev.Holder, c.rules.Name)
-		if c.rules.Keep > 0 && ev.Holder != c.rules.Node && c.leaving == staying {
-			c.say("%s is the leader of %s: not running the job here", ev.Holder, c.rules.Name)
-			c.end(Outcome{})
-			return
-		}
 	}
 	if line != c.said {
 		c.said = line
@@ -150,13 +152,14 @@ func (c *Course) holds(now time.Duration, ev httpapi.LeadEvent) {
 	if until <= now {
 		return // told too late
 	}
-	next := Lease{Number: ev.Number, Term: ev.Term, Stamp: ev.Stamp, Until: until, Length: milliseconds(ev.LeaseMS), Before: c.former}
+	next := Lease{Number: ev.Number, Term: ev.Term, Stamp: ev.Stamp, Until: until, Length: milliseconds(ev.LeaseMS)}
 	if c.lease != nil && c.lease.Term != next.Term {
 		c.say("warning: lost %s and acquired it again", c.rules.Name)
 		c.lose() // the program under the old term must have ended before
 	}
 	if c.lease == nil {
-		c.fenced, c.restart.due, c.said, c.keepUntil, c.giveUp = c.rules.Fence == "", now, "", 0, 0
+		next.Before = c.previous(ev)
+		c.restart.due, c.said, c.reason, c.former, c.schedule.holder = now, "", "", "", ""
 		c.say("acquired %s with fencing token %d", c.rules.Name, next.Term)
 	} else {
 		next.Before = c.lease.Before
@@ -174,6 +177,21 @@ func (c *Course) holds(now time.Duration, ev httpapi.LeadEvent) {
 	if c.job != idle && !c.dying {
 		c.hands.Renew(next)
 	}
+}
+
+// previous returns the other node that led before a new term, if it is known, and decides whether to fence it.
+func (c *Course) previous(ev httpapi.LeadEvent) string {
+	node, stopped := cmp.Or(ev.Previous, c.former), ev.Released
+	if ev.Previous != "" && ev.Previous == c.rules.Node {
+		node, stopped = "", true
+		if c.unfenced != nil {
+			node, stopped = *c.unfenced, false
+		}
+	}
+	if c.fenced, c.unfenced = stopped || c.rules.Fence == "", nil; !c.fenced {
+		c.unfenced = &node
+	}
+	return node
 }
 
 // lose forgets a lead that somebody else may have by now, and ends what runs under it.
@@ -206,6 +224,7 @@ func (c *Course) Broke(now time.Duration, err error, final bool) {
 // Ended takes the end of what ran. Nothing of it is left.
 func (c *Course) Ended(now time.Duration, r keeper.Result) {
 	what, stopped := c.job, c.stopped || r.Asked
+	executed := !r.TooLate && r.Problem == ""
 	c.job, c.stopped, c.dying = idle, false, false
 	name := c.rules.Program
 	if what == fencing {
@@ -216,7 +235,12 @@ func (c *Course) Ended(now time.Duration, r keeper.Result) {
 		c.say("warning: %s left a virtual IP behind; %s is not released until it expires, within %.1fs",
 			name, c.rules.Name, (r.Lingers - now).Seconds())
 	}
+	if what == running && !executed {
+		c.finishRun(now, httpapi.FinishRunRequest{Canceled: true})
+	}
 	switch {
+	case what == running && executed && c.rules.scheduled():
+		c.jobEnded(now, r)
 	case r.TooLate:
 		c.say("did not start %s: the lease is about to expire", name)
 	case r.Problem != "":
@@ -228,13 +252,13 @@ func (c *Course) Ended(now time.Duration, r keeper.Result) {
 	case r.Code != 0:
 		c.failed(now, name, r)
 	case what == fencing:
-		c.fenced = true
-	case c.rules.Keep > 0:
-		c.keepUntil = now + c.rules.Keep
-		c.say("%s exited with code 0; keeping %s for %v", name, c.rules.Name, c.rules.Keep)
+		c.fenced, c.unfenced = true, nil
 	default:
 		c.say("%s exited with code 0; releasing %s", name, c.rules.Name)
 		c.end(Outcome{})
+	}
+	if !r.TooLate {
+		c.schedule.giveUp = max(now, c.restart.due) + c.rules.startWithin()
 	}
 	c.settle(now)
 }
@@ -279,6 +303,7 @@ func (c *Course) Released(now time.Duration, number string, err error) {
 // Quit is the user's wish to end.
 func (c *Course) Quit(now time.Duration, why error) {
 	c.end(Outcome{Err: why})
+	c.quit, c.schedule.abandonAt = true, min(c.schedule.abandonAt, now+finishOnQuit)
 	c.settle(now)
 }
 
@@ -317,6 +342,12 @@ func (c *Course) settle(now time.Duration) {
 		c.lose()
 		c.hang()
 	}
+	if c.job == idle && c.lease == nil && (c.leaving == asked || c.leaving == unwell && len(c.unmet) == 0) {
+		c.leaving, c.next = staying, ""
+	}
+	if c.rules.scheduled() {
+		c.attendSchedule(now)
+	}
 	if c.job == idle {
 		if c.owed != nil && now >= c.lingers {
 			c.hands.Release(*c.owed)
@@ -331,13 +362,12 @@ func (c *Course) settle(now time.Duration) {
 	case c.job != idle:
 		c.attend(now)
 	case c.lease == nil:
-		c.want(now)
-	case c.keepUntil > 0 && now >= c.keepUntil && c.leaving == staying:
-		c.end(Outcome{})
-		c.settle(now)
+		if c.leaving != staying {
+			c.hang()
+		}
 	case c.leaving != staying:
 		c.giveBack(now)
-	case c.keepUntil == 0 && now >= c.restart.due && now < c.rules.lastStart(*c.lease):
+	case now >= c.restart.due && now < c.rules.lastStart(*c.lease):
 		c.start(now)
 	}
 	c.attendStandby(now)
@@ -365,25 +395,17 @@ func (c *Course) attend(now time.Duration) {
 		why, left.Seconds(), c.rules.Program, max(left-c.rules.limits(*c.lease).Notice, 0).Seconds())
 }
 
-// want is for when the lead is not ours and nothing runs.
-func (c *Course) want(now time.Duration) {
-	if c.leaving == asked || c.leaving == unwell && len(c.unmet) == 0 {
-		c.leaving, c.next = staying, ""
-	}
-	if c.leaving != ending && c.giveUp > 0 && now >= c.giveUp {
-		c.end(Outcome{Err: fmt.Errorf("could not acquire %s within %v; the job did not run on this host", c.rules.Name, c.rules.Keep/2)})
-	}
-	if c.leaving != staying {
-		c.hang()
-	}
-}
-
 func (c *Course) release() httpapi.ReleaseRequest {
-	return httpapi.ReleaseRequest{Number: c.lease.Number, To: c.next}
+	req := httpapi.ReleaseRequest{Number: c.lease.Number, To: c.next}
+	if !c.rules.OldAgent {
+		req.Unfenced = !c.fenced
+		req.Done = c.rules.scheduled() || c.leaving == ending && *c.outcome == Outcome{}
+	}
+	return req
 }
 
 func (c *Course) giveBack(now time.Duration) {
-	if !c.releasing && now >= max(c.releaseAt, c.lingers) {
+	if !c.releasing && c.schedule.finish == nil && now >= max(c.releaseAt, c.lingers) {
 		c.releasing = true
 		c.hands.Release(c.release())
 	}
@@ -395,7 +417,7 @@ func (c *Course) start(now time.Duration) {
 	case !c.fenced:
 		c.job = fencing
 		c.say("fencing %s", cmp.Or(lease.Before, "the previous leader, which is unknown"))
-	case c.standby.running:
+	case c.standby.running || !c.mayStart():
 		return
 	default:
 		c.job = running
@@ -414,9 +436,9 @@ func (c *Course) connect(now time.Duration) {
 	if c.connected || now < c.askAt {
 		return
 	}
-	req := httpapi.HoldRequest{Apart: c.rules.Apart}
-	if c.rules.Wait > 0 {
-		req.Wait = c.rules.Wait.String()
+	req := httpapi.HoldRequest{
+		Apart: c.rules.Apart, Wait: span(c.rules.Wait), Eligible: c.rules.Eligible,
+		Lease: span(c.rules.Lease), Priority: c.rules.Priority, Preempt: span(c.rules.Preempt),
 	}
 	if l := c.lease; l != nil {
 		req.Number, req.Term, req.Stamp, req.Until = l.Number, l.Term, l.Stamp, int64(l.Until)
@@ -444,7 +466,10 @@ func (c *Course) Next(now time.Duration) time.Duration {
 		at(l.Until)
 		at(l.warnAt())
 	}
-	for _, t := range []time.Duration{c.askAt, c.restart.due, c.standby.due, c.keepUntil, c.giveUp, c.releaseAt, c.lingers} {
+	s := &c.schedule
+	for _, t := range []time.Duration{
+		c.askAt, c.restart.due, c.standby.due, c.releaseAt, c.lingers, s.keepUntil, s.giveUp, s.retryAt, s.pollAt, s.abandonAt,
+	} {
 		at(t)
 	}
 	return next
@@ -462,3 +487,9 @@ func because(reason string) string {
 }
 
 func milliseconds(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }
+
+// final tells whether asking again could not help: what the agent refuses until a person changes something.
+func final(err error) bool {
+	var refused *httpapi.APIError
+	return errors.As(err, &refused) && refused.Status < http.StatusInternalServerError && refused.Status != http.StatusConflict && refused.Status != http.StatusTooManyRequests
+}

@@ -23,13 +23,27 @@ func (n *notes) Hang()                          { n.add("hang up") }
 func (n *notes) Start(fence bool, l Lease) {
 	n.add("start fence=%v term=%d before=%s", fence, l.Term, l.Before)
 }
-func (n *notes) Renew(l Lease)                    { n.add("renew %v", l.Until) }
-func (n *notes) Standby(start bool)               { n.add("standby %v", start) }
-func (n *notes) Notify(bool, Lease)               {}
-func (n *notes) Stop()                            { n.add("stop") }
-func (n *notes) Kill()                            { n.add("kill") }
-func (n *notes) Release(r httpapi.ReleaseRequest) { n.add("release %s to=%s", r.Number, r.To) }
-func (n *notes) Say(string)                       {}
+func (n *notes) Renew(l Lease)      { n.add("renew %v", l.Until) }
+func (n *notes) Standby(start bool) { n.add("standby %v", start) }
+func (n *notes) Notify(bool, Lease) {}
+func (n *notes) Record(c Call) {
+	switch {
+	case c.Start != nil:
+		n.add("claim term=%d attempt=%d", c.Start.Term, c.Start.Attempt)
+	case c.Confirm != nil:
+		n.add("confirm")
+	case c.Finish.Canceled:
+		n.add("cancel term=%d", c.Finish.Term)
+	default:
+		n.add("finish attempt=%d code=%d interrupted=%v", c.Finish.Attempt, c.Finish.ExitCode, c.Finish.Interrupted)
+	}
+}
+func (n *notes) Stop() { n.add("stop") }
+func (n *notes) Kill() { n.add("kill") }
+func (n *notes) Release(r httpapi.ReleaseRequest) {
+	n.add("release %s to=%s%s", r.Number, r.To, map[bool]string{true: " unfenced"}[r.Unfenced])
+}
+func (n *notes) Say(string) {}
 
 const s = time.Second
 
@@ -49,6 +63,11 @@ func TestCourse(t *testing.T) {
 	}
 	standbyEnded := func(at time.Duration, code int) step {
 		return func(c *Course) { c.StandbyEnded(at, keeper.Result{Code: code}) }
+	}
+	after := func(at time.Duration, term uint64, previous string, released bool) step {
+		ev := held(httpapi.LeadHeld, term, at+10*s)
+		ev.Previous, ev.Released = previous, released
+		return told(at, ev)
 	}
 	got := told(0, held(httpapi.LeadHeld, 7, 10*s))
 	for _, tc := range []struct {
@@ -98,13 +117,23 @@ func TestCourse(t *testing.T) {
 			"standby true, ask wait= number=, standby false, start fence=false term=7 before=, kill, standby true", -1},
 		{"the standby is restarted until it exits 0", Rules{Standby: "x"}, []step{standbyEnded(s, 1), tick(2 * s), standbyEnded(3*s, 0), tick(99 * s)},
 			"standby true, ask wait= number=, standby true", -1},
-		{"a job is kept", Rules{Keep: 20 * s}, []step{got, ended(s, keeper.Result{}), told(3*s, held(httpapi.LeadRenewed, 7, 30*s)), tick(20 * s), tick(21 * s), released(21*s, "n7")},
+		{"a released lead needs no fence", Rules{Fence: "off"}, []step{after(0, 7, "n2", true)},
+			"ask wait= number=, start fence=false term=7 before=n2", -1},
+		{"fences the node that the voters name", Rules{Fence: "off"}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n3"}), after(0, 7, "n2", false)},
+			"ask wait= number=, start fence=true term=7 before=n2", -1},
+		{"never fences itself", Rules{Fence: "off", Node: "n1"}, []step{after(0, 7, "n1", false)},
+			"ask wait= number=, start fence=false term=7 before=", -1},
+		{"never fences itself under old voters", Rules{Fence: "off", Node: "n1"}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n1"}), got},
+			"ask wait= number=, start fence=true term=7 before=", -1},
+		{"still owes a fence in its next term", Rules{Fence: "off", Node: "n1"}, []step{after(0, 7, "n2", false), ended(s, keeper.Result{Code: 1}), after(s, 8, "n1", false)},
+			"ask wait= number=, start fence=true term=7 before=n2, start fence=true term=8 before=n2", -1},
+		{"passes on a fence that failed", Rules{Fence: "off", Tries: 1}, []step{after(0, 7, "n2", false), ended(s, keeper.Result{Code: 5}), released(s, "n7")},
+			"ask wait= number=, start fence=true term=7 before=n2, release n7 to= unfenced, hang up", 5},
+		{"an unrecorded job is kept", Rules{Keep: 20 * s, OldAgent: true}, []step{got, ended(s, keeper.Result{}), told(3*s, held(httpapi.LeadRenewed, 7, 30*s)), tick(20 * s), tick(21 * s), released(21*s, "n7")},
 			"ask wait= number=, start fence=false term=7 before=, release n7 to=, hang up", 0},
-		{"a job is another's", Rules{Keep: 20 * s, Node: "n1"}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"})},
-			"ask wait= number=, hang up", 0},
-		{"a job that nobody can tell about", Rules{Keep: 20 * s}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting}), tick(10 * s)},
-			"ask wait= number=, hang up", 0},
-		{"a job whose agent came up late", Rules{Keep: 20 * s, Asked: -5 * s}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting}), tick(5 * s)},
+		{"an unrecorded job is not repeated here", Rules{Keep: 60 * s, OldAgent: true}, []step{got, ended(s, keeper.Result{}), tick(10 * s)},
+			"ask wait= number=, start fence=false term=7 before=, hang up, release n7 to=", 0},
+		{"an unrecorded job is another's", Rules{Keep: 20 * s, Node: "n1", OldAgent: true}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"})},
 			"ask wait= number=, hang up", 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -179,7 +208,7 @@ func TestCourseInAnyOrder(t *testing.T) {
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		h := &checked{t: t}
-		c := Begin(0, Rules{Grace: 3 * s, Fence: []string{"", "off"}[r.IntN(2)], Keep: time.Duration(r.IntN(2)) * 20 * s, Standby: []string{"", "x"}[r.IntN(2)]}, h)
+		c := Begin(0, Rules{Grace: 3 * s, Fence: []string{"", "off"}[r.IntN(2)], Keep: time.Duration(r.IntN(2)) * 20 * s, OldAgent: true, Standby: []string{"", "x"}[r.IntN(2)]}, h)
 		now, term := time.Duration(0), uint64(1)
 		for range 60 {
 			now += time.Duration(r.Int64N(int64(4 * s)))

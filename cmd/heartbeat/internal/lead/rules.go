@@ -15,8 +15,19 @@ type Rules struct {
 	Wait  time.Duration // others go first for that long
 	Apart string
 	Grace time.Duration // what the program gets to end by itself
-	Keep  time.Duration // how long the lead is held on to after the program has ended well; who has it set does not wait for others
 	Tries int           // how often the program is started; 0: until it ends well
+
+	// These are as in httpapi.HoldRequest.
+	Lease, Preempt time.Duration
+	Priority       int
+	Eligible       bool
+
+	// Keep or Run make the program a scheduled job. They and Overdue are as in httpapi.StartRunRequest.
+	Keep, Overdue time.Duration
+	Run           string
+
+	// OldAgent says that the agent lacks httpapi.FeatureLeadRecords.
+	OldAgent bool
 	// Program is what runs, for messages.
 	Program string
 	// Fence must succeed before the program, and Standby runs while the program does not. Each is a shell command, or
@@ -40,6 +51,8 @@ type Hands interface {
 	Notify(gained bool, lease Lease)
 	// Release gives the lead back.
 	Release(httpapi.ReleaseRequest)
+	// Record makes a call about a job's record, and abandons any earlier one.
+	Record(Call)
 	// Say tells the user a line.
 	Say(text string)
 }

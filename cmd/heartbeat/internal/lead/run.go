@@ -4,10 +4,8 @@ package lead
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"sync"
 	"time"
@@ -86,6 +84,7 @@ type run struct {
 	stream  int                          // counts them, so that nothing is heard of an earlier one
 	program *keeper.Run
 	standby *keeper.Run
+	abandon context.CancelFunc // ends the call about the record
 	hooks   chan hook
 	clock   clockCheck
 	noted   bool          // that the program has no cgroup
@@ -138,7 +137,7 @@ func (r *run) told(now time.Duration, ev httpapi.LeadEvent) {
 		if r.course.lease == nil && r.program == nil {
 			ctx, cancel := context.WithTimeout(r.calls, time.Second)
 			defer cancel()
-			_ = r.Agent.ReleaseLead(ctx, r.Name, httpapi.ReleaseRequest{Number: ev.Number}) // else it runs out
+			_ = r.Agent.ReleaseLead(ctx, r.Name, httpapi.ReleaseRequest{Number: ev.Number, Unfenced: !r.OldAgent}) // else it runs out
 		}
 		r.course.Quit(now, fmt.Errorf("the agent at %s has another clock: %w; use the agent on this host", r.Agent.Address(), err))
 	}
@@ -151,12 +150,6 @@ func (r *run) told(now time.Duration, ev httpapi.LeadEvent) {
 		}
 	}
 	r.course.Told(now, ev)
-}
-
-// final tells whether asking again could not help: what the agent refuses until a person changes something.
-func final(err error) bool {
-	var refused *httpapi.APIError
-	return errors.As(err, &refused) && refused.Status < http.StatusInternalServerError && refused.Status != http.StatusConflict && refused.Status != http.StatusTooManyRequests
 }
 
 func shell(command string) []string { return []string{"sh", "-c", command} }
@@ -196,7 +189,7 @@ func (r *run) Start(fence bool, l Lease) {
 			"processes that have left the command's process group survive", program.Uncontained))
 	}
 	go func() {
-		result := await(program, err, func() {})
+		result := await(program, err, func() { _ = r.later(r.calls, func(now time.Duration) { r.course.Executed(now) }) })
 		_ = r.later(r.calls, func(now time.Duration) { r.program = nil; r.course.Ended(now, result) })
 	}()
 }
@@ -227,6 +220,32 @@ func (r *run) Release(req httpapi.ReleaseRequest) {
 	go func() {
 		err := r.Agent.ReleaseLead(r.calls, r.Name, req)
 		_ = r.later(r.calls, func(now time.Duration) { r.course.Released(now, req.Number, err) })
+	}()
+}
+
+// Record implements Hands.
+func (r *run) Record(call Call) {
+	if r.abandon != nil {
+		r.abandon()
+	}
+	ctx, cancel := context.WithCancel(r.calls)
+	r.abandon = cancel
+	go func() {
+		var answer *httpapi.RunAnswer
+		var err error
+		switch {
+		case call.Start != nil:
+			answer, err = r.Agent.StartRun(ctx, r.Name, *call.Start)
+		case call.Confirm != nil:
+			answer, err = r.Agent.ConfirmRun(ctx, r.Name, *call.Confirm)
+		default:
+			answer, err = r.Agent.FinishRun(ctx, r.Name, *call.Finish)
+		}
+		_ = r.later(ctx, func(now time.Duration) {
+			if ctx.Err() == nil {
+				r.course.Recorded(now, answer, err)
+			}
+		})
 	}()
 }
 
