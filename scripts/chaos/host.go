@@ -105,7 +105,11 @@ func (h *host) run(args ...string) (output string, code uint8) {
 }
 
 // signalAll signals every process of the host and returns their number. /proc shows only this run's processes.
-func (h *host) signalAll(sig syscall.Signal) (n int) {
+func (h *host) signalAll(sig syscall.Signal) int {
+	return h.signalMatching(sig, func(int) bool { return true })
+}
+
+func (h *host) signalMatching(sig syscall.Signal, match func(pid int) bool) (n int) {
 	var own, other unix.Stat_t
 	must(unix.Fstat(h.lan.Namespace(h.index), &own))
 	entries, err := os.ReadDir("/proc")
@@ -115,7 +119,7 @@ func (h *host) signalAll(sig syscall.Signal) (n int) {
 		if err != nil || pid == os.Getpid() || unix.Stat("/proc/"+e.Name()+"/ns/net", &other) != nil {
 			continue
 		}
-		if other.Ino == own.Ino && unix.Kill(pid, sig) == nil {
+		if other.Ino == own.Ino && match(pid) && unix.Kill(pid, sig) == nil {
 			n++
 		}
 	}

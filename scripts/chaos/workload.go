@@ -12,6 +12,8 @@ func allWorkloads() []*workload {
 	return []*workload{
 		membershipWorkload(),
 		leaderWorkload(),
+		vipWorkload(),
+		jobsWorkload(),
 		leaksWorkload(),
 		trafficWorkload(),
 	}

@@ -1,0 +1,155 @@
+//go:build linux
+
+package main
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netns"
+	"golang.org/x/net/icmp"
+	"golang.org/x/net/ipv4"
+	"golang.org/x/sys/unix"
+)
+
+// kindPong records that Host answered the ping number Value at the virtual IP.
+const kindPong = "pong"
+
+const (
+	pingEvery = 20 * time.Millisecond
+	vipUnit   = "lead-vip"
+)
+
+// vipLease is the lease of the run, or the shortest one that a virtual IP may have.
+func vipLease() time.Duration { return max(*lease, 3*time.Second) }
+
+// vipWorkload holds a virtual IP as docs/lead.md does. With --tries 1, a killed `heartbeat address` releases the lead.
+// The client sends each ping to all hosts at once, and their kernels answer, so it also sees a frozen host's address.
+func vipWorkload() *workload {
+	holder := func(c *cluster, r *rand.Rand) *host {
+		return named(r, c.hosts, c.history.read().last(kindPong, "").Host)
+	}
+	return &workload{
+		name: "vip",
+		start: func(c *cluster) {
+			c.needVoters()
+			vip := c.hosts[0].lan.Address(199)
+			for _, h := range c.hosts {
+				h.install(vipUnit, time.Second, *program, "lead", "run", "vip", "--tries", "1", "--lease", vipLease().String(),
+					"--", *program, "address", vip.String()+"/24", "--dev", "eth0")
+			}
+			startPings(c, vip)
+		},
+		recovered:     vipAnswers,
+		recoveryLimit: 3*vipLease() + 15*time.Second,
+		check:         checkOneAnswers,
+		targets:       func(h history) []string { return []string{h.last(kindPong, "").Host} },
+		faults: []fault{
+			{"kill-address", func(c *cluster, r *rand.Rand) (string, func()) {
+				h := holder(c, r)
+				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, commandStarts(*program+" address "))), nil
+			}},
+			{"kill-supervisors", func(c *cluster, r *rand.Rand) (string, func()) {
+				h, supervisors := holder(c, r), commandStarts(*program+" lead run ", *program+" lead keep ")
+				h.signalMatching(syscall.SIGSTOP, supervisors)
+				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, supervisors)), nil
+			}},
+		},
+	}
+}
+
+// commandStarts matches the processes whose command line starts with one of the prefixes.
+func commandStarts(prefixes ...string) func(pid int) bool {
+	return func(pid int) bool {
+		data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // it may have exited
+		line := strings.ReplaceAll(string(data), "\x00", " ")
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
+	}
+}
+
+// startPings pings an address through the broadcast MAC address, and records whose MAC address each answer comes from.
+func startPings(c *cluster, vip netip.Addr) {
+	names := map[string]string{}
+	for _, h := range c.hosts {
+		links, err := netlink.NewHandleAt(netns.NsHandle(h.lan.Namespace(h.index)), unix.NETLINK_ROUTE)
+		must(err)
+		link, err := links.LinkByName("eth0")
+		must(err)
+		names[string(link.Attrs().HardwareAddr)] = h.name
+		links.Close()
+	}
+	link, err := netlink.LinkByName("eth0")
+	must(err)
+	must(netlink.NeighSet(&netlink.Neigh{LinkIndex: link.Attrs().Index, State: netlink.NUD_PERMANENT, IP: vip.AsSlice(),
+		HardwareAddr: net.HardwareAddr{255, 255, 255, 255, 255, 255}}))
+	out, err := net.DialIP("ip4:icmp", nil, &net.IPAddr{IP: vip.AsSlice()})
+	must(err)
+	ipInNetworkOrder := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_IP))
+	in, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, int(ipInNetworkOrder))
+	must(err)
+	go func() {
+		for number := uint64(1); ; number++ {
+			ping := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{Data: binary.BigEndian.AppendUint64(nil, number)}}
+			packet, err := ping.Marshal(nil)
+			must(err)
+			_, _ = out.Write(packet) // a lost ping shows as a missing answer
+			time.Sleep(pingEvery)
+		}
+	}()
+	go func() {
+		for packet := make([]byte, 64); ; {
+			n, from, err := unix.Recvfrom(in, packet, 0)
+			if errors.Is(err, unix.EINTR) {
+				continue
+			}
+			must(err)
+			const size, protocol, source, icmpType, data = 36, 9, 12, 20, 28
+			if n == size && packet[protocol] == unix.IPPROTO_ICMP && packet[icmpType] == byte(ipv4.ICMPTypeEchoReply) &&
+				netip.AddrFrom4([4]byte(packet[source:])) == vip {
+				mac := from.(*unix.SockaddrLinklayer).Addr
+				record(event{Kind: kindPong, Host: names[string(mac[:6])], Value: binary.BigEndian.Uint64(packet[data:])})
+			}
+		}
+	}()
+}
+
+// vipAnswers returns when a host began to answer for more than a lease, without a break of more than a second.
+func vipAnswers(_ []string, calm history) (time.Duration, error) {
+	var first, last event
+	for _, e := range calm.of(kindPong) {
+		if e.Host != last.Host || e.At-last.At > time.Second {
+			first = e
+		}
+		if last = e; e.At-first.At > vipLease() {
+			return first.At, nil
+		}
+	}
+	return 0, errors.New("no host answered at the virtual IP for a whole lease")
+}
+
+func checkOneAnswers(h history, f *findings) {
+	answered, moves := map[uint64]string{}, -1
+	var last, overlap event
+	for _, e := range h.of(kindPong) {
+		if other := answered[e.Value]; other != "" && other != e.Host {
+			if overlap.Kind == "" || e.At-overlap.At > time.Second {
+				f.violation("at %.1fs both %s and %s answered at the virtual IP", (e.At - h[0].At).Seconds(), other, e.Host)
+			}
+			overlap = e
+		} else if e.Host != last.Host {
+			last, moves = e, moves+1
+		}
+		answered[e.Value] = e.Host
+	}
+	f.note("%d pings answered, %d moves", len(answered), max(moves, 0))
+}
