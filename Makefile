@@ -166,7 +166,7 @@ key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each wi
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h
 
 .PHONY: takeovers
-takeovers: build ## how a floating address moves when its holder is in trouble (root; FLAGS="-with keepalived", -lease 3s, -rounds 5)
+takeovers: build ## failover times beside keepalived (root, 6 minutes); FLAGS="-with heartbeat" or "-with keepalived" looks for split brain
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: engines-agree

@@ -24,7 +24,7 @@ type fault struct {
 var faults = []fault{
 	{"is killed, all its processes", true, func(_ *site, m *machine) error { return m.kill(0) }, func(s *site, m *machine) error { return errors.Join(m.serve(), s.software.start(m)) }},
 	{"is stopped, all its processes", false, func(_ *site, m *machine) error { return m.signal(syscall.SIGSTOP) }, func(_ *site, m *machine) error { return m.signal(syscall.SIGCONT) }},
-	{"has its cable pulled", false, func(_ *site, m *machine) error { return run("", "ip", "link", "set", m.port, "down") }, func(_ *site, m *machine) error { return run("", "ip", "link", "set", m.port, "up") }},
+	{"has its cable pulled", false, func(_ *site, m *machine) error { return m.cable("down") }, func(_ *site, m *machine) error { return m.cable("up") }},
 	{"does not hear the other machines", false, func(s *site, m *machine) error { return s.lose(m, true, false) }, (*site).mend},
 	{"is not heard by the other machines", false, func(s *site, m *machine) error { return s.lose(m, false, true) }, (*site).mend},
 	{"neither hears them nor is heard", false, func(s *site, m *machine) error { return s.lose(m, true, true) }, (*site).mend},
@@ -42,12 +42,26 @@ func (s *site) lose(m *machine, to, from bool) error {
 			rules += fmt.Sprintf("iifname %q oifname %q drop\n", m.port, other.port)
 		}
 	}
+	return s.filter(rules)
+}
+
+// filter applies nftables rules to the bridge until mend.
+func (s *site) filter(rules string) error {
 	return run(fmt.Sprintf("table bridge cut%d {\nchain forward {\ntype filter hook forward priority 0\n%s}\n}\n", s.number, rules), "nft", "-f", "-")
 }
 
 func (s *site) mend(*machine) error {
 	return run("", "nft", "delete", "table", "bridge", fmt.Sprint("cut", s.number))
 }
+
+func (m *machine) cable(state string) error { return run("", "ip", "link", "set", m.port, state) }
+
+// powerOff silences a machine at once, and loses its processes and the addresses that they had added.
+func (s *site) powerOff(m *machine) error {
+	return errors.Join(m.cable("down"), m.kill(0), m.run("ip", "address", "flush", "dev", "eth0", "to", floating))
+}
+
+func (s *site) powerOn(m *machine) error { return errors.Join(m.cable("up"), s.boot(m)) }
 
 // result is what came of a fault.
 type result struct {

@@ -2,6 +2,9 @@
 
 // Takeovers measures how a floating address moves when the machine that has it is in trouble: how often two machines have it at the same time, and for how long nobody
 // answers at it. A machine is a network namespace with an agent, `lead run`, and a server that says its name; or with keepalived instead of the first two.
+//
+// By default it compares failover times with keepalived's in one run (compare.go). With -with, it puts one of the two
+// through more kinds of faults (faults.go).
 package main
 
 import (
@@ -24,10 +27,12 @@ import (
 
 var (
 	program  = flag.String("heartbeat", "bin/heartbeat", "the program")
-	with     = flag.String("with", "heartbeat", "who moves the address: heartbeat or keepalived")
-	lease    = flag.Duration("lease", 10*time.Second, "how long a lease lasts; the length of most faults is two and a half of it")
-	rounds   = flag.Int("rounds", 1, "how often each network has each kind of fault")
-	networks = flag.Int("networks", 4, "how many networks of three machines there are at the same time")
+	trials   = flag.Int("trials", 20, "power losses for each setup; the other faults get half as many trials")
+	lossTime = flag.Duration("loss", 10*time.Minute, "time under packet loss for each setup, split between two networks")
+	with     = flag.String("with", "", "instead of comparing, look for a split brain with heartbeat or keepalived")
+	lease    = flag.Duration("lease", 10*time.Second, "with -with: the lease; most faults last 2.5 times as long")
+	rounds   = flag.Int("rounds", 1, "with -with: how often each network has each kind of fault")
+	networks = flag.Int("networks", 4, "with -with: how many networks of three hosts run at the same time")
 	logs     = flag.String("logs", "", "keep all logs and answers in this new directory; without it they are kept when something is wrong")
 	serve    = flag.String("serve", "", "be the server of the machine with this name")
 	inside   = flag.Bool("inside", false, "run in the namespaces that this program makes for itself")
@@ -40,10 +45,13 @@ func main() {
 	var err error
 	switch {
 	case *serve != "":
+		stop() // SIGTERM ends it, as it does most servers
 		err = answer(*serve)
 	case os.Getuid() != 0:
 		err = errors.New("this needs root, for network namespaces: sudo make takeovers")
-	case *with != "heartbeat" && *with != "keepalived", flag.NArg() > 0:
+	case *trials < 1:
+		err = errors.New("-trials must be positive")
+	case *with != "" && *with != "heartbeat" && *with != "keepalived", flag.NArg() > 0:
 		err = fmt.Errorf("-with is heartbeat or keepalived, not %s", strings.Join(append([]string{*with}, flag.Args()...), " "))
 	case *inside:
 		err = measure(ctx)
@@ -98,6 +106,22 @@ func measure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if *with == "" {
+		err = compare(ctx, os.Stdout, dir)
+	} else {
+		err = survey(ctx, dir)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; the logs are in %s", err, dir)
+	}
+	if *logs != "" {
+		return nil
+	}
+	return os.RemoveAll(dir)
+}
+
+// survey has every fault in all networks.
+func survey(ctx context.Context, dir string) error {
 	var (
 		all     sync.WaitGroup
 		mu      sync.Mutex
@@ -120,18 +144,18 @@ func measure(ctx context.Context) error {
 	}
 	all.Wait()
 	printTable(os.Stdout, results)
-	if ctx.Err() == nil && failed != nil || two && *with == "heartbeat" {
-		return errors.Join(failed, fmt.Errorf("the logs are in %s", dir))
+	if ctx.Err() != nil {
+		failed = nil
 	}
-	if *logs != "" {
-		return nil
+	if two && *with == "heartbeat" {
+		return errors.Join(failed, errors.New("two hosts had the address"))
 	}
-	return os.RemoveAll(dir)
+	return failed
 }
 
 // play has each fault in one network, in another order than in the next.
 func play(ctx context.Context, number int, dir string, done func(kind string, r result)) error {
-	s, err := newSite(ctx, number, dir)
+	s, err := newSite(ctx, number, dir, setup{keepalived: *with == "keepalived", lease: *lease})
 	if err != nil {
 		return fmt.Errorf("network %d: %w", number, err)
 	}

@@ -22,9 +22,19 @@ import (
 // floating is the address that moves.
 const floating = "10.77.0.100"
 
+// setup is what runs in a site.
+type setup struct {
+	name       string
+	keepalived bool
+	lease      time.Duration
+	command    bool // every machine has the address, and the server is what runs under the lead
+	second     bool // the agents use a second interface
+}
+
 // site is a network with three machines and those who ask for the floating address.
 type site struct {
 	number   int
+	setup    setup
 	machines []*machine
 	software software
 	watch    *watch
@@ -35,12 +45,13 @@ type site struct {
 type machine struct {
 	name, namespace, address string
 	port                     string // its end of the cable at the bridge
+	gossip                   string // the address of its agent
 	dir                      string
 	server                   *exec.Cmd
 }
 
-func newSite(ctx context.Context, number int, dir string) (*site, error) {
-	s := &site{number: number}
+func newSite(ctx context.Context, number int, dir string, setup setup) (*site, error) {
+	s := &site{number: number, setup: setup}
 	bridge := fmt.Sprint("bridge", number)
 	if err := run("", "ip", "link", "add", bridge, "up", "type", "bridge", "mcast_snooping", "0"); err != nil {
 		return nil, err
@@ -50,31 +61,66 @@ func newSite(ctx context.Context, number int, dir string) (*site, error) {
 		if err := errors.Join(os.MkdirAll(m.dir, 0o700), m.plug(bridge)); err != nil {
 			return nil, err
 		}
+		m.gossip = m.address
 		s.machines = append(s.machines, m)
 	}
 	client, witness := s.machines[3], s.machines[4]
 	s.machines = s.machines[:3]
 	// The witness asks everybody at once: who has the address answers, whomever the neighbours hold for its owner.
-	if err := witness.run("ip", "neigh", "add", floating, "lladdr", "ff:ff:ff:ff:ff:ff", "nud", "permanent", "dev", "eth0"); err != nil {
-		return nil, err
+	askAll := []string{"ip", "neigh", "add", floating, "lladdr", "ff:ff:ff:ff:ff:ff", "nud", "permanent", "dev", "eth0"}
+	err := witness.run(askAll...)
+	if setup.command {
+		err = errors.Join(err, client.run(askAll...))
+	}
+	if setup.second {
+		err = errors.Join(err, s.plugSecond())
 	}
 	s.software = keepalived{}
-	if *with == "heartbeat" {
-		s.software = newHeartbeat(s.machines)
+	if !setup.keepalived {
+		s.software = newHeartbeat(setup, s.machines)
 	}
 	for _, m := range s.machines {
-		if err := errors.Join(m.serve(), s.software.start(m)); err != nil {
+		if setup.command {
+			err = errors.Join(err, m.run("ip", "address", "add", floating, "dev", "lo"))
+		}
+		if err := errors.Join(err, s.boot(m)); err != nil {
 			return nil, err
 		}
 	}
 	if err := s.software.found(ctx); err != nil {
 		return nil, err
 	}
-	var err error
 	if s.watch, err = newWatch(ctx, filepath.Join(dir, "answers"), client, witness, s.software.leads); err != nil {
 		return nil, err
 	}
 	return s, s.settle(ctx)
+}
+
+func (s *site) boot(m *machine) error {
+	if s.setup.command {
+		return s.software.start(m)
+	}
+	return errors.Join(m.serve(), s.software.start(m))
+}
+
+// plugSecond connects the machines through a second bridge, for their agents.
+func (s *site) plugSecond() error {
+	bridge := fmt.Sprint("second", s.number)
+	err := ip("link add " + bridge + " up type bridge")
+	for i, m := range s.machines {
+		m.gossip = fmt.Sprint("10.78.0.", i+1)
+		err = errors.Join(err, m.connect(bridge, m.port+"b", "eth1", m.gossip))
+	}
+	return err
+}
+
+// starts counts how often `lead run` has started its command on all machines.
+func (s *site) starts() (n int) {
+	for _, m := range s.machines {
+		log, _ := os.ReadFile(filepath.Join(m.dir, "lead"))
+		n += strings.Count(string(log), "starting /")
+	}
+	return n
 }
 
 // settle waits until one machine alone has the address and the others would take it.
@@ -95,20 +141,30 @@ func (s *site) settle(ctx context.Context) error {
 
 // plug makes the namespace, and its cable to the bridge.
 func (m *machine) plug(bridge string) error {
-	for _, command := range []string{
-		"netns add " + m.namespace,
-		"link add " + m.port + " type veth peer name eth0 netns " + m.namespace,
-		"link set " + m.port + " master " + bridge + " up",
-		"-n " + m.namespace + " link set lo up",
-		"-n " + m.namespace + " address add " + m.address + "/24 dev eth0",
-		"-n " + m.namespace + " link set eth0 up",
-	} {
+	if err := ip("netns add "+m.namespace, "-n "+m.namespace+" link set lo up"); err != nil {
+		return err
+	}
+	if err := m.connect(bridge, m.port, "eth0", m.address); err != nil {
+		return err
+	}
+	// A machine that forwards would send on what is for the next holder, and hide that the client still asks the former one.
+	return m.run("sysctl", "-q", "-w", "net.ipv4.ip_forward=0")
+}
+
+func (m *machine) connect(bridge, port, device, address string) error {
+	return ip("link add "+port+" type veth peer name "+device+" netns "+m.namespace,
+		"link set "+port+" master "+bridge+" up",
+		"-n "+m.namespace+" address add "+address+"/24 dev "+device,
+		"-n "+m.namespace+" link set "+device+" up")
+}
+
+func ip(commands ...string) error {
+	for _, command := range commands {
 		if err := run("", "ip", strings.Fields(command)...); err != nil {
 			return err
 		}
 	}
-	// A machine that forwards would send on what is for the next holder, and hide that the client still asks the former one.
-	return m.run("sysctl", "-q", "-w", "net.ipv4.ip_forward=0")
+	return nil
 }
 
 func run(input, program string, args ...string) error {

@@ -28,13 +28,15 @@ type software interface {
 const lead = "vip"
 
 type heartbeat struct {
-	agents []*httpapi.Client
+	setup    setup
+	machines []*machine
+	agents   []*httpapi.Client
 }
 
 func socket(m *machine) string { return "unix:" + filepath.Join(m.dir, "api") }
 
-func newHeartbeat(machines []*machine) *heartbeat {
-	h := &heartbeat{}
+func newHeartbeat(setup setup, machines []*machine) *heartbeat {
+	h := &heartbeat{setup: setup, machines: machines}
 	for _, m := range machines {
 		agent, err := httpapi.NewClient(httpapi.ClientConfig{Address: socket(m), Name: m.name, Timeout: time.Second})
 		if err != nil {
@@ -46,15 +48,24 @@ func newHeartbeat(machines []*machine) *heartbeat {
 }
 
 func (h *heartbeat) start(m *machine) error {
-	_, agent := m.start("agent", *program, "agent", "--name", m.name, "--bind", m.address, "--api", socket(m), "--data-dir", filepath.Join(m.dir, "data"),
-		"--join", "10.77.0.1", "--join", "10.77.0.2", "--join", "10.77.0.3")
+	_, agent := m.start("agent", *program, "agent", "--name", m.name, "--bind", m.gossip, "--api", socket(m), "--data-dir", filepath.Join(m.dir, "data"),
+		"--join", h.machines[0].gossip, "--join", h.machines[1].gossip, "--join", h.machines[2].gossip)
+	work := []string{*program, "address", floating + "/24", "--dev", "eth0"}
+	if h.setup.command {
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		work = []string{self, "-serve", m.name}
+	}
 	// As the service in docs/lead.md, which is started again when it has ended: it does so when the agent is not there yet.
-	_, run := m.start("lead", "sh", "-c", `while :; do "$@"; sleep 3; done`, "service", *program, "lead", "run", lead, "--address", socket(m), "--", *program, "address", floating+"/24", "--dev", "eth0")
+	_, run := m.start("lead", append([]string{"sh", "-c", `while :; do "$@"; sleep 3; done`, "service",
+		*program, "lead", "run", lead, "--lease", h.setup.lease.String(), "--address", socket(m), "--"}, work...)...)
 	return errors.Join(agent, run)
 }
 
 func (h *heartbeat) found(ctx context.Context) error {
-	req := httpapi.VotersRequest{Names: []string{"n1", "n2", "n3"}, New: true, Lease: lease.String()}
+	req := httpapi.VotersRequest{Names: []string{"n1", "n2", "n3"}, New: true, Lease: max(h.setup.lease, 3*time.Second).String()}
 	for deadline := time.Now().Add(time.Minute); ; {
 		_, err := h.agents[0].NameVoters(ctx, req)
 		if err == nil || time.Now().After(deadline) {
@@ -82,7 +93,25 @@ func (h *heartbeat) newest() (newest httpapi.Lead) {
 	return newest
 }
 
-func (h *heartbeat) ready() bool { return len(h.newest().Waiting) == len(h.agents)-1 }
+func (h *heartbeat) ready() bool {
+	return len(h.newest().Waiting) == len(h.agents)-1 && h.raftLeader() != ""
+}
+
+// raftLeader returns the Raft leader, if all voters are healthy.
+func (h *heartbeat) raftLeader() (name string) {
+	answer, err := h.agents[0].Leads(context.Background())
+	if err != nil {
+		return ""
+	}
+	for _, v := range answer.Voters {
+		if v.Reason != "" {
+			return ""
+		} else if v.Leads {
+			name = v.Name
+		}
+	}
+	return name
+}
 
 func (h *heartbeat) leads(name string) bool { return h.newest().Holder == name }
 

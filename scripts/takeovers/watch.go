@@ -18,7 +18,7 @@ import (
 
 const (
 	port  = 7777
-	every = 100 * time.Millisecond // between two questions
+	every = 20 * time.Millisecond // between two questions
 )
 
 // answer tells everybody who asks at the floating address the machine's name, whenever the machine has the address.
