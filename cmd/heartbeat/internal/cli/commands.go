@@ -38,6 +38,7 @@ func (a *app) commands() []*cli.Command {
 		a.simulateVerb(),
 		a.faultVerb(),
 		a.faultAgentVerb(),
+		a.initVerb(),
 		a.configVerb(),
 		a.keygenVerb(),
 		a.versionVerb(),

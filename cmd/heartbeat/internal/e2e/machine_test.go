@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,12 +26,21 @@ import (
 // with a network of its own. What is written there is gone with it.
 type machine struct {
 	t    *testing.T
-	init int // process 1, as this machine numbers it
+	init int           // process 1, as this machine numbers it
+	off  chan struct{} // closed when systemd-nspawn has exited
 }
 
 // bootDebian starts a machine that sees the folder given as /mnt. It ends with
 // the test.
 func bootDebian(t *testing.T, folder string) *machine {
+	t.Helper()
+	m := startMachine(t, "--directory="+debianImage(t), "--volatile=overlay", "--private-network", "--bind-ro="+folder+":/mnt")
+	m.awaitBoot()
+	return m
+}
+
+// debianImage returns the directory that debian.sh builds for the arguments.
+func debianImage(t *testing.T, args ...string) string {
 	t.Helper()
 	need(t, os.Getuid() == 0, "root, to boot a Debian in a container")
 	for _, tool := range []string{"systemd-nspawn", "nsenter", "mmdebstrap"} {
@@ -38,17 +48,22 @@ func bootDebian(t *testing.T, folder string) *machine {
 		need(t, err == nil, tool+" (Debian: systemd-container, util-linux, mmdebstrap)")
 	}
 	var errs bytes.Buffer
-	find := exec.Command("../../../../scripts/package/debian.sh")
+	find := exec.Command("../../../../scripts/package/debian.sh", args...)
 	find.Stderr = &errs
 	root, err := find.Output()
 	if err != nil {
 		t.Fatalf("no Debian to boot: %v\n%s", err, &errs)
 	}
-	name := fmt.Sprintf("%s-%d", strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(t.Name())), os.Getpid())
-	args := []string{
-		"--quiet", "--machine=" + name, "--directory=" + strings.TrimSpace(string(root)), "--volatile=overlay", "--boot",
-		"--private-network", "--console=pipe", "--register=no", "--bind-ro=" + folder + ":/mnt",
-	}
+	return strings.TrimSpace(string(root))
+}
+
+var machinesStarted atomic.Int32
+
+// startMachine runs systemd-nspawn with further arguments, and does not wait for the boot.
+func startMachine(t *testing.T, args ...string) *machine {
+	t.Helper()
+	name := fmt.Sprintf("heartbeat-test-%d-%d", os.Getpid(), machinesStarted.Add(1))
+	args = append(args, "--quiet", "--machine="+name, "--boot", "--console=pipe", "--register=no")
 	cmd := exec.Command("systemd-nspawn", args...)
 	if _, err := os.Stat("/run/systemd/system"); err != nil { // no service manager gives it a control group
 		cmd = exec.Command("sh", append([]string{"-c", inOwnGroup, name, "systemd-nspawn", "--keep-unit"}, args...)...)
@@ -60,14 +75,16 @@ func bootDebian(t *testing.T, folder string) *machine {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	m := &machine{t: t}
+	m := &machine{t: t, off: make(chan struct{})}
+	go func() {
+		_ = cmd.Wait() // the status of a machine that was switched off
+		close(m.off)
+	}()
 	t.Cleanup(func() {
-		if m.init != 0 {
-			_ = syscall.Kill(m.init, syscall.SIGKILL) // takes the machine's other processes along
-		}
+		m.cutPower()
 		// It tidies up after its machine, if it can.
 		late := time.AfterFunc(10*time.Second, func() { _ = cmd.Process.Kill() })
-		_ = cmd.Wait() // the status of a machine that was switched off
+		<-m.off
 		late.Stop()
 		if t.Failed() {
 			t.Logf("--- console ---\n%s", console.String())
@@ -77,13 +94,33 @@ func bootDebian(t *testing.T, folder string) *machine {
 		m.init, err = firstProcess(cmd.Process.Pid)
 		return err
 	})
-	eventually(t, func() error {
+	return m
+}
+
+func (m *machine) awaitBoot() {
+	m.t.Helper()
+	eventually(m.t, func() error {
 		if out, err := m.try("systemctl", "is-system-running", "--wait"); err != nil {
 			return fmt.Errorf("the machine has not booted: %w: %s", err, out)
 		}
 		return nil
 	})
-	return m
+}
+
+func (m *machine) isOff() bool {
+	select {
+	case <-m.off:
+		return true
+	default:
+		return false
+	}
+}
+
+// cutPower kills process 1, which takes the machine's other processes along.
+func (m *machine) cutPower() {
+	if m.init != 0 && !m.isOff() {
+		_ = syscall.Kill(m.init, syscall.SIGKILL)
+	}
 }
 
 // inOwnGroup starts a command in a control group, named by $0, that no other

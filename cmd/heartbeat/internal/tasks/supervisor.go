@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,8 +24,9 @@ const (
 const (
 	firstBackoff = time.Second
 	maxBackoff   = 30 * time.Second
-	// stableAfter is how long a process must run before its earlier exits no longer count.
-	stableAfter = time.Minute
+	// minStable and maxStable bound how long a process must run before its earlier exits no longer count.
+	minStable = time.Minute
+	maxStable = 30 * time.Minute
 	// failingAfter is how long a reported problem must last, so that an agent's restart does not count.
 	failingAfter = 10 * time.Second
 )
@@ -46,16 +48,30 @@ type history struct {
 	started  time.Time // zero: no process
 	nextRun  time.Time
 	restarts int
-	exits    int    // in a row, without a stable run between them
-	failure  string // why the last process exited, or why the last run of a job failed
-	reported string // by the current process
+	exits    int           // in a row, without a stable run between them
+	stable   time.Duration // how long the next run must be to count as stable
+	failure  string        // why the last process exited, or why the last run of a job failed
+	reported string        // by the current process
 	since    time.Time
-	lastLine string
+	tail     [2]string // the last lines of output; lead run adds a line after its command's error
+}
+
+// exited records an exit, and returns the backoff. A stable run is twice as long as the last one, so that a command that
+// crashes every few minutes, or on each host in turn, does not look healthy in between.
+func (h *history) exited(err error, now time.Time) time.Duration {
+	ran := now.Sub(h.started)
+	if ran >= h.stable {
+		h.exits = 0
+	}
+	backoff := min(firstBackoff<<min(h.exits, 8), maxBackoff)
+	h.exits++
+	h.started, h.failure, h.stable = time.Time{}, err.Error(), min(max(2*ran, minStable), maxStable)
+	return backoff
 }
 
 func (h *history) state(isJob bool, now time.Time) (state, problem string) {
 	up := !h.started.IsZero()
-	switch unstable := h.exits > 0 && (!up || now.Sub(h.started) < stableAfter); {
+	switch unstable := h.exits > 0 && (!up || now.Sub(h.started) < h.stable); {
 	case isJob && up && !h.nextRun.IsZero() && now.Sub(h.nextRun) > failingAfter:
 		return Failing, "the previous run was still going at the next scheduled time"
 	case isJob && h.failure != "", unstable && h.exits > 1:
@@ -111,18 +127,13 @@ func (s *supervisor) supervise(ctx context.Context) {
 }
 
 func (s *supervisor) keepRunning(ctx context.Context) {
-	for exits := 0; ; {
-		began := time.Now()
-		err := cmp.Or(s.runOnce(ctx, began), errors.New("the command exited with code 0, but must keep running"))
+	for {
+		err := cmp.Or(s.runOnce(ctx, time.Time{}), errors.New("the command exited with code 0, but must keep running"))
 		if ctx.Err() != nil {
 			return
 		}
-		if time.Since(began) >= stableAfter {
-			exits = 0
-		}
-		wait := min(firstBackoff<<min(exits, 8), maxBackoff)
-		exits++
-		s.update(func(h *history) { h.started, h.exits, h.failure = time.Time{}, exits, err.Error() })
+		var wait time.Duration
+		s.update(func(h *history) { wait = h.exited(err, time.Now()) })
 		s.log.Warn().Err(err).Stringer("restart_in", wait).Msg("the task has exited")
 		if !sleep(ctx, wait) {
 			return
@@ -174,13 +185,13 @@ func (s *supervisor) finishRun(due time.Time, err error) {
 	s.update(func(h *history) { h.started, h.failure = time.Time{}, failure })
 }
 
-// runOnce runs one process. Its error includes the last line of output, which usually says why.
+// runOnce runs one process. Its error includes the last lines of output, which usually say why.
 func (s *supervisor) runOnce(ctx context.Context, due time.Time) error {
-	s.update(func(h *history) { h.started, h.lastLine = time.Now(), "" })
+	s.update(func(h *history) { h.started, h.tail = time.Now(), [2]string{} })
 	err := s.opts.run(ctx, s.task, due, s.print, s.report)
 	s.update(func(h *history) {
-		if h.reported = ""; err != nil && h.lastLine != "" {
-			err = fmt.Errorf("%w (%.300s)", err, h.lastLine)
+		if h.reported = ""; err != nil && h.tail[1] != "" {
+			err = fmt.Errorf("%w (%s)", err, strings.TrimPrefix(fmt.Sprintf("%.200s; %.200s", h.tail[0], h.tail[1]), "; "))
 		}
 	})
 	return err
@@ -189,7 +200,7 @@ func (s *supervisor) runOnce(ctx context.Context, due time.Time) error {
 // print blocks like the task's own write to the journal would, so no output is dropped.
 func (s *supervisor) print(line string) {
 	if line != "" {
-		s.update(func(h *history) { h.lastLine = line })
+		s.update(func(h *history) { h.tail = [2]string{h.tail[1], line} })
 	}
 	_, _ = fmt.Fprintf(s.output, "%s: %s\n", s.task.name, line) // there is nowhere to report a broken log
 }

@@ -145,8 +145,8 @@ func TestState(t *testing.T) {
 		"up":                    {history{started: ago(1)}, false, Running},
 		"one exit":              {history{exits: 1, failure: "x"}, false, Warning},
 		"two exits":             {history{exits: 2, failure: "x"}, false, Failing},
-		"up between exits":      {history{exits: 2, failure: "x", started: ago(59)}, false, Failing},
-		"stable again":          {history{exits: 2, failure: "x", started: ago(60)}, false, Running},
+		"up between exits":      {history{exits: 2, failure: "x", stable: minStable, started: ago(59)}, false, Failing},
+		"stable again":          {history{exits: 2, failure: "x", stable: minStable, started: ago(60)}, false, Running},
 		"a new report":          {history{started: ago(99), reported: "x", since: ago(9)}, false, Warning},
 		"a lasting report":      {history{started: ago(99), reported: "x", since: ago(10)}, false, Failing},
 		"a waiting job":         {history{nextRun: ago(-5)}, true, Scheduled},
@@ -156,6 +156,21 @@ func TestState(t *testing.T) {
 		if got, problem := c.state(c.job, now); got != c.want || (problem == "") != (got == Running || got == Scheduled) {
 			t.Errorf("%s: got %s (%q), want %s", why, got, problem, c.want)
 		}
+	}
+}
+
+func TestASlowCrashLoopIsFailing(t *testing.T) {
+	var h history
+	now := time.Now()
+	run := func(d time.Duration) string {
+		h.started, now = now, now.Add(d)
+		state, _ := h.state(false, now)
+		h.exited(fs.ErrClosed, now)
+		return state
+	}
+	got := []string{run(5 * time.Minute), run(5 * time.Minute), run(5 * time.Minute), run(10 * time.Minute), run(time.Minute)}
+	if want := []string{Running, Warning, Failing, Running, Warning}; !slices.Equal(got, want) {
+		t.Errorf("before each exit the states are %q, want %q", got, want)
 	}
 }
 

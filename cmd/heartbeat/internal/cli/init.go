@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
+
+	"heartbeat/cmd/heartbeat/internal/account"
+	"heartbeat/cmd/heartbeat/internal/agent"
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/setup"
+	"heartbeat/gossip"
+	"heartbeat/gossip/transport"
+	"heartbeat/gossip/usertext"
+)
+
+const systemDataDir = "/var/lib/heartbeat"
+
+func (a *app) initVerb() *cli.Command {
+	return &cli.Command{
+		Name: "init", Category: categoryPrepare,
+		Usage: "write a secure configuration for this host's systemd service",
+		Description: "Run it as root, once per host. It writes " + systemConfigDir + "/agent.yaml and the keyring. Gossip is\n" +
+			"encrypted, and local users other than root can only read. On the first host it creates\n" +
+			"the key, and prints the command for the other hosts:\n\n" +
+			"  heartbeat init --voters n1,n2,n3\n" +
+			"  ssh root@10.0.0.1 cat " + systemDataDir + "/keyring.json | heartbeat init --join 10.0.0.1\n\n" +
+			"It never replaces a key or a configuration that has been changed. See docs/tutorial.md.",
+		Flags: []cli.Flag{
+			&cli.StringSliceFlag{Name: "voters", Usage: "on the first host: the `NAMES` of 1, 3 or 5 hosts that vote in leader elections, separated by commas"},
+			&cli.StringSliceFlag{Name: "join", Aliases: []string{"j"}, Usage: "on the other hosts: a `SEED` to join through (repeatable)"},
+			&cli.StringFlag{Name: "keyring", Usage: "with --join: a copy of the cluster's keyring `FILE`", DefaultText: "standard input"},
+			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "the `NAME` of this node", DefaultText: "the host name"},
+			&cli.StringFlag{Name: "bind", Usage: "the `ADDRESS` or interface for gossip", DefaultText: "all"},
+		},
+		Action: a.initHost,
+	}
+}
+
+func (a *app) initHost(c *cli.Context) error {
+	host := setup.Host{
+		ConfigFile: filepath.Join(systemConfigDir, "agent.yaml"), DataDir: systemDataDir,
+		Name: c.String("name"), Bind: c.String("bind"),
+		Seeds:  usertext.List(strings.Join(c.StringSlice("join"), ",")),
+		Voters: usertext.List(strings.Join(c.StringSlice("voters"), ",")),
+	}
+	joining := c.IsSet("join")
+	switch {
+	case joining && len(host.Seeds) == 0: // an unset shell variable must not start a second cluster
+		return usagef("--join needs the address of a running host")
+	case joining && c.IsSet("voters"):
+		return usagef("--voters is for the first host only; use heartbeat lead voters to change the voters of a cluster")
+	case c.IsSet("voters") && len(host.Voters) == 0:
+		return usagef("--voters needs 1, 3 or 5 node names")
+	case !joining && c.IsSet("keyring"):
+		return usagef("--keyring needs --join: the first host creates a new key")
+	}
+	settings, err := host.Settings()
+	if err != nil {
+		return badConfig(err)
+	}
+	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
+		return usagef("init sets up the systemd service of a Linux host: run it as root")
+	}
+	if host.Owner, err = account.Lookup(agentUser); err != nil {
+		return usagef("%w; install the package, or run: systemd-sysusers heartbeat.conf && systemd-tmpfiles --create heartbeat.conf", err)
+	}
+	address, err := gossipAddress(settings)
+	if err != nil {
+		return usagef("--bind: %w", err)
+	}
+	if host.Keyring, err = a.initKeyring(c); err != nil {
+		return err
+	}
+	if err := host.Write(); errors.Is(err, fs.ErrExist) || errors.Is(err, setup.ErrKeyring) {
+		return usagef("%w", err)
+	} else if err != nil {
+		return err
+	}
+	if len(host.Voters) > 0 && !slices.Contains(host.Voters, settings.Gossip.Name) {
+		a.note("this node is named %s, which is not among the voters; if that is a mistake, edit voters.bootstrap in %s",
+			clean(settings.Gossip.Name), host.ConfigFile)
+	}
+	return a.print(nextSteps(host, address, agent.Running(host.DataDir)))
+}
+
+func (a *app) initKeyring(c *cli.Context) ([]byte, error) {
+	if !c.IsSet("join") {
+		key, err := gossip.GenerateKey(256)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal([]string{key})
+	}
+	var data []byte
+	var err error
+	if path := c.String("keyring"); path != "" && path != fromStdin {
+		data, err = usertext.ReadFile(path, maxSecret)
+	} else if f, ok := a.stdin.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
+		data, err = usertext.Read(a.stdin, maxSecret)
+	}
+	if err != nil {
+		return nil, usagef("cannot read the keyring: %w", err)
+	}
+	if len(data) == 0 {
+		return nil, usagef("--join needs the cluster's key: pipe in %s/keyring.json of a running host, or name a copy with --keyring", systemDataDir)
+	}
+	return data, nil
+}
+
+// gossipAddress is the address that the agent will advertise.
+func gossipAddress(s *config.Settings) (string, error) {
+	t, err := transport.New(transport.Config{Bind: s.Gossip.Bind})
+	if err != nil {
+		return "", err
+	}
+	ip, _, err := t.FinalAdvertiseAddr("", 0)
+	return ip.String(), errors.Join(err, t.Shutdown())
+}
+
+func nextSteps(host setup.Host, address string, running bool) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Wrote %s and %s.\n", host.ConfigFile, host.KeyringFile())
+	if len(host.Seeds) == 0 {
+		fmt.Fprintf(&b, "\nOn each other host, install the package and run as root:\n  ssh root@%s cat %s | heartbeat init --join %[1]s\n",
+			address, host.KeyringFile())
+	}
+	b.WriteString("\nOpen port 7946 between the hosts for UDP and TCP. Then start the services:\n  systemctl enable --now heartbeat heartbeat-tasks\n")
+	if running {
+		b.WriteString("\nThe agent is already running. It stays unsecured until you run:\n  systemctl restart heartbeat\n")
+	}
+	if len(host.Voters) > 0 {
+		fmt.Fprintf(&b, "\nLeader election begins when %s joined.\n", clean(listed(host.Voters))+map[bool]string{true: " has", false: " have"}[len(host.Voters) == 1])
+	}
+	return b.String()
+}
