@@ -1,0 +1,60 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+// The kernel identifies each process on the socket, also by a supplementary group that /etc/group does not list.
+func TestRolesOfLocalUsers(t *testing.T) {
+	testtier.System(t)
+	need(t, os.Getuid() == 0, "root")
+	shared := t.TempDir()
+	binary, socket := filepath.Join(shared, "heartbeat"), filepath.Join(shared, "api.sock")
+	for _, argv := range [][]string{{"chmod", "755", shared, filepath.Dir(shared)}, {"install", "-m755", program, binary}} {
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	a := newAgent(t, "n1", "API_SOCKET="+socket, "API_ROLES_READ=user:60001", "API_ROLES_APP=group:60100", "API_ROLES_ADMIN=group:60200")
+	a.start()
+	var many []uint32
+	for gid := uint32(60101); gid <= 60200; gid++ {
+		many = append(many, gid)
+	}
+	for _, tc := range []struct {
+		user syscall.Credential
+		may  int // of the commands
+	}{
+		{syscall.Credential{Uid: 60000, Gid: 60001}, 0},
+		{syscall.Credential{Uid: 60001, Gid: 60001}, 1},
+		{syscall.Credential{Uid: 60002, Gid: 60100}, 2},
+		{syscall.Credential{Uid: 60003, Gid: 60003, Groups: []uint32{60100}}, 2},
+		{syscall.Credential{Uid: 60004, Gid: 60004, Groups: many}, 3},
+		{syscall.Credential{}, 3},
+	} {
+		for i, command := range []string{"members", "announce deploy v2", "tags set role=web"} {
+			cmd := exec.Command(binary, strings.Fields(command)...)
+			cmd.Dir, cmd.Env = shared, []string{"HEARTBEAT_ADDRESS=unix:" + socket}
+			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &tc.user}
+			out, err := cmd.CombinedOutput()
+			want := 4
+			if i < tc.may {
+				want = 0
+			}
+			if cmd.ProcessState.ExitCode() != want {
+				t.Errorf("user %d, %s: %v, want exit code %d\n%s", tc.user.Uid, command, err, want, out)
+			}
+		}
+	}
+	if err := a.stop(); err != nil {
+		t.Fatal(err)
+	}
+	wantIn(t, a.output(), `"caller":"user:60000","role":"none"`, `"caller":"user:60004","role":"admin"`, `"caller":"user:root"`, `"caller_pid":`)
+}

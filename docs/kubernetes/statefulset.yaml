@@ -1,0 +1,136 @@
+# Three heartbeat agents with stable names and persistent state. See ../containers.md for the image and the Secret.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: heartbeat
+data:
+  agent.yaml: |
+    cluster:
+      name: heartbeat
+      seeds: [heartbeat] # the headless Service
+    encryption:
+      keyring: /etc/heartbeat/keys/keyring.json
+    data_dir: /data
+    api:
+      socket: /run/heartbeat/heartbeat.sock
+      read_address: ":7981"
+      roles:
+        read: [local]
+    services:
+      dir: /etc/heartbeat/services
+---
+# Each key that ends in .yaml is a service definition.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: heartbeat-services
+data: {}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: heartbeat
+spec:
+  clusterIP: None
+  # An agent is ready only once it has joined, so it must be able to find agents that are not ready yet.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: heartbeat
+  ports:
+    - {name: gossip-tcp, port: 7946, protocol: TCP}
+    - {name: gossip-udp, port: 7946, protocol: UDP}
+    - {name: metrics, port: 7981, protocol: TCP}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: heartbeat
+spec:
+  serviceName: heartbeat
+  replicas: 3
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: heartbeat
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: heartbeat
+    spec:
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: heartbeat
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532 # lets the agent read the Secret, whose files belong to root
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: heartbeat
+          image: heartbeat:local
+          args: [agent, --config, /etc/heartbeat/config/agent.yaml]
+          env:
+            - name: HEARTBEAT_NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: HEARTBEAT_NETWORK_ADVERTISE
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+          ports:
+            - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
+            - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+            - {name: metrics, containerPort: 7981, protocol: TCP}
+          livenessProbe:
+            httpGet: {path: /healthz, port: 7981}
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet: {path: /readyz, port: 7981}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          # No CPU limit: a throttled agent answers probes late.
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: config, mountPath: /etc/heartbeat/config, readOnly: true}
+            - {name: services, mountPath: /etc/heartbeat/services, readOnly: true}
+            - {name: keys, mountPath: /etc/heartbeat/keys, readOnly: true}
+            - {name: run, mountPath: /run/heartbeat}
+            - {name: data, mountPath: /data}
+      volumes:
+        - name: config
+          configMap: {name: heartbeat}
+        - name: services
+          configMap: {name: heartbeat-services}
+        - name: keys
+          secret: {secretName: heartbeat-keyring, defaultMode: 0440}
+        - name: run
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 1Gi}
+---
+# Keeps a majority of the voters during node drains.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: heartbeat
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: heartbeat
