@@ -13,7 +13,10 @@ import (
 	"heartbeat/simulator/virtual/bubble"
 )
 
-const clients = 2000 // at each machine
+const (
+	clients = 2000             // at each machine
+	grace   = 10 * time.Second // the default
+)
 
 // lost counts how often each session was told to somebody who is to release it. It begins after the events that were told before.
 func (m *machines) lost(after []uint64, at ...int) map[string]int {
@@ -82,7 +85,11 @@ func TestAMachineDiesWithItsClients(t *testing.T) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		m.check("after the verdict", events, 2*time.Second)
+		time.Sleep(grace - time.Second) // other nodes may have reached their verdict slightly earlier
+		if told := m.lost(events, 0, 1, 3, 4); len(told) > 0 {
+			t.Errorf("%d sessions were released within the grace", len(told))
+		}
+		m.check("after the grace", events, 3*time.Second)
 		m.die(0, 1, 2, 3, 4)
 		return nil
 	})
@@ -147,7 +154,7 @@ func TestAMachineDiesInAPartition(t *testing.T) {
 			t.Errorf("%d sessions were told lost by nodes that are cut off", len(told))
 		}
 		apart.Store(false)
-		m.check("after the partition", events, 5*time.Second)
+		m.check("after the partition", events, grace+5*time.Second)
 		m.die(0, 1, 2, 3, 4)
 		return nil
 	})

@@ -140,7 +140,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
 		leading.Component(h, uint8(SlotLead), cfg.Clock),
-		sessions.Component(h, cfg.MaxSessions),
+		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, cfg.rotation()),
 	}

@@ -212,7 +212,7 @@ func (n *Node) shutdown() error {
 	n.drain()
 	n.events.Close()
 	n.logging.Wait()
-	if err != nil {
+	if err = errors.Join(err, n.closeSessionStore()); err != nil {
 		return fmt.Errorf("closing the node: %w", err)
 	}
 	return nil

@@ -14,8 +14,13 @@ import (
 // Sessions is for the API in package httpapi, which knows its type: what this node has of clients' sessions.
 func (n *Node) Sessions() *sessions.Keeper { return n.Component(sessions.Name).(*sessions.Keeper) }
 
+func (c *Config) sessions() sessions.Config {
+	limits := session.Limits{Sessions: c.MaxSessions, Pending: c.MaxPendingReleases, Retention: c.ReleaseRetention}
+	return sessions.Config{Limits: limits, Grace: c.SessionGrace}
+}
+
 // SaveSessions returns the sessions that clients have at this node, for RestoreSessions after an orderly restart; nil when there has never been one. It is worth saving when all
-// have ended, too: other members may not know yet.
+// have ended, too: other members may not know yet. It leaves out pending releases: prefer OpenSessionStore.
 func (n *Node) SaveSessions() []byte { return n.Sessions().Save() }
 
 // RestoreSessions takes what SaveSessions has returned in an earlier process of this node. Without it the node has its sessions back from the members that keep copies.
@@ -54,6 +59,32 @@ func (n *Node) OpenSession(s Session) (Session, error) {
 		return Session{}, fmt.Errorf("open session %.80q: %w", s.ID, err)
 	}
 	return toSession(n.cfg.Name, own.Session), nil
+}
+
+// OpenSessions is OpenSession for a batch. It opens all of the sessions or none.
+func (n *Node) OpenSessions(batch []Session) (opened []Session, err error) {
+	if err := n.begin(); err != nil {
+		return nil, err
+	}
+	defer n.ops.Done()
+	terms := make([]session.Session, len(batch))
+	for i, s := range batch {
+		terms[i] = session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle}
+	}
+	err = n.Sessions().OpenAll(terms, func(own *session.Own) { opened = append(opened, toSession(n.cfg.Name, own.Session)) })
+	if err != nil {
+		return nil, fmt.Errorf("open %d sessions: %w", len(batch), err)
+	}
+	return opened, nil
+}
+
+// CloseSessions is CloseSession for a batch. It returns the IDs that were not open.
+func (n *Node) CloseSessions(ids []string) (unknown []string, err error) {
+	if err := n.begin(); err != nil {
+		return nil, err
+	}
+	defer n.ops.Done()
+	return n.Sessions().CloseAll(ids), nil
 }
 
 // KeepAliveSessions renews the sessions in ids and marks those in active as not idle. Call it every third of the TTL.
@@ -102,7 +133,8 @@ type SessionEvent struct {
 	Lost    uint64 // the number of events before this one that were dropped because the reader was too slow
 }
 
-// NextSessionEvent waits for the first session event with an ID above after. Events are kept in memory only.
+// NextSessionEvent waits for the first session event with an ID above after. Events are kept in memory only, so
+// use ClaimReleases for releases that must not be lost.
 func (n *Node) NextSessionEvent(ctx context.Context, after uint64) (SessionEvent, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

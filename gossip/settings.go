@@ -340,6 +340,19 @@ var table = []setting.Of[Config]{
 	{Key: "sessions.max", Kind: "int", Bounds: "0 to 1048576", Default: "100000",
 		Field: func(c *Config) any { return &c.MaxSessions },
 		Text:  `Maximum number of client sessions on this node. Further sessions are rejected.`},
+	{Key: "sessions.grace", Kind: "duration", Bounds: "0s to 1h", Default: "10s",
+		Field: func(c *Config) any { return &c.SessionGrace },
+		Text: `Delay from the verdict on an unreachable host until its sessions are released. A host that returns
+			sooner keeps them. A longer grace rides out longer outages, and frees a dead host's resources later. The
+			replicas apply it, so set it on every node.`},
+	{Key: "sessions.max_pending", Kind: "int", Bounds: "0 to 1048576", Default: "250000",
+		Field: func(c *Config) any { return &c.MaxPendingReleases },
+		Text: `Maximum number of releases on this node that wait for a releaser. Beyond it the oldest are dropped,
+			counted and logged. Leave room for the sessions of a failed node. 0 disables the queue, so that releases
+			are only events.`},
+	{Key: "sessions.retention", Kind: "duration", Bounds: "0s to 365d", Default: "72h",
+		Field: func(c *Config) any { return &c.ReleaseRetention },
+		Text:  `How long a release waits for a releaser before it is dropped, counted and logged; 0 means no limit.`},
 	{Key: "events.buffer", Kind: "int", Bounds: "16 to 1048576", Default: "4096",
 		Field: func(c *Config) any { return &c.EventBuffer },
 		Text: `Number of recent events kept for watchers. A larger buffer lets a slow or disconnected watcher catch

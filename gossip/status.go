@@ -40,6 +40,6 @@ func (n *Node) statusFacts() status.Facts {
 		facts.Digest = digest.Sum
 	}
 	stats := n.Component(sessions.Name).(*sessions.Keeper).Stats()
-	facts.Sessions = stats.Active + stats.Idle
+	facts.Sessions, facts.Pending = stats.Active+stats.Idle, stats.Pending
 	return facts
 }

@@ -4,8 +4,8 @@ name: clients
 description: One of five machines with 2000 clients each goes off.
 cluster: {nodes: 5, sessions: {each: 2000}}
 seeds: 1-4
-duration: 40s
+duration: 50s
 timeline:
   - {at: 15s, kill: {node: n3, machine: true}}
 expect:
-  - {released: {within: 15s, by: one, wrong: 0}}
+  - {released: {within: 25s, by: one, wrong: 0}}

@@ -28,7 +28,9 @@ func (e *Experiment) judge(plan *scenario.Plan) (*oracle.Judge, error) {
 	if err != nil {
 		return nil, err
 	}
-	return oracle.New(plan, oracle.LifeguardTiming(len(plan.Nodes), cfg.ProbeInterval, cfg.AwarenessMax, cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult))
+	timing := oracle.LifeguardTiming(len(plan.Nodes), cfg.ProbeInterval, cfg.AwarenessMax, cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult)
+	timing.Grace = cfg.SessionGrace
+	return oracle.New(plan, timing)
 }
 
 // note keeps the first error: a history that the oracle refuses makes the

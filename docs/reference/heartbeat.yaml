@@ -309,6 +309,24 @@ sessions:
   # Allowed: 0 to 1048576.
   #max: 100000
 
+  # Delay from the verdict on an unreachable host until its sessions are
+  # released. A host that returns sooner keeps them. A longer grace rides out
+  # longer outages, and frees a dead host's resources later. The replicas apply
+  # it, so set it on every node.
+  # Allowed: 0s to 1h.
+  #grace: 10s
+
+  # Maximum number of releases on this node that wait for a releaser. Beyond it
+  # the oldest are dropped, counted and logged. Leave room for the sessions of a
+  # failed node. 0 disables the queue, so that releases are only events.
+  # Allowed: 0 to 1048576.
+  #max_pending: 250000
+
+  # How long a release waits for a releaser before it is dropped, counted and
+  # logged; 0 means no limit.
+  # Allowed: 0s to 365d.
+  #retention: 72h
+
 events:
   # Number of recent events kept for watchers. A larger buffer lets a slow or
   # disconnected watcher catch up, and uses more memory.

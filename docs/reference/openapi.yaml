@@ -1258,6 +1258,28 @@ paths:
       tags:
       - sessions
       x-role: app
+  /v1/sessions/close:
+    post:
+      operationId: postSessionsClose
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SessionIDs'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SessionsUnknown'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Close many sessions on this node
+      tags:
+      - sessions
+      x-role: app
   /v1/sessions/events:
     get:
       description: It covers this node's sessions, and those of dead nodes that it replicates.
@@ -1281,6 +1303,141 @@ paths:
       tags:
       - sessions
       x-role: read
+  /v1/sessions/open:
+    post:
+      description: It opens all of them or none.
+      operationId: postSessionsOpen
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SessionBatch'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SessionEpochs'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Open or update many sessions on this node
+      tags:
+      - sessions
+      x-role: app
+  /v1/sessions/releases:
+    get:
+      operationId: getSessionsReleases
+      parameters:
+      - description: Maximum number of entries to return.
+        in: query
+        name: limit
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PendingReleases'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List this node's pending releases
+      tags:
+      - sessions
+      x-role: read
+  /v1/sessions/releases/ack:
+    post:
+      description: It is safe to repeat.
+      operationId: postSessionsReleasesAck
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReleaseOutcome'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReleasesUnknown'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Report releases as done, failed or still in progress
+      tags:
+      - sessions
+      x-role: app
+  /v1/sessions/releases/claim:
+    post:
+      description: Each is delivered again unless it is acknowledged or extended within the lease.
+      operationId: postSessionsReleasesClaim
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReleaseClaim'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ClaimedReleases'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Claim releases that are due
+      tags:
+      - sessions
+      x-role: app
+  /v1/sessions/releases/discard:
+    post:
+      operationId: postSessionsReleasesDiscard
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReleaseSelection'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReleasesChanged'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Remove pending releases without delivering them
+      tags:
+      - sessions
+      x-role: admin
+  /v1/sessions/releases/retry:
+    post:
+      operationId: postSessionsReleasesRetry
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReleaseSelection'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReleasesChanged'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Make pending releases due now
+      tags:
+      - sessions
+      x-role: app
   /v1/status:
     get:
       description: The node asks every live member, and waits a few seconds for those that do not respond. The HTTP
@@ -1531,6 +1688,16 @@ components:
       - answers
       - hearers
       type: object
+    ClaimedReleases:
+      properties:
+        releases:
+          description: Empty if none became due.
+          items:
+            $ref: '#/components/schemas/PendingRelease'
+          type: array
+      required:
+      - releases
+      type: object
     ClusterKeys:
       properties:
         members:
@@ -1736,6 +1903,23 @@ components:
       - id
       - kind
       - at
+      type: object
+    FailedRelease:
+      properties:
+        epoch:
+          description: The session's epoch.
+          format: int64
+          minimum: 0
+          type: integer
+        error:
+          description: The reason, for operators. The first 256 bytes are kept.
+          type: string
+        id:
+          description: The session's ID.
+          type: string
+      required:
+      - id
+      - epoch
       type: object
     FinishRunRequest:
       example:
@@ -2610,6 +2794,76 @@ components:
       - not_asked
       - unknown
       type: object
+    PendingRelease:
+      properties:
+        at:
+          description: When the session ended.
+          format: date-time
+          type: string
+        attempts:
+          description: Claims since the agent started.
+          type: integer
+        claimed:
+          description: In a list, a releaser is working on it.
+          type: boolean
+        epoch:
+          description: The session's epoch.
+          format: int64
+          minimum: 0
+          type: integer
+        event_id:
+          description: Names the release in every attempt and on every node. It is not a position in the event stream.
+          type: string
+        id:
+          description: The session's ID.
+          type: string
+        kind:
+          description: Either `expired` or `lost` (with its node).
+          type: string
+        last_error:
+          description: Why the last attempt failed.
+          type: string
+        node:
+          description: The node that had the session.
+          type: string
+        note:
+          description: The session's note.
+          type: string
+        retry_at:
+          description: In a list, when its backoff ends.
+          format: date-time
+          type: string
+        yours:
+          description: Always true, as in the session's event.
+          type: boolean
+      required:
+      - event_id
+      - kind
+      - at
+      - yours
+      - id
+      - node
+      - epoch
+      - attempts
+      type: object
+    PendingReleases:
+      properties:
+        node:
+          description: The node that responded.
+          type: string
+        pending:
+          description: Number of pending releases, including those not listed.
+          type: integer
+        releases:
+          description: Oldest first. `limit` is 1,000 by default and at most 100,000.
+          items:
+            $ref: '#/components/schemas/PendingRelease'
+          type: array
+      required:
+      - node
+      - pending
+      - releases
+      type: object
     Problem:
       properties:
         detail:
@@ -2653,6 +2907,64 @@ components:
       - reason
       - condition
       type: object
+    ReleaseClaim:
+      example:
+        lease_ms: 30000
+        max: 100
+        wait_ms: 10000
+      properties:
+        lease_ms:
+          description: How long they stay claimed; 1 s to 24 h, by default 1 min.
+          format: int64
+          type: integer
+        max:
+          description: Claim at most this many; 1 (the default) to 10,000.
+          type: integer
+        wait_ms:
+          description: How long to wait if none is due; up to 10 s.
+          format: int64
+          type: integer
+      type: object
+    ReleaseKey:
+      properties:
+        epoch:
+          description: The session's epoch.
+          format: int64
+          minimum: 0
+          type: integer
+        id:
+          description: The session's ID.
+          type: string
+      required:
+      - id
+      - epoch
+      type: object
+    ReleaseOutcome:
+      example:
+        done:
+        - epoch: 1772359200000
+          id: user-42
+      properties:
+        done:
+          description: Releases to remove from the queue.
+          items:
+            $ref: '#/components/schemas/ReleaseKey'
+          type: array
+        extend:
+          description: Releases that are still in progress.
+          items:
+            $ref: '#/components/schemas/ReleaseKey'
+          type: array
+        failed:
+          description: Releases to retry after a backoff.
+          items:
+            $ref: '#/components/schemas/FailedRelease'
+          type: array
+        lease_ms:
+          description: How much longer those stay claimed; 1 s to 24 h, by default 1 min.
+          format: int64
+          type: integer
+      type: object
     ReleaseRequest:
       example:
         number: 9f3c1a
@@ -2672,6 +2984,44 @@ components:
           type: boolean
       required:
       - number
+      type: object
+    ReleaseSelection:
+      example:
+        ids:
+        - user-42
+      properties:
+        all:
+          description: Select all of this node's releases instead.
+          type: boolean
+        ids:
+          description: Select the releases of these sessions.
+          items:
+            type: string
+          type: array
+      type: object
+    ReleasesChanged:
+      properties:
+        count:
+          description: Number of releases selected.
+          type: integer
+        unknown:
+          description: IDs without a pending release.
+          items:
+            type: string
+          type: array
+      required:
+      - count
+      - unknown
+      type: object
+    ReleasesUnknown:
+      properties:
+        unknown:
+          description: Releases that are not pending on this node, usually because they were acknowledged before.
+          items:
+            $ref: '#/components/schemas/ReleaseKey'
+          type: array
+      required:
+      - unknown
       type: object
     ReloadAnswer:
       properties:
@@ -3213,6 +3563,22 @@ components:
       - opened
       - ttl_ms
       type: object
+    SessionBatch:
+      example:
+        sessions:
+        - id: user-42
+          ttl_ms: 30000
+        - id: user-43
+          ttl_ms: 30000
+      properties:
+        sessions:
+          description: The sessions to open or update.
+          items:
+            $ref: '#/components/schemas/SessionRequest'
+          type: array
+      required:
+      - sessions
+      type: object
     SessionBeats:
       example:
         active:
@@ -3234,6 +3600,22 @@ components:
       required:
       - ids
       type: object
+    SessionEpochs:
+      properties:
+        epochs:
+          description: The sessions' epochs, in the order of the request.
+          items:
+            format: int64
+            minimum: 0
+            type: integer
+          type: array
+        node:
+          description: The node that responded.
+          type: string
+      required:
+      - node
+      - epochs
+      type: object
     SessionEvent:
       properties:
         at:
@@ -3252,8 +3634,8 @@ components:
           description: The session's ID.
           type: string
         kind:
-          description: One of `opened`, `idle`, `active`, `expired`, `closed`, `lost` (its node is gone), `moved`
-            (opened elsewhere), or `events_lost` (the stream has a gap).
+          description: One of `opened`, `idle`, `active`, `expired`, `closed`, `lost` (its node was unreachable),
+            `moved` (opened elsewhere), or `events_lost` (the stream has a gap).
           type: string
         lost:
           description: For `events_lost`, the number of missed events if known.
@@ -3273,6 +3655,20 @@ components:
       - event_id
       - kind
       - at
+      type: object
+    SessionIDs:
+      example:
+        ids:
+        - user-42
+        - user-43
+      properties:
+        ids:
+          description: Sessions to close.
+          items:
+            type: string
+          type: array
+      required:
+      - ids
       type: object
     SessionRequest:
       example:
@@ -3316,7 +3712,7 @@ components:
     SessionsUnknown:
       properties:
         unknown:
-          description: IDs that are not open on this node. Open them again.
+          description: IDs that are not open on this node. After a keepalive, open them again.
           items:
             type: string
           type: array

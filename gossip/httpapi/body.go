@@ -76,6 +76,9 @@ func TakeTime(w http.ResponseWriter) error {
 // nullInside tells whether a JSON object holds a null within one of its fields. The decoder would take it for an empty text, but in
 // other APIs it removes what it is given for. A field that is null itself counts as one that was not sent.
 func nullInside(text []byte) bool {
+	if !bytes.Contains(text, []byte("null")) { // reading tokens costs several times as much as decoding
+		return false
+	}
 	dec := json.NewDecoder(bytes.NewReader(text))
 	for depth := 0; ; {
 		switch token, err := dec.Token(); {
@@ -94,6 +97,9 @@ func nullInside(text []byte) bool {
 // halfCharacter tells whether a JSON text holds an escape such as \ud83d without its other half. The decoder would put
 // another character in its place.
 func halfCharacter(text []byte) bool {
+	if !bytes.Contains(text, []byte(`\u`)) {
+		return false
+	}
 	high := false // the escape before was the first half of a pair
 	for i := 0; i < len(text); i++ {
 		unit := uint64(0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strings"
 )
 
 // OpenSession opens a session at the agent's node, or gives an open one new terms.
@@ -12,19 +13,14 @@ func (c *Client) OpenSession(ctx context.Context, s SessionRequest) (*Session, e
 	return answer(&out, c.call(ctx, c.timeout, http.MethodPost, "/v1/sessions", nil, s, &out))
 }
 
-// BeatSessions is a sign of life of many sessions: one request for all clients of a server, of at most 64 kB. It returns those that are not open at the agent's node.
-func (c *Client) BeatSessions(ctx context.Context, beats SessionBeats) (unknown []string, err error) {
-	if beats.IDs == nil {
-		beats.IDs = []string{} // a null is refused
-	}
-	var out SessionsUnknown
-	err = c.call(ctx, c.timeout, http.MethodPost, "/v1/sessions/beat", nil, beats, &out)
-	return out.Unknown, err
+// sessionPath escapes dots too, because the IDs "." and ".." would otherwise be read as relative paths.
+func sessionPath(id, action string) string {
+	return "/v1/sessions/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E") + "/" + action
 }
 
 // CloseSession ends a session of the agent's node.
 func (c *Client) CloseSession(ctx context.Context, id string) error {
-	return c.call(ctx, c.timeout, http.MethodPost, "/v1/sessions/"+url.PathEscape(id)+"/close", nil, struct{}{}, &struct{}{})
+	return c.call(ctx, c.timeout, http.MethodPost, sessionPath(id, "close"), nil, struct{}{}, &struct{}{})
 }
 
 // Sessions returns the sessions of the agent's node.
@@ -36,7 +32,7 @@ func (c *Client) Sessions(ctx context.Context) (*SessionsAnswer, error) {
 // FindSession returns a session wherever in the cluster it is.
 func (c *Client) FindSession(ctx context.Context, id string) (*Session, error) {
 	var out Session
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/sessions/"+url.PathEscape(id)+"/owner", nil, nil, &out))
+	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, sessionPath(id, "owner"), nil, nil, &out))
 }
 
 // SessionEvents calls handle with what becomes of sessions, in order, one at a time: those of the agent's node, and those of dead nodes of which it keeps copies. It begins

@@ -40,6 +40,12 @@ var mutations = []struct{ method, path, body string }{
 	{"POST", "/v1/sessions", `{"id":"user-42","ttl_ms":30000}`},
 	{"POST", "/v1/sessions/beat", `{"ids":["user-42"]}`},
 	{"POST", "/v1/sessions/{id}/close", `{}`},
+	{"POST", "/v1/sessions/open", `{"sessions":[]}`},
+	{"POST", "/v1/sessions/close", `{"ids":[]}`},
+	{"POST", "/v1/sessions/releases/claim", `{}`},
+	{"POST", "/v1/sessions/releases/ack", `{}`},
+	{"POST", "/v1/sessions/releases/retry", `{"all":true}`},
+	{"POST", "/v1/sessions/releases/discard", `{"all":true}`},
 }
 
 // needsRealNode says whether a path is about leads or sessions, of which a fake node knows nothing: TestLeads and TestSessions have real ones.

@@ -19,6 +19,8 @@ var allowed = map[string]string{
 	"/v1/leads/{name}/run/start": "POST", "/v1/leads/{name}/run/confirm": "POST", "/v1/leads/{name}/run/finish": "POST",
 	"/v1/leads/{name}/eligible": "POST", "/v1/leads/{name}/override": "POST", "/v1/leads/{name}/forget": "POST",
 	"/v1/sessions": "GET, HEAD, POST", "/v1/sessions/beat": "POST", "/v1/sessions/events": "GET", "/v1/sessions/{id}/owner": "GET, HEAD", "/v1/sessions/{id}/close": "POST",
+	"/v1/sessions/open": "POST", "/v1/sessions/close": "POST", "/v1/sessions/releases": "GET, HEAD", "/v1/sessions/releases/claim": "POST",
+	"/v1/sessions/releases/ack": "POST", "/v1/sessions/releases/retry": "POST", "/v1/sessions/releases/discard": "POST",
 	"/v1/status": "GET, HEAD",
 
 	"/healthz": "GET, HEAD", "/readyz": "GET, HEAD", "/metrics": "GET, HEAD",

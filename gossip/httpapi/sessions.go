@@ -24,17 +24,36 @@ func (s *Server) sessionsAPI() capability {
 			get[SessionEvent]("/v1/sessions/events", accessRead, s.getSessionEvents, "since").streaming(),
 			get[Session]("/v1/sessions/{id}/owner", accessRead, s.getSession),
 			post[struct{}, struct{}]("/v1/sessions/{id}/close", accessApp, s.postSessionClose),
+			post[SessionBatch, SessionEpochs]("/v1/sessions/open", accessApp, s.postSessions),
+			post[SessionIDs, SessionsUnknown]("/v1/sessions/close", accessApp, s.postSessionsClose),
+			get[PendingReleases]("/v1/sessions/releases", accessRead, s.getReleases, "limit"),
+			post[ReleaseClaim, ClaimedReleases]("/v1/sessions/releases/claim", accessApp, s.postReleaseClaim),
+			post[ReleaseOutcome, ReleasesUnknown]("/v1/sessions/releases/ack", accessApp, s.postReleaseAck),
+			post[ReleaseSelection, ReleasesChanged]("/v1/sessions/releases/retry", accessApp, s.postReleaseRetry),
+			post[ReleaseSelection, ReleasesChanged]("/v1/sessions/releases/discard", accessAdmin, s.postReleaseDiscard),
 		},
-		metrics: []*prometheus.Desc{descSessions, descSessionEnds, descSessionCopies, descSessionUnsafe},
+		metrics: []*prometheus.Desc{
+			descSessions, descSessionEnds, descSessionCopies, descSessionUnsafe, descReleasesPending, descReleaseAge,
+			descReleaserSeen, descReleases, descReleasesDropped, descSessionStoreErrors, descSessionStoreFailing,
+		},
 		collect: s.collectSessions,
 	}
 }
 
 var (
-	descSessions      = describe("sessions", "Sessions of clients at this node, by state.", "state")
-	descSessionEnds   = describe("session_ends_total", "Sessions that have ended as this node tells, by reason.", "reason")
-	descSessionCopies = describe("session_copies", "Copies that this node keeps of others' sessions.")
-	descSessionUnsafe = describe("session_pages_unsafe", "Pages of this node's sessions of which fewer than two others have the newest copy.")
+	descSessions      = describe("sessions", "Client sessions on this node, by state.", "state")
+	descSessionEnds   = describe("session_ends_total", "Ended sessions that this node has reported, by reason.", "reason")
+	descSessionCopies = describe("session_copies", "Sessions of other nodes that this node replicates.")
+	descSessionUnsafe = describe("session_pages_unsafe", "Shards of this node's sessions with fewer than two current replicas.")
+
+	descReleasesPending = describe("session_releases_pending", "Releases on this node that no releaser has acknowledged.")
+	descReleaseAge      = describe("session_release_oldest_age_seconds", "Age of the oldest pending release; 0 if there is none.")
+	descReleaserSeen    = describe("session_releaser_seen", "1 if a releaser has used the queue here or on a peer within 7 days.")
+	descReleases        = describe("session_releases_total", "Releases acknowledged, failed or discarded, by result.", "result")
+	descReleasesDropped = describe("session_releases_dropped_total", "Pending releases dropped at a limit, by reason.", "reason")
+
+	descSessionStoreErrors  = describe("session_store_errors_total", "Commits to the session store that failed.")
+	descSessionStoreFailing = describe("session_store_failing", "1 while commits to the session store fail or hang.")
 )
 
 func (s *Server) collectSessions(m *scrape) {
@@ -47,6 +66,17 @@ func (s *Server) collectSessions(m *scrape) {
 		}
 		m.gauge(descSessionCopies, float64(of.Copies))
 		m.gauge(descSessionUnsafe, float64(of.Unsafe))
+		m.gauge(descReleasesPending, float64(of.Pending))
+		m.gauge(descReleaseAge, of.OldestAge.Seconds())
+		m.count(descReleases, of.Queue.Acknowledged, "acknowledged")
+		m.count(descReleases, of.Queue.Failed, "failed")
+		m.count(descReleases, of.Queue.Discarded, "discarded")
+		m.count(descReleasesDropped, of.Queue.Overflowed, "overflow")
+		m.count(descReleasesDropped, of.Queue.Aged, "age")
+		m.count(descSessionStoreErrors, of.StoreErrors)
+		oneIf := map[bool]float64{true: 1}
+		m.gauge(descReleaserSeen, oneIf[of.ReleaserSeen])
+		m.gauge(descSessionStoreFailing, oneIf[of.StoreFailing])
 	}
 }
 
@@ -57,7 +87,7 @@ func (s *Server) sessions() (*sessions.Keeper, error) {
 func (s *Server) self() string { return s.cfg.Node.View().Self().Name }
 
 func noSuchSession(id string) error {
-	return newProblem(http.StatusNotFound, ProblemNoSuchSession, fmt.Sprintf("there is no session %.80q", id), "it may have ended; open it again if its client is there")
+	return newProblem(http.StatusNotFound, ProblemNoSuchSession, fmt.Sprintf("there is no session %.80q", id), "it may have ended; open it again if its client is still connected")
 }
 
 func (s *Server) getSessions(w http.ResponseWriter, r *http.Request) error {
@@ -88,35 +118,71 @@ func (s *Server) toOwnSession(node string, own session.Own) Session {
 	return out
 }
 
+// sessionRequest reads the body of a request to the sessions component.
+func (s *Server) sessionRequest(r *http.Request, body any) (*sessions.Keeper, error) {
+	if err := readBody(r, body); err != nil {
+		return nil, err
+	}
+	return s.sessions()
+}
+
+func (req *SessionRequest) terms() session.Session {
+	const most = int64(session.MaxTTL/time.Millisecond) + 1 // more would overflow, and is refused all the same
+	span := func(ms int64) time.Duration { return time.Duration(max(min(ms, most), -most)) * time.Millisecond }
+	return session.Session{ID: req.ID, Note: req.Note, TTL: span(req.TTLMS), Idle: span(req.IdleMS)}
+}
+
+func notOpened(err error) error {
+	if errors.Is(err, session.ErrFull) {
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(), "use another node, or raise sessions.max")
+	}
+	return badRequest(err.Error(), "see docs/sessions.md for the limits")
+}
+
 func (s *Server) postSession(w http.ResponseWriter, r *http.Request) error {
 	var req SessionRequest
-	if err := readBody(r, &req); err != nil {
-		return err
-	}
-	k, err := s.sessions()
+	k, err := s.sessionRequest(r, &req)
 	if err != nil {
 		return err
 	}
-	const most = int64(session.MaxTTL/time.Millisecond) + 1 // more would overflow, and is refused all the same
-	own, err := k.Open(session.Session{
-		ID: req.ID, Note: req.Note, TTL: time.Duration(min(req.TTLMS, most)) * time.Millisecond, Idle: time.Duration(min(req.IdleMS, most)) * time.Millisecond,
-	})
-	switch {
-	case errors.Is(err, session.ErrFull):
-		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(), "open it at another node, or raise sessions.max")
-	case err != nil:
-		return badRequest(err.Error(), "see docs/reference/api.md for the bounds")
+	own, err := k.Open(req.terms())
+	if err != nil {
+		return notOpened(err)
 	}
 	WriteJSON(w, s.toOwnSession(s.self(), own))
 	return nil
 }
 
-func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error {
-	var req SessionBeats
-	if err := readBody(r, &req); err != nil {
+func (s *Server) postSessions(w http.ResponseWriter, r *http.Request) error {
+	var req SessionBatch
+	k, err := s.sessionRequest(r, &req)
+	if err != nil {
 		return err
 	}
-	k, err := s.sessions()
+	batch := make([]session.Session, len(req.Sessions))
+	for i := range batch {
+		batch[i] = req.Sessions[i].terms()
+	}
+	out := SessionEpochs{Node: s.self(), Epochs: make([]uint64, 0, len(batch))}
+	if err := k.OpenAll(batch, func(own *session.Own) { out.Epochs = append(out.Epochs, own.Epoch) }); err != nil {
+		return notOpened(err)
+	}
+	WriteJSON(w, out)
+	return nil
+}
+
+func (s *Server) postSessionsClose(w http.ResponseWriter, r *http.Request) error {
+	var req SessionIDs
+	k, err := s.sessionRequest(r, &req)
+	if err == nil {
+		WriteJSON(w, SessionsUnknown{append([]string{}, k.CloseAll(req.IDs)...)})
+	}
+	return err
+}
+
+func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error {
+	var req SessionBeats
+	k, err := s.sessionRequest(r, &req)
 	if err == nil {
 		WriteJSON(w, SessionsUnknown{append([]string{}, k.Beat(req.IDs, req.Active)...)})
 	}

@@ -80,3 +80,109 @@ type SessionEvent struct {
 
 // SessionEventsLost is the kind of a notice that events are missing.
 const SessionEventsLost = "events_lost"
+
+// SessionBatch is the body of POST /v1/sessions/open.
+type SessionBatch struct {
+	Sessions []SessionRequest `json:"sessions"`
+}
+
+// SessionEpochs is its response.
+type SessionEpochs struct {
+	Node string `json:"node"`
+	// Epochs are in the order of the request.
+	Epochs []uint64 `json:"epochs"`
+}
+
+// SessionIDs is the body of POST /v1/sessions/close, whose response is SessionsUnknown.
+type SessionIDs struct {
+	IDs []string `json:"ids"`
+}
+
+// PendingRelease is an ended session that no releaser has acknowledged. It has the fields of a SessionEvent, so one
+// program can read both.
+type PendingRelease struct {
+	// EventID is the same in every attempt and on every node. It is no position in the event stream.
+	EventID string    `json:"event_id"`
+	Kind    string    `json:"kind"` // SessionExpired or SessionLost
+	At      time.Time `json:"at"`
+	Yours   bool      `json:"yours"` // always true
+	ID      string    `json:"id"`
+	Node    string    `json:"node"`
+	Epoch   uint64    `json:"epoch"`
+	Note    string    `json:"note,omitempty"`
+	// Attempts counts the claims since the agent started. LastError is why the last one failed.
+	Attempts  int    `json:"attempts"`
+	LastError string `json:"last_error,omitempty"`
+	// Claimed and RetryAt are set only in a list.
+	Claimed bool       `json:"claimed,omitempty"`
+	RetryAt *time.Time `json:"retry_at,omitempty"`
+}
+
+// Key identifies the release in a ReleaseOutcome.
+func (r PendingRelease) Key() ReleaseKey { return ReleaseKey{r.ID, r.Epoch} }
+
+// Event returns the release as an event.
+func (r PendingRelease) Event() SessionEvent {
+	return SessionEvent{
+		EventID: r.EventID, Kind: r.Kind, At: r.At, Yours: r.Yours, ID: r.ID, Node: r.Node, Epoch: r.Epoch, Note: r.Note,
+	}
+}
+
+// PendingReleases is the response of GET /v1/sessions/releases.
+type PendingReleases struct {
+	Node     string           `json:"node"`
+	Pending  int              `json:"pending"`  // all, also those beyond the limit
+	Releases []PendingRelease `json:"releases"` // oldest first
+}
+
+// ReleaseClaim is the body of POST /v1/sessions/releases/claim.
+type ReleaseClaim struct {
+	Max     int   `json:"max,omitempty"`      // 1 to 10,000; default 1
+	LeaseMS int64 `json:"lease_ms,omitempty"` // 1 s to 24 h; default 1 min
+	WaitMS  int64 `json:"wait_ms,omitempty"`  // for a release to become due; up to 10 s
+}
+
+// ClaimedReleases is its response.
+type ClaimedReleases struct {
+	Releases []PendingRelease `json:"releases"`
+}
+
+// ReleaseKey identifies a release.
+type ReleaseKey struct {
+	ID    string `json:"id"`
+	Epoch uint64 `json:"epoch"`
+}
+
+// FailedRelease is a release to retry.
+type FailedRelease struct {
+	ID    string `json:"id"`
+	Epoch uint64 `json:"epoch"`
+	Error string `json:"error,omitempty"`
+}
+
+// ReleaseOutcome is the body of POST /v1/sessions/releases/ack.
+type ReleaseOutcome struct {
+	Done   []ReleaseKey    `json:"done,omitempty"`
+	Failed []FailedRelease `json:"failed,omitempty"`
+	// Extend lists releases that are still in progress. They stay claimed for another LeaseMS.
+	Extend  []ReleaseKey `json:"extend,omitempty"`
+	LeaseMS int64        `json:"lease_ms,omitempty"`
+}
+
+// ReleasesUnknown is its response.
+type ReleasesUnknown struct {
+	// Unknown releases are not pending on this node: they were acknowledged, discarded or dropped before.
+	Unknown []ReleaseKey `json:"unknown"`
+}
+
+// ReleaseSelection is the body of POST /v1/sessions/releases/retry and /discard. It has either IDs or All.
+type ReleaseSelection struct {
+	IDs []string `json:"ids,omitempty"`
+	All bool     `json:"all,omitempty"`
+}
+
+// ReleasesChanged is their response.
+type ReleasesChanged struct {
+	Count   int      `json:"count"`
+	Unknown []string `json:"unknown"` // IDs without a pending release
+}

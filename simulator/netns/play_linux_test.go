@@ -113,7 +113,7 @@ timeline:
 func TestMachineGoesOff(t *testing.T) {
 	testtier.System(t)
 	e := newEngine(t)
-	sc := parse(t, "cluster: {nodes: 5, sessions: {each: 30}, "+quick+`}
+	sc := parse(t, "cluster: {nodes: 5, sessions: {each: 30}, "+strings.Replace(quick, "settings: {", "settings: {sessions.grace: 0s, ", 1)+`}
 duration: 16s
 timeline:
   - {at: 2s, kill: {nodes: n5, machine: true}}

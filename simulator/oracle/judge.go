@@ -69,7 +69,7 @@ func New(plan *scenario.Plan, timing Timing) (*Judge, error) {
 	}
 	j := &Judge{
 		plan: plan, timing: timing, truth: scenario.NewTruth(plan), now: math.MinInt64,
-		nodes: make([]node, n), net: network{keep: timing.Longest}, views: newViews(n), heat: newHeat(n, plan.End),
+		nodes: make([]node, n), net: network{keep: timing.Longest + timing.Grace}, views: newViews(n), heat: newHeat(n, plan.End),
 		loads: loads{until: make([]time.Duration, n)}, uses: newUses(plan), routes: newRoutes(plan), clients: newSessions(plan), crashes: make([]*openCrash, n),
 		tenures: newTenures(plan), firstRight: -1, rightSince: 0,
 		accused: map[accusation]struct{}{}, refuted: map[refutation]struct{}{}, alarmed: make([]Class, n),

@@ -118,6 +118,8 @@ type epoch struct {
 	*graph
 	relays  bits  // classes with a member that passes probes on: it runs and is not paused
 	running []int // running members of each class
+
+	stopped, held bits // nodes
 }
 
 // path says whether a probe by a and its answer find a way to b and back: directly, or through one relay.
@@ -199,9 +201,14 @@ func (w *network) begin(at time.Duration, truth *scenario.Truth, n int) *epoch {
 		e.graph = newGraph(truth, n, w.active)
 	}
 	e.relays, e.running = newBits(len(e.direct)), make([]int, len(e.direct))
+	e.stopped, e.held = newBits(n), newBits(n)
 	for i, c := range e.class {
 		if !truth.Running(i) {
+			e.stopped.set(i)
 			continue
+		}
+		if !truth.Healthy(i) {
+			e.held.set(i)
 		}
 		e.running[c]++
 		if !truth.Frozen(i) {
@@ -227,4 +234,25 @@ func (w *network) broken(a, b int, since time.Duration) bool {
 		}
 	}
 	return false
+}
+
+// outage looks for an uninterrupted span of at least the given length, not over before since, in which an observer got no
+// answer from a node. It reports whether the node was held or had no path in such a span; being stopped only extends it.
+func (w *network) outage(observer, node int, now, since, least time.Duration) (held, broken bool) {
+	end := now
+	for _, e := range slices.Backward(w.epochs) {
+		noPath := !e.path(observer, node)
+		if noPath || e.held.has(node) || e.stopped.has(node) {
+			held, broken = held || e.held.has(node), broken || noPath
+			if end-e.from >= least && (held || broken) {
+				return held, broken
+			}
+		} else {
+			held, broken, end = false, false, e.from
+		}
+		if end <= since {
+			break
+		}
+	}
+	return false, false
 }

@@ -53,6 +53,8 @@ type Timing struct {
 	Round time.Duration
 	// Longest is the longest time from the beginning of such a probe to the verdict. At least Round.
 	Longest time.Duration
+	// Grace is how long a node must be away before others may release its sessions.
+	Grace time.Duration
 }
 
 // LifeguardTiming returns the timing of a cluster of n nodes under SWIM with Lifeguard's suspicion and local

@@ -114,23 +114,27 @@ func (j *Judge) Release(r Release) (ruling string, err error) {
 }
 
 // excuse says why an observer may take the clients of a node for gone that are there; it is empty when there is no reason to. As with a verdict, what was the case a while ago
-// may be behind it.
+// may be behind it. An outage that is shorter than the grace is no reason.
 func (j *Judge) excuse(observer, owner int) string {
 	o, since := &j.nodes[owner], j.now-j.timing.Longest
-	if o.held.since(min(since, j.now-j.clients.TTL)) {
-		return j.name(owner) + " was frozen, and heard of no client"
-	}
+	frozen := j.name(owner) + " was frozen, and heard of no client"
 	if observer == owner {
+		if o.held.since(min(since, j.now-j.clients.TTL)) {
+			return frozen
+		}
 		return ""
 	}
+	held, broken := j.net.outage(observer, owner, j.now, since, j.timing.Grace)
 	back := j.now
 	if !o.stopped.on {
 		back = o.stopped.end
 	}
 	switch {
-	case o.stopped.since(since) && back-o.stoppedAt >= agentAway:
-		return fmt.Sprintf("%s had been stopped for %v", j.name(owner), agentAway)
-	case j.net.broken(observer, owner, since):
+	case held:
+		return frozen
+	case o.stopped.since(since) && back-o.stoppedAt >= max(agentAway, j.timing.Grace):
+		return fmt.Sprintf("%s had been stopped for %v", j.name(owner), max(agentAway, j.timing.Grace))
+	case broken:
 		return "there was no way to " + j.name(owner)
 	}
 	return ""

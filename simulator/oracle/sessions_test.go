@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +51,35 @@ timeline:
 	}
 	if diff := cmp.Diff(&Released{Lost: 6, Never: 1, Again: 1, Median: 3, Slowest: 5, Wrong: 3}, result.Sessions); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestReleaseWithinTheGraceIsWrong(t *testing.T) {
+	const away = "{at: 10s, for: 6s, partition: {groups: [[n4]]}}"
+	for _, tt := range []struct {
+		timeline string
+		at       time.Duration
+		wrong    bool
+	}{
+		{away, 13 * time.Second, true},
+		{away, 25 * time.Second, true},
+		{"{at: 10s, for: 6s, pause: {nodes: n4}}", 15 * time.Second, true},
+		{away + ", {at: 17s, for: 6s, partition: {groups: [[n4]]}}", 22 * time.Second, true},
+		{away + ", {at: 15s, for: 6s, pause: {nodes: n4}}", 22 * time.Second, false},
+		{"{at: 10s, for: 1m, partition: {groups: [[n4]]}}", 19 * time.Second, true},
+		{"{at: 10s, for: 1m, partition: {groups: [[n4]]}}", 21 * time.Second, false},
+		{"{at: 10s, for: 11s, partition: {groups: [[n4]]}}", 35 * time.Second, false},
+		{"{at: 10s, for: 11s, partition: {groups: [[n4]]}}", 50 * time.Second, true},
+	} {
+		p := plan(t, "cluster: {nodes: 5, sessions: {each: 1, ttl: 5m}}\nduration: 2m\ntimeline: ["+tt.timeline+"]\n")
+		j, err := New(p, Timing{Round: time.Second, Longest: 20 * time.Second, Grace: 10 * time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ruling, err := j.Release(Release{At: tt.at, Observer: 0, Owner: 3})
+		if err != nil || strings.HasPrefix(ruling, "wrongly") != tt.wrong {
+			t.Errorf("%s: a release at %v happened %s (%v)", tt.timeline, tt.at, ruling, err)
+		}
 	}
 }
 

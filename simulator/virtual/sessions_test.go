@@ -10,3 +10,21 @@ func TestLossReleasesNoSessions(t *testing.T) {
 		t.Errorf("%d sessions were released, %v", n.released, err)
 	}
 }
+
+// Without the grace the sessions are released, which shows that the outage is long enough for a verdict.
+func TestShortOutageReleasesNoSessions(t *testing.T) {
+	for settings, want := range map[string]int{"{}": 0, "{sessions.grace: 0s}": 50} {
+		n, err := playYAML(t, 7001, `version: 1
+name: pause-sessions
+cluster: {nodes: 5, sessions: {each: 50, ttl: 5m}, settings: `+settings+`}
+network: {latency: 1ms, jitter: 500us}
+timeline:
+  - {at: 10s, for: 5s, pause: {nodes: n5}}
+  - {at: 10s, for: 5s, partition: {groups: [[n5]]}}
+duration: 1m
+`)
+		if err != nil || n.released != want {
+			t.Errorf("with settings %s, %d sessions were released, want %d: %v", settings, n.released, want, err)
+		}
+	}
+}

@@ -87,6 +87,14 @@ routes:
   GET /v1/sessions/{id}/owner: Find a session anywhere in the cluster. The node asks two members. An unknown ID gives
     404 `no-such-session`.
   POST /v1/sessions/{id}/close: Close a session on this node.
+  POST /v1/sessions/open: Open or update many sessions on this node. It opens all of them or none.
+  POST /v1/sessions/close: Close many sessions on this node.
+  GET /v1/sessions/releases: List this node's pending releases.
+  POST /v1/sessions/releases/claim: Claim releases that are due. Each is delivered again unless it is acknowledged or
+    extended within the lease.
+  POST /v1/sessions/releases/ack: Report releases as done, failed or still in progress. It is safe to repeat.
+  POST /v1/sessions/releases/retry: Make pending releases due now.
+  POST /v1/sessions/releases/discard: Remove pending releases without delivering them.
   GET /v1/status: Get the problems of the whole cluster. The node asks every live member, and waits a few seconds for
     those that do not respond. The HTTP status is 200 even if there are problems, so check `ok`. See monitoring.md.
 
@@ -95,6 +103,7 @@ parameters:
   name: Pattern for the member's name; `*` matches any text and `?` one character.
   tag: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
   member: Only entries about this member.
+  limit: Maximum number of entries to return.
   since: Resume after this event ID. A Last-Event-ID header takes precedence.
   /v1/events since: Resume after this event ID, or start at a time, given in RFC 3339 or as a duration such as `12h`. A
     Last-Event-ID header takes precedence.
@@ -568,10 +577,58 @@ fields:
     ids: Sessions to keep alive.
     active: Those whose clients were active.
   SessionsUnknown:
-    unknown: IDs that are not open on this node. Open them again.
+    unknown: IDs that are not open on this node. After a keepalive, open them again.
+  SessionBatch:
+    sessions: The sessions to open or update.
+  SessionEpochs:
+    epochs: The sessions' epochs, in the order of the request.
+  SessionIDs:
+    ids: Sessions to close.
+  PendingRelease:
+    event_id: Names the release in every attempt and on every node. It is not a position in the event stream.
+    kind: Either `expired` or `lost` (with its node).
+    at: When the session ended.
+    yours: Always true, as in the session's event.
+    id: The session's ID.
+    node: The node that had the session.
+    epoch: The session's epoch.
+    note: The session's note.
+    attempts: Claims since the agent started.
+    last_error: Why the last attempt failed.
+    claimed: In a list, a releaser is working on it.
+    retry_at: In a list, when its backoff ends.
+  PendingReleases:
+    pending: Number of pending releases, including those not listed.
+    releases: Oldest first. `limit` is 1,000 by default and at most 100,000.
+  ReleaseClaim:
+    max: Claim at most this many; 1 (the default) to 10,000.
+    lease_ms: How long they stay claimed; 1 s to 24 h, by default 1 min.
+    wait_ms: How long to wait if none is due; up to 10 s.
+  ClaimedReleases:
+    releases: Empty if none became due.
+  ReleaseKey:
+    id: The session's ID.
+    epoch: The session's epoch.
+  FailedRelease:
+    id: The session's ID.
+    epoch: The session's epoch.
+    error: The reason, for operators. The first 256 bytes are kept.
+  ReleaseOutcome:
+    done: Releases to remove from the queue.
+    failed: Releases to retry after a backoff.
+    extend: Releases that are still in progress.
+    lease_ms: How much longer those stay claimed; 1 s to 24 h, by default 1 min.
+  ReleasesUnknown:
+    unknown: Releases that are not pending on this node, usually because they were acknowledged before.
+  ReleaseSelection:
+    ids: Select the releases of these sessions.
+    all: Select all of this node's releases instead.
+  ReleasesChanged:
+    count: Number of releases selected.
+    unknown: IDs without a pending release.
   SessionEvent:
     event_id: Pass it as `since` or Last-Event-ID to resume.
-    kind: One of `opened`, `idle`, `active`, `expired`, `closed`, `lost` (its node is gone), `moved` (opened elsewhere),
+    kind: One of `opened`, `idle`, `active`, `expired`, `closed`, `lost` (its node was unreachable), `moved` (opened elsewhere),
       or `events_lost` (the stream has a gap).
     at: When it happened.
     yours: The session has ended, and this node's consumer must release its resources.
@@ -612,4 +669,9 @@ examples:
   EligibleRequest: {"term": 1798201796, "nodes": ["n1", "n2"]}
   OverrideRequest: {"nodes": ["n2"]}
   SessionRequest: {"id": "user-42", "ttl_ms": 30000, "idle_ms": 300000, "note": "room 7"}
+  SessionBatch: {"sessions": [{"id": "user-42", "ttl_ms": 30000}, {"id": "user-43", "ttl_ms": 30000}]}
+  SessionIDs: {"ids": ["user-42", "user-43"]}
+  ReleaseClaim: {"max": 100, "lease_ms": 30000, "wait_ms": 10000}
+  ReleaseOutcome: {"done": [{"id": "user-42", "epoch": 1772359200000}]}
+  ReleaseSelection: {"ids": ["user-42"]}
   SessionBeats: {"ids": ["user-42", "user-43"], "active": ["user-42"]}

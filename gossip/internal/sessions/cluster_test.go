@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -17,6 +19,9 @@ import (
 
 // cluster is a few nodes in virtual time that see at once who is up.
 type cluster struct {
+	config Config
+	dir    string
+
 	mu      sync.Mutex
 	nodes   map[string]*node     // guarded by mu
 	down    map[string]time.Time // guarded by mu
@@ -39,8 +44,13 @@ type node struct {
 	done    sync.WaitGroup
 }
 
-func newCluster(nodes int) *cluster {
-	c := &cluster{nodes: map[string]*node{}, down: map[string]time.Time{}, off: map[string]bool{}}
+var testConfig = Config{Limits: session.Limits{Sessions: 100000, Pending: 100000}}
+
+func newCluster(nodes int) *cluster { return newClusterWith(nodes, testConfig, "") }
+
+// newClusterWith gives each node a store in dir, unless that is empty.
+func newClusterWith(nodes int, cfg Config, dir string) *cluster {
+	c := &cluster{config: cfg, dir: dir, nodes: map[string]*node{}, down: map[string]time.Time{}, off: map[string]bool{}}
 	for i := range nodes {
 		c.start(fmt.Sprintf("n%d", i+1))
 	}
@@ -50,7 +60,7 @@ func newCluster(nodes int) *cluster {
 func (c *cluster) start(name string) *node {
 	n := &node{cluster: c, name: name}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.Keeper = New(n, name, 100000, time.Now(), zerolog.Nop())
+	n.Keeper = New(n, name, c.config, time.Now(), zerolog.Nop())
 	c.mu.Lock()
 	c.version++
 	n.process = uint32(c.version)
@@ -58,6 +68,11 @@ func (c *cluster) start(name string) *node {
 	delete(c.down, name)
 	delete(c.off, name)
 	c.mu.Unlock()
+	if c.dir != "" {
+		if err := n.OpenStore(c.file(name), ""); err != nil {
+			panic(err)
+		}
+	}
 	c.changed()
 	return n
 }
@@ -72,8 +87,18 @@ func (c *cluster) kill(name string, off bool) {
 	c.mu.Unlock()
 	n.cancel()
 	n.done.Wait()
+	if c.dir != "" { // a crash: the last commit does not happen
+		synctest.Wait()
+		committed, err := os.ReadFile(c.file(name))
+		_ = n.CloseStore(context.Background())
+		if _ = os.Remove(c.file(name)); err == nil {
+			_ = os.WriteFile(c.file(name), committed, 0o600)
+		}
+	}
 	c.changed()
 }
+
+func (c *cluster) file(name string) string { return filepath.Join(c.dir, name) }
 
 func (c *cluster) changed() {
 	c.mu.Lock()

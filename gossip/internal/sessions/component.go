@@ -3,7 +3,6 @@ package sessions
 import (
 	"context"
 	"errors"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,18 +16,12 @@ import (
 // Name is the component's feature name.
 const Name = "sessions"
 
-// Component adds client sessions to a node, which may own up to limit of them.
-func Component(h component.Host, limit int) component.Component {
-	k := New(hostNode{h}, h.Name(), limit, h.Started(), h.Logger())
+// Component adds client sessions to a node.
+func Component(h component.Host, cfg Config) component.Component {
+	k := New(hostNode{h}, h.Name(), cfg, h.Started(), h.Logger())
 	return component.Component{
-		Name: Name, API: k, Topic: wire.AboutSessions, OnMessage: k.Hear, OnView: k.Changed,
+		Name: Name, API: k, Topic: wire.AboutSessions, OnMessage: k.Hear, OnView: k.Changed, Problems: k.Problems,
 		Store: &component.Store{Name: Name, Save: k.Save, Restore: k.Restore, AtShutdown: true},
-		Problems: func() []component.Problem {
-			if s := k.Stats(); s.Active+s.Idle < max(limit, 1) {
-				return nil
-			}
-			return []component.Problem{{Code: "sessions_full", Args: map[string]string{"limit": strconv.Itoa(limit)}}}
-		},
 	}
 }
 

@@ -14,7 +14,7 @@ func TestKeeperWithoutSessionsIsSmall(t *testing.T) {
 	keepers := make([]*Keeper, 100)
 	runtime.ReadMemStats(&before)
 	for i := range keepers {
-		keepers[i] = New(struct{ Node }{}, "n1", 100000, time.Now(), zerolog.Nop())
+		keepers[i] = New(struct{ Node }{}, "n1", testConfig, time.Now(), zerolog.Nop())
 	}
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / uint64(len(keepers)); each > 8<<10 {

@@ -9,13 +9,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/gossip/internal/base/mail"
-	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/sessions/session"
 )
@@ -51,6 +51,9 @@ type Keeper struct {
 	log    *eventlog.Log[Event]
 	heard  mail.Box[*session.Letter]
 	worker *wait.Worker // takes the steps, while there are sessions or copies
+	limits session.Limits
+	run    uint64 // when this process began, in Unix milliseconds
+	store  atomic.Pointer[store]
 
 	mu      sync.Mutex
 	own     *session.Table   // guarded by mu, as all below
@@ -58,8 +61,7 @@ type Keeper struct {
 	copies  *session.Copies  // of others
 	keepers *session.Keepers
 	peers   Peers
-	cutOff  time.Time         // when this node was last cut off
-	process map[string]uint32 // of owners, when they were heard last
+	cutOff  time.Time // when this node was last cut off
 	ends    map[session.Kind]uint64
 	finding map[uint64]chan session.Found
 	// restored: this node knows what it had, so what others have of its last run is no newer.
@@ -68,22 +70,45 @@ type Keeper struct {
 	out      []session.Out
 	taken    map[string][]session.Taken // what owners are to be told that this node has, with the next letter to them
 	tellAt   time.Time                  // when changes go to the keepers: they are collected for a moment
-	awake    time.Time                  // when the next step is due at the latest, while this node has sessions
+	awake    time.Time                  // when the next step is due at the latest, while this node has sessions or copies
+
+	// See restore.go.
+	storeErr       error     // why OpenStore failed
+	storedAt       time.Time // of the store's last commit before this process; zero without one
+	covered        position  // of what it included
+	stoppedCleanly bool
+	accompanied    time.Time // since when this node has been in a majority, and not alone
+	members        int       // that were up when it last was
+	quorum         int       // members that must be up before restored copies are judged
+
+	// See releases.go.
+	claimable                                  chan struct{} // closed when a release may have become due
+	releaserSeen, releaserHeard, releaserSaved time.Time
+	drops                                      drops
+}
+
+// Config has the settings of sessions.
+type Config struct {
+	session.Limits
+	Grace time.Duration // from the verdict on an unreachable host until its sessions are released
 }
 
 // collect is for how long changes wait for others that go to the same keeper.
 const collect = 400 * time.Millisecond
 
+// staleView is the length of a stall after which the node treats its view as it does after a partition.
+const staleView = 2 * time.Second
+
 // looksEvery is how often a node with sessions looks whether it stood still, and one with copies at their owners.
 const looksEvery = time.Second
 
-// New returns the keeper of a node that may have that many sessions of its own.
-func New(node Node, self string, most int, started time.Time, logger zerolog.Logger) *Keeper {
-	own := session.NewTable(self, most)
+// New returns the keeper of a node.
+func New(node Node, self string, cfg Config, started time.Time, logger zerolog.Logger) *Keeper {
+	own, run := session.NewTable(self, cfg.Limits, started), uint64(started.UnixMilli())
 	k := &Keeper{
-		self: self, node: node, logger: logger, log: eventlog.New[Event](logSize),
-		own: own, telling: session.NewTelling(self, uint64(started.UnixMilli())), copies: session.NewCopies(self, own),
-		keepers: &session.Keepers{}, process: map[string]uint32{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
+		self: self, node: node, logger: logger, log: eventlog.New[Event](logSize), limits: cfg.Limits, run: run,
+		own: own, telling: session.NewTelling(self, run), copies: session.NewCopies(self, own, cfg.Grace),
+		keepers: &session.Keepers{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
@@ -96,25 +121,65 @@ func New(node Node, self string, most int, started time.Time, logger zerolog.Log
 	return k
 }
 
-// Open opens a session of this node, or gives one that is open new terms.
-func (k *Keeper) Open(s session.Session) (session.Own, error) {
-	if err := s.Check(); err != nil {
-		return session.Own{}, err
-	}
-	k.mu.Lock()
-	k.had = true
-	elsewhere := k.copies.Epoch(s.ID)
-	if own, open := k.own.Get(s.ID); open && k.copies.CatchesUp() { // others may have told it lost with the epoch that it has
-		elsewhere = max(elsewhere, own.Epoch)
-	}
-	own, changes, err := k.own.Open(time.Now(), s, elsewhere)
-	if err == nil && elsewhere > 0 {
-		k.copies.Here(own.Session)
-	}
-	k.happened(changes)
+// unlock ends an operation that may have changed sessions or releases.
+func (k *Keeper) unlock() {
+	k.wakeReleasers()
 	k.mu.Unlock()
 	k.worker.Rouse()
+	k.store.Load().schedule()
+}
+
+// Open opens a session of this node, or gives one that is open new terms.
+func (k *Keeper) Open(s session.Session) (own session.Own, err error) {
+	err = k.OpenAll([]session.Session{s}, func(opened *session.Own) { own = *opened })
 	return own, err
+}
+
+// OpenAll opens all of the sessions or none. It passes each to opened, in order and under the keeper's lock.
+func (k *Keeper) OpenAll(sessions []session.Session, opened func(*session.Own)) error {
+	for i := range sessions {
+		if err := sessions[i].CheckNew(); err != nil {
+			if len(sessions) > 1 {
+				err = fmt.Errorf("session %.80q: %w", sessions[i].ID, err)
+			}
+			return err
+		}
+	}
+	k.mu.Lock()
+	defer k.unlock()
+	if err := k.own.Room(sessions); err != nil {
+		return err
+	}
+	k.had = true
+	now := time.Now()
+	k.noticeStall(now)
+	var own session.Own
+	var changes []session.Change
+	for _, s := range sessions {
+		elsewhere := k.copies.Epoch(s.ID)
+		if k.copies.CatchesUp() { // others may have told it lost with the epoch that it has
+			before, _ := k.own.Get(s.ID)
+			elsewhere = max(elsewhere, before.Epoch)
+		}
+		if own, changes = k.own.Open(now, s, elsewhere, changes[:0]); elsewhere > 0 {
+			k.copies.Here(own.Session)
+		}
+		k.happenedAt(now, changes)
+		opened(&own)
+	}
+	return nil
+}
+
+// noticeStall makes up for the time in which this process did not run.
+func (k *Keeper) noticeStall(now time.Time) {
+	if late := now.Sub(k.awake); !k.awake.IsZero() && late > looksEvery {
+		k.own.Stood(now, late)
+		k.awake = now
+		if late > staleView { // an owner that is listed as failed may have returned meanwhile
+			k.cutOff = now
+			k.copies.CutOff()
+		}
+	}
 }
 
 // Beat takes a sign of life of many sessions of this node, and returns those that it does not know. active are those whose clients did something.
@@ -127,15 +192,22 @@ func (k *Keeper) Beat(ids, active []string) (unknown []string) {
 }
 
 // Close ends a session of this node. It says whether there was one.
-func (k *Keeper) Close(id string) bool {
+func (k *Keeper) Close(id string) bool { return len(k.CloseAll([]string{id})) == 0 }
+
+// CloseAll ends sessions of this node without a release, and returns the IDs that were not open.
+func (k *Keeper) CloseAll(ids []string) (unknown []string) {
 	k.mu.Lock()
-	change, ok := k.own.Close(id, session.Closed)
-	if ok {
-		k.happened([]session.Change{change})
+	defer k.unlock()
+	now, seen := time.Now(), make(map[string]bool, len(ids))
+	for _, id := range ids {
+		if change, ok := k.own.Close(id, session.Closed); ok {
+			k.happenedAt(now, []session.Change{change})
+		} else if !seen[id] {
+			unknown = append(unknown, id)
+		}
+		seen[id] = true
 	}
-	k.mu.Unlock()
-	k.worker.Rouse()
-	return ok
+	return unknown
 }
 
 // Get returns a session of this node.
@@ -153,9 +225,11 @@ func (k *Keeper) All() []session.Own {
 }
 
 // happened tells what has become of sessions.
-func (k *Keeper) happened(changes []session.Change) {
+func (k *Keeper) happened(changes []session.Change) { k.happenedAt(time.Now(), changes) }
+
+func (k *Keeper) happenedAt(now time.Time, changes []session.Change) {
 	for _, c := range changes {
-		k.log.Append(Event{At: time.Now(), Change: c})
+		k.log.Append(Event{At: now, Change: c})
 		switch c.Kind {
 		case session.Expired, session.Closed, session.Lost, session.Moved:
 			k.ends[c.Kind]++
@@ -169,6 +243,13 @@ type Stats struct {
 	Copies       int                     // of others' sessions
 	Unsafe       int                     // pages of this node that fewer than two others have
 	Ends         map[session.Kind]uint64 // since the start
+
+	Pending      int           // releases
+	OldestAge    time.Duration // of those
+	Queue        session.QueueStats
+	ReleaserSeen bool
+	StoreErrors  uint64
+	StoreFailing bool
 }
 
 // Stats returns what there is now.
@@ -180,50 +261,15 @@ func (k *Keeper) Stats() Stats {
 	for kind, n := range k.ends {
 		s.Ends[kind] = n
 	}
-	_, s.Unsafe = k.telling.Copies()
+	_, s.Unsafe = k.telling.Copies(k.own)
+	now := time.Now()
+	s.Pending, s.Queue, s.ReleaserSeen = k.own.Backlog(), k.own.QueueStats(), k.expectsReleaser(now)
+	for _, oldest := range k.own.Oldest(now, 1) {
+		s.OldestAge = max(now.Sub(oldest.Ended()), 0)
+	}
+	failures, err := k.storeStatus()
+	s.StoreErrors, s.StoreFailing = failures, err != nil
 	return s
-}
-
-// Save returns the sessions of this node for Restore after an orderly restart; nil when there have never been any. That all have ended is worth saving: others may still have copies.
-func (k *Keeper) Save() []byte {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !k.had {
-		return nil
-	}
-	all := []session.Session{}
-	for _, own := range k.own.All() {
-		all = append(all, own.Session)
-	}
-	return pack.Encode(all)
-}
-
-// Restore takes what Save has returned in an earlier process. Each session has its whole ttl from now on, since its client could not beat.
-func (k *Keeper) Restore(saved []byte) error {
-	var all []session.Session
-	if err := pack.Decode(saved, &all); err != nil {
-		return fmt.Errorf("the saved sessions cannot be read: %w", err)
-	}
-	k.mu.Lock()
-	k.restored = true
-	k.takeBack(all)
-	k.mu.Unlock()
-	k.worker.Rouse()
-	return nil
-}
-
-// takeBack opens sessions again that this node had. Nobody is told: for their clients nothing has happened.
-func (k *Keeper) takeBack(all []session.Session) {
-	k.had = true
-	for _, s := range all {
-		if s.Check() != nil {
-			continue
-		}
-		if err := k.own.TakeBack(time.Now(), s); err != nil {
-			k.logger.Warn().Err(err).Str("session", s.ID).Msg("a session of the last run is not taken back")
-			return
-		}
-	}
 }
 
 // Hear takes a letter of another member. It waits for nothing.
@@ -237,28 +283,37 @@ func (k *Keeper) Hear(from string, letter []byte) {
 	k.worker.Rouse()
 }
 
-func (k *Keeper) read(from string, l *session.Letter) {
-	if len(l.Copies) > 0 || l.Check || l.Whole {
-		k.process[from] = k.node.Process(from)
-		answer := k.copies.Take(from, l)
+func (k *Keeper) read(now time.Time, from string, l *session.Letter) {
+	if l.Flags&session.FlagReleaser != 0 {
+		k.releaserHeard = now
+	}
+	if l.Replicates() {
+		answer := k.copies.Take(from, k.node.Process(from), l)
 		k.taken[from] = append(k.taken[from], answer.Taken...)
-		k.tellAt = sooner(k.tellAt, time.Now().Add(collect))
-		if answer.Taken = nil; answer.Differ {
+		k.tellAt = sooner(k.tellAt, now.Add(collect))
+		if answer.Taken = nil; answer.Differ || len(answer.Behind) > 0 {
 			k.out = append(k.out, session.Out{To: from, Letter: answer})
 		}
+		if l.Flags&session.FlagPrompt != 0 {
+			k.confirm(from)
+		}
 	}
-	if len(l.Taken) > 0 || l.Differ {
-		k.telling.Hear(from, l)
+	if (len(l.Taken)+len(l.Behind) > 0 || l.Differ) && k.telling.Hear(from, l) {
+		k.tellAt = now
 	}
 	if len(l.Recall) > 0 {
-		k.recall(from, l.Recall)
+		k.recall(from, l)
 	}
 	k.copies.Back(from, l.Back)
+	if len(l.Revoke) > 0 {
+		k.revoke(from, l.Revoke)
+	}
+	k.copies.Revoked(from, l.Revoked)
 	k.settle(l)
 	if h := l.Handed; h != nil {
-		k.copies.Adopted(from, h)
+		k.copies.Adopted(now, from, h, l.Flags)
 		if len(h.Copies) > 0 && !k.keepers.Up(h.Owner) {
-			if answer := k.copies.Adopt(time.Now(), h); answer != nil && !k.copies.CatchesUp() { // who answers is to release them now
+			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && !k.copies.CatchesUp() { // who answers is to release them now
 				k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Handed: answer}})
 			}
 		}
@@ -282,17 +337,25 @@ func (k *Keeper) read(from string, l *session.Letter) {
 	}
 }
 
-// recall reads what a keeper has of an earlier process of this node.
-func (k *Keeper) recall(from string, pages []session.Copy) {
-	var back []session.Taken
-	for _, page := range pages {
-		if !k.restored {
-			k.takeBack(page.Sessions)
-		}
-		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
-		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
+// takenAtOnce confirmations fit into a letter.
+const takenAtOnce = 3000
+
+// confirm tells an owner which of its pages this node has taken.
+func (k *Keeper) confirm(owner string) {
+	for part := range slices.Chunk(k.taken[owner], takenAtOnce) {
+		k.out = append(k.out, session.Out{To: owner, Letter: session.Letter{Taken: part}})
 	}
-	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Back: back}})
+	delete(k.taken, owner)
+}
+
+// revoke ends the sessions that were released while this node was away.
+func (k *Keeper) revoke(from string, releases []uint64) {
+	changes := k.own.Revoke(releases)
+	if k.happened(changes); len(changes) > 0 {
+		k.logger.Warn().Int("sessions", len(changes)).Str("reported_by", from).
+			Msg("sessions were released while this node was unreachable; their next keepalive asks the application to reopen them")
+	}
+	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Revoked: releases}})
 }
 
 // settle ends sessions whose clients are at another node by now.
@@ -358,8 +421,9 @@ func (k *Keeper) step(ctx context.Context, now time.Time) time.Time {
 	letters := k.heard.Take()
 	k.mu.Lock()
 	k.look()
+	k.noticeStall(now)
 	for _, l := range letters {
-		k.read(l.From, l.Text)
+		k.read(now, l.From, l.Text)
 	}
 	for _, o := range k.copies.Disputes(now) {
 		if o.To == k.self {
@@ -368,32 +432,8 @@ func (k *Keeper) step(ctx context.Context, now time.Time) time.Time {
 		}
 		k.out = append(k.out, o)
 	}
-	if late := now.Sub(k.awake); !k.awake.IsZero() && late > looksEvery {
-		k.own.Stood(now, late)
-	}
 	changes, next := k.own.Expire(now)
 	k.happened(changes)
-	if k.own.HasDirty() {
-		k.tellAt = sooner(k.tellAt, now.Add(collect))
-	}
-	if !k.tellAt.IsZero() && !now.Before(k.tellAt) {
-		var out []session.Out
-		out, k.tellAt = k.telling.Tell(now, k.own)
-		for i := range out {
-			out[i].Letter.Taken = k.taken[out[i].To]
-			delete(k.taken, out[i].To)
-		}
-		for name, taken := range k.taken {
-			out = append(out, session.Out{To: name, Letter: session.Letter{Taken: taken}})
-		}
-		clear(k.taken)
-		k.out = append(k.out, out...)
-	}
-	next = sooner(next, k.tellAt)
-	if k.awake = (time.Time{}); k.own.Len() > 0 {
-		k.awake = now.Add(looksEvery)
-		next = sooner(next, k.awake)
-	}
 	down := k.watchOwners(now)
 	if !k.peers.CutOff {
 		ask, again := k.copies.CatchUp(now, k.peers.Up, slices.Sorted(maps.Keys(k.peers.Down)))
@@ -406,19 +446,57 @@ func (k *Keeper) step(ctx context.Context, now time.Time) time.Time {
 		k.out = append(k.out, hand...)
 		next = sooner(next, again)
 	}
-	if len(k.copies.Owners()) > 0 {
-		next = sooner(next, now.Add(looksEvery))
+	revocations, again := k.copies.Revocations(now, k.keepers)
+	k.out = append(k.out, revocations...)
+	next = sooner(sooner(next, again), k.own.DropAged(now))
+	next = sooner(next, k.reportDrops(now))
+	k.replicate(now)
+	next = sooner(next, k.tellAt)
+	if k.awake = (time.Time{}); k.own.Len() > 0 || len(k.copies.Owners()) > 0 {
+		k.awake = time.Now().Add(looksEvery)
+		next = sooner(next, k.awake)
+	}
+	if k.copies.Unsaved() {
+		k.store.Load().schedule()
+	}
+	k.wakeReleasers()
+	flags := session.FlagQueue
+	if now.Sub(k.releaserSeen) < releaserMemory {
+		flags |= session.FlagReleaser
 	}
 	out := k.out
 	k.out = nil
 	k.mu.Unlock()
 	for _, o := range out {
+		o.Letter.Flags |= flags
 		k.node.SendLetter(o.To, o.Letter.Encode())
 	}
 	for _, name := range down {
 		k.node.Go(func(context.Context) { k.lookAtMachine(ctx, name) })
 	}
 	return next
+}
+
+// replicate sends changes to this node's keepers and confirmations to owners, once they have been collected.
+func (k *Keeper) replicate(now time.Time) {
+	if k.own.HasDirty() {
+		k.tellAt = sooner(k.tellAt, now.Add(collect))
+	}
+	if k.tellAt.IsZero() || now.Before(k.tellAt) {
+		return
+	}
+	var out []session.Out
+	out, k.tellAt = k.telling.Tell(now, k.own)
+	for i := range out {
+		if to := out[i].To; len(k.taken[to]) <= 20 { // a few ride along
+			out[i].Letter.Taken = k.taken[to]
+			delete(k.taken, to)
+		}
+	}
+	k.out = append(k.out, out...)
+	for owner := range k.taken {
+		k.confirm(owner)
+	}
 }
 
 func sooner(a, b time.Time) time.Time {
@@ -431,6 +509,11 @@ func sooner(a, b time.Time) time.Time {
 // look takes who is up now.
 func (k *Keeper) look() {
 	peers := k.node.Peers()
+	if peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff; peers.CutOff || len(peers.Up) < 2 {
+		k.accompanied = time.Time{}
+	} else if k.members = len(peers.Up); k.accompanied.IsZero() {
+		k.accompanied = time.Now()
+	}
 	if peers.Version == k.peers.Version && peers.CutOff == k.peers.CutOff && k.peers.Up != nil {
 		return
 	}
@@ -439,7 +522,7 @@ func (k *Keeper) look() {
 	if same {
 		return
 	}
-	k.keepers = session.NewKeepers(peers.Up)
+	k.keepers = k.keepers.With(peers.Up)
 	if k.telling.Choose(k.keepers) {
 		k.tellAt = sooner(k.tellAt, time.Now())
 	}
@@ -469,11 +552,7 @@ func (k *Keeper) watchOwners(now time.Time) (down []string) {
 			}
 			continue
 		}
-		k.copies.Up(name)
-		if process := k.node.Process(name); process != k.process[name] && process != 0 {
-			k.process[name] = process
-			k.copies.Restarted(name)
-		}
+		k.copies.Up(now, name, k.node.Process(name))
 	}
 	k.out = append(k.out, k.copies.Recall(now)...)
 	return down

@@ -39,6 +39,9 @@ func lettersToFuzz() []session.Letter {
 		{Told: &session.Told{Ask: true, Groups: make([]byte, session.Groups/8), Releases: []uint64{1<<64 - 1}}},
 		{Told: &session.Told{Groups: []byte{1}}},
 		{Find: 1, ID: "a"},
+		{Run: 1, Deltas: []byte("\x0a\x04\x10\x02\x18\x01"), Behind: []int{-1}, Flags: 0xff},
+		{Recall: []session.Copy{{Page: page.Page, Ended: []session.Release{{Session: a, Owner: "n9", At: 1}}}}, RecallRun: 1},
+		{Revoke: []uint64{0, 1<<64 - 1}, Revoked: []uint64{1}},
 		{Find: 1, Found: &session.Found{Owner: "n2", Session: session.Session{ID: "a", TTL: time.Minute, Epoch: 1 << 62}}},
 	}
 }
@@ -52,7 +55,7 @@ func FuzzDecodeLetter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, letter []byte) {
 		n := &still{}
 		n.setPeers(1, nil, "n1", "n2", "n3")
-		k := New(n, "n1", 100, now, zerolog.Nop())
+		k := New(n, "n1", testConfig, now, zerolog.Nop())
 		own, err := k.Open(session.Session{ID: "a", TTL: time.Minute})
 		if err != nil {
 			t.Fatal(err)

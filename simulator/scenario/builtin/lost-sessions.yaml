@@ -12,4 +12,4 @@ timeline:
   - {at: 10s, restart: {node: n4, down: 10s}}
   - {at: 1m, kill: {nodes: [n3, n7], stagger: 1s, machine: true}}
 expect:
-  - {released: {within: 15s, by: one, wrong: 0}}
+  - {released: {within: 25s, by: one, wrong: 0}}

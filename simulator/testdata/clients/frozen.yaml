@@ -10,4 +10,4 @@ timeline:
   - {at: 4m, kill: {node: n3, machine: true}}
 duration: 5m
 expect:
-  - {released: {within: 20s, wrong: 0}}
+  - {released: {within: 30s, wrong: 0}}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
 )
 
@@ -68,7 +69,11 @@ func (a *agent) recall(self, cluster string) {
 	a.history.begin(a.node.View())
 	a.savers.history = newSaver(&a.history.file, a.history.save)
 	for _, store := range a.node.Stores() {
-		a.savers.stores = append(a.savers.stores, openStore(file, store, storeHeader{Node: self, Cluster: cluster}))
+		open := openStore
+		if store.Name == httpapi.FeatureSessions {
+			open = a.openSessions
+		}
+		a.savers.stores = append(a.savers.stores, open(file, store, storeHeader{Node: self, Cluster: cluster}))
 	}
 	if a.dir != nil {
 		if err := a.node.OpenVoter(a.dir.file("voter")); err != nil {

@@ -32,11 +32,15 @@ type storeHeader struct {
 	At      time.Time `json:"at,omitzero"` // only for state saved at shutdown
 }
 
-// openStore restores a store from its file and returns its saver.
-func openStore(file keptFile, store gossip.Store, owner storeHeader) *saver {
+func newStoreFile(file keptFile, store gossip.Store, owner storeHeader) *storeFile {
 	file.name, file.limit, file.content = store.Name, maxStoreBytes, "the contents of the "+store.Name+" file"
 	file.ofLastRun, file.without = file.content, "only what other members have copies of comes back"
-	f := &storeFile{keptFile: file, store: store, owner: owner}
+	return &storeFile{keptFile: file, store: store, owner: owner}
+}
+
+// openStore restores a store from its file and returns its saver.
+func openStore(file keptFile, store gossip.Store, owner storeHeader) *saver {
+	f := newStoreFile(file, store, owner)
 	f.load(f.restore)
 	if store.AtShutdown {
 		f.remove() // after a crash it would bring back outdated state
@@ -45,25 +49,34 @@ func openStore(file keptFile, store gossip.Store, owner storeHeader) *saver {
 }
 
 func (f *storeFile) restore(data []byte) error {
-	var fields map[string]json.RawMessage
-	var head storeHeader
-	if err := unseal(f.name, storeVersion, data, &fields, &head); err != nil {
+	state, at, err := f.decode(data)
+	if err != nil {
 		return err
 	}
-	if head.Node != f.owner.Node || head.Cluster != f.owner.Cluster {
-		return fmt.Errorf("it is of node %q in cluster %q", head.Node, head.Cluster)
-	}
-	if away := time.Since(head.At); f.store.AtShutdown && away > restartTime {
+	if away := time.Since(at); f.store.AtShutdown && away > restartTime {
 		f.log.Info().Dur("away", away).Msgf("%s have expired: the agent was down for more than %v", f.content, restartTime)
 		return nil
 	}
-	state := []byte(fields[f.name])
+	return f.store.Restore(state)
+}
+
+// decode returns the state in a file and, for state saved at shutdown, its time.
+func (f *storeFile) decode(data []byte) (state []byte, at time.Time, err error) {
+	var fields map[string]json.RawMessage
+	var head storeHeader
+	if err := unseal(f.name, storeVersion, data, &fields, &head); err != nil {
+		return nil, at, err
+	}
+	if head.Node != f.owner.Node || head.Cluster != f.owner.Cluster {
+		return nil, at, fmt.Errorf("it is of node %q in cluster %q", head.Node, head.Cluster)
+	}
+	state = []byte(fields[f.name])
 	if !bytes.HasPrefix(state, []byte("{")) {
 		if err := json.Unmarshal(fields[f.name], &state); err != nil {
-			return fmt.Errorf("its field %q cannot be read: %w", f.name, err)
+			return nil, at, fmt.Errorf("its field %q cannot be read: %w", f.name, err)
 		}
 	}
-	return f.store.Restore(state)
+	return state, head.At, nil
 }
 
 func (f *storeFile) write(final bool) bool {

@@ -1,59 +1,48 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
-	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )
 
 func (a *app) sessionsVerb() *cli.Command {
 	return &cli.Command{
 		Name: "sessions", Category: categoryAsk,
-		Usage: "list clients' sessions, and release what they held when they end",
-		Description: "A server opens sessions for its clients at the agent beside it, and keeps them alive\n" +
-			"with one request for all. When the server's machine dies, another node is told of each.",
+		Usage: "track client sessions, and release their resources when they end",
+		Description: "A server opens a session for each client at its local agent, and sends keepalives in batches.\n" +
+			"When a session expires or its host dies, a release is queued until a releaser acknowledges it.",
 		Flags:  []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.ask(a.listSessions), // without a subcommand
 		Subcommands: []*cli.Command{
 			{
-				Name: "list", Usage: "list the sessions at the agent's node; so does `heartbeat sessions` alone", Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
+				Name: "list", Usage: "list this node's sessions (the default)", Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 				Action: a.ask(a.listSessions),
 			},
 			{
-				Name: "find", Usage: "say at which node a session is", ArgsUsage: "ID", Flags: []cli.Flag{formatFlag(formatText, formatJSON, formatYAML)},
+				Name: "find", Usage: "show which node has a session", ArgsUsage: "ID", Flags: []cli.Flag{formatFlag(formatText, formatJSON, formatYAML)},
 				Action: a.ask(a.findSession),
 			},
 			{
-				Name: "open", Usage: "open a session at the agent's node, or give one new terms", ArgsUsage: "ID",
+				Name: "open", Usage: "open or update sessions on this node", ArgsUsage: "ID...",
 				Flags: []cli.Flag{
-					&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "it expires after this `DURATION` without a beat"},
-					&cli.DurationFlag{Name: "idle", Usage: "it is idle after this `DURATION` without an active beat"},
-					&cli.StringFlag{Name: "note", Usage: "a `TEXT` for whoever releases what it held"},
+					&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "expire after this `DURATION` without a keepalive"},
+					&cli.DurationFlag{Name: "idle", Usage: "become idle after this `DURATION` without activity"},
+					&cli.StringFlag{Name: "note", Usage: "pass this `TEXT` to the releaser"},
 				},
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					_, err := api.OpenSession(c.Context, httpapi.SessionRequest{
-						ID: c.Args().First(), TTLMS: c.Duration("ttl").Milliseconds(), IdleMS: c.Duration("idle").Milliseconds(), Note: c.String("note"),
-					})
-					return err
-				}),
+				Action: a.ask(openSessions),
 			},
 			{
-				Name: "beat", Usage: "keep sessions of the agent's node alive", ArgsUsage: "ID...",
-				Flags: []cli.Flag{&cli.BoolFlag{Name: "active", Usage: "their clients did something"}},
+				Name: "beat", Usage: "send keepalives for sessions on this node", ArgsUsage: "ID...",
+				Flags: []cli.Flag{&cli.BoolFlag{Name: "active", Usage: "also report that their clients were active"}},
 				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 					beats := httpapi.SessionBeats{IDs: c.Args().Slice()}
 					if c.Bool("active") {
-						beats.Active = beats.IDs
+						beats = httpapi.SessionBeats{Active: beats.IDs}
 					}
 					unknown, err := api.BeatSessions(c.Context, beats)
 					if err == nil && len(unknown) > 0 {
@@ -63,29 +52,52 @@ func (a *app) sessionsVerb() *cli.Command {
 				}),
 			},
 			{
-				Name: "close", Usage: "end a session of the agent's node", ArgsUsage: "ID",
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error { return api.CloseSession(c.Context, c.Args().First()) }),
+				Name: "close", Usage: "end sessions on this node without a release", ArgsUsage: "ID...",
+				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+					unknown, err := api.CloseSessions(c.Context, c.Args().Slice())
+					if err == nil && len(unknown) > 0 {
+						return notFound("this node has no session %s", someIDs(unknown))
+					}
+					return err
+				}),
 			},
-			{
-				Name: "watch", Usage: "follow what becomes of sessions, or run a program for each that has ended", ArgsUsage: "[PROGRAM...]",
-				Description: "With --release, at every node, the program runs for each ending that is this node's\n" +
-					"to release: a session here that has expired, or one of a dead node. It gets the event as\n" +
-					"JSON on standard input and as HEARTBEAT_EVENT_SESSION, _KIND, _NAME (of the node), _NOTE,\n" +
-					"_EPOCH, _AT and _ID. A release can be repeated or lost; see docs/sessions.md:\n\n" +
-					"  heartbeat sessions watch --remember /var/lib/release --release -- ./release.sh",
-				Flags: []cli.Flag{
-					&cli.StringFlag{Name: "since", Usage: "begin after the event with this `ID`"},
-					formatFlag(formatText, formatJSONL),
-					&cli.BoolFlag{Name: "release", Usage: "run the program that follows after -- for each session that is to be released here"},
-					&cli.StringFlag{Name: "remember", Usage: "keep in this `FILE` how far it has come, and go on there when started again"},
-					&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "end the program when one run takes longer than this `DURATION`"},
-					&cli.IntFlag{Name: "retries", Value: 5, Usage: "run the program again up to `N` times when it fails, after 1s, 2s, 4s ..."},
-					agentWithinFlag(),
-				},
-				Action: a.watchSessions,
-			},
+			a.watchSessionsCommand(),
+			a.releasesCommand(),
+			a.changeReleasesCommand("retry", "retry pending releases now", "scheduled"),
+			a.changeReleasesCommand("discard", "remove pending releases without delivering them", "discarded"),
 		},
 	}
+}
+
+func openSessions(c *cli.Context, api *httpapi.Client) error {
+	var batch []httpapi.SessionRequest
+	for _, id := range c.Args().Slice() {
+		batch = append(batch, httpapi.SessionRequest{
+			ID: id, TTLMS: c.Duration("ttl").Milliseconds(), IdleMS: c.Duration("idle").Milliseconds(), Note: c.String("note"),
+		})
+	}
+	epochs, err := api.OpenSessions(c.Context, batch)
+	if err != nil && len(epochs) > 0 {
+		return fmt.Errorf("opened only the first %d of %d sessions: %w", len(epochs), len(batch), err)
+	}
+	return err
+}
+
+func notFound(format string, args ...any) error {
+	return &failure{code: exitNoMember, err: fmt.Errorf(format, args...)}
+}
+
+// someIDs lists session IDs in a message.
+func someIDs(ids []string) string {
+	const most = 10
+	text := fmt.Sprintf("%q", ids[0])
+	for _, id := range ids[1:min(most, len(ids))] {
+		text += fmt.Sprintf(", %q", id)
+	}
+	if len(ids) > most {
+		text += fmt.Sprintf(" and %d more", len(ids)-most)
+	}
+	return text
 }
 
 func (a *app) listSessions(c *cli.Context, api *httpapi.Client) error {
@@ -97,7 +109,7 @@ func (a *app) listSessions(c *cli.Context, api *httpapi.Client) error {
 		return a.document(format, all)
 	}
 	if len(all.Sessions) == 0 {
-		a.note("no client has a session at %s; other nodes have their own", clean(all.Node))
+		a.note("%s has no sessions; other nodes have their own", clean(all.Node))
 		return nil
 	}
 	t := newTable(a.stdout, "SESSION", "OPENED", "LAST BEAT", "IDLE FOR", "NOTE")
@@ -124,105 +136,4 @@ func (a *app) findSession(c *cli.Context, api *httpapi.Client) error {
 		return a.document(format, s)
 	}
 	return a.print(fmt.Sprintf("%s is at %s, opened %s\n", clean(s.ID), clean(s.Node), ago(a.now(), s.Opened)))
-}
-
-// sessionWatch is a call of sessions watch.
-type sessionWatch struct {
-	app      *app
-	command  *handler.Command // nil: events are printed
-	jsonl    bool
-	remember string // a file; empty: none
-}
-
-func (a *app) watchSessions(c *cli.Context) error {
-	w := sessionWatch{app: a, jsonl: c.String("format") == formatJSONL, remember: c.String("remember")}
-	switch {
-	case c.Bool("release") && c.NArg() == 0:
-		return usagef("--release needs a program: heartbeat sessions watch --release -- PROGRAM [ARGUMENT...]")
-	case !c.Bool("release") && c.NArg() > 0:
-		return usagef("heartbeat sessions watch takes arguments after --release alone")
-	case c.Duration("limit") <= 0 || c.Int("retries") < 0:
-		return usagef("--limit must be positive, and --retries must not be negative")
-	}
-	if c.Bool("release") {
-		command, err := a.program(c)
-		if err != nil {
-			return err
-		}
-		w.command = command
-	}
-	since, err := w.begin(c.String("since"))
-	if err != nil {
-		return err
-	}
-	return a.follow(func(c *cli.Context, api *httpapi.Client) error {
-		if err := a.awaitAgent(c.Context, api, c.Duration(flagAgentWithin)); err != nil {
-			return stopped(c.Context, err)
-		}
-		return stopped(c.Context, api.SessionEvents(c.Context, since, func(ev httpapi.SessionEvent) error { return w.take(c.Context, ev) }))
-	})(c)
-}
-
-// begin returns after which event to begin.
-func (w *sessionWatch) begin(since string) (string, error) {
-	if since != "" || w.remember == "" {
-		return since, nil
-	}
-	text, err := os.ReadFile(w.remember)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("cannot read how far the last watch has come: %w", err)
-	}
-	return strings.TrimSpace(string(text)), nil
-}
-
-func (w *sessionWatch) take(ctx context.Context, ev httpapi.SessionEvent) error {
-	if err := w.tell(ctx, ev); err != nil || w.remember == "" {
-		return err
-	}
-	if err := gossip.WriteFileAtomic(w.remember, []byte(ev.EventID+"\n"), 0o600); err != nil {
-		return fmt.Errorf("cannot keep how far this watch has come: %w", err)
-	}
-	return nil
-}
-
-func (w *sessionWatch) tell(ctx context.Context, ev httpapi.SessionEvent) error {
-	switch {
-	case w.command == nil && w.jsonl:
-		return w.app.jsonLine(ev)
-	case w.command == nil:
-		return w.app.print(sessionLine(ev) + "\n")
-	case ev.Kind == httpapi.SessionEventsLost:
-		w.app.note("%s", sessionLine(ev))
-		return nil
-	case !ev.Yours:
-		return nil
-	}
-	began := w.app.now()
-	if err := w.command.Run(ctx, handler.OfSession(ev)); err != nil {
-		if ctx.Err() != nil {
-			return context.Cause(ctx) // it is told again next time
-		}
-		w.app.note("%s", clean(err.Error()))
-		return nil
-	}
-	return w.app.print(fmt.Sprintf("%s%sreleased here in %v\n", sessionLine(ev), gutter, w.app.now().Sub(began).Round(time.Millisecond)))
-}
-
-// sessionLine is an event for people.
-func sessionLine(ev httpapi.SessionEvent) string {
-	parts := []string{stamp(ev.At), fmt.Sprintf("%-7s", clean(ev.Kind)), clean(ev.ID)}
-	switch ev.Kind {
-	case httpapi.SessionEventsLost:
-		return stamp(ev.At) + gutter + "some events are missing here: the agent was started again, or this was too slow"
-	case httpapi.SessionLost:
-		parts = append(parts, "its node "+clean(ev.Node)+" is gone")
-	case httpapi.SessionExpired:
-		parts = append(parts, "no beat came in time")
-	case httpapi.SessionMoved:
-		parts = append(parts, "its client is at another node now")
-	}
-	if ev.Note != "" {
-		parts = append(parts, "("+clean(ev.Note)+")")
-	}
-	return strings.Join(parts, gutter)
 }

@@ -70,10 +70,10 @@ func OfSession(ev httpapi.SessionEvent) Occasion {
 	o.add("ID", ev.EventID)
 	o.add("KIND", ev.Kind)
 	o.add("AT", ev.At.Format(time.RFC3339Nano))
-	o.add("SESSION", ev.ID)
 	o.add("NAME", ev.Node)
 	o.add("EPOCH", strconv.FormatUint(uint64(ev.Epoch), 10))
-	o.add("NOTE", ev.Note)
+	// A release compares these with the application's records, so they are exact. Only an old agent accepts a NUL.
+	o.Env = append(o.Env, config.EventPrefix+"SESSION="+ev.ID, config.EventPrefix+"NOTE="+strings.ReplaceAll(ev.Note, "\x00", "\uFFFD"))
 	return o
 }
 

@@ -171,9 +171,12 @@ func (c *Copies) Releases(from string, t *Told) *Told {
 
 // left returns the sessions that nobody else was to release, as far as this node has learned. What others told before the owner was up again does not count, nor
 // what somebody told who is gone by now: he may not have come to releasing it.
-func (c *Copies) left(owner string, sessions []Session, keepers *Keepers) []Session {
+func (c *Copies) left(owner string, page Copy, keepers *Keepers) Copy {
 	if c.learned == nil || c.learned.up[owner] {
-		return sessions
+		return page
 	}
-	return slices.DeleteFunc(slices.Clone(sessions), func(s Session) bool { return keepers.Up(c.learned.told[releaseOf(owner, s)]) })
+	told := func(s Session) bool { return keepers.Up(c.learned.told[releaseOf(owner, s)]) }
+	page.Sessions = slices.DeleteFunc(slices.Clone(page.Sessions), told)
+	page.Ended = slices.DeleteFunc(slices.Clone(page.Ended), func(r Release) bool { return told(r.Session) })
+	return page
 }

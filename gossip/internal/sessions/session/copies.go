@@ -15,6 +15,9 @@ type Copies struct {
 	settle   time.Time // when to look at them again
 	catchUp  *catchUp  // nil when this node knows what others have told lost
 	learned  *learned  // nil when it was not cut off lately
+	grace    time.Duration
+	revoked  map[string]*revoked // by owner
+	unsaved  *unsaved            // nil without a store
 }
 
 // owner is somebody who has sessions, and what became of him.
@@ -28,19 +31,36 @@ type owner struct {
 	dead   bool         // his machine does not answer either
 	loss   *loss        // nil until his sessions are lost
 	anew   map[int]Copy // what he has told since then: he may be back before this node sees it
+
+	process   uint32    // the number of its process when it was last heard
+	beforeRun uint64    // the process that before is from; 0 if more than one
+	recalling int       // pages of before that were sent and not confirmed
+	seen      time.Time // when it was last up
+	overdue   bool      // another keeper has waited out the grace
+	adopted   bool      // pages are merged with another keeper's, so deltas do not apply to them
+}
+
+func newOwner(run uint64) *owner {
+	return &owner{run: run, pages: map[int]Copy{}, before: map[int]Copy{}, anew: map[int]Copy{}}
 }
 
 const (
 	maxOwners = 1 << 12
+	// maxShardItems bounds what deltas can add up to. No real shard comes near it.
+	maxShardItems = 1 << 12
 	// restartTime is how long an agent may be away while its machine answers: an upgrade releases nobody.
 	restartTime = 30 * time.Second
 	// recallAgain is when an owner gets again what he has not confirmed to have back.
 	recallAgain = 2 * time.Second
 )
 
-// NewCopies returns the copies of a node that has sessions of its own.
-func NewCopies(self string, own *Table) *Copies {
-	return &Copies{self: self, own: own, owners: map[string]*owner{}, disputes: map[claim]*dispute{}}
+// NewCopies returns the copies of a node that has sessions of its own. The sessions of an unreachable host are released
+// grace after its verdict.
+func NewCopies(self string, own *Table, grace time.Duration) *Copies {
+	return &Copies{
+		self: self, own: own, grace: grace,
+		owners: map[string]*owner{}, disputes: map[claim]*dispute{}, revoked: map[string]*revoked{},
+	}
 }
 
 func (c *Copies) add(name string, run uint64) *owner {
@@ -49,41 +69,57 @@ func (c *Copies) add(name string, run uint64) *owner {
 			return nil
 		}
 	}
-	o := &owner{run: run, pages: map[int]Copy{}, before: map[int]Copy{}, anew: map[int]Copy{}}
+	o := newOwner(run)
 	c.owners[name] = o
 	return o
 }
 
-// Take takes a letter of an owner and returns the answer. Disputes has to say what follows for sessions that others have, too.
-func (c *Copies) Take(from string, l *Letter) (answer Letter) {
+// Take takes a letter of an owner, whose process has that number, and returns the answer. Disputes has to say what
+// follows for sessions that others have, too.
+func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 	o := c.owners[from]
-	if o == nil && (len(l.Copies) > 0 || l.Check) {
+	if o == nil {
 		o = c.add(from, l.Run)
 	}
-	if o == nil || l.Run < o.run {
-		return answer // the second is of an earlier process, and late
+	// A letter of an earlier run is late, unless the owner was just seen to restart: its clock may have been set back.
+	if o == nil || l.Run < o.run && (len(o.pages) > 0 || o.loss != nil) {
+		return answer
 	}
-	if l.Run > o.run {
+	if l.Run != o.run {
 		if clear(o.anew); o.loss == nil {
-			o.restarted()
+			c.restarted(from, o)
 		}
 		o.run = l.Run
 	}
+	o.process = process
 	pages := o.pages
 	if o.loss != nil {
 		pages = o.anew
 	}
 	if l.Whole {
+		c.changing(from, pages)
 		clear(pages)
 	}
-	for _, page := range l.Copies {
-		old, known := pages[page.Page]
-		answer.Taken = append(answer.Taken, Taken{Page: page.Page, Version: page.Version})
-		if known && old.Version >= page.Version {
-			continue
+	take := func(d *Delta) {
+		old, known := pages[d.Page]
+		if old.Version < d.From || d.From > 0 && len(old.Sessions)+len(old.Ended) > maxShardItems {
+			answer.Behind = append(answer.Behind, d.Page)
+			return
 		}
-		pages[page.Page] = page
-		c.compare(from, old, page)
+		answer.Taken = append(answer.Taken, Taken{Page: d.Page, Version: d.Version})
+		if known && old.Version >= d.Version {
+			return
+		}
+		c.compare(from, old, d.Copy)
+		if pages[d.Page] = old.apply(d); o.loss == nil {
+			c.received(from, o, d)
+		}
+	}
+	for _, page := range l.Copies {
+		take(&Delta{Copy: page})
+	}
+	for i := range l.deltas {
+		take(&l.deltas[i])
 	}
 	if l.Check {
 		var sum uint64
@@ -105,13 +141,14 @@ func (c *Copies) others(owner, id string) (all []Found) {
 	if own, open := c.own.Get(id); open && owner != c.self {
 		all = append(all, Found{Owner: c.self, Session: own.Session})
 	}
-	page := PageOf(id)
 	for name, o := range c.owners {
 		if name == owner {
 			continue
 		}
+		sum := hash(id, 0)
+		page := int(sum >> 50)
 		for _, copies := range []map[int]Copy{o.anew, o.pages, o.before} {
-			if i := slices.IndexFunc(copies[page].Sessions, func(s Session) bool { return s.ID == id }); i >= 0 {
+			if i := indexOf(copies[page].Sessions, id, uint32(sum)); i >= 0 {
 				all = append(all, Found{Owner: name, Session: copies[page].Sessions[i]})
 				break
 			}
@@ -163,28 +200,45 @@ func (c *Copies) Find(id string) *Found {
 	return found
 }
 
-// Up notes that an owner is up.
-func (c *Copies) Up(name string) {
-	if o := c.owners[name]; o != nil && !o.gone.IsZero() {
-		o.up()
-		if o.loss != nil { // nothing is, but for what he does not tell anew
-			o.pages, o.anew, o.loss = o.anew, o.pages, nil
-			clear(o.anew)
-			clear(o.before)
+// Up notes that an owner is up, and the number of its process, or 0 if that is unknown. A new process may not know what
+// the last one had.
+func (c *Copies) Up(now time.Time, name string, process uint32) {
+	o := c.owners[name]
+	if o == nil {
+		return
+	}
+	o.seen = now
+	o.up()
+	if o.loss != nil { // nothing is, but for what he does not tell anew
+		for _, pages := range []map[int]Copy{o.pages, o.before, o.anew} {
+			c.changing(name, pages)
 		}
+		o.pages, o.anew, o.loss, o.adopted = o.anew, map[int]Copy{}, nil, false
+		clear(o.before)
+	}
+	if process != 0 && process != o.process {
+		c.restarted(name, o)
+		o.process = process
+	}
+	if o.adopted {
+		c.changing(name, o.pages)
+		for number, page := range o.pages {
+			page.Version = 0
+			o.pages[number] = page
+		}
+		o.adopted = false
 	}
 }
 
-func (o *owner) up() { o.gone, o.looked, o.dead = time.Time{}, false, false }
+func (o *owner) up() { o.gone, o.looked, o.dead, o.overdue = time.Time{}, false, false, false }
 
-// Restarted notes that an owner is another process now, which may not know what the last one had.
-func (c *Copies) Restarted(name string) {
-	if o := c.owners[name]; o != nil {
-		o.restarted()
+func (c *Copies) restarted(name string, o *owner) {
+	if len(o.before) == 0 && !o.adopted {
+		o.beforeRun = o.run
+	} else if len(o.pages) > 0 {
+		o.beforeRun = 0
 	}
-}
-
-func (o *owner) restarted() {
+	c.changing(name, o.pages)
 	for number, page := range o.pages {
 		o.before[number] = both(page, o.before[number])
 	}
@@ -194,13 +248,18 @@ func (o *owner) restarted() {
 
 // both returns a page with what only another copy of it has, too.
 func both(page, other Copy) Copy {
+	if len(other.Sessions)+len(other.Ended) == 0 {
+		return page
+	}
 	sessions := slices.Clone(page.Sessions)
 	for _, s := range other.Sessions {
-		if !slices.ContainsFunc(sessions, func(has Session) bool { return has.ID == s.ID }) {
+		if i := indexOf(sessions, s.ID, tagOf(s.ID)); i < 0 {
 			sessions = append(sessions, s)
+		} else if sessions[i].Epoch < s.Epoch {
+			sessions[i] = s
 		}
 	}
-	page.Sessions = sessions
+	page.Sessions, page.Ended = sessions, union(slices.Clone(page.Ended), other.Ended)
 	return page
 }
 
@@ -211,9 +270,10 @@ func (c *Copies) Recall(now time.Time) (out []Out) {
 		if len(o.before) == 0 || !o.gone.IsZero() || now.Before(o.asked.Add(recallAgain)) {
 			continue
 		}
-		o.asked = now
-		for _, part := range inLetters(sorted(o.before)) {
-			out = append(out, Out{name, Letter{Recall: part}})
+		parts, pages := inRound(sorted(o.before))
+		o.asked, o.recalling = now, pages
+		for _, part := range parts {
+			out = append(out, Out{name, Letter{Recall: part, RecallRun: o.beforeRun}})
 		}
 	}
 	return out
@@ -223,8 +283,12 @@ func (c *Copies) Recall(now time.Time) (out []Out) {
 func (c *Copies) Back(name string, pages []Taken) {
 	if o := c.owners[name]; o != nil {
 		for _, page := range pages {
-			if o.before[page.Page].Version == page.Version {
+			if before, ok := o.before[page.Page]; ok && before.Version == page.Version {
 				delete(o.before, page.Page)
+				c.changed(name, page.Page)
+				if o.recalling--; o.recalling == 0 {
+					o.asked = time.Time{}
+				}
 			}
 		}
 	}
@@ -237,7 +301,10 @@ func (c *Copies) Down(name string, since time.Time, known bool) (look bool) {
 	if o == nil {
 		return false
 	}
-	if o.gone.IsZero() {
+	if since.Before(o.seen) { // a member on probation keeps the time of its first verdict
+		since = o.seen
+	}
+	if o.gone.IsZero() || known && !o.looked && since.After(o.gone) { // it is gone before the verdict comes
 		o.gone = since
 	}
 	look = known && !o.looked
@@ -255,13 +322,20 @@ func (c *Copies) Dead(name string) {
 // Drop forgets pages that are no longer this node's to keep.
 func (c *Copies) Drop(keepers *Keepers) {
 	if c.learned != nil {
-		maps.Copy(c.learned.up, keepers.up)
+		for name := range keepers.up {
+			c.learned.up[name] = true
+		}
 	}
 	for name, o := range c.owners {
-		if !keepers.Up(name) {
+		if !keepers.Up(name) || o.loss != nil {
 			continue
 		}
-		maps.DeleteFunc(o.pages, func(page int, _ Copy) bool { return !slices.Contains(keepers.Of(page, name), c.self) })
+		for page := range o.pages {
+			if !slices.Contains(keepers.Of(page, name), c.self) {
+				delete(o.pages, page)
+				c.changed(name, page)
+			}
+		}
 		if len(o.pages)+len(o.before) == 0 {
 			delete(c.owners, name)
 		}

@@ -29,7 +29,7 @@ func (c *Copies) compare(from string, old, page Copy) {
 				c.dispute(claim{other.Owner, s.ID}, s.Epoch, false)
 				continue
 			}
-			isNew := !slices.ContainsFunc(old.Sessions, func(before Session) bool { return before.ID == s.ID })
+			isNew := indexOf(old.Sessions, s.ID, s.tag) < 0
 			c.dispute(claim{from, s.ID}, other.Session.Epoch, isNew)
 		}
 	}

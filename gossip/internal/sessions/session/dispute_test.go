@@ -23,9 +23,9 @@ func TestWhoHasTheClient(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := Session{ID: "a", TTL: time.Minute}
-			tables := map[string]*Table{"n1": NewTable("n1", 10), "n2": NewTable("n2", 10)}
+			tables := map[string]*Table{"n1": newTable("n1"), "n2": newTable("n2")}
 			clocks := map[string]time.Time{"n1": now.Add(tt.ahead), "n2": now}
-			keeper, version := NewCopies("n3", NewTable("n3", 10)), uint64(0)
+			keeper, version := NewCopies("n3", newTable("n3"), 0), uint64(0)
 			settle := func(name string, l Letter) {
 				for _, d := range l.Raise {
 					tables[name].Dispute(clocks[name], d, true)
@@ -36,28 +36,21 @@ func TestWhoHasTheClient(t *testing.T) {
 			}
 			tell := func(name string) {
 				version++
-				keeper.Take(name, &Letter{Run: 1, Copies: []Copy{{Page: PageOf("a"), Version: version, Sessions: tables[name].Page(PageOf("a"))}}})
+				keeper.Take(name, 0, &Letter{Run: 1, Copies: []Copy{{Page: PageOf("a"), Version: version, Sessions: whole(tables[name], PageOf("a")).Sessions}}})
 				for _, o := range keeper.Disputes(now.Add(time.Duration(version) * settleAgain)) {
 					settle(o.To, o.Letter)
 				}
 			}
-			first, _, err := tables["n1"].Open(clocks["n1"], s, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
+			first, _ := tables["n1"].Open(clocks["n1"], s, 0, nil)
 			if tt.back {
-				tables["n1"] = NewTable("n1", 10)
-				if err := tables["n1"].TakeBack(clocks["n1"], first.Session); err != nil {
-					t.Fatal(err)
-				}
+				tables["n1"] = newTable("n1")
+				tables["n1"].TakeBack(clocks["n1"], first.Session)
 			}
 			if !tt.late {
 				tell("n1")
 			}
 			clocks["n1"], clocks["n2"] = clocks["n1"].Add(5*time.Second), clocks["n2"].Add(5*time.Second)
-			if _, _, err := tables["n2"].Open(clocks["n2"], s, 0); err != nil {
-				t.Fatal(err)
-			}
+			tables["n2"].Open(clocks["n2"], s, 0, nil)
 			for range 3 {
 				tell("n2")
 				tell("n1")
@@ -71,13 +64,10 @@ func TestWhoHasTheClient(t *testing.T) {
 
 // The keeper that has a copy may be the node to which the client goes, and the only one that knows of both.
 func TestClientComesToTheKeeper(t *testing.T) {
-	now, own := time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC), NewTable("n2", 10)
-	keeper := NewCopies("n2", own)
-	keeper.Take("n1", &Letter{Run: 1, Copies: []Copy{{Page: PageOf("a"), Version: 1, Sessions: []Session{{ID: "a", TTL: time.Minute, Epoch: 5}}}}})
-	here, _, err := own.Open(now, Session{ID: "a", TTL: time.Minute}, keeper.Epoch("a"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	now, own := time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC), newTable("n2")
+	keeper := NewCopies("n2", own, 0)
+	keeper.Take("n1", 0, &Letter{Run: 1, Copies: []Copy{{Page: PageOf("a"), Version: 1, Sessions: []Session{{ID: "a", TTL: time.Minute, Epoch: 5}}}}})
+	here, _ := own.Open(now, Session{ID: "a", TTL: time.Minute}, keeper.Epoch("a"), nil)
 	keeper.Here(here.Session)
 	if out := keeper.Disputes(now); len(out) != 1 || out[0].To != "n1" || len(out[0].Letter.Moved) != 1 || out[0].Letter.Moved[0] != (Dispute{ID: "a", Epoch: here.Epoch}) {
 		t.Errorf("n1 is told %+v, want that a has moved", out)

@@ -35,7 +35,29 @@ type Letter struct {
 	Back   []Taken // from an owner to a keeper: pages of Recall that he has read
 	Handed *Handed // between keepers
 	Told   *Told   // from and to a node that was cut off
+
+	// The fields below came with the release queue. Earlier releases ignore them.
+	Flags     Flags
+	Deltas    []byte   // from an owner to a keeper that has FlagQueue, in place of Copies; see codec.go
+	Behind    []int    // the answer: pages whose delta the keeper could not apply
+	RecallRun uint64   // the process that the pages of Recall are from; 0 if unknown or more than one
+	Revoke    []uint64 // to an owner that is back: its sessions that were released, as releaseOf names them
+	Revoked   []uint64 // the answer
+
+	deltas []Delta // Deltas, decoded
 }
+
+// Flags describe a letter or its sender.
+type Flags uint8
+
+const (
+	FlagQueue    Flags = 1 << iota // the sender keeps a release queue and reads deltas
+	FlagReleaser                   // it has seen a releaser that acknowledges
+	FlagPrompt                     // it waits for the confirmation before it sends more
+)
+
+// Replicates reports whether the letter is from an owner to a keeper.
+func (l *Letter) Replicates() bool { return len(l.Copies)+len(l.deltas) > 0 || l.Check || l.Whole }
 
 // Copy is a page of an owner's as it was at a version.
 type Copy struct {
@@ -44,6 +66,46 @@ type Copy struct {
 	Page     int
 	Version  uint64
 	Sessions []Session
+	Ended    []Release // pending in the owner's queue
+}
+
+func (s *Session) size() int { return sessionSize + len(s.ID) + len(s.Note) }
+
+// size estimates the encoded size.
+func (c *Copy) size() int {
+	size := 16
+	for i := range c.Sessions {
+		size += c.Sessions[i].size()
+	}
+	for i := range c.Ended {
+		size += c.Ended[i].size()
+	}
+	return size
+}
+
+// check validates a copy that was decoded, and sets the tags of its sessions.
+func (c *Copy) check() error {
+	if err := checkPage(c.Page); err != nil {
+		return err
+	}
+	place := func(s *Session, err error) error {
+		sum := hash(s.ID, 0)
+		if s.tag = uint32(sum); err == nil && int(sum>>50) != c.Page {
+			return errors.New("a session is in the wrong shard")
+		}
+		return err
+	}
+	for i := range c.Sessions {
+		if err := place(&c.Sessions[i], c.Sessions[i].Check()); err != nil {
+			return fmt.Errorf("a session: %w", err)
+		}
+	}
+	for i := range c.Ended {
+		if err := place(&c.Ended[i].Session, c.Ended[i].check()); err != nil {
+			return fmt.Errorf("a release: %w", err)
+		}
+	}
+	return nil
 }
 
 // Taken says that a keeper has a page at a version.
@@ -70,11 +132,22 @@ type Found struct {
 	Session Session
 }
 
-// MaxLetter bounds a Letter, in bytes.
-const MaxLetter = 64 << 10
+// MaxLetter bounds a Letter, in bytes. Earlier releases accept half as much, which only a shard full of releases exceeds.
+const MaxLetter = 128 << 10
 
 // Encode returns the letter as it travels.
-func (l *Letter) Encode() []byte { return pack.Encode(l) }
+func (l *Letter) Encode() []byte {
+	b := pack.Encode(l)
+	// Most letters are a few dozen bytes, so empty fields at the end of the array are left out. Each is one byte, and
+	// b[2] is the low byte of the array's length.
+	for _, size := range []int{len(l.Revoked), len(l.Revoke), int(min(l.RecallRun, 1)), len(l.Behind), len(l.Deltas)} {
+		if size > 0 || b[len(b)-1] != 0xc0 && b[len(b)-1] != 0 {
+			return b
+		}
+		b, b[2] = b[:len(b)-1], b[2]-1
+	}
+	return b
+}
 
 // DecodeLetter reads what Encode has returned.
 func DecodeLetter(b []byte) (*Letter, error) {
@@ -88,7 +161,24 @@ func DecodeLetter(b []byte) (*Letter, error) {
 	if err := l.check(); err != nil {
 		return nil, err
 	}
+	err := eachRecord(l.Deltas, func(r *record) {
+		l.deltas = append(l.deltas, r.Delta)
+		// The next record continues behind this one, so they share few allocations.
+		r.Sessions, r.Ended, r.Gone = spare(r.Sessions), r.Ended[len(r.Ended):], r.Gone[len(r.Gone):]
+	})
+	if err != nil {
+		return nil, err
+	}
+	l.Deltas = nil
 	return &l, nil
+}
+
+// spare returns unused space behind a list, or new space if that is used up.
+func spare(used []Session) []Session {
+	if cap(used)-len(used) <= len(used) && len(used) > 0 {
+		return make([]Session, 0, 128)
+	}
+	return used[len(used):]
 }
 
 // check says what is wrong with a letter that somebody else has written. Whatever it passes, a node can bear.
@@ -98,17 +188,9 @@ func (l *Letter) check() error {
 		handed = &Handed{}
 	}
 	for _, copies := range [][]Copy{l.Copies, l.Recall, handed.Copies} {
-		for _, c := range copies {
-			if err := checkPage(c.Page); err != nil {
+		for i := range copies {
+			if err := copies[i].check(); err != nil {
 				return err
-			}
-			for i := range c.Sessions {
-				if err := c.Sessions[i].Check(); err != nil {
-					return fmt.Errorf("a session: %w", err)
-				}
-				if PageOf(c.Sessions[i].ID) != c.Page {
-					return errors.New("a session on a page that is not its own")
-				}
 			}
 		}
 	}

@@ -25,6 +25,7 @@ type loss struct {
 	has     map[int]string  // who has a page and is to release it
 	keepers *Keepers        // those for whom this is right
 	next    time.Time       // when to look again; zero while nothing is missing
+	handing int             // pages that were handed over and not confirmed
 }
 
 // Handed are pages of an owner who is gone, from one of their keepers to the first, and what he answers.
@@ -46,16 +47,18 @@ func (c *Copies) Lose(now time.Time, keepers *Keepers) (changes []Change, out []
 			continue
 		}
 		if o.loss == nil {
-			if due := o.gone.Add(restartTime); !o.dead && due.After(now) {
+			if due := o.gone.Add(c.patience(o)); due.After(now) {
 				next = earlier(next, due)
 				continue
 			}
-			o.restarted()
+			c.restarted(name, o)
+			c.changing(name, o.before)
 			o.pages, o.before = o.before, o.pages
 			o.loss = &loss{at: now, told: map[uint64]bool{}, noted: map[int]bool{}, has: map[int]string{}}
 		}
 		end := o.loss.at.Add(remember)
 		if !end.After(now) {
+			c.changing(name, o.pages)
 			o.end()
 			if end = o.loss.at.Add(rememberTold); !end.After(now) {
 				delete(c.owners, name)
@@ -64,7 +67,7 @@ func (c *Copies) Lose(now time.Time, keepers *Keepers) (changes []Change, out []
 		}
 		next = earlier(next, end)
 		if l := o.loss; l.keepers != keepers || !l.next.IsZero() && !now.Before(l.next) {
-			told, hand := c.lose(name, o, keepers)
+			told, hand := c.lose(now, name, o, keepers)
 			changes, out = append(changes, told...), append(out, hand...)
 			if l.keepers, l.next = keepers, (time.Time{}); len(hand) > 0 {
 				l.next = now.Add(handAgain)
@@ -76,6 +79,17 @@ func (c *Copies) Lose(now time.Time, keepers *Keepers) (changes []Change, out []
 	}
 	slices.SortStableFunc(changes, func(a, b Change) int { return strings.Compare(a.Session.ID, b.Session.ID) })
 	return changes, out, next
+}
+
+// patience is how long after an owner's verdict its sessions are released.
+func (c *Copies) patience(o *owner) time.Duration {
+	switch {
+	case o.overdue:
+		return 0
+	case o.dead:
+		return c.grace
+	}
+	return max(restartTime, c.grace)
 }
 
 // end forgets the copies of somebody whose sessions were lost so long ago that whoever was to release them has done so.
@@ -103,18 +117,21 @@ func (c *Copies) forgetOldest() bool {
 	return oldest != ""
 }
 
-func (c *Copies) lose(name string, o *owner, keepers *Keepers) (changes []Change, out []Out) {
+func (c *Copies) lose(now time.Time, name string, o *owner, keepers *Keepers) (changes []Change, out []Out) {
 	l, hand := o.loss, map[string][]Copy{}
 	for _, page := range sorted(o.pages) {
 		of := keepers.Of(page.Page, name)
-		left := c.left(name, page.Sessions, keepers)
-		if len(of) == 0 || len(left) == 0 && len(page.Sessions) > 0 {
+		if len(of) == 0 || l.has[page.Page] == c.self {
 			continue
 		}
-		page.Sessions = left
+		if page = c.left(name, page, keepers); len(page.Sessions)+len(page.Ended) == 0 {
+			continue
+		}
 		mine := of[0] == c.self
 		if mine {
 			l.has[page.Page] = c.self
+			c.changed(name, page.Page)
+			c.inherit(now, name, l, page.Ended)
 		} else if !keepers.Up(l.has[page.Page]) {
 			hand[of[0]] = append(hand[of[0]], page)
 		}
@@ -122,27 +139,45 @@ func (c *Copies) lose(name string, o *owner, keepers *Keepers) (changes []Change
 			continue
 		}
 		l.noted[page.Page] = true
+		var released []Session
 		for _, s := range page.Sessions {
 			release := releaseOf(name, s)
 			if l.told[release] || c.elsewhere(name, s) {
 				continue
 			}
-			l.told[release] = mine
+			if l.told[release] = mine; mine {
+				c.own.Enqueue(now, Release{Session: s, Owner: name, At: millis(now), Lost: true})
+				released = append(released, s)
+			}
 			changes = append(changes, Change{Kind: Lost, Owner: name, Session: s, Yours: mine})
 		}
+		c.revoke(now, name, released)
 	}
+	l.handing = 0
 	for _, first := range slices.Sorted(maps.Keys(hand)) {
-		parts := inLetters(hand[first])
-		for _, part := range parts[:min(handOver, len(parts))] {
+		parts, pages := inRound(hand[first])
+		l.handing += pages
+		for _, part := range parts {
 			out = append(out, Out{first, Letter{Handed: &Handed{Owner: name, Run: o.run, Copies: part}}})
 		}
 	}
 	return changes, out
 }
 
+// inherit queues the releases that a lost node had not delivered. They cause no event: a reader that never acknowledges
+// got theirs when the sessions ended, perhaps days ago.
+func (c *Copies) inherit(now time.Time, name string, l *loss, ended []Release) {
+	for _, r := range ended {
+		if release := releaseOf(name, r.Session); !l.told[release] {
+			l.told[release] = true
+			c.own.Enqueue(now, r)
+		}
+	}
+}
+
 // Adopt takes pages of an owner who is not up, from another keeper, and returns the answer; nil when there is no room. The other one has found that the owner is gone for good.
 // This node may do so much later: after a partition it waits longer with a verdict on who was silent.
-func (c *Copies) Adopt(now time.Time, h *Handed) *Handed {
+func (c *Copies) Adopt(now time.Time, h *Handed, sender Flags) *Handed {
 	o := c.owners[h.Owner]
 	if o == nil {
 		if o = c.add(h.Owner, h.Run); o == nil {
@@ -152,7 +187,7 @@ func (c *Copies) Adopt(now time.Time, h *Handed) *Handed {
 	if o.gone.IsZero() {
 		o.gone = now
 	}
-	o.dead = true
+	o.dead, o.overdue = true, o.overdue || sender&FlagQueue != 0 // earlier releases know no grace
 	answer := &Handed{Owner: h.Owner, Run: h.Run}
 	for _, page := range h.Copies {
 		answer.Taken = append(answer.Taken, Taken{Page: page.Page, Version: page.Version})
@@ -160,7 +195,8 @@ func (c *Copies) Adopt(now time.Time, h *Handed) *Handed {
 		if known && (h.Run < o.run || h.Run == o.run && page.Version <= old.Version) {
 			continue
 		}
-		o.pages[page.Page] = both(page, old)
+		o.pages[page.Page], o.adopted = both(page, old), true
+		c.changed(h.Owner, page.Page)
 		if l := o.loss; l != nil {
 			if l.keepers = nil; l.over {
 				l.at, l.over = now, false
@@ -173,10 +209,28 @@ func (c *Copies) Adopt(now time.Time, h *Handed) *Handed {
 }
 
 // Adopted notes what another keeper has answered.
-func (c *Copies) Adopted(from string, h *Handed) {
-	if o := c.owners[h.Owner]; o != nil && o.loss != nil {
-		for _, page := range h.Taken {
-			o.loss.has[page.Page] = from
+func (c *Copies) Adopted(now time.Time, from string, h *Handed, sender Flags) {
+	o := c.owners[h.Owner]
+	if o == nil || o.loss == nil {
+		return
+	}
+	l := o.loss
+	for _, taken := range h.Taken {
+		if l.has[taken.Page] == from || l.has[taken.Page] == c.self {
+			continue
+		}
+		l.has[taken.Page] = from
+		page := o.pages[taken.Page]
+		if sender&FlagQueue == 0 { // it has no queue to put them in
+			c.inherit(now, h.Owner, l, page.Ended)
+		}
+		// The releasing node may be gone when the owner returns.
+		c.revoke(now, h.Owner, slices.DeleteFunc(slices.Clone(page.Sessions), func(s Session) bool {
+			_, lost := l.told[releaseOf(h.Owner, s)]
+			return !lost
+		}))
+		if l.handing--; l.handing == 0 {
+			l.next = now
 		}
 	}
 }

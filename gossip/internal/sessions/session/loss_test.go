@@ -8,14 +8,14 @@ import (
 // keeper is n1, which alone keeps the page of a session of n3's.
 func keeper() (c *Copies, keepers *Keepers, page Copy) {
 	s := Session{ID: "a", Epoch: 1, TTL: time.Minute}
-	return NewCopies("n1", NewTable("n1", 1)), NewKeepers([]string{"n1"}), Copy{Page: PageOf(s.ID), Version: 1, Sessions: []Session{s}}
+	return NewCopies("n1", newTable("n1"), 0), NewKeepers([]string{"n1"}), Copy{Page: PageOf(s.ID), Version: 1, Sessions: []Session{s}}
 }
 
 // Who hands pages over has found that their owner is gone for good. The reader need not find out again.
 func TestWhatIsHandedOverIsReleasedAtOnce(t *testing.T) {
 	c, keepers, page := keeper()
 	now := time.Now()
-	c.Adopt(now, &Handed{Owner: "n3", Run: 1, Copies: []Copy{page}})
+	c.Adopt(now, &Handed{Owner: "n3", Run: 1, Copies: []Copy{page}}, FlagQueue)
 	if changes, _, _ := c.Lose(now, keepers); len(changes) != 1 || !changes[0].Yours {
 		t.Errorf("told are %+v, want one session", changes)
 	}
@@ -31,14 +31,14 @@ func TestPagesThatAreToldAnewAreKept(t *testing.T) {
 		changes, _, _ := c.Lose(now, keepers)
 		return len(changes)
 	}
-	c.Take("n3", &Letter{Run: 1, Copies: []Copy{page}})
+	c.Take("n3", 0, &Letter{Run: 1, Copies: []Copy{page}})
 	if told := lose(); told != 1 {
 		t.Fatalf("%d sessions are told lost, want 1", told)
 	}
-	if answer := c.Take("n3", &Letter{Run: 1, Copies: []Copy{page}}); len(answer.Taken) != 1 {
+	if answer := c.Take("n3", 0, &Letter{Run: 1, Copies: []Copy{page}}); len(answer.Taken) != 1 {
 		t.Fatalf("the answer is %+v", answer)
 	}
-	c.Up("n3")
+	c.Up(now, "n3", 0)
 	if told := lose(); c.Sessions() != 1 || told != 1 {
 		t.Errorf("%d sessions are kept, and %d told lost with the next failure; want 1 and 1", c.Sessions(), told)
 	}

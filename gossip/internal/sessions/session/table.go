@@ -4,55 +4,11 @@ import (
 	"container/heap"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
-
-// The bounds of a session.
-const (
-	MaxID   = 128 // bytes
-	MaxNote = 256 // bytes
-	MinTTL  = time.Second
-	MaxTTL  = 30 * 24 * time.Hour
-
-	maxEpoch = 253402300799999 // in the year 9999: JSON has no later times
-)
-
-// Session is a client that has opened one at a node, its owner.
-type Session struct {
-	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
-	_struct bool `codec:",toarray"`
-	ID      string
-	Epoch   uint64        // when the client came to this owner, in milliseconds since 1970, or more if another owner has more
-	TTL     time.Duration // it expires after so long without a beat
-	Idle    time.Duration // it is idle after so long without an active beat; 0: never
-	Note    string
-	Before  uint64 // it was opened so many milliseconds before Epoch; to be shown only
-}
-
-// Check says what is wrong with a session that somebody wants to open.
-func (s *Session) Check() error {
-	switch {
-	case s.ID == "" || len(s.ID) > MaxID || !utf8.ValidString(s.ID) || strings.ContainsFunc(s.ID, func(r rune) bool { return r < ' ' || r == 0x7f }):
-		return fmt.Errorf("the id has 1 to %d bytes of text in UTF-8, without control characters; this one has %d", MaxID, len(s.ID))
-	case len(s.Note) > MaxNote || !utf8.ValidString(s.Note):
-		return fmt.Errorf("the note has at most %d bytes of text in UTF-8; this one has %d", MaxNote, len(s.Note))
-	case s.TTL < MinTTL || s.TTL > MaxTTL:
-		return fmt.Errorf("the ttl is %v to %v, not %v", MinTTL, MaxTTL, s.TTL)
-	case s.Idle < 0 || s.Idle > MaxTTL:
-		return fmt.Errorf("idle is 0 to %v, not %v", MaxTTL, s.Idle)
-	case s.Epoch > maxEpoch:
-		return fmt.Errorf("the epoch is at most %d, not %d", uint64(maxEpoch), s.Epoch)
-	case s.Before > s.Epoch:
-		return fmt.Errorf("it was opened %d ms before its epoch %d, which is before 1970", s.Before, s.Epoch)
-	}
-	return nil
-}
-
-// Opened is when the session was opened, by its owner's clock.
-func (s *Session) Opened() time.Time { return time.UnixMilli(int64(s.Epoch - s.Before)) }
 
 // Own is a session of this node.
 type Own struct {
@@ -60,171 +16,187 @@ type Own struct {
 	Beat   time.Time // the last sign of life
 	Active time.Time // the last that said that the client did something
 	IsIdle bool
-	back   bool      // it is of an earlier process, and its client has not opened it since
-	due    time.Time // when the heap looks at it again: never later than something is due
-	place  int       // in the heap
+}
+
+// entry is how the table stores an Own. Its times count from Table.base, which takes a third of the memory.
+type entry struct {
+	Session
+	beat, active time.Duration
+	due          time.Duration // when the heap looks at it again: never later than something is due
+	version      uint64        // of its last change
+	place        int32         // in the heap
+	idle         bool
+	unsure       bool // other nodes may have released this epoch, so the next Open raises it
 }
 
 // next is when the session expires or becomes idle.
-func (o *Own) next() time.Time {
-	next := o.Beat.Add(o.TTL)
-	if idle := o.Active.Add(o.Idle); o.Idle > 0 && !o.IsIdle && idle.Before(next) {
-		return idle
+func (e *entry) next() time.Duration {
+	if e.Idle > 0 && !e.idle {
+		return min(e.beat+e.TTL, e.active+e.Idle)
 	}
-	return next
-}
-
-// Kind is what has become of a session.
-type Kind string
-
-// The kinds of changes.
-const (
-	Opened  Kind = "opened"
-	Idled   Kind = "idle"
-	Awoken  Kind = "active"
-	Expired Kind = "expired" // no beat came in time
-	Closed  Kind = "closed"
-	Lost    Kind = "lost"  // its owner is gone
-	Moved   Kind = "moved" // the client has opened it at another node
-)
-
-// Change is something that has become of a session.
-type Change struct {
-	Kind    Kind
-	Owner   string
-	Session Session
-	Yours   bool // it has ended, and this node is to release what it held
+	return e.beat + e.TTL
 }
 
 // ErrFull: there is no room for another session.
 var ErrFull = errors.New("there is no room for another session")
 
-// Table has the sessions of this node. It is not safe for concurrent use.
-type Table struct {
-	self  string
-	max   int
-	byID  map[string]*Own
-	pages map[int][]*Own
-	due   dueHeap
-	dirty map[int]bool // pages that have changed since Dirty was called
+// Limits bound a Table.
+type Limits struct {
+	Sessions  int
+	Pending   int           // releases; 0 disables the queue
+	Retention time.Duration // of a pending release; 0 is unlimited
 }
 
-// NewTable returns the table of a node that may have that many sessions.
-func NewTable(self string, most int) *Table {
-	return &Table{self: self, max: most, byID: map[string]*Own{}, pages: map[int][]*Own{}, dirty: map[int]bool{}}
+// Table has the sessions of this node and the releases that it must deliver. It is not safe for concurrent use.
+type Table struct {
+	self   string
+	limits Limits
+	base   time.Time
+	byID   map[string]*entry
+	idle   int
+	due    dueHeap
+	// revoked is the highest epoch that another node has released. New epochs are higher even if the clock is behind.
+	revoked uint64
+	queue   queue
+
+	shards  map[int]*shard
+	version uint64 // counts changes
+	dirty   []int  // shards that have changed since Dirty was called
+	unsaved []int  // and since the last Batch
+	saved   uint64 // the version of that batch
+}
+
+// NewTable returns an empty table.
+func NewTable(self string, limits Limits, now time.Time) *Table {
+	return &Table{self: self, limits: limits, base: now, byID: map[string]*entry{}, shards: map[int]*shard{}}
 }
 
 // Len is how many sessions there are.
 func (t *Table) Len() int { return len(t.byID) }
 
 // Count returns how many sessions are active and how many idle.
-func (t *Table) Count() (active, idle int) {
-	for _, o := range t.byID {
-		if o.IsIdle {
-			idle++
-		}
-	}
-	return len(t.byID) - idle, idle
+func (t *Table) Count() (active, idle int) { return len(t.byID) - t.idle, t.idle }
+
+func (t *Table) own(e *entry) Own {
+	return Own{Session: e.Session, Beat: t.base.Add(e.beat), Active: t.base.Add(e.active), IsIdle: e.idle}
 }
 
 // Get returns a session.
 func (t *Table) Get(id string) (Own, bool) {
-	if o := t.byID[id]; o != nil {
-		return *o, true
+	if e := t.byID[id]; e != nil {
+		return t.own(e), true
 	}
 	return Own{}, false
 }
 
 // All returns all sessions, sorted by id.
 func (t *Table) All() []Own {
-	all := make([]Own, 0, len(t.byID))
-	for _, o := range t.byID {
-		all = append(all, *o)
-	}
-	slices.SortFunc(all, func(a, b Own) int { return strings.Compare(a.ID, b.ID) })
-	return all
-}
-
-// Page returns the sessions of a page.
-func (t *Table) Page(page int) []Session {
-	all := make([]Session, 0, len(t.pages[page]))
-	for _, o := range t.pages[page] {
-		all = append(all, o.Session)
+	entries := slices.SortedFunc(maps.Values(t.byID), func(a, b *entry) int { return strings.Compare(a.ID, b.ID) })
+	all := make([]Own, len(entries))
+	for i, e := range entries {
+		all[i] = t.own(e)
 	}
 	return all
 }
 
-// Open opens a session that Check has passed, or gives one that is open new terms. Its epoch is higher than above, which another owner has. One that is open keeps its epoch
-// if it can: were this node to fail now, the others would tell that it is lost with the epoch that they know.
-func (t *Table) Open(now time.Time, s Session, above uint64) (Own, []Change, error) {
-	o := t.byID[s.ID]
+// Room returns ErrFull unless all these sessions can be opened.
+func (t *Table) Room(sessions []Session) error {
+	if len(t.byID)+len(sessions) <= t.limits.Sessions {
+		return nil
+	}
+	fresh := map[string]bool{}
+	for i := range sessions {
+		if t.byID[sessions[i].ID] == nil {
+			fresh[sessions[i].ID] = true
+		}
+	}
+	if len(fresh) > 0 && len(t.byID)+len(fresh) > t.limits.Sessions {
+		return fmt.Errorf("%w: this node has %d, and sessions.max is %d", ErrFull, len(t.byID), t.limits.Sessions)
+	}
+	return nil
+}
+
+// Open opens a session that Check and Room have passed, or gives one that is open new terms, and appends what happened
+// to changes. Its epoch is higher than above, which another owner has. One that is open keeps its epoch if it can: were
+// this node to fail now, the others would tell that it is lost with the epoch that they know.
+func (t *Table) Open(now time.Time, s Session, above uint64, changes []Change) (Own, []Change) {
+	e := t.byID[s.ID]
 	opened := millis(now)
-	if o != nil {
-		opened = o.Epoch - o.Before
+	if e != nil {
+		opened = e.Epoch - e.Before
 	}
-	if o != nil && !o.back && o.Epoch > above {
-		s.Epoch = o.Epoch
-	} else {
-		s.Epoch = min(max(millis(now), above+1, opened), maxEpoch)
+	switch {
+	case e == nil:
+		s.Epoch = max(opened, max(above, t.revoked, t.pendingEpoch(s.ID))+1)
+	case e.unsure || e.Epoch <= above:
+		s.Epoch = max(millis(now), max(above, e.Epoch)+1)
+	default:
+		s.Epoch = e.Epoch
 	}
+	s.Epoch = min(s.Epoch, maxEpoch)
 	s.Before = s.Epoch - opened
-	if o != nil {
-		o.Session, o.back = s, false
-		changes := t.beat(now, o, true)
-		t.touch(o)
-		return *o, changes, nil
+	if e == nil {
+		e = t.add(now, s)
+		return t.own(e), append(changes, Change{Kind: Opened, Owner: t.self, Session: e.Session})
 	}
-	o, err := t.add(now, s)
-	if err != nil {
-		return Own{}, nil, err
+	if s.tag = e.tag; s != e.Session {
+		e.Session = s
+		t.changed(e)
 	}
-	return *o, []Change{{Kind: Opened, Owner: t.self, Session: s}}, nil
+	e.unsure = false
+	changes = t.beat(now.Sub(t.base), e, true, changes)
+	t.reschedule(e)
+	return t.own(e), changes
 }
 
 func millis(t time.Time) uint64 { return uint64(min(max(t.UnixMilli(), 0), maxEpoch)) }
 
-// TakeBack opens a session again as an earlier process of this node had it, if it is not open.
-func (t *Table) TakeBack(now time.Time, s Session) error {
-	if t.byID[s.ID] != nil {
-		return nil
+// TakeBack restores a session of an earlier process, with its whole TTL, unless it is open or has ended since.
+func (t *Table) TakeBack(now time.Time, s Session) {
+	if e := t.byID[s.ID]; e != nil {
+		if !e.unsure || e.Epoch >= s.Epoch {
+			return
+		}
+		t.remove(e) // restored from an older state
 	}
-	o, err := t.add(now, s)
-	if err == nil {
-		o.back = true
+	if t.pending(Key{s.ID, s.Epoch}) == nil {
+		t.add(now, s).unsure = true
 	}
-	return err
 }
 
-func (t *Table) add(now time.Time, s Session) (*Own, error) {
-	if len(t.byID) >= t.max {
-		return nil, fmt.Errorf("%w: this node has %d, as many as sessions.max allows", ErrFull, t.max)
-	}
-	o := &Own{Session: s, Beat: now, Active: now}
-	t.byID[s.ID] = o
-	page := PageOf(s.ID)
-	t.pages[page] = append(t.pages[page], o)
-	o.due = o.next()
-	heap.Push(&t.due, o)
-	t.dirty[page] = true
-	return o, nil
+func (t *Table) add(now time.Time, s Session) *entry {
+	s.tag = tagOf(s.ID)
+	e := &entry{Session: s, beat: now.Sub(t.base)}
+	e.active = e.beat
+	e.due = e.next()
+	t.byID[s.ID] = e
+	heap.Push(&t.due, e)
+	sh := t.change(PageOf(s.ID))
+	e.version, sh.open = sh.version, append(sh.open, e)
+	return e
 }
 
-func (t *Table) touch(o *Own) {
-	t.dirty[PageOf(o.ID)] = true
-	if next := o.next(); next.Before(o.due) {
-		o.due = next
-		heap.Fix(&t.due, o.place)
+// changed gives a session a new version.
+func (t *Table) changed(e *entry) {
+	sh := t.change(PageOf(e.ID))
+	e.version, sh.open = sh.version, append(without(sh.open, e), e)
+}
+
+func (t *Table) reschedule(e *entry) {
+	if next := e.next(); next < e.due {
+		e.due = next
+		heap.Fix(&t.due, int(e.place))
 	}
 }
 
 // Beat takes a sign of life of many sessions; active are those whose clients did something. It returns those that are not open here.
 func (t *Table) Beat(now time.Time, ids, active []string) (unknown []string, changes []Change) {
-	missing := map[string]bool{}
+	missing, at := map[string]bool{}, now.Sub(t.base)
 	for i, list := range [][]string{ids, active} {
 		for _, id := range list {
-			switch o := t.byID[id]; {
-			case o != nil:
-				changes = append(changes, t.beat(now, o, i == 1)...)
+			switch e := t.byID[id]; {
+			case e != nil:
+				changes = t.beat(at, e, i == 1, changes)
 			case !missing[id]:
 				missing[id] = true
 				unknown = append(unknown, id)
@@ -235,136 +207,115 @@ func (t *Table) Beat(now time.Time, ids, active []string) (unknown []string, cha
 }
 
 // beat moves no deadline in the heap: it looks again when the old one has come, once each ttl instead of once each beat.
-func (t *Table) beat(now time.Time, o *Own, active bool) []Change {
-	o.Beat = now
-	if !active {
-		return nil
+func (t *Table) beat(at time.Duration, e *entry, active bool, changes []Change) []Change {
+	if e.beat = at; active {
+		e.active = at
 	}
-	o.Active = now
-	if !o.IsIdle {
-		return nil
+	if !active || !e.idle {
+		return changes
 	}
-	o.IsIdle = false
-	if next := o.next(); next.Before(o.due) {
-		o.due = next
-		heap.Fix(&t.due, o.place)
-	}
-	return []Change{{Kind: Awoken, Owner: t.self, Session: o.Session}}
+	e.idle = false
+	t.idle--
+	t.reschedule(e)
+	return append(changes, Change{Kind: Awoken, Owner: t.self, Session: e.Session})
 }
 
-// Close ends a session.
+// Close ends a session without a release.
 func (t *Table) Close(id string, why Kind) (Change, bool) {
-	o := t.byID[id]
-	if o == nil {
+	e := t.byID[id]
+	if e == nil {
 		return Change{}, false
 	}
-	t.remove(o)
-	return Change{Kind: why, Owner: t.self, Session: o.Session, Yours: why == Expired}, true
+	t.remove(e)
+	return Change{Kind: why, Owner: t.self, Session: e.Session}, true
 }
 
-func (t *Table) remove(o *Own) {
-	heap.Remove(&t.due, o.place)
-	delete(t.byID, o.ID)
-	page := PageOf(o.ID)
-	t.pages[page] = slices.DeleteFunc(t.pages[page], func(other *Own) bool { return other == o })
-	if len(t.pages[page]) == 0 {
-		delete(t.pages, page)
+func (t *Table) remove(e *entry) {
+	heap.Remove(&t.due, int(e.place))
+	delete(t.byID, e.ID)
+	if e.idle {
+		t.idle--
 	}
-	t.dirty[page] = true
+	sh := t.change(PageOf(e.ID))
+	sh.open = without(sh.open, e)
+	sh.removed(Key{ID: e.ID})
 }
 
 // Dispute settles that another owner has a session with that epoch, and returns what has become of the one here. Who has the lower epoch does not have the client any longer,
 // unless this one is new and the other epoch lies in the future: then a clock is wrong, and this one gets a higher epoch.
 func (t *Table) Dispute(now time.Time, d Dispute, isNew bool) []Change {
-	o := t.byID[d.ID]
-	if o == nil || o.Epoch > d.Epoch {
+	e := t.byID[d.ID]
+	if e == nil || e.Epoch > d.Epoch {
 		return nil
 	}
-	if isNew && !o.back && d.Epoch > millis(now) && d.Epoch < maxEpoch {
-		o.Before += d.Epoch + 1 - o.Epoch
-		o.Epoch = d.Epoch + 1
-		t.dirty[PageOf(d.ID)] = true
+	if isNew && !e.unsure && d.Epoch > millis(now) && d.Epoch < maxEpoch {
+		e.Before += d.Epoch + 1 - e.Epoch
+		e.Epoch = d.Epoch + 1
+		t.changed(e)
 		return nil
 	}
 	change, _ := t.Close(d.ID, Moved)
 	return []Change{change}
 }
 
-// Again has a page told again.
-func (t *Table) Again(page int) { t.dirty[page] = true }
-
 // Stood gives clients back the time for which this process stood still, for they could not beat. When that was long, others have told that the sessions are lost, and they
 // expire: only then do their clients open them again.
 func (t *Table) Stood(now time.Time, still time.Duration) {
-	if still >= restartTime {
-		return
-	}
-	for _, o := range t.byID {
-		for _, at := range []*time.Time{&o.Beat, &o.Active} {
-			if *at = at.Add(still); at.After(now) { // it came since
-				*at = now
-			}
+	at := now.Sub(t.base)
+	for _, e := range t.byID {
+		if e.unsure = true; still < restartTime {
+			e.beat, e.active = min(e.beat+still, at), min(e.active+still, at)
 		}
 	}
 }
 
-// Expire ends what has had no beat in time, and returns when to do so again; the zero time when there is nothing.
+// expireAtOnce bounds how long Expire keeps keepalives waiting.
+const expireAtOnce = 4096
+
+// Expire ends what has had no beat in time, queues its release, and returns when to do so again; the zero time when
+// there is nothing.
 func (t *Table) Expire(now time.Time) (changes []Change, next time.Time) {
+	at := now.Sub(t.base)
 	for len(t.due) > 0 {
-		o := t.due[0]
-		if o.due.After(now) {
-			return changes, o.due
+		e := t.due[0]
+		if e.due > at || len(changes) >= expireAtOnce {
+			return changes, t.base.Add(e.due)
 		}
 		switch {
-		case !o.Beat.Add(o.TTL).After(now):
-			t.remove(o)
-			changes = append(changes, Change{Kind: Expired, Owner: t.self, Session: o.Session, Yours: true})
+		case e.beat+e.TTL <= at:
+			t.remove(e)
+			t.Enqueue(now, Release{Session: e.Session, Owner: t.self, At: millis(now)})
+			changes = append(changes, Change{Kind: Expired, Owner: t.self, Session: e.Session, Yours: true})
 			continue
-		case o.Idle > 0 && !o.IsIdle && !o.Active.Add(o.Idle).After(now):
-			o.IsIdle = true
-			changes = append(changes, Change{Kind: Idled, Owner: t.self, Session: o.Session})
+		case e.Idle > 0 && !e.idle && e.active+e.Idle <= at:
+			e.idle = true
+			t.idle++
+			changes = append(changes, Change{Kind: Idled, Owner: t.self, Session: e.Session})
 		}
-		o.due = o.next()
+		e.due = e.next()
 		heap.Fix(&t.due, 0)
 	}
 	return changes, time.Time{}
 }
 
-// HasDirty says whether Dirty has something to return.
-func (t *Table) HasDirty() bool { return len(t.dirty) > 0 }
-
-// Dirty returns the pages that have changed since the last call, sorted.
-func (t *Table) Dirty() []int {
-	if len(t.dirty) == 0 {
-		return nil
-	}
-	pages := make([]int, 0, len(t.dirty))
-	for page := range t.dirty {
-		pages = append(pages, page)
-	}
-	clear(t.dirty)
-	slices.Sort(pages)
-	return pages
-}
-
 // dueHeap has the session that is due first in front.
-type dueHeap []*Own
+type dueHeap []*entry
 
 func (h dueHeap) Len() int           { return len(h) }
-func (h dueHeap) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
+func (h dueHeap) Less(i, j int) bool { return h[i].due < h[j].due }
 func (h dueHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].place, h[j].place = i, j
+	h[i].place, h[j].place = int32(i), int32(j)
 }
 func (h *dueHeap) Push(x any) {
-	o := x.(*Own)
-	o.place = len(*h)
-	*h = append(*h, o)
+	e := x.(*entry)
+	e.place = int32(len(*h))
+	*h = append(*h, e)
 }
 func (h *dueHeap) Pop() any {
 	last := len(*h) - 1
-	o := (*h)[last]
+	e := (*h)[last]
 	(*h)[last] = nil
 	*h = (*h)[:last]
-	return o
+	return e
 }

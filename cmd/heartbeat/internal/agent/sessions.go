@@ -1,0 +1,59 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"heartbeat/gossip"
+)
+
+// sessionsFile is the session store. Earlier releases wrote a file named after the gossip.Store instead, at shutdown.
+const sessionsFile = "sessions.db"
+
+// openSessions opens the session store and migrates the file of an earlier release. The store commits by itself, so the
+// saver that it returns only closes it.
+func (a *agent) openSessions(file keptFile, old gossip.Store, owner storeHeader) *saver {
+	file.metrics = nil // the store has its own
+	f := newStoreFile(file, old, owner)
+	db, sessions := f.keptFile, a.node.Sessions()
+	db.name = sessionsFile
+	if a.dir != nil {
+		path := a.dir.file(sessionsFile)
+		if err := a.node.OpenSessionStore(path); err != nil {
+			db.setAside(path, err)
+			if err := a.node.OpenSessionStore(path); err != nil {
+				a.log.Error().Err(err).Msg("sessions and pending releases will not survive a restart of this agent")
+			}
+		}
+		a.migrateSessions(f)
+	}
+	return newSaver(&db, func(final bool) bool {
+		if final {
+			db.err = sessions.CloseStore(context.Background()) // saveLast bounds the wait
+		}
+		return db.err == nil
+	})
+}
+
+func (a *agent) migrateSessions(f *storeFile) {
+	f.load(func(data []byte) error {
+		state, at, err := f.decode(data)
+		if err != nil {
+			return err
+		}
+		if now := time.Now(); at.After(now) { // or it would outrank every later commit
+			at = now
+		}
+		return a.node.Sessions().Migrate(state, at)
+	})
+	if !f.isThere() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), stateSaveTime)
+	defer cancel()
+	if err := a.node.SyncSessions(ctx); err != nil {
+		a.log.Warn().Err(err).Msgf("cannot migrate the sessions file to %s yet; keeping it for the next start", sessionsFile)
+		return
+	}
+	f.remove()
+}

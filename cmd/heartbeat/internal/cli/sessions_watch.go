@@ -1,0 +1,259 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/cmd/heartbeat/internal/handler"
+	"heartbeat/cmd/heartbeat/internal/releaser"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+const streamWindow = 1000
+
+func (a *app) watchSessionsCommand() *cli.Command {
+	return &cli.Command{
+		Name: "watch", Usage: "follow session events, or run a program to release ended sessions", ArgsUsage: "[PROGRAM...]",
+		Description: "Run it with --release on every node. The program runs for each pending release, and gets it as\n" +
+			"JSON on standard input and as HEARTBEAT_EVENT_SESSION, _KIND, _NAME (the node), _NOTE, _EPOCH,\n" +
+			"_AT and _ID. Exit code 0 acknowledges the release. Otherwise the agent retries it with backoff.\n" +
+			"A release can be repeated, so the program must be idempotent.\n\n" +
+			"  heartbeat sessions watch --release --parallel 8 -- ./release.sh\n\n" +
+			"With --stream, the program runs once and reads one release per line. It answers each with a line\n" +
+			`{"id": ..., "epoch": ...}, adding "error": "..." if the release failed.`,
+		Flags: []cli.Flag{
+			formatFlag(formatText, formatJSONL),
+			&cli.BoolFlag{Name: "release", Usage: "deliver this node's pending releases to the program after --"},
+			&cli.BoolFlag{Name: "stream", Usage: "with --release: start the program once, and exchange JSON lines with it"},
+			&cli.IntFlag{Name: "parallel", DefaultText: "1, or 1000 with --stream", Usage: "with --release: have up to `N` releases in progress"},
+			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "fail a release that takes longer than this `DURATION`"},
+			&cli.StringFlag{Name: "since", Usage: "start after the event with this `ID`; releases do not need it"},
+			&cli.StringFlag{Name: "remember", Usage: "save the position in the event stream in this `FILE`; releases do not need it"},
+			&cli.IntFlag{Name: "retries", Value: 5, Usage: "with an old agent that has no release queue: retry a failed program `N` times"},
+			agentWithinFlag(),
+		},
+		Action: a.watchSessions,
+	}
+}
+
+// sessionWatch is a call of sessions watch.
+type sessionWatch struct {
+	app      *app
+	command  *handler.Command // nil: events are printed
+	jsonl    bool
+	position position
+}
+
+func (a *app) watchSessions(c *cli.Context) error {
+	w := &sessionWatch{app: a, jsonl: c.String("format") == formatJSONL}
+	switch {
+	case c.Bool("release") && c.NArg() == 0:
+		return usagef("--release needs a program: heartbeat sessions watch --release -- PROGRAM [ARGUMENT...]")
+	case !c.Bool("release") && (c.NArg() > 0 || c.Bool("stream") || c.IsSet("parallel")):
+		return usagef("a program, --stream and --parallel need --release")
+	case c.Duration("limit") <= 0 || c.Int("retries") < 0:
+		return usagef("--limit must be positive, and --retries must not be negative")
+	case c.IsSet("parallel") && (c.Int("parallel") < 1 || c.Int("parallel") > releaser.MaxParallel):
+		return usagef("--parallel must be 1 to %d", releaser.MaxParallel)
+	}
+	if c.Bool("release") {
+		command, err := a.program(c)
+		if err != nil {
+			return err
+		}
+		w.command = command
+	}
+	since, err := w.position.open(c.String("remember"))
+	if err != nil {
+		return err
+	}
+	since = cmp.Or(c.String("since"), since)
+	return a.follow(func(c *cli.Context, api *httpapi.Client) error {
+		within := c.Duration(flagAgentWithin)
+		if err := a.awaitAgent(c.Context, api, within); err != nil {
+			return stopped(c.Context, err)
+		}
+		if w.command == nil {
+			return stopped(c.Context, w.events(c.Context, api, since))
+		}
+		if err := api.Health(c.Context); err != nil { // only the first connection must succeed
+			return stopped(c.Context, err)
+		}
+		return stopped(c.Context, w.release(c, api, since))
+	})(c)
+}
+
+// errAgentRestarted ends a watch of an old agent's events, because the new process may have a queue.
+var errAgentRestarted = errors.New("the agent has restarted")
+
+// release follows the agent through upgrades and downgrades: it uses the queue if there is one, and otherwise events.
+func (w *sessionWatch) release(c *cli.Context, api *httpapi.Client, since string) error {
+	var noting sync.Mutex
+	r := &releaser.Releaser{API: api, Command: *w.command, Stream: c.Bool("stream"), Parallel: c.Int("parallel")}
+	r.Note = func(format string, args ...any) {
+		noting.Lock()
+		defer noting.Unlock()
+		w.app.note("%s", clean(fmt.Sprintf(format, args...)))
+	}
+	r.Finished = func(results []releaser.Result) error {
+		var lines strings.Builder
+		var failed []error
+		for _, result := range results {
+			if result.Err != nil {
+				failed = append(failed, result.Err)
+			} else {
+				lines.WriteString(releasedLine(result.Release.Event(), result.Took))
+			}
+		}
+		if len(failed) > 1 {
+			r.Note("%d releases failed and will be retried; the first: %v", len(failed), failed[0])
+		} else if len(failed) == 1 {
+			r.Note("%v; it will be retried", failed[0])
+		}
+		return w.app.print(lines.String())
+	}
+	if r.Stream {
+		r.Parallel = cmp.Or(r.Parallel, streamWindow)
+	}
+	r.Parallel = max(r.Parallel, 1)
+	for first := true; ; first = false {
+		began := time.Now()
+		if err := r.Run(c.Context); !errors.Is(err, releaser.ErrNoQueue) {
+			return err
+		}
+		if r.Stream {
+			return errors.New("--stream needs an agent with a release queue; upgrade the agent")
+		}
+		r.Note("the agent has no release queue, so releases can be lost; upgrade it")
+		if !first || time.Since(began) > time.Second { // it has been replaced, so all of its events are new
+			info, err := api.Info(c.Context)
+			if err != nil {
+				return err
+			}
+			since = info.Epoch + "-0"
+		}
+		if err := w.events(c.Context, api, since); !errors.Is(err, errAgentRestarted) {
+			return err
+		}
+	}
+}
+
+func (w *sessionWatch) events(ctx context.Context, api *httpapi.Client, since string) error {
+	err := api.SessionEvents(ctx, since, func(ev httpapi.SessionEvent) error {
+		if w.command != nil && ev.Kind == httpapi.SessionEventsLost {
+			if _, err := api.PendingReleases(ctx, 0); err == nil {
+				return errAgentRestarted
+			}
+		}
+		if err := w.tell(ctx, ev); err != nil {
+			return err
+		}
+		return w.position.advance(ev.EventID)
+	})
+	return cmp.Or(w.position.save(), err)
+}
+
+func (w *sessionWatch) tell(ctx context.Context, ev httpapi.SessionEvent) error {
+	switch {
+	case w.command == nil && w.jsonl:
+		return w.app.jsonLine(ev)
+	case w.command == nil:
+		return w.app.print(sessionLine(ev) + "\n")
+	case ev.Kind == httpapi.SessionEventsLost:
+		w.app.note("%s", sessionLine(ev))
+		return nil
+	case !ev.Yours:
+		return nil
+	}
+	began := w.app.now()
+	if err := w.command.Run(ctx, handler.OfSession(ev)); err != nil {
+		if ctx.Err() != nil {
+			return context.Cause(ctx) // it is told again next time
+		}
+		w.app.note("%s", clean(err.Error()))
+		return nil
+	}
+	return w.app.print(releasedLine(ev, w.app.now().Sub(began)))
+}
+
+// savePositionAfter is how long a position may be unsaved. A watcher that is killed repeats the events of that time.
+const savePositionAfter = time.Second
+
+// position is the file of --remember.
+type position struct {
+	file string // empty: none
+
+	mu      sync.Mutex
+	unsaved string
+	err     error // of the last save
+}
+
+func (p *position) open(file string) (id string, err error) {
+	if p.file = file; file == "" {
+		return "", nil
+	}
+	text, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("cannot read the saved position: %w", err)
+	}
+	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil
+}
+
+// advance has a position saved soon. It returns the error of an earlier save.
+func (p *position) advance(id string) error {
+	if p.file == "" {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.unsaved == "" {
+		time.AfterFunc(savePositionAfter, func() { _ = p.save() })
+	}
+	p.unsaved = id
+	return p.err
+}
+
+func (p *position) save() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.unsaved != "" {
+		if p.err = gossip.WriteFileAtomic(p.file, []byte(p.unsaved+"\n"), 0o600); p.err != nil {
+			p.err = fmt.Errorf("cannot save the position: %w", p.err)
+		}
+		p.unsaved = ""
+	}
+	return p.err
+}
+
+func releasedLine(ev httpapi.SessionEvent, took time.Duration) string {
+	return fmt.Sprintf("%s%sreleased here in %v\n", sessionLine(ev), gutter, took.Round(time.Millisecond))
+}
+
+// sessionLine is an event for people.
+func sessionLine(ev httpapi.SessionEvent) string {
+	parts := []string{stamp(ev.At), fmt.Sprintf("%-7s", clean(ev.Kind)), clean(ev.ID)}
+	switch ev.Kind {
+	case httpapi.SessionEventsLost:
+		return stamp(ev.At) + gutter + "some events are missing: the agent restarted, or this watcher was too slow"
+	case httpapi.SessionLost:
+		parts = append(parts, "its node "+clean(ev.Node)+" was lost")
+	case httpapi.SessionExpired:
+		parts = append(parts, "no keepalive within its TTL")
+	case httpapi.SessionMoved:
+		parts = append(parts, "its client connected to another node")
+	}
+	if ev.Note != "" {
+		parts = append(parts, "("+clean(ev.Note)+")")
+	}
+	return strings.Join(parts, gutter)
+}

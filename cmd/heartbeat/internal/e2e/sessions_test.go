@@ -1,0 +1,363 @@
+//go:build unix
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
+)
+
+// sessionCluster is agents with data directories and fixed ports, whose releasers write to one directory.
+type sessionCluster struct {
+	t      *testing.T
+	agents []*agent
+	dir    string
+}
+
+func newSessionCluster(t *testing.T, size int) *sessionCluster {
+	c := &sessionCluster{t: t, agents: startCluster(t, size, "LEAVE_REJOIN=true"), dir: t.TempDir()}
+	for _, a := range c.agents {
+		info, err := a.client.Info(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.env = append(a.env, "HEARTBEAT_NETWORK_PORT="+info.Advertise[strings.LastIndex(info.Advertise, ":")+1:])
+	}
+	return c
+}
+
+// recordRelease is the documented releaser, whose database is down while the file "down" exists.
+const recordRelease = `test ! -e down && echo "$HEARTBEAT_EVENT_SESSION" >>released`
+
+// releaser runs `sessions watch --release` beside an agent, until the function that it returns kills it.
+func (c *sessionCluster) releaser(a *agent, args ...string) (kill func()) {
+	if len(args) == 0 {
+		args = []string{"--parallel", "4", "--", "sh", "-c", recordRelease}
+	}
+	cmd := exec.Command(program, append([]string{"--address", a.api, "sessions", "watch", "--release"}, args...)...)
+	cmd.Dir, cmd.Stderr, cmd.WaitDelay = c.dir, a, time.Second
+	if err := cmd.Start(); err != nil {
+		c.t.Fatal(err)
+	}
+	kill = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	c.t.Cleanup(kill)
+	return kill
+}
+
+func (c *sessionCluster) releasers() {
+	for _, a := range c.agents {
+		c.releaser(a)
+	}
+}
+
+func (c *sessionCluster) open(a *agent, count int, ttl time.Duration) (ids []string, epochs []uint64) {
+	var batch []httpapi.SessionRequest
+	for i := range count {
+		ids = append(ids, fmt.Sprintf("%08x-6ba7-11d1-80b4-00c04fd430c8", i))
+		batch = append(batch, httpapi.SessionRequest{ID: ids[i], TTLMS: ttl.Milliseconds(), Note: "room 7, seat 12"})
+	}
+	epochs, err := a.client.OpenSessions(c.t.Context(), batch)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return ids, epochs
+}
+
+func (c *sessionCluster) awaitMetric(a *agent, name string, want int) {
+	c.t.Helper()
+	eventually(c.t, func() error {
+		if got := a.metrics()["heartbeat_session_"+name]; got != float64(want) {
+			time.Sleep(100 * time.Millisecond) // a scrape is not cheap
+			return fmt.Errorf("%s of %s is %v, want %d", name, a.name, got, want)
+		}
+		return nil
+	})
+}
+
+func (c *sessionCluster) lines(file string) []string {
+	data, _ := os.ReadFile(filepath.Join(c.dir, file))
+	return slices.Compact(slices.Sorted(strings.Lines(string(data))))
+}
+
+func (c *sessionCluster) awaitReleased(want int) {
+	c.t.Helper()
+	eventually(c.t, func() error {
+		if got := len(c.lines("released")); got != want {
+			time.Sleep(100 * time.Millisecond)
+			return fmt.Errorf("%d of %d sessions were released", got, want)
+		}
+		return nil
+	})
+}
+
+func (c *sessionCluster) stop(agents ...*agent) {
+	for _, a := range agents {
+		if err := a.stop(); err != nil {
+			c.t.Fatalf("%s: %v", a.name, err)
+		}
+	}
+}
+
+func (c *sessionCluster) crash(agents ...*agent) {
+	for _, a := range agents {
+		a.signal(syscall.SIGKILL)
+		awaitExit(c.t, a.name, a.done)
+	}
+}
+
+// commit returns when an agent's earlier changes are on disk, which a discard waits for.
+func (c *sessionCluster) commit(a *agent) {
+	if _, err := a.client.DiscardReleases(c.t.Context(), httpapi.ReleaseSelection{IDs: []string{"nobody"}}); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func TestPendingReleasesSurviveRestarts(t *testing.T) {
+	t.Parallel()
+	c := newSessionCluster(t, 3)
+	n1 := c.agents[0]
+	c.open(n1, 100, time.Second)
+	c.awaitMetric(n1, "releases_pending", 100)
+	c.stop(n1)
+	n1.start()
+	c.commit(n1)
+	c.crash(c.agents...)
+	n1.start() // alone, so only its disk has them
+	c.releaser(n1)
+	c.awaitReleased(100)
+	c.awaitMetric(n1, "releases_pending", 0)
+}
+
+func TestSessionTextRoundTrips(t *testing.T) {
+	t.Parallel()
+	c := newSessionCluster(t, 1)
+	n1, note := c.agents[0], "a\tb\r\n\x1b[31m<&>\"\\ \u202e\u2028\ufeff\ufffd é $(x) "
+	ids := []string{".", "..", "a/../b", "//", "%2F", "a b?#", "-x", " lead ", "\u202e\u0085é", "releases", "a,b"}
+	run := func(args ...string) string {
+		t.Helper()
+		stdout, stderr, status := heartbeat(t, nil, append([]string{"--address", n1.api, "sessions"}, args...)...)
+		if status != 0 {
+			t.Fatalf("%q: exit status %d: %s", args, status, stderr)
+		}
+		return stdout
+	}
+	run(append([]string{"open", "--ttl", "1h", "--note", note, "--"}, ids...)...)
+	c.stop(n1)
+	n1.start()
+	for _, id := range ids {
+		var found httpapi.Session
+		if err := json.Unmarshal([]byte(run("find", "-o", "json", "--", id)), &found); err != nil || found.ID != id || found.Note != note {
+			t.Errorf("%q is found as %+v: %v", id, found, err)
+		}
+		if err := n1.client.CloseSession(t.Context(), id); err != nil {
+			t.Errorf("closing %q: %v", id, err)
+		}
+	}
+	run(append([]string{"open", "--ttl", "1s", "--note", note, "--"}, ids...)...)
+	c.releaser(n1, "--", "sh", "-c", `printf '%s\0%s\0' "$HEARTBEAT_EVENT_SESSION" "$HEARTBEAT_EVENT_NOTE" >>variables`)
+	c.awaitMetric(n1, `releases_total{result="acknowledged"}`, len(ids))
+	variables, _ := os.ReadFile(filepath.Join(c.dir, "variables"))
+	for _, id := range ids {
+		if !strings.Contains("\x00"+string(variables), "\x00"+id+"\x00"+note+"\x00") {
+			t.Errorf("the program did not get %q and its note: %q", id, variables)
+		}
+	}
+	for _, s := range []httpapi.SessionRequest{{ID: "a", TTLMS: 1000, Note: "\x00"}, {ID: "/", TTLMS: 1000}} {
+		if _, err := n1.client.OpenSession(t.Context(), s); err == nil {
+			t.Errorf("%+v cannot be handed back, but was accepted", s)
+		}
+	}
+}
+
+// The program exits after ten lines, reports one failure and prints noise. Only real answers acknowledge.
+func TestStreamingReleaser(t *testing.T) {
+	t.Parallel()
+	c := newSessionCluster(t, 1)
+	n1 := c.agents[0]
+	ids, _ := c.open(n1, 2000, time.Second)
+	c.releaser(n1, "--stream", "--", "sh", "-c", `
+		if mkdir first; then head -n 10 >/dev/null; exit 0; fi
+		echo starting
+		while read -r line; do
+			case $line in
+			*`+ids[7]+`*) echo "${line%?}"',"error":"row is locked"}';;
+			*) echo "$line" >>released; echo "$line";;
+			esac
+		done`)
+	c.awaitMetric(n1, `releases_total{result="acknowledged"}`, 1999)
+	c.awaitReleased(1999)
+	eventually(t, func() error {
+		list, err := n1.client.PendingReleases(t.Context(), 10)
+		if err != nil || list.Pending != 1 || !strings.Contains(list.Releases[0].LastError, "row is locked") {
+			return fmt.Errorf("pending are %+v: %v", list, err)
+		}
+		return nil
+	})
+}
+
+// The cases mostly wait, so all run at once. testdata/netns/pause-sessions.yaml has a host that is unreachable.
+func TestReleasesAreDelivered(t *testing.T) {
+	testtier.System(t)
+	cases := map[string]func(t *testing.T){
+		"all agents are stopped for 35 s": func(t *testing.T) {
+			c := newSessionCluster(t, 3)
+			c.releasers()
+			c.open(c.agents[0], 100, 20*time.Second)
+			c.stop(c.agents...)
+			time.Sleep(35 * time.Second)
+			for _, a := range c.agents {
+				a.start()
+			}
+			c.awaitReleased(100)
+		},
+		"the node dies while releases are queued": func(t *testing.T) {
+			c := newSessionCluster(t, 3)
+			n1 := c.agents[0]
+			kill := c.releaser(n1, "--", "sh", "-c", "sleep 0.2; "+recordRelease)
+			c.releaser(c.agents[1])
+			c.releaser(c.agents[2])
+			c.open(n1, 100, 2*time.Second)
+			c.awaitMetric(n1, "pages_unsafe", 0)
+			said(t, &agent{t: t, home: c.dir}, "released", 10)
+			kill()
+			c.crash(n1)
+			if released := len(c.lines("released")); released == 100 {
+				t.Fatal("no release was queued")
+			}
+			c.awaitReleased(100)
+		},
+		"the program fails for 70 s, and a releaser is killed": func(t *testing.T) {
+			c := newSessionCluster(t, 3)
+			n1, down := c.agents[0], filepath.Join(c.dir, "down")
+			if err := os.WriteFile(down, nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			kill := c.releaser(n1, "--parallel", "5", "--", "sleep", "60")
+			c.open(n1, 100, time.Second)
+			time.Sleep(5 * time.Second)
+			kill()
+			c.releasers()
+			time.Sleep(65 * time.Second)
+			stdout, _, _ := heartbeat(t, nil, "--address", c.agents[1].api, "status", "-o", "json")
+			wantIn(t, stdout, "release_backlog")
+			if err := os.Remove(down); err != nil {
+				t.Fatal(err)
+			}
+			c.awaitReleased(100)
+		},
+		"a node returns after its sessions were released": func(t *testing.T) {
+			c := newSessionCluster(t, 3)
+			n3 := c.agents[2]
+			c.releasers()
+			ids, epochs := c.open(n3, 100, 5*time.Minute)
+			c.awaitMetric(n3, "pages_unsafe", 0)
+			n3.signal(syscall.SIGSTOP)
+			c.awaitReleased(100)
+			n3.signal(syscall.SIGCONT)
+			eventually(t, func() error {
+				if unknown, err := n3.client.BeatSessions(t.Context(), httpapi.SessionBeats{IDs: ids}); len(unknown) != 100 {
+					return fmt.Errorf("the keepalive reports %d sessions as unknown: %v", len(unknown), err)
+				}
+				return nil
+			})
+			if _, again := c.open(n3, 100, 5*time.Minute); slices.Min(again) <= slices.Max(epochs) {
+				t.Errorf("reopened with epoch %d, after %d", slices.Min(again), slices.Max(epochs))
+			}
+		},
+		"100,000 expire with no reader": func(t *testing.T) {
+			c := newSessionCluster(t, 3)
+			c.open(c.agents[0], 100_000, time.Second)
+			c.awaitMetric(c.agents[0], "releases_pending", 100_000)
+			c.releaser(c.agents[0], "--stream", "--", "tee", "released")
+			c.awaitMetric(c.agents[0], `releases_total{result="acknowledged"}`, 100_000)
+			c.awaitReleased(100_000)
+		},
+		"100,000 sessions and a restart of a single node": func(t *testing.T) {
+			c := newSessionCluster(t, 1)
+			n1 := c.agents[0]
+			ids, _ := c.open(n1, 100_000, time.Hour)
+			c.stop(n1)
+			n1.start()
+			if unknown, err := n1.client.BeatSessions(t.Context(), httpapi.SessionBeats{IDs: ids}); err != nil || len(unknown) > 0 {
+				t.Errorf("%d sessions were not restored: %v", len(unknown), err)
+			}
+		},
+		"upgrade and downgrade": testReleasesAcrossVersions,
+	}
+	var running sync.WaitGroup
+	for name, run := range cases {
+		running.Go(func() { t.Run(name, run) })
+	}
+	running.Wait()
+}
+
+// Releasers of this release run throughout, beside agents of either release.
+func testReleasesAcrossVersions(t *testing.T) {
+	_, old := buildCommit(t, firstWithServices)
+	u := startOld(t, old, 3)
+	c := &sessionCluster{t: t, agents: u.agents, dir: t.TempDir()}
+	n1, n2, n3 := c.agents[0], c.agents[1], c.agents[2]
+	open := func(a *agent, id string, ttl time.Duration) {
+		t.Helper()
+		if _, err := a.client.OpenSessions(t.Context(), []httpapi.SessionRequest{{ID: id, TTLMS: ttl.Milliseconds()}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	has := func(a *agent, want ...string) {
+		t.Helper()
+		eventually(t, func() error {
+			all, err := a.client.Sessions(t.Context())
+			if err != nil || !slices.EqualFunc(all.Sessions, want, func(s httpapi.Session, id string) bool { return s.ID == id }) {
+				return fmt.Errorf("%s has %+v, want %v: %v", a.name, all, want, err)
+			}
+			return nil
+		})
+		c.awaitMetric(a, "pages_unsafe", 0)
+	}
+	c.releaser(n2)
+	eventually(t, func() error {
+		if !strings.Contains(n2.output(), "no release queue") {
+			return fmt.Errorf("the releaser has not noticed the old agent")
+		}
+		return nil
+	})
+	open(n2, "by event", 3*time.Second)
+	c.awaitReleased(1)
+	open(n2, "a", time.Hour)
+	open(n2, "b", time.Hour)
+
+	u.restart(n2, program)
+	has(n2, "a", "b")
+	open(n2, "by queue", time.Second)
+	c.awaitMetric(n2, `releases_total{result="acknowledged"}`, 1)
+	u.restart(n3, program)
+
+	u.restart(n2, old) // gets its sessions from the replicas
+	has(n2, "a", "b")
+	if unknown, err := n2.client.CloseSessions(t.Context(), []string{"a"}); err != nil || len(unknown) > 0 {
+		t.Fatal(unknown, err)
+	}
+	open(n2, "c", time.Hour)
+	u.restart(n2, program) // its store is older than the old agent's file
+	has(n2, "b", "c")
+
+	// n3 dies with a queue. Where the old n1 is the first replica, n2 must take the release itself.
+	c.open(n3, 100, time.Second)
+	c.awaitMetric(n3, "releases_pending", 100)
+	c.awaitMetric(n3, "pages_unsafe", 0)
+	u.kill(n3)
+	c.awaitReleased(102)
+	u.noFalseAlarm(n1)
+}

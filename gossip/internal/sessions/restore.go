@@ -1,0 +1,131 @@
+package sessions
+
+import (
+	"fmt"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/sessions/session"
+)
+
+// A restarted node gets its state back from its store, from a document that Save wrote, and from its replicas.
+
+const (
+	// recallTime is how long after a node has found its cluster the replicas have returned what they have.
+	recallTime = 10 * time.Second
+	// cleanRestart is for how long a clean stop outweighs replicas that cannot say which run their copies are from.
+	cleanRestart = 30 * time.Second
+	// quorumTime is how long a restarted node waits for a majority of its old cluster, which may have shrunk since.
+	quorumTime = 10 * time.Minute
+)
+
+// Save returns the sessions of this node for Restore after an orderly restart; nil when there have never been any. That all have ended is worth saving: others may still have copies.
+func (k *Keeper) Save() []byte {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.had {
+		return nil
+	}
+	all := []session.Session{}
+	for _, own := range k.own.All() {
+		all = append(all, own.Session)
+	}
+	return pack.Encode(all)
+}
+
+// Restore takes what Save has returned in an earlier process. Each session has its whole ttl from now on, since its client could not beat.
+func (k *Keeper) Restore(saved []byte) error { return k.Migrate(saved, time.Now()) }
+
+// Migrate is Restore for a document that was saved at a known time. If the store is older, the document replaces its
+// sessions, because an earlier release has run in between. If the store is newer, it has the document already.
+func (k *Keeper) Migrate(saved []byte, at time.Time) error {
+	var all []session.Session
+	if err := pack.Decode(saved, &all); err != nil {
+		return fmt.Errorf("the saved sessions cannot be read: %w", err)
+	}
+	k.mu.Lock()
+	defer k.unlock()
+	if !k.storedAt.IsZero() {
+		if k.storedAt.After(at) {
+			return nil
+		}
+		for _, own := range k.own.All() {
+			if own.Opened().Before(k.storedAt) {
+				k.own.Close(own.ID, session.Closed)
+			}
+		}
+	}
+	k.had, k.restored = true, true
+	now := time.Now()
+	for _, s := range all {
+		if s.Check() == nil {
+			k.own.TakeBack(now, s)
+		}
+	}
+	return nil
+}
+
+// restoreStore takes the content of a store. Only a whole one can vouch for what replicas need not return.
+func (k *Keeper) restoreStore(replay *session.Replay, h header, whole bool) {
+	if k.copies.Restore(time.Now(), replay) {
+		// Until it has rejoined, the node would take every owner for failed.
+		k.quorum = max(h.Members/2+1, 2)
+	}
+	k.had, k.members = k.had || k.own.Len() > 0, max(k.members, h.Members)
+	if h.ReleaserSeen > 0 {
+		k.releaserSeen = time.UnixMilli(h.ReleaserSeen)
+	}
+	if whole {
+		k.covered, k.storedAt = h.Covers, time.UnixMilli(h.At)
+		k.stoppedCleanly = h.Clean && time.Since(k.storedAt) < cleanRestart
+	}
+}
+
+// recalled reports whether the table includes everything that replicas had of earlier runs.
+func (k *Keeper) recalled() bool {
+	return !k.accompanied.IsZero() && time.Since(k.accompanied) > recallTime
+}
+
+// rejoining reports whether a node with restored copies still sees too few members to judge their owners.
+func (k *Keeper) rejoining(up int) bool {
+	if up >= k.quorum || up > 1 && time.Since(time.UnixMilli(int64(k.run))) > quorumTime {
+		k.quorum = 0
+	}
+	return k.quorum > 0
+}
+
+// recall reads what a keeper has of an earlier process of this node. What the store knew better is ignored, or sessions
+// that were closed and releases that were acknowledged would come back.
+func (k *Keeper) recall(from string, l *session.Letter) {
+	var back []session.Taken
+	now, run := time.Now(), l.RecallRun
+	for _, page := range l.Recall {
+		known := run == k.run || run == 0 && k.stoppedCleanly ||
+			run != 0 && (run < k.covered.Run || run == k.covered.Run && page.Version <= k.covered.Version)
+		if !known {
+			k.merge(now, page)
+		}
+		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
+		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
+	}
+	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Back: back}})
+}
+
+func (k *Keeper) merge(now time.Time, page session.Copy) {
+	k.had = true
+	for _, r := range page.Ended {
+		k.own.Enqueue(now, r)
+	}
+	if k.restored {
+		return
+	}
+	for i, s := range page.Sessions {
+		if k.own.Room(page.Sessions[i:i+1]) == nil {
+			k.own.TakeBack(now, s)
+			continue
+		}
+		// sessions.max was lowered, or new sessions have taken the room.
+		k.own.Enqueue(now, session.Release{Session: s, Owner: k.self, At: uint64(now.UnixMilli()), Lost: true})
+		k.happened([]session.Change{{Kind: session.Lost, Owner: k.self, Session: s, Yours: true}})
+	}
+}

@@ -1,0 +1,130 @@
+package session
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// revoked lists the sessions of an absent owner that were released. It must end them when it returns, so that its
+// application notices and opens them again.
+type revoked struct {
+	releases map[uint64]bool // by releaseOf
+	at       time.Time       // of the last addition
+	next     time.Time       // when to send them again
+	waiting  int             // sent and not confirmed
+}
+
+const (
+	// revokeAfter lets a release reach disks and replicas before its owner forgets the session.
+	revokeAfter = time.Second
+	revokeAgain = time.Second
+)
+
+func addRevoked(all map[string]*revoked, owner string, at time.Time, releases []uint64) {
+	r := all[owner]
+	if r == nil {
+		r = &revoked{releases: map[uint64]bool{}}
+		all[owner] = r
+	}
+	r.at = at
+	for _, release := range releases {
+		r.releases[release] = true
+	}
+}
+
+// revoke notes that a node has queued the releases of an owner's sessions.
+func (c *Copies) revoke(now time.Time, owner string, sessions []Session) {
+	if len(sessions) == 0 || c.revoked[owner] == nil && len(c.revoked) >= maxOwners {
+		return
+	}
+	releases := make([]uint64, len(sessions))
+	for i, s := range sessions {
+		releases[i] = releaseOf(owner, s)
+	}
+	addRevoked(c.revoked, owner, now, releases)
+	if c.unsaved != nil {
+		c.unsaved.batch.add(&record{kind: revocations, owner: owner, revoked: releases, at: millis(now)})
+	}
+}
+
+// Revocations returns the messages that are due to owners that are back, and when to call it again.
+func (c *Copies) Revocations(now time.Time, keepers *Keepers) (out []Out, next time.Time) {
+	for _, name := range slices.Sorted(maps.Keys(c.revoked)) {
+		r := c.revoked[name]
+		end, due := r.at.Add(rememberTold), r.at.Add(revokeAfter)
+		if r.next.After(due) {
+			due = r.next
+		}
+		switch {
+		case !end.After(now):
+			c.forgetRevoked(name)
+		case !keepers.Up(name):
+			r.next, next = time.Time{}, earlier(next, end)
+		case due.After(now):
+			next = earlier(next, due)
+		default:
+			var releases []uint64
+			for release := range r.releases {
+				if releases = append(releases, release); len(releases) == mostTold*roundLetters {
+					break
+				}
+			}
+			for part := range slices.Chunk(releases, mostTold) {
+				out = append(out, Out{name, Letter{Revoke: part}})
+			}
+			pause := revokeAgain
+			if !r.next.IsZero() && r.waiting == len(releases) { // an agent of an earlier release never confirms
+				pause = settleAgain * 5
+			}
+			r.waiting, r.next = len(releases), now.Add(pause)
+			next = earlier(next, r.next)
+		}
+	}
+	return out, next
+}
+
+// Revoked notes what an owner has confirmed.
+func (c *Copies) Revoked(name string, releases []uint64) {
+	r := c.revoked[name]
+	if r == nil || len(releases) == 0 {
+		return
+	}
+	for _, release := range releases {
+		delete(r.releases, release)
+	}
+	if r.waiting -= len(releases); r.waiting <= 0 {
+		r.next = time.Time{}
+	}
+	if len(r.releases) == 0 {
+		c.forgetRevoked(name)
+	}
+}
+
+func (c *Copies) forgetRevoked(name string) {
+	delete(c.revoked, name)
+	if c.unsaved != nil {
+		c.unsaved.batch.add(&record{kind: noRevocations, owner: name})
+	}
+}
+
+// Revoke ends the sessions that another node has released.
+func (t *Table) Revoke(releases []uint64) (changes []Change) {
+	pages, named := map[int]bool{}, make(map[uint64]bool, len(releases))
+	for _, release := range releases {
+		pages[int(release>>50)], named[release] = true, true
+	}
+	for _, page := range slices.Sorted(maps.Keys(pages)) {
+		if t.shards[page] == nil {
+			continue
+		}
+		for _, e := range slices.Clone(t.shards[page].open) {
+			if named[releaseOf(t.self, e.Session)] {
+				t.revoked = max(t.revoked, e.Epoch)
+				t.remove(e)
+				changes = append(changes, Change{Kind: Lost, Owner: t.self, Session: e.Session})
+			}
+		}
+	}
+	return changes
+}
