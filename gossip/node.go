@@ -438,6 +438,14 @@ func (n *Node) Journal(name string) []membership.Entry {
 	return n.core.Journal(name)
 }
 
+// JournalSince returns the entries about all members from that time on, oldest first. It is cheap enough to poll.
+func (n *Node) JournalSince(from time.Time) []membership.Entry {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.drainLocked()
+	return n.core.JournalSince(from)
+}
+
 // RTT returns the round-trip time of the last direct probe that the member
 // answered; false when there was none since it joined.
 func (n *Node) RTT(name string) (time.Duration, bool) { return n.book.RTT(name) }

@@ -86,6 +86,9 @@ func (c *Core) CountChange() { c.totals.changes++ }
 // entries push it out.
 func (c *Core) Journal(name string) []Entry { return c.journal.entries(name, c.epoch) }
 
+// JournalSince returns the entries about all members from that time on. Its cost grows only with their number.
+func (c *Core) JournalSince(from time.Time) []Entry { return c.journal.since(from, c.epoch) }
+
 // NextWake returns when a Tick is due, because a suspicion lapses, a member becomes
 // stable or a retention ends; false when nothing waits for time. A Tick at that time
 // always does something, so the next NextWake is later. It costs O(1).

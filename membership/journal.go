@@ -2,6 +2,7 @@ package membership
 
 import (
 	"container/list"
+	"slices"
 	"time"
 
 	"heartbeat/membership/internal/reason"
@@ -51,19 +52,26 @@ func (j *journal) add(s slot) {
 // entries returns copies, oldest first: of all entries when the subject is empty.
 func (j *journal) entries(subject string, epoch time.Time) []Entry {
 	var entries []Entry
-	add := func(e *list.Element) {
-		s := e.Value.(*slot)
-		verdict, _ := s.why.(reason.Verdict)
-		entries = append(entries, Entry{At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind,
-			Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused})
+	if subject == "" {
+		return j.since(epoch, epoch)
 	}
 	for _, e := range j.about[subject] {
-		add(e)
-	}
-	if subject == "" {
-		for e := j.all.Front(); e != nil; e = e.Next() {
-			add(e)
-		}
+		entries = append(entries, e.Value.(*slot).entry(epoch))
 	}
 	return entries
+}
+
+// since returns the entries from that time on, oldest first, and visits no older ones.
+func (j *journal) since(from, epoch time.Time) (entries []Entry) {
+	for e := j.all.Back(); e != nil && e.Value.(*slot).at >= from.Sub(epoch); e = e.Prev() {
+		entries = append(entries, e.Value.(*slot).entry(epoch))
+	}
+	slices.Reverse(entries)
+	return entries
+}
+
+func (s *slot) entry(epoch time.Time) Entry {
+	verdict, _ := s.why.(reason.Verdict)
+	return Entry{At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind,
+		Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused}
 }

@@ -180,8 +180,8 @@ func (n *node) notes() {
 	if g == nil {
 		return
 	}
-	for _, e := range g.Journal("") {
-		if engine.NotedKind(e.Kind) && !e.At.Before(from) && e.At.Before(now) {
+	for _, e := range g.JournalSince(from) {
+		if engine.NotedKind(e.Kind) && e.At.Before(now) {
 			n.play.recordAt(e.At, func(rec engine.Recorder, at time.Duration) { rec.Noted(at, n.index, e) })
 		}
 	}
