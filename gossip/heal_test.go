@@ -165,7 +165,7 @@ func TestResolve(t *testing.T) {
 		{seed: "_no._udp.example.com", err: "cannot be looked up"},
 		{seed: "srv:away", err: "no SRV record gives an address"},
 		{seed: "srv:broken", err: `the name "gone" cannot be resolved`},
-		{seed: "srv:a:80", err: "is no name with SRV records"},
+		{seed: "srv:a:80", err: "is not an SRV name"},
 		{seed: "srv:partly", want: []string{"10.0.0.2:2"}},
 		{seed: "srv:malformed", err: "malformed records"},
 		{seed: "fe80::1%eth0", err: "fe80::1%eth0 is a link-local address"},

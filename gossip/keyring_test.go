@@ -165,7 +165,7 @@ func TestKeyringThatCannotBeSavedStaysAsItWas(t *testing.T) {
 	if err := os.RemoveAll(filepath.Dir(path)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.Install(newKey(t, 256)); err == nil || !strings.Contains(err.Error(), "its keys stay as they were") {
+	if _, err := k.Install(newKey(t, 256)); err == nil || !strings.Contains(err.Error(), "its keys are unchanged") {
 		t.Errorf("install: %v", err)
 	}
 	if got := k.List(); len(got) != 1 {

@@ -78,7 +78,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 		}
 	}
 	if strings.ContainsFunc(cfg.Token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return nil, errors.New("the token holds a space or a character that is not ASCII")
+		return nil, errors.New("the token contains a space or a character that is not ASCII")
 	}
 	timeout := cfg.Timeout
 	if timeout <= 0 {

@@ -83,7 +83,7 @@ func checkSocketPath(path string) error {
 	case path == "" || path == "@":
 		return errors.New("the socket has no name: give its path, as in unix:/run/heartbeat/agent.sock")
 	case len(path) > most:
-		return fmt.Errorf("the socket's path has %d bytes, and the system takes %d: choose a shorter one", len(path), most)
+		return fmt.Errorf("the socket's path has %d bytes, and the limit is %d: choose a shorter one", len(path), most)
 	}
 	return nil
 }
@@ -97,13 +97,13 @@ func clearStaleSocket(ctx context.Context, path string) error {
 	case err != nil:
 		return err
 	case info.Mode().Type() != os.ModeSocket:
-		return fmt.Errorf("%s exists and is no socket: it was left as it is", path)
+		return fmt.Errorf("%s exists and is not a socket: remove it, or choose another path", path)
 	}
 	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "unix", path)
 	switch {
 	case err == nil:
 		_ = conn.Close()
-		return fmt.Errorf("another agent answers there: %w", syscall.EADDRINUSE)
+		return fmt.Errorf("another agent is listening there: %w", syscall.EADDRINUSE)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return os.Remove(path)
 	}
@@ -185,7 +185,7 @@ func checkToken(token string) error {
 	case len(token) < MinTokenLength || len(token) > maxTokenLength:
 		return fmt.Errorf("the token has %d bytes: %d to %d are needed", len(token), MinTokenLength, maxTokenLength)
 	case strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return errors.New("the token holds a space or a character that is not printable ASCII")
+		return errors.New("the token contains a space or a character that is not printable ASCII")
 	}
 	return nil
 }
@@ -203,11 +203,11 @@ func LoadTLS(cert, key, clientCA string) (*tls.Config, error) {
 	}
 	pem, err := usertext.ReadPEM(clientCA)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the CA of the API's clients: %w", err)
+		return nil, fmt.Errorf("cannot read the API's client CA: %w", err)
 	}
 	cfg.ClientCAs = x509.NewCertPool()
 	if !cfg.ClientCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("the CA of the API's clients, %s, holds no certificate in PEM", clientCA)
+		return nil, fmt.Errorf("the API's client CA %s contains no PEM certificate", clientCA)
 	}
 	cfg.ClientAuth = tls.RequireAndVerifyClientCert
 	return cfg, nil

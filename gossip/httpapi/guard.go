@@ -43,8 +43,8 @@ type guard struct {
 // check returns the reason for which the request is refused, or nil.
 func (g *guard) check(r *http.Request, c caller) *problem {
 	if g.loopback(r) && !g.knownHost(r.Host) {
-		return newProblem(http.StatusForbidden, ProblemForbidden, "the Host header names none of this "+g.name+"'s loopback names",
-			"call it by 127.0.0.1, [::1] or localhost")
+		return newProblem(http.StatusForbidden, ProblemForbidden, "the Host header is not a loopback name of this "+g.name+"",
+			"connect to 127.0.0.1, [::1] or localhost")
 	}
 	if site := r.Header.Get("Sec-Fetch-Site"); r.Header.Get("Origin") != "" || site != "" && site != "none" {
 		return newProblem(http.StatusForbidden, ProblemForbidden, "requests from web pages are refused", "use the command line or a program of your own")

@@ -197,7 +197,7 @@ func (s *Server) postReload(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if s.cfg.Reload == nil {
-		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent has no configuration to read anew", "start it anew with other settings")
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent has no configuration to reload", "restart it with other settings")
 	}
 	if err := TakeTime(w); err != nil {
 		return err
@@ -215,7 +215,7 @@ func (s *Server) postReload(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	faults := strings.NewReplacer(":\n  ", ": ", "\n  ", "; ", "\n", "; ").Replace(err.Error()) // a list, a line each
-	return newProblem(http.StatusConflict, ProblemConfiguration, faults, "everything stays as it was: mend the configuration and try again")
+	return newProblem(http.StatusConflict, ProblemConfiguration, faults, "nothing was changed: fix the configuration and try again")
 }
 
 func (s *Server) postForceLeave(w http.ResponseWriter, r *http.Request) error {
@@ -326,9 +326,9 @@ func changeKeyring(ring *gossip.Keyring, req *KeyRequest) error {
 	if err == nil || errors.Is(err, gossip.ErrNoSuchKey) || errors.Is(err, gossip.ErrPrimaryKey) || errors.Is(err, gossip.ErrKeyringFull) {
 		return err
 	}
-	hint := "remove what stands in the way and try again"
+	hint := "fix the cause and try again"
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		hint = "the agent replaces the file, so its user must be able to write to the folder, and its systemd unit must allow that (ReadWritePaths=)"
+		hint = "the agent replaces the file, so its user must be able to write to the directory, and its systemd unit must allow that (ReadWritePaths=)"
 	}
 	return newProblem(http.StatusInternalServerError, ProblemKeyring, err.Error(), hint)
 }

@@ -134,7 +134,7 @@ func noSuchMethod(allowed []string) handler {
 	list := strings.Join(allowed, ", ")
 	return func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Allow", list)
-		return newProblem(http.StatusMethodNotAllowed, ProblemMethod, r.Method+" is not possible here", "possible are "+list)
+		return newProblem(http.StatusMethodNotAllowed, ProblemMethod, r.Method+" is not allowed here", "use "+list)
 	}
 }
 
@@ -150,7 +150,7 @@ func notHead(get, head handler) handler {
 
 func (s *Service) noSuchRoute() *problem {
 	return newProblem(http.StatusNotFound, ProblemNoSuchRoute, "the API has no such path",
-		"its paths are in "+s.cfg.Docs+"; "+s.cfg.Routes[0].Path+" is one")
+		"see "+s.cfg.Docs+"; for example, "+s.cfg.Routes[0].Path)
 }
 
 func asHandler(h handler) http.Handler {
@@ -211,7 +211,7 @@ func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 		cancelRequests()
 		s.cfg.Stopping()
 		conns.Wait()
-		return fmt.Errorf("the API stopped answering on %s: %w", ln.Addr(), err)
+		return fmt.Errorf("the API stopped serving on %s: %w", ln.Addr(), err)
 	case <-ctx.Done():
 	}
 	s.cfg.Stopping()
@@ -305,7 +305,7 @@ func (s *Service) finish(rec *recorder, r *http.Request, begin time.Time) {
 	cause := recover()
 	if cause != nil {
 		s.log.Error().Str("part", "api").Str("route", routeOf(r)).Interface("panic", cause).Bytes("stack", debug.Stack()).
-			Msg("a request made the API fail; it was answered with an error and the " + s.cfg.Name + " goes on")
+			Msg("an API handler panicked; the request failed, and the " + s.cfg.Name + " keeps running")
 		if rec.status == 0 {
 			writeProblem(rec, newProblem(http.StatusInternalServerError, ProblemInternal, "the "+s.cfg.Name+" failed to answer this request",
 				"see the "+s.cfg.Name+"'s log, and report it"))

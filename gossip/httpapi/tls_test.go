@@ -142,7 +142,7 @@ func TestLoadTLSErrors(t *testing.T) {
 		{"agent.pem", "other.key", "", "cannot use the API's certificate"},
 		{"none.pem", "agent.key", "", "no such file"},
 		{"agent.pem", "agent.key", "none.pem", "no such file"},
-		{"agent.pem", "agent.key", "agent.key", "no certificate in PEM"},
+		{"agent.pem", "agent.key", "agent.key", "no PEM certificate"},
 	} {
 		ca := tc.ca
 		if ca != "" {

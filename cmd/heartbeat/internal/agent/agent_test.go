@@ -54,7 +54,7 @@ func TestAnAgentWithoutSeedsIsReady(t *testing.T) {
 func TestFailedSeedsAreReportedUntilOneAnswers(t *testing.T) {
 	host := transporttest.Host()
 	a := begin(t, "a", "cluster.seeds="+host+":7946,"+host+":7947")
-	line := a.log.wait(t, "nobody to join through has let this node in")
+	line := a.log.wait(t, "no seed has accepted this node")
 	failed := line["failed"].([]any)
 	if len(failed) != 2 {
 		t.Fatalf("failed = %v, want a reason for each of two seeds", failed)
@@ -182,7 +182,7 @@ func TestTheReasonOfARefusalIsTold(t *testing.T) {
 			t.Parallel()
 			pairs := slices.Concat([]string{"cluster.seeds=" + a.gossip, "api.token_file=" + secretFile(t, token)}, tc.pairs)
 			r := begin(t, tc.name, pairs...)
-			line := r.log.wait(t, "nobody to join through has let this node in")
+			line := r.log.wait(t, "no seed has accepted this node")
 			logged := fmt.Sprint(line["failed"].([]any)[0])
 			if !strings.Contains(logged, tc.reason) {
 				t.Errorf("the log says %q", logged)
@@ -228,7 +228,7 @@ func TestSecretsAreNeverLogged(t *testing.T) {
 	if _, err := c.InstallKey(t.Context(), other); err != nil {
 		t.Fatal(err)
 	}
-	stranger.log.wait(t, "nobody to join through has let this node in")
+	stranger.log.wait(t, "no seed has accepted this node")
 	for _, r := range []*running{a, b} {
 		r.stop()
 		if err := r.end(t); err != nil {

@@ -157,9 +157,9 @@ func (p *api) logAddresses(line *zerolog.Event) {
 func (a *agent) ready() (bool, string) {
 	switch {
 	case !a.takenIn():
-		return false, "joining: nobody to join through has let this node in yet"
+		return false, "joining: no seed has accepted this node yet"
 	case a.node.Info().AddressProblem != "":
-		return false, "the others cannot reach this node at the address that it tells them"
+		return false, "other members cannot reach this node at its advertised address"
 	}
 	return true, ""
 }

@@ -40,7 +40,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds, known []string, settled fu
 		failed := describeFailures(err, known)
 		a.refusals.Store(&failed)
 		a.log.Warn().Int("attempt", attempt).Stringer("next_try_in", wait.Round(time.Millisecond)).Strs("failed", failed).
-			Msg("nobody to join through has let this node in")
+			Msg("no seed has accepted this node")
 	})
 	switch {
 	case ctx.Err() != nil:
@@ -53,7 +53,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds, known []string, settled fu
 	a.node.SetSeeds(seeds) // not the members of the last run: who fails is tried again anyway
 	if len(result.Joined) == 0 {
 		a.log.Info().Strs("seeds", seeds).Stringer("own_addr", a.node.Self().Addr).
-			Msg("the seeds lead to nobody but this node itself: it is the first of its cluster until others join it; if it should join others, set cluster.seeds to the address and port of one of them")
+			Msg("all seeds resolve to this node, so it starts a new cluster; to join an existing one, set cluster.seeds to a member's address and port")
 		return
 	}
 	line := a.log.Info().Strs("through", result.Joined)

@@ -64,7 +64,7 @@ func TestTheReaderOfTheLogGoesAway(t *testing.T) {
 		cmd.Stderr, cmd.Stdout = end, end
 	})
 	waitState(t, a.api, "b", "alive")
-	const line = "the configuration was read anew" // after each SIGHUP
+	const line = "reloaded the configuration" // after each SIGHUP
 	eventually(t, func() string {
 		r.close()
 		b.signal(t, syscall.SIGHUP)

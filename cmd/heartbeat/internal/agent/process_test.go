@@ -114,7 +114,7 @@ func waitSnapshot(t *testing.T, dir, want string) {
 func TestSIGHUPReloadsAndNeverKills(t *testing.T) {
 	b := spawn(t, childFile("b", "network: {port: 0}"))
 	b.signal(t, syscall.SIGHUP)
-	b.log.wait(t, "the configuration was read anew")
+	b.log.wait(t, "reloaded the configuration")
 	if err := b.api.Health(t.Context()); err != nil {
 		t.Error(err)
 	}

@@ -65,7 +65,7 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 	if len(answer.NeedARestart) > 0 {
 		line = a.log.Warn().Strs("taken_over", answer.TakenOver).Strs("need_a_restart", answer.NeedARestart)
 	}
-	line.Msg("the configuration was read anew")
+	line.Msg("reloaded the configuration")
 	a.warn(next)
 	return answer, nil
 }
@@ -73,11 +73,11 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 // reloadOnSignal is a reload that nobody waits for: the log has its errors.
 func (a *agent) reloadOnSignal(ctx context.Context) {
 	if a.opts.Reload == nil {
-		a.log.Warn().Msg("SIGHUP: this agent has no configuration to read anew")
+		a.log.Warn().Msg("SIGHUP: this agent has no configuration to reload")
 		return
 	}
 	if _, err := a.reload(ctx); err != nil {
-		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("the configuration is refused: everything stays as it was")
+		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("the configuration is refused: nothing was changed")
 	}
 }
 

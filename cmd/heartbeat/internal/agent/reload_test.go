@@ -59,7 +59,7 @@ func (r *reloadable) reload(t *testing.T, message string) map[string]any {
 	return r.log.find(message)
 }
 
-const readAnew = "the configuration was read anew"
+const readAnew = "reloaded the configuration"
 
 func TestReloadTakesOverWhatItCanAndNamesTheRest(t *testing.T) {
 	seed := begin(t, "seed")

@@ -44,7 +44,7 @@ func (a *app) keygen(c *cli.Context) error {
 	case err != nil:
 		return err
 	case len(copies) > 0 && token == "":
-		return usagef("--token-for needs --token: which token shall the others have?")
+		return usagef("--token-for needs --token: name the token to copy")
 	}
 	key, err := gossip.GenerateKey(c.Int("bits"))
 	if err != nil {
@@ -113,7 +113,7 @@ func (a *app) copyToken(from string, copies []tokenCopy) error {
 			return fmt.Errorf("cannot write a copy of the token: %w", err)
 		}
 		if err := giveAway(f.path, f.uid, f.gid); err != nil {
-			return errors.Join(fmt.Errorf("cannot give the token's copy away, it was removed: %w", err), os.Remove(f.path))
+			return errors.Join(fmt.Errorf("cannot change the owner of the token's copy, so it was removed: %w", err), os.Remove(f.path))
 		}
 		if err := a.print(fmt.Sprintf("wrote the token to %s for user %d\n", f.path, f.uid)); err != nil {
 			return err

@@ -12,9 +12,9 @@ import (
 func (a *app) reloadVerb() *cli.Command {
 	return &cli.Command{
 		Name: "reload", Category: categoryAsk,
-		Usage: "make the agent read its configuration anew, and say what needs a restart",
-		Description: "It reads its file again, and the variables and flags that it was started with, as on\n" +
-			"SIGHUP. A configuration that is wrong changes nothing; the exit code is then 2.",
+		Usage: "reload the agent's configuration, and list what needs a restart",
+		Description: "Like SIGHUP, it reads the configuration, service, token and certificate files again.\n" +
+			"An invalid configuration changes nothing, and the exit code is then 2.",
 		Flags: []cli.Flag{&cli.StringFlag{Name: flagControl, Usage: "use the agent's control socket at `PATH` instead of the API, as its systemd unit does"}},
 		Action: func(c *cli.Context) error {
 			if c.IsSet(flagControl) {
@@ -40,7 +40,7 @@ func reloadText(r *httpapi.ReloadAnswer) string {
 	for _, part := range []struct {
 		title string
 		keys  []string
-	}{{"taken over", r.TakenOver}, {"needs a restart", r.NeedARestart}} {
+	}{{"reloaded", r.TakenOver}, {"needs a restart", r.NeedARestart}} {
 		if len(part.keys) > 0 {
 			b.WriteString(part.title + ": " + clean(strings.Join(part.keys, ", ")) + "\n")
 		}

@@ -208,7 +208,7 @@ func tlsConfig(c *cli.Context) (*tls.Config, error) {
 		}
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, usagef("%s holds no certificate in PEM", ca)
+			return nil, usagef("%s contains no PEM certificate", ca)
 		}
 	}
 	if cert != "" {

@@ -265,7 +265,7 @@ func (k *Ring) change(edit func([][]byte) ([][]byte, error), apply func(next [][
 		return err
 	}
 	if err := apply(next); err != nil {
-		return fmt.Errorf("the engine refused the change of keys: %w", err)
+		return fmt.Errorf("memberlist refused the key change: %w", err)
 	}
 	k.keys.Store(&next)
 	return nil
@@ -282,7 +282,7 @@ func (k *Ring) save(keys [][]byte) error {
 		return nil
 	}
 	if err := atomicfile.Write(k.path, encodeFile(keys), 0o600); err != nil {
-		return fmt.Errorf("cannot save the keyring, its keys stay as they were: %w", err)
+		return fmt.Errorf("cannot save the keyring, so its keys are unchanged: %w", err)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func Parse(seed string, defaultPort int) (Seed, error) {
 		return Seed{Host: host, Port: port}, err
 	}
 	if name == "" || strings.ContainsAny(name, " /\t\r\n@[]:") {
-		return Seed{}, fmt.Errorf("%q is no name with SRV records, such as _heartbeat._udp.example.com: it has no port, for the records tell it", seed)
+		return Seed{}, fmt.Errorf("%q is not an SRV name such as _heartbeat._udp.example.com: omit the port, which the records provide", seed)
 	}
 	return Seed{Host: name, SRV: true}, nil
 }
