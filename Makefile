@@ -15,13 +15,13 @@ TESTFLAGS ?=
 INTERNAL := cmd/heartbeat/internal
 
 .PHONY: help
-help: ## list the commands
+help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 GO_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
 
 .PHONY: build
-build: ## build the binary, static, into bin/
+build: ## build the static binary into bin/
 	$(GO_BUILD) -o $(BIN) ./cmd/heartbeat
 
 # Where install puts things: the program into PREFIX/bin. DESTDIR goes before every path.
@@ -33,29 +33,29 @@ INSTALLER = PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' scripts/package/install.sh
 BUILT = $(shell [ -e $(BIN) ] && [ ! -O $(BIN) ] && echo yes)
 
 .PHONY: install
-install: $(if $(BUILT),,build) ## install program, completion, systemd unit and configuration below PREFIX (/usr/local)
+install: $(if $(BUILT),,build) ## install the binary, shell completion, systemd unit and configuration under PREFIX (/usr/local)
 	@$(INSTALLER) install $(BIN)
 
 .PHONY: uninstall
-uninstall: ## remove what install brought; a configuration that was changed stays
+uninstall: ## remove the installed files, except a modified configuration
 	@$(INSTALLER) uninstall
 
 ARCHITECTURES := amd64 arm64
 
 .PHONY: package
-package: build ## make .deb, .rpm and .tar.gz for amd64 and arm64, with checksums, in bin/package/
+package: build ## build .deb, .rpm and .tar.gz packages for amd64 and arm64, with checksums, in bin/package/
 	$(foreach arch,$(ARCHITECTURES),GOOS=linux GOARCH=$(arch) $(GO_BUILD) -o bin/linux-$(arch)/heartbeat ./cmd/heartbeat && ) true
 	GO=$(GO) scripts/package/build.sh bin/package '$(VERSION)' $(BIN) $(foreach arch,$(ARCHITECTURES),$(arch)=bin/linux-$(arch)/heartbeat)
 
 .PHONY: demo
-demo: build ## watch five real agents join, fail, come back and leave
+demo: build ## watch five real agents join, crash, rejoin and leave
 	@$(BIN) demo
 
 BALANCER ?= haproxy
 STORY    ?= servers
 
 .PHONY: demo-traffic
-demo-traffic: build ## requests through HAProxy (or BALANCER=nginx, nginx-file) while servers are killed and drained (STORY=agent: while the agent beside it is in trouble)
+demo-traffic: build ## send requests through HAProxy (or BALANCER=nginx, nginx-file) while servers are killed and drained (STORY=agent: while its local agent fails)
 	@$(GO) run ./scripts/demo-traffic -heartbeat $(BIN) -balancer $(BALANCER) -story $(STORY)
 
 # Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
@@ -73,7 +73,7 @@ test: ## test every package and a cluster of real processes; needs only Go and m
 SYSTEM_PARTS := vet lint race test-long test-kernel test-e2e
 
 .PHONY: test-system
-test-system: ## all that `make test` leaves out (root, Docker, Chromium and more); reports every part that fails
+test-system: ## run everything that `make test` omits (root, Docker, Chromium and more); reports every part that fails
 	@status=0; summary=; for part in $(SYSTEM_PARTS); do \
 		printf '\n=== make %s\n' $$part; start=$$(date +%s); \
 		if $(MAKE) --no-print-directory $$part; then result=passed; else result=FAILED; status=1; fi; \
@@ -111,11 +111,11 @@ e2e: build ## the end-to-end tests of both test and test-e2e; select some with T
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/e2e/ $(TESTFLAGS)
 
 .PHONY: fuzz
-fuzz: ## every fuzz target for FUZZTIME each
+fuzz: ## run every fuzz target for FUZZTIME each
 	GO=$(GO) scripts/fuzz.sh $(FUZZTIME)
 
 .PHONY: bench
-bench: ## benchmarks beside the code
+bench: ## run the Go benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: bench-lookups
@@ -123,7 +123,7 @@ bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and 
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: bench-transport
-bench-transport: ## packets per second of CPU against memberlist's transport, and what the tap costs
+bench-transport: ## compare packets per CPU second with memberlist's transport, and measure the overhead of the packet tap
 	mkdir -p docs/figures
 	@bash -o pipefail -c 'scripts/bench-transport.sh | tee docs/figures/transport.txt'
 
@@ -131,34 +131,34 @@ bench-transport: ## packets per second of CPU against memberlist's transport, an
 SEEDS ?= 1-50
 
 .PHONY: simulate-suite
-simulate-suite: build ## every built-in scenario with many seeds (SEEDS), reports in reports/
+simulate-suite: build ## run every built-in scenario with many seeds (SEEDS); reports in reports/
 	@failed=; for s in $$($(BIN) simulate list -o names); do \
 		echo "== $$s"; mkdir -p reports/$$s; \
 		nice $(BIN) simulate run $$s --seeds $(SEEDS) --out reports/$$s >reports/$$s/summary.txt || failed="$$failed $$s"; \
 	done; \
-	if [ -n "$$failed" ]; then echo "not as expected:$$failed; see reports/"; exit 1; fi
+	if [ -n "$$failed" ]; then echo "failed scenarios:$$failed; see reports/"; exit 1; fi
 
 .PHONY: simulate-validate
-simulate-validate: ## hold the simulator's engine against theory (about an hour), figures in docs/figures/
+simulate-validate: ## validate the simulator against theory (about an hour); results in docs/figures/
 	nice $(GO) test ./simulator -count=1 -run TestEngineAgainstTheory -validate -v -timeout 6h
 
 # The part of verdict-bars: crash, big, idle, frozen, late-50, late-200, partitions, loss-50, loss-200, flapping, pauses or sweep; all together take hours.
 PART ?= crash
 
 .PHONY: verdict-bars
-verdict-bars: ## measure verdicts against memberlist (PART=crash and others, SEEDS=1-30), figures in docs/figures/verdicts/
+verdict-bars: ## compare failure detection with memberlist (PART=crash and others, SEEDS=1-30); results in docs/figures/verdicts/
 	nice $(GO) test ./simulator -count=1 -run 'TestVerdictBars/$(PART)$$' -verdict-bars $(if $(filter-out file,$(origin SEEDS)),-verdict-seeds=$(SEEDS)) -v -timeout 12h
 
 .PHONY: search
-search: ## look for situations in which memberlist detects better (FLAGS="-count 300 -class general"), losses in reports/search/
+search: ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
 	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
 .PHONY: boards
-boards: ## 50 seeds of churn, partitions and restarts, after which no node may have a wrong board
+boards: ## check that gossiped state converges after churn, partitions and restarts (50 seeds)
 	nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h
 
 .PHONY: lead-world
-lead-world: ## HOURS (1000) of leads among faults, one every 12 s: never two holders
+lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
 	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run TestNeverTwoHolders -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
 .PHONY: key-rotations
@@ -170,7 +170,7 @@ takeovers: build ## failover times beside keepalived (root, 6 minutes); FLAGS="-
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: engines-agree
-engines-agree: build ## compare the virtual engine with real agents in namespaces (root, a quarter of an hour), figures in docs/figures/
+engines-agree: build ## compare the virtual engine with real agents in network namespaces (root, 15 minutes); results in docs/figures/
 	mkdir -p docs/figures
 	@bash -o pipefail -c 'scripts/engines-agree.sh $(BIN) | tee docs/figures/engines.txt'
 
@@ -180,29 +180,29 @@ chaos: build ## five real hosts under random faults (root; SEED, DURATION=5m, WO
 		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
 
 .PHONY: verdicts-netns
-verdicts-netns: build ## verdicts against memberlist on real agents, SIGKILL and SIGSTOP (root, a quarter of an hour), figures in docs/figures/
+verdicts-netns: build ## compare failure detection with memberlist on real agents, using SIGKILL and SIGSTOP (root, 15 minutes); results in docs/figures/
 	mkdir -p docs/figures
 	@bash -o pipefail -c 'scripts/verdicts-netns.sh $(BIN) | tee docs/figures/verdicts-netns.txt'
 
 .PHONY: condition-bars
-condition-bars: build ## whether nodes know their own state: how soon one that is cut off says so (ENGINE=netns: root, a quarter of an hour)
+condition-bars: build ## measure how soon a partitioned node reports its own condition (ENGINE=netns: root, 15 minutes)
 	scripts/conditions.sh $(BIN)
 
 .PHONY: idle-cost
-idle-cost: build ## bytes and processor time of an idle cluster beside those of the commit BASE (6bfede0), in PAIRS (10) of runs
+idle-cost: build ## compare an idle cluster's traffic and CPU time with commit BASE (6bfede0), over PAIRS (10) pairs of runs
 	@scripts/idle-cost.sh $(BIN)
 
 .PHONY: compare-serf
-compare-serf: build ## memory and CPU of our agent beside Serf's, in one run
+compare-serf: build ## compare the agent's memory and CPU use with Serf's
 	mkdir -p docs/figures
 	@bash -o pipefail -c 'scripts/compare-serf.sh $(BIN) | tee docs/figures/serf.txt'
 
 .PHONY: bars
-bars: ## how fast five agents join, notice a crash and a leave; what a command costs
+bars: ## measure join, crash detection and leave times of five agents, and the cost of a CLI command
 	scripts/bars.sh
 
 .PHONY: ui-bars
-ui-bars: build ## how long the live page is busy at a time, and what it grows to, while 1000 members change for a minute (Chromium)
+ui-bars: build ## measure the web UI's responsiveness and memory growth while 1000 members change for a minute (Chromium)
 	HEARTBEAT_BIN=$(CURDIR)/$(BIN) $(GO) test -count=1 -v -run '^TestPageOfAThousand$$' ./$(INTERNAL)/e2e/ -page-bars
 
 .PHONY: image
@@ -225,16 +225,16 @@ SIMULATED := net1 net2 net3 net4 net5 sim1 sim2 sim3 sim4 sim5
 export HB_USER ?= $(shell id -u):$(shell id -g)
 
 .PHONY: compose-simulate
-compose-simulate: image ## run SCENARIO on five containers with kernel faults, report in reports/
-	@if [ -n "$$($(COMPOSE) --profile simulate ps -q simulate)" ]; then echo "another run is under way on this cluster: wait for its end" >&2; exit 2; fi
+compose-simulate: image ## run SCENARIO on five containers with kernel faults; report in reports/
+	@if [ -n "$$($(COMPOSE) --profile simulate ps -q simulate)" ]; then echo "another run is in progress on this cluster: wait for it to finish" >&2; exit 2; fi
 	mkdir -p reports
 	$(COMPOSE) rm --stop --force simulate-keys $(SIMULATED) # they may be of another image, or the token of another user
 	$(COMPOSE) run --rm simulate $(SCENARIO) $(FLAGS)
 
 .PHONY: compose-down
-compose-down: ## stop the containers and remove all that they left
+compose-down: ## stop and remove the containers, networks and volumes
 	$(COMPOSE) --profile simulate down --volumes --remove-orphans
 
 .PHONY: clean
-clean: ## remove what was built
+clean: ## remove bin/ and reports/
 	rm -rf bin reports

@@ -110,7 +110,7 @@ func spawn(ctx context.Context, command []string, cluster scenario.Cluster, j jo
 	case result != nil:
 		return *result, nil
 	case waitErr != nil:
-		return none, fmt.Errorf("seed %d: its process ended early: %w\n%s", j.Seed, waitErr, strings.TrimSpace(complaints.String()))
+		return none, fmt.Errorf("seed %d: its process exited early: %w\n%s", j.Seed, waitErr, strings.TrimSpace(complaints.String()))
 	}
 	return none, fmt.Errorf("seed %d: %w", j.Seed, readErr)
 }
@@ -124,7 +124,7 @@ func listen(out io.Reader, passed func(time.Duration)) (*oracle.RunResult, error
 	for lines.Scan() {
 		var n news
 		if err := json.Unmarshal(lines.Bytes(), &n); err != nil {
-			return nil, fmt.Errorf("its process wrote something else than news: %w", err)
+			return nil, fmt.Errorf("its process wrote unexpected output: %w", err)
 		}
 		switch {
 		case n.Error != "":
@@ -138,7 +138,7 @@ func listen(out io.Reader, passed func(time.Duration)) (*oracle.RunResult, error
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("reading from its process: %w", err)
 	}
-	return nil, errors.New("its process ended without a result")
+	return nil, errors.New("its process exited without a result")
 }
 
 // limitedWriter keeps the beginning of what is written.

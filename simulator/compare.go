@@ -80,7 +80,7 @@ func ParseArm(text string) (Arm, error) {
 	}
 	arm := Arm{Label: strings.TrimSpace(label), Set: []string{}}
 	if arm.Label == "" {
-		return arm, fmt.Errorf("the arm %q has no label: write it like fast:probe.interval=500ms,suspicion.mult=3", text)
+		return arm, fmt.Errorf("the arm %q has no label: use the form fast:probe.interval=500ms,suspicion.mult=3", text)
 	}
 	for kv := range strings.SplitSeq(list, ",") {
 		kv = strings.TrimSpace(kv)
@@ -91,11 +91,11 @@ func ParseArm(text string) (Arm, error) {
 			for _, p := range Presets() {
 				names = append(names, p.Label)
 			}
-			return arm, fmt.Errorf("the arm %q is neither known by name (%s), nor a scenario, nor of the form label:key=value,key=value", text, strings.Join(names, ", "))
+			return arm, fmt.Errorf("unknown arm %q: use a preset (%s), a scenario, or label:key=value,key=value", text, strings.Join(names, ", "))
 		case !ok:
 			return arm, fmt.Errorf("the arm %q: %q is not of the form key=value", text, kv)
 		case key == "seeds":
-			return arm, fmt.Errorf("the arm %q: all arms have the same seeds, or they could not be compared", text)
+			return arm, fmt.Errorf("the arm %q cannot set seeds: all arms must use the same seeds", text)
 		default:
 			arm.Set = append(arm.Set, kv)
 		}
@@ -111,11 +111,11 @@ func ParseArm(text string) (Arm, error) {
 // partial, and the error is nil. opts.TraceDir is not used.
 func Compare(ctx context.Context, e *Experiment, arms []Arm, opts Options) (*result.Comparison, error) {
 	if len(arms) < 2 {
-		return nil, errors.New("a comparison takes at least two arms")
+		return nil, errors.New("a comparison requires at least two arms")
 	}
 	for i, a := range arms {
 		if slices.ContainsFunc(arms[:i], func(b Arm) bool { return b.Label == a.Label }) {
-			return nil, fmt.Errorf("two arms are called %q: they could not be told apart", a.Label)
+			return nil, fmt.Errorf("two arms are named %q: give each a unique label", a.Label)
 		}
 	}
 	done, partial, err := runArms(ctx, e, arms, opts)

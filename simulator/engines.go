@@ -16,11 +16,11 @@ import (
 // the first runs.
 func CompareEngines(ctx context.Context, e *Experiment, engines []engine.Engine, opts Options) (*result.Comparison, error) {
 	if len(engines) < 2 {
-		return nil, errors.New("a comparison takes at least two engines")
+		return nil, errors.New("a comparison requires at least two engines")
 	}
 	for i, on := range engines {
 		if slices.ContainsFunc(engines[:i], func(other engine.Engine) bool { return other.Name() == on.Name() }) {
-			return nil, fmt.Errorf("the engine %s is named twice: what would be compared?", on.Name())
+			return nil, fmt.Errorf("the engine %s is listed twice: specify different engines", on.Name())
 		}
 		if err := on.Check(e.Scenario); err != nil {
 			return nil, err

@@ -122,15 +122,15 @@ func TestRealEnginesThatCannot(t *testing.T) {
 	if holds, broken, err := run(e, &scripted{story: func(uint64, *live.History) error { return apart }}); err != nil || holds || !strings.Contains(broken, "did not agree within 1m") {
 		t.Errorf("nodes that do not agree: holds %v, broken off %q, %v", holds, broken, err)
 	}
-	dead := fmt.Errorf("%w: n2 ended without being told to", engine.ErrAgentFailed)
-	if holds, broken, err := run(e, &scripted{story: func(uint64, *live.History) error { return dead }}); err != nil || holds || !strings.Contains(broken, "n2 ended") {
+	dead := fmt.Errorf("%w: n2 exited unexpectedly", engine.ErrAgentFailed)
+	if holds, broken, err := run(e, &scripted{story: func(uint64, *live.History) error { return dead }}); err != nil || holds || !strings.Contains(broken, "n2 exited") {
 		t.Errorf("an agent that dies: holds %v, broken off %q, %v", holds, broken, err)
 	}
 	impossible := func(_ uint64, h *live.History) error {
 		h.Observations = []live.Observation{failed(8*time.Second, 2, "n1")}
 		return nil
 	}
-	if _, _, err := run(e, &scripted{story: impossible}); err == nil || !strings.Contains(err.Error(), "the oracle does not accept") {
+	if _, _, err := run(e, &scripted{story: impossible}); err == nil || !strings.Contains(err.Error(), "the oracle rejected") {
 		t.Errorf("a dead node that sees something: %v", err)
 	}
 	bounded, err := Parse("kill.yaml", []byte(killOfThree))
@@ -170,7 +170,7 @@ func TestGrowthOfRealProcesses(t *testing.T) {
 	if check := res.Checks[0]; check.Holds || !strings.Contains(check.Text, "goroutines +19, from 15 to 34 (n2)") {
 		t.Errorf("a leak: %+v", check)
 	}
-	if _, err := Run(t.Context(), e, Options{T: t}); err == nil || !strings.Contains(err.Error(), "in virtual time nodes are no processes") {
+	if _, err := Run(t.Context(), e, Options{T: t}); err == nil || !strings.Contains(err.Error(), "requires real processes") {
 		t.Errorf("in virtual time: %v", err)
 	}
 }
@@ -195,12 +195,12 @@ func TestCompareEngines(t *testing.T) {
 	if len(c.Arms) != 2 || c.Arms[1].Label != "b" || c.Arms[1].Result.Engine != "b" || len(c.Against) != 1 {
 		t.Fatalf("%d arms", len(c.Arms))
 	}
-	if f := c.FinalViews[0]; f.Compared != 2 || f.Equal != 1 || f.Differences[0] != "seed 2: n2 holds failed: n3 against nobody" {
+	if f := c.FinalViews[0]; f.Compared != 2 || f.Equal != 1 || f.Differences[0] != "seed 2: n2 lists as failed: n3 vs. nobody" {
 		t.Errorf("final views: %+v", f)
 	}
 	for name, engines := range map[string][]engine.Engine{
 		"at least two":       {a},
-		"named twice":        {a, &scripted{name: "a", t: t}},
+		"listed twice":        {a, &scripted{name: "a", t: t}},
 		"lacks what it need": {&scripted{name: "a", forbids: true, t: t}, &scripted{name: "b", cannot: errors.New("lacks what it needs"), t: t}},
 	} {
 		if _, err := CompareEngines(t.Context(), e, engines, Options{}); err == nil || !strings.Contains(err.Error(), name) {

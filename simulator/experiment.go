@@ -58,7 +58,7 @@ func (e *Experiment) override(set []string) error {
 	for _, kv := range set {
 		key, value, ok := strings.Cut(kv, "=")
 		if !ok {
-			return fmt.Errorf("--set %s: want key=value", kv)
+			return fmt.Errorf("--set %s: expected key=value", kv)
 		}
 		if err := e.Scenario.Set(key, value); err != nil {
 			return err
@@ -74,7 +74,7 @@ func (e *Experiment) override(set []string) error {
 	}
 	cfg.Name = scenario.NodeName(0)
 	if err := cfg.Validate(); err != nil {
-		return fmt.Errorf("%s: the nodes' settings do not fit:\n%w", e.name, err)
+		return fmt.Errorf("%s: invalid node settings:\n%w", e.name, err)
 	}
 	return nil
 }

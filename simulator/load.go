@@ -32,7 +32,7 @@ var DefaultAccuracy = oracle.Accuracy{Within: 10 * time.Second, Mistake: 1e-6, L
 // loadScenario is an idle cluster. It starts converged, because gossip about joins is not idle load.
 const loadScenario = `version: 1
 name: load
-description: An idle cluster, to see what it costs.
+description: An idle cluster, for measuring its traffic.
 cluster: {nodes: 10, warmup: 10s, join: {within: 10s, converged: true}}
 network: {latency: 1ms, jitter: 500us}
 `
@@ -109,7 +109,7 @@ func measure(p *result.LoadPoint, r *result.Result) (brokenOff string) {
 	for i := range r.Runs {
 		run := &r.Runs[i]
 		if run.BrokenOff != "" {
-			brokenOff = fmt.Sprintf("seed %d was broken off: %s", run.Seed, run.BrokenOff)
+			brokenOff = fmt.Sprintf("seed %d was aborted: %s", run.Seed, run.BrokenOff)
 			continue
 		}
 		p.Seeds++

@@ -56,7 +56,7 @@ func TestLoadCurveRefuses(t *testing.T) {
 		{[]int{10, 1e9}, LoadOptions{}, "nodes"},
 		{[]int{10}, LoadOptions{Duration: -time.Second}, "duration"},
 		{[]int{10}, LoadOptions{Set: []string{"probe.intervall=1s"}}, "did you mean"},
-		{[]int{10}, LoadOptions{Accuracy: oracle.Accuracy{Within: time.Second, Mistake: 2, Loss: 0.1}}, "chance of a mistake 2"},
+		{[]int{10}, LoadOptions{Accuracy: oracle.Accuracy{Within: time.Second, Mistake: 2, Loss: 0.1}}, "false-positive probability 2"},
 	} {
 		tc.opts.T = t
 		if c, err := LoadCurve(t.Context(), tc.nodes, tc.opts); err == nil || !strings.Contains(err.Error(), tc.want) {
@@ -67,7 +67,7 @@ func TestLoadCurveRefuses(t *testing.T) {
 
 func TestLoadCurveTellsThatARunWasBrokenOff(t *testing.T) {
 	opts := LoadOptions{Options: Options{T: t}, Set: []string{"converged=false", "network.loss=99%", "cluster.join.timeout=15s"}}
-	if _, err := LoadCurve(t.Context(), []int{4}, opts); err == nil || !strings.Contains(err.Error(), "nodes=4: seed 1 was broken off") {
+	if _, err := LoadCurve(t.Context(), []int{4}, opts); err == nil || !strings.Contains(err.Error(), "nodes=4: seed 1 was aborted") {
 		t.Error(err)
 	}
 }

@@ -84,7 +84,7 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 	}
 	if opts.TraceDir != "" {
 		if err := os.MkdirAll(opts.TraceDir, 0o777); err != nil {
-			return nil, fmt.Errorf("cannot make a directory for the traces: %w", err)
+			return nil, fmt.Errorf("cannot create the trace directory: %w", err)
 		}
 	}
 	began := time.Now()

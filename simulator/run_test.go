@@ -71,7 +71,7 @@ func TestRunInThisProcess(t *testing.T) {
 	if err := trace.Story(&story, f, "n3"); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"5s", "kill", "got no answer", "began to suspect n3", "held failed: n3"} {
+	for _, want := range []string{"5s", "kill", "got no response", "began to suspect n3", "declared failed: n3"} {
 		if !strings.Contains(story.String(), want) {
 			t.Errorf("%q is missing from the story:\n%s", want, &story)
 		}
@@ -157,7 +157,7 @@ func TestChildThatFails(t *testing.T) {
 		want    string
 	}{
 		{"dies", []string{"/bin/sh", "-c", "echo oh dear >&2; exit 3"}, "oh dear"},
-		{"talks nonsense", []string{"/bin/sh", "-c", "echo nonsense"}, "something else than news"},
+		{"talks nonsense", []string{"/bin/sh", "-c", "echo nonsense"}, "unexpected output"},
 		{"does not exist", []string{"/no/such/program"}, "cannot start its process"},
 	} {
 		res, err := Run(t.Context(), parse(t, crash), Options{Child: tc.command})
@@ -204,7 +204,7 @@ func TestRunThatNeverAgreesIsBrokenOff(t *testing.T) {
 
 func TestParseRefuses(t *testing.T) {
 	for _, tc := range []struct{ set, want string }{
-		{"probe.interval", "want key=value"},
+		{"probe.interval", "expected key=value"},
 		{"probe.intervall=1s", "did you mean"},
 		{"probe.timeout=5s", "probe.timeout: 5s must be less than probe.interval"},
 		{"nodes=1000000000", "nodes"},

@@ -31,7 +31,7 @@ func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passe
 	case err != nil && !brokenOff:
 		return run, fmt.Errorf("seed %d on %s: %w", j.Seed, on.Name(), err)
 	case rec.err != nil:
-		return run, fmt.Errorf("seed %d: the oracle does not accept what the engine reported: %w", j.Seed, rec.err)
+		return run, fmt.Errorf("seed %d: the oracle rejected the engine's observations: %w", j.Seed, rec.err)
 	}
 	judge := rec.judge
 	if judge == nil { // time 0 never came

@@ -40,12 +40,12 @@ func Sweep(ctx context.Context, e *Experiment, params []result.Parameter, opts O
 // fastest.
 func combinations(params []result.Parameter) ([][]string, error) {
 	if len(params) < 1 || len(params) > 2 {
-		return nil, fmt.Errorf("a sweep has one or two parameters, not %d", len(params))
+		return nil, fmt.Errorf("a sweep requires one or two parameters, not %d", len(params))
 	}
 	points := [][]string{nil}
 	for i, p := range params {
 		if i > 0 && p.Key == params[0].Key {
-			return nil, fmt.Errorf("%s is varied twice: give all its values at once", p.Key)
+			return nil, fmt.Errorf("%s is varied twice: list all its values in one --vary", p.Key)
 		}
 		var more [][]string
 		for _, before := range points {
@@ -56,7 +56,7 @@ func combinations(params []result.Parameter) ([][]string, error) {
 		points = more
 	}
 	if len(points) > MaxPoints {
-		return nil, fmt.Errorf("the sweep has %d combinations: at most %d", len(points), MaxPoints)
+		return nil, fmt.Errorf("the sweep has %d combinations: the limit is %d", len(points), MaxPoints)
 	}
 	return points, nil
 }
@@ -84,9 +84,9 @@ func ParseParameter(text string) (result.Parameter, error) {
 	p := result.Parameter{Key: strings.TrimSpace(key)}
 	switch {
 	case !ok || p.Key == "" || strings.TrimSpace(list) == "":
-		return p, fmt.Errorf("%q is not what to vary: write it like loss=0,1%%,5%% or nodes=10..50/10", text)
+		return p, fmt.Errorf("invalid parameter %q: use a form such as loss=0,1%%,5%% or nodes=10..50/10", text)
 	case p.Key == "seeds":
-		return p, fmt.Errorf("%s: seeds are the runs of every point and cannot be varied", text)
+		return p, fmt.Errorf("%s: seeds cannot be varied, because every point runs all of them", text)
 	}
 	for part := range strings.SplitSeq(list, ",") {
 		values := []string{strings.TrimSpace(part)}
@@ -98,7 +98,7 @@ func ParseParameter(text string) (result.Parameter, error) {
 		}
 		for _, v := range values {
 			if v == "" || slices.Contains(p.Values, v) {
-				return p, fmt.Errorf("%s: the value %q is empty or comes twice", text, v)
+				return p, fmt.Errorf("%s: the value %q is empty or listed twice", text, v)
 			}
 			p.Values = append(p.Values, v)
 		}
@@ -136,7 +136,7 @@ func parseRange(text string) ([]string, error) {
 	ends, stepText, hasStep := strings.Cut(text, "/")
 	first, last, _ := strings.Cut(ends, "..")
 	if !hasStep {
-		return nil, fmt.Errorf("the range %s has no step: write it like %s/STEP", text, text)
+		return nil, fmt.Errorf("the range %s has no step: write it as %s/STEP", text, text)
 	}
 	for _, q := range quantities {
 		a, okA := q.parse(first)
@@ -147,7 +147,7 @@ func parseRange(text string) ([]string, error) {
 		}
 		// Written so that NaN and infinities are refused as well.
 		if n := (b - a) / step; !(step > 0 && n >= 0 && n < MaxPoints) {
-			return nil, fmt.Errorf("the range %s must go up in steps above 0, fewer than %d of them", text, MaxPoints)
+			return nil, fmt.Errorf("the range %s must ascend with a positive step, in fewer than %d steps", text, MaxPoints)
 		}
 		var values []string
 		for i := 0; ; i++ {
@@ -158,7 +158,7 @@ func parseRange(text string) ([]string, error) {
 			values = append(values, q.write(math.Round(v*1e9)/1e9))
 		}
 	}
-	return nil, fmt.Errorf("%s is no range: both ends and the step must be numbers, all of them shares such as 1%%, or all durations such as 100ms", text)
+	return nil, fmt.Errorf("invalid range %s: both ends and the step must all be numbers, shares such as 1%%, or durations such as 100ms", text)
 }
 
 // runArms runs what each arm makes of the experiment. It returns

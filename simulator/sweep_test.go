@@ -40,21 +40,21 @@ func TestParseParameter(t *testing.T) {
 
 func TestParseParameterRefuses(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
-		{"", "not what to vary"},
-		{"nodes", "not what to vary"},
-		{"nodes=", "not what to vary"},
-		{"=1", "not what to vary"},
+		{"", "invalid parameter"},
+		{"nodes", "invalid parameter"},
+		{"nodes=", "invalid parameter"},
+		{"=1", "invalid parameter"},
 		{"nodes=1,,2", "empty"},
 		{"nodes=10,10", "twice"},
 		{"nodes=10..20", "has no step"},
-		{"nodes=20..10/1", "must go up"},
-		{"nodes=10..20/0", "must go up"},
-		{"nodes=10..20/-1", "must go up"},
+		{"nodes=20..10/1", "must ascend"},
+		{"nodes=10..20/0", "must ascend"},
+		{"nodes=10..20/-1", "must ascend"},
 		{"nodes=0..1e9/1", "fewer than 400"},
-		{"nodes=nan..10/1", "must go up"},
-		{"nodes=1..inf/1", "must go up"},
-		{"loss=0..5%/1%", "no range"},
-		{"probe.interval=1s..2s/1%", "no range"},
+		{"nodes=nan..10/1", "must ascend"},
+		{"nodes=1..inf/1", "must ascend"},
+		{"loss=0..5%/1%", "invalid range"},
+		{"probe.interval=1s..2s/1%", "invalid range"},
 		{"seeds=1,2", "cannot be varied"},
 	} {
 		if p, err := ParseParameter(tc.text); err == nil || !strings.Contains(err.Error(), tc.want) {
@@ -157,7 +157,7 @@ func TestParseArm(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
 		{"", "no label"},
 		{":loss=1%", "no label"},
-		{"lifeguard", "neither known by name (memberlist, swim, verdicts, heartbeat)"},
+		{"lifeguard", "use a preset (memberlist, swim, verdicts, heartbeat)"},
 		{"missing.yaml", "read the scenario: open missing.yaml"},
 		{"fast:loss", "not of the form key=value"},
 		{"fast:loss=1%,,", "not of the form key=value"},
@@ -225,7 +225,7 @@ func TestCompareRefuses(t *testing.T) {
 		want string
 	}{
 		{[]Arm{AsItIs()}, "at least two"},
-		{[]Arm{AsItIs(), AsItIs()}, `two arms are called "as it is"`},
+		{[]Arm{AsItIs(), AsItIs()}, `two arms are named "as it is"`},
 		{[]Arm{AsItIs(), {Label: "b", Set: []string{"probe.intervall=1s"}}}, "b: --set probe.intervall=1s: "},
 	} {
 		if c, err := Compare(t.Context(), parse(t, crash), tc.arms, Options{T: t}); err == nil || !strings.Contains(err.Error(), tc.want) {

@@ -97,9 +97,9 @@ func (t *tracer) held(at time.Duration, node int, lead string, holds bool) {
 	if t == nil {
 		return
 	}
-	text := "has the lead " + lead
+	text := "became the leader of " + lead
 	if !holds {
-		text = "has the lead " + lead + " no more"
+		text = "is no longer the leader of " + lead
 	}
 	t.add(at, trace.Line{Kind: trace.KindLead, Observer: scenario.NodeName(node), Text: text})
 }
@@ -118,7 +118,7 @@ func (t *tracer) unreleased(at time.Duration, judge *oracle.Judge) {
 	}
 	for owner, missed := range judge.Unreleased() {
 		for _, client := range missed {
-			t.add(at, trace.Line{Kind: trace.KindUnreleased, Subject: scenario.NodeName(owner), Session: clients.Session(owner, client), Text: "though the machine has gone off"})
+			t.add(at, trace.Line{Kind: trace.KindUnreleased, Subject: scenario.NodeName(owner), Session: clients.Session(owner, client), Text: "although the host failed"})
 		}
 	}
 }

@@ -41,11 +41,11 @@ timeline:
 		t.Fatal(err, r.err)
 	}
 	for node, want := range map[string]string{
-		"n1": `5s                       n3 was told to release n1-7: wrongly, for the client is there and nothing kept n3 from knowing`,
-		"n2": `12s                      n1 was told to release n2-0, n2-1, n2-2, n2-3, n2-4: rightly, for the machine has gone off
-12s                      n3 was told to release n2-5, n2-6, n2-7, n2-8, n2-9: rightly, for the machine has gone off
-13s                      n1 was told to release n2-8: once more, for n3 was told before
-2m0s                     nobody was told to release n2-10, n2-11, though the machine has gone off`,
+		"n1": `5s                       n3 got the release of n1-7: wrongly, for the client is there and nothing kept n3 from knowing`,
+		"n2": `12s                      n1 got the release of n2-0, n2-1, n2-2, n2-3, n2-4: rightly, for the machine has gone off
+12s                      n3 got the release of n2-5, n2-6, n2-7, n2-8, n2-9: rightly, for the machine has gone off
+13s                      n1 got the release of n2-8: once more, for n3 was told before
+2m0s                     no node got the release of n2-10, n2-11, although the host failed`,
 	} {
 		var story strings.Builder
 		if err := trace.Story(&story, strings.NewReader(written.String()), node); err != nil || !strings.Contains(story.String(), want+"\n") {

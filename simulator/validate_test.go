@@ -163,7 +163,7 @@ func validateCrash(t *testing.T, r *report) time.Duration {
 		if d.Name != "detection" {
 			continue
 		}
-		r.linef(t, "p50 %.2f s (95 %%: %.2f to %.2f), p99 %.2f s, max %.2f s, %d never; %d false alarms",
+		r.linef(t, "p50 %.2f s (95 %%: %.2f to %.2f), p99 %.2f s, max %.2f s, %d never; %d false positives",
 			d.P50.Value, d.P50.Low, d.P50.High, d.P99.Value, d.Max, d.Never, falseAlarms)
 		if p := d.P50.Value; p < 9.3 || p > 10.5 || d.Never > 0 || falseAlarms > 0 {
 			t.Errorf("median %v, %d never, %d false alarms", p, d.Never, falseAlarms)

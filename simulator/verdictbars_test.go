@@ -176,7 +176,7 @@ func detection(s oracle.Summary) (p50, p99 float64) {
 func seedsOf(c cell) string { return cmp.Or(*verdictSeeds, c.seeds) }
 
 func barsOfCrash(t *testing.T, r *report) {
-	r.linef(t, "%4s %6s | %5s %5s %4s | %5s %5s %4s | %-17s | %-17s | false alarms", "N", "seeds", "p50 m", "v", "", "p99 m", "v", "", "UDP B/node/s", "UDP packets")
+	r.linef(t, "%4s %6s | %5s %5s %4s | %5s %5s %4s | %-17s | %-17s | false positives", "N", "seeds", "p50 m", "v", "", "p99 m", "v", "", "UDP B/node/s", "UDP packets")
 	for _, c := range []cell{{nodes: 5, seeds: "1-200"}, {nodes: 16, seeds: "1-200"}, {nodes: 32, seeds: "1-60"}, {nodes: 100, seeds: "1-60"}, {nodes: 300, seeds: "1-6"}} {
 		c.loss, c.duration, c.timeline = "1%", "120s", "  - {at: 20s, kill: {node: n4}}\n"
 		crashRow(t, r, c)
@@ -187,7 +187,7 @@ func barsOfCrash(t *testing.T, r *report) {
 }
 
 func barsOfBigCluster(t *testing.T, r *report) {
-	r.linef(t, "%4s %6s | %5s %5s %4s | %5s %5s %4s | %-17s | %-17s | false alarms", "N", "seeds", "p50 m", "v", "", "p99 m", "v", "", "UDP B/node/s", "UDP packets")
+	r.linef(t, "%4s %6s | %5s %5s %4s | %5s %5s %4s | %-17s | %-17s | false positives", "N", "seeds", "p50 m", "v", "", "p99 m", "v", "", "UDP B/node/s", "UDP packets")
 	var timeline strings.Builder
 	for i := range 4 { // a run takes minutes, and most of it is the time before the first crash
 		fmt.Fprintf(&timeline, "  - {at: %ds, kill: {node: n%d}}\n", 60+12*i, 4+100*i)
@@ -256,7 +256,7 @@ func lateReaders(t *testing.T, r *report, nodes int) {
 }
 
 func barsOfPartitions(t *testing.T, r *report) {
-	r.linef(t, "%4s %-16s %6s | %-17s | %-30s | %s", "N", "partition", "seeds", "false alarms m, v", "majority about minority m, v", "first verdict of the other side m, v")
+	r.linef(t, "%4s %-16s %6s | %-17s | %-30s | %s", "N", "partition", "seeds", "false positives m, v", "majority about minority m, v", "first verdict of the other side m, v")
 	for _, nodes := range []int{10, 50} {
 		few := nodes * 3 / 10
 		for _, p := range []struct{ name, fault, minority string }{

@@ -38,7 +38,7 @@ func bindAddr(bind string) (netip.Addr, error) {
 	if best := choose(list).addr; best.IsValid() {
 		return best, nil
 	}
-	return netip.Addr{}, fmt.Errorf("cannot listen on interface %s: it has no address other than link-local ones", bind)
+	return netip.Addr{}, fmt.Errorf("cannot listen on interface %s: it has only link-local addresses", bind)
 }
 
 func interfaceNames() string {

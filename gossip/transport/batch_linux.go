@@ -35,7 +35,7 @@ type mmsghdr struct {
 func newBatchReader(conn *net.UDPConn) (*batchReader, error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
-		return nil, fmt.Errorf("getting at the UDP socket: %w", err)
+		return nil, fmt.Errorf("accessing the UDP socket: %w", err)
 	}
 	r := &batchReader{raw: raw, bufs: make([]byte, batchSize*maxPacket)}
 	r.call = r.recvmmsg

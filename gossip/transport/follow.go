@@ -19,7 +19,7 @@ type home struct {
 }
 
 // ErrAddressGone is in the chain of Follow's error when no interface has the advertised address any more and none other takes its place.
-var ErrAddressGone = errors.New("no interface of this machine has the address any more by which the others know it")
+var ErrAddressGone = errors.New("the advertised address is no longer on any interface of this machine")
 
 // Follow looks at the addresses of this machine again, for one may come late or change, and returns the one to advertise from now on, as
 // FinalAdvertiseAddr does without an ip. It keeps to the address that there was, for the others have to learn of each change, but for loopback and

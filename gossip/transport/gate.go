@@ -13,7 +13,7 @@ import (
 // peers send their first bytes with the handshake's end.
 const idleGrace = time.Second
 
-var errFull = errors.New("all places for inbound streams are taken")
+var errFull = errors.New("too many inbound streams")
 
 // gate decides who gets in and when. Two things are scarce: places (streams open) and memory (streams being decoded).
 //

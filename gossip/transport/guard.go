@@ -89,7 +89,7 @@ type head struct {
 
 var (
 	// errMore: the bytes so far do not decide.
-	errMore = errors.New("the beginning of the stream is incomplete")
+	errMore = errors.New("the stream header is incomplete")
 	// errRefused is in the chain of every refusal whose text may be sent to the peer.
 	errRefused = errors.New("stream refused")
 )
@@ -180,7 +180,7 @@ func (l limits) plain(h *head, body []byte, dir direction) error {
 		l.charge(h, 0, 0)
 		return nil
 	}
-	return refuse("no stream begins with a message of type %d", h.kind)
+	return refuse("message type %d is not valid at the start of a stream", h.kind)
 }
 
 // encrypted judges the length of an encrypted message; what is in it is authenticated before it is believed.
@@ -189,7 +189,7 @@ func (l limits) encrypted(h *head, body []byte) error {
 		return errMore
 	}
 	if body[4] == paddedVersion {
-		return refuse("its encryption is of version %d, which no node of today uses", paddedVersion)
+		return refuse("it uses unsupported encryption version %d", paddedVersion)
 	}
 	n := int64(binary.BigEndian.Uint32(body))
 	if n > l.largest() {
@@ -215,7 +215,7 @@ func (l limits) compressed(h *head, body []byte, dir direction) error {
 	inner := expandPrefix(rest[:min(int64(len(rest)), n)])
 	if len(inner) == 0 {
 		if complete {
-			return refuse("its compressed part is empty or broken")
+			return refuse("its compressed part is empty or corrupt")
 		}
 		return errMore
 	}
@@ -234,7 +234,7 @@ func compressHeader(data []byte) (length int64, rest []byte, err error) {
 	for _, want := range []string{algo, buf} {
 		n := min(len(data), len(want))
 		if string(data[:n]) != want[:n] {
-			return 0, nil, refuse("its compressed part is not LZW as memberlist writes it")
+			return 0, nil, refuse("its compressed part is not in memberlist's LZW format")
 		}
 		if n < len(want) {
 			return 0, nil, errMore
@@ -250,7 +250,7 @@ func compressHeader(data []byte) (length int64, rest []byte, err error) {
 	case tag&0xe0 == 0xa0:
 		return int64(tag & 0x1f), data[1:], nil
 	case size == 0:
-		return 0, nil, refuse("its compressed part is not LZW as memberlist writes it")
+		return 0, nil, refuse("its compressed part is not in memberlist's LZW format")
 	case len(data) < 1+size:
 		return 0, nil, errMore
 	}
@@ -285,7 +285,7 @@ func decodePrefix(data []byte, into any) (int, error) {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		return 0, errMore
 	}
-	return 0, refuse("its header is not msgpack as memberlist writes it: %w", err)
+	return 0, refuse("its header is not in memberlist's msgpack format: %w", err)
 }
 
 // refusal encodes an error message as memberlist's dialers expect it in place of an answer.

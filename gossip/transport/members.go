@@ -76,7 +76,7 @@ func (m *memberScan) value(tag byte) error {
 	case 0xc6, 0xdb, 0xdd, 0xdf:
 		m.pending = 4
 	default:
-		return refuse("a member holds a value of type %#x, which no peer writes", tag)
+		return refuse("a member has a value of unexpected type %#x", tag)
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (g *packetGuard) admit(data []byte) ([]byte, Drop, error) {
 		body = body[5:]
 	}
 	if len(body) == 0 {
-		return nil, PacketMalformed, errors.New("it holds no message")
+		return nil, PacketMalformed, errors.New("it contains no message")
 	}
 	switch body[0] {
 	case msgCompound:
@@ -72,7 +72,7 @@ func (g *packetGuard) admit(data []byte) ([]byte, Drop, error) {
 func (g *packetGuard) expanded(prefix, msg []byte) ([]byte, Drop, error) {
 	length, rest, err := compressHeader(msg)
 	if err != nil {
-		return nil, PacketMalformed, errors.New("its compressed part is not LZW as memberlist writes it")
+		return nil, PacketMalformed, errors.New("its compressed part is not in memberlist's LZW format")
 	}
 	if length > int64(len(rest)) {
 		return nil, PacketMalformed, errors.New("its compressed part is truncated")
@@ -87,7 +87,7 @@ func (g *packetGuard) expanded(prefix, msg []byte) ([]byte, Drop, error) {
 	out.Write(prefix)
 	n, err := io.Copy(out, io.LimitReader(g.expand, maxPacket+1))
 	if err != nil {
-		return nil, PacketMalformed, fmt.Errorf("its compressed part is broken: %w", err)
+		return nil, PacketMalformed, fmt.Errorf("its compressed part is corrupt: %w", err)
 	}
 	if n > maxPacket {
 		return nil, PacketTooLarge, fmt.Errorf("it expands to more than %d bytes", maxPacket)

@@ -212,7 +212,7 @@ func (s *stream) Read(p []byte) (int, error) {
 		members, bad := s.scan.feed(p[:n])
 		if bad != nil {
 			s.left = 0
-			s.t.quiet.drop(StreamRefused).Stringer("from", s.RemoteAddr()).Err(bad).Msg("cut a stream off")
+			s.t.quiet.drop(StreamRefused).Stringer("from", s.RemoteAddr()).Err(bad).Msg("closed a stream early")
 			return 0, fmt.Errorf("reading from %v: %w", s.RemoteAddr(), bad)
 		}
 		if s.scan.done() {
@@ -225,7 +225,7 @@ func (s *stream) Read(p []byte) (int, error) {
 // answerError words a refusal of an answer; what the connection says is passed on as it is.
 func (s *stream) answerError(err error) error {
 	if errors.Is(err, errRefused) {
-		return fmt.Errorf("reading the answer of %v: %w", s.RemoteAddr(), err)
+		return fmt.Errorf("reading the response of %v: %w", s.RemoteAddr(), err)
 	}
 	return err
 }

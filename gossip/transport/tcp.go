@@ -55,7 +55,7 @@ func (t *Transport) welcome(conn *net.TCPConn) {
 	s := t.newStream(conn, inbound)
 	s.count.streamsIn.Add(1)
 	pass, err := t.gate.enter(from.(*net.TCPAddr).AddrPort().Addr(), time.Now(), func() {
-		t.quiet.drop(StreamDisplaced).Stringer("from", from).Msg("closed a waiting stream in favour of another address")
+		t.quiet.drop(StreamDisplaced).Stringer("from", from).Msg("closed a waiting stream to make room for another address")
 		s.Close()
 	})
 	if err != nil {
@@ -76,7 +76,7 @@ func (t *Transport) welcome(conn *net.TCPConn) {
 }
 
 // errNotServed says that a stream has been dealt with and only needs to be closed.
-var errNotServed = errors.New("the stream was not handed to the engine")
+var errNotServed = errors.New("the stream was not passed to memberlist")
 
 // serve brings an inbound stream from its first byte to the engine. With an error it is the caller's to close.
 func (t *Transport) serve(s *stream) error {
@@ -86,14 +86,14 @@ func (t *Transport) serve(s *stream) error {
 	h, err := s.peek()
 	switch {
 	case errors.Is(err, errRefused):
-		t.quiet.drop(StreamRefused).Stringer("from", s.RemoteAddr()).Err(err).Msg("turned a stream away")
+		t.quiet.drop(StreamRefused).Stringer("from", s.RemoteAddr()).Err(err).Msg("rejected a stream")
 		return s.turnAway(err.Error())
 	case err != nil:
 		t.count.drops[StreamNoHead].Add(1) // no line: health checks and port scans do this all day
 		return err
 	case h.label != t.cfg.Label:
 		t.quiet.drop(StreamForeignLabel).Stringer("from", s.RemoteAddr()).Str("label", h.label).
-			Msg("turned a stream away: it belongs to another cluster")
+			Msg("rejected a stream: it belongs to another cluster")
 		return s.turnAway(foreignAnswer(h.label))
 	}
 
@@ -120,7 +120,7 @@ func (t *Transport) serve(s *stream) error {
 		case <-t.ctx.Done():
 			return errDown
 		case <-timeout.C:
-			t.quiet.drop(StreamNoTurn).Stringer("from", s.RemoteAddr()).Msg("closed a stream whose turn did not come in time")
+			t.quiet.drop(StreamNoTurn).Stringer("from", s.RemoteAddr()).Msg("closed a stream that waited too long in the queue")
 			return errNotServed
 		}
 	}
@@ -129,9 +129,9 @@ func (t *Transport) serve(s *stream) error {
 // foreignAnswer says that a stream is in the wrong place, without saying what the right label is.
 func foreignAnswer(label string) string {
 	if label == "" {
-		return "this node belongs to a cluster with a label, and the stream carries none"
+		return "this node's cluster has a label, but the stream has none"
 	}
-	return fmt.Sprintf("this node belongs to another cluster than %q", label)
+	return fmt.Sprintf("this node does not belong to the cluster %q", label)
 }
 
 // turnAway tells the peer why and lets it read that.
@@ -179,21 +179,21 @@ func (t *Transport) learnReply(s *stream) {
 // the dial, or a plain one after Shutdown.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	if timeout <= 0 {
-		return nil, fmt.Errorf("dialling %s: no time is left for it: %w", addr, os.ErrDeadlineExceeded)
+		return nil, fmt.Errorf("dialing %s: the deadline has passed: %w", addr, os.ErrDeadlineExceeded)
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		if t.ctx.Err() != nil {
-			return nil, fmt.Errorf("dialling %s: %w", addr, errDown)
+			return nil, fmt.Errorf("dialing %s: %w", addr, errDown)
 		}
 		return nil, err
 	}
 	s := t.newStream(conn, outbound)
 	if !t.track(s) {
 		conn.Close()
-		return nil, fmt.Errorf("dialling %s: %w", addr, errDown)
+		return nil, fmt.Errorf("dialing %s: %w", addr, errDown)
 	}
 	s.count.streamsOut.Add(1)
 	return s, nil

@@ -190,7 +190,7 @@ func openSockets(ip netip.Addr, port int, log zerolog.Logger) (*sockets, error) 
 	}
 	growReceiveBuffer(udp)
 	if err := tellRefusals(udp); err != nil {
-		log.Info().Err(err).Msg("the kernel will not tell of closed ports, as Linux does: crashed agents are noticed by their silence, seconds later")
+		log.Info().Err(err).Msg("this kernel does not report closed ports as Linux does: crashed agents are detected by timeout, seconds later")
 	}
 	return &sockets{ip: ip, udp: udp, tcp: tcp, reader: reader}, nil
 }

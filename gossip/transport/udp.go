@@ -86,7 +86,7 @@ func (r *receiver) handle(data []byte, from netip.AddrPort, now time.Time) {
 		// Dropping the newest, not waiting: a loss here is counted and looks to the engine like any other loss, one in
 		// the kernel's full buffer would be invisible. And the newest rather than the oldest, because only the
 		// engine takes from the channel.
-		t.quiet.drop(PacketQueueFull).Stringer("from", from).Msg("dropped a packet: the node does not keep up")
+		t.quiet.drop(PacketQueueFull).Stringer("from", from).Msg("dropped a packet: the node cannot keep up")
 		return
 	}
 	buf, why, err := r.guard.admit(data)

@@ -14,7 +14,7 @@ import (
 // something else. Letters and digits, which may be part of a secret, are not shown.
 func JSONFault(text []byte, err error) string {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		return fmt.Sprintf("line %d: it ends too early", 1+bytes.Count(bytes.TrimSpace(text), []byte("\n")))
+		return fmt.Sprintf("line %d: unexpected end of input", 1+bytes.Count(bytes.TrimSpace(text), []byte("\n")))
 	}
 	var syntax *json.SyntaxError
 	if !errors.As(err, &syntax) || syntax.Offset > int64(len(text)) {
@@ -23,12 +23,12 @@ func JSONFault(text []byte, err error) string {
 	at := max(0, int(syntax.Offset)-1)
 	line := 1 + bytes.Count(text[:at], []byte("\n"))
 	if len(bytes.TrimSpace(text[at:])) == 0 || at+1 == len(text) && syntax.Error() == "unexpected end of JSON input" {
-		return fmt.Sprintf("line %d: it ends too early", line)
+		return fmt.Sprintf("line %d: unexpected end of input", line)
 	}
 	// Quotation marks of word processors have several bytes, of which the decoder names the first.
 	r, _ := utf8.DecodeRune(text[at:])
 	if r < utf8.RuneSelf && !bytes.ContainsRune([]byte("{}[],:'/#`;"), r) {
 		return fmt.Sprintf("line %d", line)
 	}
-	return fmt.Sprintf("line %d: %q is not possible there", line, r)
+	return fmt.Sprintf("line %d: unexpected %q", line, r)
 }

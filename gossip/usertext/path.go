@@ -23,7 +23,7 @@ func Path(path string) (string, error) {
 		}
 		dir, err := os.UserHomeDir()
 		if err != nil {
-			return "", fmt.Errorf("%q cannot be found: %w; write the whole path", path, err)
+			return "", fmt.Errorf("%q cannot be found: %w; use an absolute path", path, err)
 		}
 		return filepath.Join(dir, rest), nil
 	}

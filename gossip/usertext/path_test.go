@@ -25,7 +25,7 @@ func TestPath(t *testing.T) {
 		t.Errorf("a folder that is really called ~ is passed over: %q, %v", got, err)
 	}
 	t.Setenv("HOME", "")
-	if got, err := Path("~/other"); got != "" || err == nil || !strings.Contains(err.Error(), "write the whole path") {
+	if got, err := Path("~/other"); got != "" || err == nil || !strings.Contains(err.Error(), "use an absolute path") {
 		t.Errorf("without a home: %q, %v", got, err)
 	}
 }

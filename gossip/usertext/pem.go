@@ -23,7 +23,7 @@ func ReadPEM(path string) ([]byte, error) {
 		return nil, err
 	}
 	if len(data) > maxPEM {
-		return nil, fmt.Errorf("%s: %w: at most %d bytes are possible", path, ErrTooLarge, maxPEM)
+		return nil, fmt.Errorf("%s: %w: the limit is %d bytes", path, ErrTooLarge, maxPEM)
 	}
 	return withoutMarks(data), nil
 }

@@ -72,7 +72,7 @@ func Read(r io.Reader, limit int) ([]byte, error) {
 		return nil, err
 	}
 	if len(text) > limit {
-		return nil, fmt.Errorf("%w: at most %d bytes are possible", ErrTooLarge, limit)
+		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, limit)
 	}
 	if !utf8.Valid(text) {
 		return nil, notUTF8(text)

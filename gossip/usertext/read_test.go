@@ -97,14 +97,14 @@ func FuzzRead(f *testing.F) {
 
 func TestJSONFault(t *testing.T) {
 	for text, want := range map[string]string{
-		"[\n\"a\",\n]":     "line 3: ']' is not possible there",
-		"// x\n[]":         "line 1: '/' is not possible there",
-		"[\n“a”]":          "line 2: '“' is not possible there",
-		"[\n\"a\"":         "line 2: it ends too early",
-		"":                 "line 1: it ends too early",
+		"[\n\"a\",\n]":     "line 3: unexpected ']'",
+		"// x\n[]":         "line 1: unexpected '/'",
+		"[\n“a”]":          "line 2: unexpected '“'",
+		"[\n\"a\"":         "line 2: unexpected end of input",
+		"":                 "line 1: unexpected end of input",
 		"[secret]":         "line 1",
 		"{\"a\": 1}":       "",
-		"[\"a\"]\n[\"b\"]": "line 2: '[' is not possible there",
+		"[\"a\"]\n[\"b\"]": "line 2: unexpected '['",
 	} {
 		var list []string
 		if got := JSONFault([]byte(text), json.Unmarshal([]byte(text), &list)); got != want {

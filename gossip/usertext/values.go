@@ -84,7 +84,7 @@ func Int(text string) (int, error) {
 		return n, nil
 	}
 	if thousands.MatchString(text) {
-		return 0, fmt.Errorf("%q is not a whole number: write %s without the sign between thousands", text, strings.NewReplacer(".", "", ",", "").Replace(text))
+		return 0, fmt.Errorf("%q is not a whole number: write %s without a thousands separator", text, strings.NewReplacer(".", "", ",", "").Replace(text))
 	}
 	if floating.MatchString(text) {
 		// Up to here each whole number has a float64 of its own.
@@ -112,7 +112,7 @@ func Float(text string) (float64, error) {
 		return f, nil
 	}
 	if point := strings.Replace(text, ",", ".", 1); floating.MatchString(point) {
-		return 0, fmt.Errorf("%q is not a number: write %s, with a point", text, point)
+		return 0, fmt.Errorf("%q is not a number: write %s, with a decimal point", text, point)
 	}
 	return 0, fmt.Errorf("%q is not a number", text)
 }

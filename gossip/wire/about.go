@@ -27,7 +27,7 @@ const (
 // Encode returns the body of the slot. It fails with ErrInvalid when a field is out of its bounds.
 func (a About) Encode() ([]byte, error) {
 	if err := a.validate(); err != nil {
-		return nil, fmt.Errorf("encode what a node tells of itself: %w", err)
+		return nil, fmt.Errorf("encode node information: %w", err)
 	}
 	return pack.Encode(a), nil
 }
@@ -36,25 +36,25 @@ func (a About) Encode() ([]byte, error) {
 func DecodeAbout(body []byte) (About, error) {
 	var a About
 	if len(body) > MaxBoardBody {
-		return a, fmt.Errorf("decode what a member tells of itself: %w: it has %d bytes, at most %d fit", ErrInvalid, len(body), MaxBoardBody)
+		return a, fmt.Errorf("decode member information: %w: it has %d bytes, the limit is %d", ErrInvalid, len(body), MaxBoardBody)
 	}
 	if err := codec.NewDecoderBytes(body, pack.Handle).Decode(&a); err != nil {
-		return About{}, fmt.Errorf("decode what a member tells of itself: %w: %w", ErrInvalid, err)
+		return About{}, fmt.Errorf("decode member information: %w: %w", ErrInvalid, err)
 	}
 	if err := a.validate(); err != nil {
-		return About{}, fmt.Errorf("decode what a member tells of itself: %w", err)
+		return About{}, fmt.Errorf("decode member information: %w", err)
 	}
 	return a, nil
 }
 
 func (a About) validate() error {
 	if len(a.Features) > MaxAboutItems || len(a.Keys) > MaxAboutItems {
-		return fmt.Errorf("%w: %d features and %d keys, at most %d of each fit", ErrInvalid, len(a.Features), len(a.Keys), MaxAboutItems)
+		return fmt.Errorf("%w: %d features and %d keys, the limit is %d of each", ErrInvalid, len(a.Features), len(a.Keys), MaxAboutItems)
 	}
 	texts := append(append([]string{a.Version, a.API}, a.Features...), a.Keys...)
 	for _, text := range texts {
 		if len(text) > MaxAboutText || !utf8.ValidString(text) {
-			return fmt.Errorf("%w: %.80q has %d bytes or is not UTF-8, at most %d fit", ErrInvalid, text, len(text), MaxAboutText)
+			return fmt.Errorf("%w: %.80q has %d bytes or is not UTF-8, the limit is %d", ErrInvalid, text, len(text), MaxAboutText)
 		}
 		for _, r := range text {
 			if unicode.IsControl(r) {

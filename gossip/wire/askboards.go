@@ -48,9 +48,9 @@ func (*AskBoards) limit() int { return MaxAskBoards }
 
 func (a *AskBoards) validate() error {
 	if len(a.Have)%boardSumSize != 0 {
-		return fmt.Errorf("%w: the sums of boards have %d bytes, no multiple of %d", ErrInvalid, len(a.Have), boardSumSize)
+		return fmt.Errorf("%w: the state checksums have %d bytes, not a multiple of %d", ErrInvalid, len(a.Have), boardSumSize)
 	}
-	return checkNames("who asks for boards", 1, a.From)
+	return checkNames("the requester's name", 1, a.From)
 }
 
 // BoardsSum sums up all boards that a node has of members that are up. It travels beside pings and their answers: the payload of an ack has no room for it, since

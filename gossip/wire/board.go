@@ -76,7 +76,7 @@ func (b *Boards) decode(dec *codec.Decoder) error {
 	*b = Boards{From: body.From, Lacks: body.Lacks, Yours: body.Yours}
 	for _, board := range body.Boards {
 		if board == nil || len(board.Slots) > MaxBoardSlots || slices.Contains(board.Slots, nil) {
-			return fmt.Errorf("a board is missing or has more than %d slots, or one of them is missing", MaxBoardSlots)
+			return fmt.Errorf("a node's gossiped state is missing, has more than %d entries, or has a missing entry", MaxBoardSlots)
 		}
 		told := Board{Owner: board.Owner, Run: board.Run, Slots: make([]BoardSlot, len(board.Slots))}
 		for i, s := range board.Slots {
@@ -89,23 +89,23 @@ func (b *Boards) decode(dec *codec.Decoder) error {
 
 func (b *Boards) validate() error {
 	for _, board := range b.Boards {
-		if err := checkNames("the owner of a board", 1, board.Owner); err != nil {
+		if err := checkNames("the owner's name", 1, board.Owner); err != nil {
 			return err
 		}
 		last := -1
 		for _, s := range board.Slots {
 			switch {
 			case int(s.Number) <= last || s.Number >= MaxBoardSlots:
-				return fmt.Errorf("%w: slot %d of %q comes after %d, and there are %d", ErrInvalid, s.Number, board.Owner, last, MaxBoardSlots)
+				return fmt.Errorf("%w: entry %d of %q follows entry %d: entries must be in ascending order and below %d", ErrInvalid, s.Number, board.Owner, last, MaxBoardSlots)
 			case s.Version == 0:
-				return fmt.Errorf("%w: slot %d of %q has no version", ErrInvalid, s.Number, board.Owner)
+				return fmt.Errorf("%w: entry %d of %q has no version", ErrInvalid, s.Number, board.Owner)
 			case len(s.Body) > MaxBoardBody:
-				return fmt.Errorf("%w: slot %d of %q has %d bytes, at most %d fit", ErrInvalid, s.Number, board.Owner, len(s.Body), MaxBoardBody)
+				return fmt.Errorf("%w: entry %d of %q has %d bytes, the limit is %d", ErrInvalid, s.Number, board.Owner, len(s.Body), MaxBoardBody)
 			case s.Kind == 0 && len(s.Body) > 0:
-				return fmt.Errorf("%w: slot %d of %q is empty and has %d bytes", ErrInvalid, s.Number, board.Owner, len(s.Body))
+				return fmt.Errorf("%w: entry %d of %q is marked empty but has %d bytes", ErrInvalid, s.Number, board.Owner, len(s.Body))
 			}
 			last = int(s.Number)
 		}
 	}
-	return checkNames("who answers", 0, b.From)
+	return checkNames("the responder's name", 0, b.From)
 }

@@ -18,13 +18,13 @@ const (
 )
 
 var (
-	errCipherVersion = errors.New("it is not encrypted, or by a version that is unknown here")
-	errNoKey         = errors.New("no installed key opens it")
+	errCipherVersion = errors.New("it is not encrypted, or uses an unknown encryption version")
+	errNoKey         = errors.New("no installed key can decrypt it")
 
 	// errPadded: the packet was made with one of our keys, but says that its plaintext is padded. No peer of today pads,
 	// and nothing authenticates the version: anyone who has recorded a packet can change it. The engine then takes
 	// the last byte for the length of the padding, and panics when that is longer than the packet.
-	errPadded = fmt.Errorf("%w: it is encrypted by a version that is no longer used", ErrUnsafe)
+	errPadded = fmt.Errorf("%w: it uses an obsolete encryption version", ErrUnsafe)
 )
 
 // newAEAD returns AES-GCM whose sealed form is nonce, ciphertext, tag, as the engine sends it.
@@ -107,7 +107,7 @@ func (o *opener) open(dst, sealed, label []byte, keys [][]byte) ([]byte, error) 
 // of more than 255 bytes and for a key that is not of 16, 24 or 32 bytes.
 func Wrap(message []byte, label string, key []byte) ([]byte, error) {
 	if len(label) > maxLabel {
-		return nil, fmt.Errorf("wrap a message: the label has %d bytes, at most %d fit", len(label), maxLabel)
+		return nil, fmt.Errorf("wrap a message: the label has %d bytes, the limit is %d", len(label), maxLabel)
 	}
 	packet := behindLabel(label, 1+nonceSize+len(message)+tagSize)
 	if len(key) == 0 {

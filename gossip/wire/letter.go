@@ -23,5 +23,5 @@ func (*Letter) kind() byte { return typeLetter }
 func (*Letter) limit() int { return MaxLetter }
 
 func (l *Letter) validate() error {
-	return checkNames("who has written a letter", 1, l.From)
+	return checkNames("the sender's name", 1, l.From)
 }

@@ -38,7 +38,7 @@ func ListsOurs(answer []byte) (bool, error) {
 	case kind == typeEncrypt:
 		return false, nil
 	case kind != typePushPull:
-		return false, fmt.Errorf("a message of type %d came for a list of members", kind)
+		return false, fmt.Errorf("expected a list of members, got a message of type %d", kind)
 	}
 	for members := c.listLen(); members > 0 && c.err == nil; members-- {
 		if c.listed() {

@@ -43,7 +43,7 @@ const (
 
 var (
 	// ErrUnknown: the bytes are not ours, or of a version or type that this node does not know. Ignore them.
-	ErrUnknown = errors.New("not a message of heartbeat that is known here")
+	ErrUnknown = errors.New("unknown heartbeat message type")
 	// ErrTooLarge: the message or the tags exceed their limit.
 	ErrTooLarge = errors.New("too large")
 	// ErrInvalid: the bytes cannot be decoded, or a field is out of its bounds.
@@ -73,7 +73,7 @@ func (*ForcedOut) kind() byte { return typeForcedOut }
 func (*ForcedOut) limit() int { return MaxBroadcast }
 
 func (f *ForcedOut) validate() error {
-	return cmp.Or(checkNames("the subject", 1, f.Subject), checkNames("who forced it out", 0, f.By))
+	return cmp.Or(checkNames("the subject", 1, f.Subject), checkNames("the name of the node that forced the leave", 0, f.By))
 }
 
 // Merged says that two clusters have become one, because a node of the other one was found where a failed member was sought. Nodes of versions
@@ -90,7 +90,7 @@ func (*Merged) kind() byte { return typeMerged }
 func (*Merged) limit() int { return MaxBroadcast }
 
 func (m *Merged) validate() error {
-	return cmp.Or(checkNames("a name", 1, m.Sought, m.Found), checkNames("who sought", 0, m.By))
+	return cmp.Or(checkNames("a name", 1, m.Sought, m.Found), checkNames("the requester's name", 0, m.By))
 }
 
 // Encode returns m with its header. It fails with ErrInvalid if a field is out of its bounds, with ErrTooLarge if the

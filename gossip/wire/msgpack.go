@@ -38,10 +38,10 @@ const (
 )
 
 var (
-	errTruncated = errors.New("it ends too early")
+	errTruncated = errors.New("it is truncated")
 	errNotMap    = errors.New("it is not a map")
-	errNotBytes  = errors.New("a field that must be a string or bytes is not")
-	errNotNumber = errors.New("a field that must be a number is not, or is out of range")
+	errNotBytes  = errors.New("a field must be a string or bytes")
+	errNotNumber = errors.New("a field must be a number within its range")
 	errInvalid   = errors.New("it is not msgpack")
 	errTooLong   = errors.New("a name or metadata is longer than the limit")
 )

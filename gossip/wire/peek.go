@@ -152,15 +152,15 @@ func (p *Peeker) Stats() Stats {
 }
 
 // ErrUnsafe is in the chain of an error of Peek when the engine, given that packet, could crash or ask for gigabytes.
-var ErrUnsafe = errors.New("it must not reach the engine")
+var ErrUnsafe = errors.New("it must not reach memberlist")
 
 var (
 	errEmpty    = errors.New("it is empty")
-	errLabel    = errors.New("its label is not ours")
+	errLabel    = errors.New("it has another cluster's label")
 	errChecksum = errors.New("its checksum is wrong")
 	// errOverlong: the engine's decoder allocates whatever length an extension of msgpack claims, before it looks for the
 	// bytes. What claims more than there is cannot be read anyhow.
-	errOverlong  = fmt.Errorf("%w: an extension in it is cut off (%w)", ErrUnsafe, errTruncated)
+	errOverlong  = fmt.Errorf("%w: an extension in it is truncated (%w)", ErrUnsafe, errTruncated)
 	errDepth     = errors.New("its layers are nested too deep")
 	errAlgorithm = errors.New("its compression is unknown")
 	errExpanded  = fmt.Errorf("it expands to more than %d bytes", maxExpanded)

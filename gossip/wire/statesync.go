@@ -41,11 +41,11 @@ func (r *Record) Validate() error {
 	case len(r.Name) == 0 || len(r.Name) > MaxName:
 		return fmt.Errorf("%w: the name has %d bytes, must be 1 to %d", ErrInvalid, len(r.Name), MaxName)
 	case !r.Addr.IsValid() && !r.Pruned, r.Addr.Addr() != r.Addr.Addr().Unmap().WithZone(""):
-		return fmt.Errorf("%w: record of %q: address %v is none, has a zone, or is IPv4 mapped into IPv6", ErrInvalid, r.Name, r.Addr)
+		return fmt.Errorf("%w: record of %q: address %v is invalid, has a zone, or is an IPv4-mapped IPv6 address", ErrInvalid, r.Name, r.Addr)
 	case r.State != StateFailed && r.State != StateLeft:
 		return fmt.Errorf("%w: record of %q: state %d is neither failed nor left", ErrInvalid, r.Name, r.State)
 	case len(r.Meta) > MaxMeta:
-		return fmt.Errorf("%w: record of %q: its metadata has %d bytes, at most %d fit", ErrInvalid, r.Name, len(r.Meta), MaxMeta)
+		return fmt.Errorf("%w: record of %q: its metadata has %d bytes, the limit is %d", ErrInvalid, r.Name, len(r.Meta), MaxMeta)
 	case r.AgeMillis < 0 || r.AgeMillis > MaxAgeMillis:
 		return fmt.Errorf("%w: record of %q: age of %d ms is not from 0 to %d", ErrInvalid, r.Name, r.AgeMillis, int64(MaxAgeMillis))
 	}

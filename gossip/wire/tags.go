@@ -64,7 +64,7 @@ func EncodeTags(tags map[string]string) ([]byte, error) {
 	}
 	meta := append([]byte{magic, version}, pack.Encode(tags)...)
 	if len(meta) > MaxMeta {
-		return nil, fmt.Errorf("encode tags: %w: %d tags take %d bytes, and there are %d", ErrTooLarge, len(tags), len(meta), MaxMeta)
+		return nil, fmt.Errorf("encode tags: %w: %d tags take %d bytes, the limit is %d", ErrTooLarge, len(tags), len(meta), MaxMeta)
 	}
 	return meta, nil
 }
@@ -76,7 +76,7 @@ func DecodeTags(meta []byte) (map[string]string, error) {
 		return nil, ErrUnknown
 	}
 	if len(meta) > MaxMeta {
-		return nil, fmt.Errorf("decode tags: %w: they take %d bytes, and there are %d", ErrTooLarge, len(meta), MaxMeta)
+		return nil, fmt.Errorf("decode tags: %w: they take %d bytes, the limit is %d", ErrTooLarge, len(meta), MaxMeta)
 	}
 	tags := map[string]string{}
 	body := meta[2:]

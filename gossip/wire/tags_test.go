@@ -131,7 +131,7 @@ func TestEncodeTagsRefuses(t *testing.T) {
 		{"value that is not UTF-8", map[string]string{"k": "\xff"}, ErrInvalid, "UTF-8"},
 		{"too many", manyTags(65), ErrInvalid, "65 tags"},
 		{"too large", map[string]string{"a": strings.Repeat("v", 256), "b": strings.Repeat("v", 256)}, ErrTooLarge,
-			"2 tags take 525 bytes, and there are 512"},
+			"2 tags take 525 bytes, the limit is 512"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -44,7 +44,7 @@ func (t *Testimony) validate() error {
 	if slices.Contains(t.Witnesses, t.Subject) {
 		return fmt.Errorf("%w: a witness is the subject", ErrInvalid)
 	}
-	return cmp.Or(checkNames("the subject", 1, t.Subject), checkNames("the asker", 0, t.Asker),
+	return cmp.Or(checkNames("the subject", 1, t.Subject), checkNames("the requester", 0, t.Asker),
 		checkNames("a hearer", 1, t.Hearers...), checkNames("a witness", 1, t.Witnesses...))
 }
 

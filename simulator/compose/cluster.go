@@ -69,11 +69,11 @@ func complete(ctx context.Context, change func(context.Context) (time.Time, erro
 
 // answer waits until the agent's API answers.
 func (m *member) answer(ctx context.Context, agent sidecar.Agent) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, answerPatience, fmt.Errorf("the agent's API does not answer within %v", answerPatience))
+	ctx, cancel := context.WithTimeoutCause(ctx, answerPatience, fmt.Errorf("the agent's API did not respond within %v", answerPatience))
 	defer cancel()
 	for {
 		if m.hasEnded(agent) {
-			return fmt.Errorf("the agent ended at once: docker-compose logs sim%s says why", strings.TrimPrefix(m.name, "n"))
+			return fmt.Errorf("the agent exited immediately: see docker-compose logs sim%s", strings.TrimPrefix(m.name, "n"))
 		}
 		_, err := m.api.Info(ctx)
 		if err == nil || !passing(err) {

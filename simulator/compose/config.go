@@ -52,7 +52,7 @@ type Node struct {
 }
 
 // ErrOutside is FromEnv's error where there is no cluster to play on.
-var ErrOutside = errors.New("the compose engine runs inside the cluster: docker-compose run --rm simulate SCENARIO")
+var ErrOutside = errors.New("the compose engine must run inside the cluster: use docker-compose run --rm simulate SCENARIO")
 
 // FromEnv reads the configuration from the environment. The error is ErrOutside
 // when that says nothing about a cluster.
@@ -67,7 +67,7 @@ func FromEnv(getenv func(string) string) (Config, error) {
 	}
 	path := getenv(TokenFileEnv)
 	if path == "" {
-		return Config{}, fmt.Errorf("environment variable %s is not set: it names the file with the cluster's token", TokenFileEnv)
+		return Config{}, fmt.Errorf("environment variable %s is not set: set it to the file with the cluster's token", TokenFileEnv)
 	}
 	token, err := httpapi.ReadTokenFile(path)
 	if err != nil {
@@ -79,7 +79,7 @@ func FromEnv(getenv func(string) string) (Config, error) {
 func parseNodes(text string) ([]Node, error) {
 	words := strings.Fields(text)
 	if len(words) < 2 || len(words) > MaxNodes {
-		return nil, fmt.Errorf("number of nodes listed: %d, possible are 2 to %d", len(words), MaxNodes)
+		return nil, fmt.Errorf("the number of nodes listed is %d, but must be 2 to %d", len(words), MaxNodes)
 	}
 	var nodes []Node
 	known := make(map[netip.Addr]bool)
@@ -88,11 +88,11 @@ func parseNodes(text string) ([]Node, error) {
 		gossip, err := netip.ParseAddr(left)
 		control, err2 := netip.ParseAddr(right)
 		if err != nil || err2 != nil {
-			return nil, fmt.Errorf("%.64q does not say where a node is: write GOSSIP=CONTROL, such as 172.30.79.21=172.30.79.131", word)
+			return nil, fmt.Errorf("invalid node address %.64q: use GOSSIP=CONTROL, such as 172.30.79.21=172.30.79.131", word)
 		}
 		for _, addr := range []netip.Addr{gossip, control} {
 			if known[addr] {
-				return nil, fmt.Errorf("%s comes twice", addr)
+				return nil, fmt.Errorf("%s is listed twice", addr)
 			}
 			known[addr] = true
 		}

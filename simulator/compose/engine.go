@@ -49,7 +49,7 @@ type node struct {
 // New checks the configuration; it does not connect yet.
 func New(cfg Config) (*Engine, error) {
 	if len(cfg.Nodes) < 2 || len(cfg.Nodes) > MaxNodes {
-		return nil, fmt.Errorf("a cluster of %d nodes cannot be played on: 2 to %d are possible", len(cfg.Nodes), MaxNodes)
+		return nil, fmt.Errorf("cannot run on a cluster of %d nodes: it must have 2 to %d", len(cfg.Nodes), MaxNodes)
 	}
 	e, holder := &Engine{}, newHolder()
 	for i, n := range cfg.Nodes {
@@ -120,10 +120,10 @@ func (e *Engine) Check(sc *scenario.Scenario) error {
 // cluster cannot be as the scenario says.
 func (e *Engine) settings(sc *scenario.Scenario) (map[string]string, error) {
 	if n := sc.Cluster.Nodes; n > len(e.nodes) {
-		return nil, fmt.Errorf("the scenario %s has %d nodes, this cluster has %d: give --set nodes=%d, or choose the engine netns or virtual", sc.Name, n, len(e.nodes), len(e.nodes))
+		return nil, fmt.Errorf("the scenario %s has %d nodes, but this cluster has %d: pass --set nodes=%d, or use the netns or virtual engine", sc.Name, n, len(e.nodes), len(e.nodes))
 	}
 	if sc.Cluster.Encryption {
-		return nil, fmt.Errorf("the scenario %s asks for encryption, but this cluster's agents have no key: give --set encryption=false, or choose the engine netns or virtual", sc.Name)
+		return nil, fmt.Errorf("the scenario %s requires encryption, but this cluster's agents have no key: pass --set encryption=false, or use the netns or virtual engine", sc.Name)
 	}
 	env := map[string]string{
 		variable("profile"):      string(sc.Cluster.Profile),
@@ -134,7 +134,7 @@ func (e *Engine) settings(sc *scenario.Scenario) (map[string]string, error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(sc.Cluster.Settings)) {
 		if !sidecar.Settable(variable(key)) {
-			return nil, fmt.Errorf("the scenario %s sets %s, which is fixed in this cluster: leave it out, or choose the engine netns or virtual", sc.Name, key)
+			return nil, fmt.Errorf("the scenario %s sets %s, which is fixed in this cluster: remove it, or use the netns or virtual engine", sc.Name, key)
 		}
 		env[variable(key)] = sc.Cluster.Settings[key]
 	}
@@ -184,10 +184,10 @@ func (e *Engine) clear(ctx context.Context) error {
 			return err
 		}
 		if _, err := n.sidecar.Clear(ctx); err != nil {
-			return fmt.Errorf("end the faults of %s: %w", n.name, err)
+			return fmt.Errorf("remove the faults of %s: %w", n.name, err)
 		}
 		if _, err := complete(ctx, n.sidecar.Kill); err != nil {
-			return fmt.Errorf("end the agent of %s: %w", n.name, err)
+			return fmt.Errorf("stop the agent of %s: %w", n.name, err)
 		}
 		return nil
 	})
@@ -204,14 +204,14 @@ func (e *Engine) tidy(ctx context.Context) error {
 	defer cancel()
 	return e.each(func(n *node) error {
 		if _, err := n.sidecar.Clear(ctx); err != nil {
-			return fmt.Errorf("faults of %s may stay in effect until they end by themselves: %w", n.name, err)
+			return fmt.Errorf("the faults of %s may stay active until they expire: %w", n.name, err)
 		}
 		_, err := n.sidecar.Kill(ctx)
 		if err == nil {
 			_, err = n.sidecar.Start(ctx, nil)
 		}
 		if err != nil {
-			return fmt.Errorf("the agent of %s may not run: %w", n.name, err)
+			return fmt.Errorf("the agent of %s may not be running: %w", n.name, err)
 		}
 		return nil
 	})
@@ -229,7 +229,7 @@ func (e *Engine) each(f func(*node) error) error {
 }
 
 // errStopped is what persist repeats for, beside what is passing.
-var errStopped = errors.New("no agent has come to its gate: its container does not run")
+var errStopped = errors.New("no agent is waiting at its gate: its container is not running")
 
 // await waits until the fault agent answers and its agent has come to the gate.
 func (n *node) await(ctx context.Context) error {
@@ -244,7 +244,7 @@ func (n *node) await(ctx context.Context) error {
 
 // persist asks the fault agent until it answers, or refuses for good.
 func (n *node) persist(ctx context.Context, ask func() error) error {
-	why := errors.New("it was not asked")
+	why := errors.New("it was not contacted")
 	for ctx.Err() == nil {
 		err := ask()
 		switch {
@@ -259,7 +259,7 @@ func (n *node) persist(ctx context.Context, ask func() error) error {
 		}
 		_ = live.Sleep(ctx, retry)
 	}
-	return fmt.Errorf("%s does not come up: %w", n.name, why)
+	return fmt.Errorf("%s did not start: %w", n.name, why)
 }
 
 // passing tells whether an error may go away by itself, once containers are up.
@@ -280,7 +280,7 @@ func (n *node) try(ctx context.Context, needs []kernelfault.Fault) error {
 			_, err = n.sidecar.Change(ctx, nil, []string{f.ID})
 		}
 		if err != nil {
-			return fmt.Errorf("the fault agent of %s cannot do what the scenario needs: %w", n.name, err)
+			return fmt.Errorf("the fault agent of %s does not support a fault in this scenario: %w", n.name, err)
 		}
 	}
 	return nil

@@ -22,16 +22,16 @@ func TestCheck(t *testing.T) {
 		{"as it should be", "nodes: 3", cut, "", nil},
 		{"fewer nodes than there are", "nodes: 2", cut, "", nil},
 		{"a setting of the nodes", "nodes: 3, settings: {probe.interval: 2s}", "", "", nil},
-		{"more nodes than there are", "nodes: 4", "", "has 4 nodes, this cluster has 3: give --set nodes=3", nil},
-		{"encryption", "nodes: 3, encryption: true", "", "asks for encryption", nil},
-		{"services", "nodes: 3, services: {web: n1}", "", "has services, which are simulated in virtual time alone", nil},
-		{"leads", "nodes: 3, leads: {voters: n1, candidates: {db: n2}}", "", "has leads, which are simulated in virtual time alone", nil},
+		{"more nodes than there are", "nodes: 4", "", "has 4 nodes, but this cluster has 3: pass --set nodes=3", nil},
+		{"encryption", "nodes: 3, encryption: true", "", "requires encryption", nil},
+		{"services", "nodes: 3, services: {web: n1}", "", "has services, which only the virtual engine supports", nil},
+		{"leads", "nodes: 3, leads: {voters: n1, candidates: {db: n2}}", "", "has leads, which only the virtual engine supports", nil},
 		{"a setting of the machine", "nodes: 3, settings: {network.max_streams: 9}", "", "sets network.max_streams, which is fixed", nil},
-		{"a kernel that cannot", "nodes: 3", cut, "n2 cannot do what the scenario needs: no nftables", func(f *fakeNode) {
+		{"a kernel that cannot", "nodes: 3", cut, "n2 does not support a fault in this scenario: no nftables", func(f *fakeNode) {
 			f.refuse = func(what string) string { return map[string]string{"change": "no nftables"}[what] }
 		}},
 		{"a kernel that cannot drop what comes to a machine that is off", "nodes: 3", "timeline: [{at: 1s, kill: {node: n1, machine: true}}]\n",
-			"n2 cannot do what the scenario needs: no nftables", func(f *fakeNode) {
+			"n2 does not support a fault in this scenario: no nftables", func(f *fakeNode) {
 				f.refuse = func(what string) string { return map[string]string{"change": "no nftables"}[what] }
 			}},
 		{"a container that comes late", "nodes: 3", cut, "", func(f *fakeNode) { f.stops = 3 }},
@@ -79,7 +79,7 @@ func TestAnotherRun(t *testing.T) {
 	sc := parse(t, "nodes: 3", "")
 	_, played := second.play(t.Context(), sc, 1, nil)
 	for _, err := range []error{second.Check(sc), played} {
-		if !errors.Is(err, ErrTaken) || !strings.Contains(err.Error(), "another run is under way on this cluster: ") || strings.Contains(err.Error(), "\n") {
+		if !errors.Is(err, ErrTaken) || !strings.Contains(err.Error(), "another run is in progress on this cluster: ") || strings.Contains(err.Error(), "\n") {
 			t.Errorf("the error is %v", err)
 		}
 	}
@@ -176,7 +176,7 @@ func TestPlayTidiesUp(t *testing.T) {
 			}
 		})
 		_, err := e.play(t.Context(), parse(t, cluster, ""), 1, nil)
-		if err == nil || !strings.Contains(err.Error(), "faults of n3 may stay in effect until they end by themselves: the kernel is stubborn") {
+		if err == nil || !strings.Contains(err.Error(), "the faults of n3 may stay active until they expire: the kernel is stubborn") {
 			t.Errorf("the error is %v", err)
 		}
 	})

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrTaken is Check's and Play's error while another run is under way.
-var ErrTaken = errors.New("another run is under way on this cluster")
+var ErrTaken = errors.New("another run is in progress on this cluster")
 
 // lease is the engine's right to be the only one that changes the cluster.
 type lease struct {
@@ -77,7 +77,7 @@ func (n *node) take(ctx context.Context) error {
 		_, err := n.sidecar.Lease(ctx, leaseTTL)
 		var refused *httpapi.APIError
 		if errors.As(err, &refused) && refused.Type == sidecar.ProblemLease {
-			return fmt.Errorf("%w: %w; wait for its end, or stop its container", ErrTaken, err)
+			return fmt.Errorf("%w: %w; wait for it to finish, or stop its container", ErrTaken, err)
 		}
 		return err
 	})

@@ -190,7 +190,7 @@ func (n *Network) node(i int) *node {
 	return n.nodes[i]
 }
 
-var errAddr = errors.New("want IP:port")
+var errAddr = errors.New("expected IP:port")
 
 // parseAddr reads the address that memberlist names a peer by. Names are
 // resolved before they come here, so only literals are accepted.

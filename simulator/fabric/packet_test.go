@@ -242,7 +242,7 @@ func TestSendErrors(t *testing.T) {
 		check("nobody there", nil, addr(99), 10)
 		check("largest packet", nil, addr(1), 65507)
 		check("too large", syscall.EMSGSIZE, addr(1), 65508)
-		if _, err := a.WriteTo([]byte("x"), "localhost:7946"); err == nil || !strings.Contains(err.Error(), "want IP:port") {
+		if _, err := a.WriteTo([]byte("x"), "localhost:7946"); err == nil || !strings.Contains(err.Error(), "expected IP:port") {
 			t.Errorf("sending to a name: got %v", err)
 		}
 		a.Kill()

@@ -76,7 +76,7 @@ func nest(typ uint16, attrs ...netlink.Attribute) netlink.Attribute {
 
 // addTable fails in the kernel when the table exists.
 func (b *batch) addTable(f family) {
-	b.nft("make the table", unix.NFT_MSG_NEWTABLE, unix.NLM_F_CREATE|unix.NLM_F_EXCL, f, text(unix.NFTA_TABLE_NAME, b.table))
+	b.nft("create the table", unix.NFT_MSG_NEWTABLE, unix.NLM_F_CREATE|unix.NLM_F_EXCL, f, text(unix.NFTA_TABLE_NAME, b.table))
 }
 
 func (b *batch) deleteTable(f family) {
@@ -92,12 +92,12 @@ func (b *batch) addChain(f family, name string, hook *uint32) {
 			nest(unix.NFTA_CHAIN_HOOK, number(unix.NFTA_HOOK_HOOKNUM, *hook), number(unix.NFTA_HOOK_PRIORITY, uint32(priority))),
 			text(unix.NFTA_CHAIN_TYPE, "filter"))
 	}
-	b.nft("make the chain "+name, unix.NFT_MSG_NEWCHAIN, unix.NLM_F_CREATE, f, attrs...)
+	b.nft("create the chain "+name, unix.NFT_MSG_NEWCHAIN, unix.NLM_F_CREATE, f, attrs...)
 }
 
 // flushChain removes a chain's rules.
 func (b *batch) flushChain(f family, name string) {
-	b.nft("empty the chain "+name, unix.NFT_MSG_DELRULE, 0, f, text(unix.NFTA_RULE_TABLE, b.table), text(unix.NFTA_RULE_CHAIN, name))
+	b.nft("flush the chain "+name, unix.NFT_MSG_DELRULE, 0, f, text(unix.NFTA_RULE_TABLE, b.table), text(unix.NFTA_RULE_CHAIN, name))
 }
 
 // addRule appends a rule to a chain.
@@ -139,7 +139,7 @@ func (b *batch) addSet(f family, name string, keyType, keyLen uint32, comment st
 		user = append(append(user, comment...), 0)
 	}
 	attrs = append(attrs, netlink.Attribute{Type: unix.NFTA_SET_USERDATA, Data: user})
-	b.nft("make the set "+name, unix.NFT_MSG_NEWSET, unix.NLM_F_CREATE|unix.NLM_F_EXCL, f, attrs...)
+	b.nft("create the set "+name, unix.NFT_MSG_NEWSET, unix.NLM_F_CREATE|unix.NLM_F_EXCL, f, attrs...)
 }
 
 func (b *batch) deleteSet(f family, name string) {
@@ -185,7 +185,7 @@ func (b *batch) commit(c *conn) error {
 			return
 		}
 		if errno := -int32(binary.NativeEndian.Uint32(body)); errno != 0 {
-			step := "do the transaction"
+			step := "commit the transaction"
 			if 0 < seq && int(seq) < len(b.steps) {
 				step = b.steps[seq]
 			}

@@ -16,7 +16,7 @@ func explain(err error) error {
 	case err == nil || errors.As(err, &already):
 		return err
 	case errors.Is(err, os.ErrPermission):
-		return &UnsupportedError{Missing: "the right to change the network (root, or CAP_NET_ADMIN)", Reason: err}
+		return &UnsupportedError{Missing: "permission to configure the network (root or CAP_NET_ADMIN)", Reason: err}
 	case errors.Is(err, unix.EPROTONOSUPPORT), errors.Is(err, unix.EAFNOSUPPORT), errors.Is(err, unix.EOPNOTSUPP):
 		return &UnsupportedError{Missing: "nftables in the kernel", Reason: err}
 	}
@@ -35,7 +35,7 @@ func probe(ns int, f family, exprs ...expr.Any) error {
 	b.addSet(f, setName(0), keyTypeIPv4, 4, "")
 	b.addElements(f, setName(0), [][]byte{{192, 0, 2, 1}}, 1000)
 	if len(exprs) > 0 {
-		b.addRule(f, chainUDP, "make a rule", exprs...)
+		b.addRule(f, chainUDP, "create a rule", exprs...)
 	}
 	b.deleteTable(f)
 	c, err := dial(ns)
@@ -70,7 +70,7 @@ func (s *standing) supported(ns int) error {
 	}
 	if s.Effect.Duplicate > 0 {
 		if err := probe(ns, s.family(), duplicateRule(s.family())...); err != nil {
-			return &UnsupportedError{Missing: "copies of packets in nftables (for duplicate)", Reason: err}
+			return &UnsupportedError{Missing: "packet duplication in nftables (for duplicate)", Reason: err}
 		}
 	}
 	if s.Effect.shapes() && s.family() == v6 {
@@ -102,16 +102,16 @@ func Capabilities(namespace int) []Capability {
 		out = append(out, c)
 		return c.OK
 	}
-	add("nftables", "every fault", "a table with a set whose elements expire", probe(ns, v4))
+	add("nftables", "every fault", "a table with expiring set elements", probe(ns, v4))
 	add("nftables IPv6", "faults of IPv6 peers", "the same for IPv6", probe(ns, v6))
 	add("numgen", "loss, duplicate", "random numbers in rules", probe(ns, v4, draw(0.5)...))
-	add("dup", "duplicate", "copies of packets that are sent", probe(ns, v4, duplicateRule(v4)...))
-	add("dup IPv6", "duplicate, IPv6 peers", "copies of packets that are sent", probe(ns, v6, duplicateRule(v6)...))
+	add("dup", "duplicate", "duplication of outbound packets", probe(ns, v4, duplicateRule(v4)...))
+	add("dup IPv6", "duplicate, IPv6 peers", "duplication of outbound packets", probe(ns, v6, duplicateRule(v6)...))
 	rule, err := queueRule(ns, 0)
-	how := "by the nftables expression queue"
+	how := "using the nftables queue expression"
 	if err == nil {
 		if _, borrowed := rule[0].(*expr.Target); borrowed {
-			how = "by the iptables target NFQUEUE, since the kernel has no nftables expression queue"
+			how = "using the iptables NFQUEUE target, because the kernel has no nftables queue expression"
 		}
 	}
 	add("queue rule", "delay, jitter, reorder, rate", how, err)

@@ -72,7 +72,7 @@ func parseComment(s string) (Fault, error) {
 		}
 	}
 	if !idPattern.MatchString(f.ID) {
-		return Fault{}, fmt.Errorf("comment %q: no ID of a fault", s)
+		return Fault{}, fmt.Errorf("comment %q: no fault ID", s)
 	}
 	return f, nil
 }

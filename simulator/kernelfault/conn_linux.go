@@ -90,7 +90,7 @@ func messages(data []byte, each func(typ uint16, seq uint32, body []byte)) error
 		data = data[min((length+3)&^3, len(data)):]
 	}
 	if len(data) > 0 {
-		return fmt.Errorf("%d bytes are no netlink message", len(data))
+		return fmt.Errorf("%d bytes are not a valid netlink message", len(data))
 	}
 	return nil
 }

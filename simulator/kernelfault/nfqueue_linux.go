@@ -139,7 +139,7 @@ func queueRule(ns int, number uint16) ([]expr.Any, error) {
 	if errBorrowed == nil {
 		return borrowed, nil
 	}
-	return nil, fmt.Errorf("no rule to a queue: the nftables expression queue: %w; the iptables target NFQUEUE: %w", errOwn, errBorrowed)
+	return nil, fmt.Errorf("cannot create a queue rule: nftables queue expression: %w; iptables NFQUEUE target: %w", errOwn, errBorrowed)
 }
 
 // queueTarget is struct xt_NFQ_info_v3: the number, how many queues, and the

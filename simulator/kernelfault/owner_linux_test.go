@@ -157,7 +157,7 @@ func TestOpenRemovesWhatTheDeadLeftBehind(t *testing.T) {
 		t.Errorf("after Clear there are %+v", owned)
 	}
 	if err := next.Change([]Fault{{ID: "x", Peers: []netip.Addr{netip.MustParseAddr("10.77.0.1")}, Effect: Effect{Cut: true}, TTL: time.Hour}}, nil); err == nil ||
-		!strings.Contains(err.Error(), "removed by somebody else") {
+		!strings.Contains(err.Error(), "removed by another process") {
 		t.Errorf("Change of a table that was cleared: %v", err)
 	}
 }

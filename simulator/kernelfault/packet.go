@@ -23,7 +23,7 @@ const (
 	protoDestOptions = 60
 )
 
-var errShort = errors.New("the packet's message is cut short")
+var errShort = errors.New("the packet's message is truncated")
 
 // parseQueued reads the kernel's message about a queued packet, without the
 // netlink header. The ID is 0 when there is none; else it is valid even when

@@ -94,7 +94,7 @@ func (b *batch) addFaults(f family, faults []*standing) {
 			drop = append(draw(e.Loss), &expr.Verdict{Kind: expr.VerdictDrop})
 		}
 		if drop != nil {
-			b.addReceiving(s, "lose packets", drop)
+			b.addReceiving(s, "drop packets", drop)
 		}
 		if s.Effect.Duplicate > 0 && s.concerns(UDP) {
 			exprs := append(matchProtocol(unix.IPPROTO_UDP), matchAddress(f, s.set, false)...)

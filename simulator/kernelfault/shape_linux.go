@@ -27,7 +27,7 @@ func openShaper(ns int) (shaper, error) {
 	if err != nil {
 		return nil, &UnsupportedError{
 			Missing: "a way to delay packets (for delay, jitter, reorder and rate): neither NFQUEUE nor netem",
-			Reason:  errors.Join(err, errors.New("netem: this program does not use it yet")),
+			Reason:  errors.Join(err, errors.New("netem is not supported")),
 		}
 	}
 	return q, nil

@@ -84,7 +84,7 @@ func (t *Table) open() error {
 			return err
 		}
 		if err := remove(t.conn, dead); err != nil {
-			return fmt.Errorf("remove the table %s of a dead owner: %w", dead.Table, err)
+			return fmt.Errorf("remove the table %s left by a dead process: %w", dead.Table, err)
 		}
 		t.log.Warn().Str("table", dead.Table).Int("faults", len(dead.Faults)).Msg("removed the faults that a dead process left behind")
 	}
@@ -173,7 +173,7 @@ func (t *Table) change(put []Fault, drop []string) error {
 		next[f.ID] = &standing{Fault: f, set: setName(t.serial), ends: now.Add(f.TTL)}
 	}
 	if len(next) > MaxFaults {
-		return fmt.Errorf("%w: it would be %d, but a table has at most %d at a time", ErrTooMany, len(next), MaxFaults)
+		return fmt.Errorf("%w: %d requested, but the limit per table is %d", ErrTooMany, len(next), MaxFaults)
 	}
 	faults := sorted(next)
 	if err := t.shape(faults); err != nil {
@@ -264,7 +264,7 @@ func (t *Table) Close() error {
 	t.done.Wait()
 	t.release()
 	if err != nil {
-		return fmt.Errorf("remove the table %s, whose faults end by their time to live now: %w", t.name, err)
+		return fmt.Errorf("remove the table %s (its faults stay active until they expire): %w", t.name, err)
 	}
 	return nil
 }
@@ -323,7 +323,7 @@ func (t *Table) tend() {
 func (t *Table) diagnose(err error, faults []*standing) error {
 	tables, e := read(t.ns)
 	if e == nil && !slices.ContainsFunc(tables, func(o table) bool { return o.Table == t.name }) {
-		t.gone = fmt.Errorf("the table %s was removed by somebody else, and its faults with it; open a new one", t.name)
+		t.gone = fmt.Errorf("the table %s and its faults were removed by another process; open a new table", t.name)
 		t.faults = nil
 		return t.gone
 	}
@@ -332,5 +332,5 @@ func (t *Table) diagnose(err error, faults []*standing) error {
 			return e
 		}
 	}
-	return fmt.Errorf("table %s, whose faults stay as they were: %w", t.name, err)
+	return fmt.Errorf("table %s (its faults are unchanged): %w", t.name, err)
 }

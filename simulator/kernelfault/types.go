@@ -52,7 +52,7 @@ const NotPermitted = "not permitted"
 var ErrUnsupported = errors.New("kernel faults are not supported here")
 
 // ErrClosed is returned by a Table that was closed.
-var ErrClosed = errors.New("the table of faults is closed")
+var ErrClosed = errors.New("the fault table is closed")
 
 // ErrTooMany is in the chain of the error of a change that would make more than [MaxFaults]; all is as it was.
 var ErrTooMany = errors.New("too many faults")
@@ -66,7 +66,7 @@ type UnsupportedError struct {
 }
 
 func (e *UnsupportedError) Error() string {
-	return "kernel faults: missing here: " + e.Missing + ": " + e.Reason.Error()
+	return "kernel faults are unavailable: missing " + e.Missing + ": " + e.Reason.Error()
 }
 
 // Unwrap returns the reason.

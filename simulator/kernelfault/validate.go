@@ -30,20 +30,20 @@ func (f Fault) Validate() error {
 	var errs []error
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if !idPattern.MatchString(f.ID) {
-		report("the ID %q is not 1 to 32 lower-case letters, digits and dashes", f.ID)
+		report("the ID %q is not 1 to 32 lowercase letters, digits and dashes", f.ID)
 	}
 	switch f.Only {
 	case "", UDP, TCP:
 	default:
-		report("only %q: give %q, %q or nothing", f.Only, UDP, TCP)
+		report("invalid only %q: use %q or %q, or omit it", f.Only, UDP, TCP)
 	}
 	if f.TTL <= 0 || f.TTL > MaxTTL {
-		report("the time to live is %v, but must be more than 0 and at most %v", f.TTL, MaxTTL)
+		report("the TTL is %v, but must be more than 0 and at most %v", f.TTL, MaxTTL)
 	}
 	errs = append(errs, checkPeers(f.Peers)...)
 	errs = append(errs, f.Effect.check()...)
 	if f.Only == TCP && (f.Effect.Duplicate != 0 || f.Effect.Reorder != 0) {
-		report("only %q, but duplicate and reorder concern UDP packets", TCP)
+		report("only is %q, but duplicate and reorder apply only to UDP packets", TCP)
 	}
 	if len(errs) == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (f Fault) Validate() error {
 
 func checkPeers(peers []netip.Addr) []error {
 	if len(peers) == 0 {
-		return []error{errors.New("no peers: give at least one address")}
+		return []error{errors.New("no peers: specify at least one address")}
 	}
 	if len(peers) > MaxPeers {
 		return []error{fmt.Errorf("%d peers, but a fault has at most %d", len(peers), MaxPeers)}
@@ -69,7 +69,7 @@ func checkPeers(peers []netip.Addr) []error {
 		case a.Zone() != "":
 			errs = append(errs, fmt.Errorf("peer %v: an address with a zone is not supported", p))
 		case a.IsUnspecified() || a.IsMulticast() || a.IsLoopback():
-			errs = append(errs, fmt.Errorf("peer %v is no other machine's address", p))
+			errs = append(errs, fmt.Errorf("peer %v is not the address of another host", p))
 		case seen[a]:
 			errs = append(errs, fmt.Errorf("peer %v is listed twice", p))
 		}
@@ -77,7 +77,7 @@ func checkPeers(peers []netip.Addr) []error {
 	}
 	for _, p := range peers[1:] {
 		if p.IsValid() && peers[0].IsValid() && p.Unmap().Is4() != peers[0].Unmap().Is4() {
-			return append(errs, errors.New("peers of both IPv4 and IPv6: give a fault for each family"))
+			return append(errs, errors.New("the peers mix IPv4 and IPv6: use one fault per address family"))
 		}
 	}
 	return errs
@@ -101,13 +101,13 @@ func (e Effect) check() []error {
 		report("the jitter is %v, but must be from 0 to the delay, %v", e.Jitter, e.Delay)
 	}
 	if e.Reorder > 0 && e.Delay == 0 {
-		report("reorder needs a delay: packets overtake others by skipping it")
+		report("reorder requires a delay: packets are reordered by skipping it")
 	}
 	if e.Rate < 0 {
 		report("the rate is %d bits per second, but must not be negative", e.Rate)
 	}
 	if e == (Effect{}) {
-		report("no effect: give cut, loss, duplicate, delay, jitter, reorder or rate")
+		report("no effect: specify cut, loss, duplicate, delay, jitter, reorder or rate")
 	}
 	return errs
 }

@@ -67,7 +67,7 @@ func (l *life) finish(ctx context.Context) error {
 		err = n.readJournal(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("read what %s saw last (event %d of %d): %w", n.name(), l.newest(), m.events, err)
+		return fmt.Errorf("read the last events of %s (event %d of %d): %w", n.name(), l.newest(), m.events, err)
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (n *node) readJournal(ctx context.Context) error {
 			l.accused = map[accused]bool{}
 		}
 		if len(l.accused) >= maxTold {
-			return fmt.Errorf("%s tells of more than %d accusations: that is no history of a run", n.name(), maxTold)
+			return fmt.Errorf("%s reported more than %d accusations, which exceeds the limit for one run", n.name(), maxTold)
 		}
 		l.accused[accused{e.At.UnixNano(), e.Member, e.Incarnation}] = true
 	}
@@ -115,7 +115,7 @@ func (l *life) takeNote(e httpapi.JournalEntry) error {
 		l.noted = map[membership.Entry]bool{}
 	}
 	if len(l.noted) >= maxTold {
-		return fmt.Errorf("%s tells of more than %d looks at suspects: that is no history of a run", l.node.name(), maxTold)
+		return fmt.Errorf("%s reported more than %d probes of suspects, which exceeds the limit for one run", l.node.name(), maxTold)
 	}
 	l.noted[membership.Entry{At: e.At.Round(0).UTC(), Subject: e.Member, Kind: kind, Incarnation: e.Incarnation, By: e.By, Note: e.Note}] = true
 	return nil

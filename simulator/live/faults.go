@@ -111,7 +111,7 @@ func (f *faults) confirm(ctx context.Context) error {
 	for i := range f.active {
 		all.Go(func() {
 			if _, err := f.cluster.Change(ctx, i, nil, []string{nothing}); err != nil {
-				errs[i] = fmt.Errorf("the faults of %s may have ended before their time: %w", scenario.NodeName(i), err)
+				errs[i] = fmt.Errorf("the faults of %s may have expired early: %w", scenario.NodeName(i), err)
 			}
 		})
 	}

@@ -124,9 +124,9 @@ func (l *life) gone(ctx context.Context, why error) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil // it runs
 	case err == nil:
-		err = errors.New("with exit status 0, as far as is known here")
+		err = errors.New("exit status 0 or unknown")
 	}
-	return fmt.Errorf("%w: %s ended%s without being told to: %w", engine.ErrAgentFailed, l.node.name(), l.node.play.when(at), err)
+	return fmt.Errorf("%w: %s exited%s unexpectedly: %w", engine.ErrAgentFailed, l.node.name(), l.node.play.when(at), err)
 }
 
 // when says at which time of the run something happened.
@@ -152,13 +152,13 @@ func (l *life) take(ev httpapi.Event) error {
 	if ev.Kind != httpapi.EventService && ev.Kind != httpapi.EventAnnouncement {
 		var err error
 		if c, err = toChange(ev, l.node.name()); err != nil {
-			return fmt.Errorf("%s tells of an event that cannot be: %w", l.node.name(), err)
+			return fmt.Errorf("%s reported an invalid event: %w", l.node.name(), err)
 		}
 	}
 	_, number, _ := strings.Cut(ev.ID, "-")
 	id, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {
-		return fmt.Errorf("%s tells of an event without a number: %q", l.node.name(), ev.ID)
+		return fmt.Errorf("%s reported an event without a sequence number: %q", l.node.name(), ev.ID)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +166,7 @@ func (l *life) take(ev httpapi.Event) error {
 		return fmt.Errorf("%w: %s went from event %d to %d", errHole, l.node.name(), l.passed, id)
 	}
 	if len(l.changes) >= maxTold {
-		return fmt.Errorf("%s tells of more than %d events: that is no history of a run", l.node.name(), maxTold)
+		return fmt.Errorf("%s reported more than %d events, which exceeds the limit for one run", l.node.name(), maxTold)
 	}
 	l.passed = id
 	if c.Kind != 0 { // what is about no member has its place in the order, and no one judges it

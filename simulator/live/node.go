@@ -190,7 +190,7 @@ func (n *node) leave(ctx context.Context, action int) {
 			_, err = n.play.cluster.Kill(ctx, n.index)
 		}
 		if err != nil {
-			return fmt.Errorf("%s was told to leave: %w", n.name(), err)
+			return fmt.Errorf("ask %s to leave: %w", n.name(), err)
 		}
 		return nil
 	})

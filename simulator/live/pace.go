@@ -30,7 +30,7 @@ func (b *pace) beat(now time.Time) error {
 		b.last = now
 		return nil
 	}
-	return fmt.Errorf("the simulator itself stood still for %v, while the agents went on, so what they saw is worth nothing; let fewer things run on this machine, or choose the virtual engine",
+	return fmt.Errorf("the simulator stalled for %v while the agents kept running, so the results are invalid; reduce the load on this host, or use the virtual engine",
 		still.Round(time.Millisecond))
 }
 

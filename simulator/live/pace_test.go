@@ -18,7 +18,7 @@ func TestPace(t *testing.T) {
 	}
 	now = now.Add(maxStill + time.Millisecond)
 	for range 2 { // whoever asks next is told, too
-		if err := p.beat(now); err == nil || !strings.Contains(err.Error(), "stood still for 2.001s") {
+		if err := p.beat(now); err == nil || !strings.Contains(err.Error(), "stalled for 2.001s") {
 			t.Errorf("after too long: %v", err)
 		}
 	}

@@ -14,14 +14,14 @@ import (
 // Check says what the scenario expects that is not measured on real agents.
 func Check(sc *scenario.Scenario) error {
 	if len(sc.Cluster.Services) > 0 {
-		return fmt.Errorf("the scenario %s has services, which are simulated in virtual time alone: run it without --engine", sc.Name)
+		return fmt.Errorf("the scenario %s has services, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
 	if len(sc.Cluster.Leads.Candidates) > 0 {
-		return fmt.Errorf("the scenario %s has leads, which are simulated in virtual time alone: run it without --engine", sc.Name)
+		return fmt.Errorf("the scenario %s has leads, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
 	for _, expected := range sc.Expect {
 		if l := expected.Load; l != nil && l.PacketsPerNodeSecond != nil && l.Only != scenario.UDP {
-			return fmt.Errorf("the scenario %s expects a bound of TCP packets, which are not counted on real agents: give the bound with only: udp", sc.Name)
+			return fmt.Errorf("the scenario %s limits TCP packets, which are not counted on real agents: add only: udp to the load expectation", sc.Name)
 		}
 	}
 	return nil
@@ -93,7 +93,7 @@ type play struct {
 func (p *play) run(ctx context.Context) error {
 	base := p.scenario.Cluster.Join.Timeout + p.scenario.Cluster.Warmup + p.plan.End + baseGrace
 	if _, err := p.faults.apply(ctx, p.truth, time.Now().Add(base), time.Time{}); err != nil {
-		return fmt.Errorf("set the network up: %w", err)
+		return fmt.Errorf("set up the network: %w", err)
 	}
 	if err := p.assemble(ctx); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (p *play) run(ctx context.Context) error {
 	}
 	// From now on the end is known better.
 	if _, err := p.faults.renew(ctx, p.truth, time.Now().Add(p.plan.End+baseGrace)); err != nil {
-		return fmt.Errorf("set the network up: %w", err)
+		return fmt.Errorf("set up the network: %w", err)
 	}
 	if err := p.timeline(ctx); err != nil {
 		return err
@@ -154,7 +154,7 @@ func (p *play) assemble(ctx context.Context) error {
 		}
 		if time.Since(p.began) > within {
 			if err != nil {
-				return fmt.Errorf("%w within %v: %s does not say whom it lists: %w", engine.ErrNoAgreement, within, p.plan.Nodes[i], err)
+				return fmt.Errorf("%w within %v: cannot get the member list of %s: %w", engine.ErrNoAgreement, within, p.plan.Nodes[i], err)
 			}
 			return fmt.Errorf("%w within %v: %s lists %d of %d as alive", engine.ErrNoAgreement, within, p.plan.Nodes[i], alive, len(p.nodes))
 		}

@@ -224,7 +224,7 @@ func TestUnexpectedEnd(t *testing.T) {
 	sc, plan, c := parse(t, small+"timeline: [{at: 100ms, for: 1s, link: {from: n1, to: n2, cut: true}}]")
 	c.crash = 2
 	_, err := Play(t.Context(), plan, sc, c, nil)
-	if err == nil || !strings.Contains(err.Error(), "n3 ended at ") || !strings.Contains(err.Error(), "out of cheese") {
+	if err == nil || !strings.Contains(err.Error(), "n3 exited at ") || !strings.Contains(err.Error(), "out of cheese") {
 		t.Errorf("a node that crashes: %v", err)
 	}
 }

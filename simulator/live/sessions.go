@@ -46,7 +46,7 @@ func (l *life) takeRelease(ev httpapi.SessionEvent) error {
 		return errOver // this is the next process already
 	}
 	if ev.Kind == httpapi.SessionEventsLost {
-		return fmt.Errorf("%w: %s tells no more what became of %d sessions", errHole, l.node.name(), ev.Lost)
+		return fmt.Errorf("%w: %s dropped %d session events", errHole, l.node.name(), ev.Lost)
 	}
 	if owner, client, ok := clients.Of(ev.ID); ok && ev.Yours {
 		l.mu.Lock()

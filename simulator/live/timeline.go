@@ -133,7 +133,7 @@ func (p *play) act(ctx context.Context, first int, group []scenario.Action) erro
 			continue
 		}
 		if late := at.Sub(p.time0.Add(a.At)); a.Verb == scenario.Off && late > faultGrace {
-			return fmt.Errorf("at %v: the end of a fault took %v, and the kernel had ended it before: nobody knows when; let fewer things run on this machine", a.At, late.Round(time.Millisecond))
+			return fmt.Errorf("at %v: removing a fault took %v, and it had already expired at an unknown time; reduce the load on this host", a.At, late.Round(time.Millisecond))
 		}
 		p.effect(first+i, at)
 	}

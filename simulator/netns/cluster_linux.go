@@ -85,7 +85,7 @@ func newCluster(ctx context.Context, e *Engine, sc *scenario.Scenario) (_ *clust
 		a := &agent{name: scenario.NodeName(i)}
 		socket := filepath.Join(c.home.path, a.name+".sock")
 		if len(socket) > maxSocket {
-			return nil, fmt.Errorf("the path of a socket, %s, is longer than the %d bytes that the system takes: use a shorter directory (TMPDIR)", socket, maxSocket)
+			return nil, fmt.Errorf("the socket path %s exceeds the system's limit of %d bytes: set TMPDIR to a shorter directory", socket, maxSocket)
 		}
 		a.api = "unix:" + socket
 		if a.client, err = httpapi.NewClient(httpapi.ClientConfig{Address: a.api}); err != nil {
@@ -151,7 +151,7 @@ func (c *cluster) Start(ctx context.Context, node int, seeds []int) (time.Time, 
 
 // ready waits until the API answers.
 func (a *agent) ready(ctx context.Context, p *process) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, startPatience, fmt.Errorf("its API does not answer within %v", startPatience))
+	ctx, cancel := context.WithTimeoutCause(ctx, startPatience, fmt.Errorf("its API did not respond within %v", startPatience))
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -163,7 +163,7 @@ func (a *agent) ready(ctx context.Context, p *process) error {
 		select {
 		case <-tick.C:
 		case <-p.done:
-			return fmt.Errorf("it ended at once: %w", errors.Join(p.verdict(), err))
+			return fmt.Errorf("it exited immediately: %w", errors.Join(p.verdict(), err))
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -248,7 +248,7 @@ func (c *cluster) panics() error {
 			line = cmp.Or(line, a.process.log.panic())
 		}
 		if line != "" {
-			errs = append(errs, fmt.Errorf("%w: %s wrote of a panic: %s", engine.ErrAgentFailed, a.name, line))
+			errs = append(errs, fmt.Errorf("%w: %s logged a panic: %s", engine.ErrAgentFailed, a.name, line))
 		}
 	}
 	return errors.Join(errs...)
@@ -273,7 +273,7 @@ func (c *cluster) close() error {
 		errs = append(errs, c.home.remove())
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("give everything back: %w", err)
+		return fmt.Errorf("clean up: %w", err)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ const MaxNodes = 200
 
 func checkSize(sc *scenario.Scenario) error {
 	if sc.Cluster.Nodes > MaxNodes {
-		return fmt.Errorf("the scenario %s has %d nodes: network namespaces take at most %d; the virtual engine takes more", sc.Name, sc.Cluster.Nodes, MaxNodes)
+		return fmt.Errorf("the scenario %s has %d nodes, but the netns engine supports at most %d: use the virtual engine", sc.Name, sc.Cluster.Nodes, MaxNodes)
 	}
 	return nil
 }

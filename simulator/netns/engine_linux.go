@@ -19,7 +19,7 @@ import (
 // engine alone.
 func (e *Engine) Check(sc *scenario.Scenario) error {
 	if _, err := exec.LookPath(e.Program); err != nil {
-		return fmt.Errorf("the agents' program cannot be run: %w", err)
+		return fmt.Errorf("cannot run the agents' executable: %w", err)
 	}
 	var needs []kernelfault.Fault
 	if sc != nil {

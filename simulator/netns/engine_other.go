@@ -14,7 +14,7 @@ import (
 )
 
 func unsupported() error {
-	return &kernelfault.UnsupportedError{Missing: "Linux, whose network namespaces the agents run in", Reason: errors.New("this is " + runtime.GOOS)}
+	return &kernelfault.UnsupportedError{Missing: "Linux, for network namespaces", Reason: errors.New("this is " + runtime.GOOS)}
 }
 
 // Check fails with kernelfault.ErrUnsupported.

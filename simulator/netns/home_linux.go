@@ -40,7 +40,7 @@ func newHome(dir string, log zerolog.Logger) (*home, error) {
 	for {
 		path, err := os.MkdirTemp(dir, homePrefix)
 		if err != nil {
-			return nil, fmt.Errorf("make a directory for the agents' sockets: %w", err)
+			return nil, fmt.Errorf("create a directory for the agents' sockets: %w", err)
 		}
 		h, err := lockHome(path)
 		// Between the making and the locking another run may have taken it for
@@ -102,7 +102,7 @@ func (h *home) note(pid int) error {
 		return nil // it has ended already
 	}
 	if _, err := fmt.Fprintf(h.list, "%d %s\n", pid, s.started); err != nil {
-		return fmt.Errorf("note the agent's process: %w", err)
+		return fmt.Errorf("record the agent's PID: %w", err)
 	}
 	return nil
 }
@@ -129,15 +129,15 @@ func sweep(dir string, log zerolog.Logger) error {
 			continue
 		}
 		if err != nil {
-			log.Warn().Err(err).Str("path", path).Msg("what may be left of an earlier run cannot be looked at")
+			log.Warn().Err(err).Str("path", path).Msg("cannot inspect the leftovers of an earlier run")
 			continue
 		}
 		ended := h.endProcesses()
 		if err := h.remove(); err != nil {
-			log.Warn().Err(err).Str("path", path).Msg("what an earlier run has left cannot be removed")
+			log.Warn().Err(err).Str("path", path).Msg("cannot remove the leftovers of an earlier run")
 			continue
 		}
-		log.Info().Str("path", path).Int("processes_ended", ended).Msg("removed what an earlier run had left")
+		log.Info().Str("path", path).Int("processes_ended", ended).Msg("removed the leftovers of an earlier run")
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ func owned(info os.FileInfo) bool {
 	return ok && int(s.Uid) == os.Geteuid()
 }
 
-var errNotOurs = errors.New("it is not this user's own directory")
+var errNotOurs = errors.New("it is not a directory owned by this user")
 
 // ownDirectory says whether a path is a directory of this user's, and no link.
 func ownDirectory(path string) (os.FileInfo, error) {

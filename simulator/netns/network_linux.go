@@ -113,16 +113,16 @@ func newNetwork(t *thread, nodes int) (_ *network, err error) {
 	}
 	links, err := netlink.NewHandleAt(ns.NsHandle(n.hub), unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, fmt.Errorf("speak with the bridge's namespace: %w", err)
+		return nil, fmt.Errorf("open netlink in the bridge's namespace: %w", err)
 	}
 	defer links.Close()
 	snooping := false
 	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "bridge"}, MulticastSnooping: &snooping}
 	if err := links.LinkAdd(bridge); err != nil {
-		return nil, fmt.Errorf("make a bridge: %w", err)
+		return nil, fmt.Errorf("create a bridge: %w", err)
 	}
 	if err := links.LinkSetUp(bridge); err != nil {
-		return nil, fmt.Errorf("set the bridge up: %w", err)
+		return nil, fmt.Errorf("bring the bridge up: %w", err)
 	}
 	for i := range nodes {
 		fd, err := newNamespace(t)
@@ -170,14 +170,14 @@ func plug(links *netlink.Handle, bridge, namespace, node, nodes int) error {
 		PeerName:  inside, PeerNamespace: netlink.NsFd(namespace), PeerHardwareAddr: hardware(node),
 	}
 	if err := links.LinkAdd(cable); err != nil {
-		return fmt.Errorf("make a veth pair: %w", err)
+		return fmt.Errorf("create a veth pair: %w", err)
 	}
 	if err := links.LinkSetUp(cable); err != nil {
-		return fmt.Errorf("set a veth up: %w", err)
+		return fmt.Errorf("bring a veth up: %w", err)
 	}
 	own, err := netlink.NewHandleAt(ns.NsHandle(namespace), unix.NETLINK_ROUTE)
 	if err != nil {
-		return fmt.Errorf("speak with its namespace: %w", err)
+		return fmt.Errorf("open netlink in its namespace: %w", err)
 	}
 	defer own.Close()
 	for _, name := range []string{"lo", inside} {
@@ -188,11 +188,11 @@ func plug(links *netlink.Handle, bridge, namespace, node, nodes int) error {
 		if name == inside {
 			addr := &netlink.Addr{IPNet: &net.IPNet{IP: address(node).AsSlice(), Mask: net.CIDRMask(prefix.Bits(), 32)}}
 			if err := own.AddrAdd(link, addr); err != nil {
-				return fmt.Errorf("give %s its address: %w", name, err)
+				return fmt.Errorf("assign an address to %s: %w", name, err)
 			}
 		}
 		if err := own.LinkSetUp(link); err != nil {
-			return fmt.Errorf("set %s up: %w", name, err)
+			return fmt.Errorf("bring %s up: %w", name, err)
 		}
 		if name == inside {
 			if err := introduce(own, link.Attrs().Index, node, nodes); err != nil {
@@ -216,7 +216,7 @@ func introduce(own *netlink.Handle, link, node, nodes int) error {
 			LinkIndex: link, Family: netlink.FAMILY_V4, State: netlink.NUD_PERMANENT, IP: address(peer).AsSlice(), HardwareAddr: hardware(peer),
 		})
 		if err != nil {
-			return fmt.Errorf("note the hardware address of %v: %w", address(peer), err)
+			return fmt.Errorf("add a neighbor entry for %v: %w", address(peer), err)
 		}
 	}
 	return nil
@@ -234,7 +234,7 @@ func (n *network) close() {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES), errors.Is(err, unix.EROFS):
-		return &kernelfault.UnsupportedError{Missing: "the right to make network namespaces (root, or CAP_SYS_ADMIN and CAP_NET_ADMIN)", Reason: err}
+		return &kernelfault.UnsupportedError{Missing: "permission to create network namespaces (root, or CAP_SYS_ADMIN and CAP_NET_ADMIN)", Reason: err}
 	case errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EINVAL), errors.Is(err, unix.ENOSYS), errors.Is(err, unix.EAFNOSUPPORT):
 		return &kernelfault.UnsupportedError{Missing: "a kernel with network namespaces, bridges and veth pairs", Reason: err}
 	}

@@ -185,7 +185,7 @@ func TestAgentsThatEnd(t *testing.T) {
 			_ = syscall.Kill(pid, syscall.SIGSEGV)
 		}
 	})
-	if err == nil || !strings.Contains(err.Error(), "without being told to") || !strings.Contains(err.Error(), "exit status 2") || !strings.Contains(err.Error(), "SIGSEGV") {
+	if err == nil || !strings.Contains(err.Error(), "unexpectedly") || !strings.Contains(err.Error(), "exit status 2") || !strings.Contains(err.Error(), "SIGSEGV") {
 		t.Errorf("an agent that crashes: %v", err)
 	}
 }
@@ -320,7 +320,7 @@ func TestEngineStandsStill(t *testing.T) {
 	}
 	select {
 	case <-ended:
-		if !strings.Contains(said.String(), "the simulator itself stood still for ") {
+		if !strings.Contains(said.String(), "the simulator stalled for ") {
 			t.Errorf("it said:\n%s", said.String())
 		}
 	case <-time.After(time.Minute):
@@ -348,7 +348,7 @@ func TestRemovedFaults(t *testing.T) {
 			t.Errorf("removed %d faults: %v", faults, err)
 		}
 	})
-	if err == nil || !strings.Contains(err.Error(), "removed by somebody else") {
+	if err == nil || !strings.Contains(err.Error(), "removed by another process") {
 		t.Errorf("after its faults were removed: %v", err)
 	}
 }

@@ -56,7 +56,7 @@ func (p *process) verdict() error {
 		return nil
 	}
 	if last := p.log.String(); last != "" {
-		return fmt.Errorf("%w; it wrote last:\n%s", p.err, last)
+		return fmt.Errorf("%w; its last output:\n%s", p.err, last)
 	}
 	return p.err
 }
@@ -112,7 +112,7 @@ func readStat(pid int) (stat, error) {
 	// The name, in parentheses, may hold anything.
 	f := strings.Fields(string(data[bytes.LastIndexByte(data, ')')+1:]))
 	if len(f) < 20 {
-		return stat{}, fmt.Errorf("the system says too little about process %d: %q", pid, data)
+		return stat{}, fmt.Errorf("incomplete status of process %d: %q", pid, data)
 	}
 	return stat{state: f[0], started: f[19]}, nil
 }

@@ -212,11 +212,11 @@ func (r *Row) words() string {
 	show := func(n Number) string { return strconv.FormatFloat(float64(n), 'g', 4, 64) }
 	switch {
 	case r.Test == "none":
-		return fmt.Sprintf("%s: %s %s in both; no run of the one differs from any of the other.", r.Name, show(r.A), r.Unit)
+		return fmt.Sprintf("%s: %s %s in both; the runs do not differ.", r.Name, show(r.A), r.Unit)
 	case !r.Real:
-		return fmt.Sprintf("%s: %s against %s %s; the difference may be chance (p = %.2g).", r.Name, show(r.A), show(r.B), r.Unit, r.PAdjusted)
+		return fmt.Sprintf("%s: %s vs. %s %s; the difference is not significant (p = %.2g).", r.Name, show(r.A), show(r.B), r.Unit, r.PAdjusted)
 	}
-	text := fmt.Sprintf("%s: %s against %s %s; the difference is real (p = %.2g)", r.Name, show(r.A), show(r.B), r.Unit, r.PAdjusted)
+	text := fmt.Sprintf("%s: %s vs. %s %s; the difference is significant (p = %.2g)", r.Name, show(r.A), show(r.B), r.Unit, r.PAdjusted)
 	if i := r.Interval; i != nil && i.Low != nil && i.High != nil {
 		text += fmt.Sprintf(", from %s to %s within a seed", show(Number(*i.Low)), show(Number(*i.High)))
 	}

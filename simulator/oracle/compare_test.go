@@ -63,7 +63,7 @@ func TestCompareFindsWhatIsReal(t *testing.T) {
 	if !r.Real || r.Test != "permutation" || r.A != 13 || r.B != 8 || r.Change != -5 || *r.Interval.Low != -5 || *r.Interval.High != -5 {
 		t.Errorf("%+v", r)
 	}
-	if want := "detection_p99: 13 against 8 s; the difference is real (p = 0.0001), from -5 to -5 within a seed."; r.Text != want {
+	if want := "detection_p99: 13 vs. 8 s; the difference is significant (p = 0.0001), from -5 to -5 within a seed."; r.Text != want {
 		t.Errorf("%s\nwant %s", r.Text, want)
 	}
 	// What is the same in all runs is no question, so it does not make the others weaker: five rows were tested.
@@ -112,7 +112,7 @@ func TestCompareIsNotTakenInByABurst(t *testing.T) {
 	if got := found(c); len(got) > 0 {
 		t.Errorf("real are %v", got)
 	}
-	if r := row(t, c, "false_alarms"); r.B != 10 || !strings.Contains(r.Text, "may be chance") {
+	if r := row(t, c, "false_alarms"); r.B != 10 || !strings.Contains(r.Text, "not significant") {
 		t.Errorf("%+v", r)
 	}
 	if r := row(t, c, "false_subjects"); r.Test != "poisson" || r.P < 0.3 {

@@ -43,12 +43,12 @@ func Evaluate(expect []scenario.Expectation, runs []RunResult) []Outcome {
 // unusable says why the runs allow no statement, if so.
 func unusable(runs []RunResult) (reason string, seeds []uint64) {
 	if len(runs) == 0 {
-		return "There was no run.", nil
+		return "No run finished.", nil
 	}
 	for i := range runs {
 		if r := &runs[i]; r.BrokenOff != "" {
 			if reason == "" {
-				reason = fmt.Sprintf("The run with seed %d was broken off: %s.", r.Seed, r.BrokenOff)
+				reason = fmt.Sprintf("The run with seed %d was aborted: %s.", r.Seed, r.BrokenOff)
 			}
 			seeds = append(seeds, r.Seed)
 		}
@@ -59,7 +59,7 @@ func unusable(runs []RunResult) (reason string, seeds []uint64) {
 func evaluate(e *scenario.Expectation, runs []RunResult) Outcome {
 	switch {
 	case e.FalseAlarms != nil:
-		return inEvery(runs, "false alarm", 0, e.FalseAlarms.Max, func(r *RunResult) int { return falseAlarms(e.FalseAlarms, r) })
+		return inEvery(runs, "false positive", 0, e.FalseAlarms.Max, func(r *RunResult) int { return falseAlarms(e.FalseAlarms, r) })
 	case e.Justified != nil:
 		most := math.MaxInt
 		if e.Justified.Max != nil {
@@ -69,7 +69,7 @@ func evaluate(e *scenario.Expectation, runs []RunResult) Outcome {
 	case e.Detected != nil:
 		return detected(e.Detected, runs)
 	case e.Joined != nil:
-		return within(runs, e.Joined.Within, "joining", func(r *RunResult) Number { return r.Joined })
+		return within(runs, e.Joined.Within, "join", func(r *RunResult) Number { return r.Joined })
 	case e.Converged != nil:
 		return within(runs, e.Converged.Within, "convergence", func(r *RunResult) Number { return r.Convergence.Settled })
 	case e.StateAtEnd != nil:
@@ -145,7 +145,7 @@ func inEvery(runs []RunResult, thing string, least, most int, count func(*RunRes
 	case len(runs) > 1 && smallest == largest:
 		text += fmt.Sprintf(" in each of %d runs", len(runs))
 	case len(runs) > 1:
-		text = fmt.Sprintf("%d to %d %ss a run, over %d runs", smallest, largest, thing, len(runs))
+		text = fmt.Sprintf("%d to %d %ss per run, over %d runs", smallest, largest, thing, len(runs))
 	}
 	return Outcome{Holds: true, Text: text + "."}
 }
@@ -155,7 +155,7 @@ func ofRuns(broken, runs int) string {
 	if runs < 2 || broken == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; %d of %d runs are out of bounds", broken, runs)
+	return fmt.Sprintf("; %d of %d runs failed", broken, runs)
 }
 
 func things(n int, thing string) string {
@@ -233,7 +233,7 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 		}
 	}
 	if crashes == 0 {
-		return Outcome{Text: "There was no crash that anybody could have noticed."}
+		return Outcome{Text: "No crash was observable by any node."}
 	}
 	slices.Sort(values)
 	return judgeTimes(d, values, crashes)
@@ -242,9 +242,9 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 // judgeTimes compares percentiles with their bounds.
 func judgeTimes(d *scenario.Detected, values []float64, crashes int) Outcome {
 	text, holds := withinBounds(values, []timeBound{{"the median", 0.5, d.P50}, {"the 99th percentile", 0.99, d.P99}, {"the maximum", 1, d.Max}})
-	text += fmt.Sprintf("; of %s in %s", plural(len(values), "time"), plural(crashes, "crash"))
+	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(crashes, "crash"))
 	if missing := len(values) - finite(values); missing > 0 {
-		text += fmt.Sprintf(", %d never came", missing)
+		text += fmt.Sprintf(", %d undetected", missing)
 	}
 	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + "."}
 }
@@ -268,11 +268,11 @@ func timesWithin(p99, most time.Duration, runs []RunResult, times func(*RunResul
 		}
 	}
 	if len(values) == 0 {
-		return Outcome{Holds: true, Text: "That never happened."}
+		return Outcome{Holds: true, Text: "This never happened."}
 	}
 	slices.Sort(values)
 	text, holds := withinBounds(values, []timeBound{{"the 99th percentile", 0.99, p99}, {"the maximum", 1, most}})
-	text += fmt.Sprintf("; of %s in %s", plural(len(values), "time"), plural(len(runs), "run"))
+	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(len(runs), "run"))
 	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + "."}
 }
 
@@ -331,7 +331,7 @@ func stateAtEnd(e *scenario.StateAtEnd, runs []RunResult) Outcome {
 		}
 	}
 	if len(seeds) == 0 {
-		return Outcome{Holds: true, Text: "So it was in every run."}
+		return Outcome{Holds: true, Text: "This held in every run."}
 	}
 	return Outcome{Text: text + ofRuns(len(seeds), len(runs)) + ".", Seeds: seeds}
 }
@@ -339,7 +339,7 @@ func stateAtEnd(e *scenario.StateAtEnd, runs []RunResult) Outcome {
 // notSeen says which of the named nodes (nil: all) some running node did not see in the given state in the end.
 func (r *RunResult) notSeen(names map[string]bool, is scenario.State) string {
 	if r.RunningAtEnd == 0 {
-		return "nobody ran in the end"
+		return "no node was running at the end"
 	}
 	seen := map[string]*EndState{}
 	for i := range r.EndStates {
@@ -352,7 +352,7 @@ func (r *RunResult) notSeen(names map[string]bool, is scenario.State) string {
 			continue
 		}
 		if s == nil {
-			return fmt.Sprintf("everybody saw %s as alive", name)
+			return fmt.Sprintf("every node saw %s as alive", name)
 		}
 		all := s.Alive + s.Suspect + s.Failed + s.Left + s.Unlisted
 		as := map[scenario.State]int{
@@ -385,7 +385,7 @@ func loadWithin(l *scenario.LoadBounds, runs []RunResult) Outcome {
 			seeds = append(seeds, runs[i].Seed)
 		}
 	}
-	text := fmt.Sprintf("In the run with the most, a node sent %.4g packets and %.4g bytes a second", float64(packets), float64(bytes))
+	text := fmt.Sprintf("In the busiest run, a node sent %.4g packets and %.4g bytes per second", float64(packets), float64(bytes))
 	text += ofRuns(len(seeds), len(runs))
 	return Outcome{Holds: len(seeds) == 0, Text: text + ".", Seeds: seeds}
 }

@@ -16,8 +16,8 @@ func TestWithoutRunsNothingHolds(t *testing.T) {
 		runs []RunResult
 		want string
 	}{
-		"no run":  {nil, "There was no run."},
-		"one bad": {[]RunResult{made(6, 5, 0), broken}, "The run with seed 7 was broken off: the nodes did not agree."},
+		"no run":  {nil, "No run finished."},
+		"one bad": {[]RunResult{made(6, 5, 0), broken}, "The run with seed 7 was aborted: the nodes did not agree."},
 	} {
 		for _, o := range Evaluate(expect, c.runs) {
 			if o.Holds || o.Text != c.want {
@@ -49,7 +49,7 @@ func TestExpectationsHoldUpToTheirBounds(t *testing.T) {
 		name           string
 		within, beyond scenario.Expectation
 	}{
-		{"false alarms", scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 3}}, scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 2}}},
+		{"false positives", scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 3}}, scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 2}}},
 		{"by healthy", scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 2, Observers: scenario.Healthy}}, scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 1, Observers: scenario.Healthy}}},
 		{"about frozen", scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 1, About: scenario.Frozen}}, scenario.Expectation{FalseAlarms: &scenario.FalseAlarms{Max: 0, About: scenario.Frozen}}},
 		{"justified", scenario.Expectation{Justified: &scenario.Justified{Min: 2, Max: most(2)}}, scenario.Expectation{Justified: &scenario.Justified{Min: 3}}},

@@ -91,7 +91,7 @@ func heldDifferently(a, b *RunResult) []string {
 	for i := range a.Nodes {
 		name := scenario.NodeName(i)
 		if !slices.Equal(x[name], y[name]) {
-			texts = append(texts, fmt.Sprintf("%s holds failed: %s against %s", name, words(x[name]), words(y[name])))
+			texts = append(texts, fmt.Sprintf("%s lists as failed: %s vs. %s", name, words(x[name]), words(y[name])))
 		}
 	}
 	return texts

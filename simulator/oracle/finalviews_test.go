@@ -20,12 +20,12 @@ func TestFinalViews(t *testing.T) {
 			[]RunResult{ended(1, n1holds("n2")), ended(2)}, []RunResult{ended(2), ended(1, n1holds("n2"))}, FinalViews{Compared: 2, Equal: 2}},
 		{"one more at one node",
 			[]RunResult{ended(1, n1holds("n2")), ended(2)}, []RunResult{ended(1, n1holds("n2", "n3")), ended(2)},
-			FinalViews{Compared: 2, Equal: 1, Differences: []string{"seed 1: n1 holds failed: n2 against n2, n3"}}},
+			FinalViews{Compared: 2, Equal: 1, Differences: []string{"seed 1: n1 lists as failed: n2 vs. n2, n3"}}},
 		{"in one set only",
 			[]RunResult{ended(1)}, []RunResult{ended(1, HeldFailed{"n3", []string{"n1"}})},
-			FinalViews{Compared: 1, Differences: []string{"seed 1: n3 holds failed: nobody against n1"}}},
+			FinalViews{Compared: 1, Differences: []string{"seed 1: n3 lists as failed: nobody vs. n1"}}},
 		{"other seeds", []RunResult{ended(1)}, []RunResult{ended(2)}, FinalViews{}},
-		{"broken off", []RunResult{{Seed: 1, Nodes: 3, BrokenOff: "no"}}, []RunResult{ended(1)}, FinalViews{}},
+		{"aborted", []RunResult{{Seed: 1, Nodes: 3, BrokenOff: "no"}}, []RunResult{ended(1)}, FinalViews{}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			got := CompareFinalViews(tc.a, tc.b)

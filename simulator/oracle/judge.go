@@ -207,10 +207,10 @@ func (j *Judge) lastAction() time.Duration {
 // declares itself failed. A history with such an entry is not worth judging.
 func (j *Judge) Observe(o Observation) error {
 	if o.Kind < membership.ChangeJoined || o.Kind > membership.ChangeMerged {
-		return fmt.Errorf("take an observation at %s: the kind %v is not known", o.At, o.Kind)
+		return fmt.Errorf("record an observation at %s: unknown kind %v", o.At, o.Kind)
 	}
 	if o.Observer == o.Subject && o.Kind == membership.ChangeFailed {
-		return fmt.Errorf("take an observation at %s: node %d declares itself failed", o.At, o.Observer)
+		return fmt.Errorf("record an observation at %s: node %d declares itself failed", o.At, o.Observer)
 	}
 	if ok, err := j.admit("an observation", o.At, o.Observer, o.Subject); !ok {
 		return err
@@ -256,9 +256,9 @@ func (j *Judge) admit(what string, at time.Duration, observer, subject int) (ok 
 	n := len(j.nodes)
 	switch {
 	case observer < 0 || observer >= n || subject < 0 || subject >= n:
-		return false, fmt.Errorf("take %s at %s: there is no node %d or no node %d among %d", what, at, observer, subject, n)
+		return false, fmt.Errorf("record %s at %s: there is no node %d or no node %d among %d", what, at, observer, subject, n)
 	case at < j.now:
-		return false, fmt.Errorf("take %s at %s: time ran backwards, the last one was at %s", what, at, j.now)
+		return false, fmt.Errorf("record %s at %s: time ran backward, the last one was at %s", what, at, j.now)
 	case at > j.plan.End:
 		return false, nil
 	}
@@ -271,7 +271,7 @@ func (j *Judge) admit(what string, at time.Duration, observer, subject int) (ok 
 		// A goodbye takes a while, and in the instant of a kill either may come first.
 		return false, nil
 	}
-	return false, fmt.Errorf("take %s at %s: %s saw it, but was killed at %s", what, at, j.name(observer), o.stoppedAt)
+	return false, fmt.Errorf("record %s at %s: %s saw it, but was killed at %s", what, at, j.name(observer), o.stoppedAt)
 }
 
 // verdict counts that an observer comes to hold a subject failed, now and for that reason.
@@ -298,7 +298,7 @@ func (j *Judge) verdict(observer, subject int, reason string) {
 // Accuse takes one accusation. It returns an error, and takes nothing, under the conditions of [Judge.Observe].
 func (j *Judge) Accuse(a Accusation) error {
 	if a.Accuser == a.Subject {
-		return fmt.Errorf("take an accusation at %s: node %d accuses itself", a.At, a.Accuser)
+		return fmt.Errorf("record an accusation at %s: node %d accuses itself", a.At, a.Accuser)
 	}
 	if ok, err := j.admit("an accusation", a.At, a.Accuser, a.Subject); !ok {
 		return err
@@ -315,7 +315,7 @@ func (j *Judge) Accuse(a Accusation) error {
 }
 
 // ErrFinished is returned by the second call of [Judge.Finish].
-var ErrFinished = errors.New("finish a run: it was finished before")
+var ErrFinished = errors.New("finish a run: it is already finished")
 
 // Finish lets the rest of the plan happen and returns the result. It is the last call.
 func (j *Judge) Finish() (RunResult, error) {

@@ -30,7 +30,7 @@ type Accuracy struct {
 func (a Accuracy) validate() error {
 	between := func(p float64) bool { return p > 0 && p < 1 }
 	if a.Within <= 0 || !between(a.Mistake) || !between(a.Loss) {
-		return fmt.Errorf("compute the load of a failure detector: detection within %s, chance of a mistake %v, loss %v: want a time above 0 and chances between 0 and 1",
+		return fmt.Errorf("compute the load of a failure detector: detection within %s, false-positive probability %v, loss %v: the time must be positive and the probabilities between 0 and 1",
 			a.Within, a.Mistake, a.Loss)
 	}
 	return nil

@@ -60,7 +60,7 @@ func TestBaselineLoads(t *testing.T) {
 		_, err2 := AllToAllLoad(10, bad)
 		_, err3 := CentralLoad(10, bad)
 		for _, err := range []error{err1, err2, err3} {
-			if err == nil || !strings.Contains(err.Error(), "want a time above 0") {
+			if err == nil || !strings.Contains(err.Error(), "the time must be positive") {
 				t.Errorf("%+v: %v", bad, err)
 			}
 		}

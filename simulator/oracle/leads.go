@@ -49,7 +49,7 @@ func newTenures(plan *scenario.Plan) []*tenure {
 
 // Hold takes what a node believes of a lead. It returns an error, and takes nothing, under the conditions of [Judge.Observe].
 func (j *Judge) Hold(h Hold) error {
-	if ok, err := j.admit("who has a lead", h.At, h.Node, h.Node); !ok {
+	if ok, err := j.admit("a leadership change", h.At, h.Node, h.Node); !ok {
 		return err
 	}
 	for _, t := range j.tenures {
@@ -58,7 +58,7 @@ func (j *Judge) Hold(h Hold) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("take who has a lead at %s: %s does not want %q", h.At, j.name(h.Node), h.Lead)
+	return fmt.Errorf("record a leadership change at %s: %s is not a candidate for %q", h.At, j.name(h.Node), h.Lead)
 }
 
 // weigh takes a lead from nodes that do not run any more.
@@ -128,7 +128,7 @@ func heldByFew(h *scenario.Holding, runs []RunResult) Outcome {
 	if !out.Holds {
 		worst := slices.MaxFunc(runs, func(a, b RunResult) int { return a.led(h.Lead).MostHolders - b.led(h.Lead).MostHolders })
 		l := worst.led(h.Lead)
-		out.Text += fmt.Sprintf(" With seed %d %s had it at the same time, from %s on.", worst.Seed, words.List(l.Holders), l.HeldAt)
+		out.Text += fmt.Sprintf(" With seed %d, %s were leaders at the same time, starting at %s.", worst.Seed, words.List(l.Holders), l.HeldAt)
 	}
 	return out
 }

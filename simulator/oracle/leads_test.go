@@ -82,10 +82,10 @@ func TestExpectationsOfLeads(t *testing.T) {
 	}{
 		{scenario.Expectation{Holders: &scenario.Holding{Lead: "db", Max: 1}}, []RunResult{fine}, true, "1 holder."},
 		{scenario.Expectation{Holders: &scenario.Holding{Lead: "db", Max: 1}}, []RunResult{fine, twice}, false,
-			"2 holders in the run with seed 2; 1 of 2 runs are out of bounds. With seed 2 n2 and n3 had it at the same time, from 20 s on."},
-		{scenario.Expectation{Unheld: &scenario.Vacancy{Lead: "db", Max: 8 * time.Second}}, []RunResult{fine, twice}, true, "The maximum is 8 s; of 2 times in 2 runs."},
+			"2 holders in the run with seed 2; 1 of 2 runs failed. With seed 2, n2 and n3 were leaders at the same time, starting at 20 s."},
+		{scenario.Expectation{Unheld: &scenario.Vacancy{Lead: "db", Max: 8 * time.Second}}, []RunResult{fine, twice}, true, "The maximum is 8 s; based on 2 samples from 2 runs."},
 		{scenario.Expectation{Unheld: &scenario.Vacancy{Lead: "db", Max: 7 * time.Second}}, []RunResult{fine, twice}, false,
-			"The maximum is 8 s (allowed: 7 s); of 2 times in 2 runs."},
+			"The maximum is 8 s (allowed: 7 s); based on 2 samples from 2 runs."},
 	} {
 		if got := Evaluate([]scenario.Expectation{tt.expect}, tt.runs)[0]; got.Holds != tt.holds || got.Text != tt.text {
 			t.Errorf("%s: %+v", &tt.expect, got)

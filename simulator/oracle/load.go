@@ -49,11 +49,11 @@ func (j *Judge) Load(s LoadSample) error {
 	l := &j.loads
 	switch {
 	case s.Node < 0 || s.Node >= len(j.nodes):
-		return fmt.Errorf("take a load sample: there is no node %d among %d", s.Node, len(j.nodes))
+		return fmt.Errorf("record a load sample: there is no node %d among %d", s.Node, len(j.nodes))
 	case s.From < 0 || s.To <= s.From:
-		return fmt.Errorf("take a load sample of %s: it lasts from %s to %s", j.name(s.Node), s.From, s.To)
+		return fmt.Errorf("record a load sample of %s: it lasts from %s to %s", j.name(s.Node), s.From, s.To)
 	case s.From < l.until[s.Node]:
-		return fmt.Errorf("take a load sample of %s: it begins at %s, the one before ends at %s", j.name(s.Node), s.From, l.until[s.Node])
+		return fmt.Errorf("record a load sample of %s: it begins at %s, but the previous one ends at %s", j.name(s.Node), s.From, l.until[s.Node])
 	}
 	l.samples++
 	l.until[s.Node] = s.To

@@ -29,7 +29,7 @@ func (n Number) MarshalJSON() ([]byte, error) {
 		return []byte("null"), nil
 	}
 	if v := float64(n); math.IsNaN(v) || math.IsInf(v, -1) {
-		return nil, fmt.Errorf("write a measured number: %v is none", v)
+		return nil, fmt.Errorf("write a measured number: %v is not valid", v)
 	}
 	return strconv.AppendFloat(nil, float64(n), 'g', 12, 64), nil
 }

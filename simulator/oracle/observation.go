@@ -69,7 +69,7 @@ func LifeguardTiming(n int, probeInterval time.Duration, awarenessMax, suspicion
 
 func (t Timing) validate() error {
 	if t.Round <= 0 || t.Longest < t.Round {
-		return fmt.Errorf("judge a run: the timing has a round of %s and %s at most to a verdict: want a round above 0 that is not longer than that", t.Round, t.Longest)
+		return fmt.Errorf("judge a run: the timing has a round of %s and at most %s to a verdict: the round must be positive and no longer than that", t.Round, t.Longest)
 	}
 	return nil
 }

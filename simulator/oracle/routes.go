@@ -79,7 +79,7 @@ func (j *Judge) Route(to Route) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("take a route at %s: %s has no instance of %q", to.At, j.name(to.Node), to.Service)
+	return fmt.Errorf("record a route at %s: %s has no instance of %q", to.At, j.name(to.Node), to.Service)
 }
 
 // weigh compares a node's list with the truth of a moment.

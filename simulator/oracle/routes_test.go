@@ -53,9 +53,9 @@ timeline:
 		holds  bool
 		text   string
 	}{
-		{scenario.Expectation{Misrouted: &scenario.Routing{Service: "web", Max: 4 * time.Second}}, true, "The maximum is 4 s; of 3 times in 1 run."},
-		{scenario.Expectation{Missing: &scenario.Routing{Service: "web", P99: 4 * time.Second}}, false, "The 99th percentile is 6 s (allowed: 4 s); of 3 times in 1 run."},
-		{scenario.Expectation{Missing: &scenario.Routing{Service: "db", Max: time.Second}}, true, "That never happened."},
+		{scenario.Expectation{Misrouted: &scenario.Routing{Service: "web", Max: 4 * time.Second}}, true, "The maximum is 4 s; based on 3 samples from 1 run."},
+		{scenario.Expectation{Missing: &scenario.Routing{Service: "web", P99: 4 * time.Second}}, false, "The 99th percentile is 6 s (allowed: 4 s); based on 3 samples from 1 run."},
+		{scenario.Expectation{Missing: &scenario.Routing{Service: "db", Max: time.Second}}, true, "This never happened."},
 	} {
 		if got := Evaluate([]scenario.Expectation{tt.expect}, []RunResult{result})[0]; got.Holds != tt.holds || got.Text != tt.text {
 			t.Errorf("%s: %+v", &tt.expect, got)

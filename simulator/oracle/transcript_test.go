@@ -230,7 +230,7 @@ func show(r *RunResult) string {
 			fmt.Fprintf(&b, format+"\n", args...)
 		}
 	}
-	line(r.BrokenOff != "", "broken off: %s", r.BrokenOff)
+	line(r.BrokenOff != "", "aborted: %s", r.BrokenOff)
 	line(!r.Joined.Never(), "joined: %s", r.Joined)
 	showClasses(&b, "verdicts", &r.Verdicts.Classes)
 	line(r.Verdicts.Late > 0, "late verdicts: %d", r.Verdicts.Late)

@@ -143,7 +143,7 @@ func (u *uses) third(at time.Duration) int {
 // Use takes one sample. It returns an error, and takes nothing, when there is no such node.
 func (j *Judge) Use(s UseSample) error {
 	if s.Node < 0 || s.Node >= j.uses.nodes {
-		return fmt.Errorf("take a sample of what a process held: there is no node %d among %d", s.Node, j.uses.nodes)
+		return fmt.Errorf("record a resource sample: there is no node %d among %d", s.Node, j.uses.nodes)
 	}
 	third := j.uses.third(s.At)
 	if third < 0 {
@@ -196,7 +196,7 @@ func grown(e *scenario.Growth, runs []RunResult) Outcome {
 	for i := range runs {
 		followed += len(runs[i].Processes)
 		if len(runs[i].Processes) == 0 {
-			return Outcome{Text: fmt.Sprintf("No process could be followed from the first third to the last of the run with seed %d.", runs[i].Seed), Seeds: []uint64{runs[i].Seed}}
+			return Outcome{Text: fmt.Sprintf("No process was sampled in both the first and the last third of the run with seed %d.", runs[i].Seed), Seeds: []uint64{runs[i].Seed}}
 		}
 		for k := range runs[i].Processes {
 			if tooMuch(e, &runs[i].Processes[k]) {
@@ -209,7 +209,7 @@ func grown(e *scenario.Growth, runs []RunResult) Outcome {
 	for _, g := range Growth(runs) {
 		parts = append(parts, fmt.Sprintf("%s %s (%s)", g.Name, g.by(), g.Node))
 	}
-	text := fmt.Sprintf("Of %s that ran through, those that grew most: %s", plural(followed, "process"), strings.Join(parts, "; "))
+	text := fmt.Sprintf("Largest growth among %s that never restarted: %s", plural(followed, "process"), strings.Join(parts, "; "))
 	return Outcome{Holds: len(seeds) == 0, Text: text + ofRuns(len(seeds), len(runs)) + ".", Seeds: seeds}
 }
 

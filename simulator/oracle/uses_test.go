@@ -86,7 +86,7 @@ func TestGrowthIsHeldAgainstBounds(t *testing.T) {
 		if got.Holds != c.holds || got.Holds != (len(got.Seeds) == 0) {
 			t.Errorf("%s: holds %v, seeds %v: %s", name, got.Holds, got.Seeds, got.Text)
 		}
-		for _, part := range []string{"Of 2 processes that ran through", "goroutines +3, from 40 to 43 (n2)", "heap +25.0 %, from 4.00 to 5.00 MB (n2)"} {
+		for _, part := range []string{"among 2 processes that never restarted", "goroutines +3, from 40 to 43 (n2)", "heap +25.0 %, from 4.00 to 5.00 MB (n2)"} {
 			if !strings.Contains(got.Text, part) {
 				t.Errorf("%s: %q is not in: %s", name, part, got.Text)
 			}
@@ -97,7 +97,7 @@ func TestGrowthIsHeldAgainstBounds(t *testing.T) {
 // Nothing can be said about processes that nobody followed.
 func TestGrowthOfNobodyDoesNotHold(t *testing.T) {
 	e := []scenario.Expectation{{Growth: &scenario.Growth{Goroutines: new(5)}}}
-	if got := Evaluate(e, []RunResult{{Seed: 7}})[0]; got.Holds || !strings.Contains(got.Text, "No process could be followed") {
+	if got := Evaluate(e, []RunResult{{Seed: 7}})[0]; got.Holds || !strings.Contains(got.Text, "No process was sampled") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -23,7 +23,7 @@ func TestAboutArms(t *testing.T) {
 		}}
 	}
 	alike := []result.Arm{arm("a", "swim", 1, "loss=1%"), arm("b", "swim", 1, "loss=1%")}
-	want := []string{"virtual engine, 5 nodes, detector swim; each arm 3 runs of 60 s, seeds 1-3", "overrides: loss=1%", "linux/amd64, 2 CPUs, go1", "1 s, 2 s of processor time"}
+	want := []string{"virtual engine, 5 nodes, detector swim; each arm 3 runs of 60 s, seeds 1-3", "overrides: loss=1%", "linux/amd64, 2 CPUs, go1", "1 s, 2 s of CPU time"}
 	if got := aboutArms(alike); !slices.Equal(got, want) {
 		t.Errorf("(-want +got):\n%s", cmp.Diff(want, got))
 	}
@@ -31,8 +31,8 @@ func TestAboutArms(t *testing.T) {
 	differ[1].Result.Runs = differ[1].Result.Runs[:1]
 	want = []string{
 		"virtual engine", "linux/amd64, 2 CPUs, go1",
-		"a: 5 nodes, detector swim; 3 runs of 60 s, seeds 1-3; 1 s, 2 s of processor time",
-		"b: 5 nodes, detector memberlist; 1 run of 60 s, seeds 1-3; overrides: loss=1%; 3 s, 2 s of processor time",
+		"a: 5 nodes, detector swim; 3 runs of 60 s, seeds 1-3; 1 s, 2 s of CPU time",
+		"b: 5 nodes, detector memberlist; 1 run of 60 s, seeds 1-3; overrides: loss=1%; 3 s, 2 s of CPU time",
 	}
 	if got := aboutArms(differ); !slices.Equal(got, want) {
 		t.Errorf("(-want +got):\n%s", cmp.Diff(want, got))
@@ -41,7 +41,7 @@ func TestAboutArms(t *testing.T) {
 
 // What holds in virtual time only is not said of real processes.
 func TestRealEnginesAgainAndPauses(t *testing.T) {
-	const again, pause = "times and counts differ a little from run to run", "a pause stops the process: its timers stop as well"
+	const again, pause = "times and counts vary slightly between runs", "a pause stops the process, including its timers"
 	for _, tc := range []struct {
 		sample, engine string
 		again, pause   bool

@@ -172,7 +172,7 @@ func TestPageCanBeUsed(t *testing.T) {
 		t.Errorf("the link to seed 2 shows %s", got)
 	}
 	held, of := naive(&sample(t, "mass-crash").Runs[1], "n3", 60)
-	want := fmt.Sprintf("n3, 60 s to 61 s\nheld failed by %d of %d others (100 %%)\nstopped meanwhile", held, of)
+	want := fmt.Sprintf("n3, 60 s to 61 s\nlisted as failed by %d of %d others (100 %%)\nstopped during this time", held, of)
 	text := ""
 	// The page may still be scrolling after the click.
 	for deadline := time.Now().Add(20 * time.Second); text != want && time.Now().Before(deadline); {

@@ -113,7 +113,7 @@ func one(of func(*oracle.Crash) oracle.Number) func(*oracle.Crash) []oracle.Numb
 // there were none.
 func detectionChart(runs []oracle.RunResult, sum *oracle.Summary) (c chart, ok bool) {
 	c = chart{
-		Title: "Share of verdicts by the time since the crash",
+		Title: "Share of verdicts by time since the crash",
 		X:     axis{Label: "seconds since the crash", Toggle: true}, Y: axis{Label: "share", Percent: true},
 	}
 	for _, s := range []series{
@@ -148,12 +148,12 @@ func agreementChart(runs []oracle.RunResult) chart {
 		}
 	}
 	return chart{
-		Title: "Share of runs by the time until all views are right",
+		Title: "Share of runs by time until all views are correct",
 		X:     axis{Label: "seconds", Toggle: true}, Y: axis{Label: "share of runs", Percent: true},
 		Lines: []series{
-			distribution("joined, from the first start", joined),
-			distribution("views right, from the last action", first),
-			distribution("right for good, from the last action", settled),
+			distribution("joined, since the first start", joined),
+			distribution("first correct, since the last action", first),
+			distribution("converged, since the last action", settled),
 		},
 	}
 }

@@ -25,11 +25,11 @@ func comparisonBanner(c *result.Comparison) *banner {
 	case len(enginesOf(c.Arms)) > 1:
 		return enginesBanner(c, real)
 	case real == 0 && tooFew(c):
-		return &banner{Kind: "warn", Word: "too few seeds", Text: "with so few no difference can be shown to be real"}
+		return &banner{Kind: "warn", Word: "too few seeds", Text: "no difference can be significant with this few seeds"}
 	case real == 0:
-		return &banner{Kind: "warn", Word: "nothing shown", Text: "no difference between the arms is real beyond chance"}
+		return &banner{Kind: "warn", Word: "inconclusive", Text: "no significant difference between the arms"}
 	}
-	return &banner{Kind: "good", Word: many(real, "real difference"), Text: fmt.Sprintf("between %s, after Holm's correction", many(len(c.Arms), "arm"))}
+	return &banner{Kind: "good", Word: many(real, "significant difference"), Text: fmt.Sprintf("between %s, after Holm's correction", many(len(c.Arms), "arm"))}
 }
 
 // enginesBanner answers whether engines tell the same story.
@@ -48,19 +48,19 @@ func enginesBanner(c *result.Comparison, real int) *banner {
 	}
 	switch {
 	case real > 0:
-		return &banner{Kind: "warn", Word: "the engines differ", Text: many(real, "real difference") + " after Holm's correction; " + views}
+		return &banner{Kind: "warn", Word: "the engines differ", Text: many(real, "significant difference") + " after Holm's correction; " + views}
 	case sum.Equal < sum.Compared:
-		return &banner{Kind: "warn", Word: "the engines differ", Text: views + "; no other difference beyond chance"}
+		return &banner{Kind: "warn", Word: "the engines differ", Text: views + "; no other significant difference"}
 	case c.Partial:
-		return &banner{Kind: "warn", Word: "partial", Text: "interrupted; no difference beyond chance so far; " + views}
+		return &banner{Kind: "warn", Word: "partial", Text: "interrupted; no significant difference so far; " + views}
 	case !complete:
-		return &banner{Kind: "warn", Word: "nothing shown", Text: views}
+		return &banner{Kind: "warn", Word: "inconclusive", Text: views}
 	case brokenOff > 0:
-		return &banner{Kind: "warn", Word: many(brokenOff, "run") + " broken off", Text: "no difference beyond chance between the others; " + views}
+		return &banner{Kind: "warn", Word: many(brokenOff, "run") + " aborted", Text: "no significant difference in the remaining runs; " + views}
 	case tooFew(c):
-		return &banner{Kind: "warn", Word: "too few seeds", Text: views + "; with so few no other difference can be shown to be real"}
+		return &banner{Kind: "warn", Word: "too few seeds", Text: views + "; no other difference can be significant with this few seeds"}
 	}
-	return &banner{Kind: "good", Word: "the engines agree", Text: "no difference beyond chance; " + views}
+	return &banner{Kind: "good", Word: "the engines agree", Text: "no significant difference; " + views}
 }
 
 // viewsInAll adds up the final views of all engines against the first: a seed
@@ -98,17 +98,17 @@ func fewNote(c *oracle.Comparison) string {
 	if !few {
 		return ""
 	}
-	return fmt.Sprintf("With %s no difference within seeds can be shown to be real: p cannot be below %.2g, which the correction multiplies by %d for the %s. It takes at least %s.",
+	return fmt.Sprintf("With %s, no paired difference can be significant: p cannot be below %.2g, and the correction multiplies it by %d for the %s. Use at least %s.",
 		many(c.RunsA, "seed"), p, rows, many(rows, "row"), many(seeds, "seed"))
 }
 
 // againstNote says how to read the table of two arms.
 func againstNote(c *oracle.Comparison) string {
-	text := fmt.Sprintf("%d against %s", c.RunsB, many(c.RunsA, "run"))
+	text := fmt.Sprintf("%d vs. %s", c.RunsB, many(c.RunsA, "run"))
 	if c.Paired {
-		text += " with the same seeds. Columns: medians over the runs, means of counts and shares. Change: median of the differences within a seed, of counts and shares the difference of the means."
+		text += " with the same seeds. Values are medians over the runs, and the change is the median of the per-seed differences. For counts and shares, values are means, and the change is their difference."
 	} else {
-		text += " with different seeds. Columns: medians over the runs, means of counts and shares. Change: their difference."
+		text += " with different seeds. Values are medians over the runs, or means for counts and shares. The change is their difference."
 	}
-	return text + " Real: p < 0.05 after Holm's correction for all rows."
+	return text + " Significant means p < 0.05 after Holm's correction for all rows."
 }

@@ -20,19 +20,19 @@ func TestConclusionOfEngines(t *testing.T) {
 		want   banner
 	}{
 		"alike": {func(*result.Comparison) {}, equal,
-			banner{"good", "the engines agree", "no difference beyond chance; final views equal in all 12 seeds"}},
+			banner{"good", "the engines agree", "no significant difference; final views equal in all 12 seeds"}},
 		"a real difference": {differs, equal,
-			banner{"warn", "the engines differ", "1 real difference after Holm's correction; final views equal in all 12 seeds"}},
+			banner{"warn", "the engines differ", "1 significant difference after Holm's correction; final views equal in all 12 seeds"}},
 		"other views": {func(*result.Comparison) {}, []oracle.FinalViews{{Compared: 12, Equal: 11}},
-			banner{"warn", "the engines differ", "final views equal in 11 of 12 seeds; no other difference beyond chance"}},
+			banner{"warn", "the engines differ", "final views equal in 11 of 12 seeds; no other significant difference"}},
 		"three engines": {func(*result.Comparison) {}, []oracle.FinalViews{{Compared: 12, Equal: 12}, {Compared: 12, Equal: 10}},
-			banner{"warn", "the engines differ", "final views equal in 22 of 24 seeds; no other difference beyond chance"}},
+			banner{"warn", "the engines differ", "final views equal in 22 of 24 seeds; no other significant difference"}},
 		"no seed in both": {func(*result.Comparison) {}, []oracle.FinalViews{{}},
-			banner{"warn", "nothing shown", "final views not compared"}},
+			banner{"warn", "inconclusive", "final views not compared"}},
 		"interrupted": {func(c *result.Comparison) { c.Partial = true }, equal,
-			banner{"warn", "partial", "interrupted; no difference beyond chance so far; final views equal in all 12 seeds"}},
-		"broken off": {func(c *result.Comparison) { c.Arms[1].Result.Summary.BrokenOff = 1 }, equal,
-			banner{"warn", "1 run broken off", "no difference beyond chance between the others; final views equal in all 12 seeds"}},
+			banner{"warn", "partial", "interrupted; no significant difference so far; final views equal in all 12 seeds"}},
+		"aborted": {func(c *result.Comparison) { c.Arms[1].Result.Summary.BrokenOff = 1 }, equal,
+			banner{"warn", "1 run aborted", "no significant difference in the remaining runs; final views equal in all 12 seeds"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := engines(t)
@@ -58,7 +58,7 @@ func TestFewSeedsAreSaid(t *testing.T) {
 	}
 	said := strings.Join(strings.Fields(text.String()), " ")
 	page := render(t, func(w io.Writer) error { return HTMLComparison(w, c) })
-	for _, want := range []string{"With 5 seeds no difference within seeds can be shown to be real: p cannot be below 0.062", "median of the differences within a seed"} {
+	for _, want := range []string{"With 5 seeds, no paired difference can be significant: p cannot be below 0.062", "median of the per-seed differences"} {
 		if !strings.Contains(said, want) || !strings.Contains(page, want) {
 			t.Errorf("%q is missing:\n%s", want, text.String())
 		}

@@ -132,29 +132,29 @@ type name struct {
 }
 
 var names = map[string]name{
-	"false_alarms":                          {full: "false alarms"},
-	"false_alarms_about_healthy":            {full: "false alarms about healthy nodes", short: "about healthy nodes", depth: 1},
+	"false_alarms":                          {full: "false positives"},
+	"false_alarms_about_healthy":            {full: "false positives about healthy nodes", short: "about healthy nodes", depth: 1},
 	"false_alarms_about_healthy_by_healthy": {full: "… by healthy observers", short: "by healthy observers", depth: 2},
-	"false_alarms_about_frozen":             {full: "false alarms about frozen nodes", short: "about frozen nodes", depth: 1},
-	"false_subjects":                        {full: "nodes with a false alarm", short: "nodes concerned", depth: 1},
+	"false_alarms_about_frozen":             {full: "false positives about frozen nodes", short: "about frozen nodes", depth: 1},
+	"false_subjects":                        {full: "nodes with a false positive", short: "nodes affected", depth: 1},
 	"justified":                             {full: "justified verdicts"},
 	"undetected":                            {full: "verdicts missing after a crash"},
 	"suspicions":                            {full: "suspicions"},
 	"false_suspicions":                      {full: "suspicions of reachable nodes", short: "of reachable running nodes", depth: 1},
 	"refutations":                           {full: "refutations"},
 	"view_changes":                          {full: "view changes"},
-	"list_changes":                          {full: "list changes", short: "that enter or leave the list", depth: 1},
-	"runs_with_false_death":                 {full: "runs with a false alarm"},
-	"runs_with_healthy_false_death":         {full: "runs with one about a healthy node"},
-	"runs_with_undetected_crash":            {full: "runs with a verdict missing"},
-	"runs_not_settled":                      {full: "runs that did not settle"},
+	"list_changes":                          {full: "list changes", short: "that add or remove a member", depth: 1},
+	"runs_with_false_death":                 {full: "runs with a false positive"},
+	"runs_with_healthy_false_death":         {full: "runs with a healthy node declared failed"},
+	"runs_with_undetected_crash":            {full: "runs with a missing verdict"},
+	"runs_not_settled":                      {full: "runs that did not converge"},
 	"detection":                             {full: "detection by every observer", short: "every observer"},
 	"first_detection":                       {full: "detection by the first observer", short: "first observer"},
 	"full_detection":                        {full: "detection by the last observer", short: "last observer"},
 	"spread":                                {full: "first to last detection", short: "first to last"},
 	"joined":                                {full: "joined"},
-	"converged":                             {full: "views right"},
-	"settled":                               {full: "views right for good"},
+	"converged":                             {full: "views first correct"},
+	"settled":                               {full: "views converged"},
 	"udp_packets_out":                       {full: "UDP packets out"},
 	"udp_bytes_out":                         {full: "UDP bytes out"},
 	"udp_bytes_in":                          {full: "UDP bytes in"},
@@ -163,13 +163,13 @@ var names = map[string]name{
 	"tcp_bytes_in":                          {full: "TCP bytes in"},
 	"peak_bytes_out_p99":                    {full: "peak out (p99)"},
 	"peak_bytes_in_p99":                     {full: "peak in (p99)"},
-	"cpu":                                   {full: "CPU of a run"},
+	"cpu":                                   {full: "CPU per run"},
 	"detection_p50":                         {full: "detection, median"},
 	"detection_p99":                         {full: "detection, p99"},
 	"first_detection_p50":                   {full: "first detection, median"},
 	"full_detection_max":                    {full: "full detection, slowest"},
 	"spread_max":                            {full: "first to last, widest"},
-	"settled_max":                           {full: "views right for good"},
+	"settled_max":                           {full: "views converged"},
 }
 
 // fullName names a metric by itself. One that is not known here is shown by its
@@ -192,5 +192,5 @@ func nestedName(metric string) string {
 
 // levelUnit is a unit in words.
 func levelUnit(unit string) string {
-	return strings.NewReplacer("B/node/s", "bytes a second", "B/s", "bytes a second", "/node/s", " a second").Replace(unit)
+	return strings.NewReplacer("B/node/s", "bytes per second", "B/s", "bytes per second", "/node/s", " per second").Replace(unit)
 }

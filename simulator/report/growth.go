@@ -24,7 +24,7 @@ func (s *sheet) growth(r *result.Result) {
 
 // growthHeading says what a table of growth shows.
 func growthHeading(rows []oracle.Grown) string {
-	return fmt.Sprintf("What the process held that grew most, of %s that ran through: medians of calm moments", manyProcesses(rows[0].Processes))
+	return fmt.Sprintf("Largest resource growth among %s that never restarted (medians of fault-free periods)", manyProcesses(rows[0].Processes))
 }
 
 func manyProcesses(n int) string {

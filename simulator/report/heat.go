@@ -211,7 +211,7 @@ func commonBands(views []heatView) []heatBand {
 				bands[place].Spans = append(bands[place].Spans, b.Spans...)
 			default:
 				differing[b.Kind] = len(bands)
-				bands = append(bands, heatBand{Kind: b.Kind, Text: b.Kind + ", each run its own: choose a seed", Spans: slices.Clone(b.Spans)})
+				bands = append(bands, heatBand{Kind: b.Kind, Text: b.Kind + ", differs by run: select a seed", Spans: slices.Clone(b.Spans)})
 			}
 		}
 	}

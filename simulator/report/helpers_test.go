@@ -79,7 +79,7 @@ func engines(t testing.TB) *result.Comparison {
 	netns.CPU = 0
 	c.Arms = []result.Arm{{Label: "virtual", Set: []string{}, Result: &virtual}, {Label: "netns", Set: []string{}, Result: &netns}}
 	c.Against = []oracle.Comparison{oracle.CompareEngines(virtual.Runs, netns.Runs)}
-	c.FinalViews = []oracle.FinalViews{{Compared: 3, Equal: 2, Differences: []string{"seed 2: n1 holds failed: nobody against n4, n5"}}}
+	c.FinalViews = []oracle.FinalViews{{Compared: 3, Equal: 2, Differences: []string{"seed 2: n1 lists as failed: nobody vs. n4, n5"}}}
 	return c
 }
 

@@ -15,7 +15,7 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 	p := &page{Title: "Comparison", Data: data{Charts: map[string]chart{}}}
 	if len(c.Arms) > 0 {
 		first := c.Arms[0].Result
-		p.Title, p.Description, p.About = first.Scenario.Name+": a comparison", first.Scenario.Description, aboutArms(c.Arms)
+		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", first.Scenario.Description, aboutArms(c.Arms)
 		p.Seconds = armSeconds(c.Arms)
 		p.Banner = comparisonBanner(c)
 		for i := range min(len(c.Against), len(c.Arms)-1) {
@@ -27,8 +27,8 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 		p.armDetection(c.Arms)
 		p.armTable(c.Arms)
 		p.Data.Heat = armHeat(c.Arms)
-		p.heat("Who was held failed, and when: the means")
-		p.setup("What was run: the first arm", first)
+		p.heat("Nodes declared failed over time: mean of each arm")
+		p.setup("Configuration of the first arm", first)
 	}
 	return p.write(w)
 }
@@ -45,10 +45,10 @@ func (p *page) against(number int, a, b string, c *oracle.Comparison) {
 			same = append(same, fullName(r.Name)+" ("+figure(r.A)+")")
 			continue
 		}
-		line := row(fullName(r.Name), "may be chance", figure(r.A), figure(r.B), signed(r.Change), changeInterval(r.Interval), pValue(&r))
+		line := row(fullName(r.Name), "not significant", figure(r.A), figure(r.B), signed(r.Change), changeInterval(r.Interval), pValue(&r))
 		line.Cells[1].Kind = "dim"
 		if r.Real {
-			line.Cells[1] = gridCell{Text: "real", Kind: "good"}
+			line.Cells[1] = gridCell{Text: "significant", Kind: "good"}
 		}
 		t.Rows = append(t.Rows, line)
 	}
@@ -58,9 +58,9 @@ func (p *page) against(number int, a, b string, c *oracle.Comparison) {
 	}
 	parts = append(parts, part{Table: t})
 	if len(same) > 0 {
-		parts = append(parts, part{Text: "No difference at all: " + strings.Join(same, ", ") + "."})
+		parts = append(parts, part{Text: "Identical in both: " + strings.Join(same, ", ") + "."})
 	}
-	p.Sections = append(p.Sections, section{ID: fmt.Sprintf("against-%d", number), Title: b + " against " + a, Parts: parts})
+	p.Sections = append(p.Sections, section{ID: fmt.Sprintf("against-%d", number), Title: b + " vs. " + a, Parts: parts})
 }
 
 // finalViews adds to the section of two arms whether they ended with the same
@@ -77,7 +77,7 @@ func (p *page) finalViews(f *oracle.FinalViews) {
 // armDetection draws the arms' detection times into one chart.
 func (p *page) armDetection(arms []result.Arm) {
 	c := chart{
-		Title: "Share of verdicts by the time since the crash, every observer",
+		Title: "Share of verdicts by time since the crash, every observer",
 		X:     axis{Label: "seconds since the crash", Toggle: true}, Y: axis{Label: "share", Percent: true},
 	}
 	for i := range arms {
@@ -151,8 +151,8 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 		p.Sections = append(p.Sections, section{ID: "figures", Title: "Key figures", Parts: parts})
 		p.armTable(s.Points)
 		p.Data.Heat = armHeat(s.Points)
-		p.heat("Who was held failed, and when: the mean of each point")
-		p.setup("What was run: the first point", first)
+		p.heat("Nodes declared failed over time: mean of each point")
+		p.setup("Configuration of the first point", first)
 	}
 	return p.write(w)
 }
@@ -199,12 +199,12 @@ func otherValues(parameters []result.Parameter, p *result.Arm) string {
 // HTMLLoadCurve writes a load curve as one self-contained page.
 func HTMLLoadCurve(w io.Writer, c *result.LoadCurve) error {
 	p := &page{
-		Title: "Load of a node in an idle cluster, by its size", About: []string{accuracyText(c)}, Data: data{Charts: map[string]chart{}},
-		Description: "What a node sends a second while nothing happens, beside what heartbeats would cost that achieve the same.",
+		Title: "Load per node in an idle cluster, by cluster size", About: []string{accuracyText(c)}, Data: data{Charts: map[string]chart{}},
+		Description: "Traffic that an idle node sends per second, compared with periodic heartbeats of the same detection time and accuracy.",
 	}
 	messages, bytes := loadCharts(c)
 	t := &grid{
-		Caption: "Per node and second", Head: []string{"nodes", "runs", "messages", "all-to-all", "central", "central, busiest", "lower bound L*/N", "UDP packets", "UDP bytes", "TCP packets", "TCP bytes", "peak B/s (p99)", "CPU s"},
+		Caption: "Per node per second", Head: []string{"nodes", "runs", "messages", "all-to-all", "central", "central, busiest", "lower bound L*/N", "UDP packets", "UDP bytes", "TCP packets", "TCP bytes", "peak B/s (p99)", "CPU s"},
 	}
 	for _, q := range c.Points {
 		t.Rows = append(t.Rows, row(count(q.Nodes), count(q.Seeds), figure(q.MessagesPerNode), figure(q.AllToAll), figure(q.CentralPerNode), figure(q.CentralBusiest), figure(q.OptimalPerNode),
@@ -212,7 +212,7 @@ func HTMLLoadCurve(w io.Writer, c *result.LoadCurve) error {
 	}
 	p.Sections = []section{
 		{ID: "messages", Title: "Messages", Parts: []part{p.chart("messages", messages)}},
-		{ID: "bytes", Title: "Bytes", Parts: []part{p.chart("bytes", bytes), {Text: "The baselines' messages are counted with the size of a mean UDP packet measured at the same number of nodes. What is 0 has no place on a logarithmic scale."}}},
+		{ID: "bytes", Title: "Bytes", Parts: []part{p.chart("bytes", bytes), {Text: "The baselines assume the mean UDP packet size measured at the same cluster size. Zero values are not shown on a logarithmic scale."}}},
 		{ID: "table", Title: "All figures", Parts: []part{{Table: t}}},
 	}
 	return p.write(w)
@@ -239,7 +239,7 @@ func loadCharts(c *result.LoadCurve) (messages, bytes chart) {
 			nodes.Ticks = append(nodes.Ticks, float64(c.Points[i].Nodes))
 		}
 	}
-	messages = chart{Title: "Messages that a node sends a second", X: nodes, Y: axis{Label: "messages a second", Log: true, Toggle: true}, Lines: []series{
+	messages = chart{Title: "Messages sent per node per second", X: nodes, Y: axis{Label: "messages per second", Log: true, Toggle: true}, Lines: []series{
 		line("UDP and TCP, measured", false, func(q *result.LoadPoint) oracle.Number { return q.MessagesPerNode }),
 		line("UDP packets, measured", false, func(q *result.LoadPoint) oracle.Number { return q.UDP.PacketsOut }),
 		line("TCP packets, measured", false, func(q *result.LoadPoint) oracle.Number { return q.TCP.PacketsOut }),
@@ -248,7 +248,7 @@ func loadCharts(c *result.LoadCurve) (messages, bytes chart) {
 		line("central heartbeats, mean", true, func(q *result.LoadPoint) oracle.Number { return q.CentralPerNode }),
 		line("lower bound L*/N", true, func(q *result.LoadPoint) oracle.Number { return q.OptimalPerNode }),
 	}}
-	bytes = chart{Title: "Bytes that a node sends a second", X: nodes, Y: axis{Label: "bytes a second", Log: true, Toggle: true}, Lines: []series{
+	bytes = chart{Title: "Bytes sent per node per second", X: nodes, Y: axis{Label: "bytes per second", Log: true, Toggle: true}, Lines: []series{
 		line("UDP, measured", false, func(q *result.LoadPoint) oracle.Number { return q.UDP.BytesOut }),
 		line("TCP, measured", false, func(q *result.LoadPoint) oracle.Number { return q.TCP.BytesOut }),
 		line("peak second of a node (p99), measured", false, func(q *result.LoadPoint) oracle.Number { return q.PeakOut.P99 }),

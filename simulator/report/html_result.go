@@ -27,7 +27,7 @@ func HTML(w io.Writer, r *result.Result) error {
 	}
 	if r.Summary.Runs > r.Summary.BrokenOff {
 		p.Cards = resultCards(r)
-		p.heat("Who was held failed, and when")
+		p.heat("Nodes declared failed over time")
 		p.detection(r)
 		p.verdicts(r)
 		p.agreement(r)
@@ -35,7 +35,7 @@ func HTML(w io.Writer, r *result.Result) error {
 		p.growth(r)
 	}
 	p.runs(r)
-	p.setup("What was run", r)
+	p.setup("Configuration", r)
 	return p.write(w)
 }
 
@@ -60,7 +60,7 @@ func checksOf(r *result.Result) []check {
 	for _, c := range r.Checks {
 		k := check{Holds: c.Holds, Expected: c.Expected, Text: c.Text, Untested: untested(r)}
 		if k.Untested {
-			k.Text = "Not tested: no run was finished."
+			k.Text = "Not tested: no run finished."
 		} else if len(c.Seeds) > 1 || len(r.Runs) > 1 && len(c.Seeds) > 0 {
 			k.Seeds = seedList(c.Seeds)
 		}
@@ -78,23 +78,23 @@ func resultCards(r *result.Result) []card {
 		if c.Total > 0 {
 			kind = "bad"
 		}
-		cards = append(cards, card{Label: "False alarms", Value: figure(c.PerRun.Value), Unit: "a run", Note: fmt.Sprintf("95 %%: %s, at most %s", interval(c.PerRun), count(c.Most)), Kind: kind})
+		cards = append(cards, card{Label: "False positives", Value: figure(c.PerRun.Value), Unit: "per run", Note: fmt.Sprintf("95 %%: %s, at most %s", interval(c.PerRun), count(c.Most)), Kind: kind})
 	}
 	if d, ok := timeOf(s, "detection"); ok && d.Values > 0 {
 		cards = append(cards, timeCard("Detection, median", d.P50), timeCard("Detection, p99", d.P99))
 		if d.Never > 0 {
-			cards[len(cards)-1].Note, cards[len(cards)-1].Kind = fmt.Sprintf("%s of %s never came", count(d.Never), count(d.Values)), "bad"
+			cards[len(cards)-1].Note, cards[len(cards)-1].Kind = fmt.Sprintf("%s of %s undetected", count(d.Never), count(d.Values)), "bad"
 		}
 	}
 	if d, ok := timeOf(s, "settled"); ok && d.Values > 0 {
-		c := timeCard("Views right after", d.P50)
+		c := timeCard("Convergence time", d.P50)
 		if d.Never > 0 {
 			c.Note, c.Kind = fmt.Sprintf("never in %d of %s", d.Never, many(d.Values, "run")), "bad"
 		}
 		cards = append(cards, c)
 	}
 	if c, ok := countOf(s, "suspicions"); ok {
-		cards = append(cards, card{Label: "Suspicions", Value: figure(c.PerRun.Value), Unit: "a run", Note: "95 %: " + interval(c.PerRun)})
+		cards = append(cards, card{Label: "Suspicions", Value: figure(c.PerRun.Value), Unit: "per run", Note: "95 %: " + interval(c.PerRun)})
 	}
 	for _, l := range []struct{ label, name string }{{"UDP per node", "udp_bytes_out"}, {"TCP per node", "tcp_bytes_out"}} {
 		if v, ok := levelOf(s, l.name); ok {
@@ -117,9 +117,9 @@ func (p *page) heat(title string) {
 	if p.Data.Heat == nil {
 		return
 	}
-	parts := []part{{Text: "The colour is the share of the other running nodes that hold a node failed. Faults are above; lines at the foot of a row are the node's own."}, {Heat: true}}
+	parts := []part{{Text: "The color shows the share of the other running nodes that list a node as failed. Faults are shown above the grid. A line at the bottom of a row marks a fault on that node."}, {Heat: true}}
 	if n := p.Data.Heat.LeftOut; n > 0 {
-		parts = append(parts, part{Text: fmt.Sprintf("To keep this page small, %s with the fewest false alarms can only be seen in the mean.", many(n, "run"))})
+		parts = append(parts, part{Text: fmt.Sprintf("To keep this page small, the %s with the fewest false positives can be seen only in the mean.", many(n, "run"))})
 	}
 	p.Sections = append(p.Sections, section{ID: "heat", Title: title, Parts: parts})
 }
@@ -134,7 +134,7 @@ func (p *page) detection(r *result.Result) {
 	s := section{ID: "detection", Title: "Detection"}
 	c, ok := detectionChart(r.Runs, &r.Summary)
 	if !ok {
-		s.Parts = []part{{Text: "No crash was there to be noticed."}}
+		s.Parts = []part{{Text: "There was no crash to detect."}}
 		p.Sections = append(p.Sections, s)
 		return
 	}
@@ -150,7 +150,7 @@ func (p *page) detection(r *result.Result) {
 
 func (p *page) verdicts(r *result.Result) {
 	rows, late := classRows(r.Runs)
-	t := &grid{Caption: "Verdicts of all runs, by class and by how the observer was", Head: []string{"", "all", "healthy", "frozen", "cut off"}}
+	t := &grid{Caption: "Verdicts of all runs, by class and observer state", Head: []string{"", "all", "healthy", "frozen", "cut off"}}
 	for _, c := range rows {
 		line := row(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
 		if c.False && c.Sum() > 0 {
@@ -158,7 +158,7 @@ func (p *page) verdicts(r *result.Result) {
 		}
 		t.Rows = append(t.Rows, line)
 	}
-	events := &grid{Caption: "Events a run", Head: []string{"", "mean", "95 %", "most", "in all"}}
+	events := &grid{Caption: "Events per run", Head: []string{"", "mean", "95 %", "most", "in all"}}
 	for _, name := range eventNames {
 		if c, ok := countOf(&r.Summary, name); ok {
 			events.Rows = append(events.Rows, metricRow(name, figure(c.PerRun.Value), interval(c.PerRun), count(c.Most), count(c.Total)))
@@ -166,17 +166,17 @@ func (p *page) verdicts(r *result.Result) {
 	}
 	parts := []part{{Table: t, Half: true}, {Table: events, Half: true}}
 	if late > 0 {
-		parts = append(parts, part{Text: fmt.Sprintf("%s of the true and justified verdicts came after their cause was over.", count(late))})
+		parts = append(parts, part{Text: fmt.Sprintf("%s of the true and justified verdicts came after their cause had ended.", count(late))})
 	}
 	if worst := worstRuns(r.Runs, 10); len(worst) > 0 {
-		parts = append(parts, part{Table: examples(worst)}, part{Text: "Where a trace was kept, heartbeat simulate explain tells the story of a node."})
+		parts = append(parts, part{Table: examples(worst)}, part{Text: "If a trace was written, heartbeat simulate explain shows a node's timeline."})
 	}
 	p.Sections = append(p.Sections, section{ID: "verdicts", Title: "Verdicts", Parts: parts})
 }
 
 // examples shows how the false alarms of the worst runs began.
 func examples(worst []*oracle.RunResult) *grid {
-	t := &grid{Caption: "False alarms: the worst runs, and how they began", Head: []string{"run", "in all", "first at", "suspected since", "<observer", "<subject", "<class", "<reason"}}
+	t := &grid{Caption: "False positives: first examples from the worst runs", Head: []string{"run", "in all", "first at", "suspected since", "<observer", "<subject", "<class", "<reason"}}
 	for _, run := range worst {
 		line := row("", count(run.Verdicts.False()))
 		line.Cells[0] = seedCell(run.Seed)
@@ -197,13 +197,13 @@ func seedCell(seed uint64) gridCell {
 }
 
 func (p *page) agreement(r *result.Result) {
-	t := &grid{Caption: "Seconds, from the first start and from the last action", Head: []string{"", "median", "95 %", "slowest", "never"}}
+	t := &grid{Caption: "Seconds since the first start (joined) or the last action (views)", Head: []string{"", "median", "95 %", "slowest", "never"}}
 	for _, name := range []string{"joined", "converged", "settled"} {
 		if a, ok := timeOf(&r.Summary, name); ok && a.Values > 0 {
 			t.Rows = append(t.Rows, metricRow(name, figure(a.P50.Value), interval(a.P50), figure(a.Max), count(a.Never)))
 		}
 	}
-	s := section{ID: "agreement", Title: "Agreement"}
+	s := section{ID: "agreement", Title: "Convergence"}
 	if r.Summary.Runs-r.Summary.BrokenOff > 2 {
 		c := p.chart("agreement", agreementChart(r.Runs))
 		c.Half = true
@@ -239,11 +239,11 @@ func (p *page) runs(r *result.Result) {
 	if len(r.Runs) == 0 {
 		return
 	}
-	t := &grid{Caption: "Each run", Head: []string{"run", "joined", "false alarms", "justified", "suspicions", "refutations", "slowest detection", "views right after", "UDP B/s", "TCP B/s", "CPU s"}}
+	t := &grid{Caption: "Results per run", Head: []string{"run", "joined", "false alarms", "justified", "suspicions", "refutations", "slowest detection", "views right after", "UDP B/s", "TCP B/s", "CPU s"}}
 	for i := range r.Runs[:min(maxRows, len(r.Runs))] {
 		run := &r.Runs[i]
 		if run.BrokenOff != "" {
-			line := row("", "broken off: "+run.BrokenOff)
+			line := row("", "aborted: "+run.BrokenOff)
 			line.Cells[0], line.Cells[1].Kind = gridCell{Text: "seed " + strconv.FormatUint(run.Seed, 10)}, "bad"
 			t.Rows = append(t.Rows, line)
 			continue
@@ -278,14 +278,14 @@ func (p *page) setup(title string, r *result.Result) {
 		s.Parts = append(s.Parts, part{Pre: r.Scenario.Words})
 	}
 	if r.Scenario.Source != "" {
-		s.Parts = append(s.Parts, part{Pre: r.Scenario.Source, Fold: "The scenario's file, before the overrides"})
+		s.Parts = append(s.Parts, part{Pre: r.Scenario.Source, Fold: "Scenario file, before overrides"})
 	}
 	if len(r.Settings) > 0 {
-		t := &grid{Caption: "All settings of the nodes", Head: []string{"setting", "<value", "<"}}
+		t := &grid{Caption: "All node settings", Head: []string{"setting", "<value", "<"}}
 		for _, key := range slices.Sorted(maps.Keys(r.Settings)) {
 			line := row(key, r.Settings[key], "")
 			if _, changed := r.Scenario.Changed[key]; changed {
-				line.Cells[2].Text = "set here"
+				line.Cells[2].Text = "overridden"
 			}
 			t.Rows = append(t.Rows, line)
 		}

@@ -216,7 +216,7 @@ func TestBandsOfAMean(t *testing.T) {
 		view(common, heatBand{Kind: "pause", Text: "pause {n1}", Spans: span(5, 10)}),
 		view(heatBand{Kind: "pause", Text: "pause {n2}", Spans: span(8, 20)}, common, heatBand{Kind: "pause", Text: "pause {n4}", Spans: span(30, 40)}),
 	})
-	want := []heatBand{common, {Kind: "pause", Text: "pause, each run its own: choose a seed", Spans: [][2]float64{{5, 20}, {30, 40}}}}
+	want := []heatBand{common, {Kind: "pause", Text: "pause, differs by run: select a seed", Spans: [][2]float64{{5, 20}, {30, 40}}}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

@@ -109,10 +109,10 @@ func finishedCase(r *result.Result) junitCase {
 	}
 	switch {
 	case r.Partial:
-		message := fmt.Sprintf("interrupted: %s of the seeds %s finished", many(len(r.Runs), "run"), r.Seeds)
+		message := fmt.Sprintf("interrupted: %s of seeds %s finished", many(len(r.Runs), "run"), r.Seeds)
 		c.Error = &junitMessage{Message: message, Type: "partial", Text: strings.Join(reasons, "\n")}
 	case len(reasons) > 0:
-		c.Error = &junitMessage{Message: many(len(reasons), "run") + " broken off", Type: "broken-off", Text: strings.Join(reasons, "\n")}
+		c.Error = &junitMessage{Message: many(len(reasons), "run") + " aborted", Type: "broken-off", Text: strings.Join(reasons, "\n")}
 	}
 	return c
 }
@@ -121,7 +121,7 @@ func checkCase(r *result.Result, o *oracle.Outcome) junitCase {
 	c := junitCase{Name: o.Expected}
 	switch {
 	case untested(r):
-		c.Skipped = &junitMessage{Message: "not tested: no run was finished"}
+		c.Skipped = &junitMessage{Message: "not tested: no run finished"}
 	case !o.Holds:
 		text := o.Text
 		if len(o.Seeds) > 0 {

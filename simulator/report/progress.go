@@ -96,7 +96,7 @@ func (p *Progress) Close() error {
 		return nil
 	}
 	if _, err := io.WriteString(p.out, "\r"+ansi.EraseLineRight); err != nil {
-		return fmt.Errorf("remove the line of progress: %w", err)
+		return fmt.Errorf("clear the progress line: %w", err)
 	}
 	return nil
 }
@@ -114,14 +114,14 @@ func (p *Progress) passed() time.Duration {
 func (p *Progress) figures() string {
 	text := fmt.Sprintf("%d of %s", p.sum.done, many(p.runs, "run"))
 	if p.sum.brokenOff > 0 {
-		text += fmt.Sprintf(", %d broken off", p.sum.brokenOff)
+		text += fmt.Sprintf(", %d aborted", p.sum.brokenOff)
 	}
 	if p.sum.done == 0 {
 		return text
 	}
-	text += ", " + many(p.sum.falseAlarms, "false alarm")
+	text += ", " + many(p.sum.falseAlarms, "false positive")
 	if p.sum.slowest > 0 {
-		text += ", slowest detection " + p.sum.slowest.String()
+		text += ", max detection " + p.sum.slowest.String()
 	}
 	if p.sum.undetected {
 		text += ", crashes undetected"

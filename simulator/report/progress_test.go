@@ -32,9 +32,9 @@ func TestProgressInPlainLines(t *testing.T) {
 		}
 		want := `24 %, about 15s left: 0 of 2 runs
 50 %, about 10s left: 0 of 2 runs
-74 %, about 5s left: 1 of 2 runs, 0 false alarms, slowest detection 9.5 s
-99 %, about 1s left: 1 of 2 runs, 0 false alarms, slowest detection 9.5 s
-2 of 2 runs, 1 false alarm, slowest detection 10.5 s
+74 %, about 5s left: 1 of 2 runs, 0 false positives, max detection 9.5 s
+99 %, about 1s left: 1 of 2 runs, 0 false positives, max detection 9.5 s
+2 of 2 runs, 1 false positive, max detection 10.5 s
 `
 		if got := out.String(); got != want {
 			t.Errorf("got\n%swant\n%s", got, want)
@@ -47,7 +47,7 @@ func TestProgressNamesWhatWentWrong(t *testing.T) {
 	p := NewProgress(&out, 2, time.Minute, nil)
 	p.Finished(&oracle.RunResult{Seed: 1, BrokenOff: "why"})
 	p.Finished(&oracle.RunResult{Seed: 2, Crashes: []oracle.Crash{{Undetected: 1, Full: never()}}})
-	if want := "2 of 2 runs, 1 broken off, 0 false alarms, crashes undetected\n"; out.String() != want {
+	if want := "2 of 2 runs, 1 aborted, 0 false positives, crashes undetected\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
@@ -82,7 +82,7 @@ func TestProgressOnATerminal(t *testing.T) {
 			if last := ansi.Strip(frames[len(frames)-1]); last != "" {
 				t.Errorf("the line is still there: %q", last)
 			}
-			for _, want := range []string{"50 %, about ", "s left: 0 of 400 runs", "400 of 400 runs, 0 false alarms, slowest detection 12.345 s, crashes undetected"} {
+			for _, want := range []string{"50 %, about ", "s left: 0 of 400 runs", "400 of 400 runs, 0 false positives, max detection 12.345 s, crashes undetected"} {
 				if width == 80 && !strings.Contains(out.String(), want) {
 					t.Errorf("%q is missing", want)
 				}

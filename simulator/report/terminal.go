@@ -47,7 +47,7 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s.brokenOff(r)
 	s.legend()
 	if r.Command != "" {
-		s.heading("Again")
+		s.heading("Reproduce")
 		s.line("  ", clean(r.Command))
 		s.words(2, &styleDim, againNote(r.Engine))
 	}
@@ -125,7 +125,7 @@ func clockText(r *result.Result) string {
 	if !real {
 		return ""
 	}
-	return fmt.Sprintf("times are wall seconds of one host's clock; largest of all runs: skew between nodes %s, step of the clock %s, an action late by %s",
+	return fmt.Sprintf("times are wall-clock seconds on one host; maximum over all runs: clock skew between nodes %s, clock step %s, action delay %s",
 		milliseconds(worst.Skew), milliseconds(worst.Step), milliseconds(worst.Lag))
 }
 
@@ -136,7 +136,7 @@ func pauseText(r *result.Result) string {
 	if r.Engine == virtualEngine || !paused {
 		return ""
 	}
-	return "a pause stops the process: its timers stop as well"
+	return "a pause stops the process, including its timers"
 }
 
 func larger(a, b oracle.Number) oracle.Number {
@@ -162,7 +162,7 @@ func machineText(r *result.Result) string {
 func tookText(r *result.Result) string {
 	text := lasted(r.Wall)
 	if r.CPU > 0 { // not every engine can tell
-		text += ", " + lasted(r.CPU) + " of processor time"
+		text += ", " + lasted(r.CPU) + " of CPU time"
 	}
 	return text
 }
@@ -176,7 +176,7 @@ func changedText(r *result.Result) string {
 	for _, key := range slices.Sorted(maps.Keys(r.Scenario.Changed)) {
 		parts = append(parts, key+" = "+r.Scenario.Changed[key])
 	}
-	return "on top of the profile: " + strings.Join(parts, ", ")
+	return "changed from the profile: " + strings.Join(parts, ", ")
 }
 
 // lasted writes a duration of real time.
@@ -198,16 +198,16 @@ func standing(r *result.Result) (text string, style *lipgloss.Style) {
 	counted := fmt.Sprintf("%d of %s", held, many(len(r.Checks), "expectation"))
 	switch {
 	case r.Partial:
-		return fmt.Sprintf("PARTIAL: interrupted after %s of the seeds %s", many(len(r.Runs), "run"), r.Seeds), &styleWarn
+		return fmt.Sprintf("PARTIAL: interrupted after %s of seeds %s", many(len(r.Runs), "run"), r.Seeds), &styleWarn
 	case !r.Holds():
 		if r.Summary.BrokenOff > 0 {
-			return fmt.Sprintf("DOES NOT HOLD: %s broken off", many(r.Summary.BrokenOff, "run")), &styleBad
+			return fmt.Sprintf("DOES NOT HOLD: %s aborted", many(r.Summary.BrokenOff, "run")), &styleBad
 		}
-		return "DOES NOT HOLD: " + counted + " kept", &styleBad
+		return "DOES NOT HOLD: " + counted + " met", &styleBad
 	case len(r.Checks) == 0:
-		return "DONE: the scenario expects nothing", &styleGood
+		return "DONE: the scenario has no expectations", &styleGood
 	}
-	return "HOLDS: " + counted + " kept", &styleGood
+	return "HOLDS: " + counted + " met", &styleGood
 }
 
 func (s *sheet) verdict(r *result.Result) {
@@ -279,7 +279,7 @@ func classRows(runs []oracle.RunResult) (rows []classRow, late int) {
 
 func (s *sheet) classes(r *result.Result) {
 	rows, late := classRows(r.Runs)
-	s.heading("Verdicts, by class and by how the observer was")
+	s.heading("Verdicts, by class and observer state")
 	t := newTable("", "all", "healthy", "frozen", "cut off")
 	for _, c := range rows {
 		t.add(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
@@ -289,7 +289,7 @@ func (s *sheet) classes(r *result.Result) {
 	}
 	t.write(s)
 	if late > 0 {
-		s.line("  ", s.paint(styleDim, fmt.Sprintf("%d of the true and justified came after their cause was over", late)))
+		s.line("  ", s.paint(styleDim, fmt.Sprintf("%d of the true and justified verdicts came after their cause had ended", late)))
 	}
 }
 
@@ -300,7 +300,7 @@ var eventNames = []string{
 }
 
 func (s *sheet) events(sum *oracle.Summary) {
-	s.heading("Events a run")
+	s.heading("Events per run")
 	t := newTable("", "mean", intervals, "most", "in all")
 	for _, name := range eventNames {
 		if c, ok := countOf(sum, name); ok {
@@ -311,7 +311,7 @@ func (s *sheet) events(sum *oracle.Summary) {
 }
 
 func (s *sheet) agreement(sum *oracle.Summary) {
-	s.heading("Agreement: seconds, from the first start and from the last action")
+	s.heading("Convergence: seconds since the first start (joined) or the last action (views)")
 	t := newTable("", "median", intervals, "slowest", "never")
 	for _, name := range []string{"joined", "converged", "settled"} {
 		if a, ok := timeOf(sum, name); ok && a.Values > 0 {
@@ -325,7 +325,7 @@ func (s *sheet) load(sum *oracle.Summary) {
 	if len(sum.Levels) == 0 {
 		return
 	}
-	s.heading("Load of a node")
+	s.heading("Load per node")
 	t := newTable("", "median", intervals, "least", "most", "<")
 	for _, l := range sum.Levels {
 		t.add(nestedName(l.Name), figure(l.Median.Value), interval(l.Median), figure(l.Least), figure(l.Most), levelUnit(l.Unit))
@@ -339,7 +339,7 @@ func (s *sheet) alarms(r *result.Result, opts Options) {
 	if len(worst) == 0 {
 		return
 	}
-	s.heading("False alarms: the worst runs, and how they began")
+	s.heading("False positives: first examples from the worst runs")
 	for _, run := range worst {
 		s.line("  ", s.paint(styleBad, fmt.Sprintf("seed %d: %d", run.Seed, run.Verdicts.False())))
 		for _, e := range run.Examples[:min(2, len(run.Examples))] {
@@ -352,7 +352,7 @@ func (s *sheet) alarms(r *result.Result, opts Options) {
 }
 
 func exampleText(e *oracle.Example) string {
-	text := fmt.Sprintf("at %s %s held %s failed, suspected since %s: %s", e.At, e.Observer, e.Subject, e.Suspected, e.Class)
+	text := fmt.Sprintf("at %s %s declared %s failed, suspected since %s: %s", e.At, e.Observer, e.Subject, e.Suspected, e.Class)
 	if e.Reason != "" {
 		text += "; " + e.Reason
 	}
@@ -375,7 +375,7 @@ func (s *sheet) brokenOff(r *result.Result) {
 	if r.Summary.BrokenOff == 0 {
 		return
 	}
-	s.heading("Broken off")
+	s.heading("Aborted runs")
 	s.brokenRuns("", r)
 }
 

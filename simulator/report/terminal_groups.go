@@ -61,15 +61,15 @@ func secondsOf(engine string) string {
 	if engine == virtualEngine {
 		return "virtual seconds"
 	}
-	return "wall seconds"
+	return "wall-clock seconds"
 }
 
 // againNote says how much another run is alike.
 func againNote(engine string) string {
 	if engine == virtualEngine {
-		return "The same seeds bring the same faults; times and counts differ a little from run to run."
+		return "The same seeds produce the same faults, but times and counts vary slightly between runs."
 	}
-	return "The same seeds bring the same faults; real processes and a real clock make each run another."
+	return "The same seeds produce the same faults, but results vary between runs with real processes and clocks."
 }
 
 // armSeconds is secondsOf for arms that different engines may have played.
@@ -90,7 +90,7 @@ func finalViews(f *oracle.FinalViews) (text string, differences []string, style 
 	case f.Compared == 0:
 		return "Final views: not compared", nil, &styleWarn
 	case f.Equal == f.Compared:
-		return fmt.Sprintf("Final views: equal in all %s: every node holds the same others failed", many(f.Compared, "seed")), nil, &styleGood
+		return fmt.Sprintf("Final views: equal in all %s: every node lists the same nodes as failed", many(f.Compared, "seed")), nil, &styleGood
 	}
 	return fmt.Sprintf("Final views: equal in %d of %s", f.Equal, many(f.Compared, "seed")), f.Differences, &styleBad
 }
@@ -115,7 +115,7 @@ func (s *sheet) arms(arms []result.Arm) {
 	t.write(s)
 	s.words(2, &styleDim, keyFigureNote)
 	for i := range arms {
-		s.brokenRuns(arms[i].Label+", broken off: ", arms[i].Result)
+		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
 	}
 }
 
@@ -140,17 +140,17 @@ func (k keyFigure) text(s *oracle.Summary) string {
 	return figure(e.Value)
 }
 
-const keyFigureNote = "det: seconds from a crash to every observer's verdict; missed: times a run that an observer never noticed a crash; false: false alarms a run; right: seconds until all views are right (median); UDP, TCP: bytes a node sends a second"
+const keyFigureNote = "det: seconds from a crash to each observer's verdict; missed: times per run that an observer never detected a crash; false: false positives per run; right: seconds until all views are correct (median); UDP, TCP: bytes sent per node per second"
 
 var keyFigures = []keyFigure{
 	{"det p50", "Detection, median", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
 	{"det p99", "Detection, 99th percentile", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P99 })},
-	{"missed", "Crashes that an observer never noticed, a run", "a run", countFigure("undetected")},
-	{"false", "False alarms a run", "a run", countFigure("false_alarms")},
-	{"suspicions", "Suspicions a run", "a run", countFigure("suspicions")},
-	{"right", "Until all views are right, median", "seconds", timeFigure("settled", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
-	{"UDP B/s", "Sent by a node, UDP", "bytes a second", levelFigure("udp_bytes_out")},
-	{"TCP B/s", "Sent by a node, TCP", "bytes a second", levelFigure("tcp_bytes_out")},
+	{"missed", "Crashes that an observer never detected, per run", "per run", countFigure("undetected")},
+	{"false", "False positives per run", "per run", countFigure("false_alarms")},
+	{"suspicions", "Suspicions per run", "per run", countFigure("suspicions")},
+	{"right", "Convergence time, median", "seconds", timeFigure("settled", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
+	{"UDP B/s", "Sent per node, UDP", "bytes per second", levelFigure("udp_bytes_out")},
+	{"TCP B/s", "Sent per node, TCP", "bytes per second", levelFigure("tcp_bytes_out")},
 }
 
 func timeFigure(name string, of func(*oracle.TimeSummary) oracle.Estimate) func(*oracle.Summary) (oracle.Estimate, bool) {
@@ -176,7 +176,7 @@ func levelFigure(name string) func(*oracle.Summary) (oracle.Estimate, bool) {
 
 // against shows how two arms differ, what is real first.
 func (s *sheet) against(a, b string, c *oracle.Comparison) {
-	s.heading(fmt.Sprintf("%s against %s", clean(b), clean(a)))
+	s.heading(fmt.Sprintf("%s vs. %s", clean(b), clean(a)))
 	s.words(2, &styleDim, againstNote(c))
 	if text := fewNote(c); text != "" {
 		s.words(2, &styleWarn, text)
@@ -184,13 +184,13 @@ func (s *sheet) against(a, b string, c *oracle.Comparison) {
 	t := newTable("", "<", a, b, "change", intervals, "p")
 	var same []string
 	for _, row := range ranked(c.Rows) {
-		verdict := "may be chance"
+		verdict := "not significant"
 		switch {
 		case row.Test == "none":
 			same = append(same, fullName(row.Name)+" ("+figure(row.A)+")")
 			continue
 		case row.Real:
-			verdict = "real"
+			verdict = "significant"
 		}
 		t.add(fullName(row.Name), verdict, figure(row.A), figure(row.B), signed(row.Change), changeInterval(row.Interval), pValue(&row))
 		if row.Real {
@@ -201,7 +201,7 @@ func (s *sheet) against(a, b string, c *oracle.Comparison) {
 	}
 	t.write(s)
 	if len(same) > 0 {
-		s.words(2, &styleDim, "No difference at all: "+strings.Join(same, ", "))
+		s.words(2, &styleDim, "Identical in both: "+strings.Join(same, ", "))
 	}
 }
 
@@ -276,23 +276,23 @@ func sweepText(s *result.Sweep) string {
 		varied = append(varied, p.Key+" over "+strings.Join(p.Values, ", "))
 	}
 	first := s.Points[0].Result
-	return fmt.Sprintf("%s engine; %s; %s a point", first.Engine, strings.Join(varied, "; "), many(len(first.Runs), "run"))
+	return fmt.Sprintf("%s engine; %s; %s per point", first.Engine, strings.Join(varied, "; "), many(len(first.Runs), "run"))
 }
 
 // TerminalLoadCurve writes what a node of an idle cluster costs, by the size of
 // the cluster, beside the baselines.
 func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 	s := newSheet(opts)
-	s.line(s.paint(styleTitle, "Load of a node in an idle cluster, by its size"))
+	s.line(s.paint(styleTitle, "Load per node in an idle cluster, by cluster size"))
 	s.words(2, &styleDim, accuracyText(c))
-	s.heading("Sent by a node, a second")
+	s.heading("Sent per node per second")
 	t := newTable("nodes", "runs", "UDP packets", "UDP bytes", "TCP packets", "TCP bytes", "peak B/s p99", "CPU s")
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), strconv.Itoa(p.Seeds), figure(p.UDP.PacketsOut), figure(p.UDP.BytesOut),
 			figure(p.TCP.PacketsOut), figure(p.TCP.BytesOut), figure(p.PeakOut.P99), figure(p.CPU))
 	}
 	t.write(s)
-	s.heading("Messages of a node, a second")
+	s.heading("Messages per node per second")
 	t = newTable("nodes", "measured", "all-to-all", "central", "central, busiest", "lower bound L*/N")
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(p.AllToAll), figure(p.CentralPerNode), figure(p.CentralBusiest), figure(p.OptimalPerNode))
@@ -303,6 +303,6 @@ func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 
 // accuracyText says what the baselines achieve.
 func accuracyText(c *result.LoadCurve) string {
-	return fmt.Sprintf("The baselines are what heartbeats cost that detect a crash within %s, with %s of messages lost and a chance of %.2g of a mistake.",
+	return fmt.Sprintf("The baselines are periodic heartbeats that detect a crash within %s, with %s message loss and a false-positive probability of %.2g.",
 		c.DetectionTime, percent(oracle.Number(c.Loss)), c.Mistake)
 }

@@ -124,10 +124,10 @@ func Read(in io.Reader) (*Result, error) {
 		Version int `json:"version"`
 	}
 	if err := json.Unmarshal(data, &head); err != nil {
-		return nil, fmt.Errorf("this is no result: %w", err)
+		return nil, fmt.Errorf("not a result file: %w", err)
 	}
 	if head.Version != Version {
-		return nil, fmt.Errorf("the result is of version %d, this program reads version %d", head.Version, Version)
+		return nil, fmt.Errorf("the result has format version %d, but this release reads version %d", head.Version, Version)
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
@@ -136,7 +136,7 @@ func Read(in io.Reader) (*Result, error) {
 		return nil, fmt.Errorf("read the result: %w", err)
 	}
 	if dec.More() {
-		return nil, errors.New("read the result: something follows it")
+		return nil, errors.New("read the result: unexpected data after it")
 	}
 	return &r, nil
 }

@@ -109,7 +109,7 @@ func (d *decoder) value(path string, n *yaml.Node, v reflect.Value) {
 func (d *decoder) text(path string, n *yaml.Node, parse func(string) error) {
 	text, ok := scalar(n)
 	if !ok {
-		d.add(path, "one value is wanted here, not %s", kind(n))
+		d.add(path, "expected a single value, not %s", kind(n))
 		return
 	}
 	if err := parse(text); err != nil {
@@ -148,7 +148,7 @@ func setScalar(v reflect.Value, text string) error {
 		}
 		v.SetFloat(number)
 	default:
-		return fmt.Errorf("the decoder knows no %s", v.Type())
+		return fmt.Errorf("the decoder does not support %s", v.Type())
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func setScalar(v reflect.Value, text string) error {
 func (d *decoder) structure(path string, n *yaml.Node, v reflect.Value) {
 	values, ok := entries(n)
 	if !ok {
-		d.add(path, "a mapping is wanted here, not %s", kind(n))
+		d.add(path, "expected a mapping, not %s", kind(n))
 		return
 	}
 	fields := fieldsOf(v.Type())
@@ -201,7 +201,7 @@ func (d *decoder) checkChoice(path string, v reflect.Value, fields []field, chos
 	}
 	what, where := c.choice()
 	if len(chosen) > 1 {
-		d.add(path, "has %d %ss, %s: one %s %s", len(chosen), what, strings.Join(chosen, " and "), what, where)
+		d.add(path, "has %d %ss, %s: use one %s %s", len(chosen), what, strings.Join(chosen, " and "), what, where)
 		return
 	}
 	var names []string
@@ -210,13 +210,13 @@ func (d *decoder) checkChoice(path string, v reflect.Value, fields []field, chos
 			names = append(names, f.name)
 		}
 	}
-	d.add(path, "has no %s: give one of %s", what, oneOf(names))
+	d.add(path, "has no %s: use one of %s", what, oneOf(names))
 }
 
 // list decodes a sequence.
 func (d *decoder) list(path string, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.SequenceNode {
-		d.add(path, "a list is wanted here, not %s", kind(n))
+		d.add(path, "expected a list, not %s", kind(n))
 		return
 	}
 	if d.tooLong(path, n, MaxSteps) {
@@ -231,7 +231,7 @@ func (d *decoder) list(path string, n *yaml.Node, v reflect.Value) {
 // tooLong reports a list with more entries than make sense.
 func (d *decoder) tooLong(path string, list *yaml.Node, limit int) bool {
 	if len(list.Content) > limit {
-		d.add(path, "has %d entries: at most %d", len(list.Content), limit)
+		d.add(path, "has %d entries: the limit is %d", len(list.Content), limit)
 	}
 	return len(list.Content) > limit
 }
@@ -240,7 +240,7 @@ func (d *decoder) tooLong(path string, list *yaml.Node, limit int) bool {
 func (d *decoder) dictionary(path string, n *yaml.Node, v reflect.Value) {
 	values, ok := entries(n)
 	if !ok {
-		d.add(path, "a mapping is wanted here, not %s", kind(n))
+		d.add(path, "expected a mapping, not %s", kind(n))
 		return
 	}
 	if v.Type().Elem().Kind() != reflect.String {
@@ -255,7 +255,7 @@ func (d *decoder) dictionary(path string, n *yaml.Node, v reflect.Value) {
 		text, ok := scalar(entry.value)
 		switch _, twice := all[key]; {
 		case !ok:
-			d.addAt(at, item, fmt.Sprintf("%s: one value is wanted here, not %s", item, kind(entry.value)))
+			d.addAt(at, item, fmt.Sprintf("%s: expected a single value, not %s", item, kind(entry.value)))
 		case twice:
 			d.addAt(at, item, item+" is given twice")
 		default:
@@ -304,9 +304,9 @@ func unknownKey(path, key string, fields []field) string {
 		where = " in " + path
 	}
 	if guess := usertext.Nearest(plain(key), names); guess != "" {
-		return fmt.Sprintf("there is no key %q%s: did you mean %s?", key, where, guess)
+		return fmt.Sprintf("unknown key %q%s: did you mean %s?", key, where, guess)
 	}
-	return fmt.Sprintf("there is no key %q%s: the keys are %s", key, where, strings.Join(names, ", "))
+	return fmt.Sprintf("unknown key %q%s: the keys are %s", key, where, strings.Join(names, ", "))
 }
 
 // plain is a key as the format has it, whatever its letter case and the way to join words.
@@ -326,7 +326,7 @@ func (p *Partition) decodeNode(d *decoder, path string, n *yaml.Node) {
 	case len(p.Groups) > 0:
 		p.Shape = GroupsShape
 	default:
-		d.add(join(path, "shape"), "is missing: give one of %s", oneOf(p.Shape.values()))
+		d.add(join(path, "shape"), "is missing: use one of %s", oneOf(p.Shape.values()))
 	}
 }
 
@@ -336,7 +336,7 @@ func (t *Targets) decodeNode(d *decoder, path string, n *yaml.Node) {
 	switch n.Kind {
 	case yaml.SequenceNode:
 		if len(n.Content) == 0 {
-			d.add(path, "an empty list targets nothing")
+			d.add(path, "the list is empty: name at least one node")
 		}
 		if d.tooLong(path, n, MaxNodes) {
 			return
@@ -364,7 +364,7 @@ func (s *Seeds) decodeNode(d *decoder, path string, n *yaml.Node) {
 		return
 	}
 	if len(n.Content) == 0 {
-		d.add(path, "an empty list makes no run")
+		d.add(path, "the list is empty: specify at least one seed")
 	}
 	if d.tooLong(path, n, MaxSteps) {
 		return

@@ -40,7 +40,7 @@ func Explain(w io.Writer, s *Scenario) error {
 
 func (s *Scenario) explainCluster(b *strings.Builder) {
 	c := &s.Cluster
-	fmt.Fprintf(b, "%d nodes, n1 to n%d, with the %s profile and the detector %s", c.Nodes, c.Nodes, c.Profile, c.Detector)
+	fmt.Fprintf(b, "%d nodes, n1 to n%d, with the %s profile and the %s detector", c.Nodes, c.Nodes, c.Profile, c.Detector)
 	if c.Encryption {
 		b.WriteString(", encrypted")
 	}
@@ -69,18 +69,18 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	default:
 		fmt.Fprintf(b, "n1 to n%d start first; the others start %s and join through them.\n", c.Join.Seeds, start)
 	}
-	fmt.Fprintf(b, "The run is broken off when they do not all list each other as alive %s after the first start.\n", formatDuration(c.Join.Timeout))
+	fmt.Fprintf(b, "The run is aborted if the cluster has not formed %s after the first start.\n", formatDuration(c.Join.Timeout))
 	fmt.Fprintf(b, "Every link: %s.\n", s.baseWords())
 	if n := s.Seeds.Len(); n == 1 {
-		fmt.Fprintf(b, "One run, with the seed %s.\n", s.Seeds)
+		fmt.Fprintf(b, "One run, with seed %s.\n", s.Seeds)
 	} else {
-		fmt.Fprintf(b, "%d runs, with the seeds %s.\n", n, s.Seeds)
+		fmt.Fprintf(b, "%d runs, with seeds %s.\n", n, s.Seeds)
 	}
 	held := ""
 	if c.Leads.given() {
-		held = " and each lead has a holder"
+		held = " and each lead has a leader"
 	}
-	fmt.Fprintf(b, "\nTimes count from %s after the moment at which every node lists every other as alive%s:\n", formatDuration(c.Warmup), held)
+	fmt.Fprintf(b, "\nTime 0 is %s after every node lists every other as alive%s:\n", formatDuration(c.Warmup), held)
 }
 
 // baseWords says what every link is like.
@@ -111,7 +111,7 @@ func harm(loss, duplicate, reorder Fraction, rate Rate) []string {
 		parts = append(parts, fmt.Sprintf("%s of UDP packets duplicated", duplicate))
 	}
 	if reorder > 0 {
-		parts = append(parts, fmt.Sprintf("%s of UDP packets overtaking", reorder))
+		parts = append(parts, fmt.Sprintf("%s of UDP packets reordered", reorder))
 	}
 	if rate > 0 {
 		parts = append(parts, fmt.Sprintf("at most %s", rate))
@@ -125,7 +125,7 @@ func (s *Scenario) DescribeStep(step int) string {
 	when := "at " + formatDuration(st.At)
 	if st.Times > 1 {
 		last := st.At + time.Duration(st.Times-1)*st.Every
-		when += fmt.Sprintf(" and then every %s, %d times in all, the last at %s", formatDuration(st.Every), st.Times, formatDuration(last))
+		when += fmt.Sprintf(" and then every %s, %d times in total, the last at %s", formatDuration(st.Every), st.Times, formatDuration(last))
 	}
 	if st.For > 0 {
 		if st.Times > 1 {
@@ -134,7 +134,7 @@ func (s *Scenario) DescribeStep(step int) string {
 		when += " for " + formatDuration(st.For)
 	}
 	if st.Flap != nil {
-		when += fmt.Sprintf(", %s on and %s off in turn", formatDuration(st.Flap.Down), formatDuration(st.Flap.Up))
+		when += fmt.Sprintf(", alternating %s on and %s off", formatDuration(st.Flap.Down), formatDuration(st.Flap.Up))
 	}
 	return when + ": " + s.describeFault(st)
 }
@@ -151,35 +151,35 @@ func (s *Scenario) describeFault(st *Step) string {
 		if st.Pause.Machine {
 			return fmt.Sprintf("%s %s frozen with the whole host: packets are lost and connections time out", who, verb)
 		}
-		return fmt.Sprintf("%s %s frozen: nothing is read or sent while timers run", who, verb)
+		return fmt.Sprintf("%s %s frozen: no packets are read or sent, but timers keep running", who, verb)
 	case st.Stall != nil:
 		who, verb := subject(st.Stall.Nodes, n, "reads", "read")
 		late := strings.Replace(st.Stall.Late.String(), "..", " to ", 1)
-		return fmt.Sprintf("%s %s every packet %s late while timers run", who, verb, late)
+		return fmt.Sprintf("%s %s every packet %s late, but timers keep running", who, verb, late)
 	case st.Unwell != nil:
 		who, _ := subject(st.Unwell.Nodes, n, "", "")
-		return fmt.Sprintf("the checks of %s fail on %s", st.Unwell.Service, who)
+		return fmt.Sprintf("the health checks of %s fail on %s", st.Unwell.Service, who)
 	case st.Kill != nil:
 		if st.Kill.Machine {
-			who, verb := subject(st.Kill.Nodes, n, "goes off with its machine", "go off with their machines")
-			return fmt.Sprintf("%s %s%s: nothing there refuses packets any more", who, verb, staggerWords(st.Kill.Stagger))
+			who, verb := subject(st.Kill.Nodes, n, "goes down with its host", "go down with their hosts")
+			return fmt.Sprintf("%s %s%s: packets are dropped silently instead of refused", who, verb, staggerWords(st.Kill.Stagger))
 		}
 		who, verb := subject(st.Kill.Nodes, n, "is", "are")
-		return fmt.Sprintf("%s %s killed, without a goodbye%s", who, verb, staggerWords(st.Kill.Stagger))
+		return fmt.Sprintf("%s %s killed%s", who, verb, staggerWords(st.Kill.Stagger))
 	case st.Leave != nil:
-		who, verb := subject(st.Leave.Nodes, n, "says goodbye and stops", "say goodbye and stop")
+		who, verb := subject(st.Leave.Nodes, n, "leaves gracefully and stops", "leave gracefully and stop")
 		return fmt.Sprintf("%s %s%s", who, verb, staggerWords(st.Leave.Stagger))
 	case st.Start != nil:
 		who, verb := subject(st.Start.Nodes, n, "starts again and joins", "start again and join")
 		if st.Start.Nodes.BySeed() && st.Start.Nodes.Size(n) == 1 {
-			who = "one stopped node picked by the seed"
+			who = "one random stopped node"
 		}
 		return fmt.Sprintf("%s %s%s", who, verb, staggerWords(st.Start.Stagger))
 	}
 	r := st.Restart
 	who, verb := subject(r.Nodes, n, "is killed and starts", "are killed and start")
 	if r.Graceful {
-		who, verb = subject(r.Nodes, n, "says goodbye, stops and starts", "say goodbye, stop and start")
+		who, verb = subject(r.Nodes, n, "leaves gracefully and starts", "leave gracefully and start")
 	}
 	return fmt.Sprintf("%s %s again %s later%s", who, verb, formatDuration(r.Down), staggerWords(r.Stagger))
 }
@@ -188,7 +188,7 @@ func staggerWords(stagger time.Duration) string {
 	if stagger == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", one node after another, %s apart", formatDuration(stagger))
+	return fmt.Sprintf(", one node at a time, %s apart", formatDuration(stagger))
 }
 
 // onlyWords says which protocol a fault strikes, and what that means when it strikes all of it.
@@ -222,15 +222,15 @@ func people(t Targets, n int) string {
 	case t.Pick == PickAll:
 		return fmt.Sprintf("all %d nodes", n)
 	case t.Size(n) == 1:
-		return "one node picked by the seed"
+		return "one random node"
 	}
-	return fmt.Sprintf("%d of %d nodes, picked by the seed,", t.Size(n), n)
+	return fmt.Sprintf("%d of %d nodes, chosen at random,", t.Size(n), n)
 }
 
 func describePartition(p *Partition, n int) string {
 	switch p.Shape {
 	case Halves:
-		return fmt.Sprintf("the network is cut into halves of %d and %d nodes, picked by the seed", n/2, n-n/2)
+		return fmt.Sprintf("the network is partitioned into random halves of %d and %d nodes", n/2, n-n/2)
 	case MajorityShape, MinorityShape, MinorityThird:
 		small := (n - 1) / 2
 		if p.Shape == MinorityThird {
@@ -244,13 +244,13 @@ func describePartition(p *Partition, n int) string {
 			nodes = Targets{Pick: PickOne}
 		}
 		who, verb := subject(nodes, n, "is cut off", "are each cut off")
-		return fmt.Sprintf("%s %s from everybody", who, verb)
+		return fmt.Sprintf("%s %s from all others", who, verb)
 	case MajoritiesRing:
 		k := ringReach(n)
-		return fmt.Sprintf("the network becomes a ring, ordered by the seed: every node sees %d to either side, with itself %d of %d, and no two see the same", k, 2*k+1, n)
+		return fmt.Sprintf("the network becomes a ring in random order: every node reaches %d on either side (%d of %d, including itself), and no two reach the same set", k, 2*k+1, n)
 	case Bridge:
 		if p.Via.IsZero() {
-			return fmt.Sprintf("the network is cut into sides of %d and %d nodes, picked by the seed; one node sees both sides", (n-1)/2, n-1-(n-1)/2)
+			return fmt.Sprintf("the network is partitioned into random sides of %d and %d nodes; one node reaches both sides", (n-1)/2, n-1-(n-1)/2)
 		}
 	}
 	var f Fault
@@ -262,13 +262,13 @@ func describePartition(p *Partition, n int) string {
 	for i, part := range f.Parts {
 		sides[i] = nodeSet(part)
 	}
-	text := "the network is cut between " + words.List(sides)
+	text := "the network is partitioned between " + words.List(sides)
 	if !p.Via.IsZero() {
 		both := "both"
 		if len(sides) > 2 {
 			both = "all"
 		}
-		who, verb := subject(p.Via, n, "sees", "see")
+		who, verb := subject(p.Via, n, "reaches", "reach")
 		text += fmt.Sprintf("; %s %s %s sides", who, verb, both)
 	}
 	return text
@@ -280,11 +280,11 @@ func describeLink(l *LinkFault, n int) string {
 		to = "all others"
 	}
 	from := strings.TrimSuffix(people(l.From, n), ",")
-	effect, cut := "nothing gets through", l.Cut || l.Loss == 1
+	effect, cut := "all packets are dropped", l.Cut || l.Loss == 1
 	if !cut {
 		parts := harm(l.Loss, l.Duplicate, l.Reorder, l.Rate)
 		if l.Delay > 0 || l.Jitter > 0 {
-			delay := formatDuration(l.Delay) + " more delay"
+			delay := formatDuration(l.Delay) + " extra delay"
 			if l.Jitter > 0 {
 				delay += ", ± " + formatDuration(l.Jitter)
 			}
@@ -295,7 +295,7 @@ func describeLink(l *LinkFault, n int) string {
 	if l.Both {
 		return fmt.Sprintf("between %s and %s, both ways: %s%s", from, to, effect, onlyWords(l.Only, cut))
 	}
-	back := "; the way back is as before"
+	back := "; the reverse direction is unaffected"
 	if l.From.Pick == PickAll && l.To.Pick == PickAll {
 		back = ""
 	}

@@ -8,10 +8,10 @@ import (
 
 func (s *Scenario) explainExpect(b *strings.Builder) {
 	if len(s.Expect) == 0 {
-		b.WriteString("\nNothing is expected: the run only measures.\n")
+		b.WriteString("\nNo expectations: the run only measures.\n")
 		return
 	}
-	b.WriteString("\nIt must hold, counts in each run and times over all runs together:\n")
+	b.WriteString("\nExpectations (counts apply to each run, times to all runs together):\n")
 	for i := range s.Expect {
 		fmt.Fprintf(b, "- %s\n", &s.Expect[i])
 	}
@@ -29,7 +29,7 @@ func (e *Expectation) String() string {
 	case e.Joined != nil:
 		return fmt.Sprintf("every node lists every other as alive within %s of the first start", formatDuration(e.Joined.Within))
 	case e.Converged != nil:
-		return fmt.Sprintf("every running node's view is right within %s after the last step is over", formatDuration(e.Converged.Within))
+		return fmt.Sprintf("every running node's view is correct within %s after the last step ends", formatDuration(e.Converged.Within))
 	case e.StateAtEnd != nil:
 		who := e.StateAtEnd.Nodes.String()
 		if e.StateAtEnd.Nodes.Pick == PickAll {
@@ -45,9 +45,9 @@ func (e *Expectation) String() string {
 	case e.Load != nil:
 		return e.Load.String()
 	case e.Misrouted != nil:
-		return e.Misrouted.words("holds an instance of %s that does not answer from there")
+		return e.Misrouted.words("lists an unhealthy or unreachable instance of %s")
 	case e.Missing != nil:
-		return e.Missing.words("lacks an instance of %s that would answer from there")
+		return e.Missing.words("omits a healthy, reachable instance of %s")
 	case e.Holders != nil:
 		return e.Holders.String()
 	case e.Unheld != nil:
@@ -57,11 +57,11 @@ func (e *Expectation) String() string {
 	case e.Growth != nil:
 		return e.Growth.String()
 	}
-	return "nobody declares anybody failed"
+	return "no node is declared failed"
 }
 
 func (r *Routing) words(what string) string {
-	return fmt.Sprintf("for how long a node's list "+what+": %s", r.Service, boundWords(r.P99, r.Max))
+	return fmt.Sprintf("time that a node "+what+": %s", r.Service, boundWords(r.P99, r.Max))
 }
 
 // boundWords says how long times may be; 0 is no bound.
@@ -89,7 +89,7 @@ func atMost(limit int, thing string) string {
 
 // String says in words what must hold.
 func (f *FalseAlarms) String() string {
-	text := atMost(f.Max, "false alarm")
+	text := atMost(f.Max, "false positive")
 	if f.About == Healthy || f.About == Frozen {
 		text += fmt.Sprintf(" about %s nodes", f.About)
 	}
@@ -102,7 +102,7 @@ func (f *FalseAlarms) String() string {
 // String says in words what must hold.
 func (j *Justified) String() string {
 	const what = "verdict"
-	const about = " about nodes that run but cannot be reached"
+	const about = " about running but unreachable nodes"
 	switch {
 	case j.Max == nil && j.Min == 1:
 		return "at least 1 " + what + about
@@ -151,7 +151,7 @@ func (g *Growth) String() string {
 	if g.Memory != nil {
 		parts = append(parts, fmt.Sprintf("at most %s of memory and heap", *g.Memory))
 	}
-	return fmt.Sprintf("a process that runs through grows by %s from the first third of the run to the last, in calm moments", strings.Join(parts, ", "))
+	return fmt.Sprintf("a process that never restarts grows by %s from the first third of the run to the last, in fault-free periods", strings.Join(parts, ", "))
 }
 
 // String says in words what must hold.
@@ -165,7 +165,7 @@ func (l *LoadBounds) String() string {
 	}
 	protocol := ""
 	if l.Only != "" {
-		protocol = " by " + strings.ToUpper(string(l.Only))
+		protocol = " over " + strings.ToUpper(string(l.Only))
 	}
-	return fmt.Sprintf("a node sends at most %s a second%s, on average", strings.Join(parts, " and "), protocol)
+	return fmt.Sprintf("a node sends at most %s per second%s, on average", strings.Join(parts, " and "), protocol)
 }

@@ -54,16 +54,16 @@ func (l *Leads) resolve(n int) (voters []int, candidates map[string][]int, lease
 // explain says who wants what, and who votes.
 func (l *Leads) explain(b *strings.Builder) {
 	for _, name := range slices.Sorted(maps.Keys(l.Candidates)) {
-		fmt.Fprintf(b, "Lead: %s for one of %s, by the votes of %s, for %s at a time.\n", name, l.Candidates[name], l.Voters, formatDuration(l.Lease))
+		fmt.Fprintf(b, "Leader election for %s: candidates %s; voters %s; lease %s.\n", name, l.Candidates[name], l.Voters, formatDuration(l.Lease))
 	}
 }
 
 // String says in words what must hold.
 func (h *Holding) String() string {
-	return fmt.Sprintf("at any moment %s has %s, by what each believes of itself", atMost(h.Max, "node"), h.Lead)
+	return fmt.Sprintf("at any moment %s can claim to be the leader of %s", atMost(h.Max, "node"), h.Lead)
 }
 
 // String says in words what must hold.
 func (v *Vacancy) String() string {
-	return fmt.Sprintf("for how long nobody has %s: %s", v.Lead, boundWords(v.P99, v.Max))
+	return fmt.Sprintf("time that %s has no leader: %s", v.Lead, boundWords(v.P99, v.Max))
 }

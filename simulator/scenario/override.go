@@ -86,7 +86,7 @@ func lookup(v reflect.Value, path string) (reflect.Value, bool) {
 func (s *Scenario) setSetting(origin, key, value string) error {
 	key = strings.TrimPrefix(key, "cluster.settings.")
 	if s.check.setting == nil {
-		return fmt.Errorf("%s: there is no such key: give one of %s, or a place such as network.latency",
+		return fmt.Errorf("%s: unknown key: use one of %s, or a path such as network.latency",
 			origin, strings.Join(slices.Sorted(maps.Keys(shortNames)), ", "))
 	}
 	if err := s.check.setting(key, value); err != nil {

@@ -63,7 +63,7 @@ func Read(nameOrPath string) (name string, data []byte, err error) {
 	}
 	data, err = usertext.ReadFile(nameOrPath, MaxFileSize)
 	if errors.Is(err, os.ErrNotExist) && !strings.ContainsAny(nameOrPath, "./\\") {
-		return "", nil, fmt.Errorf("there is neither a built-in scenario nor a file called %q; built in are %s",
+		return "", nil, fmt.Errorf("no built-in scenario or file is named %q; the built-in scenarios are %s",
 			nameOrPath, strings.Join(builtinNames(), ", "))
 	}
 	if err != nil {

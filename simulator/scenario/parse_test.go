@@ -57,7 +57,7 @@ func TestWrongFilesAreRefusedWithLineAndReason(t *testing.T) {
 func TestHugeFileIsRefused(t *testing.T) {
 	data := bytes.Repeat([]byte("# x\n"), MaxFileSize/4+1)
 	_, err := Parse("huge.yaml", data, Options{})
-	if want := "huge.yaml: the file is too large: 1048580 bytes, at most 1048576"; err == nil || err.Error() != want {
+	if want := "huge.yaml: the file is too large: 1048580 bytes, the limit is 1048576"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
@@ -208,7 +208,7 @@ func TestLoad(t *testing.T) {
 		}
 	}
 	for path, want := range map[string]string{
-		"crush":      `there is neither a built-in scenario nor a file called "crush"; built in are bridge, churn, crash`,
+		"crush":      `no built-in scenario or file is named "crush"; the built-in scenarios are bridge, churn, crash`,
 		"crush.yaml": "read the scenario: open crush.yaml",
 		".":          "read the scenario: read .: is a directory",
 	} {
@@ -260,14 +260,14 @@ func TestSetRefuses(t *testing.T) {
 	for _, c := range [][3]string{
 		{"nodes", "many", `--set nodes=many: "many" is not a whole number`},
 		{"nodes", "", "--set nodes=: the file is empty"},
-		{"nodes", "&a [*a]", "--set nodes=&a [*a]: an alias stands within what it stands for"},
-		{"loss", "7", "--set loss=7: 7 is more than everything, which is 1 (or did you mean 7%?)"},
+		{"nodes", "&a [*a]", "--set nodes=&a [*a]: an alias refers to a value that contains it"},
+		{"loss", "7", "--set loss=7: 7 is more than 1 (did you mean 7%?)"},
 		{"profile", "moon", `--set profile=moon: "moon" is not one of lan, wan or local`},
 		{"version", "2", `--set version=2: there is no setting "version"`},
 		{"timeline", "[]", `--set timeline=[]: there is no setting "timeline"`},
 		{"cluster", "{nodes: 5}", `--set cluster={nodes: 5}: there is no setting "cluster"`},
 		{"probe.interval", "often", `--set probe.interval=often: "often" is not a duration`},
-		{"seeds", "9-1", "--set seeds=9-1: 9-1 runs backwards"},
+		{"seeds", "9-1", "--set seeds=9-1: the range 9-1 is reversed"},
 	} {
 		if err := s.Set(c[0], c[1]); err == nil || !strings.HasPrefix(err.Error(), c[2]) {
 			t.Errorf("set %s=%s:\n got %v\nwant %s...", c[0], c[1], err, c[2])
@@ -289,7 +289,7 @@ func TestSetRefuses(t *testing.T) {
 	if err := s.Set("nodes", "9000"); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Validate(); err == nil || err.Error() != "--set nodes=9000: cluster.nodes: is 9000: a cluster has 2 to 5000 nodes" {
+	if err := s.Validate(); err == nil || err.Error() != "--set nodes=9000: cluster.nodes: is 9000: a cluster must have 2 to 5000 nodes" {
 		t.Errorf("got %v", err)
 	}
 }
@@ -304,7 +304,7 @@ func TestSetWithoutEffect(t *testing.T) {
 		if err := s.Set(key, value); err != nil {
 			t.Fatal(err)
 		}
-		want := fmt.Sprintf("--set %s: %s: does nothing without %s", override, key, lacks)
+		want := fmt.Sprintf("--set %s: %s: has no effect without %s", override, key, lacks)
 		if err := s.Validate(); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
@@ -314,7 +314,7 @@ func TestSetWithoutEffect(t *testing.T) {
 func TestSetWithoutKnowingSettings(t *testing.T) {
 	s := parse(t, inCluster(3))
 	err := s.Set("probe.interval", "1s")
-	if want := "--set probe.interval=1s: there is no such key: give one of converged, detector, encryption, loss, nodes, profile, or a place"; err == nil || !strings.HasPrefix(err.Error(), want) {
+	if want := "--set probe.interval=1s: unknown key: use one of converged, detector, encryption, loss, nodes, profile, or a path"; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s...", err, want)
 	}
 }

@@ -81,7 +81,7 @@ func (a Action) What() string {
 	case a.Fault != nil:
 		return fmt.Sprintf("%s %s", a.Verb, a.Fault)
 	case a.Machine:
-		return fmt.Sprintf("%s %s with its machine", a.Verb, NodeName(a.Node))
+		return fmt.Sprintf("%s %s with its host", a.Verb, NodeName(a.Node))
 	}
 	return fmt.Sprintf("%s %s", a.Verb, NodeName(a.Node))
 }
@@ -167,7 +167,7 @@ func (f *Fault) String() string {
 		return fmt.Sprintf("stall %s %s", nodeSet(f.Nodes), f.Late)
 	case PauseFault:
 		if f.Machine {
-			return fmt.Sprintf("pause the machines of %s", nodeSet(f.Nodes))
+			return fmt.Sprintf("pause the hosts of %s", nodeSet(f.Nodes))
 		}
 	}
 	return fmt.Sprintf("%s %s", f.Kind, nodeSet(f.Nodes))

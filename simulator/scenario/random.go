@@ -77,14 +77,14 @@ func GenerateRandom(r Random) ([]byte, error) {
 func (r *Random) check() error {
 	var errs []error
 	if r.Nodes < MinRandomNodes || r.Nodes > MaxNodes {
-		errs = append(errs, fmt.Errorf("%d nodes are not possible: %d to %d", r.Nodes, MinRandomNodes, MaxNodes))
+		errs = append(errs, fmt.Errorf("cannot use %d nodes: the range is %d to %d", r.Nodes, MinRandomNodes, MaxNodes))
 	}
 	if r.Duration < MinRandomTime || r.Duration > MaxTime {
-		errs = append(errs, fmt.Errorf("a duration of %s is not possible: %s to %s", r.Duration, formatDuration(MinRandomTime), formatDuration(MaxTime)))
+		errs = append(errs, fmt.Errorf("cannot use a duration of %s: the range is %s to %s", r.Duration, formatDuration(MinRandomTime), formatDuration(MaxTime)))
 	}
 	for _, kind := range r.Faults {
 		if !slices.Contains(RandomFaults(), kind) {
-			errs = append(errs, fmt.Errorf("there is no fault %q: give some of %s", kind, strings.Join(RandomFaults(), ", ")))
+			errs = append(errs, fmt.Errorf("unknown fault %q: choose from %s", kind, strings.Join(RandomFaults(), ", ")))
 		}
 	}
 	return errors.Join(errs...)

@@ -138,7 +138,7 @@ func TestRandomRefusesTheImpossible(t *testing.T) {
 	if err == nil {
 		t.Fatal("a file was made")
 	}
-	for _, want := range []string{"3 nodes are not possible", "a duration of 1s is not possible", `no fault "fire"`} {
+	for _, want := range []string{"cannot use 3 nodes", "cannot use a duration of 1s", `unknown fault "fire"`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in: %v", want, err)
 		}

@@ -188,7 +188,7 @@ func (r *resolver) changeNode(step int, at time.Duration, verb Verb, node int) b
 		if verb == Start {
 			state = "running"
 		}
-		r.idle = append(r.idle, idle{step: step, reason: fmt.Sprintf("would %s %s at %s, when it is %s already",
+		r.idle = append(r.idle, idle{step: step, reason: fmt.Sprintf("would %s %s at %s, when it is already %s",
 			verb, NodeName(node), formatDuration(at), state)})
 		return false
 	}

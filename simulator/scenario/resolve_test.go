@@ -127,7 +127,7 @@ func TestResolveUnfoldsSteps(t *testing.T) {
 		{
 			"a machine goes off with its node, and only when that is asked for",
 			inCluster(3, "{at: 1s, kill: {nodes: [n1, n2], stagger: 1s, machine: true}}", "{at: 3s, start: {node: n1}}", "{at: 4s, kill: {node: n1, machine: false}}"),
-			[]string{"1s kill n1 with its machine", "2s kill n2 with its machine", "3s start n1", "4s kill n1"},
+			[]string{"1s kill n1 with its host", "2s kill n2 with its host", "3s start n1", "4s kill n1"},
 		},
 		{
 			"what ends comes before what begins",

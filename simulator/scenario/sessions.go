@@ -27,7 +27,7 @@ func (s Sessions) resolved() Sessions {
 
 func (s Sessions) explain(b *strings.Builder) {
 	if s = s.resolved(); s.Each > 0 {
-		fmt.Fprintf(b, "Sessions: %d at each node, with a beat every %s and a ttl of %s.\n", s.Each, formatDuration(s.Beat), formatDuration(s.TTL))
+		fmt.Fprintf(b, "Sessions: %d per node, with a keepalive every %s and a TTL of %s.\n", s.Each, formatDuration(s.Beat), formatDuration(s.TTL))
 	}
 }
 
@@ -51,12 +51,12 @@ func (Releasers) values() []string { return []string{string(ReleasedByOne)} }
 
 // String says in words what must hold.
 func (r *Released) String() string {
-	text := fmt.Sprintf("a node is told to release each session of a machine that goes off, at most %s after that", formatDuration(r.Within))
+	text := fmt.Sprintf("each session of a failed host is released within %s", formatDuration(r.Within))
 	if r.By == ReleasedByOne {
-		text += ", and no other node is"
+		text += ", by exactly one node"
 	}
 	if r.Wrong != nil {
-		text += fmt.Sprintf("; %s of a client that is there", atMost(*r.Wrong, "release"))
+		text += fmt.Sprintf("; %s of a connected client", atMost(*r.Wrong, "release"))
 	}
 	return text
 }

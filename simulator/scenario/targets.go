@@ -142,10 +142,10 @@ func parseSpan(text string) (Span, error) {
 		last, ok = nodeNumber(high)
 	}
 	if !ok {
-		return Span{}, fmt.Errorf("%q names no node: nodes are called n1, n2 and so on, a range is n1..n9", text)
+		return Span{}, fmt.Errorf("%q is not a node name: use n1, n2 and so on, or a range such as n1..n9", text)
 	}
 	if last < first {
-		return Span{}, fmt.Errorf("%s runs backwards: write %s..%s", text, high, low)
+		return Span{}, fmt.Errorf("the range %s is reversed: write %s..%s", text, high, low)
 	}
 	return Span{First: first, Last: last}, nil
 }
@@ -173,16 +173,16 @@ func (t *Targets) parseText(text string) error {
 			return err
 		}
 		if share == 0 {
-			return fmt.Errorf("%s of the nodes is none", text)
+			return fmt.Errorf("%s selects no nodes", text)
 		}
 		*t = Targets{Pick: PickShare, Share: share}
 		return nil
 	}
 	if count, err := strconv.Atoi(text); err == nil {
-		return fmt.Errorf("%d is no target: for that many nodes picked by the seed write {count: %d}, for one node n%d", count, count, count)
+		return fmt.Errorf("%d is ambiguous: write {count: %d} for that many random nodes, or n%d for one node", count, count, count)
 	}
 	if !strings.HasPrefix(text, "n") {
-		return fmt.Errorf("%q is no target: give names (n3, n1..n9), a share (10%%), {count: 5} or one of %s", text, strings.Join(pickWords, ", "))
+		return fmt.Errorf("%q does not select nodes: use names (n3, n1..n9), a share (10%%), {count: 5} or one of %s", text, strings.Join(pickWords, ", "))
 	}
 	return t.addSpan(text)
 }
@@ -196,7 +196,7 @@ func (t *Targets) addSpan(text string) error {
 	}
 	for _, s := range t.Spans {
 		if span.First <= s.Last && s.First <= span.Last {
-			return fmt.Errorf("%s is named twice", NodeName(max(span.First, s.First)-1))
+			return fmt.Errorf("%s is listed twice", NodeName(max(span.First, s.First)-1))
 		}
 	}
 	t.Spans = append(t.Spans, span)

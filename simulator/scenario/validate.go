@@ -22,15 +22,15 @@ func (s *Scenario) Validate() error {
 func (s *Scenario) validate(p *problems) {
 	v := &validator{problems: p, s: s, n: s.Cluster.Nodes, known: len(p.list)}
 	if s.Version != 1 {
-		v.report("version", "is %d: this program reads version 1", s.Version)
+		v.report("version", "is %d: this release supports only version 1", s.Version)
 	}
 	if !validName.MatchString(s.Name) {
-		v.report("name", "%q is not a name: lower-case letters, digits and dashes, at most 64", s.Name)
+		v.report("name", "%q is not a valid name: use at most 64 lowercase letters, digits and dashes", s.Name)
 	}
 	v.cluster()
 	v.network()
 	if s.Seeds.Len() == 0 {
-		v.report("seeds", "there is no run without a seed")
+		v.report("seeds", "at least one seed is required")
 	}
 	// Without the size of the cluster nothing sensible can be said about nodes.
 	if v.n < MinNodes || v.n > MaxNodes || v.touches("cluster.nodes") {
@@ -66,12 +66,12 @@ func (v *validator) report(path, format string, args ...any) {
 func (v *validator) cluster() {
 	c := &v.s.Cluster
 	if c.Nodes < MinNodes || c.Nodes > MaxNodes {
-		v.report("cluster.nodes", "is %d: a cluster has %d to %d nodes", c.Nodes, MinNodes, MaxNodes)
+		v.report("cluster.nodes", "is %d: a cluster must have %d to %d nodes", c.Nodes, MinNodes, MaxNodes)
 	} else if c.Join.Seeds < 1 || c.Join.Seeds > c.Nodes {
-		v.report("cluster.join.seeds", "is %d: 1 to %d of the nodes can be seeds", c.Join.Seeds, c.Nodes)
+		v.report("cluster.join.seeds", "is %d: must be 1 to %d", c.Join.Seeds, c.Nodes)
 	}
 	if c.Join.Timeout <= c.Join.Within {
-		v.report("cluster.join.timeout", "is %s: the nodes start within %s, so allow them more than that",
+		v.report("cluster.join.timeout", "is %s: must be longer than the %s over which the nodes start",
 			formatDuration(c.Join.Timeout), formatDuration(c.Join.Within))
 	}
 	if detectors := v.s.check.detectors; len(detectors) > 0 && !slices.Contains(detectors, c.Detector) {
@@ -91,10 +91,10 @@ func (v *validator) network() {
 	n := &v.s.Network
 	v.delay("network.latency", n.Latency)
 	if n.Jitter > n.Latency {
-		v.report("network.jitter", "is %s: more than the latency of %s", formatDuration(n.Jitter), formatDuration(n.Latency))
+		v.report("network.jitter", "is %s: must not exceed the latency of %s", formatDuration(n.Jitter), formatDuration(n.Latency))
 	}
 	if n.Reorder > 0 && n.Latency == 0 {
-		v.report("network.reorder", "does nothing without a latency: packets overtake others by skipping it")
+		v.report("network.reorder", "has no effect without a latency: packets are reordered by skipping it")
 	}
 	if n.Loss == 1 {
 		v.report("network.loss", "is 100%%: no node would ever see another")
@@ -103,7 +103,7 @@ func (v *validator) network() {
 
 func (v *validator) delay(path string, d time.Duration) {
 	if d > MaxDelay {
-		v.report(path, "is %s: at most %s", formatDuration(d), formatDuration(MaxDelay))
+		v.report(path, "is %s: must be at most %s", formatDuration(d), formatDuration(MaxDelay))
 	}
 }
 
@@ -123,9 +123,9 @@ func (v *validator) targets(path string, t Targets) {
 	}
 	switch size := t.Size(v.n); {
 	case t.Pick == PickCount && size < 1:
-		v.report(path, "count is %d: at least 1", size)
+		v.report(path, "count is %d: must be at least 1", size)
 	case size < 1:
-		v.report(path, "a %s of %d nodes is nobody", t.Pick, v.n)
+		v.report(path, "a %s of %d nodes is empty", t.Pick, v.n)
 	case size > v.n:
 		v.report(path, "count is %d: the cluster has %d nodes", size, v.n)
 	}
@@ -134,7 +134,7 @@ func (v *validator) targets(path string, t Targets) {
 // named reports targets that only a seed could make out, where the scenario itself has to say who.
 func (v *validator) named(path string, t Targets) {
 	if t.BySeed() {
-		v.report(path, "%s leaves to the seed which nodes are meant: give names, or all", t)
+		v.report(path, "%s selects random nodes, which is not allowed here: use names, or all", t)
 		return
 	}
 	v.targets(path, t)
@@ -144,9 +144,9 @@ func (v *validator) named(path string, t Targets) {
 func (v *validator) expectation(path string, e *Expectation) {
 	if set := e.set(); set != 1 {
 		if _, given := v.pos[join(path, "no_verdicts")]; given && set == 0 {
-			v.report(join(path, "no_verdicts"), "is false: write true, or leave the entry out")
+			v.report(join(path, "no_verdicts"), "is false: set it to true, or remove the entry")
 		} else {
-			v.report(path, "has %d expectations: one an entry", set)
+			v.report(path, "has %d expectations: use one per entry", set)
 		}
 		return
 	}
@@ -214,7 +214,7 @@ func (v *validator) atLeast0(path string, n int) {
 // positive reports a time of 0 where something has to fit in.
 func (v *validator) positive(path string, d time.Duration) {
 	if d <= 0 {
-		v.report(path, "is 0: give a time")
+		v.report(path, "is 0: specify a positive duration")
 	}
 }
 
@@ -222,9 +222,9 @@ func (v *validator) justified(path string, j *Justified) {
 	v.atLeast0(join(path, "min"), j.Min)
 	switch {
 	case j.Max == nil && j.Min == 0:
-		v.report(path, "bounds nothing: give min, max or both")
+		v.report(path, "sets no limit: specify min, max or both")
 	case j.Max != nil && *j.Max < max(0, j.Min):
-		v.report(join(path, "max"), "is %d: at least 0, and not less than min", *j.Max)
+		v.report(join(path, "max"), "is %d: must be at least 0 and not less than min", *j.Max)
 	}
 }
 
@@ -241,13 +241,13 @@ func (v *validator) load(path string, l *LoadBounds) {
 		}
 	}
 	if given == 0 {
-		v.report(path, "bounds nothing: give packets_per_node_second, bytes_per_node_second or both")
+		v.report(path, "sets no limit: specify packets_per_node_second, bytes_per_node_second or both")
 	}
 }
 
 func (v *validator) growth(path string, g *Growth) {
 	if g.Goroutines == nil && g.Descriptors == nil && g.Memory == nil {
-		v.report(path, "bounds nothing: give goroutines, descriptors or memory")
+		v.report(path, "sets no limit: specify goroutines, descriptors or memory")
 	}
 	for name, most := range map[string]*int{"goroutines": g.Goroutines, "descriptors": g.Descriptors} {
 		if most != nil {
@@ -259,7 +259,7 @@ func (v *validator) growth(path string, g *Growth) {
 // detected checks bounds on detection times, and that somebody is there to be detected.
 func (v *validator) detected(path string, d *Detected) {
 	if d.P50 == 0 && d.P99 == 0 && d.Max == 0 {
-		v.report(path, "bounds nothing: give p50, p99 or max")
+		v.report(path, "sets no limit: specify p50, p99 or max")
 	}
 	v.named(join(path, "nodes"), d.Nodes)
 	killed := map[int]bool{}
@@ -297,7 +297,7 @@ func (v *validator) detected(path string, d *Detected) {
 // convergedInTime reports a run that ends before its expectation can be judged.
 func (v *validator) convergedInTime(path string, within time.Duration) {
 	if left := v.s.End() - v.s.lastStepEnd(); within > left {
-		v.report(path, "is %s, but the run ends %s after the last step: give it a longer duration",
+		v.report(path, "is %s, but the run ends %s after the last step: increase the duration",
 			formatDuration(within), fmt.Sprint(formatDuration(max(0, left))))
 	}
 }

@@ -11,12 +11,12 @@ const maxServices = 8
 func (v *validator) services() {
 	services := v.s.Cluster.Services
 	if len(services) > maxServices {
-		v.report("cluster.services", "has %d services: at most %d", len(services), maxServices)
+		v.report("cluster.services", "has %d services: the limit is %d", len(services), maxServices)
 	}
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		path := join("cluster.services", name)
 		if !validName.MatchString(name) {
-			v.report(path, "%q is not a name: lower-case letters, digits and dashes, at most 64", name)
+			v.report(path, "%q is not a valid name: use at most 64 lowercase letters, digits and dashes", name)
 		}
 		v.named(path, services[name])
 	}
@@ -27,7 +27,7 @@ func (v *validator) service(path, name string) bool {
 	if _, known := v.s.Cluster.Services[name]; known {
 		return true
 	}
-	v.report(path, "there is no service %q: cluster.services says which nodes have one", name)
+	v.report(path, "unknown service %q: define it in cluster.services", name)
 	return false
 }
 
@@ -47,6 +47,6 @@ func (v *validator) unwell(path string, u *Unwell) {
 func (v *validator) routing(path string, r *Routing) {
 	v.service(join(path, "service"), r.Service)
 	if r.P99 == 0 && r.Max == 0 {
-		v.report(path, "bounds nothing: give p99 or max")
+		v.report(path, "sets no limit: specify p99 or max")
 	}
 }

@@ -25,25 +25,25 @@ func (v *validator) sessions() {
 	if s.Each == 0 && !given("each") {
 		for _, key := range []string{"beat", "ttl"} {
 			if given(key) && !v.touches("cluster.sessions") { // by an override
-				v.report(join("cluster.sessions", key), "does nothing without cluster.sessions.each")
+				v.report(join("cluster.sessions", key), "has no effect without cluster.sessions.each")
 			}
 		}
 		return
 	}
 	if most := maxSessions / v.n; s.Each < 1 || s.Each > most {
-		v.report("cluster.sessions.each", "is %d: 1 to %d at each of %d nodes", s.Each, most, v.n)
+		v.report("cluster.sessions.each", "is %d: must be 1 to %d with %d nodes", s.Each, most, v.n)
 	} else if most, err := usertext.Int(v.s.Cluster.Settings["sessions.max"]); err == nil && s.Each > most {
 		v.report("cluster.sessions.each", "is %d: the setting sessions.max allows %d", s.Each, most)
 	}
 	if given("ttl") && s.TTL < minSessionTTL {
-		v.report("cluster.sessions.ttl", "is %s: at least %s", formatDuration(s.TTL), formatDuration(minSessionTTL))
+		v.report("cluster.sessions.ttl", "is %s: must be at least %s", formatDuration(s.TTL), formatDuration(minSessionTTL))
 		return
 	}
 	switch all := s.resolved(); {
 	case given("beat") && s.Beat < minBeat:
-		v.report("cluster.sessions.beat", "is %s: at least %s", formatDuration(s.Beat), formatDuration(minBeat))
+		v.report("cluster.sessions.beat", "is %s: must be at least %s", formatDuration(s.Beat), formatDuration(minBeat))
 	case all.Beat >= all.TTL:
-		v.report("cluster.sessions.beat", "is %s: sessions expire after %s without one, so have several in that time", formatDuration(all.Beat), formatDuration(all.TTL))
+		v.report("cluster.sessions.beat", "is %s: sessions expire after %s without a keepalive, so send several in that time", formatDuration(all.Beat), formatDuration(all.TTL))
 	}
 }
 
@@ -55,8 +55,8 @@ func (v *validator) released(path string, r *Released) {
 	switch {
 	case v.touches("cluster.sessions"):
 	case v.s.Cluster.Sessions.Each == 0:
-		v.report(path, "there are no sessions: cluster.sessions says how many each node has")
+		v.report(path, "the scenario has no sessions: define them in cluster.sessions")
 	case !slices.ContainsFunc(v.s.Timeline, func(st Step) bool { return st.Kill != nil && st.Kill.Machine }):
-		v.report(path, "can never hold: no machine goes off, as with kill: {node: n1, machine: true}")
+		v.report(path, "can never hold: no host fails; add a step such as kill: {node: n1, machine: true}")
 	}
 }

@@ -9,7 +9,7 @@ import (
 // timeline checks every step by itself, then what lies between steps.
 func (v *validator) timeline() {
 	if len(v.s.Timeline) > MaxSteps {
-		v.report("timeline", "has %d steps: at most %d", len(v.s.Timeline), MaxSteps)
+		v.report("timeline", "has %d steps: the limit is %d", len(v.s.Timeline), MaxSteps)
 		return
 	}
 	before := len(v.list)
@@ -17,7 +17,7 @@ func (v *validator) timeline() {
 	for i := range v.s.Timeline {
 		path, st := element("timeline", i), &v.s.Timeline[i]
 		if faults := st.faults(); faults != 1 {
-			v.report(path, "has %d faults: one fault a step", faults)
+			v.report(path, "has %d faults: use one per step", faults)
 			continue
 		}
 		v.when(path, st)
@@ -27,7 +27,7 @@ func (v *validator) timeline() {
 		}
 		// Only now is the arithmetic known not to overflow.
 		if total += st.actions(v.n); total > MaxActions {
-			v.report(path, "makes the timeline unfold into more than %d actions: fewer nodes, fewer times or a slower flap", MaxActions)
+			v.report(path, "expands the timeline to more than %d actions: use fewer nodes, fewer repetitions or a slower flap", MaxActions)
 		}
 	}
 	if len(v.list) > before || v.touches("timeline") {
@@ -56,26 +56,26 @@ func (st *Step) faults() int {
 func (v *validator) when(path string, st *Step) {
 	switch {
 	case st.lasting() && st.For == 0:
-		v.report(path, "needs a for: how long the fault lasts")
+		v.report(path, "requires the key for, the duration of the fault")
 	case !st.lasting() && st.For != 0:
-		v.report(join(path, "for"), "has no meaning here: kill, start, leave and restart happen at once")
+		v.report(join(path, "for"), "is not allowed here: kill, start, leave and restart have no duration")
 	}
 	if f := st.Flap; f != nil {
 		if !st.lasting() {
-			v.report(join(path, "flap"), "needs a fault that lasts: partition, link, pause, stall or unwell")
+			v.report(join(path, "flap"), "requires a fault with a duration: partition, link, pause, stall or unwell")
 		}
 		for name, d := range map[string]time.Duration{"down": f.Down, "up": f.Up} {
 			if d < time.Millisecond {
-				v.report(join(path, "flap."+name), "is %s: at least 1ms", d)
+				v.report(join(path, "flap."+name), "is %s: must be at least 1ms", d)
 			}
 		}
 	}
 	switch {
 	case st.Every == 0 && st.Times != 0:
-		v.report(join(path, "times"), "needs an every: the time from one beginning to the next")
+		v.report(join(path, "times"), "requires the key every, the interval between repetitions")
 	case st.Every == 0:
 	case st.Times < 2 || st.Times > 10_000:
-		v.report(join(path, "times"), "is %d: with every, the step happens 2 to 10000 times", st.Times)
+		v.report(join(path, "times"), "is %d: must be 2 to 10000 when every is set", st.Times)
 	case st.length(v.n) > st.Every:
 		v.report(join(path, "every"), "is %s, but the step takes %s each time", formatDuration(st.Every), formatDuration(st.length(v.n)))
 	}
@@ -93,7 +93,7 @@ func (v *validator) fault(path string, st *Step) {
 	case st.Stall != nil:
 		v.targets(join(path, "stall.nodes"), st.Stall.Nodes)
 		if st.Stall.Late.Max == 0 {
-			v.report(join(path, "stall.late"), "is 0: nothing would be late")
+			v.report(join(path, "stall.late"), "is 0: specify a positive delay")
 		}
 		v.delay(join(path, "stall.late"), st.Stall.Late.Max)
 	case st.Unwell != nil:
@@ -107,7 +107,7 @@ func (v *validator) fault(path string, st *Step) {
 	case st.Restart != nil:
 		v.targets(join(path, "restart.nodes"), st.Restart.Nodes)
 		if st.Restart.Down < time.Millisecond {
-			v.report(join(path, "restart.down"), "is %s: at least 1ms", st.Restart.Down)
+			v.report(join(path, "restart.down"), "is %s: must be at least 1ms", st.Restart.Down)
 		}
 	}
 }
@@ -119,9 +119,9 @@ var minimum = map[Shape]struct {
 }{
 	MajorityShape:  {3, "2 nodes have no minority"},
 	MinorityShape:  {3, "2 nodes have no minority"},
-	MinorityThird:  {4, "fewer than a third of them must be somebody"},
-	Bridge:         {3, "one node on each side, one between them"},
-	MajoritiesRing: {4, "of 3, every node would see all"},
+	MinorityThird:  {4, "the group of fewer than a third would be empty"},
+	Bridge:         {3, "one node on each side, and one between them"},
+	MajoritiesRing: {4, "with 3, every node would reach all others"},
 }
 
 func (v *validator) partition(path string, p *Partition) {
@@ -130,13 +130,13 @@ func (v *validator) partition(path string, p *Partition) {
 	}
 	byGroups := p.Shape == GroupsShape || p.Shape == Bridge
 	if len(p.Groups) > 0 && !byGroups {
-		v.report(join(path, "groups"), "has no meaning for the shape %s, only for groups and bridge", p.Shape)
+		v.report(join(path, "groups"), "is not allowed for the shape %s, only for groups and bridge", p.Shape)
 	}
 	if !p.Via.IsZero() && p.Shape != Bridge {
-		v.report(join(path, "via"), "has no meaning for the shape %s, only for bridge", p.Shape)
+		v.report(join(path, "via"), "is not allowed for the shape %s, only for bridge", p.Shape)
 	}
 	if !p.Nodes.IsZero() && p.Shape != Isolate {
-		v.report(join(path, "nodes"), "has no meaning for the shape %s, only for isolate", p.Shape)
+		v.report(join(path, "nodes"), "is not allowed for the shape %s, only for isolate", p.Shape)
 	}
 	v.targets(join(path, "nodes"), p.Nodes)
 	if byGroups {
@@ -150,7 +150,7 @@ func (v *validator) groups(path string, p *Partition) {
 	owner := map[int]string{}
 	claim := func(at string, t Targets) {
 		if len(t.Spans) == 0 {
-			v.report(at, "give the nodes of a group by name")
+			v.report(at, "list the nodes of a group by name")
 			return
 		}
 		v.targets(at, t)
@@ -159,7 +159,7 @@ func (v *validator) groups(path string, p *Partition) {
 		}
 		for _, node := range t.fixed(v.n) {
 			if other, taken := owner[node]; taken {
-				v.report(at, "%s is in %s already: groups must not overlap", NodeName(node), other)
+				v.report(at, "%s is already in %s: groups must not overlap", NodeName(node), other)
 				return
 			}
 			owner[node] = at
@@ -177,15 +177,15 @@ func (v *validator) groups(path string, p *Partition) {
 	rest := v.n - len(owner)
 	switch {
 	case p.Shape == GroupsShape && len(p.Groups) == 0:
-		v.report(path, "needs groups: a list of lists of names")
+		v.report(path, "requires groups, a list of lists of names")
 	case p.Shape == GroupsShape && len(p.Groups) == 1 && rest == 0:
-		v.report(join(path, "groups"), "cuts nothing: all nodes are in one group")
+		v.report(join(path, "groups"), "has no effect: all nodes are in one group")
 	case p.Shape == Bridge && (len(p.Groups) == 0) != p.Via.IsZero():
-		v.report(path, "needs groups and via, or neither: then the seed picks")
+		v.report(path, "requires both groups and via, or neither for a random choice")
 	case p.Shape == Bridge && len(p.Groups) == 1:
-		v.report(join(path, "groups"), "has one side: a bridge has at least two")
+		v.report(join(path, "groups"), "has one side: a bridge requires at least two")
 	case p.Shape == Bridge && len(p.Groups) > 0 && rest > 0:
-		v.report(path, "leaves out %d of %d nodes: put each into a group or into via", rest, v.n)
+		v.report(path, "omits %d of %d nodes: add each to a group or to via", rest, v.n)
 	}
 }
 
@@ -198,20 +198,20 @@ func (v *validator) link(path string, l *LinkFault) {
 	worse := l.Loss > 0 || l.Delay > 0 || l.Jitter > 0 || l.Duplicate > 0 || l.Reorder > 0 || l.Rate > 0
 	switch {
 	case l.Cut && worse:
-		v.report(join(path, "cut"), "leaves nothing for loss, delay and the like to act on: give the one or the other")
+		v.report(join(path, "cut"), "cannot be combined with loss, delay or other effects, because it drops all packets")
 	case !l.Cut && !worse:
-		v.report(path, "changes nothing: give cut, loss, delay, jitter, duplicate, reorder or rate")
+		v.report(path, "has no effect: specify cut, loss, delay, jitter, duplicate, reorder or rate")
 	}
 	v.delay(join(path, "delay"), l.Delay)
 	way := v.s.Network.Latency + l.Delay
 	if jitter := v.s.Network.Jitter + l.Jitter; l.Jitter > 0 && jitter > way {
-		v.report(join(path, "jitter"), "makes %s with the network's: more than latency and delay together, %s", formatDuration(jitter), formatDuration(way))
+		v.report(join(path, "jitter"), "totals %s with the network's jitter, which exceeds the latency plus delay of %s", formatDuration(jitter), formatDuration(way))
 	}
 	if l.Reorder > 0 && way == 0 {
-		v.report(join(path, "reorder"), "does nothing without a latency or delay: packets overtake others by skipping it")
+		v.report(join(path, "reorder"), "has no effect without a latency or delay: packets are reordered by skipping it")
 	}
 	if l.Only == TCP && (l.Duplicate > 0 || l.Reorder > 0) {
-		v.report(join(path, "only"), "is tcp, but duplicate and reorder concern UDP packets")
+		v.report(join(path, "only"), "is tcp, but duplicate and reorder apply only to UDP packets")
 	}
 }
 
@@ -220,16 +220,16 @@ func (v *validator) end() {
 	end := v.s.Duration
 	if end == 0 {
 		if end = v.s.End(); end > MaxTime {
-			v.report("timeline", "is over at %s: a run takes at most %s", formatDuration(v.s.lastStepEnd()), formatDuration(MaxTime-afterLastStep))
+			v.report("timeline", "ends at %s: a run can last at most %s", formatDuration(v.s.lastStepEnd()), formatDuration(MaxTime-afterLastStep))
 		}
 		return
 	}
 	for i := range v.s.Timeline {
 		st := &v.s.Timeline[i]
 		if over := st.end(v.n); st.At >= end {
-			v.report(join(element("timeline", i), "at"), "is %s: the run ends at %s", formatDuration(st.At), formatDuration(end))
+			v.report(join(element("timeline", i), "at"), "is %s, but the run ends at %s", formatDuration(st.At), formatDuration(end))
 		} else if over > end {
-			v.report(element("timeline", i), "is over at %s, after the end of the run at %s", formatDuration(over), formatDuration(end))
+			v.report(element("timeline", i), "ends at %s, after the run ends at %s", formatDuration(over), formatDuration(end))
 		}
 	}
 }
@@ -257,7 +257,7 @@ func (v *validator) partitionsApart() {
 		for i := 1; i < len(windows); i++ {
 			last, next := windows[i-1], windows[i]
 			if next.from < last.to {
-				v.report(element("timeline", next.step), "overlaps the partition of %s, which lasts until %s: make it one shape with groups, or cut links",
+				v.report(element("timeline", next.step), "overlaps the partition of %s, which lasts until %s: combine them into one partition with groups, or use link faults",
 					element("timeline", last.step), formatDuration(last.to))
 				return
 			}

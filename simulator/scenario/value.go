@@ -19,7 +19,7 @@ func (f *Fraction) parseText(text string) error {
 	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")
 	v, err := usertext.Float(number)
 	if err != nil {
-		return fmt.Errorf("%q is not a share: write it like 0.5%% or 0.005", text)
+		return fmt.Errorf("%q is not a share: use a value such as 0.5%% or 0.005", text)
 	}
 	if percent {
 		v /= 100
@@ -28,9 +28,9 @@ func (f *Fraction) parseText(text string) error {
 	case v < 0:
 		return fmt.Errorf("%s is negative", text)
 	case v > 1 && !percent:
-		return fmt.Errorf("%s is more than everything, which is 1 (or did you mean %s%%?)", text, text)
+		return fmt.Errorf("%s is more than 1 (did you mean %s%%?)", text, text)
 	case v > 1:
-		return fmt.Errorf("%s is more than everything, which is 100%%", text)
+		return fmt.Errorf("%s is more than 100%%", text)
 	}
 	*f = Fraction(v)
 	return nil
@@ -71,12 +71,12 @@ func (r *Rate) parseText(text string) error {
 		}
 		v *= u.bits
 		if v < 1 || v > 1e12 {
-			return fmt.Errorf("%s is out of range: a rate is at least 1bit and at most 1000gbit", text)
+			return fmt.Errorf("%s is out of range: a rate must be from 1bit to 1000gbit", text)
 		}
 		*r = Rate(v)
 		return nil
 	}
-	return fmt.Errorf("%q is not a rate: write it like 64kbit, 10mbit or 1gbit", text)
+	return fmt.Errorf("%q is not a rate: use a value such as 64kbit, 10mbit or 1gbit", text)
 }
 
 // ParseRate reads a rate as in a file.
@@ -113,7 +113,7 @@ func (r *DurationRange) parseText(text string) error {
 		}
 	}
 	if last < first {
-		return fmt.Errorf("%s runs backwards: write the shorter time first", text)
+		return fmt.Errorf("the range %s is reversed: write the shorter time first", text)
 	}
 	*r = DurationRange{Min: first, Max: last}
 	return nil
@@ -136,7 +136,7 @@ func parseDuration(text string) (time.Duration, error) {
 	case d < 0:
 		return 0, fmt.Errorf("%s is negative", text)
 	case d > MaxTime:
-		return 0, fmt.Errorf("%s is too long: at most %s", text, formatDuration(MaxTime))
+		return 0, fmt.Errorf("%s is too long: the limit is %s", text, formatDuration(MaxTime))
 	}
 	return d, nil
 }
@@ -218,13 +218,13 @@ func (s *Seeds) add(text string) error {
 	case errors.Join(err, err2) != nil:
 		return fmt.Errorf("%q is not a seed: write a number such as 7, or a range such as 1-50", text)
 	case last < first:
-		return fmt.Errorf("%s runs backwards: write the smaller seed first", text)
+		return fmt.Errorf("the range %s is reversed: write the smaller seed first", text)
 	case last-first >= MaxSeeds || s.Len()+int(last-first)+1 > MaxSeeds:
-		return fmt.Errorf("%s makes too many runs: at most %d seeds", text, MaxSeeds)
+		return fmt.Errorf("%s has too many seeds: the limit is %d", text, MaxSeeds)
 	}
 	for _, r := range *s {
 		if first <= r.Last && r.First <= last {
-			return fmt.Errorf("%s repeats a seed given before: %s", text, Seeds{r})
+			return fmt.Errorf("%s repeats an earlier seed: %s", text, Seeds{r})
 		}
 	}
 	*s = append(*s, SeedRange{First: first, Last: last})

@@ -14,8 +14,8 @@ func TestParseSeedsAndFractionsAsInAFile(t *testing.T) {
 		}
 	}
 	for _, tc := range []struct{ text, want string }{
-		{"", "is not a seed"}, {"1,", "is not a seed"}, {"-1", "is not a seed"}, {"3-1", "runs backwards"},
-		{"1-5,3", "repeats a seed"}, {"1-10001", "too many runs"}, {"0-18446744073709551615", "too many runs"},
+		{"", "is not a seed"}, {"1,", "is not a seed"}, {"-1", "is not a seed"}, {"3-1", "is reversed"},
+		{"1-5,3", "repeats an earlier seed"}, {"1-10001", "too many seeds"}, {"0-18446744073709551615", "too many seeds"},
 	} {
 		if s, err := ParseSeeds(tc.text); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%q: %v, %v, want %q", tc.text, s, err, tc.want)

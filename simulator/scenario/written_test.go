@@ -68,9 +68,9 @@ func TestAmbiguousValuesOfScenariosAreNamed(t *testing.T) {
 		{"90s", "90", `6:11: duration: "90" has no unit: write 90s for seconds or 90ms for milliseconds`},
 		{"90s", "2M", `6:11: duration: "2M" could be minutes or months`},
 		{"max: 1000", "max: 1.000", `"1.000" is not a whole number: write 1000`},
-		{"0.5%", "'0,5%'", `"0,5%" is not a share: write it like 0.5% or 0.005`},
-		{"name: written", "name:\u00a0written", "2:1: it is not valid YAML: the line holds a no-break or invisible space"},
-		{"shape: groups, groups: [[n1, n2], n3..n5]", "only: tcp", "partition.shape: is missing: give one of halves, majority"},
+		{"0.5%", "'0,5%'", `"0,5%" is not a share: use a value such as 0.5% or 0.005`},
+		{"name: written", "name:\u00a0written", "2:1: it is not valid YAML: the line contains a no-break or invisible space"},
+		{"shape: groups, groups: [[n1, n2], n3..n5]", "only: tcp", "partition.shape: is missing: use one of halves, majority"},
 	} {
 		_, err := Parse("x.yaml", []byte(strings.Replace(clean, change[0], change[1], 1)), Options{})
 		if err == nil || !strings.HasPrefix(err.Error(), "x.yaml:") || !strings.Contains(err.Error(), change[2]) {

@@ -14,7 +14,7 @@ import (
 func parseYAML(data []byte, p *problems) *yaml.Node {
 	top := position{source: p.source}
 	if len(data) > MaxFileSize {
-		p.addAt(top, "", fmt.Sprintf("the file is too large: %d bytes, at most %d", len(data), MaxFileSize))
+		p.addAt(top, "", fmt.Sprintf("the file is too large: %d bytes, the limit is %d", len(data), MaxFileSize))
 		return nil
 	}
 	root, err := yamltext.Parse(data)
@@ -27,7 +27,7 @@ func parseYAML(data []byte, p *problems) *yaml.Node {
 		return nil
 	}
 	if root == nil {
-		p.addAt(top, "", "the file is empty: a scenario has at least version, name and cluster")
+		p.addAt(top, "", "the file is empty: a scenario requires version, name and cluster")
 	}
 	return root
 }

@@ -28,9 +28,9 @@ type lease struct {
 func (l *lease) take(req LeaseRequest) error {
 	switch {
 	case req.Holder == "" || len(req.Holder) > 64 || strings.Trim(req.Holder, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") != "":
-		return httpapi.BadRequest(fmt.Sprintf("%.64q cannot hold the lease", req.Holder), "give 1 to 64 letters, digits, dots and dashes as holder")
+		return httpapi.BadRequest(fmt.Sprintf("invalid lease holder %.64q", req.Holder), "use 1 to 64 letters, digits, dots, dashes and underscores")
 	case req.TTL < 0 || req.TTL > maxLease:
-		return httpapi.BadRequest(fmt.Sprintf("a lease of %v is not possible", req.TTL), fmt.Sprintf("give at most %v, or 0 to end it", maxLease))
+		return httpapi.BadRequest(fmt.Sprintf("invalid lease duration %v", req.TTL), fmt.Sprintf("use at most %v, or 0 to release the lease", maxLease))
 	}
 	if err := l.permit(req.Holder); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (l *lease) permit(holder string) error {
 	if l.holder == holder || !time.Now().Before(l.until) {
 		return nil
 	}
-	return httpapi.NewProblem(http.StatusConflict, ProblemLease, "somebody else holds the lease",
-		fmt.Sprintf("%s holds it since %s", l.holder, l.since.UTC().Format(time.RFC3339)),
-		"wait until it ends; a holder that was killed loses it by itself")
+	return httpapi.NewProblem(http.StatusConflict, ProblemLease, "another client holds the lease",
+		fmt.Sprintf("%s has held it since %s", l.holder, l.since.UTC().Format(time.RFC3339)),
+		"wait until it is released; the lease of a killed holder expires on its own")
 }

@@ -44,7 +44,7 @@ func TestLease(t *testing.T) {
 	other.holder = ""
 	_, errs["clear by nobody"] = other.Clear(t.Context())
 	for what, err := range errs {
-		if !isProblem(err, ProblemLease) || !strings.Contains(err.Error(), "first holds it since 2") {
+		if !isProblem(err, ProblemLease) || !strings.Contains(err.Error(), "first has held it since 2") {
 			t.Errorf("%s by another one: %v", what, err)
 		}
 	}

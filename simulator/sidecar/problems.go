@@ -18,18 +18,18 @@ const (
 // docsPage explains the API.
 const docsPage = "docs/reference/faults.md"
 
-var errStopping = httpapi.NewProblem(http.StatusServiceUnavailable, httpapi.ProblemUnavailable, "this cannot be done now",
-	"the fault agent is stopping", "try again when it runs")
+var errStopping = httpapi.NewProblem(http.StatusServiceUnavailable, httpapi.ProblemUnavailable, "the fault agent is unavailable",
+	"the fault agent is stopping", "retry after it has restarted")
 
 func stateProblem(detail, hint string) error {
-	return httpapi.NewProblem(http.StatusConflict, ProblemAgentState, "the agent's state does not allow this", detail, hint)
+	return httpapi.NewProblem(http.StatusConflict, ProblemAgentState, "the agent's state does not allow this action", detail, hint)
 }
 
 func unknownAgent() error {
-	return stateProblem("no agent has come to the gate yet", "run the agent by `heartbeat fault gate -- heartbeat agent`")
+	return stateProblem("no agent has reached the gate yet", "start the agent with `heartbeat fault gate -- heartbeat agent`")
 }
 
 func signalProblem(err error) error {
-	return httpapi.NewProblem(http.StatusInternalServerError, ProblemSignal, "the agent could not be signalled", err.Error(),
+	return httpapi.NewProblem(http.StatusInternalServerError, ProblemSignal, "the agent could not be signaled", err.Error(),
 		"the fault agent needs CAP_KILL when the agent runs as another user")
 }

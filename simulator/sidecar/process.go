@@ -54,7 +54,7 @@ func (procFS) Look(p process) (status, error) {
 	case isGone(err):
 		return status{gone: true}, nil
 	case err != nil:
-		return status{}, fmt.Errorf("cannot look at process %d: %w", p.pid, err)
+		return status{}, fmt.Errorf("cannot inspect process %d: %w", p.pid, err)
 	case stat.start != p.start || stat.dead():
 		return status{gone: true}, nil
 	case stat.state != 'T':
@@ -70,7 +70,7 @@ func (procFS) Look(p process) (status, error) {
 			return status{}, nil
 		}
 		if err != nil && !isGone(err) {
-			return status{}, fmt.Errorf("cannot look at process %d: %w", p.pid, err)
+			return status{}, fmt.Errorf("cannot inspect process %d: %w", p.pid, err)
 		}
 	}
 	return status{stopped: true}, nil
@@ -82,7 +82,7 @@ func (f procFS) Command(p process) (string, error) {
 		return "", os.ErrProcessDone
 	}
 	if err != nil {
-		return "", fmt.Errorf("cannot look at process %d: %w", p.pid, err)
+		return "", fmt.Errorf("cannot inspect process %d: %w", p.pid, err)
 	}
 	// What was read is p's only if the id was still p's afterwards.
 	if now, err := f.Look(p); err != nil || now.gone {
@@ -139,12 +139,12 @@ func readStat(path string) (procStat, error) {
 func parseStat(data []byte) (procStat, error) {
 	fields := bytes.Fields(data[bytes.LastIndexByte(data, ')')+1:])
 	if len(fields) < 20 || len(fields[0]) != 1 {
-		return procStat{}, errors.New("its stat file is not as expected")
+		return procStat{}, errors.New("its stat file has an unexpected format")
 	}
 	threads, err := strconv.ParseUint(string(fields[17]), 10, 32)
 	start, err2 := strconv.ParseUint(string(fields[19]), 10, 64)
 	if err = errors.Join(err, err2); err != nil {
-		return procStat{}, errors.New("its stat file has no start time or no number of threads")
+		return procStat{}, errors.New("its stat file has no start time or thread count")
 	}
 	return procStat{fields[0][0], threads, start}, nil
 }

@@ -118,7 +118,7 @@ func readFaults(r *http.Request) (FaultsRequest, error) {
 		return req, err
 	}
 	if n := len(req.Put) + len(req.Drop); n == 0 || n > maxFaults {
-		return req, httpapi.BadRequest(fmt.Sprintf("%d faults are to be put and dropped", n), fmt.Sprintf("1 to %d are possible", maxFaults))
+		return req, httpapi.BadRequest(fmt.Sprintf("the request puts and drops %d faults", n), fmt.Sprintf("send 1 to %d per request", maxFaults))
 	}
 	ids := make(map[string]bool)
 	for _, f := range req.Put {
@@ -126,7 +126,7 @@ func readFaults(r *http.Request) (FaultsRequest, error) {
 			return req, httpapi.BadRequest(err.Error(), "see "+docsPage)
 		}
 		if ids[f.ID] {
-			return req, httpapi.BadRequest("fault "+f.ID+" is put twice", "give each fault an id of its own")
+			return req, httpapi.BadRequest("fault "+f.ID+" is listed twice in put", "give each fault a unique id")
 		}
 		ids[f.ID] = true
 	}
@@ -153,21 +153,21 @@ func (s *Server) change(w http.ResponseWriter, req FaultsRequest) error {
 	at := time.Now().UTC()
 	switch {
 	case errors.Is(err, kernelfault.ErrUnsupported):
-		return httpapi.NewProblem(http.StatusNotImplemented, ProblemUnsupported, "this kernel cannot do it", err.Error(),
-			"`heartbeat fault doctor` lists what it can do")
+		return httpapi.NewProblem(http.StatusNotImplemented, ProblemUnsupported, "the kernel does not support this fault", err.Error(),
+			"run `heartbeat fault doctor` to see what it supports")
 	case errors.Is(err, kernelfault.ErrTooMany):
-		return httpapi.BadRequest(err.Error(), "end others first: `heartbeat fault clear` ends all")
+		return httpapi.BadRequest(err.Error(), "remove other faults first; `heartbeat fault clear` removes all")
 	case errors.Is(err, kernelfault.ErrClosed):
 		return errStopping
 	case err != nil:
 		return httpapi.NewProblem(http.StatusInternalServerError, ProblemFault, "the faults could not be changed", err.Error(),
-			"look at the faults in effect before trying again")
+			"check the active faults before retrying")
 	}
 	for _, f := range req.Put {
-		s.cfg.Logger.Info().Str("fault", f.ID).Interface("peers", f.Peers).Interface("effect", f.Effect).Dur("ttl", f.TTL).Msg("fault put into effect")
+		s.cfg.Logger.Info().Str("fault", f.ID).Interface("peers", f.Peers).Interface("effect", f.Effect).Dur("ttl", f.TTL).Msg("fault injected")
 	}
 	if len(req.Drop) > 0 {
-		s.cfg.Logger.Info().Strs("faults", req.Drop).Msg("faults ended")
+		s.cfg.Logger.Info().Strs("faults", req.Drop).Msg("faults removed")
 	}
 	httpapi.WriteJSON(w, Done{At: at})
 	return nil
@@ -197,7 +197,7 @@ func (s *Server) postAgent(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	s.cfg.Logger.Info().Str("action", req.Action).Strs("settings", slices.Sorted(maps.Keys(req.Env))).Msg("done to the agent")
+	s.cfg.Logger.Info().Str("action", req.Action).Strs("settings", slices.Sorted(maps.Keys(req.Env))).Msg("action applied to the agent")
 	httpapi.WriteJSON(w, Done{At: at.UTC()})
 	return nil
 }
@@ -216,8 +216,8 @@ func (s *Server) postLease(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) getGate(w http.ResponseWriter, r *http.Request) error {
 	if !fromHere(r) {
-		return httpapi.NewProblem(http.StatusForbidden, httpapi.ProblemForbidden, "the request is refused", "the gate is not in the fault agent's network namespace",
-			"let the agent's container use the fault agent's network: network_mode: service:NAME")
+		return httpapi.NewProblem(http.StatusForbidden, httpapi.ProblemForbidden, "the request was rejected", "the gate is not in the fault agent's network namespace",
+			"share the fault agent's network with the agent's container: network_mode: service:NAME")
 	}
 	p, err := readProcess(r)
 	if err != nil {
@@ -240,7 +240,7 @@ func readProcess(r *http.Request) (process, error) {
 	pid, err := strconv.ParseInt(q.Get("pid"), 10, 32)
 	start, startErr := strconv.ParseUint(q.Get("start"), 10, 64)
 	if err = errors.Join(err, startErr); err != nil || len(q) != 2 {
-		return process{}, httpapi.BadRequest("the query does not name a process", "give pid and start, field 22 of /proc/PID/stat")
+		return process{}, httpapi.BadRequest("the query does not identify a process", "specify pid and start (field 22 of /proc/PID/stat)")
 	}
 	return process{int(pid), start}, nil
 }

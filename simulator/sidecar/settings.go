@@ -39,18 +39,18 @@ func Settable(name string) bool {
 // show a value.
 func CheckSettings(env map[string]string) error {
 	if len(env) > maxSettings {
-		return fmt.Errorf("%d settings are too many for one start: at most %d are possible", len(env), maxSettings)
+		return fmt.Errorf("%d settings are too many for one start: the limit is %d", len(env), maxSettings)
 	}
 	for name, value := range env {
 		switch {
 		case !Settable(name):
-			return fmt.Errorf("environment variable %.64q cannot be given to the agent: possible are %s", name, strings.Join(settable, ", "))
+			return fmt.Errorf("environment variable %.64q cannot be passed to the agent: the allowed names are %s", name, strings.Join(settable, ", "))
 		case len(name)+len(value) > maxSetting:
 			return fmt.Errorf("environment variable %.64q is longer than %d bytes", name, maxSetting)
 		case !utf8.ValidString(value) || strings.ContainsRune(value, 0):
-			return fmt.Errorf("the value of environment variable %.64q is no text", name)
+			return fmt.Errorf("the value of environment variable %.64q is not valid text", name)
 		case name == "HEARTBEAT_CLUSTER_SEEDS" && strings.Contains(value, "file:"):
-			return fmt.Errorf("%s cannot name a file here: give the addresses", name)
+			return fmt.Errorf("%s cannot name a file here: list the addresses", name)
 		}
 	}
 	return nil

@@ -64,7 +64,7 @@ func (s *supervisor) notify() {
 // while; the answer not to go means: ask again.
 func (s *supervisor) knock(ctx context.Context, p process) (Gate, error) {
 	if p.pid <= 1 || p.pid == os.Getpid() {
-		return Gate{}, httpapi.BadRequest(fmt.Sprintf("process %d cannot be the agent", p.pid), "let the gate ask for itself")
+		return Gate{}, httpapi.BadRequest(fmt.Sprintf("process %d cannot be the agent", p.pid), "only the gate process itself should send this request")
 	}
 	if err := s.admit(p); err != nil {
 		return Gate{}, err
@@ -99,8 +99,8 @@ func (s *supervisor) knock(ctx context.Context, p process) (Gate, error) {
 func (s *supervisor) admit(p process) error {
 	command, err := s.procs.Command(p)
 	if errors.Is(err, os.ErrProcessDone) {
-		return httpapi.BadRequest(fmt.Sprintf("there is no process %d here that began when it says", p.pid),
-			"let the agent's container share the fault agent's process ids: pid: service:NAME")
+		return httpapi.BadRequest(fmt.Sprintf("there is no process %d with that start time in this PID namespace", p.pid),
+			"share the fault agent's PID namespace with the agent's container: pid: service:NAME")
 	}
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func (s *supervisor) admit(p process) error {
 			return err
 		}
 		if !now.gone {
-			return stateProblem(fmt.Sprintf("process %d is the agent here, and still there", other.pid), "a fault agent has one agent: end the other one first")
+			return stateProblem(fmt.Sprintf("process %d is already registered as the agent and has not exited", other.pid), "a fault agent manages one agent: stop the other one first")
 		}
 		s.forget(other)
 	}
@@ -208,7 +208,7 @@ func (s *supervisor) stateOf(p process, waiting string) (string, error) {
 // act carries out one action and tells when it had taken effect.
 func (s *supervisor) act(ctx context.Context, req AgentRequest) (time.Time, error) {
 	if req.Action != actionStart && len(req.Env) > 0 {
-		return time.Time{}, httpapi.BadRequest("settings go with the action start alone", "leave env out")
+		return time.Time{}, httpapi.BadRequest("env is allowed only with the start action", "remove env")
 	}
 	actions := map[string]func(context.Context) (time.Time, error){
 		actionKill: s.kill, actionHold: s.holdNext, actionFreeze: s.freeze, actionThaw: s.thaw,
@@ -216,7 +216,7 @@ func (s *supervisor) act(ctx context.Context, req AgentRequest) (time.Time, erro
 	}
 	action, ok := actions[req.Action]
 	if !ok {
-		return time.Time{}, httpapi.BadRequest(fmt.Sprintf("action %.32q is not known", req.Action), "possible are kill, hold, start, freeze and thaw")
+		return time.Time{}, httpapi.BadRequest(fmt.Sprintf("unknown action %.32q", req.Action), "use kill, hold, start, freeze or thaw")
 	}
 	select {
 	case s.acting <- struct{}{}:
@@ -257,7 +257,7 @@ func (s *supervisor) kill(ctx context.Context) (time.Time, error) {
 	if err := s.procs.Signal(p, syscall.SIGKILL); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return time.Time{}, signalProblem(err)
 	}
-	at, _, err := s.settle(ctx, p, "end", func(now status) bool { return now.gone })
+	at, _, err := s.settle(ctx, p, "exit", func(now status) bool { return now.gone })
 	s.forget(p)
 	return at, err
 }
@@ -270,7 +270,7 @@ func (s *supervisor) freeze(ctx context.Context) (time.Time, error) {
 // notes while it runs.
 func (s *supervisor) thaw(ctx context.Context) (time.Time, error) {
 	before := time.Now()
-	if _, err := s.signal(ctx, sigCont, "go on", func(now status) bool { return !now.stopped }); err != nil {
+	if _, err := s.signal(ctx, sigCont, "resume", func(now status) bool { return !now.stopped }); err != nil {
 		return time.Time{}, err
 	}
 	return before, nil
@@ -292,7 +292,7 @@ func (s *supervisor) signal(ctx context.Context, sig syscall.Signal, effect stri
 	at, now, err := s.settle(ctx, p, effect, func(now status) bool { return now.gone || done(now) })
 	if err == nil && now.gone {
 		s.forget(p)
-		return time.Time{}, stateProblem("the agent ended meanwhile", "look at its log")
+		return time.Time{}, stateProblem("the agent exited during the request", "check its log")
 	}
 	return at, err
 }
@@ -331,7 +331,7 @@ func (s *supervisor) start(ctx context.Context, env map[string]string) (time.Tim
 	s.mu.Lock()
 	if agent.State != Stopped && s.passed {
 		s.mu.Unlock()
-		return time.Time{}, stateProblem("the agent runs already", "kill it first, or hold and stop it")
+		return time.Time{}, stateProblem("the agent is already running", "kill it first, or hold and stop it")
 	}
 	s.hold, s.env = false, maps.Clone(env)
 	s.notify()
@@ -349,7 +349,7 @@ func (s *supervisor) start(ctx context.Context, env map[string]string) (time.Tim
 	})
 	if err == nil && state == Stopped {
 		s.forget(p)
-		err = stateProblem("the process at the gate ended before it ran the agent", "look at the log of the agent's container")
+		err = stateProblem("the process at the gate exited before it ran the agent", "check the log of the agent's container")
 	}
 	return at, err
 }
@@ -368,8 +368,8 @@ func (s *supervisor) departure(ctx context.Context) (p process, waiting string, 
 		case <-s.ctx.Done():
 			return p, "", errStopping
 		case <-ctx.Done():
-			return p, "", httpapi.NewProblem(http.StatusGatewayTimeout, httpapi.ProblemTimeout, "it took too long",
-				"no process has come to the gate, which stays open", "see whether the agent's container runs, or is restarted, with `heartbeat fault gate`")
+			return p, "", httpapi.NewProblem(http.StatusGatewayTimeout, httpapi.ProblemTimeout, "the request timed out",
+				"no process has reached the gate, which stays open", "check that the agent's container runs `heartbeat fault gate` and has a restart policy")
 		}
 	}
 }

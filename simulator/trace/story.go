@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNothing is wrapped by Story's error when a trace says nothing about a node.
-var ErrNothing = errors.New("nothing in the trace is about")
+var ErrNothing = errors.New("the trace has no entries about")
 
 // Story prints what happened to one node, and what it did to others, in the
 // order of time. Lines of one kind that follow each other are told as one.
@@ -109,9 +109,9 @@ func (s *story) sentence() string {
 		}
 		return first.Text
 	case KindReleased:
-		return fmt.Sprintf("%s was told to release %s: %s", first.Observer, s.sessions(), first.Text)
+		return fmt.Sprintf("%s got the release of %s: %s", first.Observer, s.sessions(), first.Text)
 	case KindUnreleased:
-		return fmt.Sprintf("nobody was told to release %s, %s", s.sessions(), first.Text)
+		return fmt.Sprintf("no node got the release of %s, %s", s.sessions(), first.Text)
 	}
 	own := first.Subject != s.node
 	if own {
@@ -128,45 +128,45 @@ func (s *story) sentence() string {
 func verb(kind string) string {
 	switch kind {
 	case KindProbeFailed:
-		return "got no answer, directly and indirectly, from"
+		return "got no response to direct or indirect probes of"
 	case "suspected":
 		return "began to suspect"
 	case "refuted":
-		return "heard the refutation of"
+		return "received a refutation from"
 	case "lapsed":
 		return "dropped the suspicion of"
 	case "failed":
-		return "held failed:"
+		return "declared failed:"
 	case "left":
-		return "noted the leave of"
+		return "saw the graceful leave of"
 	case "joined":
-		return "noted as alive:"
+		return "marked alive:"
 	case "removed":
 		return "forgot"
 	case "testified":
-		return "testified, having got no answer though their controls answered, against"
+		return "testified (probe failed, control probes succeeded) against"
 	case KindHeardTestimony:
-		return "heard testimonies against"
+		return "received testimony against"
 	case "abstained":
-		return "abstained, having got no answer from their controls either, about"
+		return "abstained (control probes failed too) on"
 	case "answered":
-		return "learned that there is an answer from"
+		return "learned of a response from"
 	case "held-back":
-		return "held back the engine's word that failed:"
+		return "held back memberlist's failure report about"
 	case "overturned":
-		return "took back the verdict about"
+		return "overturned the verdict about"
 	case "unreliable":
-		return "found that hardly any ping is answered by"
+		return "found that few pings are answered by"
 	case "probation":
 		return "put on probation:"
 	case "stalled":
-		return "will wait longer than usual before a verdict, because of an earlier stall, on"
+		return "extended the verdict timeout, because of an earlier stall, for"
 	case "accepted":
-		return "learned that the host accepts connections while the process is stalled:"
+		return "learned that the host accepts connections but the process is stalled:"
 	case "heard":
-		return "learned that packets had lately come from"
+		return "learned of recent packets from"
 	}
-	return "noted (" + kind + ")"
+	return "recorded (" + kind + ")"
 }
 
 // because names those on whose word the group rests.
@@ -178,7 +178,7 @@ func (s *story) because() string {
 	if by = distinct(by); len(by) == 0 {
 		return ""
 	}
-	return " (on the word of " + enumerate(by) + ")"
+	return " (reported by " + enumerate(by) + ")"
 }
 
 func (s *story) names(of func(Line) string) []string {

@@ -88,7 +88,7 @@ func (w *Writer) Write(at time.Duration, l Line) {
 		return
 	}
 	if w.left -= int64(len(data)) + 1; w.left <= 0 {
-		data = fmt.Appendf(nil, `{"t":%v,"kind":%q,"text":"the trace has reached its bound; what follows was not written down"}`, l.T, KindTruncated)
+		data = fmt.Appendf(nil, `{"t":%v,"kind":%q,"text":"the trace reached its size limit; later entries were not recorded"}`, l.T, KindTruncated)
 	}
 	if _, err := w.out.Write(append(data, '\n')); err != nil {
 		w.err = err

@@ -38,7 +38,7 @@ func (n *node) api() http.Handler {
 func (n *node) ask(ctx context.Context, method, path string, in, out any) error {
 	api := n.api()
 	if api == nil {
-		return errors.New(n.name() + " does not run")
+		return errors.New(n.name() + " is not running")
 	}
 	body, err := json.Marshal(in)
 	if err != nil {

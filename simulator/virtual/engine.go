@@ -36,7 +36,7 @@ func (e *Engine) RealTime() bool { return e.Window != nil }
 func (*Engine) Check(sc *scenario.Scenario) error {
 	for _, expected := range sc.Expect {
 		if expected.Growth != nil {
-			return fmt.Errorf("the scenario %s expects a bound of what processes grow by, but in virtual time nodes are no processes: run it with another --engine", sc.Name)
+			return fmt.Errorf("the scenario %s has a growth expectation, which requires real processes: run it with another --engine", sc.Name)
 		}
 	}
 	return nil

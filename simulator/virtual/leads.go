@@ -141,13 +141,13 @@ func (p *play) appoint(ctx context.Context) error {
 	first := p.nodes[p.plan.Voters[0]]
 	var answer httpapi.LeadsAnswer
 	if err := first.ask(ctx, http.MethodPost, "/v1/leads/voters", httpapi.VotersRequest{Names: voters, New: true, Lease: p.plan.Lease.String()}, &answer); err != nil {
-		return fmt.Errorf("%w on who decides about leads: %w", engine.ErrNoAgreement, err)
+		return fmt.Errorf("%w on the Raft voters: %w", engine.ErrNoAgreement, err)
 	}
 	began, patience := time.Now(), 5*p.plan.Lease // the first lease must pass before anybody has a lead
 	for _, name := range slices.Sorted(maps.Keys(p.plan.Candidates)) {
 		for !slices.ContainsFunc(p.nodes, func(n *node) bool { return n.holds(name) }) {
 			if time.Since(began) > patience {
-				return fmt.Errorf("%w on who has %s within %v: %s", engine.ErrNoAgreement, name, patience, first.trouble(ctx))
+				return fmt.Errorf("%w on the leader of %s within %v: %s", engine.ErrNoAgreement, name, patience, first.trouble(ctx))
 			}
 			if err := sleep(ctx, 100*time.Millisecond); err != nil {
 				return err
@@ -169,5 +169,5 @@ func (n *node) trouble(ctx context.Context) string {
 			reasons = append(reasons, v.Name+": "+v.Reason)
 		}
 	}
-	return cmp.Or(strings.Join(reasons, "; "), "all voters answer, but too late for a lease")
+	return cmp.Or(strings.Join(reasons, "; "), "all voters respond, but too slowly to grant a lease")
 }

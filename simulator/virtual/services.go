@@ -62,7 +62,7 @@ func (n *node) tell(g *gossip.Node) error {
 		}
 		n.play.truthMu.RUnlock()
 		if err := g.PostService(s); err != nil {
-			return fmt.Errorf("%s tells of %s: %w", n.name(), name, err)
+			return fmt.Errorf("%s reports on %s: %w", n.name(), name, err)
 		}
 	}
 	return nil

@@ -143,7 +143,7 @@ func (p Pane) Get(ctx context.Context, path string, query url.Values, header htt
 		return nil, context.Cause(ctx)
 	}
 	if a.resp.StatusCode == 0 {
-		return nil, fmt.Errorf("%s does not run", p.Address())
+		return nil, fmt.Errorf("%s is not running", p.Address())
 	}
 	return &a.resp, nil
 }

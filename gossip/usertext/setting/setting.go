@@ -101,7 +101,7 @@ func (s Of[C]) word(text string) (string, error) {
 	}
 	known, ok := usertext.Choice(text, s.Choices())
 	if !ok {
-		return "", fmt.Errorf("%q is not possible: choose %s", text, s.Bounds)
+		return "", fmt.Errorf("%q is not valid: choose %s", text, s.Bounds)
 	}
 	return known, nil
 }
@@ -131,7 +131,7 @@ func within[T int | time.Duration](v T, bounds string, read func(string) (T, err
 	lo, errLo := read(least)
 	hi, errHi := read(most)
 	if errLo != nil || errHi != nil {
-		panic(fmt.Sprintf("the bounds %q are none", bounds))
+		panic(fmt.Sprintf("invalid bounds %q", bounds))
 	}
 	if v < lo || v > hi {
 		return fmt.Errorf("%v is out of range: %s", v, bounds)

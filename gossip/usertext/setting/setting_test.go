@@ -77,7 +77,7 @@ func TestValuesAreReadShownAndChecked(t *testing.T) {
 		{name: "fan", text: "fast", refused: `"fast" is neither true nor false`},
 		{name: "name", text: " My Oven ", shown: " My Oven "},
 		{name: "mode", text: "Steam", shown: "steam"},
-		{name: "mode", text: "boil", refused: `"boil" is not possible: choose bake, grill or steam`},
+		{name: "mode", text: "boil", refused: `"boil" is not valid: choose bake, grill or steam`},
 		{name: "tags", text: "b=2;a=1", shown: "a=1,b=2"},
 		{name: "tags", text: "b", refused: `tag "b" is not of the form key=value`},
 		{name: "allowed", text: "10.1.2.3/8 fd00::/8", shown: "10.0.0.0/8,fd00::/8"},

@@ -47,7 +47,7 @@ func Parse(data []byte) (root *yaml.Node, err error) {
 	// The library has met few hostile files: what would be its panic is an error of the file.
 	defer func() {
 		if r := recover(); r != nil {
-			root, err = nil, &Error{Message: fmt.Sprintf("it is not valid YAML: the parser gave up: %v", r)}
+			root, err = nil, &Error{Message: fmt.Sprintf("it is not valid YAML: the parser failed: %v", r)}
 		}
 	}()
 	loader, err := yaml.NewLoader(bytes.NewReader(version.ReplaceAll(fromJSON(text), []byte("$1#$2"))))
@@ -68,7 +68,7 @@ func Parse(data []byte) (root *yaml.Node, err error) {
 		switch {
 		case IsNull(body):
 		case root != nil:
-			return nil, at(body, "a second document begins here: a file holds only one")
+			return nil, at(body, "a second YAML document begins here: a file can have only one")
 		default:
 			root = body
 			if _, err := (&reader{sizes: map[*yaml.Node]int{}}).tidy(root); err != nil {
@@ -116,16 +116,16 @@ var coreTags = map[string]bool{
 func (r *reader) tidy(n *yaml.Node) (int, error) {
 	if size, seen := r.sizes[n]; seen {
 		if size == 0 {
-			return 0, at(n, "an alias stands within what it stands for")
+			return 0, at(n, "an alias refers to a value that contains it")
 		}
 		return size, nil
 	}
 	r.sizes[n] = 0
 	switch tag := n.ShortTag(); {
 	case tag == "!!merge" && n.Style == 0:
-		return 0, at(n, "merge keys (<<) are not possible: write out what they stand for")
+		return 0, at(n, "merge keys (<<) are not supported: write out the merged keys")
 	case !coreTags[tag]:
-		return 0, at(n, "the tag %s has no meaning here: leave it out", tag)
+		return 0, at(n, "the tag %s is not supported: remove it", tag)
 	}
 	if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 {
 		splitKeys(n)
@@ -146,7 +146,7 @@ func (r *reader) tidy(n *yaml.Node) (int, error) {
 			n.Content[i] = &here
 		}
 		if size += within; size > maxValues {
-			return 0, at(child, "there are more than %d values up to here", maxValues)
+			return 0, at(child, "the file has more than %d values", maxValues)
 		}
 	}
 	r.sizes[n] = size

@@ -64,14 +64,14 @@ func TestParseReadsTheCoreSchema(t *testing.T) {
 
 func TestParseSaysWhereAndWhy(t *testing.T) {
 	for text, want := range map[string]string{
-		"a: 1\n---\nb: 2\n":            "line 3, column 1: a second document begins here: a file holds only one",
-		"a: &a\n  - *a\n":              "line 1, column 4: an alias stands within what it stands for",
-		"a: !mine 1\n":                 "line 1, column 4: the tag !mine has no meaning here: leave it out",
-		"a: &a {b: 1}\nc:\n  <<: *a\n": "line 3, column 3: merge keys (<<) are not possible: write out what they stand for",
-		"a:\n\tb: 1\n":                 "line 2, column 1: it is not valid YAML: the line begins with a tab: indent it by spaces",
-		"```yaml\na: 1\n```\n":         "line 1, column 1: it is not valid YAML: the line with ``` is not part of the file: it comes from where the text was copied",
-		"a:\u00a01\nb: 2\n":            "line 1, column 1: it is not valid YAML: the line holds a no-break or invisible space, as text copied from a web page does: type a plain one",
-		"a: @x\n":                      "line 1, column 4: it is not valid YAML: a value that begins with @ must stand in quotes",
+		"a: 1\n---\nb: 2\n":            "line 3, column 1: a second YAML document begins here: a file can have only one",
+		"a: &a\n  - *a\n":              "line 1, column 4: an alias refers to a value that contains it",
+		"a: !mine 1\n":                 "line 1, column 4: the tag !mine is not supported: remove it",
+		"a: &a {b: 1}\nc:\n  <<: *a\n": "line 3, column 3: merge keys (<<) are not supported: write out the merged keys",
+		"a:\n\tb: 1\n":                 "line 2, column 1: it is not valid YAML: the line begins with a tab: indent it with spaces",
+		"```yaml\na: 1\n```\n":         "line 1, column 1: it is not valid YAML: remove the line with ```: it is a Markdown code fence, not YAML",
+		"a:\u00a01\nb: 2\n":            "line 1, column 1: it is not valid YAML: the line contains a no-break or invisible space, which is common in text copied from a web page: replace it with a plain space",
+		"a: @x\n":                      "line 1, column 4: it is not valid YAML: a value that begins with @ must be quoted",
 		"a: [x\nb: 1\n":                "line 1, column 4: it is not valid YAML: did not find expected ',' or ']'",
 		"a: 1\nb: \"Z\xfcrich\"\n":     "it is not UTF-8 text (line 2): it may be in an older code page, save it as UTF-8",
 		strings.Repeat("[", 20_000):    "line 1, column 10001: it is not valid YAML: exceeded max depth of 10000",
@@ -93,7 +93,7 @@ func TestAliasesDoNotGrowWithoutBound(t *testing.T) {
 	for i := range 64 {
 		text += fmt.Sprintf("a%d: &a%d [*a%d, *a%d]\n", i+1, i+1, i, i)
 	}
-	if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), "there are more than") {
+	if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), "the file has more than") {
 		t.Errorf("got %v", err)
 	}
 }

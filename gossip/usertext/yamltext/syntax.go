@@ -48,13 +48,13 @@ func hint(line string) string {
 	odd := OddSpace(line)
 	switch {
 	case strings.HasPrefix(value, "```"):
-		return "the line with ``` is not part of the file: it comes from where the text was copied"
+		return "remove the line with ```: it is a Markdown code fence, not YAML"
 	case odd != "":
 		return odd
 	case strings.Contains(indent, "\t"):
-		return "the line begins with a tab: indent it by spaces"
+		return "the line begins with a tab: indent it with spaces"
 	case value != "" && strings.Contains("@`%", value[:1]):
-		return "a value that begins with " + value[:1] + " must stand in quotes"
+		return "a value that begins with " + value[:1] + " must be quoted"
 	}
 	return ""
 }
@@ -63,7 +63,7 @@ func hint(line string) string {
 // to YAML; empty when it does not.
 func OddSpace(line string) string {
 	if strings.ContainsAny(line, "\u00a0\u2007\u202f\u3000\u200b\u2028") {
-		return "the line holds a no-break or invisible space, as text copied from a web page does: type a plain one"
+		return "the line contains a no-break or invisible space, which is common in text copied from a web page: replace it with a plain space"
 	}
 	return ""
 }

@@ -179,10 +179,10 @@ const heat = (() => {
 
   function describe(c) {
     let text = c.node + ", " + clock(c.from) + " to " + clock(c.to) + "\n";
-    if (!c.held) text += "held failed by nobody";
-    else if (c.mean) text += "held failed by " + percent(c.share) + " of the others, in the mean";
-    else text += "held failed by " + c.held + " of " + c.of + " others (" + percent(c.share) + ")";
-    if (c.condition.length) text += "\n" + [...new Set(c.condition)].map((k) => words[k] || k).join(", ") + " meanwhile";
+    if (!c.held) text += "not listed as failed by any node";
+    else if (c.mean) text += "listed as failed by " + percent(c.share) + " of the others, on average";
+    else text += "listed as failed by " + c.held + " of " + c.of + " others (" + percent(c.share) + ")";
+    if (c.condition.length) text += "\n" + [...new Set(c.condition)].map((k) => words[k] || k).join(", ") + " during this time";
     return text;
   }
 

@@ -9,7 +9,7 @@
       <property name="version" value=""></property>
     </properties>
     <testcase name="all runs finished" classname="idle" time="0.000">
-      <error message="interrupted: 0 runs of the seeds 1-5 finished" type="partial"></error>
+      <error message="interrupted: 0 runs of seeds 1-5 finished" type="partial"></error>
     </testcase>
     <system-out></system-out>
     <system-err></system-err>

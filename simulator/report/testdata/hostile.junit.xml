@@ -9,7 +9,7 @@
       <property name="version" value="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}"></property>
     </properties>
     <testcase name="all runs finished" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
-      <error message="1 run broken off" type="broken-off">seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</error>
+      <error message="1 run aborted" type="broken-off">seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</error>
     </testcase>
     <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
       <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 2, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</failure>

@@ -1,8 +1,8 @@
-# Two sides that do not see each other, and one node between them that sees both. Indirect probes and gossip go
-# through the bridge, so nobody should be declared failed. A detector without indirect probes fails this.
+# Two sides cannot reach each other, but one bridge node reaches both. Indirect probes and gossip go through the
+# bridge, so no node should be declared failed. A detector without indirect probes fails this scenario.
 version: 1
 name: bridge
-description: n1 and n2 do not see n4 and n5; n3 sees all, for two minutes.
+description: n1 and n2 cannot reach n4 and n5 for two minutes; n3 reaches all.
 cluster: {nodes: 5}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,8 +1,7 @@
-# Nodes come and go all the time, as under an autoscaler: every minute one is killed, and one that was killed
-# starts again.
+# Constant membership churn, as under an autoscaler: every minute one node is killed and a stopped node restarts.
 version: 1
 name: churn
-description: Four times a minute apart one of twelve nodes is killed, and started again 40 s later.
+description: One of twelve nodes is killed and restarted 40 s later, four times, a minute apart.
 cluster: {nodes: 12, join: {seeds: 3}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,4 +1,4 @@
-# The plainest fault: one node dies without a goodbye. How long until every survivor knows?
+# The simplest fault: one node crashes. Measures how long all surviving nodes take to detect it.
 version: 1
 name: crash
 description: One node of ten is killed.

@@ -1,8 +1,8 @@
-# One bad cable between two nodes comes and goes. All others see both, so indirect probes must keep either from
-# declaring the other failed.
+# The link between two nodes flaps. All other nodes reach both, so indirect probes must keep either from declaring the
+# other failed.
 version: 1
 name: flapping-link
-description: The link between n1 and n2 is off and on for 5 s each, for two minutes.
+description: The link between n1 and n2 goes down and up every 5 s for two minutes.
 cluster: {nodes: 6}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

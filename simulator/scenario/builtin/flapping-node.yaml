@@ -1,9 +1,8 @@
-# One node is cut off and comes back again and again. memberlist never settles: the node is failed, alive,
-# failed and so on, and each time it comes back it has accusations of its own to spread. The bound is wide; look
-# at the view changes.
+# One node is repeatedly isolated and reconnected. With memberlist alone, it alternates between failed and alive, and
+# spreads its own accusations each time it returns. The limit is loose; compare the view changes instead.
 version: 1
 name: flapping-node
-description: n1 of eight is cut off for 20 s and back for 20 s in turn, for three minutes.
+description: n1 of eight is isolated and reconnected every 20 s for three minutes.
 cluster: {nodes: 8, join: {seeds: 2}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,13 +1,13 @@
-# The experiment of the Lifeguard paper: some nodes freeze for seconds, wake for an instant and freeze again.
-# While awake they accuse healthy nodes, whose answers they slept through. What counts is how many healthy nodes
-# are declared failed for it.
+# The experiment from the Lifeguard paper: some nodes pause for seconds, resume briefly and pause again. While
+# running, they accuse healthy nodes whose responses they missed. The metric is how often healthy nodes are declared
+# failed.
 #
-# Measured with memberlist over 180 seeds: 27 such false alarms a run, 72 at most; 8 of them by healthy observers,
-# 28 at most. The bounds leave room above the most: runs vary. Without Lifeguard (probe.awareness_max=1,
-# suspicion.max_timeout_mult=1) there are 1,760 and 1,195.
+# Measured with memberlist over 180 seeds: 27 such false positives per run (maximum 72), 8 of them by healthy
+# observers (maximum 28). The limits leave a margin because runs vary. Without Lifeguard (probe.awareness_max=1,
+# suspicion.max_timeout_mult=1), the counts are 1,760 and 1,195.
 version: 1
 name: frozen-minority
-description: Six of twenty nodes are frozen for 16 s again and again, for two minutes.
+description: Six of twenty nodes pause repeatedly for 16 s, for two minutes.
 cluster: {nodes: 20, join: {seeds: 3}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

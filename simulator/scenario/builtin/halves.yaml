@@ -1,8 +1,9 @@
-# The classic split. Each side declares the other failed, which is justified: it cannot be reached. memberlist alone
-# forgets the dead and stays split for good (heal.interval=0 shows it); healing brings the sides together again.
+# The classic network partition. Each side declares the other failed, which is justified because it is unreachable.
+# memberlist alone forgets failed nodes and stays split permanently (try heal.interval=0); partition healing
+# reconnects the sides.
 version: 1
 name: halves
-description: Six nodes are cut into two halves for two minutes.
+description: Six nodes are split in half for two minutes.
 cluster: {nodes: 6}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

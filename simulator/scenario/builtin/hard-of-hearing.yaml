@@ -1,11 +1,11 @@
-# One node receives a fifth of what is sent to it, as behind a bad cable. It hears every accusation sooner or later,
-# for gossip comes many times, and refutes it: with memberlist alone it stays in the list for as long as the link is
-# bad, and whoever sends it work waits in vain. Nobody should list it after a minute or two, until a minute after
-# the cable is mended, and nobody else should suffer. Verdicts about it are justified, for most of what is sent to
-# it is lost. memberlist alone does not keep this.
+# One node loses 80% of inbound packets, as with a bad cable. Gossip is retransmitted, so the node eventually receives
+# and refutes every accusation. With memberlist alone it stays in the member list while the link is bad, and requests
+# to it time out. It should be removed from all lists within a minute or two and stay out until a minute after the
+# link recovers, without affecting other nodes. Verdicts about it are justified because most packets to it are lost.
+# memberlist alone fails this scenario.
 version: 1
 name: hard-of-hearing
-description: n1 of twelve receives a fifth of what is sent to it, for five minutes.
+description: n1 of twelve loses 80% of inbound packets for five minutes.
 cluster: {nodes: 12, join: {seeds: 2}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

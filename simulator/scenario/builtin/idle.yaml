@@ -1,8 +1,8 @@
-# What a cluster costs when nothing happens, and that nothing happens by itself: no suspicion, no verdict, a
-# load on each node that does not depend on their number (override nodes to see it).
+# Measures the cost of an idle cluster. There must be no suspicions or verdicts, and the load per node should not
+# depend on the cluster size (override nodes to check).
 version: 1
 name: idle
-description: Ten nodes, no fault, two minutes.
+description: Ten nodes run without faults for two minutes.
 cluster: {nodes: 10, join: {converged: true}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-3

@@ -1,8 +1,8 @@
-# Three packets in a hundred get lost everywhere. Suspicions come up and are refuted; false alarms do not. A
-# real crash is found all the same.
+# Every link loses 3% of packets. Suspicions are raised and refuted, but there must be no false positives, and a real
+# crash must still be detected.
 version: 1
 name: lossy-lan
-description: Twenty nodes, 3% loss on every link, and one crash.
+description: Twenty nodes have 3% loss on every link, and one crashes.
 cluster: {nodes: 20}
 network: {latency: 2ms, jitter: 1ms, loss: 3%}
 seeds: 1-5

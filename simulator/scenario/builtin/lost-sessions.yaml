@@ -1,10 +1,11 @@
-# What becomes of clients' sessions when machines die: one other node is told of each, so that it can release what the session held.
+# When a host fails, exactly one other node gets a release event for each of its client sessions, so that it can free
+# the session's resources.
 #
-# The agent of n4 is restarted, which must release nobody: its clients stay, and beat again when it is back. Then the machine of n3 goes off, and a
-# second later that of n7, which may just be the one that is to release a session of n3's.
+# The agent on n4 restarts, which must release no session: its clients stay and resume their keepalives. Then the host
+# of n3 fails, followed a second later by that of n7, which may be responsible for releasing some of n3's sessions.
 version: 1
 name: lost-sessions
-description: Ten nodes have fifty clients each. An agent is restarted, then a machine goes off, and a second later another one.
+description: Ten nodes have fifty clients each. An agent restarts, then two hosts fail a second apart.
 cluster: {nodes: 10, join: {seeds: 2}, sessions: {each: 50, beat: 10s, ttl: 30s}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

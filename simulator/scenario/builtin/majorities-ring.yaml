@@ -1,8 +1,8 @@
-# Jepsen's nastiest partition: every node sees a majority, and no two see the same one. Everybody can be reached
-# through somebody, so nobody should be declared failed.
+# Jepsen's majorities ring: every node reaches a majority, but no two reach the same one. Every node is reachable
+# through an intermediary, so no node should be declared failed.
 version: 1
 name: majorities-ring
-description: Seven nodes in a ring each see two neighbours to either side, for two minutes.
+description: Seven nodes in a ring each reach two neighbors on either side for two minutes.
 cluster: {nodes: 7}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

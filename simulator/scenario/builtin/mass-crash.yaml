@@ -1,8 +1,8 @@
-# A rack loses power. The dead also fail as helpers for indirect probes, so detection takes longer than for one
-# crash; the survivors must not take each other for dead meanwhile.
+# Many nodes crash at once, as when a rack fails. The crashed nodes cannot relay indirect probes, so detection can
+# take longer than for one crash. The survivors must not declare each other failed.
 version: 1
 name: mass-crash
-description: Six of twenty nodes are killed at the same moment.
+description: Six of twenty nodes are killed at once.
 cluster: {nodes: 20, join: {seeds: 3}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,8 +1,8 @@
-# The smaller side of a split cannot know that it is the smaller side, unless it counts. Both sides declare the
-# other failed, and nobody declares a node of its own side failed.
+# A partition separates a minority from the majority. Each side declares the other failed, but no node may declare a
+# node on its own side failed.
 version: 1
 name: minority-isolated
-description: Three of seven nodes are cut off from the other four for two minutes.
+description: Three of seven nodes are partitioned from the other four for two minutes.
 cluster: {nodes: 7}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

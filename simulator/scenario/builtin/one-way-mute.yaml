@@ -1,8 +1,8 @@
-# One node hears everything but nothing that it sends arrives, as with a firewall rule on its way out. It learns
-# that it is suspected and cannot object.
+# One node can receive but not send, as with an outbound firewall rule. It learns that it is suspected, but cannot
+# refute the suspicion.
 version: 1
 name: one-way-mute
-description: Nothing that n1 of eight sends arrives, for two minutes.
+description: n1 of eight loses all outbound packets for two minutes.
 cluster: {nodes: 8, join: {seeds: 2}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,8 +1,8 @@
-# An upgrade done right: one node after another says goodbye, stops and starts again. Nobody is ever declared
-# failed, and in the end everybody is back.
+# A rolling upgrade: each node in turn leaves gracefully and restarts. No node may be declared failed, and all must be
+# alive at the end.
 version: 1
 name: rolling-restart
-description: Each of six nodes is restarted gracefully, 20 s apart.
+description: Six nodes restart gracefully, 20 s apart.
 cluster: {nodes: 6, join: {seeds: 2}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

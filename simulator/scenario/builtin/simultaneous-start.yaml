@@ -1,5 +1,5 @@
-# A cluster that is switched on all at once, through one seed. How long until everybody knows everybody?
-# (Override nodes to see how it grows.)
+# All nodes start at once and join through one seed. Measures how long the cluster takes to form. Override nodes to
+# see how that scales.
 version: 1
 name: simultaneous-start
 description: Thirty-two nodes start within a second.

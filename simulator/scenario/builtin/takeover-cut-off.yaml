@@ -1,8 +1,8 @@
-# Nobody can tell a holder behind a cut that it leads no more, so it has to find out by itself, before the next one begins. One voter is
-# behind the cut as well; the other two decide.
+# A partitioned leader cannot be notified that it lost its lease, so it must step down on its own before the next
+# leader is elected. One voter is partitioned with it; the other two form a quorum.
 version: 1
 name: takeover-cut-off
-description: Whoever has a lead is cut off together with one of three voters, for a minute, twice.
+description: The leader and one of three voters are partitioned for a minute, twice.
 cluster: {nodes: 5, leads: {voters: n1..n3, candidates: {db: [n4, n5]}}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,7 +1,8 @@
-# A holder that hears and says nothing for a minute must not wake up as one: its lease ends by its own clock, while the others take over.
+# A leader that is paused for a minute must not act as leader when it resumes. Its lease expires by its own clock
+# while another candidate takes over.
 version: 1
 name: takeover-frozen
-description: Whoever has a lead is frozen for a minute, twice, and wakes up.
+description: The leader is paused for a minute, twice.
 cluster: {nodes: 5, leads: {voters: n1..n3, candidates: {db: [n4, n5]}}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

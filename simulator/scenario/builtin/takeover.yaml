@@ -1,9 +1,11 @@
-# For how long nobody is the primary when its machine dies, or only its agent: until the lease has run out, which is renewed three times in its length.
+# Measures the failover time when the leader's host or only its agent fails. There is no leader until the lease
+# expires; it is renewed three times per lease duration.
 #
-# Who has the lead first is for the cluster to decide. From the second time on it is surely the holder that is struck: the other one has just been away.
+# Either candidate may be elected first. Every later fault hits the leader, because the other candidate has just been
+# down.
 version: 1
 name: takeover
-description: The machine of whoever has a lead goes off, then the process of the next holder, four times.
+description: The leader's host fails, then the next leader's process crashes, four times.
 cluster: {nodes: 5, leads: {voters: n1..n3, candidates: {db: [n4, n5]}}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,6 +1,6 @@
-# A firewall lets TCP through and drops UDP: the most common mistake of an installation. Probes fall back to
-# TCP, so nobody is declared failed and the mistake stays unnoticed; but gossip is down, and news travel only by
-# the rare full exchange.
+# A firewall allows TCP but drops UDP, a common installation mistake. Probes fall back to TCP, so no node is declared
+# failed and the mistake is easy to miss. Gossip stops, however, and updates spread only through the infrequent state
+# exchange.
 version: 1
 name: udp-blocked
 description: UDP is dropped between all nodes for two minutes.

@@ -1,11 +1,13 @@
-# What users feel of services: for how long a node sends requests to an instance that does not answer, or lets one idle that would.
+# Measures service discovery as clients see it: how long a node lists an unhealthy or unreachable instance, and how
+# long it omits a healthy one.
 #
-# The checks of n2 fail while its machine is fine; the agent of n3 is restarted and that of n4 is killed, which must move no
-# traffic; n5 goes off with its machine; then n1 and n6 are cut off from the others, and keep a list. The
-# partition is shorter than a minute, after which they would list n4 again only when its agent returns.
+# The health checks on n2 fail while its host stays up. The agent on n3 restarts and the agent on n4 is killed, which
+# must not move any traffic. The host of n5 fails. Then n1 and n6 are partitioned from the others, and must still list
+# instances. The partition lasts less than a minute; after a longer one, they would not list n4 again until its agent
+# returned.
 version: 1
 name: unwell
-description: A web server on six of ten nodes fails its checks, loses its agent, dies with its machine, and is cut off.
+description: Six of ten nodes run a service. Instances fail checks, lose their agent or host, and are partitioned.
 cluster: {nodes: 10, join: {seeds: 2}, services: {web: n1..n6}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -1,8 +1,8 @@
-# Nodes on several continents: long and varying ways, some loss, and the WAN profile, which is patient.
-# Detection takes minutes, not seconds; that is the price.
+# Nodes on several continents, with high and variable latency and some packet loss. The WAN profile's long timeouts
+# tolerate this, at the cost of slower detection.
 version: 1
 name: wan-latency
-description: Eight nodes 80 ms apart, and one crash.
+description: Eight nodes are 80 ms apart, and one crashes.
 cluster: {nodes: 8, profile: wan}
 network: {latency: 80ms, jitter: 20ms, loss: 0.5%}
 seeds: 1-5

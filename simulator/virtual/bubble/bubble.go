@@ -112,7 +112,7 @@ func resetFlags() (restore func()) {
 // inBubble runs f and what it leaves behind. It sets *result before it
 // returns, and also when t has failed and the goroutine exits.
 func inBubble(t *testing.T, f func(ctx context.Context) error, result *error) {
-	*result = errors.New("the run was cut short: package testing has failed it")
+	*result = errors.New("the run was aborted by the testing package")
 	var bubble string
 	defer func() {
 		// synctest reports by a panic here that goroutines are blocked for good.
@@ -127,7 +127,7 @@ func inBubble(t *testing.T, f func(ctx context.Context) error, result *error) {
 		err := call(ctx, f)
 		cancel()
 		if left := settle(bubble, before); left != "" {
-			err = errors.Join(err, fmt.Errorf("%w: still there %v after the end\n\n%s", ErrStuck, linger, left))
+			err = errors.Join(err, fmt.Errorf("%w: still running %v after the end\n\n%s", ErrStuck, linger, left))
 		}
 		*result = err
 	})

@@ -91,7 +91,7 @@ func cases() []testCase {
 				go func() { _ = deadlock(ctx) }()
 				return errBoom
 			},
-			want:  []string{"boom", "still there 2m0s after the end", "bubble_test.deadlock"},
+			want:  []string{"boom", "still running 2m0s after the end", "bubble_test.deadlock"},
 			stuck: true,
 		},
 		{
@@ -103,7 +103,7 @@ func cases() []testCase {
 				}()
 				return nil
 			},
-			want:  []string{"still there"},
+			want:  []string{"still running"},
 			stuck: true,
 		},
 	}

@@ -17,11 +17,12 @@ import (
 func (a *app) faultVerb() *cli.Command {
 	return &cli.Command{
 		Name: "fault", Category: categoryPrepare,
-		Usage: "make packets between this machine and others go wrong, for a time",
-		Description: "Faults are done by the kernel (nftables) to what this machine, or one network\n" +
-			"namespace, receives from the peers given; the senders notice nothing. They need\n" +
-			"Linux and root (or CAP_NET_ADMIN); `heartbeat fault doctor` tells what works here.\n" +
-			"`heartbeat simulate run` tries faults on simulated nodes and needs nothing.",
+		Usage: "inject temporary network faults between this host and its peers",
+		Description: "The kernel (nftables) applies faults to the packets that this host, or one network\n" +
+			"namespace, receives from the given peers. Senders see no error. Faults require Linux\n" +
+			"and root (or CAP_NET_ADMIN); `heartbeat fault doctor` checks what this host\n" +
+			"supports. To inject faults into simulated nodes without privileges, use\n" +
+			"`heartbeat simulate run`.",
 		Subcommands: []*cli.Command{
 			a.faultApplyCommand(),
 			a.faultListCommand(),
@@ -38,8 +39,8 @@ const namedNamespaces = "/run/netns"
 // namespaceFlags say in which network namespace faults are.
 func namespaceFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "netns", Usage: "work in the network namespace of this `FILE`, or of this name in /run/netns"},
-		&cli.IntFlag{Name: "pid", Usage: "work in the network namespace of process `PID`"},
+		&cli.StringFlag{Name: "netns", Usage: "use the network namespace at `FILE`, or with this name in /run/netns"},
+		&cli.IntFlag{Name: "pid", Usage: "use the network namespace of process `PID`"},
 	}
 }
 
@@ -49,13 +50,13 @@ func inNamespace(c *cli.Context, f func(fd int) error) error {
 	path := c.String("netns")
 	switch pid := c.Int("pid"); {
 	case c.IsSet("netns") && c.IsSet("pid"):
-		return usagef("--netns and --pid do not go together: choose one")
+		return usagef("--netns and --pid cannot be used together")
 	case c.IsSet("pid") && pid <= 0:
-		return usagef("--pid %d is not possible: it must be positive", pid)
+		return usagef("invalid --pid %d: it must be positive", pid)
 	case c.IsSet("pid"):
 		path = "/proc/" + strconv.Itoa(pid) + "/ns/net"
 	case c.IsSet("netns") && path == "":
-		return usagef("--netns is empty: give the file of a network namespace")
+		return usagef("--netns is empty: specify the path or name of a network namespace")
 	case path == "":
 		return f(0)
 	}
@@ -83,14 +84,14 @@ func cannotFault(err error) error {
 		return &failure{code: exitUsage, err: fmt.Errorf("needs root or CAP_NET_ADMIN: %w", err), hint: virtualHint}
 	}
 	return &failure{code: exitUsage, err: err,
-		hint: "`heartbeat fault doctor` lists what works here; the virtual engine of `heartbeat simulate run` needs none of it"}
+		hint: "run `heartbeat fault doctor` to see what this host supports, or use the virtual engine of `heartbeat simulate run`, which needs no kernel features"}
 }
 
 func (a *app) faultListCommand() *cli.Command {
 	return &cli.Command{
-		Name: "list", Usage: "list the faults in effect",
-		Description: "Those of all processes of this program in the namespace. A fault whose process\n" +
-			"has died is marked and ends when its time is over.",
+		Name: "list", Usage: "list the active faults",
+		Description: "Lists the faults of all heartbeat processes in the network namespace. A fault whose\n" +
+			"process has died is marked, and expires when its time is up.",
 		Flags:  append(namespaceFlags(), formatFlag(formatTable, formatJSON, formatYAML)),
 		Action: a.listFaults,
 	}
@@ -128,7 +129,7 @@ func (a *app) listFaults(c *cli.Context) error {
 
 func (a *app) faultClearCommand() *cli.Command {
 	return &cli.Command{
-		Name: "clear", Usage: "end all faults at once, whoever made them",
+		Name: "clear", Usage: "remove all faults, including those of other processes",
 		Flags: namespaceFlags(),
 		Action: func(c *cli.Context) error {
 			return inNamespace(c, func(fd int) error {
@@ -136,7 +137,7 @@ func (a *app) faultClearCommand() *cli.Command {
 				if err != nil {
 					return cannotFault(err)
 				}
-				return a.print(fmt.Sprintf("ended %s, removed %s\n", plural(faults, "fault"), plural(tables, "table")))
+				return a.print(fmt.Sprintf("removed %s and %s\n", plural(faults, "fault"), plural(tables, "table")))
 			})
 		},
 	}
@@ -144,9 +145,11 @@ func (a *app) faultClearCommand() *cli.Command {
 
 func (a *app) faultDoctorCommand() *cli.Command {
 	return &cli.Command{
-		Name: "doctor", Usage: "try what this kernel can do: exit code 0 when cut and loss work, else 2",
-		Description: "Each capability is tried for a moment in the network namespace given, or this\nprocess's own; nothing of it stays, and no packet is touched.",
-		Flags:       append(namespaceFlags(), formatFlag(formatTable, formatJSON, formatYAML)),
+		Name: "doctor", Usage: "check which faults this kernel supports",
+		Description: "Tests each kernel feature in the given network namespace, or the current one. The\n" +
+			"tests leave nothing behind and affect no packets. The exit code is 0 if cut and loss\n" +
+			"work, and 2 otherwise.",
+		Flags: append(namespaceFlags(), formatFlag(formatTable, formatJSON, formatYAML)),
 		Action: func(c *cli.Context) error {
 			return inNamespace(c, func(fd int) error { return a.showCapabilities(c.String("format"), kernelfault.Capabilities(fd)) })
 		},
@@ -154,7 +157,7 @@ func (a *app) faultDoctorCommand() *cli.Command {
 }
 
 // virtualHint is what can be done where faults of the kernel cannot.
-const virtualHint = "use the virtual engine of `heartbeat simulate run`, which needs nothing"
+const virtualHint = "use the virtual engine of `heartbeat simulate run`, which needs no privileges or kernel features"
 
 // basicFaults are the faults without which hardly any scenario can run, and the
 // capabilities that they need.
@@ -188,9 +191,9 @@ func (a *app) showCapabilities(format string, list []kernelfault.Capability) err
 	case len(missing) == 0:
 		return nil
 	case slices.ContainsFunc(list, func(c kernelfault.Capability) bool { return c.Detail == kernelfault.NotPermitted }):
-		return &failure{code: exitUsage, err: errors.New("not root: run it as root (or with CAP_NET_ADMIN)"), hint: virtualHint}
+		return &failure{code: exitUsage, err: errors.New("permission denied: run this command as root or with CAP_NET_ADMIN"), hint: virtualHint}
 	}
-	return &failure{code: exitUsage, err: errors.New("faults of the kernel do not work here: no " + listed(missing)),
+	return &failure{code: exitUsage, err: errors.New("kernel faults are not supported on this host: missing " + listed(missing)),
 		hint: virtualHint}
 }
 

@@ -19,15 +19,15 @@ import (
 func (a *app) faultAgentVerb() *cli.Command {
 	return &cli.Command{
 		Name: "fault-agent", Category: categoryPrepare,
-		Usage: "serve an API that does faults to this network namespace and its agent",
-		Description: "Stands beside an agent that is started by `heartbeat fault gate`, and shares its\n" +
-			"network and process ids. Runs in the foreground until Ctrl-C or SIGTERM, ends all\n" +
-			"its faults then and lets a frozen agent go on. Needs root or CAP_NET_ADMIN, and\n" +
-			"CAP_KILL when the agent is another user's. Without a token it only listens on a\n" +
-			"unix socket. docs/reference/faults.md describes the API.",
+		Usage: "serve an API that injects faults into this network namespace and its agent",
+		Description: "Runs as a sidecar of an agent that was started by `heartbeat fault gate`, and shares\n" +
+			"its network and PID namespaces. It stays in the foreground until Ctrl-C or SIGTERM,\n" +
+			"then removes its faults and resumes a paused agent. It requires root or\n" +
+			"CAP_NET_ADMIN, and CAP_KILL if the agent runs as another user. Without a token, it\n" +
+			"listens only on a Unix socket. See docs/reference/faults.md for the API.",
 		Flags: faultAgentFlags(
 			"listen on this `ADDRESS`: host:port or unix:/path",
-			"`FILE` with the token that clients must show"),
+			"`FILE` with the token that clients must send"),
 		Action: a.faultAgent,
 	}
 }
@@ -41,13 +41,13 @@ func (a *app) faultAgent(c *cli.Context) error {
 		}
 	}
 	if _, _, err := net.SplitHostPort(address); err != nil && !strings.HasPrefix(address, "unix:/") {
-		return usagef("%.64q is no address: want host:port or unix:/path", address)
+		return usagef("invalid address %.64q: expected host:port or unix:/path", address)
 	}
 	// Unlike the agent's API, not even loopback goes without: it kills
 	// processes, and any user of this machine could name another one's.
 	if token == "" && !strings.HasPrefix(address, "unix:/") {
-		return &failure{code: exitUsage, err: errors.New("any user who reaches " + address + " could stop processes through the fault agent"),
-			hint: "give --token-file FILE (`heartbeat keygen --token FILE` makes one), or listen on unix:/path, which only its owner can open"}
+		return &failure{code: exitUsage, err: errors.New("without a token, anyone who can reach " + address + " could kill processes through the fault agent"),
+			hint: "pass --token-file FILE (create one with `heartbeat keygen --token FILE`), or listen on unix:/path, which only its owner can open"}
 	}
 	if os.Getpid() == 1 {
 		sidecar.ReapOrphans(c.Context)
@@ -55,7 +55,7 @@ func (a *app) faultAgent(c *cli.Context) error {
 	ln, err := httpapi.Listen(c.Context, address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return &failure{code: exitUsage, err: err, hint: "another fault agent may run here: end it, or choose another --address"}
+		return &failure{code: exitUsage, err: err, hint: "another fault agent may be running: stop it, or choose another --address"}
 	case err != nil:
 		return usagef("%w", err)
 	}
@@ -72,6 +72,6 @@ func (a *app) faultAgent(c *cli.Context) error {
 	if err != nil {
 		return errors.Join(err, table.Close(), ln.Close())
 	}
-	log.Info().Str("address", ln.Addr().String()).Bool("token", token != "").Msg("the fault agent answers")
+	log.Info().Str("address", ln.Addr().String()).Bool("token", token != "").Msg("fault agent listening")
 	return server.Serve(c.Context, ln)
 }

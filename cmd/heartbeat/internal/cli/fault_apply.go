@@ -20,21 +20,21 @@ import (
 
 func (a *app) faultApplyCommand() *cli.Command {
 	return &cli.Command{
-		Name: "apply", Usage: "put a fault into effect, stay, and take it away when its time is over",
-		Description: "Effects may be combined. Ctrl-C and SIGTERM end the fault early, with exit code 0.\n" +
-			"Should this process be killed, the kernel ends the fault when its time is over.\n" +
-			"For a link that is dead in both directions do it on both machines.",
+		Name: "apply", Usage: "inject a fault, wait, and remove it when its time is up",
+		Description: "Effects can be combined. Ctrl-C and SIGTERM remove the fault early, with exit code\n" +
+			"0. If this process is killed, the kernel removes the fault when its time is up. To\n" +
+			"cut a link in both directions, run the command on both hosts.",
 		Flags: append([]cli.Flag{
-			&cli.StringSliceFlag{Name: "from", Usage: "what is received from this `ADDRESS` (repeat, or separate by commas)"},
-			&cli.BoolFlag{Name: "cut", Usage: "lose everything"},
-			&cli.StringFlag{Name: "loss", Usage: "lose this `SHARE` of the packets, such as 20%"},
-			&cli.StringFlag{Name: "duplicate", Usage: "send this `SHARE` of the UDP packets to the peers twice"},
+			&cli.StringSliceFlag{Name: "from", Usage: "affect packets from this `ADDRESS` (repeatable or comma-separated)"},
+			&cli.BoolFlag{Name: "cut", Usage: "drop all packets"},
+			&cli.StringFlag{Name: "loss", Usage: "drop this `SHARE` of packets, such as 20%"},
+			&cli.StringFlag{Name: "duplicate", Usage: "duplicate this `SHARE` of the UDP packets sent to the peers"},
 			&cli.DurationFlag{Name: "delay", Usage: "delay packets by this `DURATION`, such as 40ms"},
 			&cli.DurationFlag{Name: "jitter", Usage: "vary the delay by up to this `DURATION` in either direction"},
-			&cli.StringFlag{Name: "reorder", Usage: "let this `SHARE` of the UDP packets skip the delay and overtake others"},
-			&cli.StringFlag{Name: "rate", Usage: "let no more than this `RATE` through from each peer, such as 1mbit"},
-			&cli.StringFlag{Name: "only", Usage: "only packets of this `PROTOCOL`: udp or tcp"},
-			&cli.DurationFlag{Name: "for", Usage: "end it after this `DURATION`, at most 168h"},
+			&cli.StringFlag{Name: "reorder", Usage: "let this `SHARE` of UDP packets skip the delay, which reorders them"},
+			&cli.StringFlag{Name: "rate", Usage: "limit the bandwidth from each peer to `RATE`, such as 1mbit"},
+			&cli.StringFlag{Name: "only", Usage: "affect only this `PROTOCOL`: udp or tcp"},
+			&cli.DurationFlag{Name: "for", Usage: "remove the fault after this `DURATION`, at most 168h"},
 		}, namespaceFlags()...),
 		Action: func(c *cli.Context) error {
 			faults, err := readFaults(c)
@@ -50,13 +50,13 @@ func (a *app) faultApplyCommand() *cli.Command {
 // family of addresses.
 func readFaults(c *cli.Context) ([]kernelfault.Fault, error) {
 	if !c.IsSet("for") {
-		return nil, usagef("--for is missing: say how long the fault is to last, such as --for 30s")
+		return nil, usagef("--for is required: specify how long the fault lasts, such as --for 30s")
 	}
 	base := kernelfault.Fault{TTL: c.Duration("for"), Only: kernelfault.Protocol(c.String("only"))}
 	if c.IsSet("only") {
 		// Without a guess at what was meant: icmp is no typo.
 		if base.Only != kernelfault.UDP && base.Only != kernelfault.TCP {
-			return nil, usagef("--only %q is not possible: choose one of udp, tcp", base.Only)
+			return nil, usagef("invalid --only %q: use udp or tcp", base.Only)
 		}
 	}
 	var err error
@@ -78,7 +78,7 @@ func readFaults(c *cli.Context) ([]kernelfault.Fault, error) {
 		f := base
 		f.ID, f.Peers = family.id, family.peers
 		if err := f.Validate(); err != nil {
-			return nil, usagef("this is not possible: %s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), fmt.Sprintf("fault %q: ", f.ID)), "\n", "; "))
+			return nil, usagef("invalid fault: %s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), fmt.Sprintf("fault %q: ", f.ID)), "\n", "; "))
 		}
 		faults = append(faults, f)
 	}
@@ -105,7 +105,7 @@ func readEffect(c *cli.Context) (kernelfault.Effect, error) {
 		e.Rate = int64(v)
 	}
 	if e == (kernelfault.Effect{}) {
-		return e, usagef("there is no effect: give --cut, --loss, --duplicate, --delay, --reorder or --rate")
+		return e, usagef("no effect specified: use --cut, --loss, --duplicate, --delay, --reorder or --rate")
 	}
 	return e, nil
 }
@@ -117,7 +117,7 @@ func readPeers(lists []string) (v4, v6 []netip.Addr, err error) {
 			text = strings.TrimSpace(text)
 			addr, err := netip.ParseAddr(text)
 			if err != nil {
-				return nil, nil, usagef("--from %q is no IP address: give one such as 10.0.0.2, without a port", text)
+				return nil, nil, usagef("invalid --from %q: expected an IP address without a port, such as 10.0.0.2", text)
 			}
 			if addr = addr.Unmap(); addr.Is4() {
 				v4 = append(v4, addr)
@@ -127,7 +127,7 @@ func readPeers(lists []string) (v4, v6 []netip.Addr, err error) {
 		}
 	}
 	if len(v4)+len(v6) == 0 {
-		return nil, nil, usagef("--from is missing: give the addresses of the peers")
+		return nil, nil, usagef("--from is required: specify the addresses of the peers")
 	}
 	return v4, v6, nil
 }
@@ -150,7 +150,7 @@ func (a *app) applyFaults(c *cli.Context, namespace int, faults []kernelfault.Fa
 			return err
 		}
 	}
-	if err := a.print("in effect until " + stamp(a.now().Add(faults[0].TTL)) + "; Ctrl-C ends it earlier\n"); err != nil {
+	if err := a.print("active until " + stamp(a.now().Add(faults[0].TTL)) + "; press Ctrl-C to remove it earlier\n"); err != nil {
 		return err
 	}
 	end, err := stayInEffect(c.Context, table, over.C)
@@ -170,8 +170,8 @@ func stayInEffect(ctx context.Context, table *kernelfault.Table, over <-chan tim
 	// A change of nothing fails when the table is no longer there.
 	removed := func() error {
 		if err := table.Change(nil, nil); err != nil {
-			return &failure{code: exitFailed, err: fmt.Errorf("the faults were not in effect until their end: %w", err),
-				hint: "`heartbeat fault clear` in another shell does that; apply them again"}
+			return &failure{code: exitFailed, err: fmt.Errorf("the faults were removed before their time was up: %w", err),
+				hint: "`heartbeat fault clear` may have been run in another shell; apply the faults again"}
 		}
 		return nil
 	}
@@ -180,9 +180,9 @@ func stayInEffect(ctx context.Context, table *kernelfault.Table, over <-chan tim
 	for {
 		select {
 		case <-over:
-			return "over, and removed\n", removed()
+			return "time is up; faults removed\n", removed()
 		case <-ctx.Done():
-			return "ended early, and removed\n", removed()
+			return "interrupted; faults removed\n", removed()
 		case <-tick.C:
 			if len(table.Active()) > 0 {
 				continue

@@ -40,22 +40,23 @@ func faultAgentFlags(address, token string) []cli.Flag {
 
 func (a *app) faultGateCommand() *cli.Command {
 	return &cli.Command{
-		Name: "gate", Usage: "wait until the fault agent lets this process go, and become the command given",
+		Name: "gate", Usage: "wait for the fault agent's permission, then run a command",
 		ArgsUsage: "COMMAND [ARG...]",
-		Description: "For a container whose agent is killed and started again by a fault agent beside it\n" +
-			"(see `heartbeat fault-agent`): heartbeat fault gate -- heartbeat agent. The command\n" +
-			"takes the place of this process, with its id. It does not get the variables\n" +
-			"HEARTBEAT_FAULT_*, and may get settings that the fault agent was told.\n" +
+		Description: "Use it in a container whose agent is killed and restarted by a sidecar (see\n" +
+			"`heartbeat fault-agent`), as in `heartbeat fault gate -- heartbeat agent`. The\n" +
+			"command replaces this process and keeps its PID. It does not inherit the\n" +
+			"HEARTBEAT_FAULT_* variables, and receives any settings that were sent to the fault\n" +
+			"agent.\n" +
 			"\n" +
-			"With --again this process stays, runs gate and command as another one, and does so\n" +
-			"again when that was killed (SIGKILL) or ended with status 0; with another status it\n" +
-			"ends too. Container engines wait longer and longer before they restart a container\n" +
-			"that ended after less than ten seconds; this one goes on. It passes SIGTERM, Ctrl-C\n" +
-			"(as SIGTERM) and SIGHUP on, and gives the command no standard input.",
+			"With --again, this process runs the gate and the command as a child process. It\n" +
+			"starts a new child after SIGKILL or exit code 0, and exits on any other status. This\n" +
+			"avoids the growing restart delay that container runtimes apply to containers that\n" +
+			"ran for less than ten seconds. It forwards SIGTERM, Ctrl-C (as SIGTERM) and SIGHUP,\n" +
+			"and gives the command no standard input.",
 		Flags: append(faultAgentFlags(
 			"`ADDRESS` of the fault agent: host:port or unix:/path, in this network namespace",
-			"`FILE` with the token that the fault agent asks for"),
-			&cli.BoolFlag{Name: "again", Usage: "run gate and command as another process, each time that one was killed or has ended well"}),
+			"`FILE` with the fault agent's token"),
+			&cli.BoolFlag{Name: "again", Usage: "run the gate and command as a child process, and restart it after SIGKILL or exit code 0"}),
 		Action: a.faultGate,
 	}
 }
@@ -67,7 +68,7 @@ func (a *app) faultGate(c *cli.Context) error {
 	}
 	exe, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("cannot find the program to run the gate with: %w", err)
+		return fmt.Errorf("cannot find the heartbeat executable to run the gate: %w", err)
 	}
 	args := append([]string{os.Args[0], "fault", "gate", "--address", c.String("address"), "--token-file", c.String("token-file"), "--"}, c.Args().Slice()...)
 	return a.passAgain(c.Context, exe, args)
@@ -99,9 +100,9 @@ func (a *app) passAgain(ctx context.Context, exe string, args []string) error {
 			return nil
 		case errors.As(err, &exit) && ctx.Err() == nil && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL:
 		case errors.As(err, &exit):
-			return &failure{code: max(exit.ExitCode(), exitFailed), err: fmt.Errorf("what was behind the gate has ended: %w", err)}
+			return &failure{code: max(exit.ExitCode(), exitFailed), err: fmt.Errorf("the gated command exited: %w", err)}
 		case err != nil:
-			return fmt.Errorf("cannot wait for what is behind the gate: %w", err)
+			return fmt.Errorf("cannot wait for the gated command: %w", err)
 		}
 		select {
 		case <-time.After(againPause):
@@ -130,7 +131,7 @@ func (a *app) passGate(c *cli.Context) error {
 	command := c.Args().Slice()
 	path, err := exec.LookPath(command[0])
 	if err != nil {
-		return usagef("cannot run the command behind the gate: %w", err)
+		return usagef("cannot run the gated command: %w", err)
 	}
 	cfg := sidecar.Config{Address: c.String("address")}
 	if file := c.String("token-file"); file != "" {
@@ -157,7 +158,7 @@ func (a *app) passGate(c *cli.Context) error {
 		}
 	}
 	err = syscall.Exec(path, command, behindGate(os.Environ(), settings))
-	return fmt.Errorf("cannot run %s behind the gate: %w", path, err)
+	return fmt.Errorf("cannot run the gated command %s: %w", path, err)
 }
 
 // behindGate is the environment of the command behind the gate.
@@ -178,7 +179,7 @@ func explainGate(err error) error {
 	var refused *httpapi.APIError
 	switch {
 	case errors.Is(err, httpapi.ErrNotAuthorised) && errors.As(err, &refused) && refused.Type == httpapi.ProblemUnauthorised:
-		return &failure{code: exitUnauthorised, err: err, hint: "give the fault agent's token with --token-file FILE or " + faultTokenFileEnv}
+		return &failure{code: exitUnauthorised, err: err, hint: "pass the fault agent's token with --token-file FILE or " + faultTokenFileEnv}
 	case errors.Is(err, httpapi.ErrNotAuthorised) && errors.As(err, &refused):
 		return &failure{code: exitUnauthorised, err: err, hint: refused.Hint}
 	case errors.As(err, &refused):

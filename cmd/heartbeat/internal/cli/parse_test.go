@@ -111,12 +111,12 @@ func TestUsageErrors(t *testing.T) {
 		"help keys isntall":                   `did you mean "install"?`,
 		"help members x":                      `heartbeat members has no subcommands, not even "x"`,
 
-		"simulate run crash --speed 3":                  `--speed is for looking on: give --watch as well`,
-		"simulate run crash --no-open":                  `--no-open is for looking on: give --watch as well`,
-		"simulate run crash --watch --speed 0":          `--speed 0 is not possible: give 0.2 to 100`,
-		"simulate run crash --watch --speed NaN":        `--speed NaN is not possible: give 0.2 to 100`,
-		"simulate run crash --watch --seeds 4-9":        `--watch shows one run: give one seed, as in --seeds 4`,
-		"simulate run crash --watch --engine netns":     "--watch shows virtual time: leave out --engine netns, or look at its agents with `heartbeat ui`",
+		"simulate run crash --speed 3":                  `--speed requires --watch`,
+		"simulate run crash --no-open":                  `--no-open requires --watch`,
+		"simulate run crash --watch --speed 0":          `invalid --speed 0: it must be from 0.2 to 100`,
+		"simulate run crash --watch --speed NaN":        `invalid --speed NaN: it must be from 0.2 to 100`,
+		"simulate run crash --watch --seeds 4-9":        `--watch shows a single run: specify one seed, such as --seeds 4`,
+		"simulate run crash --watch --engine netns":     "--watch requires the virtual engine: remove --engine netns, or watch its agents with `heartbeat ui`",
 		"simulate run crash --watch --set duration=-1s": `duration`,
 	} {
 		r := heartbeat(t, line)

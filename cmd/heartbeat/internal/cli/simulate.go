@@ -30,12 +30,13 @@ const (
 func (a *app) simulateVerb() *cli.Command {
 	return &cli.Command{
 		Name: simulateName, Category: categoryPrepare,
-		Usage: "try settings and faults on a simulated cluster of real nodes",
-		Description: "A scenario says which nodes there are, what goes wrong when, and what must hold. It\n" +
-			"is run once for each seed, in virtual time unless told otherwise: minutes take a\n" +
-			"moment. SCENARIO is the name of a built-in one (`heartbeat simulate list`) or a file;\n" +
-			"docs/simulate.md says how to write one. Exit codes: 0 what is expected holds, 1 it\n" +
-			"does not or the run was interrupted, 2 the scenario or this machine cannot run it.",
+		Usage: "simulate partitions, packet loss and crashes on a cluster of nodes",
+		Description: "A scenario defines the nodes, a timeline of faults, and expectations. It runs once\n" +
+			"per random seed, by default in virtual time, which is much faster than real time.\n" +
+			"SCENARIO is a built-in name (see `heartbeat simulate list`) or a file;\n" +
+			"docs/simulate.md explains how to write one. The exit code is 0 if all expectations\n" +
+			"hold, 1 if one fails or the run is interrupted, and 2 if the scenario is invalid or\n" +
+			"cannot run on this host.",
 		Subcommands: []*cli.Command{
 			a.simulateRunVerb(),
 			a.simulateListVerb(),
@@ -54,25 +55,25 @@ func (a *app) simulateVerb() *cli.Command {
 
 // Flags that several subcommands share.
 func seedsFlag() cli.Flag {
-	return &cli.StringFlag{Name: "seeds", Usage: "run with these `SEEDS`, such as 1-50 or 1-5,9, instead of the scenario's"}
+	return &cli.StringFlag{Name: "seeds", Usage: "use these random `SEEDS` instead of the scenario's, such as 1-50 or 1-5,9"}
 }
 
 func overrideFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`: nodes, loss, duration, network.latency, any setting of the nodes (repeatable)"}
+	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, duration, network.latency or any node setting (repeatable)"}
 }
 
 // runFlags say how to run and what to write.
 func runFlags(files string) []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "out", Usage: "write " + files + " to the directory `DIR`"},
-		&cli.IntFlag{Name: "jobs", Usage: "at most this `NUMBER` of runs at a time; each takes one core", DefaultText: "one a core",
+		&cli.IntFlag{Name: "jobs", Usage: "maximum `NUMBER` of concurrent runs; each uses one core", DefaultText: "one per core",
 			Action: func(_ *cli.Context, n int) error {
 				if n < 1 {
-					return usagef("--jobs %d is not possible: give at least 1", n)
+					return usagef("invalid --jobs %d: it must be at least 1", n)
 				}
 				return nil
 			}},
-		&cli.BoolFlag{Name: "no-html", Usage: "write no report.html"},
+		&cli.BoolFlag{Name: "no-html", Usage: "do not write report.html"},
 	}
 }
 
@@ -112,7 +113,7 @@ func badScenario(err error) error {
 	f := &failure{code: exitUsage, err: err}
 	var list scenario.Errors
 	if errors.As(err, &list) && len(list) > 1 {
-		f.err = errors.New("the scenario cannot be used:\n  " + strings.ReplaceAll(err.Error(), "\n", "\n  "))
+		f.err = errors.New("invalid scenario:\n  " + strings.ReplaceAll(err.Error(), "\n", "\n  "))
 	}
 	return f
 }
@@ -146,12 +147,12 @@ func (p *progress) Started(seed uint64, end time.Duration) {
 func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end time.Duration) (*simulation, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, usagef("cannot find this program's own file, which the runs need: %w", err)
+		return nil, usagef("cannot find the heartbeat executable to start the runs: %w", err)
 	}
 	s := &simulation{app: a, out: c.String("out"), html: !c.Bool("no-html")}
 	if s.out != "" {
 		if err := os.MkdirAll(s.out, 0o777); err != nil {
-			return nil, usagef("cannot make the directory for the reports: %w", err)
+			return nil, usagef("cannot create the report directory: %w", err)
 		}
 	}
 	s.report.Color = a.stdout.colour
@@ -318,5 +319,5 @@ func interrupted(ctx context.Context, what string) error {
 	if ctx.Err() == nil {
 		return nil
 	}
-	return &failure{code: exitFailed, err: errors.New(what + " was interrupted: the report covers what was finished")}
+	return &failure{code: exitFailed, err: errors.New(what + " was interrupted: the report covers only the finished runs")}
 }

@@ -10,7 +10,7 @@ import (
 
 func (a *app) simulateCheckVerb() *cli.Command {
 	return &cli.Command{
-		Name: "check", Usage: "check a scenario and say in words what will happen when; nothing is run", ArgsUsage: scenarioArg,
+		Name: "check", Usage: "validate a scenario and describe its timeline without running it", ArgsUsage: scenarioArg,
 		Flags: []cli.Flag{seedsFlag(), overrideFlag()},
 		Action: func(c *cli.Context) error {
 			e, err := loadExperiment(c)
@@ -25,7 +25,7 @@ func (a *app) simulateCheckVerb() *cli.Command {
 func (a *app) simulateSchemaVerb() *cli.Command {
 	return &cli.Command{
 		Name: "schema", Usage: "print the JSON Schema of scenario files, for editors",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "result", Usage: "that of result.json instead"}},
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "result", Usage: "print the schema of result.json instead"}},
 		Action: func(c *cli.Context) error {
 			if c.Bool("result") {
 				return a.print(string(report.Schema()))

@@ -14,7 +14,7 @@ const childName = "child"
 
 func (a *app) simulateChildVerb() *cli.Command {
 	return &cli.Command{
-		Name: childName, Hidden: true, Usage: "play one seed for a parent process",
+		Name: childName, Hidden: true, Usage: "run one seed for a parent process",
 		Action: func(c *cli.Context) error {
 			// Ctrl-C on a terminal reaches this process as well as its parent,
 			// which then ends it. Were it to end by itself, the parent could take

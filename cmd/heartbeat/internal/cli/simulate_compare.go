@@ -13,18 +13,18 @@ import (
 
 func (a *app) simulateCompareVerb() *cli.Command {
 	return &cli.Command{
-		Name: "compare", Usage: "run a scenario with the same seeds under several settings, beside others or on several engines, and say what really differs", ArgsUsage: scenarioArg,
-		Description: "The first --arm is the one that the others are compared with; a single one is\n" +
-			"compared with the scenario as it is. Known by name are memberlist (the\n" +
-			"engine alone, with its own settings), swim (that without Lifeguard), verdicts (that\n" +
-			"with witnesses who decide, and nothing else of heartbeat) and heartbeat (all as\n" +
-			"shipped). An arm can be another scenario, too: with the same steps it has the same\n" +
-			"crashes, seed by seed. Take at least 20 seeds: with few, no difference that is not\n" +
-			"huge can be told from chance. The exit code is 0 when all was run.",
+		Name: "compare", Usage: "compare settings, scenarios or engines using the same seeds", ArgsUsage: scenarioArg,
+		Description: "Each configuration is an arm, and the first --arm is the baseline. A single arm is\n" +
+			"compared with the unmodified scenario. The presets are memberlist (memberlist alone,\n" +
+			"with its own defaults), swim (memberlist without Lifeguard), verdicts (memberlist\n" +
+			"with only heartbeat's failure detector added) and heartbeat (all defaults). An arm\n" +
+			"can also be another scenario; if it has the same steps, each seed produces the same\n" +
+			"crashes. Use at least 20 seeds, because with few seeds only very large differences\n" +
+			"are statistically significant. The exit code is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "arm",
-				Usage: "an `ARM`: LABEL:KEY=VALUE,KEY=VALUE, one known by name, or another scenario (repeatable)"},
-			&cli.StringFlag{Name: "engines", Usage: "compare these `ENGINES` instead, such as virtual,netns: do they tell the same story?"},
+				Usage: "an `ARM` to compare, given as LABEL:KEY=VALUE,KEY=VALUE, a preset or another scenario (repeatable)"},
+			&cli.StringFlag{Name: "engines", Usage: "compare these `ENGINES` instead of arms, such as virtual,netns"},
 			seedsFlag(), overrideFlag(),
 		}, runFlags("comparison.json and report.html")...),
 		Action: a.simulateCompare,
@@ -73,11 +73,11 @@ func (a *app) simulateCompare(c *cli.Context) error {
 func compareArms(c *cli.Context) ([]simulator.Arm, error) {
 	switch {
 	case c.IsSet("arm") && c.IsSet("engines"):
-		return nil, usagef("--arm and --engines: compare settings or engines, not both at once")
+		return nil, usagef("--arm and --engines cannot be used together: compare either settings or engines")
 	case c.IsSet("engines"):
 		return nil, nil
 	case !c.IsSet("arm"):
-		return nil, usagef("--arm is missing: say what to compare, such as --arm swim or --arm fast:probe.interval=500ms,probe.timeout=200ms, or --engines virtual,netns")
+		return nil, usagef("--arm is required: specify what to compare, such as --arm swim or --arm fast:probe.interval=500ms,probe.timeout=200ms, or use --engines virtual,netns")
 	}
 	var arms []simulator.Arm
 	for _, text := range c.StringSlice("arm") {

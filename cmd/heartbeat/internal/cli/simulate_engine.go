@@ -25,9 +25,9 @@ const composeName = "compose"
 
 // engines are the names that --engine takes, with what each is.
 var engines = []struct{ name, what string }{
-	{virtual.Name, "in virtual time, with nothing needed"},
-	{"netns", "real agents in network namespaces of this machine, as root"},
-	{composeName, "the docker-compose cluster, from its service simulate"},
+	{virtual.Name, "virtual time, no privileges needed"},
+	{"netns", "real agents in network namespaces, needs root"},
+	{composeName, "the docker-compose cluster, from its simulate service"},
 }
 
 func engineFlag() cli.Flag {
@@ -46,7 +46,7 @@ func (a *app) engine(flag, name string) (engine.Engine, error) {
 	case "netns":
 		self, err := os.Executable()
 		if err != nil {
-			return nil, usagef("cannot find this program's own file, which the agents are started from: %w", err)
+			return nil, usagef("cannot find the heartbeat executable to start the agents: %w", err)
 		}
 		return &netns.Engine{Program: self, Log: a.notices()}, nil
 	case composeName:
@@ -60,7 +60,7 @@ func (a *app) engine(flag, name string) (engine.Engine, error) {
 	for _, e := range engines {
 		names = append(names, e.name)
 	}
-	return nil, usagef("--%s: %q is no engine: choose among %s", flag, name, strings.Join(names, ", "))
+	return nil, usagef("--%s: unknown engine %q: the engines are %s", flag, name, strings.Join(names, ", "))
 }
 
 // realTime says how long the engines will take that play in real time; "" when
@@ -75,9 +75,9 @@ func realTime(seeds int, end time.Duration, on ...engine.Engine) string {
 	if runs == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("in real time, a little more than %v", time.Duration(runs)*end)
+	text := fmt.Sprintf("running in real time, which takes slightly more than %v", time.Duration(runs)*end)
 	if seeds > 1 {
-		text += fmt.Sprintf(" for %d runs; --seeds 1 makes it %v", runs, time.Duration(runs/seeds)*end)
+		text += fmt.Sprintf(" for %d runs; with --seeds 1 it takes %v", runs, time.Duration(runs/seeds)*end)
 	}
 	return text
 }
@@ -113,7 +113,7 @@ func nodesOfService(c *cli.Context, played int) string {
 	if err != nil || e.Scenario.Cluster.Nodes == played { // it need not be possible without
 		return ""
 	}
-	return fmt.Sprintf("%d nodes instead of the scenario's %d: the service simulate says --set %s, and a --set nodes=N of yours replaces that",
+	return fmt.Sprintf("using %d nodes instead of the scenario's %d because the simulate service passes --set %s; override it with --set nodes=N",
 		played, e.Scenario.Cluster.Nodes, set[0])
 }
 
@@ -131,7 +131,7 @@ func (a *app) enginesOf(c *cli.Context) ([]engine.Engine, error) {
 	for i, name := range names {
 		names[i] = strings.TrimSpace(name)
 		if slices.Contains(names[:i], names[i]) {
-			return nil, usagef("--engines: %s comes twice", names[i])
+			return nil, usagef("--engines: %s is listed twice", names[i])
 		}
 		e, err := a.engine("engines", names[i])
 		if err != nil {
@@ -140,7 +140,7 @@ func (a *app) enginesOf(c *cli.Context) ([]engine.Engine, error) {
 		list = append(list, e)
 	}
 	if len(list) < 2 {
-		return nil, usagef("--engines %s: give two or more to compare, such as virtual,netns", c.String("engines"))
+		return nil, usagef("--engines %s: specify at least two engines, such as virtual,netns", c.String("engines"))
 	}
 	return list, nil
 }

@@ -17,7 +17,7 @@ import (
 // service adds.
 func TestCommandOfTheService(t *testing.T) {
 	for _, c := range []struct{ nodes, args, command, note string }{
-		{"a b c d e", "--engine compose --set nodes=5 --seeds 1 --out x halves", "docker-compose run --rm simulate halves", "5 nodes instead of the scenario's 6"},
+		{"a b c d e", "--engine compose --set nodes=5 --seeds 1 --out x halves", "docker-compose run --rm simulate halves", "using 5 nodes instead of the scenario's 6"},
 		{"a b c d e", "--engine compose --set nodes=5 --seeds 1 --set nodes=3 --seeds 1-3 --set loss=1% halves",
 			"docker-compose run --rm simulate halves --seeds 1-3 --set nodes=3 --set loss=1%", ""},
 		{"a b c d e", "--set nodes=5 --seeds 1 halves", "heartbeat simulate run halves --seeds 1 --set nodes=5", ""},
@@ -51,9 +51,9 @@ func TestRealTimeIsSaidBefore(t *testing.T) {
 		want    string
 	}{
 		{5, []engine.Engine{virtually}, ""},
-		{5, []engine.Engine{real}, "in real time, a little more than 15m50s for 5 runs; --seeds 1 makes it 3m10s"},
-		{1, []engine.Engine{real}, "in real time, a little more than 3m10s"},
-		{2, []engine.Engine{virtually, real}, "in real time, a little more than 6m20s for 2 runs; --seeds 1 makes it 3m10s"},
+		{5, []engine.Engine{real}, "running in real time, which takes slightly more than 15m50s for 5 runs; with --seeds 1 it takes 3m10s"},
+		{1, []engine.Engine{real}, "running in real time, which takes slightly more than 3m10s"},
+		{2, []engine.Engine{virtually, real}, "running in real time, which takes slightly more than 6m20s for 2 runs; with --seeds 1 it takes 3m10s"},
 	} {
 		if got := realTime(c.seeds, 190*time.Second, c.engines...); got != c.want {
 			t.Errorf("%d seeds: %q, want %q", c.seeds, got, c.want)

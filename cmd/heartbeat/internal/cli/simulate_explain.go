@@ -16,15 +16,15 @@ import (
 
 func (a *app) simulateExplainVerb() *cli.Command {
 	return &cli.Command{
-		Name: "explain", Usage: "tell from a trace what happened to one node", ArgsUsage: "DIR|TRACE",
-		Description: "DIR is what `simulate run --out` wrote to; TRACE is one of its traces.",
+		Name: "explain", Usage: "show one node's timeline from a trace", ArgsUsage: "DIR|TRACE",
+		Description: "DIR is the directory that `simulate run --out` wrote to. TRACE is one trace file in it.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "node", Usage: "the `NODE` whose story is told, such as n7"},
-			&cli.Uint64Flag{Name: "seed", Usage: "the run with this `SEED`; needed when DIR has traces of several"},
+			&cli.StringFlag{Name: "node", Usage: "the `NODE` to explain, such as n7"},
+			&cli.Uint64Flag{Name: "seed", Usage: "use the run with this `SEED`; required if DIR has several traces"},
 		},
 		Action: func(c *cli.Context) error {
 			if !c.IsSet("node") {
-				return usagef("--node is missing: say whose story to tell, such as --node n7")
+				return usagef("--node is required: specify the node to explain, such as --node n7")
 			}
 			path, err := findTrace(c)
 			if err != nil {
@@ -55,7 +55,7 @@ func findTrace(c *cli.Context) (string, error) {
 	case err != nil:
 		return "", usagef("cannot find the trace: %w", err)
 	case !info.IsDir() && c.IsSet("seed"):
-		return "", usagef("--seed goes with a directory of traces, and %s is a file", path)
+		return "", usagef("--seed requires a directory of traces, but %s is a file", path)
 	case !info.IsDir():
 		return path, nil
 	case c.IsSet("seed"):
@@ -63,7 +63,7 @@ func findTrace(c *cli.Context) (string, error) {
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return "", usagef("cannot look for traces: %w", err)
+		return "", usagef("cannot list the traces: %w", err)
 	}
 	var found []string
 	for _, e := range entries {
@@ -73,10 +73,10 @@ func findTrace(c *cli.Context) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", usagef("there is no trace in %s: `heartbeat simulate run SCENARIO --out %[1]s --trace` leaves one of each run", path)
+		return "", usagef("no trace found in %s: `heartbeat simulate run SCENARIO --out %[1]s --trace` writes one per run", path)
 	case 1:
 		return filepath.Join(path, found[0]), nil
 	}
 	seed := strings.TrimSuffix(strings.TrimPrefix(found[0], "seed-"), simulator.TraceSuffix)
-	return "", usagef("there are traces of %d runs in %s: pick one by its seed, as in --seed %s", len(found), path, seed)
+	return "", usagef("found traces of %d runs in %s: select one by its seed, such as --seed %s", len(found), path, seed)
 }

@@ -11,16 +11,16 @@ import (
 
 func (a *app) simulateGenerateVerb() *cli.Command {
 	return &cli.Command{
-		Name: "generate", Usage: "print a scenario with random faults, drawn from a seed",
-		Description: "Partitions, bad links, nodes frozen, slow, killed and restarted, with quiet between\n" +
-			"them. Fewer than half of the nodes are away at once, a quarter is never stopped, and in\n" +
-			"the end all is whole again: then all views must agree within 15 s. The same flags make\n" +
-			"the same file.",
+		Name: "generate", Usage: "generate a scenario with random faults",
+		Description: "The scenario has partitions, degraded links, pauses, stalls, kills and restarts,\n" +
+			"with idle periods between them. Fewer than half of the nodes are stopped or paused\n" +
+			"at once, and a quarter are never stopped. All views must converge within 15 s after\n" +
+			"the last fault ends. The same flags always produce the same file.",
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "nodes", Value: 12, Usage: "`SIZE` of the cluster, at least 4"},
-			&cli.DurationFlag{Name: "duration", Value: 2 * time.Hour, Usage: "let faults come and go for this `TIME`, at least 1m"},
-			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "draw from this `SEED`"},
-			&cli.StringFlag{Name: "faults", Usage: "only these `KINDS` of faults, of " + strings.Join(scenario.RandomFaults(), ","), DefaultText: "all"},
+			&cli.DurationFlag{Name: "duration", Value: 2 * time.Hour, Usage: "inject faults for this `TIME`, at least 1m"},
+			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "random `SEED`"},
+			&cli.StringFlag{Name: "faults", Usage: "use only these `KINDS` of faults, from " + strings.Join(scenario.RandomFaults(), ","), DefaultText: "all"},
 		},
 		Action: func(c *cli.Context) error {
 			r := scenario.Random{Nodes: c.Int("nodes"), Duration: c.Duration("duration"), Seed: c.Uint64("seed")}

@@ -71,7 +71,7 @@ func builtinScenarios() ([]builtinScenario, error) {
 
 func (a *app) simulateShowVerb() *cli.Command {
 	return &cli.Command{
-		Name: "show", Usage: "print the file of a scenario, to learn from or to change", ArgsUsage: scenarioArg,
+		Name: "show", Usage: "print a scenario's file, for example as a starting point for your own", ArgsUsage: scenarioArg,
 		Action: func(c *cli.Context) error {
 			_, data, err := scenario.Read(c.Args().First())
 			if err != nil {

@@ -17,16 +17,17 @@ import (
 func (a *app) simulateLoadVerb() *cli.Command {
 	accuracy := simulator.DefaultAccuracy
 	return &cli.Command{
-		Name: "load", Usage: "measure what a node of an idle cluster sends as the cluster grows",
-		Description: "Beside it stands what heartbeats from all to all and to one central node would\n" +
-			"cost, and the least that any detector can cost (Gupta et al., 2001), for the same\n" +
-			"detection time, loss and chance of a mistake. Sizes in the hundreds take minutes.",
+		Name: "load", Usage: "measure an idle node's network traffic by cluster size",
+		Description: "The report compares the traffic with all-to-all heartbeats, a central monitor, and\n" +
+			"the theoretical minimum for any failure detector (Gupta et al., 2001), at the same\n" +
+			"detection time, packet loss and false-positive probability. Clusters of hundreds of\n" +
+			"nodes take minutes.",
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "nodes", Value: "10,30,100,300,1000", Usage: "`SIZES` of the cluster"},
+			&cli.StringFlag{Name: "nodes", Value: "10,30,100,300,1000", Usage: "cluster `SIZES` to measure"},
 			&cli.DurationFlag{Name: "duration", Value: 2 * time.Minute, Usage: "measure for this `TIME`"},
-			&cli.DurationFlag{Name: "within", Value: accuracy.Within, Usage: "what the baselines achieve: a crash is detected within this `TIME`"},
+			&cli.DurationFlag{Name: "within", Value: accuracy.Within, Usage: "detection `TIME` that the baselines must achieve"},
 			&cli.StringFlag{Name: "loss", Value: "1%", Usage: "`SHARE` of messages lost, for the baselines and in the simulated network"},
-			&cli.Float64Flag{Name: "mistake", Value: accuracy.Mistake, Usage: "what the baselines achieve: the `CHANCE` that a running node is held failed within the detection time"},
+			&cli.Float64Flag{Name: "mistake", Value: accuracy.Mistake, Usage: "`CHANCE` of a false positive within the detection time, for the baselines"},
 			&cli.StringFlag{Name: "seeds", Value: "1", Usage: "run each size with these `SEEDS`"},
 			overrideFlag(),
 		}, runFlags("load.json and report.html")...),
@@ -48,7 +49,7 @@ func (a *app) simulateLoad(c *cli.Context) error {
 		return usagef("--seeds: %w", err)
 	}
 	if c.Duration("duration") <= 0 {
-		return usagef("--duration %s is not possible: give a time above 0", c.Duration("duration"))
+		return usagef("invalid --duration %s: it must be positive", c.Duration("duration"))
 	}
 	s, err := a.newSimulation(c, seeds, len(sizes)*seeds.Len(), c.Duration("duration"))
 	if err != nil {
@@ -74,7 +75,7 @@ func clusterSizes(text string) ([]int, error) {
 	for word := range strings.SplitSeq(text, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(word))
 		if err != nil || n < scenario.MinNodes || n > scenario.MaxNodes {
-			return nil, usagef("--nodes: %q is no size: give numbers from %d to %d, such as 10,30,100", word, scenario.MinNodes, scenario.MaxNodes)
+			return nil, usagef("--nodes: invalid cluster size %q: use numbers from %d to %d, such as 10,30,100", word, scenario.MinNodes, scenario.MaxNodes)
 		}
 		sizes = append(sizes, n)
 	}

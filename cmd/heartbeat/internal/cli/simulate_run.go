@@ -24,18 +24,18 @@ const fewRuns = 5
 
 func (a *app) simulateRunVerb() *cli.Command {
 	return &cli.Command{
-		Name: "run", Usage: "run a scenario with each of its seeds, and say whether what it expects holds", ArgsUsage: scenarioArg,
-		Description: "Runs are statistical: a seed fixes the faults, the network and who is hit, not the\n" +
-			"order of goroutines. Ctrl-C ends with a report of the runs that are finished.\n" +
-			"An engine other than virtual takes real time, and plays one seed after the other:\n" +
-			"five seeds of three minutes take a quarter of an hour.\n" +
-			"Without --out the engine compose writes to reports/NAME, NAME being the scenario's.",
+		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
+		Description: "Runs are not deterministic: a seed fixes the faults, the network and the affected\n" +
+			"nodes, but not goroutine scheduling. After Ctrl-C, the report covers the finished\n" +
+			"runs. The netns and compose engines run in real time, one seed at a time, so five\n" +
+			"seeds of three minutes take 15 minutes. Without --out, the compose engine writes to\n" +
+			"reports/NAME, where NAME is the scenario's name.",
 		Flags: append([]cli.Flag{
 			seedsFlag(), overrideFlag(), engineFlag(),
-			&cli.BoolFlag{Name: "watch", Usage: "show one seed's run live in the browser, with what is really the case beside what the nodes believe"},
-			&cli.Float64Flag{Name: "speed", Value: 2, Usage: "with --watch, let time pass `TIMES` as fast as on the clock, from 0.2 to 100"},
-			&cli.BoolFlag{Name: "no-open", Usage: "with --watch, only print the address, and open no browser"},
-			&cli.BoolFlag{Name: "trace", Usage: "with --out, keep a trace of each run for `simulate explain`; with up to " + strconv.Itoa(fewRuns) + " seeds they are kept anyway"},
+			&cli.BoolFlag{Name: "watch", Usage: "show one run live in the browser, with the ground truth next to the nodes' views"},
+			&cli.Float64Flag{Name: "speed", Value: 2, Usage: "with --watch, run this many `TIMES` faster than real time, from 0.2 to 100"},
+			&cli.BoolFlag{Name: "no-open", Usage: "with --watch, print the URL instead of opening a browser"},
+			&cli.BoolFlag{Name: "trace", Usage: "with --out, write a trace of each run for `simulate explain` (automatic with up to " + strconv.Itoa(fewRuns) + " seeds)"},
 		}, runFlags("result.json, report.html, junit.xml and traces")...),
 		Action: a.simulateRun,
 	}
@@ -53,7 +53,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 		}
 	}
 	if c.Bool("trace") && !c.IsSet("out") {
-		return usagef("--trace needs a place for the traces: give --out DIR")
+		return usagef("--trace requires --out DIR")
 	}
 	on, err := a.engine("engine", c.String("engine"))
 	if err != nil {
@@ -86,7 +86,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 	run := simulator.Run
 	if c.Bool("watch") {
 		s.opts.Seeds = seeds
-		s.note("the clock starts when the page is opened; Ctrl-C ends it all, with a report once the scenario is over")
+		s.note("the simulation starts when you open the page; press Ctrl-C to exit, which prints a report if the scenario has finished")
 		run = a.watch(c.Float64("speed"), !c.Bool("no-open"))
 	}
 	res, err := run(c.Context, e, s.opts)
@@ -96,7 +96,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 	if len(res.Runs) == 0 && s.out != "" {
 		s.out = "" // the report of an earlier run tells more than one of nothing
 		if err == nil {
-			return &failure{code: exitFailed, err: errors.New("the run was interrupted before a seed was finished: no report was written")}
+			return &failure{code: exitFailed, err: errors.New("the run was interrupted before any seed finished: no report was written")}
 		}
 	}
 	if err := dropTraces(s.out, s.kept(res)); err != nil {
@@ -136,14 +136,14 @@ func dropTraces(dir string, but []string) error {
 	}
 	old, err := filepath.Glob(filepath.Join(dir, "seed-*"+simulator.TraceSuffix))
 	if err != nil {
-		return fmt.Errorf("look for old traces in %s: %w", dir, err)
+		return fmt.Errorf("cannot list old traces in %s: %w", dir, err)
 	}
 	for _, path := range old {
 		if slices.Contains(but, filepath.Base(path)) {
 			continue
 		}
 		if err := os.Remove(path); err != nil {
-			return fmt.Errorf("remove an old trace: %w", err)
+			return fmt.Errorf("cannot remove an old trace: %w", err)
 		}
 	}
 	return nil
@@ -159,9 +159,9 @@ func notKept(name string, checks []oracle.Outcome, brokenOff int) error {
 	}
 	switch {
 	case brokenOff > 0:
-		return &failure{code: exitFailed, err: fmt.Errorf("%s of %s broken off", plural(brokenOff, "run"), name)}
+		return &failure{code: exitFailed, err: fmt.Errorf("%s of %s aborted", plural(brokenOff, "run"), name)}
 	case broken > 0:
-		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s of %s not kept", broken, plural(len(checks), "expectation"), name)}
+		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s of %s failed", broken, plural(len(checks), "expectation"), name)}
 	}
 	return nil
 }

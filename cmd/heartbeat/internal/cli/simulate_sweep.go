@@ -11,12 +11,12 @@ import (
 
 func (a *app) simulateSweepVerb() *cli.Command {
 	return &cli.Command{
-		Name: "sweep", Usage: "run a scenario under every value of one or two parameters", ArgsUsage: scenarioArg,
-		Description: "A sweep measures and does not judge: the table says where the expectations hold,\n" +
-			"and the exit code is 0 when all was run.",
+		Name: "sweep", Usage: "run a scenario for every combination of one or two parameters", ArgsUsage: scenarioArg,
+		Description: "The table shows where the expectations hold, but they do not affect the exit code,\n" +
+			"which is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "vary",
-				Usage: "`KEY=VALUES`: a list such as loss=0,1%,5%, or a range such as nodes=10..50/10 (once or twice)"},
+				Usage: "`KEY=VALUES` to vary, as a list (loss=0,1%,5%) or a range (nodes=10..50/10); use once or twice"},
 			seedsFlag(), overrideFlag(),
 		}, runFlags("sweep.json and report.html")...),
 		Action: a.simulateSweep,
@@ -25,7 +25,7 @@ func (a *app) simulateSweepVerb() *cli.Command {
 
 func (a *app) simulateSweep(c *cli.Context) error {
 	if !c.IsSet("vary") {
-		return usagef("--vary is missing: say what to vary, such as --vary loss=0,1%%,5%%")
+		return usagef("--vary is required: specify a parameter and its values, such as --vary loss=0,1%%,5%%")
 	}
 	params, err := simulator.ParseParameters(c.StringSlice("vary"))
 	if err != nil {

@@ -24,17 +24,17 @@ func canWatch(c *cli.Context, seeds scenario.Seeds, on engine.Engine) error {
 	speed := c.Float64("speed")
 	switch {
 	case !c.Bool("watch") && c.IsSet("speed"):
-		return usagef("--speed is for looking on: give --watch as well")
+		return usagef("--speed requires --watch")
 	case !c.Bool("watch") && c.IsSet("no-open"):
-		return usagef("--no-open is for looking on: give --watch as well")
+		return usagef("--no-open requires --watch")
 	case !c.Bool("watch"):
 		return nil
 	case on.RealTime():
-		return usagef("--watch shows virtual time: leave out --engine %s, or look at its agents with `heartbeat ui`", c.String("engine"))
+		return usagef("--watch requires the virtual engine: remove --engine %s, or watch its agents with `heartbeat ui`", c.String("engine"))
 	case c.IsSet("seeds") && seeds.Len() > 1:
-		return usagef("--watch shows one run: give one seed, as in --seeds %s", firstSeed(seeds))
+		return usagef("--watch shows a single run: specify one seed, such as --seeds %s", firstSeed(seeds))
 	case !(speed >= 0.2 && speed <= 100):
-		return usagef("--speed %v is not possible: give 0.2 to 100", speed)
+		return usagef("invalid --speed %v: it must be from 0.2 to 100", speed)
 	}
 	return nil
 }

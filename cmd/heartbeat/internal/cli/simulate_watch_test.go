@@ -13,7 +13,7 @@ func TestWatchWithoutABrowser(t *testing.T) {
 	cmd := exec.Command("heartbeat", simulateName, "run", "crash", "--watch", "--no-open")
 	cmd.Env = append(os.Environ(), "DISPLAY=:none", "PATH="+t.TempDir(), "TMPDIR="+temp)
 	s := onTerminal(t, cmd)
-	shown := s.waitFor("the clock starts when the page is opened")
+	shown := s.waitFor("the simulation starts when you open the page")
 	if !strings.HasPrefix(shown, "http://127.0.0.1:") || strings.Contains(shown, "browser") {
 		t.Errorf("it says %q", shown)
 	}

@@ -106,8 +106,8 @@ func TestMessagesOnATerminal(t *testing.T) {
 	agent["GET /v1/members"] = view
 	for line, want := range map[string]string{
 		"members": "note: n1: the others cannot reach this node at 10.0.0.5:7946, which it tells\r\n    everybody\r\n",
-		"simulate run crash --watch --engine netns": "heartbeat: --watch shows virtual time: leave out --engine netns, or look at\r\n" +
-			"    its agents with `heartbeat ui`\r\n",
+		"simulate run crash --watch --engine netns": "heartbeat: --watch requires the virtual engine: remove --engine netns, or\r\n" +
+			"    watch its agents with `heartbeat ui`\r\n",
 	} {
 		cmd := exec.Command("heartbeat", strings.Fields(line)...)
 		cmd.Env = append(os.Environ(), "HEARTBEAT_ADDRESS="+agent.start(t), "TERM=xterm")

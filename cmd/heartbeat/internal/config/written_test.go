@@ -52,7 +52,7 @@ func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {
 	}
 	for name, saved := range usertexttest.Savings(wrong) {
 		file := write(t, saved)
-		if err := check(file); err == nil || !strings.HasPrefix(err.Error(), file+`:12:14: log.level: "loud" is not possible`) {
+		if err := check(file); err == nil || !strings.HasPrefix(err.Error(), file+`:12:14: log.level: "loud" is not valid`) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -85,12 +85,12 @@ func TestAmbiguousValuesAreNamed(t *testing.T) {
 	for _, change := range [][3]string{
 		{"1500ms", "2", `probe.timeout: "2" has no unit: write 2s for seconds or 2ms for milliseconds`},
 		{"90s", "1M", `probe.interval: "1M" could be minutes or months: write 1m for minutes`},
-		{"1000", "1.000", `events.buffer: "1.000" is not a whole number: write 1000 without the sign between thousands`},
+		{"1000", "1.000", `events.buffer: "1.000" is not a whole number: write 1000 without a thousands separator`},
 		{"disable_tcp: true", "disable_tcp: 2", `"2" is neither true nor false`},
 		{"profile: wan", "profile:\u00a0wan", "a no-break or invisible space"},
 		{"  name: web-1", "\u00a0\u00a0name: web-1", "a no-break or invisible space"},
 		{"  name: web-1", "\tname: web-1", "the line begins with a tab"},
-		{"profile: wan", "```yaml\nprofile: wan", "the line with ``` is not part of the file"},
+		{"profile: wan", "```yaml\nprofile: wan", "remove the line with ```"},
 		{"profile: wan", "profile: ｗａｎ", "choose lan, wan or local"},
 		{"'::1'", "'[::1]:8000'", "write ::1 here and 8000 as network.port"},
 	} {

@@ -41,7 +41,7 @@ type agent struct {
 func newCluster(exe string) (*cluster, error) {
 	dir, err := os.MkdirTemp("", "heartbeat-demo-")
 	if err != nil {
-		return nil, fmt.Errorf("cannot make a directory for the agents' files: %w", err)
+		return nil, fmt.Errorf("cannot create a directory for the agents' files: %w", err)
 	}
 	c := &cluster{exe: exe, dir: dir, spawn: make(chan func())}
 	go func() {
@@ -64,7 +64,7 @@ func (c *cluster) start(ctx context.Context, i int) (*agent, error) {
 	}
 	home := filepath.Join(c.dir, a.name)
 	if err := os.MkdirAll(home, 0o700); err != nil {
-		return nil, fmt.Errorf("cannot make %s's data directory: %w", a.name, err)
+		return nil, fmt.Errorf("cannot create %s's data directory: %w", a.name, err)
 	}
 	a.api = "unix:" + filepath.Join(home, "api.sock")
 	var err error
@@ -119,14 +119,14 @@ func (a *agent) ready(ctx context.Context) (*httpapi.Info, error) {
 	err := poll(ctx, joinWait, func() (err error) {
 		select {
 		case <-a.done:
-			return stop{fmt.Errorf("agent %s ended at once (%v):\n%s", a.name, a.err, a.stderr)}
+			return stop{fmt.Errorf("agent %s exited immediately (%v):\n%s", a.name, a.err, a.stderr)}
 		default:
 		}
 		info, err = a.client.Info(ctx)
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("agent %s does not answer: %w", a.name, err)
+		return nil, fmt.Errorf("agent %s is not responding: %w", a.name, err)
 	}
 	return info, nil
 }
@@ -144,7 +144,7 @@ func (a *agent) kill() error {
 // terminate asks the process to leave and end.
 func (a *agent) terminate(ctx context.Context) error {
 	if err := a.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		return fmt.Errorf("cannot end %s: %w", a.name, err)
+		return fmt.Errorf("cannot stop %s: %w", a.name, err)
 	}
 	select {
 	case <-a.done:
@@ -152,7 +152,7 @@ func (a *agent) terminate(ctx context.Context) error {
 		return ctx.Err()
 	}
 	if a.err != nil {
-		return fmt.Errorf("%s did not end cleanly (%w):\n%s", a.name, a.err, a.stderr)
+		return fmt.Errorf("%s did not exit cleanly (%w):\n%s", a.name, a.err, a.stderr)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (c *cluster) waitAll(ctx context.Context, within time.Duration, what string
 		err := poll(ctx, within, func() error {
 			m, err := a.client.Members(ctx, httpapi.Filter{})
 			if err == nil && !done(m) {
-				err = fmt.Errorf("not yet so among its %d members", m.Total)
+				err = fmt.Errorf("its list of %d members does not show that yet", m.Total)
 			}
 			return err
 		})
@@ -217,7 +217,7 @@ func (c *cluster) close() error {
 	}
 	close(c.spawn)
 	if err := os.RemoveAll(c.dir); err != nil {
-		return fmt.Errorf("the agents have ended, but their files in %s could not be removed: %w", c.dir, err)
+		return fmt.Errorf("the agents have stopped, but their files in %s could not be removed: %w", c.dir, err)
 	}
 	return nil
 }
@@ -240,7 +240,7 @@ func poll(ctx context.Context, within time.Duration, try func() error) error {
 		select {
 		case <-tick.C:
 		case <-deadline.C:
-			return fmt.Errorf("not within %v: %w", within, err)
+			return fmt.Errorf("timed out after %v: %w", within, err)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -286,7 +286,7 @@ func (w *watch) next(ctx context.Context, within time.Duration) (observed, error
 	case ev := <-w.events:
 		return ev, nil
 	case <-time.After(within):
-		return observed{}, fmt.Errorf("nothing was reported within %v", within)
+		return observed{}, fmt.Errorf("no event was reported within %v", within)
 	case <-ctx.Done():
 		return observed{}, ctx.Err()
 	}

@@ -55,7 +55,7 @@ func Run(ctx context.Context, opts Options) (err error) {
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			if ctx.Err() != nil {
-				d.say("interrupted: ending the agents")
+				d.say("interrupted: stopping the agents")
 				return ctx.Err()
 			}
 			return err
@@ -90,14 +90,14 @@ func (d *demo) line(after time.Duration, format string, args ...any) {
 func seconds(t time.Duration) string { return fmt.Sprintf("%.2f s", t.Seconds()) }
 
 func (d *demo) start(ctx context.Context) error {
-	d.title(fmt.Sprintf("Start %d agents; all but n1 are told one address to join through", clusterSize))
+	d.title(fmt.Sprintf("Start %d agents; the others join through n1 as their seed", clusterSize))
 	begin := time.Now()
 	for i := range clusterSize {
 		a, err := d.cluster.start(ctx, i)
 		if err != nil {
 			return err
 		}
-		what := "is the first"
+		what := "is the seed"
 		if i > 0 {
 			what = "joins through " + d.cluster.seed
 		}
@@ -127,14 +127,14 @@ func (d *demo) crash(ctx context.Context) error {
 	for waiting > 0 {
 		ev, err := watch.next(ctx, detectWait)
 		if err != nil {
-			return fmt.Errorf("waiting for %s to be held failed by %d more: %w", victim.name, waiting, err)
+			return fmt.Errorf("waiting for %s to be declared failed by %d more agents: %w", victim.name, waiting, err)
 		}
 		after := time.Since(begin)
 		switch ev.Kind {
 		case "suspected":
 			d.line(after, "%s suspects %s", ev.observer, victim.name)
 		case "failed":
-			d.line(after, "%s holds %s failed%s", ev.observer, victim.name, saidBy(ev.By))
+			d.line(after, "%s declares %s failed%s", ev.observer, victim.name, saidBy(ev.By))
 			if waiting == len(observers) {
 				d.firstSaw = after
 			}
@@ -142,7 +142,7 @@ func (d *demo) crash(ctx context.Context) error {
 			d.allSaw = after
 		}
 	}
-	d.say("nobody was told: the others noticed by themselves")
+	d.say("the other agents detected the crash on their own")
 	return nil
 }
 
@@ -152,7 +152,7 @@ func saidBy(names []string) string {
 	}
 	names = slices.Clone(names)
 	slices.Sort(names)
-	return " (said by " + plaintext.Clean(strings.Join(names, ", ")) + ")"
+	return " (reported by " + plaintext.Clean(strings.Join(names, ", ")) + ")"
 }
 
 func (d *demo) comeBack(ctx context.Context) error {
@@ -176,7 +176,7 @@ func (d *demo) comeBack(ctx context.Context) error {
 
 func (d *demo) leave(ctx context.Context) error {
 	leaver := d.cluster.agents[4]
-	d.title("Leave: " + leaver.name + " says goodbye, as on SIGTERM")
+	d.title("Leave: " + leaver.name + " leaves gracefully, as on SIGTERM")
 	begin := time.Now()
 	if err := leaver.terminate(ctx); err != nil {
 		return err
@@ -187,16 +187,16 @@ func (d *demo) leave(ctx context.Context) error {
 		return err
 	}
 	d.left = time.Since(begin)
-	d.line(d.left, "all others hold %s left, not failed; the view of n3:", leaver.name)
+	d.line(d.left, "all others list %s as left, not failed; the view of n3:", leaver.name)
 	return d.show(ctx, 2)
 }
 
 func (d *demo) summary() {
 	d.title("Summary")
-	d.say("%-44s %s", "five agents started and agreed within", seconds(d.joined))
-	d.say("%-44s %s (first), %s (all)", "a crash was noticed after", seconds(d.firstSaw), seconds(d.allSaw))
-	d.say("%-44s %s", "the restarted agent was a member again after", seconds(d.rejoined))
-	d.say("%-44s %s", "a graceful leave was known to all after", seconds(d.left))
+	d.say("%-44s %s", "five agents formed a cluster in", seconds(d.joined))
+	d.say("%-44s %s (first), %s (all)", "the crash was detected after", seconds(d.firstSaw), seconds(d.allSaw))
+	d.say("%-44s %s", "the restarted agent rejoined after", seconds(d.rejoined))
+	d.say("%-44s %s", "all agents saw the graceful leave after", seconds(d.left))
 	fmt.Fprintf(d.Out, "\n   Try it yourself: %s demo --keep\n", d.command())
 }
 
@@ -214,24 +214,24 @@ func (d *demo) command() string {
 }
 
 func (d *demo) keep(ctx context.Context) error {
-	d.title("The cluster stays up. Try, in another terminal")
+	d.title("The cluster keeps running. Try these in another terminal")
 	agents, program := d.cluster.agents, d.command()
 	for _, line := range [][2]string{
-		{"ask n1", "export HEARTBEAT_ADDRESS=" + agents[0].api},
-		{"who is up, as n1 sees it", program + " members"},
-		{"the same, live, until q", program + " members --watch"},
+		{"connect to n1", "export HEARTBEAT_ADDRESS=" + agents[0].api},
+		{"list the members as n1 sees them", program + " members"},
+		{"watch them live; q quits", program + " members --watch"},
 		{"crash n4", fmt.Sprintf("kill -9 %d", agents[3].pid())},
-		{"why n1 holds it failed", program + " why n4"},
-		{"what has changed, and changes", program + " events --last 9"},
-		{"about n1 itself", program + " info"},
-		{"give n1 a tag", program + " tags set role=web"},
-		{"let n5 leave", program + " leave --address " + agents[4].api},
+		{"show why n1 declared it failed", program + " why n4"},
+		{"show recent and new events", program + " events --last 9"},
+		{"show details of n1", program + " info"},
+		{"set a tag on n1", program + " tags set role=web"},
+		{"make n5 leave", program + " leave --address " + agents[4].api},
 	} {
 		d.say("%-30s %s", line[0], line[1])
 	}
-	d.say("Ctrl-C ends the agents and removes their files.")
+	d.say("Press Ctrl-C to stop the agents and remove their files.")
 	<-ctx.Done()
-	d.say("ending the agents")
+	d.say("stopping the agents")
 	return nil
 }
 

@@ -246,7 +246,7 @@ func (p *simulated) testInterrupted(t *testing.T) {
 		}
 		return err
 	})
-	if _, err := p.run(time.Minute, p.simulate("reports/deaf.yaml")...); err == nil || exitCode(err) != 2 || !strings.Contains(err.Error(), "another run is under way on this cluster") {
+	if _, err := p.run(time.Minute, p.simulate("reports/deaf.yaml")...); err == nil || exitCode(err) != 2 || !strings.Contains(err.Error(), "another run is in progress on this cluster") {
 		t.Errorf("a second run: %v", err)
 	}
 	if out := p.must(time.Minute, "docker", "exec", net1, "/heartbeat", "fault", "list"); !partition.MatchString(out) {

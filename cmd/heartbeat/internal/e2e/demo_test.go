@@ -40,7 +40,7 @@ func TestDemo(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("status %d\n%s%s", status, out, errs)
 	}
-	wantIn(t, out, "all 5 see each other", "n4 (pid ", "gets SIGKILL", "holds n4 failed", "all 5 see each other again", "hold n5 left, not failed", "Summary")
+	wantIn(t, out, "all 5 see each other", "n4 (pid ", "gets SIGKILL", "declares n4 failed", "all 5 see each other again", "list n5 as left, not failed", "Summary")
 	if strings.Contains(out, "\x1b[") {
 		t.Error("escape sequences although the output is no terminal")
 	}
@@ -64,7 +64,7 @@ func TestDemoCleansUpAfterCtrlC(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, func() error { return out.contains("Ctrl-C ends the agents") })
+		eventually(t, func() error { return out.contains("Ctrl-C to stop the agents") })
 		if len(leftovers(t, tmp)) < 5 {
 			t.Error("the search for leftovers does not see running agents")
 		}
@@ -88,7 +88,7 @@ func TestDemoKilled(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() error { return out.contains("Ctrl-C ends the agents") })
+	eventually(t, func() error { return out.contains("Ctrl-C to stop the agents") })
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

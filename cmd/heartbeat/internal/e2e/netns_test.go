@@ -209,7 +209,7 @@ func interruptedBeforeAnyResult(t *testing.T, out string, s *simulation) {
 	if code := s.cmd.ProcessState.ExitCode(); code != 1 {
 		t.Errorf("exit status %d after Ctrl-C, want 1", code)
 	}
-	wantIn(t, s.output.String(), "the run was interrupted before a seed was finished: no report was written")
+	wantIn(t, s.output.String(), "the run was interrupted before any seed finished: no report was written")
 	if _, err := os.Stat(filepath.Join(out, "result.json")); err == nil {
 		t.Error("a result was written, although there is none")
 	}

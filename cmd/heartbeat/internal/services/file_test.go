@@ -78,7 +78,7 @@ func TestParseSaysWhereAndWhy(t *testing.T) {
 		"port: 80":                                                 "f.yaml:1:1: the service has no name: begin with name: web",
 		"name: my web":                                             `f.yaml:1:7: name: "my web" is no name of a service: use 1 to 63 letters, digits, - and _, with a letter or a digit first`,
 		"name: web\naddress: 10.0.0.300":                           `f.yaml:2:10: address: "10.0.0.300" is not a host's IP address or name; omit it to use the node's`,
-		"name: web\nnone: nobody":                                  `f.yaml:2:7: none: "nobody" is not possible: choose all or empty`,
+		"name: web\nnone: nobody":                                  `f.yaml:2:7: none: "nobody" is not valid: choose all or empty`,
 		"name: web\ntags: a":                                       `f.yaml:2:7: tags takes a list or key: value pairs, not the text "a"`,
 		"name: web\nchecks: [{ttl: 1m}, {ttl: 1m}]":                "f.yaml:1:1: an instance can have only one ttl check",
 		"name: web\nchecks: [{ttl: 1m, every: 1s}]":                "f.yaml:2:10: every does not apply to this ttl check; remove it",
@@ -97,8 +97,8 @@ func TestParseSaysWhereAndWhy(t *testing.T) {
 		"name: web\nchecks: [{tcp: 'x:1', every: 1s, timeout: 2s}]":   "f.yaml:2:10: timeout: 2s is longer than every (1s), so runs would overlap",
 		"name: web\nchecks: [{tcp: 'x:1', every: 10}]":                `f.yaml:2:30: every: "10" has no unit: write 10s for seconds or 10ms for milliseconds`,
 		"name: web\ntags: {a: " + strings.Repeat("x", 5000) + "}":     "f.yaml:1:1: service web has 5001 bytes of tags, and the limit is 4096: use fewer or shorter tags",
-		"name: web\n\tport: 80":                                       "f.yaml:2:1: it is not valid YAML: the line begins with a tab: indent it by spaces",
-		"name: web\nport:\u00a080":                                    "f.yaml:2:1: it is not valid YAML: the line holds a no-break or invisible space, as text copied from a web page does: type a plain one",
+		"name: web\n\tport: 80":                                       "f.yaml:2:1: it is not valid YAML: the line begins with a tab: indent it with spaces",
+		"name: web\nport:\u00a080":                                    "f.yaml:2:1: it is not valid YAML: the line contains a no-break or invisible space, which is common in text copied from a web page: replace it with a plain space",
 	} {
 		_, problems := parse("f.yaml", []byte(text))
 		var got []string
