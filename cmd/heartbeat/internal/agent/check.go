@@ -11,25 +11,17 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
+	"heartbeat/gossip/transport"
 )
 
-// Check reads every file that an agent with these settings would read, with the permissions of this process. It binds
-// and writes nothing, so it can run beside that agent. The error is a *config.Error with all problems.
+// Check reads every file that an agent with these settings would read, with the permissions of this process. It writes
+// nothing and leaves the configured ports alone, so it can run beside that agent.
+// The error is a *config.Error with all problems.
 func Check(s *config.Settings) (services.Files, error) {
 	_, keyringErr := loadKeyring(s)
 	_, apiErr := loadSecrets(s)
 	files, servicesErr := services.Read(s)
-	errs := []error{
-		keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s),
-		checkListenAddress(s, "dns.address", s.DNS.Address),
-	}
-	if apiErr == nil && !strings.HasPrefix(s.API.Address, "unix:") {
-		errs = append(errs, checkListenAddress(s, "api.address", s.API.Address))
-	}
-	if !strings.HasPrefix(s.API.ReadAddress, "unix:") {
-		errs = append(errs, checkListenAddress(s, "api.read_address", s.API.ReadAddress))
-	}
-	return files, config.Join(errs...)
+	return files, config.Join(keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s), checkListeners(s))
 }
 
 // loadKeyring returns nil if encryption is off.
@@ -75,16 +67,43 @@ func checkDataDir(s *config.Settings) error {
 	return nil
 }
 
-func checkListenAddress(s *config.Settings, key, address string) error {
-	if address == "" {
-		return nil
+// checkListeners tries each address with a free port, because a running agent has the configured one.
+func checkListeners(s *config.Settings) error {
+	var errs []error
+	if t, err := transport.New(transport.Config{Bind: s.Gossip.Bind}); err != nil {
+		errs = append(errs, explainStart(s, err))
+	} else {
+		_ = t.Shutdown()
 	}
-	_, port, err := net.SplitHostPort(address)
+	used := map[string]string{}
+	for _, l := range []struct{ key, address string }{
+		{"api.address", s.API.Address}, {"api.read_address", s.API.ReadAddress}, {"dns.address", s.DNS.Address},
+	} {
+		if l.address == "" || l.key != "dns.address" && strings.HasPrefix(l.address, "unix:") {
+			continue
+		}
+		err := tryAddress(l.address)
+		if other := used[l.address]; other != "" && !strings.HasSuffix(l.address, ":0") {
+			err = fmt.Errorf("%s is also %s", l.address, other)
+		}
+		if used[l.address] = l.key; err != nil {
+			errs = append(errs, s.Blame(l.key, err))
+		}
+	}
+	return config.Join(errs...)
+}
+
+func tryAddress(address string) error {
+	host, port, err := net.SplitHostPort(address)
 	if err == nil {
 		_, err = net.LookupPort("tcp", port)
 	}
 	if err != nil {
-		return s.Blame(key, fmt.Errorf("%q is not host:port: %w", address, err))
+		return fmt.Errorf("%q is not host:port: %w", address, err)
 	}
-	return nil
+	conn, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		return fmt.Errorf("cannot listen on %s; use an address of this host: %w", address, err)
+	}
+	return conn.Close()
 }

@@ -26,9 +26,9 @@ const (
 func (a *app) configCheckVerb() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "FILE",
-		Description: "Runs the agent's own validation of the settings, keyring, tokens, certificates and service\n" +
-			"definitions, and the runner's validation of the tasks. It binds no port and starts no task,\n" +
-			"so it can run beside them. HEARTBEAT_* variables are ignored.",
+		Description: "Runs the agent's own validation of the settings, keyring, tokens, certificates, listen\n" +
+			"addresses and service definitions, and the runner's validation of the tasks. Run it on the\n" +
+			"host that will use the files; the agent may be running. HEARTBEAT_* variables are ignored.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "user", Usage: "read the agent's files as this `USER`",
 				DefaultText: agentUser + " if root checks a file in " + systemConfigDir},
