@@ -1,4 +1,4 @@
-# Configuration of this host's agent. After a change:
+# The heartbeat agent of this machine. After a change:
 #   heartbeat config check /etc/heartbeat/agent.yaml
 #   systemctl reload heartbeat     (the log names what needs a restart)
 # Every setting, with what it costs: /usr/local/share/doc/heartbeat/heartbeat.yaml

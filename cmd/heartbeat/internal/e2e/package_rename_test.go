@@ -94,7 +94,7 @@ type installedData struct {
 }
 
 const operatorFiles = `id heartbeat; find /etc/heartbeat /var/lib/heartbeat/keyring.json /var/lib/heartbeat/*.copy \
-	-printf '%p %u %m\n' -type f -exec sha256sum {} \; | sort`
+	-path /etc/heartbeat/tasks -prune -o -printf '%p %u %m\n' -type f -exec sha256sum {} \; | sort`
 
 func (m *machine) populate() installedData {
 	m.t.Helper()
