@@ -106,7 +106,11 @@ func (s *Server) leadsAnswer(ctx context.Context, k *leading.Keeper) LeadsAnswer
 	}
 	slices.SortFunc(out.Voters, func(a, b Voter) int { return strings.Compare(a.Name, b.Name) })
 	for _, a := range list.Answers {
-		out.Leads = append(out.Leads, toLead(a, list.Decided))
+		l := toLead(a, list.Decided)
+		if !list.Decided && slices.ContainsFunc(out.Voters, func(v Voter) bool { return list.Told[v.Name].Led }) {
+			l.Reason = "the Raft leader does not respond to " + out.Node + ", so this may be wrong; ask another node"
+		}
+		out.Leads = append(out.Leads, l)
 	}
 	return out
 }

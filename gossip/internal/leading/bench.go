@@ -26,8 +26,8 @@ type bench struct {
 	leaving bool // the voter was removed, and rests once its state is saved
 }
 
-// reopenAfter is how long a voter rests that had to end.
-const reopenAfter = 10 * time.Second
+// reopenAfter is the shortest time between attempts to use a disk that has failed.
+const reopenAfter = 500 * time.Millisecond
 
 func (b *bench) taken() bool { return b.voter != nil || b.trouble != nil }
 
@@ -149,7 +149,9 @@ func (b *bench) step(now time.Duration) time.Duration {
 			return b.retryAt
 		}
 		if err := b.open(now, false); err != nil || b.voter == nil {
-			return now + reopenAfter
+			// Opening blocks this node's leases, so a disk that is slow to fail is tried less often.
+			b.retryAt = now + max(reopenAfter, 20*(b.keeper.now()-now))
+			return b.retryAt
 		}
 	}
 	b.guard(now, func() error {

@@ -24,6 +24,7 @@ type cluster struct {
 	t     *testing.T
 	dir   string
 	began time.Time
+	disks map[string]*memoryDisk // if not nil, used instead of files
 
 	mu    sync.Mutex
 	nodes map[string]*node             // guarded by mu
@@ -71,6 +72,12 @@ func (c *cluster) open(name string) (*node, error) {
 	c.mu.Lock()
 	c.nodes[name] = n
 	c.mu.Unlock()
+	if c.disks != nil {
+		if c.disks[name] == nil {
+			c.disks[name] = &memoryDisk{}
+		}
+		return n, n.Open(c.disks[name])
+	}
 	return n, n.Open(File(filepath.Join(c.dir, name)))
 }
 

@@ -63,3 +63,34 @@ func TestLeads(t *testing.T) {
 		}
 	}
 }
+
+func TestLeadRecords(t *testing.T) {
+	ended := time.Now().Add(-2 * time.Hour)
+	agent := fakeAgent{
+		"GET /v1/leads": httpapi.LeadsAnswer{Voters: []httpapi.Voter{{Name: "n1", Answers: true, Leads: true}}, Leads: []httpapi.Lead{
+			{Name: "db", Eligible: []string{"n1", "n2"}, Reason: "no eligible host"},
+			{Name: "job", Run: &httpapi.LeadRun{ID: "a\x1b", Node: "n2", State: "failed", Started: &ended, Ended: &ended, ExitCode: new(3)}},
+		}},
+		"POST /v1/leads/db/eligible": struct{}{},
+		"POST /v1/leads/db/override": struct{}{},
+		"POST /v1/leads/db/forget":   struct{}{},
+		"GET /v1/members":            sampleView(),
+	}.start(t)
+	for _, tc := range []struct {
+		line, want string
+		code       int
+	}{
+		{"leads", "a\ufffd: failed (exit code 3) on n2 2h ago", 0},
+		{"leads", "db has no leader: no eligible host", 0},
+		{"lead eligible db", "n1\nn2\n", 0},
+		{"lead eligible job", "job has no eligible set", exitFailed},
+		{"lead eligible db --token 7", "cannot be empty", exitUsage},
+		{"lead eligible db typo", "typo is not a known member", 0},
+		{"lead forget db", "deleted the record of db", 0},
+	} {
+		got := run(t, append([]string{"--address", agent}, strings.Fields(tc.line)...)...)
+		if got.code != tc.code || !strings.Contains(got.stdout+got.stderr, tc.want) {
+			t.Errorf("%s: exit code %d, stdout %q, stderr %q", tc.line, got.code, got.stdout, got.stderr)
+		}
+	}
+}

@@ -58,17 +58,21 @@ func (v *Voter) held(now time.Duration, lead string) bool {
 func (v *Voter) observe(now time.Duration) {
 	v.now = now
 	status := v.node.BasicStatus()
+	if v.leads() && v.office != status.GetTerm() {
+		v.office, v.officeSince, v.outage = status.GetTerm(), now, now-v.ledAt
+		v.favorHolders(now)
+	}
 	if status.Lead != 0 {
 		v.ledAt, v.ledTerm = now, status.GetTerm()
 	}
-	if !v.leads() || v.office == status.GetTerm() {
-		return
-	}
-	v.office, v.officeSince = status.GetTerm(), now
+}
+
+// favorHolders gives a head start to each leader that lost its lease to a voter outage: it is probably still alive.
+// A new Raft leader calls it at once, and again when it has applied its predecessors' entries.
+func (v *Voter) favorHolders(now time.Duration) {
 	for lead, row := range v.table.Rows {
-		// The lease was lost to a voter outage, so its holder is probably alive and has the freshest state.
 		lease, left := v.table.lease(row.Lease), v.left(now, lead, 0)
-		if row.Number != 0 && (!v.renewed[lead] || left <= lease/20) {
+		if (v.outage > lease/2 || left <= lease/20) && (row.Number != 0 || row.End == Expired) {
 			v.turns[lead] = turn{to: row.Node, until: now + left + lease/4}
 		}
 	}

@@ -20,6 +20,7 @@ type Lease struct {
 	rest       time.Duration // until when others go first
 	heard      time.Duration // when a voter answered last; 0: none has
 	length     time.Duration // as the voters told; 0: they have not
+	deaf       bool          // the last claim let others go first because no voter had answered
 	unanswered int           // claims since the last answer
 }
 
@@ -83,13 +84,13 @@ func (l *Lease) Tick(now time.Duration) (claims []Claim) {
 	}
 	l.next = now + l.lease()/20
 	l.unanswered++
-	wait, deaf := l.Wait, !l.hears(now)
-	if deaf { // it would have the lead without knowing it, so others go first
+	wait := l.Wait
+	if l.deaf = !l.hears(now); l.deaf { // it would have the lead without knowing it, so others go first
 		wait = min(wait+l.lease(), MaxLease)
 	}
 	return append(claims, Claim{
 		Lead: l.Lead, Node: l.Node, Number: l.number, Term: l.term, Stamp: int64(now), Wait: wait, Seen: l.stamp,
-		Terms: l.Terms, Deaf: deaf,
+		Terms: l.Terms, Deaf: l.deaf,
 	})
 }
 
@@ -117,7 +118,6 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 	if a.Lease < MinOwnLease || a.Lease > MaxLease {
 		return
 	}
-	heard := l.hears(now)
 	l.heard, l.unanswered = now, 0
 	if l.number == 0 || a.Row.Number != l.number {
 		if l.term > 0 && a.Row.Term > l.term {
@@ -125,7 +125,7 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 		}
 		if l.term == 0 {
 			l.length = cmp.Or(l.Terms.Lease, a.Lease)
-			if !heard {
+			if l.deaf {
 				l.next = l.rest // it need not let others go first any more
 				return
 			}

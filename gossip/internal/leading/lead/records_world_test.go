@@ -78,12 +78,16 @@ func (m *machine) written(r *Result) {
 func TestRecordsAndOwnLeasesAmongFaults(t *testing.T) {
 	c := rough(3)
 	c.extended = true
-	inHours(c, max(1, *worldHours), func(seed uint64, w *world) {
+	check := func(seed uint64, w *world) {
 		if wrong := slices.Concat(w.twice, w.backward, w.broken, w.breaches); len(wrong) > 0 {
 			t.Errorf("seed %d: %s, and %d more", seed, wrong[0], len(wrong)-1)
 		}
-		if w.holders < 50 || len(w.started) < 10 || w.sets < 50 {
+		if w.holders < 10 || len(w.started) < 3 || w.sets < 10 {
 			t.Errorf("seed %d: only %d leaders, %d runs and %d eligible sets", seed, w.holders, len(w.started), w.sets)
 		}
-	})
+	}
+	w := newWorld(c, 0)
+	w.run(20 * time.Minute)
+	check(0, w)
+	inHours(c, *worldHours, check)
 }

@@ -52,6 +52,7 @@ type Voter struct {
 	ledTerm     uint64                   // and in which Raft term
 	office      uint64                   // the last Raft term in which it was the leader
 	officeSince time.Duration            // when that began
+	outage      time.Duration            // and for how long it had known no Raft leader then
 	changedAt   time.Duration            // when the members last changed
 	heardAt     map[uint64]time.Duration // when each member's last message arrived
 }
@@ -265,6 +266,9 @@ func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
 		return nil
 	}
 	if len(e.GetData()) == 0 {
+		if v.observe(now); v.leads() {
+			v.favorHolders(now)
+		}
 		return nil // of a voter that begins to lead
 	}
 	var claims []Claim
