@@ -50,10 +50,27 @@ func testChecker(t *testing.T, check func(history, *findings), cases []checkerCa
 	}
 }
 
+func TestPostgresChecker(t *testing.T) {
+	inserts := func(from, to time.Duration, row uint64) history {
+		return repeat(from, to, event{Kind: kindInsert, Host: "n1", Value: row})
+	}
+	set := func(nodes string) history { return repeat(2, 2, event{Kind: kindEligible, Text: nodes}) }
+	rows := func(text string) history { return repeat(10, 10, event{Kind: kindRows, Value: 3, Text: text}) }
+	before, after := inserts(1, 1, 7), inserts(4, 5, 8)
+	testChecker(t, postgresWorkload().judge, []checkerCase{
+		{"all rows", []history{before, set("n1 n2"), after, rows("7 8 9")}, ""},
+		{"lost row", []history{before, set("n1 n2"), after, rows("8")}, "rows are lost"},
+		{"no standby", []history{before, set("n1"), after, rows("7 8")}, "with an eligible standby"},
+		{"not read back", []history{before, set("n1 n2"), after}, "read back"},
+	})
+}
+
 func TestLeaderChecker(t *testing.T) {
+	defer func(all leaseList) { leads = all }(leads)
+	leads = leaseList{"3s", "3000ms"}
 	writes := func(from, to time.Duration, host string, token uint64) history {
 		return repeat(from, to,
-			event{Kind: kindWrite, Host: host, Key: "a", Value: token}, event{Kind: kindWrite, Host: host, Key: "b", Value: token})
+			event{Kind: kindWrite, Host: host, Key: "3s", Value: token}, event{Kind: kindWrite, Host: host, Key: "3000ms", Value: token})
 	}
 	thaw := func(host string) history { return repeat(20, 20, event{Kind: kindThaw, Host: host}) }
 	first := slices.Concat(writes(0, 9, "n1", 1), faultAt(10))
@@ -68,8 +85,9 @@ func TestLeaderChecker(t *testing.T) {
 		{"another host woke", []history{failover, thaw("n2"), writes(20, 20, "n1", 1)}, "token 1"},
 		{"rest of the old lease", []history{first, writes(10, 12, "n1", 1)}, "no recovery"},
 		{"no renewal", []history{first, writes(11, 13, "n2", 2), writes(14, 16, "n1", 3)}, "no recovery"},
+		{"slow failover", []history{first, writes(20, 25, "n2", 2)}, "the limit is 8s"},
 		{"late leader", []history{first, writes(50, 60, "n2", 2)}, "no recovery"},
-		{"one lead only", []history{repeat(0, 9, event{Kind: kindWrite, Host: "n1", Key: "a", Value: 1})}, "no leader of b"},
+		{"one lead only", []history{repeat(0, 9, event{Kind: kindWrite, Host: "n1", Key: "3s", Value: 1})}, "no leader of 3000ms"},
 		{"no writes", nil, "never worked"},
 	})
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,22 +21,25 @@ const diskSize = 64 << 20
 // The image is anonymous memory and the device detaches itself, so both disappear with the mount.
 type disk struct {
 	dir    string
+	size   int64 // 0: diskSize
 	image  *os.File
 	device string
 }
 
-func newImage() (*os.File, error) {
+func (d *disk) bytes() int64 { return cmp.Or(d.size, diskSize) }
+
+func (d *disk) newImage() (*os.File, error) {
 	fd, err := unix.MemfdCreate("chaos-disk", unix.MFD_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("create a disk image: %w", err)
 	}
 	image := os.NewFile(uintptr(fd), "disk image")
-	return image, image.Truncate(diskSize)
+	return image, image.Truncate(d.bytes())
 }
 
 // format replaces the disk with an empty one.
 func (d *disk) format() error {
-	image, err := newImage()
+	image, err := d.newImage()
 	if err != nil {
 		return err
 	}
@@ -49,7 +53,7 @@ func (d *disk) format() error {
 
 // losePower replaces the disk with a copy of its image, which lacks all writes that were still in the page cache.
 func (d *disk) losePower() error {
-	image, err := newImage()
+	image, err := d.newImage()
 	if err != nil {
 		return err
 	}
@@ -57,7 +61,7 @@ func (d *disk) losePower() error {
 	counters := filepath.Join("/sys/block", filepath.Base(d.device), "stat")
 	for range 100 {
 		before, errBefore := os.ReadFile(counters)
-		_, err := io.Copy(io.NewOffsetWriter(image, 0), io.NewSectionReader(d.image, 0, diskSize))
+		_, err := io.Copy(io.NewOffsetWriter(image, 0), io.NewSectionReader(d.image, 0, d.bytes()))
 		after, errAfter := os.ReadFile(counters)
 		if err := errors.Join(errBefore, err, errAfter); err != nil {
 			return fmt.Errorf("copy the image of %s: %w", d.device, err)
@@ -123,7 +127,7 @@ func (d *disk) fill() error {
 		return err
 	}
 	defer f.Close()
-	for offset, size := int64(0), int64(diskSize); size >= 4096; {
+	for offset, size := int64(0), d.bytes(); size >= 4096; {
 		switch err := unix.Fallocate(int(f.Fd()), 0, offset, size); err {
 		case nil:
 			offset += size

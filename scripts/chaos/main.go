@@ -81,6 +81,9 @@ func selection() (workloads []*workload, faults []fault, err error) {
 	for _, w := range workloads {
 		faults = append(faults, w.faults...)
 	}
+	for _, w := range workloads {
+		faults = slices.DeleteFunc(faults, func(f fault) bool { return slices.Contains(w.without, f.name) })
+	}
 	faults, err = choose("fault", *faultNames, faults)
 	return workloads, faults, err
 }

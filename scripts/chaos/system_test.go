@@ -58,10 +58,22 @@ func TestChaos(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
 	const faults = "power-loss,power-loss-all,partition,unplug,freeze,slow-disk,change-voters,kill-lead-run"
-	output, err := chaosCommand(t, "-seed", "2", "-duration", "1m", "-faults", faults).CombinedOutput()
+	output, err := chaosCommand(t, "-seed", "2", "-duration", "1m", "-leases", "3s,4s", "-slack", "15s", "-faults", faults).CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil || !strings.Contains(string(output), "chaos: PASS") {
 		t.Errorf("the run did not pass: %v", err)
+	}
+}
+
+func TestChaosPostgres(t *testing.T) {
+	testtier.System(t)
+	testtier.NeedProgram(t, "pg_createcluster")
+	t.Parallel()
+	output, err := chaosCommand(t, "-seed", "1", "-duration", "20s", "-workloads", "postgres",
+		"-faults", "reboot-primary,move-and-back", "-postgres-script", "../../docs/postgres.sh").CombinedOutput()
+	t.Logf("%s", output)
+	if err != nil || !strings.Contains(string(output), "chaos: PASS") || !strings.Contains(string(output), "changes of primary") {
+		t.Errorf("the run did not pass, or had no failover: %v", err)
 	}
 }
 

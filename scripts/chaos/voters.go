@@ -20,7 +20,6 @@ const (
 	kindVotersSeen = "voters-seen" // after the round Key, Host listed the voters and problems in Text
 )
 
-// votersLimit covers the 10 s after which a voter retries a failed disk.
 const votersLimit = 30 * time.Second
 
 // voters is the operator's view of the Raft voters, which all workloads that use leads share.

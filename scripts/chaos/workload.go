@@ -14,6 +14,7 @@ func allWorkloads() []*workload {
 		leaderWorkload(),
 		vipWorkload(),
 		jobsWorkload(),
+		postgresWorkload(),
 		leaksWorkload(),
 		trafficWorkload(),
 	}
@@ -38,6 +39,7 @@ type workload struct {
 	configure func(*cluster)         // runs before the agents start, and can add to host.settings
 	client    func(args []string)    // the main function of the process that clientCommand starts
 	faults    []fault                // faults that only make sense with this workload
+	without   []string               // common faults that it is not meant to survive
 	targets   func(history) []string // the hosts on which a fault hurts most right now
 	finish    func(*cluster)         // waits for or takes the final observations
 }

@@ -3,12 +3,14 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/signal"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -20,27 +22,60 @@ const kindWrite = "write"
 // it wakes.
 const wakeGrace = time.Second
 
-var leads = []string{"a", "b"}
+// leads are named after their leases.
+var leads = leaseList{"1s", "3s", "20s"}
 
-// leaderWorkload runs `heartbeat lead run` for two leads on every host, as the unit in docs/lead.md does. The guarded
+var slack = flag.Duration("slack", 2*time.Second, "the leader workload wants a leader within two leases plus this")
+
+func init() {
+	flag.Var(&leads, "leases", "comma-separated `leases` of the leader workload, one lead each")
+}
+
+type leaseList []string
+
+func (l *leaseList) String() string { return strings.Join(*l, ",") }
+
+func (l *leaseList) Set(text string) error {
+	*l = strings.Split(text, ",")
+	for _, lease := range *l {
+		if d, err := time.ParseDuration(lease); err != nil || d < time.Second || strings.Contains(lease, ".") {
+			return fmt.Errorf("%q is not a lease such as 1s, 1500ms or 20s", lease)
+		}
+	}
+	return nil
+}
+
+func leaseOf(lead string) time.Duration {
+	d, _ := time.ParseDuration(lead) // checked by Set
+	return d
+}
+
+// leaderWorkload runs `heartbeat lead run` for each lease on every host, as the unit in docs/lead.md does. The guarded
 // resource is the history itself: it refuses nothing, and a partitioned leader still reaches it.
 func leaderWorkload() *workload {
+	var longest time.Duration
+	for _, lead := range leads {
+		longest = max(longest, leaseOf(lead))
+	}
 	return &workload{
 		name: "leader",
 		start: func(c *cluster) {
 			c.needVoters()
 			for _, h := range c.hosts {
 				for _, lead := range leads {
-					run := []string{*program, "lead", "run", lead, "--"}
+					run := []string{*program, "lead", "run", lead, "--lease", lead, "--"}
 					h.install("lead-"+lead, 3*time.Second, append(run, clientCommand("leader", h.name)...)...)
 				}
 			}
 		},
 		client:    writeForever,
 		recovered: leadersWrite,
-		// Two leases for the failover and one to prove it. A voter retries a failed disk after 10 s.
-		recoveryLimit: 3**lease + 15*time.Second,
-		check:         checkFencing,
+		// This only ends the run. checkFailover has the limit for each lead.
+		recoveryLimit: 3*longest + *slack + 15*time.Second,
+		check: func(h history, f *findings) {
+			checkFencing(h, f)
+			checkFailover(h, f)
+		},
 		targets: func(h history) (hosts []string) {
 			for _, lead := range leads {
 				hosts = append(hosts, h.last(kindWrite, lead).Host)
@@ -90,25 +125,46 @@ func writeForever(args []string) {
 	}
 }
 
-// leadersWrite returns when every lead had a leader that went on to write for more than a lease. That takes a renewal,
-// so the rest of a lease from before the healing does not count, and neither does a leader that keeps changing.
-func leadersWrite(_ []string, calm history) (at time.Duration, err error) {
+// firstLeader returns when the lead had a leader that went on to write for more than a lease. That takes a renewal, so
+// the rest of a lease from before the healing does not count, and neither does a leader that keeps changing.
+func firstLeader(lead string, calm history) (at time.Duration, ok bool) {
+	var first event
+	ok = slices.ContainsFunc(calm, func(e event) bool {
+		if e.Kind != kindWrite || e.Key != lead {
+			return false
+		}
+		if e.Value != first.Value {
+			first = e
+		}
+		return e.At-first.At > leaseOf(lead)
+	})
+	return first.At, ok
+}
+
+func leadersWrite(_ []string, calm history) (last time.Duration, err error) {
 	for _, lead := range leads {
-		var first event
-		if !slices.ContainsFunc(calm, func(e event) bool {
-			if e.Kind != kindWrite || e.Key != lead {
-				return false
-			}
-			if e.Value != first.Value {
-				first = e
-			}
-			return e.At-first.At > *lease
-		}) {
+		at, ok := firstLeader(lead, calm)
+		if !ok {
 			return 0, fmt.Errorf("no leader of %s wrote for a whole lease", lead)
 		}
-		at = max(at, first.At)
+		last = max(last, at)
 	}
-	return at, nil
+	return last, nil
+}
+
+func checkFailover(h history, f *findings) {
+	periods := h.calmPeriods()
+	for _, lead := range leads {
+		slowest, limit := time.Duration(0), 2*leaseOf(lead)+*slack
+		for _, calm := range periods[min(1, len(periods)):] { // the first election waits for the cluster's lease
+			at, ok := firstLeader(lead, calm)
+			took := at - calm[0].At
+			if slowest = max(slowest, took); ok && took > limit {
+				f.violation("%s: the first lasting leader came %.1fs after %s; the limit is %v", lead, took.Seconds(), calm[0].Text, limit)
+			}
+		}
+		f.note("%s: a leader at most %.1fs after healing (limit %v)", lead, slowest.Seconds(), limit)
+	}
 }
 
 func checkFencing(h history, f *findings) {

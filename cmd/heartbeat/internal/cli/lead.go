@@ -50,7 +50,8 @@ Limits:
 				Description: "Without nodes, prints the lead's eligible set. With nodes, replaces it.\n" +
 					"A leader passes its fencing token: --token \"$HEARTBEAT_LEAD_TERM\".\n" +
 					"Without --token this is an operator's override, which works only while the lead\n" +
-					"has no leader. Naming a node that lacks acknowledged writes loses them.",
+					"has no leader. Naming a node that lacks acknowledged writes loses them.\n" +
+					"docs/postgres.md has an example.",
 				Flags:  []cli.Flag{&cli.Uint64Flag{Name: "token", Usage: "the leader's fencing `TOKEN`", DefaultText: "none"}},
 				Action: a.ask(a.leadEligible),
 			},

@@ -1,0 +1,252 @@
+//go:build linux
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+var (
+	postgresScript = flag.String("postgres-script", "docs/postgres.sh", "the `script` that the postgres workload tests")
+	thirdDatabase  = flag.Bool("third-database", false, "run PostgreSQL on three hosts instead of two")
+)
+
+const (
+	kindInsert   = "insert"   // the server on Host acknowledged the row Value
+	kindEligible = "eligible" // the eligible set of the database is Text
+	kindRows     = "rows"     // the primary on Host has the rows in Text
+)
+
+// database is the example in docs/postgres.md on two of the three first voters, and optionally on a third host.
+type database struct {
+	bin   string
+	hosts []*host
+	rows  atomic.Uint64
+}
+
+func postgresWorkload() *workload {
+	d := &database{}
+	return &workload{
+		name: "postgres", optIn: true,
+		without:   []string{"wipe-disk"}, // losing the only eligible copy loses data, by design
+		configure: d.configure, start: d.start, finish: d.readRows,
+		recovered: insertsResume, recoveryLimit: 2**lease + time.Minute,
+		check:   checkRows,
+		targets: func(h history) []string { return slices.Repeat([]string{h.last(kindInsert, "").Host}, 2) },
+		faults: []fault{
+			{"reboot-primary", func(c *cluster, r *rand.Rand) (string, func()) {
+				h := d.primary(c, r)
+				return h.name, powerOff(h)
+			}},
+			{"standby-first", func(c *cluster, r *rand.Rand) (string, func()) {
+				h := d.primary(c, r)
+				bootPrimary, bootAll := kill(h), powerOff(c.hosts...)
+				bootAll()
+				time.Sleep(2 * *lease)
+				return h.name + " boots last", bootPrimary
+			}},
+			{"move-and-back", func(c *cluster, r *rand.Rand) (string, func()) {
+				h := d.primary(c, r)
+				if !c.operate(h, "lead", "move", "db") {
+					return "refused", nil
+				}
+				var output string
+				poll(15*time.Second, func() (moved bool) { // refused until it has rejoined the set
+					var code uint8
+					output, code = h.run(*program, "lead", "move", "--to", h.name, "db")
+					return code == 0
+				})
+				return output, nil
+			}},
+			{"voter-outage", func(c *cluster, r *rand.Rand) (string, func()) {
+				down := shuffled(r, c.voters.names)[:len(c.voters.names)/2+1]
+				var restarts []func()
+				for _, name := range down {
+					restarts = append(restarts, named(r, c.hosts, name).stop(agentUnit, syscall.SIGKILL))
+				}
+				time.Sleep(*lease)
+				return fmt.Sprint(down), all(restarts)
+			}},
+		},
+	}
+}
+
+func (d *database) primary(c *cluster, r *rand.Rand) *host {
+	return named(r, d.hosts, c.history.read().last(kindInsert, "").Host)
+}
+
+func (d *database) configure(c *cluster) {
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
+	if len(found) == 0 {
+		must(errors.New("the postgres workload needs PostgreSQL 14 or later (Debian: postgresql)"))
+	}
+	d.bin, d.hosts = found[len(found)-1], []*host{c.hosts[0], c.hosts[1]}
+	if *thirdDatabase {
+		d.hosts = append(d.hosts, c.hosts[3])
+	}
+	for _, h := range d.hosts {
+		h.disk.size = 192 << 20
+		must(h.disk.format())
+		h.settings = append(h.settings, "api.roles.app=user:postgres")
+	}
+}
+
+// start follows the setup in docs/postgres.md.
+func (d *database) start(c *cluster) {
+	c.needVoters()
+	owner, err := user.Lookup("postgres")
+	must(err)
+	uid, err := strconv.Atoi(owner.Uid)
+	must(err)
+	tools := filepath.Join(scratch, "postgres-tools") // the originals may be out of that user's reach
+	must(os.Mkdir(tools, 0o755))
+	for name, path := range map[string]string{"heartbeat": *program, "postgres.sh": *postgresScript} {
+		content, err := os.ReadFile(path)
+		must(err)
+		must(os.WriteFile(filepath.Join(tools, name), content, 0o755))
+	}
+	var peers []string
+	for _, h := range d.hosts {
+		peers = append(peers, h.addr.String())
+	}
+	for i, h := range d.hosts {
+		dir := filepath.Join(h.disk.dir, "postgres")
+		must(errors.Join(os.Mkdir(dir, 0o755), os.Chown(dir, uid, -1)))
+		asOwner := []string{"setpriv", "--reuid", owner.Uid, "--regid", owner.Gid, "--init-groups", "env",
+			"PATH=" + tools + ":" + d.bin + ":/usr/bin:/bin", "PGDATA=" + dir + "/data", "NODE=" + h.name,
+			"PEERS=" + strings.Join(peers, ",")}
+		setup := "sync " + dir + " " + h.disk.dir
+		if i == 0 {
+			setup += ` && initdb --data-checksums --wal-segsize 1 -A trust && cd "$PGDATA" &&
+				printf '%s\n' "listen_addresses = '*'" 'wal_keep_size = 24MB' 'max_wal_size = 16MB' \
+					'min_wal_size = 2MB' 'shared_buffers = 8MB' 'dynamic_shared_memory_type = sysv' >>postgresql.conf &&
+				printf 'host %s postgres samenet trust\n' all replication >>pg_hba.conf &&
+				echo 'create table rows (n bigint)' | postgres --single postgres && sync postgresql.conf pg_hba.conf`
+		}
+		if output, code := h.run(slices.Concat(asOwner, []string{"sh", "-c", setup})...); code != 0 {
+			must(fmt.Errorf("cannot set up PostgreSQL on %s: %s", h, output))
+		}
+		h.install("postgres", 3*time.Second, slices.Concat(asOwner, []string{"heartbeat", "lead", "run", "db",
+			"--eligible", "--tries", "1", "--standby", "postgres.sh standby", "--", "postgres.sh", "primary"})...)
+		go d.insertForever(h)
+	}
+	if !c.operate(d.hosts[0], "lead", "eligible", "db", d.hosts[0].name) {
+		must(errors.New("cannot write the first eligible set"))
+	}
+	go func() {
+		for range time.Tick(500 * time.Millisecond) {
+			if list, err := c.hosts[2].api.Leads(context.Background()); err == nil {
+				for _, l := range list.Leads {
+					if l.Name == "db" && l.Holder != "" {
+						record(event{Kind: kindEligible, Text: strings.Join(l.Eligible, " ")})
+					}
+				}
+			}
+		}
+	}()
+}
+
+func (d *database) psql(ctx context.Context, h *host, args ...string) *exec.Cmd {
+	target := fmt.Sprintf("host=%s user=postgres target_session_attrs=read-write connect_timeout=2", h.addr)
+	return exec.CommandContext(ctx, filepath.Join(d.bin, "psql"), append([]string{"-XAtq", "-v", "ON_ERROR_STOP=1", target}, args...)...)
+}
+
+// insertForever is a client that sticks to one server, so that it also finds a second or stale primary.
+func (d *database) insertForever(h *host) {
+	for ; ; time.Sleep(300 * time.Millisecond) {
+		ctx, hangUp := context.WithCancel(context.Background())
+		cmd := d.psql(ctx, h)
+		in, errIn := cmd.StdinPipe()
+		out, errOut := cmd.StdoutPipe()
+		must(errors.Join(errIn, errOut, cmd.Start()))
+		timeout := time.AfterFunc(3*time.Second, hangUp)
+		// psql prints the returned row only after the commit has succeeded.
+		for lines := bufio.NewScanner(out); ; time.Sleep(50 * time.Millisecond) {
+			n := d.rows.Add(1)
+			if _, err := fmt.Fprintf(in, "insert into rows values (%d) returning n;\n", n); err != nil || !lines.Scan() {
+				break
+			}
+			if lines.Text() == fmt.Sprint(n) {
+				record(event{Kind: kindInsert, Host: h.name, Value: n})
+			}
+			timeout.Reset(3 * time.Second)
+		}
+		hangUp()
+		_ = cmd.Wait() // it fails whenever the server is not the primary
+	}
+}
+
+func (d *database) readRows(c *cluster) {
+	poll(time.Minute, func() bool {
+		return slices.ContainsFunc(d.hosts, func(h *host) bool {
+			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+			defer cancel()
+			acknowledged := len(c.history.read().of(kindInsert))
+			rows, err := d.psql(ctx, h, "-c", "select string_agg(n::text, ' ') from rows").Output()
+			if err == nil {
+				record(event{Kind: kindRows, Host: h.name, Value: uint64(acknowledged), Text: string(rows)})
+			}
+			return err == nil
+		})
+	})
+}
+
+// insertsResume returns the first acknowledged INSERT. It also requires that a standby is eligible again and that
+// INSERTs continue with it, or a cluster that survives only one failover would pass.
+func insertsResume(_ []string, calm history) (time.Duration, error) {
+	inserts := calm.of(kindInsert)
+	if len(inserts) == 0 {
+		return 0, errors.New("no INSERT was acknowledged")
+	}
+	if !slices.ContainsFunc(calm.of(kindEligible), func(e event) bool {
+		return strings.Contains(e.Text, " ") && e.At > inserts[0].At && e.At+time.Second < inserts[len(inserts)-1].At
+	}) {
+		return 0, errors.New("no INSERT was acknowledged with an eligible standby")
+	}
+	return inserts[0].At, nil
+}
+
+func checkRows(h history, f *findings) {
+	read, inserts := h.last(kindRows, ""), h.of(kindInsert)
+	if read.Value == 0 {
+		f.violation("no acknowledged row could be read back")
+		return
+	}
+	present := map[string]bool{}
+	for n := range strings.FieldsSeq(read.Text) {
+		present[n] = true
+	}
+	var lost history
+	var failovers []time.Duration
+	for i, e := range inserts[:read.Value] {
+		if !present[fmt.Sprint(e.Value)] {
+			lost = append(lost, e)
+		}
+		if i > 0 && inserts[i-1].Host != e.Host {
+			failovers = append(failovers, e.At-inserts[i-1].At)
+		}
+	}
+	if len(lost) > 0 {
+		f.violation("%d acknowledged rows are lost; %s acknowledged the first at %.1fs", len(lost), lost[0].Host, (lost[0].At - h[0].At).Seconds())
+	}
+	f.note("%d acknowledged rows, %d lost", read.Value, len(lost))
+	if slices.Sort(failovers); len(failovers) > 0 {
+		f.note("%d changes of primary; from the last acknowledged INSERT to the next: median %.1fs, longest %.1fs",
+			len(failovers), failovers[len(failovers)/2].Seconds(), slices.Max(failovers).Seconds())
+	}
+}
