@@ -4,11 +4,10 @@
 #   rule_files: [alerts.yaml]
 #   scrape_configs:
 #     - job_name: heartbeat
-#       authorization: {credentials_file: /etc/prometheus/heartbeat.token}
-#       static_configs: [{targets: ["10.0.0.1:7980", "10.0.0.2:7980"]}]
+#       static_configs: [{targets: ["10.0.0.1:7981", "10.0.0.2:7981"]}]
 #
-# The token is the one in api.token_file. An API that listens beyond loopback
-# requires a token or mutual TLS.
+# The targets are the agents' api.read_address. An agent exports only the
+# problems that it knows itself, so an agent that is not scraped can hide one.
 groups:
   - name: heartbeat
     rules:
@@ -75,3 +74,100 @@ groups:
         annotations:
           summary: 'The member table of {{ $labels.instance }} is full'
           description: 'Raise members.max on all nodes, or look for forged members. Without encryption, anyone who reaches the gossip port can add them.'
+
+      # At least half of the agents must agree, because a single agent may be partitioned.
+      - alert: HeartbeatServiceDown
+        expr: >-
+          count by (job, subject) (heartbeat_problem{code="service_down"})
+          >= on (job) group_left count by (job) (heartbeat_problems{severity="critical"}) / 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Service {{ $labels.subject }} has no healthy instance'
+          description: 'Run `heartbeat services {{ $labels.subject }}` to see why.'
+
+      - alert: HeartbeatServiceFailOpen
+        expr: >-
+          count by (job, subject) (heartbeat_problem{code="service_fail_open"})
+          >= on (job) group_left count by (job) (heartbeat_problems{severity="critical"}) / 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Service {{ $labels.subject }} has no healthy instance, and unhealthy ones get traffic'
+          description: 'Run `heartbeat services {{ $labels.subject }}`. If the instances work, their health check is broken.'
+
+      - alert: HeartbeatCheckFailing
+        expr: max by (job, code, subject) (heartbeat_problem{code=~"check_failing|task_failed"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A TTL check or task is failing: {{ $labels.subject }}'
+          description: 'Run `heartbeat status` to see the host and the reason.'
+
+      - alert: HeartbeatNoLeader
+        expr: max by (job, subject) (heartbeat_problem{code=~"lead_no_leader|lead_no_eligible_host"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Lead {{ $labels.subject }} has no leader'
+          description: 'Run `heartbeat leads` to see why.'
+
+      - alert: HeartbeatNoQuorum
+        expr: max by (job) (heartbeat_problem{code=~"voter_no_quorum|no_voters"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'An agent of {{ $labels.job }} reaches no majority of the voters'
+          description: 'Without a majority there is no leader. Run `heartbeat status` and `heartbeat leads`.'
+
+      # Five minutes allow for a reboot.
+      - alert: HeartbeatVoterRedundancyLost
+        expr: max by (job, subject) (heartbeat_problem{code=~"voter_failed|voter_unreachable|voter_state_lost"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Voter {{ $labels.subject }} cannot vote'
+          description: 'Leader election tolerates one failure less. `heartbeat status` shows the cause and the repair.'
+
+      - alert: HeartbeatJobFailed
+        expr: max by (job, subject) (heartbeat_problem{code=~"job_failed|job_interrupted"})
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last run of job {{ $labels.subject }} failed or was interrupted'
+          description: 'Run `heartbeat leads` to see the host and the exit code.'
+
+      - alert: HeartbeatJobOverdue
+        expr: max by (job, subject) (heartbeat_problem{code="job_overdue"})
+        labels: {severity: warning}
+        annotations:
+          summary: 'Job {{ $labels.subject }} did not start in time'
+          description: 'Check its schedule on each host. `heartbeat leads` shows the last run.'
+
+      - alert: HeartbeatReleaseBacklog
+        expr: max by (job, instance) (heartbeat_problem{code=~"release_backlog|releases_dropped"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Session releases on {{ $labels.instance }} are stuck or were dropped'
+          description: 'Run `heartbeat status`, and check the releaser on that host.'
+
+      - alert: HeartbeatStateUnsaved
+        expr: max by (job, instance) (heartbeat_problem{code=~"state_unsaved|session_store_failing"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot save its state'
+          description: 'A restart would lose recent changes. `heartbeat status` shows the file and the error.'
+
+      # Any problem without a rule of its own, including those of later releases.
+      - alert: HeartbeatOtherProblem
+        expr: >-
+          max by (job, code) (heartbeat_problem{severity=~"critical|warning",
+          code!~"member_failed|partitioned|address_unreachable|service_down|service_fail_open|check_failing|task_failed",
+          code!~"lead_no_leader|lead_no_eligible_host|no_voters|voter_no_quorum|voter_failed|voter_unreachable|voter_state_lost",
+          code!~"job_failed|job_interrupted|job_overdue|release_backlog|releases_dropped|state_unsaved|session_store_failing"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has the problem {{ $labels.code }}'
+          description: 'Run `heartbeat status`.'

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"heartbeat/gossip/internal/status"
 	"heartbeat/simulator/testtier"
 )
 
@@ -57,6 +58,16 @@ func TestAlertsSpeakOfRealSeries(t *testing.T) {
 			t.Errorf("%s speaks of %d series only", path, len(selectors))
 		}
 		for _, s := range selectors {
+			if strings.HasPrefix(s[1], "heartbeat_problem") { // only a real node has these; see TestAlertsOnRealFaults
+				for _, codes := range regexp.MustCompile(`code[=!]~?"([^"]*)"`).FindAllStringSubmatch(s[2], -1) {
+					for code := range strings.SplitSeq(codes[1], "|") {
+						if !slices.Contains(status.Codes(), code) {
+							t.Errorf("%s: there is no problem %s", path, code)
+						}
+					}
+				}
+				continue
+			}
 			i := slices.IndexFunc(families, func(f *dto.MetricFamily) bool { return f.GetName() == s[1] })
 			if i < 0 {
 				t.Errorf("%s: no agent has a metric %s", path, s[1])

@@ -128,13 +128,19 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 		Members: toCounts(info.Members), Reporting: survey.Reporting, Services: s.serviceStatuses(),
 		Leads: leads.Leads, Voters: leads.Voters, Sessions: survey.Sessions, PendingReleases: survey.Pending,
 	}
-	for _, f := range survey.Findings {
+	findings := survey.Findings
+	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.
+	if len(leads.Voters) > 0 && !slices.ContainsFunc(leads.Voters, func(v Voter) bool { return v.Leads }) {
+		findings = append(slices.Clone(findings), status.Describe(gossip.Problem{Code: "leads_unknown"}, info.Name))
+		status.Sort(findings)
+	}
+	for _, f := range findings {
 		out.Problems = append(out.Problems, StatusProblem{
 			Code: f.Code, Severity: string(f.Severity), Subject: f.Subject, Args: f.Args, Nodes: f.Nodes,
 			Message: f.Message, Command: f.Command, RunOn: f.RunOn,
 		})
 	}
-	out.OK, out.Summary = summarize(survey.Findings)
+	out.OK, out.Summary = summarize(findings)
 	WriteJSON(w, out)
 	return nil
 }

@@ -90,3 +90,56 @@ tests:
         exp_samples:
           - {labels: '{alertname="HeartbeatFalseAlarms"}', value: 1}
           - {labels: '{alertname="HeartbeatTableFull"}', value: 1}
+
+  - name: every kind of problem
+    interval: 1m
+    input_series:
+      - {series: 'heartbeat_problems{job="heartbeat", instance="n1", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problems{job="heartbeat", instance="n2", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problems{job="heartbeat", instance="n3", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="service_down", severity="critical", subject="db"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="service_fail_open", severity="critical", subject="web"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n2", code="service_down", severity="critical", subject="db"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n2", code="service_fail_open", severity="critical", subject="web"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="task_failed", severity="warning", subject="n2"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="lead_no_leader", severity="critical", subject="vip"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="voter_no_quorum", severity="critical", subject=""}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="voter_state_lost", severity="warning", subject="n1"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="job_failed", severity="warning", subject="nightly"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="job_overdue", severity="warning", subject="nightly"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="release_backlog", severity="warning", subject=""}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="state_unsaved", severity="warning", subject="board"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="sessions_full", severity="warning", subject=""}', values: '1+0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 0m
+        exp_samples:
+          - {labels: '{alertname="HeartbeatJobFailed"}', value: 1}
+          - {labels: '{alertname="HeartbeatJobOverdue"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="HeartbeatServiceDown"}', value: 1}
+          - {labels: '{alertname="HeartbeatServiceFailOpen"}', value: 1}
+          - {labels: '{alertname="HeartbeatCheckFailing"}', value: 1}
+          - {labels: '{alertname="HeartbeatNoLeader"}', value: 1}
+          - {labels: '{alertname="HeartbeatNoQuorum"}', value: 1}
+          - {labels: '{alertname="HeartbeatVoterRedundancyLost"}', value: 1}
+          - {labels: '{alertname="HeartbeatJobFailed"}', value: 1}
+          - {labels: '{alertname="HeartbeatJobOverdue"}', value: 1}
+          - {labels: '{alertname="HeartbeatReleaseBacklog"}', value: 1}
+          - {labels: '{alertname="HeartbeatStateUnsaved"}', value: 1}
+          - {labels: '{alertname="HeartbeatOtherProblem"}', value: 1}
+
+  - name: a voter reboots, one agent of three loses sight of a service, and there is advice
+    interval: 1m
+    input_series:
+      - {series: 'heartbeat_problems{job="heartbeat", instance="n1", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problems{job="heartbeat", instance="n2", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problems{job="heartbeat", instance="n3", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="voter_unreachable", severity="warning", subject="n2"}', values: '1+0x3 stale'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n3", code="service_down", severity="critical", subject="web"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="service_drained", severity="advice", subject="backup"}', values: '1+0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3m}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m}

@@ -38,6 +38,8 @@ type entry struct {
 	perNode bool
 	// derived marks a problem that every node computes from its view and the gossiped state.
 	derived bool
+	// causes are codes that replace this one in a survey if they have the same subject.
+	causes  []string
 	message string
 	command string
 	runOn   string // where to run the command; empty: anywhere
@@ -53,14 +55,14 @@ var catalog = map[string]entry{
 		message: "most members are unreachable from $nodes, so the rest of this view may be wrong",
 		command: "heartbeat partitions"},
 	"address_unreachable": {severity: Critical, perNode: true,
-		message: "$nodes: $reason", command: "heartbeat info", runOn: "$node"},
+		message: "other members cannot reach $nodes: $reason", command: "heartbeat info", runOn: "$node"},
 	"degraded": {severity: Advice, perNode: true,
 		message: "failure detection is slow on $nodes, because of CPU starvation or packet loss",
 		command: "heartbeat info", runOn: "$node"},
 	"not_ready": {severity: Unknown, perNode: true,
 		message: "not part of a cluster: $nodes ($reason)", command: "heartbeat health --ready", runOn: "$node"},
 	"not_synchronized": {severity: Unknown, perNode: true,
-		message: "$nodes has just joined and is still receiving the cluster's state", command: "heartbeat status"},
+		message: "member $nodes has just joined and is still receiving the cluster's state", command: "heartbeat status"},
 	"no_report": {severity: Unknown, perNode: true,
 		message: "no status report from $nodes: unreachable, overloaded, or running an older release",
 		command: "heartbeat info", runOn: "$node"},
@@ -87,17 +89,19 @@ var catalog = map[string]entry{
 		message: "candidates on $nodes cannot become leader: no voters are configured", command: "heartbeat leads"},
 	"voter_no_quorum": {severity: Critical, perNode: true,
 		message: "no majority of the voters is reachable from $nodes", command: "heartbeat leads"},
-	"voter_failed": {severity: Warning, perNode: true,
+	"leads_unknown": {severity: Unknown, perNode: true,
+		message: "leads and jobs are not checked, because $nodes reaches no Raft leader", command: "heartbeat leads"},
+	"voter_failed": {severity: Warning, subject: "voter", perNode: true,
 		message: "voting has stopped on $nodes: $error", command: readLog, runOn: "$node"},
-	"voter_unreachable": {severity: Warning, subject: "voter",
+	"voter_unreachable": {severity: Warning, subject: "voter", causes: []string{"voter_failed", "voter_state_lost"},
 		message: "voter $voter does not respond, so leader election tolerates one failure less",
 		command: "heartbeat leads"},
 	"voter_state_lost": {severity: Warning, subject: "voter",
 		message: "voter $voter lost its Raft state and cannot vote until it is added again", command: "heartbeat leads"},
 	"lead_no_leader": {severity: Critical, subject: "lead",
-		message: "$lead has no leader: $reason", command: "heartbeat leads"},
+		message: "lead $lead has no leader: $reason", command: "heartbeat leads"},
 	"lead_no_eligible_host": {severity: Critical, subject: "lead",
-		message: "$lead has no leader, because no eligible host is a candidate: $eligible", command: "heartbeat leads"},
+		message: "lead $lead has no leader: no eligible host is a candidate: $eligible", command: "heartbeat leads"},
 	"job_failed": {severity: Warning, subject: "lead",
 		message: "job $lead failed on $host with exit code $exit_code", command: "heartbeat leads"},
 	"job_interrupted": {severity: Warning, subject: "lead",
@@ -154,6 +158,16 @@ func classify(p component.Problem, nodes ...string) Finding {
 	e := lookup(p.Code)
 	return Finding{Code: p.Code, Severity: e.severity, Subject: p.Args[e.subject], Args: p.Args, Nodes: nodes}
 }
+
+// Describe returns the finding for a problem of the node self.
+func Describe(p component.Problem, self string) Finding {
+	f := classify(p, self)
+	f.describe(self)
+	return f
+}
+
+// Sort puts the worst findings first.
+func Sort(findings []Finding) { slices.SortStableFunc(findings, compare) }
 
 // key is equal for reports of the same problem.
 func (f Finding) key() string {

@@ -125,6 +125,7 @@ func TestSurvey(t *testing.T) {
 			"warning | fan stuck on n2, rpm=0 | n2 | heartbeat status"},
 		"a reported command": {func(c *cluster) {
 			c.report("n2", "voter_state_lost", "voter", "a", "command", "heartbeat lead voters a b c")
+			c.report("n3", "voter_unreachable", "voter", "a")
 			c.report("n2", "voter_state_lost", "voter", "b", "command", "heartbeat lead voters a; id")
 		}, "warning | voter a lost its Raft state and cannot vote until it is added again |  | heartbeat lead voters a b c\n" +
 			"warning | voter b lost its Raft state and cannot vote until it is added again |  | heartbeat leads"},

@@ -197,7 +197,14 @@ func (s *Survey) merge(self string, p progress) {
 	if p.unsynchronized {
 		add(classify(component.Problem{Code: "not_synchronized"}, self))
 	}
+	present := make(map[[2]string]bool)
 	for _, f := range byKey {
+		present[[2]string{f.Code, f.Subject}] = true
+	}
+	for _, f := range byKey {
+		if slices.ContainsFunc(lookup(f.Code).causes, func(code string) bool { return present[[2]string{code, f.Subject}] }) {
+			continue
+		}
 		slices.Sort(f.Nodes)
 		f.Nodes = slices.Compact(f.Nodes)
 		s.Findings = append(s.Findings, *f)

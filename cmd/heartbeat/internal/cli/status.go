@@ -97,7 +97,7 @@ func writeLabeled(b *strings.Builder, term *terminal, label, text string) {
 func statusRows(s *httpapi.Status) [][2]string {
 	members := fmt.Sprintf("%d alive", s.Members.Alive) + countIfAny(s.Members.Suspect, "suspect") +
 		countIfAny(s.Members.Failed, "failed") + countIfAny(s.Members.Left, "left")
-	var impaired, healthy, leads, voters []string
+	var impaired, healthy, leads, jobs, voters []string
 	for _, service := range s.Services {
 		text := fmt.Sprintf("%s %d/%d healthy", service.Name, service.Healthy, service.Total)
 		if service.Draining > 0 {
@@ -110,9 +110,14 @@ func statusRows(s *httpapi.Status) [][2]string {
 		}
 	}
 	for _, l := range s.Leads {
-		if l.Holder == "" {
+		switch {
+		case l.Run != nil && l.Run.Overdue:
+			jobs = append(jobs, l.Name+" overdue")
+		case l.Run != nil:
+			jobs = append(jobs, fmt.Sprintf("%s %s on %s", l.Name, l.Run.State, l.Run.Node))
+		case l.Holder == "":
 			leads = append(leads, l.Name+" has no leader")
-		} else {
+		default:
 			leads = append(leads, l.Name+" on "+l.Holder)
 		}
 	}
@@ -129,7 +134,7 @@ func statusRows(s *httpapi.Status) [][2]string {
 	}
 	return [][2]string{
 		{"members", members}, {"services", someItems(append(impaired, healthy...))},
-		{"leads", someItems(leads)}, {"voters", someItems(voters)}, {"sessions", sessions},
+		{"leads", someItems(leads)}, {"jobs", someItems(jobs)}, {"voters", someItems(voters)}, {"sessions", sessions},
 	}
 }
 

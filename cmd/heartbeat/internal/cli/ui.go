@@ -18,17 +18,16 @@ func (a *app) uiVerb() *cli.Command {
 	return &cli.Command{
 		Name: "ui", Category: categoryAsk,
 		Usage: "show the cluster live in the browser",
-		Description: "This process serves the page, on 127.0.0.1 and until Ctrl-C, to whoever has\n" +
-			"the address that it prints: a token is part of it. The page only reads, unless\n" +
-			"changes are allowed.",
+		Description: "Serves the page on 127.0.0.1 until Ctrl-C. The printed URL contains an access token.\n" +
+			"The page is read-only without --allow-changes.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "no-open", Usage: "only print the address, and open no browser"},
-			&cli.BoolFlag{Name: "allow-changes", Usage: "let the page force failed members out and change the agents' tags; it asks first"},
-			&cli.IntFlag{Name: "port", Usage: "serve the page at this `PORT`, as for ssh -L", DefaultText: "any that is free"},
+			&cli.BoolFlag{Name: "no-open", Usage: "print the URL without opening a browser"},
+			&cli.BoolFlag{Name: "allow-changes", Usage: "let the page remove failed members and edit tags, after a confirmation"},
+			&cli.IntFlag{Name: "port", Usage: "serve the page at this `PORT`, as for ssh -L", DefaultText: "any free port"},
 		},
 		Action: func(c *cli.Context) error {
 			if port := c.Int("port"); port < 0 || port > 65535 {
-				return usagef("--port %d is not possible: give 1 to 65535", port)
+				return usagef("--port %d is out of range: use 1 to 65535", port)
 			}
 			agents, err := newClients(c)
 			if err != nil {
@@ -82,7 +81,7 @@ func (a *app) showPage(page *ui.Server, port int, open bool) (serve func(context
 	private := ""
 	if open {
 		if private, err = ui.OpenBrowser(address); err != nil {
-			a.note("open this address yourself, for no browser could be started (%s)", clean(err.Error()))
+			a.note("cannot start a browser (%s); open the URL yourself", clean(err.Error()))
 		} else {
 			page.Entered = func() { _ = os.Remove(private) }
 		}

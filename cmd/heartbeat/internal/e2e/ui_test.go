@@ -215,9 +215,9 @@ func TestPageKeepsUp(t *testing.T) {
 	looksRight(b, "story")
 	b.Run("lookAs(1)")
 	eventually(t, saysTheSame(b, last))
-	b.says("views", "Not all see the same. n1 holds n1, n2, n4 and n5 alive, n6 and n7 failed.")
+	b.says("views", "The views differ. n1 reports n1, n2, n4 and n5 alive, n6 and n7 failed.")
 	b.Run("info.condition = 'minority'; draw()") // as it is after half a minute
-	b.says("doubt", "It is probably cut off itself. Choose another agent above before you believe this page.")
+	b.says("doubt", "This node is probably partitioned. Choose another agent above before you trust this page.")
 	looksRight(b, "cut-off")
 	b.Quiet()
 }
@@ -231,9 +231,9 @@ func TestPageComparesAgents(t *testing.T) {
 	stranger.start()
 	_, address := showPage(t, append(agents, stranger))
 	b := openPage(t, address, address)
-	b.says("views", "Not all see the same. n3 does not know n1 and n2, but knows n3.")
+	b.says("views", "The views differ. n3 does not know n1 and n2, but knows n3.")
 	b.Run("lookAs(2)")
-	b.says("views", "Not all see the same. n1 and n2 do not know n3, but know n1 and n2.")
+	b.says("views", "The views differ. n1 and n2 do not know n3, but know n1 and n2.")
 	eventually(t, saysTheSame(b, stranger))
 	info, err := agents[0].client.Info(t.Context())
 	if err != nil {
@@ -242,9 +242,9 @@ func TestPageComparesAgents(t *testing.T) {
 	if _, err := stranger.client.Join(t.Context(), []string{info.Advertise}); err != nil {
 		t.Fatal(err)
 	}
-	b.says("views", "n3, n1 and n2 see the same.")
+	b.says("views", "n3, n1 and n2 agree.")
 	agents[0].signal(syscall.SIGKILL)
-	b.says("views", "No answer from n1.")
+	b.says("views", "No response from n1.")
 	b.Quiet()
 }
 

@@ -37,10 +37,10 @@ func TestPageShowsASimulation(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, address := openedPage(t, "simulate", "run", file, "--watch", "--speed", "10")
-	const over = "What really happened: kill n3 at 00:05. The scenario is over: Ctrl-C in the terminal prints its report."
+	const over = "Ground truth: kill n3 at 00:05. The scenario is over: Ctrl-C in the terminal prints its report."
 	b := openPage(t, address, address)
 	b.says("headline", "4 of 5 members are up")
-	b.says("views", "No answer from n3.")
+	b.says("views", "No response from n3.")
 	b.says("truth", over)
 	if text := browsertest.Eval[string](b.Page, "(truth.members.n2 = 'frozen', draw(), document.querySelector('.cells .disputed').innerText)"); text != "n2\nreally frozen" {
 		t.Errorf("what the node gets wrong is marked by %q", text)

@@ -26,11 +26,19 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-//go:embed page.html
-var page string
+var (
+	//go:embed page.html
+	markup string
+	//go:embed status.js
+	statusScript string
+
+	page = strings.Replace(markup, "// status.js\n", statusScript, 1)
+)
 
 // asked are the only routes of the agents' API that the page may use.
-var asked = []string{"/v1/info", "/v1/members", "/v1/events", "/v1/history", "/v1/why/{name}", "/v1/partitions", "/v1/truth"}
+var asked = []string{
+	"/v1/info", "/v1/members", "/v1/status", "/v1/events", "/v1/history", "/v1/why/{name}", "/v1/partitions", "/v1/truth",
+}
 
 // Agent is what the page asks: an httpapi.Client, or a node of a simulation, which
 // answers /v1/truth as well.
@@ -104,14 +112,14 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch origin := r.Header.Get("Origin"); {
 	case !loopback(r.Host):
 		// Another name that resolves to 127.0.0.1 would make any page one of ours (DNS rebinding).
-		http.Error(w, "the page is at 127.0.0.1 or localhost alone", http.StatusForbidden)
+		http.Error(w, "the page is served only at 127.0.0.1 or localhost", http.StatusForbidden)
 	case origin != "" && origin != "http://"+r.Host:
-		http.Error(w, "another page has no business here", http.StatusForbidden)
+		http.Error(w, "cross-origin requests are not allowed", http.StatusForbidden)
 	case r.Method != http.MethodGet && (r.Method != http.MethodPost || !s.changes):
 		h.Set("Allow", http.MethodGet)
-		http.Error(w, "this page only reads: `heartbeat ui --allow-changes` does more", http.StatusMethodNotAllowed)
+		http.Error(w, "the page is read-only; start it with `heartbeat ui --allow-changes`", http.StatusMethodNotAllowed)
 	case r.Method == http.MethodPost && origin == "":
-		http.Error(w, "changes come from the page alone", http.StatusForbidden)
+		http.Error(w, "changes are accepted only from the page", http.StatusForbidden)
 	case path.Clean(r.URL.EscapedPath()) != r.URL.EscapedPath():
 		http.NotFound(w, r) // the router would redirect
 	default:
@@ -135,11 +143,11 @@ func (s *Server) members(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		given := sha256.Sum256([]byte(r.Header.Get("Authorization")))
 		if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "same-origin" {
-			http.Error(w, "another page has no business here", http.StatusForbidden)
+			http.Error(w, "cross-origin requests are not allowed", http.StatusForbidden)
 			return
 		}
 		if subtle.ConstantTimeCompare(given[:], want[:]) != 1 {
-			http.Error(w, "open the address that heartbeat has printed", http.StatusUnauthorized)
+			http.Error(w, "open the URL that heartbeat ui printed", http.StatusUnauthorized)
 			return
 		}
 		s.entered.Do(func() {
