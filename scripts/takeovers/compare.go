@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 	"text/tabwriter"
@@ -55,16 +56,33 @@ func experiments() []*experiment {
 	}
 }
 
-// compare runs all experiments at the same time, and fails unless each has met its target.
+// compare runs all experiments, and fails unless each has met its target.
 func compare(ctx context.Context, to io.Writer, dir string) (failed error) {
 	var running sync.WaitGroup
 	var mu sync.Mutex
+	wanted, err := regexp.Compile(*only)
+	if err != nil {
+		return err
+	}
 	all, count := experiments(), 0
+	all = slices.DeleteFunc(all, func(e *experiment) bool { return !wanted.MatchString(e.fault + " " + e.setup.name) })
+	if len(all) == 0 {
+		return fmt.Errorf("-only %q matches no row", *only)
+	}
+	if slices.ContainsFunc(all, func(e *experiment) bool { return e.ratio > 0 }) && !all[0].setup.keepalived {
+		all = append(experiments()[:1], all...)
+	}
+	// Busy cores would be measured instead of the product, so heartbeat's shorter experiments take turns.
+	turns := make(chan struct{}, 2)
 	for _, e := range all {
 		for range e.networks {
-			number := count
+			number, takesTurns := count, e.networks == 1 && !e.setup.keepalived && e.ratio == 0
 			count++
 			running.Go(func() {
+				if takesTurns {
+					turns <- struct{}{}
+					defer func() { <-turns }()
+				}
 				results, err := e.run(ctx, number, filepath.Join(dir, fmt.Sprint("network", number)))
 				mu.Lock()
 				defer mu.Unlock()
@@ -82,6 +100,13 @@ func (e *experiment) run(ctx context.Context, number int, dir string) (results [
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	s, err := newSite(ctx, number, dir, e.setup)
+	if s != nil {
+		defer func() { // or they would slow down the other networks
+			for _, m := range s.machines {
+				err = errors.Join(err, m.kill(0))
+			}
+		}()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -100,10 +125,7 @@ func (e *experiment) run(ctx context.Context, number int, dir string) (results [
 		r.two, r.lasted = s.watch.both()
 		results = append(results, r)
 	}
-	for _, m := range s.machines {
-		err = errors.Join(err, m.kill(0))
-	}
-	return results, err
+	return results, nil
 }
 
 func powerLoss(ctx context.Context, s *site) (result, error) {

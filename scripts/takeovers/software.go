@@ -68,7 +68,10 @@ func (h *heartbeat) found(ctx context.Context) error {
 	req := httpapi.VotersRequest{Names: []string{"n1", "n2", "n3"}, New: true, Lease: max(h.setup.lease, 3*time.Second).String()}
 	for deadline := time.Now().Add(time.Minute); ; {
 		_, err := h.agents[0].NameVoters(ctx, req)
-		if err == nil || time.Now().After(deadline) {
+		if err == nil || h.raftLeader() != "" { // a request that timed out may have succeeded
+			return nil
+		}
+		if time.Now().After(deadline) {
 			return err
 		}
 		if err := pause(ctx, time.Second); err != nil {
