@@ -36,5 +36,9 @@ var id = sync.OnceValue(func() string {
 	if err != nil {
 		return ""
 	}
-	return strings.TrimSpace(string(text))
+	id := strings.TrimSpace(string(text))
+	if offset() != 0 {
+		id += "-host" // older releases include the offset, and must not take this clock for theirs
+	}
+	return id
 })
