@@ -23,5 +23,5 @@ func (a *app) address(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return floating.Hold(c.Context, specs, lease)
+	return floating.Hold(c.Context, specs, lease, func(text string) { a.note("%s", text) })
 }

@@ -15,8 +15,9 @@ import (
 // pollEvery is how often the end of the lease is read, which a renewal moves.
 const pollEvery = 50 * time.Millisecond
 
-// Hold keeps all addresses until ctx ends or one of them fails, and then removes them all.
-func Hold(ctx context.Context, specs []Spec, lease *until.Lease) (err error) {
+// Hold keeps all addresses until ctx ends or one of them fails, and then removes them all. It calls warn when they
+// lapse because the lease is renewed too late.
+func Hold(ctx context.Context, specs []Spec, lease *until.Lease, warn func(string)) (err error) {
 	if length := lease.Length(); length != 0 && length < MinLease {
 		return fmt.Errorf("a virtual IP needs a lease of at least %v, not %v: raise --lease", MinLease, length)
 	}
@@ -32,12 +33,18 @@ func Hold(ctx context.Context, specs []Spec, lease *until.Lease) (err error) {
 	cleaned := lease.Use()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	for err == nil && ctx.Err() == nil {
-		if err = g.refresh(); err == nil {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-			}
+	for warned := false; ctx.Err() == nil; {
+		if err = g.refresh(); err != nil {
+			break
+		}
+		lapsed := gossip.Clock() >= g.expires
+		if lapsed && !warned {
+			warn("the lease has too little time left to hold the virtual IP; if this recurs, raise --lease")
+		}
+		warned = lapsed
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
 		}
 	}
 	if failed := g.remove(); failed != nil {

@@ -2,6 +2,7 @@ package floating
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net/netip"
 	"os"
@@ -260,8 +261,23 @@ func TestOwnAddressIsRefused(t *testing.T) {
 }
 
 func TestShortLeaseIsRefused(t *testing.T) {
-	if err := Hold(t.Context(), nil, newLease(t, 2*time.Second)); err == nil || !strings.Contains(err.Error(), "at least 3s") {
+	if err := Hold(t.Context(), nil, newLease(t, 2*time.Second), nil); err == nil || !strings.Contains(err.Error(), "at least 3s") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestLapseIsReported(t *testing.T) {
+	shared, err := until.Share()
+	check(t, err)
+	shared.Set(gossip.Clock()+2*time.Second, MinLease)
+	lease, err := until.Open(shared.Path())
+	check(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	warning := ""
+	check(t, Hold(ctx, nil, lease, func(text string) { warning = text; cancel() }))
+	if !strings.Contains(warning, "raise --lease") {
+		t.Errorf("got the warning %q", warning)
 	}
 }
 
