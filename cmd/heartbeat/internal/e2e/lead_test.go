@@ -165,32 +165,57 @@ func TestLeadHooksAndStandby(t *testing.T) {
 	}
 }
 
+func exits(t *testing.T, l *leader, want int, text string) {
+	t.Helper()
+	awaitExit(t, "lead run", l.done)
+	if status := l.cmd.ProcessState.ExitCode(); status != want || !strings.Contains(l.log.String(), text) {
+		t.Fatalf("status %d, want %d and %q:\n%s", status, want, text, &l.log)
+	}
+}
+
+// TestScheduledJobDuringAnUpgrade: under an old voter, the crontab line works through an old and a new agent.
+func TestScheduledJobDuringAnUpgrade(t *testing.T) {
+	testtier.System(t)
+	_, old := buildCommit(t, firstWithServices)
+	t.Parallel()
+	c := startOld(t, old, 2)
+	n1, n2 := c.agents[0], c.agents[1]
+	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "6s", "--address", n1.api); status != 0 {
+		t.Fatal(errs)
+	}
+	c.restart(n2, program)
+	runs := " >> " + filepath.Join(n1.home, "runs")
+	exits(t, lead(t, n1, "echo named"+runs, "--run", "a"), 1, "agent is too old for --run")
+	exits(t, lead(t, n2, "echo named"+runs, "--run", "a"), 1, "upgrade or start n1")
+	first := lead(t, n2, "echo n2"+runs, "--keep", "10m")
+	said(t, n1, "runs", 1)
+	exits(t, lead(t, n1, "echo n1"+runs, "--keep", "10m"), 0, "this run is not recorded")
+	_ = first.cmd.Process.Signal(os.Interrupt)
+	exits(t, first, 130, "this run is not recorded")
+	if got := said(t, n1, "runs", 1); len(got) != 1 || got[0] != "n2" {
+		t.Errorf("runs: %v", got)
+	}
+}
+
 // TestScheduledJob invokes a job on two hosts. Its record must outlive the lead and a crash of the only voter.
 func TestScheduledJob(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 2)
 	n1, n2 := agents[0], agents[1]
-	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "3s", "--address", n1.api); status != 0 {
+	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "6s", "--address", n1.api); status != 0 {
 		t.Fatal(errs)
 	}
 	runs := " >> " + filepath.Join(n1.home, "runs")
-	exits := func(l *leader, want int, text string) {
-		t.Helper()
-		awaitExit(t, "lead run", l.done)
-		if status := l.cmd.ProcessState.ExitCode(); status != want || !strings.Contains(l.log.String(), text) {
-			t.Fatalf("status %d, want %d and %q:\n%s", status, want, text, &l.log)
-		}
-	}
-	exits(lead(t, n1, "echo a"+runs, "--run", "a"), 0, "exited with code 0")
-	exits(lead(t, n2, "echo b"+runs+"; exit 7", "--run", "b"), 7, "exited with code 7")
-	exits(lead(t, n1, "echo b"+runs, "--run", "b"), 1, "failed on n2 with exit code 7")
-	exits(lead(t, n1, "echo retry"+runs, "--run", "b", "--tries", "2"), 0, "exited with code 0")
-	exits(lead(t, n2, "echo a"+runs, "--run", "a"), 0, "already succeeded")
+	exits(t, lead(t, n1, "echo a"+runs, "--run", "a"), 0, "exited with code 0")
+	exits(t, lead(t, n2, "echo b"+runs+"; exit 7", "--run", "b"), 7, "exited with code 7")
+	exits(t, lead(t, n1, "echo b"+runs, "--run", "b"), 1, "failed on n2 with exit code 7")
+	exits(t, lead(t, n1, "echo retry"+runs, "--run", "b", "--tries", "2"), 0, "exited with code 0")
+	exits(t, lead(t, n2, "echo a"+runs, "--run", "a"), 0, "already succeeded")
 
 	killed := lead(t, n2, "echo c"+runs+"; sleep 600", "--run", "c")
 	said(t, n1, "runs", 4)
-	exits(lead(t, n1, "echo c"+runs, "--run", "c"), 0, "has started on n2")
+	exits(t, lead(t, n1, "echo c"+runs, "--run", "c"), 0, "has started on n2")
 	_ = killed.cmd.Process.Kill()
 	eventually(t, func() error {
 		if out, _, _ := heartbeat(t, nil, "leads", "--address", n1.api); !strings.Contains(out, "interrupted") {
@@ -198,11 +223,11 @@ func TestScheduledJob(t *testing.T) {
 		}
 		return nil
 	})
-	exits(lead(t, n1, "echo c"+runs, "--run", "c"), 1, "interrupted")
+	exits(t, lead(t, n1, "echo c"+runs, "--run", "c"), 1, "interrupted")
 
 	cron := lead(t, n1, "echo nightly"+runs, "--keep", "10m")
 	said(t, n1, "runs", 5)
-	exits(lead(t, n2, "echo nightly"+runs, "--keep", "10m"), 0, "on n1")
+	exits(t, lead(t, n2, "echo nightly"+runs, "--keep", "10m"), 0, "on n1")
 	eventually(t, func() error {
 		if out, _, _ := heartbeat(t, nil, "leads", "--address", n1.api); !strings.Contains(out, "succeeded") {
 			return errors.New(out)
@@ -210,9 +235,9 @@ func TestScheduledJob(t *testing.T) {
 		return nil
 	})
 	n1.signal(syscall.SIGKILL)
-	exits(cron, 0, "has expired")
+	exits(t, cron, 0, "has expired")
 	n1.start()
-	exits(lead(t, n1, "echo nightly"+runs, "--keep", "10m"), 0, "already succeeded on n1")
+	exits(t, lead(t, n1, "echo nightly"+runs, "--keep", "10m"), 0, "already succeeded on n1")
 	if got := strings.Join(said(t, n1, "runs", 5), " "); got != "a b retry c nightly" {
 		t.Errorf("runs: %s", got)
 	}
@@ -224,16 +249,16 @@ func TestPreemptionAndFence(t *testing.T) {
 	t.Parallel()
 	agents := startCluster(t, 2)
 	n1, n2 := agents[0], agents[1]
-	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "3s", "--address", n1.api); status != 0 {
+	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "6s", "--address", n1.api); status != 0 {
 		t.Fatal(errs)
 	}
 	log := " >> " + filepath.Join(n1.home, "log")
 	fence := "echo fence:$HEARTBEAT_LEAD_BEFORE" + log
-	lead(t, n1, "echo n1"+log+"; sleep 600", "--fence", fence, "--lease", "5s")
+	lead(t, n1, "echo n1"+log+"; sleep 600", "--fence", fence, "--lease", "7s")
 	said(t, n1, "log", 2)
-	preferred := lead(t, n2, "echo n2"+log+"; sleep 600", "--fence", fence, "--lease", "4s", "--priority", "9", "--preempt", "1s")
+	preferred := lead(t, n2, "echo n2"+log+"; sleep 600", "--fence", fence, "--lease", "8s", "--priority", "9", "--preempt", "1s")
 	said(t, n1, "log", 3)
-	if all, err := n1.client.Leads(t.Context()); err != nil || all.Leads[0].LeaseMS != 4000 {
+	if all, err := n1.client.Leads(t.Context()); err != nil || all.Leads[0].LeaseMS != 8000 {
 		t.Errorf("the lease is not that of n2: %+v, %v", all, err)
 	}
 	_ = preferred.cmd.Process.Kill()

@@ -155,13 +155,17 @@ func TestAddressIsAnnouncedAndGivenBack(t *testing.T) {
 // which postpones the kernel's next check by a second.
 func TestAddressGoesByItself(t *testing.T) {
 	testtier.System(t)
-	for prefix, other := range map[string]string{"10.9.0.9/24": "10.8.0.1/24", "fd09::9/64": "fd08::1/64 nodad"} {
+	for prefix, other := range map[string]string{"10.9.0.9/24": "10.8.0.1/24", "fd09::9/64": "fd08::1/64"} {
 		t.Run(strings.ReplaceAll(prefix, "/", "-"), func(t *testing.T) {
 			t.Parallel()
 			wire(t)
-			g := hold(t, 3600*time.Millisecond, prefix)
+			g := hold(t, 3750*time.Millisecond, prefix)
 			eventually(t, "the end of the lifetime", func() bool { return gossip.Clock() > g.expires-80*time.Millisecond })
-			ip(t, "address add "+other+" dev far valid_lft 100 preferred_lft 100")
+			addr, err := netlink.ParseAddr(other)
+			check(t, err)
+			addr.ValidLft, addr.PreferedLft = 100, 100
+			check(t, netlink.AddrAdd(g.addresses[0].link, addr))
+			check(t, netlink.AddrReplace(g.addresses[0].link, addr))
 			eventually(t, "the removal", func() bool {
 				late := gossip.Clock() - g.lease.Until()
 				present := has(t, prefix)

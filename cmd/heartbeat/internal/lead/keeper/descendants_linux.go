@@ -18,6 +18,13 @@ func adopt() error {
 	return nil
 }
 
+// exited reports whether a child has exited, without reaping it.
+func exited(pid int) bool {
+	var info unix.Siginfo
+	err := unix.Waitid(unix.P_PID, pid, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil)
+	return err == unix.ECHILD || err == nil && info.Signo != 0
+}
+
 // signalAll sends a signal to all descendants of this process, also to those that have left the group of the program. It returns what it found, for people.
 // It spares the helpers and their descendants. A holder also reaps the orphans that it finds.
 func signalAll(program int, s syscall.Signal) []string {

@@ -11,6 +11,9 @@ import (
 // adopt does nothing here: what leaves the group of the program gets away.
 func adopt() error { return nil }
 
+// exited reports whether a child has exited and been reaped.
+func exited(pid int) bool { return syscall.Kill(pid, 0) == syscall.ESRCH }
+
 // signalAll sends a signal to the group of the program. It returns what it found, for people.
 func signalAll(program int, s syscall.Signal) []string {
 	if program == 0 || syscall.Kill(-program, s) != nil {

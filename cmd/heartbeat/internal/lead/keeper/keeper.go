@@ -69,6 +69,7 @@ type keeper struct {
 	sentence
 	killer
 	program int // its process; 0 before it was started
+	exited  bool
 	alarm   *Alarm
 	result  Result
 }
@@ -122,11 +123,10 @@ func (k *keeper) watch(orders <-chan order, ended <-chan syscall.WaitStatus) err
 			if !more {
 				return nil
 			}
-			k.result.Code = status.ExitStatus()
+			k.exited, k.result.Code = true, status.ExitStatus()
 			if status.Signaled() {
 				k.result.Code = 128 + int(status.Signal())
 			}
-			k.result.Asked = k.asked > 0 || k.began > 0
 			if k.asked == 0 {
 				k.ask() // what it has left running
 			}
@@ -137,6 +137,7 @@ func (k *keeper) watch(orders <-chan order, ended <-chan syscall.WaitStatus) err
 		case ask:
 			k.ask()
 		case kill:
+			k.interrupt()
 			next = k.kill(k.program)
 		}
 		if err := k.alarm.Set(next); err != nil {
@@ -146,7 +147,14 @@ func (k *keeper) watch(orders <-chan order, ended <-chan syscall.WaitStatus) err
 	}
 }
 
+// interrupt notes that the program is about to be signaled. One that has already exited keeps its own result, even if
+// this process was stalled and has not seen that yet.
+func (k *keeper) interrupt() {
+	k.result.Asked = k.result.Asked || !k.exited && !exited(k.program)
+}
+
 func (k *keeper) ask() {
+	k.interrupt()
 	k.asked = gossip.Clock()
 	signalAll(k.program, unix.SIGTERM)
 	signalAll(k.program, unix.SIGCONT) // who is stopped cannot hear

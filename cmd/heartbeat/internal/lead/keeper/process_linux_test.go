@@ -240,6 +240,23 @@ func expireWhileStopped(t *testing.T, slack time.Duration) {
 	}
 }
 
+// A job that has succeeded must not be recorded as interrupted because its keeper learns of that after an order to stop.
+func TestExitBeforeStopCounts(t *testing.T) {
+	t.Parallel()
+	s := play(t, time.Minute, "echo $$ > program; until [ -e finish ]; do sleep 0.05; done")
+	s.until(time.Minute, "the program has not started", func() bool { return s.pid("program") > 0 })
+	s.signal(s.keeper, syscall.SIGSTOP)
+	if err := os.WriteFile(filepath.Join(s.dir, "finish"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.ended(time.Minute)
+	s.tell("stop")
+	s.signal(s.keeper, syscall.SIGCONT)
+	if got := s.result(); got != (Result{}) {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestResults(t *testing.T) {
 	for _, tc := range []struct {
 		name, script, order string
