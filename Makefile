@@ -122,6 +122,10 @@ bench: ## run the Go benchmarks
 bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and a bare Go server (Linux; FLAGS)
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
 
+.PHONY: bench-sessions
+bench-sessions: build ## sessions per CPU second against Redis, the cost of a release, growth to a million (Linux; FLAGS="-old BINARY")
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
+
 .PHONY: bench-transport
 bench-transport: ## compare packets per CPU second with memberlist's transport, and measure the overhead of the packet tap
 	mkdir -p docs/figures

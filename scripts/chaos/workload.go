@@ -17,6 +17,7 @@ func allWorkloads() []*workload {
 		postgresWorkload(),
 		leaksWorkload(),
 		trafficWorkload(),
+		sessionsWorkload(),
 	}
 }
 

@@ -1,0 +1,236 @@
+//go:build linux
+
+// Bench-sessions measures sessions on three agents with data directories, beside Redis with two replicas and
+// appendfsync everysec. CPU time is that of all three servers. It exits 1 if a target is missed.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"heartbeat/gossip/httpapi"
+)
+
+var (
+	program = flag.String("heartbeat", "bin/heartbeat", "the `binary` to measure")
+	old     = flag.String("old", "", "a `binary` without the release queue, to compare releases with (default: one process per release of -heartbeat)")
+	count   = flag.Int("sessions", 100_000, "sessions in the comparison with Redis; growth is measured up to ten times as many")
+	rounds  = flag.Int("rounds", 3, "comparisons with Redis; the one with the median ratio is shown")
+)
+
+const (
+	note       = "room 7, seat 12"
+	ttl        = time.Hour
+	keepalives = 5 // per session
+)
+
+// interrupted ends the servers with the benchmark.
+var interrupted context.Context
+
+var missed bool
+
+func main() {
+	log.SetFlags(0)
+	if flag.Parse(); *count < 100 || *count > 100_000 || *rounds < 1 {
+		log.Fatal("-sessions must be 100 to 100000, and -rounds positive")
+	}
+	var stop context.CancelFunc
+	interrupted, stop = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	for _, part := range []func() error{againstRedis, releases, growth} {
+		if err := part(); err != nil {
+			log.Fatal(err)
+		}
+	}
+	if missed {
+		log.Fatal("a target was missed")
+	}
+}
+
+func verdict(met bool) string {
+	if met {
+		return "met"
+	}
+	missed = true
+	return "MISSED"
+}
+
+func uuids(n int) []string {
+	ids := make([]string, n)
+	for i := range ids {
+		a, b := rand.Uint64(), rand.Uint64()
+		ids[i] = fmt.Sprintf("%08x-%04x-%04x-%04x-%012x", a>>32, a>>16&0xffff, a&0xffff, b>>48, b&(1<<48-1))
+	}
+	return ids
+}
+
+// store is what both systems offer. An operation returns when it is replicated.
+type store interface {
+	open(ids []string, ttl time.Duration) error
+	keepAlive(ids []string) error
+	measure(func() error) (cpu time.Duration, err error)
+	stop()
+}
+
+// rates returns opens and keepalives per CPU second.
+func rates[S store](start func() (S, error), ids []string) (perSecond [2]float64, err error) {
+	s, err := start()
+	defer s.stop()
+	if err != nil {
+		return perSecond, err
+	}
+	opening, err := s.measure(func() error { return s.open(ids, ttl) })
+	if err != nil {
+		return perSecond, err
+	}
+	renewing, err := s.measure(func() (err error) {
+		for i := 0; i < keepalives && err == nil; i++ {
+			err = s.keepAlive(ids)
+		}
+		return err
+	})
+	return [2]float64{float64(len(ids)) / opening.Seconds(), float64(keepalives*len(ids)) / renewing.Seconds()}, err
+}
+
+func againstRedis() error {
+	var pairs [2][][]float64 // ratio, ours, Redis
+	for range *rounds {
+		ids := uuids(*count)
+		ours, err := rates(func() (*agents, error) { return startAgents(*program) }, ids)
+		if err != nil {
+			return err
+		}
+		peer, err := rates(startRedis, ids)
+		if err != nil {
+			return fmt.Errorf("redis: %w", err)
+		}
+		for i := range pairs {
+			pairs[i] = append(pairs[i], []float64{ours[i] / peer[i], ours[i], peer[i]})
+		}
+	}
+	fmt.Printf("Per CPU second of three servers, %d sessions\noperation   heartbeat      redis  ratio  (min-max)    target\n", *count)
+	for i, name := range []string{"open", "keepalive"} {
+		slices.SortFunc(pairs[i], slices.Compare)
+		median, target := pairs[i][(*rounds-1)/2], []float64{0.5, 2}[i]
+		fmt.Printf("%-10s  %9.0f  %9.0f  %5.2f  (%.2f-%.2f)  %.1f %s\n",
+			name, median[1], median[2], median[0], pairs[i][0][0], pairs[i][*rounds-1][0], target, verdict(median[0] >= target))
+	}
+	return nil
+}
+
+// releaseCost is the CPU time of the agents, the releaser and its program from expiry to release, per session.
+func releaseCost(binary string, n int, args ...string) (time.Duration, error) {
+	a, err := startAgents(binary)
+	defer a.stop()
+	if err != nil {
+		return 0, err
+	}
+	watch := []string{"--address", a.clients[0].Address(), "sessions", "watch", "--remember", filepath.Join(a.dir, "position"), "--release"}
+	releaser, err := a.start("releaser", binary, append(watch, args...)...)
+	if err != nil {
+		return 0, err
+	}
+	const ttl = 6 * time.Second
+	began := time.Now()
+	if err := a.open(uuids(n), ttl); err != nil {
+		return 0, err
+	}
+	if time.Since(began) > ttl {
+		return 0, fmt.Errorf("opening %d sessions took longer than their TTL; the machine is too busy", n)
+	}
+	cpu, err := a.measure(func() error {
+		return await(func() error { return releaser.logged("released here", n) })
+	})
+	return cpu / time.Duration(n), err
+}
+
+func releases() error {
+	streamed, err := releaseCost(*program, *count/5, "--stream", "--", "cat")
+	if err != nil {
+		return err
+	}
+	name, binary := "one process each, old binary", *old
+	if binary == "" {
+		name, binary = "one process each", *program
+	}
+	each, err := releaseCost(binary, *count/50, "--", "true")
+	if err != nil {
+		return err
+	}
+	ratio := float64(streamed) / float64(each)
+	fmt.Printf("\nCPU time per release, with the releaser\nstreamed: %v; %s: %v; ratio %.3f, target 0.1 %s\n",
+		streamed.Round(100*time.Nanosecond), name, each.Round(time.Microsecond), ratio, verdict(ratio <= 0.1))
+	return nil
+}
+
+// scale has the costs of one size, per session.
+type scale struct {
+	cpu, wall, restart   time.Duration
+	peak, restored, disk int64
+}
+
+func measureScale(n int) (s scale, err error) {
+	a, err := startAgents(*program)
+	defer a.stop()
+	if err != nil {
+		return s, err
+	}
+	ids, idle := uuids(n), a.processes[0].memory()
+	s.cpu, err = a.measure(func() error {
+		defer func(began time.Time) { s.wall = time.Since(began) }(time.Now())
+		return a.open(ids, ttl)
+	})
+	if err == nil {
+		err = a.keepAlive(ids)
+	}
+	if err != nil {
+		return s, err
+	}
+	s.peak = a.processes[0].memory() - idle
+	if info, err := os.Stat(filepath.Join(a.dir, "n1", "sessions.db")); err == nil {
+		s.disk = info.Size()
+	}
+	began := time.Now()
+	if err := a.restartOwner(); err != nil {
+		return s, err
+	}
+	s.restart = time.Since(began)
+	if err := a.replicated(); err != nil {
+		return s, err
+	}
+	unknown, err := a.clients[0].BeatSessions(interrupted, httpapi.SessionBeats{IDs: ids})
+	if err == nil && len(unknown) > 0 {
+		err = fmt.Errorf("%d of %d sessions were not restored", len(unknown), n)
+	}
+	s.restored = a.processes[0].memory() - idle
+	d, b := time.Duration(n), int64(n)
+	return scale{s.cpu / d, s.wall / d, s.restart / d, s.peak / b, s.restored / b, s.disk / b}, err
+}
+
+func growth() error {
+	fmt.Println("\nPer session. Memory is the owner's peak resident size above idle, in bytes")
+	fmt.Println("sessions  CPU to open  wall to open  restart  memory  after restart  disk")
+	var sizes []scale
+	for _, n := range []int{*count, 10 * *count} {
+		s, err := measureScale(n)
+		if err != nil {
+			return err
+		}
+		fmt.Printf("%8d  %11v  %12v  %7v  %6d  %13d  %4d\n", n, s.cpu, s.wall, s.restart, s.peak, s.restored, s.disk)
+		sizes = append(sizes, s)
+	}
+	ratio := float64(sizes[1].cpu) / float64(sizes[0].cpu)
+	most := max(sizes[0].peak, sizes[0].restored, sizes[1].peak, sizes[1].restored)
+	fmt.Printf("CPU per session grows by a factor of %.2f, target 1.5 %s; memory is at most %d, target 1000 %s\n",
+		ratio, verdict(ratio <= 1.5), most, verdict(most <= 1000))
+	return nil
+}

@@ -1,0 +1,42 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestSessionsChecker(t *testing.T) {
+	at := func(s float64, kind string, epoch uint64, text string) event {
+		d := time.Duration(s * float64(time.Second))
+		return event{At: d, Kind: kind, Host: "n1", Key: "a", Value: epoch, Text: fmt.Sprint(int64(d), " ", text)}
+	}
+	opened := at(10, kindOpened, 5, "")
+	crash := func(s time.Duration) event { return event{At: s * time.Second, Kind: kindFault, Key: "power-loss"} }
+	for _, tt := range []struct {
+		want   string
+		events history
+	}{
+		{"", history{opened, at(16, kindReleased, 5, "expired n1")}},
+		{"never released", history{opened}},
+		{"never released", history{opened, crash(12)}},
+		{"", history{opened, crash(11)}},
+		{"", history{opened, at(12, kindClosing, 5, "")}},
+		{"", history{opened, at(12, kindOpened, 6, ""), at(18, kindReleased, 6, "expired n1")}},
+		{"despite a keepalive", history{opened, at(14, kindKeptAlive, 0, "a@5"), at(16, kindReleased, 5, "expired n1")}},
+		{"", history{opened, at(11, kindSeenAlive, 0, "n1 n2"), at(16, kindReleased, 5, "lost n1")}},
+		{"within the grace", history{opened, at(13, kindSeenAlive, 0, "n1 n2"), at(16, kindReleased, 5, "lost n1")}},
+		{"has reconnected", history{opened, at(17, kindOpened, 5, ""), at(16, kindReleased, 5, "lost n1")}},
+	} {
+		other := history{at(1, kindOpened, 1, ""), at(7, kindReleased, 1, "expired n1")}
+		other[0].Key, other[1].Key = "b", "b"
+		var f findings
+		checkSessions(append(other, tt.events...), &f)
+		if got := strings.Join(f.violations, "\n"); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
+			t.Errorf("%v: the violations are %q, want %q", tt.events, got, tt.want)
+		}
+	}
+}
