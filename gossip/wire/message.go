@@ -100,6 +100,9 @@ func Encode(m Message) ([]byte, error) {
 		return nil, fmt.Errorf("encode %T: %w", m, err)
 	}
 	var buf bytes.Buffer
+	if l, ok := m.(*Letter); ok {
+		buf.Grow(len(l.Body) + len(l.From) + 16)
+	}
 	buf.Write([]byte{magic, version, m.kind()})
 	if err := encodeBody(&buf, m); err != nil {
 		return nil, fmt.Errorf("encode %T: %w", m, err)
@@ -162,7 +165,7 @@ func Decode(b []byte) (Message, error) {
 	case typeBoardsSum:
 		m = new(BoardsSum)
 	case typeLetter:
-		m = new(Letter)
+		m = &Letter{Body: pack.Room(b)}
 	default:
 		return nil, fmt.Errorf("message of type %d: %w", b[2], ErrUnknown)
 	}

@@ -4,6 +4,7 @@ package eventlog
 import (
 	"context"
 	"errors"
+	"slices"
 	"sort"
 	"sync"
 )
@@ -28,6 +29,9 @@ func (l *Log[E]) Append(e E) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.ring) < l.size {
+		if len(l.ring) == cap(l.ring) { // append would copy a large ring many more times
+			l.ring = slices.Grow(l.ring, min(len(l.ring), l.size-len(l.ring)))
+		}
 		l.ring = append(l.ring, e)
 	} else {
 		l.ring[l.slot(l.next)] = e

@@ -2,7 +2,6 @@
 package pack
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -29,11 +28,11 @@ func Bounded(maxInitLen int, maxDepth int16) *codec.MsgpackHandle {
 
 // Encode returns v, which must consist of numbers, text, bytes, and lists, maps and structs of them.
 func Encode(v any) []byte {
-	var b bytes.Buffer
-	if err := codec.NewEncoder(&b, Handle).Encode(v); err != nil {
+	var b []byte
+	if err := codec.NewEncoderBytes(&b, Handle).Encode(v); err != nil {
 		panic(fmt.Sprintf("cannot encode %T: %v", v, err))
 	}
-	return b.Bytes()
+	return b
 }
 
 // Decode reads into v what Encode has returned. Whatever b is, the memory taken is proportional to its length.
@@ -42,4 +41,13 @@ func Decode(b []byte, v any) error {
 		return fmt.Errorf("%T of %d bytes: %w", v, len(b), err)
 	}
 	return nil
+}
+
+// Room returns an empty slice for a field that may hold most of a large input, or nil for a small input. Without it the
+// decoder copies the field anew for every MaxInitLen bytes, which for 64 kB allocates 2 MB.
+func Room(input []byte) []byte {
+	if len(input) <= 2*Handle.MaxInitLen {
+		return nil
+	}
+	return make([]byte, 0, len(input))
 }
