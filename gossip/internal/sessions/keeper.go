@@ -73,9 +73,9 @@ type Keeper struct {
 	awake    time.Time                  // when the next step is due at the latest, while this node has sessions or copies
 
 	// See restore.go.
-	storeErr       error     // why OpenStore failed
-	storedAt       time.Time // of the store's last commit before this process; zero without one
-	covered        position  // of what it included
+	storeErr       error            // why OpenStore failed
+	storedAt       time.Time        // of the store's last commit before this process; zero without one
+	covered        session.Position // of what it included
 	stoppedCleanly bool
 	accompanied    time.Time // since when this node has been in a majority, and not alone
 	members        int       // that were up when it last was
@@ -304,7 +304,7 @@ func (k *Keeper) read(now time.Time, from string, l *session.Letter) {
 	if len(l.Recall) > 0 {
 		k.recall(from, l)
 	}
-	k.copies.Back(from, l.Back)
+	k.copies.Back(now, from, l)
 	if len(l.Revoke) > 0 {
 		k.revoke(from, l.Revoke)
 	}

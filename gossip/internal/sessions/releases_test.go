@@ -131,6 +131,26 @@ func TestAcknowledgedReleasesStayGone(t *testing.T) {
 	})
 }
 
+// The replicas have returned their pages, and the owner has not replicated them again yet.
+func TestOwnerLosesItsDiskRightAfterARestart(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWith(3, testConfig, dir)
+		defer c.end()
+		openMany(t, c.nodes["n1"], many, time.Hour)
+		time.Sleep(15 * time.Second)
+		c.kill("n1", false)
+		c.start("n1")
+		time.Sleep(100 * time.Millisecond)
+		c.kill("n1", false)
+		_ = os.Remove(c.file("n1"))
+		n1 := c.start("n1")
+		if time.Sleep(5 * time.Second); len(n1.All()) != many {
+			t.Errorf("%d of %d sessions came back", len(n1.All()), many)
+		}
+	})
+}
+
 // More than one round of letters: replication, the return to a restarted owner and the takeover all continue.
 func TestLargeQueueChangesHands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -380,6 +400,7 @@ func TestDamagedStoreIsNeverTakenForWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	whole = whole[:len(bytes.TrimRight(whole, "\x00"))+4096] // the rest is preallocated
 	refused := 0
 	for at := 0; at < len(whole); at += 2039 {
 		flipped := slices.Clone(whole)

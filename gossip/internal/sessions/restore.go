@@ -97,18 +97,20 @@ func (k *Keeper) rejoining(up int) bool {
 // recall reads what a keeper has of an earlier process of this node. What the store knew better is ignored, or sessions
 // that were closed and releases that were acknowledged would come back.
 func (k *Keeper) recall(from string, l *session.Letter) {
+	if l.Run != 0 && l.Run != k.run {
+		return // abridged for an earlier process
+	}
 	var back []session.Taken
 	now, run := time.Now(), l.RecallRun
 	for _, page := range l.Recall {
-		known := run == k.run || run == 0 && k.stoppedCleanly ||
-			run != 0 && (run < k.covered.Run || run == k.covered.Run && page.Version <= k.covered.Version)
+		known := run == k.run || run == 0 && k.stoppedCleanly || k.covered.Covers(run, page.Version)
 		if !known {
 			k.merge(now, page)
 		}
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
 	}
-	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Back: back}})
+	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, Covered: new(k.covered)}})
 }
 
 func (k *Keeper) merge(now time.Time, page session.Copy) {

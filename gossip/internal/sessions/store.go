@@ -35,13 +35,10 @@ type header struct {
 	Node, Cluster string
 	At            int64 // in Unix milliseconds, as ReleaserSeen
 	Clean         bool  // the process stopped after this commit
-	Covers        position
+	Covers        session.Position
 	Members       int // that were up when the node was last in a majority
 	ReleaserSeen  int64
 }
-
-// position is a point in the history of a node's table.
-type position struct{ Run, Version uint64 }
 
 // store commits a Keeper's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
 type store struct {
@@ -208,7 +205,7 @@ func (s *store) commit(final bool) error {
 		return nil
 	}
 	if k.recalled() || final && !s.crashed {
-		h.Covers = position{k.run, k.own.Version()}
+		h.Covers = session.Position{Run: k.run, Version: k.own.Version()}
 	}
 	rewrite := !appendable || !final && s.items > obsoleteItems && s.items > 2*k.copies.Live()+obsoleteItems
 	batch, write := (*session.Batch)(nil), s.file.Append

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -51,7 +52,15 @@ func guard(f func() error) (err error) {
 }
 
 func open(path string, readOnly bool) (*bbolt.DB, error) {
-	return bbolt.Open(path, 0o600, &bbolt.Options{Timeout: time.Second, ReadOnly: readOnly})
+	options := &bbolt.Options{Timeout: time.Second, ReadOnly: readOnly}
+	if !readOnly && runtime.GOOS != "windows" { // where a mapping cannot be larger than its file
+		options.InitialMmapSize = 256 << 20 // each remapping copies the transaction that causes it
+	}
+	db, err := bbolt.Open(path, 0o600, options)
+	if err == nil {
+		db.AllocSize = 1 << 20
+	}
+	return db, err
 }
 
 func seal(value []byte) []byte {

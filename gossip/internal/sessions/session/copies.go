@@ -25,7 +25,7 @@ type owner struct {
 	run    uint64 // his newest process that has told anything
 	pages  map[int]Copy
 	before map[int]Copy // what an earlier process of his had, until he has it back
-	asked  time.Time    // when it was last sent to him
+	recall recall
 	gone   time.Time    // since when he is not up; zero while he is
 	looked bool         // somebody has been sent to look whether his machine answers
 	dead   bool         // his machine does not answer either
@@ -34,7 +34,6 @@ type owner struct {
 
 	process   uint32    // the number of its process when it was last heard
 	beforeRun uint64    // the process that before is from; 0 if more than one
-	recalling int       // pages of before that were sent and not confirmed
 	seen      time.Time // when it was last up
 	overdue   bool      // another keeper has waited out the grace
 	adopted   bool      // pages are merged with another keeper's, so deltas do not apply to them
@@ -50,8 +49,6 @@ const (
 	maxShardItems = 1 << 12
 	// restartTime is how long an agent may be away while its machine answers: an upgrade releases nobody.
 	restartTime = 30 * time.Second
-	// recallAgain is when an owner gets again what he has not confirmed to have back.
-	recallAgain = 2 * time.Second
 )
 
 // NewCopies returns the copies of a node that has sessions of its own. The sessions of an unreachable host are released
@@ -86,7 +83,7 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 		return answer
 	}
 	if l.Run != o.run {
-		if clear(o.anew); o.loss == nil {
+		if clear(o.anew); o.loss == nil && (len(o.pages) > 0 || l.Run != o.recall.run) {
 			c.restarted(from, o)
 		}
 		o.run = l.Run
@@ -113,14 +110,13 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 		c.compare(from, old, d.Copy)
 		if pages[d.Page] = old.apply(d); o.loss == nil {
 			c.received(from, o, d)
+			c.replaced(from, o, d.Page)
 		}
 	}
 	for _, page := range l.Copies {
 		take(&Delta{Copy: page})
 	}
-	for i := range l.deltas {
-		take(&l.deltas[i])
-	}
+	_ = eachRecord(l.Deltas, func(r *record) { take(&r.Delta) }) // what is invalid is not confirmed
 	if l.Check {
 		var sum uint64
 		for number, page := range pages {
@@ -243,7 +239,7 @@ func (c *Copies) restarted(name string, o *owner) {
 		o.before[number] = both(page, o.before[number])
 	}
 	clear(o.pages)
-	o.asked = time.Time{}
+	o.recall = recall{}
 }
 
 // both returns a page with what only another copy of it has, too.
@@ -261,37 +257,6 @@ func both(page, other Copy) Copy {
 	}
 	page.Sessions, page.Ended = sessions, union(slices.Clone(page.Ended), other.Ended)
 	return page
-}
-
-// Recall returns the letters that give owners back what earlier processes of theirs had, until they have confirmed it.
-func (c *Copies) Recall(now time.Time) (out []Out) {
-	for _, name := range c.Owners() {
-		o := c.owners[name]
-		if len(o.before) == 0 || !o.gone.IsZero() || now.Before(o.asked.Add(recallAgain)) {
-			continue
-		}
-		parts, pages := inRound(sorted(o.before))
-		o.asked, o.recalling = now, pages
-		for _, part := range parts {
-			out = append(out, Out{name, Letter{Recall: part, RecallRun: o.beforeRun}})
-		}
-	}
-	return out
-}
-
-// Back notes that an owner has pages back.
-func (c *Copies) Back(name string, pages []Taken) {
-	if o := c.owners[name]; o != nil {
-		for _, page := range pages {
-			if before, ok := o.before[page.Page]; ok && before.Version == page.Version {
-				delete(o.before, page.Page)
-				c.changed(name, page.Page)
-				if o.recalling--; o.recalling == 0 {
-					o.asked = time.Time{}
-				}
-			}
-		}
-	}
 }
 
 // Down notes that an owner is not up, and since when. known says that he is a member: then somebody should look whether his machine answers, and call Dead if not,

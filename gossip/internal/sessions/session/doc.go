@@ -5,6 +5,7 @@
 //   - shard.go versions both, so that replicas and the disk get only what has changed.
 //   - page.go says who keeps copies: an id falls into one of 16,384 pages, and each page has two keepers, whoever the owner is.
 //   - copies.go is what a keeper has of others.
+//   - recall.go returns it to an owner that has restarted.
 //   - dispute.go settles who has a client that two owners have told of.
 //   - loss.go says what is lost with an owner, and who is to release it.
 //   - catchup.go asks what others have told lost while this node was cut off.

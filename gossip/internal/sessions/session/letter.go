@@ -43,8 +43,9 @@ type Letter struct {
 	RecallRun uint64   // the process that the pages of Recall are from; 0 if unknown or more than one
 	Revoke    []uint64 // to an owner that is back: its sessions that were released, as releaseOf names them
 	Revoked   []uint64 // the answer
-
-	deltas []Delta // Deltas, decoded
+	// With Back: what the store of the process Run includes. Later letters with Recall name that Run, and leave out the
+	// content of those pages.
+	Covered *Position
 }
 
 // Flags describe a letter or its sender.
@@ -57,7 +58,7 @@ const (
 )
 
 // Replicates reports whether the letter is from an owner to a keeper.
-func (l *Letter) Replicates() bool { return len(l.Copies)+len(l.deltas) > 0 || l.Check || l.Whole }
+func (l *Letter) Replicates() bool { return len(l.Copies)+len(l.Deltas) > 0 || l.Check || l.Whole }
 
 // Copy is a page of an owner's as it was at a version.
 type Copy struct {
@@ -140,9 +141,11 @@ func (l *Letter) Encode() []byte {
 	b := pack.Encode(l)
 	// Most letters are a few dozen bytes, so empty fields at the end of the array are left out. Each is one byte, and
 	// b[2] is the low byte of the array's length.
-	for _, size := range []int{len(l.Revoked), len(l.Revoke), int(min(l.RecallRun, 1)), len(l.Behind), len(l.Deltas)} {
-		if size > 0 || b[len(b)-1] != 0xc0 && b[len(b)-1] != 0 {
-			return b
+	for _, empty := range []bool{
+		l.Covered == nil, l.Revoked == nil, l.Revoke == nil, l.RecallRun == 0, l.Behind == nil, l.Deltas == nil,
+	} {
+		if !empty {
+			break
 		}
 		b, b[2] = b[:len(b)-1], b[2]-1
 	}
@@ -154,34 +157,18 @@ func DecodeLetter(b []byte) (*Letter, error) {
 	if len(b) > MaxLetter {
 		return nil, fmt.Errorf("a letter about sessions has %d bytes, at most %d are allowed", len(b), MaxLetter)
 	}
-	var l Letter
+	l := Letter{Deltas: pack.Room(b)}
 	if err := pack.Decode(b, &l); err != nil {
 		return nil, err
 	}
 	if err := l.check(); err != nil {
 		return nil, err
 	}
-	err := eachRecord(l.Deltas, func(r *record) {
-		l.deltas = append(l.deltas, r.Delta)
-		// The next record continues behind this one, so they share few allocations.
-		r.Sessions, r.Ended, r.Gone = spare(r.Sessions), r.Ended[len(r.Ended):], r.Gone[len(r.Gone):]
-	})
-	if err != nil {
-		return nil, err
-	}
-	l.Deltas = nil
 	return &l, nil
 }
 
-// spare returns unused space behind a list, or new space if that is used up.
-func spare(used []Session) []Session {
-	if cap(used)-len(used) <= len(used) && len(used) > 0 {
-		return make([]Session, 0, 128)
-	}
-	return used[len(used):]
-}
-
-// check says what is wrong with a letter that somebody else has written. Whatever it passes, a node can bear.
+// check says what is wrong with a letter that somebody else has written. Whatever it passes, a node can bear. Deltas
+// are checked as they are applied.
 func (l *Letter) check() error {
 	handed := l.Handed
 	if handed == nil {

@@ -113,6 +113,7 @@ func (c Copy) apply(d *Delta) Copy {
 		}
 	}
 	had := len(c.Sessions)
+	c.Sessions = slices.Grow(c.Sessions, len(d.Sessions))
 	for _, s := range d.Sessions {
 		if i := indexOf(c.Sessions[:had], s.ID, s.tag); i >= 0 {
 			c.Sessions[i] = s

@@ -66,10 +66,13 @@ func TestDeltasAddUpToTheShard(t *testing.T) {
 				table.delta(&r.Delta, 7, confirmed)
 				e.put(&r)
 				l, err := DecodeLetter((&Letter{Deltas: e.buf}).Encode())
+				if err == nil {
+					err = eachRecord(l.Deltas, func(r *record) { replica = replica.apply(&r.Delta) })
+				}
 				if err != nil {
 					t.Fatal(err)
 				}
-				if replica = replica.apply(&l.deltas[0]); describe(replica) != describe(whole(table, 7)) {
+				if describe(replica) != describe(whole(table, 7)) {
 					t.Fatalf("the replica has\n%s\nwant\n%s", describe(replica), describe(whole(table, 7)))
 				}
 				if rapid.Bool().Draw(t, "confirmed") {

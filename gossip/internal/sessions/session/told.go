@@ -32,6 +32,7 @@ type toldKeeper struct {
 	unconfirmed int
 	resume      time.Time
 	cursor      int
+	buffer      []byte // of that round, for the next; its letters have been sent by then
 }
 
 type delivery struct {
@@ -233,11 +234,14 @@ func (t *Telling) copies(table *Table, name string, k *toldKeeper, pages []int, 
 func (t *Telling) deltas(table *Table, name string, k *toldKeeper, pages []int, budget int) (out []Out, sent int) {
 	var r record
 	var ends []int
-	e := encoder{buf: make([]byte, 0, min(budget+bulkRoom, 256*len(pages)))}
+	e := encoder{buf: slices.Grow(k.buffer[:0], min(budget+bulkRoom, 256*len(pages)))}
 	for ; sent < len(pages) && len(e.buf) < budget; sent++ {
 		table.delta(&r.Delta, pages[sent], k.has[pages[sent]])
 		e.put(&r)
 		ends = append(ends, len(e.buf))
+	}
+	if k.buffer = nil; sent < len(pages) {
+		k.buffer = e.buf
 	}
 	room, from := roomFor(len(e.buf)), 0
 	for i, end := range ends {
