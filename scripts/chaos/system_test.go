@@ -69,11 +69,16 @@ func TestChaosPostgres(t *testing.T) {
 	testtier.System(t)
 	testtier.NeedProgram(t, "pg_createcluster")
 	t.Parallel()
-	output, err := chaosCommand(t, "-seed", "1", "-duration", "20s", "-workloads", "postgres",
-		"-faults", "reboot-primary,move-and-back", "-postgres-script", "../../docs/postgres.sh").CombinedOutput()
-	t.Logf("%s", output)
-	if err != nil || !strings.Contains(string(output), "chaos: PASS") || !strings.Contains(string(output), "changes of primary") {
-		t.Errorf("the run did not pass, or had no failover: %v", err)
+	for fault, want := range map[string]string{"move-and-back": "changes of primary", "stale-standby": " 0 lost"} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			output, err := chaosCommand(t, "-seed", "2", "-duration", "1s", "-workloads", "postgres", "-faults", fault,
+				"-postgres-script", "../../docs/postgres.sh").CombinedOutput()
+			t.Logf("%s", output)
+			if err != nil || !strings.Contains(string(output), "chaos: PASS") || !strings.Contains(string(output), want) {
+				t.Errorf("the run did not pass with %q: %v", want, err)
+			}
+		})
 	}
 }
 

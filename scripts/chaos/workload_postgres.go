@@ -60,6 +60,16 @@ func postgresWorkload() *workload {
 				time.Sleep(2 * *lease)
 				return h.name + " boots last", bootPrimary
 			}},
+			{"stale-standby", func(c *cluster, r *rand.Rand) (string, func()) {
+				h := d.primary(c, r)
+				standbys := slices.DeleteFunc(slices.Clone(d.hosts), func(other *host) bool { return other == h })
+				reconnect := impair([]*host{h}, standbys, cut)
+				time.Sleep(between(r, 7*time.Second, 10*time.Second)) // the primary continues alone
+				powerOn := powerOff(h)
+				reconnect()
+				time.Sleep(2 * *lease)
+				return h.name + " loses its standbys, then power", powerOn
+			}},
 			{"move-and-back", func(c *cluster, r *rand.Rand) (string, func()) {
 				h := d.primary(c, r)
 				if !c.operate(h, "lead", "move", "db") {

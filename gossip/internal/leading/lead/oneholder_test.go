@@ -94,9 +94,9 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{"a voter that joins lets a lease pass", &without.afterJoin, givenAtOnce},
 		{"each attempt has its own number", &without.newNumber, among(func(*conditions) {})},
 		{"who takes a lead names the renewal that ran out", &without.expected, takenAfterARenewal},
-		{"a shortened lease waits out the earlier grant", &without.extra, among(extended)},
+		{"a shortened lease waits out the earlier grant", &without.extra, takenDuringALongerGrant},
 		{"only eligible nodes are granted a lead", &without.eligible, among(extended)},
-		{"a delayed write does not undo a later one", &without.version, among(extended)},
+		{"a delayed write does not undo a later one", &without.version, undoneByADelayedWrite},
 		{"promises are on disk before anybody hears of them", &withoutDiskFirst, among(func(*conditions) {})},
 		{"clocks go on while a machine is stopped", new(bool), among(func(c *conditions) { c.clocksStop = true })},
 	} {
@@ -110,7 +110,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 			}
 		})
 	}
-	for _, wrong := range []string{givenAtOnce(t), takenAfterARenewal(t)} {
+	for _, wrong := range []string{givenAtOnce(t), takenAfterARenewal(t), takenDuringALongerGrant(t), undoneByADelayedWrite(t)} {
 		if wrong != "" {
 			t.Errorf("with all rules %s", wrong)
 		}
@@ -166,6 +166,29 @@ func takenAfterARenewal(*testing.T) string {
 	}
 	if row := table.Rows["db"]; row.Number != 1 {
 		return fmt.Sprintf("%s takes a lead that was renewed", row.Node)
+	}
+	return ""
+}
+
+// takenDuringALongerGrant renews a lease of 20 s as one of 1 s. Random faults need hours to show the same.
+func takenDuringALongerGrant(*testing.T) string {
+	v := empty(0)
+	v.table.Apply(Claim{Lead: "db", Node: "n1", Number: 1, Take: true, Next: 5, Terms: Terms{Lease: 20 * time.Second}})
+	v.table.Apply(Claim{Lead: "db", Node: "n1", Number: 1, Stamp: int64(time.Second), Terms: Terms{Lease: time.Second}})
+	if left := v.left(0, "db", 0); left < 19*time.Second {
+		return fmt.Sprintf("the lead is free after %v, with 19s of a grant left", left)
+	}
+	return ""
+}
+
+func undoneByADelayedWrite(*testing.T) string {
+	table := Table{Rows: map[string]Row{"db": {Node: "n1", Number: 1, Term: 5}}}
+	add := &Write{Op: SetEligible, After: 1, Eligible: []string{"n1", "n2"}}
+	for _, w := range []*Write{add, {Op: SetEligible, After: 2, Eligible: []string{"n1"}}, add} {
+		table.Write(Claim{Lead: "db", Term: 5, Write: w})
+	}
+	if set := table.Records["db"].Eligible; len(set) != 1 {
+		return fmt.Sprintf("%v are eligible after n2 was removed", set)
 	}
 	return ""
 }
