@@ -255,13 +255,15 @@ func reloadTheShop(t *testing.T, hosts []*shopHost, holder *shopHost) {
 	}
 	holder.shows("ip address show eth0", " 10.0.0.8/")
 	eventually(t, func() error {
+		leads := holder.sh("heartbeat leads")
 		for _, h := range hosts {
-			if _, err := h.try("tar", "-tzf", "/var/backups/shop.tar.gz"); err == nil {
+			if _, err := h.try("tar", "-tzf", "/var/backups/shop.tar.gz"); err == nil && strings.Contains(leads, "succeeded on "+h.name) {
 				return nil
 			}
 		}
-		return fmt.Errorf("no host has made a backup")
+		return fmt.Errorf("no host has made a backup:\n%s", leads)
 	})
+	holder.shows("heartbeat status && echo exit 0", "exit 0")
 	if after := holder.sh(process); before == "" || after != before {
 		t.Errorf("the virtual IP's processes were %q, and are %q after the reloads", before, after)
 	}

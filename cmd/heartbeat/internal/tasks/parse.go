@@ -110,9 +110,9 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 			p.Wrong(name, "%s needs either text or source", what)
 		}
 	}
-	if given["tries"] == nil && slices.Equal(k.command, leadRun) {
+	if given["tries"] == nil && (k == virtualIP || k == leader) {
 		// A command that keeps failing must give up its lead, so that another host tries and the runner sees it.
-		t.flags = append(t.flags, map[bool]string{true: "--tries=1", false: "--tries=3"}[k == job])
+		t.flags = append(t.flags, "--tries=3")
 	}
 	return t
 }

@@ -13,6 +13,8 @@ package tasks
 
 import (
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -95,9 +97,9 @@ func (t *Task) same(other *Task) bool { return reflect.DeepEqual(t.spec, other.s
 
 // args is the heartbeat command line of the task. For a job, due is the scheduled time of the run.
 func (t *Task) args(self string, due time.Time) []string {
-	args := append(append(append([]string{}, t.kind.command...), t.kind.fixed...), t.flags...)
+	args := slices.Concat(t.kind.command, t.kind.fixed, t.flags)
 	if t.kind == job {
-		args = append(args, "--keep="+t.keep(due).String())
+		args = append(args, t.runFlags(due)...)
 	}
 	args = append(args, "--")
 	switch t.kind {
@@ -111,7 +113,15 @@ func (t *Task) args(self string, due time.Time) []string {
 	return append(args, t.operands...)
 }
 
-func (t *Task) keep(due time.Time) time.Duration {
-	s, _ := parseSchedule(t.cron, t.timezone)
-	return min(10*time.Minute, s.next(due).Sub(due)/2)
+// overdueMargin is how late the next run may start. It exceeds the 5 minutes for which lead run tries to start one.
+const overdueMargin = 10 * time.Minute
+
+// runFlags name a run by its scheduled time, so that hosts agree on it whatever their clocks show.
+func (t *Task) runFlags(due time.Time) []string {
+	flags := []string{"--run=" + due.UTC().Format(time.RFC3339)}
+	declared := slices.ContainsFunc(t.flags, func(flag string) bool { return strings.HasPrefix(flag, "--overdue=") })
+	if s, err := parseSchedule(t.cron, t.timezone); err == nil && !declared {
+		flags = append(flags, "--overdue="+(s.next(due).Sub(due)+overdueMargin).String())
+	}
+	return flags
 }

@@ -28,18 +28,21 @@ hooks:
   page: {command: [page, ""], Failed-For: 10 minutes, kind: [failed, left], initial: yes}
 templates:
   lb: {text: x, file: /etc/lb, command: [reload]}
+jobs:
+  report: {command: [report], schedule: 0 2 * * mon-fri, timezone: Europe/Berlin}
 `
 	want := []string{
 		"lead run --tries=3 -- vip HB address 10.0.0.9/24 fd00::9/64 --dev=eth0",
 		"lead run --tries=0 -- Worker work --all",
 		"events --reconnect --run --failed-for=10m0s --initial=true --kind=failed --kind=left -- page ",
 		"render -- - /etc/lb reload",
+		"lead run --run=2026-06-05T00:00:00Z --overdue=72h10m0s -- report report", // a Friday
 	}
 	for name, saved := range usertexttest.Savings(file) {
 		tasks, problems := parse("f.yaml", []byte(saved), someFlags)
 		var got []string
 		for _, task := range tasks {
-			got = append(got, strings.Join(task.args("HB", time.Time{}), " "))
+			got = append(got, strings.Join(task.args("HB", time.Date(2026, 6, 5, 0, 0, 0, 0, time.UTC)), " "))
 		}
 		if !slices.Equal(got, want) || problems != nil {
 			t.Errorf("%s: got %q, %v", name, got, problems)
