@@ -200,7 +200,7 @@ func TestCompareEngines(t *testing.T) {
 	}
 	for name, engines := range map[string][]engine.Engine{
 		"at least two":       {a},
-		"listed twice":        {a, &scripted{name: "a", t: t}},
+		"listed twice":       {a, &scripted{name: "a", t: t}},
 		"lacks what it need": {&scripted{name: "a", forbids: true, t: t}, &scripted{name: "b", cannot: errors.New("lacks what it needs"), t: t}},
 	} {
 		if _, err := CompareEngines(t.Context(), e, engines, Options{}); err == nil || !strings.Contains(err.Error(), name) {

@@ -219,7 +219,7 @@ func TestManyPeers(t *testing.T) {
 	}
 	more := put[0]
 	more.ID = "one-more"
-	if err := table.Change([]Fault{more}, nil); !errors.Is(err, ErrTooMany) || !strings.Contains(err.Error(), "at most 256") {
+	if err := table.Change([]Fault{more}, nil); !errors.Is(err, ErrTooMany) || !strings.Contains(err.Error(), "limit per table is 256") {
 		t.Errorf("one fault too many: %v", err)
 	}
 }
