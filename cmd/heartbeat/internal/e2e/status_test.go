@@ -144,3 +144,28 @@ func TestStatusIsIncompleteBesideAnOldAgent(t *testing.T) {
 	eventually(t, n1.sees(2, 0, 0))
 	eventually(t, n1.reports())
 }
+
+func TestStatusOnBothSidesOfAPartition(t *testing.T) {
+	testtier.System(t)
+	here, away := twoIslands(t)
+	n1 := here.newAgent("n1", "PROFILE=local")
+	n2 := away.newAgent("n2", "PROFILE=local", "CLUSTER_SEEDS="+n1.start().Advertise)
+	n2.start()
+	eventually(t, n1.sees(2, 0, 0))
+	eventually(t, n2.reports())
+	here.cutOff()
+	away.cutOff()
+	for _, a := range []*agent{n1, n2} {
+		eventually(t, func() error {
+			s, err := a.client.Status(t.Context())
+			if err != nil || s.OK {
+				t.Fatalf("status on %s during the partition: %+v, %v", a.name, s, err)
+			}
+			return contains(strings.Join(problemCodes(s), " "), "member_failed")
+		})
+	}
+	here.reconnect()
+	away.reconnect()
+	eventually(t, n1.reports())
+	eventually(t, n2.reports())
+}
