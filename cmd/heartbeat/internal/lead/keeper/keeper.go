@@ -11,9 +11,11 @@ import (
 	"os/signal"
 	"runtime"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"heartbeat/cmd/heartbeat/internal/lead/until"
 	"heartbeat/cmd/heartbeat/internal/offspring"
 	"heartbeat/gossip"
 )
@@ -70,6 +72,7 @@ type keeper struct {
 	killer
 	program int // its process; 0 before it was started
 	exited  bool
+	shared  *until.Lease // may be nil
 	alarm   *Alarm
 	result  Result
 }
@@ -81,11 +84,12 @@ func (k *keeper) run(command []string, in *json.Decoder, out *json.Encoder) (err
 	if k.alarm, err = NewAlarm(); err != nil {
 		return err
 	}
+	k.shared, _ = until.Open(os.Getenv(until.Variable)) // without it, the orders alone bring the renewals
 	wire, err := newTripwire()
 	if err != nil {
 		return err
 	}
-	if do, next := k.due(gossip.Clock()); do != wait {
+	if do, next := k.decide(); do != wait {
 		k.result.TooLate = true
 		return nil
 	} else if err := k.alarm.Set(next); err != nil {
@@ -132,7 +136,7 @@ func (k *keeper) watch(orders <-chan order, ended <-chan syscall.WaitStatus) err
 			}
 		case <-k.alarm.C:
 		}
-		do, next := k.due(gossip.Clock())
+		do, next := k.decide()
 		switch do {
 		case ask:
 			k.ask()
@@ -145,6 +149,14 @@ func (k *keeper) watch(orders <-chan order, ended <-chan syscall.WaitStatus) err
 			return err
 		}
 	}
+}
+
+// decide is due by the newest lease. After a slow start or a stall, renewals may still wait among the orders.
+func (k *keeper) decide() (measure, time.Duration) {
+	if k.shared != nil {
+		k.Until = max(k.Until, k.shared.Until())
+	}
+	return k.due(gossip.Clock())
 }
 
 // interrupt notes that the program is about to be signaled. One that has already exited keeps its own result, even if

@@ -49,6 +49,10 @@ func TestMain(m *testing.M) {
 			if in.Text() == "stop" {
 				r.Stop()
 			}
+			if in.Text() == "renew in memory" {
+				r.late.Stop()
+				r.shared.Set(expires+time.Hour, length)
+			}
 			if in.Text() == "wait" {
 				break
 			}
@@ -252,6 +256,20 @@ func TestExitBeforeStopCounts(t *testing.T) {
 	s.ended(time.Minute)
 	s.tell("stop")
 	s.signal(s.keeper, syscall.SIGCONT)
+	if got := s.result(); got != (Result{}) {
+		t.Errorf("%+v", got)
+	}
+}
+
+// The keeper must not act on an old deadline while the order with the renewal is still unread.
+func TestUnreadRenewalCounts(t *testing.T) {
+	t.Parallel()
+	s := play(t, 6*time.Second, "until [ -e finish ]; do sleep 0.1; done")
+	s.tell("renew in memory")
+	s.until(time.Minute, "the clock has stopped", func() bool { return gossip.Clock() > s.expires })
+	if err := os.WriteFile(filepath.Join(s.dir, "finish"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	if got := s.result(); got != (Result{}) {
 		t.Errorf("%+v", got)
 	}

@@ -2,7 +2,10 @@
 
 package until
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // Shared tells nothing here: what reads it, `heartbeat address`, is for Linux.
 type Shared struct{}
@@ -18,3 +21,12 @@ func (*Shared) Set(_, _ time.Duration) {}
 
 // Close reports that nothing lingers.
 func (*Shared) Close() time.Duration { return 0 }
+
+// Lease is never opened here.
+type Lease struct{}
+
+// Open fails.
+func Open(string) (*Lease, error) { return nil, errors.ErrUnsupported }
+
+// Until is never called.
+func (*Lease) Until() time.Duration { return 0 }
