@@ -217,3 +217,21 @@ func TestVoterProblemsComeAndGo(t *testing.T) {
 		}
 	})
 }
+
+func TestCandidatesThatLeftAreNoProblem(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		first := c.campaign("n4", lead.Terms{})
+		got := next(t, first, Got, time.Second)
+		second := c.campaign("n5", lead.Terms{})
+		next(t, second, Waiting, time.Second)
+		second.End()
+		c.release(first, got, lead.Completed)
+		voter := c.nodes[c.raftLeader()]
+		for i := range 15 {
+			if problems, cause := voter.problems(), voter.Stats().Leads[0].Cause; len(problems) > 0 || cause != "" {
+				t.Fatalf("after %d s: %v, cause %q", i, problems, cause)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}

@@ -60,6 +60,10 @@ func (v *Voter) List(now time.Duration) []Answer {
 // vacancy returns why a lead has no leader. It is empty if there is one, or if none is expected.
 func (v *Voter) vacancy(now time.Duration, lead string) Cause {
 	row, record, waiters := v.table.Rows[lead], v.table.Records[lead], v.waiters(now, lead)
+	waiters = slices.DeleteFunc(waiters, func(node string) bool { // a candidate asks every quarter of its lease
+		w := v.waiting[lead][node]
+		return now-w.at > v.table.lease(w.claim.Terms.Lease)/3
+	})
 	eligible := slices.ContainsFunc(waiters, func(node string) bool { return v.table.eligible(v.waiting[lead][node].claim) })
 	switch {
 	case !v.leads():
@@ -68,6 +72,8 @@ func (v *Voter) vacancy(now time.Duration, lead string) Cause {
 		return ""
 	case eligible && row.Term == 0 && v.full(now):
 		return Full
+	case eligible && row.End == Completed && !v.Settled(now, lead):
+		return "" // they have probably seen the result and left
 	case eligible:
 		return Expiring
 	case len(waiters) > 0 || len(record.Eligible) > 0:
