@@ -3,7 +3,9 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -61,4 +63,38 @@ func TestSessions(t *testing.T) {
 	if want := []string{SessionEventsLost, SessionOpened, SessionOpened, SessionExpired, SessionClosed}; !errors.Is(err, done) || !slices.Equal(kinds, want) {
 		t.Errorf("told again: %v, %v; want %v", kinds, err, want)
 	}
+}
+
+// The IDs take six times their length in JSON.
+func TestLargeSessionBatchesAreSplit(t *testing.T) {
+	t.Parallel()
+	c, ctx := leadClient(t), t.Context()
+	var ids []string
+	var batch []SessionRequest
+	for i := range 1700 {
+		ids = append(ids, fmt.Sprintf("%04d%s", i, strings.Repeat("<\u2028\"", 8)))
+		batch = append(batch, SessionRequest{ID: ids[i], TTLMS: 3_600_000, IdleMS: 3_600_000, Note: ids[i]})
+	}
+	if epochs, err := c.OpenSessions(ctx, batch); err != nil || len(epochs) != len(ids) {
+		t.Fatalf("%d epochs: %v", len(epochs), err)
+	}
+	withStranger := append([]string{"x"}, ids...)
+	if unknown, err := c.BeatSessions(ctx, SessionBeats{IDs: withStranger, Active: withStranger}); err != nil || !slices.Equal(unknown, []string{"x"}) {
+		t.Errorf("a keepalive does not know %v: %v", unknown, err)
+	}
+	if unknown, err := c.CloseSessions(ctx, withStranger); err != nil || !slices.Equal(unknown, []string{"x"}) {
+		t.Errorf("a close does not know %v: %v", unknown, err)
+	}
+	refused(t, "a batch with a bad TTL", ProblemBadRequest, func() error {
+		_, err := c.OpenSessions(ctx, []SessionRequest{batch[0], {ID: "b"}})
+		return err
+	})
+	if all, err := c.Sessions(ctx); err != nil || len(all.Sessions) > 0 {
+		t.Errorf("open are %+v: %v", all, err)
+	}
+	refused(t, "an acknowledgement without an epoch", ProblemBadRequest, func() error {
+		_, err := c.AcknowledgeReleases(ctx, ReleaseOutcome{Done: []ReleaseKey{{ID: "a"}}})
+		return err
+	})
+	refused(t, "a discard of nothing", ProblemBadRequest, func() error { _, err := c.DiscardReleases(ctx, ReleaseSelection{}); return err })
 }

@@ -89,7 +89,9 @@ func (p *process) run(ctx context.Context) error {
 	helpers.Go(func() { stop(p.watch(ctx)) })
 	err = cmp.Or(cmd.Run(ctx), errors.New("it exited, but a streaming releaser must keep reading"))
 	stop(err)
-	_ = cmd.Kill() // a child that is left would take input from nobody
+	if cmd.Process != nil {
+		_ = cmd.Kill() // its children, which would run beside the next program
+	}
 	_, _ = stdin.Close(), toProgram.Close()
 	helpers.Wait()
 	_, _ = p.Write([]byte("\n")) // its last answer may lack the line end
