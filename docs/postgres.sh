@@ -9,14 +9,16 @@ broken=$PGDATA.broken # exists while PGDATA is being rewritten
 
 sql() { psql -XAtq -c "$@"; }
 usable() { [ -f "$PGDATA/PG_VERSION" ] && [ ! -e "$broken" ]; }
-stop() { pg_ctl stop -s -m fast 2>/dev/null || true; }
+running() { kill -0 "${server-}" 2>/dev/null; }
+stop() { while kill -INT "${server-}" 2>/dev/null; do sleep 0.1; done; server=; } # fast shutdown
 
 # The server always starts read-only. Only the leader promotes it.
 start() {
 	touch "$PGDATA/standby.signal"
 	rm -f "$PGDATA/postmaster.pid" "$PGHOST"/.s.PGSQL.*.lock # stale, because we hold the lock below
-	pg_ctl start -s "$1" -t 3600 -o "-k '$PGHOST' -c primary_conninfo='$2' -c wal_sender_timeout=5s \
-		-c wal_receiver_timeout=5s -c wal_retrieve_retry_interval=1s"
+	postgres -k "$PGHOST" -c primary_conninfo="$1" -c wal_sender_timeout=5s -c wal_receiver_timeout=5s \
+		-c wal_retrieve_retry_interval=1s &
+	server=$!
 }
 
 eligible() { heartbeat lead eligible --token "$HEARTBEAT_LEAD_TERM" "$HEARTBEAT_LEAD_NAME" "$@"; }
@@ -28,7 +30,8 @@ commits_wait_for() {
 
 primary() {
 	usable || { echo "$PGDATA is missing or incomplete" >&2; exit 1; }
-	start -w ''
+	start ''
+	until pg_isready -q; do running || exit 1; sleep 0.1; done
 	eligible "$NODE" # before the first write that the others lack
 	commits_wait_for ''
 	pg_ctl promote -s -t 3600
@@ -54,9 +57,9 @@ primary() {
 
 # follow runs the standby until it exits, or makes no progress although there is a primary.
 follow() {
-	start -W "$primary application_name=ha:$NODE"
+	start "$primary application_name=ha:$NODE"
 	stuck=0 last=
-	while sleep 1 && pg_ctl status >/dev/null; do
+	while sleep 1 && running; do
 		streams=$(sql "select count(*) from pg_stat_replication where application_name = 'ha:$NODE'
 			and state = 'streaming'" -d "$primary" 2>/dev/null) || continue
 		limit=3

@@ -75,6 +75,7 @@ func postgresWorkload() *workload {
 				if !c.operate(h, "lead", "move", "db") {
 					return "refused", nil
 				}
+				poll(30*time.Second, func() bool { return d.primary(c, r) != h })
 				var output string
 				poll(15*time.Second, func() (moved bool) { // refused until it has rejoined the set
 					var code uint8
