@@ -189,6 +189,7 @@ func (m *machine) start(log string, args ...string) (*exec.Cmd, error) {
 	defer file.Close()
 	cmd := exec.Command("ip", append([]string{"netns", "exec", m.namespace}, args...)...)
 	cmd.Stdout, cmd.Stderr = file, file
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // or all hosts would share one session's CPU time (autogroup)
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("cannot start %v: %w", cmd, err)
 	}
