@@ -201,6 +201,14 @@ func (c *Client) exchange(ctx context.Context, timeout time.Duration, method, pa
 	return nil
 }
 
+// pathSegment escapes a name for a URL. "." and ".." would otherwise be read as relative paths.
+func pathSegment(name string) string {
+	if name == "." || name == ".." {
+		return strings.Repeat("%2E", len(name))
+	}
+	return url.PathEscape(name)
+}
+
 // send makes a request; its error is the transport's.
 func (c *Client) send(ctx context.Context, method, path string, query url.Values, in any, header http.Header) (*http.Response, error) {
 	var body io.Reader

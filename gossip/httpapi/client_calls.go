@@ -57,7 +57,7 @@ func (c *Client) Members(ctx context.Context, filter Filter) (*Members, error) {
 // ErrNoSuchMember.
 func (c *Client) Member(ctx context.Context, name string) (*MemberAnswer, error) {
 	var out MemberAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/members/"+url.PathEscape(name), nil, nil, &out))
+	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/members/"+pathSegment(name), nil, nil, &out))
 }
 
 // Info returns a summary of the node.
@@ -87,7 +87,7 @@ func (c *Client) History(ctx context.Context, last time.Duration) (*History, err
 // even remember is an error that is ErrNoSuchMember.
 func (c *Client) Why(ctx context.Context, name string) (*Why, error) {
 	var out Why
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/why/"+url.PathEscape(name), nil, nil, &out))
+	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/why/"+pathSegment(name), nil, nil, &out))
 }
 
 // Partitions asks all members, through the node, which view they hold.

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"net/url"
 )
 
 // Leads returns who leads what, as the node knows it, and who votes on it.
@@ -76,14 +75,14 @@ func (c *Client) writeRecord(ctx context.Context, name, what string, req, out an
 // HoldsLead tells whether the agent's node has a lead.
 func (c *Client) HoldsLead(ctx context.Context, name string) (bool, error) {
 	var out LeadCheckAnswer
-	err := c.check(ctx, "/lead/"+url.PathEscape(name), &out)
+	err := c.check(ctx, "/lead/"+pathSegment(name), &out)
 	return out.Held, err
 }
 
 // ServesHere tells how the agent's own instance of a service is doing.
 func (c *Client) ServesHere(ctx context.Context, name string) (*ServiceCheckAnswer, error) {
 	var out ServiceCheckAnswer
-	return answer(&out, c.check(ctx, "/check/"+url.PathEscape(name), &out))
+	return answer(&out, c.check(ctx, "/check/"+pathSegment(name), &out))
 }
 
-func leadPath(name, what string) string { return "/v1/leads/" + url.PathEscape(name) + "/" + what }
+func leadPath(name, what string) string { return "/v1/leads/" + pathSegment(name) + "/" + what }

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"net/url"
 )
 
 // ServiceOptions select and sort the instances of a service; the zero value is all of
@@ -41,5 +40,5 @@ func (c *Client) Service(ctx context.Context, name string, opts ServiceOptions) 
 		q.Set("prefer", opts.Prefer)
 	}
 	var out ServiceAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/services/"+url.PathEscape(name), q, nil, &out))
+	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/services/"+pathSegment(name), q, nil, &out))
 }

@@ -3,8 +3,6 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"net/url"
-	"strings"
 )
 
 // OpenSession opens a session at the agent's node, or gives an open one new terms.
@@ -13,10 +11,7 @@ func (c *Client) OpenSession(ctx context.Context, s SessionRequest) (*Session, e
 	return answer(&out, c.call(ctx, c.timeout, http.MethodPost, "/v1/sessions", nil, s, &out))
 }
 
-// sessionPath escapes dots too, because the IDs "." and ".." would otherwise be read as relative paths.
-func sessionPath(id, action string) string {
-	return "/v1/sessions/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E") + "/" + action
-}
+func sessionPath(id, action string) string { return "/v1/sessions/" + pathSegment(id) + "/" + action }
 
 // CloseSession ends a session of the agent's node.
 func (c *Client) CloseSession(ctx context.Context, id string) error {

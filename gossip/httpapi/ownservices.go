@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -325,7 +324,7 @@ func (c *Client) changeServices(ctx context.Context, name, change string, in, ou
 	path := "/v1/services"
 	switch {
 	case name != "":
-		path += "/" + url.PathEscape(name) + "/" + change
+		path += "/" + pathSegment(name) + "/" + change
 	case change != "":
 		path = "/v1/" + change
 	}

@@ -23,7 +23,7 @@ func (a *app) beatVerb() *cli.Command {
 			"the instance if necessary. Omit --every if its definition has a ttl check.",
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "every", Usage: "the TTL: expect the next beat within this `DURATION`", DefaultText: "unchanged"},
-			&cli.StringSliceFlag{Name: "tag", Usage: "`KEY=VALUE` that all members see (repeatable)"},
+			&cli.StringSliceFlag{Name: "tag", Usage: "replace the instance's tags with `KEY=VALUE` (repeatable)"},
 			&cli.BoolFlag{Name: "fail", Usage: "fail the check until the next beat"},
 			&cli.StringFlag{Name: "message", Aliases: []string{"m"}, Usage: "the reason for --fail, a `TEXT` that all members see"},
 			&cli.BoolFlag{Name: "remove", Usage: "deregister the instance; if a file defines it, remove only the check that a beat added"},

@@ -229,6 +229,8 @@ func (inv *invocation) checkArgs() error {
 		return usagef("%s takes no arguments, not even %q", usage, inv.args[0])
 	case n > most:
 		return usagef("too many arguments, from %q on: %s", inv.args[most], usage)
+	case n > 0 && inv.args[0] == "" && !c.Hidden: // drain "$UNSET" must not mean the whole node
+		return usagef("the first argument is empty; is a shell variable unset? Usage: %s", usage)
 	}
 	// The name of a file may be any bytes.
 	if i := slices.IndexFunc(inv.args, func(arg string) bool { return !utf8.ValidString(arg) }); i >= 0 && !namesFile(c.ArgsUsage) {

@@ -203,7 +203,7 @@ func instancesTable(term *terminal, one *httpapi.ServiceAnswer) *table {
 		if i.State == gossip.ServiceLost.String() && !strings.ContainsFunc(i.Node, isSpecial) {
 			why += ": heartbeat why " + i.Node
 		}
-		if i.Until != nil {
+		if i.Until != nil && i.State != gossip.ServiceLost.String() { // a lost instance does not say what the time is for
 			left := map[bool]string{true: "ends in ", false: "next beat due in "}[i.State == gossip.ServiceDraining.String()]
 			why = strings.TrimPrefix(why+"; "+left+span(max(i.Until.Sub(one.At), 0)), "; ")
 		}
