@@ -21,14 +21,15 @@ func (a *app) eventsVerb() *cli.Command {
 			"With --run, the program gets each event as JSON on standard input and in the variables\n" +
 			"HEARTBEAT_EVENT_KIND, _NAME (of the node), _ADDR, _STATE, _BEFORE, _SERVICE, _KEY and _TEXT\n" +
 			"(of an announcement), _REASON, _BY, _AT, _ID, _CONDITION, _LOST and _INITIAL. It runs for\n" +
-			"one event at a time, in order, and without a shell:\n\n" +
+			"one event at a time, in order, and without a shell. It also waits for new events, unless you\n" +
+			"pass --follow=false; the exit code is then 1 if a run failed.\n\n" +
 			"  heartbeat events --kind failed --failed-for 10m --run -- ./replace.sh\n\n" +
 			"Leader changes (kind lead) appear in the text output. --run and --format jsonl\n" +
 			"get them only with --kind lead. They set HEARTBEAT_EVENT_LEAD, _TERM, _STATE,\n" +
 			"_CAUSE and _PREVIOUS.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "start at `WHEN`: a duration ago (12h), a time (\"2026-03-01 22:00\"), or after an event ID"},
-			&cli.IntFlag{Name: "last", Usage: "start with the latest `N` events of the agent's current run"},
+			&cli.IntFlag{Name: "last", Usage: "start with the latest `N` events of the agent's current run, counted before any filter"},
 			&cli.BoolFlag{Name: "initial", Usage: "start with one event for each current member: joined, suspected, failed or left"},
 			&cli.BoolFlag{Name: "follow", Usage: "wait for new events, also after --since with a time; --follow=false exits after the latest"},
 			&cli.StringSliceFlag{Name: "kind", Usage: "only events of this `KIND`, such as failed or joined (repeatable)"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,6 +27,7 @@ type following struct {
 	gap       func(reason string) // reports missing events when --kind hides the notice
 	lasting   *handler.Lasting    // nil: failures are told at once
 	tell      func(context.Context, httpapi.Event) error
+	failed    int // runs of the program that failed
 	now       func() time.Time
 	ahead     time.Duration // the agent's clock before this one's
 	away      time.Time     // until when nothing is asked of an agent that did not answer
@@ -72,7 +74,7 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	} else {
 		f.opts.States = filter.States // who is back must be known to Lasting, but to nobody else
 	}
-	f.tell, err = a.teller(c)
+	f.tell, err = a.teller(c, &f.failed)
 	return f, err
 }
 
@@ -95,7 +97,7 @@ func readSince(text string) (since string, isTime bool, err error) {
 var eventIDPattern = regexp.MustCompile(`^\w+-\d+(\.\d+)?$`)
 
 // teller prints events, or runs the program that the command line names.
-func (a *app) teller(c *cli.Context) (func(context.Context, httpapi.Event) error, error) {
+func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi.Event) error, error) {
 	if !c.Bool("run") {
 		switch {
 		case c.NArg() > 0:
@@ -128,6 +130,7 @@ func (a *app) teller(c *cli.Context) (func(context.Context, httpapi.Event) error
 		} else if ctx.Err() == nil {
 			a.note("%s", clean(err.Error())) // the next event is another matter
 			a.task.report(err.Error())
+			*failed++
 		}
 		return nil
 	}, nil
@@ -207,7 +210,10 @@ func (f *following) run(ctx context.Context, api *httpapi.Client) error {
 		case ev, more := <-events:
 			stop()
 			if !more {
-				return <-ended
+				if err := <-ended; err != nil || f.failed == 0 {
+					return err
+				}
+				return fmt.Errorf("the program failed for %d of the events", f.failed)
 			}
 			if err := f.take(ctx, api, ev); err != nil {
 				return err
@@ -237,7 +243,7 @@ func (f *following) take(ctx context.Context, api *httpapi.Client, ev httpapi.Ev
 func (f *following) pass(ctx context.Context, ev httpapi.Event) error {
 	passes := len(f.kinds) == 0 || slices.Contains(f.kinds, ev.Kind)
 	switch {
-	case ev.Kind == httpapi.EventLost && !passes:
+	case (ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset) && !passes:
 		f.gap(ev.Reason)
 	case ev.Member != nil:
 		passes = passes && f.service == "" && f.members(*ev.Member)
