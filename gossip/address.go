@@ -51,7 +51,7 @@ func (n *Node) address() netip.AddrPort {
 func (n *Node) checkOwnAddress(tr memberlist.Transport) error {
 	ip, port, err := tr.FinalAdvertiseAddr(n.cfg.Advertise, n.cfg.AdvertisePort)
 	if err != nil {
-		return fmt.Errorf("cannot tell which address to advertise: %w; set network.advertise", err)
+		return fmt.Errorf("cannot determine which address to advertise: %w; set network.advertise", err)
 	}
 	addr, ok := netip.AddrFromSlice(ip)
 	if !ok {
@@ -74,7 +74,7 @@ func (o *ownAddress) adopt(entry *memberlist.Node) {
 	o.write(*o.told.Load())
 }
 
-var errMoves = errors.New("this node's address changes")
+var errMoves = errors.New("this node's address is changing")
 
 // changeEntry changes the engine's entry if that is wanted. The engine's lock is held, and the engine, about to tell the others of this node with what stood in
 // the entry before, gives that up for the error.
@@ -107,10 +107,10 @@ func (n *Node) followMachine() error {
 		return nil
 	}
 	if !n.allowed(ip) {
-		return fmt.Errorf("this machine's address is %v now, which is in none of the allowed networks %v: add its network, or set network.advertise", ip, n.cfg.AllowedNetworks)
+		return fmt.Errorf("this host's address is now %v, which is in none of the allowed networks %v: add its network, or set network.advertise", ip, n.cfg.AllowedNetworks)
 	}
 	if n.move(now) == nil {
-		n.log.Info().Stringer("addr", now).Stringer("before", before).Msg("this machine's address has changed: the others are told the new one")
+		n.log.Info().Stringer("addr", now).Stringer("before", before).Msg("this host's address has changed; advertising the new one")
 	}
 	return nil
 }
@@ -187,8 +187,8 @@ func (n *Node) keepAddress() {
 }
 
 func (n *Node) errUnreached() error {
-	return fmt.Errorf("the others cannot reach this node at %v and will hold it failed: set network.advertise to an address that they reach, "+
-		"or let UDP and TCP through to this one", n.address())
+	return fmt.Errorf("other members cannot reach this node at %v and will declare it failed: set network.advertise to an address that they can reach, "+
+		"or allow UDP and TCP to this one", n.address())
 }
 
 // noteAddressProblem keeps what is wrong for those who ask, and tells the log when that changes.
@@ -201,7 +201,7 @@ func (n *Node) noteAddressProblem(problem error) {
 	before := n.own.problem.Swap(text)
 	switch {
 	case text == nil && before != nil:
-		n.log.Info().Stringer("addr", n.address()).Msg("the problem with this node's address is over")
+		n.log.Info().Stringer("addr", n.address()).Msg("this node's address is reachable again")
 	case text != nil && (before == nil || *before != *text):
 		n.log.Warn().Msg(*text)
 	}

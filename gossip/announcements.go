@@ -49,7 +49,7 @@ func (n *Node) Announce(key, text string) error {
 		}
 	}
 	if own >= MaxAnnouncements {
-		return fmt.Errorf("announce %s: this node has %d announcements already: take one down first", key, own)
+		return fmt.Errorf("announce %s: this node has %d announcements already; remove one first", key, own)
 	}
 	return n.Post(announcements.KeyPrefix+key, SlotAnnouncement, body)
 }

@@ -75,7 +75,7 @@ func toSlots(shown []board.Shown) []Slot {
 func (n *Node) Post(key string, kind SlotKind, body []byte) error {
 	switch {
 	case kind <= SlotAbout:
-		return fmt.Errorf("post %q: kind %d is not for callers: a node writes it itself", key, kind)
+		return fmt.Errorf("post %q: kind %d is reserved for the node itself", key, kind)
 	case len(body) == 0 || len(body) > MaxSlotBody:
 		return fmt.Errorf("post %q: it has %d bytes, must be 1 to %d; put the rest where others can fetch it", key, len(body), MaxSlotBody)
 	}

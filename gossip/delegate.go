@@ -58,7 +58,7 @@ func (d delegate) NotifyAlive(m *memberlist.Node) error {
 
 // errEarlierLife refuses what others still tell of this node before the engine has its entry: it would answer by telling them what it knows of
 // this node, which is no more than what they have said.
-var errEarlierLife = errors.New("it is about an earlier life of this node, which is only starting")
+var errEarlierLife = errors.New("it concerns an earlier run of this node, which is still starting")
 
 // NotifyJoin reports a member that the engine holds alive from now on.
 func (d delegate) NotifyJoin(m *memberlist.Node) {
@@ -199,7 +199,7 @@ func (d delegate) LocalState(bool) []byte {
 	}
 	buf, err := wire.Encode(&wire.StateSync{Records: wire.Fit(out)})
 	if err != nil {
-		n.log.Warn().Err(err).Msg("cannot encode the memory of failed members; this exchange goes without it")
+		n.log.Warn().Err(err).Msg("cannot encode the records of failed members; this state exchange omits them")
 		return nil
 	}
 	return buf

@@ -96,7 +96,7 @@ func ExampleConfig_Validate() {
 	cfg.ProbeTimeout = 2 * time.Second
 	fmt.Println(cfg.Validate())
 	// Output:
-	// node.name: "two words" holds a space, a slash or a control character
+	// node.name: "two words" contains a space, a slash or a control character
 	// probe.timeout: 2s must be less than probe.interval (1s), or no time is left for indirect probes
 }
 

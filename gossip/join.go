@@ -57,7 +57,7 @@ func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 	}
 	defer n.ops.Done()
 	if len(seeds) == 0 {
-		return JoinResult{}, errors.New("no seed is given to join through")
+		return JoinResult{}, errors.New("no seed is given")
 	}
 	_ = n.followMachine() // the network may have come up since; keepAddress tells what is wrong
 	result, self := n.joinThrough(ctx, seeds, n.defaultPort())
@@ -68,7 +68,7 @@ func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 		result.Joined, self = nil, true
 	}
 	if err := ctx.Err(); err != nil && len(result.Joined) == 0 {
-		return result, fmt.Errorf("joining was given up: %w", context.Cause(ctx))
+		return result, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
 	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
 		n.healer.AddSeeds(slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { _, err := ParseSeed(seed, DefaultPort); return err != nil }))
@@ -291,7 +291,7 @@ func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attemp
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return result, fmt.Errorf("joining was given up after %d attempts: %w; the last error was: %w", attempt, context.Cause(ctx), err)
+			return result, fmt.Errorf("gave up joining after %d attempts: %w; the last error was: %w", attempt, context.Cause(ctx), err)
 		case <-n.ctx.Done():
 			return result, ErrClosed
 		}

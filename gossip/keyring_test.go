@@ -90,7 +90,7 @@ func TestLoadKeyringRefuses(t *testing.T) {
 		{"readable by others", `["` + good + `"]`, 0o644, "run chmod 600"},
 		{"torn", `["` + good[:10], 0o600, "is damaged: it is not a JSON list"},
 		{"empty", ``, 0o600, "is damaged"},
-		{"no key", `[]`, 0o600, "it holds 0 keys"},
+		{"no key", `[]`, 0o600, "it has 0 keys"},
 		{"not base64", `["!!!"]`, 0o600, "key 1 of 1: the key is not valid base64"},
 		{"wrong length", `["` + base64.StdEncoding.EncodeToString([]byte("short")) + `"]`, 0o600, "the key has 5 bytes: AES takes 16, 24 or 32"},
 	} {

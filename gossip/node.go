@@ -110,7 +110,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, err
 	}
 	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("the configuration does not fit:\n%w", err)
+		return nil, fmt.Errorf("invalid configuration:\n%w", err)
 	}
 	cfg.forgivePauses()
 	cfg.Tags = maps.Clone(cfg.Tags)
@@ -230,7 +230,7 @@ func (n *Node) startEngine() error {
 	if err != nil {
 		n.tap.Close()
 		_ = inner.Shutdown()
-		return fmt.Errorf("cannot start the engine: %w", err)
+		return fmt.Errorf("cannot start memberlist: %w", err)
 	}
 	n.running.Store(true)
 	if n.sockets != nil {
@@ -361,7 +361,7 @@ func (n *Node) logChanges() {
 		case err != nil:
 			return
 		case ev.Lost > 0:
-			n.log.Warn().Uint64("lost", ev.Lost).Msg("the log is slower than what happens; changes are missing here")
+			n.log.Warn().Uint64("lost", ev.Lost).Msg("the log cannot keep up; some changes were not logged")
 		case ev.Detail != nil:
 			line := n.log.Info().Str("event", ev.Detail.Kind).Str("member", ev.Detail.Node)
 			for _, key := range slices.Sorted(maps.Keys(ev.Detail.Fields)) {

@@ -292,7 +292,7 @@ func TestTagsReachEverybody(t *testing.T) {
 		})
 	}
 	_, err = nodes[1].UpdateTags(t.Context(), map[string]string{"big": strings.Repeat("x", 600)}, nil)
-	if err == nil || !strings.Contains(err.Error(), "stay as they were") {
+	if err == nil || !strings.Contains(err.Error(), "tags are unchanged") {
 		t.Errorf("tags that do not fit: %v", err)
 	}
 	if m := nodes[1].Self(); m.Tags["zone"] != "a" || len(m.Tags) != 1 {

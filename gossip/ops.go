@@ -52,7 +52,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	if n.confide(ctx, others) || len(n.heldOthers()) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the leave may not have reached the others, who will then hold this node failed: %w", cmp.Or(err, errNobodyTold))
+	return fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
 }
 
 // joinGrace is how long Leave waits for exchanges of state, which a seed that is
@@ -80,7 +80,7 @@ func (n *Node) awaitExchanges(ctx context.Context) bool {
 	return true
 }
 
-var errNobodyTold = errors.New("no member took it over a stream")
+var errNobodyTold = errors.New("no member accepted it over TCP")
 
 // maxConfidants is how many members are told of a leave over a stream.
 const maxConfidants = 2
@@ -129,11 +129,11 @@ func (n *Node) UpdateTags(ctx context.Context, set map[string]string, remove []s
 	maps.Copy(tags, set)
 	meta, err := wire.EncodeMeta(tags, n.life)
 	if err != nil {
-		return nil, fmt.Errorf("the tags stay as they were: %w", err)
+		return nil, fmt.Errorf("the tags are unchanged: %w", err)
 	}
 	n.tags.Store(&localTags{tags: tags, meta: meta})
 	if err := n.announce(timeoutOf(ctx) / 2); err != nil {
-		return maps.Clone(tags), fmt.Errorf("the tags are set here but the others may learn them late: %w", err)
+		return maps.Clone(tags), fmt.Errorf("the tags are set here but other members may learn them late: %w", err)
 	}
 	return maps.Clone(tags), nil
 }

@@ -55,7 +55,7 @@ func TestLargePacketSizesStillStart(t *testing.T) {
 	if err := c.Validate(); err != nil {
 		t.Error(err)
 	}
-	if err := c.Warnings(); err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("gossip.packet_size: 65507 is taken as %d", packet.Largest)) {
+	if err := c.Warnings(); err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("gossip.packet_size: 65507 is reduced to %d", packet.Largest)) {
 		t.Errorf("got %v", err)
 	}
 	if got := (&Node{cfg: c}).engineConfig(nil).UDPBufferSize; got != packet.Largest {

@@ -213,16 +213,16 @@ func TestValidateReportsEverythingAtOnce(t *testing.T) {
 		t.Fatal("it fits?")
 	}
 	for _, want := range []string{
-		`node.name: "two words" holds a space`,
+		`node.name: "two words" contains a space`,
 		"network.bind: an address or an interface's name is needed",
 		"network.port: 70000 is out of range: 0 to 65535",
 		"probe.timeout: 1s must be less than probe.interval (1s)",
 		"suspicion.mult: 99 is out of range",
 		"gossip.interval: 2m0s must be less than suspicion.mult times probe.interval (1m39s)",
-		"network.advertise: 0.0.0.0 is no address that others could reach",
+		"network.advertise: 0.0.0.0 is not an address that other nodes can reach",
 		"node.tags: ",
-		"encryption.accept_plain, encryption.send_plain: they mean nothing without a keyring",
-		"cluster.name: 256 bytes are too many",
+		"encryption.accept_plain, encryption.send_plain: they require a keyring",
+		"cluster.name: 256 bytes is too long",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is missing from:\n%v", want, err)

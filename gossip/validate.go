@@ -41,10 +41,10 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("probe.timeout: %v must be less than probe.interval (%v), or no time is left for indirect probes", c.ProbeTimeout, c.ProbeInterval))
 	}
 	if longest := time.Duration(c.SuspicionMult) * c.ProbeInterval; longest > 0 && c.GossipInterval >= longest {
-		errs = append(errs, fmt.Errorf("gossip.interval: %v must be less than suspicion.mult times probe.interval (%v), or no refutation comes in time", c.GossipInterval, longest))
+		errs = append(errs, fmt.Errorf("gossip.interval: %v must be less than suspicion.mult times probe.interval (%v), or refutations arrive too late", c.GossipInterval, longest))
 	}
 	if c.HealInterval != 0 && c.HealInterval < minHealInterval {
-		errs = append(errs, fmt.Errorf("heal.interval: %v is too short: at least %v, or 0 for no healing", c.HealInterval, minHealInterval))
+		errs = append(errs, fmt.Errorf("heal.interval: %v is too short: at least %v, or 0 to disable healing", c.HealInterval, minHealInterval))
 	}
 	if c.VerdictQuorum > c.VerdictWitnesses {
 		errs = append(errs, fmt.Errorf("verdict.quorum: %d testimonies can never come from %d witnesses (verdict.witnesses)", c.VerdictQuorum, c.VerdictWitnesses))
@@ -53,10 +53,10 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("network.advertise_port: it needs network.advertise as well"))
 	}
 	if (c.AcceptPlain || c.SendPlain) && c.Keyring == nil {
-		errs = append(errs, errors.New("encryption.accept_plain, encryption.send_plain: they mean nothing without a keyring"))
+		errs = append(errs, errors.New("encryption.accept_plain, encryption.send_plain: they require a keyring"))
 	}
 	if c.SendPlain && !c.AcceptPlain {
-		errs = append(errs, errors.New("encryption.send_plain: it needs encryption.accept_plain as well, for a cluster with nodes that send in plain text must accept it"))
+		errs = append(errs, errors.New("encryption.send_plain: it needs encryption.accept_plain as well, because a cluster that sends plain text must also accept it"))
 	}
 	return errors.Join(errs...)
 }
@@ -65,7 +65,7 @@ func (c Config) Validate() error {
 // say; nil when there are none.
 func (c Config) Warnings() error {
 	if c.PacketSize > packet.Largest {
-		return fmt.Errorf("gossip.packet_size: %d is taken as %d: in larger packets the engine loses pings", c.PacketSize, packet.Largest)
+		return fmt.Errorf("gossip.packet_size: %d is reduced to %d, because memberlist loses pings in larger packets", c.PacketSize, packet.Largest)
 	}
 	return nil
 }
@@ -87,23 +87,23 @@ func checkName(name string) error {
 	case name == "":
 		return errors.New("a node needs a name")
 	case len(name) > maxNameLen:
-		return fmt.Errorf("%d bytes are too many: at most %d", len(name), maxNameLen)
+		return fmt.Errorf("%d bytes is too long: the limit is %d", len(name), maxNameLen)
 	case !utf8.ValidString(name):
 		return fmt.Errorf("%q is not valid UTF-8", name)
 	case strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == '/' }):
-		return fmt.Errorf("%q holds a space, a slash or a control character", name)
+		return fmt.Errorf("%q contains a space, a slash or a control character", name)
 	case name == "." || name == "..":
-		return fmt.Errorf("%q is no name: a URL takes it for a folder", name)
+		return fmt.Errorf("%q is not a valid name: URLs treat it as a directory", name)
 	}
 	return nil
 }
 
 func checkCluster(name string) error {
 	if len(name) > 255 {
-		return fmt.Errorf("%d bytes are too many: at most 255", len(name))
+		return fmt.Errorf("%d bytes is too long: the limit is 255", len(name))
 	}
 	if strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return fmt.Errorf("%q holds a control character", name)
+		return fmt.Errorf("%q contains a control character", name)
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func checkAdvertise(addr string) error {
 	case err != nil:
 		return fmt.Errorf("%q is not an IP address", addr)
 	case ip.IsUnspecified():
-		return fmt.Errorf("%s is no address that others could reach", addr)
+		return fmt.Errorf("%s is not an address that other nodes can reach", addr)
 	}
 	return nil
 }

@@ -117,7 +117,7 @@ func (n *Node) reconcile(t membership.Target) {
 	begun := n.goOn(func(context.Context) {
 		defer n.reconciling.Store(false)
 		if err := n.exchange(t.Addr.String()); err != nil {
-			n.log.Debug().Err(err).Str("member", t.Name).Msg("it answers and the engine holds it dead; the exchange of state with it failed, and is tried again")
+			n.log.Debug().Err(err).Str("member", t.Name).Msg("it answers although memberlist lists it as dead; the state exchange with it failed and will be retried")
 		}
 	})
 	if !begun {

@@ -41,10 +41,10 @@ timeline:
 		t.Fatal(err, r.err)
 	}
 	for node, want := range map[string]string{
-		"n1": `5s                       n3 got the release of n1-7: wrongly, for the client is there and nothing kept n3 from knowing`,
-		"n2": `12s                      n1 got the release of n2-0, n2-1, n2-2, n2-3, n2-4: rightly, for the machine has gone off
-12s                      n3 got the release of n2-5, n2-6, n2-7, n2-8, n2-9: rightly, for the machine has gone off
-13s                      n1 got the release of n2-8: once more, for n3 was told before
+		"n1": `5s                       n3 got the release of n1-7: wrong, because the client is connected and nothing kept n3 from knowing`,
+		"n2": `12s                      n1 got the release of n2-0, n2-1, n2-2, n2-3, n2-4: correct, because the host failed
+12s                      n3 got the release of n2-5, n2-6, n2-7, n2-8, n2-9: correct, because the host failed
+13s                      n1 got the release of n2-8: duplicate, because n3 already got the release
 2m0s                     no node got the release of n2-10, n2-11, although the host failed`,
 	} {
 		var story strings.Builder

@@ -61,7 +61,7 @@ func (s *Server) announcer() (AnnouncingNode, error) {
 	if node, ok := s.cfg.Node.(AnnouncingNode); ok {
 		return node, nil
 	}
-	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node knows nothing of announcements", "ask an agent of heartbeat")
+	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node does not support announcements", "query a heartbeat agent")
 }
 
 func (s *Server) getAnnouncements(w http.ResponseWriter, r *http.Request) error {

@@ -11,11 +11,11 @@ func (s *Server) boardsAPI() capability {
 }
 
 var (
-	descSlots       = describe("board_slots", "Slots in use on the boards of all members, by what they are about.", "kind")
-	descBoardBytes  = describe("board_bytes", "Memory that the boards of all members take, roughly.")
-	descSlotChanges = describe("board_changes_total", "Changes of slots: written by this node (out) and by others (in).", "direction")
-	descRepairs     = describe("board_repairs_total", "Exchanges with members whose boards differed, by outcome.", "outcome")
-	descUntaken     = describe("board_refused_total", "Boards and slots that were not taken, by reason.", "reason")
+	descSlots       = describe("board_slots", "Entries in the gossiped state of all members, by kind.", "kind")
+	descBoardBytes  = describe("board_bytes", "Approximate memory used by the gossiped state of all members.")
+	descSlotChanges = describe("board_changes_total", "Changes to gossiped entries: written by this node (out) and by others (in).", "direction")
+	descRepairs     = describe("board_repairs_total", "Anti-entropy exchanges of gossiped state, by outcome.", "outcome")
+	descUntaken     = describe("board_refused_total", "Gossiped states and entries that were rejected, by reason.", "reason")
 )
 
 func (s *Server) collectBoards(m *scrape) {

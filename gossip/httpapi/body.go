@@ -35,7 +35,7 @@ func ReadBody(r *http.Request, out any, docs string) error {
 		if _, more := dec.Token(); !errors.Is(more, io.EOF) {
 			err = more
 			if err == nil {
-				return badRequest("the body holds more than one JSON value", "send one object")
+				return badRequest("the body contains more than one JSON value", "send one object")
 			}
 		}
 	}
@@ -43,7 +43,7 @@ func ReadBody(r *http.Request, out any, docs string) error {
 		err = usertext.ErrNotUTF8
 	}
 	if err == nil && nullInside(text) {
-		return badRequest("the body holds a null where a value must stand", `send a value; what is to go away is named in "remove"`)
+		return badRequest("the body contains null where a value is required", `send a value; to delete a key, list it in "remove"`)
 	}
 	var tooLarge *http.MaxBytesError
 	var wrongType *json.UnmarshalTypeError
@@ -51,13 +51,13 @@ func ReadBody(r *http.Request, out any, docs string) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &tooLarge), errors.Is(err, usertext.ErrTooLarge):
-		return newProblem(http.StatusRequestEntityTooLarge, ProblemTooLarge, "the body is larger than 64 kB", "send less at once")
+		return newProblem(http.StatusRequestEntityTooLarge, ProblemTooLarge, "the body is larger than 64 kB", "split the request")
 	case errors.Is(err, usertext.ErrNotUTF8):
 		return badRequest("the body is not UTF-8 text", "send JSON in UTF-8")
 	case errors.As(err, &wrongType) && wrongType.Field != "":
 		return badRequest("field "+wrongType.Field+" has the wrong type", "see "+docs)
 	case strings.HasPrefix(err.Error(), "json: unknown field"):
-		return badRequest("the body holds a field that this request does not have", "see "+docs+" for the fields")
+		return badRequest("the body contains an unknown field", "see "+docs+" for the fields")
 	}
 	detail := "the body is not the JSON object that this request takes"
 	if fault := usertext.JSONFault(text, err); fault != "" {

@@ -123,7 +123,7 @@ func parseAddress(address string, secure bool, transport *http.Transport) (strin
 		return "", fmt.Errorf("address %q is not an agent's address: use host:port, [v6]:port, http(s)://host:port or unix:/path", address)
 	}
 	if u.User != nil || u.RawQuery != "" || u.Fragment != "" || strings.Trim(u.Path, "/") != "" {
-		return "", fmt.Errorf("address %q holds more than scheme, host and port", address)
+		return "", fmt.Errorf("address %q must contain only a scheme, a host and a port", address)
 	}
 	if u.Port() == "" && full != address {
 		return "", fmt.Errorf("address %q lacks a port, as in %s:7980", address, address)
@@ -153,7 +153,7 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, header 
 func (c *Client) call(ctx context.Context, timeout time.Duration, method, path string, query url.Values, in, out any) error {
 	if field, bad := notText(reflect.ValueOf(in)); bad {
 		// The answer that the agent would give, if it could be told.
-		return &APIError{Status: http.StatusBadRequest, Type: ProblemBadRequest, Title: "the request cannot be understood",
+		return &APIError{Status: http.StatusBadRequest, Type: ProblemBadRequest, Title: "invalid request",
 			Detail: field + " is not UTF-8 text", Hint: "write it in UTF-8"}
 	}
 	return c.exchange(ctx, timeout, method, path, query, in, out, c.checkStatus)
@@ -190,12 +190,12 @@ func (c *Client) exchange(ctx context.Context, timeout time.Duration, method, pa
 		return c.transportError(ctx, err)
 	}
 	if len(data) > maxAnswer {
-		return fmt.Errorf("the answer of %s at %s is larger than %d bytes", c.name, c.address, maxAnswer)
+		return fmt.Errorf("the response of %s at %s is larger than %d bytes", c.name, c.address, maxAnswer)
 	}
 	if raw, ok := out.(*rawBody); ok {
 		*raw = data
 	} else if err := json.Unmarshal(data, out); err != nil {
-		return fmt.Errorf("%s at %s gave an answer to %s %s that cannot be read (another version?): %w",
+		return fmt.Errorf("%s at %s sent an unreadable response to %s %s (another version?): %w",
 			c.name, c.address, resp.Request.Method, resp.Request.URL.Path, err)
 	}
 	return nil
@@ -277,7 +277,7 @@ func (c *Client) transportError(ctx context.Context, err error) error {
 		err = ue.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = errors.New("no answer in time")
+		err = errors.New("no response in time")
 	}
 	return fmt.Errorf("%s is %w at %s: %w", c.name, ErrNotReachable, c.address, err)
 }

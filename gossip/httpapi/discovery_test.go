@@ -38,7 +38,7 @@ func TestDiscovery(t *testing.T) {
 		"service=nosuch":              "404 list the services",
 		"":                            "400 give the port",
 		"port=0":                      "400 give the port",
-		"port=9100&service=web&x=web": "400 possible are",
+		"port=9100&service=web&x=web": "400 use one of",
 	} {
 		if got := discover(t, h, query); !strings.HasPrefix(got, want) {
 			t.Errorf("?%s: %s\nwant %s", query, got, want)

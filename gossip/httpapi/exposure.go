@@ -127,7 +127,7 @@ func CheckExposure(address string, hasToken, hasMTLS bool) error {
 		return fmt.Errorf("cannot tell who could reach the API's address %q: %w", address, err)
 	}
 	if !local {
-		return fmt.Errorf("the API's address %s can be reached from other machines, which could then change this node: "+
+		return fmt.Errorf("the API's address %s is reachable from other hosts, which could then change this node: "+
 			"set api.roles, api.token_file or api.tls.client_ca, or listen on 127.0.0.1, [::1] or unix:/path", address)
 	}
 	return nil

@@ -153,7 +153,7 @@ func joinProblem(result gossip.JoinResult, err error) error {
 		}
 	}
 	p := newProblem(http.StatusBadGateway, ProblemJoinFailed, strings.ReplaceAll(err.Error(), "\n", "; "),
-		"check that agents run there, that UDP and TCP reach them, and that cluster name and keys are theirs")
+		"check that agents run there, that UDP and TCP are open, and that the cluster name and keys match")
 	p.Failed = toFailures(result.Failed)
 	return p
 }
@@ -187,7 +187,7 @@ func (s *Server) postLeave(w http.ResponseWriter, r *http.Request) error {
 	case errors.Is(err, gossip.ErrClosed):
 		return err
 	}
-	return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "the agent ends all the same; force the member out on another node if it shows as failed")
+	return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "the agent stops anyway; force the member out on another node if it shows as failed")
 }
 
 func (s *Server) postReload(w http.ResponseWriter, r *http.Request) error {
@@ -254,11 +254,11 @@ func (s *Server) patchTags(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, k := range req.Remove {
 		if _, both := req.Set[k]; both {
-			return badRequest(fmt.Sprintf("tag %.64q is to be set and removed at once", k), "decide for one of them")
+			return badRequest(fmt.Sprintf("tag %.64q is both set and removed", k), "use only one of them")
 		}
 	}
 	if _, empty := req.Set[""]; empty {
-		return badRequest("a tag without a key is not possible", "give each tag a key")
+		return badRequest("a tag has no key", "give each tag a key")
 	}
 	auditSubject(w, "set %v, remove %v", slices.Sorted(maps.Keys(req.Set)), req.Remove)
 	if err := TakeTime(w); err != nil {
@@ -276,7 +276,7 @@ func (s *Server) patchTags(w http.ResponseWriter, r *http.Request) error {
 	case tags == nil: // refused before anything was done
 		return badRequest(err.Error(), "shorten or remove some tags")
 	}
-	return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "nothing needs to be done; look at the tags on another node later")
+	return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "no action is needed; check the tags on another node later")
 }
 
 func (s *Server) getKeys(w http.ResponseWriter, r *http.Request) error {
@@ -321,7 +321,7 @@ func changeKeyring(ring *gossip.Keyring, req *KeyRequest) error {
 	case req.Action == keyRemove && validKeyID(req):
 		err = ring.Remove(req.ID)
 	default:
-		return badRequest("the request is not one of those for keys", "send action install with key, or use or remove with id: 16 hexadecimal digits, as the list of keys has them")
+		return badRequest("unknown key operation", "send action install with key, or use or remove with id: 16 hexadecimal digits, as shown in the key list")
 	}
 	if err == nil || errors.Is(err, gossip.ErrNoSuchKey) || errors.Is(err, gossip.ErrPrimaryKey) || errors.Is(err, gossip.ErrKeyringFull) {
 		return err

@@ -57,7 +57,7 @@ func (s *Server) getHistory(w http.ResponseWriter, r *http.Request) error {
 	if q.Has("for") {
 		var err error
 		if last, err = usertext.Duration(q.Get("for")); err != nil || last <= 0 {
-			return badRequest(fmt.Sprintf("for %.32q is no duration", q.Get("for")), "give one as in for=1h")
+			return badRequest(fmt.Sprintf("for %.32q is not a duration", q.Get("for")), "use a value such as for=1h")
 		}
 	}
 	if s.cfg.History == nil {

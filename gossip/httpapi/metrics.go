@@ -32,7 +32,7 @@ func ProcessMetrics(reg prometheus.Registerer) error {
 	// may be long ago. There are few and their labels are fixed.
 	sink, err := gometricsprom.NewPrometheusSinkFrom(gometricsprom.PrometheusOpts{Registerer: reg, Name: "memberlist_sink"})
 	if err != nil {
-		return fmt.Errorf("cannot register the engine's metrics: %w", err)
+		return fmt.Errorf("cannot register memberlist's metrics: %w", err)
 	}
 	_, err = gometrics.NewGlobal(&gometrics.Config{
 		TimerGranularity: time.Millisecond,
@@ -41,7 +41,7 @@ func ProcessMetrics(reg prometheus.Registerer) error {
 		BlockedPrefixes: []string{"memberlist.size.local"},
 	}, sink)
 	if err != nil {
-		return fmt.Errorf("cannot set the engine's metrics up: %w", err)
+		return fmt.Errorf("cannot set up memberlist's metrics: %w", err)
 	}
 	return nil
 }
@@ -88,48 +88,48 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descBuild     = describe("build_info", "Always 1; the labels tell what runs.", "version", "node", "cluster")
+	descBuild     = describe("build_info", "Always 1; the labels identify the build.", "version", "node", "cluster")
 	descMembers   = describe("members", "Members in this node's view by state, itself included.", "state")
 	descCondition = describe("condition", "1 for the condition that this node is in, 0 for the others.", "condition")
-	descReady     = describe("ready", "1 when the node has joined and takes part.")
+	descReady     = describe("ready", "1 when the node has joined its cluster.")
 	descHealth    = describe("health_score", "The node's own health: 0 is best (Lifeguard's local health multiplier).")
 	descEvents    = describe("events_total", "Changes of this node's view since its start.")
 	descVersion   = describe("view_version", "Version of this node's view.")
-	descPending   = describe("broadcasts_pending", "Messages of ours that wait to be gossiped.")
-	descIgnored   = describe("members_ignored_total", "Names that did not fit into the table.")
-	descInputs    = describe("inputs_dropped_total", "Accusations and refutations not looked at because too many waited.")
+	descPending   = describe("broadcasts_pending", "heartbeat messages waiting to be gossiped.")
+	descIgnored   = describe("members_ignored_total", "Members rejected because the member table was full.")
+	descInputs    = describe("inputs_dropped_total", "Accusations and refutations dropped because the queue was full.")
 
-	descAccusations = describe("accusations_total", "Accusations seen, of each accuser the first about a member at an incarnation.")
+	descAccusations = describe("accusations_total", "Accusations seen, counted once per accuser, member and incarnation.")
 	descRefutations = describe("refutations_total", "Refutations seen.")
 	descTestimonies = describe("testimonies_total", "Testimonies against members by outcome: sent, received (new ones of others), rejected.", "outcome")
-	descAbstentions = describe("abstentions_total", "Looks as a witness at which this node's own control probes were not answered either.")
-	descVerdicts    = describe("verdicts_total", "Members that a quorum of witnesses held failed.")
+	descAbstentions = describe("abstentions_total", "Witness probes during which this node's control probes also failed.")
+	descVerdicts    = describe("verdicts_total", "Members declared failed by a quorum of witnesses.")
 	descOverturned  = describe("verdicts_overturned_total", "Verdicts after which the member proved itself alive.")
-	descHeldBack    = describe("failures_held_back_total", "Failures told by the engine that no quorum had confirmed.")
-	descSpared      = describe("failures_spared_total", "Failures held back that the member refuted before anybody was told.")
-	descProbations  = describe("probations_total", "Members that came back, or answered too little, and stay failed until nobody has accused them for a while.")
-	descUnreliable  = describe("unreliable_total", "Members that many accused and that answered hardly any ping: failed, though they refute.")
-	descDetection   = describe("detection_seconds", "Time from the first accusation of a member until it was held failed.")
+	descHeldBack    = describe("failures_held_back_total", "Failures reported by memberlist that no quorum had confirmed.")
+	descSpared      = describe("failures_spared_total", "Held-back failures that the member refuted before they were reported.")
+	descProbations  = describe("probations_total", "Flapping or unreliable members put on probation.")
+	descUnreliable  = describe("unreliable_total", "Members declared failed despite refuting, because they answered few pings.")
+	descDetection   = describe("detection_seconds", "Time from the first accusation of a member until it was declared failed.")
 
-	descHealAttempts = describe("heal_attempts_total", "Addresses of failed members and of seeds that were asked whether somebody is there again.")
-	descHealReached  = describe("heal_reached_total", "Those of them that answered and exchanged state.")
-	descHeals        = describe("heals_total", "Times when members came back after that.")
+	descHealAttempts = describe("heal_attempts_total", "Attempts to reconnect to failed members and seeds.")
+	descHealReached  = describe("heal_reached_total", "Reconnection attempts that led to a state exchange.")
+	descHeals        = describe("heals_total", "Reconnections after which members came back.")
 
 	descComparisons = describe("digest_comparisons_total", "Digests of others compared with this node's, by outcome.", "outcome")
-	descSyncs       = describe("digest_syncs_total", "Exchanges of state begun for a difference or as the safety net, by outcome.", "outcome")
+	descSyncs       = describe("digest_syncs_total", "State exchanges started by a digest mismatch or periodically, by outcome.", "outcome")
 	descSyncBytes   = describe("digest_sync_bytes_total", "Bytes sent and received by these exchanges.")
 
 	descPackets     = describe("transport_packets_total", "UDP packets by direction.", "direction")
-	descStreams     = describe("transport_streams_total", "TCP streams by direction: accepted and dialled.", "direction")
+	descStreams     = describe("transport_streams_total", "TCP streams by direction: accepted and dialed.", "direction")
 	descBytes       = describe("transport_bytes_total", "Bytes of payload by protocol and direction.", "protocol", "direction")
 	descPeerPackets = describe("transport_peer_packets_total", "UDP packets by class of peer and direction.", "peer", "direction")
 	descPeerStreams = describe("transport_peer_streams_total", "TCP streams by class of peer and direction.", "peer", "direction")
 	descPeerBytes   = describe("transport_peer_bytes_total", "Bytes of payload by class of peer, protocol and direction.", "peer", "protocol", "direction")
-	descOpen        = describe("transport_streams_open", "TCP streams of others that are open here now.")
+	descOpen        = describe("transport_streams_open", "Incoming TCP streams that are currently open.")
 	descDrops       = describe("transport_drops_total", "Packets and streams that were not delivered, by reason.", "reason")
-	descDirect      = describe("direct_packets_total", "Accusations, questions about the accused and testimonies that were sent directly to a witness or another member, beside gossip, and goodbyes repeated to accusers.")
-	descUserAlone   = describe("user_packets_total", "Packets sent that hold this program's own messages alone, because the engine had left them no room.")
-	descTapPackets  = describe("tap_packets_total", "Packets whose messages were peeked at, by outcome.", "outcome")
+	descDirect      = describe("direct_packets_total", "Failure detector messages sent directly to a member in addition to gossip.")
+	descUserAlone   = describe("user_packets_total", "Packets sent only for heartbeat messages, because memberlist's packets were full.")
+	descTapPackets  = describe("tap_packets_total", "Packets inspected by the failure detector, by outcome.", "outcome")
 	descTapKinds    = describe("tap_messages_total", "Messages of interest seen in passing packets, by kind.", "kind")
 )
 

@@ -63,7 +63,7 @@ func TestOptInEventCursors(t *testing.T) {
 func TestIncludeAllWorksWithOldAgents(t *testing.T) {
 	old := httptest.NewServer(asHandler(func(w http.ResponseWriter, r *http.Request) error {
 		if r.URL.Query().Has("include") {
-			return badRequest(`query parameter "include" is not known here`, "") // the text of release f3e54e8
+			return badRequest(`unknown query parameter "include"`, "") // the text of release f3e54e8
 		}
 		w.Header().Set("Content-Type", typeStream)
 		_, err := w.Write(encodeEvent(Event{ID: "e-1", Kind: "joined"}).appendTo(nil))

@@ -82,7 +82,7 @@ func TestOwnServicesRefuse(t *testing.T) {
 	h := start127(t, nil)
 	for _, c := range []struct{ path, body, detail string }{
 		{"", `{"port": 80}`, "the service's name is missing"},
-		{"", `{"name": "web", "checks": [{"run": ["true"]}]}`, "a field that this request does not have"}, // an API that runs commands is a remote shell
+		{"", `{"name": "web", "checks": [{"run": ["true"]}]}`, "an unknown field"}, // an API that runs commands is a remote shell
 		{"/web/drain", `{"for": "10"}`, "write 10s for seconds"},
 		{"/web/drain", `{"for": "-10s"}`, "out of range: 1s to 9600h0m0s"},
 		{"/web/beat", `{"every": 25}`, "field every has the wrong type"},

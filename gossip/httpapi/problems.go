@@ -46,11 +46,11 @@ const (
 
 // titles says what each type is, the same for all its occurrences.
 var titles = map[string]string{
-	ProblemBadRequest:     "the request cannot be understood",
+	ProblemBadRequest:     "invalid request",
 	ProblemUnauthorised:   "a token is needed",
 	ProblemForbidden:      "the request is refused",
 	ProblemNoSuchRoute:    "no such path",
-	ProblemMethod:         "the path does not know this method",
+	ProblemMethod:         "method not allowed",
 	ProblemContentType:    "the body's type is not JSON",
 	ProblemTooLarge:       "the body is too large",
 	ProblemNoSuchMember:   "no such member",
@@ -71,7 +71,7 @@ var titles = map[string]string{
 	ProblemKeyring:        "the keyring could not be changed",
 	ProblemRotation:       "the key rotation is not finished",
 	ProblemLeft:           "the node has left",
-	ProblemJoinFailed:     "no seed let the node in",
+	ProblemJoinFailed:     "no seed accepted the node",
 	ProblemTooManyStreams: "too many streams",
 	ProblemUnavailable:    "the node cannot do this now",
 	ProblemTimeout:        "it took too long",
@@ -124,7 +124,7 @@ func asProblem(err error) *problem {
 	case errors.Is(err, gossip.ErrNoSuchMember):
 		return newProblem(http.StatusNotFound, ProblemNoSuchMember, detail, "list the members to see the names that are known here")
 	case errors.Is(err, gossip.ErrNotFailed):
-		return newProblem(http.StatusConflict, ProblemNotFailed, detail, "a running member would refute it: stop its agent, or make it leave; one that has left can be pruned")
+		return newProblem(http.StatusConflict, ProblemNotFailed, detail, "a running member would refute it, so stop its agent first; a member that has left can be pruned")
 	case errors.Is(err, gossip.ErrNoSuchKey):
 		return newProblem(http.StatusNotFound, ProblemNoSuchKey, detail, "list the keys to see their ids, or install the key first")
 	case errors.Is(err, gossip.ErrPrimaryKey):
@@ -136,11 +136,11 @@ func asProblem(err error) *problem {
 	case errors.Is(err, gossip.ErrNoDigest):
 		return newProblem(http.StatusConflict, ProblemNoDigest, detail, "start the agent with sync.digest = true")
 	case errors.Is(err, gossip.ErrLeft):
-		return newProblem(http.StatusConflict, ProblemLeft, detail, "start the agent anew to join again")
+		return newProblem(http.StatusConflict, ProblemLeft, detail, "restart the agent to join again")
 	case errors.Is(err, gossip.ErrClosed):
 		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, detail, "the agent is stopping; try again when it runs")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, detail, "look at the state before trying again")
+		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, detail, "check the state before trying again")
 	}
 	return newProblem(http.StatusInternalServerError, ProblemInternal, detail, "see the agent's log")
 }

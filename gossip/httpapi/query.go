@@ -30,8 +30,8 @@ func readQuery(raw string, known ...string) (url.Values, error) {
 			return nil, badRequest(fmt.Sprintf("the value of query parameter %.64q is not UTF-8 text", name), "write it in UTF-8")
 		}
 		if !slices.Contains(known, name) {
-			return nil, badRequest(fmt.Sprintf("query parameter %.64q is not known here", name)+gossip.Nearest(clip(name), known),
-				"possible are "+orNone(known))
+			return nil, badRequest(fmt.Sprintf("unknown query parameter %.64q", name)+gossip.Nearest(clip(name), known),
+				"use one of "+orNone(known))
 		}
 	}
 	return q, nil
@@ -67,7 +67,7 @@ func readFilter(q url.Values) (memberFilter, error) {
 		for name := range strings.SplitSeq(list, ",") {
 			state, err := membership.ParseState(strings.TrimSpace(name))
 			if err != nil {
-				return f, badRequest(fmt.Sprintf("state %.32q is not known", name), "possible are alive, suspect, failed and left")
+				return f, badRequest(fmt.Sprintf("state %.32q is not known", name), "use alive, suspect, failed or left")
 			}
 			f.states = append(f.states, state)
 		}
@@ -82,7 +82,7 @@ func readFilter(q url.Values) (memberFilter, error) {
 		return f, badRequest("name is given more than once", "use one pattern with * and ?")
 	}
 	if len(q["tag"]) > maxTagFilters {
-		return f, badRequest(fmt.Sprintf("%d tag conditions are too many", len(q["tag"])), fmt.Sprintf("at most %d are possible", maxTagFilters))
+		return f, badRequest(fmt.Sprintf("too many tag conditions (%d)", len(q["tag"])), fmt.Sprintf("use at most %d", maxTagFilters))
 	}
 	for _, pair := range q["tag"] {
 		key, pattern, ok := strings.Cut(pair, "=")
@@ -105,7 +105,7 @@ const maxPattern = 256
 // not used because there * stops at slashes, which tags may hold.
 func compileGlob(pattern string) (*regexp.Regexp, error) {
 	if len(pattern) > maxPattern {
-		return nil, badRequest(fmt.Sprintf("pattern %.64q is longer than %d bytes", pattern, maxPattern), "* stands for any characters, ? for one")
+		return nil, badRequest(fmt.Sprintf("pattern %.64q is longer than %d bytes", pattern, maxPattern), "* matches any characters and ? matches one")
 	}
 	expr := regexp.QuoteMeta(pattern)
 	expr = strings.ReplaceAll(expr, `\*`, `.*`)
@@ -140,7 +140,7 @@ func readEvery(q url.Values, param string, most, usual time.Duration) (time.Dura
 	}
 	every, err := usertext.Duration(q.Get(param))
 	if err != nil || every < time.Second || every > most {
-		return 0, badRequest(fmt.Sprintf("%s %.32q is no duration from 1s to %v", param, q.Get(param), most), "give one as in "+param+"=3s")
+		return 0, badRequest(fmt.Sprintf("%s %.32q is not a duration from 1s to %v", param, q.Get(param), most), "use a value such as "+param+"=3s")
 	}
 	return every, nil
 }
@@ -157,7 +157,7 @@ func readBacklog(q url.Values) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n > maxBacklog {
-		return 0, badRequest(fmt.Sprintf("backlog %.32q is no whole number up to %d", text, maxBacklog), "leave it out to begin with what comes next")
+		return 0, badRequest(fmt.Sprintf("backlog %.32q is not a whole number up to %d", text, maxBacklog), "omit it to start with the next event")
 	}
 	return n, nil
 }

@@ -38,7 +38,7 @@ func (s *Server) servicesAPI() capability {
 var (
 	descInstances = describe("service_instances", "Instances of services as this node sees them, by state; _others are those of all services beyond the first 200.", "service", "state")
 	descFailOpen  = describe("services_fail_open", "Services whose unhealthy instances get traffic because none is healthy.")
-	descService   = describe("service_changes_total", "Changes of instances of services since the node's start.", "service")
+	descService   = describe("service_changes_total", "Changes to service instances since the node started.", "service")
 )
 
 func (s *Server) collectServices(m *scrape) {
@@ -70,7 +70,7 @@ func (s *Server) services() (*gossip.Services, error) {
 	if node, ok := s.cfg.Node.(ServiceNode); ok {
 		return node.Services(), nil
 	}
-	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node knows nothing of services", "ask an agent of heartbeat")
+	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node does not support services", "query a heartbeat agent")
 }
 
 // asked is how each answer about services begins.
@@ -93,7 +93,7 @@ func (s *Server) endServices(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, endServicesTime)
 	defer cancel()
 	if err := node.EndServices(ctx); err != nil {
-		s.log.Warn().Str("part", "api").Err(err).Msg("not all members know that this node's services are gone; they notice when those accept no connections")
+		s.log.Warn().Str("part", "api").Err(err).Msg("some members have not acknowledged the removal of this node's services; they will notice when connections fail")
 	}
 }
 
@@ -126,10 +126,10 @@ func (s *Server) getService(r *http.Request, services *gossip.Services) (any, er
 	q := r.URL.Query()
 	onlyServing, err := strconv.ParseBool(cmp.Or(q.Get("serving"), "false"))
 	if err != nil {
-		return nil, badRequest(fmt.Sprintf("serving %.32q is neither true nor false", q.Get("serving")), "leave it out for all instances")
+		return nil, badRequest(fmt.Sprintf("serving %.32q is neither true nor false", q.Get("serving")), "omit it to list all instances")
 	}
 	if len(q.Get("for")) > maxPattern {
-		return nil, badRequest(fmt.Sprintf("the key after for has %d bytes, and %d are possible", len(q.Get("for")), maxPattern), "use a shorter key, such as a hash of yours")
+		return nil, badRequest(fmt.Sprintf("the key in for has %d bytes; the limit is %d", len(q.Get("for")), maxPattern), "use a shorter key, such as a hash of yours")
 	}
 	filter, err := readFilter(q)
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *Server) preferZone(instances []gossip.Instance, tag string) []gossip.In
 }
 
 func noSuchService(name string) *problem {
-	return newProblem(http.StatusNotFound, ProblemNoSuchService, fmt.Sprintf("no member tells of a service %.80q", name), "list the services to see the names that are known here")
+	return newProblem(http.StatusNotFound, ProblemNoSuchService, fmt.Sprintf("no member advertises the service %.80q", name), "list the services to see the names that are known here")
 }
 
 // getCheck is for balancers, which go by the status and send no token: so it tells no

@@ -300,7 +300,7 @@ func (s *story) left() {
 		}
 		return
 	}
-	s.heading("counts as left since")
+	s.heading("has been marked as left since")
 	by := ""
 	if e != nil && e.By != "" {
 		by = " at " + e.By
@@ -311,7 +311,7 @@ func (s *story) left() {
 
 func (s *story) removed() {
 	e := s.turning(kindRemoved, kindForcedOut, kindLeft, kindFailed, kindVerdict)
-	s.say("%s is not on the list of %s any more.", s.why.Name, s.why.Node)
+	s.say("%s is no longer in the member list of %s.", s.why.Name, s.why.Node)
 	if e == nil {
 		return
 	}

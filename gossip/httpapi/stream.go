@@ -161,7 +161,7 @@ func (s *Server) pump(ctx context.Context, st *stream, position func() string, n
 		if err != nil {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				s.metrics.cut.Inc()
-				s.log.Debug().Str("part", "api").Err(err).Msg("a subscriber that did not keep up was cut off")
+				s.log.Debug().Str("part", "api").Err(err).Msg("disconnected a subscriber that did not keep up")
 			}
 			return
 		}
@@ -235,7 +235,7 @@ type start struct {
 func (s *Server) beginAt(r *http.Request, q url.Values) (start, error) {
 	since, backlog := q.Get("since"), q.Has("backlog")
 	if since != "" && backlog {
-		return start{}, badRequest("since and backlog are given together", "decide for one of them")
+		return start{}, badRequest("since and backlog are given together", "use only one of them")
 	}
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
 		since, backlog = last, false
@@ -303,7 +303,7 @@ func (e *eventStream) read(ctx context.Context) (Event, error) {
 	if ev.Lost > 0 {
 		e.passed = ev.ID - 1
 		return Event{ID: e.position(), Kind: EventLost, At: e.now().UTC(), Lost: ev.Lost,
-			Reason: "these events are no longer held; the members should be read again"}, nil
+			Reason: "these events are no longer available; read the members again"}, nil
 	}
 	e.passed = ev.ID
 	id, at := e.position(), ev.Change.At
@@ -393,5 +393,5 @@ func parseLevel(text string) (zerolog.Level, error) {
 	case "debug", "info", "warn", "error":
 		return zerolog.ParseLevel(text)
 	}
-	return 0, badRequest(fmt.Sprintf("level %.32q is not known", text), "possible are debug, info, warn and error")
+	return 0, badRequest(fmt.Sprintf("level %.32q is not known", text), "use debug, info, warn or error")
 }

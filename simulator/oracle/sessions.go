@@ -80,7 +80,7 @@ func (s *sessions) well(node int) {
 func (j *Judge) Release(r Release) (ruling string, err error) {
 	s := j.clients
 	if r.Client < 0 || r.Client >= s.Each {
-		return "", fmt.Errorf("take a release at %s: %s has no client %d", r.At, j.name(r.Owner), r.Client)
+		return "", fmt.Errorf("record a release at %s: %s has no client %d", r.At, j.name(r.Owner), r.Client)
 	}
 	if ok, err := j.admit("a release", r.At, r.Observer, r.Owner); !ok || r.At < 0 {
 		return "", err
@@ -88,10 +88,10 @@ func (j *Judge) Release(r Release) (ruling string, err error) {
 	n := &s.nodes[r.Owner]
 	if !n.off {
 		excuse := j.excuse(r.Observer, r.Owner)
-		ruling = "which cannot be helped, for " + excuse
+		ruling = "unavoidable, because " + excuse
 		if excuse == "" {
 			s.wrong++
-			ruling = "wrongly, for the client is there and nothing kept " + j.name(r.Observer) + " from knowing"
+			ruling = "wrong, because the client is connected and nothing kept " + j.name(r.Observer) + " from knowing"
 		}
 		if !j.nodes[r.Owner].away.on {
 			return ruling, nil
@@ -106,9 +106,9 @@ func (j *Judge) Release(r Release) (ruling string, err error) {
 	}
 	switch {
 	case n.off && t.times == 1:
-		ruling = "rightly, for the machine has gone off"
+		ruling = "correct, because the host failed"
 	case n.off:
-		ruling = "once more, for " + j.name(t.first) + " was told before"
+		ruling = "duplicate, because " + j.name(t.first) + " already got the release"
 	}
 	return ruling, nil
 }
@@ -117,7 +117,7 @@ func (j *Judge) Release(r Release) (ruling string, err error) {
 // may be behind it. An outage that is shorter than the grace is no reason.
 func (j *Judge) excuse(observer, owner int) string {
 	o, since := &j.nodes[owner], j.now-j.timing.Longest
-	frozen := j.name(owner) + " was frozen, and heard of no client"
+	frozen := j.name(owner) + " was paused and got no keepalives"
 	if observer == owner {
 		if o.held.since(min(since, j.now-j.clients.TTL)) {
 			return frozen
@@ -188,7 +188,7 @@ func releasedWithin(e *scenario.Released, runs []RunResult) Outcome {
 	for i := range runs {
 		r := runs[i].Sessions
 		if r == nil || r.Lost == 0 {
-			return Outcome{Text: fmt.Sprintf("No machine with sessions went off in the run with seed %d.", runs[i].Seed), Seeds: []uint64{runs[i].Seed}}
+			return Outcome{Text: fmt.Sprintf("No host with sessions failed in the run with seed %d.", runs[i].Seed), Seeds: []uint64{runs[i].Seed}}
 		}
 		all.Lost, all.Never, all.Again, all.Wrong = all.Lost+r.Lost, all.Never+r.Never, all.Again+r.Again, all.Wrong+r.Wrong
 		if r.Never < r.Lost {
@@ -208,16 +208,16 @@ func releasedWithin(e *scenario.Released, runs []RunResult) Outcome {
 	}
 	text = fmt.Sprintf("The slowest release took %s, %s", took, text)
 	if all.Never > 0 {
-		text += fmt.Sprintf("; %d never came", all.Never)
+		text += fmt.Sprintf("; %d never released", all.Never)
 	}
 	if all.Again > 0 {
-		text += fmt.Sprintf("; %d came more than once", all.Again)
+		text += fmt.Sprintf("; %d released more than once", all.Again)
 	}
 	switch {
 	case all.Wrong == 1:
-		text += "; 1 was of a client that was there"
+		text += "; 1 release was of a connected client"
 	case all.Wrong > 1:
-		text += fmt.Sprintf("; %d were of clients that were there", all.Wrong)
+		text += fmt.Sprintf("; %d releases were of connected clients", all.Wrong)
 	}
 	return Outcome{Holds: len(seeds) == 0, Text: text + ofRuns(len(seeds), len(runs)) + ".", Seeds: seeds}
 }

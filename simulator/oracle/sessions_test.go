@@ -24,16 +24,16 @@ timeline:
 		Release
 		ruling string
 	}{
-		{Release{At: 12 * time.Second, Observer: 0, Owner: 1, Client: 0}, "rightly, for the machine has gone off"},
-		{Release{At: 13 * time.Second, Observer: 2, Owner: 1, Client: 1}, "rightly, for the machine has gone off"},
-		{Release{At: 14 * time.Second, Observer: 3, Owner: 1, Client: 1}, "once more, for n3 was told before"}, // the third one is forgotten
-		{Release{At: 62 * time.Second, Observer: 0, Owner: 2, Client: 0}, "wrongly, for the client is there and nothing kept n1 from knowing"},
-		{Release{At: 100 * time.Second, Observer: 0, Owner: 0, Client: 2}, "wrongly, for the client is there and nothing kept n1 from knowing"},
-		{Release{At: 125 * time.Second, Observer: 0, Owner: 3, Client: 0}, "which cannot be helped, for there was no way to n4"}, // and soon the client is gone
-		{Release{At: 133 * time.Second, Observer: 0, Owner: 3, Client: 1}, "rightly, for the machine has gone off"},
-		{Release{At: 135 * time.Second, Observer: 0, Owner: 3, Client: 2}, "rightly, for the machine has gone off"},
-		{Release{At: 229 * time.Second, Observer: 0, Owner: 4, Client: 0}, "wrongly, for the client is there and nothing kept n1 from knowing"}, // the agent may be back soon
-		{Release{At: 231 * time.Second, Observer: 0, Owner: 4, Client: 1}, "which cannot be helped, for n5 had been stopped for 30s"},
+		{Release{At: 12 * time.Second, Observer: 0, Owner: 1, Client: 0}, "correct, because the host failed"},
+		{Release{At: 13 * time.Second, Observer: 2, Owner: 1, Client: 1}, "correct, because the host failed"},
+		{Release{At: 14 * time.Second, Observer: 3, Owner: 1, Client: 1}, "duplicate, because n3 already got the release"}, // the third one is forgotten
+		{Release{At: 62 * time.Second, Observer: 0, Owner: 2, Client: 0}, "wrong, because the client is connected and nothing kept n1 from knowing"},
+		{Release{At: 100 * time.Second, Observer: 0, Owner: 0, Client: 2}, "wrong, because the client is connected and nothing kept n1 from knowing"},
+		{Release{At: 125 * time.Second, Observer: 0, Owner: 3, Client: 0}, "unavoidable, because there was no way to n4"}, // and soon the client is gone
+		{Release{At: 133 * time.Second, Observer: 0, Owner: 3, Client: 1}, "correct, because the host failed"},
+		{Release{At: 135 * time.Second, Observer: 0, Owner: 3, Client: 2}, "correct, because the host failed"},
+		{Release{At: 229 * time.Second, Observer: 0, Owner: 4, Client: 0}, "wrong, because the client is connected and nothing kept n1 from knowing"}, // the agent may be back soon
+		{Release{At: 231 * time.Second, Observer: 0, Owner: 4, Client: 1}, "unavoidable, because n5 had been stopped for 30s"},
 	} {
 		if ruling, err := j.Release(tt.Release); err != nil || ruling != tt.ruling {
 			t.Errorf("%+v: %q, %v", tt.Release, ruling, err)
@@ -94,13 +94,13 @@ func TestReleasedIsExpected(t *testing.T) {
 	}{
 		{"right", soon, &Released{Lost: 50, Slowest: 5}, true, "The slowest release took 5 s, of 50 sessions in 1 run."},
 		{"late", soon, &Released{Lost: 50, Slowest: 6}, false, "The slowest release took 6 s (allowed: 5 s), of 50 sessions in 1 run."},
-		{"missing", soon, &Released{Lost: 50, Never: 1, Slowest: 5}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 1 never came."},
+		{"missing", soon, &Released{Lost: 50, Never: 1, Slowest: 5}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 1 never released."},
 		{"all missing", soon, &Released{Lost: 1, Never: 1, Slowest: never}, false, "None of 1 session in 1 run was released."},
-		{"double", soon, &Released{Lost: 50, Again: 2, Slowest: 5}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 2 came more than once."},
+		{"double", soon, &Released{Lost: 50, Again: 2, Slowest: 5}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 2 released more than once."},
 		{"double, which is allowed", scenario.Released{Within: 5 * time.Second}, &Released{Lost: 50, Again: 2, Slowest: 5, Wrong: 1}, true,
-			"The slowest release took 5 s, of 50 sessions in 1 run; 2 came more than once; 1 was of a client that was there."},
-		{"wrong", soon, &Released{Lost: 50, Slowest: 5, Wrong: 3}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 3 were of clients that were there."},
-		{"nothing to release", soon, &Released{Slowest: never}, false, "No machine with sessions went off in the run with seed 7."},
+			"The slowest release took 5 s, of 50 sessions in 1 run; 2 released more than once; 1 release was of a connected client."},
+		{"wrong", soon, &Released{Lost: 50, Slowest: 5, Wrong: 3}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 3 releases were of connected clients."},
+		{"nothing to release", soon, &Released{Slowest: never}, false, "No host with sessions failed in the run with seed 7."},
 	} {
 		got := Evaluate([]scenario.Expectation{{Released: &tt.expect}}, []RunResult{{Seed: 7, Sessions: tt.got}})[0]
 		if got.Holds != tt.holds || got.Text != tt.text || len(got.Seeds) == 0 != tt.holds {

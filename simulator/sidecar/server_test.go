@@ -126,7 +126,7 @@ func TestWithoutATokenOnlyOnLoopback(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Serve(t.Context(), ln); err == nil || !strings.Contains(err.Error(), "can be reached from other machines") {
+	if err := s.Serve(t.Context(), ln); err == nil || !strings.Contains(err.Error(), "is reachable from other hosts") {
 		t.Errorf("served on all addresses without a token: %v", err)
 	}
 }

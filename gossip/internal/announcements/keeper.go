@@ -153,6 +153,6 @@ func (k *Keeper) renew(ctx context.Context, a Announcement, body []byte) {
 	}
 	if err := k.node.Post(KeyPrefix+a.Key, k.kind, body); err != nil {
 		log := k.node.Logger()
-		log.Warn().Err(err).Str("key", a.Key).Msg("an announcement of the last run is lost")
+		log.Warn().Err(err).Str("key", a.Key).Msg("an announcement from the previous run could not be restored")
 	}
 }

@@ -33,7 +33,7 @@ func Encode(a Announcement) ([]byte, error) {
 	case a.Key == "" || len(a.Key) > MaxKey:
 		return nil, fmt.Errorf("announce %.80q: the key has 1 to %d bytes", a.Key, MaxKey)
 	case len(a.Text) > MaxText:
-		return nil, fmt.Errorf("announce %s: the text has %d bytes, and %d are possible: announce where the rest can be read", a.Key, len(a.Text), MaxText)
+		return nil, fmt.Errorf("announce %s: the text has %d bytes; the limit is %d, so announce a link to the rest", a.Key, len(a.Text), MaxText)
 	case !utf8.ValidString(a.Key) || !utf8.ValidString(a.Text):
 		return nil, fmt.Errorf("announce %q: it is not UTF-8 text", a.Key)
 	}

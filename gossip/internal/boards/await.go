@@ -36,7 +36,7 @@ func (k *Keeper) Await(ctx context.Context) (silent []string, err error) {
 			for _, m := range lacking {
 				silent = append(silent, m.Name)
 			}
-			return silent, fmt.Errorf("%d members have not said that they have the board: %w", len(silent), context.Cause(ctx))
+			return silent, fmt.Errorf("%d members have not acknowledged this node's gossiped state: %w", len(silent), context.Cause(ctx))
 		case <-time.After(time.Duration(rounds) * k.cfg.GossipInterval):
 		}
 	}

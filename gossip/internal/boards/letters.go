@@ -37,7 +37,7 @@ func (k *Keeper) sendLetters(view *membership.View, letters []letter) {
 		}
 		message, err := wire.Encode(l.message)
 		if err != nil {
-			k.cfg.Logger.Debug().Err(err).Str("member", l.to).Msg("boards were not sent")
+			k.cfg.Logger.Debug().Err(err).Str("member", l.to).Msg("gossiped state was not sent")
 			continue
 		}
 		if !k.sent.budget.Take(1+len(message)/letterUnit, time.Now()) { // anybody can ask in the name of others
@@ -59,7 +59,7 @@ func (k *Keeper) sendOnStream(m membership.Member, message []byte) {
 	begun := k.node.Go(func(context.Context) {
 		defer k.sent.streams.Add(-1)
 		if err := k.node.SendOnStream(m, message); err != nil {
-			k.cfg.Logger.Debug().Err(err).Str("member", m.Name).Msg("boards were not sent; sums will tell, and they are tried again")
+			k.cfg.Logger.Debug().Err(err).Str("member", m.Name).Msg("gossiped state was not sent; anti-entropy will repair it")
 		}
 	})
 	if !begun {

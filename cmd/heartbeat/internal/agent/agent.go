@@ -169,9 +169,9 @@ func (a *agent) start(ctx context.Context) error {
 func explainStart(s *config.Settings, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return s.Blame("network.port", fmt.Errorf("%w; end that process, or give this agent another network.port (0 takes a free one) or network.bind", err))
+		return s.Blame("network.port", fmt.Errorf("%w; stop that process, or give this agent another network.port (0 picks a free one) or network.bind", err))
 	case errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, transport.ErrNoInterface):
-		return s.Blame("network.bind", fmt.Errorf("%w; set network.bind to an address or interface of this machine, and network.advertise to what others reach it by", err))
+		return s.Blame("network.bind", fmt.Errorf("%w; set network.bind to an address or interface of this host, and network.advertise to the address that other nodes use", err))
 	}
 	return fmt.Errorf("cannot start the node: %w", err)
 }
@@ -233,7 +233,7 @@ func (a *agent) serve(ctx context.Context) error {
 		select {
 		case <-started.C:
 			if err := trim(); err != nil {
-				a.log.Debug().Err(err).Msg("memory that the start has needed stays in use")
+				a.log.Debug().Err(err).Msg("cannot release the memory used during startup")
 			}
 		case <-a.hup:
 			a.reloadOnSignal(work)
@@ -241,7 +241,7 @@ func (a *agent) serve(ctx context.Context) error {
 			answer, err := a.reload(work)
 			done <- reloaded{answer, err}
 		case <-a.leaving:
-			a.log.Info().Msg("the node has left by the API: the agent ends")
+			a.log.Info().Msg("the node left the cluster through the API; stopping the agent")
 			return a.end(nil)
 		case err := <-a.ended:
 			return a.end(err)
@@ -268,11 +268,11 @@ func (a *agent) announce() {
 	line.Stringer("took", time.Since(a.began).Round(time.Millisecond)).Msg("the agent is up")
 	if !info.Encrypted {
 		if ap, err := net.ResolveTCPAddr("tcp", info.Advertise); err == nil && !ap.IP.IsLoopback() {
-			a.log.Warn().Msg("encryption is off: whoever reaches the gossip port can read all messages and make members look failed (encryption.keyring)")
+			a.log.Warn().Msg("encryption is off: anyone who reaches the gossip port can read all messages and make members look failed (encryption.keyring)")
 		}
 	}
 	if a.dir == nil {
-		a.log.Info().Msg("nothing is kept across restarts: a restart relies on the seeds alone (data_dir)")
+		a.log.Info().Msg("data_dir is not set, so no state is saved and a restart relies on the seeds")
 	}
 	a.notify.ready(statusOf(a.node.View()))
 }
@@ -295,18 +295,18 @@ func (a *agent) end(cause error) error {
 	if lost := a.saveLast(); lost != nil && !leftByAPI {
 		cause = errors.Join(cause, lost)
 	}
-	a.log.Info().Msg("the agent has ended")
+	a.log.Info().Msg("the agent has stopped")
 	return cause
 }
 
 func (a *agent) leave() {
 	limit := a.settings.Leave.Timeout
-	a.log.Info().Stringer("at_most", limit).Msg("leaving the cluster; a second signal ends the agent at once")
+	a.log.Info().Stringer("at_most", limit).Msg("leaving the cluster; a second signal stops the agent immediately")
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	a.awaitJoin(ctx)
 	if err := a.node.Leave(ctx); err != nil {
-		a.log.Warn().Err(err).Msg("the leave was not confirmed by others")
+		a.log.Warn().Err(err).Msg("other members did not confirm the leave")
 	}
 }
 

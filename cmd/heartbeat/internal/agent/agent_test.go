@@ -107,7 +107,7 @@ func TestStartErrors(t *testing.T) {
 		key   string
 		want  []string
 	}{
-		{"busy gossip port", []string{"network.port=" + busy}, "network.port", []string{"in use", "0 takes a free one"}},
+		{"busy gossip port", []string{"network.port=" + busy}, "network.port", []string{"in use", "0 picks a free one"}},
 		{"busy API port", []string{"api.address=127.0.0.1:" + busy}, "api.address", []string{"in use", "api.address"}},
 		{"API for everybody without a token", []string{"api.address=0.0.0.0:0"}, "api.address", []string{"api.token_file"}},
 		{"data directory in use", []string{"data_dir=" + shared}, "data_dir", []string{"another agent", "process "}},
@@ -272,7 +272,7 @@ func TestWithoutAnAPI(t *testing.T) {
 func TestANodeThatNobodyReachesIsNotReady(t *testing.T) {
 	a := begin(t, "a")
 	b := begin(t, "b", "network.advertise=127.0.0.99", "cluster.seeds="+a.gossip)
-	line := b.log.wait(t, "the others cannot reach this node at 127.0.0.99:")
+	line := b.log.wait(t, "other members cannot reach this node at 127.0.0.99:")
 	why := fmt.Sprint(line["message"])
 	if !strings.Contains(why, "set network.advertise") {
 		t.Errorf("the log does not say what to do: %s", why)

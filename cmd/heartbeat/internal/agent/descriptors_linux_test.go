@@ -40,7 +40,7 @@ func TestOutOfFileDescriptors(t *testing.T) {
 	if err := another.Health(ctx); err == nil {
 		t.Error("a new connection is answered though there is no descriptor for it")
 	}
-	b.log.wait(t, "the API of the agent cannot accept connections, and tries again: this process has as many files and connections open as it may")
+	b.log.wait(t, "the API of the agent cannot accept connections and is retrying: this process has reached its limit of open files")
 	limit(was.Cur)
 	b.log.wait(t, "the API of the agent accepts connections again")
 	if err := another.Health(t.Context()); err != nil {

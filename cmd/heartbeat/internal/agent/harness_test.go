@@ -180,7 +180,7 @@ func beginWith(t *testing.T, opts Options) *running {
 	eventually(t, func() string {
 		select {
 		case err := <-r.done:
-			t.Fatalf("the agent has ended: %v", err)
+			t.Fatalf("the agent has stopped: %v", err)
 		default:
 		}
 		if r.log.find("the agent is up") == nil {

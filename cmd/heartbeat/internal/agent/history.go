@@ -123,7 +123,7 @@ type history struct {
 
 func newHistory(file keptFile, cluster string) *history {
 	file.name, file.content = historyName, "the changes of the last hour"
-	file.ofLastRun, file.without = "the changes before this start", "the history begins anew"
+	file.ofLastRun, file.without = "the changes before this start", "the history starts empty"
 	return &history{file: file, past: past{Cluster: cluster, States: map[string]string{}}}
 }
 
@@ -132,7 +132,7 @@ func (h *history) load() {
 	h.file.load(func(data []byte) error {
 		p, err := decodePast(data)
 		if err == nil && p.Cluster != h.past.Cluster {
-			err = fmt.Errorf("it is of cluster %q", p.Cluster)
+			err = fmt.Errorf("it belongs to cluster %q", p.Cluster)
 		}
 		if err == nil {
 			h.past = p

@@ -23,7 +23,7 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 	}
 	if len(seeds)+len(known) == 0 {
 		a.joined.Store(true)
-		a.log.Info().Msg("no seeds are set and no members are known: the node is alone until others join it (cluster.seeds)")
+		a.log.Info().Msg("no seeds are set and no members are known: the node is alone until another one joins it (cluster.seeds)")
 		return
 	}
 	settled := make(chan struct{})
@@ -46,7 +46,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds, known []string, settled fu
 	case ctx.Err() != nil:
 		return // told to end, or begun anew with other seeds
 	case err != nil:
-		a.log.Error().Str("error", oneLine(err)).Msg("joining was given up")
+		a.log.Error().Str("error", oneLine(err)).Msg("gave up joining")
 		return
 	}
 	a.joined.Store(true)

@@ -39,7 +39,7 @@ func (k *keeper) load(self string, rejoin bool) {
 		case err != nil:
 			return err
 		case s.Cluster != k.cluster:
-			return fmt.Errorf("it is of cluster %q", s.Cluster)
+			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		case s.Left && !rejoin:
 			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully: its members are not used to rejoin (leave.rejoin)")
 		default:

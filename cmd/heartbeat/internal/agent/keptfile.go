@@ -138,7 +138,7 @@ func (f *keptFile) save(data []byte, err error) bool {
 	}
 	switch {
 	case err != nil && f.err == nil:
-		f.log.Warn().Err(err).Msgf("cannot save %s: the file stays as it was; it is tried again until it works", f.content)
+		f.log.Warn().Err(err).Msgf("cannot save %s; keeping the previous file and retrying", f.content)
 	case err == nil && f.err != nil:
 		f.log.Info().Msgf("%s are saved again", f.content)
 	}
@@ -174,10 +174,10 @@ func unseal(kind, version string, data []byte, into ...any) error {
 	case !ours:
 		return fmt.Errorf("it does not begin with %q", "heartbeat "+kind)
 	case its != version:
-		return fmt.Errorf("it is of version %.16q, which this agent does not read", its)
+		return fmt.Errorf("it has version %.16q, which this agent cannot read", its)
 	}
 	if got := sha256.Sum256(body); !whole || !hasSum || sum != hex.EncodeToString(got[:]) {
-		return errors.New("its checksum does not match: it is torn or was changed")
+		return errors.New("its checksum does not match: it is incomplete or was modified")
 	}
 	for _, content := range into {
 		if err := json.Unmarshal(body, content); err != nil {

@@ -118,7 +118,7 @@ func TestLogFormats(t *testing.T) {
 		h := newLogHub(logOutput(&out, format), zerolog.InfoLevel)
 		log := h.Logger()
 		log.Info().Str("node", "n1").Msg("hello")
-		log.Warn().Msg("refused x\x1b[2J\u009b2J\u202e\ny: its name holds control characters") // as a peer has chosen it
+		log.Warn().Msg("refused x\x1b[2J\u009b2J\u202e\ny: its name contains control characters") // as a peer has chosen it
 		h.Close()
 		if got := strings.HasPrefix(out.String(), "{"); got != isJSON || !strings.Contains(out.String(), "hello") {
 			t.Errorf("%s: %q", format, out.String())

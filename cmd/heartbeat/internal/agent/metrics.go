@@ -36,7 +36,7 @@ var engineMetrics = sync.OnceValues(func() (*sink.PrometheusSink, error) {
 func newRegistry() (*prometheus.Registry, error) {
 	engine, err := engineMetrics()
 	if err != nil {
-		return nil, fmt.Errorf("cannot set up the engine's metrics: %w", err)
+		return nil, fmt.Errorf("cannot set up memberlist's metrics: %w", err)
 	}
 	registry := prometheus.NewRegistry()
 	for _, c := range []prometheus.Collector{

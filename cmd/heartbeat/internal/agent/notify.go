@@ -33,7 +33,7 @@ func newNotifier(log zerolog.Logger) *notifier {
 		return n
 	}
 	if !strings.HasPrefix(address, "/") && !strings.HasPrefix(address, "@") {
-		log.Warn().Str("socket", address).Msg("the service manager's socket is of a kind that is not supported: it is told nothing")
+		log.Warn().Str("socket", address).Msg("the service manager's socket type is not supported, so it gets no status")
 		return n
 	}
 	n.address = address
@@ -62,9 +62,9 @@ func (n *notifier) send(lines ...string) bool {
 	switch failed := err != nil; {
 	case failed == n.failing.Swap(failed):
 	case failed:
-		n.log.Warn().Err(err).Msg("cannot tell the service manager how the agent is; it is tried again")
+		n.log.Warn().Err(err).Msg("cannot notify the service manager; retrying")
 	default:
-		n.log.Info().Msg("the service manager is told again how the agent is")
+		n.log.Info().Msg("notifying the service manager works again")
 	}
 	return err == nil
 }
@@ -79,7 +79,7 @@ func (n *notifier) alive()                   { n.send("WATCHDOG=1") }
 func (n *notifier) reloading() {
 	now, err := monotonicMicros()
 	if err != nil {
-		n.log.Debug().Err(err).Msg("cannot read the monotonic clock: the service manager is not told of the reload")
+		n.log.Debug().Err(err).Msg("cannot read the monotonic clock: the service manager is not notified of the reload")
 		return
 	}
 	n.send("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", now), "STATUS=reloading")

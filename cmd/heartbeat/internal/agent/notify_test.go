@@ -125,7 +125,7 @@ func TestAServiceManagerThatComesBack(t *testing.T) {
 			t.Error("nobody listens, and it says that it was heard")
 		}
 	}
-	if got := strings.Count(log.String(), "cannot tell the service manager"); got != 1 {
+	if got := strings.Count(log.String(), "cannot notify the service manager"); got != 1 {
 		t.Errorf("%d warnings, want 1:\n%s", got, &log)
 	}
 	m = listenNotify(t, address)

@@ -118,7 +118,7 @@ func (a *agent) takeOver(ctx context.Context, key string, next *config.Settings)
 	case "log.level":
 		level, err := zerolog.ParseLevel(next.Log.Level)
 		if err != nil {
-			a.log.Error().Err(err).Msg("the log level stays as it was")
+			a.log.Error().Err(err).Msg("the log level is unchanged")
 			return false
 		}
 		a.hub.SetLevel(level)

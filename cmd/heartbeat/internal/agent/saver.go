@@ -68,7 +68,7 @@ func (s *saver) await(ctx context.Context, a *attempt, limit time.Duration) erro
 		return ctx.Err()
 	case <-time.After(limit):
 		s.file.metrics.failed(s.file.name, errDiskHangs)
-		return fmt.Errorf("the data directory does not answer: %s is not written yet", s.file.name)
+		return fmt.Errorf("the data directory does not respond: %s is not written yet", s.file.name)
 	}
 }
 

@@ -49,7 +49,7 @@ func decodeSnapshot(data []byte) (snapshot, error) {
 
 func (s snapshot) check() error {
 	if len(s.Members) > maxSnapshotMembers {
-		return fmt.Errorf("it holds %d members: at most %d are possible", len(s.Members), maxSnapshotMembers)
+		return fmt.Errorf("it lists %d members; the limit is %d", len(s.Members), maxSnapshotMembers)
 	}
 	for i, m := range s.Members {
 		if m.Name == "" || len(m.Name) > maxSnapshotName || !m.Addr.IsValid() || m.Addr.Port() == 0 || m.Addr.Addr().IsUnspecified() || m.Addr.Addr().IsMulticast() {

@@ -354,7 +354,7 @@ func TestADiskThatHangs(t *testing.T) {
 	if err := b.end(t); err != nil {
 		t.Error(err)
 	}
-	if b.log.find("the data directory does not answer") == nil {
+	if b.log.find("the data directory does not respond") == nil {
 		t.Error("the log does not say that the directory does not answer")
 	}
 	waitState(t, a.api, "b", "left")

@@ -34,7 +34,7 @@ type storeHeader struct {
 
 func newStoreFile(file keptFile, store gossip.Store, owner storeHeader) *storeFile {
 	file.name, file.limit, file.content = store.Name, maxStoreBytes, "the contents of the "+store.Name+" file"
-	file.ofLastRun, file.without = file.content, "only what other members have copies of comes back"
+	file.ofLastRun, file.without = file.content, "only data that other members have replicated is restored"
 	return &storeFile{keptFile: file, store: store, owner: owner}
 }
 
@@ -68,7 +68,7 @@ func (f *storeFile) decode(data []byte) (state []byte, at time.Time, err error) 
 		return nil, at, err
 	}
 	if head.Node != f.owner.Node || head.Cluster != f.owner.Cluster {
-		return nil, at, fmt.Errorf("it is of node %q in cluster %q", head.Node, head.Cluster)
+		return nil, at, fmt.Errorf("it belongs to node %q in cluster %q", head.Node, head.Cluster)
 	}
 	state = []byte(fields[f.name])
 	if !bytes.HasPrefix(state, []byte("{")) {

@@ -7,8 +7,8 @@ import (
 
 // Supported says whether an agent can run on this system, and if not, what to do instead.
 func Supported() error {
-	return errors.New("an agent does not run on Windows: run it on Linux, macOS or FreeBSD (WSL is a Linux). " +
-		"From here the other commands ask any agent whose API this machine reaches: heartbeat --address HOST:PORT members")
+	return errors.New("an agent does not run on Windows: run it on Linux, macOS or FreeBSD (or in WSL). " +
+		"The other commands work here against a remote agent: heartbeat --address HOST:PORT members")
 }
 
 func lockFile(*os.File) error { return errors.ErrUnsupported }

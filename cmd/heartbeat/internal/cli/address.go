@@ -4,7 +4,7 @@ import "github.com/urfave/cli/v2"
 
 func (a *app) addressVerb() *cli.Command {
 	return &cli.Command{
-		Name: "address", Category: categoryOther,
+		Name:      "address",
 		Usage:     "hold virtual IPs while this host is the leader",
 		ArgsUsage: "ADDRESS/BITS...",
 		Description: "Run it under a lead with a lease of at least 3s:\n" +

@@ -12,13 +12,13 @@ import (
 
 func (a *app) agentVerb() *cli.Command {
 	return &cli.Command{
-		Name: "agent", Category: categoryRun,
-		Usage: "run a node in the foreground until Ctrl-C or SIGTERM",
-		Description: "Settings come from the file, then environment variables (HEARTBEAT_PROBE_INTERVAL\n" +
-			"for probe.interval), then flags, the later over the earlier. `heartbeat config\n" +
-			"sample` explains them all; `heartbeat config show` with the same flags tells what\n" +
-			"would count. The log goes to stderr. Ctrl-C or SIGTERM leaves the cluster\n" +
-			"gracefully, a second one ends at once, SIGHUP reads the settings anew.",
+		Name:  "agent",
+		Usage: "run the agent in the foreground until Ctrl-C or SIGTERM",
+		Description: "Flags override environment variables (HEARTBEAT_PROBE_INTERVAL for probe.interval), which\n" +
+			"override the configuration file. `heartbeat config sample` explains every setting, and\n" +
+			"`heartbeat config show` prints the effective values. The log goes to stderr. Ctrl-C or\n" +
+			"SIGTERM leaves the cluster gracefully, and a second signal stops the agent immediately.\n" +
+			"SIGHUP reloads the configuration.",
 		Flags: settingFlags(),
 		Action: func(c *cli.Context) error {
 			if err := agent.Supported(); err != nil {

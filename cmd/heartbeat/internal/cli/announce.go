@@ -11,11 +11,11 @@ import (
 func (a *app) announceVerb() *cli.Command {
 	return &cli.Command{
 		Name: "announce", Category: categoryAsk,
-		Usage:     "tell all members a text, or list what they have announced",
+		Usage:     "broadcast a short text to all members, or list the announcements",
 		ArgsUsage: "[KEY] [TEXT]",
-		Description: "Each node shows it once among its events, and here from then on:\n" +
+		Description: "Every node emits an event for the announcement, and lists it from then on:\n" +
 			"  heartbeat announce deploy v2.5\n" +
-			"A node has one text for each of up to 16 keys; an empty one ('') takes it down.",
+			"A node has one text for each of up to 16 keys. An empty text ('') removes the key.",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: func(c *cli.Context) error {
 			if c.Args().Len() == 1 {

@@ -22,10 +22,10 @@ const (
 )
 
 func agentWithinFlag() cli.Flag {
-	return &cli.DurationFlag{Name: flagAgentWithin, Value: agentWithin, Usage: "wait for this `DURATION` for an agent that is not up yet, and then end with exit code 3",
+	return &cli.DurationFlag{Name: flagAgentWithin, Value: agentWithin, Usage: "wait up to this `DURATION` for the agent to start, then exit with code 3",
 		Action: func(_ *cli.Context, d time.Duration) error {
 			if d < 0 {
-				return usagef("--%s %v is not possible: it must not be negative", flagAgentWithin, d)
+				return usagef("invalid --%s %v: it must not be negative", flagAgentWithin, d)
 			}
 			return nil
 		}}
@@ -36,7 +36,7 @@ func (a *app) awaitAgent(ctx context.Context, api *httpapi.Client, within time.D
 	if within == 0 {
 		return nil // the verb's own question fails
 	}
-	asking, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("the agent is %w at %s: no answer within %v", httpapi.ErrNotReachable, api.Address(), within))
+	asking, cancel := context.WithTimeoutCause(ctx, within, fmt.Errorf("the agent is %w at %s: no response within %v", httpapi.ErrNotReachable, api.Address(), within))
 	defer cancel()
 	for told := false; ; told = true {
 		problem := api.Health(asking)

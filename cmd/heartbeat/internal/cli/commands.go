@@ -51,7 +51,7 @@ func (a *app) commands() []*cli.Command {
 // formatFlag is the --format of a verb; the first choice is the default.
 func formatFlag(choices ...string) cli.Flag {
 	return &cli.StringFlag{Name: "format", Aliases: []string{"o"}, Value: choices[0],
-		Usage:  "how to print, a `FORMAT`: " + listedOr(choices),
+		Usage:  "output `FORMAT`: " + listedOr(choices),
 		Action: func(_ *cli.Context, v string) error { return oneOf("format", v, choices) },
 	}
 }

@@ -20,8 +20,8 @@ var shells = []string{"bash", "zsh", "fish", "powershell"}
 
 func (a *app) completionVerb() *cli.Command {
 	return &cli.Command{
-		Name: "completion", Category: categoryOther,
-		Usage:     "print the script that makes a shell complete heartbeat's words",
+		Name:      "completion",
+		Usage:     "print a shell completion script",
 		ArgsUsage: "SHELL",
 		Description: "SHELL is bash, zsh, fish or powershell. Try it with one of:\n" +
 			"  source <(heartbeat completion bash)\n" +
@@ -32,7 +32,7 @@ func (a *app) completionVerb() *cli.Command {
 			shell := c.Args().First()
 			script, ok := completionScripts[shell]
 			if !ok {
-				return usagef("shell %q is not known: choose one of %s", shell, strings.Join(shells, ", "))
+				return usagef("unknown shell %q: choose one of %s", shell, strings.Join(shells, ", "))
 			}
 			return a.print(script)
 		},
@@ -43,8 +43,8 @@ func (a *app) completionVerb() *cli.Command {
 // as well, and fails when only a candidate can.
 func (a *app) completeVerb() *cli.Command {
 	return &cli.Command{
-		Name: completeName, Hidden: true, Category: categoryOther,
-		Usage:     "print what the last word could become",
+		Name: completeName, Hidden: true,
+		Usage:     "print completions for the last word",
 		ArgsUsage: "[WORD...]",
 		Description: "With --shell bash there are two words: the end of the last word, which bash is going\n" +
 			"to replace, and the line up to the cursor.",
@@ -75,7 +75,7 @@ func (a *app) completeVerb() *cli.Command {
 			if err := a.print(b.String()); err != nil || files || !c.IsSet("shell") {
 				return err
 			}
-			return &failure{code: exitFailed, err: errors.New("no file's name can stand here")}
+			return &failure{code: exitFailed, err: errors.New("no file name is valid here")}
 		},
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func (a *app) configVerb() *cli.Command {
 	return &cli.Command{
-		Name: "config", Category: categoryPrepare,
+		Name:  "config",
 		Usage: "validate a configuration, show its effective values, or print a sample",
 		Subcommands: []*cli.Command{
 			a.configCheckVerb(),

@@ -14,12 +14,12 @@ import (
 
 func (a *app) demoVerb() *cli.Command {
 	return &cli.Command{
-		Name: "demo", Category: categoryPrepare,
-		Usage: "watch five agents on this machine notice a crash, a return and a leave",
-		Description: "The agents are real processes on free ports of 127.0.0.1. They are ended and their\n" +
-			"files removed when the demo ends, in whatever way.",
+		Name:  "demo",
+		Usage: "run five local agents through a crash, a restart and a leave",
+		Description: "The agents are real processes on free ports of 127.0.0.1. They are stopped and their\n" +
+			"files are removed when the demo exits.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "keep", Usage: "only start the agents, and leave them running until Ctrl-C, with commands to try on them"},
+			&cli.BoolFlag{Name: "keep", Usage: "only start the agents and keep them running until Ctrl-C"},
 		},
 		Action: func(c *cli.Context) error {
 			if err := agent.Supported(); err != nil {
@@ -27,7 +27,7 @@ func (a *app) demoVerb() *cli.Command {
 			}
 			self, err := os.Executable()
 			if err != nil {
-				return fmt.Errorf("cannot find this program's own file, which the agents run: %w", err)
+				return fmt.Errorf("cannot find the heartbeat executable: %w", err)
 			}
 			keep := c.Bool("keep")
 			ctx, cancel := a.stdout.whileRead(c.Context)

@@ -44,7 +44,7 @@ func reference() string {
 	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
 	var b strings.Builder
 	section := func(level, title, text string) {
-		fmt.Fprintf(&b, "\n%s %s\n\n```text\n%s```\n", level, title, text)
+		fmt.Fprintf(&b, "\n%s %s\n\n```text\n%s```\n", level, title, strings.TrimSuffix(text, connectionHelp))
 	}
 	section("##", "Overview", a.overview())
 	section("##", "Words", glossaryTopic)

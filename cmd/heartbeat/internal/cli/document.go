@@ -30,14 +30,14 @@ const (
 func (a *app) document(format string, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return fmt.Errorf("cannot encode the answer: %w", err)
+		return fmt.Errorf("cannot encode the response: %w", err)
 	}
 	if format != formatYAML {
 		return a.print(plaintext.EscapeJSON(data) + "\n")
 	}
 	text, err := toYAML(data)
 	if err != nil {
-		return fmt.Errorf("cannot encode the answer: %w", err)
+		return fmt.Errorf("cannot encode the response: %w", err)
 	}
 	return a.print(text + "\n")
 }
@@ -46,7 +46,7 @@ func (a *app) document(format string, v any) error {
 func (a *app) jsonLine(v any) error {
 	data, err := json.Marshal(v)
 	if err != nil {
-		return fmt.Errorf("cannot encode the answer: %w", err)
+		return fmt.Errorf("cannot encode the response: %w", err)
 	}
 	return a.print(plaintext.EscapeJSON(data) + "\n")
 }

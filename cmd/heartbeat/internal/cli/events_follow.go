@@ -40,7 +40,7 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	}
 	f := &following{now: a.now, service: c.String("service"), opts: httpapi.EventOptions{Since: c.String("since"), Backlog: c.Int("last"), Name: filter.Name, Reconnect: c.Bool("reconnect")}}
 	if f.opts.Backlog < 0 || f.opts.Backlog > 0 && f.opts.Since != "" {
-		return nil, usagef("--last takes a positive number, and does not go with --since")
+		return nil, usagef("--last takes a positive number and cannot be combined with --since")
 	}
 	f.initial, f.failedFor = c.Bool("initial"), c.Duration("failed-for")
 	if f.initial && (f.opts.Backlog > 0 || f.opts.Since != "") {
@@ -68,7 +68,7 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	if c.IsSet("failed-for") {
 		after := c.Duration("failed-for")
 		if after <= 0 {
-			return nil, usagef("--failed-for %v is not possible: it must be positive", after)
+			return nil, usagef("invalid --failed-for %v: it must be positive", after)
 		}
 		f.lasting = handler.NewLasting(after)
 	} else {
@@ -101,9 +101,9 @@ func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi
 	if !c.Bool("run") {
 		switch {
 		case c.NArg() > 0:
-			return nil, usagef("heartbeat events takes arguments after --run alone: `heartbeat events --name %s` shows that member alone, and `--run -- %[1]s` runs a program", quoted(c.Args().First()))
+			return nil, usagef("heartbeat events takes arguments only after --run: `heartbeat events --name %s` shows only that member, and `--run -- %[1]s` runs a program", quoted(c.Args().First()))
 		case c.IsSet("limit") || c.IsSet("retries"):
-			return nil, usagef("--limit and --retries are about the program of --run, which is not given")
+			return nil, usagef("--limit and --retries require --run")
 		}
 		return func(_ context.Context, ev httpapi.Event) error {
 			if c.String("format") == formatJSONL {
@@ -116,7 +116,7 @@ func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi
 	case c.NArg() == 0:
 		return nil, usagef("--run needs a program: heartbeat events --run -- PROGRAM [ARGUMENT...]")
 	case c.IsSet("format"):
-		return nil, usagef("--format is about printing, and --run prints nothing: the program gets JSON")
+		return nil, usagef("--format cannot be combined with --run: the program always gets JSON")
 	case c.Duration("limit") <= 0 || c.Int("retries") < 0:
 		return nil, usagef("--limit must be positive, and --retries must not be negative")
 	}

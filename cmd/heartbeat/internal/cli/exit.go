@@ -25,18 +25,19 @@ const (
 )
 
 // exitCodesTopic is `heartbeat help exit-codes` and a section of docs/reference/cli.md.
-const exitCodesTopic = `0    done; also a stream (events, monitor, members --watch, ui) that was ended
+const exitCodesTopic = `0    success, or a stream (events, monitor, members --watch, ui) was stopped
      with Ctrl-C
-1    the operation failed, "health" found the agent unwell, or what a simulated
-     scenario expects does not hold; or those that "why --cluster" or
-     "partitions" asked do not agree, or no instance of a service is well, or
-     "lead held" asks a node that does not lead, or "status" finds a problem
-2    the command line, the configuration or the scenario is wrong, and nothing
-     was done; or this machine cannot run the simulation or make the fault
-3    no agent answers at the address
-4    the agent refuses: the token or the certificate is missing or wrong
-5    no such member (or no such key or service, or no such node in a trace)
-130  interrupted with Ctrl-C before it was done
+1    the operation failed, or a check did: "health" or "status" found a problem,
+     "why --cluster" or "partitions" found different views, a service has no
+     healthy instance, "lead held" ran on a node that is not the leader, or a
+     simulation did not meet its expectations
+2    the command line, configuration or scenario is invalid and nothing was done,
+     or this host cannot run the simulation or inject the fault
+3    no agent responds at the address
+4    the agent refused the request: the credentials are missing or wrong, or
+     lack the required role
+5    no such member, key or service, or no such node in a trace
+130  interrupted with Ctrl-C before completion
 `
 
 // failure is an error that says how the process ends and what to do next.
@@ -86,7 +87,7 @@ func finish(ctx context.Context, stderr io.Writer, err error) int {
 		say(f.Error())
 		return f.code
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
-		say("interrupted before it was done")
+		say("interrupted before completion")
 		return exitInterrupted
 	}
 	say(err.Error())

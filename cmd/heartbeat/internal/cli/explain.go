@@ -28,21 +28,21 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 		return explainRefusal(ctx, api, refused)
 	case errors.As(err, &untrusted):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("the certificate of the agent at %s is not trusted: %w", api.Address(), untrusted.Err),
-			hint: "give the CA that it comes from with --tls-ca FILE"}
+			hint: "pass its CA with --tls-ca FILE"}
 	case errors.As(err, &alert):
-		return &failure{code: exitUnauthorised, err: fmt.Errorf("the agent at %s does not accept our certificate (%w)", api.Address(), alert),
-			hint: "give one that it accepts with --tls-cert FILE and --tls-key FILE"}
+		return &failure{code: exitUnauthorised, err: fmt.Errorf("the agent at %s does not accept the client certificate (%w)", api.Address(), alert),
+			hint: "pass one that it accepts with --tls-cert FILE and --tls-key FILE"}
 	case errors.Is(err, httpapi.ErrStreamEnded):
-		return &failure{code: exitUnreachable, err: err, hint: "it was stopped, or it dropped us; start it again with `heartbeat agent`"}
+		return &failure{code: exitUnreachable, err: err, hint: "the agent stopped or closed the connection; start it with `heartbeat agent`"}
 	case errors.Is(err, fs.ErrPermission):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("this user may not use %s", api.Address()),
 			hint: "run as root or the agent's user, or give this user a role in api.roles"}
 	case isNoAPI(err):
-		return &failure{code: exitUnreachable, err: fmt.Errorf("what answers at %s is no agent's API (%s)", api.Address(), cause(err, api.Address())),
-			hint: "the API is at the agent's api.address, not at its gossip port; it speaks https only with api.tls.cert"}
+		return &failure{code: exitUnreachable, err: fmt.Errorf("the server at %s is not a heartbeat API (%s)", api.Address(), cause(err, api.Address())),
+			hint: "the API is at the agent's api.address, not at its gossip port; it uses HTTPS only if api.tls.cert is set"}
 	case errors.Is(err, httpapi.ErrNotReachable):
-		return &failure{code: exitUnreachable, err: fmt.Errorf("no agent answers at %s (%s)", api.Address(), cause(err, api.Address())),
-			hint: "start one with `heartbeat agent`, or name another with --address"}
+		return &failure{code: exitUnreachable, err: fmt.Errorf("no agent responds at %s (%s)", api.Address(), cause(err, api.Address())),
+			hint: "start one with `heartbeat agent`, or select another with --address"}
 	}
 	return err
 }
@@ -80,12 +80,12 @@ func explainRefusal(ctx context.Context, api *httpapi.Client, refused *httpapi.A
 		f.code = exitUnauthorised
 		if refused.Type == httpapi.ProblemUnauthorised {
 			// The agent speaks of HTTP headers; here it is a flag.
-			f.hint = "give the agent's token with --token-file FILE or HEARTBEAT_TOKEN_FILE"
+			f.hint = "pass the agent's token with --token-file FILE or HEARTBEAT_TOKEN_FILE"
 		}
 	case errors.Is(refused, httpapi.ErrNoSuchMember), refused.Type == httpapi.ProblemNoSuchKey, refused.Type == httpapi.ProblemNoSuchService, refused.Type == httpapi.ProblemNoSuchSession:
 		f.code = exitNoMember
 	case refused.Type == httpapi.ProblemNoSuchRoute:
-		f.err, f.hint = errors.New("this agent is of a version that knows nothing of this"), "ask another one with --address, or upgrade it"
+		f.err, f.hint = errors.New("this agent's version does not support the request"), "upgrade it, or select another with --address"
 	case refused.Type == httpapi.ProblemBadRequest, refused.Type == httpapi.ProblemConfiguration:
 		f.code = exitUsage
 	case refused.Type == httpapi.ProblemJoinFailed && len(refused.Failed) > 0:
@@ -111,7 +111,7 @@ func noSuchMember(ctx context.Context, api *httpapi.Client, name string, err err
 	for i, m := range view.Members {
 		names[i] = m.Name
 	}
-	hint := "`heartbeat members` lists those it knows"
+	hint := "`heartbeat members` lists the known members"
 	if near := usertext.Nearest(name, names); strings.ContainsFunc(near, isSpecial) {
 		hint = "did you mean " + quoted(clean(near)) + "?" // copied from here into a shell it must stay a name
 	} else if near != "" {

@@ -16,7 +16,7 @@ import (
 
 func (a *app) faultVerb() *cli.Command {
 	return &cli.Command{
-		Name: "fault", Category: categoryPrepare,
+		Name:  "fault",
 		Usage: "inject temporary network faults between this host and its peers",
 		Description: "The kernel (nftables) applies faults to the packets that this host, or one network\n" +
 			"namespace, receives from the given peers. Senders see no error. Faults require Linux\n" +

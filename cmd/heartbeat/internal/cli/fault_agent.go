@@ -18,7 +18,7 @@ import (
 
 func (a *app) faultAgentVerb() *cli.Command {
 	return &cli.Command{
-		Name: "fault-agent", Category: categoryPrepare,
+		Name:  "fault-agent",
 		Usage: "serve an API that injects faults into this network namespace and its agent",
 		Description: "Runs as a sidecar of an agent that was started by `heartbeat fault gate`, and shares\n" +
 			"its network and PID namespaces. It stays in the foreground until Ctrl-C or SIGTERM,\n" +

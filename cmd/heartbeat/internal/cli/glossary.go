@@ -2,20 +2,18 @@ package cli
 
 // glossaryTopic is `heartbeat help words`, a section of docs/reference/cli.md and a part of
 // docs/deciding.md. It has the words that the field uses and a newcomer cannot guess.
-const glossaryTopic = `seed         an address given to join through; nothing else is special about it
-engine       memberlist, the library inside: it probes all members in turn and
-             spreads news by gossip. For "simulate" an engine is what plays a
-             scenario
-accusation   a node got no answer from a member, neither directly nor through
-             others, or the member's machine refused what it was asked
-refutation   the accused proves that it lives, by a higher incarnation
-incarnation  the number that a member raises when it refutes
-witness      a member picked to look for itself after an accusation
-control      another member that a witness probes at the same time: when that
-             is silent too, the witness itself is cut off, and its finding does
-             not count
+const glossaryTopic = `seed         the address of any member, used to join the cluster
+accusation   a report that a member answered no probe, direct or indirect, or
+             that its host refused a packet
+refutation   an accused member's proof that it is alive: a higher incarnation
+incarnation  a counter that a member raises when it refutes an accusation
+witness      a member chosen to probe an accused member itself
+control      another member that a witness probes at the same time. If the
+             control is silent too, the witness's result does not count
 verdict      a node's decision that a member has failed: enough witnesses got
-             no answer from it, though their controls answered
-probation    a member that came back and soon failed again stays failed,
-             however well it answers, until nobody has accused it for a while
+             no answer from it while their controls answered
+probation    flap damping: a member that fails again soon after recovering
+             stays failed until nobody has accused it for a while
+engine       in journals and metrics, the memberlist library. In the simulator,
+             what runs a scenario: virtual time, namespaces or containers
 `

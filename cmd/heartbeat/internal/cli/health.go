@@ -12,11 +12,12 @@ import (
 func (a *app) healthVerb() *cli.Command {
 	return &cli.Command{
 		Name: "health", Category: categoryAsk,
-		Usage: "check the agent: exit code 0 when it is well, 1 when not",
-		Description: "Made for a container's HEALTHCHECK, which knows no other exit codes: an agent that\n" +
-			"does not answer, or refuses, is not well either.",
+		Usage: "exit 0 if the agent is healthy, and 1 if not",
+		Description: "Intended for a container's HEALTHCHECK, which allows no other exit codes. An agent that\n" +
+			"does not respond, or refuses the request, is unhealthy. For the cluster's health, use\n" +
+			"`heartbeat status`.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "ready", Usage: "also ask whether the node has joined and takes part"},
+			&cli.BoolFlag{Name: "ready", Usage: "also require that the node has joined its cluster"},
 		},
 		Action: func(c *cli.Context) error {
 			err := a.ask(func(c *cli.Context, api *httpapi.Client) error {

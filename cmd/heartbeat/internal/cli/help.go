@@ -12,15 +12,15 @@ import (
 
 // topics are the help texts that belong to no verb.
 var topics = []struct{ name, title, text string }{
-	{"words", "what witness, control, verdict and the like mean", glossaryTopic},
-	{"exit-codes", "what the exit codes mean", exitCodesTopic},
+	{"words", "glossary: witness, control probe, verdict and other terms", glossaryTopic},
+	{"exit-codes", "exit codes of all commands", exitCodesTopic},
 }
 
 func (a *app) helpVerb() *cli.Command {
 	return &cli.Command{
-		Name: "help", Category: categoryOther,
-		Usage:     "explain a verb or a topic (words, exit-codes)",
-		ArgsUsage: "[VERB|TOPIC] [SUBCOMMAND]",
+		Name:      "help",
+		Usage:     "show help for a command or a topic (words, exit-codes)",
+		ArgsUsage: "[COMMAND|TOPIC] [SUBCOMMAND]",
 		Action: func(c *cli.Context) error {
 			inv := &invocation{}
 			for i, word := range c.Args().Slice() {
@@ -30,7 +30,7 @@ func (a *app) helpVerb() *cli.Command {
 					}
 				}
 				if cmd := inv.command(); cmd != nil && len(cmd.Subcommands) == 0 {
-					return usagef("%s has no subcommands, not even %q", inv.name(), word)
+					return usagef("%s has no subcommands, but got %q", inv.name(), word)
 				}
 				if err := a.parseWord(inv, word); err != nil {
 					return a.noTopic(inv, word, err)
@@ -53,7 +53,7 @@ func (a *app) noTopic(inv *invocation, word string, err error) error {
 	if near == "" {
 		near = ": `heartbeat help` lists them"
 	}
-	return usagef("%q is neither a verb nor a topic%s", word, near)
+	return usagef("%q is neither a command nor a help topic%s", word, near)
 }
 
 // showHelp prints the help of the command that path leads to.
@@ -64,25 +64,41 @@ func (a *app) showHelp(path []*cli.Command) error {
 	return a.print(a.stdout.wrap(a.commandHelp(path)))
 }
 
+// helpGroups arranges the commands by task. A command that is not named here is listed under "Other".
+var helpGroups = []struct{ title, commands string }{
+	{"Set up and run", "init agent tasks config reload keygen keys"},
+	{"Monitor and troubleshoot", "status health ui events monitor why observers journal partitions"},
+	{"Membership", "members info join leave force-leave tags announce"},
+	{"Service discovery", "services drain undrain beat render"},
+	{"Leader election and failover", "lead leads address"},
+	{"Client sessions", "sessions"},
+	{"Simulate and inject faults", "demo simulate fault fault-agent"},
+}
+
+func (a *app) commandRows(names []string) (rows [][2]string) {
+	for _, name := range names {
+		rows = append(rows, [2]string{name, a.root.Command(name).Usage})
+	}
+	return rows
+}
+
 func (a *app) overview() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s\n\nUsage: %s VERB [flags] [arguments]\n", a.root.Name, a.root.Usage, a.root.Name)
-	for _, category := range []string{categoryRun, categoryAsk, categoryPrepare, categoryOther} {
-		var rows [][2]string
-		for _, c := range a.root.Commands {
-			if c.Category == category && !c.Hidden {
-				rows = append(rows, [2]string{c.Name, c.Usage})
-			}
-		}
-		writeSection(&b, category, rows)
+	fmt.Fprintf(&b, "%s: %s\n\nUsage: %s COMMAND [flags] [arguments]\n", a.root.Name, a.root.Usage, a.root.Name)
+	rest := visibleNames(a.root.Commands)
+	for _, group := range helpGroups {
+		names := strings.Fields(group.commands)
+		rest = slices.DeleteFunc(rest, func(name string) bool { return slices.Contains(names, name) })
+		writeSection(&b, group.title, a.commandRows(names))
 	}
-	writeSection(&b, "Global flags, before or after the verb", flagRows(a.root.Flags))
+	writeSection(&b, "Other", a.commandRows(rest))
+	writeSection(&b, "Global flags, before or after the command", flagRows(a.root.Flags))
 	var rows [][2]string
 	for _, t := range topics {
 		rows = append(rows, [2]string{t.name, t.title})
 	}
 	writeSection(&b, "Topics", rows)
-	b.WriteString("\n`heartbeat help VERB` says more.\n")
+	b.WriteString("\nRun `heartbeat help COMMAND` for details.\n")
 	return b.String()
 }
 
@@ -104,10 +120,12 @@ func (a *app) commandHelp(path []*cli.Command) string {
 	writeSection(&b, "Subcommands", rows)
 	writeSection(&b, "Flags", flagRows(c.Flags))
 	if path[0].Category == categoryAsk {
-		writeSection(&b, "Flags for the way to the agent", flagRows(a.root.Flags))
+		b.WriteString(connectionHelp)
 	}
 	return b.String()
 }
+
+const connectionHelp = "\nSelect the agent with --address. `heartbeat help` lists the connection flags.\n"
 
 // helpWidth is how many cells the text of help takes, which every terminal has.
 const helpWidth = 80

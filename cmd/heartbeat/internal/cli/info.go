@@ -13,7 +13,7 @@ import (
 func (a *app) infoVerb() *cli.Command {
 	return &cli.Command{
 		Name: "info", Category: categoryAsk,
-		Usage:     "show one member, or the agent's own node",
+		Usage:     "show the details of a member, or of the local agent",
 		ArgsUsage: "[NAME]",
 		Flags:     []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
@@ -110,7 +110,7 @@ func digestText(info *httpapi.Info) string {
 		return "- (sync.digest is off)"
 	}
 	now := info.Started.Add(time.Duration(info.UptimeMS * float64(time.Millisecond)))
-	text := fmt.Sprintf("%s of %d members held", clean(d.Sum), d.Held)
+	text := fmt.Sprintf("%s of %d members", clean(d.Sum), d.Held)
 	switch agreed, differed := d.LastAgreed, d.LastDiffered; {
 	case agreed == nil && differed == nil:
 		return text + "; not compared yet"

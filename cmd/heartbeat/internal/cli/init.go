@@ -27,7 +27,7 @@ const systemDataDir = "/var/lib/heartbeat"
 
 func (a *app) initVerb() *cli.Command {
 	return &cli.Command{
-		Name: "init", Category: categoryPrepare,
+		Name:  "init",
 		Usage: "write a secure configuration for this host's systemd service",
 		Description: "Run it as root, once per host. It writes " + systemConfigDir + "/agent.yaml and the keyring. Gossip is\n" +
 			"encrypted, and local users other than root can only read. On the first host it creates\n" +

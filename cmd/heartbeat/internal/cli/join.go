@@ -13,12 +13,11 @@ import (
 func (a *app) joinVerb() *cli.Command {
 	return &cli.Command{
 		Name: "join", Category: categoryAsk,
-		Usage:     "make the agent's node join a cluster through seeds",
+		Usage:     "join a cluster through seed addresses",
 		ArgsUsage: "SEED...",
-		Description: "A SEED is the gossip address of any node of the cluster: host, host:port or\n" +
-			"[v6]:port, or srv:NAME of a service with SRV records. One that answers is enough.\n" +
-			"Without a port it is the agent's own gossip port and, where no other node listens\n" +
-			"at that, 7946.",
+		Description: "A SEED is the gossip address of any member: host, host:port, [v6]:port, or srv:NAME for\n" +
+			"DNS SRV records. One responding seed is enough. Without a port, the agent tries its own\n" +
+			"gossip port, then 7946.",
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			for _, seed := range c.Args().Slice() {
 				if note := config.SeedNote(seed); note != "" {
@@ -30,11 +29,11 @@ func (a *app) joinVerb() *cli.Command {
 				return err
 			}
 			if len(answer.Failed) > 0 {
-				a.note("not all seeds let the node in:%s", seedLines(answer.Failed))
+				a.note("some seeds could not be joined:%s", seedLines(answer.Failed))
 			}
 			if len(answer.Joined) == 0 {
-				return &failure{code: exitFailed, err: errors.New("nobody was joined: " + clean(strings.Join(c.Args().Slice(), ", ")) + " is the agent's own node"),
-					hint: "name the address of another one"}
+				return &failure{code: exitFailed, err: errors.New("no other node was joined: " + clean(strings.Join(c.Args().Slice(), ", ")) + " is the agent's own node"),
+					hint: "give the address of another member"}
 			}
 			joined := make([]string, len(answer.Joined))
 			for i, addr := range answer.Joined {

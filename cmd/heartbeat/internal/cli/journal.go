@@ -11,9 +11,9 @@ import (
 func (a *app) journalVerb() *cli.Command {
 	return &cli.Command{
 		Name: "journal", Category: categoryAsk,
-		Usage:       "show what the node remembers of a member, or of all: what happened, who said it",
+		Usage:       "show the failure detector's records for one member or all",
 		ArgsUsage:   "[NAME]",
-		Description: "Oldest first. The journal is bounded, so the past beyond it is gone.",
+		Description: "Lists the oldest entry first. The journal is bounded, so old entries are dropped.",
 		Flags:       []cli.Flag{formatFlag(formatTable, formatJSON, formatJSONL, formatYAML)},
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			name := c.Args().First()

@@ -17,18 +17,18 @@ import (
 
 func (a *app) keygenVerb() *cli.Command {
 	return &cli.Command{
-		Name: "keygen", Category: categoryPrepare,
-		Usage: "make an encryption key, or a token for the API",
-		Description: "Prints a key in base64 unless files are named. Those must not exist yet, and only\n" +
-			"their owner can read them. All nodes of a cluster need the same key: copy the\n" +
-			"keyring file to each and name it in the configuration (encryption.keyring).",
+		Name:  "keygen",
+		Usage: "generate an encryption key or an API token",
+		Description: "Prints a base64 key, unless you name output files. Those must not exist yet, and are\n" +
+			"created readable only by their owner. All nodes of a cluster need the same key: copy the\n" +
+			"keyring file to each one and set encryption.keyring.",
 		Flags: []cli.Flag{
-			&cli.IntFlag{Name: "bits", Value: 256, Usage: "length `N` of the key: 128, 192 or 256"},
-			&cli.StringFlag{Name: "out", Usage: "write the key alone to a new `FILE`, as `heartbeat keys install` reads it"},
+			&cli.IntFlag{Name: "bits", Value: 256, Usage: "key length in bits, `N`: 128, 192 or 256"},
+			&cli.StringFlag{Name: "out", Usage: "write only the key to a new `FILE`, for `heartbeat keys install`"},
 			&cli.StringFlag{Name: "keyring", Usage: "write a new keyring `FILE` for the agent"},
 			&cli.StringFlag{Name: "token", Usage: "write a random token to a new `FILE` for the API (api.token_file, --token-file)"},
-			&cli.StringSliceFlag{Name: "token-for", Usage: "write that token for another user as well: `UID:GID:FILE` (as root, repeatable)"},
-			&cli.BoolFlag{Name: "if-missing", Usage: "leave files that exist as they are, and succeed"},
+			&cli.StringSliceFlag{Name: "token-for", Usage: "also write a copy of the token for another user: `UID:GID:FILE` (as root, repeatable)"},
+			&cli.BoolFlag{Name: "if-missing", Usage: "keep files that already exist, and succeed"},
 		},
 		Action: a.keygen,
 	}
@@ -37,7 +37,7 @@ func (a *app) keygenVerb() *cli.Command {
 func (a *app) keygen(c *cli.Context) error {
 	out, keyring, token := c.String("out"), c.String("keyring"), c.String("token")
 	if out != "" && keyring != "" {
-		return usagef("--out and --keyring do not go together: choose one")
+		return usagef("--out and --keyring cannot be combined")
 	}
 	copies, err := parseCopies(c.StringSlice("token-for"))
 	switch {
@@ -128,9 +128,9 @@ func (a *app) writeSecret(path, what string, ifMissing bool, write func(string) 
 	case err == nil:
 		return a.print("wrote " + what + " to " + path + "\n")
 	case errors.Is(err, fs.ErrExist) && ifMissing:
-		return a.print(path + " exists already and stays as it is\n")
+		return a.print(path + " already exists and was not changed\n")
 	case errors.Is(err, fs.ErrExist):
-		return fmt.Errorf("%s exists already: it was not changed, since what it holds may be in use; choose another name, or give --if-missing", path)
+		return fmt.Errorf("%s already exists and may be in use, so it was not changed; choose another name, or pass --if-missing", path)
 	}
 	return fmt.Errorf("cannot write %s: %w", what, err)
 }

@@ -13,7 +13,7 @@ import (
 
 func (a *app) leadVerb() *cli.Command {
 	return &cli.Command{
-		Name: "lead", Category: categoryAsk,
+		Name: "lead", Aliases: []string{"leader"}, Category: categoryAsk,
 		Usage: "leader election: run a program on one host, and fail over when that host dies",
 		Description: `A lead is a named lease, and its holder is the leader. The voters, 1, 3 or 5
 members, grant leases through Raft. docs/lead.md has recipes.

@@ -9,8 +9,8 @@ import (
 func (a *app) leaveVerb() *cli.Command {
 	return &cli.Command{
 		Name: "leave", Category: categoryAsk,
-		Usage:       "make the agent's node leave the cluster gracefully; its agent ends",
-		Description: "The others then hold the node as left, not as failed.",
+		Usage:       "leave the cluster gracefully and stop the agent",
+		Description: "The other members mark the node as left instead of failed.",
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			info, err := api.Info(c.Context)
 			if err != nil {
@@ -19,7 +19,7 @@ func (a *app) leaveVerb() *cli.Command {
 			if err := api.Leave(c.Context); err != nil {
 				return err
 			}
-			return a.print(clean(info.Name) + " has left the cluster; its agent ends\n")
+			return a.print(clean(info.Name) + " has left the cluster; its agent is stopping\n")
 		}),
 	}
 }

@@ -17,16 +17,16 @@ var memberFormats = []string{formatTable, formatWide, formatJSON, formatJSONL, f
 func (a *app) membersVerb() *cli.Command {
 	return &cli.Command{
 		Name: "members", Category: categoryAsk,
-		Usage: "list the members as the agent's node knows them",
-		Description: "The list is one node's view. Filters of different kinds must all hold;\n" +
-			"of the states given, one must. --watch redraws the list on a terminal, until q or\n" +
-			"Ctrl-C; elsewhere it appends the line of each member that changes.",
+		Usage: "list the members as this agent sees them",
+		Description: "The list is one node's view. A member must match every kind of filter, and any one of the\n" +
+			"given states. On a terminal, --watch redraws the list until you press q or Ctrl-C.\n" +
+			"Otherwise it prints a line for each member that changes.",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "state", Usage: "only members in this `STATE`: alive, suspect, failed or left (repeat, or separate by commas)"},
-			&cli.StringFlag{Name: "name", Usage: "only members whose name matches the `PATTERN`; * stands for any characters, ? for one"},
+			&cli.StringFlag{Name: "name", Usage: "only members whose name matches the `PATTERN`; * matches any characters and ? matches one"},
 			&cli.StringSliceFlag{Name: "tag", Usage: "only members with the tag `KEY=PATTERN`, or with any value of KEY (repeat: all must match)"},
 			formatFlag(memberFormats...),
-			&cli.BoolFlag{Name: "watch", Aliases: []string{"w"}, Usage: "stay and show changes as they happen (table, wide, jsonl)"},
+			&cli.BoolFlag{Name: "watch", Aliases: []string{"w"}, Usage: "keep running and show changes (table, wide, jsonl)"},
 		},
 		Action: func(c *cli.Context) error {
 			filter, err := memberFilter(c)
@@ -60,7 +60,7 @@ func (a *app) membersVerb() *cli.Command {
 func memberFilter(c *cli.Context) (httpapi.Filter, error) {
 	filter := httpapi.Filter{Name: c.String("name")}
 	if c.Bool("watch") && !slices.Contains([]string{formatTable, formatWide, formatJSONL}, c.String("format")) {
-		return filter, usagef("--watch goes with --format table, wide or jsonl: for a program, jsonl has one member a line")
+		return filter, usagef("--watch needs --format table, wide or jsonl; jsonl prints one member per line")
 	}
 	for _, list := range c.StringSlice("state") {
 		for name := range strings.SplitSeq(list, ",") {
@@ -77,7 +77,7 @@ func memberFilter(c *cli.Context) (httpapi.Filter, error) {
 			pattern = "*"
 		}
 		if _, twice := filter.Tags[key]; key == "" || twice {
-			return filter, usagef("--tag %q is not possible: give KEY=PATTERN or KEY, each key once", tag)
+			return filter, usagef("invalid --tag %q: use KEY=PATTERN or KEY, each key once", tag)
 		}
 		if filter.Tags == nil {
 			filter.Tags = map[string]string{}

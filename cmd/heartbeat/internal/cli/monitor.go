@@ -14,8 +14,8 @@ var logLevels = []string{"debug", "info", "warn", "error"}
 func (a *app) monitorVerb() *cli.Command {
 	return &cli.Command{
 		Name: "monitor", Category: categoryAsk,
-		Usage:       "follow the agent's log as it is written",
-		Description: "The level is this reader's own: it does not change what the agent logs elsewhere.\nCtrl-C ends.",
+		Usage:       "stream the agent's log",
+		Description: "The level applies only to this stream. Press Ctrl-C to stop.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "level", Value: "info", Usage: "only lines of this `LEVEL` and above: " + listedOr(logLevels),
 				Action: func(_ *cli.Context, v string) error { return oneOf("level", v, logLevels) }},

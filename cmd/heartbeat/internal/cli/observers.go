@@ -13,13 +13,12 @@ import (
 func (a *app) observersVerb() *cli.Command {
 	return &cli.Command{
 		Name: "observers", Category: categoryAsk,
-		Usage:     "show who would judge a member, and who has spoken against it lately",
+		Usage:     "list a member's witnesses and recent accusers",
 		ArgsUsage: "NAME",
-		Description: "Every member is probed by all others in turn. After an accusation its witnesses look at\n" +
-			"it: the members listed first, the surest on top. Who they are follows from the names of\n" +
-			"those alive and from the member's incarnation, so it changes with both, and nodes that\n" +
-			"see other members name others. With the detector memberlist there are none.\n" +
-			"`heartbeat help words` says what a witness is, a control and a verdict.",
+		Description: "After a member is accused, its witnesses probe it themselves. They are listed first. They\n" +
+			"are chosen from the names of the live members and the member's incarnation, so nodes with\n" +
+			"different views can list different witnesses. With detector: memberlist there are none.\n" +
+			"`heartbeat help words` defines the terms.",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			name := c.Args().First()
@@ -91,23 +90,23 @@ func observersText(o *observersAnswer) string {
 	name, node := clean(o.Name), clean(o.Node)
 	switch {
 	case o.Rules == nil:
-		return fmt.Sprintf("%s is not on the list of %s any more: nobody watches it.\n", name, node)
+		return fmt.Sprintf("%s is no longer in the member list of %s, so it is not probed.\n", name, node)
 	case o.Rules.Quorum == 0:
-		return fmt.Sprintf("At %s the engine (memberlist) alone decides about %s: all members probe it in turn, and who gets no answer accuses it.\n", node, name)
+		return fmt.Sprintf("On %s, memberlist alone decides about %s: all members probe it in turn, and accuse it if it does not answer.\n", node, name)
 	case len(o.Rules.Witnesses) == 0:
-		return fmt.Sprintf("%s does not know the incarnation of %s yet, so it cannot tell its witnesses.\n", node, name)
+		return fmt.Sprintf("%s does not know the incarnation of %s yet, so it cannot determine its witnesses.\n", node, name)
 	}
 	wait := ""
 	if patience := time.Duration(o.Rules.PatienceMS * float64(time.Millisecond)).Round(100 * time.Millisecond); patience > 0 {
-		wait = fmt.Sprintf(", and %v since the accusation (unless its machine refuses packets for it, as after a crash)", patience)
+		wait = fmt.Sprintf(", and %v since the accusation (unless its host refuses packets, as after a crash)", patience)
 	}
-	text := fmt.Sprintf("As %s sees the members, %s has %d witnesses. A verdict takes %d of them who get no answer%s.\n",
+	text := fmt.Sprintf("As %s sees the members, %s has %d witnesses. A verdict needs failed probes from %d of them%s.\n",
 		node, name, len(o.Rules.Witnesses), o.Rules.Quorum, wait)
 	if stall := time.Duration(o.Rules.StallMS * float64(time.Millisecond)); stall > 0 {
-		text += fmt.Sprintf("That is longer than for others, because %s came back from a silence of %v before.\n", name, stall.Round(100*time.Millisecond))
+		text += fmt.Sprintf("That is longer than for others, because %s recently recovered from a silence of %v.\n", name, stall.Round(100*time.Millisecond))
 	}
 	if !o.Rules.Majority {
-		text += node + " itself passes no verdict now: it sees too few of its last stable view.\n"
+		text += node + " cannot reach a verdict now: it sees too few members of its last stable view.\n"
 	}
 	return text
 }

@@ -98,12 +98,12 @@ func (a *app) parseWord(inv *invocation, word string) error {
 			return nil
 		}
 	}
-	what := "verb"
+	what := "command"
 	if len(inv.path) > 0 {
 		what = "subcommand of " + inv.name()
 	}
 	if meant, ok := habits[word]; ok && len(inv.path) == 0 {
-		return usagef("%q is not a verb: %s", word, meant)
+		return usagef("%q is not a command: %s", word, meant)
 	}
 	if near := gossip.Nearest(word, visibleNames(candidates)); near != "" {
 		return usagef("%q is not a %s%s", word, what, near)
@@ -201,7 +201,7 @@ func (inv *invocation) unknownFlag(globals []cli.Flag, word string) error {
 	}
 	typed, _, _ := strings.Cut(word, "=")
 	if c := inv.command(); c != nil && (c.Name == "events" || c.Name == "monitor") && (typed == "-f" || typed == "--follow") {
-		return usagef("%s has no flag %s, for it always goes on until Ctrl-C: leave the flag out", inv.name(), typed)
+		return usagef("%s has no flag %s: it always runs until Ctrl-C, so omit the flag", inv.name(), typed)
 	}
 	if near := gossip.Nearest("--"+strings.TrimLeft(typed, "-"), names); near != "" {
 		return usagef("%s has no flag %s%s", inv.name(), typed, near)
@@ -224,17 +224,17 @@ func (inv *invocation) checkArgs() error {
 	case n < least:
 		return usagef("too few arguments: %s", usage)
 	case n > most && most == 0 && inv.path[0].Category == categoryAsk && findFlag(c.Flags, "name") != nil:
-		return usagef("%s takes no arguments: `%s --name %s` shows that member alone, and `heartbeat info %[3]s` all about it", usage, inv.name(), quoted(inv.args[0]))
+		return usagef("%s takes no arguments: `%s --name %s` lists only that member, and `heartbeat info %[3]s` shows its details", usage, inv.name(), quoted(inv.args[0]))
 	case n > most && most == 0:
-		return usagef("%s takes no arguments, not even %q", usage, inv.args[0])
+		return usagef("%s takes no arguments, but got %q", usage, inv.args[0])
 	case n > most:
-		return usagef("too many arguments, from %q on: %s", inv.args[most], usage)
+		return usagef("too many arguments, starting at %q: %s", inv.args[most], usage)
 	case n > 0 && inv.args[0] == "" && !c.Hidden: // drain "$UNSET" must not mean the whole node
 		return usagef("the first argument is empty; is a shell variable unset? Usage: %s", usage)
 	}
 	// The name of a file may be any bytes.
 	if i := slices.IndexFunc(inv.args, func(arg string) bool { return !utf8.ValidString(arg) }); i >= 0 && !namesFile(c.ArgsUsage) {
-		return usagef("%q is not UTF-8 text, so nobody could read it: let your terminal and your scripts write UTF-8", inv.args[i])
+		return usagef("%q is not valid UTF-8; set your terminal or script to UTF-8", inv.args[i])
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func oneOf(flag, value string, choices []string) error {
 	if slices.Contains(choices, value) {
 		return nil
 	}
-	return usagef("--%s %q is not possible: choose one of %s%s", flag, value,
+	return usagef("invalid --%s %q: choose one of %s%s", flag, value,
 		strings.Join(choices, ", "), gossip.Nearest(value, choices))
 }
 

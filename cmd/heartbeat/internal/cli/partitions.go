@@ -13,12 +13,12 @@ import (
 func (a *app) partitionsVerb() *cli.Command {
 	return &cli.Command{
 		Name: "partitions", Category: categoryAsk,
-		Usage: "show who holds which view: which members agree, and who disagrees with whom",
-		Description: "The agent asks every member that it holds (512 at random of more) for the digest of its\n" +
-			"view. Members with the same digest hold the same names, addresses and tags; a group of its\n" +
-			"own holds another list. Digests differ for a second or two after every change. Failed\n" +
-			"members are listed and not asked: while a partition lasts, its other side is among them.\n" +
-			"Ends with exit code 1 when there is more than one group, or somebody did not answer.",
+		Usage: "compare the members' views to find network partitions",
+		Description: "The agent asks every live member (a random 512 in larger clusters) for a digest of its\n" +
+			"view, and groups the members by digest. Equal digests mean equal names, addresses and tags.\n" +
+			"Digests differ for a second or two after every change. Failed members are listed but not\n" +
+			"queried; during a partition they include the other side.\n" +
+			"Exits with 1 if there is more than one group, or if a member does not respond.",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			answer, err := api.Partitions(c.Context)
@@ -47,14 +47,14 @@ func disagreement(p *httpapi.Partitions) error {
 	}
 	switch {
 	case len(p.Groups) > 1:
-		return &failure{code: exitFailed, err: errors.New("the members do not all hold the same view"),
-			hint: "look again in a few seconds; then compare what `heartbeat members` shows on a node of each group"}
+		return &failure{code: exitFailed, err: errors.New("the members have different views"),
+			hint: "retry in a few seconds, then compare `heartbeat members` on one node of each group"}
 	case len(p.Silent) > 0:
 		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s did not answer", len(p.Silent), plural(others+len(p.Silent)+len(p.NoDigest), "member")),
-			hint: "look again in a few seconds: who is gone is failed by then; `heartbeat why NAME` tells more"}
+			hint: "retry in a few seconds, when dead members will be marked failed; see `heartbeat why NAME`"}
 	case !p.Agree:
-		return &failure{code: exitFailed, err: fmt.Errorf("no other member told %s its view", clean(p.Node)),
-			hint: "ask on other nodes as well: `heartbeat partitions --address ADDRESS`"}
+		return &failure{code: exitFailed, err: fmt.Errorf("no other member reported its view to %s", clean(p.Node)),
+			hint: "query other nodes too: `heartbeat partitions --address ADDRESS`"}
 	}
 	return nil
 }
@@ -91,12 +91,12 @@ func someNames(names []string) string {
 }
 
 func partitionsText(p *httpapi.Partitions) string {
-	text := fmt.Sprintf("\n* as %s, who asked\n", clean(p.Node))
+	text := fmt.Sprintf("\n* same view as %s, the queried node\n", clean(p.Node))
 	if p.NotAsked > 0 {
-		text += fmt.Sprintf("%d members were not asked, for there are too many; %d of them have told nothing in the last minute.\n", p.NotAsked, p.Unknown)
+		text += fmt.Sprintf("%d members were not queried because of the limit; %d of them have reported no view in the last minute.\n", p.NotAsked, p.Unknown)
 	}
 	if len(p.Failed) > 0 {
-		text += "A failed member that runs is on the other side of a partition: ask there as well.\n"
+		text += "A failed member that is still running is on the other side of a partition. Query it too.\n"
 	}
 	return text
 }

@@ -34,9 +34,9 @@ func TestPartitions(t *testing.T) {
 		{"partitions.txt", "partitions", agree, ""},
 		{"partitions.json", "partitions --format json", agree, ""},
 		{"partitions-half.txt", "partitions", half, ""},
-		{"partitions-differ.txt", "partitions", differ, "do not all hold the same view"},
+		{"partitions-differ.txt", "partitions", differ, "have different views"},
 		{"partitions-silent.txt", "partitions", silent, "4 of 4 members did not answer"},
-		{"partitions-alone.txt", "partitions", alone, "no other member told n1 its view"},
+		{"partitions-alone.txt", "partitions", alone, "no other member reported its view to n1"},
 	} {
 		t.Run(tt.golden, func(t *testing.T) {
 			agent := sampleAgent()

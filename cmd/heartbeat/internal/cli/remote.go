@@ -36,12 +36,12 @@ func globalFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: flagAddress, Aliases: []string{"a"}, Value: cli.NewStringSlice(config.DefaultAPIAddress), EnvVars: []string{"HEARTBEAT_ADDRESS"},
 			Usage: "`ADDRESS` of the agent's API: host:port, https://host:port or unix:/path (ui and why --cluster: repeat, or separate by commas); without it and without a token, " + config.DefaultAPISocket + " is tried first"},
 		&cli.StringFlag{Name: flagTokenFile, EnvVars: []string{"HEARTBEAT_TOKEN_FILE"},
-			Usage: "`FILE` with the token that the agent asks for"},
-		&cli.StringFlag{Name: flagTLSCA, Usage: "`FILE` with the CA (PEM) that the agent's certificate comes from; turns TLS on"},
-		&cli.StringFlag{Name: flagTLSCert, Usage: "`FILE` with our certificate (PEM), for an agent that asks for one; turns TLS on"},
+			Usage: "`FILE` with the API token"},
+		&cli.StringFlag{Name: flagTLSCA, Usage: "`FILE` with the CA (PEM) of the agent's certificate; enables TLS"},
+		&cli.StringFlag{Name: flagTLSCert, Usage: "`FILE` with the client certificate (PEM); enables TLS"},
 		&cli.StringFlag{Name: flagTLSKey, Usage: "`FILE` with the private key of that certificate (PEM)"},
-		&cli.DurationFlag{Name: flagTimeout, Usage: "longest wait for an answer, a `DURATION`", DefaultText: "10s, for changes that wait for other nodes 1m5s"},
-		&cli.BoolFlag{Name: flagNoColor, Usage: "no colours, as with NO_COLOR=1 in the environment"},
+		&cli.DurationFlag{Name: flagTimeout, Usage: "`DURATION` to wait for a response", DefaultText: "10s, or 1m5s for changes that involve other nodes"},
+		&cli.BoolFlag{Name: flagNoColor, Usage: "disable colors, like NO_COLOR=1"},
 	}
 }
 
@@ -54,7 +54,7 @@ func (a *app) ask(f func(c *cli.Context, api *httpapi.Client) error) cli.ActionF
 		}
 		d := c.Duration(flagTimeout)
 		ctx, cancel := context.WithTimeoutCause(c.Context, d,
-			fmt.Errorf("the agent is %w at %s: no answer within %v", httpapi.ErrNotReachable, api.Address(), d))
+			fmt.Errorf("the agent is %w at %s: no response within %v", httpapi.ErrNotReachable, api.Address(), d))
 		defer cancel()
 		c.Context = ctx
 		return f(c, api)
@@ -90,7 +90,7 @@ func (a *app) call(f func(c *cli.Context, api *httpapi.Client) error) cli.Action
 // newClient is the client of a verb that asks one agent.
 func newClient(c *cli.Context) (*httpapi.Client, error) {
 	if n := len(addresses(c)); n != 1 {
-		return nil, usagef("%d addresses are given, and %q asks one agent: only `heartbeat why --cluster` and `heartbeat ui` ask several", n, c.Command.FullName())
+		return nil, usagef("%d addresses are given, but %q queries one agent; only `heartbeat why --cluster` and `heartbeat ui` query several", n, c.Command.FullName())
 	}
 	apis, err := newClients(c)
 	if err != nil {
@@ -134,7 +134,7 @@ func prefersSocket(c *cli.Context) bool {
 // newClients makes a client for each of the addresses.
 func newClients(c *cli.Context) ([]*httpapi.Client, error) {
 	if c.IsSet(flagTimeout) && c.Duration(flagTimeout) <= 0 {
-		return nil, usagef("--%s %v is not possible: it must be positive", flagTimeout, c.Duration(flagTimeout))
+		return nil, usagef("invalid --%s %v: it must be positive", flagTimeout, c.Duration(flagTimeout))
 	}
 	cfg := httpapi.ClientConfig{Timeout: c.Duration(flagTimeout)}
 	if prefersSocket(c) {
@@ -198,7 +198,7 @@ func tlsConfig(c *cli.Context) (*tls.Config, error) {
 		return nil, nil
 	}
 	if (cert == "") != (key == "") {
-		return nil, usagef("--%s and --%s go together: give both or neither", flagTLSCert, flagTLSKey)
+		return nil, usagef("--%s and --%s must be used together", flagTLSCert, flagTLSKey)
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca != "" {
@@ -269,7 +269,7 @@ func conditionNote(info *httpapi.Info, node, condition string) string {
 	node = clean(node)
 	switch condition {
 	case "degraded":
-		return fmt.Sprintf("the health of %s itself is poor (score %d, 0 is best): what it finds may come late or be wrong", node, info.HealthScore)
+		return fmt.Sprintf("%s itself is degraded (health score %d, 0 is best), so its view may be late or wrong", node, info.HealthScore)
 	case "minority":
 		return fmt.Sprintf("%s sees only %d of %s: it may be cut off itself", node, seen, plural(all, "member"))
 	case "isolated":

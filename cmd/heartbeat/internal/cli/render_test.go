@@ -113,7 +113,7 @@ func TestConditionNotes(t *testing.T) {
 		want      string
 	}{
 		{"connected", httpapi.Counts{Alive: 5}, ""},
-		{"degraded", httpapi.Counts{Alive: 5}, "note: the health of n4 itself is poor (score 3, 0 is best): what it finds may come late or be wrong\n"},
+		{"degraded", httpapi.Counts{Alive: 5}, "note: n4 itself is degraded (health score 3, 0 is best), so its view may be late or wrong\n"},
 		{"minority", httpapi.Counts{Alive: 1, Suspect: 1, Failed: 3, Left: 9}, "note: n4 sees only 1 of 5 members: it may be cut off itself\n"},
 		{"isolated", httpapi.Counts{Alive: 1, Failed: 4}, "note: n4 sees none of the other 4 members: it may be cut off itself\n"},
 	} {

@@ -14,13 +14,8 @@ import (
 	"heartbeat/cmd/heartbeat/internal/daemonlog"
 )
 
-// Categories of verbs, as help shows them.
-const (
-	categoryRun     = "Run a node"
-	categoryAsk     = "Ask and steer a running agent"
-	categoryPrepare = "Prepare and try"
-	categoryOther   = "Other"
-)
+// categoryAsk marks the commands that call an agent's API, and so take the connection flags.
+const categoryAsk = "client"
 
 // app is one invocation of heartbeat.
 type app struct {
@@ -48,7 +43,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *app {
 	a := &app{stdin: stdin, stdout: newTerminal(stdout), stderr: stderr, now: time.Now}
 	a.root = &cli.App{
 		Name:            "heartbeat",
-		Usage:           "a live list of which machines in a cluster are up",
+		Usage:           "cluster membership, service discovery, leader election and client sessions",
 		Flags:           globalFlags(),
 		Commands:        a.commands(),
 		Writer:          stdout,

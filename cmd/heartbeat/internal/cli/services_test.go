@@ -71,7 +71,7 @@ func TestServicesVerb(t *testing.T) {
 	}
 	old := sampleAgent()
 	delete(old, "GET /v1/services")
-	if r := heartbeat(t, "services --address "+old.start(t)); r.code != 1 || !strings.Contains(r.stderr, "of a version that knows nothing of this") {
+	if r := heartbeat(t, "services --address "+old.start(t)); r.code != 1 || !strings.Contains(r.stderr, "version does not support the request") {
 		t.Errorf("an old agent: exit code %d, %s", r.code, r.stderr)
 	}
 }

@@ -29,7 +29,7 @@ const (
 
 func (a *app) simulateVerb() *cli.Command {
 	return &cli.Command{
-		Name: simulateName, Category: categoryPrepare,
+		Name:  simulateName,
 		Usage: "simulate partitions, packet loss and crashes on a cluster of nodes",
 		Description: "A scenario defines the nodes, a timeline of faults, and expectations. It runs once\n" +
 			"per random seed, by default in virtual time, which is much faster than real time.\n" +

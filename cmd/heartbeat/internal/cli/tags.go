@@ -14,8 +14,8 @@ func (a *app) tagsVerb() *cli.Command {
 	format := func() []cli.Flag { return []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)} }
 	return &cli.Command{
 		Name: "tags", Category: categoryAsk,
-		Usage:       "show and change the tags of the agent's node",
-		Description: "Changes reach the whole cluster, and last until the agent restarts: put lasting\ntags into its configuration (node.tags).",
+		Usage:       "show and change this node's tags",
+		Description: "Changes reach the whole cluster and last until the agent restarts. Put permanent\ntags in the configuration (node.tags).",
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "show the tags", Flags: format(),
@@ -25,7 +25,7 @@ func (a *app) tagsVerb() *cli.Command {
 				}),
 			},
 			{
-				Name: "set", Usage: "add tags or change their values, then show all", ArgsUsage: "KEY=VALUE...", Flags: format(),
+				Name: "set", Usage: "add or change tags, then show all tags", ArgsUsage: "KEY=VALUE...", Flags: format(),
 				Action: func(c *cli.Context) error {
 					set, err := gossip.ParseTags(c.Args().Slice())
 					if err != nil {
@@ -38,7 +38,7 @@ func (a *app) tagsVerb() *cli.Command {
 				},
 			},
 			{
-				Name: "remove", Usage: "take tags away, then show the others", ArgsUsage: "KEY...", Flags: format(),
+				Name: "remove", Usage: "remove tags, then show the remaining ones", ArgsUsage: "KEY...", Flags: format(),
 				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 					tags, err := api.UpdateTags(c.Context, nil, c.Args().Slice())
 					return a.printTags(c, tags, err)

@@ -47,8 +47,8 @@ func currentBuild() build {
 
 func (a *app) versionVerb() *cli.Command {
 	return &cli.Command{
-		Name: "version", Category: categoryOther,
-		Usage: "show the version of this program",
+		Name:  "version",
+		Usage: "show the version",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
 		Action: func(c *cli.Context) error {
 			b := currentBuild()

@@ -13,17 +13,15 @@ import (
 func (a *app) whyVerb() *cli.Command {
 	return &cli.Command{
 		Name: "why", Category: categoryAsk,
-		Usage:     "tell why a member is in its state: who said what about it, and what followed",
+		Usage:     "explain why a member is alive, suspect, failed or left",
 		ArgsUsage: "NAME",
-		Description: "The story is that of the asked node, from its journal: what it did not hear, or has\n" +
-			"forgotten, is not in it. Below stands what it rests on, from the first accusation on.\n" +
-			"`heartbeat help words` says what a witness is, a control and a verdict.\n" +
-			"--cluster asks several agents and shows where they disagree: give the address of each\n" +
-			"API with --address A --address B, or HEARTBEAT_ADDRESS=A,B; the same token and\n" +
-			"certificates go to all. The exit code is then 0 when all that answer hold the member in\n" +
-			"one state at one incarnation, and 1 when they do not.",
+		Description: "Explains the state from the queried node's journal, then lists the evidence from the first\n" +
+			"accusation on. `heartbeat help words` defines the terms.\n" +
+			"--cluster compares several agents. Name them with --address A --address B, or with\n" +
+			"HEARTBEAT_ADDRESS=A,B; all get the same token and certificates. The exit code is then 0 if\n" +
+			"all responding agents agree on the member's state and incarnation, and 1 otherwise.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "cluster", Usage: "ask every agent that --address names, and compare"},
+			&cli.BoolFlag{Name: "cluster", Usage: "query every agent in --address and compare their views"},
 			formatFlag(formatTable, formatJSON, formatYAML),
 		},
 		Action: func(c *cli.Context) error {

@@ -64,7 +64,7 @@ func (a *app) whyCluster(c *cli.Context) error {
 		}
 	}()
 	if len(apis) < 2 {
-		return usagef("--cluster compares agents, and only %s is given: name each one's API with --address A --address B", apis[0].Address())
+		return usagef("--cluster compares agents, but only %s is given: list them with --address A --address B", apis[0].Address())
 	}
 	name := c.Args().First()
 	answer, err := compare(c.Context, apis, name)
@@ -78,7 +78,7 @@ func (a *app) whyCluster(c *cli.Context) error {
 	}
 	if err == nil && !answer.Agree {
 		err = &failure{code: exitFailed, err: fmt.Errorf("the agents do not agree about %q", name),
-			hint: "see what one of them says with `heartbeat why NAME --address ADDRESS`"}
+			hint: "see one agent's evidence with `heartbeat why NAME --address ADDRESS`"}
 	}
 	return err
 }
@@ -223,9 +223,9 @@ func clusterText(answer *clusterWhy) string {
 	}
 	var b strings.Builder
 	if answer.Agree {
-		b.WriteString("\nAll that answered agree.\n")
+		b.WriteString("\nAll agents that responded agree.\n")
 	} else {
-		b.WriteString("\nThey do not agree.\n")
+		b.WriteString("\nThe agents do not agree.\n")
 		for _, opinion := range opinions {
 			fmt.Fprintf(&b, "  %s: %s\n", clean(opinion), clean(listed(byOpinion[opinion])))
 		}
@@ -236,6 +236,6 @@ func clusterText(answer *clusterWhy) string {
 	if len(answer.NotAsked) > 0 {
 		fmt.Fprintf(&b, "Not asked: %s.\n", clean(listed(answer.NotAsked)))
 	}
-	b.WriteString("Each time is by the observer's own clock.\n")
+	b.WriteString("Times are from each observer's own clock.\n")
 	return b.String()
 }

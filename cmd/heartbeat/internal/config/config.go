@@ -154,10 +154,10 @@ func (s *Settings) validate() []Problem {
 		}
 	}
 	if (s.API.TLSCert == "") != (s.API.TLSKey == "") {
-		add(errors.New("api.tls.cert: it goes with api.tls.key: give both or neither"))
+		add(errors.New("api.tls.cert: it must be set together with api.tls.key"))
 	}
 	if s.API.TLSClientCA != "" && s.API.TLSCert == "" {
-		add(errors.New("api.tls.client_ca: it means nothing without api.tls.cert and api.tls.key"))
+		add(errors.New("api.tls.client_ca: it requires api.tls.cert and api.tls.key"))
 	}
 	if address := s.API.ReadAddress; address != "" && !strings.HasPrefix(address, "unix:") {
 		if _, port, err := net.SplitHostPort(address); err != nil {

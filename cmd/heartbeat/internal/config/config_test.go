@@ -162,9 +162,9 @@ func TestErrorsNameTheirSource(t *testing.T) {
 	}
 	want := strings.Join([]string{
 		file + `:1:19: probe.interval: "soon" is not a duration such as 500ms, 2s or 1m30s`,
-		`environment variable HEARTBEAT_PROBE_INTERVALL: it belongs to no setting; did you mean "HEARTBEAT_PROBE_INTERVAL"?`,
-		`environment variable HEARTBEAT_TOKEN: it belongs to no setting`,
-		`environment variable HEARTBEAT_PORT: it belongs to no setting`,
+		`environment variable HEARTBEAT_PROBE_INTERVALL: it matches no setting; did you mean "HEARTBEAT_PROBE_INTERVAL"?`,
+		`environment variable HEARTBEAT_TOKEN: it matches no setting`,
+		`environment variable HEARTBEAT_PORT: it matches no setting`,
 		`flag --set prob.interval: setting "prob.interval" is not known; did you mean "probe.interval"?`,
 		`flag --set api.token: setting "api.token" is not known; did you mean "api.socket"?`,
 		`environment variable HEARTBEAT_PROBE_TIMEOUT: probe.timeout: "x" is not a duration such as 500ms, 2s or 1m30s`,

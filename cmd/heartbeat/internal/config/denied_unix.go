@@ -24,7 +24,7 @@ func explainDenied(err error) error {
 	self := userName(os.Geteuid())
 	info, statErr := os.Stat(denied.Path)
 	if errors.Is(statErr, fs.ErrPermission) {
-		return fmt.Errorf("%w: user %s, as whom this runs, may not look into %s: let that user in, or name a file elsewhere",
+		return fmt.Errorf("%w: this process runs as %s, which cannot access %s: grant access, or move the file",
 			err, self, closedFolder(denied.Path))
 	}
 	if statErr != nil {

@@ -52,7 +52,7 @@ func TestDeniedFilesNameTheirOwner(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		ring:                          ring + " belongs to root, and this runs as 54321: run chown 54321 " + ring,
-		hidden:                        "user 54321, as whom this runs, may not look into " + filepath.Join(dir, "closed") + ":",
+		hidden:                        "this process runs as 54321, which cannot access " + filepath.Join(dir, "closed") + ":",
 		filepath.Join(dir, "missing"): "missing: no such file or directory\n",
 	} {
 		cmd := exec.Command(self, "-test.run=^TestDeniedFilesNameTheirOwner$", "-test.v")

@@ -46,7 +46,7 @@ func environment(env []string) ([]assignment, []Problem) {
 			// Compared without the prefix, which would make all names alike.
 			hint := gossip.Nearest(strings.TrimPrefix(name, envPrefix), names)
 			hint = strings.Replace(hint, `mean "`, `mean "`+envPrefix, 1)
-			problems = append(problems, Problem{Source: source, Err: fmt.Errorf("it belongs to no setting%s", hint)})
+			problems = append(problems, Problem{Source: source, Err: fmt.Errorf("it matches no setting%s", hint)})
 			continue
 		}
 		value = strings.TrimRight(value, "\r\n")

@@ -29,7 +29,7 @@ func (s *Settings) Notes() []Problem {
 		}
 	}
 	if a := s.origin["node.tags"]; a.line == 0 && len(a.values) > 0 && len(s.Gossip.Tags) > 1+strings.Count(a.values[0], ",") {
-		add("node.tags", "%q was read as %d tags: commas stand between tags", a.values[0], len(s.Gossip.Tags))
+		add("node.tags", "%q was read as %d tags: commas separate tags", a.values[0], len(s.Gossip.Tags))
 	}
 	for _, seed := range s.Seeds {
 		if note := SeedNote(seed); note != "" {

@@ -141,7 +141,7 @@ func TestVariablesOfLinksArePassedOver(t *testing.T) {
 	}
 	for _, wrong := range []string{"HEARTBEAT_NAME=web-1", "HEARTBEAT_PORT=7946", "HEARTBEAT_PROB_INTERVAL=1s", "HEARTBEAT_LOG_ENV_X=1"} {
 		name, _, _ := strings.Cut(wrong, "=")
-		if _, err := Resolve(Sources{Env: append(links, wrong)}); err == nil || !strings.Contains(err.Error(), "environment variable "+name+": it belongs to no setting") || strings.Contains(err.Error(), "\n") {
+		if _, err := Resolve(Sources{Env: append(links, wrong)}); err == nil || !strings.Contains(err.Error(), "environment variable "+name+": it matches no setting") || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%s: %v", wrong, err)
 		}
 	}
@@ -151,10 +151,10 @@ func TestNotesNameWhatMayNotBeMeant(t *testing.T) {
 	for pair, want := range map[string]string{
 		"HEARTBEAT_CLUSTER_SEEDS=a,fd00::4:7946":                                                    "cluster.seeds: fd00::4:7946 is an address without a port: if 7946 is its port, write [fd00::4]:7946",
 		"HEARTBEAT_CLUSTER_SEEDS=fd00::4:1,::1,fd00::7946,1:2:3:4:5:6:7:7946,[fd00::4]:7946,a:7946": "",
-		"HEARTBEAT_NODE_TAGS=role=web;rack=1":                                                       `node.tags: "role=web;rack=1" was read as 2 tags: commas stand between tags`,
+		"HEARTBEAT_NODE_TAGS=role=web;rack=1":                                                       `node.tags: "role=web;rack=1" was read as 2 tags: commas separate tags`,
 		"HEARTBEAT_NODE_TAGS=role=web,rack=1":                                                       "",
 		"HEARTBEAT_CLUSTER_NAME=\"prod\"":                                                           `cluster.name: the quotation marks around "prod" are part of it`,
-		"HEARTBEAT_GOSSIP_PACKET_SIZE=65507":                                                        "gossip.packet_size: 65507 is taken as 7915",
+		"HEARTBEAT_GOSSIP_PACKET_SIZE=65507":                                                        "gossip.packet_size: 65507 is reduced to 7915",
 		"HEARTBEAT_GOSSIP_PACKET_SIZE=7915":                                                         "",
 	} {
 		s, err := Resolve(Sources{Env: []string{pair}})

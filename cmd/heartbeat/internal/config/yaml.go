@@ -70,7 +70,7 @@ func (r *reader) setting(d Setting, node *yaml.Node) {
 	case d.Kind == "tags":
 		r.Tags(d.Key, node, func(key *yaml.Node, text string) {
 			if strings.Contains(key.Value, "=") {
-				r.Wrong(key, "%s: %q holds a = sign", d.Key, key.Value)
+				r.Wrong(key, "%s: %q contains a = sign", d.Key, key.Value)
 			}
 			a.values = append(a.values, key.Value+"="+text)
 		})
@@ -78,7 +78,7 @@ func (r *reader) setting(d Setting, node *yaml.Node) {
 		for _, item := range node.Content {
 			text, _ := r.Scalar(d.Key, d.Kind, prefixed(item))
 			if len(usertext.List(text)) > 1 {
-				r.Wrong(item, "%s: %q holds several values: each has its own line in the list", d.Key, text)
+				r.Wrong(item, "%s: %q contains several values: put each on its own line", d.Key, text)
 			}
 			a.values = append(a.values, text)
 		}

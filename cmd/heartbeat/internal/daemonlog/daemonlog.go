@@ -78,7 +78,7 @@ func (w *Writer) run(to *output) {
 			return
 		}
 		if n := w.dropped.Swap(0); n > 0 {
-			_ = to.say(n, "dropped: whoever reads it is too slow") // a failure shows with the next line
+			_ = to.say(n, "dropped because the reader is too slow") // a failure shows with the next line
 		}
 	}
 }

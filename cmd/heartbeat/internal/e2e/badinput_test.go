@@ -73,7 +73,7 @@ func TestAgentRefusesToStart(t *testing.T) {
 		want   []string
 	}{
 		{"the gossip port is taken", []string{"NETWORK_PORT=" + port}, nil, 2,
-			[]string{"HEARTBEAT_NETWORK_PORT", "127.0.0.1:" + port, "address already in use", "give this agent another network.port (0 takes a free one)"}},
+			[]string{"HEARTBEAT_NETWORK_PORT", "127.0.0.1:" + port, "address already in use", "give this agent another network.port (0 picks a free one)"}},
 		{"the API's port is taken", []string{"API_ADDRESS=127.0.0.1:" + port}, nil, 2,
 			[]string{"HEARTBEAT_API_ADDRESS", "127.0.0.1:" + port, "address already in use", "another agent may be running here", "another api.address"}},
 		{"the API's socket is taken", []string{"API_ADDRESS=" + taken.api}, nil, 2,
@@ -97,7 +97,7 @@ func TestAgentRefusesToStart(t *testing.T) {
 		{"the API would be open to the network", []string{"API_ADDRESS=0.0.0.0:0"}, nil, 2,
 			[]string{"HEARTBEAT_API_ADDRESS", "0.0.0.0:0", "api.token_file"}},
 		{"an unknown variable", []string{"PROBE_INTERVALL=1s"}, nil, 2,
-			[]string{"HEARTBEAT_PROBE_INTERVALL", "belongs to no setting", `"HEARTBEAT_PROBE_INTERVAL"`}},
+			[]string{"HEARTBEAT_PROBE_INTERVALL", "matches no setting", `"HEARTBEAT_PROBE_INTERVAL"`}},
 		{"a value that is none", []string{"PROBE_INTERVAL=soon"}, nil, 2,
 			[]string{"HEARTBEAT_PROBE_INTERVAL", "probe.interval", `"soon"`}},
 		{"a name that cannot be one", []string{"NODE_NAME=a b"}, nil, 2,
@@ -267,8 +267,8 @@ func TestCommandFails(t *testing.T) {
 		status int
 		want   []string
 	}{
-		{"no agent at the socket", []string{"members", "--address", nobody}, 3, []string{"no agent answers at " + nobody, "heartbeat agent", "--address"}},
-		{"no agent at the port", []string{"members", "--address", "127.0.0.1:1"}, 3, []string{"no agent answers at 127.0.0.1:1", "connection refused", "heartbeat agent"}},
+		{"no agent at the socket", []string{"members", "--address", nobody}, 3, []string{"no agent responds at " + nobody, "heartbeat agent", "--address"}},
+		{"no agent at the port", []string{"members", "--address", "127.0.0.1:1"}, 3, []string{"no agent responds at 127.0.0.1:1", "connection refused", "heartbeat agent"}},
 		{"no token", []string{"members", "--address", a.api}, 4, []string{"token", "--token-file"}},
 		{"a wrong token", []string{"members", "--address", a.api, "--token-file", write(t, 0o600, "not-the-token-at-all-0123456789012345")}, 4, []string{"token"}},
 		{"no token file", []string{"members", "--address", a.api, "--token-file", "/nowhere/token"}, 2, []string{"cannot read the token", "/nowhere/token"}},

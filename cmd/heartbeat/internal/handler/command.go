@@ -47,7 +47,7 @@ const (
 // Check says whether there is such a program.
 func (c *Command) Check() error {
 	if _, err := exec.LookPath(c.Program); err != nil {
-		return fmt.Errorf("the program for events cannot be run: %w", err)
+		return fmt.Errorf("cannot run the event handler: %w", err)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (c *Command) Run(ctx context.Context, o Occasion) error {
 }
 
 func (c *Command) once(ctx context.Context, o Occasion, input []byte) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.Limit, fmt.Errorf("it took longer than %v and was ended", c.Limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.Limit, fmt.Errorf("it took longer than %v and was killed", c.Limit))
 	defer cancel()
 	run := offspring.Command(ctx, endGrace, c.Program, c.Args...)
 	run.Env = append(append(os.Environ(), c.Env...), o.Env...)

@@ -87,7 +87,7 @@ func TestCommandIsRunAgain(t *testing.T) {
 func TestCommandIsEnded(t *testing.T) {
 	c := &Command{Program: "sleep", Args: []string{"60"}, Limit: 10 * time.Millisecond}
 	err := c.Run(t.Context(), OfEvent(httpapi.Event{ID: "0badcafe-6", Kind: "failed", Member: &httpapi.Member{Name: "n4"}}))
-	if err == nil || !strings.Contains(err.Error(), "sleep for event 0badcafe-6 (failed n4): it took longer than 10ms and was ended") {
+	if err == nil || !strings.Contains(err.Error(), "sleep for event 0badcafe-6 (failed n4): it took longer than 10ms and was killed") {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -20,13 +20,13 @@ func OpenBrowser(address string) (file string, err error) {
 		opener = []string{"rundll32", "url.dll,FileProtocolHandler"}
 	default:
 		if os.Getenv("DISPLAY") == "" && os.Getenv("WAYLAND_DISPLAY") == "" {
-			return "", errors.New("there is no screen here")
+			return "", errors.New("there is no display")
 		}
 		opener = []string{"xdg-open"}
 	}
 	f, err := os.CreateTemp("", "heartbeat-ui-*.html") // mode 0600
 	if err != nil {
-		return "", fmt.Errorf("cannot make the file that leads there: %w", err)
+		return "", fmt.Errorf("cannot create the redirect file: %w", err)
 	}
 	_, err = fmt.Fprintf(f, "<!doctype html>\n<meta charset=\"utf-8\">\n<title>heartbeat</title>\n<meta http-equiv=\"refresh\" content=\"0;url=%s\">\n", address)
 	if err = errors.Join(err, f.Close()); err == nil {

@@ -37,16 +37,16 @@ func (l *Log) Note(err error) {
 	case err == nil, l.failing, errors.Is(err, net.ErrClosed), !l.told.IsZero() && time.Since(l.told) < quiet:
 	default:
 		l.failing, l.told = true, time.Now()
-		l.to.Error().Err(err).Msg(l.listener + " cannot accept connections, and tries again: " + advice(err))
+		l.to.Error().Err(err).Msg(l.listener + " cannot accept connections and is retrying: " + advice(err))
 	}
 }
 
 func advice(err error) string {
 	switch {
 	case errors.Is(err, syscall.EMFILE):
-		return fmt.Sprintf("this process has as many files and connections open as it may%s; raise its limit (LimitNOFILE in a systemd unit, ulimit -n in a shell)", openFiles())
+		return fmt.Sprintf("this process has reached its limit of open files%s; raise its limit (LimitNOFILE in a systemd unit, ulimit -n in a shell)", openFiles())
 	case errors.Is(err, syscall.ENFILE):
-		return "all processes of this machine together have as many files and connections open as they may; raise fs.file-max (sysctl), or end who has so many"
+		return "the system has reached its limit of open files; raise fs.file-max (sysctl), or stop the process that uses them"
 	}
 	return "the system refuses them"
 }

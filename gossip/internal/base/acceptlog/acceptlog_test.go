@@ -31,7 +31,7 @@ func TestALineForManyFailures(t *testing.T) {
 		}
 		note("")
 		note("", nil, nil)
-		note("the API cannot accept connections, and tries again: this process has as many files and connections open as it may (|", full, full, full)
+		note("the API cannot accept connections and is retrying: this process has reached its limit of open files (|", full, full, full)
 		time.Sleep(2 * quiet)
 		note("", full)
 		note("the API accepts connections again|", nil, nil)

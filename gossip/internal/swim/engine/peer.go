@@ -18,11 +18,11 @@ import (
 func CheckPeer(m *memberlist.Node) error {
 	switch {
 	case len(m.Meta) > memberlist.MetaMaxSize:
-		return fmt.Errorf("its meta data has %d bytes: at most %d are possible", len(m.Meta), memberlist.MetaMaxSize)
+		return fmt.Errorf("its metadata has %d bytes; the limit is %d", len(m.Meta), memberlist.MetaMaxSize)
 	case !Usable(AddrOf(m)):
 		return fmt.Errorf("%v port %d is not an address", m.Addr, m.Port)
 	case !SpeaksOurs(versionsOf(m)):
-		return fmt.Errorf("it speaks protocol %d of %d to %d, delegate protocol %d of %d to %d: this node cannot talk to that",
+		return fmt.Errorf("it speaks protocol %d of %d to %d, delegate protocol %d of %d to %d, which this node does not support",
 			m.PCur, m.PMin, m.PMax, m.DCur, m.DMin, m.DMax)
 	}
 	return CheckName(m.Name)
@@ -39,11 +39,11 @@ func Usable(addr netip.AddrPort) bool {
 func CheckName(name string) error {
 	switch {
 	case name == "" || len(name) > membership.MaxNameBytes:
-		return fmt.Errorf("its name has %d bytes: 1 to %d are possible", len(name), membership.MaxNameBytes)
+		return fmt.Errorf("its name has %d bytes; it must have 1 to %d", len(name), membership.MaxNameBytes)
 	case !utf8.ValidString(name):
 		return errors.New("its name is not valid UTF-8")
 	case strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return errors.New("its name holds control characters")
+		return errors.New("its name contains control characters")
 	}
 	return nil
 }

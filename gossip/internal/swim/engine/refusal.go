@@ -26,7 +26,7 @@ type explanation struct {
 func (e *explanation) Error() string { return e.words }
 
 var explanations = []*explanation{
-	{") is incompatible: [", "another program that gossips by memberlist listens there, such as Serf or Consul: is this the gossip port of a heartbeat agent?", AnotherProgram},
+	{") is incompatible: [", "another program that uses memberlist listens there, such as Serf or Consul: is this the gossip port of a heartbeat agent?", AnotherProgram},
 	{"belongs to a cluster with a label", "it belongs to another cluster: compare cluster.name on both sides", AnotherCluster},
 	{"another cluster", "it belongs to another cluster: compare cluster.name on both sides", AnotherCluster},
 	{"no installed keys could decrypt", "it uses another encryption key: compare the key IDs on both sides (heartbeat keys list)", AnotherCluster},

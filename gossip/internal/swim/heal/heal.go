@@ -244,7 +244,7 @@ func (h *Healer) try(ctx context.Context, t Target, s surroundings) (reached boo
 	}
 	addrs, err := h.node.Resolve(ctx, t.seed)
 	if err != nil && len(addrs) == 0 {
-		h.log.Debug().Err(err).Str("seed", t.seed).Msg("healing: the seed cannot be looked up; it is tried again")
+		h.log.Debug().Err(err).Str("seed", t.seed).Msg("healing: cannot resolve the seed; retrying")
 		return false, nil
 	}
 	// What belongs to members that are held is left out, and strangers who are left alone.
@@ -282,7 +282,7 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 				if err == nil || who == engine.Silent { // one that is overloaded answers packets nevertheless
 					strangers = append(strangers, addr)
 				}
-				h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: nothing says that who answered is of this cluster")
+				h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: cannot confirm that the responding node belongs to this cluster")
 				continue
 			}
 		}
@@ -295,7 +295,7 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 					strangers = append(strangers, addr)
 				}
 			}
-			h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: it answered, but the exchange of state failed")
+			h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: it answered, but the state exchange failed")
 			continue
 		}
 		h.reached.Add(1)
@@ -308,7 +308,7 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 func (h *Healer) shun(strangers []netip.AddrPort, held int) {
 	for _, addr := range strangers {
 		if h.plan.shun(time.Now(), addr, held) {
-			h.log.Info().Stringer("addr", addr).Msg("healing: another program, or a node of another cluster, has this address of a failed member or of a seed; it is left alone, and asked again ever more rarely")
+			h.log.Info().Stringer("addr", addr).Msg("healing: another program, or a node of another cluster, now has the address of a failed member or seed; not joining it, and retrying with backoff")
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (h *Healer) tellMerged(sought, found string, members []string, before *memb
 func Merged(m *wire.Merged) membership.Merged {
 	reason := fmt.Sprintf("%s looked for the failed member %s and found %s at its address, ", m.By, m.Sought, m.Found)
 	if m.Size > 1 {
-		reason += fmt.Sprintf("of another cluster with %d members: the two are one now; a cluster.name of its own keeps each apart", m.Size)
+		reason += fmt.Sprintf("of another cluster with %d members: the two clusters have merged; give each its own cluster.name to prevent this", m.Size)
 	} else {
 		reason += "which was alone and is a member now"
 	}

@@ -53,7 +53,7 @@ type Info struct {
 // Generate returns a random key in base64. bits is 128, 192 or 256.
 func Generate(bits int) (string, error) {
 	if bits != 128 && bits != 192 && bits != 256 {
-		return "", fmt.Errorf("a key of %d bits is not possible: choose 128, 192 or 256", bits)
+		return "", fmt.Errorf("a key cannot have %d bits: choose 128, 192 or 256", bits)
 	}
 	key := make([]byte, bits/8)
 	rand.Read(key) // never fails (crypto/rand)
@@ -135,7 +135,7 @@ func newRing(path string, texts []string) (*Ring, error) {
 		}
 	}
 	if len(keys) > Most {
-		return nil, fmt.Errorf("%w: %d keys are given, %d are possible", ErrFull, len(keys), Most)
+		return nil, fmt.Errorf("%w: %d keys are given; the limit is %d", ErrFull, len(keys), Most)
 	}
 	ring, err := memberlist.NewKeyring(keys, keys[0])
 	if err != nil {
@@ -161,7 +161,7 @@ func parseFile(data []byte) ([]string, error) {
 		return nil, errors.New("it is not a JSON list of base64 keys")
 	}
 	if len(keys) == 0 || len(keys) > Most {
-		return nil, fmt.Errorf("it holds %d keys: 1 to %d are possible", len(keys), Most)
+		return nil, fmt.Errorf("it has %d keys; it must have 1 to %d", len(keys), Most)
 	}
 	return keys, nil
 }

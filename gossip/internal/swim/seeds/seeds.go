@@ -121,7 +121,7 @@ var errNoRecords = errors.New("no SRV record gives an address")
 func resolveHost(ctx context.Context, by Resolver, own netip.Addr, host string, port uint16) ([]netip.AddrPort, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		if ip.Is6() && ip.IsLinkLocalUnicast() {
-			return nil, fmt.Errorf("%v is a link-local address, by which members cannot find each other: give another address of that machine", ip)
+			return nil, fmt.Errorf("%v is a link-local address, which members cannot use; give another address of that host", ip)
 		}
 		return []netip.AddrPort{netip.AddrPortFrom(ip.Unmap(), port)}, nil
 	}

@@ -79,7 +79,7 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 	rest, ours, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool { return a.mayHear(s, to.Name) })
 	if err != nil { // as good as lost: nobody can say what is in it
-		t.cfg.Logger.Debug().Err(err).Str("to", to.Addr).Msg("a packet to somebody who may not get all of it was not sent")
+		t.cfg.Logger.Debug().Err(err).Str("to", to.Addr).Msg("dropped a packet that its recipient may not understand")
 		return nil
 	}
 	if len(ours) > 0 {
