@@ -66,11 +66,13 @@ func makeDir(path string) error {
 			return err
 		}
 	}
+	_, missing := os.Stat(path)
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return err
 	}
-	// Also if it existed: the service manager may have created it a moment ago.
-	if err := gossip.SyncDir(parent); !errors.Is(err, syscall.EROFS) {
+	// Also if it existed: the service manager may have created it a moment ago. But then a failing disk must not
+	// keep the agent from starting. Each failed save is reported.
+	if err := gossip.SyncDir(parent); missing != nil {
 		return err
 	}
 	return nil
