@@ -104,9 +104,9 @@ func (k *Keeper) Move(ctx context.Context, name, to string) (lead.Answer, error)
 	first, known := k.find(ctx, name)
 	switch {
 	case !known:
-		return first, fmt.Errorf("nobody has or wants a lead %.80q, or no majority of the voters answers; heartbeat leads lists them", name)
+		return first, fmt.Errorf("lead %.80q has no leader or candidate, or no majority of the voters responds; heartbeat leads lists them", name)
 	case first.Row.Number == 0:
-		return first, fmt.Errorf("nobody has lead %.80q yet; heartbeat leads shows who waits for it", name)
+		return first, fmt.Errorf("lead %.80q has no leader yet; heartbeat leads lists the candidates", name)
 	case to != "" && to == first.Row.Node:
 		return first, nil
 	case len(eligible(first)) > 0 && !slices.ContainsFunc(first.Waiting, func(node string) bool {
@@ -115,9 +115,9 @@ func (k *Keeper) Move(ctx context.Context, name, to string) (lead.Answer, error)
 		return first, fmt.Errorf("cannot move %s: the next leader must be a waiting member of the eligible set (%s)",
 			name, strings.Join(eligible(first), ", "))
 	case to != "" && !slices.Contains(first.Waiting, to) && len(first.Waiting) < lead.MaxListed:
-		return first, fmt.Errorf("%.80s does not wait for lead %.80q: run heartbeat lead run there first", to, name)
+		return first, fmt.Errorf("%.80s is not a candidate for lead %.80q: run heartbeat lead run there first", to, name)
 	case len(first.Waiting) == 0:
-		return first, fmt.Errorf("nobody else waits for lead %.80q: run heartbeat lead run at another node first", name)
+		return first, fmt.Errorf("there is no other candidate for lead %.80q: run heartbeat lead run on another node first", name)
 	}
 	ticker := time.NewTicker(giveEvery)
 	defer ticker.Stop()
@@ -194,6 +194,6 @@ func (k *Keeper) Arrange(ctx context.Context, wish lead.Wish) error {
 		_, err := a.Done()
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("the voters are not ready yet; heartbeat leads shows how far they are: %w", context.Cause(ctx))
+		return fmt.Errorf("the voters are not ready yet; heartbeat leads shows their progress: %w", context.Cause(ctx))
 	}
 }

@@ -67,7 +67,7 @@ func (b *bench) checkOwner() error {
 	if owner == "" || owner == self {
 		return nil
 	}
-	return fmt.Errorf("%s is that of the voter %s, so this machine was renamed, or its disk copied; to make %s a voter in place of %s, run: %s",
+	return fmt.Errorf("%s belongs to the voter %s, so this host was renamed or its disk was copied; to make %s a voter in place of %s, run: %s",
 		b.disk, owner, self, owner, votersCommand(b.voter.Standing().Members, owner, self))
 }
 
@@ -230,7 +230,7 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 		}
 		b.guard(now, func() error {
 			if err := b.voter.Hear(from, l); err != nil {
-				b.keeper.cfg.Logger.Debug().Err(err).Str("from", from).Msg("a voter's message was not read")
+				b.keeper.cfg.Logger.Debug().Err(err).Str("from", from).Msg("cannot decode a voter's message")
 			}
 			return nil
 		})

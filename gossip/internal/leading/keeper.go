@@ -99,7 +99,7 @@ func (k *Keeper) now() time.Duration { return k.cfg.Clock.Now() }
 func (k *Keeper) Hear(from string, letter []byte) {
 	l, err := lead.DecodeLetter(letter)
 	if err != nil {
-		k.cfg.Logger.Debug().Err(err).Str("from", from).Msg("a letter about leads was not read")
+		k.cfg.Logger.Debug().Err(err).Str("from", from).Msg("cannot decode a leader election message")
 		return
 	}
 	k.heard.Put(from, l)
@@ -192,7 +192,7 @@ func (k *Keeper) readBoards() {
 	k.node.Notices(func(owner string, notice []byte) {
 		n, err := lead.DecodeNotice(notice)
 		if err != nil {
-			k.cfg.Logger.Debug().Err(err).Str("member", owner).Msg("a notice about leads was not read")
+			k.cfg.Logger.Debug().Err(err).Str("member", owner).Msg("cannot decode a gossiped leader election entry")
 			return
 		}
 		if n.Voters == nil {

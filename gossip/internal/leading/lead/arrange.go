@@ -81,7 +81,7 @@ type Wish struct {
 // Check says what is wrong with a wish, whatever the cluster is like.
 func (w *Wish) Check() error {
 	if n := len(w.Names); n != 1 && n != 3 && n != 5 {
-		return fmt.Errorf("%d voters: take 1, 3 or 5, for with an even number one more failure is not survived", n)
+		return fmt.Errorf("%d voters: use 1, 3 or 5, because an even number tolerates no more failures than one voter fewer", n)
 	}
 	if w.New && (w.Lease < MinLease || w.Lease > MaxLease) {
 		return fmt.Errorf("a lease of %v is out of range: %v to %v", w.Lease, MinLease, MaxLease)
@@ -125,7 +125,7 @@ func Arrange(now time.Duration, wish Wish, members []string, known *Voters, ques
 			continue // it may be a voter that is down
 		}
 		if !slices.Contains(members, name) {
-			a.fail("%.80q is no member that is up; heartbeat members lists them", name)
+			a.fail("%.80q is not a live member; heartbeat members lists them", name)
 		}
 	}
 	return a
@@ -181,15 +181,15 @@ func (a *Arrangement) awaited() string {
 	for _, name := range a.wish.Names {
 		switch s, answered := a.told[name]; {
 		case !answered:
-			missing = append(missing, fmt.Sprintf("%.80s does not answer (is it up, and of a version that knows leads?)", name))
+			missing = append(missing, fmt.Sprintf("%.80s does not respond (is it running a version with leader election?)", name))
 		case s.Trouble != "":
 			missing = append(missing, fmt.Sprintf("%.80s cannot be a voter: %.200s", name, s.Trouble))
 		case !s.Led:
-			missing = append(missing, fmt.Sprintf("%.80s knows no majority", name))
+			missing = append(missing, fmt.Sprintf("%.80s reaches no majority", name))
 		}
 	}
 	if len(missing) == 0 {
-		return "the change is under way; heartbeat leads shows how far it is"
+		return "the change is under way; heartbeat leads shows its progress"
 	}
 	return strings.Join(missing, "; ")
 }
@@ -274,10 +274,10 @@ func (a *Arrangement) refuse(s Standing) bool {
 	list := strings.Join(names, " ")
 	switch {
 	case s.Led || answer > len(s.Members)/2:
-		a.fail("there are voters already: %s. To change them, leave --new out", list)
+		a.fail("there are voters already: %s. To reconfigure them, omit --new", list)
 	case len(silent) > 0:
-		a.fail("the voters were %s, and %s may still run where nobody here reaches them: a second group beside theirs could give one lead to two. "+
-			"If they are gone for good, say so: %s", list, strings.Join(silent, " and "), gone(silent))
+		a.fail("the voters were %s, and %s may still be running behind a partition; a second group of voters could cause a split brain. "+
+			"If they are permanently lost, run: %s", list, strings.Join(silent, " and "), gone(silent))
 	}
 	return a.done
 }
@@ -375,7 +375,7 @@ func (a *Arrangement) withoutMajority() {
 		}
 	}
 	if len(silent) > 0 {
-		a.fail("without %s no majority of the present voters answers. Bring one back; if they are gone for good, begin anew with: heartbeat lead voters %s --new %s",
+		a.fail("without %s no majority of the current voters responds. Bring one back; if they are permanently lost, bootstrap again with: heartbeat lead voters %s --new %s",
 			strings.Join(silent, " and "), strings.Join(a.wish.Names, " "), gone(silent))
 	}
 }
