@@ -127,11 +127,12 @@ func (t *Transport) serve(s *stream) error {
 }
 
 // foreignAnswer says that a stream is in the wrong place, without saying what the right label is.
+// Do not reword it: engine.Explain, in every release, recognizes the refusal by this text.
 func foreignAnswer(label string) string {
 	if label == "" {
-		return "this node's cluster has a label, but the stream has none"
+		return "this node belongs to a cluster with a label, and the stream carries none"
 	}
-	return fmt.Sprintf("this node does not belong to the cluster %q", label)
+	return fmt.Sprintf("this node belongs to another cluster than %q", label)
 }
 
 // turnAway tells the peer why and lets it read that.

@@ -68,9 +68,9 @@ func nextStream(t testing.TB, tr *Transport) net.Conn {
 // A node of another cluster is told so by its own Join.
 func TestForeignClusterIsToldInWords(t *testing.T) {
 	for _, c := range []struct{ ours, theirs, want string }{
-		{"here", "xyz", `remote error: this node does not belong to the cluster "xyz"`},
-		{"here", "", "remote error: this node's cluster has a label, but the stream has none"},
-		{"", "xyz", `remote error: this node does not belong to the cluster "xyz"`},
+		{"here", "xyz", `remote error: this node belongs to another cluster than "xyz"`},
+		{"here", "", "remote error: this node belongs to a cluster with a label, and the stream carries none"},
+		{"", "xyz", `remote error: this node belongs to another cluster than "xyz"`},
 	} {
 		var log logBuffer
 		us := open(t, Config{Label: c.ours, Logger: zerolog.New(&log)})
