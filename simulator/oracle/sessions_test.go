@@ -77,7 +77,7 @@ func TestReleaseWithinTheGraceIsWrong(t *testing.T) {
 			t.Fatal(err)
 		}
 		ruling, err := j.Release(Release{At: tt.at, Observer: 0, Owner: 3})
-		if err != nil || strings.HasPrefix(ruling, "wrongly") != tt.wrong {
+		if err != nil || strings.HasPrefix(ruling, "wrong,") != tt.wrong {
 			t.Errorf("%s: a release at %v happened %s (%v)", tt.timeline, tt.at, ruling, err)
 		}
 	}
