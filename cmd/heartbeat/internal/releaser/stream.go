@@ -156,9 +156,12 @@ func (p *process) Write(output []byte) (int, error) {
 }
 
 func (p *process) answer(text []byte) {
-	var answer httpapi.FailedRelease
+	var answer struct {
+		httpapi.ReleaseKey
+		Error *string `json:"error"` // even an empty one is a failure: many exceptions have no message
+	}
 	err := json.Unmarshal(text, &answer)
-	key := httpapi.ReleaseKey{ID: answer.ID, Epoch: answer.Epoch}
+	key := answer.ReleaseKey
 	line, expected := p.sent[key]
 	if err != nil || !expected {
 		if len(text) > 0 && time.Since(p.noted) > time.Second {
@@ -169,8 +172,8 @@ func (p *process) answer(text []byte) {
 	}
 	delete(p.sent, key)
 	p.answered, p.progress = max(p.answered, line.number), time.Now()
-	if answer.Error != "" {
-		err = fmt.Errorf("%s for session %q: %s", p.command.Program, key.ID, answer.Error)
+	if answer.Error != nil {
+		err = fmt.Errorf("%s for session %q: %s", p.command.Program, key.ID, cmp.Or(*answer.Error, "empty error"))
 	}
 	p.finish(line.release, err)
 }

@@ -20,6 +20,7 @@ func TestStreamFailsWhatIsNotAnswered(t *testing.T) {
 		`read -r line`:   "it exited",
 		`read -r line; echo '{"id":"a","epoch":2}'`:                   "it exited",
 		`read -r line; echo '{"id":"a","epoch":1,"error":"no"}'; cat`: `"a": no`,
+		`read -r line; echo '{"id":"a","epoch":1,"error":""}'; cat`:   `"a": empty error`,
 		`read -r line; printf '{"id":"a","epoch":1}'`:                 "<nil>",
 	} {
 		limit := time.Minute
