@@ -37,7 +37,9 @@ Limits:
 					"voters must respond. A voter needs a data_dir, and can also be a leader.\n" +
 					"Use --new again only when a majority is lost permanently. That deletes all job\n" +
 					"records and eligible sets, and if the lost voters still run somewhere, there\n" +
-					"can be two leaders.",
+					"can be two leaders. New voters may not know the old leases either, so first wait\n" +
+					"out the longest lease in use, and let all surviving agents rejoin. Check\n" +
+					"heartbeat leads afterwards. See docs/lead.md.",
 				Flags: []cli.Flag{
 					&cli.BoolFlag{Name: "new", Usage: "bootstrap the voters"},
 					&cli.StringSliceFlag{Name: "gone", Usage: "with --new: a former voter `NODE` that will never return (repeatable)"},
@@ -73,7 +75,9 @@ Limits:
 			},
 			{
 				Name: "held", Usage: "exit 0 if the agent's node is the leader, and 1 otherwise", ArgsUsage: "NAME",
-				Description: "Prints nothing, for cron and for keepalived's vrrp_script:\n  heartbeat lead held db && backup.sh",
+				Description: "Prints nothing, for cron and for keepalived's vrrp_script:\n  heartbeat lead held db && backup.sh\n" +
+					"It checks only the lease, and exits 0 even while the leader's --fence is still\n" +
+					"running or failing. Start work that needs the fence from lead run's command.",
 				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 					held, err := api.HoldsLead(c.Context, c.Args().First())
 					if err == nil && !held {
