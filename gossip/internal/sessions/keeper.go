@@ -76,6 +76,8 @@ type Keeper struct {
 	storeErr       error            // why OpenStore failed
 	storedAt       time.Time        // of the store's last commit before this process; zero without one
 	covered        session.Position // of what it included
+	stored         session.Position // of the table in that commit; zero if unknown
+	loaded         uint64           // the version of this process's table once it had that content
 	stoppedCleanly bool
 	accompanied    time.Time // since when this node has been in a majority, and not alone
 	members        int       // that were up when it last was

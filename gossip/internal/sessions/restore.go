@@ -107,6 +107,10 @@ func (k *Keeper) recall(from string, l *session.Letter) {
 		if !known {
 			k.merge(now, page)
 		}
+		// Only a later version from the same run proves that a stored session has ended. Its release, if any, was merged.
+		if !known && !k.restored && run != 0 && run == k.stored.Run && page.Version > k.stored.Version {
+			k.own.DropEnded(page, k.loaded)
+		}
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
 	}

@@ -38,6 +38,8 @@ type header struct {
 	Covers        session.Position
 	Members       int // that were up when the node was last in a majority
 	ReleaserSeen  int64
+	// Table is the state that was committed. Unlike Covers, it says nothing about what replicas have of earlier runs.
+	Table session.Position
 }
 
 // store commits a Keeper's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
@@ -100,6 +102,9 @@ func (k *Keeper) OpenStore(path, cluster string) error {
 	k.restoreStore(replay, s.last, found)
 	if k.storeErr = err; err != nil {
 		return err
+	}
+	if found && fresh {
+		k.stored, k.loaded = s.last.Table, k.own.Version()
 	}
 	k.copies.MarkSaved()
 	s.exists, s.items, s.crashed = found || !fresh, replay.Items, found && !s.last.Clean
@@ -204,8 +209,9 @@ func (s *store) commit(final bool) error {
 		k.mu.Unlock()
 		return nil
 	}
+	h.Table = session.Position{Run: k.run, Version: k.own.Version()}
 	if k.recalled() || final && !s.crashed {
-		h.Covers = session.Position{Run: k.run, Version: k.own.Version()}
+		h.Covers = h.Table
 	}
 	rewrite := !appendable || !final && s.items > obsoleteItems && s.items > 2*k.copies.Live()+obsoleteItems
 	batch, write := (*session.Batch)(nil), s.file.Append

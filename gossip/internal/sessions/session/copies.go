@@ -37,6 +37,10 @@ type owner struct {
 	seen      time.Time // when it was last up
 	overdue   bool      // another keeper has waited out the grace
 	adopted   bool      // pages are merged with another keeper's, so deltas do not apply to them
+
+	// moved has, by releaseOf, the sessions that were opened elsewhere since the owner's last sign of life. An owner
+	// that lives either ends them itself or still has their clients.
+	moved map[uint64]bool
 }
 
 func newOwner(run uint64) *owner {
@@ -88,7 +92,7 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 		}
 		o.run = l.Run
 	}
-	o.process = process
+	o.process, o.moved = process, nil
 	pages := o.pages
 	if o.loss != nil {
 		pages = o.anew
@@ -202,6 +206,9 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 	o := c.owners[name]
 	if o == nil {
 		return
+	}
+	if !o.gone.IsZero() || process != 0 && process != o.process {
+		o.moved = nil
 	}
 	o.seen = now
 	o.up()

@@ -26,7 +26,7 @@ func (c *Copies) compare(from string, old, page Copy) {
 	for _, s := range page.Sessions {
 		for _, other := range c.others(from, s.ID) {
 			if newer(from, s, other.Owner, other.Session) {
-				c.dispute(claim{other.Owner, s.ID}, s.Epoch, false)
+				c.supersede(other, s.Epoch)
 				continue
 			}
 			isNew := indexOf(old.Sessions, s.ID, s.tag) < 0
@@ -39,8 +39,20 @@ func (c *Copies) compare(from string, old, page Copy) {
 func (c *Copies) Here(s Session) {
 	for _, other := range c.others(c.self, s.ID) {
 		if newer(c.self, s, other.Owner, other.Session) {
-			c.dispute(claim{other.Owner, s.ID}, s.Epoch, false)
+			c.supersede(other, s.Epoch)
 		}
+	}
+}
+
+// supersede notes that a session continues elsewhere with a higher epoch. Its old owner may be dead and never drop it,
+// and the new session may be closed before the old one is due for release.
+func (c *Copies) supersede(old Found, epoch uint64) {
+	c.dispute(claim{old.Owner, old.Session.ID}, epoch, false)
+	if o := c.owners[old.Owner]; o != nil {
+		if o.moved == nil {
+			o.moved = map[uint64]bool{}
+		}
+		o.moved[releaseOf(old.Owner, old.Session)] = true
 	}
 }
 

@@ -142,7 +142,7 @@ func (c *Copies) lose(now time.Time, name string, o *owner, keepers *Keepers) (c
 		var released []Session
 		for _, s := range page.Sessions {
 			release := releaseOf(name, s)
-			if l.told[release] || c.elsewhere(name, s) {
+			if l.told[release] || o.moved[release] || c.elsewhere(name, s) {
 				continue
 			}
 			if l.told[release] = mine; mine {
