@@ -101,6 +101,7 @@ func (k *Keeper) Move(ctx context.Context, name, to string) (lead.Answer, error)
 	if ctx.Err() != nil {
 		return lead.Answer{}, context.Cause(ctx)
 	}
+	const resting = "a node that has just handed the lead over becomes a candidate again after half a lease"
 	first, known := k.find(ctx, name)
 	switch {
 	case !known:
@@ -115,9 +116,9 @@ func (k *Keeper) Move(ctx context.Context, name, to string) (lead.Answer, error)
 		return first, fmt.Errorf("cannot move %s: the next leader must be a waiting member of the eligible set (%s)",
 			name, strings.Join(eligible(first), ", "))
 	case to != "" && !slices.Contains(first.Waiting, to) && len(first.Waiting) < lead.MaxListed:
-		return first, fmt.Errorf("%.80s is not a candidate for lead %.80q: run heartbeat lead run there first", to, name)
+		return first, fmt.Errorf("%.80s is not a candidate for lead %.80q: run heartbeat lead run there first; %s", to, name, resting)
 	case len(first.Waiting) == 0:
-		return first, fmt.Errorf("there is no other candidate for lead %.80q: run heartbeat lead run on another node first", name)
+		return first, fmt.Errorf("there is no other candidate for lead %.80q: run heartbeat lead run on another node first; %s", name, resting)
 	}
 	ticker := time.NewTicker(giveEvery)
 	defer ticker.Stop()

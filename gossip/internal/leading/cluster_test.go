@@ -364,6 +364,16 @@ func TestMoved(t *testing.T) {
 		if err != nil || a.Row.Node != "n3" {
 			t.Errorf("moved to %q, %v; want n3", a.Row.Node, err)
 		}
+		first.End()
+		want(t, c.nodes["n1"], "db", Options{})
+		time.Sleep(time.Second)
+		if _, err := c.nodes["n2"].Move(t.Context(), "db", "n1"); err == nil || !strings.Contains(err.Error(), "half a lease") {
+			t.Errorf("moving the lead straight back: %v", err)
+		}
+		time.Sleep(lead.DefaultLease / 2)
+		if a, _ := c.nodes["n2"].find(t.Context(), "db"); !slices.Contains(a.Waiting, "n1") {
+			t.Errorf("after half a lease, the candidates are %v", a.Waiting)
+		}
 	})
 }
 
