@@ -17,6 +17,7 @@ fails is restarted. If it exits 0, the lead is released and lead run exits.
 With --keep or --run, the command is a scheduled job that all hosts start and one runs.
 The voters record each run, and it is not repeated unless --tries allows that. The other
 hosts exit 0 once the job has started, and 1 if it has failed or could not be started.
+With more than one try, they wait for the result.
 
 The command gets HEARTBEAT_LEAD_NAME and the fencing token HEARTBEAT_LEAD_TERM. The agent
 must run on the same host. On Linux, all child processes are killed with the command. On

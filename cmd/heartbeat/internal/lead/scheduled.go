@@ -226,7 +226,7 @@ func (c *Course) covered(now time.Duration, run httpapi.LeadRun) {
 	case run.State == httpapi.RunSucceeded:
 		c.say("this run of %s has already succeeded%s", c.rules.Name, where)
 		c.end(Outcome{})
-	case run.State == httpapi.RunRunning && run.Confirmed && !retry:
+	case run.State == httpapi.RunRunning && run.Confirmed && c.rules.Tries == 1: // with more, all wait for the result
 		c.say("this run of %s has started%s", c.rules.Name, where)
 		c.end(Outcome{})
 	case run.State == httpapi.RunRunning || retry && s.attempt != run.Attempt+1:

@@ -25,6 +25,9 @@ func TestScheduledJob(t *testing.T) {
 	covered := func(state string, confirmed bool) step {
 		return answer(&httpapi.RunAnswer{Run: &httpapi.LeadRun{Node: "n2", Term: 5, Attempt: 1, State: state, Confirmed: confirmed}}, nil)
 	}
+	second := func(state string) step {
+		return answer(&httpapi.RunAnswer{Run: &httpapi.LeadRun{Node: "n2", Term: 5, Attempt: 2, State: state, Confirmed: true}}, nil)
+	}
 	told := func(ev httpapi.LeadEvent) step { return func(c *Course, now time.Duration) { c.Told(now, ev) } }
 	ended := func(r keeper.Result) step { return func(c *Course, now time.Duration) { c.Ended(now, r) } }
 	tick := func(at time.Duration) step { return func(c *Course, _ time.Duration) { c.Tick(at) } }
@@ -67,6 +70,8 @@ func TestScheduledJob(t *testing.T) {
 			run + ", finish attempt=1 code=3 interrupted=false, claim term=7 attempt=2, start", ""},
 		{"retries another host's attempt on request", twice, []step{covered(httpapi.RunRunning, true), other, covered(httpapi.RunInterrupted, true), got},
 			query + ", claim term=7 attempt=2", ""},
+		{"waits for the last attempt to fail", twice, []step{second(httpapi.RunRunning), other, second(httpapi.RunFailed)}, query, "failed"},
+		{"waits for the last attempt to succeed", twice, []step{second(httpapi.RunRunning), other, second(httpapi.RunSucceeded)}, query, "exit 0"},
 		{"is not repeated by a later leader", unnamed, []step{got, covered(httpapi.RunSucceeded, true), released},
 			"claim term=7 attempt=1, release", "exit 0"},
 		{"a leader is no proof of a start", unnamed, []step{ok, other, covered(httpapi.RunRunning, false)}, query, ""},
