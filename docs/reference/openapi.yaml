@@ -2422,6 +2422,10 @@ components:
         to:
           description: With `asked`, the requested successor.
           type: string
+        unfenced:
+          description: No previous leader is known, and the last holder released the lead before its fence succeeded.
+            Fencing is still due, but not of that holder.
+          type: boolean
         until:
           description: When the lease ends without another renewal, on the same clock.
           format: int64

@@ -269,7 +269,7 @@ func (s *Server) postHold(w http.ResponseWriter, r *http.Request) error {
 
 func toLeadEvent(name string, ev leading.Event, by clock.Clock) LeadEvent {
 	out := LeadEvent{State: leadStates[ev.State], Name: name, Holder: ev.Holder, Reason: ev.Reason, To: ev.To}
-	out.Cause, out.Previous, out.Released = string(ev.Cause), ev.Previous, ev.Released
+	out.Cause, out.Previous, out.Released, out.Unfenced = string(ev.Cause), ev.Previous, ev.Released, ev.Unfenced
 	if ev.Held.Number != 0 {
 		out.Term, out.Number, out.Stamp, out.Until = ev.Held.Term, formatNumber(ev.Held.Number), ev.Held.Stamp, int64(ev.Held.Until)
 		out.Clock, out.LeaseMS = by.ID(), millis(ev.Held.Lease)

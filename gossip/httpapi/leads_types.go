@@ -134,6 +134,9 @@ type LeadEvent struct {
 	Previous string `json:"previous,omitempty"`
 	// Released is true if Previous stopped its work and released the lead, so that it needs no fencing.
 	Released bool `json:"released,omitempty"`
+	// Unfenced is true if no Previous is known, and the last holder released the lead before its fence succeeded.
+	// Fencing is still due, but not of that holder, which never started its work.
+	Unfenced bool `json:"unfenced,omitempty"`
 }
 
 // ReleaseRequest is the body of POST /v1/leads/{name}/release: the work has ended, and others may begin theirs. It is answered once the voters have agreed.

@@ -545,6 +545,8 @@ fields:
       (`lease`, `priority`, `preempt` and `eligible` need all voters to be upgraded).
     previous: With `held` and `renewed`, the previous leader, if the voters know one. It can be this node.
     released: The previous leader stopped its work and released the lead, so it needs no fencing.
+    unfenced: No previous leader is known, and the last holder released the lead before its fence succeeded. Fencing is
+      still due, but not of that holder.
   ReleaseRequest:
     number: From the hold stream.
     unfenced: The previous leader could not be fenced. The next leader inherits `previous` and `released`.

@@ -229,6 +229,29 @@ func TestGrantNamesTheNodeToFence(t *testing.T) {
 	})
 }
 
+func TestFailedFenceOfAnUnknownLeaderIsPassedOn(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		for i, step := range []struct {
+			node, previous     string
+			released, unfenced bool
+			end                lead.End
+		}{
+			{"n4", "", false, false, lead.Unfenced},
+			{"n5", "", false, true, lead.Unfenced},
+			{"n6", "", false, true, lead.Released},
+			{"n4", "n6", true, false, lead.Released},
+		} {
+			w := c.campaign(step.node, oneSecond)
+			got := next(t, w, Got, 2*time.Second)
+			if got.Previous != step.previous || got.Released != step.released || got.Unfenced != step.unfenced {
+				t.Errorf("leader %d got %+v, want %+v", i, got, step)
+			}
+			c.release(w, got, step.end)
+			w.End()
+		}
+	})
+}
+
 func TestFeaturesWaitForAVoterOfUnknownRelease(t *testing.T) {
 	withVoters(t, func(t *testing.T, c *cluster) {
 		for _, voter := range []string{"n1", "n2", "n3"} {

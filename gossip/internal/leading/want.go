@@ -35,6 +35,7 @@ type Event struct {
 	Cause    lead.Cause // with Waiting
 	Previous string     // with Got and Renewed: the leader before, if the voters know it
 	Released bool       // Previous stopped its work and released the lead
+	Unfenced bool       // no Previous is known, and the last holder released the lead before its fence succeeded
 }
 
 // Options say how somebody wants a lead.
@@ -265,7 +266,10 @@ func (k *Keeper) holdsOther(w *Want) bool {
 }
 
 func (w *Want) holding(state State, held lead.Held) Event {
-	return Event{State: state, Held: held, Holder: w.keeper.cfg.Name, Previous: w.row.Previous, Released: w.row.Clean}
+	return Event{
+		State: state, Held: held, Holder: w.keeper.cfg.Name,
+		Previous: w.row.Previous, Released: w.row.Clean && !w.row.Unfenced(), Unfenced: w.row.Unfenced(),
+	}
 }
 
 // look tells the caller what has changed.

@@ -197,6 +197,31 @@ func TestScheduledJobDuringAnUpgrade(t *testing.T) {
 	}
 }
 
+// TestFailedFenceIsPassedOn: the second host must fence too, but not the first, which never started its command.
+func TestFailedFenceIsPassedOn(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents := startCluster(t, 2)
+	n1, n2 := agents[0], agents[1]
+	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "6s", "--address", n1.api); status != 0 {
+		t.Fatal(errs)
+	}
+	first := lead(t, n1, "true", "--tries", "1", "--fence", "echo fencing > began; until [ -e fail ]; do sleep 0.1; done; exit 5")
+	said(t, n1, "began", 1)
+	second := lead(t, n2, "true", "--tries", "1", "--fence", "exit 6")
+	eventually(t, func() error {
+		if out, _, _ := heartbeat(t, nil, "leads", "--address", n1.api); !strings.Contains(out, "n2") {
+			return fmt.Errorf("n2 is not waiting: %s", out)
+		}
+		return nil
+	})
+	if err := os.WriteFile(filepath.Join(n1.home, "fail"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	exits(t, first, 5, "the fence command exited with code 5")
+	exits(t, second, 6, "fencing the previous leader, which is unknown")
+}
+
 // TestScheduledJob invokes a job on two hosts. Its record must outlive the lead and a crash of the only voter.
 func TestScheduledJob(t *testing.T) {
 	testtier.System(t)

@@ -182,8 +182,8 @@ func (c *Course) holds(now time.Duration, ev httpapi.LeadEvent) {
 // previous returns the other node that led before a new term, if it is known, and decides whether to fence it.
 func (c *Course) previous(ev httpapi.LeadEvent) string {
 	node, stopped := cmp.Or(ev.Previous, c.former), ev.Released
-	if ev.Previous != "" && ev.Previous == c.rules.Node {
-		node, stopped = "", true
+	if ev.Unfenced || ev.Previous != "" && ev.Previous == c.rules.Node {
+		node, stopped = "", !ev.Unfenced
 		if c.unfenced != nil {
 			node, stopped = *c.unfenced, false
 		}

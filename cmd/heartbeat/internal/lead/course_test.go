@@ -70,6 +70,8 @@ func TestCourse(t *testing.T) {
 		return told(at, ev)
 	}
 	got := told(0, held(httpapi.LeadHeld, 7, 10*s))
+	inherited := held(httpapi.LeadHeld, 7, 10*s)
+	inherited.Unfenced = true
 	for _, tc := range []struct {
 		name  string
 		rules Rules
@@ -129,6 +131,8 @@ func TestCourse(t *testing.T) {
 			"ask wait= number=, start fence=true term=7 before=n2, start fence=true term=8 before=n2", -1},
 		{"passes on a fence that failed", Rules{Fence: "off", Tries: 1}, []step{after(0, 7, "n2", false), ended(s, keeper.Result{Code: 5}), released(s, "n7")},
 			"ask wait= number=, start fence=true term=7 before=n2, release n7 to= unfenced, hang up", 5},
+		{"inherits the fence of an unknown leader", Rules{Fence: "off"}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"}), told(0, inherited)},
+			"ask wait= number=, start fence=true term=7 before=", -1},
 		{"an unrecorded job is kept", Rules{Keep: 20 * s, OldAgent: true}, []step{got, ended(s, keeper.Result{}), told(3*s, held(httpapi.LeadRenewed, 7, 30*s)), tick(20 * s), tick(21 * s), released(21*s, "n7")},
 			"ask wait= number=, start fence=false term=7 before=, release n7 to=, hang up", 0},
 		{"an unrecorded job is not repeated here", Rules{Keep: 60 * s, OldAgent: true}, []step{got, ended(s, keeper.Result{}), tick(10 * s)},

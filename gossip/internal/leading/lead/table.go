@@ -68,10 +68,13 @@ type Row struct {
 	Extra     time.Duration // by how much an earlier, longer grant outlasts this renewal
 	Priority  int
 	Previous  string // the leader before Node
-	Clean     bool   // Previous stopped its work and released the lead
+	Clean     bool   // Previous stopped its work and released the lead; without a Previous, see Unfenced
 	End       End    // once Number is 0
 	Forgotten bool   // an operator has removed the lead from lists
 }
+
+// Unfenced reports whether the holder before Node released the lead without having fenced an unknown leader.
+func (r Row) Unfenced() bool { return r.Clean && r.Previous == "" }
 
 // Claim is one wish of a node about a lead.
 type Claim struct {
@@ -179,8 +182,8 @@ func (t *Table) Apply(c Claim) bool {
 		row.Stamp, row.Lease, row.Priority, row.Forgotten = c.Stamp, c.Terms.Lease, c.Terms.Priority, false
 	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen && t.eligible(c):
 		previous, clean := row.Node, row.End >= Released
-		if row.End == Unfenced && row.Previous != "" {
-			previous, clean = row.Previous, row.Clean
+		if row.End == Unfenced {
+			previous, clean = row.Previous, row.Clean || row.Previous == ""
 		}
 		row = Row{
 			Node: c.Node, Number: c.Number, Term: c.Next, Stamp: c.Stamp,
