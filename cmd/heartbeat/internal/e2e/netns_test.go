@@ -117,10 +117,13 @@ func TestScenariosInNamespaces(t *testing.T) {
 	if err != nil || len(files) < 6 {
 		t.Fatalf("%d scenarios: %v", len(files), err)
 	}
-	// They mostly wait, so all run at once.
+	// They mostly wait, but the agents of all of them together starve each other on two cores.
 	var running sync.WaitGroup
+	slots := make(chan struct{}, 4)
 	for _, file := range files {
+		slots <- struct{}{}
 		running.Go(func() {
+			defer func() { <-slots }()
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) { runInNamespaces(t, temp, file) })
 		})
 	}
