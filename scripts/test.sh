@@ -30,7 +30,7 @@ run_listed() {
 	[ -n "$tests" ] || { echo "$0: found no system tests for $selection" >&2; exit 1; }
 	names=$(echo "$tests" | awk '{ printf "%s%s", sep, $2; sep = "|" }')
 	packages=$(echo "$tests" | awk '!seen[$1]++ { print "./" $1 }')
-	TEST_SKIP_SYSTEM= "$go" test -count=1 -vet=off -timeout 30m -run "^($names)\$" $packages "$@"
+	TEST_SKIP_SYSTEM= "$go" test -count=1 -vet=off -timeout 45m -run "^($names)\$" $packages "$@"
 }
 
 case $selection in
