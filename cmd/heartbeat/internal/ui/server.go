@@ -244,6 +244,11 @@ func (s *Server) pass(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer answer.Body.Close()
+	stopping := answer.StatusCode == http.StatusConflict || answer.StatusCode == http.StatusServiceUnavailable
+	if route == "status" && stopping { // the page polls it, so it also meets an agent that is shutting down
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
 	for _, name := range []string{"Content-Type", "ETag"} {
 		if v := answer.Header.Get(name); v != "" {
 			w.Header().Set(name, v)
