@@ -239,7 +239,7 @@ func (d delegate) NotifyPingComplete(m *memberlist.Node, rtt time.Duration, payl
 	d.n.book.Answered(m.Name, rtt)
 	d.n.noteHealth()
 	d.n.digests.Compare(m.Name, engine.PeerAddr(m), payload)
-	d.n.ring.Yield(d.n.ctx)
+	d.n.ring.Load().Yield(d.n.ctx)
 }
 
 // noteHealth tells the core when this node's health changed. It runs when a

@@ -81,7 +81,7 @@ type Node struct {
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
 
-	ring *ring.Ring // nil when the engine alone probes
+	ring atomic.Pointer[ring.Ring] // nil when the engine alone probes; packets can arrive before it is set
 
 	mu   sync.Mutex       // held for one drain of the inbox; nothing is called back under it
 	core *membership.Core // guarded by mu
@@ -170,8 +170,8 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if cfg.SyncDigest {
 		n.loop.Go(func() { n.digests.Run(n.ctx) })
 	}
-	if n.ring != nil {
-		n.loop.Go(func() { n.ring.Run(n.ctx) })
+	if r := n.ring.Load(); r != nil {
+		n.loop.Go(func() { r.Run(n.ctx) })
 	}
 	if cfg.HealInterval > 0 {
 		n.loop.Go(func() { n.healer.Run(n.ctx) })
@@ -224,7 +224,7 @@ func (n *Node) startEngine() error {
 	n.makeTap()
 	engineConfig := n.engineConfig(n.tap.Wrap(inner))
 	if n.cfg.Detector == DetectorVerdicts && engineConfig.ProbeInterval > 0 && engineConfig.Ping == memberlist.PingDelegate(delegate{n}) {
-		n.ring = ring.New(verbs{n}, n.cfg.Name, engineConfig.ProbeInterval, engineConfig.GossipInterval)
+		n.ring.Store(ring.New(verbs{n}, n.cfg.Name, engineConfig.ProbeInterval, engineConfig.GossipInterval))
 	}
 	n.engine, err = memberlist.Create(engineConfig)
 	if err != nil {
