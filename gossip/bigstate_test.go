@@ -3,6 +3,7 @@ package gossip
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -101,7 +102,10 @@ func TestStrangerWithMuchState(t *testing.T) {
 	if _, err := m.Join(seedOf(n)); err == nil { // it may not come to read why: it still writes when the stream is closed
 		t.Error("it has joined")
 	}
-	if refused := n.Stats().Transport.Drops[transport.StreamRefused]; refused != 1 {
-		t.Errorf("%d streams were refused, want 1", refused)
-	}
+	eventually(t, func() error {
+		if refused := n.Stats().Transport.Drops[transport.StreamRefused]; refused != 1 {
+			return fmt.Errorf("%d streams were refused, want 1", refused)
+		}
+		return nil
+	})
 }

@@ -128,6 +128,8 @@ func TestAskDigests(t *testing.T) {
 			}
 		})
 		_ = nodes[3].Close() // it crashes
+		// Its last acks may still be waiting to be read.
+		_, _, _ = nodes[0].AskDigests(t.Context())
 		own, peers, err := nodes[0].AskDigests(t.Context())
 		if err != nil || len(peers) != 3 || own.Held != 4 {
 			t.Fatalf("%+v %+v %v", own, peers, err)
