@@ -34,7 +34,8 @@ type Lead struct {
 var (
 	// ErrLeadLost means that the lease was not renewed in time, or that the node is closing.
 	ErrLeadLost = errors.New("the lead is lost")
-	// ErrLeadMoved means that an operator or a preferred candidate asked for a handover. Stop the work, then call Release.
+	// ErrLeadMoved means that an operator or a preferred candidate asked for a handover. Stop the work, then call
+	// Release.
 	ErrLeadMoved = errors.New("a handover of the lead was requested")
 )
 

@@ -50,8 +50,8 @@ type SessionRelease struct {
 	Attempts int       // claims since this process started, including this one
 }
 
-// ClaimReleases waits until releases are due, and reserves up to most of them for the lease. Each one is delivered again
-// until FinishRelease reports success, here or on the node that takes over.
+// ClaimReleases waits until releases are due, and reserves up to most of them for the lease. Each one is delivered
+// again until FinishRelease reports success, here or on the node that takes over.
 func (n *Node) ClaimReleases(ctx context.Context, most int, lease time.Duration) ([]SessionRelease, error) {
 	if most < 1 || lease <= 0 {
 		return nil, fmt.Errorf("claim releases: the number (%d) and the lease (%v) must be positive", most, lease)

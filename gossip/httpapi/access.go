@@ -38,7 +38,8 @@ func (s *Service) SetAccess(a Access) error {
 		}
 		return err
 	}
-	// A socket must not open to all users before the roles apply. Setting the old mode shows that the new one can be set.
+	// A socket must not open to all users before the roles apply. Setting the old mode shows that the new one can be
+	// set.
 	if err := setModes(old); err != nil {
 		return err
 	}

@@ -47,8 +47,8 @@ type StartRunRequest struct {
 	Term uint64 `json:"term,omitempty"`
 	// Run names the run, in up to 128 bytes. The voters remember the last 33 names of each lead.
 	Run string `json:"run,omitempty"`
-	// Keep applies to an unnamed run: it covers all invocations that began until Keep after its end, or after the end of
-	// its lease if it was interrupted.
+	// Keep applies to an unnamed run: it covers all invocations that began until Keep after its end, or after the end
+	// of its lease if it was interrupted.
 	Keep string `json:"keep,omitempty"`
 	// Age is how long ago this invocation began.
 	Age string `json:"age,omitempty"`

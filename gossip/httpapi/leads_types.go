@@ -89,8 +89,8 @@ type HoldRequest struct {
 	Lease string `json:"lease,omitempty"`
 	// Priority is 0 to 255. The candidate with the highest gets a free lead first.
 	Priority int `json:"priority,omitempty"`
-	// Preempt is 1s to 1h. After waiting that long without a break, the candidate asks a leader of lower priority to hand
-	// over, unless a job is running. The default is never.
+	// Preempt is 1s to 1h. After waiting that long without a break, the candidate asks a leader of lower priority to
+	// hand over, unless a job is running. The default is never.
 	Preempt string `json:"preempt,omitempty"`
 	// Eligible makes the candidate wait while the lead has no eligible set. An existing set binds every candidate.
 	Eligible bool `json:"eligible,omitempty"`

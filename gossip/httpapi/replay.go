@@ -25,9 +25,9 @@ type EventStore interface {
 	Seek(t time.Time) (id string, begins time.Time, err error)
 }
 
-// WatchEvents returns a function that yields all events of the node's run for an EventStore, starting with an EventReset.
-// Their IDs have the form epoch-number.cursor, and rise in that order. After ctx has ended, the function still returns
-// the events that are waiting.
+// WatchEvents returns a function that yields all events of the node's run for an EventStore, starting with an
+// EventReset. Their IDs have the form epoch-number.cursor, and rise in that order. After ctx has ended, the function
+// still returns the events that are waiting.
 func WatchEvents(node Node) func(context.Context) (Event, error) {
 	info, watcher := node.Info(), node.Watch(1).Include(EventAll)
 	watcher.SeekOptIn(0)

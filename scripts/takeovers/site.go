@@ -147,7 +147,8 @@ func (m *machine) plug(bridge string) error {
 	if err := m.connect(bridge, m.port, "eth0", m.address); err != nil {
 		return err
 	}
-	// A machine that forwards would send on what is for the next holder, and hide that the client still asks the former one.
+	// A machine that forwards would send on what is for the next holder, and hide that the client still asks the former
+	// one.
 	return m.run("sysctl", "-q", "-w", "net.ipv4.ip_forward=0")
 }
 

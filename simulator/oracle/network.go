@@ -236,8 +236,9 @@ func (w *network) broken(a, b int, since time.Duration) bool {
 	return false
 }
 
-// outage looks for an uninterrupted span of at least the given length, not over before since, in which an observer got no
-// answer from a node. It reports whether the node was held or had no path in such a span; being stopped only extends it.
+// outage looks for an uninterrupted span of at least the given length, not over before since, in which an observer got
+// no answer from a node. It reports whether the node was held or had no path in such a span; being stopped only extends
+// it.
 func (w *network) outage(observer, node int, now, since, least time.Duration) (held, broken bool) {
 	end := now
 	for _, e := range slices.Backward(w.epochs) {

@@ -47,8 +47,8 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// Several nodes rotate at once and crash at any point, and their requests arrive late, twice or never. Every member must
-// always be able to decrypt every other, and one undisturbed rotation must leave one key that is not the first.
+// Several nodes rotate at once and crash at any point, and their requests arrive late, twice or never. Every member
+// must always be able to decrypt every other, and one undisturbed rotation must leave one key that is not the first.
 func TestConcurrentRotations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type request struct {

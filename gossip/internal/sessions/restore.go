@@ -19,7 +19,8 @@ const (
 	quorumTime = 10 * time.Minute
 )
 
-// Save returns the sessions of this node for Restore after an orderly restart; nil when there have never been any. That all have ended is worth saving: others may still have copies.
+// Save returns the sessions of this node for Restore after an orderly restart; nil when there have never been any. That
+// all have ended is worth saving: others may still have copies.
 func (k *Keeper) Save() []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -33,7 +34,8 @@ func (k *Keeper) Save() []byte {
 	return pack.Encode(all)
 }
 
-// Restore takes what Save has returned in an earlier process. Each session has its whole ttl from now on, since its client could not beat.
+// Restore takes what Save has returned in an earlier process. Each session has its whole ttl from now on, since its
+// client could not beat.
 func (k *Keeper) Restore(saved []byte) error { return k.Migrate(saved, time.Now()) }
 
 // Migrate is Restore for a document that was saved at a known time. If the store is older, the document replaces its
@@ -107,7 +109,8 @@ func (k *Keeper) recall(from string, l *session.Letter) {
 		if !known {
 			k.merge(now, page)
 		}
-		// Only a later version from the same run proves that a stored session has ended. Its release, if any, was merged.
+		// Only a later version from the same run proves that a stored session has ended. Its release, if any, was
+		// merged.
 		if !known && !k.restored && run != 0 && run == k.stored.Run && page.Version > k.stored.Version {
 			k.own.DropEnded(page, k.loaded)
 		}

@@ -1,5 +1,6 @@
-// Package control is a private Unix socket on which a daemon takes commands from its own user and root. Unlike a signal,
-// a command has a result. Unlike the HTTP API, the socket does not depend on the configuration that is being reloaded.
+// Package control is a private Unix socket on which a daemon takes commands from its own user and root. Unlike a
+// signal, a command has a result. Unlike the HTTP API, the socket does not depend on the configuration that is being
+// reloaded.
 //
 // A connection carries one command with its argument, as a line of text, and one JSON response.
 package control

@@ -1,4 +1,5 @@
-// Package releaser delivers an agent's pending session releases to a user's program, and acknowledges those that succeed.
+// Package releaser delivers an agent's pending session releases to a user's program, and acknowledges those that
+// succeed.
 //
 // Invariants:
 //   - A release is acknowledged only after the program has reported success.

@@ -30,8 +30,8 @@ type Options struct {
 }
 
 // A task's process is `heartbeat tasks exec [--check] -- COMMAND...`. With --check, the command exits after it has
-// validated its arguments. Without, it writes a line to reportFD whenever its work fails, and an empty line when its work
-// succeeds, because some commands retry forever and never exit.
+// validated its arguments. Without, it writes a line to reportFD whenever its work fails, and an empty line when its
+// work succeeds, because some commands retry forever and never exit.
 const reportFD = 3
 
 const (
@@ -79,8 +79,8 @@ func (o *Options) command(ctx context.Context, t *Task, due time.Time, execFlags
 	return cmd, nil
 }
 
-// Check reads the declarations, and lets each task's command validate it as the task's user. Only root can do the second
-// step for other users: their tasks are returned as unchecked. The error is a *config.Error.
+// Check reads the declarations, and lets each task's command validate it as the task's user. Only root can do the
+// second step for other users: their tasks are returned as unchecked. The error is a *config.Error.
 func (o *Options) Check(ctx context.Context) (d Declarations, unchecked []string, err error) {
 	d, err = o.read()
 	tasks := slices.DeleteFunc(slices.Clone(d.Tasks), func(t *Task) bool {

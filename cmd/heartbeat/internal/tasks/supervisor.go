@@ -56,8 +56,8 @@ type history struct {
 	tail     [2]string // the last lines of output; lead run adds a line after its command's error
 }
 
-// exited records an exit, and returns the backoff. A stable run is twice as long as the last one, so that a command that
-// crashes every few minutes, or on each host in turn, does not look healthy in between.
+// exited records an exit, and returns the backoff. A stable run is twice as long as the last one, so that a command
+// that crashes every few minutes, or on each host in turn, does not look healthy in between.
 func (h *history) exited(err error, now time.Time) time.Duration {
 	ran := now.Sub(h.started)
 	if ran >= h.stable {

@@ -29,7 +29,8 @@ type waiter struct {
 	since time.Duration // since when it has waited for this leader without a break
 }
 
-// left is how long until a lead can be taken by somebody who lets others go first for wait: what is left since this voter itself saw the last renewal.
+// left is how long until a lead can be taken by somebody who lets others go first for wait: what is left since this
+// voter itself saw the last renewal.
 func (v *Voter) left(now time.Duration, lead string, wait time.Duration) time.Duration {
 	return max(0, v.opens(lead, 0)+wait-now)
 }
@@ -165,7 +166,8 @@ func (v *Voter) prepareWrite(now time.Duration, c *Claim) Answer {
 	return a
 }
 
-// runOut gives back the lead that ran out longest ago when the table is full: its holder has died, and nobody has taken it.
+// runOut gives back the lead that ran out longest ago when the table is full: its holder has died, and nobody has taken
+// it.
 func (v *Voter) runOut(now time.Duration) []Claim {
 	var oldest Claim
 	for name, row := range v.table.Rows {

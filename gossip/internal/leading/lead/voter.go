@@ -18,8 +18,9 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 )
 
-// Voter keeps the table with others. Tick is to be called every Pace, and Work after everything that may have changed something. Some methods panic when raft finds
-// that its promises were broken: whoever drives a voter ends it then, and may open it again from its disk. It is not safe for concurrent use.
+// Voter keeps the table with others. Tick is to be called every Pace, and Work after everything that may have changed
+// something. Some methods panic when raft finds that its promises were broken: whoever drives a voter ends it then, and
+// may open it again from its disk. It is not safe for concurrent use.
 type Voter struct {
 	id    uint64
 	group uint64 // 0: it belongs to none yet

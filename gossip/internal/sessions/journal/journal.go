@@ -1,8 +1,8 @@
 // Package journal stores a sequence of batches in a bbolt database.
 //
 // Batches are appended under ascending keys instead of updating one key per session: with random IDs, every commit
-// would rewrite most of the tree. Rewrite drops obsolete batches and returns their space, which bbolt itself never does.
-// bbolt checksums only its meta pages, so every value carries a CRC.
+// would rewrite most of the tree. Rewrite drops obsolete batches and returns their space, which bbolt itself never
+// does. bbolt checksums only its meta pages, so every value carries a CRC.
 package journal
 
 import (

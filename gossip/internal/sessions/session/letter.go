@@ -133,7 +133,8 @@ type Found struct {
 	Session Session
 }
 
-// MaxLetter bounds a Letter, in bytes. Earlier releases accept half as much, which only a shard full of releases exceeds.
+// MaxLetter bounds a Letter, in bytes. Earlier releases accept half as much, which only a shard full of releases
+// exceeds.
 const MaxLetter = 128 << 10
 
 // Encode returns the letter as it travels.

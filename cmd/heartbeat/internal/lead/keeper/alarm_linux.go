@@ -41,7 +41,8 @@ func NewAlarm() (*Alarm, error) {
 
 // Set replaces the moment at which it rings; one that has passed rings at once.
 func (a *Alarm) Set(at time.Duration) error {
-	// The timer counts in this time namespace, and gossip.Clock outside it. A pause between the readings rings it early.
+	// The timer counts in this time namespace, and gossip.Clock outside it. A pause between the readings rings it
+	// early.
 	var local unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &local); err != nil {
 		return fmt.Errorf("cannot read the clock: %w", err)

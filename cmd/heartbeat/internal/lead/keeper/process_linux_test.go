@@ -244,7 +244,8 @@ func expireWhileStopped(t *testing.T, slack time.Duration) {
 	}
 }
 
-// A job that has succeeded must not be recorded as interrupted because its keeper learns of that after an order to stop.
+// A job that has succeeded must not be recorded as interrupted because its keeper learns of that after an order to
+// stop.
 func TestExitBeforeStopCounts(t *testing.T) {
 	t.Parallel()
 	s := play(t, time.Minute, "echo $$ > program; until [ -e finish ]; do sleep 0.05; done")

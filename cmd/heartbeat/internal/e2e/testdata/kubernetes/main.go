@@ -1,5 +1,5 @@
-// Command kubernetes decodes the manifests on standard input with Kubernetes' own types, and rejects unknown and duplicate
-// fields as the API server does. It is a separate module, so that heartbeat does not depend on them.
+// Command kubernetes decodes the manifests on standard input with Kubernetes' own types, and rejects unknown and
+// duplicate fields as the API server does. It is a separate module, so that heartbeat does not depend on them.
 package main
 
 import (
