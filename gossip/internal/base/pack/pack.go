@@ -44,7 +44,7 @@ func Decode(b []byte, v any) error {
 }
 
 // Room returns an empty slice for a field that may hold most of a large input, or nil for a small input. Without it the
-// decoder copies the field anew for every MaxInitLen bytes, which for 64 kB allocates 2 MB.
+// decoder copies the field again for every MaxInitLen bytes, which for 64 kB allocates 2 MB.
 func Room(input []byte) []byte {
 	if len(input) <= 2*Handle.MaxInitLen {
 		return nil

@@ -30,7 +30,7 @@ type owner struct {
 	looked bool         // somebody has been sent to look whether his machine answers
 	dead   bool         // his machine does not answer either
 	loss   *loss        // nil until his sessions are lost
-	anew   map[int]Copy // what he has told since then: he may be back before this node sees it
+	resent map[int]Copy // what he has told since then: he may be back before this node sees it
 
 	process   uint32    // the number of its process when it was last heard
 	beforeRun uint64    // the process that before is from; 0 if more than one
@@ -44,7 +44,7 @@ type owner struct {
 }
 
 func newOwner(run uint64) *owner {
-	return &owner{run: run, pages: map[int]Copy{}, before: map[int]Copy{}, anew: map[int]Copy{}}
+	return &owner{run: run, pages: map[int]Copy{}, before: map[int]Copy{}, resent: map[int]Copy{}}
 }
 
 const (
@@ -87,7 +87,7 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 		return answer
 	}
 	if l.Run != o.run {
-		if clear(o.anew); o.loss == nil && (len(o.pages) > 0 || l.Run != o.recall.run) {
+		if clear(o.resent); o.loss == nil && (len(o.pages) > 0 || l.Run != o.recall.run) {
 			c.restarted(from, o)
 		}
 		o.run = l.Run
@@ -95,7 +95,7 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 	o.process, o.moved = process, nil
 	pages := o.pages
 	if o.loss != nil {
-		pages = o.anew
+		pages = o.resent
 	}
 	if l.Whole {
 		c.changing(from, pages)
@@ -147,7 +147,7 @@ func (c *Copies) others(owner, id string) (all []Found) {
 		}
 		sum := hash(id, 0)
 		page := int(sum >> 50)
-		for _, copies := range []map[int]Copy{o.anew, o.pages, o.before} {
+		for _, copies := range []map[int]Copy{o.resent, o.pages, o.before} {
 			if i := indexOf(copies[page].Sessions, id, uint32(sum)); i >= 0 {
 				all = append(all, Found{Owner: name, Session: copies[page].Sessions[i]})
 				break
@@ -212,11 +212,11 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 	}
 	o.seen = now
 	o.up()
-	if o.loss != nil { // nothing is, but for what he does not tell anew
-		for _, pages := range []map[int]Copy{o.pages, o.before, o.anew} {
+	if o.loss != nil { // only sessions that the owner does not send again are lost
+		for _, pages := range []map[int]Copy{o.pages, o.before, o.resent} {
 			c.changing(name, pages)
 		}
-		o.pages, o.anew, o.loss, o.adopted = o.anew, map[int]Copy{}, nil, false
+		o.pages, o.resent, o.loss, o.adopted = o.resent, map[int]Copy{}, nil, false
 		clear(o.before)
 	}
 	if process != 0 && process != o.process {
