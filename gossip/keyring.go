@@ -76,8 +76,9 @@ func (k *Keyring) Use(id string) error { return k.ring.Use(id) }
 // not installed and with ErrPrimaryKey when it is the primary one.
 func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
 
-func (c *Config) rotation() rotation.Config {
+func (c *Config) rotation(missing func() []string) rotation.Config {
 	cfg := rotation.Config{KeyID: keys.ID, Plain: c.AcceptPlain || c.SendPlain, ProbeInterval: c.ProbeInterval}
+	cfg.Missing = missing
 	if c.Keyring != nil {
 		cfg.Keyring = c.Keyring.ring
 	}

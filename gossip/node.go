@@ -80,6 +80,7 @@ type Node struct {
 	servicesEnded atomic.Bool
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
+	expected      atomic.Pointer[lastRun] // nil unless Expect is waiting
 
 	ring atomic.Pointer[ring.Ring] // nil when the engine alone probes; packets can arrive before it is set
 
@@ -142,7 +143,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		leading.Component(h, uint8(SlotLead), cfg.Clock),
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
-		rotation.Component(h, cfg.rotation()),
+		rotation.Component(h, cfg.rotation(n.missing)),
 	}
 	n.boards.OnChange(n.stateChanged)
 	n.ctx, n.cancel = context.WithCancel(context.Background())

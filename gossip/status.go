@@ -24,6 +24,11 @@ func (n *Node) statusFacts() status.Facts {
 			add("member_failed", map[string]string{"member": m.Name})
 		}
 	}
+	for _, r := range n.absent() {
+		if r.State == membership.Failed {
+			add("member_missing", map[string]string{"member": r.Name})
+		}
+	}
 	switch view.Condition() {
 	case membership.Minority, membership.Isolated:
 		add("partitioned", nil)

@@ -103,6 +103,8 @@ func (c *Core) remember(r *row, in Record, since time.Duration) {
 	var why reason.Reason = reason.Remembered{State: in.State, For: in.Age}
 	if in.By == in.Name {
 		via, why = SourceInbound, reason.LeftEarlier
+	} else if in.By == c.cfg.Self {
+		why = reason.NotReturned
 	}
 	c.report(r.fact, before, kind, via, why, by)
 }

@@ -45,6 +45,8 @@ type Config struct {
 	// Plain is set if the node sends or accepts unencrypted messages.
 	Plain         bool
 	ProbeInterval time.Duration
+	// Missing lists the members of the node's last run that have not reached its view yet.
+	Missing func() []string
 }
 
 // Manager responds to other members' requests and runs this node's rotations.

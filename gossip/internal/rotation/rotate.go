@@ -153,6 +153,7 @@ func (m *Manager) List(ctx context.Context) ([]Member, error) {
 // survey asks all members for their keys. A member that has left counts as missing, because a restart or a reboot
 // looks the same.
 func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known rings, missing []Member, err error) {
+	missingBefore := m.cfg.Missing() // before the view, which gains them when the wait ends
 	var names []string
 	for member := range m.host.View().All() {
 		if !member.ForcedOut {
@@ -165,6 +166,11 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 	}
 	view := m.host.View()
 	known, absent := rings{}, map[string]Member{}
+	for _, name := range missingBefore {
+		if _, listed := view.Member(name); !listed {
+			absent[name] = Member{Name: name, Down: true, Problem: "has not come back since the cluster restarted"}
+		}
+	}
 	for name, reply := range replies {
 		known[name] = reply.Ring
 		for _, down := range reply.Down {

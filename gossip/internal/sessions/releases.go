@@ -181,6 +181,9 @@ func (k *Keeper) Problems() (problems []component.Problem) {
 			})
 		}
 	}
+	if k.quorum > 0 && now.Sub(time.UnixMilli(int64(k.run))) > backlogAge {
+		add("releases_waiting", map[string]string{"needed": strconv.Itoa(k.quorum)})
+	}
 	if now.Sub(k.drops.last) < dropMemory {
 		add("releases_dropped", map[string]string{
 			"count": strconv.FormatUint(k.drops.recent, 10), "limit": strconv.Itoa(k.limits.Pending),

@@ -459,3 +459,26 @@ func TestStoreDoesNotGrowWithChurn(t *testing.T) {
 	}
 	t.Errorf("the file has only grown, to %d bytes for 2000 sessions", largest)
 }
+
+func TestWaitForTheOldClusterIsAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWith(4, testConfig, t.TempDir())
+		defer c.end()
+		openMany(t, c.nodes["n4"], many, time.Hour)
+		time.Sleep(5 * time.Second)
+		for _, name := range []string{"n1", "n2", "n3", "n4"} {
+			c.kill(name, true)
+		}
+		n1 := c.start("n1")
+		c.start("n2")
+		time.Sleep(2 * time.Minute)
+		if got := n1.problems(); !slices.Equal(got, []string{"releases_waiting"}) {
+			t.Errorf("with half of the cluster the problems are %v", got)
+		}
+		c.start("n3")
+		time.Sleep(time.Second)
+		if got := n1.problems(); slices.Contains(got, "releases_waiting") {
+			t.Errorf("with a majority the problems are %v", got)
+		}
+	})
+}

@@ -51,6 +51,8 @@ const readLog = "journalctl -u heartbeat -p warning"
 var catalog = map[string]entry{
 	"member_failed": {severity: Critical, subject: "member", derived: true,
 		message: "member $member has failed or is unreachable", command: "heartbeat why $member"},
+	"member_missing": {severity: Unknown, subject: "member",
+		message: "member $member has not come back since the cluster restarted", command: "heartbeat members"},
 	"partitioned": {severity: Critical, perNode: true,
 		message: "most members are unreachable from $nodes, so the rest of this view may be wrong",
 		command: "heartbeat partitions"},
@@ -115,6 +117,9 @@ var catalog = map[string]entry{
 	"releases_dropped": {severity: Warning, perNode: true,
 		message: "session releases were dropped on $nodes ($count so far); reconcile the application's records",
 		command: readLog, runOn: "$node"},
+	"releases_waiting": {severity: Warning, perNode: true,
+		message: "session releases for absent hosts wait on $nodes until $needed members are back",
+		command: "heartbeat members"},
 	"session_store_failing": {severity: Warning, perNode: true,
 		message: "cannot save sessions on $nodes: $error", command: readLog, runOn: "$node"},
 	"sessions_full": {severity: Warning, perNode: true,

@@ -16,6 +16,7 @@ const (
 	JoinedWhileSuspect Plain = "it rejoined while it was suspect"
 	Left               Plain = "it left the cluster"
 	LeftEarlier        Plain = "it left the cluster, and this node heard of it late"
+	NotReturned        Plain = "it was a member before the cluster restarted, and has not come back"
 	PrunedEarlier      Plain = "learned from another node's records: an operator pruned it"
 )
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"heartbeat/membership"
 )
@@ -17,10 +18,10 @@ type keeper struct {
 	cluster string
 	owner   storeHeader // of the snapshot that load found, if any
 
-	// earlier are the members of the last run. They stay in the file until this
-	// run has joined somebody: an agent that is killed while it is still alone
-	// must not have forgotten its cluster.
+	// earlier are the members of the last run, as of asOf. They stay in the file until this run has accounted for
+	// them: an agent that is killed while it is still alone must not have forgotten its cluster.
 	earlier []knownMember
+	asOf    time.Time
 	last    snapshot // as of its last change
 }
 
@@ -30,8 +31,9 @@ func newKeeper(file keptFile, cluster string) *keeper {
 	return &keeper{keptFile: file, cluster: cluster}
 }
 
-// load reads the snapshot of the last run.
-func (k *keeper) load(self string, rejoin bool) {
+// load reads the snapshot of the last run and returns its members, also if they are not used to rejoin. The file is
+// written only on a change, so lastRun says until when it was current.
+func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []membership.Member) {
 	k.keptFile.load(func(data []byte) error {
 		s, err := decodeSnapshot(data)
 		k.owner = storeHeader{Node: s.Node, Cluster: s.Cluster}
@@ -40,13 +42,23 @@ func (k *keeper) load(self string, rejoin bool) {
 			return err
 		case s.Cluster != k.cluster:
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
+		}
+		all := slices.DeleteFunc(slices.Concat(s.Members, s.Departed), func(m knownMember) bool { return m.Name == self })
+		for _, m := range all {
+			members = append(members, m.member())
+		}
+		if k.asOf = s.AsOf; k.asOf.IsZero() {
+			k.asOf = slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
+		}
+		switch {
 		case s.Left && !rejoin:
 			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully: its members are not used to rejoin (leave.rejoin)")
 		default:
-			k.earlier = slices.DeleteFunc(s.Members, func(m knownMember) bool { return m.Name == self })
+			k.earlier = all
 		}
 		return nil
 	})
+	return members
 }
 
 // joined tells that this run has found its cluster.
@@ -57,6 +69,9 @@ func (k *keeper) joined() { k.earlier = nil }
 func (k *keeper) save(view *membership.View, left bool) bool {
 	s := snapshotOf(view, k.cluster, k.earlier)
 	s.Left = left
+	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { _, known := view.Member(m.Name); return !known }) {
+		s.AsOf = k.asOf
+	}
 	if !sameMembers(k.last, s) { // or the new time alone would have the file written
 		k.last = s
 	}
@@ -69,7 +84,9 @@ const maxRejoin = 32
 // rejoinAddrs picks addresses of the last run at random, those of members that
 // were alive first.
 func (k *keeper) rejoinAddrs() []string {
-	candidates := slices.Clone(k.earlier)
+	candidates := slices.DeleteFunc(slices.Clone(k.earlier), func(m knownMember) bool {
+		return m.State == membership.Left.String()
+	})
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	slices.SortStableFunc(candidates, func(a, b knownMember) int { return wasDown(a) - wasDown(b) })
 	var addrs []string

@@ -55,17 +55,22 @@ func (a *agent) recall(self, cluster string) {
 	if file.replace == nil {
 		file.replace = gossip.WriteFileAtomic
 	}
+	a.history = newHistory(file, cluster)
+	a.history.load()
 	members := newKeeper(file, cluster)
-	members.load(self, a.settings.Leave.Rejoin)
+	var accounted <-chan struct{}
+	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
+		accounted = a.node.Expect(earlier, members.asOf)
+	}
 	a.known = members.rejoinAddrs()
 	a.savers.members = newSaver(&members.keptFile, func(final bool) bool {
-		if a.joined.Load() {
+		select {
+		case <-accounted:
 			members.joined()
+		default:
 		}
 		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
 	})
-	a.history = newHistory(file, cluster)
-	a.history.load()
 	a.history.begin(a.node.View())
 	a.savers.history = newSaver(&a.history.file, a.history.save)
 	for _, store := range a.node.Stores() {

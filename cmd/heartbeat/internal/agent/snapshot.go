@@ -18,6 +18,10 @@ type snapshot struct {
 	// Left tells that the node left gracefully after this.
 	Left    bool          `json:"left"`
 	Members []knownMember `json:"members"`
+	// Departed have left. They are separate, because earlier releases try to rejoin through all Members.
+	Departed []knownMember `json:"departed,omitempty"`
+	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
+	AsOf time.Time `json:"as_of,omitzero"`
 }
 
 // knownMember is a member that could be joined through.
@@ -25,6 +29,19 @@ type knownMember struct {
 	Name  string         `json:"name"`
 	Addr  netip.AddrPort `json:"addr"`
 	State string         `json:"state"` // alive, suspect or failed
+	// Since is when a member failed or left, in Unix seconds.
+	Since     int64 `json:"since,omitempty"`
+	ForcedOut bool  `json:"forced_out,omitempty"`
+}
+
+func (m knownMember) member() membership.Member {
+	member := membership.Member{Name: m.Name, Addr: m.Addr, State: membership.Alive, ForcedOut: m.ForcedOut}
+	for _, gone := range []membership.State{membership.Failed, membership.Left} {
+		if m.State == gone.String() && m.Since > 0 {
+			member.State, member.Since = gone, time.Unix(m.Since, 0)
+		}
+	}
+	return member
 }
 
 const (
@@ -48,10 +65,11 @@ func decodeSnapshot(data []byte) (snapshot, error) {
 }
 
 func (s snapshot) check() error {
-	if len(s.Members) > maxSnapshotMembers {
-		return fmt.Errorf("it lists %d members; the limit is %d", len(s.Members), maxSnapshotMembers)
+	all := slices.Concat(s.Members, s.Departed)
+	if len(all) > maxSnapshotMembers {
+		return fmt.Errorf("it lists %d members; the limit is %d", len(all), maxSnapshotMembers)
 	}
-	for i, m := range s.Members {
+	for i, m := range all {
 		if m.Name == "" || len(m.Name) > maxSnapshotName || !m.Addr.IsValid() || m.Addr.Port() == 0 || m.Addr.Addr().IsUnspecified() || m.Addr.Addr().IsMulticast() {
 			return fmt.Errorf("member %d has no usable name and address", i)
 		}
@@ -59,31 +77,43 @@ func (s snapshot) check() error {
 	return nil
 }
 
-// snapshotOf takes from a view those members that could be joined through:
-// all but the node itself and those that have left. Alive ones come first, so
-// that the bound costs the others. Members of earlier that the view does not
-// know are kept behind them.
+// snapshotOf takes all members but the node itself from a view. Alive ones come first, so that the bound costs the
+// others. Members of earlier that the view does not know are kept behind them.
 func snapshotOf(view *membership.View, cluster string, earlier []knownMember) snapshot {
 	self := view.Self()
 	s := snapshot{Node: self.Name, Cluster: cluster, Saved: time.Now().UTC().Truncate(time.Second), Members: []knownMember{}}
 	for _, live := range []bool{true, false} {
 		for m := range view.All() {
-			if m.Local || m.State == membership.Left || !m.Addr.IsValid() || (m.State == membership.Alive) != live {
+			if m.Local || !m.Addr.IsValid() || (m.State == membership.Alive) != live {
 				continue
 			}
-			s.Members = append(s.Members, knownMember{Name: m.Name, Addr: m.Addr, State: m.State.String()})
+			known := knownMember{Name: m.Name, Addr: m.Addr, State: m.State.String(), ForcedOut: m.ForcedOut}
+			if m.State == membership.Failed || m.State == membership.Left {
+				known.Since = m.Since.Unix()
+			}
+			s.add(known)
 		}
 	}
 	for _, m := range earlier {
 		if _, known := view.Member(m.Name); !known {
-			s.Members = append(s.Members, m)
+			s.add(m)
 		}
 	}
-	s.Members = slices.Clip(s.Members[:min(len(s.Members), maxSnapshotMembers)])
 	return s
+}
+
+func (s *snapshot) add(m knownMember) {
+	switch {
+	case len(s.Members)+len(s.Departed) >= maxSnapshotMembers:
+	case m.State == membership.Left.String():
+		s.Departed = append(s.Departed, m)
+	default:
+		s.Members = append(s.Members, m)
+	}
 }
 
 // sameMembers tells whether saving b over a would change nothing.
 func sameMembers(a, b snapshot) bool {
-	return a.Node == b.Node && a.Cluster == b.Cluster && a.Left == b.Left && slices.Equal(a.Members, b.Members)
+	return a.Node == b.Node && a.Cluster == b.Cluster && a.Left == b.Left && a.AsOf.Equal(b.AsOf) &&
+		slices.Equal(a.Members, b.Members) && slices.Equal(a.Departed, b.Departed)
 }

@@ -184,7 +184,7 @@ func TestEarlierMembersStayUntilJoined(t *testing.T) {
 	k.dir.close()
 
 	k = testKeeper(t, dir, &logLines{})
-	k.load("self", false)
+	k.load("self", false, time.Time{})
 	if got := len(k.rejoinAddrs()); got != 2 {
 		t.Fatalf("%d addresses to rejoin through, want 2", got)
 	}
@@ -210,7 +210,7 @@ func TestAGracefulLeaveIsRemembered(t *testing.T) {
 		k.save(testView(t, "a"), true)
 		k.dir.close()
 		k = testKeeper(t, dir, &logLines{})
-		k.load("self", rejoin)
+		k.load("self", rejoin, time.Time{})
 		if got := len(k.rejoinAddrs()) > 0; got != rejoin {
 			t.Errorf("leave.rejoin %v: rejoins: %v", rejoin, got)
 		}
@@ -252,7 +252,7 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 				if err := os.WriteFile(path, data, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				k.load("self", false)
+				k.load("self", false, time.Time{})
 			}
 			if len(k.rejoinAddrs()) != 0 {
 				t.Error("its members are used")

@@ -252,3 +252,55 @@ func TestSeedFileIsReadAgain(t *testing.T) {
 		t.Errorf("a client made the agent read a file: %v", err)
 	}
 }
+
+func TestRestartedClusterMissesAHost(t *testing.T) {
+	t.Parallel()
+	agents := encryptedCluster(t, 4, "PROFILE=local", "PROBE_INTERVAL=200ms", "PROBE_TIMEOUT=100ms")
+	n1, n2, n3, n4 := agents[0], agents[1], agents[2], agents[3]
+	for _, a := range agents[:3] {
+		eventually(t, func() error {
+			if !a.hasSnapshotOf(3) {
+				return fmt.Errorf("%s has not saved all members", a.name)
+			}
+			return nil
+		})
+	}
+	for _, a := range agents {
+		a.crash()
+	}
+	for _, a := range agents[:3] {
+		a.start()
+	}
+	eventually(t, func() error {
+		s, err := n1.client.Status(t.Context())
+		if err != nil || s.OK {
+			t.Fatalf("status without n4: %+v, %v", s, err)
+		}
+		return contains(strings.Join(problemCodes(s), " "), "member_")
+	})
+	n1.keys("rotate", 1, "stopped before activating", "n4: ")
+	eventually(t, n2.reports("member_failed"))
+	n3.keys("rotate", 1, "stopped before activating", "n4: has failed")
+	n4.start()
+	awaitAllAlive(t, agents)
+	eventually(t, n1.reports())
+	n1.keys("rotate", 0, "is active on 4 members")
+}
+
+func TestRotationStopsBesideAnOldAgent(t *testing.T) {
+	testtier.System(t)
+	agents := encryptedCluster(t, 2)
+	n1, n2 := agents[0], agents[1]
+	old := n1.savedKeys()[0]
+	if err := n2.stop(); err != nil {
+		t.Fatal(err)
+	}
+	_, n2.binary = buildCommit(t, firstWithServices)
+	n2.start()
+	awaitAllAlive(t, agents)
+	n1.keys("rotate --force", 1, "stopped before activating", "n2: does not respond")
+	if n1.savedKeys()[0] != old {
+		t.Error("n1 has activated a key that n2 lacks")
+	}
+	awaitAllAlive(t, agents)
+}
