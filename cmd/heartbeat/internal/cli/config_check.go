@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -84,6 +85,13 @@ func (a *app) checkTasks(ctx context.Context, dir string) (string, error) {
 	declared, unchecked, err := o.Check(ctx)
 	for _, name := range declared.Ignored {
 		a.note("%s is ignored: task files end in .yaml, .yml or .json", clean(name))
+	}
+	for _, task := range declared.Tasks {
+		for _, name := range task.Interfaces() {
+			if _, err := net.InterfaceByName(name); err != nil {
+				a.note("this host has no interface %s now, and cannot hold a virtual IP on it; see `ip link`", clean(name))
+			}
+		}
 	}
 	if len(unchecked) > 0 {
 		a.note("only the syntax of %s was checked: run this as root to check tasks of other users", listed(unchecked))

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
@@ -33,6 +34,12 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("the agent at %s does not accept the client certificate (%w)", api.Address(), alert),
 			hint: "pass one that it accepts with --tls-cert FILE and --tls-key FILE"}
 	case errors.Is(err, httpapi.ErrStreamEnded):
+		// The agent also ends the streams of a caller whose access is revoked.
+		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		if _, again := api.Info(asking); errors.Is(again, httpapi.ErrNotAuthorised) && errors.As(again, &refused) {
+			return explainRefusal(ctx, api, refused)
+		}
 		return &failure{code: exitUnreachable, err: err, hint: "the agent stopped or closed the connection; start it with `heartbeat agent`"}
 	case errors.Is(err, fs.ErrPermission):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("this user may not use %s", api.Address()),

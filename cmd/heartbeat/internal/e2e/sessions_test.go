@@ -246,12 +246,13 @@ func TestReleasesAreDelivered(t *testing.T) {
 			}
 			kill := c.releaser(n1, "--parallel", "5", "--", "sleep", "60")
 			c.open(n1, 100, time.Second)
-			time.Sleep(5 * time.Second)
+			eventually(t, func() error {
+				return contains(n1.succeed("sessions", "releases", "-o", "json"), `"claimed": true`)
+			})
 			kill()
 			c.releasers()
-			time.Sleep(65 * time.Second)
-			stdout, _, _ := heartbeat(t, nil, "--address", c.agents[1].api, "status", "-o", "json")
-			wantIn(t, stdout, "release_backlog")
+			time.Sleep(65 * time.Second) // the length of the outage
+			eventually(t, c.agents[1].reports("release_backlog"))
 			if err := os.Remove(down); err != nil {
 				t.Fatal(err)
 			}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -168,4 +169,32 @@ func TestStatusOnBothSidesOfAPartition(t *testing.T) {
 	away.reconnect()
 	eventually(t, n1.reports())
 	eventually(t, n2.reports())
+}
+
+func TestRevokedStreamIsNotReportedAsAnOutage(t *testing.T) {
+	t.Parallel()
+	const secret = "the-first-token-0123456789"
+	agentsCopy, clientsCopy := write(t, 0o600, secret), write(t, 0o600, secret)
+	a := newAgent(t, "n1", "API_TOKEN_FILE="+agentsCopy)
+	var err error
+	if a.client, err = httpapi.NewClient(httpapi.ClientConfig{Address: a.api, Token: secret}); err != nil {
+		t.Fatal(err)
+	}
+	defer a.client.Close()
+	a.start()
+	var out syncBuffer
+	events := exec.CommandContext(t.Context(), program, "events", "--since", "1h", "--follow",
+		"--address", a.api, "--token-file", clientsCopy)
+	events.Stdout, events.Stderr = &out, &out
+	if err := events.Start(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, func() error { return out.contains("n1") })
+	if err := os.WriteFile(agentsCopy, []byte("the-second-token-0123456789"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a.signal(syscall.SIGHUP)
+	if _ = events.Wait(); events.ProcessState.ExitCode() != 4 {
+		t.Errorf("exit code %d, want 4:\n%s", events.ProcessState.ExitCode(), &out)
+	}
 }

@@ -93,6 +93,16 @@ type spec struct {
 	grace     time.Duration
 }
 
+// Interfaces lists the network interfaces of a virtual IP.
+func (t *Task) Interfaces() (names []string) {
+	for _, operand := range t.operands {
+		if name, ok := strings.CutPrefix(operand, "--dev="); ok && t.kind == virtualIP {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func (t *Task) same(other *Task) bool { return reflect.DeepEqual(t.spec, other.spec) }
 
 // args is the heartbeat command line of the task. For a job, due is the scheduled time of the run.
