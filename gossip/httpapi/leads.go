@@ -101,6 +101,9 @@ func (s *Server) leadsAnswer(ctx context.Context, k *leading.Keeper) LeadsAnswer
 		return out
 	}
 	out.LeaseMS = millis(list.Voters.Lease)
+	if !list.Voters.Granted {
+		out.PreviousLeaseMS = millis(list.Voters.Longest)
+	}
 	for _, m := range list.Voters.Members {
 		out.Voters = append(out.Voters, toVoter(m, list))
 	}
@@ -163,8 +166,16 @@ func (s *Server) postVoters(w http.ResponseWriter, r *http.Request) error {
 	if lease != 0 && !req.New {
 		return badRequest("lease is given without new", "the default lease is set when the voters are bootstrapped; omit it to reconfigure them, and set a lease per lead")
 	}
+	previous, err := readSpan("previous_lease", req.PreviousLease, lead.MinOwnLease, lead.MaxLease)
+	if err != nil {
+		return err
+	}
+	if previous != 0 && !req.New {
+		return badRequest("previous_lease is given without new", "omit it: reconfigured voters know all leases")
+	}
+	wish := lead.Wish{Names: req.Names, New: req.New, Lease: lease, Gone: req.Gone, Previous: previous}
 	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
-		if err := k.Arrange(ctx, lead.Wish{Names: req.Names, New: req.New, Lease: lease, Gone: req.Gone}); err != nil {
+		if err := k.Arrange(ctx, wish); err != nil {
 			return nil, err
 		}
 		return s.leadsAnswer(ctx, k), nil

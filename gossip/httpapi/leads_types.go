@@ -12,6 +12,8 @@ type LeadsAnswer struct {
 	Voters []Voter `json:"voters"`
 	// LeaseMS is how long a holder may go on without a majority of the voters.
 	LeaseMS float64 `json:"lease_ms"`
+	// PreviousLeaseMS is the lease of earlier voters that new ones wait out. It is 0 after their first grant.
+	PreviousLeaseMS float64 `json:"previous_lease_ms,omitempty"`
 }
 
 // Lead is something of which there is one, and who has it.
@@ -69,6 +71,9 @@ type VotersRequest struct {
 	Gone []string `json:"gone,omitempty"`
 	// Lease is how long a holder may go on without a majority, 3s to 10m; empty: 10s. Only together with New.
 	Lease string `json:"lease,omitempty"`
+	// PreviousLease is the longest lease that earlier voters granted, 1s to 10m. The new voters wait out this or the
+	// longest that a member remembers. With Gone, if no member remembers any, the default is 10m. Only with New.
+	PreviousLease string `json:"previous_lease,omitempty"`
 }
 
 // HoldRequest is the body of POST /v1/leads/{name}/hold, whose answer is a stream of LeadEvent that lasts for as long as the lead is wanted. When the connection

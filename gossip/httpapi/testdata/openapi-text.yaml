@@ -438,6 +438,7 @@ fields:
   LeadsAnswer:
     leads: Every lead that has been held or has a candidate.
     voters: Empty until the voters are bootstrapped.
+    previous_lease_ms: The lease of earlier voters that new ones wait out. Absent after their first grant.
   Lead:
     name: The lead's name.
     holder: The leader; empty if there is none or no majority of the voters responds.
@@ -518,6 +519,8 @@ fields:
     new: Bootstrap a new group. Rejected while an earlier group may still be able to decide.
     gone: With `new`, former voters that will never return.
     lease: With `new`, the lease duration, `3s` to `10m`.
+    previous_lease: With `new`, the longest lease that earlier voters granted, `1s` to `10m`. The new voters wait out
+      this or the longest that a member remembers. With `gone`, if no member remembers any, the default is `10m`.
   HoldRequest:
     wait: Give other candidates a head start of this duration.
     apart: An anti-affinity group. A node that holds one of its leads waits one more lease before taking another.

@@ -52,6 +52,122 @@ func TestAnewWithAShorterLease(t *testing.T) {
 	})
 }
 
+// wipe restarts the voters without their state, and removes their notices from gossip.
+func (c *cluster) wipe(voters ...string) {
+	for _, name := range voters {
+		c.kill(name)
+	}
+	c.mu.Lock()
+	for _, name := range voters {
+		delete(c.disks, name)
+		delete(c.notes, name)
+	}
+	c.mu.Unlock()
+	for _, name := range voters {
+		c.start(name)
+	}
+}
+
+func TestStaleGossipDoesNotDisplaceNewVoters(t *testing.T) {
+	for _, rejoins := range []time.Duration{time.Second, 2150 * time.Millisecond, 3 * time.Second, time.Minute} {
+		withVoters(t, func(t *testing.T, c *cluster) {
+			old := c.notes["n1"]
+			for _, name := range []string{"n4", "n5", "n6"} {
+				c.cut(name, true)
+			}
+			c.wipe("n1", "n2", "n3")
+			n5 := c.nodes["n5"]
+			time.AfterFunc(rejoins, func() {
+				c.cut("n5", false)
+				_ = n5.PostNotice("relayed", old[votersKey])
+			})
+			found(t, c.nodes["n1"], "n1", "n2", "n3")
+			group := c.nodes["n1"].List(t.Context()).Voters.Group
+			time.Sleep(rejoins + time.Minute)
+			c.start("n7") // it sees both groups at once
+			next(t, want(t, c.nodes["n7"], "db", Options{}), Got, 15*time.Second)
+			time.Sleep(10 * time.Millisecond)
+			for _, name := range []string{"n1", "n2", "n3", "n5", "n7"} {
+				list, problems := c.nodes[name].List(t.Context()), c.nodes[name].problems()
+				if list.Voters.Group != group || !list.Decided || len(problems) > 0 {
+					t.Errorf("rejoining after %v: %s lists %+v, and reports %v", rejoins, name, list, problems)
+				}
+			}
+		})
+	}
+}
+
+// A host that was bootstrapped alone gives way to the cluster's voters, but does not take over while they are down.
+func TestVotersOfALoneHostGiveWay(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		alone := newCluster(t)
+		alone.disks = c.disks
+		found(t, alone.start("n7"), "n7")
+		alone.end()
+		voters := []string{"n1", "n2", "n3"}
+		for _, name := range voters {
+			c.kill(name)
+		}
+		c.start("n7")
+		time.Sleep(time.Minute)
+		if list := c.nodes["n4"].List(t.Context()); len(list.Voters.Members) != 3 {
+			t.Errorf("n4 follows %v during an outage of its voters", list.Voters.Members)
+		}
+		for _, name := range voters {
+			c.start(name)
+		}
+		time.Sleep(time.Minute)
+		if list := c.nodes["n7"].List(t.Context()); len(list.Voters.Members) != 3 || c.nodes["n7"].Stats().Voter {
+			t.Errorf("n7 follows %v, or is still a voter", list.Voters.Members)
+		}
+	})
+}
+
+func TestBootstrapWaitsOutForgottenLeases(t *testing.T) {
+	const long = 5 * time.Minute
+	for _, tc := range []struct {
+		name     string
+		wish     lead.Wish
+		prepare  func(c *cluster, held lead.Held)
+		min, max time.Duration
+	}{
+		{"an idle member remembers", lead.Wish{}, func(c *cluster, _ lead.Held) { c.cut("n5", false) }, long, 6 * time.Minute},
+		{"the leader's agent was restarted", lead.Wish{}, func(c *cluster, held lead.Held) {
+			c.kill("n4")
+			want(c.t, c.start("n4"), "db", Options{Resume: held, Wait: long})
+		}, long - time.Minute, 6 * time.Minute},
+		{"the operator remembers", lead.Wish{Previous: long, Gone: []string{"n9"}}, nil, long, 6 * time.Minute},
+		{"voters are gone, and nobody remembers", lead.Wish{Gone: []string{"n9"}}, nil, lead.MaxLease, 11 * time.Minute},
+		{"it looks like a first bootstrap", lead.Wish{}, nil, 0, 15 * time.Second},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			withVoters(t, func(t *testing.T, c *cluster) {
+				held := next(t, c.campaign("n4", lead.Terms{Lease: long}), Got, 2*long).Held
+				time.Sleep(time.Second)
+				for _, name := range []string{"n4", "n5", "n6"} {
+					c.cut(name, true)
+				}
+				c.wipe("n1", "n2", "n3")
+				if tc.prepare != nil {
+					tc.prepare(c, held)
+				}
+				began := time.Now()
+				tc.wish.Names, tc.wish.New = []string{"n1"}, true
+				if err := c.nodes["n1"].Arrange(t.Context(), tc.wish); err != nil {
+					t.Fatal(err)
+				}
+				c.cut("n5", true)
+				next(t, c.campaign("n2", lead.Terms{}), Got, tc.max)
+				if waited := time.Since(began); waited < tc.min {
+					t.Errorf("n2 leads after %v, want at least %v", waited, tc.min)
+				}
+				c.kill("n1")
+				next(t, want(t, c.start("n1"), "other", Options{}), Got, 15*time.Second) // the wait is not repeated
+			})
+		})
+	}
+}
+
 // Three who found the voters at the same moment, as a script on every host does, end with one group, or with voters that can be founded again.
 func TestFoundedThreeTimesAtOnce(t *testing.T) {
 	for range 10 {

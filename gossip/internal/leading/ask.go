@@ -65,7 +65,7 @@ const listPatience = time.Second
 func (k *Keeper) List(ctx context.Context) List {
 	k.mu.Lock()
 	k.readBoards()
-	voters, now := k.voters, k.now()
+	voters, now := k.voters.Current, k.now()
 	if voters == nil {
 		k.mu.Unlock()
 		return List{}
@@ -161,6 +161,9 @@ func (k *Keeper) tickArranges(now time.Duration) time.Duration {
 	k.arranges = slices.DeleteFunc(k.arranges, func(a *arranging) bool {
 		k.out = append(k.out, a.Tick(now, time.Now())...)
 		done, _ := a.Done()
+		if founded := a.Founded(); founded != nil { // the caller must not be shown the old voters
+			k.choose(func() { k.voters.Follow(founded) })
+		}
 		if done {
 			close(a.done)
 		}
@@ -186,7 +189,7 @@ func (k *Keeper) Arrange(ctx context.Context, wish lead.Wish) error {
 	a := &arranging{done: make(chan struct{})}
 	k.mu.Lock()
 	k.readBoards()
-	a.Arrangement = lead.Arrange(k.now(), wish, k.node.Up(), k.voters, k.cfg.Random())
+	a.Arrangement = lead.Arrange(k.now(), wish, k.node.Up(), k.voters.Current, k.cfg.Random())
 	k.arranges = append(k.arranges, a)
 	k.mu.Unlock()
 	k.worker.Rouse()

@@ -168,6 +168,7 @@ func (b *bench) step(now time.Duration) time.Duration {
 		if err != nil {
 			return err
 		}
+		b.keeper.voters.Guide(b.voter)
 		for _, o := range out {
 			if o.Immediate() {
 				b.keeper.out = append(b.keeper.out, o)
@@ -178,16 +179,14 @@ func (b *bench) step(now time.Duration) time.Duration {
 		return b.flush(now)
 	})
 	if b.leaving {
-		b.compare(b.keeper.voters)
+		b.compare()
 	}
 	return b.nextRun
 }
 
 // post tells all members who the voters are, once this voter knows of a change.
 func (b *bench) post(s lead.Standing) {
-	voters := &lead.Voters{
-		Group: s.Group, Changed: s.Changed, Lease: s.Lease, Members: s.Members, Longest: s.Earlier, Sealed: s.Sealed,
-	}
+	voters := s.Voters()
 	if len(s.Members) == 0 || s.Joint || !voters.Newer(b.posted) {
 		return
 	}
@@ -195,17 +194,17 @@ func (b *bench) post(s lead.Standing) {
 		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot gossip the list of voters")
 	}
 	b.posted = voters
-	if voters.Newer(b.keeper.voters) {
-		b.keeper.voters = voters
+	if d := &b.keeper.voters; d.Current.Group == voters.Group {
+		d.Follow(voters)
 	}
 }
 
 // compare ends the voter if the others go on without it. Unless their group is another one it can be opened again.
-func (b *bench) compare(voters *lead.Voters) {
-	if b.voter == nil || voters == nil {
+func (b *bench) compare() {
+	if b.voter == nil {
 		return
 	}
-	outdated, forGood := b.voter.Outdated(lead.Standing{Group: voters.Group, Changed: voters.Changed, Members: voters.Members})
+	outdated, forGood := b.voter.Outdated(&b.keeper.voters)
 	b.leaving = outdated && !forGood && b.saver.done != nil
 	if !outdated || b.leaving {
 		return
@@ -243,6 +242,9 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 	}
 	if l.Ask == 0 {
 		return
+	}
+	if l.Known != nil && b.voter != nil {
+		b.voter.Beware(l.Known)
 	}
 	if l.Summon {
 		b.summon(now) // also one that rests, for what it has promised may be what is to be forgotten
@@ -295,6 +297,12 @@ func (b *bench) standing(now time.Duration, l *lead.Letter) lead.Letter {
 		}
 	case b.disk == nil:
 		answer.Standing.Trouble = "it has no data_dir for its Raft state"
+	}
+	if !l.List {
+		answer.Known = b.keeper.voters.Current
+		for _, w := range b.keeper.wants {
+			answer.Standing.Holding = max(answer.Standing.Holding, w.lease.Held(now).Until-now)
+		}
 	}
 	return answer
 }

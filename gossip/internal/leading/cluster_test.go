@@ -151,7 +151,7 @@ func (n *node) PostNotice(key string, notice []byte) error {
 	return nil
 }
 
-func (n *node) Notices(f func(string, []byte)) {
+func (n *node) Notices(f func(string, []byte)) bool {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
 	for owner, notes := range n.cluster.notes {
@@ -161,6 +161,7 @@ func (n *node) Notices(f func(string, []byte)) {
 			}
 		}
 	}
+	return true
 }
 
 // next returns the next event of that state within a time.

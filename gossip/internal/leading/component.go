@@ -49,10 +49,10 @@ func (h *hostNode) Up() (names []string) {
 func (h *hostNode) SendLetter(to string, letter []byte)        { h.Unicast(to, wire.AboutLeads, letter) }
 func (h *hostNode) PostNotice(key string, notice []byte) error { return h.Post(key, h.kind, notice) }
 
-func (h *hostNode) Notices(f func(owner string, notice []byte)) {
+func (h *hostNode) Notices(f func(owner string, notice []byte)) (changed bool) {
 	all := h.Slots()
 	if all == h.read {
-		return
+		return false
 	}
 	h.read = all
 	for owner, slots := range all.All() {
@@ -62,4 +62,5 @@ func (h *hostNode) Notices(f func(owner string, notice []byte)) {
 			}
 		}
 	}
+	return true
 }

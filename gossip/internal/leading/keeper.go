@@ -27,7 +27,7 @@ type Node interface {
 	// PostNotice replaces what the node has on its board under the key; nil takes it down.
 	PostNotice(key string, notice []byte) error
 	// Notices calls f with each notice about leads and who wrote it, if any has changed since the last call.
-	Notices(f func(owner string, notice []byte))
+	Notices(f func(owner string, notice []byte)) (changed bool)
 }
 
 // Config says who the node is. Clock, Random and Wall are the machine's unless a test gives its own.
@@ -48,7 +48,7 @@ type Keeper struct {
 	// mu is held while the voter's file is opened, closed or removed, but not during saves: see saver.
 	mu       sync.Mutex
 	bench    bench            // guarded by mu, as all below: this node's voter
-	voters   *lead.Voters     // the newest that any board tells of; nil: there are none
+	voters   lead.Directory   // which group this node follows
 	wants    []*Want          // by callers of this node
 	taken    uint64           // how often they got one
 	givings  []giving         // leads that were given back, and whose voters have not answered yet
@@ -106,8 +106,9 @@ func (k *Keeper) Hear(from string, letter []byte) {
 	k.worker.Rouse()
 }
 
-// Noticed is to be called when boards have changed. A node that neither votes nor wants a lead does nothing then: it reads them when somebody asks.
-func (k *Keeper) Noticed() { k.worker.Nudge() }
+// Noticed is to be called when boards have changed. Even an idle node reads them: if the voters lose their state, its
+// memory may be the only record of their leases.
+func (k *Keeper) Noticed() { k.worker.Rouse() }
 
 // close ends what callers wait for, and the voter.
 func (k *Keeper) close() {
@@ -132,7 +133,7 @@ func (k *Keeper) step() (pause time.Duration, idle bool) {
 	for _, l := range letters {
 		k.read(now, l.From, l.Text)
 	}
-	next := min(k.bench.step(now), k.tickWants(now), k.tickGivings(now), k.tickArranges(now), k.dropQuestions(now),
+	next := min(k.tickDirectory(now), k.bench.step(now), k.tickWants(now), k.tickGivings(now), k.tickArranges(now), k.dropQuestions(now),
 		k.tickEndings(now), k.tickWritings(now))
 	out := k.out
 	k.out = nil
@@ -179,6 +180,7 @@ func (k *Keeper) read(now time.Duration, from string, l *lead.Letter) {
 		for _, q := range k.asked {
 			q.hear(from, l)
 		}
+		k.choose(func() { k.voters.Hear(from, l) })
 	}
 	if l.Yield != nil {
 		k.yield(*l.Yield)
@@ -187,36 +189,50 @@ func (k *Keeper) read(now time.Duration, from string, l *lead.Letter) {
 
 // readBoards takes what members tell of voters.
 func (k *Keeper) readBoards() {
-	var newest *lead.Voters
+	var all []*lead.Voters
 	levels := map[string]uint8{}
-	k.node.Notices(func(owner string, notice []byte) {
+	changed := k.node.Notices(func(owner string, notice []byte) {
 		n, err := lead.DecodeNotice(notice)
 		if err != nil {
 			k.cfg.Logger.Debug().Err(err).Str("member", owner).Msg("cannot decode a gossiped leader election entry")
 			return
 		}
-		if n.Voters == nil {
-			return
-		}
-		if levels[owner] = n.Level; n.Voters.Newer(newest) {
-			newest = n.Voters
+		if n.Voters != nil {
+			levels[owner], all = n.Level, append(all, n.Voters)
 		}
 	})
-	if newest == nil {
+	if !changed {
 		return
 	}
-	if k.levels = levels; newest.Newer(k.voters) {
-		k.voters = newest
+	if len(all) > 0 {
+		k.levels = levels
 	}
-	k.bench.compare(k.voters)
+	k.voters.Gossiped(all)
+	k.bench.compare()
+}
+
+// choose runs a step of the directory, which may make this node leave its group.
+func (k *Keeper) choose(step func()) {
+	before := k.voters.Current
+	if step(); k.voters.Current != before {
+		k.bench.compare()
+	}
+}
+
+func (k *Keeper) tickDirectory(now time.Duration) time.Duration {
+	k.choose(func() { k.out = append(k.out, k.voters.Tick(now, k.cfg.Random)...) })
+	if next, needed := k.voters.Next(); needed {
+		return next
+	}
+	return forever
 }
 
 // toVoters sends a letter to each voter.
 func (k *Keeper) toVoters(l lead.Letter) {
-	if k.voters == nil {
+	if k.voters.Current == nil {
 		return
 	}
-	for _, m := range k.voters.Members {
+	for _, m := range k.voters.Current.Members {
 		k.out = append(k.out, lead.Out{To: m.Name, Letter: l})
 	}
 }

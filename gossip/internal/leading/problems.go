@@ -37,9 +37,9 @@ func (k *Keeper) problems() (problems []component.Problem) {
 		text := fmt.Sprintf("a write to %s has not completed in %v", b.disk, stalledDisk)
 		problems = append(problems, problem("voter_failed", "voter", k.cfg.Name, "error", text))
 	case k.lostState():
-		command := votersCommand(k.voters.Members, "", "")
+		command := votersCommand(k.voters.Current.Members, "", "")
 		problems = append(problems, problem("voter_state_lost", "voter", k.cfg.Name, "command", command))
-	case k.voters == nil && len(k.wants) > 0:
+	case k.voters.Current == nil && len(k.wants) > 0:
 		problems = append(problems, problem("no_voters"))
 	}
 	if b.voter != nil && b.voter.Leaderless(now) || b.voter == nil && k.majorityDown() {
@@ -82,23 +82,23 @@ func jobProblems(name string, run lead.Run) (problems []component.Problem) {
 
 // lostState reports whether the other voters count on a Raft state that this node does not have.
 func (k *Keeper) lostState() bool {
-	return k.voters != nil && !k.bench.rests && slices.ContainsFunc(k.voters.Members, func(m lead.Member) bool {
+	return k.voters.Current != nil && !k.bench.rests && slices.ContainsFunc(k.voters.Current.Members, func(m lead.Member) bool {
 		return m.Name == k.cfg.Name && (k.bench.voter == nil || k.bench.voter.Standing().ID != m.ID)
 	})
 }
 
 // majorityDown lets other nodes report a lost quorum when no voter is left to do so.
 func (k *Keeper) majorityDown() bool {
-	if k.voters == nil {
+	if k.voters.Current == nil {
 		return false
 	}
 	up, down := k.node.Up(), 0
-	for _, m := range k.voters.Members {
+	for _, m := range k.voters.Current.Members {
 		if !slices.Contains(up, m.Name) {
 			down++
 		}
 	}
-	return 2*down >= len(k.voters.Members)
+	return 2*down >= len(k.voters.Current.Members)
 }
 
 func eligible(a lead.Answer) []string {

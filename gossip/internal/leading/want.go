@@ -250,10 +250,10 @@ func (k *Keeper) tickWants(now time.Duration) time.Duration {
 }
 
 func (k *Keeper) leaseLength() time.Duration {
-	if k.voters == nil {
+	if k.voters.Current == nil {
 		return lead.DefaultLease
 	}
-	return k.voters.Lease
+	return k.voters.Current.Lease
 }
 
 func (k *Keeper) leaseOf(w *Want) time.Duration { return cmp.Or(w.opts.Terms.Lease, k.leaseLength()) }
@@ -312,15 +312,15 @@ func (w *Want) look(now time.Duration) {
 func (k *Keeper) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
 	old, silent := k.oldVoters(), now-w.told > k.leaseOf(w)/2+time.Second // it asks at least every quarter
 	switch {
-	case k.voters == nil && now-w.since >= time.Second:
+	case k.voters.Current == nil && now-w.since >= time.Second:
 		return lead.NoVoters, NoVoters
-	case k.voters == nil:
+	case k.voters.Current == nil:
 		return "", ""
 	case w.opts.Terms != lead.Terms{} && len(old) > 0:
 		return lead.OldVoters, oldVotersError(old).Error()
 	case silent:
-		names := make([]string, len(k.voters.Members))
-		for i, m := range k.voters.Members {
+		names := make([]string, len(k.voters.Current.Members))
+		for i, m := range k.voters.Current.Members {
 			names[i] = m.Name
 		}
 		return lead.NoQuorum, "no majority of the voters answers (" + strings.Join(names, ", ") + ")"

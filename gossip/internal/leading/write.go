@@ -25,10 +25,10 @@ func oldVotersError(names []string) error {
 // oldVoters returns the voters that gossip shows to be of an earlier release. As Raft leader, such a voter ignores
 // what it does not support, so there is no response that could say so.
 func (k *Keeper) oldVoters() (names []string) {
-	if k.voters == nil || k.voters.Sealed {
+	if k.voters.Current == nil || k.voters.Current.Sealed {
 		return nil
 	}
-	for _, m := range k.voters.Members {
+	for _, m := range k.voters.Current.Members {
 		if level, known := k.levels[m.Name]; known && level < lead.Level {
 			names = append(names, m.Name)
 		}
@@ -79,7 +79,7 @@ func (k *Keeper) Write(ctx context.Context, name string, token uint64, write lea
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		why := "no majority of the voters responded"
-		if k.voters == nil {
+		if k.voters.Current == nil {
 			why = NoVoters
 		}
 		return lead.Result{}, fmt.Errorf("the record of %s is unavailable: %s: %w", name, why, context.Cause(ctx))

@@ -37,13 +37,17 @@ Limits:
 					"voters must respond. A voter needs a data_dir, and can also be a leader.\n" +
 					"Use --new again only when a majority is lost permanently. That deletes all job\n" +
 					"records and eligible sets, and if the lost voters still run somewhere, there\n" +
-					"can be two leaders. New voters may not know the old leases either, so first wait\n" +
-					"out the longest lease in use, and let all surviving agents rejoin. Check\n" +
-					"heartbeat leads afterwards. See docs/lead.md.",
+					"can be two leaders. New voters first wait out the longest old lease that any\n" +
+					"member remembers. If none does, they wait 10m with --gone, and otherwise only\n" +
+					"their own lease, so give --previous-lease. See docs/lead.md.",
 				Flags: []cli.Flag{
 					&cli.BoolFlag{Name: "new", Usage: "bootstrap the voters"},
 					&cli.StringSliceFlag{Name: "gone", Usage: "with --new: a former voter `NODE` that will never return (repeatable)"},
 					&cli.DurationFlag{Name: "lease", Usage: "with --new: the default lease, a `DURATION` of 3s to 10m", DefaultText: "10s"},
+					&cli.DurationFlag{
+						Name: "previous-lease", Usage: "with --new: the longest lease of the former voters, a `DURATION` of 1s to 10m",
+						DefaultText: "the longest that a member remembers",
+					},
 				},
 				Action: a.leadVoters,
 			},
@@ -99,6 +103,13 @@ func (a *app) leadVoters(c *cli.Context) error {
 	if !req.New && (c.IsSet("lease") || c.IsSet("gone")) {
 		return usagef("--lease and --gone need --new")
 	}
+	if c.IsSet("previous-lease") {
+		previous := c.Duration("previous-lease")
+		if !req.New || previous < time.Second || previous > 10*time.Minute {
+			return usagef("--previous-lease needs --new and a duration of 1s to 10m")
+		}
+		req.PreviousLease = previous.String()
+	}
 	if c.IsSet("lease") {
 		lease := c.Duration("lease")
 		if lease < 3*time.Second || lease > 10*time.Minute {
@@ -117,7 +128,12 @@ func (a *app) leadVoters(c *cli.Context) error {
 		}
 		lease := time.Duration(all.LeaseMS * float64(time.Millisecond))
 		votes := map[bool]string{true: "is the voter", false: "are the voters"}[len(names) == 1]
-		return a.print(a.stdout.wrap(fmt.Sprintf("%s %s; the default lease is %v\n", listed(names), votes, lease)))
+		text := fmt.Sprintf("%s %s; the default lease is %v\n", listed(names), votes, lease)
+		if previous := time.Duration(all.PreviousLeaseMS * float64(time.Millisecond)); req.New && previous > lease {
+			text += fmt.Sprintf("the first election is in %v, when all leases of the former voters have expired\n",
+				previous.Round(time.Second))
+		}
+		return a.print(a.stdout.wrap(text))
 	})(c)
 }
 

@@ -24,7 +24,7 @@ func (v *Voter) Found(now time.Duration, f Founding) error {
 		ids[i] = m.ID
 	}
 	first := &pb.Snapshot{
-		Data:     pack.Encode(&Table{Lease: f.Lease, Members: f.Members, Changed: 1, Earlier: f.Earlier}),
+		Data:     pack.Encode(&Table{Lease: f.Lease, Members: f.Members, Changed: 1, Earlier: f.Earlier, Origin: f.Origin}),
 		Metadata: &pb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &pb.ConfState{Voters: ids}},
 	}
 	if err := errors.Join(v.log.ApplySnapshot(first), v.log.SetHardState(&pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}), v.restore(now, first)); err != nil {
@@ -76,6 +76,8 @@ type Wish struct {
 	New   bool          // found a group
 	Lease time.Duration // of a new group
 	Gone  []string      // voters of an earlier group that will never come back
+
+	Previous time.Duration // the longest lease of earlier groups, if the operator knows it
 }
 
 // Check says what is wrong with a wish, whatever the cluster is like.
@@ -85,6 +87,9 @@ func (w *Wish) Check() error {
 	}
 	if w.New && (w.Lease < MinLease || w.Lease > MaxLease) {
 		return fmt.Errorf("a lease of %v is out of range: %v to %v", w.Lease, MinLease, MaxLease)
+	}
+	if w.Previous < 0 || w.Previous > MaxLease {
+		return fmt.Errorf("a previous lease of %v is out of range: use at most %v", w.Previous, MaxLease)
 	}
 	for i, name := range w.Names {
 		if slices.Contains(w.Names[:i], name) {
@@ -98,8 +103,9 @@ func (w *Wish) Check() error {
 // answered, until Done.
 type Arrangement struct {
 	wish     Wish
-	members  []string // those that are up
-	known    *Voters  // as boards tell: nobody that answers may know of them any more
+	members  []string           // those that are up
+	known    map[uint64]*Voters // by group, as this node and the members remember: its voters may not respond any more
+	holding  time.Duration      // the longest that a member has reported
 	began    time.Duration
 	next     time.Duration
 	question uint64 // the first; each round has the next one
@@ -119,7 +125,11 @@ const (
 
 // Arrange begins to carry out a wish that Check has passed. members are those that are up, known the newest voters that boards tell of, if any; question is a random number.
 func Arrange(now time.Duration, wish Wish, members []string, known *Voters, question uint64) *Arrangement {
-	a := &Arrangement{wish: wish, members: members, known: known, began: now, next: now, question: question | 1, rounds: map[string]uint64{}, told: map[string]Standing{}}
+	a := &Arrangement{
+		wish: wish, members: members, began: now, next: now, question: question | 1,
+		known: map[uint64]*Voters{}, rounds: map[string]uint64{}, told: map[string]Standing{},
+	}
+	a.learn(known)
 	for _, name := range wish.Names {
 		if !slices.Contains(members, name) && !wish.New {
 			continue // it may be a voter that is down
@@ -144,7 +154,24 @@ func (a *Arrangement) Done() (bool, error) { return a.done, a.err }
 func (a *Arrangement) Hear(from string, l *Letter) {
 	if round := l.Reply - a.question; round <= a.round && round >= a.rounds[from] && l.Standing != nil {
 		a.rounds[from], a.told[from] = round, *l.Standing
+		a.holding = max(a.holding, min(l.Standing.Holding, MaxLease))
+		a.learn(l.Known)
 	}
+}
+
+func (a *Arrangement) learn(v *Voters) {
+	if v != nil && v.Newer(a.known[v.Group]) && (a.known[v.Group] != nil || len(a.known) <= len(a.members)) {
+		a.known[v.Group] = v
+	}
+}
+
+// Founded returns the group that the arrangement has bootstrapped, if any.
+func (a *Arrangement) Founded() *Voters {
+	f := a.founding
+	if f == nil || !a.done || a.err != nil {
+		return nil
+	}
+	return &Voters{Group: f.Group, Changed: 1, Lease: f.Lease, Members: f.Members, Longest: f.Earlier, Origin: f.Origin}
 }
 
 // Tick returns what is to be asked now.
@@ -212,9 +239,7 @@ func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
 	if !a.ready() || len(a.told) < len(a.members) && now-a.began < arrangeListen {
 		return out
 	}
-	group, earlier := groupNumber(wall, len(a.members)), time.Duration(0)
 	for _, s := range a.groups() {
-		group, earlier = max(group, s.Group+1), max(earlier, s.Lease, s.Earlier)
 		if a.refuse(s) {
 			return nil
 		}
@@ -223,6 +248,9 @@ func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
 	for _, name := range a.wish.Names {
 		s := a.told[name]
 		if s.Group != 0 { // what is left of a group whose majority is gone for good
+			if len(s.Members) > 0 {
+				a.learn(s.Voters())
+			}
 			delete(a.told, name)
 			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group}})
 			continue
@@ -232,8 +260,24 @@ func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
 	if len(founders) < len(a.wish.Names) {
 		return out
 	}
-	a.founding = &Founding{Group: group, Lease: a.wish.Lease, Members: founders, Earlier: earlier}
+	a.founding = a.successor(wall, founders)
 	return a.follow()
+}
+
+// successor describes a new group that outranks all known ones and waits out their leases.
+func (a *Arrangement) successor(wall time.Time, founders []Member) *Founding {
+	f := &Founding{Lease: a.wish.Lease, Members: founders, Earlier: max(a.wish.Previous, a.holding)}
+	for _, s := range a.groups() {
+		f.Origin.Replaces, f.Earlier = max(f.Origin.Replaces, s.Group), max(f.Earlier, s.Voters().longest())
+	}
+	f.Group = max(groupNumber(wall, len(a.members)), f.Origin.Replaces+1)
+	for _, name := range a.wish.Gone[:min(len(a.wish.Gone), maxGone)] {
+		f.Origin.Gone = append(f.Origin.Gone, hashName(name))
+	}
+	if len(a.wish.Gone) > 0 && f.Origin.Replaces == 0 && a.wish.Previous == 0 {
+		f.Earlier = MaxLease // there was a group, and nobody knows its leases
+	}
+	return f
 }
 
 // groupNumber orders groups whose founders knew nothing of each other, as when a machine with voters of its own joins a cluster: the one that was founded among more members
@@ -245,9 +289,9 @@ func groupNumber(founded time.Time, members int) uint64 {
 
 // groups are those of which anybody has told.
 func (a *Arrangement) groups() (all []Standing) {
-	if a.known != nil {
-		all = append(all, Standing{Group: a.known.Group, Members: a.known.Members, Changed: a.known.Changed, Lease: a.known.Lease,
-			Earlier: min(a.known.Longest, MaxLease)})
+	for _, group := range slices.Sorted(maps.Keys(a.known)) {
+		v := a.known[group]
+		all = append(all, Standing{Group: group, Members: v.Members, Changed: v.Changed, Lease: v.Lease, Earlier: v.Longest})
 	}
 	for _, name := range sortedKeys(a.told) {
 		if s := a.told[name]; s.Group != 0 && len(s.Members) > 0 {

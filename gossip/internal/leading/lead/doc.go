@@ -7,7 +7,7 @@
 //   - grant.go decides who gets a lead and when, and list.go reports on that.
 //   - forward.go and slowdisk.go keep one bad link or disk from stalling it.
 //   - holder.go is the side of whoever wants or has a lead.
-//   - arrange.go founds the voters and changes them.
+//   - arrange.go founds the voters and changes them. directory.go chooses among several groups of voters.
 //
 // Nothing here reads a clock or sends anything: whoever drives it passes the time of package clock and carries letters. Two nodes hold one lead at the same time only if
 // one of these rules is broken, which tests take out one after the other:
@@ -15,6 +15,7 @@
 //   - A holder counts from when it asked, not from when it was answered.
 //   - It takes 99 % of a lease, and the others let 102 % pass, for clocks do not run alike.
 //   - A voter that joins lets a lease pass before it gives away a lead of which it has heard nothing.
+//     In a new group, that is the longest lease of any other group that a node has reported.
 //   - Each attempt to get a lead has a number of its own, so that a late answer to an earlier one means nothing.
 //   - Who takes a lead names the renewal that it saw run out; if there was another one since, it gets nothing.
 //   - A renewal with a shorter lease does not shorten the wait for an earlier grant.

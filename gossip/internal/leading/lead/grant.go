@@ -44,11 +44,18 @@ func (v *Voter) opens(lead string, asked time.Duration) time.Duration {
 	}
 	switch {
 	case row.Term == 0:
-		return since + others(max(v.table.Lease, v.table.Earlier, asked))
+		return since + others(max(v.table.Lease, v.table.earlier(), v.foreign, asked))
 	case row.Number != 0:
 		return since + others(v.table.span(row))
 	}
 	return since
+}
+
+// Beware makes the voter wait out the leases of another group, which its bootstrap may not have known.
+func (v *Voter) Beware(other *Voters) {
+	if other.Group != v.group && v.group != 0 {
+		v.foreign = max(v.foreign, other.longest())
+	}
 }
 
 func (v *Voter) held(now time.Duration, lead string) bool {
@@ -96,6 +103,9 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 				propose = append(propose, c)
 			}
 			continue
+		}
+		if row.Term == 0 && c.Term != 0 && !c.Free { // it holds a lease of another group
+			v.foreign = max(v.foreign, c.Terms.Lease)
 		}
 		if c.Extended() {
 			if old := v.old(); len(old) > 0 {

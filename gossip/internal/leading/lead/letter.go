@@ -38,6 +38,9 @@ type Letter struct {
 	Sealed  bool   // Raft is from a sealed voter
 	Wrapped []byte // on the wire only: a whole letter that earlier releases must not act on
 
+	// Known is the group that the sender follows. Gossip may have lost it, and its leases may still be running.
+	Known *Voters
+
 	heartbeat bool // not encoded
 }
 
@@ -67,6 +70,7 @@ type Founding struct {
 	Lease   time.Duration
 	Members []Member
 	Earlier time.Duration // see Table
+	Origin  Origin
 }
 
 // Standing is what a node says of itself as a voter.
@@ -85,6 +89,9 @@ type Standing struct {
 	Earlier time.Duration
 	Level   uint8
 	Sealed  bool
+	Origin  Origin
+	Granted bool          // see Voters
+	Holding time.Duration // the longest time left of a lease that the node holds, whoever granted it
 }
 
 // Yield asks a holder to give a lead to somebody else.
@@ -131,6 +138,12 @@ func DecodeLetter(b []byte) (*Letter, error) {
 	if f := l.Found; f != nil && (f.Group == 0 || f.Lease < MinLease || f.Lease > MaxLease || f.Earlier < 0 || f.Earlier > MaxLease || checkMembers(f.Members) != nil) {
 		return nil, errors.New("a founding without a group, with a wrong lease or wrong voters")
 	}
+	if f := l.Found; f != nil && len(f.Origin.Gone) > maxGone {
+		return nil, fmt.Errorf("a bootstrap names %d lost voters; the limit is %d", len(f.Origin.Gone), maxGone)
+	}
+	if l.Known != nil && checkMembers(l.Known.Members) != nil {
+		l.Known = nil // it has one voter more during a reconfiguration
+	}
 	if len(l.Want) > 0 {
 		if err := checkMembers(l.Want); err != nil {
 			return nil, err
@@ -155,6 +168,9 @@ func sanitize(claims []Claim) error {
 
 // MaxVoters bounds a group of voters.
 const MaxVoters = 5
+
+// maxGone bounds Origin.Gone.
+const maxGone = 2 * MaxVoters
 
 func checkMembers(members []Member) error {
 	if len(members) == 0 || len(members) > MaxVoters {

@@ -22,13 +22,20 @@ type machine struct {
 
 	disk, older []byte // what its voter has saved, and had a while before
 	voter       *Voter
-	voters      *Voters  // as the boards tell
-	leases      []*Lease // nil while the node is down
-	kept        []Held   // what the commands go on with meanwhile
+	voters      Directory
+	boards      []posting // by machine
+	leases      []*Lease  // nil while the node is down
+	kept        []Held    // what the commands go on with meanwhile
 	gives       []give
 	writing     *Claim
 	arrangement *Arrangement
 	out         []Out
+}
+
+// posting is what a machine gossips about the voters.
+type posting struct {
+	at     time.Duration
+	voters *Voters
 }
 
 // give is a lead that was given back, which is repeated until a voter answers.
@@ -64,8 +71,9 @@ func (m *machine) boot() {
 // start starts the node, which goes on with what the commands still have.
 func (m *machine) start() {
 	m.lives++
+	m.boards = make([]posting, len(m.world.machines))
 	for lead, held := range m.kept {
-		l := &Lease{Lead: leadName(lead), Node: m.name, Random: m.world.r.Uint64, Terms: m.world.terms()}
+		l := &Lease{Lead: leadName(lead), Node: m.name, Random: m.world.r.Uint64, Terms: m.world.terms(m.name)}
 		l.Resume(m.clock(), held)
 		m.leases = append(m.leases, l)
 	}
@@ -90,7 +98,8 @@ func (m *machine) end() {
 	for lead, l := range m.leases {
 		m.kept[lead] = l.Held(m.clock())
 	}
-	m.leases, m.voter, m.voters, m.gives, m.arrangement, m.out = nil, nil, nil, nil, nil, nil
+	m.leases, m.voter, m.boards, m.gives, m.arrangement, m.out = nil, nil, nil, nil, nil, nil
+	m.voters = Directory{}
 }
 
 func (m *machine) restart(down time.Duration) {
@@ -162,8 +171,8 @@ func (m *machine) send() {
 func (m *machine) reply(to string, l Letter) { m.out = append(m.out, Out{to, l}) }
 
 func (m *machine) toVoters(l Letter) {
-	if m.voters != nil {
-		for _, v := range m.voters.Members {
+	if m.voters.Current != nil {
+		for _, v := range m.voters.Current.Members {
 			m.reply(v.Name, l)
 		}
 	}
@@ -191,6 +200,7 @@ func (m *machine) work() {
 			panic(err)
 		}
 		m.out = append(m.out, out...)
+		m.voters.Guide(m.voter)
 	})
 	m.send()
 }
@@ -223,8 +233,13 @@ func (m *machine) tick() {
 	if m.world.extended {
 		m.write(now)
 	}
+	m.choose(func() { m.out = append(m.out, m.voters.Tick(now, m.world.r.Uint64)...) })
 	if a := m.arrangement; a != nil {
 		m.out = append(m.out, a.Tick(now, m.timeOfDay())...)
+		if founded := a.Founded(); founded != nil {
+			m.world.bootstrapped = founded.Group
+			m.choose(func() { m.voters.Follow(founded) })
+		}
 		if done, _ := a.Done(); done {
 			m.arrangement = nil
 		}
@@ -263,6 +278,7 @@ func (m *machine) read(from string, l *Letter) {
 	if l.Reply != 0 && m.arrangement != nil {
 		m.arrangement.Hear(from, l)
 	}
+	m.choose(func() { m.voters.Hear(from, l) })
 	m.work()
 }
 
@@ -300,6 +316,9 @@ func (m *machine) question(now time.Duration, from string, l *Letter) {
 	}
 	answer := Standing{}
 	m.guard(func() {
+		if l.Known != nil {
+			m.voter.Beware(l.Known)
+		}
 		if l.Found != nil {
 			if err := m.voter.Found(now, *l.Found); err != nil {
 				panic(err)
@@ -310,7 +329,7 @@ func (m *machine) question(now time.Duration, from string, l *Letter) {
 		}
 		answer = m.voter.Standing()
 	})
-	m.reply(from, Letter{Reply: l.Ask, Standing: &answer})
+	m.reply(from, Letter{Reply: l.Ask, Standing: &answer, Known: m.voters.Current})
 }
 
 func (m *machine) forget() { m.voter, m.disk, m.older = nil, nil, nil }
@@ -323,29 +342,52 @@ func (m *machine) tellVoters() {
 	if !m.runs() {
 		return
 	}
+	own := slices.Clone(m.boards)
 	if m.voter != nil {
-		if s := m.voter.Standing(); len(s.Members) > 0 && !s.Joint {
-			m.notice(&Voters{Group: s.Group, Changed: s.Changed, Lease: s.Lease, Members: s.Members})
+		if s, was := m.voter.Standing(), own[m.index].voters; len(s.Members) > 0 && !s.Joint {
+			if was == nil || was.Group != s.Group || s.Voters().Newer(was) {
+				own[m.index] = posting{m.world.now, s.Voters()}
+			}
 		}
 	}
-	if told := m.voters; told != nil {
-		for _, other := range m.world.machines {
-			if other != m {
-				m.world.carry(m, other, func() { other.notice(told) })
-			}
+	m.notice(own)
+	for _, other := range m.world.machines {
+		if other != m {
+			m.world.carry(m, other, func() { other.notice(own) })
 		}
 	}
 }
 
-func (m *machine) notice(told *Voters) {
-	if !told.Newer(m.voters) {
-		return
+// notice merges gossip. What a machine posted before it lost its disk keeps spreading until it posts again.
+func (m *machine) notice(told []posting) {
+	var all []*Voters
+	changed := false
+	for i, p := range told {
+		if p.at > m.boards[i].at {
+			m.boards[i], changed = p, true
+		}
+		if v := m.boards[i].voters; v != nil {
+			all = append(all, v)
+		}
 	}
-	m.voters = told
+	if changed {
+		m.voters.Gossiped(all)
+		m.compare()
+	}
+}
+
+func (m *machine) choose(step func()) {
+	before := m.voters.Current
+	if step(); m.voters.Current != before {
+		m.compare()
+	}
+}
+
+func (m *machine) compare() {
 	if m.voter == nil {
 		return
 	}
-	outdated, forGood := m.voter.Outdated(Standing{Group: told.Group, Changed: told.Changed, Members: told.Members})
+	outdated, forGood := m.voter.Outdated(&m.voters)
 	if outdated {
 		m.voter = nil
 	}

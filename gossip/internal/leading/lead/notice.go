@@ -27,6 +27,27 @@ type Voters struct {
 	Members []Member
 	Longest time.Duration // the longest lease by which anybody may hold a lead
 	Sealed  bool
+	Origin  Origin
+	Granted bool // the group has granted a lease, so those of earlier groups have expired
+}
+
+// Origin is what the bootstrap of a group knew about earlier ones.
+type Origin struct {
+	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
+	_struct  bool     `codec:",toarray"`
+	Replaces uint64   // the highest earlier group; 0: none was known
+	Gone     []uint64 // hashed names of the voters that the operator declared lost; names might not fit into a notice
+}
+
+// longest is how long a lease of this group, or of one before it, may last.
+func (v *Voters) longest() time.Duration { return min(max(v.Lease, v.Longest), MaxLease) }
+
+// Voters returns the configuration that the voter knows.
+func (s Standing) Voters() *Voters {
+	return &Voters{
+		Group: s.Group, Changed: s.Changed, Lease: s.Lease, Members: s.Members, Longest: s.Earlier, Sealed: s.Sealed,
+		Origin: s.Origin, Granted: s.Granted,
+	}
 }
 
 // Newer says whether v is what became of other.
@@ -40,8 +61,12 @@ func (v *Voters) Newer(other *Voters) bool {
 		return v.Changed > other.Changed
 	case v.Sealed != other.Sealed:
 		return v.Sealed
+	case v.Granted != other.Granted:
+		return v.Granted
+	case v.Longest != other.Longest:
+		return v.Longest > other.Longest
 	}
-	return v.Longest > other.Longest
+	return v.Origin.Replaces > other.Origin.Replaces // earlier releases omit it
 }
 
 // Holding says that a node has a lead. Nobody decides by it: that is for the voters.

@@ -97,6 +97,8 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{"a shortened lease waits out the earlier grant", &without.extra, takenDuringALongerGrant},
 		{"only eligible nodes are granted a lead", &without.eligible, among(extended)},
 		{"a delayed write does not undo a later one", &without.version, undoneByADelayedWrite},
+		{"gossip alone does not displace a group", &without.evidence, wrongAfterATotalLoss},
+		{"a new group waits out leases that it learns of later", &without.foreign, wrongAfterATotalLoss},
 		{"promises are on disk before anybody hears of them", &withoutDiskFirst, among(func(*conditions) {})},
 		{"clocks go on while a machine is stopped", new(bool), among(func(c *conditions) { c.clocksStop = true })},
 	} {

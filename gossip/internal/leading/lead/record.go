@@ -73,7 +73,7 @@ type PastRun struct {
 	State   RunState
 }
 
-func hashRun(id string) uint64 {
+func hashName(id string) uint64 {
 	sum := sha256.Sum256([]byte(id))
 	return binary.BigEndian.Uint64(sum[:])
 }
@@ -170,7 +170,7 @@ func (t *Table) covering(c Claim, last Run) (Run, bool) {
 		return last, asked.ID != "" || last.State == Running || invoked <= last.Ended+keep
 	}
 	for _, past := range t.Records[c.Lead].Past {
-		if asked.ID != "" && past.Hash == hashRun(asked.ID) {
+		if asked.ID != "" && past.Hash == hashName(asked.ID) {
 			return Run{ID: asked.ID, State: past.State}, true
 		}
 	}
@@ -259,7 +259,7 @@ func (t *Table) startRun(c Claim, record Record) (Record, Result) {
 			last.State = Interrupted
 		}
 		kept := record.Past[max(0, len(record.Past)-MaxPastRuns+1):]
-		record.Past = append(slices.Clone(kept), PastRun{Hash: hashRun(last.ID), State: last.State})
+		record.Past = append(slices.Clone(kept), PastRun{Hash: hashName(last.ID), State: last.State})
 	}
 	record.Run = run
 	return record, Result{Outcome: Done, Run: run}

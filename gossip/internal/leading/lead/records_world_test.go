@@ -19,9 +19,9 @@ type ledger struct {
 }
 
 // terms returns random conditions for a candidate. A restarted agent resumes its lease under new ones.
-func (w *world) terms() Terms {
+func (w *world) terms(node string) Terms {
 	if !w.extended {
-		return Terms{}
+		return Terms{Lease: w.ownLeases[node]}
 	}
 	leases := []time.Duration{0, time.Second, 3 * time.Second, 20 * time.Second}
 	return Terms{Lease: leases[w.r.IntN(len(leases))], Priority: w.r.IntN(3)}

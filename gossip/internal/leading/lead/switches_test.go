@@ -16,7 +16,7 @@ import (
 var switchable = flag.Bool("switchable", false, "set by rerunWithSwitches: this build can disable lease rules")
 
 // without disables lease rules, but only in the build that rerunWithSwitches makes.
-var without struct{ fromAsking, margins, afterJoin, newNumber, expected, extra, eligible, version bool }
+var without struct{ fromAsking, margins, afterJoin, newNumber, expected, extra, eligible, version, evidence, foreign bool }
 
 // switches are the source edits that make each rule depend on without.
 var switches = []struct{ file, rule, switched string }{
@@ -28,6 +28,8 @@ var switches = []struct{ file, rule, switched string }{
 	{"table.go", "return t.lease(row.Lease) + row.Extra", "if without.extra { row.Extra = 0 }; $0"},
 	{"record.go", "set := t.Records[c.Lead].Eligible", "$0; if without.eligible { return true }"},
 	{"record.go", "return c.Write.After <= record.Version", "$0 && !without.version"},
+	{"directory.go", "v.Origin.Replaces == d.Current.Group", "$0 || without.evidence"},
+	{"grant.go", "v.foreign = max(v.foreign, other.longest())", "if !without.foreign { $0 }"},
 	{"voter.go", "v.started = now // leads of which", "if !without.afterJoin { v.started = now } //"},
 }
 

@@ -152,6 +152,15 @@ type Table struct {
 	Records map[string]Record
 	Writes  uint64 // counts writes to records
 	Barrier uint64 // the version of every absent record
+	Origin  Origin
+}
+
+// earlier is Earlier until the first grant, which has waited it out.
+func (t *Table) earlier() time.Duration {
+	if len(t.Rows) > 0 {
+		return 0
+	}
+	return t.Earlier
 }
 
 func (t *Table) lease(own time.Duration) time.Duration { return cmp.Or(own, t.Lease) }

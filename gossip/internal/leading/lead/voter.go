@@ -34,6 +34,7 @@ type Voter struct {
 	moved   bool // the members have changed: a newcomer refuses a snapshot that does not name it
 
 	started time.Duration
+	foreign time.Duration            // the longest lease of another group that it has heard of since
 	changed map[string]time.Duration // when this voter applied the last change of a lead
 	renewed map[string]bool          // leads that changed while it ran
 	waiting map[string]map[string]waiter
@@ -133,17 +134,21 @@ func (v *Voter) Standing() Standing {
 	return Standing{
 		ID: v.id, Group: v.group, Members: slices.Clone(v.table.Members), Changed: v.table.Changed, Joint: len(v.conf.GetVotersOutgoing()) > 0,
 		Led: status.Lead != 0, Leads: status.RaftState == raft.StateLeader, Lease: v.table.Lease,
-		Earlier: max(v.table.Earlier, v.table.Longest), Level: Level, Sealed: v.sealed,
+		Earlier: max(v.table.earlier(), v.table.Longest), Level: Level, Sealed: v.sealed,
+		Origin: v.table.Origin, Granted: len(v.table.Rows) > 0,
 	}
 }
 
-// Outdated says whether what another voter tells shows that this one has no voice any more. When its group was founded anew that is for good. When the group goes on without
-// it, it must keep what it knows: the others may still need its vote to learn of that, or take it in again.
-func (v *Voter) Outdated(s Standing) (outdated, forGood bool) {
-	if v.group == 0 || v.fresh() || len(s.Members) == 0 || hasID(s.Members, v.id) {
+// Outdated reports whether the configuration that the node follows excludes this voter. That is for good if the node
+// has left the voter's group. If the group continues without it, it must keep its state: the others may still need its
+// vote to learn of that, or add it again.
+func (v *Voter) Outdated(d *Directory) (outdated, forGood bool) {
+	d.Guide(v)
+	s := d.Current
+	if v.group == 0 || v.fresh() || hasID(s.Members, v.id) {
 		return false, false
 	}
-	return s.Group > v.group || s.Group == v.group && s.Changed >= v.table.Changed, s.Group > v.group
+	return s.Group != v.group || s.Changed >= v.table.Changed, s.Group != v.group
 }
 
 // Tick advances Raft's clock.

@@ -14,12 +14,13 @@ import (
 type conditions struct {
 	voters, others int
 	leads          int
-	fault          time.Duration // the mean time between faults
-	loss, late     float64       // shares of letters; late ones take up to 30 s
-	delay          time.Duration // of the others, on average
-	drift          float64       // each machine's clock runs this much faster or slower at most
-	clocksStop     bool          // while a machine is stopped its clock stands still, which package clock does not do
-	extended       bool          // candidates have their own leases and priorities, and leaders write records
+	fault          time.Duration            // the mean time between faults
+	loss, late     float64                  // shares of letters; late ones take up to 30 s
+	delay          time.Duration            // of the others, on average
+	drift          float64                  // each machine's clock runs this much faster or slower at most
+	clocksStop     bool                     // while a machine is stopped its clock stands still, which package clock does not do
+	extended       bool                     // candidates have their own leases and priorities, and leaders write records
+	ownLeases      map[string]time.Duration // by node, unless extended
 }
 
 // rough is a fault every 12 s, a tenth of the letters lost and a tenth late, and clocks 0.4 % wrong.
@@ -38,6 +39,9 @@ type world struct {
 	cut      [][]bool // from, to
 	wish     []string // the voters that the operator wants
 	founded  bool
+
+	bootstrapped uint64 // the last group whose bootstrap was reported as successful
+	away         bool   // the operator repairs nothing
 
 	highest []uint64        // the highest term of each lead
 	known   map[uint64]bool // attempts that have held
@@ -85,7 +89,9 @@ func newWorld(c conditions, seed uint64) *world {
 		w.repeat(time.Second, m.tellVoters)
 	}
 	w.repeat(5*time.Second, w.operate)
-	w.after(30*time.Second, w.chaos)
+	if c.fault > 0 {
+		w.after(30*time.Second, w.chaos)
+	}
 	return w
 }
 
@@ -252,7 +258,7 @@ func (w *world) whole() bool {
 
 // operate does what an operator does who sees that the voters are not those wanted: he runs heartbeat lead voters at some machine.
 func (w *world) operate() {
-	if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.arrangement != nil }) {
+	if w.away || slices.ContainsFunc(w.machines, func(m *machine) bool { return m.arrangement != nil }) {
 		return
 	}
 	s := w.newest()
