@@ -57,7 +57,7 @@ paths:
       - membership
   /lead/{name}:
     get:
-      description: The status is 200 if it is and 503 otherwise.
+      description: The status is 200 if it is and has no predecessor left to fence, and 503 otherwise.
       operationId: getLeadByName
       parameters:
       - in: path
@@ -538,6 +538,36 @@ paths:
         default:
           $ref: '#/components/responses/Problem'
       summary: Replace the eligible set under the leader's fencing token
+      tags:
+      - leads
+      x-role: app
+  /v1/leads/{name}/fenced:
+    post:
+      description: The voters learn of it with the next renewal. A lead that is not held under that number gives
+        409 `lead-stale-token`.
+      operationId: postLeadsByNameFenced
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/FencedRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Report that all predecessors are fenced
       tags:
       - leads
       x-role: app
@@ -1921,6 +1951,24 @@ components:
       - id
       - epoch
       type: object
+    FenceBacklog:
+      properties:
+        nodes:
+          description: Up to 16 names, oldest first. An additional empty name stands for leaders that are unknown.
+          items:
+            type: string
+          type: array
+      required:
+      - nodes
+      type: object
+    FencedRequest:
+      properties:
+        number:
+          description: From the hold stream.
+          type: string
+      required:
+      - number
+      type: object
     FinishRunRequest:
       example:
         exit_code: 1
@@ -2041,6 +2089,10 @@ components:
           type: string
         eligible:
           description: Wait while the lead has no eligible set. An existing set binds every candidate.
+          type: boolean
+        fence:
+          description: The client fences its predecessors. Until it reports that, the node does not count as the
+            leader, and a successor inherits the nodes to fence.
           type: boolean
         lease:
           description: This candidate's lease, `1s` to `10m`. The default is the cluster's.
@@ -2372,6 +2424,10 @@ components:
       type: object
     LeadEvent:
       properties:
+        backlog:
+          allOf:
+          - $ref: '#/components/schemas/FenceBacklog'
+          description: Present if leaders before `previous` must be fenced too.
         cause:
           description: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full`
             and `old_voters` (`lease`, `priority`, `preempt` and `eligible` need all voters to be upgraded).
@@ -2380,6 +2436,9 @@ components:
           description: Identifies the boot that this clock counts from. A client on another host cannot use the
             clock.
           type: string
+        fencing:
+          description: The agent waits for a request to `fenced`. It does so again after a resume.
+          type: boolean
         holder:
           description: The leader, as far as this node knows.
           type: string
@@ -2501,6 +2560,10 @@ components:
         node:
           description: The node that responded.
           type: string
+        previous_lease_ms:
+          description: The lease of earlier voters that new ones wait out. Absent after their first grant.
+          format: double
+          type: number
         voters:
           description: Empty until the voters are bootstrapped.
           items:
@@ -4000,6 +4063,11 @@ components:
         new:
           description: Bootstrap a new group. Rejected while an earlier group may still be able to decide.
           type: boolean
+        previous_lease:
+          description: With `new`, the longest lease that earlier voters granted, `1s` to `10m`. The new voters
+            wait out this or the longest that a member remembers. With `gone`, if no member remembers any, the default
+            is `10m`.
+          type: string
       required:
       - names
       type: object

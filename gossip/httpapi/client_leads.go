@@ -23,6 +23,11 @@ func (c *Client) HoldLead(ctx context.Context, name string, req HoldRequest, han
 	return c.stream(ctx, streamRequest{path: leadPath(name, "hold"), body: req}, decoded(c, handle))
 }
 
+// ConfirmFence tells the agent that the holder of a lead has no predecessor left to fence: see HoldRequest.Fence.
+func (c *Client) ConfirmFence(ctx context.Context, name string, req FencedRequest) error {
+	return c.call(ctx, c.timeout, http.MethodPost, leadPath(name, "fenced"), nil, req, &struct{}{})
+}
+
 // ReleaseLead gives a lead back, once the work under it has ended. Until it returns nil the voters may not know, and others wait until the lead has run out.
 func (c *Client) ReleaseLead(ctx context.Context, name string, req ReleaseRequest) error {
 	return c.call(ctx, c.timeout, http.MethodPost, leadPath(name, "release"), nil, req, &struct{}{})

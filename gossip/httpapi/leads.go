@@ -26,6 +26,7 @@ func (s *Server) leadsAPI() capability {
 			get[LeadsAnswer]("/v1/leads", accessRead, s.getLeads),
 			post[VotersRequest, LeadsAnswer]("/v1/leads/voters", accessAdmin, s.postVoters),
 			post[HoldRequest, LeadEvent]("/v1/leads/{name}/hold", accessApp, s.postHold).streaming(),
+			post[FencedRequest, struct{}]("/v1/leads/{name}/fenced", accessApp, s.postFenced),
 			post[ReleaseRequest, struct{}]("/v1/leads/{name}/release", accessApp, s.postRelease),
 			post[MoveRequest, Lead]("/v1/leads/{name}/move", accessAdmin, s.postMove),
 			post[StartRunRequest, RunAnswer]("/v1/leads/{name}/run/start", accessApp, s.postStartRun),
@@ -208,6 +209,7 @@ func readHold(r *http.Request) (opts leading.Options, err error) {
 		return opts, err
 	}
 	opts.Apart, opts.Terms = req.Apart, lead.Terms{Priority: req.Priority, Eligible: req.Eligible}
+	opts.Fence = req.Fence
 	if opts.Terms.Lease, err = readSpan("lease", req.Lease, lead.MinOwnLease, lead.MaxLease); err != nil {
 		return opts, err
 	}
@@ -281,12 +283,36 @@ func (s *Server) postHold(w http.ResponseWriter, r *http.Request) error {
 func toLeadEvent(name string, ev leading.Event, by clock.Clock) LeadEvent {
 	out := LeadEvent{State: leadStates[ev.State], Name: name, Holder: ev.Holder, Reason: ev.Reason, To: ev.To}
 	out.Cause, out.Previous, out.Released, out.Unfenced = string(ev.Cause), ev.Previous, ev.Released, ev.Unfenced
+	out.Fencing = ev.Fencing
+	if ev.Backlog != "" {
+		out.Backlog = &FenceBacklog{Nodes: ev.Backlog.List()}
+	}
 	if ev.Held.Number != 0 {
 		out.Term, out.Number, out.Stamp, out.Until = ev.Held.Term, formatNumber(ev.Held.Number), ev.Held.Stamp, int64(ev.Held.Until)
 		out.Clock, out.LeaseMS = by.ID(), millis(ev.Held.Lease)
 		out.LeftMS = millis(max(0, ev.Held.Until-by.Now()))
 	}
 	return out
+}
+
+func (s *Server) postFenced(w http.ResponseWriter, r *http.Request) error {
+	var req FencedRequest
+	if err := readBody(r, &req); err != nil {
+		return err
+	}
+	number, err := parseNumber(req.Number)
+	if err != nil {
+		return err
+	}
+	k, err := s.leading()
+	if err != nil {
+		return err
+	}
+	if err := k.Fenced(r.PathValue("name"), number); err != nil {
+		return leadProblem(err)
+	}
+	WriteJSON(w, struct{}{})
+	return nil
 }
 
 func (s *Server) postRelease(w http.ResponseWriter, r *http.Request) error {

@@ -99,6 +99,10 @@ type HoldRequest struct {
 	Preempt string `json:"preempt,omitempty"`
 	// Eligible makes the candidate wait while the lead has no eligible set. An existing set binds every candidate.
 	Eligible bool `json:"eligible,omitempty"`
+
+	// Fence means that the client fences its predecessors. Until it has sent a FencedRequest, the node does not report
+	// itself as the leader, and a successor inherits the nodes to fence.
+	Fence bool `json:"fence,omitempty"`
 }
 
 // What a LeadEvent tells; also the name of the event in the stream.
@@ -142,6 +146,22 @@ type LeadEvent struct {
 	// Unfenced is true if no Previous is known, and the last holder released the lead before its fence succeeded.
 	// Fencing is still due, but not of that holder, which never started its work.
 	Unfenced bool `json:"unfenced,omitempty"`
+	// Backlog is nil unless leaders before Previous must be fenced too. It is a pointer to keep LeadEvent comparable.
+	Backlog *FenceBacklog `json:"backlog,omitempty"`
+	// Fencing is true while the agent waits for a FencedRequest, which it does again after a resume.
+	Fencing bool `json:"fencing,omitempty"`
+}
+
+// FenceBacklog lists the leaders whose successors lost the lead before they had fenced them.
+type FenceBacklog struct {
+	// Nodes are up to 16 names, oldest first. An additional empty name stands for leaders that are unknown.
+	Nodes []string `json:"nodes"`
+}
+
+// FencedRequest is the body of POST /v1/leads/{name}/fenced: no predecessor is left to fence.
+type FencedRequest struct {
+	// Number is that of the last LeadEvent.
+	Number string `json:"number"`
 }
 
 // ReleaseRequest is the body of POST /v1/leads/{name}/release: the work has ended, and others may begin theirs. It is answered once the voters have agreed.
@@ -162,7 +182,8 @@ type MoveRequest struct {
 	To string `json:"to,omitempty"`
 }
 
-// LeadCheckAnswer answers GET /lead/{name}, with 200 when the node holds the lead and 503 when not.
+// LeadCheckAnswer answers GET /lead/{name}, with 200 when the node holds the lead and has no predecessor left to
+// fence, and 503 when not.
 type LeadCheckAnswer struct {
 	Name string `json:"name"`
 	Held bool   `json:"held"`

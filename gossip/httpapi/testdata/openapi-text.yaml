@@ -68,6 +68,8 @@ routes:
   POST /v1/leads/{name}/hold: Campaign for a lead and keep renewing it. When the connection closes, renewals stop and
     the lease expires. To resume, even after an agent restart, send `number`, `term`, `stamp` and `until` from the last
     event.
+  POST /v1/leads/{name}/fenced: Report that all predecessors are fenced. The voters learn of it with the next renewal.
+    A lead that is not held under that number gives 409 `lead-stale-token`.
   POST /v1/leads/{name}/release: Release a lead. Stop the work first. The response comes once the voters have agreed.
   POST /v1/leads/{name}/move: Ask the leader to hand over. The response comes once another node holds the lead.
   POST /v1/leads/{name}/run/start: Record the start of a scheduled job's run, unless a run already covers the invocation.
@@ -78,7 +80,8 @@ routes:
     only to its members. An old token gives 409 `lead-stale-token`.
   POST /v1/leads/{name}/override: Replace the eligible set of a lead that has no leader. This can lose acknowledged writes.
   POST /v1/leads/{name}/forget: Delete the runs and the eligible set of a lead that has no leader.
-  GET /lead/{name}: Check whether this node is the leader. The status is 200 if it is and 503 otherwise.
+  GET /lead/{name}: Check whether this node is the leader. The status is 200 if it is and has no predecessor left to
+    fence, and 503 otherwise.
   GET /v1/sessions: List this node's sessions.
   POST /v1/sessions: Open or update a session on this node.
   POST /v1/sessions/beat: Send keepalives for many sessions.
@@ -532,6 +535,8 @@ fields:
     priority: 0 to 255. The highest gets a free lead first.
     preempt: After waiting this long without a break, ask a leader of lower priority to hand over; `1s` to `1h`.
     eligible: Wait while the lead has no eligible set. An existing set binds every candidate.
+    fence: The client fences its predecessors. Until it reports that, the node does not count as the leader, and a
+      successor inherits the nodes to fence.
   LeadEvent:
     state: Also the event's name. One of `waiting`, `held`, `renewed`, `asked` (stop, then release) and `lost` (stop
       immediately).
@@ -550,6 +555,12 @@ fields:
     released: The previous leader stopped its work and released the lead, so it needs no fencing.
     unfenced: No previous leader is known, and the last holder released the lead before its fence succeeded. Fencing is
       still due, but not of that holder.
+    backlog: Present if leaders before `previous` must be fenced too.
+    fencing: The agent waits for a request to `fenced`. It does so again after a resume.
+  FenceBacklog:
+    nodes: Up to 16 names, oldest first. An additional empty name stands for leaders that are unknown.
+  FencedRequest:
+    number: From the hold stream.
   ReleaseRequest:
     number: From the hold stream.
     unfenced: The previous leader could not be fenced. The next leader inherits `previous` and `released`.

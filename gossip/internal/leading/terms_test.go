@@ -1,6 +1,8 @@
 package leading
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -247,6 +249,51 @@ func TestFailedFenceOfAnUnknownLeaderIsPassedOn(t *testing.T) {
 				t.Errorf("leader %d got %+v, want %+v", i, got, step)
 			}
 			c.release(w, got, step.end)
+			w.End()
+		}
+	})
+}
+
+func TestUnfinishedFenceIsInherited(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		for i, step := range []struct {
+			node, previous string
+			backlog        []string
+			finishes       bool
+			end            lead.End // 0: it crashes
+		}{
+			{"n4", "", nil, true, 0},
+			{"n5", "n4", nil, false, 0},
+			{"n5", "n5", []string{"n4"}, false, 0},
+			{"n6", "n5", []string{"n4"}, false, lead.Expired},
+			{"n1", "n6", []string{"n4", "n5"}, false, lead.Unfenced},
+			{"n5", "n6", []string{"n4"}, true, 0},
+			{"n4", "n5", nil, true, 0},
+		} {
+			n := c.nodes[step.node]
+			w := want(t, n, "db", Options{Terms: oneSecond, Fence: true})
+			got := next(t, w, Got, 3*time.Second)
+			if got.Previous != step.previous || !slices.Equal(got.Backlog.List(), step.backlog) || !got.Fencing {
+				t.Errorf("leader %d got %+v, want %+v", i, got, step)
+			}
+			if err := n.Fenced("db", got.Held.Number+2); !errors.Is(err, ErrStaleToken) {
+				t.Errorf("leader %d reported another attempt's fence: %v", i, err)
+			}
+			if step.finishes {
+				if err := n.Fenced("db", got.Held.Number); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(20 * time.Millisecond) // far less than a renewal interval
+			c.mu.Lock()
+			_, _, announced := ReadHolding(c.notes[step.node]["lead/db"])
+			c.mu.Unlock()
+			if n.Holds("db") != step.finishes || announced != step.finishes {
+				t.Errorf("leader %d: held %t, announced %t; want %t", i, n.Holds("db"), announced, step.finishes)
+			}
+			if step.end != 0 {
+				c.release(w, got, step.end)
+			}
 			w.End()
 		}
 	})

@@ -36,6 +36,8 @@ type Event struct {
 	Previous string     // with Got and Renewed: the leader before, if the voters know it
 	Released bool       // Previous stopped its work and released the lead
 	Unfenced bool       // no Previous is known, and the last holder released the lead before its fence succeeded
+	Backlog  lead.Names // the leaders before Previous that nobody has fenced
+	Fencing  bool       // the caller has yet to call Fenced
 }
 
 // Options say how somebody wants a lead.
@@ -43,6 +45,7 @@ type Options struct {
 	Wait   time.Duration // lets others go first for so long
 	Apart  string        // a node that holds another lead of this group waits one lease longer
 	Terms  lead.Terms
+	Fence  bool      // the node does not count as the leader until the caller has called Fenced
 	Resume lead.Held // what the caller had from an earlier process of this node
 	// Caller ends when the caller does not want the lead any more, if he cannot say so by End at once: from then on another Want may begin. Nil: never.
 	Caller context.Context
@@ -65,6 +68,8 @@ type Want struct {
 	row    lead.Row    // the latest that granted the lead to this node
 	ended  bool
 	asked  bool // a handover was requested
+
+	announced uint64 // the last attempt that was gossiped
 }
 
 // ErrEnded: the node has ended, or the caller has.
@@ -92,7 +97,7 @@ func (k *Keeper) Want(ctx context.Context, name string, opts Options) (*Want, er
 	}
 	w := &Want{
 		keeper: k, opts: opts, since: now, told: now, more: make(chan struct{}, 1),
-		lease: lead.Lease{Lead: name, Node: k.cfg.Name, Random: k.cfg.Random, Terms: opts.Terms},
+		lease: lead.Lease{Lead: name, Node: k.cfg.Name, Random: k.cfg.Random, Terms: opts.Terms, Fence: opts.Fence},
 	}
 	if e := k.ending(name); e.asked {
 		w.lease.Rest(e.at + k.leaseOf(w)/2) // or this node would take the lead right back
@@ -131,12 +136,31 @@ func (w *Want) Next(ctx context.Context) (Event, error) {
 	}
 }
 
-// Holds says whether this node has the lead now.
+// Holds says whether this node has the lead now, and has no predecessor left to fence.
 func (k *Keeper) Holds(name string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	now := k.now()
-	return slices.ContainsFunc(k.wants, func(w *Want) bool { return w.lease.Lead == name && w.lease.Holds(now) })
+	return slices.ContainsFunc(k.wants, func(w *Want) bool {
+		return w.lease.Lead == name && w.lease.Holds(now) && !w.lease.Fencing()
+	})
+}
+
+// Fenced notes that the caller has fenced all predecessors of the attempt with that number. The next renewal tells the
+// voters; if none does, the next leader fences them again.
+func (k *Keeper) Fenced(name string, number uint64) error {
+	defer k.worker.Nudge()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.now()
+	for _, w := range k.wants {
+		if w.lease.Lead == name && w.lease.Held(now).Number == number {
+			w.lease.Fenced(now)
+			w.announce(w.lease.Held(now))
+			return nil
+		}
+	}
+	return fmt.Errorf("this node does not hold %.80q under that number: %w", name, ErrStaleToken)
 }
 
 // Stats are what a node does for leads.
@@ -269,6 +293,7 @@ func (w *Want) holding(state State, held lead.Held) Event {
 	return Event{
 		State: state, Held: held, Holder: w.keeper.cfg.Name,
 		Previous: w.row.Previous, Released: w.row.Clean && !w.row.Unfenced(), Unfenced: w.row.Unfenced(),
+		Backlog: w.row.Backlog, Fencing: w.lease.Fencing(),
 	}
 }
 
@@ -302,10 +327,17 @@ func (w *Want) look(now time.Duration) {
 			w.tell(Event{State: Waiting, Holder: w.holder, Cause: cause, Reason: reason})
 		}
 	}
-	if held.Number != 0 && held.Term != w.held.Term { // acquired, or resumed after the agent restarted
-		k.notice(w.lease.Lead, &lead.Notice{Holding: &lead.Holding{Lead: w.lease.Lead, Term: held.Term}})
-	}
+	w.announce(held)
 	w.held = held
+}
+
+// announce gossips a term that was acquired, or resumed after the agent restarted. DNS sends clients there, so it waits
+// for the fence.
+func (w *Want) announce(held lead.Held) {
+	if held.Number != 0 && held.Number != w.announced && !w.lease.Fencing() {
+		w.announced = held.Number
+		w.keeper.notice(w.lease.Lead, &lead.Notice{Holding: &lead.Holding{Lead: w.lease.Lead, Term: held.Term}})
+	}
 }
 
 // whyNot says why a lead is awaited; nothing while that is not clear yet.

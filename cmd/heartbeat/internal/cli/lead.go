@@ -80,8 +80,7 @@ Limits:
 			{
 				Name: "held", Usage: "exit 0 if the agent's node is the leader, and 1 otherwise", ArgsUsage: "NAME",
 				Description: "Prints nothing, for cron and for keepalived's vrrp_script:\n  heartbeat lead held db && backup.sh\n" +
-					"It checks only the lease, and exits 0 even while the leader's --fence is still\n" +
-					"running or failing. Start work that needs the fence from lead run's command.",
+					"With lead run --fence, it exits 1 until the fence has succeeded.",
 				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 					held, err := api.HoldsLead(c.Context, c.Args().First())
 					if err == nil && !held {

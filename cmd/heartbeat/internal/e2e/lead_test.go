@@ -222,6 +222,48 @@ func TestFailedFenceIsPassedOn(t *testing.T) {
 	exits(t, second, 6, "fencing the previous leader, which is unknown")
 }
 
+// TestCrashDuringAFence: n2 dies while it cannot fence n1, so n3 fences both. Nobody is the leader until then.
+func TestCrashDuringAFence(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents := startCluster(t, 3)
+	n1, n2, n3 := agents[0], agents[1], agents[2]
+	if _, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--lease", "6s", "--address", n1.api); status != 0 {
+		t.Fatal(errs)
+	}
+	held := func(a *agent, want int) error {
+		if _, errs, status := heartbeat(t, nil, "lead", "held", "job", "--address", a.api); status != want {
+			return fmt.Errorf("lead held exits %d on %s, want %d: %s", status, a.name, want, errs)
+		}
+		return nil
+	}
+	const work, fence = "echo work >> log; sleep 600", "echo fence:$HEARTBEAT_LEAD_BEFORE >> log"
+	first := lead(t, n1, work, "--fence", fence)
+	eventually(t, func() error { return held(n1, 0) })
+	second := lead(t, n2, work, "--fence", fence+"; false")
+	eventually(t, func() error { // n2's claim follows the renewal that reports n1's fence
+		if all, err := n1.client.Leads(t.Context()); err != nil || len(all.Leads[0].Waiting) == 0 {
+			return fmt.Errorf("n2 is not waiting: %+v, %v", all, err)
+		}
+		return nil
+	})
+	_ = first.cmd.Process.Kill()
+	said(t, n2, "log", 2)
+	if err := held(n2, 1); err != nil {
+		t.Error(err)
+	}
+	_ = second.cmd.Process.Kill()
+	lead(t, n3, work, "--fence", fence)
+	eventually(t, func() error { return held(n3, 0) })
+	if got := strings.Join(said(t, n3, "log", 3), " "); got != "fence:n1 fence:n2 work" {
+		t.Errorf("got %s", got)
+	}
+	n3.signal(syscall.SIGKILL) // the next agent must hear of the fence again
+	<-n3.done
+	n3.start()
+	eventually(t, func() error { return held(n3, 0) })
+}
+
 // TestScheduledJob invokes a job on two hosts. Its record must outlive the lead and a crash of the only voter.
 func TestScheduledJob(t *testing.T) {
 	testtier.System(t)

@@ -82,7 +82,9 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 		}
 		return err
 	})
-	token := fmt.Sprintf(`{"term": %.0f`, leader("held")["term"])
+	held := leader("held")
+	post("/v1/leads/db/fenced", fmt.Sprintf(`{"number": %q}`, held["number"]))
+	token := fmt.Sprintf(`{"term": %.0f`, held["term"])
 	for _, step := range []string{"start", "confirm", "finish"} {
 		post("/v1/leads/db/run/"+step, token+"}")
 	}

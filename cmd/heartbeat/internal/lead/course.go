@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/lead/keeper"
@@ -46,13 +47,13 @@ type Course struct {
 	rules Rules
 	hands Hands
 
-	lease    *Lease  // nil while the lead is not ours
-	former   string  // the other node that was last seen to have it, for voters that do not tell
-	unfenced *string // the node that an earlier term of this process failed to fence
+	lease    *Lease   // nil while the lead is not ours
+	former   string   // the other node that was last seen to have it, for voters that do not tell
+	unfenced []string // the nodes left to fence, oldest first; "" is an unknown one
 	job      job
 	stopped  bool // what runs was told to end
 	dying    bool // what runs belongs to a lease that was lost
-	fenced   bool // the program needs no fence, or no further one, in this term
+	confirm  bool // the agent waits to hear that none is left
 	leaving  leaving
 	unmet    map[string]bool         // requirements, such as a healthy service
 	owed     *httpapi.ReleaseRequest // of a lease that ran out here, but perhaps not for the agent
@@ -173,23 +174,33 @@ func (c *Course) holds(now time.Duration, ev httpapi.LeadEvent) {
 			c.say("renewed the lease of %s", c.rules.Name)
 		}
 	}
-	c.lease, c.warned = &next, false
+	c.lease, c.warned, c.confirm = &next, false, ev.Fencing
 	if c.job != idle && !c.dying {
 		c.hands.Renew(next)
 	}
 }
 
-// previous returns the other node that led before a new term, if it is known, and decides whether to fence it.
+// previous returns the other node that led before a new term, if it is known, and decides which nodes to fence.
 func (c *Course) previous(ev httpapi.LeadEvent) string {
+	var due []string
+	if ev.Backlog != nil {
+		due = slices.Clone(ev.Backlog.Nodes)
+	}
 	node, stopped := cmp.Or(ev.Previous, c.former), ev.Released
 	if ev.Unfenced || ev.Previous != "" && ev.Previous == c.rules.Node {
 		node, stopped = "", !ev.Unfenced
-		if c.unfenced != nil {
-			node, stopped = *c.unfenced, false
+		if n := len(c.unfenced); n > 0 { // of an earlier term, which voters of earlier releases do not remember
+			due, node, stopped = append(due, c.unfenced...), c.unfenced[n-1], false
 		}
 	}
-	if c.fenced, c.unfenced = stopped || c.rules.Fence == "", nil; !c.fenced {
-		c.unfenced = &node
+	if !stopped {
+		due = append(due, node)
+	}
+	c.unfenced = nil
+	for _, name := range due {
+		if c.rules.Fence != "" && !slices.Contains(c.unfenced, name) {
+			c.unfenced = append(c.unfenced, name)
+		}
 	}
 	return node
 }
@@ -252,7 +263,7 @@ func (c *Course) Ended(now time.Duration, r keeper.Result) {
 	case r.Code != 0:
 		c.failed(now, name, r)
 	case what == fencing:
-		c.fenced, c.unfenced = true, nil
+		c.unfenced = c.unfenced[1:]
 	default:
 		c.say("%s exited with code 0; releasing %s", name, c.rules.Name)
 		c.end(Outcome{})
@@ -345,6 +356,10 @@ func (c *Course) settle(now time.Duration) {
 	if c.job == idle && c.lease == nil && (c.leaving == asked || c.leaving == unwell && len(c.unmet) == 0) {
 		c.leaving, c.next = staying, ""
 	}
+	if c.confirm && c.lease != nil && len(c.unfenced) == 0 {
+		c.confirm = false
+		c.hands.Fenced(c.lease.Number)
+	}
 	if c.rules.scheduled() {
 		c.attendSchedule(now)
 	}
@@ -398,7 +413,7 @@ func (c *Course) attend(now time.Duration) {
 func (c *Course) release() httpapi.ReleaseRequest {
 	req := httpapi.ReleaseRequest{Number: c.lease.Number, To: c.next}
 	if !c.rules.OldAgent {
-		req.Unfenced = !c.fenced
+		req.Unfenced = len(c.unfenced) > 0
 		req.Done = c.rules.scheduled() || c.leaving == ending && *c.outcome == Outcome{}
 	}
 	return req
@@ -414,8 +429,8 @@ func (c *Course) giveBack(now time.Duration) {
 func (c *Course) start(now time.Duration) {
 	lease := *c.lease
 	switch {
-	case !c.fenced:
-		c.job = fencing
+	case len(c.unfenced) > 0:
+		c.job, lease.Before = fencing, c.unfenced[0]
 		c.say("fencing %s", cmp.Or(lease.Before, "the previous leader, which is unknown"))
 	case c.standby.running || !c.mayStart():
 		return
@@ -439,6 +454,7 @@ func (c *Course) connect(now time.Duration) {
 	req := httpapi.HoldRequest{
 		Apart: c.rules.Apart, Wait: span(c.rules.Wait), Eligible: c.rules.Eligible,
 		Lease: span(c.rules.Lease), Priority: c.rules.Priority, Preempt: span(c.rules.Preempt),
+		Fence: c.rules.Fence != "" && !c.rules.OldAgent,
 	}
 	if l := c.lease; l != nil {
 		req.Number, req.Term, req.Stamp, req.Until = l.Number, l.Term, l.Stamp, int64(l.Until)

@@ -38,8 +38,9 @@ func (n *notes) Record(c Call) {
 		n.add("finish attempt=%d code=%d interrupted=%v", c.Finish.Attempt, c.Finish.ExitCode, c.Finish.Interrupted)
 	}
 }
-func (n *notes) Stop() { n.add("stop") }
-func (n *notes) Kill() { n.add("kill") }
+func (n *notes) Fenced(number string) { n.add("fenced %s", number) }
+func (n *notes) Stop()                { n.add("stop") }
+func (n *notes) Kill()                { n.add("kill") }
 func (n *notes) Release(r httpapi.ReleaseRequest) {
 	n.add("release %s to=%s%s", r.Number, r.To, map[bool]string{true: " unfenced"}[r.Unfenced])
 }
@@ -72,6 +73,11 @@ func TestCourse(t *testing.T) {
 	got := told(0, held(httpapi.LeadHeld, 7, 10*s))
 	inherited := held(httpapi.LeadHeld, 7, 10*s)
 	inherited.Unfenced = true
+	fencing := func(at time.Duration, state string, released bool, backlog ...string) step {
+		ev := held(state, 7, at+10*s)
+		ev.Previous, ev.Released, ev.Fencing, ev.Backlog = "n3", released, true, &httpapi.FenceBacklog{Nodes: backlog}
+		return told(at, ev)
+	}
 	for _, tc := range []struct {
 		name  string
 		rules Rules
@@ -133,6 +139,12 @@ func TestCourse(t *testing.T) {
 			"ask wait= number=, start fence=true term=7 before=n2, release n7 to= unfenced, hang up", 5},
 		{"inherits the fence of an unknown leader", Rules{Fence: "off"}, []step{told(0, httpapi.LeadEvent{State: httpapi.LeadWaiting, Holder: "n2"}), told(0, inherited)},
 			"ask wait= number=, start fence=true term=7 before=", -1},
+		{"fences the backlog first, and then tells the agent", Rules{Fence: "off"},
+			[]step{fencing(0, httpapi.LeadHeld, false, "n2", "n3"), ended(s, keeper.Result{}), ended(s, keeper.Result{Code: 1}), tick(2 * s), ended(2*s, keeper.Result{})},
+			"ask wait= number=, start fence=true term=7 before=n2, start fence=true term=7 before=n3, start fence=true term=7 before=n3, fenced n7, start fence=false term=7 before=n3", -1},
+		{"tells the agent again while it waits to hear", Rules{Fence: "off"},
+			[]step{fencing(0, httpapi.LeadHeld, true), fencing(s, httpapi.LeadRenewed, true), told(2*s, held(httpapi.LeadRenewed, 7, 12*s))},
+			"ask wait= number=, fenced n7, start fence=false term=7 before=n3, renew 11s, fenced n7, renew 12s", -1},
 		{"an unrecorded job is kept", Rules{Keep: 20 * s, OldAgent: true}, []step{got, ended(s, keeper.Result{}), told(3*s, held(httpapi.LeadRenewed, 7, 30*s)), tick(20 * s), tick(21 * s), released(21*s, "n7")},
 			"ask wait= number=, start fence=false term=7 before=, release n7 to=, hang up", 0},
 		{"an unrecorded job is not repeated here", Rules{Keep: 60 * s, OldAgent: true}, []step{got, ended(s, keeper.Result{}), tick(10 * s)},

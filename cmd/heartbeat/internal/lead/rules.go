@@ -45,6 +45,8 @@ type Hands interface {
 	Renew(Lease)
 	Stop()
 	Kill()
+	// Fenced tells the agent that no predecessor is left to fence. If that fails, the next renewal asks again.
+	Fenced(number string)
 	// Standby starts or stops the standby command.
 	Standby(start bool)
 	// Notify queues the hook for gaining or losing the lead.

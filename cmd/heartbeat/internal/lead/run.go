@@ -215,6 +215,11 @@ func (r *run) Kill() {
 	}
 }
 
+// Fenced implements Hands.
+func (r *run) Fenced(number string) {
+	go func() { _ = r.Agent.ConfirmFence(r.calls, r.Name, httpapi.FencedRequest{Number: number}) }()
+}
+
 // Release implements Hands.
 func (r *run) Release(req httpapi.ReleaseRequest) {
 	go func() {

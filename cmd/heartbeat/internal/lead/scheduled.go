@@ -118,7 +118,7 @@ func (c *Course) dueCall(now time.Duration) operation {
 		return confirming
 	case s.unrecorded || s.granted || s.keepUntil > 0 || c.leaving == ending:
 		return noCall
-	case c.lease != nil && c.leaving == staying && c.fenced && c.job == idle && now >= c.restart.due:
+	case c.lease != nil && c.leaving == staying && len(c.unfenced) == 0 && c.job == idle && now >= c.restart.due:
 		return claiming
 	case c.lease == nil && now >= s.pollAt:
 		return querying

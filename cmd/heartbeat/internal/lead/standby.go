@@ -16,7 +16,7 @@ type standby struct {
 // attendStandby starts or stops the standby command. It keeps running during the fence, which may fail for long.
 func (c *Course) attendStandby(now time.Duration) {
 	s := &c.standby
-	leads := c.job == running || c.lease != nil && c.leaving == staying && c.fenced
+	leads := c.job == running || c.lease != nil && c.leaving == staying && len(c.unfenced) == 0
 	wanted := c.rules.Standby != "" && c.leaving != ending && !leads
 	switch {
 	case wanted && !s.running && !s.done && now >= s.due:

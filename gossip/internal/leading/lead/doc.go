@@ -6,7 +6,7 @@
 //   - voter.go keeps it with the others, store.go on disk. pace.go sets Raft's tick.
 //   - grant.go decides who gets a lead and when, and list.go reports on that.
 //   - forward.go and slowdisk.go keep one bad link or disk from stalling it.
-//   - holder.go is the side of whoever wants or has a lead.
+//   - holder.go is the side of whoever wants or has a lead. fence.go tracks the leaders that must be fenced.
 //   - arrange.go founds the voters and changes them. directory.go chooses among several groups of voters.
 //
 // Nothing here reads a clock or sends anything: whoever drives it passes the time of package clock and carries letters. Two nodes hold one lead at the same time only if

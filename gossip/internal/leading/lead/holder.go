@@ -11,8 +11,10 @@ type Lease struct {
 	Wait       time.Duration // lets others take a free lead first for so long
 	Random     func() uint64
 	Terms      Terms
+	Fence      bool // the holder fences its predecessors, and then calls Fenced
 
 	number     uint64 // this attempt's; a new one after each loss
+	fenced     uint64 // the last attempt for which Fenced was called
 	term       uint64
 	stamp      int64
 	until      time.Duration
@@ -90,7 +92,7 @@ func (l *Lease) Tick(now time.Duration) (claims []Claim) {
 	}
 	return append(claims, Claim{
 		Lead: l.Lead, Node: l.Node, Number: l.number, Term: l.term, Stamp: int64(now), Wait: wait, Seen: l.stamp,
-		Terms: l.Terms, Deaf: l.deaf,
+		Terms: l.Terms, Deaf: l.deaf, Fencing: l.Fencing(),
 	})
 }
 

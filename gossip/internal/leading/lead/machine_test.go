@@ -28,6 +28,8 @@ type machine struct {
 	kept        []Held    // what the commands go on with meanwhile
 	gives       []give
 	writing     *Claim
+	fencing     uint64 // the attempt for which its command has to fence the nodes in due
+	due         []string
 	arrangement *Arrangement
 	out         []Out
 }
@@ -74,6 +76,7 @@ func (m *machine) start() {
 	m.boards = make([]posting, len(m.world.machines))
 	for lead, held := range m.kept {
 		l := &Lease{Lead: leadName(lead), Node: m.name, Random: m.world.r.Uint64, Terms: m.world.terms(m.name)}
+		l.Fence = m.world.extended && lead == fencedLead
 		l.Resume(m.clock(), held)
 		m.leases = append(m.leases, l)
 	}
@@ -232,6 +235,7 @@ func (m *machine) tick() {
 	}
 	if m.world.extended {
 		m.write(now)
+		m.fence(now)
 	}
 	m.choose(func() { m.out = append(m.out, m.voters.Tick(now, m.world.r.Uint64)...) })
 	if a := m.arrangement; a != nil {
@@ -289,6 +293,9 @@ func (m *machine) answered(now time.Duration, a Answer) {
 	}
 	lead := int(a.Lead[0] - 'a')
 	m.leases[lead].Told(now, a)
+	if held := m.leases[lead].Held(now); lead == fencedLead && held.Number == a.Row.Number && held.Number != m.fencing {
+		m.fencing, m.due = held.Number, a.Row.due()
+	}
 	m.world.note(m.name, lead, m.leases[lead].Held(now))
 	left := m.gives[:0]
 	for _, g := range m.gives {

@@ -96,6 +96,7 @@ func TestEachRuleIsNeeded(t *testing.T) {
 		{"who takes a lead names the renewal that ran out", &without.expected, takenAfterARenewal},
 		{"a shortened lease waits out the earlier grant", &without.extra, takenDuringALongerGrant},
 		{"only eligible nodes are granted a lead", &without.eligible, among(extended)},
+		{"an unfinished fence is inherited", &without.backlog, among(extended)},
 		{"a delayed write does not undo a later one", &without.version, undoneByADelayedWrite},
 		{"gossip alone does not displace a group", &without.evidence, wrongAfterATotalLoss},
 		{"a new group waits out leases that it learns of later", &without.foreign, wrongAfterATotalLoss},

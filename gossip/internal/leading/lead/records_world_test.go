@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -16,6 +17,9 @@ type ledger struct {
 	inSync   map[string]bool   // the nodes that have all data: a superset of every set that may be in force
 	sets     int
 	breaches []string
+
+	working map[string]bool // the nodes that started their work under fencedLead, and were not fenced since
+	starts  int
 }
 
 // terms returns random conditions for a candidate. A restarted agent resumes its lease under new ones.
@@ -75,6 +79,47 @@ func (m *machine) written(r *Result) {
 	m.writing = nil
 }
 
+const fencedLead = 1
+
+// fence has the leader of fencedLead fence one node now and then, and start its work when none is left.
+func (m *machine) fence(now time.Duration) {
+	w, l := m.world, m.leases[fencedLead]
+	switch {
+	case !l.Holds(now) || !l.Fencing() || l.number != m.fencing || w.r.IntN(50) > 0:
+	case len(m.due) > 0:
+		delete(w.working, m.due[0])
+		m.due = m.due[1:]
+	default:
+		l.Fenced(now)
+		w.working[m.name] = true
+		if w.starts++; len(w.working) > 1 {
+			w.breaches = append(w.breaches, fmt.Sprintf("%v: %s starts with %v unfenced", w.now, m.name, sortedKeys(w.working)))
+		}
+	}
+}
+
+func TestFenceBacklogIsBounded(t *testing.T) {
+	var table Table
+	for i := range 40 * MaxLeads {
+		lead := fmt.Sprint("lead", i/40)
+		row := table.Rows[lead]
+		table.Apply(Claim{
+			Lead: lead, Node: fmt.Sprintf("%0100d", i), Number: uint64(i + 1), Fencing: true,
+			Take: true, SeenTerm: row.Term, Next: row.Term + 1,
+		})
+	}
+	size := 0
+	for lead, row := range table.Rows {
+		nodes := row.Backlog.List()
+		if size += len(strings.Join(nodes, "")); len(nodes) > MaxBacklog+1 || !slices.Contains(nodes, "") {
+			t.Fatalf("the backlog of %s is too long, or hides that it is incomplete: %q", lead, nodes)
+		}
+	}
+	if size > maxBacklogBytes || size < maxBacklogBytes/2 {
+		t.Errorf("the backlogs have %d bytes", size)
+	}
+}
+
 func TestRecordsAndOwnLeasesAmongFaults(t *testing.T) {
 	c := rough(3)
 	c.extended = true
@@ -82,8 +127,9 @@ func TestRecordsAndOwnLeasesAmongFaults(t *testing.T) {
 		if wrong := slices.Concat(w.twice, w.backward, w.broken, w.breaches); len(wrong) > 0 {
 			t.Errorf("seed %d: %s, and %d more", seed, wrong[0], len(wrong)-1)
 		}
-		if w.holders < 10 || len(w.started) < 3 || w.sets < 10 {
-			t.Errorf("seed %d: only %d leaders, %d runs and %d eligible sets", seed, w.holders, len(w.started), w.sets)
+		if w.holders < 10 || len(w.started) < 3 || w.sets < 10 || w.starts < 3 {
+			t.Errorf("seed %d: only %d leaders, %d runs, %d eligible sets and %d completed fences",
+				seed, w.holders, len(w.started), w.sets, w.starts)
 		}
 	}
 	w := newWorld(c, 0)

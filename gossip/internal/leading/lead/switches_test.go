@@ -16,7 +16,7 @@ import (
 var switchable = flag.Bool("switchable", false, "set by rerunWithSwitches: this build can disable lease rules")
 
 // without disables lease rules, but only in the build that rerunWithSwitches makes.
-var without struct{ fromAsking, margins, afterJoin, newNumber, expected, extra, eligible, version, evidence, foreign bool }
+var without struct{ fromAsking, margins, afterJoin, newNumber, expected, extra, eligible, version, evidence, foreign, backlog bool }
 
 // switches are the source edits that make each rule depend on without.
 var switches = []struct{ file, rule, switched string }{
@@ -30,6 +30,7 @@ var switches = []struct{ file, rule, switched string }{
 	{"record.go", "return c.Write.After <= record.Version", "$0 && !without.version"},
 	{"directory.go", "v.Origin.Replaces == d.Current.Group", "$0 || without.evidence"},
 	{"grant.go", "v.foreign = max(v.foreign, other.longest())", "if !without.foreign { $0 }"},
+	{"fence.go", "backlog = old.due()", "if !without.backlog { $0 }"},
 	{"voter.go", "v.started = now // leads of which", "if !without.afterJoin { v.started = now } //"},
 }
 

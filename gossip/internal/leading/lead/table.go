@@ -71,10 +71,10 @@ type Row struct {
 	Clean     bool   // Previous stopped its work and released the lead; without a Previous, see Unfenced
 	End       End    // once Number is 0
 	Forgotten bool   // an operator has removed the lead from lists
-}
 
-// Unfenced reports whether the holder before Node released the lead without having fenced an unknown leader.
-func (r Row) Unfenced() bool { return r.Clean && r.Previous == "" }
+	Fencing bool  // Node has not reported that it has fenced its predecessors
+	Backlog Names // the leaders before Previous that nobody has fenced; see fence.go
+}
 
 // Claim is one wish of a node about a lead.
 type Claim struct {
@@ -100,6 +100,8 @@ type Claim struct {
 	Deaf  bool // the node gets no answers
 	End   End  // with Free
 	Write *Write
+
+	Fencing bool // see Row
 }
 
 // Terms are a candidate's conditions for a lead. All but the zero value need a sealed group.
@@ -189,15 +191,15 @@ func (t *Table) Apply(c Claim) bool {
 		// Both stamps are of the holder's clock.
 		row.Extra = max(0, t.span(row)-time.Duration(c.Stamp-row.Stamp)-t.lease(c.Terms.Lease))
 		row.Stamp, row.Lease, row.Priority, row.Forgotten = c.Stamp, c.Terms.Lease, c.Terms.Priority, false
-	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen && t.eligible(c):
-		previous, clean := row.Node, row.End >= Released
-		if row.End == Unfenced {
-			previous, clean = row.Previous, row.Clean || row.Previous == ""
+		if !c.Fencing {
+			row.Fencing, row.Backlog = false, ""
 		}
+	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen && t.eligible(c):
 		row = Row{
 			Node: c.Node, Number: c.Number, Term: c.Next, Stamp: c.Stamp,
-			Lease: c.Terms.Lease, Priority: c.Terms.Priority, Previous: previous, Clean: clean,
+			Lease: c.Terms.Lease, Priority: c.Terms.Priority, Fencing: c.Fencing,
 		}
+		t.inherit(c.Lead, &row)
 	default:
 		return false
 	}

@@ -74,7 +74,7 @@ func (q *queue) Pop() any {
 
 func newWorld(c conditions, seed uint64) *world {
 	w := &world{conditions: c, r: rand.New(rand.NewPCG(seed, 3)), highest: make([]uint64, c.leads), known: map[uint64]bool{}}
-	w.started, w.inSync = map[string]uint64{}, map[string]bool{}
+	w.started, w.inSync, w.working = map[string]uint64{}, map[string]bool{}, map[string]bool{}
 	for i := range c.voters + c.others {
 		m := &machine{world: w, index: i, name: fmt.Sprint("n", i+1), rate: 1 + c.drift*(2*w.r.Float64()-1), wall: time.Hour + w.upTo(4*time.Second)}
 		w.machines = append(w.machines, m)
