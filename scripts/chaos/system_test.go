@@ -73,7 +73,7 @@ func TestChaosPostgres(t *testing.T) {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			output, err := chaosCommand(t, "-seed", "2", "-duration", "1s", "-workloads", "postgres", "-faults", fault,
-				"-postgres-script", "../../docs/postgres.sh").CombinedOutput()
+				"-postgres-script", "../../docs/postgres.sh", "-postgres-guide", "../../docs/postgres.md").CombinedOutput()
 			t.Logf("%s", output)
 			if err != nil || !strings.Contains(string(output), "chaos: PASS") || !strings.Contains(string(output), want) {
 				t.Errorf("the run did not pass with %q: %v", want, err)

@@ -11,10 +11,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -23,6 +21,7 @@ import (
 
 var (
 	postgresScript = flag.String("postgres-script", "docs/postgres.sh", "the `script` that the postgres workload tests")
+	postgresPage   = flag.String("postgres-guide", "docs/postgres.md", "the `page` with its setup commands and its unit")
 	thirdDatabase  = flag.Bool("third-database", false, "run PostgreSQL on three hosts instead of two")
 )
 
@@ -117,47 +116,48 @@ func (d *database) configure(c *cluster) {
 	}
 }
 
-// start follows the setup in docs/postgres.md.
+// testDatabase fits the database on a small disk, and creates the client's table.
+const testDatabase = `printf '%s\n' 'wal_keep_size = 24MB' 'max_wal_size = 16MB' 'min_wal_size = 2MB' \
+	'shared_buffers = 8MB' 'dynamic_shared_memory_type = sysv' >>data/postgresql.conf
+echo 'create table rows (n bigint)' | postgres --single postgres
+sync data/postgresql.conf data/pg_hba.conf`
+
+// start follows the setup in docs/postgres.md, with the paths and addresses of this run.
 func (d *database) start(c *cluster) {
 	c.needVoters()
-	owner, err := user.Lookup("postgres")
-	must(err)
-	uid, err := strconv.Atoi(owner.Uid)
-	must(err)
+	page, errPage := os.ReadFile(*postgresPage)
+	script, errScript := filepath.Abs(*postgresScript)
+	binary, errBinary := os.ReadFile(*program)
 	tools := filepath.Join(scratch, "postgres-tools") // the originals may be out of that user's reach
-	must(os.Mkdir(tools, 0o755))
-	for name, path := range map[string]string{"heartbeat": *program, "postgres.sh": *postgresScript} {
-		content, err := os.ReadFile(path)
-		must(err)
-		must(os.WriteFile(filepath.Join(tools, name), content, 0o755))
-	}
+	must(errors.Join(errPage, errScript, errBinary, os.Mkdir(tools, 0o755)))
+	must(os.WriteFile(filepath.Join(tools, "heartbeat"), binary, 0o755))
 	var peers []string
 	for _, h := range d.hosts {
 		peers = append(peers, h.addr.String())
 	}
 	for i, h := range d.hosts {
 		dir := filepath.Join(h.disk.dir, "postgres")
-		must(errors.Join(os.Mkdir(dir, 0o755), os.Chown(dir, uid, -1)))
-		asOwner := []string{"setpriv", "--reuid", owner.Uid, "--regid", owner.Gid, "--init-groups", "env",
-			"PATH=" + tools + ":" + d.bin + ":/usr/bin:/bin", "PGDATA=" + dir + "/data", "NODE=" + h.name,
-			"PEERS=" + strings.Join(peers, ",")}
-		setup := "sync " + dir + " " + h.disk.dir
+		g, err := parsePostgresGuide(strings.NewReplacer(
+			"/var/lib/postgresql/ha", dir, "/usr/lib/postgresql/15/bin", d.bin, "/usr/local/bin", tools,
+			"docs/postgres.sh", script, "10.0.0.1,10.0.0.2,10.0.0.3", strings.Join(peers, ","), "%H", h.name,
+			"--data-checksums", "--data-checksums --wal-segsize 1",
+		).Replace(string(page)))
+		must(err)
+		asRoot := append([]string{"env", "HOME=" + dir}, g.environment...)
+		asOwner := append([]string{"setpriv", "--reuid", g.user, "--regid", g.user, "--init-groups"}, asRoot...)
+		run := func(as []string, commands string) {
+			if output, code := h.run(slices.Concat(as, []string{"sh", "-ec", commands})...); code != 0 {
+				must(fmt.Errorf("cannot set up PostgreSQL on %s: %s", h, output))
+			}
+		}
+		run(asRoot, g.install)
+		run(asOwner, g.password+"sync ~/.pgpass "+dir+" "+h.disk.dir)
 		if i == 0 {
-			setup += ` && initdb --data-checksums --wal-segsize 1 -A trust && cd "$PGDATA" &&
-				printf '%s\n' "listen_addresses = '*'" 'wal_keep_size = 24MB' 'max_wal_size = 16MB' \
-					'min_wal_size = 2MB' 'shared_buffers = 8MB' 'dynamic_shared_memory_type = sysv' >>postgresql.conf &&
-				printf 'host %s postgres samenet trust\n' all replication >>pg_hba.conf &&
-				echo 'create table rows (n bigint)' | postgres --single postgres && sync postgresql.conf pg_hba.conf`
+			run(asOwner, g.create+testDatabase)
+			run(asRoot, g.eligible)
 		}
-		if output, code := h.run(slices.Concat(asOwner, []string{"sh", "-c", setup})...); code != 0 {
-			must(fmt.Errorf("cannot set up PostgreSQL on %s: %s", h, output))
-		}
-		h.install("postgres", 3*time.Second, slices.Concat(asOwner, []string{"heartbeat", "lead", "run", "db",
-			"--eligible", "--tries", "1", "--standby", "postgres.sh standby", "--", "postgres.sh", "primary"})...)
+		h.install("postgres", g.restartAfter, slices.Concat(asOwner, g.command)...)
 		go d.insertForever(h)
-	}
-	if !c.operate(d.hosts[0], "lead", "eligible", "db", d.hosts[0].name) {
-		must(errors.New("cannot write the first eligible set"))
 	}
 	go func() {
 		for range time.Tick(500 * time.Millisecond) {
@@ -173,7 +173,7 @@ func (d *database) start(c *cluster) {
 }
 
 func (d *database) psql(ctx context.Context, h *host, args ...string) *exec.Cmd {
-	target := fmt.Sprintf("host=%s user=postgres target_session_attrs=read-write connect_timeout=2", h.addr)
+	target := fmt.Sprintf("host=%s user=postgres password=CHANGE-ME target_session_attrs=read-write connect_timeout=2", h.addr)
 	return exec.CommandContext(ctx, filepath.Join(d.bin, "psql"), append([]string{"-XAtq", "-v", "ON_ERROR_STOP=1", target}, args...)...)
 }
 
