@@ -29,6 +29,7 @@ import (
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/internal/swim/digest"
+	"heartbeat/gossip/internal/swim/doctor"
 	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/inbox"
@@ -57,6 +58,7 @@ type Node struct {
 	engine    *memberlist.Memberlist
 	tap       *tap.Tap
 	eye       *looks.Eye
+	doctor    *doctor.Responder
 	outbox    *outbox.Outbox
 	sockets   *transport.Transport // nil with a Transport of the caller's
 	transport memberlist.Transport // sockets, or the caller's
@@ -247,6 +249,7 @@ func (n *Node) makeTap() {
 	if c.Keyring != nil {
 		keys = c.Keyring.ring.Active
 	}
+	n.doctor = doctor.NewResponder(verbs{n}, n.allowed)
 	n.tap = tap.New(verbs{n}, tap.Config{
 		Name: c.Name, Cluster: c.Cluster, Port: uint16(c.Port), Allowed: n.allowed, Keys: keys, AcceptPlain: c.AcceptPlain, SendPlain: c.SendPlain,
 		Verdicts: c.Detector == DetectorVerdicts, HidePort: n.sockets != nil, VouchFor: vouchedRounds * c.GossipInterval,

@@ -77,15 +77,22 @@ func (n *Node) defaultPort() int {
 // selfCheck returns what recognises this node's own address, also by loopback or any other address of the host when the node listens on all of
 // them. It asks the host for its own once at most, which may have hundreds.
 func (n *Node) selfCheck() func(netip.AddrPort) bool {
+	if n.sockets == nil {
+		return func(addr netip.AddrPort) bool { return addr == n.address() }
+	}
+	return selfCheck(n.address(), n.cfg.Bind, n.sockets.Port())
+}
+
+func selfCheck(advertised netip.AddrPort, bind string, port int) func(netip.AddrPort) bool {
 	local := sync.OnceValue(hostAddrs)
 	return func(addr netip.AddrPort) bool {
-		if addr == n.address() {
+		if addr == advertised {
 			return true
 		}
-		if n.sockets == nil || int(addr.Port()) != n.sockets.Port() {
+		if int(addr.Port()) != port {
 			return false
 		}
-		bound, err := netip.ParseAddr(n.cfg.Bind)
+		bound, err := netip.ParseAddr(bind)
 		if err != nil || !bound.IsUnspecified() {
 			return err == nil && bound.Unmap() == addr.Addr()
 		}

@@ -162,6 +162,30 @@ paths:
       tags:
       - announcements
       x-role: app
+  /v1/debug/{name}:
+    get:
+      description: The name is `log` for the latest 1024 log lines, or `goroutine` or `heap` for that profile in
+        pprof's text format.
+      operationId: getDebugByName
+      parameters:
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get text for a bug report
+      tags:
+      - membership
+      x-role: admin
   /v1/discovery/prometheus:
     get:
       description: Failed targets stay listed so that alerts about them can fire; members that left are omitted

@@ -47,6 +47,21 @@ func (l *LogRing) WriteLevel(level zerolog.Level, p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Recent returns the lines in the ring, oldest first, each with a newline.
+func (l *LogRing) Recent() (text []byte) {
+	lines, last := l.lines.Read(1), l.lines.Last()
+	for lines.Passed() < last {
+		if read, _, _ := lines.Poll(); read.Lost == 0 {
+			line := read.Event.text
+			if line == nil {
+				line = []byte(`{"message":"a line was too long to keep"}`)
+			}
+			text = append(append(text, line...), '\n')
+		}
+	}
+	return text
+}
+
 // Subscribe implements LogSource.
 func (l *LogRing) Subscribe(level zerolog.Level) LogReader {
 	return &ringReader{lines: l.lines.Read(0), level: level}

@@ -41,6 +41,7 @@ func (s *Server) membershipAPI() capability {
 		get[Event]("/v1/events", accessRead, s.getEvents,
 			"since", "backlog", "beat", "vitals", "state", "name", "include", "follow").streaming(),
 		get[LogLine]("/v1/logs", accessAdmin, s.getLogs, "level").streaming(),
+		get[string]("/v1/debug/{name}", accessAdmin, s.getDebug),
 		get[Health]("/healthz", accessOpen, s.getHealth),
 		get[Readiness]("/readyz", accessOpen, s.getReady),
 		get[string]("/metrics", accessRead, s.getMetrics),

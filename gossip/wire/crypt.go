@@ -136,6 +136,22 @@ func WrapStream(message []byte, label string, key []byte) ([]byte, error) {
 	return aead.Seal(stream, nil, message, append(head, label...)), nil
 }
 
+// UnwrapStream is the inverse of WrapStream. The label may be missing, as it is in responses. A stream that is not
+// encrypted is returned as it is, whatever the keys.
+func UnwrapStream(stream []byte, label string, keys [][]byte) (message []byte, encrypted bool, err error) {
+	stream = bytes.TrimPrefix(stream, behindLabel(label, 0))
+	if len(stream) == 0 || stream[0] != typeEncrypt {
+		return stream, false, nil
+	}
+	c := cursor{b: stream[1:]}
+	sealed := c.take(c.length(4))
+	if c.err != nil {
+		return nil, false, c.err
+	}
+	message, err = new(opener).open(nil, sealed, append(stream[:5:5], label...), keys)
+	return message, true, err
+}
+
 // behindLabel returns what stands before everything of a cluster with that label, with room for so many bytes more.
 func behindLabel(label string, room int) []byte {
 	b := make([]byte, 0, 2+len(label)+room)

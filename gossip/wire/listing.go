@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/netip"
 )
 
 // AskForMembers is what somebody sends over a stream to get the list of members of whoever is there, and to tell nothing: an exchange of state
@@ -18,19 +19,9 @@ const MaxListing = 8 << 20
 // ListsOurs says whether the answer to AskForMembers lists a node of ours that runs. What is behind the list may be missing. An encrypted
 // answer, which only those understand who have the key, lists nobody.
 func ListsOurs(answer []byte) (bool, error) {
-	c := cursor{b: answer}
-	kind := c.first()
-	if kind == typeCompress {
-		packed, err := readCompressed(c.b)
-		if err != nil {
-			return false, err
-		}
-		list, err := io.ReadAll(io.LimitReader(lzw.NewReader(bytes.NewReader(packed), lzw.LSB, 8), MaxListing))
-		if err != nil {
-			return false, fmt.Errorf("compressed list of members: %w", err)
-		}
-		c = cursor{b: list}
-		kind = c.first()
+	c, kind, err := expandStream(answer)
+	if err != nil {
+		return false, err
 	}
 	switch {
 	case c.err != nil:
@@ -41,7 +32,7 @@ func ListsOurs(answer []byte) (bool, error) {
 		return false, fmt.Errorf("expected a list of members, got a message of type %d", kind)
 	}
 	for members := c.listLen(); members > 0 && c.err == nil; members-- {
-		if c.listed() {
+		if m := c.listed(); c.err == nil && m.Ours && m.Live {
 			return true, nil
 		}
 	}
@@ -63,24 +54,88 @@ func (c *cursor) listLen() (members uint64) {
 	return members
 }
 
-// Of the states that the engine gives members in a list, these two are of those that run.
+// Listed is a member in the answer to AskForMembers.
+type Listed struct {
+	Name string
+	Addr netip.AddrPort
+	Ours bool // it runs heartbeat
+	Live bool // alive or suspect
+	Left bool
+}
+
+// States of members in a list.
 const (
 	listedAlive   = 0
 	listedSuspect = 1
+	listedLeft    = 3
 )
 
-// listed reads a member of a list and says whether it is a node of ours that runs.
-func (c *cursor) listed() bool {
-	ours, state := false, uint64(listedAlive)
+func (c *cursor) listed() (m Listed) {
+	var ip netip.Addr
+	var port, state uint64
 	for range c.mapLen() {
 		switch string(c.bytes()) {
+		case "Name":
+			m.Name = string(c.bytes())
+		case "Addr":
+			ip, _ = netip.AddrFromSlice(c.bytes())
+		case "Port":
+			port = c.uint(math.MaxUint16)
 		case "Meta":
-			ours = IsOurs(c.bytes())
+			m.Ours = IsOurs(c.bytes())
 		case "State":
 			state = c.uint(math.MaxInt32)
 		default:
 			c.skip()
 		}
+		if c.err != nil {
+			break
+		}
 	}
-	return c.err == nil && ours && (state == listedAlive || state == listedSuspect)
+	m.Addr = netip.AddrPortFrom(ip.Unmap(), uint16(port))
+	m.Live, m.Left = state == listedAlive || state == listedSuspect, state == listedLeft
+	return m
+}
+
+// expandStream returns the type of a decrypted stream's message, and a cursor at its body.
+func expandStream(stream []byte) (c cursor, kind byte, err error) {
+	c = cursor{b: stream}
+	if kind = c.first(); kind != typeCompress {
+		return c, kind, nil
+	}
+	packed, err := readCompressed(c.b)
+	if err != nil {
+		return c, 0, err
+	}
+	c.b, err = io.ReadAll(io.LimitReader(lzw.NewReader(bytes.NewReader(packed), lzw.LSB, 8), MaxListing))
+	if err != nil {
+		return c, 0, fmt.Errorf("compressed list of members: %w", err)
+	}
+	kind = c.first()
+	return c, kind, nil
+}
+
+// ReadListing returns the members in an answer to AskForMembers that UnwrapStream has opened, or else the text with
+// which the peer refused.
+func ReadListing(answer []byte) (members []Listed, refusal string, err error) {
+	const typeError = 13
+	c, kind, err := expandStream(answer)
+	switch {
+	case err != nil:
+		return nil, "", err
+	case kind == typeError && c.mapLen() == 1:
+		c.skip()
+		refusal = string(c.bytes())
+	case kind == typePushPull:
+		// The bound is what fits: an entry can be as short as one byte, and takes far more memory than that.
+		for n := min(c.listLen(), MaxListing/64); n > 0 && c.err == nil; n-- {
+			members = append(members, c.listed())
+		}
+	case c.err == nil:
+		c.err = fmt.Errorf("unexpected message of type %d", kind)
+	}
+	if c.err != nil {
+		return nil, "", fmt.Errorf("list of members: %w", c.err)
+	}
+	return members, refusal, nil
 }

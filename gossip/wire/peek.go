@@ -72,6 +72,8 @@ type Seen struct {
 	Digest  Digest
 	Told    bool
 	Foreign bool
+	// Checkup of a Ping or an Ack; nil unless `heartbeat doctor` is at the other end.
+	Checkup *Checkup
 	// Node is whom a Suspect, Alive or Dead is about.
 	Node string
 	// From is who says it, for Suspect and Dead. A Dead about a node from itself means that it leaves.

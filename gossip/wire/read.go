@@ -41,11 +41,15 @@ func read(kind Kind, body []byte) (Seen, error) {
 // readSeqNo reads no further than to the sequence number: most packets are probes and acks, and nobody needs the rest.
 func readSeqNo(c *cursor, seen *Seen) {
 	for range c.mapLen() {
-		if string(c.bytes()) == "SeqNo" {
+		switch string(c.bytes()) {
+		case "SeqNo":
 			seen.SeqNo = uint32(c.uint(math.MaxUint32))
 			return
+		case checkupKey:
+			seen.Checkup = readCheckup(c.bounded(math.MaxUint16))
+		default:
+			c.skip()
 		}
-		c.skip()
 		if c.err != nil {
 			return
 		}

@@ -94,6 +94,9 @@ func (h *logHub) WriteLevel(level zerolog.Level, line []byte) (int, error) {
 	return h.ring.WriteLevel(level, line)
 }
 
+// Recent returns the latest lines, for a bug report.
+func (h *logHub) Recent() []byte { return h.ring.Recent() }
+
 // Subscribe implements httpapi.LogSource.
 func (h *logHub) Subscribe(level zerolog.Level) httpapi.LogReader {
 	r := &leasedReader{hub: h, level: level, lines: h.ring.Subscribe(level)}

@@ -23,3 +23,12 @@ func monotonicMicros() (int64, error) {
 }
 
 func mayWrite(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }
+
+// openFileLimit is this process's limit, which Go has raised to the hard one. It is 0 if unknown.
+func openFileLimit() uint64 {
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
+		return 0
+	}
+	return uint64(limit.Cur)
+}

@@ -16,3 +16,5 @@ func lockFile(*os.File) error { return errors.ErrUnsupported }
 func monotonicMicros() (int64, error) { return 0, errors.ErrUnsupported }
 
 func mayWrite(string) error { return nil }
+
+func openFileLimit() uint64 { return 0 }

@@ -19,6 +19,7 @@ func (a *app) commands() []*cli.Command {
 		a.undrainVerb(),
 		a.eventsVerb(),
 		a.monitorVerb(),
+		a.doctorVerb(),
 		a.whyVerb(),
 		a.observersVerb(),
 		a.journalVerb(),

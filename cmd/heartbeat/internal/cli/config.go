@@ -96,8 +96,10 @@ func settingFlags() []cli.Flag {
 
 // resolve puts the settings together from the file, the environment and the
 // flags, the later over the earlier.
-func resolve(c *cli.Context) (*config.Settings, error) {
-	src := config.Sources{File: c.String("config"), Env: os.Environ()}
+func resolve(c *cli.Context) (*config.Settings, error) { return resolveWith(c, c.String("config")) }
+
+func resolveWith(c *cli.Context, file string) (*config.Settings, error) {
+	src := config.Sources{File: file, Env: os.Environ()}
 	for _, list := range []shorthand{{flag: "join", key: "cluster.seeds"}, {flag: "tag", key: "node.tags"}} {
 		if values := c.StringSlice(list.flag); len(values) > 0 {
 			src.Flags = append(src.Flags, config.Flag{Name: "--" + list.flag, Key: list.key, Value: strings.Join(values, ",")})

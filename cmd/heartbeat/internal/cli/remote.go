@@ -131,22 +131,28 @@ func prefersSocket(c *cli.Context) bool {
 	return !slices.ContainsFunc([]string{flagAddress, flagTokenFile, flagTLSCA, flagTLSCert}, c.IsSet)
 }
 
-// newClients makes a client for each of the addresses.
-func newClients(c *cli.Context) ([]*httpapi.Client, error) {
+// clientConfig has everything from the global flags but the address.
+func clientConfig(c *cli.Context) (cfg httpapi.ClientConfig, err error) {
 	if c.IsSet(flagTimeout) && c.Duration(flagTimeout) <= 0 {
-		return nil, usagef("invalid --%s %v: it must be positive", flagTimeout, c.Duration(flagTimeout))
+		return cfg, usagef("invalid --%s %v: it must be positive", flagTimeout, c.Duration(flagTimeout))
 	}
-	cfg := httpapi.ClientConfig{Timeout: c.Duration(flagTimeout)}
+	cfg.Timeout = c.Duration(flagTimeout)
 	if prefersSocket(c) {
 		cfg.Socket = config.DefaultAPISocket // a command that starts before the agent must find the socket later
 	}
-	var err error
 	if path := c.String(flagTokenFile); path != "" {
 		if cfg.Token, err = readSecret(path); err != nil {
-			return nil, usagef("cannot read the token: %w", err)
+			return cfg, usagef("cannot read the token: %w", err)
 		}
 	}
-	if cfg.TLS, err = tlsConfig(c); err != nil {
+	cfg.TLS, err = tlsConfig(c)
+	return cfg, err
+}
+
+// newClients makes a client for each of the addresses.
+func newClients(c *cli.Context) ([]*httpapi.Client, error) {
+	cfg, err := clientConfig(c)
+	if err != nil {
 		return nil, err
 	}
 	var apis []*httpapi.Client

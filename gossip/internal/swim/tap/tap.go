@@ -34,6 +34,8 @@ type Node interface {
 	Refused(netip.AddrPort)
 	// PingedBy takes a ping that another heartbeat node sent itself, rather than its memberlist.
 	PingedBy(netip.AddrPort)
+	// Checkup takes a request of `heartbeat doctor`, which the engine does not see.
+	Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup)
 	// Redirect sends messages of ours to a member that understands them.
 	Redirect(messages [][]byte)
 	// Metered returns the connection, or one that counts its bytes.
@@ -185,7 +187,10 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			t.Pings.Answered(s)
 		}
 	case wire.Ping:
-		if inbound {
+		if from, ok := t.doctorAt(s, inbound); ok {
+			t.byStranger = true // the engine's ack would use up transmissions of its gossip
+			t.node.Checkup(from, s.SeqNo, *s.Checkup)
+		} else if inbound {
 			t.cfg.Contact.Pinged()
 			if from, ok := t.from.(*net.UDPAddr); ok && s.SeqNo >= wire.OwnPings {
 				t.node.PingedBy(engine.PlainAddr(from.AddrPort()))
@@ -195,6 +200,16 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			t.cfg.Contact.PingSent()
 		}
 	}
+}
+
+// doctorAt returns the sender of an inbound ping that carries a checkup.
+func (t *Tap) doctorAt(s wire.Seen, inbound bool) (netip.AddrPort, bool) {
+	if inbound && s.Checkup != nil {
+		if from, ok := t.from.(*net.UDPAddr); ok {
+			return engine.PlainAddr(from.AddrPort()), true
+		}
+	}
+	return netip.AddrPort{}, false
 }
 
 func (t *Tap) seeAlive(s wire.Seen) {

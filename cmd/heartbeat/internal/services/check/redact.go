@@ -44,19 +44,25 @@ func Redact(text string) string {
 	return text
 }
 
-// redact also replaces the credentials that the check was given, which its output may repeat without a label.
-func (c Check) redact(text string) string {
-	var secrets []string
-	collect := func(source string, patterns []*regexp.Regexp) {
-		for _, p := range patterns {
-			for _, match := range p.FindAllStringSubmatch(source, -1) {
-				// Shorter values would match ordinary words and numbers.
-				if secret := strings.Trim(match[1], `"';`); len(secret) >= 4 {
-					secrets = append(secrets, secret)
-				}
+// Credentials returns the credentials that it recognizes in a URL, a command line or an assignment.
+func Credentials(text string) []string { return find(text, patterns().arguments) }
+
+func find(source string, patterns []*regexp.Regexp) (secrets []string) {
+	for _, p := range patterns {
+		for _, match := range p.FindAllStringSubmatch(source, -1) {
+			// Shorter values would match ordinary words and numbers.
+			if secret := strings.Trim(match[1], `"';`); len(secret) >= 4 {
+				secrets = append(secrets, secret)
 			}
 		}
 	}
+	return secrets
+}
+
+// redact also replaces the credentials that the check was given, which its output may repeat without a label.
+func (c Check) redact(text string) string {
+	var secrets []string
+	collect := func(source string, patterns []*regexp.Regexp) { secrets = append(secrets, find(source, patterns)...) }
 	collect(c.HTTP+"\n"+strings.Join(c.Run, "\n"), patterns().arguments)
 	for name, value := range c.Headers {
 		collect(name+": "+value, patterns().text)

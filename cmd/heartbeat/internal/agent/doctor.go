@@ -1,0 +1,115 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+// The checks that Diagnose adds to those of gossip.Diagnose.
+const (
+	CheckConfig = "config"
+	checkFiles  = "files"
+)
+
+const (
+	// reservedFiles is what an agent needs beside inbound gossip streams: API clients, health checks and its own files.
+	reservedFiles = 512
+	// sampledMembers is how many members of a running agent's view are tested along with the seeds.
+	sampledMembers = 3
+)
+
+// Diagnose checks this host against its cluster. api is the running agent, or nil.
+func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info *httpapi.Info) ([]gossip.Finding, error) {
+	cfg := s.Gossip
+	first := gossip.Finding{Check: CheckConfig, Result: gossip.FindingOK, Message: "the settings and the files that they name are valid"}
+	_, err := Check(s)
+	if err != nil {
+		first.Result, first.Message = gossip.FindingProblem, strings.ReplaceAll(err.Error(), "\n", "; ")
+		first.Fix = "correct that; if this user may not read the agent's files, run the doctor as root"
+	}
+	findings := []gossip.Finding{first, fileLimit(ctx, cfg.MaxStreams+reservedFiles, api)}
+	skip := func(why, fix string) ([]gossip.Finding, error) {
+		return append(findings, gossip.Finding{Check: "network", Result: gossip.FindingUnchecked, Message: why, Fix: fix}), ctx.Err()
+	}
+	if cfg.Keyring, err = loadKeyring(s); err != nil {
+		return skip("nothing can be tested without the keyring", "")
+	}
+	var members []netip.AddrPort
+	if api != nil {
+		if info.Encrypted && cfg.Keyring == nil {
+			return skip("the running agent uses a keyring, and these settings name none", "pass the agent's --config or --keyring")
+		}
+		adopt(&cfg, s, info)
+		members = sampleMembers(ctx, api)
+	}
+	network, err := gossip.Diagnose(ctx, cfg, s.Seeds, members)
+	if err != nil {
+		return skip("nothing can be tested: "+oneLine(err), "")
+	}
+	return append(findings, network...), nil
+}
+
+// adopt fills in what the running agent was started with, where the settings have only a default.
+func adopt(cfg *gossip.Config, s *config.Settings, info *httpapi.Info) {
+	unset := func(key string) bool { return s.Origin(key) == "default" }
+	cfg.Name = info.Name
+	if unset("cluster.name") {
+		cfg.Cluster = info.Cluster
+	}
+	if bind, err := netip.ParseAddrPort(info.Bind); err == nil && (unset("network.port") || cfg.Port == 0) {
+		cfg.Port = int(bind.Port())
+		if unset("network.bind") {
+			cfg.Bind = bind.Addr().String()
+		}
+	}
+	if addr, err := netip.ParseAddrPort(info.Advertise); err == nil && unset("network.advertise") {
+		cfg.Advertise, cfg.AdvertisePort = addr.Addr().String(), int(addr.Port())
+	}
+}
+
+// sampleMembers prefers live members. A node that is cut off has only failed ones.
+func sampleMembers(ctx context.Context, api *httpapi.Client) (addrs []netip.AddrPort) {
+	view, err := api.Members(ctx, httpapi.Filter{})
+	if err != nil {
+		return nil // the seeds remain, and the findings name each address that was tested
+	}
+	for _, state := range []string{"alive", "suspect", "failed"} {
+		for _, m := range view.Members {
+			if addr, err := netip.ParseAddrPort(m.Addr); err == nil && m.State == state && !m.Local {
+				addrs = append(addrs, addr)
+			}
+		}
+		if len(addrs) > 0 {
+			break
+		}
+	}
+	return addrs[:min(len(addrs), sampledMembers)]
+}
+
+func fileLimit(ctx context.Context, need int, api *httpapi.Client) gossip.Finding {
+	whose, limit, open := "an agent started from this shell", float64(openFileLimit()), 0.0
+	if api != nil {
+		metrics, _ := api.Metrics(ctx) // without them the limit is 0
+		whose, limit, open = "the agent", metrics["process_max_fds"], metrics["process_open_fds"]
+	}
+	f := gossip.Finding{Check: checkFiles, Result: gossip.FindingProblem,
+		Message: fmt.Sprintf("%s may open %.0f files", whose, limit),
+		Fix:     "raise the limit, with LimitNOFILE=65536 in the systemd unit or `ulimit -n 65536`, and restart the agent"}
+	switch {
+	case limit == 0:
+		f.Result, f.Message, f.Fix = gossip.FindingUnchecked, "cannot read the open file limit of "+whose, ""
+	case limit < float64(need):
+		f.Message += fmt.Sprintf(", and needs %d (network.max_streams plus %d)", need, reservedFiles)
+	case open > 0.8*limit:
+		f.Message += fmt.Sprintf(", and has %.0f open", open)
+	default:
+		f.Result, f.Fix = gossip.FindingOK, ""
+	}
+	return f
+}

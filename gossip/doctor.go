@@ -1,0 +1,83 @@
+package gossip
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+
+	"heartbeat/gossip/internal/swim/doctor"
+	"heartbeat/gossip/transport"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Finding is the outcome of one check of Diagnose.
+type Finding = doctor.Finding
+
+// The values of Finding.Result.
+const (
+	FindingOK        = doctor.OK
+	FindingWarning   = doctor.Warning
+	FindingUnchecked = doctor.Unchecked
+	FindingProblem   = doctor.Problem
+)
+
+// Diagnose checks whether a node with this configuration can take part in the cluster that the seeds belong to. It
+// does not join. The node may be running in another process; members are then addresses from its view, which are
+// tested along with the seeds. Every check has at least one finding. An error means that none could begin.
+func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.AddrPort) ([]Finding, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("invalid configuration:\n%w", err)
+	}
+	// A transport on a free port chooses the addresses exactly as the node's would.
+	t, err := transport.New(transport.Config{Bind: cfg.Bind})
+	if err != nil {
+		return nil, err
+	}
+	port := cmp.Or(cfg.Port, t.Port())
+	bound, _, boundErr := t.FinalAdvertiseAddr("", 0)
+	ip, _, err := t.FinalAdvertiseAddr(cfg.Advertise, 0)
+	if err := cmp.Or(err, boundErr, t.Shutdown()); err != nil {
+		return nil, err
+	}
+	bind, err := netip.ParseAddr(cfg.Bind)
+	if err != nil { // the name of an interface
+		bind, _ = netip.AddrFromSlice(bound)
+	}
+	advertise, _ := netip.AddrFromSlice(ip)
+	host := doctor.Host{
+		Name: cfg.Name, Cluster: cfg.Cluster, AcceptPlain: cfg.AcceptPlain, SendPlain: cfg.SendPlain,
+		Bind: netip.AddrPortFrom(bind.Unmap(), uint16(port)), Advertise: netip.AddrPortFrom(advertise, uint16(port)),
+		Local: hostAddrs(), Allowed: cfg.AllowedNetworks, PacketSize: cfg.packetSize(), Timeout: cfg.ProbeTimeout,
+		Seeds: seeds, Members: members, Resolver: net.DefaultResolver,
+	}
+	if cfg.Advertise != "" && cfg.AdvertisePort != 0 {
+		host.Advertise = netip.AddrPortFrom(advertise, uint16(cfg.AdvertisePort))
+	}
+	host.SeedPorts = []int{DefaultPort}
+	if own := int(host.Advertise.Port()); cfg.Port != 0 && own != DefaultPort {
+		host.SeedPorts = []int{own, DefaultPort}
+	}
+	host.IsSelf = selfCheck(host.Advertise, bind.String(), port)
+	if cfg.Keyring != nil {
+		host.Keys = cfg.Keyring.ring.Active()
+	}
+	if cfg.Resolver != nil {
+		host.Resolver = cfg.Resolver
+	}
+	findings := doctor.Run(ctx, host)
+	return findings, ctx.Err()
+}
+
+func (v verbs) Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup) {
+	if v.n.running.Load() {
+		v.n.doctor.Respond(from, seqNo, request)
+	}
+}
+
+func (v verbs) PingTCP(ctx context.Context, name string, addr netip.AddrPort) bool {
+	deadline, _ := ctx.Deadline()
+	return v.n.eye.AnswersStream(ctx, membership.Member{Name: name, Addr: addr}, deadline)
+}

@@ -1,0 +1,56 @@
+package doctor
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/wire"
+)
+
+// recorder is a node without a network, whose callbacks never finish.
+type recorder struct {
+	sent    [][]byte
+	started int
+}
+
+func (r *recorder) Send(_ netip.AddrPort, m []byte) bool                 { r.sent = append(r.sent, m); return true }
+func (r *recorder) Go(func(context.Context)) bool                        { r.started++; return true }
+func (r *recorder) PingTCP(context.Context, string, netip.AddrPort) bool { return false }
+
+func TestResponderIsBounded(t *testing.T) {
+	from := netip.MustParseAddrPort("192.0.2.1:4000")
+	for target, want := range map[string]int{
+		"192.0.2.1": maxCallbacks, "198.51.100.1": 0, "127.0.0.1": 0, "::1": 0, "fe80::1": 0, "0.0.0.0": 0, "224.0.0.1": 0,
+	} {
+		node := new(recorder)
+		r := NewResponder(node, func(ip netip.Addr) bool { return ip.String() != "198.51.100.1" })
+		request := wire.Checkup{Size: 30, Name: "n1", Addr: netip.AddrPortFrom(netip.MustParseAddr(target), 7946)}
+		for range 100 {
+			r.Respond(from, 1, request)
+		}
+		if node.started != want {
+			t.Errorf("%s: %d callbacks, want %d", target, node.started, want)
+		}
+		for _, response := range node.sent {
+			if len(response) > len(request.Encode(wire.Ping, 1)) {
+				t.Fatalf("%s: the response is longer than the request", target)
+			}
+		}
+	}
+}
+
+func TestClockAllowsForTheRoundTrip(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		skew, rtt time.Duration
+		want      string
+	}{{900 * ms, ms, OK}, {1100 * ms, ms, Problem}, {-1100 * ms, ms, Problem}, {1100 * ms, 400 * ms, Unchecked}, {0, 3000 * ms, Unchecked}} {
+		var got string
+		p := peer{udp: true, checkup: new(wire.Checkup), skew: c.skew, rtt: c.rtt}
+		if p.judgeClock(func(_, result, _, _ string, _ ...any) { got = result }); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

@@ -1,0 +1,223 @@
+package doctor
+
+import (
+	"context"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"time"
+
+	"heartbeat/gossip/wire"
+)
+
+const (
+	// tries is how often a packet is sent before its path counts as broken. At 10% loss each way, all fail once in
+	// 20,000 tests.
+	tries = 6
+	// smallPacket is the UDP payload of the first ping. It has room for the longest cluster name, and fits IPv4's
+	// minimum MTU.
+	smallPacket = 400
+	// mtuStep is the precision of the search for the largest packet.
+	mtuStep = 16
+)
+
+func (h *Host) streamTimeout() time.Duration { return max(3*time.Second, 5*h.Timeout) }
+
+func (h *Host) sendKey() []byte {
+	if len(h.Keys) == 0 || h.SendPlain {
+		return nil
+	}
+	return h.Keys[0]
+}
+
+func (h *Host) peeker() *wire.Peeker {
+	var options []wire.PeekerOption
+	if h.AcceptPlain {
+		options = append(options, wire.AcceptPlain())
+	}
+	return wire.NewPeeker(h.Cluster, func() [][]byte { return h.Keys }, options...)
+}
+
+// newSeqNo returns a number far above memberlist's own, so that a misdirected ack completes no member's probe.
+func newSeqNo() uint32 { return wire.OwnPings/2 + rand.Uint32N(wire.OwnPings/2-tries) }
+
+// list requests the peer's member list with an empty state exchange.
+func (h *Host) list(ctx context.Context, p *peer) {
+	p.tcpErr = func() error {
+		ctx, cancel := context.WithTimeout(ctx, h.streamTimeout())
+		defer cancel()
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", p.addr.String())
+		if err != nil {
+			return err
+		}
+		p.connected = true
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
+		request, err := wire.WrapStream([]byte(wire.AskForMembers), h.Cluster, h.sendKey())
+		if err != nil {
+			return err
+		}
+		if _, err := conn.Write(request); err != nil {
+			return err
+		}
+		// A reset may follow a complete refusal, so the read error counts only if the response is unusable.
+		response, readErr := io.ReadAll(io.LimitReader(conn, wire.MaxListing))
+		if response, p.encrypted, err = wire.UnwrapStream(response, h.Cluster, h.Keys); err == nil {
+			p.members, p.refusal, err = wire.ReadListing(response)
+		}
+		if err != nil && readErr != nil {
+			return readErr
+		}
+		return err
+	}()
+}
+
+// socket opens a UDP socket on a free port of the address that the agent would send from.
+func (h *Host) socket() (*net.UDPConn, error) {
+	return net.ListenUDP(network("udp", h.Bind), net.UDPAddrFromAddrPort(netip.AddrPortFrom(h.Bind.Addr(), 0)))
+}
+
+func (h *Host) send(conn *net.UDPConn, to netip.AddrPort, message []byte) {
+	if packet, err := wire.Wrap(message, h.Cluster, h.sendKey()); err == nil {
+		_, _ = conn.WriteToUDPAddrPort(packet, to) // a local firewall's error is one more way to lose the packet
+	}
+}
+
+// exchange sends a request until it is acknowledged, and returns the ack and when its request was sent. delay is how
+// long the peer may work on a request.
+func (h *Host) exchange(ctx context.Context, to netip.AddrPort, delay time.Duration,
+	request func(seqNo uint32) []byte) (ack wire.Seen, sent time.Time, ok bool) {
+	conn, err := h.socket()
+	if err != nil {
+		return ack, sent, false
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	first, peeker, buf := newSeqNo(), h.peeker(), make([]byte, 1<<16)
+	var times []time.Time
+	for try := range uint32(tries) {
+		times = append(times, time.Now())
+		h.send(conn, to, request(first+try))
+		wait := (h.Timeout + delay) / 2
+		if try == tries-1 {
+			wait *= 2
+		}
+		for err = conn.SetReadDeadline(time.Now().Add(wait)); err == nil; {
+			var n int
+			n, err = conn.Read(buf)
+			_ = peeker.Peek(buf[:max(n, 0)], func(s wire.Seen) {
+				if s.Kind == wire.Ack && s.SeqNo-first <= try {
+					ack, sent, ok = s, times[s.SeqNo-first], true
+				}
+			})
+			if ok {
+				return ack, sent, true
+			}
+		}
+	}
+	return ack, sent, false
+}
+
+// echo sends a checkup in a UDP payload of exactly size bytes.
+func (h *Host) echo(ctx context.Context, to netip.AddrPort, size int) (wire.Seen, time.Time, bool) {
+	sample, _ := wire.Wrap(wire.Checkup{Size: size}.Encode(wire.Ping, 0), h.Cluster, h.sendKey())
+	request := wire.Checkup{Size: size - (len(sample) - size)}
+	return h.exchange(ctx, to, 0, func(seqNo uint32) []byte { return request.Encode(wire.Ping, seqNo) })
+}
+
+// ping tests outbound UDP, reads the peer's clock, and finds the largest packet that passes.
+func (h *Host) ping(ctx context.Context, p *peer) {
+	ack, sent, ok := h.echo(ctx, p.addr, smallPacket)
+	if !ok {
+		return
+	}
+	p.udp, p.checkup, p.rtt = true, ack.Checkup, time.Since(sent)
+	if p.checkup != nil {
+		p.skew = sent.Add(p.rtt / 2).Sub(p.checkup.Time)
+	}
+	p.linkName, p.linkMTU = linkTo(p.addr)
+	passes := func(size int) bool { _, _, ok := h.echo(ctx, p.addr, size); return ok }
+	if passes(h.PacketSize) {
+		p.largest = h.PacketSize
+		return
+	}
+	low, high := smallPacket, h.PacketSize
+	for high-low > mtuStep {
+		if middle := (low + high) / 2; passes(middle) {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	// Packet loss, or a peer that stopped meanwhile, must not look like a size limit.
+	if passes(h.PacketSize) {
+		p.largest = h.PacketSize
+	} else if passes(low) {
+		p.largest = low
+	}
+}
+
+// linkTo returns the interface that has the source address for packets to addr. Connecting a UDP socket sends nothing.
+func linkTo(addr netip.AddrPort) (name string, mtu int) {
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(addr))
+	if err != nil {
+		return "", 0
+	}
+	defer conn.Close()
+	interfaces, _ := net.Interfaces()
+	for _, i := range interfaces {
+		addrs, _ := i.Addrs()
+		for _, a := range addrs {
+			if own, ok := a.(*net.IPNet); ok && own.IP.Equal(conn.LocalAddr().(*net.UDPAddr).IP) {
+				return i.Name, i.MTU
+			}
+		}
+	}
+	return "", 0
+}
+
+// inboundUDP has the peer send a packet to the advertised address. Both ways use plain memberlist messages.
+func (h *Host) inboundUDP(ctx context.Context, p *peer, stand *standIn) bool {
+	if stand == nil {
+		_, _, ok := h.exchange(ctx, p.addr, h.Timeout, func(seqNo uint32) []byte {
+			return wire.EncodeIndirectPing(seqNo, h.Name, h.Advertise)
+		})
+		return ok
+	}
+	conn, err := h.socket()
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	seqNo, arrived := stand.expect()
+	for range tries {
+		h.send(conn, p.addr, wire.EncodePingFrom(seqNo, h.Advertise))
+		select {
+		case <-arrived:
+			return true
+		case <-time.After(h.Timeout):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return false
+}
+
+// inboundTCP has the peer connect to the advertised address.
+func (h *Host) inboundTCP(ctx context.Context, p *peer, stand *standIn) wire.Callback {
+	request := wire.Checkup{Name: h.Name, Addr: h.Advertise}
+	if stand != nil {
+		request.Name = stand.name
+	}
+	ack, _, ok := h.exchange(ctx, p.addr, callbackTimeout, func(seqNo uint32) []byte {
+		return request.Encode(wire.Ping, seqNo)
+	})
+	switch {
+	case !ok || ack.Checkup == nil:
+		return wire.CallbackNone
+	case stand != nil && ack.Checkup.TCP == wire.CallbackAnswered && !stand.pinged.Load():
+		return wire.CallbackFailed // something else answered at that address
+	}
+	return ack.Checkup.TCP
+}
