@@ -3,6 +3,8 @@
 package tasks
 
 import (
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -47,6 +49,40 @@ jobs:
 		if !slices.Equal(got, want) || problems != nil {
 			t.Errorf("%s: got %q, %v", name, got, problems)
 		}
+	}
+}
+
+// TestOldTaskFiles pins what the sample's tasks run. Package promises pins the flags themselves.
+func TestOldTaskFiles(t *testing.T) {
+	samples, dir := os.DirFS("../promises/testdata/old/next"), filepath.Join(t.TempDir(), "tasks")
+	if err := os.Mkdir(dir, 0o755); err != nil { // a checkout may be group-writable
+		t.Fatal(err)
+	}
+	for _, name := range []string{"all.yaml", "web.tmpl"} {
+		data, err := fs.ReadFile(samples, "tasks/"+name)
+		if err := errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o := Options{Dir: dir, Flags: func([]string) map[string]FlagType {
+		return map[string]FlagType{
+			"service": "string", "fence": "string", "check": "string", "lease": "duration", "grace": "duration",
+			"failed-for": "duration", "priority": "int", "tries": "int", "retries": "int", "parallel": "int",
+			"eligible": "bool", "track-interface": "list", "kind": "list",
+		}
+	}}
+	declared, err := o.read()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	for _, task := range declared.Tasks {
+		got += fmt.Sprintf("%s: %q\n  user=%q dir=%q env=%q template=%q schedule=%q timezone=%q\n",
+			task.name, task.args("heartbeat", time.Date(2026, 6, 5, 0, 0, 0, 0, time.UTC)),
+			task.user, task.dir, task.env, task.template, task.cron, task.timezone)
+	}
+	if want, err := fs.ReadFile(samples, "tasks.txt"); err != nil || got != string(want) {
+		t.Errorf("got:\n%swant:\n%s%v", got, want, err)
 	}
 }
 

@@ -1,0 +1,91 @@
+//go:build unix
+
+package promises
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/services"
+)
+
+// The samples in testdata/old/next have the formats that came after f3e54e8: voter 2, sessions.db 2, events.db 1 and
+// services.instances. Package tasks opens the task files.
+
+func TestStoredAfterF3e54e8(t *testing.T) {
+	a := &agent{home: t.TempDir()}
+	a.socket = filepath.Join(a.home, "api.sock")
+	for _, name := range []string{"voter", "sessions.db", "events.db"} {
+		r, err := gzip.NewReader(bytes.NewReader(read(t, old("next/data/"+name+".gz"))))
+		if err != nil {
+			t.Fatal(err)
+		}
+		data, err := io.ReadAll(r)
+		if err != nil || name == "voter" && !bytes.HasPrefix(data, []byte("hbvoter2")) {
+			t.Fatalf("%s is not the sample that was recorded: %v", name, err)
+		}
+		write(t, filepath.Join(a.home, "data", name), data)
+	}
+	args := []string{"agent"}
+	for _, setting := range []string{
+		"node.name=n1", "cluster.name=samples", "network.bind=127.0.0.1", "network.port=0", "api.address=unix:" + a.socket,
+		"data_dir=" + a.home + "/data", "sessions.retention=0s",
+		"events.max_age=87600h", // the maximum, which covers the samples until 2036
+	} {
+		args = append(args, "--set", setting)
+	}
+	a.background(t, args...)
+	await(t, func() string { return a.get(t, "/v1/leads") }, `"leads":true`, `"name":"power"`)
+
+	for file, path := range map[string]string{"leads": "/v1/leads", "sessions": "/v1/sessions", "releases": "/v1/sessions/releases"} {
+		for _, lost := range lostJSON(t, read(t, old("next/expected/"+file+".json")), []byte(a.get(t, path))) {
+			t.Errorf("%s: %s", path, lost)
+		}
+	}
+	for file, filter := range map[string]string{"events": "", "lead-events": "--kind lead"} {
+		_, out, problems := heartbeat(t, "--address unix:"+a.socket+" events --since 87600h --follow=false -o jsonl "+filter)
+		for want := range strings.Lines(string(read(t, old("next/expected/"+file+".jsonl")))) {
+			id, _, _ := strings.Cut(want, ",")
+			_, rest, found := strings.Cut(out, id+",")
+			if !found {
+				t.Fatalf("%s is missing from:\n%s%s", want, out, problems)
+			}
+			rest, out, _ = strings.Cut(rest, "\n") // they keep their order
+			for _, lost := range lostJSON(t, []byte(want), []byte(id+","+rest)) {
+				t.Errorf("%s: %s", id, lost)
+			}
+		}
+	}
+
+	// No list shows earlier runs or a fence that is due.
+	run := []string{"--address", "unix:" + a.socket, "lead", "run"}
+	await(t, a.background(t, append(run, "nightly", "--run", "monday", "--", "true")...), "has already succeeded")
+	await(t, a.background(t, append(run, "power", "--fence", "true", "--", "echo", "done")...), "done\n", "fencing the previous leader")
+}
+
+func TestOldInstances(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "agent.yaml") // a checkout may be group-writable
+	write(t, file, read(t, old("next/agent.yaml")))
+	settings, err := config.Resolve(config.Sources{File: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings.ServicesDir = t.TempDir()
+	files, err := services.Read(settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	now, err := json.Marshal(files.Services)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, lost := range lostJSON(t, read(t, old("next/definitions.json")), now) {
+		t.Error(lost)
+	}
+}
