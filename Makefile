@@ -163,7 +163,7 @@ boards: ## check that gossiped state converges after churn, partitions and resta
 
 .PHONY: lead-world
 lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
-	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases' -world-hours $(or $(HOURS),1000) -v -timeout 6h
+	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
 .PHONY: key-rotations
 key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway

@@ -264,6 +264,56 @@ func TestCrashDuringAFence(t *testing.T) {
 	eventually(t, func() error { return held(n3, 0) })
 }
 
+// TestBootstrapAfterAWipe wipes the only voter twice: while the other agent is paused, and while it runs.
+func TestBootstrapAfterAWipe(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents := startCluster(t, 2)
+	n1, n2 := agents[0], agents[1]
+	info, err := n1.client.Info(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	n1.env = append(n1.env, "HEARTBEAT_NETWORK_PORT="+info.Advertise[strings.LastIndex(info.Advertise, ":")+1:])
+	wipe := func() {
+		n1.signal(syscall.SIGKILL)
+		<-n1.done
+		n1.env = append(n1.env, "HEARTBEAT_DATA_DIR="+t.TempDir())
+		n1.start()
+	}
+	bootstrap := func(want string, flags ...string) {
+		t.Helper()
+		out, errs, status := heartbeat(t, nil, append([]string{"lead", "voters", "n1", "--new", "--address", n1.api}, flags...)...)
+		if status != 0 || !strings.Contains(out, want) || strings.Contains(out, "election") != strings.Contains(want, "election") {
+			t.Fatalf("status %d, want %q: %s%s", status, want, out, errs)
+		}
+	}
+	follow := func(leaseMS float64) {
+		t.Helper()
+		for _, a := range []*agent{n2, n1} {
+			eventually(t, func() error {
+				if all, err := a.client.Leads(t.Context()); err != nil || all.LeaseMS != leaseMS || !all.Voters[0].Answers {
+					return fmt.Errorf("%s lists %+v, %v", a.name, all, err)
+				}
+				return nil
+			})
+		}
+	}
+	bootstrap("lease is 4s", "--lease", "4s")
+	follow(4000)
+
+	n2.signal(syscall.SIGSTOP)
+	wipe()
+	bootstrap("the first election is in 2m0s", "--lease", "1m", "--previous-lease", "2m")
+	n2.signal(syscall.SIGCONT)
+	follow(60000)
+
+	wipe()
+	eventually(t, n1.sees(2, 0, 0))
+	bootstrap("the first election is in 2m0s", "--lease", "5s")
+	follow(5000)
+}
+
 // TestScheduledJob invokes a job on two hosts. Its record must outlive the lead and a crash of the only voter.
 func TestScheduledJob(t *testing.T) {
 	testtier.System(t)
