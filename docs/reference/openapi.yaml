@@ -162,17 +162,9 @@ paths:
       tags:
       - announcements
       x-role: app
-  /v1/debug/{name}:
+  /v1/debug/goroutine:
     get:
-      description: The name is `log` for the latest 1024 log lines, or `goroutine` or `heap` for that profile in
-        pprof's text format.
-      operationId: getDebugByName
-      parameters:
-      - in: path
-        name: name
-        required: true
-        schema:
-          type: string
+      operationId: getDebugGoroutine
       responses:
         '200':
           content:
@@ -182,7 +174,40 @@ paths:
           description: Success.
         default:
           $ref: '#/components/responses/Problem'
-      summary: Get text for a bug report
+      summary: Get the goroutine profile, in pprof's text format
+      tags:
+      - membership
+      x-role: admin
+  /v1/debug/heap:
+    get:
+      operationId: getDebugHeap
+      responses:
+        '200':
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get the heap profile, in pprof's text format
+      tags:
+      - membership
+      x-role: admin
+  /v1/debug/log:
+    get:
+      description: There are up to 1024, each a JSON object.
+      operationId: getDebugLog
+      responses:
+        '200':
+          content:
+            text/plain:
+              schema:
+                type: string
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get the latest log lines
       tags:
       - membership
       x-role: admin

@@ -2,32 +2,33 @@ package httpapi
 
 import (
 	"bytes"
-	"fmt"
 	"net/http"
 	"runtime/pprof"
 )
 
-// getDebug returns text for a bug report.
-func (s *Server) getDebug(w http.ResponseWriter, r *http.Request) error {
-	var text bytes.Buffer
-	switch name := r.PathValue("name"); name {
-	case "goroutine", "heap":
-		// This format has stacks and counts, but no arguments or other memory, which could hold a key.
+// getProfile serves pprof's text format. It has stacks and counts, but no arguments or other memory, which could hold
+// a key.
+func getProfile(name string) handler {
+	return func(w http.ResponseWriter, _ *http.Request) error {
+		var text bytes.Buffer
 		if err := pprof.Lookup(name).WriteTo(&text, 1); err != nil {
 			return err
 		}
-	case "log":
-		source, ok := s.cfg.Logs.(interface{ Recent() []byte })
-		if !ok {
-			return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent keeps no log lines",
-				"read its log where it is written")
-		}
-		text.Write(source.Recent())
-	default:
-		return newProblem(http.StatusBadRequest, ProblemBadRequest, fmt.Sprintf("unknown name %q", name),
-			"use log, goroutine or heap")
+		return writeText(w, text.Bytes())
 	}
+}
+
+func (s *Server) getRecentLog(w http.ResponseWriter, _ *http.Request) error {
+	source, ok := s.cfg.Logs.(interface{ Recent() []byte })
+	if !ok {
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent keeps no log lines",
+			"read its log where it is written")
+	}
+	return writeText(w, source.Recent())
+}
+
+func writeText(w http.ResponseWriter, text []byte) error {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = text.WriteTo(w) // fails only if the client is gone
+	_, _ = w.Write(text) // fails only if the client is gone
 	return nil
 }

@@ -24,6 +24,8 @@ var allowed = map[string]string{
 	"/v1/sessions/releases/ack": "POST", "/v1/sessions/releases/retry": "POST", "/v1/sessions/releases/discard": "POST",
 	"/v1/status": "GET, HEAD",
 
+	"/v1/debug/log": "GET, HEAD", "/v1/debug/goroutine": "GET, HEAD", "/v1/debug/heap": "GET, HEAD",
+
 	"/healthz": "GET, HEAD", "/readyz": "GET, HEAD", "/metrics": "GET, HEAD",
 }
 

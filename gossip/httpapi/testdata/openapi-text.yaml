@@ -42,8 +42,9 @@ routes:
     change. The notices `lost` and `reset`, and changes of the node's condition, pass every filter.
   GET /v1/logs: Stream the agent's log. The stream starts now and has no IDs. The data of each `log` event is one JSON
     log line. A slow subscriber, or a line over 16 kB, causes a `lost` event.
-  GET /v1/debug/{name}: Get text for a bug report. The name is `log` for the latest 1024 log lines, or `goroutine` or
-    `heap` for that profile in pprof's text format.
+  GET /v1/debug/log: Get the latest log lines. There are up to 1024, each a JSON object.
+  GET /v1/debug/goroutine: Get the goroutine profile, in pprof's text format.
+  GET /v1/debug/heap: Get the heap profile, in pprof's text format.
   GET /healthz: Check that the process responds.
   GET /readyz: Check that the node has joined. The status is 503 before it has joined, while others cannot reach its
     advertised address, and after it has left. An isolated node stays ready, because a restart would not help.

@@ -42,7 +42,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 		"/v1/history", "/v1/why/n3", "/v1/partitions", "/v1/tags", "/v1/keys", "/v1/services", "/v1/announcements",
 		"/v1/status", "/v1/leads", "/v1/sessions", "/healthz", "/readyz", "/metrics"}
 	get(lists...)
-	get("/v1/debug/log")
+	get("/v1/debug/log", "/v1/debug/goroutine", "/v1/debug/heap")
 	api.call(n1, "GET /v1/members/nobody", "", 404)
 	api.call(n1, "GET /check/web", "", 503)
 	api.call(n1, "GET /lead/db", "", 503)
