@@ -157,6 +157,10 @@ verdict-bars: ## compare failure detection with memberlist (PART=crash and other
 search: ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
 	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
+.PHONY: links
+links: ## check the conclusions of `heartbeat links` under six network faults and none, at 7 and 30 nodes (100 seeds)
+	nice $(GO) test ./simulator/virtual -count=1 -run TestLinkConclusions -link-seeds 100 -v -timeout 4h
+
 .PHONY: boards
 boards: ## check that gossiped state converges after churn, partitions and restarts (50 seeds)
 	nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h

@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"time"
+
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/wire"
 )
@@ -71,6 +73,22 @@ func (n *Node) stateChanged() {
 	for _, c := range n.components {
 		if c.OnState != nil {
 			c.OnState()
+		}
+	}
+}
+
+func (n *Node) awake() {
+	for i := range n.components {
+		if f := n.components[i].OnAwake; f != nil {
+			f()
+		}
+	}
+}
+
+func (v verbs) Probed(member string, rtt time.Duration, answered bool) {
+	for i := range v.n.components {
+		if f := v.n.components[i].OnProbe; f != nil {
+			f(member, rtt, answered)
 		}
 	}
 }

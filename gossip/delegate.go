@@ -173,6 +173,7 @@ func (d delegate) NotifyMsg(b []byte) {
 
 // GetBroadcasts hands out our messages that wait to be gossiped.
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
+	d.n.awake()
 	return d.n.outbox.Broadcasts(overhead, limit)
 }
 

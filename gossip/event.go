@@ -5,6 +5,7 @@ import (
 
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/links"
 	"heartbeat/membership"
 )
 
@@ -38,6 +39,10 @@ type EventDetail = component.Event
 const (
 	// EventLead reports a leader change. Its fields are lead, term, state, cause and previous: see docs/lead.md.
 	EventLead = leading.EventKind
+	// EventLink reports that this node's link to a member broke or recovered. Its field is state: see docs/diagnose.md.
+	EventLink = links.EventLink
+	// EventPause reports that a member's process was paused. Its fields are began and duration_ms.
+	EventPause = links.EventPause
 	// EventAll selects every opt-in kind, including those of later releases.
 	EventAll = "all"
 )

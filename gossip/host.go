@@ -43,24 +43,59 @@ func (h componentHost) Emit(e component.Event) {
 
 // Unicast uses a packet if the message fits into one, and otherwise a stream.
 func (h componentHost) Unicast(to string, topic uint8, body []byte) {
+	switch m, message := h.addressed(to, topic, body); {
+	case message == nil:
+	case len(message) <= h.n.cfg.packetSize()-packet.MaxFrame:
+		h.Send(m.Addr, wire.EncodeUsers([][]byte{message}))
+	default:
+		h.Go(func(context.Context) { h.stream(m, message) })
+	}
+}
+
+func (h componentHost) UnicastTCP(to string, topic uint8, body []byte) {
+	if m, message := h.addressed(to, topic, body); message != nil {
+		h.stream(m, message)
+	}
+}
+
+// addressed returns a nil message if it cannot be sent to that member.
+func (h componentHost) addressed(to string, topic uint8, body []byte) (membership.Member, []byte) {
 	m, known := h.View().Member(to)
 	if !known || m.State == membership.Left || h.Plain(m.Addr) {
-		return
+		return m, nil
 	}
 	message, err := wire.Encode(&wire.Letter{About: topic, From: h.n.cfg.Name, Body: body})
 	if err != nil {
 		h.n.log.Debug().Err(err).Str("member", to).Msg("a message was not sent")
-		return
+		return m, nil
 	}
-	if len(message) <= h.n.cfg.packetSize()-packet.MaxFrame {
-		h.Send(m.Addr, wire.EncodeUsers([][]byte{message}))
-		return
+	return m, message
+}
+
+func (h componentHost) stream(m membership.Member, message []byte) {
+	if err := h.SendOnStream(m, message); err != nil {
+		h.n.log.Debug().Err(err).Str("member", m.Name).Msg("a message was not sent; it is sent again when it is needed")
 	}
-	h.Go(func(context.Context) {
-		if err := h.SendOnStream(m, message); err != nil {
-			h.n.log.Debug().Err(err).Str("member", to).Msg("a message was not sent; it is sent again when it is needed")
-		}
-	})
+}
+
+func (h componentHost) Ping(ctx context.Context, m membership.Member, timeout time.Duration) (time.Duration, bool) {
+	return h.n.eye.Ping(ctx, m, timeout)
+}
+
+func (h componentHost) PingVia(ctx context.Context, m membership.Member, via []netip.AddrPort, d time.Duration) bool {
+	return h.n.eye.PingVia(ctx, m, via, d)
+}
+
+func (h componentHost) PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool {
+	return h.n.eye.AnswersStream(ctx, m, time.Now().Add(timeout))
+}
+
+func (h componentHost) LastHeard(m membership.Member) time.Time {
+	return h.n.tap.LastHeard(m.Name, m.Addr)
+}
+
+func (h componentHost) Refused(m membership.Member, since time.Time) bool {
+	return h.n.tap.RefusedBy(m.Addr, since)
 }
 
 func (h componentHost) SendOnStream(to membership.Member, message []byte) error {

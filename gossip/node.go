@@ -24,6 +24,7 @@ import (
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/rotation"
 	"heartbeat/gossip/internal/services"
 	"heartbeat/gossip/internal/sessions"
@@ -146,6 +147,9 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, cfg.rotation(n.missing)),
+		links.Component(h, links.Config{
+			Kind: uint8(SlotLinks), ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
+		}),
 	}
 	n.boards.OnChange(n.stateChanged)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -178,6 +182,11 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	if cfg.HealInterval > 0 {
 		n.loop.Go(func() { n.healer.Run(n.ctx) })
+	}
+	for _, c := range n.components {
+		if c.Run != nil {
+			n.goOn(c.Run)
+		}
 	}
 	if n.log.Warn().Enabled() {
 		n.logging.Go(n.logChanges)
@@ -253,7 +262,7 @@ func (n *Node) makeTap() {
 	n.tap = tap.New(verbs{n}, tap.Config{
 		Name: c.Name, Cluster: c.Cluster, Port: uint16(c.Port), Allowed: n.allowed, Keys: keys, AcceptPlain: c.AcceptPlain, SendPlain: c.SendPlain,
 		Verdicts: c.Detector == DetectorVerdicts, HidePort: n.sockets != nil, VouchFor: vouchedRounds * c.GossipInterval,
-		Book: n.book, Contact: n.contact, Logger: c.Logger,
+		ProbeTimeout: c.ProbeTimeout, LostAfter: 3 * c.ProbeInterval, Book: n.book, Contact: n.contact, Logger: c.Logger,
 	})
 	n.eye = looks.New(verbs{n}, looks.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, Silence: c.VerdictSilence, IndirectProbes: c.IndirectProbes,

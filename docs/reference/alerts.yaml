@@ -159,12 +159,21 @@ groups:
           summary: '{{ $labels.instance }} cannot save its state'
           description: 'A restart would lose recent changes. `heartbeat status` shows the file and the error.'
 
+      - alert: HeartbeatLinkProblem
+        expr: max by (job, code) (heartbeat_problem{code=~"link_broken|link_degraded"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The network between members of {{ $labels.job }} has the problem {{ $labels.code }}'
+          description: 'Run `heartbeat links`, which shows the hosts and the direction.'
+
       # Any problem without a rule of its own, including those of later releases.
       - alert: HeartbeatOtherProblem
         expr: >-
           max by (job, code) (heartbeat_problem{severity=~"critical|warning",
           code!~"member_failed|partitioned|address_unreachable|service_down|service_fail_open|check_failing|task_failed",
           code!~"lead_no_leader|lead_no_eligible_host|no_voters|voter_no_quorum|voter_failed|voter_unreachable|voter_state_lost",
+          code!~"link_broken|link_degraded",
           code!~"job_failed|job_interrupted|job_overdue|release_backlog|releases_dropped|state_unsaved|session_store_failing"})
         for: 5m
         labels: {severity: warning}

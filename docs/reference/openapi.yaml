@@ -897,6 +897,47 @@ paths:
       tags:
       - membership
       x-role: admin
+  /v1/links:
+    get:
+      description: The node asks every member for its evidence. The HTTP status is 200 even if there are problems,
+        so check `ok`. See diagnose.md.
+      operationId: getLinks
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Links'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get the state of the links between members
+      tags:
+      - links
+      x-role: read
+  /v1/links/probe:
+    post:
+      description: Every member tests up to 32 links by UDP and TCP, which takes up to ten seconds.
+      operationId: postLinksProbe
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Links'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Test the links between members now
+      tags:
+      - links
+      x-role: admin
   /v1/logs:
     get:
       description: The stream starts now and has no IDs. The data of each `log` event is one JSON log line. A slow
@@ -922,6 +963,22 @@ paths:
       tags:
       - membership
       x-role: admin
+  /v1/measurements:
+    get:
+      operationId: getMeasurements
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Measurements'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get the pauses, loss and round-trip times that each member has measured
+      tags:
+      - links
+      x-role: read
   /v1/members:
     get:
       description: A member must match all given filters. Send the response's ETag as If-None-Match to get 304 while
@@ -2632,6 +2689,183 @@ components:
       required:
       - left
       type: object
+    LinkPair:
+      properties:
+        age_ms:
+          description: Age of the evidence.
+          format: double
+          type: number
+        from:
+          description: The sending member.
+          type: string
+        loss:
+          description: Share of round trips lost, from 0 to 1.
+          format: double
+          type: number
+        rtt_ms:
+          description: Round-trip time; 0 if no round trip succeeded.
+          format: double
+          type: number
+        state:
+          description: '`ok`, `no-answer`, or the state of a problem. Both directions agree unless only one is known
+            to fail.'
+          type: string
+        to:
+          description: The receiving member.
+          type: string
+      required:
+      - from
+      - to
+      - state
+      - loss
+      - rtt_ms
+      - age_ms
+      type: object
+    LinkProblem:
+      properties:
+        checked:
+          description: When a test last found it.
+          format: date-time
+          type: string
+        directed:
+          description: Only packets from `from` to `to` are affected.
+          type: boolean
+        from:
+          description: One side, for people. It is a list of names, a tag as `key=value`, or `*` for the other members.
+          type: string
+        from_members:
+          description: The members on the `from` side that have the problem.
+          items:
+            type: string
+          type: array
+        loss:
+          description: Mean share of round trips lost, from 0 to 1.
+          format: double
+          type: number
+        measured:
+          description: The same, plus the pairs between the two sides that were found healthy since it began.
+          type: integer
+        message:
+          description: The problem in words.
+          type: string
+        pairs:
+          description: Number of pairs of members that have the problem.
+          type: integer
+        rtt_ms:
+          description: Median round-trip time; 0 if no round trip succeeded.
+          format: double
+          type: number
+        since:
+          description: When a test first found the problem.
+          format: date-time
+          type: string
+        state:
+          description: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `lossy`, `slow`.
+          type: string
+        to:
+          description: The other side, in the same form.
+          type: string
+        to_members:
+          description: The members on the `to` side that have the problem.
+          items:
+            type: string
+          type: array
+      required:
+      - state
+      - from
+      - to
+      - from_members
+      - to_members
+      - directed
+      - pairs
+      - measured
+      - loss
+      - rtt_ms
+      - since
+      - checked
+      - message
+      type: object
+    LinkUnknown:
+      properties:
+        members:
+          description: The members concerned.
+          items:
+            type: string
+          type: array
+        message:
+          description: The reason in words.
+          type: string
+        reason:
+          description: One of `stopped`, `unreachable`, `no_report`, `unmeasured`, `inconclusive`.
+          type: string
+      required:
+      - reason
+      - members
+      - message
+      type: object
+    Links:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        measured:
+          description: Number of pairs of members for which there is evidence.
+          type: integer
+        members:
+          description: All members that have not left, sorted by name.
+          items:
+            type: string
+          type: array
+        node:
+          description: The node that responded.
+          type: string
+        ok:
+          description: No link has a problem, and nothing is unknown.
+          type: boolean
+        oldest_ms:
+          description: Age of the oldest evidence.
+          format: double
+          type: number
+        pairs:
+          description: The matrix. With more than 64 members, it has only the entries that are not `ok`, and at
+            most 4096.
+          items:
+            $ref: '#/components/schemas/LinkPair'
+          type: array
+        pairs_omitted:
+          description: Number of entries left out of `pairs`.
+          type: integer
+        probed:
+          description: The members tested their links for this request.
+          type: boolean
+        problems:
+          description: Sorted worst first.
+          items:
+            $ref: '#/components/schemas/LinkProblem'
+          type: array
+        summary:
+          description: One line for people.
+          type: string
+        unknown:
+          description: Members whose links are not completely known, by reason.
+          items:
+            $ref: '#/components/schemas/LinkUnknown'
+          type: array
+      required:
+      - node
+      - at
+      - probed
+      - ok
+      - summary
+      - members
+      - problems
+      - unknown
+      - measured
+      - oldest_ms
+      - pairs
+      - pairs_omitted
+      type: object
     LogLine:
       additionalProperties: true
       properties:
@@ -2642,6 +2876,31 @@ components:
           format: int64
           minimum: 0
           type: integer
+      type: object
+    Measurements:
+      properties:
+        at:
+          description: When the response was produced.
+          format: date-time
+          type: string
+        members:
+          description: The members that reported, sorted by name. Times are by the responding node's clock.
+          items:
+            $ref: '#/components/schemas/MemberMeasurements'
+          type: array
+        node:
+          description: The node that responded.
+          type: string
+        unknown:
+          description: The members that did not report.
+          items:
+            type: string
+          type: array
+      required:
+      - node
+      - at
+      - members
+      - unknown
       type: object
     Member:
       properties:
@@ -2771,6 +3030,53 @@ components:
       required:
       - name
       - keys
+      type: object
+    MemberMeasurements:
+      properties:
+        lost:
+          description: Probes without a direct answer. Links that are known to be broken are left out.
+          type: integer
+        name:
+          description: The member's name.
+          type: string
+        pause_count:
+          description: Number of all pauses.
+          type: integer
+        pauses:
+          description: The 32 longest pauses, oldest first.
+          items:
+            $ref: '#/components/schemas/Pause'
+          type: array
+        probes:
+          description: Direct UDP probes of members that were not suspected. All counts are halved when this reaches
+            65536.
+          type: integer
+        rtt_p50_ms:
+          description: Median round-trip time, accurate to 9%; 0 without samples.
+          format: double
+          type: number
+        rtt_p90_ms:
+          description: The 90th percentile.
+          format: double
+          type: number
+        rtt_p99_ms:
+          description: The 99th percentile.
+          format: double
+          type: number
+        since:
+          description: When its process began to measure.
+          format: date-time
+          type: string
+      required:
+      - name
+      - since
+      - probes
+      - lost
+      - rtt_p50_ms
+      - rtt_p90_ms
+      - rtt_p99_ms
+      - pauses
+      - pause_count
       type: object
     Members:
       properties:
@@ -2909,6 +3215,20 @@ components:
       - failed
       - not_asked
       - unknown
+      type: object
+    Pause:
+      properties:
+        at:
+          description: When the pause began.
+          format: date-time
+          type: string
+        duration_ms:
+          description: Its length, which can be too long by one gossip interval.
+          format: double
+          type: number
+      required:
+      - at
+      - duration_ms
       type: object
     PendingRelease:
       properties:

@@ -45,6 +45,9 @@ var contracts = map[string]contract{
 		},
 		metric: `heartbeat_problem{code="custom",severity="warning",subject=""} 1`,
 	},
+	FeatureLinks: {
+		use: func(*testing.T, *gossip.Node) error { return nil }, metric: `heartbeat_link_problems{state="broken"} 0`,
+	},
 	FeatureKeys: {use: func(*testing.T, *gossip.Node) error { return nil }, metric: "heartbeat_encryption_keys 0"},
 	FeatureAnnouncements: {
 		use:    func(_ *testing.T, n *gossip.Node) error { return n.Announce("deploy", "v2") },

@@ -23,6 +23,7 @@ var allowed = map[string]string{
 	"/v1/sessions/open": "POST", "/v1/sessions/close": "POST", "/v1/sessions/releases": "GET, HEAD", "/v1/sessions/releases/claim": "POST",
 	"/v1/sessions/releases/ack": "POST", "/v1/sessions/releases/retry": "POST", "/v1/sessions/releases/discard": "POST",
 	"/v1/status": "GET, HEAD",
+	"/v1/links":  "GET, HEAD", "/v1/links/probe": "POST", "/v1/measurements": "GET, HEAD",
 
 	"/v1/debug/log": "GET, HEAD", "/v1/debug/goroutine": "GET, HEAD", "/v1/debug/heap": "GET, HEAD",
 

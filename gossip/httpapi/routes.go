@@ -17,6 +17,7 @@ func (s *Server) capabilities() []capability {
 		s.sessionsAPI(),
 		s.keysAPI(),
 		s.statusAPI(),
+		s.linksAPI(),
 	}
 }
 

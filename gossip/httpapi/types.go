@@ -221,8 +221,10 @@ type Event struct {
 
 // Kinds for EventOptions.Include.
 const (
-	EventLead = gossip.EventLead // a leader change
-	EventAll  = gossip.EventAll  // every opt-in kind
+	EventLead  = gossip.EventLead  // a leader change
+	EventLink  = gossip.EventLink  // a link of the node broke or recovered
+	EventPause = gossip.EventPause // a member's process was paused
+	EventAll   = gossip.EventAll   // every opt-in kind
 )
 
 // Notices among the events.

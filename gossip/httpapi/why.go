@@ -42,6 +42,7 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) error {
 		why.Case = &cases[len(cases)-1].Case
 	}
 	why.Story = (&story{why: &why, cases: cases}).tell()
+	why.Story = append(why.Story, s.selfReport(name)...)
 	WriteJSON(w, why)
 	return nil
 }

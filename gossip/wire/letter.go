@@ -9,6 +9,7 @@ const (
 	AboutSessions = 2 // see package gossip/internal/sessions/session
 	AboutServices = 3 // see package gossip/internal/services
 	AboutStatus   = 4 // see package gossip/internal/status
+	AboutLinks    = 5 // see package gossip/internal/links
 	AboutKeys     = 9 // see package gossip/internal/rotation
 )
 

@@ -109,6 +109,7 @@ tests:
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="job_overdue", severity="warning", subject="nightly"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="release_backlog", severity="warning", subject=""}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="state_unsaved", severity="warning", subject="board"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="link_broken", severity="warning", subject="n2"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="sessions_full", severity="warning", subject=""}', values: '1+0x20'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -129,6 +130,7 @@ tests:
           - {labels: '{alertname="HeartbeatJobOverdue"}', value: 1}
           - {labels: '{alertname="HeartbeatReleaseBacklog"}', value: 1}
           - {labels: '{alertname="HeartbeatStateUnsaved"}', value: 1}
+          - {labels: '{alertname="HeartbeatLinkProblem"}', value: 1}
           - {labels: '{alertname="HeartbeatOtherProblem"}', value: 1}
 
   - name: a voter reboots, one agent of three loses sight of a service, and there is advice

@@ -103,6 +103,11 @@ routes:
   POST /v1/sessions/releases/discard: Remove pending releases without delivering them.
   GET /v1/status: Get the problems of the whole cluster. The node asks every live member, and waits a few seconds for
     those that do not respond. The HTTP status is 200 even if there are problems, so check `ok`. See monitoring.md.
+  GET /v1/links: Get the state of the links between members. The node asks every member for its evidence. The HTTP
+    status is 200 even if there are problems, so check `ok`. See diagnose.md.
+  POST /v1/links/probe: Test the links between members now. Every member tests up to 32 links by UDP and TCP, which
+    takes up to ten seconds.
+  GET /v1/measurements: Get the pauses, loss and round-trip times that each member has measured.
 
 parameters:
   state: Match any of `alive`, `suspect`, `failed`, `left`. Separate them with commas or repeat the parameter.
@@ -501,6 +506,58 @@ fields:
     voters: As in GET /v1/leads.
     sessions: Open sessions on the reporting members.
     pending_releases: Ended sessions that no releaser has acknowledged, on the reporting members.
+  Links:
+    probed: The members tested their links for this request.
+    ok: No link has a problem, and nothing is unknown.
+    summary: One line for people.
+    members: All members that have not left, sorted by name.
+    problems: Sorted worst first.
+    unknown: Members whose links are not completely known, by reason.
+    measured: Number of pairs of members for which there is evidence.
+    oldest_ms: Age of the oldest evidence.
+    pairs: The matrix. With more than 64 members, it has only the entries that are not `ok`, and at most 4096.
+    pairs_omitted: Number of entries left out of `pairs`.
+  LinkProblem:
+    state: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `lossy`, `slow`.
+    from: One side, for people. It is a list of names, a tag as `key=value`, or `*` for the other members.
+    to: The other side, in the same form.
+    from_members: The members on the `from` side that have the problem.
+    to_members: The members on the `to` side that have the problem.
+    directed: Only packets from `from` to `to` are affected.
+    pairs: Number of pairs of members that have the problem.
+    measured: The same, plus the pairs between the two sides that were found healthy since it began.
+    loss: Mean share of round trips lost, from 0 to 1.
+    rtt_ms: Median round-trip time; 0 if no round trip succeeded.
+    since: When a test first found the problem.
+    checked: When a test last found it.
+    message: The problem in words.
+  LinkUnknown:
+    reason: One of `stopped`, `unreachable`, `no_report`, `unmeasured`, `inconclusive`.
+    members: The members concerned.
+    message: The reason in words.
+  LinkPair:
+    from: The sending member.
+    to: The receiving member.
+    state: "`ok`, `no-answer`, or the state of a problem. Both directions agree unless only one is known to fail."
+    loss: Share of round trips lost, from 0 to 1.
+    rtt_ms: Round-trip time; 0 if no round trip succeeded.
+    age_ms: Age of the evidence.
+  Measurements:
+    members: The members that reported, sorted by name. Times are by the responding node's clock.
+    unknown: The members that did not report.
+  MemberMeasurements:
+    name: The member's name.
+    since: When its process began to measure.
+    probes: Direct UDP probes of members that were not suspected. All counts are halved when this reaches 65536.
+    lost: Probes without a direct answer. Links that are known to be broken are left out.
+    rtt_p50_ms: Median round-trip time, accurate to 9%; 0 without samples.
+    rtt_p90_ms: The 90th percentile.
+    rtt_p99_ms: The 99th percentile.
+    pauses: The 32 longest pauses, oldest first.
+    pause_count: Number of all pauses.
+  Pause:
+    at: When the pause began.
+    duration_ms: Its length, which can be too long by one gossip interval.
   StatusProblem:
     code: Identifies the kind of problem. Later releases add codes.
     severity: One of `critical`, `warning`, `unknown`, `advice`.

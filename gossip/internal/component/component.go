@@ -3,8 +3,9 @@
 //
 // Invariants:
 //   - A component is constructed before the network starts. Its constructor may call only Name, Started and Logger.
-//   - OnMessage and OnView run under the node's locks. They must not block, and may call no Host method but Go.
-//   - An unused component costs no goroutine and no traffic: start work with a wait.Worker.
+//   - Handlers other than OnState run under the node's locks. They must not block, and may call no Host method but Go.
+//   - An unused component costs no goroutine and no traffic: start work with a wait.Worker. Run is only for work that
+//     every node always does.
 package component
 
 import (
@@ -38,9 +39,21 @@ type Host interface {
 
 	// Unicast sends a message to the component with that Topic on a member, even a failed one. It may be lost.
 	Unicast(member string, topic uint8, body []byte)
+	// UnicastTCP is Unicast over a connection of its own. It blocks for up to the stream timeout.
+	UnicastTCP(member string, topic uint8, body []byte)
 	// Dial connects to a member's gossip port. Connect tests any TCP address and closes the connection.
 	Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error)
 	Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error
+
+	// Ping, PingVia and PingTCP send memberlist's pings, which every member answers: directly by UDP, through relays
+	// and by TCP. The member adds pending gossip to each UDP ack, so many pings in a row would use up its retransmissions.
+	Ping(ctx context.Context, m membership.Member, timeout time.Duration) (rtt time.Duration, answered bool)
+	PingVia(ctx context.Context, m membership.Member, relays []netip.AddrPort, timeout time.Duration) bool
+	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
+	// LastHeard is when the member's last UDP packet arrived. It may be zero if that was more than 90 s ago.
+	LastHeard(membership.Member) time.Time
+	// Refused reports whether the member's host has said, since that time, that nothing listens on its UDP port.
+	Refused(m membership.Member, since time.Time) bool
 
 	// Post sets an entry of this node's gossiped state. A nil body removes it.
 	Post(key string, kind uint8, body []byte) error
@@ -61,6 +74,11 @@ type Component struct {
 	OnMessage func(from string, body []byte)
 	OnView    func() // membership changed
 	OnState   func() // a member's gossiped state changed
+	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
+	OnProbe func(member string, rtt time.Duration, answered bool)
+	OnAwake func() // the process is running; called about once per gossip interval while there are other members
+
+	Run func(context.Context) // runs from the start of the network until Close
 
 	Store    *Store
 	Problems func() []Problem

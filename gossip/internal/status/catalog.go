@@ -74,6 +74,11 @@ var catalog = map[string]entry{
 	"more_problems": {severity: Warning, perNode: true,
 		message: "$count more problems on $nodes are not listed", command: "heartbeat status", runOn: "$node"},
 
+	"link_broken": {severity: Warning, subject: "member",
+		message: "the network between $nodes and $member is broken ($state)", command: "heartbeat links"},
+	"link_degraded": {severity: Warning, subject: "member",
+		message: "the network between $nodes and $member is $state", command: "heartbeat links"},
+
 	"service_down": {severity: Critical, subject: "service", derived: true,
 		message: "service $service has no healthy instance", command: "heartbeat services $service"},
 	"service_fail_open": {severity: Critical, subject: "service", derived: true,

@@ -7,6 +7,7 @@ func (a *app) commands() []*cli.Command {
 	return []*cli.Command{
 		a.agentVerb(),
 		a.statusVerb(),
+		a.linksVerb(),
 		a.membersVerb(),
 		a.infoVerb(),
 		a.joinVerb(),

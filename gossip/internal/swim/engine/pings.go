@@ -119,13 +119,16 @@ func (p ping) watched() bool {
 	return slices.ContainsFunc(p.watches, func(w *Watch) bool { return !w.forgotten })
 }
 
-// Addressed takes for whom a ping is that was sent just now.
-func (t *Pings) Addressed(seqNo uint32, name string) {
+// Addressed takes for whom a ping is that was sent just now, and reports whether that member is being watched.
+func (t *Pings) Addressed(seqNo uint32, name string) (watched bool) {
+	if t.Watches() == 0 {
+		return false
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, known := t.open[seqNo]
 	if !known {
-		return
+		return len(t.watches[name]) > 0
 	}
 	for _, w := range t.watches[name] {
 		if !w.over {
@@ -134,6 +137,7 @@ func (t *Pings) Addressed(seqNo uint32, name string) {
 		}
 	}
 	t.open[seqNo] = p
+	return len(t.watches[name]) > 0
 }
 
 // Acked takes that a ping of the engine's was answered, and says whether it waited for that. What is answered is forgotten: else many that are answered at once would push

@@ -59,6 +59,7 @@ func (e *Eye) Probe(ctx context.Context, m membership.Member) (answered bool) {
 func (e *Eye) Inquire(m membership.Member) Inquiry {
 	q := Inquiry{eye: e, member: m, began: time.Now(), wait: e.timeout(m.Name)}
 	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)
+	e.cfg.Tap.TimePing(wire.OwnPings|q.first, m.Name, m.Addr)
 	e.node.Send(m.Addr, wire.EncodePingTo(wire.OwnPings|q.first, m.Name, e.cfg.Name))
 	return q
 }

@@ -8,6 +8,7 @@ import (
 
 	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // Audience is who listens at an address, who need not be whom this node means. Programs that gossip by memberlist as well, such as Serf, Consul and
@@ -49,25 +50,39 @@ func (a Audience) mayHear(s wire.Seen, addressed string) bool {
 	return true
 }
 
+// outgoing is the state of reading one outbound packet. It is pooled, because a closure would allocate for each packet.
+type outgoing struct {
+	to    string
+	addr  netip.AddrPort
+	there Audience
+	whole bool // all of the packet is for that audience
+	visit func(wire.Seen)
+}
+
+func (t *Tap) newOutgoing() any {
+	o := new(outgoing)
+	o.visit = func(s wire.Seen) {
+		t.see(s, membership.SourceOutbound)
+		o.whole = o.whole && o.there.mayHear(s, o.to)
+		if s.Kind == wire.Ping && o.to != "" && !t.Pings.Addressed(s.SeqNo, o.to) {
+			t.TimePing(s.SeqNo, o.to, o.addr)
+		}
+	}
+	return o
+}
+
 // outboundTo looks at a packet to somebody, and returns what of it may be sent there; nil for nothing.
 func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	there := Strangers
-	if addr, err := netip.ParseAddrPort(to.Addr); err == nil {
+	addr, err := netip.ParseAddrPort(to.Addr)
+	if err == nil {
 		there = t.AudienceOf(addr)
 	}
-	watched := to.Name != "" && t.Pings.Watches() > 0
-	if there == Agents && !watched {
-		_ = t.peeker.Peek(b, t.seenOut)
-		return b
-	}
-	whole := true
-	err := t.peeker.Peek(b, func(s wire.Seen) {
-		t.seenOut(s)
-		whole = whole && there.mayHear(s, to.Name)
-		if watched && s.Kind == wire.Ping {
-			t.Pings.Addressed(s.SeqNo, to.Name)
-		}
-	})
+	o := t.outgoing.Get().(*outgoing)
+	o.to, o.addr, o.there, o.whole = to.Name, engine.PlainAddr(addr), there, true
+	err = t.peeker.Peek(b, o.visit)
+	whole := o.whole
+	t.outgoing.Put(o)
 	if there == Agents || whole && err == nil {
 		return b
 	}

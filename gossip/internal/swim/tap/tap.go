@@ -36,6 +36,8 @@ type Node interface {
 	PingedBy(netip.AddrPort)
 	// Checkup takes a request of `heartbeat doctor`, which the engine does not see.
 	Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup)
+	// Probed takes the outcome of a routine ping.
+	Probed(member string, rtt time.Duration, answered bool)
 	// Redirect sends messages of ours to a member that understands them.
 	Redirect(messages [][]byte)
 	// Metered returns the connection, or one that counts its bytes.
@@ -52,8 +54,10 @@ type Config struct {
 	Verdicts               bool                  // witnesses decide who has failed, so every sign of life counts
 	HidePort               bool                  // the engine's pings name no port to answer at
 	VouchFor               time.Duration         // how long it is believed that a node of ours runs where a member is gone
-	Book                   *engine.Book          // of the node's peers
-	Contact                *reach.Contact        // with them
+	ProbeTimeout           time.Duration
+	LostAfter              time.Duration  // a routine ping counts as lost after this time
+	Book                   *engine.Book   // of the node's peers
+	Contact                *reach.Contact // with them
 	Logger                 zerolog.Logger
 }
 
@@ -71,13 +75,17 @@ type Tap struct {
 	cfg    Config
 	peeker *wire.Peeker
 	// Bound once: a function value made for each packet would be an allocation for each packet.
-	seenIn, seenOut func(wire.Seen)
-	seenUnheeded    func(wire.Seen)               // seenIn for a packet whose alive messages the engine does not take
-	inner           memberlist.Transport          // to the others
-	carrier         memberlist.NodeAwareTransport // what Wrap has returned
-	Inject          func(*memberlist.Packet)      // hands the engine a packet as if it had arrived; drops it rather than wait
-	relay           sync.WaitGroup                // the goroutine of a transport without hooks
-	stop            chan struct{}
+	seenIn       func(wire.Seen)
+	seenUnheeded func(wire.Seen)               // seenIn for a packet whose alive messages the engine does not take
+	inner        memberlist.Transport          // to the others
+	carrier      memberlist.NodeAwareTransport // what Wrap has returned
+	Inject       func(*memberlist.Packet)      // hands the engine a packet as if it had arrived; drops it rather than wait
+	relay        sync.WaitGroup                // the goroutine of a transport without hooks
+	stop         chan struct{}
+
+	outgoing sync.Pool // of *outgoing
+	trips    trips
+	senders  senders
 
 	reading sync.Mutex // held by Inbound: two goroutines may bring packets while the sockets change
 	// Of the packet that Inbound looks at.
@@ -98,7 +106,7 @@ func New(node Node, cfg Config) *Tap {
 			t.seenIn(s)
 		}
 	}
-	t.seenOut = func(s wire.Seen) { t.see(s, membership.SourceOutbound) }
+	t.outgoing.New = t.newOutgoing
 	return t
 }
 
@@ -117,6 +125,9 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 	defer t.reading.Unlock()
 	t.from, t.byStranger = p.From, false
 	err := t.peeker.Peek(p.Buf, visit)
+	if from, ok := p.From.(*net.UDPAddr); ok && err == nil {
+		t.senders.note(engine.PlainAddr(from.AddrPort()), time.Now())
+	}
 	if errors.Is(err, wire.ErrUnsafe) || t.byStranger { // the news beside the answer would make his cluster's members ours
 		return nil
 	}
@@ -173,6 +184,11 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			t.node.Remind(s.From, s.Node, s.Incarnation)
 		}
 	case wire.Ack:
+		if inbound { // only then is t.from guarded
+			if from, ok := t.from.(*net.UDPAddr); ok {
+				t.timeAck(s.SeqNo, engine.PlainAddr(from.AddrPort()))
+			}
+		}
 		switch {
 		case !inbound:
 		case s.SeqNo >= wire.OwnPings:

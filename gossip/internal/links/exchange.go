@@ -1,0 +1,183 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/links/link"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Requests matter most when the network is broken, so they have three paths: UDP, TCP, and UDP through a relay. A
+// response takes the path of its request.
+
+const (
+	maxStreams  = 128
+	knownRelays = 3
+)
+
+func (m *Monitor) send(to string, msg message) { m.host.Unicast(to, wire.AboutLinks, pack.Encode(msg)) }
+
+func (m *Monitor) relay(via, to string, msg message) {
+	msg.To = to
+	m.send(via, msg)
+}
+
+func (m *Monitor) sendTCP(to string, msg message) {
+	msg.TCP = true
+	if m.streams.Add(1) > maxStreams || !m.host.Go(func(context.Context) {
+		defer m.streams.Add(-1)
+		m.host.UnicastTCP(to, wire.AboutLinks, pack.Encode(msg))
+	}) {
+		m.streams.Add(-1)
+	}
+}
+
+// chooseRelays adds the relays that worked recently to a random sample: a single member may connect two sides.
+func (m *Monitor) chooseRelays(candidates []membership.Member, count int) []string {
+	m.mu.Lock()
+	relays := slices.Clone(m.relays)
+	m.mu.Unlock()
+	for _, member := range random.Some(candidates, count) {
+		if !slices.Contains(relays, member.Name) {
+			relays = append(relays, member.Name)
+		}
+	}
+	return relays
+}
+
+// await passes the responses with a new ID to take, until done is called. take runs under m.mu and must not block.
+// The Origin of a response that it gets is the relay.
+func (m *Monitor) await(take func(from string, response message)) (id uint64, done func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id == 0 || m.waiting[id] != nil {
+		id = uint64(rand.Uint32())
+	}
+	m.waiting[id] = take
+	return id, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.waiting, id)
+	}
+}
+
+func (m *Monitor) receive(from string, body []byte) {
+	var msg message
+	if len(body) > maxMessageBytes || pack.Decode(body, &msg) != nil || len(msg.Links) > maxPeers {
+		return
+	}
+	if msg.Measured != nil && len(msg.Measured.Pauses) > maxPauses {
+		return
+	}
+	if !msg.Response || msg.To != "" {
+		m.inbox.Put(from, msg)
+		m.responder.Rouse()
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	take := m.waiting[msg.ID]
+	if take == nil {
+		return
+	}
+	if msg.Origin != "" {
+		from, msg.Origin = msg.Origin, from
+		if !slices.Contains(m.relays, msg.Origin) {
+			m.relays = append(m.relays[max(0, len(m.relays)-knownRelays+1):], msg.Origin)
+		}
+	}
+	take(from, msg)
+}
+
+func (m *Monitor) respond(context.Context) (pause time.Duration, idle bool) {
+	for _, in := range m.inbox.Take() {
+		request := in.Text
+		if to := request.To; to != "" {
+			if request.Origin == "" { // one hop at most
+				request.To, request.Origin = "", in.From
+				m.send(to, request)
+			}
+			continue
+		}
+		for _, response := range m.responses(cmp.Or(request.Origin, in.From), request) {
+			response.Type, response.ID, response.Response = request.Type, request.ID, true
+			switch {
+			case request.Origin != "":
+				m.relay(in.From, request.Origin, response)
+			case request.TCP:
+				m.sendTCP(in.From, response)
+			default:
+				m.send(in.From, response)
+			}
+		}
+	}
+	return 0, true
+}
+
+// responses returns nothing for a request of a later release.
+func (m *Monitor) responses(from string, request message) []message {
+	now := time.Now()
+	switch request.Type {
+	case typeEcho:
+		return []message{{Seq: request.Seq}}
+	case typeQuery:
+		member, known := m.host.View().Member(from)
+		if !known {
+			return nil
+		}
+		for range 4 { // lets the requester test the direction from here
+			m.send(from, message{Type: typeEcho, Response: true})
+		}
+		heard := m.host.LastHeard(member)
+		return []message{{Heard: !heard.IsZero(), Age: min(now.Sub(heard), heardFor).Milliseconds()}}
+	case typeLinks:
+		return linkReports(m.observations(), request.Short, now)
+	case typeProbe:
+		if links, done := m.probeSince(now.Add(-fromMillis(request.Age))); done {
+			return linkReports(links, request.Short, now)
+		}
+		return []message{{Busy: true}}
+	case typeMeasurements:
+		own, _ := m.Own()
+		return []message{{Measured: encodeStats(own, now)}}
+	}
+	return nil
+}
+
+// probeSince returns the outcome of a probe that ended after that time. If there is none, it has one started.
+func (m *Monitor) probeSince(since time.Time) (links []link.Observation, done bool) {
+	m.mu.Lock()
+	links, done = slices.Clone(m.probed), m.probedAt.After(since)
+	start := !done && !m.probing
+	m.probing = m.probing || start
+	m.mu.Unlock()
+	if start {
+		m.host.Go(m.probe)
+	}
+	return links, done
+}
+
+// linkReports returns the full report and, if that is wanted and differs, a short one that has the problems first.
+func linkReports(links []link.Observation, short bool, now time.Time) []message {
+	slices.SortFunc(links, func(a, b link.Observation) int { return cmp.Compare(b.State, a.State) })
+	var full message
+	fit, size := 0, 0
+	for _, o := range links {
+		w := encodeLink(o, now)
+		full.Links = append(full.Links, w)
+		if size += len(w.Peer) + 24; size <= shortBytes {
+			fit++
+		}
+	}
+	if !short || fit == len(links) {
+		return []message{full}
+	}
+	return []message{full, {Links: full.Links[:fit], Short: true}}
+}

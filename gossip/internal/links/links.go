@@ -1,0 +1,132 @@
+// Package links measures a node's pauses and its links to other members, and collects these measurements from the
+// whole cluster. Package link draws the conclusions.
+//
+// Invariants:
+//   - A healthy node sends nothing. It tests a link only after a routine probe was lost or slow, after a failed member
+//     was heard from, or on request. Background tests are rate-limited, and none of them changes a verdict directly.
+//   - Memory does not grow with the cluster, except during a survey.
+//   - Only the summary is gossiped, and only when it changes materially.
+package links
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/mail"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/links/link"
+	"heartbeat/gossip/wire"
+)
+
+// Name is the component's feature name.
+const Name = "links"
+
+// The opt-in event kinds.
+const (
+	EventLink  = "link"
+	EventPause = "pause"
+)
+
+// Config holds the node's settings that the component needs.
+type Config struct {
+	Kind                        uint8 // of the summary's entry in the gossiped state
+	ProbeInterval, ProbeTimeout time.Duration
+	TCP                         bool // TCP probes are enabled
+}
+
+// slow is the round-trip time above which a link is reported: half the margin to a failed probe is used up.
+func (c Config) slow() time.Duration { return c.ProbeTimeout / 2 }
+
+// Monitor is the component.
+type Monitor struct {
+	host   component.Host
+	cfg    Config
+	pauses *pauses
+
+	inbox     mail.Box[message]
+	responder *wait.Worker
+	streams   atomic.Int32  // messages that are being sent by TCP
+	turn      chan struct{} // held during a survey
+
+	stateChanged atomic.Bool
+	summaries    summaries // used only by run
+
+	mu       sync.Mutex // never held during a call of host
+	trips    link.Histogram
+	totals   Totals
+	peers    map[string]*peer
+	testing  int       // background tests under way
+	restAt   time.Time // no background test begins before it
+	waiting  map[uint64]func(from string, m message)
+	relays   []string // members that recently relayed a response
+	probing  bool
+	probed   []link.Observation // the outcome of the last probe
+	probedAt time.Time
+}
+
+// Totals are counters since the start.
+type Totals struct {
+	Probes, Lost, Tests uint64
+}
+
+// Component adds link and pause measurement to a node.
+func Component(h component.Host, cfg Config) component.Component {
+	m := &Monitor{
+		host: h, cfg: cfg, pauses: newPauses(h.Started()), turn: make(chan struct{}, 1),
+		peers: make(map[string]*peer), waiting: make(map[uint64]func(string, message)),
+	}
+	m.responder = wait.NewWorker(h.Go, m.respond, nil)
+	return component.Component{
+		Name: Name, API: m, Topic: wire.AboutLinks, OnMessage: m.receive, OnProbe: m.noteProbe, Run: m.run,
+		OnAwake: func() { m.pauses.awake(time.Now()) }, OnState: func() { m.stateChanged.Store(true) },
+		Problems: m.problems,
+	}
+}
+
+// tick is a multiple of the gossip interval of every profile, so the timer does not wake an idle process by itself.
+const tick = time.Second
+
+func (m *Monitor) run(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	for round := 0; ; round++ {
+		m.pauses.expect(time.Now().Add(tick))
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		now := time.Now()
+		m.pauses.awake(now)
+		m.shareSummaries(now)
+		if round%5 == 0 {
+			m.review(now)
+		}
+		m.startDueTest(now)
+	}
+}
+
+// Measurements are what a member has measured since its process started.
+type Measurements struct {
+	Name          string
+	Since         time.Time
+	Probes, Lost  int
+	P50, P90, P99 time.Duration
+	Pauses        []Pause // the longest ones, oldest first
+	PauseCount    int
+	Paused        time.Duration // in total
+}
+
+// Own returns this node's measurements and counters.
+func (m *Monitor) Own() (Measurements, Totals) {
+	own := Measurements{Name: m.host.Name(), Since: m.host.Started()}
+	own.Pauses, own.PauseCount, own.Paused = m.pauses.list()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	own.Probes, own.Lost = m.trips.Probes, m.trips.Lost
+	own.P50, own.P90, own.P99 = m.trips.Quantile(0.5), m.trips.Quantile(0.9), m.trips.Quantile(0.99)
+	return own, m.totals
+}

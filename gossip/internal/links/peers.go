@@ -1,0 +1,279 @@
+package links
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/links/link"
+	"heartbeat/membership"
+)
+
+const (
+	maxPeers   = 64 // links on record; problems are kept in preference
+	maxTesting = 4  // background tests at a time
+	// echoCost spaces background tests, so that they average at most 20 echoes per second.
+	echoCost = 50 * time.Millisecond
+	// heardFor is how long a packet from a member that does not answer counts as a sign that it is running.
+	heardFor = 90 * time.Second
+)
+
+// peer is the record of one link.
+type peer struct {
+	link.Observation
+	due      time.Time // of the next test; zero if none is needed
+	testing  bool
+	reported link.State // the confirmed problem that events and status show; 0 if there is none
+}
+
+// confirmAfter is the delay before a test. By then a crash has become a verdict, which needs no test.
+func (m *Monitor) confirmAfter() time.Duration { return 3 * m.cfg.ProbeInterval }
+
+// repeatAfter grows with the cluster, so that a member with a bad network is not flooded by everyone's tests.
+func (m *Monitor) repeatAfter(members int) time.Duration {
+	return time.Duration(max(30, 2*members)) * m.cfg.ProbeInterval
+}
+
+// peerLocked returns the record of a link. If the table is full, it replaces the oldest record of a healthy link, and
+// returns nil if there is none.
+func (m *Monitor) peerLocked(name string) *peer {
+	if p := m.peers[name]; p != nil {
+		return p
+	}
+	if len(m.peers) >= maxPeers {
+		var oldest *peer
+		for _, p := range m.peers {
+			if p.due.IsZero() && !p.testing && (oldest == nil || p.At.Before(oldest.At)) {
+				oldest = p
+			}
+		}
+		if oldest == nil {
+			return nil
+		}
+		delete(m.peers, oldest.Peer)
+	}
+	m.peers[name] = &peer{Observation: link.Observation{Peer: name}}
+	return m.peers[name]
+}
+
+func (p *peer) testBy(due time.Time) {
+	if p.due.IsZero() || due.Before(p.due) {
+		p.due = due
+	}
+}
+
+func (m *Monitor) noteProbe(member string, rtt time.Duration, answered bool) {
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.totals.Probes++; !answered {
+		m.totals.Lost++
+		rtt = link.Lost
+	}
+	p := m.peerLocked(member)
+	if p == nil || !p.State.Silent() { // a broken link is not packet loss
+		m.trips.Add(rtt)
+	}
+	switch good := answered && rtt <= m.cfg.slow(); {
+	case p == nil:
+	case good && p.State <= link.OK:
+		p.State, p.RTT, p.At = link.OK, rtt, now
+	case good && (p.State.Silent() || p.State == link.Slow):
+		p.testBy(now)
+	case !good && p.due.IsZero():
+		p.due = now.Add(m.confirmAfter())
+	}
+}
+
+// review follows the member list. A failed member is tested only while there is a sign that it is running.
+func (m *Monitor) review(now time.Time) {
+	view := m.host.View()
+	heard := make(map[string]bool)
+	if view.Count(membership.Failed) > 0 {
+		for member := range view.All() {
+			if member.State != membership.Failed {
+				continue
+			}
+			if at := m.host.LastHeard(member); at.After(member.Since.Add(time.Second)) && now.Sub(at) < heardFor {
+				heard[member.Name] = true
+			}
+		}
+	}
+	var ended []link.Observation
+	m.mu.Lock()
+	for name, p := range m.peers {
+		member, known := view.Member(name)
+		failed := member.State == membership.Failed
+		switch {
+		case p.testing:
+		case !known || member.State == membership.Left || failed && !heard[name] && !p.State.Problem():
+			if delete(m.peers, name); p.reported != 0 {
+				ended = append(ended, link.Observation{Peer: name, State: link.NoAnswer})
+			}
+		case failed && !heard[name] && (p.At.Before(member.Since) || now.Sub(p.At) > heardFor):
+			p.testBy(now)
+		}
+	}
+	for name := range heard {
+		if p := m.peerLocked(name); p != nil && p.due.IsZero() {
+			p.due = now
+			if member, _ := view.Member(name); p.At.After(member.Since) {
+				p.due = p.At.Add(m.repeatAfter(view.Len()))
+			}
+		}
+	}
+	m.mu.Unlock()
+	for _, o := range ended {
+		m.emitLink(o)
+	}
+}
+
+// startDueTest begins the background test that has waited longest.
+func (m *Monitor) startDueTest(now time.Time) {
+	var due []peer
+	m.mu.Lock()
+	if m.testing < maxTesting && !m.probing && !now.Before(m.restAt) {
+		for _, p := range m.peers {
+			if !p.due.IsZero() && !p.testing && !p.due.After(now) {
+				due = append(due, *p)
+			}
+		}
+	}
+	m.mu.Unlock()
+	if len(due) == 0 {
+		return
+	}
+	slices.SortFunc(due, func(a, b peer) int { return a.due.Compare(b.due) })
+	view := m.host.View()
+	for _, p := range due {
+		member, known := view.Member(p.Peer)
+		switch {
+		case !known || member.State == membership.Left:
+		// The failure detector is busy with a suspect, and a slow one needs no further load.
+		case member.State == membership.Suspect && now.Sub(p.due) < 30*m.cfg.ProbeInterval:
+		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
+		default:
+			m.setTesting(p.Peer, true)
+			m.host.Go(func(ctx context.Context) {
+				defer m.setTesting(p.Peer, false)
+				m.testInBackground(ctx, member, p.State)
+			})
+			return
+		}
+	}
+}
+
+func (m *Monitor) setTesting(name string, testing bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[name]; p != nil {
+		p.testing = testing
+	}
+	if testing {
+		m.testing++
+	} else {
+		m.testing--
+	}
+}
+
+func (m *Monitor) testInBackground(ctx context.Context, member membership.Member, before link.State) {
+	if !before.Problem() { // most lost probes are chance, which two pings show cheaply
+		began, pings := time.Now(), m.ping(ctx, member, 2, m.cfg.ProbeTimeout)
+		if !slices.Contains(pings, link.Lost) && slices.Min(pings) <= m.cfg.slow() {
+			m.record(link.Observation{Peer: member.Name, State: link.OK, RTT: pings[0], Since: began, At: time.Now()}, false)
+			return
+		}
+	}
+	if o, valid := m.test(ctx, member, before == link.TCPBlocked); valid {
+		m.record(o, false)
+	}
+}
+
+// record stores the outcome of a test. A problem is reported once two tests in a row have found it, or one on request.
+func (m *Monitor) record(o link.Observation, requested bool) {
+	members := m.host.Known()
+	m.mu.Lock()
+	p := m.peerLocked(o.Peer)
+	if p == nil {
+		m.mu.Unlock()
+		return
+	}
+	repeated, reported := p.State == o.State, p.reported
+	if repeated && o.State != link.OK {
+		o.Since = p.Since
+	}
+	p.Observation, p.due = o, o.At.Add(m.confirmAfter())
+	if repeated {
+		p.due = o.At.Add(m.repeatAfter(members))
+	}
+	switch {
+	case o.State == link.OK:
+		p.due, p.reported = time.Time{}, 0
+	case !o.State.Problem():
+		p.reported = 0
+	case repeated || requested:
+		p.reported = o.State
+	}
+	changed := p.reported != reported
+	m.mu.Unlock()
+	if changed {
+		m.emitLink(o)
+	}
+}
+
+func (m *Monitor) emitLink(o link.Observation) {
+	from, to := m.host.Name(), o.Peer
+	if o.In && !o.Out {
+		from, to = to, from
+	}
+	text := link.Message(o.State, from, to, o.Out || o.In, o.Loss, o.RTT)
+	m.host.Emit(component.Event{
+		Kind: EventLink, Node: o.Peer, Message: fmt.Sprintf("link to %s: %s", o.Peer, text),
+		Fields: map[string]string{"state": o.State.String()},
+	})
+}
+
+// observations returns the links on record.
+func (m *Monitor) observations() (all []link.Observation) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.peers {
+		if p.State != 0 {
+			all = append(all, p.Observation)
+		}
+	}
+	return all
+}
+
+// Confirmed returns this node's confirmed link problems by peer.
+func (m *Monitor) Confirmed() map[string]link.State {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	states := make(map[string]link.State)
+	for name, p := range m.peers {
+		if p.reported != 0 {
+			states[name] = p.reported
+		}
+	}
+	return states
+}
+
+// problems names at most a few peers. A node with more bad links is the likely cause, and its peers name it.
+func (m *Monitor) problems() (problems []component.Problem) {
+	const most = 3
+	for name, state := range m.Confirmed() {
+		code := "link_broken"
+		if state == link.Lossy || state == link.Slow {
+			code = "link_degraded"
+		}
+		args := map[string]string{"member": name, "state": state.String()}
+		problems = append(problems, component.Problem{Code: code, Args: args})
+	}
+	slices.SortFunc(problems, func(a, b component.Problem) int {
+		return strings.Compare(a.Code+a.Args["member"], b.Code+b.Args["member"])
+	})
+	return problems[:min(len(problems), most)]
+}

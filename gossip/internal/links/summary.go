@@ -1,0 +1,116 @@
+package links
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/boards/board"
+	"heartbeat/gossip/internal/component"
+)
+
+// What counts as a material change, and how often one is gossiped.
+const (
+	materialPause = time.Second
+	materialLoss  = 20  // percentage points of round trips
+	lossWindow    = 300 // probes
+	summaryPauses = 8
+	summaryEvery  = 10 * time.Second
+)
+
+// Summary is what a member gossips about itself. It stays readable after the member has failed.
+type Summary struct {
+	Pauses []Pause // the latest ones, oldest first, by the member's clock
+	Loss   int     // percent of its recent probes; 0 unless that is material
+}
+
+// wireSummary is encoded as a map, so that releases can add fields.
+type wireSummary struct {
+	Pauses [][2]int64 `codec:"p,omitempty"` // Unix time and length in milliseconds
+	Loss   int        `codec:"l,omitempty"`
+}
+
+// summaries is the state of publishing this node's summary and of following the others'.
+type summaries struct {
+	own      wireSummary
+	unsent   bool
+	postedAt time.Time
+	window   Totals               // at the start of the current loss window
+	latest   map[string]time.Time // the last pause of each member that was emitted
+}
+
+func (m *Monitor) shareSummaries(now time.Time) {
+	s := &m.summaries
+	for _, p := range m.pauses.take() {
+		if p.Length >= materialPause {
+			m.emitPause(m.host.Name(), p)
+			s.own.Pauses = append(s.own.Pauses, [2]int64{p.At.UnixMilli(), p.Length.Milliseconds()})
+			s.own.Pauses, s.unsent = s.own.Pauses[max(0, len(s.own.Pauses)-summaryPauses):], true
+		}
+	}
+	m.mu.Lock()
+	totals := m.totals
+	m.mu.Unlock()
+	if probes := totals.Probes - s.window.Probes; probes >= lossWindow {
+		loss := int(100 * (totals.Lost - s.window.Lost) / probes)
+		if loss < materialLoss/2 {
+			loss = 0
+		}
+		if s.window = totals; max(loss-s.own.Loss, s.own.Loss-loss) >= materialLoss {
+			s.own.Loss, s.unsent = loss, true
+		} else if loss == 0 && s.own.Loss > 0 {
+			s.own.Loss, s.unsent = 0, true
+		}
+	}
+	if s.unsent && now.Sub(s.postedAt) >= summaryEvery {
+		s.postedAt = now
+		s.unsent = m.host.Post("heartbeat/links", m.cfg.Kind, pack.Encode(s.own)) != nil // the entries may all be in use
+	}
+	if m.stateChanged.Swap(false) {
+		m.emitOthersPauses()
+	}
+}
+
+func (m *Monitor) emitOthersPauses() {
+	latest := make(map[string]time.Time)
+	for owner, entries := range m.host.Slots().All() {
+		for _, p := range m.decodeSummary(entries).Pauses {
+			isNew := p.At.After(m.summaries.latest[owner]) && p.At.Add(p.Length).After(m.host.Started())
+			if latest[owner] = p.At; isNew && owner != m.host.Name() {
+				m.emitPause(owner, p)
+			}
+		}
+	}
+	m.summaries.latest = latest
+}
+
+func (m *Monitor) emitPause(member string, p Pause) {
+	m.host.Emit(component.Event{
+		Kind: EventPause, Node: member, Message: fmt.Sprintf("%s was paused for %.1f s", member, p.Length.Seconds()),
+		Fields: map[string]string{
+			"began": p.At.UTC().Format(time.RFC3339Nano), "duration_ms": strconv.FormatInt(p.Length.Milliseconds(), 10),
+		},
+	})
+}
+
+// Summary returns what a member has gossiped.
+func (m *Monitor) Summary(member string) Summary { return m.decodeSummary(m.host.Slots().Of(member)) }
+
+func (m *Monitor) decodeSummary(entries []board.Shown) (s Summary) {
+	var w wireSummary
+	i := slices.IndexFunc(entries, func(e board.Shown) bool { return e.Kind == m.cfg.Kind })
+	if i < 0 || pack.Decode(entries[i].Body, &w) != nil {
+		return s
+	}
+	s.Loss = min(max(w.Loss, 0), 100)
+	for _, p := range w.Pauses[max(0, len(w.Pauses)-summaryPauses):] {
+		if p[0] > 0 && p[0] < math.MaxInt64/int64(time.Millisecond) {
+			s.Pauses = append(s.Pauses, Pause{time.UnixMilli(p[0]), fromMillis(p[1])})
+		}
+	}
+	slices.SortFunc(s.Pauses, func(a, b Pause) int { return a.At.Compare(b.At) })
+	return s
+}

@@ -1,0 +1,265 @@
+package links
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/links/link"
+	"heartbeat/membership"
+)
+
+// The timing of a test is the same in every profile, so that a probe ends within ten seconds.
+const (
+	echoSpacing = 10 * time.Millisecond
+	pingSpacing = 100 * time.Millisecond
+	firstAnswer = 3 * time.Second        // how long a peer may take to answer at all
+	grace       = 500 * time.Millisecond // added to twice the longest round trip seen
+	tcpTimeout  = 4 * time.Second
+	maxFanOut   = 32 // peers that one node tests in a probe
+)
+
+// test measures the link to a member. The outcome is not valid if this node paused or stopped meanwhile.
+func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP bool) (o link.Observation, valid bool) {
+	began := time.Now()
+	_, pauses, _ := m.pauses.list()
+	var t link.Test
+	tcpWorks := make(chan bool, 1)
+	startTCP := func(timeout time.Duration) {
+		if m.cfg.TCP && !t.TCPTested {
+			t.TCPTested = m.host.Go(func(ctx context.Context) { tcpWorks <- m.pingTCP(ctx, member, timeout) })
+		}
+	}
+	if withTCP {
+		startTCP(tcpTimeout)
+	}
+	answered := m.firstRound(ctx, member, &t, firstAnswer)
+	if !answered {
+		startTCP(tcpTimeout / 2)
+		m.investigate(ctx, member, &t, began)
+		// The signs of life count only if the peer is still silent after them. Otherwise it was paused.
+		answered = m.firstRound(ctx, member, &t, grace)
+	}
+	for _, count := range link.Rounds[1:] {
+		if answered && !link.Conclusive(t.Echoes, m.cfg.slow()) {
+			longest := max(slices.Max(t.Echoes), slices.Max(t.Pings))
+			t.Echoes = append(t.Echoes, m.echo(ctx, member.Name, count, min(2*longest+grace, firstAnswer))...)
+		}
+	}
+	if t.TCPTested {
+		t.TCPWorks = <-tcpWorks
+	}
+	// A peer that crashed or paused during the test fails TCP too.
+	if answered && t.TCPTested && !t.TCPWorks {
+		t.TCPTested = withTCP && len(link.Answered(m.ping(ctx, member, 2, grace))) > 0 && !m.pingTCP(ctx, member, grace)
+	}
+	o = link.Classify(t, m.cfg.slow())
+	o.Peer, o.Since, o.At = member.Name, began, time.Now()
+	m.pauses.awake(o.At)
+	_, after, _ := m.pauses.list()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.totals.Tests++
+	m.restAt = began.Add(time.Duration(len(t.Echoes)) * echoCost)
+	return o, after == pauses && ctx.Err() == nil
+}
+
+func (m *Monitor) firstRound(ctx context.Context, member membership.Member, t *link.Test, timeout time.Duration) bool {
+	pinging, stop := context.WithCancel(ctx)
+	var pings sync.WaitGroup
+	pings.Go(func() { t.Pings = m.ping(pinging, member, 2, timeout) })
+	t.Echoes = m.echo(ctx, member.Name, link.Rounds[0], timeout)
+	stop()
+	pings.Wait()
+	return len(link.Answered(t.Echoes))+len(link.Answered(t.Pings)) > 0
+}
+
+// ping sends a few of memberlist's pings.
+func (m *Monitor) ping(ctx context.Context, to membership.Member, count int, timeout time.Duration) []time.Duration {
+	trips := slices.Repeat([]time.Duration{link.Lost}, count)
+	var all sync.WaitGroup
+	for i := range trips {
+		all.Go(func() {
+			if !wait.For(ctx, time.Duration(i)*pingSpacing) {
+				return
+			}
+			if rtt, ok := m.host.Ping(ctx, to, timeout); ok {
+				trips[i] = rtt
+			}
+		})
+	}
+	all.Wait()
+	return trips
+}
+
+// echo sends echo requests and returns their round-trip times. After the last one it waits for the timeout, or less
+// once the answers show how long a round trip takes.
+func (m *Monitor) echo(ctx context.Context, member string, count int, timeout time.Duration) []time.Duration {
+	type arrival struct {
+		seq int
+		at  time.Time
+	}
+	arrivals := make(chan arrival, count)
+	id, done := m.await(func(from string, response message) {
+		if from == member && response.Seq >= 0 && response.Seq < count {
+			select {
+			case arrivals <- arrival{response.Seq, time.Now()}:
+			default:
+			}
+		}
+	})
+	defer done()
+	sent, trips := make([]time.Time, count), slices.Repeat([]time.Duration{link.Lost}, count)
+	for seq := 0; seq < count && ctx.Err() == nil; seq++ {
+		sent[seq] = time.Now()
+		m.send(member, message{Type: typeEcho, ID: id, Seq: seq})
+		wait.For(ctx, echoSpacing)
+	}
+	last := time.Now()
+	end := time.NewTimer(timeout)
+	defer end.Stop()
+	for slices.Contains(trips, link.Lost) {
+		select {
+		case a := <-arrivals:
+			if trips[a.seq] == link.Lost && !a.at.Before(sent[a.seq]) {
+				trips[a.seq] = a.at.Sub(sent[a.seq])
+				end.Reset(time.Until(last.Add(min(timeout, 2*slices.Max(trips)+grace))))
+			}
+		case <-end.C:
+			if len(arrivals) == 0 {
+				return trips
+			}
+			end.Reset(0)
+		case <-ctx.Done():
+			return trips
+		}
+	}
+	return trips
+}
+
+// pingTCP tries a new connection every half second, because a lost SYN delays one by a second or more.
+func (m *Monitor) pingTCP(ctx context.Context, member membership.Member, timeout time.Duration) bool {
+	works, deadline := make(chan struct{}, 1), time.Now().Add(timeout)
+	for time.Now().Before(deadline) && ctx.Err() == nil {
+		m.host.Go(func(ctx context.Context) {
+			if m.host.PingTCP(ctx, member, time.Until(deadline)) {
+				select {
+				case works <- struct{}{}:
+				default:
+				}
+			}
+		})
+		if !wait.Unless(ctx, works, min(grace, time.Until(deadline))) {
+			return ctx.Err() == nil
+		}
+	}
+	return false
+}
+
+// investigate looks for signs that a silent member is running, and asks it when it last heard from this node.
+func (m *Monitor) investigate(ctx context.Context, member membership.Member, t *link.Test, began time.Time) {
+	var replied, hearsUs atomic.Bool
+	reply := make(chan struct{}, 1)
+	id, done := m.await(func(from string, response message) {
+		if from == member.Name && !replied.Load() {
+			hearsUs.Store(response.Heard && fromMillis(response.Age) <= time.Since(began))
+			replied.Store(true)
+			select {
+			case reply <- struct{}{}:
+			default:
+			}
+		}
+	})
+	defer done()
+	query, others := message{Type: typeQuery, ID: id}, m.others(member.Name)
+	m.sendTCP(member.Name, query)
+	for _, relays := range []int{3, maxFanOut} {
+		for _, relay := range m.chooseRelays(others, relays) {
+			m.relay(relay, member.Name, query)
+		}
+		if !wait.Unless(ctx, reply, grace) {
+			wait.For(ctx, 5*echoSpacing) // its direct packets may take a little longer
+			break
+		}
+	}
+	if t.Replied, t.HearsUs = replied.Load(), hearsUs.Load(); !t.Replied {
+		var addrs []netip.AddrPort
+		for _, relay := range random.Some(others, 4) {
+			addrs = append(addrs, relay.Addr)
+		}
+		t.Relayed = m.host.PingVia(ctx, member, addrs, grace)
+	}
+	// A member that crashes is heard until then, so only a packet well after the start of its silence counts.
+	silentSince, heard := began, m.host.LastHeard(member)
+	t.Failed, t.Refused = member.State == membership.Failed, m.host.Refused(member, began)
+	if t.Failed && !member.Probation && !t.Replied && !t.Refused {
+		silentSince = member.Since
+	}
+	t.HeardFrom = heard.After(silentSince.Add(time.Second)) && time.Since(heard) < heardFor
+}
+
+// others returns the live members, except this node and one more.
+func (m *Monitor) others(except string) (others []membership.Member) {
+	for member := range m.host.View().All() {
+		live := member.State == membership.Alive || member.State == membership.Suspect
+		if live && !member.Local && member.Name != except {
+			others = append(others, member)
+		}
+	}
+	return others
+}
+
+// probe tests this node's links now and stores the outcome for the surveys that wait for it.
+func (m *Monitor) probe(ctx context.Context) {
+	targets := m.targets()
+	outcomes := make([]link.Observation, len(targets))
+	var all sync.WaitGroup
+	for i, member := range targets {
+		all.Go(func() {
+			wait.For(ctx, time.Duration(i)*echoSpacing) // spreads the TCP connections
+			if o, valid := m.test(ctx, member, true); valid {
+				outcomes[i] = o
+				m.record(o, true)
+			}
+		})
+	}
+	all.Wait()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.probed = slices.DeleteFunc(outcomes, func(o link.Observation) bool { return o.State == 0 })
+	m.probing, m.probedAt = false, time.Now()
+}
+
+// targets are the peers of a probe. Links with a problem on record and failed members that were heard from take up to
+// half the places. The others are at even distances in the sorted member list, so that all members are tested equally.
+func (m *Monitor) targets() (targets []membership.Member) {
+	members := slices.DeleteFunc(m.host.View().Members(), func(o membership.Member) bool { return o.State == membership.Left })
+	slices.SortFunc(members, func(a, b membership.Member) int { return strings.Compare(a.Name, b.Name) })
+	self := slices.IndexFunc(members, func(o membership.Member) bool { return o.Local })
+	if self < 0 {
+		return nil
+	}
+	rest := slices.Concat(members[self+1:], members[:self])
+	suspicious := make(map[string]bool)
+	for _, o := range m.observations() {
+		suspicious[o.Peer] = o.State != link.OK
+	}
+	rest = slices.DeleteFunc(rest, func(o membership.Member) bool {
+		wanted := suspicious[o.Name] || o.State == membership.Failed && m.host.LastHeard(o).After(o.Since)
+		if wanted = wanted && len(targets) < maxFanOut/2; wanted {
+			targets = append(targets, o)
+		}
+		return wanted
+	})
+	places := min(len(rest), maxFanOut-len(targets))
+	for i := range places {
+		targets = append(targets, rest[i*len(rest)/places])
+	}
+	return targets
+}

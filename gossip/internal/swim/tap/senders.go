@@ -1,0 +1,43 @@
+package tap
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// A generation of senders ends after this time or at this size, and two generations are kept.
+const (
+	senderMemory = 90 * time.Second
+	maxSenders   = 4096
+)
+
+// senders remembers when the last readable packet came from each address.
+type senders struct {
+	mu            sync.Mutex
+	began         time.Time
+	latest, older map[netip.AddrPort]time.Time
+}
+
+func (s *senders) note(from netip.AddrPort, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.latest == nil || now.Sub(s.began) > senderMemory || len(s.latest) >= maxSenders {
+		s.began, s.older, s.latest = now, s.latest, make(map[netip.AddrPort]time.Time)
+	}
+	s.latest[from] = now
+}
+
+// LastHeard returns when the member's last packet arrived. It is zero if that was long ago, or if another member has
+// the address too.
+func (t *Tap) LastHeard(member string, addr netip.AddrPort) time.Time {
+	if t.Taken(addr, member) {
+		return time.Time{}
+	}
+	t.senders.mu.Lock()
+	defer t.senders.mu.Unlock()
+	if at, ok := t.senders.latest[addr]; ok {
+		return at
+	}
+	return t.senders.older[addr]
+}

@@ -1,0 +1,61 @@
+package tap
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+// maxTrips bounds the pings that are timed at once. An idle node has one, and a few more for each lost packet.
+const maxTrips = 64
+
+// trip is a ping that waits for its ack.
+type trip struct {
+	seqNo  uint32
+	member string
+	addr   netip.AddrPort
+	sent   time.Time
+}
+
+// trips times routine pings. memberlist reports neither those that are lost nor those that are answered late.
+type trips struct {
+	mu   sync.Mutex
+	open []trip // oldest first
+}
+
+// TimePing measures a ping that is being sent. Pings to a suspect say more about it than about the network, and are
+// left out. A lost ping is reported when a later one is sent, so that no timer is needed.
+func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
+	now, wanted := time.Now(), !t.cfg.Book.Accused(member)
+	var lost []string
+	t.trips.mu.Lock()
+	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > t.cfg.LostAfter {
+		lost = append(lost, t.trips.open[0].member)
+		t.trips.open = slices.Delete(t.trips.open, 0, 1)
+	}
+	if wanted && len(t.trips.open) < maxTrips {
+		t.trips.open = append(t.trips.open, trip{seqNo, member, addr, now})
+	}
+	t.trips.mu.Unlock()
+	for _, name := range lost {
+		t.node.Probed(name, 0, false)
+	}
+}
+
+// timeAck ignores an ack that another member relays, which has the same number. Relays are asked only after the probe
+// timeout, so an earlier ack is direct even if it has another source address, as from a host with several.
+func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
+	t.trips.mu.Lock()
+	i := slices.IndexFunc(t.trips.open, func(p trip) bool {
+		return p.seqNo == seqNo && (p.addr == from || time.Since(p.sent) < t.cfg.ProbeTimeout)
+	})
+	if i < 0 {
+		t.trips.mu.Unlock()
+		return
+	}
+	p := t.trips.open[i]
+	t.trips.open = slices.Delete(t.trips.open, i, i+1)
+	t.trips.mu.Unlock()
+	t.node.Probed(p.member, time.Since(p.sent), true)
+}
