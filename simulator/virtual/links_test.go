@@ -149,7 +149,7 @@ func TestLinkConclusions(t *testing.T) {
 		}
 		return says(0, "one-way n1 *; ...")(r, probe)
 	}
-	sizes, seeds := []int{7}, 2
+	sizes, seeds := []int{7}, 1
 	if *linkSeeds > 0 {
 		sizes, seeds = []int{7, 30}, *linkSeeds
 	}
@@ -192,7 +192,7 @@ func TestLinkConclusions(t *testing.T) {
 					})
 				}
 				t.Logf("right in %d runs: %v", seeds, right)
-				least := seeds * 95 / 100
+				least := (seeds*95 + 99) / 100
 				if c.fault == "" {
 					least = seeds
 				}

@@ -132,18 +132,16 @@ func (g *grouping) byHost() {
 		if degree[host] < faultyPerHealthy*healthy[host] {
 			continue
 		}
-		// A host that is cut off in one direction may be heard by a single member.
 		least := 2
 		if len(g.faulty) == 1 && g.faulty[0].directed() {
-			peer := g.faulty[0].a
-			if peer == host {
-				peer = g.faulty[0].b
+			// A host that is cut off in one direction may have a single link with evidence, whose far end cannot report.
+			// If the near end has healthy links, the far end is that host; otherwise it is the near end.
+			near, far := g.faulty[0].a, g.faulty[0].b
+			if !g.members[near].Reported {
+				near, far = far, near
 			}
-			if g.members[host].Failed || g.members[peer].Failed && healthy[peer] == 0 {
+			if !g.members[far].Reported && (host == far) == (healthy[near] > 0) {
 				least = 1
-			}
-			if healthy[peer] == 0 && !g.members[host].Reported {
-				continue
 			}
 		}
 		if !g.claim(everyone, named(host), least) {
