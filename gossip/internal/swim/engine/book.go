@@ -273,6 +273,8 @@ func (b *Book) Gone(name string, now time.Time) (why membership.State, incarnati
 		return membership.Failed, max(was.suspectAt, was.deadAt)
 	case was.dead && !was.left:
 		return membership.Failed, was.deadAt
+	case !was.left && now.Sub(was.refuted) < handoffTime:
+		return membership.Failed, was.refutedAt
 	}
 	return membership.Left, was.deadAt
 }

@@ -85,7 +85,17 @@ func TestBookTellsWhy(t *testing.T) {
 	}{
 		{"nothing was seen", func(b *Book) {}, membership.Left, 0},
 		{"suspected", func(b *Book) { b.Suspect("a", 3) }, membership.Failed, 3},
-		{"suspected and refuted", func(b *Book) { b.Suspect("a", 3); b.Alive("a", 4, bookAddr) }, membership.Left, 0},
+		{"the refutation is still queued", func(b *Book) { b.Suspect("a", 3); b.Alive("a", 4, bookAddr) }, membership.Failed, 3},
+		{"refuted long ago", func(b *Book) {
+			b.Suspect("a", 3)
+			b.Alive("a", 4, bookAddr)
+			b.entries["a"].refuted = time.Now().Add(-handoffTime)
+		}, membership.Left, 0},
+		{"refuted, then its own leave", func(b *Book) {
+			b.Suspect("a", 3)
+			b.Alive("a", 4, bookAddr)
+			b.Dead("a", 4, true)
+		}, membership.Left, 4},
 		{"refuted by a namesake", func(b *Book) { b.Suspect("a", 3); b.Alive("a", 9, other) }, membership.Failed, 3},
 		{"an old suspicion after the refutation", func(b *Book) { b.Alive("a", 4, bookAddr); b.Suspect("a", 3) }, membership.Left, 0},
 		{"declared failed", func(b *Book) { b.Dead("a", 3, false) }, membership.Failed, 3},

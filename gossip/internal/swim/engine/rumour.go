@@ -18,7 +18,14 @@ type rumour struct {
 	suspected bool
 	dead      bool // somebody declared it failed
 	left      bool // it said itself that it leaves
+
+	// The tap sees a refutation before memberlist does, whose suspicion timer can fire in between.
+	refuted   time.Time
+	refutedAt uint32 // incarnation of that suspicion
 }
+
+// handoffTime bounds how long a message waits in memberlist's queue on an overloaded node.
+const handoffTime = 10 * time.Second
 
 // Alive notes an alive message that the engine takes by itself, and says whether
 // it may be the member's own: not when the engine holds the name at another
@@ -38,6 +45,9 @@ func (b *Book) Alive(name string, incarnation uint32, addr netip.AddrPort) bool 
 	}
 	e.aliveAt, e.addr = incarnation, addr
 	if e.suspectAt < incarnation {
+		if e.suspected {
+			e.refuted, e.refutedAt = time.Now(), e.suspectAt
+		}
 		e.suspected, e.suspectAt = false, 0
 	}
 	if e.deadAt < incarnation {
