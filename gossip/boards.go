@@ -77,7 +77,7 @@ func (n *Node) Post(key string, kind SlotKind, body []byte) error {
 	case kind <= SlotAbout:
 		return fmt.Errorf("post %q: kind %d is reserved for the node itself", key, kind)
 	case len(body) == 0 || len(body) > MaxSlotBody:
-		return fmt.Errorf("post %q: it has %d bytes, must be 1 to %d; put the rest where others can fetch it", key, len(body), MaxSlotBody)
+		return fmt.Errorf("post %q: it has %d bytes, must be 1 to %d; store larger data elsewhere and post a reference", key, len(body), MaxSlotBody)
 	}
 	return n.write(key, func() error { return n.ownServices.PostOther(key, uint8(kind), slices.Clone(body)) })
 }

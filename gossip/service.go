@@ -44,7 +44,7 @@ func (s ServiceState) MarshalText() ([]byte, error) {
 func (s *ServiceState) UnmarshalText(text []byte) error {
 	state, ok := service.ParseState(string(text))
 	if !ok {
-		return fmt.Errorf("decode service state: %.32q is none of starting, passing, warning, failing, draining, lost and unwatched", text)
+		return fmt.Errorf("decode service state: %.32q is not one of starting, passing, warning, failing, draining, lost and unwatched", text)
 	}
 	*s = ServiceState(state)
 	return nil

@@ -34,7 +34,7 @@ func marshalName[E enum](names []string, what string, v E) ([]byte, error) {
 func unmarshalName[E enum](names []string, what string, text []byte, v *E) error {
 	i := slices.Index(names, string(text))
 	if i < 0 {
-		return fmt.Errorf("decode %s: %.32q is none of %q", what, text, names[1:])
+		return fmt.Errorf("decode %s: %.32q is not one of %q", what, text, names[1:])
 	}
 	*v = E(i)
 	return nil

@@ -119,7 +119,7 @@ func TestRealEnginesThatCannot(t *testing.T) {
 		t.Errorf("a run that fails: %v", err)
 	}
 	apart := fmt.Errorf("%w within 1m", engine.ErrNoAgreement)
-	if holds, broken, err := run(e, &scripted{story: func(uint64, *live.History) error { return apart }}); err != nil || holds || !strings.Contains(broken, "did not agree within 1m") {
+	if holds, broken, err := run(e, &scripted{story: func(uint64, *live.History) error { return apart }}); err != nil || holds || !strings.Contains(broken, "did not converge within 1m") {
 		t.Errorf("nodes that do not agree: holds %v, broken off %q, %v", holds, broken, err)
 	}
 	dead := fmt.Errorf("%w: n2 exited unexpectedly", engine.ErrAgentFailed)

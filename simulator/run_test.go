@@ -197,7 +197,7 @@ func TestRunThatNeverAgreesIsBrokenOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(res.Runs) != 1 || !strings.Contains(res.Runs[0].BrokenOff, "did not agree") || res.Holds() {
+	if len(res.Runs) != 1 || !strings.Contains(res.Runs[0].BrokenOff, "did not converge") || res.Holds() {
 		t.Errorf("%+v", res.Runs)
 	}
 }

@@ -53,13 +53,13 @@ func ReadBody(r *http.Request, out any, docs string) error {
 	case errors.As(err, &tooLarge), errors.Is(err, usertext.ErrTooLarge):
 		return newProblem(http.StatusRequestEntityTooLarge, ProblemTooLarge, "the body is larger than 64 kB", "split the request")
 	case errors.Is(err, usertext.ErrNotUTF8):
-		return badRequest("the body is not UTF-8 text", "send JSON in UTF-8")
+		return badRequest("the body is not UTF-8 text", "send UTF-8 JSON")
 	case errors.As(err, &wrongType) && wrongType.Field != "":
 		return badRequest("field "+wrongType.Field+" has the wrong type", "see "+docs)
 	case strings.HasPrefix(err.Error(), "json: unknown field"):
 		return badRequest("the body contains an unknown field", "see "+docs+" for the fields")
 	}
-	detail := "the body is not the JSON object that this request takes"
+	detail := "the body is not a valid JSON object for this request"
 	if fault := usertext.JSONFault(text, err); fault != "" {
 		detail += " (" + fault + ")"
 	}

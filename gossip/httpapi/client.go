@@ -252,7 +252,7 @@ func (c *Client) checkStatus(resp *http.Response) error {
 	return &APIError{
 		Status: resp.StatusCode,
 		Title:  strings.ToLower(http.StatusText(resp.StatusCode)),
-		Detail: "what answers at " + c.address + " does not speak like an agent",
+		Detail: "what answers at " + c.address + " is not a heartbeat API",
 		Hint:   "check the address; it is the one of " + c.name + "'s API, not of gossip",
 	}
 }

@@ -154,10 +154,10 @@ func TestClientMeetsStrangers(t *testing.T) {
 		handler http.HandlerFunc
 		want    string
 	}{
-		{"a web server", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>", 404) }, "does not speak like an agent"},
+		{"a web server", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>", 404) }, "is not a heartbeat API"},
 		{"a redirect", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://elsewhere.invalid/", http.StatusFound)
-		}, "does not speak like an agent"},
+		}, "is not a heartbeat API"},
 		{"no JSON", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "hello") }, "unreadable response"},
 		{"half an answer", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100")
@@ -168,7 +168,7 @@ func TestClientMeetsStrangers(t *testing.T) {
 			w.Header().Set("Content-Type", typeProblem)
 			w.WriteHeader(500)
 			_, _ = io.WriteString(w, "{}")
-		}, "does not speak like an agent"},
+		}, "is not a heartbeat API"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			srv := httptest.NewServer(tc.handler)

@@ -107,7 +107,7 @@ func clearStaleSocket(ctx context.Context, path string) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return os.Remove(path)
 	}
-	return fmt.Errorf("cannot tell whether another agent uses it: %w", err)
+	return fmt.Errorf("cannot determine whether another agent uses it: %w", err)
 }
 
 // CheckExposure refuses an address that other machines could reach while
@@ -124,7 +124,7 @@ func CheckExposure(address string, hasToken, hasMTLS bool) error {
 	}
 	local, err := isLoopback(host)
 	if err != nil {
-		return fmt.Errorf("cannot tell who could reach the API's address %q: %w", address, err)
+		return fmt.Errorf("cannot determine whether the API address %q is local: %w", address, err)
 	}
 	if !local {
 		return fmt.Errorf("the API's address %s is reachable from other hosts, which could then change this node: "+

@@ -47,7 +47,7 @@ func (g *guard) check(r *http.Request, c caller) *problem {
 			"connect to 127.0.0.1, [::1] or localhost")
 	}
 	if site := r.Header.Get("Sec-Fetch-Site"); r.Header.Get("Origin") != "" || site != "" && site != "none" {
-		return newProblem(http.StatusForbidden, ProblemForbidden, "requests from web pages are refused", "use the command line or a program of your own")
+		return newProblem(http.StatusForbidden, ProblemForbidden, "requests from web pages are refused", "use the command line or another HTTP client")
 	}
 	if c.role == "" && !g.isOpen(r.URL.Path) {
 		return g.refusal(c, RoleRead)

@@ -44,9 +44,9 @@ func (s *Server) leadsAPI() capability {
 
 var (
 	descLeadHeld  = describe("lead_held", "1 for each lead that this node holds.", "lead")
-	descLeadLeft  = describe("lead_left_seconds", "How long this node may hold a lead if the voters do not answer again.", "lead")
-	descLeadTaken = describe("lead_taken_total", "Times when this node got a lead.")
-	descLeadVoter = describe("lead_voter", "On voters: 1 while this one reaches a majority of them, else 0.")
+	descLeadLeft  = describe("lead_left_seconds", "Time left on this node's lease, unless the voters renew it.", "lead")
+	descLeadTaken = describe("lead_taken_total", "Times that this node became leader.")
+	descLeadVoter = describe("lead_voter", "1 while this voter reaches a majority of the voters, else 0.")
 )
 
 func (s *Server) collectLeads(m *scrape) {

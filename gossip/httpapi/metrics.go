@@ -60,10 +60,10 @@ func newAPIMetrics(reg prometheus.Registerer, s *Server) (*apiMetrics, error) {
 			Name: "heartbeat_api_requests_total", Help: "Requests to the API by route and status code.",
 		}, []string{"route", "code"}),
 		streams: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "heartbeat_api_streams", Help: "Subscribers connected now, by what they read.",
+			Name: "heartbeat_api_streams", Help: "Connected subscribers by stream.",
 		}, []string{"stream"}),
 		cut: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "heartbeat_api_streams_cut_total", Help: "Subscribers that were cut off because they did not keep up.",
+			Name: "heartbeat_api_streams_cut_total", Help: "Subscribers that were disconnected because they were too slow.",
 		}),
 		evicted: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "heartbeat_api_connections_evicted_total", Help: "Idle or stalled connections closed to make room for new ones.",
@@ -104,7 +104,7 @@ var (
 	descTestimonies = describe("testimonies_total", "Testimonies against members by outcome: sent, received (new ones of others), rejected.", "outcome")
 	descAbstentions = describe("abstentions_total", "Witness probes during which this node's control probes also failed.")
 	descVerdicts    = describe("verdicts_total", "Members declared failed by a quorum of witnesses.")
-	descOverturned  = describe("verdicts_overturned_total", "Verdicts after which the member proved itself alive.")
+	descOverturned  = describe("verdicts_overturned_total", "Verdicts that the member later refuted.")
 	descHeldBack    = describe("failures_held_back_total", "Failures reported by memberlist that no quorum had confirmed.")
 	descSpared      = describe("failures_spared_total", "Held-back failures that the member refuted before they were reported.")
 	descProbations  = describe("probations_total", "Flapping or unreliable members put on probation.")
@@ -115,7 +115,7 @@ var (
 	descHealReached  = describe("heal_reached_total", "Reconnection attempts that led to a state exchange.")
 	descHeals        = describe("heals_total", "Reconnections after which members came back.")
 
-	descComparisons = describe("digest_comparisons_total", "Digests of others compared with this node's, by outcome.", "outcome")
+	descComparisons = describe("digest_comparisons_total", "Comparisons of this node's digest with those of its peers, by outcome.", "outcome")
 	descSyncs       = describe("digest_syncs_total", "State exchanges started by a digest mismatch or periodically, by outcome.", "outcome")
 	descSyncBytes   = describe("digest_sync_bytes_total", "Bytes sent and received by these exchanges.")
 
@@ -130,7 +130,7 @@ var (
 	descDirect      = describe("direct_packets_total", "Failure detector messages sent directly to a member in addition to gossip.")
 	descUserAlone   = describe("user_packets_total", "Packets sent only for heartbeat messages, because memberlist's packets were full.")
 	descTapPackets  = describe("tap_packets_total", "Packets inspected by the failure detector, by outcome.", "outcome")
-	descTapKinds    = describe("tap_messages_total", "Messages of interest seen in passing packets, by kind.", "kind")
+	descTapKinds    = describe("tap_messages_total", "Membership messages observed in packets, by kind.", "kind")
 )
 
 // Describe implements prometheus.Collector.

@@ -73,8 +73,8 @@ var titles = map[string]string{
 	ProblemLeft:           "the node has left",
 	ProblemJoinFailed:     "no seed accepted the node",
 	ProblemTooManyStreams: "too many streams",
-	ProblemUnavailable:    "the node cannot do this now",
-	ProblemTimeout:        "it took too long",
+	ProblemUnavailable:    "the node is unavailable",
+	ProblemTimeout:        "the request timed out",
 	ProblemNotSaved:       "the change was not saved",
 	ProblemInternal:       "the agent failed",
 }
@@ -138,7 +138,7 @@ func asProblem(err error) *problem {
 	case errors.Is(err, gossip.ErrLeft):
 		return newProblem(http.StatusConflict, ProblemLeft, detail, "restart the agent to join again")
 	case errors.Is(err, gossip.ErrClosed):
-		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, detail, "the agent is stopping; try again when it runs")
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, detail, "the agent is stopping; try again after it has restarted")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, detail, "check the state before trying again")
 	}

@@ -105,7 +105,7 @@ type Server struct {
 // too short and when the registry already has another server's metrics.
 func New(cfg ServerConfig) (*Server, error) {
 	if cfg.Node == nil || cfg.Ready == nil {
-		return nil, errors.New("the API needs a node and a way to tell whether it is ready")
+		return nil, errors.New("the API needs a node and a readiness function")
 	}
 	if cfg.Persist == nil {
 		cfg.Persist = func(context.Context) error { return nil }

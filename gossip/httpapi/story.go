@@ -134,7 +134,7 @@ func (s *story) accusation(c *caseInJournal) {
 			s.say("No accusation reached %s.", s.why.Node)
 			return
 		}
-		s.say("Witnesses got no answer from it, from %s on; the accusation itself did not reach %s, or is not in its journal any more.", at, s.why.Node)
+		s.say("Witnesses reported it unresponsive, starting at %s; the accusation itself did not reach %s, or is not in its journal any more.", at, s.why.Node)
 		return
 	}
 	also := ""
@@ -145,7 +145,7 @@ func (s *story) accusation(c *caseInJournal) {
 		s.say("At %s %s probed all members, because few were answering: %s.%s It may be cut off itself: ask another node.", moment(c.silence.At), s.why.Node, inWords(c.silence), also)
 		return
 	}
-	s.say("Accused by %s at %s: it gave %s no answer.%s", first[0], moment(c.Accusers[0].At), first[0], also)
+	s.say("Accused by %s at %s: it did not respond to %s.%s", first[0], moment(c.Accusers[0].At), first[0], also)
 }
 
 // findings tells what witnesses found.

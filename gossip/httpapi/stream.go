@@ -356,7 +356,7 @@ func (s *Server) getLogs(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if s.cfg.Logs == nil {
-		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent keeps no log lines to stream", "read its log where it is written")
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent does not stream its log", "read its log file or the journal")
 	}
 	lines := s.cfg.Logs.Subscribe(level)
 	ctx, st, done, err := s.openStream(w, r, "logs")

@@ -44,7 +44,7 @@ func bindAddr(bind string) (netip.Addr, error) {
 func interfaceNames() string {
 	ifaces, err := net.Interfaces()
 	if err != nil || len(ifaces) == 0 {
-		return "none that can be listed"
+		return "no usable interfaces"
 	}
 	var names []string
 	for _, i := range ifaces {

@@ -230,7 +230,7 @@ func (t *Transport) sendFailed(size int, addr string, err error) error {
 	if errno == syscall.EMSGSIZE {
 		return fmt.Errorf("cannot send a packet of %d bytes to %s: it is too large for UDP: %w", size, addr, errno)
 	}
-	t.quiet.drop(PacketSendLost).Str("to", addr).Err(errno).Msg("a packet was lost before it left this machine")
+	t.quiet.drop(PacketSendLost).Str("to", addr).Err(errno).Msg("a packet was dropped before it left this host")
 	return nil
 }
 

@@ -185,7 +185,7 @@ func kill(hosts ...*host) (boot func()) {
 func powerOff(hosts ...*host) (powerOn func()) {
 	var undo []func()
 	for _, h := range hosts {
-		undo = append(undo, h.unplug()) // first, or the kernel would close connections in good order
+		undo = append(undo, h.unplug()) // first, or the kernel would close connections gracefully
 	}
 	undo = append(undo, kill(hosts...))
 	for _, h := range hosts {

@@ -128,7 +128,7 @@ type presence struct {
 type connection struct {
 	epoch  uint64 // 0 until its session is open
 	until  time.Duration
-	closes bool // in good order; otherwise it vanishes
+	closes bool // gracefully; otherwise it vanishes
 }
 
 func serveClients(args []string) {

@@ -136,7 +136,7 @@ type Usage struct {
 
 // ErrNoAgreement: the nodes did not all come to list each other, so time 0 never
 // came.
-var ErrNoAgreement = errors.New("the nodes did not agree")
+var ErrNoAgreement = errors.New("the nodes did not converge")
 
 // ErrAgentFailed: an agent ended without being told to, or wrote of a panic.
 var ErrAgentFailed = errors.New("an agent failed")

@@ -11,13 +11,13 @@ import (
 func TestWithoutRunsNothingHolds(t *testing.T) {
 	expect := []scenario.Expectation{{NoVerdicts: true}, {FalseAlarms: &scenario.FalseAlarms{Max: 9}}}
 	broken := made(7, 5, 0)
-	broken.BrokenOff = "the nodes did not agree"
+	broken.BrokenOff = "the nodes did not converge"
 	for name, c := range map[string]struct {
 		runs []RunResult
 		want string
 	}{
 		"no run":  {nil, "No run finished."},
-		"one bad": {[]RunResult{made(6, 5, 0), broken}, "The run with seed 7 was aborted: the nodes did not agree."},
+		"one bad": {[]RunResult{made(6, 5, 0), broken}, "The run with seed 7 was aborted: the nodes did not converge."},
 	} {
 		for _, o := range Evaluate(expect, c.runs) {
 			if o.Holds || o.Text != c.want {

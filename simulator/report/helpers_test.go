@@ -70,7 +70,7 @@ func engines(t testing.TB) *result.Comparison {
 	virtual, netns := *c.Arms[0].Result, *c.Arms[0].Result
 	netns.Engine = "netns"
 	netns.Runs = slices.Clone(netns.Runs)
-	netns.Runs[1].BrokenOff = "the nodes did not agree within 10m: n3 lists 7 of 8 as alive"
+	netns.Runs[1].BrokenOff = "the nodes did not converge within 10m: n3 lists 7 of 8 as alive"
 	for i := range netns.Runs {
 		run := &netns.Runs[i]
 		run.Clock, run.CPU, run.Load.TCP.PacketsOut = &oracle.Clock{Skew: 0.0004, Step: -0.0001, Lag: 0.0123}, 0, 0
@@ -88,7 +88,7 @@ func interrupted(t testing.TB) *result.Result {
 	r := sample(t, "mass-crash")
 	r.Partial = true
 	r.Runs = r.Runs[:3]
-	r.Runs[1] = oracle.RunResult{Seed: r.Runs[1].Seed, Nodes: 12, BrokenOff: "the nodes did not agree within 10m0s"}
+	r.Runs[1] = oracle.RunResult{Seed: r.Runs[1].Seed, Nodes: 12, BrokenOff: "the nodes did not converge within 10m0s"}
 	r.Summary = oracle.Summarize(r.Runs)
 	r.Checks[3].Holds = true
 	return r

@@ -17,7 +17,7 @@ type Expectation struct {
 	Joined *Within `yaml:"joined,choice"`
 	// Converged bounds the time from the end of the last step until every running node's view is right.
 	Converged *Within `yaml:"converged,choice"`
-	// StateAtEnd says as what nodes must be seen when the run ends.
+	// StateAtEnd is the state in which nodes must be seen when the run ends.
 	StateAtEnd *StateAtEnd `yaml:"state_at_end,choice"`
 	// ViewChanges bounds the state changes that any one node's view goes through in a run.
 	ViewChanges *PerNode `yaml:"view_changes,choice"`
@@ -31,11 +31,11 @@ type Expectation struct {
 	Misrouted *Routing `yaml:"misrouted,choice"`
 	// Missing bounds for how long a node's list lacks an instance that would answer from there.
 	Missing *Routing `yaml:"missing,choice"`
-	// Holders bounds how many nodes have a lead at the same moment, by what each believes of itself.
+	// Holders bounds how many nodes consider themselves the leader at the same time.
 	Holders *Holding `yaml:"holders,choice"`
-	// Unheld bounds for how long nobody has a lead.
+	// Unheld bounds how long a lead has no leader.
 	Unheld *Vacancy `yaml:"unheld,choice"`
-	// Released bounds how sessions are released whose machines went off.
+	// Released bounds the release of sessions whose hosts lost power.
 	Released *Released `yaml:"released,choice"`
 	// Growth bounds by how much a process may grow from the first third of a run to the last.
 	Growth *Growth `yaml:"growth,choice"`
@@ -49,7 +49,7 @@ func (Expectation) choice() (what, where string) { return "expectation", "per en
 type FalseAlarms struct {
 	// Max is how many there may be in a run.
 	Max int `yaml:"max,required"`
-	// About restricts the count to false alarms about healthy or about frozen nodes (paused or reading late). Default: any.
+	// About restricts the count to false positives about healthy or about frozen (paused or slow) nodes. Default: any.
 	About Health `yaml:"about"`
 	// Observers restricts the count to observers that are healthy, or frozen, themselves. Default: any.
 	Observers Health `yaml:"observers"`
@@ -84,11 +84,11 @@ type Detected struct {
 	Nodes Targets `yaml:"nodes,alias=node"`
 	// By says whose verdicts count. Default: all-live.
 	By By `yaml:"by"`
-	// P50 is the longest that the median may be.
+	// P50 is the limit for the median.
 	P50 time.Duration `yaml:"p50"`
-	// P99 is the longest that the 99th percentile may be.
+	// P99 is the limit for the 99th percentile.
 	P99 time.Duration `yaml:"p99"`
-	// Max is the longest that any may be.
+	// Max is the limit for the longest time.
 	Max time.Duration `yaml:"max"`
 }
 
@@ -111,7 +111,7 @@ func (d *Detected) setDefaults() { d.By, d.Nodes = AllLive, Targets{Pick: PickAl
 
 // Within bounds one time.
 type Within struct {
-	// Within is the longest that it may take.
+	// Within is the time limit.
 	Within time.Duration `yaml:"within,required"`
 }
 
@@ -164,11 +164,11 @@ type LoadBounds struct {
 // Growth bounds by how much a process that runs through may grow: from its median in calm moments of the first third of a
 // run to that of the last third. Calm is from 10 s after an action on, while no fault is on. Only real processes have it.
 type Growth struct {
-	// Goroutines is by how many goroutines. Default: no limit.
+	// Goroutines is the allowed growth in goroutines. Default: no limit.
 	Goroutines *int `yaml:"goroutines"`
-	// Descriptors is by how many file descriptors. Default: no limit.
+	// Descriptors is the allowed growth in file descriptors. Default: no limit.
 	Descriptors *int `yaml:"descriptors"`
-	// Memory is by what share its resident memory, and by what share its heap, such as 10%. Default: no limit.
+	// Memory is the allowed growth of resident memory and of the heap, such as 10%. Default: no limit.
 	Memory *Fraction `yaml:"memory"`
 }
 
@@ -176,14 +176,14 @@ type Growth struct {
 type Routing struct {
 	// Service is one of the cluster's services.
 	Service string `yaml:"service,required"`
-	// P99 is the longest that the 99th percentile may be.
+	// P99 is the limit for the 99th percentile.
 	P99 time.Duration `yaml:"p99"`
-	// Max is the longest that any may be.
+	// Max is the limit for the longest time.
 	Max time.Duration `yaml:"max"`
 }
 
 // Limit bounds a measured number.
 type Limit struct {
-	// Max is the largest that it may be.
+	// Max is the upper limit.
 	Max float64 `yaml:"max,required"`
 }

@@ -10,11 +10,11 @@ import (
 
 // Leads says who decides about which leads, and who wants them.
 type Leads struct {
-	// Voters are the nodes that decide: 1, 3 or 5.
+	// Voters are the Raft voters: 1, 3 or 5 nodes.
 	Voters Targets `yaml:"voters,required"`
-	// Candidates says which nodes want which lead, all the time, such as {db: [n4, n5]}. At most 8 leads.
+	// Candidates lists the nodes that campaign for each lead, such as {db: [n4, n5]}. At most 8 leads.
 	Candidates map[string]Targets `yaml:"candidates,required"`
-	// Lease is how long a holder may go on without the voters, 3s to 10m. Default: 10s.
+	// Lease is how long a leader may continue without a renewal, 3s to 10m. Default: 10s.
 	Lease time.Duration `yaml:"lease"`
 }
 
@@ -22,7 +22,7 @@ type Leads struct {
 type Holding struct {
 	// Lead is one of the cluster's leads.
 	Lead string `yaml:"lead,required"`
-	// Max is how many nodes may believe at one moment that they have it.
+	// Max is the largest allowed number of simultaneous leaders.
 	Max int `yaml:"max,required"`
 }
 
@@ -30,9 +30,9 @@ type Holding struct {
 type Vacancy struct {
 	// Lead is one of the cluster's leads.
 	Lead string `yaml:"lead,required"`
-	// P99 is the longest that the 99th percentile may be.
+	// P99 is the limit for the 99th percentile.
 	P99 time.Duration `yaml:"p99"`
-	// Max is the longest that any may be.
+	// Max is the limit for the longest time.
 	Max time.Duration `yaml:"max"`
 }
 

@@ -34,9 +34,9 @@ type Scenario struct {
 	Name string `yaml:"name,required"`
 	// Description says what the scenario shows, for people.
 	Description string `yaml:"description"`
-	// Cluster says which nodes there are and how they are set.
+	// Cluster describes the nodes and their settings.
 	Cluster Cluster `yaml:"cluster,required"`
-	// Network is what every link is like when no fault strikes. Default: instant and lossless.
+	// Network describes every link while there is no fault. Default: instant and lossless.
 	Network Network `yaml:"network"`
 	// Seeds are the runs: one run a seed. Default: 1.
 	Seeds Seeds `yaml:"seeds"`
@@ -51,7 +51,7 @@ type Scenario struct {
 	pos   positions
 }
 
-// Cluster says which nodes there are and how they are set.
+// Cluster describes the nodes and their settings.
 type Cluster struct {
 	// Nodes is the size of the cluster, 2 to 5000. The nodes are called n1, n2 and so on.
 	Nodes int `yaml:"nodes,required"`
@@ -65,7 +65,7 @@ type Cluster struct {
 	Settings map[string]string `yaml:"settings"`
 	// Services says which nodes have an instance of which service, such as {web: n1..n6}. At most 8.
 	Services map[string]Targets `yaml:"services"`
-	// Leads says which nodes decide about leads, and which want them. Time 0 comes when each lead has a holder.
+	// Leads lists the voters and candidates of leader elections. Time 0 is when every lead has a leader.
 	Leads Leads `yaml:"leads"`
 	// Sessions says which sessions clients keep at the nodes. Default: none.
 	Sessions Sessions `yaml:"sessions"`
@@ -81,14 +81,14 @@ type Join struct {
 	Within time.Duration `yaml:"within"`
 	// Seeds is how many nodes, from n1 on, start first and are the others' seeds. Default: 1.
 	Seeds int `yaml:"seeds"`
-	// Timeout is how long after the first start the nodes may take to agree; after it the run is broken off. Default: 10m.
+	// Timeout is how long after the first start the nodes may take to agree, or the run is aborted. Default: 10m.
 	Timeout time.Duration `yaml:"timeout"`
 	// Converged skips joining in virtual time: every node is given the full member list. Joining takes most of the CPU
 	// time of a large run. Real engines ignore this key.
 	Converged bool `yaml:"converged"`
 }
 
-// Network is what every link is like when no fault strikes.
+// Network describes every link while there is no fault.
 type Network struct {
 	// Latency is the time a packet takes, one way.
 	Latency time.Duration `yaml:"latency"`
@@ -100,7 +100,7 @@ type Network struct {
 	Duplicate Fraction `yaml:"duplicate"`
 	// Reorder is the share of UDP packets that skip the latency and so overtake others.
 	Reorder Fraction `yaml:"reorder"`
-	// Rate is what a link carries, each way, such as 10mbit. Default: no limit.
+	// Rate is the bandwidth of a link in each direction, such as 10mbit. Default: no limit.
 	Rate Rate `yaml:"rate"`
 }
 

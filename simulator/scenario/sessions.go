@@ -12,9 +12,9 @@ import (
 type Sessions struct {
 	// Each is how many clients each node has.
 	Each int `yaml:"each,required"`
-	// Beat is the time from one sign of life to the next. Default: a third of the ttl.
+	// Beat is the keepalive interval. Default: a third of the ttl.
 	Beat time.Duration `yaml:"beat"`
-	// TTL is how long a session lives without one: 1s at least. Default: 30s.
+	// TTL is how long a session lives without a keepalive, at least 1s. Default: 30s.
 	TTL time.Duration `yaml:"ttl"`
 }
 
@@ -31,13 +31,13 @@ func (s Sessions) explain(b *strings.Builder) {
 	}
 }
 
-// Released bounds how sessions are released whose machines went off.
+// Released bounds the release of sessions whose hosts lost power.
 type Released struct {
 	// Within is the longest that it may take from the moment at which the machine goes off until a node is told to release the session.
 	Within time.Duration `yaml:"within,required"`
 	// By, with the value one, allows no second release of a session. Default: any number.
 	By Releasers `yaml:"by"`
-	// Wrong is how many sessions may be released in a run whose clients are there. Default: no limit.
+	// Wrong is how many sessions of connected clients may be released in a run. Default: no limit.
 	Wrong *int `yaml:"wrong"`
 }
 

@@ -7,13 +7,13 @@ import "time"
 // Partition, link, pause, stall and unwell last: they need For. Kill, start, leave and restart happen at once and
 // must not have it.
 type Step struct {
-	// At is when the fault strikes, counted from time 0.
+	// At is when the fault starts, counted from time 0.
 	At time.Duration `yaml:"at,required"`
 	// For is how long it lasts. When it is over the fault is gone.
 	For time.Duration `yaml:"for"`
-	// Flap makes a lasting fault come and go for as long as the step lasts.
+	// Flap turns a lasting fault on and off for the duration of the step.
 	Flap *Flap `yaml:"flap"`
-	// Every repeats the step, this long from one beginning to the next. Nodes left to the seed are picked anew each time.
+	// Every repeats the step at this interval. Randomly chosen nodes are chosen again each time.
 	Every time.Duration `yaml:"every"`
 	// Times is how often the step happens in all, with Every: 2 to 10000.
 	Times int `yaml:"times"`
@@ -24,15 +24,15 @@ type Step struct {
 	Link *LinkFault `yaml:"link,choice"`
 	// Pause freezes nodes: no packet is read or sent while their timers run on. What arrives is read when the pause is over.
 	Pause *Pause `yaml:"pause,choice"`
-	// Stall makes nodes read late: each packet waits before it is read, while timers run and sending works.
+	// Stall makes nodes slow: each packet waits before it is read, while timers run and sending works.
 	Stall *Stall `yaml:"stall,choice"`
-	// Unwell makes the checks of a service fail on some of its nodes, which themselves are well.
+	// Unwell makes a service's health checks fail on some nodes, which themselves stay healthy.
 	Unwell *Unwell `yaml:"unwell,choice"`
-	// Kill stops nodes without a goodbye.
+	// Kill crashes nodes.
 	Kill *Crash `yaml:"kill,choice"`
 	// Start starts stopped nodes, which then join again.
 	Start *NodeChange `yaml:"start,choice"`
-	// Leave lets nodes say goodbye and stop. A frozen node cannot: it just stops.
+	// Leave makes nodes leave gracefully and stop. A frozen node cannot: it just stops.
 	Leave *NodeChange `yaml:"leave,choice"`
 	// Restart stops nodes and starts them again.
 	Restart *Restart `yaml:"restart,choice"`
@@ -114,11 +114,11 @@ type LinkFault struct {
 	From Targets `yaml:"from,required"`
 	// To are the receivers. When the seed picks them, it picks among those not in From.
 	To Targets `yaml:"to,required"`
-	// Both makes the fault strike the way back as well.
+	// Both applies the fault in both directions.
 	Both bool `yaml:"both"`
 	// Only restricts the fault to one protocol: udp or tcp.
 	Only Protocol `yaml:"only"`
-	// Cut loses everything, silently.
+	// Cut silently drops all traffic.
 	Cut bool `yaml:"cut"`
 	// Loss is the share of packets lost, independently.
 	Loss Fraction `yaml:"loss"`
@@ -130,7 +130,7 @@ type LinkFault struct {
 	Duplicate Fraction `yaml:"duplicate"`
 	// Reorder is the share of UDP packets that skip latency and delay and so overtake others.
 	Reorder Fraction `yaml:"reorder"`
-	// Rate is what each of the links carries, such as 10mbit.
+	// Rate is the bandwidth of each link, such as 10mbit.
 	Rate Rate `yaml:"rate"`
 }
 
@@ -145,7 +145,7 @@ type Pause struct {
 
 // Stall makes nodes read late.
 type Stall struct {
-	// Nodes are the nodes that read late. When the seed picks them, it picks among those that run.
+	// Nodes are the slow nodes. When the seed picks them, it picks among those that run.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
 	// Late is how long each packet waits before it is read, drawn evenly from a range such as 500ms..2.5s.
 	Late DurationRange `yaml:"late,required"`
@@ -155,7 +155,7 @@ type Stall struct {
 type Unwell struct {
 	// Service is one of the cluster's services.
 	Service string `yaml:"service,required"`
-	// Nodes are those whose instance is unwell. When the seed picks them, it picks among those that have one.
+	// Nodes are those whose instance is unhealthy. When the seed picks them, it picks among those that have one.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
 }
 
@@ -165,7 +165,7 @@ type Crash struct {
 	Nodes Targets `yaml:"nodes,required,alias=node"`
 	// Stagger is the time from one node to the next. Default: all at once.
 	Stagger time.Duration `yaml:"stagger"`
-	// Machine lets the whole machine go off: nothing there refuses packets or connections any more. Otherwise only the process
+	// Machine powers off the whole host, which then no longer refuses packets or connections. Otherwise only the process
 	// ends. A node that is started again has its machine back.
 	Machine bool `yaml:"machine"`
 }

@@ -10,7 +10,7 @@ import (
 
 // Link is what happens to packets on the way from one node to another.
 type Link struct {
-	// Cut loses everything, silently.
+	// Cut silently drops all traffic.
 	Cut bool
 	// Loss is the share of packets lost, independently.
 	Loss float64

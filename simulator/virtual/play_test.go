@@ -244,7 +244,7 @@ cluster: {nodes: 4, join: {timeout: 3s}}
 network: {loss: 99%}
 duration: 10s
 `)
-	if err == nil || !strings.Contains(err.Error(), "did not agree within 3s") {
+	if err == nil || !strings.Contains(err.Error(), "did not converge within 3s") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -355,7 +355,7 @@ func (k *Keeper) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
 		for i, m := range k.voters.Current.Members {
 			names[i] = m.Name
 		}
-		return lead.NoQuorum, "no majority of the voters answers (" + strings.Join(names, ", ") + ")"
+		return lead.NoQuorum, "no majority of the voters responds (" + strings.Join(names, ", ") + ")"
 	case w.last.Cause == lead.OldVoters:
 		return lead.OldVoters, oldVotersError(w.last.Old).Error()
 	case w.last.Cause == lead.NotEligible && len(eligible(w.last)) > 0:

@@ -278,7 +278,7 @@ func (k *Keeper) Stats() Stats {
 func (k *Keeper) Hear(from string, letter []byte) {
 	l, err := session.DecodeLetter(letter)
 	if err != nil {
-		k.logger.Debug().Err(err).Str("from", from).Msg("a letter about sessions was not read")
+		k.logger.Debug().Err(err).Str("from", from).Msg("dropped an invalid session message")
 		return
 	}
 	k.heard.Put(from, l)

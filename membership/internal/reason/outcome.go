@@ -8,13 +8,13 @@ import (
 
 // How a member turns out to be alive.
 const (
-	AnswersAgain     Plain = "it answers this node again"
+	AnswersAgain     Plain = "it responds to this node again"
 	RefutedUnaccused Plain = "it raised its incarnation while it was not suspect here"
 	RefutedWhileHeld Plain = "it refuted the failure that memberlist had reported"
 )
 
 // ProcessGone ends a Verdict on a member whose machine refused the witnesses.
-const ProcessGone = "its machine refuses packets for it"
+const ProcessGone = "its host refuses packets for it"
 
 // Verdict is a failure that a quorum has confirmed.
 type Verdict struct {

@@ -9,7 +9,7 @@
       <property name="version" value="v0.1.0"></property>
     </properties>
     <testcase name="all runs finished" classname="mass-crash" time="0.000">
-      <error message="interrupted: 3 runs of seeds 1-4 finished" type="partial">seed 2: the nodes did not agree within 10m0s</error>
+      <error message="interrupted: 3 runs of seeds 1-4 finished" type="partial">seed 2: the nodes did not converge within 10m0s</error>
     </testcase>
     <testcase name="no false alarm" classname="mass-crash" time="0.000">
       <failure message="12 false alarms in the run with seed 1; 4 of 4 runs are out of bounds." type="expectation">12 false alarms in the run with seed 1; 4 of 4 runs are out of bounds.&#xA;seeds 1, 2, 3, 4&#xA;heartbeat simulate run sample.yaml</failure>

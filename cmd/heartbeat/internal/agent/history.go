@@ -122,7 +122,7 @@ type history struct {
 }
 
 func newHistory(file keptFile, cluster string) *history {
-	file.name, file.content = historyName, "the changes of the last hour"
+	file.name, file.content = historyName, "the membership changes of the last hour"
 	file.ofLastRun, file.without = "the changes before this start", "the history starts empty"
 	return &history{file: file, past: past{Cluster: cluster, States: map[string]string{}}}
 }

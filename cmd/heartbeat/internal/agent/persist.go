@@ -82,7 +82,7 @@ func (a *agent) recall(self, cluster string) {
 	}
 	if a.dir != nil {
 		if err := a.node.OpenVoter(a.dir.file("voter")); err != nil {
-			a.log.Error().Err(err).Msg("the other voters decide without this node")
+			a.log.Error().Err(err).Msg("this node cannot vote in leader elections")
 		}
 	}
 	a.savers.events = a.openEvents(file)

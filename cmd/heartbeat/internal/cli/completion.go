@@ -48,7 +48,7 @@ func (a *app) completeVerb() *cli.Command {
 		ArgsUsage: "[WORD...]",
 		Description: "With --shell bash there are two words: the end of the last word, which bash is going\n" +
 			"to replace, and the line up to the cursor.",
-		Flags: []cli.Flag{&cli.StringFlag{Name: "shell", Usage: "write candidates as this `SHELL` takes them: " + listedOr(shells)}},
+		Flags: []cli.Flag{&cli.StringFlag{Name: "shell", Usage: "format candidates for this `SHELL`: " + listedOr(shells)}},
 		Action: func(c *cli.Context) error {
 			words, write := c.Args().Slice(), writerFor(c.String("shell"))
 			if c.String("shell") == "bash" {

@@ -268,7 +268,7 @@ func (z *zone) Set(text string) error {
 	text = strings.TrimSuffix(strings.TrimSpace(text), ".")
 	for label := range strings.SplitSeq(text, ".") {
 		if label == "" || len(label) > 63 || len(text) > 200 || strings.Trim(strings.ToLower(label), "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
-			return fmt.Errorf("%q is no domain name such as heartbeat or lan.example.com", text)
+			return fmt.Errorf("%q is not a domain name such as heartbeat or lan.example.com", text)
 		}
 	}
 	*z = zone(text)

@@ -76,7 +76,7 @@ func TestParseSaysWhereAndWhy(t *testing.T) {
 		"name: web\nport: 80\nPort: 81":                            "f.yaml:3:1: port is given twice, first in line 2",
 		"\n":                                                       "f.yaml: the file is empty: delete it to remove its services",
 		"port: 80":                                                 "f.yaml:1:1: the service has no name: begin with name: web",
-		"name: my web":                                             `f.yaml:1:7: name: "my web" is no name of a service: use 1 to 63 letters, digits, - and _, with a letter or a digit first`,
+		"name: my web":                                             `f.yaml:1:7: name: "my web" is not a valid service name: use 1 to 63 letters, digits, - and _, with a letter or a digit first`,
 		"name: web\naddress: 10.0.0.300":                           `f.yaml:2:10: address: "10.0.0.300" is not a host's IP address or name; omit it to use the node's`,
 		"name: web\nnone: nobody":                                  `f.yaml:2:7: none: "nobody" is not valid: choose all or empty`,
 		"name: web\ntags: a":                                       `f.yaml:2:7: tags takes a list or key: value pairs, not the text "a"`,

@@ -54,7 +54,7 @@ func DecodeSaved(data []byte) (Saved, error) {
 	last, keys := aboutNumber, make(map[string]bool)
 	for _, slot := range s.Slots {
 		if int(slot.Number) <= last || slot.Number >= MaxSlots || slot.Kind == 0 || len(slot.Body) > MaxBody || keys[slot.Key] {
-			return Saved{}, fmt.Errorf("slot %d, of key %.40q, is none that was posted", slot.Number, slot.Key)
+			return Saved{}, fmt.Errorf("slot %d, of key %.40q, is not a valid saved entry", slot.Number, slot.Key)
 		}
 		last, keys[slot.Key] = int(slot.Number), true
 	}
@@ -64,7 +64,7 @@ func DecodeSaved(data []byte) (Saved, error) {
 // Recall takes the board of an earlier process of this node: it is shown until this one has written its own, and a key gets the slot that it had.
 func (w *Writer) Recall(saved Saved, now time.Time) error {
 	if w.board.Run != 0 || len(w.keys) > 0 {
-		return errors.New("this run has posted already: recall before that")
+		return errors.New("the saved state must be restored before the first post")
 	}
 	w.former = Board{Run: saved.Run}
 	for _, s := range saved.Slots {

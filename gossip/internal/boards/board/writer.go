@@ -91,7 +91,7 @@ func (w *Writer) Apply(changes []Change, now time.Time) error {
 		}
 	}
 	if free < 0 {
-		return fmt.Errorf("%w: a node has %d slots beside the one about itself, and all are in use", ErrNoSlot, MaxSlots-1)
+		return fmt.Errorf("%w: all %d of the node's entries are in use", ErrNoSlot, MaxSlots-1)
 	}
 	for _, c := range changes {
 		if c.Kind == 0 {

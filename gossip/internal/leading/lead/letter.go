@@ -115,7 +115,7 @@ func (l *Letter) Encode() []byte {
 // DecodeLetter reads what Encode has returned. Whatever b is, the memory taken is proportional to its length.
 func DecodeLetter(b []byte) (*Letter, error) {
 	if len(b) > MaxLetter {
-		return nil, fmt.Errorf("a letter about leads has %d bytes, at most %d are allowed", len(b), MaxLetter)
+		return nil, fmt.Errorf("a leader election message has %d bytes, at most %d are allowed", len(b), MaxLetter)
 	}
 	var l Letter
 	if err := pack.Decode(b, &l); err != nil {
@@ -136,7 +136,7 @@ func DecodeLetter(b []byte) (*Letter, error) {
 		}
 	}
 	if f := l.Found; f != nil && (f.Group == 0 || f.Lease < MinLease || f.Lease > MaxLease || f.Earlier < 0 || f.Earlier > MaxLease || checkMembers(f.Members) != nil) {
-		return nil, errors.New("a founding without a group, with a wrong lease or wrong voters")
+		return nil, errors.New("a bootstrap request with no group, an invalid lease or invalid voters")
 	}
 	if f := l.Found; f != nil && len(f.Origin.Gone) > maxGone {
 		return nil, fmt.Errorf("a bootstrap names %d lost voters; the limit is %d", len(f.Origin.Gone), maxGone)
@@ -155,7 +155,7 @@ func DecodeLetter(b []byte) (*Letter, error) {
 // sanitize validates claims from the network.
 func sanitize(claims []Claim) error {
 	if len(claims) > MaxClaims {
-		return fmt.Errorf("%d claims in a letter, at most %d are allowed", len(claims), MaxClaims)
+		return fmt.Errorf("%d claims in a message, at most %d are allowed", len(claims), MaxClaims)
 	}
 	for i := range claims {
 		if err := claims[i].validate(); err != nil {

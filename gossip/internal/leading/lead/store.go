@@ -50,7 +50,7 @@ func OpenStore(path string) (*Store, []byte, error) { return openStore(path, (*o
 func openStore(path string, fsync func(*os.File) error) (*Store, []byte, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot open what a voter keeps: %w", err)
+		return nil, nil, fmt.Errorf("cannot open the voter's state: %w", err)
 	}
 	s := &Store{path: path, file: file, fsync: fsync}
 	saved, err := s.newest()
@@ -109,7 +109,7 @@ func (s *Store) newest() (saved []byte, err error) {
 // Save returns when both copies of the state are on disk. After an error the store must not be used.
 func (s *Store) Save(state []byte) error {
 	if len(state) > storeHalf-storeHeader {
-		return fmt.Errorf("cannot keep %d bytes of a voter in %s: at most %d fit", len(state), s.path, storeHalf-storeHeader)
+		return fmt.Errorf("cannot store %d bytes of voter state in %s: at most %d fit", len(state), s.path, storeHalf-storeHeader)
 	}
 	for range 2 {
 		write := s.overwrite
@@ -117,7 +117,7 @@ func (s *Store) Save(state []byte) error {
 			write = s.create
 		}
 		if err := write(state); err != nil {
-			return fmt.Errorf("cannot save what a voter has promised: %w", err)
+			return fmt.Errorf("cannot save the voter's state: %w", err)
 		}
 	}
 	return nil

@@ -123,7 +123,7 @@ func Encode(b Body) ([]byte, error) {
 	out.Since, out.Until = seconds(b.Since), seconds(b.Until)
 	encoded := pack.Encode(&out)
 	if len(encoded) > MaxBody {
-		return nil, fmt.Errorf("service %s takes %d bytes with its tags, and %d are possible: use fewer or shorter tags", b.Name, len(encoded), MaxBody)
+		return nil, fmt.Errorf("service %s takes %d bytes with its tags, and the limit is %d: use fewer or shorter tags", b.Name, len(encoded), MaxBody)
 	}
 	return encoded, nil
 }
@@ -151,7 +151,7 @@ func (b *Body) Validate() error {
 	return nil
 }
 
-var errForeign = errors.New("not a service as this node knows it")
+var errForeign = errors.New("unrecognized service entry")
 
 // Decode reads the body of a slot, whoever wrote it: every bound holds for what it returns, and it shares no memory with b.
 func Decode(b []byte) (Body, error) {
@@ -203,13 +203,13 @@ func (b *Body) check() error {
 	case b.ZeroWeight && b.Weight != 0:
 		return fmt.Errorf("service %s has both ZeroWeight and weight %d: set only one", b.Name, b.Weight)
 	case b.State < Starting || b.State > Draining:
-		return fmt.Errorf("service %s: its state is %v, and a node can say starting, passing, warning, failing or draining of its own", b.Name, b.State)
+		return fmt.Errorf("service %s: its state is %v, but must be starting, passing, warning, failing or draining", b.Name, b.State)
 	case b.Addr.IsValid() && (b.Addr.IsUnspecified() || b.Addr.IsMulticast()):
-		return fmt.Errorf("service %s: nobody can connect to address %v", b.Name, b.Addr)
+		return fmt.Errorf("service %s: clients cannot connect to address %v", b.Name, b.Addr)
 	case b.Addr.Zone() != "":
-		return fmt.Errorf("service %s: the zone of address %.64q means nothing to other machines", b.Name, b.Addr)
+		return fmt.Errorf("service %s: the zone of address %.64q is not valid on other hosts", b.Name, b.Addr)
 	case len(b.Tags) > MaxTags:
-		return fmt.Errorf("service %s: it has %d tags, and %d are possible", b.Name, len(b.Tags), MaxTags)
+		return fmt.Errorf("service %s: it has %d tags, and the limit is %d", b.Name, len(b.Tags), MaxTags)
 	case !utf8.ValidString(b.Reason):
 		return fmt.Errorf("service %s: its reason is not UTF-8 text", b.Name)
 	}
@@ -262,7 +262,7 @@ func CheckName(name string) error {
 	if isWord(name, MaxName, "-_") {
 		return nil
 	}
-	return fmt.Errorf("%.80q is no name of a service: use 1 to %d letters, digits, - and _, with a letter or a digit first", name, MaxName)
+	return fmt.Errorf("%.80q is not a valid service name: use 1 to %d letters, digits, - and _, with a letter or a digit first", name, MaxName)
 }
 
 // CleanReason makes any text a valid reason, so that a check's output cannot keep a failure from being published.

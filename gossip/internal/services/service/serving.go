@@ -288,13 +288,13 @@ func (i *Instance) Reason() string {
 	case m.State == membership.Failed:
 		about = "its node failed"
 	case m.State == membership.Left:
-		about = "its agent has ended"
+		about = "its agent has stopped"
 	case i.answer.Down():
 		return "this node cannot connect to it"
 	case m.State == membership.Suspect:
 		about = "its node is suspected"
 	default:
-		about = "its agent has just begun"
+		about = "its agent has just started"
 	}
 	if i.answer == Accepts {
 		about += ", but it accepts connections"

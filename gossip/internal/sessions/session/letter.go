@@ -156,7 +156,7 @@ func (l *Letter) Encode() []byte {
 // DecodeLetter reads what Encode has returned.
 func DecodeLetter(b []byte) (*Letter, error) {
 	if len(b) > MaxLetter {
-		return nil, fmt.Errorf("a letter about sessions has %d bytes, at most %d are allowed", len(b), MaxLetter)
+		return nil, fmt.Errorf("a session message has %d bytes, at most %d are allowed", len(b), MaxLetter)
 	}
 	l := Letter{Deltas: pack.Room(b)}
 	if err := pack.Decode(b, &l); err != nil {
@@ -197,7 +197,7 @@ func (l *Letter) check() error {
 		}
 	}
 	if l.Told != nil && len(l.Told.Groups) != Groups/8 {
-		return fmt.Errorf("groups of pages are told in %d bytes, not %d", Groups/8, len(l.Told.Groups))
+		return fmt.Errorf("a shard group takes %d bytes, not %d", Groups/8, len(l.Told.Groups))
 	}
 	if l.Found != nil {
 		if err := l.Found.Session.Check(); err != nil {
@@ -209,7 +209,7 @@ func (l *Letter) check() error {
 
 func checkPage(page int) error {
 	if page < 0 || page >= Pages {
-		return fmt.Errorf("page %d of sessions does not exist", page)
+		return fmt.Errorf("session shard %d does not exist", page)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func CheckPeer(m *memberlist.Node) error {
 	case len(m.Meta) > memberlist.MetaMaxSize:
 		return fmt.Errorf("its metadata has %d bytes; the limit is %d", len(m.Meta), memberlist.MetaMaxSize)
 	case !Usable(AddrOf(m)):
-		return fmt.Errorf("%v port %d is not an address", m.Addr, m.Port)
+		return fmt.Errorf("%v port %d is not a valid address", m.Addr, m.Port)
 	case !SpeaksOurs(versionsOf(m)):
 		return fmt.Errorf("it speaks protocol %d of %d to %d, delegate protocol %d of %d to %d, which this node does not support",
 			m.PCur, m.PMin, m.PMax, m.DCur, m.DMin, m.DMax)

@@ -20,9 +20,9 @@ func TestCheckPeer(t *testing.T) {
 		{"a long name", func(m *memberlist.Node) { m.Name = strings.Repeat("n", 1000) }, "name has 1000 bytes"},
 		{"a name that garbles terminals", func(m *memberlist.Node) { m.Name = "n\x1b[2J" }, "control characters"},
 		{"a name that is no text", func(m *memberlist.Node) { m.Name = "\xff" }, "UTF-8"},
-		{"no address", func(m *memberlist.Node) { m.Addr = nil }, "not an address"},
-		{"no port", func(m *memberlist.Node) { m.Port = 0 }, "not an address"},
-		{"every address", func(m *memberlist.Node) { m.Addr = net.IPv4zero }, "not an address"},
+		{"no address", func(m *memberlist.Node) { m.Addr = nil }, "not a valid address"},
+		{"no port", func(m *memberlist.Node) { m.Port = 0 }, "not a valid address"},
+		{"every address", func(m *memberlist.Node) { m.Addr = net.IPv4zero }, "not a valid address"},
 		// Each of these would make the engine refuse every exchange of state.
 		{"a protocol of the future alone", func(m *memberlist.Node) { m.PMin = 108 }, "protocol 2 of 108 to 5"},
 		{"a protocol of the past alone", func(m *memberlist.Node) { m.PMax = 1 }, "protocol 2 of 1 to 1"},

@@ -415,7 +415,7 @@ func (h *Healer) tellHealed(t Target, failed, others, back, met int) {
 	}
 	note := fmt.Sprintf("%s; %d other failed members tried at once; %d of %d are back", whom, others, back, failed)
 	if met > 0 {
-		note += fmt.Sprintf(", %d new ones met", met)
+		note += fmt.Sprintf(", %d are new", met)
 	}
 	h.log.Info().Msg("healed: " + note)
 	h.node.Tell(membership.Healed{Name: subject, Note: note})
