@@ -124,7 +124,10 @@ func (s *Service) restrict(rt Route, handle handler) handler {
 	if !declared {
 		return handle // NewService has no roles: the guard's token protects everything
 	}
-	stream, audited := slices.Contains(s.cfg.Streams, rt.Path), isAudited(rt, need)
+	return s.require(need, slices.Contains(s.cfg.Streams, rt.Path), isAudited(rt, need), handle)
+}
+
+func (s *Service) require(need Role, stream, audited bool, handle handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		rec := recorderOf(w)
 		if !rec.caller.role.includes(need) {
@@ -144,9 +147,17 @@ func (s *Service) restrict(rt Route, handle handler) handler {
 			if err := takeSlot(slots, rec.conn, need); err != nil {
 				return err
 			}
-			defer func() { <-slots }()
+			rec.slot = slots
+			defer rec.freeSlot()
 		}
 		return handle(w, r)
+	}
+}
+
+func (r *recorder) freeSlot() {
+	if r.slot != nil {
+		<-r.slot
+		r.slot = nil
 	}
 }
 

@@ -8,6 +8,7 @@ const (
 	maxHeader      = 16 << 10           // bytes of a request's header
 	maxConns       = 1024               // open connections of a listener, without streams
 	maxStreams     = 128                // streams of one kind whose callers have the same role
+	maxBlocking    = 4096               // blocking queries whose callers have the same role
 	maxSeeds       = 64                 // seeds of one join
 	maxTagFilters  = 32                 // tag conditions of one query
 	maxSlowRequest = 60 * time.Second   // join, leave, force-leave, tags: they wait for other nodes

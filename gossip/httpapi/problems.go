@@ -147,6 +147,10 @@ func asProblem(err error) *problem {
 
 // writeProblem answers with a problem.
 func writeProblem(w http.ResponseWriter, p *problem) {
+	if write := recorderOf(w).writeError; write != nil {
+		write(p.Problem)
+		return
+	}
 	if p.Status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="heartbeat"`)
 	}

@@ -96,34 +96,44 @@ func NewService(cfg ServiceConfig) (*Service, error) {
 	s.slots = map[Role]chan struct{}{
 		RoleRead: make(chan struct{}, maxReadRequests), RoleApp: make(chan struct{}, maxAppRequests),
 	}
-	s.handler = s.wrap(s.router())
+	s.handler = s.wrap(s.router(), nil)
 	return s, nil
 }
 
-// router builds the router. Each path also gets a route without a method, so
-// that a wrong one is answered in our own form.
 func (s *Service) router() http.Handler {
-	mux := http.NewServeMux()
+	routes := slices.Clone(s.cfg.Routes)
+	for i, rt := range routes {
+		if rt.Method != http.MethodGet {
+			rt.Handle = onlyJSON(rt.Handle)
+		} else if slices.Contains(s.cfg.Streams, rt.Path) {
+			rt.Handle = notHead(rt.Handle, noSuchMethod(s.methods(s.cfg.Routes)[rt.Path]))
+		}
+		routes[i].Handle = s.restrict(rt, rt.Handle)
+	}
+	return s.mux(routes)
+}
+
+// methods lists the methods of each path.
+func (s *Service) methods(routes []Route) map[string][]string {
 	methods := make(map[string][]string)
-	for _, rt := range s.cfg.Routes {
+	for _, rt := range routes {
 		methods[rt.Path] = append(methods[rt.Path], rt.Method)
 		if rt.Method == http.MethodGet && !slices.Contains(s.cfg.Streams, rt.Path) {
 			methods[rt.Path] = append(methods[rt.Path], http.MethodHead)
 		}
+		slices.Sort(methods[rt.Path])
 	}
-	for path, allowed := range methods {
-		slices.Sort(allowed)
+	return methods
+}
+
+// mux also gives each path a route without a method, so that a wrong method is answered in our own form.
+func (s *Service) mux(routes []Route) http.Handler {
+	mux := http.NewServeMux()
+	for path, allowed := range s.methods(routes) {
 		mux.Handle(path, asHandler(noSuchMethod(allowed)))
 	}
-	for _, rt := range s.cfg.Routes {
-		handle := rt.Handle
-		switch {
-		case rt.Method != http.MethodGet:
-			handle = onlyJSON(handle)
-		case slices.Contains(s.cfg.Streams, rt.Path):
-			handle = notHead(handle, noSuchMethod(methods[rt.Path]))
-		}
-		mux.Handle(rt.Method+" "+rt.Path, asHandler(s.restrict(rt, handle)))
+	for _, rt := range routes {
+		mux.Handle(rt.Method+" "+rt.Path, asHandler(rt.Handle))
 	}
 	mux.Handle("/", asHandler(func(http.ResponseWriter, *http.Request) error { return s.noSuchRoute() }))
 	return mux
@@ -172,6 +182,10 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.
 // when neither a token nor client certificates are asked for (CheckExposure).
 // Ending by ctx is no error.
 func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
+	return s.serve(ctx, ln, s.handler)
+}
+
+func (s *Service) serve(ctx context.Context, ln net.Listener, handler http.Handler) error {
 	defer s.cfg.Stopping()
 	if err := s.addListener(ln); err != nil {
 		_ = ln.Close()
@@ -182,7 +196,7 @@ func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 	requests, cancelRequests := context.WithCancel(context.Background())
 	defer cancelRequests()
 	srv := &http.Server{
-		Handler:           s.handler,
+		Handler:           handler,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
@@ -272,10 +286,13 @@ func (l serverLog) Write(p []byte) (int, error) {
 // wrap puts around the router what holds for every request: the guard, the
 // bound of the body, the count, and that a bug costs one request and not the
 // agent.
-func (s *Service) wrap(router http.Handler) http.Handler {
+func (s *Service) wrap(router http.Handler, adapter *Adapter) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
 		rec := &recorder{ResponseWriter: w, conn: connOf(r)}
+		if adapter != nil {
+			rec.writeError = func(p Problem) { adapter.WriteError(rec, r, p) }
+		}
 		rec.conn.work()
 		defer rec.conn.wait()
 		defer s.finish(rec, r, begin)
@@ -337,6 +354,9 @@ type recorder struct {
 	status   int
 	onStatus func() // called once the status is known; may be nil
 	subject  string // see auditSubject
+
+	slot       chan struct{} // that the request holds; see takeSlot
+	writeError func(Problem) // set for an adapter's request
 }
 
 // recorderOf finds the recorder behind a handler's writer.

@@ -86,10 +86,10 @@ type streamClass struct {
 	role Role
 }
 
-func (b *streamBudget) take(class streamClass) bool {
+func (b *streamBudget) take(class streamClass, limit int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.open[class] >= maxStreams {
+	if b.open[class] >= limit {
 		return false
 	}
 	if b.open == nil {
@@ -111,7 +111,7 @@ func (b *streamBudget) release(class streamClass) {
 func (s *Server) openStream(w http.ResponseWriter, r *http.Request, kind string) (ctx context.Context, st *stream, done func(), err error) {
 	rec := recorderOf(w)
 	class := streamClass{kind, rec.caller.role}
-	if !s.streams.take(class) {
+	if !s.streams.take(class, maxStreams) {
 		return nil, nil, nil, newProblem(http.StatusServiceUnavailable, ProblemTooManyStreams,
 			fmt.Sprintf("callers with the %s role have %d open %s streams, which is the limit", class.role, maxStreams, kind),
 			"close some of them, or try again later")
