@@ -110,6 +110,26 @@ func (s *Services) startDrain(name string, drain *Drain) ([]string, error) {
 	return ids, s.publishNow(ids)
 }
 
+// SetDrain starts or ends the drain of the instance with that ID. Unlike Drain and Undrain, it selects no other
+// instance of the service, and never exempts the instance from a node drain.
+func (s *Services) SetDrain(ctx context.Context, id string, on bool, message string) error {
+	var drain *Drain
+	if on {
+		drain = &Drain{Since: time.Now().UTC().Round(0), Reason: health.Shorten(plaintext.Clean(message))}
+	}
+	s.mu.Lock()
+	err := httpapi.NoSuchService(id)
+	if svc := s.own[id]; svc != nil {
+		svc.drain = drain
+		err = s.publishNow([]string{id})
+	}
+	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return s.flush(ctx)
+}
+
 // await waits for acknowledgments and then for DNS caches, and records both in the answer.
 func (s *Services) await(ctx context.Context, answer *httpapi.DrainAnswer) error {
 	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -185,6 +185,12 @@ func parse(file string, data []byte) ([]placed, []config.Problem) {
 	return parseTree(w, root)
 }
 
+// Validate returns the problems of a service file's content.
+func Validate(data []byte) []config.Problem {
+	files := Files{from: map[string]string{}}
+	return append(files.add(parse("", data)), files.limit()...)
+}
+
 func parseTree(w *config.Walker, root *yaml.Node) ([]placed, []config.Problem) {
 	r := &reader{Walker: w}
 	var nodes []*yaml.Node

@@ -158,13 +158,18 @@ func (s *Services) staysHere(host string) error {
 		return nil
 	}
 	ip, err := netip.ParseAddr(host)
-	ip = ip.Unmap()
-	container := slices.ContainsFunc(s.opts.Networks, func(p netip.Prefix) bool { return p.Contains(ip) })
-	if err == nil && (ip.IsLoopback() || container || isOwn(ip)) {
+	if err == nil && s.MayCheck(ip) {
 		return nil
 	}
 	return fmt.Errorf("%.80q is not an address of this node: a registered check may only target localhost, "+
 		"this host's IP addresses and services.networks", host)
+}
+
+// MayCheck reports whether a registered check may target the address.
+func (s *Services) MayCheck(ip netip.Addr) bool {
+	ip = ip.Unmap()
+	container := slices.ContainsFunc(s.opts.Networks, func(p netip.Prefix) bool { return p.Contains(ip) })
+	return ip.IsLoopback() || container || isOwn(ip)
 }
 
 // isOwn tells whether the machine has the address.

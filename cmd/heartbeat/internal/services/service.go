@@ -78,6 +78,8 @@ func (s *service) find(at time.Time) standing {
 	}
 	if s.beat != nil && !at.Before(s.beat.due()) {
 		worse(health.Failing, cmp.Or(s.beat.Failure, "ttl: no beat within "+short(s.beat.Every)))
+	} else if s.beat != nil && s.beat.Warning != "" {
+		worse(health.Warning, s.beat.Warning)
 	}
 	for _, c := range s.checks {
 		if grade, known := c.state.Grade(); known {

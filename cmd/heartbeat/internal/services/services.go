@@ -54,6 +54,7 @@ type Services struct {
 	// decided. Meanwhile the others go by what an earlier run of this agent has told, and
 	// no traffic moves because it was started anew.
 	silent time.Time
+	began  time.Time
 
 	news    signal // something may have to be done
 	version uint64 // counts the changes of what is kept
@@ -73,7 +74,8 @@ func New(node Node, saver Saver, log zerolog.Logger, opts Options) *Services {
 		look: func(ctx context.Context, c check.Check) health.Outcome { return c.Look(ctx) },
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.silent = time.Now().Add(firstWords)
+	s.began = time.Now()
+	s.silent = s.began.Add(firstWords)
 	return s
 }
 
@@ -95,6 +97,37 @@ func (s *Services) waits() bool {
 		s.news.send() // Run publishes the other instances
 	}
 	return !s.silent.IsZero()
+}
+
+// Publishing reports whether the agent has just started and still holds back some of its instances.
+func (s *Services) Publishing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, svc := range s.own {
+		if svc.told.Name == "" && time.Since(s.began) < firstWords {
+			return true
+		}
+	}
+	return false
+}
+
+// Own is an instance of this node.
+type Own struct {
+	gossip.Service // with its ID, and without its state
+	HasTTL         bool
+}
+
+// Instances returns this node's instances, including those that are not published. Their tags must not be changed.
+func (s *Services) Instances() []Own {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	list := make([]Own, 0, len(s.own))
+	for id, svc := range s.own {
+		own := Own{svc.service(), svc.beat != nil}
+		own.ID = id
+		list = append(list, own)
+	}
+	return list
 }
 
 // prepare returns an instance with the definition, and with the state and the unchanged checks of its predecessor. It
@@ -184,7 +217,7 @@ func (s *Services) refresh(svc *service) error {
 	if svc.update(now) {
 		s.touch()
 	}
-	if svc.well.Grade == health.Warning && was != health.Warning {
+	if svc.well.Grade == health.Warning && was != health.Warning && (svc.beat == nil || svc.beat.Warning == "") {
 		s.log.Warn().Str("service", svc.id()).Str("reason", svc.well.Reason).
 			Msg("a check reports a warning, which does not stop traffic; set strict: true if exit code 1 is a failure")
 	}

@@ -21,6 +21,7 @@ type Beat struct {
 	Last time.Time `json:"last"`
 
 	Failure  string    `json:"failure,omitempty"`  // as reported by the last beat
+	Warning  string    `json:"warning,omitempty"`  // likewise
 	Declared bool      `json:"declared,omitempty"` // by the definition, not by a beat
 	Awaited  time.Time `json:"awaited,omitzero"`   // since when, until the first beat arrives
 }
@@ -61,6 +62,15 @@ func (s *Services) Beat(ctx context.Context, id string, every time.Duration, tag
 func (s *Services) FailTTL(ctx context.Context, id string, every time.Duration, tags map[string]string, message string) error {
 	reason := health.Shorten("ttl: " + cmp.Or(plaintext.Clean(check.Redact(message)), "reported as failed"))
 	if err := s.beat(id, Beat{Every: every, Failure: reason}, tags); err != nil {
+		return err
+	}
+	return s.flush(ctx)
+}
+
+// WarnTTL is like Beat for an existing TTL check, which then reports a warning until the next beat.
+func (s *Services) WarnTTL(ctx context.Context, id, message string) error {
+	reason := health.Shorten("ttl: " + cmp.Or(plaintext.Clean(check.Redact(message)), "reported a warning"))
+	if err := s.beat(id, Beat{Last: time.Now().UTC().Round(0), Warning: reason}, nil); err != nil {
 		return err
 	}
 	return s.flush(ctx)
