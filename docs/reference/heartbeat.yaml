@@ -455,6 +455,19 @@ dns:
   # Allowed: a tag key.
   #prefer_tag: ""
 
+consul:
+  # Listen address for the discovery part of Consul's HTTP API, usually
+  # 127.0.0.1:8500; empty disables it. The roles, tokens and TLS settings of
+  # api.address apply here too, and so does its rule for addresses other than
+  # loopback.
+  # Allowed: host:port or unix:/path.
+  #address: ""
+
+  # Datacenter name that Consul clients see. DNS also accepts names that include
+  # it, such as web.service.dc1.heartbeat. Use the same name on all nodes.
+  # Allowed: a DNS label.
+  #datacenter: dc1
+
 # Directory for state that survives a restart; empty disables persistence. It
 # holds known members, their history, service state, sessions and a voter's Raft
 # state. Without it, a restarted agent can rejoin only through its seeds. Each

@@ -36,20 +36,25 @@ func loadSecrets(s *config.Settings) (secrets, error) {
 		entries config.Grants
 	}{{httpapi.RoleAdmin, s.API.Admin}, {httpapi.RoleApp, s.API.App}, {httpapi.RoleRead, s.API.Read}} {
 		for _, entry := range list.entries {
-			if err := addGrant(&sec, s.API, list.role, entry); err != nil {
+			if err := addGrant(&sec, s, list.role, entry); err != nil {
 				return secrets{}, s.Blame("api.roles."+string(list.role), err)
 			}
 		}
 	}
-	if s.API.Address != "" {
-		if err := sec.Check(s.API.Address); err != nil {
-			return secrets{}, s.Blame("api.address", err)
+	for _, l := range []struct{ key, address string }{
+		{"api.address", s.API.Address}, {"consul.address", s.Consul.Address},
+	} {
+		if l.address == "" {
+			continue
+		}
+		if err := sec.Check(l.address); err != nil {
+			return secrets{}, s.Blame(l.key, err)
 		}
 	}
 	return sec, nil
 }
 
-func addGrant(sec *secrets, api config.API, role httpapi.Role, entry string) error {
+func addGrant(sec *secrets, s *config.Settings, role httpapi.Role, entry string) error {
 	kind, value, _ := strings.Cut(entry, ":")
 	g := httpapi.Grant{Role: role, Kind: httpapi.GrantKind(kind), Name: value}
 	var err error
@@ -61,7 +66,8 @@ func addGrant(sec *secrets, api config.API, role httpapi.Role, entry string) err
 		}
 		g.Token, err = httpapi.ReadTokenFile(value)
 	case httpapi.GrantUser, httpapi.GrantGroup:
-		if api.Socket == "" && !strings.HasPrefix(api.Address, "unix:") {
+		unix := strings.HasPrefix(s.API.Address, "unix:") || strings.HasPrefix(s.Consul.Address, "unix:")
+		if s.API.Socket == "" && !unix {
 			return fmt.Errorf("%s applies only to clients of a Unix socket; set api.socket", entry)
 		}
 		g.ID, err = lookupID(g.Kind, value)
@@ -110,6 +116,7 @@ func (a *agent) prepareAccess(next *config.Settings) (*accessReload, error) {
 	now, running := a.settings.API, *next
 	api := &running.API
 	api.Address, api.Socket, api.ReadAddress = now.Address, now.Socket, now.ReadAddress
+	running.Consul = a.settings.Consul
 	if (api.TLSCert == "") != (now.TLSCert == "") {
 		api.TLSCert, api.TLSKey, api.TLSClientCA = now.TLSCert, now.TLSKey, now.TLSClientCA
 	}

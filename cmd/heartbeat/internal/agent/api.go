@@ -14,16 +14,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/consul"
 	"heartbeat/gossip/httpapi"
 )
 
 // listeners are the API's sockets. Each is nil if its setting is empty.
-type listeners struct{ main, socket, read net.Listener }
+type listeners struct{ main, socket, read, consul net.Listener }
 
 func (l listeners) any() bool { return l != listeners{} }
 
 func (l listeners) close() {
-	for _, ln := range []net.Listener{l.main, l.socket, l.read} {
+	for _, ln := range []net.Listener{l.main, l.socket, l.read, l.consul} {
 		if ln != nil {
 			_ = ln.Close()
 		}
@@ -45,12 +46,13 @@ func listenAPI(ctx context.Context, s *config.Settings, sec secrets) (l listener
 		l.socket = open("api.socket", "unix:"+s.API.Socket)
 	}
 	l.read = open("api.read_address", s.API.ReadAddress)
+	l.consul = open("consul.address", s.Consul.Address)
 	if err != nil {
 		l.close()
 		return listeners{}, err
 	}
 	// Serve does this too and reports errors, but it may run only after the agent has said that it is ready.
-	for _, ln := range []net.Listener{l.main, l.socket, l.read} {
+	for _, ln := range []net.Listener{l.main, l.socket, l.read, l.consul} {
 		if ln != nil && ln.Addr().Network() == "unix" && (len(sec.Grants) > 0 || ln == l.read) {
 			_ = os.Chmod(ln.Addr().String(), 0o666)
 		}
@@ -87,6 +89,7 @@ func openAddress(listener net.Listener) string {
 // api is the running HTTP API.
 type api struct {
 	server    *httpapi.Server
+	consul    *consul.API // nil without its listener
 	listeners listeners
 	registry  prometheus.Registerer
 	secrets   secrets // in effect; owned by agent.serve
@@ -118,6 +121,12 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot set up the API: %w", err)
 	}
+	if l.consul != nil {
+		p.consul = consul.New(consul.Config{
+			Node: a.node, Own: a.services, Server: p.server, Datacenter: a.settings.Consul.Datacenter,
+			Ready: func() bool { return a.synchronized() && !a.services.Publishing() },
+		})
+	}
 	return p, nil
 }
 
@@ -131,6 +140,9 @@ func (p *api) serve(ctx context.Context) error {
 	}
 	if ln := p.listeners.read; ln != nil {
 		group.Go(func() error { return p.server.ServeReadOnly(ctx, ln) })
+	}
+	if ln := p.listeners.consul; ln != nil {
+		group.Go(func() error { return p.consul.Serve(ctx, ln) })
 	}
 	return group.Wait()
 }
@@ -151,6 +163,7 @@ func (p *api) logAddresses(line *zerolog.Event) {
 	add("api", p.listeners.main, p.secrets.TLS != nil)
 	add("api_socket", p.listeners.socket, false)
 	add("api_read", p.listeners.read, false)
+	add("consul", p.listeners.consul, p.secrets.TLS != nil)
 }
 
 // ready tells whether the node takes part in its cluster.
@@ -165,6 +178,9 @@ func (a *agent) ready() (bool, string) {
 }
 
 func (a *agent) takenIn() bool { return a.joined.Load() || a.accompanied.Load() }
+
+// synchronized reports whether the node has joined its cluster and received the services of the other members.
+func (a *agent) synchronized() bool { return a.takenIn() && !a.node.Services().Incomplete() }
 
 // whyNotReady is what the log says of the node's address or of the last attempt
 // to join, in one line.

@@ -78,6 +78,7 @@ func checkListeners(s *config.Settings) error {
 	used := map[string]string{}
 	for _, l := range []struct{ key, address string }{
 		{"api.address", s.API.Address}, {"api.read_address", s.API.ReadAddress}, {"dns.address", s.DNS.Address},
+		{"consul.address", s.Consul.Address},
 	} {
 		if l.address == "" || l.key != "dns.address" && strings.HasPrefix(l.address, "unix:") {
 			continue

@@ -18,10 +18,12 @@ func (a *agent) listenNames(ctx context.Context) error {
 	var err error
 	a.names, err = nameserver.Listen(ctx, nameserver.Config{
 		Address: s.Address, Zone: s.Zone, TTL: s.TTL, Allowed: s.Allowed, PreferTag: s.PreferTag, Logger: a.log,
-		Ready:    func() bool { return a.takenIn() && !a.node.Services().Incomplete() },
+		Ready:    a.synchronized,
 		Members:  func() nameserver.Members { return a.node.View() },
 		Services: func() nameserver.Services { return a.node.Services() },
 		Leads:    a.node.LeadHolders,
+
+		Datacenter: a.settings.Consul.Datacenter,
 	})
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):

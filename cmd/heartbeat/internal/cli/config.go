@@ -16,6 +16,7 @@ func (a *app) configVerb() *cli.Command {
 		Usage: "validate a configuration, show its effective values, or print a sample",
 		Subcommands: []*cli.Command{
 			a.configCheckVerb(),
+			a.fromConsulCommand(),
 			{
 				Name: "show", Usage: "show the value and source of every setting, for an agent with these flags",
 				Flags: settingFlags(),

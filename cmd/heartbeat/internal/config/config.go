@@ -37,6 +37,8 @@ type Settings struct {
 	API API
 	// DNS is the name server for services and members.
 	DNS DNS
+	// Consul is the listener for Consul's discovery API.
+	Consul Consul
 	// DataDir is where the agent keeps what a restart needs; empty: nowhere.
 	DataDir string
 	// ServicesDir has a file for each service of the machine; empty: there are none.
@@ -77,6 +79,12 @@ type DNS struct {
 	Allowed []netip.Prefix
 
 	PreferTag string // empty: no zone preference
+}
+
+// Consul configures Consul's discovery API.
+type Consul struct {
+	Address    string // host:port or unix:/path; empty: off
+	Datacenter string // in lower case
 }
 
 // Events bounds the event history.
@@ -159,12 +167,21 @@ func (s *Settings) validate() []Problem {
 	if s.API.TLSClientCA != "" && s.API.TLSCert == "" {
 		add(errors.New("api.tls.client_ca: it requires api.tls.cert and api.tls.key"))
 	}
-	if address := s.API.ReadAddress; address != "" && !strings.HasPrefix(address, "unix:") {
-		if _, port, err := net.SplitHostPort(address); err != nil {
-			add(fmt.Errorf("api.read_address: %q is not host:port, such as 0.0.0.0:7981", address))
-		} else if address == s.API.Address && port != "0" {
-			add(errors.New("api.read_address: it is the same as api.address; choose another port"))
+	for _, l := range []struct{ key, address, example string }{
+		{"api.read_address", s.API.ReadAddress, "0.0.0.0:7981"}, {"consul.address", s.Consul.Address, "127.0.0.1:8500"},
+	} {
+		if l.address == "" || strings.HasPrefix(l.address, "unix:") {
+			continue
 		}
+		if _, port, err := net.SplitHostPort(l.address); err != nil {
+			add(fmt.Errorf("%s: %q is not host:port, such as %s", l.key, l.address, l.example))
+		} else if l.address == s.API.Address && port != "0" {
+			add(fmt.Errorf("%s: it is the same as api.address; choose another port", l.key))
+		}
+	}
+	if socket := s.Consul.Address; strings.HasPrefix(socket, "unix:") &&
+		(socket == s.API.Address || socket == s.API.ReadAddress || socket == "unix:"+s.API.Socket) {
+		add(errors.New("consul.address: an api setting names the same socket; choose another path"))
 	}
 	if s.API.Socket != "" && s.API.Address == "unix:"+s.API.Socket {
 		add(errors.New("api.socket: it is the same as api.address; remove one of them"))

@@ -105,6 +105,15 @@ var table = bySection(slices.Concat(
 			Field: func(s *Settings) any { return &s.DNS.PreferTag },
 			Text: `Tag for zone preference, such as "zone"; empty disables it. DNS responses prefer instances that
 				share the client's value of this tag, and fall back to the others when none of them is serving.`},
+		{Key: "consul.address", Kind: "string", Bounds: "host:port or unix:/path",
+			Field: func(s *Settings) any { return (*apiAddress)(&s.Consul.Address) },
+			Text: `Listen address for the discovery part of Consul's HTTP API, usually 127.0.0.1:8500; empty disables
+				it. The roles, tokens and TLS settings of api.address apply here too, and so does its rule for
+				addresses other than loopback.`},
+		{Key: "consul.datacenter", Kind: "string", Bounds: "a DNS label", Default: "dc1",
+			Field: func(s *Settings) any { return (*datacenter)(&s.Consul.Datacenter) },
+			Text: `Datacenter name that Consul clients see. DNS also accepts names that include it, such as
+				web.service.dc1.heartbeat. Use the same name on all nodes.`},
 		{Key: "data_dir", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.DataDir) },
 			Text: `Directory for state that survives a restart; empty disables persistence. It holds known members,
@@ -272,6 +281,23 @@ func (z *zone) Set(text string) error {
 		}
 	}
 	*z = zone(text)
+	return nil
+}
+
+// datacenter is one DNS label, in lower case.
+type datacenter string
+
+func (d *datacenter) String() string { return string(*d) }
+
+func (d *datacenter) Set(text string) error {
+	text = strings.ToLower(strings.TrimSpace(text))
+	if strings.Contains(text, ".") || new(zone).Set(text) != nil {
+		return fmt.Errorf("%q is not a name such as dc1: use 1 to 63 letters, digits, - and _", text)
+	}
+	if slices.Contains([]string{"service", "node", "lead", "addr"}, text) {
+		return fmt.Errorf("%q already has a meaning in DNS names; choose another name", text)
+	}
+	*d = datacenter(text)
 	return nil
 }
 

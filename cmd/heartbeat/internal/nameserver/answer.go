@@ -59,6 +59,11 @@ func (a *answer) lookUp(labels []string) (exists bool) {
 		}
 		return true
 	}
+	if last := len(labels) - 1; labels[last] == a.zone.cfg.Datacenter {
+		if labels = labels[:last]; last == 0 {
+			return true
+		}
+	}
 	kind, labels := labels[len(labels)-1], labels[:len(labels)-1]
 	switch kind {
 	case serviceLabel:

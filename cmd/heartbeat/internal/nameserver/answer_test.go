@@ -48,6 +48,8 @@ func (c *cluster) config() Config {
 	return Config{
 		Address: "127.0.0.1:0", Zone: "heartbeat", TTL: time.Second, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: zerolog.Nop(),
 		Members: func() Members { return c }, Services: func() Services { return services{c} }, Leads: func() []gossip.LeadHolder { return c.leads }, Ready: func() bool { return true },
+
+		Datacenter: "dc1",
 	}
 }
 
@@ -138,6 +140,14 @@ func TestAnswers(t *testing.T) {
 		"SRV _syslog._tcp.service.heartbeat.": "NXDOMAIN SOA",
 		"A _syslog._udp.service.heartbeat.":   "SOA",
 		"A syslog.service.heartbeat.":         "CNAME logs.example.",
+
+		"A web.service.dc1.heartbeat.":            "A 10.0.0.1; A 10.0.9.2",
+		"A blue.app.service.dc1.heartbeat.":       "A 10.0.0.1",
+		"SRV _syslog._udp.service.dc1.heartbeat.": "SRV 1 256 514 logs.example.",
+		"A n5.node.dc1.heartbeat.":                "A 10.0.0.5",
+		"SOA dc1.heartbeat.":                      "SOA",
+		"A web.service.dc2.heartbeat.":            "NXDOMAIN SOA",
+		"A web.service.dc1.dc1.heartbeat.":        "NXDOMAIN SOA",
 
 		"SOA heartbeat.":                       "SOA",
 		"NS heartbeat.":                        "NS n1.node.heartbeat.",

@@ -30,6 +30,8 @@ type Config struct {
 	Allowed   []netip.Prefix // networks that may query
 	PreferTag string         // the tag for zone preference, or empty
 
+	Datacenter string // a lower-case label that names may have directly below the zone, as in Consul
+
 	Members func() Members
 	// Services must return a different value after any change of the services or the members.
 	Services func() Services

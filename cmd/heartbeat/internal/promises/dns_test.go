@@ -37,6 +37,7 @@ func testDNS(t *testing.T, a *agent) {
 	await(t, func() string { return strings.Join(lookUp("db.lead.heartbeat."), "\n") }, "A 127.0.0.1")
 
 	names := []string{"heartbeat.", "cache.service.heartbeat.", "six.service.heartbeat.", "9.2.31.127.in-addr.arpa."}
+	names = append(names, "web.service.dc1.heartbeat.", "_web._tcp.service.dc1.heartbeat.", "n1.node.dc1.heartbeat.")
 	for _, word := range literals(syntax(t, "/nameserver"), `_?[a-z]+`) {
 		for _, form := range []string{
 			"%s", "web.%s", "n1.%s", "db.%s", "client-1.%s", "127-31-2-9.%s", "--1.%s", "_web.%s.service", "%s.web.service",

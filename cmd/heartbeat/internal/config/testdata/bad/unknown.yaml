@@ -5,7 +5,7 @@ probe:
 prob:
   interval: 1s
 probe.timeout: 1s
-colour: red
+wallpaper: red
 api:
   tls:
     certificate: /x

@@ -1,0 +1,204 @@
+package consul
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/httpapi"
+)
+
+// Consul's defaults and bounds.
+const (
+	networkTimeout = 10 * time.Second
+	scriptTimeout  = 30 * time.Second
+	minRemoveAfter = time.Minute
+	maxWeight      = 255 // ours; Consul's is 65535
+)
+
+// definition is a Consul service definition in our terms. Its JSON form is that of a service file.
+type definition struct {
+	httpapi.ServiceRegistration
+	Checks []check `json:"checks,omitempty"`
+
+	ttlStatus string   // the initial state of the TTL check, if one is given
+	ignored   []string // fields that have no counterpart, and without which the instance still works
+	// differences are ways in which the checks will not behave as they did in Consul.
+	differences []string
+}
+
+// check adds the keys that only a file may have.
+type check struct {
+	Run    []string `json:"run,omitempty"`
+	Strict *bool    `json:"strict,omitempty"`
+	httpapi.ServiceCheck
+	Body string `json:"body,omitempty"`
+}
+
+func (d *definition) id() string { return cmp.Or(d.ID, d.Name) }
+
+func (d *definition) differ(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(d.differences, text) {
+		d.differences = append(d.differences, text)
+	}
+}
+
+// readDefinition reads a registration, or a service of a configuration file. It refuses what would leave an instance
+// unreachable or unchecked if it were ignored. The services package validates the values.
+func readDefinition(o *object) (*definition, error) {
+	d := &definition{ServiceRegistration: httpapi.ServiceRegistration{
+		Name: o.text("name"), ID: o.text("id"), Address: o.text("address"), Port: o.number("port"),
+		Pass: 1, Fail: 1, None: "empty", // Consul acts on the first result, and does not fail open
+	}}
+	if d.Name == "" {
+		o.failf("%sname is missing", o.path)
+	}
+	refuseMesh(o)
+	var err error
+	d.Tags, err = joinTags(get[[]string](o, "a list of strings", "tags"),
+		get[map[string]string](o, "an object of strings", "meta"))
+	if err != nil {
+		o.failf("%w", err)
+		return d, *o.err
+	}
+	d.readWeights(o)
+	var checks []*object
+	for _, c := range o.objects("check", "checks") {
+		if len(c.rest()) > 0 { // clients send an empty check for none
+			checks = append(checks, c)
+		}
+	}
+	var removeAfter time.Duration
+	for i, c := range checks {
+		id := "service:" + d.id()
+		if len(checks) > 1 {
+			id += ":" + strconv.Itoa(i+1)
+		}
+		d.readCheck(c, id)
+		if after := c.duration("deregister_critical_service_after"); after > 0 {
+			removeAfter = min(after, cmp.Or(removeAfter, after))
+			d.RemoveAfter = max(removeAfter, minRemoveAfter).String()
+		}
+		d.ignored = append(d.ignored, c.rest()...)
+	}
+	if len(checks) > 1 && (d.Pass > 1 || d.Fail > 1 || d.RemoveAfter != "") {
+		d.differ("pass, fail and remove_after apply to all its checks, whereas Consul has them for each check")
+	}
+	d.ignored = append(d.ignored, o.rest()...)
+	return d, *o.err
+}
+
+func refuse(o *object, feature string, keys ...string) {
+	for _, key := range keys {
+		if f, ok := o.take(key); ok {
+			o.failf("%s%s: heartbeat does not support %s", o.path, f.key, feature)
+		}
+	}
+}
+
+func refuseMesh(o *object) {
+	if kind := o.text("kind"); kind != "" && kind != "typical" {
+		o.failf("%skind: heartbeat does not support Connect proxies and gateways", o.path)
+	}
+	for _, mesh := range o.objects("connect", "proxy") {
+		// An empty sidecar_service asks for a sidecar with the defaults.
+		if sidecar := mesh.fields["sidecarservice"].value; len(mesh.rest()) > 0 || sidecar != nil && sidecar[0] == '{' {
+			o.failf("%s: heartbeat does not support Connect", strings.TrimSuffix(mesh.path, "."))
+		}
+	}
+	for _, key := range []string{"namespace", "partition"} {
+		if name := o.text(key); name != "" && name != "default" {
+			o.failf("%s%s: heartbeat does not support %[2]ss", o.path, key)
+		}
+	}
+	refuse(o, "services on Unix sockets", "socket_path")
+	refuse(o, "several ports for one instance", "ports")
+}
+
+func (d *definition) readWeights(o *object) {
+	pass, warn := 1, 1
+	for _, w := range o.objects("weights") {
+		if _, given := w.fields["warning"]; given {
+			warn = w.number("warning")
+		}
+		pass = cmp.Or(w.number("passing"), 1)
+		if min(pass, warn) < 0 || max(pass, warn) > maxWeight {
+			o.failf("%sweights must be at most %d, and not negative; scale them down", o.path, maxWeight)
+		}
+		d.ignored = append(d.ignored, w.rest()...)
+	}
+	if d.Weight = &pass; warn != pass {
+		d.Tags[warningWeightTag] = strconv.Itoa(warn)
+	}
+}
+
+func (d *definition) readCheck(o *object, defaultID string) {
+	refuse(o, "Docker checks", "docker_container_id")
+	refuse(o, "UDP checks", "udp")
+	refuse(o, "H2 ping checks", "h2ping")
+	refuse(o, "alias checks", "alias_service", "alias_node")
+	refuse(o, "OS service checks", "os_service")
+	refuse(o, "TCP checks with TLS", "tcp_use_tls")
+	refuse(o, "script checks without args", "script")
+	c := check{Run: get[[]string](o, "a list of strings", "args", "script_args")}
+	c.HTTP, c.TCP, c.GRPC = o.text("http"), withHost(o.text("tcp")), withHost(o.text("grpc"))
+	d.Pass = max(d.Pass, o.number("success_before_passing"))
+	d.Fail = max(d.Fail, o.number("failures_before_critical"))
+	place := strings.TrimSuffix(o.path, ".")
+	if ttl := o.duration("ttl"); ttl > 0 {
+		c.TTL = ttl.String()
+		if id := cmp.Or(o.text("check_id", "id"), defaultID); id != "service:"+d.id() {
+			d.Tags[checkIDTag] = id
+		}
+		if d.ttlStatus = o.text("status"); d.ttlStatus != "" && !isStatus(d.ttlStatus) {
+			o.failf("%sstatus: expected passing, warning or critical", o.path)
+		}
+	} else if c.HTTP == "" && c.TCP == "" && c.GRPC == "" && c.Run == nil {
+		o.failf("%s: expected one of http, tcp, grpc, args and ttl", place)
+	} else {
+		every, timeout := o.duration("interval"), networkTimeout
+		if every == 0 {
+			o.failf("%sinterval is missing", o.path)
+		}
+		if c.Run != nil {
+			timeout, c.Strict = scriptTimeout, new(false) // exit code 1 is a warning in Consul too
+		}
+		// Our runs never overlap, so the interval bounds the timeout.
+		given := o.duration("timeout")
+		if given > every {
+			d.differ("%stimeout is shortened to the interval", o.path)
+		}
+		c.Every, c.Timeout = every.String(), min(cmp.Or(given, timeout), every).String()
+	}
+	if c.HTTP != "" {
+		c.Method, c.Body = strings.ToUpper(strings.TrimSpace(o.text("method"))), o.text("body")
+		if !o.flag("disable_redirects") {
+			d.differ("HTTP checks pass only on 2xx, whereas Consul follows redirects and takes 429 for a warning")
+		}
+		headers := map[string]string{}
+		for name, values := range get[map[string][]string](o, "an object of lists of strings", "header") {
+			headers[name], c.Headers = strings.Join(values, ", "), &headers
+		}
+	}
+	c.TLS = c.GRPC != "" && o.flag("grpc_use_tls")
+	if skip := o.flag("tls_skip_verify"); c.usesTLS() {
+		c.TLSVerify, c.TLSServerName = !skip, o.text("tls_server_name")
+	}
+	d.Checks = append(d.Checks, c)
+}
+
+func (c *check) usesTLS() bool { return c.TLS || strings.HasPrefix(strings.ToLower(c.HTTP), "https:") }
+
+func isStatus(text string) bool { return text == passing || text == warning || text == critical }
+
+// withHost completes a target such as ":8080", which Consul dials on the local host.
+func withHost(target string) string {
+	if host, _, err := net.SplitHostPort(target); err == nil && host == "" {
+		return "localhost" + target
+	}
+	return target
+}

@@ -1,0 +1,136 @@
+package consul
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"heartbeat/cmd/heartbeat/internal/services"
+	"heartbeat/gossip/usertext"
+)
+
+func TestTagsRoundTrip(t *testing.T) {
+	text := rapid.StringMatching(`(a|b|=|meta\.|consul\.check_id){1,4}`)
+	rapid.Check(t, func(t *rapid.T) {
+		list := rapid.SliceOf(text).Draw(t, "tags")
+		meta := rapid.MapOf(rapid.StringMatching(`[ab.]{1,2}`), rapid.StringMatching(`[a=]{0,2}`)).Draw(t, "meta")
+		tags, err := joinTags(list, meta)
+		if (err != nil) != slices.ContainsFunc(list, isReserved) {
+			t.Fatalf("the error is %v", err)
+		}
+		gotList, gotMeta := splitTags(tags)
+		slices.Sort(list)
+		if err == nil && (!slices.Equal(gotList, slices.Compact(list)) || !maps.Equal(gotMeta, meta)) {
+			t.Fatalf("got %q and %q from %q", gotList, gotMeta, tags)
+		}
+	})
+}
+
+func TestDefinitions(t *testing.T) {
+	for check, want := range map[string]string{
+		`"GRPC":"127.0.0.1:1/a","GRPCUseTLS":true`:             `"grpc":"127.0.0.1:1/a","tls":true,"tls_verify":true`,
+		`"HTTP":"https://localhost","TLSSkipVerify":true`:      `"timeout":"10s"}`,
+		`"TCP":":80","SuccessBeforePassing":4`:                 `"pass":4,"fail":1,"none":"empty","checks":[{"tcp":"localhost:80"`,
+		`"TCP":":80","DeregisterCriticalServiceAfter":"5s"`:    `"remove_after":"1m0s"`,
+		`"TCP":":80","deregister_critical_service_after":"2h"`: `"remove_after":"2h0m0s"`,
+	} {
+		o, _ := parseObject([]byte(`{"Name":"a","Check":{"Interval":"1m",` + check + "}}"))
+		d, err := readDefinition(o)
+		if got, _ := json.Marshal(d); err != nil || !strings.Contains(string(got), want) || validate(d) != nil {
+			t.Errorf("%s: got %s (%v, %v), want %s", check, got, err, validate(d), want)
+		}
+	}
+}
+
+func TestConvert(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	c, err := Convert([]string{
+		"testdata/services.json",
+		write("bare.json", "\ufeff{\r\n\"Name\": \"api\", \"Port\": 1}\r\n"),
+		write("bad.json", `{"check":{"name":"disk"},"services":[{"name":"db"},{"name":"a.b"},{"name":"ok"},
+			{"name":"dns","checks":[{"ttl":"1m"},{"udp":"localhost:53","interval":"1s"}]}]}`),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	messages := response{body: strings.Join(c.Notes, "\n")}
+	if err := messages.check(0, "settings datacenter", "enable_tag_override", ".token", "shortened", "redirects", "!s3cr3t"); err != nil {
+		t.Error(err)
+	}
+	messages.body = strings.Join(c.Omitted, "\n")
+	if err := messages.check(0, "no checks outside", "already defines this ID", `"a.b" is no name`, "UDP checks"); err != nil {
+		t.Error(err)
+	}
+	file, _ := json.Marshal(c.Services)
+	dir = t.TempDir()
+	write("converted.json", string(file))
+	files, err := services.ReadFiles(dir)
+	if err != nil || len(files.Services) != 4 || len(files.Notes) > 0 {
+		t.Fatalf("%+v, %v", files, err)
+	}
+	web, db := files.Services[0], files.Services[1]
+	if web.ID != "web-1" || web.Weight != 10 || web.Fail != 3 || web.None != "empty" ||
+		!web.Checks[0].TLSVerify || web.Checks[0].Body != "{}" || db.Host != "db.example.org" || db.Checks[0].Run[1] != "-q" {
+		t.Errorf("%+v\n%+v", web, db)
+	}
+	for key, want := range map[string]string{"consul.check_id": "web-alive", "consul.warning_weight": "1", "meta.owner": "Zoë"} {
+		if web.Tags[key] != want { // files and data directories contain these keys
+			t.Errorf("tag %s is %q, want %q", key, web.Tags[key], want)
+		}
+	}
+
+	for path, want := range map[string]string{
+		write("a.hcl", "service {}"):                    "HCL is not supported",
+		write("comma.json", "{\n\"service\": {},\n}"):   "line 3",
+		write("none.json", `{"server":true}`):           "no service definition",
+		write("two.json", `{"service":1,"service":{}}`): "twice",
+	} {
+		if _, err := Convert([]string{path}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", path, err, want)
+		}
+	}
+}
+
+// FuzzRegistration requires that any body is refused or becomes a definition whose tags reach clients unchanged.
+func FuzzRegistration(f *testing.F) {
+	f.Add([]byte(`{"Name":"web","Tags":["a=1","a=2"],"Meta":{"k":"v"},"Weights":{"Passing":2,"Warning":0},"Check":null}`))
+	f.Add([]byte(`{"name":"a","checks":[{"ttl":"1s","status":"passing"},{"http":"https://localhost","interval":1e9}]}`))
+	f.Add([]byte(`{"Name":"a","Connect":{"SidecarService":{}},"Check":[[],null,{"GRPC":":1","Header":{"a":[""]}}]}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		text, err := usertext.Decode(body)
+		if err != nil {
+			return
+		}
+		o, err := parseObject(text)
+		if err != nil {
+			return
+		}
+		var sent []string
+		_ = json.Unmarshal(o.fields["tags"].value, &sent) // readDefinition reports an error
+		d, err := readDefinition(o)
+		if err != nil || validate(d) != nil {
+			return
+		}
+		sent = slices.DeleteFunc(sent, func(tag string) bool { return tag == "" })
+		slices.Sort(sent)
+		if got, _ := splitTags(d.Tags); !slices.Equal(got, slices.Compact(sent)) {
+			t.Errorf("sent %q, got %q", sent, got)
+		}
+		if d.None != "empty" || *d.Weight < 1 || *d.Weight > maxWeight {
+			t.Errorf("%+v", d)
+		}
+	})
+}
