@@ -35,6 +35,7 @@ func TestManual(t *testing.T) {
 		"README.md":               false,
 		"docs/simulate.md":        false,
 		"docs/migrate.md":         false,
+		"docs/consul.md":          false,
 		"docs/operate.md":         true,
 		"docs/security.md":        true,
 		"docs/troubleshooting.md": true,
