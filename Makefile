@@ -169,6 +169,10 @@ boards: ## check that gossiped state converges after churn, partitions and resta
 lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
 	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
+.PHONY: tune-check
+tune-check: build ## inject ROUNDS (3) of outages and pauses on real agents, apply the advice of tune, and repeat (root)
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestTuneRemoves -tune.rounds $(or $(ROUNDS),3) -tune.seed $(or $(SEED),1) -v -timeout 1h
+
 .PHONY: key-rotations
 key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h

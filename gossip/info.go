@@ -177,3 +177,6 @@ func toBoardStats(of boards.Stats) BoardStats {
 	}
 	return s
 }
+
+// Setting returns the value in effect of a setting, as Config.Get does.
+func (n *Node) Setting(key string) (string, error) { return n.cfg.Get(key) }

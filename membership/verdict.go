@@ -137,6 +137,9 @@ func (c *Core) reviewAt(r *row) time.Duration {
 // rejects gossip looks the same.
 const ProcessGone = reason.ProcessGone
 
+// ProcessStalled ends the reason of a failure whose member's host accepted a TCP connection while it was suspect.
+const ProcessStalled = reason.ProcessStalled
+
 // convict makes r failed on the word of the witnesses: convicted, or failed if the engine has given it up.
 func (c *Core) convict(r *row, p phase, witnesses []testimony) {
 	s, last, names := r.suspicion, r.suspicion.since, make([]string, len(witnesses))
@@ -144,6 +147,7 @@ func (c *Core) convict(r *row, p phase, witnesses []testimony) {
 		names[i], last = w.witness, max(last, w.at)
 	}
 	why := reason.Verdict{Accusers: s.accusers, Witnesses: names, Within: last - s.since, Refused: s.refused}
+	why.Stalled = s.accepted.from != ""
 	c.turn(r, p, r.fact.inc, EntryVerdict, SourceRule, why, names...)
 	r.outSince = max(s.since, 1)
 	c.totals.tally.Verdicts++

@@ -211,6 +211,22 @@ paths:
       tags:
       - membership
       x-role: admin
+  /v1/detector:
+    get:
+      operationId: getDetector
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Detector'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Get the failure detection settings that this node runs with
+      tags:
+      - membership
+      x-role: read
   /v1/discovery/prometheus:
     get:
       description: Failed targets stay listed so that alerts about them can fire; members that left are omitted
@@ -1878,6 +1894,17 @@ components:
       - suspect
       - failed
       - left
+      type: object
+    Detector:
+      properties:
+        settings:
+          additionalProperties:
+            type: string
+          description: The values in effect of `detector`, `probe.*`, `suspicion.*` and `verdict.*`, as text by
+            key.
+          type: object
+      required:
+      - settings
       type: object
     Digest:
       properties:

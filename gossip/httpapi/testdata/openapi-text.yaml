@@ -42,6 +42,7 @@ routes:
     change. The notices `lost` and `reset`, and changes of the node's condition, pass every filter.
   GET /v1/logs: Stream the agent's log. The stream starts now and has no IDs. The data of each `log` event is one JSON
     log line. A slow subscriber, or a line over 16 kB, causes a `lost` event.
+  GET /v1/detector: Get the failure detection settings that this node runs with.
   GET /v1/debug/log: Get the latest log lines. There are up to 1024, each a JSON object.
   GET /v1/debug/goroutine: Get the goroutine profile, in pprof's text format.
   GET /v1/debug/heap: Get the heap profile, in pprof's text format.
@@ -208,6 +209,8 @@ fields:
     suspect: Members that are suspect.
     failed: Members that have failed.
     left: Members that have left.
+  Detector:
+    settings: The values in effect of `detector`, `probe.*`, `suspicion.*` and `verdict.*`, as text by key.
   Digest:
     last_agreed: When a probed peer last had the same digest.
     last_differed: When a probed peer last had a different digest.

@@ -16,11 +16,14 @@ const (
 // ProcessGone ends a Verdict on a member whose machine refused the witnesses.
 const ProcessGone = "its host refuses packets for it"
 
+// ProcessStalled ends a failure that waited for verdict.stall. `heartbeat tune` finds it in stored events.
+const ProcessStalled = "its host accepts connections, but the process does not reply"
+
 // Verdict is a failure that a quorum has confirmed.
 type Verdict struct {
 	Accusers, Witnesses []string
 	Within              time.Duration // from the accusation to the last testimony
-	Refused             bool
+	Refused, Stalled    bool
 }
 
 func (r Verdict) String() string {
@@ -30,6 +33,8 @@ func (r Verdict) String() string {
 	}
 	if r.Refused {
 		s += "; " + ProcessGone
+	} else if r.Stalled {
+		s += "; " + ProcessStalled
 	}
 	return s
 }
@@ -38,13 +43,18 @@ func (r Verdict) String() string {
 type GivenUp struct {
 	Accusers []string
 	After    time.Duration
+	Stalled  bool
 }
 
 func (r GivenUp) String() string {
-	if len(r.Accusers) == 0 {
-		return "memberlist declared it failed; this node saw no accusation"
+	s := "memberlist declared it failed; this node saw no accusation"
+	if len(r.Accusers) > 0 {
+		s = fmt.Sprintf("accused by %s and not refuted for %v", briefly(r.Accusers), r.After.Round(time.Millisecond))
 	}
-	return fmt.Sprintf("accused by %s and not refuted for %v", briefly(r.Accusers), r.After.Round(time.Millisecond))
+	if r.Stalled {
+		s += "; " + ProcessStalled
+	}
+	return s
 }
 
 // Unheard is a failure in the eyes of a node that most others do not answer.

@@ -40,7 +40,7 @@ const (
 )
 
 // routes are copied as JSON. Sessions and announcements are not among them: applications put anything there.
-var routes = []string{"info", "status", "members", "partitions", "links", "journal", "history", "services", "leads"}
+var routes = strings.Fields("info detector status members partitions links measurements journal history services leads")
 
 // Sources say what to collect.
 type Sources struct {

@@ -21,6 +21,7 @@ func (a *app) commands() []*cli.Command {
 		a.eventsVerb(),
 		a.monitorVerb(),
 		a.doctorVerb(),
+		a.tuneVerb(),
 		a.whyVerb(),
 		a.observersVerb(),
 		a.journalVerb(),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -133,14 +134,13 @@ func localClient(c *cli.Context, s *config.Settings) (*httpapi.Client, error) {
 			address = "unix:" + s.API.Socket
 		case address == "":
 			return nil, nil
-		case s.API.TLSCert != "" && !strings.HasPrefix(address, "unix:"):
-			address = "https://" + address
-		}
-		for _, wildcard := range []string{"0.0.0.0:", "[::]:"} {
-			address = strings.Replace(address, wildcard, "localhost:", 1)
-		}
-		if strings.HasPrefix(address, ":") {
-			address = "localhost" + address
+		case !strings.HasPrefix(address, "unix:"):
+			if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+				address = net.JoinHostPort("localhost", port)
+			}
+			if s.API.TLSCert != "" {
+				address = "https://" + address
+			}
 		}
 		return clientAt(c, address, s.API.TokenFile)
 	}

@@ -30,8 +30,8 @@ const exitCodesTopic = `0    success, or a stream (events, monitor, members --wa
 1    the operation failed, or a check did: "health" or "status" found a problem,
      "why --cluster" or "partitions" found different views, a service has no
      healthy instance, "lead held" ran on a node that is not the leader,
-     "doctor" found a problem or could not run a check, or a simulation did not
-     meet its expectations
+     "doctor" found a problem or could not run a check, "tune" had too little
+     data, or a simulation did not meet its expectations
 2    the command line, configuration or scenario is invalid and nothing was done,
      or this host cannot run the simulation or inject the fault
 3    no agent responds at the address

@@ -67,7 +67,7 @@ func (a *app) showHelp(path []*cli.Command) error {
 // helpGroups arranges the commands by task. A command that is not named here is listed under "Other".
 var helpGroups = []struct{ title, commands string }{
 	{"Set up and run", "init agent tasks config reload keygen keys"},
-	{"Monitor and troubleshoot", "status health ui events monitor why observers journal partitions doctor links"},
+	{"Monitor and troubleshoot", "status health ui events monitor why observers journal partitions doctor links tune"},
 	{"Membership", "members info join leave force-leave tags announce"},
 	{"Service discovery", "services drain undrain beat render"},
 	{"Leader election and failover", "lead leads address"},

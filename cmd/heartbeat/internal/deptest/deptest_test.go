@@ -173,6 +173,11 @@ func TestImports(t *testing.T) {
 			forbid: func(p string) bool { return !std(p) || under(p, "net", "os", "log") },
 		},
 		{
+			who:    internal + "/tune",
+			reason: "advice follows from recorded data alone, so its rules are tested without a cluster",
+			forbid: func(p string) bool { return !std(p) && p != module+"/membership" || under(p, "net", "os", "log") },
+		},
+		{
 			who:    internal + "/agent",
 			reason: "the daemon must not carry the simulator or package testing",
 			forbid: func(p string) bool { return under(p, module+"/simulator", "testing") },

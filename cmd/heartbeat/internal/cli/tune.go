@@ -1,0 +1,199 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/cmd/heartbeat/internal/tune"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext"
+)
+
+func (a *app) tuneVerb() *cli.Command {
+	return &cli.Command{
+		Name: "tune", Category: categoryAsk,
+		Usage: "recommend timeouts from the cluster's false positives; changes nothing",
+		Description: "Reads this agent's event history and the members' measurements. If a member was declared\n" +
+			"failed and the same process returned, it recommends the longest such absence plus 1.5s:\n" +
+			"as verdict.silence if the host was unreachable, and as verdict.stall if the process was\n" +
+			"paused. Crashes, restarts and long outages do not count. The exit code is 1 if there is no\n" +
+			"advice and too little data to rule it out.",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "since", Value: "30d", Usage: "use the history from `WHEN`: a duration ago, or a time"},
+			&cli.StringFlag{Name: "min-data", Value: "1h", Usage: "`DURATION` of data needed to recommend no change"},
+			&cli.StringFlag{Name: "scenario", Usage: "write a scenario with the measured faults to this `FILE`, and print the command that runs it"},
+			formatFlag(formatText, formatJSON, formatYAML),
+		},
+		Action: func(c *cli.Context) error {
+			since, isTime, err := readSince(c.String("since"))
+			if err != nil || !isTime {
+				return usagef("--since %q is not a duration (7d) or a time (\"2026-03-01 22:00\")", c.String("since"))
+			}
+			minData, err := usertext.Duration(c.String("min-data"))
+			if err != nil || minData <= 0 {
+				return usagef("--min-data %q is not a positive duration, such as 1h", c.String("min-data"))
+			}
+			if c.IsSet("scenario") && c.String("scenario") == "" {
+				return usagef("--scenario needs a file name")
+			}
+			return a.ask(func(c *cli.Context, api *httpapi.Client) error { return a.tune(c, api, since, minData) })(c)
+		},
+	}
+}
+
+// tuning is the output of `heartbeat tune`.
+type tuning struct {
+	tune.Report
+	Command string `json:"command,omitempty"` // runs the scenario
+}
+
+func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData time.Duration) error {
+	info, err := api.Info(c.Context)
+	if err != nil {
+		return err
+	}
+	if !info.Features.Has(httpapi.FeatureLinks) {
+		return errors.New("this agent's release takes no measurements: upgrade it, or ask another with --address")
+	}
+	detector, err := api.Detector(c.Context)
+	if err != nil {
+		return err
+	}
+	in := tune.Input{Node: info.Name, Started: info.Started, Size: info.Members.Alive + info.Members.Suspect, MinData: minData}
+	profile := cmp.Or(info.Profile, "lan")
+	cfg, err := gossip.Profile(profile)
+	if err != nil {
+		return err
+	}
+	changed := map[string]string{}
+	for key, value := range detector.Settings {
+		if usual, err := cfg.Get(key); err == nil && usual != value {
+			if changed[key] = value; cfg.Set(key, value) != nil {
+				return fmt.Errorf("the agent has %s: %s, which this release does not support", key, value)
+			}
+		}
+	}
+	in.Settings = tune.Settings{
+		Verdicts: cfg.Detector == gossip.DetectorVerdicts, ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout,
+		SuspicionMult: cfg.SuspicionMult, Silence: cfg.VerdictSilence, Stall: cfg.VerdictStall,
+	}
+	if err := readRecords(c.Context, api, since, &in); err != nil {
+		return err
+	}
+	out := tuning{Report: tune.Advise(in)}
+	if file := c.String("scenario"); file != "" {
+		if err := gossip.WriteFileAtomic(file, []byte(tune.Scenario(in, profile, changed)), 0o644); err != nil {
+			return fmt.Errorf("cannot write the scenario: %w", err)
+		}
+		out.Command = scenarioCommand(file, out.Advice)
+	}
+	if format := c.String("format"); format != formatText {
+		err = a.document(format, out)
+	} else {
+		err = a.print(tuningText(a.stdout, out))
+	}
+	if !out.Enough && len(out.Advice) == 0 && (err == nil || isClosedPipe(err)) {
+		return status(exitFailed)
+	}
+	return err
+}
+
+// readRecords adds the history and the measurements to in. The history is read first: a member that restarts in
+// between then only looks younger, which cannot turn a crash into a false positive.
+func readRecords(ctx context.Context, api *httpapi.Client, since string, in *tune.Input) error {
+	var firstStored time.Time
+	opts := httpapi.EventOptions{Since: since, NoFollow: true, Include: []string{httpapi.EventPause}}
+	err := api.Events(ctx, opts, func(ev httpapi.Event) error {
+		switch {
+		case ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset:
+			if len(in.Events) > 0 {
+				in.Events = append(in.Events, tune.Event{At: ev.At, Gap: true})
+			} else if ev.Kind == httpapi.EventLost || firstStored.IsZero() {
+				firstStored = ev.At
+			}
+		case ev.Kind == httpapi.EventPause:
+			began, err := time.Parse(time.RFC3339Nano, ev.Fields["began"])
+			if ms, bad := strconv.ParseFloat(ev.Fields["duration_ms"], 64); err == nil && bad == nil {
+				in.Pauses = append(in.Pauses, tune.Pause{Member: ev.Node, At: began, For: fromMS(ms)})
+			}
+		case ev.Member != nil:
+			in.Events = append(in.Events, tune.Event{At: ev.At, Member: ev.Member.Name, State: ev.Member.State, Reason: ev.Reason})
+		case ev.Condition != "":
+			in.Events = append(in.Events, tune.Event{At: ev.At, Condition: ev.Condition})
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	measured, err := api.Measurements(ctx)
+	if err != nil {
+		return err
+	}
+	in.Now, in.Unknown = measured.At, measured.Unknown
+	if ago, err := time.ParseDuration(since); err == nil {
+		in.From = in.Now.Add(-ago)
+	} else {
+		in.From, _ = time.Parse(time.RFC3339Nano, since) // readSince returns one or the other
+	}
+	if firstStored.After(in.From) {
+		in.From = firstStored
+	}
+	for _, m := range measured.Members {
+		in.Members = append(in.Members, tune.Member{
+			Name: m.Name, Since: m.Since, Probes: m.Probes, Lost: m.Lost, P50: fromMS(m.RTTP50MS), P90: fromMS(m.RTTP90MS),
+		})
+		for _, p := range m.Pauses {
+			if p.At.After(in.From) {
+				in.Pauses = append(in.Pauses, tune.Pause{Member: m.Name, At: p.At, For: fromMS(p.DurationMS)})
+			}
+		}
+	}
+	return nil
+}
+
+func fromMS(ms float64) time.Duration { return time.Duration(ms * float64(time.Millisecond)) }
+
+func scenarioCommand(file string, advice []tune.Advice) string {
+	if !filepath.IsAbs(file) && !strings.HasPrefix(file, ".") {
+		file = "./" + file // neither a flag nor a built-in scenario
+	}
+	if len(advice) == 0 {
+		return "heartbeat simulate run " + quoted(file)
+	}
+	var values []string
+	for _, a := range advice {
+		values = append(values, a.Setting+"="+a.Value)
+	}
+	return fmt.Sprintf("heartbeat simulate compare %s --arm advice:%s", quoted(file), strings.Join(values, ","))
+}
+
+func tuningText(term *terminal, t tuning) string {
+	var b strings.Builder
+	lines := func(text ...string) {
+		for _, line := range text {
+			b.WriteString(term.wrap(clean(line) + "\n"))
+		}
+	}
+	for _, advice := range t.Advice {
+		lines(advice.Evidence...)
+		lines(advice.Action, "")
+	}
+	if len(t.Notes) > 0 {
+		lines(append(t.Notes, "")...)
+	}
+	lines(t.Summary)
+	if t.Command != "" {
+		fmt.Fprintf(&b, "\nCheck it in the simulator:\n  %s\n", clean(t.Command)) // unwrapped, for pasting
+	}
+	return b.String()
+}

@@ -1,0 +1,38 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"heartbeat/gossip"
+)
+
+// Detector is the response to GET /v1/detector.
+type Detector struct {
+	// Settings has the values in effect of detector, probe.*, suspicion.* and verdict.*, as text by key.
+	Settings map[string]string `json:"settings"`
+}
+
+// Detector returns the agent's failure detection settings.
+func (c *Client) Detector(ctx context.Context) (*Detector, error) {
+	var out Detector
+	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/detector", nil, nil, &out))
+}
+
+func (s *Server) getDetector(w http.ResponseWriter, _ *http.Request) error {
+	node, ok := s.cfg.Node.(interface{ Setting(string) (string, error) })
+	if !ok {
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node does not report its settings",
+			"query a heartbeat agent")
+	}
+	out := Detector{Settings: map[string]string{}}
+	for _, setting := range gossip.Settings() {
+		switch section, _, _ := strings.Cut(setting.Key, "."); section {
+		case "detector", "probe", "suspicion", "verdict":
+			out.Settings[setting.Key], _ = node.Setting(setting.Key) // the key exists
+		}
+	}
+	WriteJSON(w, out)
+	return nil
+}
