@@ -44,6 +44,13 @@ func TestLeads(t *testing.T) {
 		_, err := c.NameVoters(ctx, VotersRequest{Names: []string{"n1", "n2"}, New: true})
 		return err
 	})
+	for _, req := range []VotersRequest{{PreviousLease: "5s"}, {PreviousLease: "11m", New: true}} {
+		req.Names = []string{"n1"}
+		refused(t, "a wrong previous lease", ProblemBadRequest, func() error { _, err := c.NameVoters(ctx, req); return err })
+	}
+	refused(t, "the fence of a lead that is not held", ProblemLeadStale, func() error {
+		return c.ConfirmFence(ctx, "db", FencedRequest{Number: "7"})
+	})
 	got, err := c.NameVoters(ctx, VotersRequest{Names: []string{"n1"}, New: true, Lease: "3s"})
 	if err != nil || len(got.Voters) != 1 || !got.Voters[0].Leads || got.LeaseMS != 3000 {
 		t.Fatalf("%+v, %v", got, err)

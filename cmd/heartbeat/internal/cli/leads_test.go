@@ -44,6 +44,8 @@ func TestLeads(t *testing.T) {
 		{"drain", old, "", "version does not support the request", exitFailed},
 		{"lead voters n1 n2 n3 --new", agent, "n1, n2 and n3 are the voters; the default lease is 10s", "", 0},
 		{"lead voters n1 n2", agent, "", "name 1, 3 or 5", exitUsage},
+		{"lead voters n1 --previous-lease 5s", agent, "", "needs --new", exitUsage},
+		{"lead voters n1 --new --previous-lease 11m", agent, "", "1s to 10m", exitUsage},
 		{"lead voters n1 --lease 5s", agent, "", "need --new", exitUsage},
 		{"lead voters n1 --new --lease 1s", agent, "", "give 3s to 10m", exitUsage},
 		{"lead move db --to n2", agent, "n2 leads db now\n", "", 0},

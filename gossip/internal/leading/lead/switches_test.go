@@ -16,7 +16,9 @@ import (
 var switchable = flag.Bool("switchable", false, "set by rerunWithSwitches: this build can disable lease rules")
 
 // without disables lease rules, but only in the build that rerunWithSwitches makes.
-var without struct{ fromAsking, margins, afterJoin, newNumber, expected, extra, eligible, version, evidence, foreign, backlog bool }
+var without struct {
+	fromAsking, margins, afterJoin, newNumber, expected, extra, eligible, version, evidence, foreign, backlog bool
+}
 
 // switches are the source edits that make each rule depend on without.
 var switches = []struct{ file, rule, switched string }{
