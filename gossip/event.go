@@ -39,7 +39,7 @@ type EventDetail = component.Event
 const (
 	// EventLead reports a leader change. Its fields are lead, term, state, cause and previous: see docs/lead.md.
 	EventLead = leading.EventKind
-	// EventLink reports that this node's link to a member broke or recovered. Its field is state: see docs/diagnose.md.
+	// EventLink reports that this node's link to a member broke or recovered. Its fields are state and direction.
 	EventLink = links.EventLink
 	// EventPause reports that a member's process was paused. Its fields are began and duration_ms.
 	EventPause = links.EventPause

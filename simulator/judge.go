@@ -18,6 +18,8 @@ type recorder struct {
 	trace      *tracer        // nil without
 	err        error          // the first input that the oracle refused
 	ended      bool
+	plan       *scenario.Plan
+	links      []oracle.LinkReport
 }
 
 var _ engine.Recorder = (*recorder)(nil)
@@ -47,6 +49,7 @@ func (r *recorder) Begin(plan *scenario.Plan, s engine.Start) error {
 	if err != nil {
 		return err
 	}
+	r.plan = plan
 	r.judge, r.index = judge, make(map[string]int, len(plan.Nodes))
 	for i, name := range plan.Nodes {
 		r.index[name] = i
@@ -95,6 +98,13 @@ func (r *recorder) Released(at time.Duration, observer, owner, client int) {
 	ruling, err := r.judge.Release(oracle.Release{At: at, Observer: observer, Owner: owner, Client: client})
 	r.trace.released(at, observer, owner, client, ruling)
 	r.note(err)
+}
+
+// Linked implements engine.LinkRecorder.
+func (r *recorder) Linked(at time.Duration, observer int, peer string, fields map[string]string) {
+	r.links = append(r.links, oracle.LinkReport{
+		At: at, Observer: observer, Peer: peer, State: fields["state"], Direction: fields["direction"],
+	})
 }
 
 // Sent implements engine.Recorder.

@@ -50,5 +50,8 @@ func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passe
 	if c := measured.Clock; c != nil {
 		judge.Clock(oracle.Clock{Skew: oracle.Number(c.Skew.Seconds()), Step: oracle.Number(c.Step.Seconds()), Lag: oracle.Number(c.Lag.Seconds())})
 	}
-	return judge.Finish()
+	if run, err = judge.Finish(); err == nil && rec.ended {
+		run.Links = oracle.JudgeLinks(rec.plan, rec.links)
+	}
+	return run, err
 }

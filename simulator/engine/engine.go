@@ -92,6 +92,12 @@ type Recorder interface {
 	End(at time.Duration)
 }
 
+// LinkRecorder is a Recorder that also wants the nodes' events about their links.
+type LinkRecorder interface {
+	// Linked reports an event of the kind gossip.EventLink.
+	Linked(at time.Duration, observer int, peer string, fields map[string]string)
+}
+
 // NotedKind says whether a journal's entry is one that recorders are told of:
 // what witnesses found and what was done with it. All others are changes of a
 // view or accusations, which have methods of their own.

@@ -66,6 +66,9 @@ func (l *life) finish(ctx context.Context) error {
 	if err == nil {
 		err = n.readJournal(ctx)
 	}
+	if err == nil {
+		err = l.readLinkEvents(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("read the last events of %s (event %d of %d): %w", n.name(), l.newest(), m.events, err)
 	}
@@ -214,6 +217,11 @@ func (l *life) history(h *History, zero time.Time, took []time.Duration) {
 	for e := range l.noted {
 		if since, ok := place(e.At); ok {
 			h.Notes = append(h.Notes, Note{At: since, Observer: l.node.index, Entry: e})
+		}
+	}
+	for _, ev := range l.links {
+		if since, ok := place(ev.At); ok {
+			h.Links = append(h.Links, LinkEvent{At: since, Observer: l.node.index, Peer: ev.Node, Fields: ev.Fields})
 		}
 	}
 	for _, r := range l.released {

@@ -26,6 +26,8 @@ type History struct {
 	// Releases are the sessions that nodes were told to release, in the order of
 	// time.
 	Releases []Release
+	// Links are the link events of the processes that ran until the end.
+	Links []LinkEvent
 	// Notes are what they wrote into their journals on the way to verdicts.
 	Notes []Note
 	// Clock says how far the times can be trusted.
@@ -114,6 +116,9 @@ func (h *History) entries(notes bool) []entry {
 	}
 	for _, r := range h.Releases {
 		add(r.At, 2, func(rec engine.Recorder) { rec.Released(r.At, r.Observer, r.Owner, r.Client) })
+	}
+	for _, e := range h.Links {
+		add(e.At, 2, e.tell)
 	}
 	for _, o := range h.Notes {
 		if notes {

@@ -34,6 +34,7 @@ type life struct {
 	noted   map[membership.Entry]bool // guarded by mu; so is this
 	// released are guarded by mu.
 	released []release
+	links    []httpapi.Event // guarded by mu
 }
 
 // accused is an accusation as it stands in a journal.

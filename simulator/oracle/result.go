@@ -45,6 +45,8 @@ type RunResult struct {
 	Leads []Led `json:"leads,omitempty"`
 	// Sessions says how clients' sessions were released; absent without sessions.
 	Sessions *Released `json:"sessions,omitempty"`
+	// Links are the true and the reported faults of links; absent if there are none, or with more than 32 nodes.
+	Links *Links `json:"links,omitempty"`
 	// CPU is the processor time that the run took, in all; 0 when the engine did not tell.
 	CPU Number `json:"cpu_s"`
 	// Clock says how exact the times are; absent for virtual time, which is exact.

@@ -28,6 +28,7 @@ func HTML(w io.Writer, r *result.Result) error {
 	if r.Summary.Runs > r.Summary.BrokenOff {
 		p.Cards = resultCards(r)
 		p.heat("Nodes declared failed over time")
+		p.links(r)
 		p.detection(r)
 		p.verdicts(r)
 		p.agreement(r)

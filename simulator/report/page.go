@@ -92,6 +92,7 @@ type part struct {
 	Heat   bool
 	Chart  string // the name of a chart in the data
 	Table  *grid
+	Matrix *linkMatrix
 	Pre    string
 	// Half lets the part share a line with another when there is room.
 	Half bool

@@ -73,6 +73,13 @@ type milestones struct {
 	passed func(time.Duration)
 }
 
+// Linked implements engine.LinkRecorder.
+func (m milestones) Linked(at time.Duration, observer int, peer string, fields map[string]string) {
+	if rec, ok := m.Recorder.(engine.LinkRecorder); ok {
+		rec.Linked(at, observer, peer, fields)
+	}
+}
+
 // Passed implements engine.Recorder.
 func (m milestones) Passed(at time.Duration) {
 	m.Recorder.Passed(at)

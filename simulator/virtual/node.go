@@ -150,7 +150,7 @@ func (n *node) watch(from uint64) {
 	n.mu.Lock()
 	g, killed := n.gossip, n.killed
 	n.mu.Unlock()
-	w := g.Watch(from)
+	w := g.Watch(from).Include(gossip.EventLink)
 	n.play.running.Go(func() {
 		for {
 			ev, err := w.Next(context.Background()) // ends when the node is closed
@@ -165,6 +165,8 @@ func (n *node) watch(from uint64) {
 					n.routed(rec, at, s.Instance, s.Instance.Serving && !s.Gone)
 				} else if ev.AboutMembers() {
 					rec.Observed(at, n.index, ev.Change)
+				} else if links, ok := rec.(engine.LinkRecorder); ok && ev.Detail != nil {
+					links.Linked(at, n.index, ev.Detail.Node, ev.Detail.Fields)
 				}
 			})
 		}

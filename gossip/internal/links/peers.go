@@ -225,14 +225,18 @@ func (m *Monitor) record(o link.Observation, requested bool) {
 }
 
 func (m *Monitor) emitLink(o link.Observation) {
-	from, to := m.host.Name(), o.Peer
-	if o.In && !o.Out {
-		from, to = to, from
+	from, to, fields := m.host.Name(), o.Peer, map[string]string{"state": o.State.String()}
+	switch {
+	case o.In && o.Out:
+		fields["direction"] = "both"
+	case o.In:
+		from, to, fields["direction"] = to, from, "in"
+	case o.Out:
+		fields["direction"] = "out"
 	}
 	text := link.Message(o.State, from, to, o.Out || o.In, o.Loss, o.RTT)
 	m.host.Emit(component.Event{
-		Kind: EventLink, Node: o.Peer, Message: fmt.Sprintf("link to %s: %s", o.Peer, text),
-		Fields: map[string]string{"state": o.State.String()},
+		Kind: EventLink, Node: o.Peer, Message: fmt.Sprintf("link to %s: %s", o.Peer, text), Fields: fields,
 	})
 }
 

@@ -31,13 +31,16 @@ var (
 	markup string
 	//go:embed status.js
 	statusScript string
+	//go:embed links.js
+	linksScript string
 
-	page = strings.Replace(markup, "// status.js\n", statusScript, 1)
+	page = strings.Replace(markup, "// status.js\n", statusScript+linksScript, 1)
 )
 
 // asked are the only routes of the agents' API that the page may use.
 var asked = []string{
 	"/v1/info", "/v1/members", "/v1/status", "/v1/events", "/v1/history", "/v1/why/{name}", "/v1/partitions", "/v1/truth",
+	"/v1/links",
 }
 
 // Agent is what the page asks: an httpapi.Client, or a node of a simulation, which
@@ -245,7 +248,7 @@ func (s *Server) pass(w http.ResponseWriter, r *http.Request) {
 	}
 	defer answer.Body.Close()
 	stopping := answer.StatusCode == http.StatusConflict || answer.StatusCode == http.StatusServiceUnavailable
-	if route == "status" && stopping { // the page polls it, so it also meets an agent that is shutting down
+	if (route == "status" || route == "links") && stopping { // the page polls it, so it also meets an agent that is shutting down
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}

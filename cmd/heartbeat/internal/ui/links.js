@@ -1,0 +1,50 @@
+// ---- the matrix of links between members. The server puts this into page.html's script, after status.js.
+let linksReport = null, linksFailed = false, linksAsked = 0, linksWanted = null; // null: shown while there is a problem
+const LINK_MARKS = {broken: '×', 'one-way': '×', 'udp-blocked': 'U', 'tcp-blocked': 'T', lossy: 'L', slow: 'S', 'no-answer': '?'};
+const MATRIX_MEMBERS = 64;
+const hasLinks = () => can('links') && simulated === false;
+const linksShown = () => hasLinks() && (linksWanted ?? Boolean(report?.problems.some(p => p.code.startsWith('link_'))));
+
+// Each request makes the agent ask every member, so it is made only while the matrix is shown.
+async function pollLinks() {
+  if (linksShown() && !document.hidden && Date.now() >= linksAsked + Math.max(5000, members.size * 30)) {
+    try { linksReport = await ask('/v1/links', 30000); linksFailed = false; } catch (e) { linksFailed = true; }
+    linksAsked = Date.now(); later();
+  }
+  if (!closed) setTimeout(pollLinks, 200);
+}
+$('links-toggle').onclick = () => { linksWanted = !linksShown(); linksAsked = 0; linksReport = null; draw(); };
+
+function linkCell(from, to, pair) {
+  if (from === to) return el('td', 'self');
+  const state = pair?.state, mild = state === 'lossy' || state === 'slow';
+  const cell = el('td', !pair ? '' : state === 'ok' ? 'ok' : state === 'no-answer' ? 'silent' : mild ? 'mild' : 'bad', !pair || state === 'ok' ? '' : LINK_MARKS[state] || '!');
+  const facts = !pair ? [linksReport.pairs_omitted ? 'ok or not measured' : 'not measured'] : [state,
+    state === 'lossy' && Math.round(pair.loss * 100) + '% loss', pair.rtt_ms && pair.rtt_ms.toFixed(1) + ' ms', Math.round(pair.age_ms / 1000) + ' s ago'];
+  cell.title = plain(from + ' to ' + to + ': ' + facts.filter(Boolean).join(', '));
+  return cell;
+}
+function links() {
+  const shown = linksShown(), r = shown && !linksFailed ? linksReport : null, box = $('links-body');
+  $('links').hidden = !hasLinks(); box.hidden = !r;
+  put($('links-toggle'), shown ? 'Hide' : 'Show'); $('links-toggle').setAttribute('aria-expanded', shown);
+  put($('links-facts'), !shown ? '' : linksFailed ? 'unknown: the agent did not respond' : r ? r.summary : 'asking the members…');
+  if (!r || box.drawn === r) return;
+  box.drawn = r;
+  const troubled = new Set(r.pairs.flatMap(p => [p.from, p.to]));
+  const axis = (r.members.length > MATRIX_MEMBERS ? [...troubled] : [...r.members]).sort(natural).slice(0, MATRIX_MEMBERS);
+  const pairs = new Map(r.pairs.map(p => [p.from + '\n' + p.to, p])), table = $('links-matrix'), head = el('tr');
+  const label = (name, scope) => { const th = el('th'); th.scope = scope; th.title = plain(name); th.append(el('span', '', short(name))); return th; };
+  head.append(el('td', 'self'), ...axis.map(name => label(name, 'col')));
+  table.replaceChildren(head, ...axis.map(from => {
+    const row = el('tr');
+    row.append(label(from, 'row'), ...axis.map(to => linkCell(from, to, pairs.get(from + '\n' + to))));
+    return row;
+  }));
+  table.hidden = axis.length < 2;
+  $('links-list').replaceChildren(
+    ...r.problems.map(p => { const li = el('li'); li.append(el('b', '', p.from + (p.directed ? ' → ' : ' ↔ ') + p.to), ' ', el('span', '', p.message)); return li; }),
+    ...r.unknown.map(u => { const li = el('li'); li.append(el('b', 't-suspect', 'unknown'), ' ', el('span', '', u.message.replaceAll('`', ''))); return li; }),
+    el('li', 'soft', (axis.length < r.members.length ? 'Only members with a problem are shown, ' + MATRIX_MEMBERS + ' at most. ' : '') +
+      'Rows send, columns receive. × broken, U UDP blocked, T TCP blocked, L lossy, S slow, ? no answer. An empty cell was not measured.'));
+}
