@@ -17,9 +17,12 @@ import (
 	"heartbeat/simulator/virtual/bubble"
 )
 
-var linkSeeds = flag.Int("link-seeds", 0, "run TestLinkConclusions with this many seeds at 7 and at 30 nodes")
+var (
+	linkSeeds = flag.Int("link-seeds", 0, "run TestLinkConclusions with this many seeds at 7 and at 30 nodes")
+	linkFirst = flag.Uint64("link-first-seed", 1, "the first seed of TestLinkConclusions")
+)
 
-// linkRun is a scenario whose fault began at time 0.
+// linkRun is a scenario at its time 0.
 type linkRun struct {
 	*play
 	ctx context.Context
@@ -41,7 +44,10 @@ func runLinks(t *testing.T, nodes int, seed uint64, network, fault string, f fun
 	text := fmt.Sprintf("version: 1\nname: links\ncluster: {nodes: %d, join: {converged: true}, warmup: 10s}\n"+
 		"network: {latency: 1ms, jitter: 500us, %s}\nduration: 20m\n", nodes, network)
 	if fault != "" {
-		text += fmt.Sprintf("timeline:\n  - {at: 0s, for: 19m, %s}\n", fault)
+		if !strings.HasPrefix(fault, "at:") {
+			fault = "at: 0s, " + fault
+		}
+		text += "timeline:\n  - {" + fault + "}\n"
 	}
 	sc, err := scenario.Parse("links.yaml", []byte(text), scenario.Options{})
 	if err != nil {
@@ -157,18 +163,18 @@ func TestLinkConclusions(t *testing.T) {
 		name, network, fault string
 		right                func(r linkRun, probe bool) error
 	}{
-		{"one-way-deaf", "", "link: {from: all, to: n1, cut: true}", says(1, "one-way * n1; no_report n1")},
-		{"one-way-mute", "", "link: {from: n1, to: all, cut: true}", mute},
-		{"bridge", "", "partition: {shape: bridge}", matchesCuts},
-		{"udp-blocked", "", "link: {from: all, to: all, cut: true, only: udp}", says(0, "udp-blocked * *")},
-		{"majorities-ring", "", "partition: {shape: majorities-ring}", matchesCuts},
-		{"lossy", "", "link: {from: n2, to: n3, loss: 30%}", says(0, "lossy n2 n3")},
+		{"one-way-deaf", "", "for: 19m, link: {from: all, to: n1, cut: true}", says(1, "one-way * n1; no_report n1")},
+		{"one-way-mute", "", "for: 19m, link: {from: n1, to: all, cut: true}", mute},
+		{"bridge", "", "for: 19m, partition: {shape: bridge}", matchesCuts},
+		{"udp-blocked", "", "for: 19m, link: {from: all, to: all, cut: true, only: udp}", says(0, "udp-blocked * *")},
+		{"majorities-ring", "", "for: 19m, partition: {shape: majorities-ring}", matchesCuts},
+		{"lossy", "", "for: 19m, link: {from: n2, to: n3, loss: 30%}", says(0, "lossy n2 n3")},
 		{"healthy", "loss: 2%", "", says(0, "")},
 	} {
 		for _, nodes := range sizes {
 			t.Run(fmt.Sprint(c.name, "/", nodes), func(t *testing.T) {
 				right := map[string]int{}
-				for seed := uint64(1); seed <= uint64(seeds); seed++ {
+				for seed := *linkFirst; seed < *linkFirst+uint64(seeds); seed++ {
 					note := func(when string, err error) {
 						if err != nil {
 							t.Logf("seed %d, %s: %v", seed, when, err)
@@ -204,6 +210,62 @@ func TestLinkConclusions(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Faults beyond the six above, and failures that must not be blamed on the network.
+func TestLinksTellFaultsApart(t *testing.T) {
+	for _, c := range []struct {
+		fault, want string
+		passive     bool
+	}{
+		{"for: 19m, link: {from: n4, to: n1, cut: true}", "one-way n4 n1", true},
+		{"for: 19m, link: {from: all, to: n6, cut: true, only: udp}", "udp-blocked * n6", true},
+		{"for: 19m, partition: {shape: isolate, nodes: n6, only: tcp}", "tcp-blocked * n6", false},
+		{"for: 19m, link: {from: n2, to: n3, delay: 300ms}", "slow n2 n3", true},
+		{"kill: {node: n5}", "stopped n5", false},
+		{"kill: {node: n5, machine: true}", "unreachable n5", true},
+		{"for: 19m, pause: {nodes: n5}", "unreachable n5", true},
+		{"for: 19m, partition: {groups: [[n1, n2, n3, n4], [n5, n6, n7]]}", "unreachable n5,n6,n7", true},
+	} {
+		runLinks(t, 7, 1, "", c.fault, func(r linkRun) {
+			events := r.linkEvents()
+			time.Sleep(time.Minute)
+			if err := says(0, c.want)(r, false); err != nil && c.passive {
+				t.Errorf("%s: %v", c.fault, err)
+			}
+			if err := says(0, c.want)(r, true); err != nil {
+				t.Errorf("%s, with a probe: %v", c.fault, err)
+			}
+			blamed := !strings.HasPrefix(c.want, "stopped") && !strings.HasPrefix(c.want, "unreachable")
+			if got := events(); blamed != (len(got) > 0) {
+				t.Errorf("%s: events %q", c.fault, got)
+			}
+		})
+	}
+}
+
+// A crash or pause at any moment of a probe is not a link problem, and a healed link is reported as healthy again.
+func TestLinksWhileThingsChange(t *testing.T) {
+	for _, fault := range []string{"kill: {node: n5, machine: true}", "for: 2s, pause: {nodes: n5}", "for: 5s, pause: {nodes: n5}"} {
+		for _, after := range []time.Duration{30, 90, 400, 1500} {
+			runLinks(t, 7, 1, "loss: 2%", fmt.Sprintf("at: %v, %s", after*time.Millisecond, fault), func(r linkRun) {
+				if links, err := r.links(0, true); err != nil || len(links.Problems) > 0 {
+					t.Errorf("%s after %d ms: %q, %v", fault, after, rows(links), err)
+				}
+			})
+		}
+	}
+	runLinks(t, 7, 1, "", "for: 1m, partition: {shape: majorities-ring}", func(r linkRun) {
+		time.Sleep(2 * time.Minute)
+		if err := says(0, "")(r, false); err != nil {
+			t.Error(err)
+		}
+		for _, n := range r.nodes {
+			if problems := n.current().Problems(); len(problems) > 0 {
+				t.Errorf("%s still has %v", n.name(), problems)
+			}
+		}
+	})
 }
 
 // linkEvents returns a function that lists the link events of all nodes since the call.

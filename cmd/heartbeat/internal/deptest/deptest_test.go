@@ -125,6 +125,11 @@ func TestImports(t *testing.T) {
 			deep: true,
 		},
 		{
+			who: module + "/gossip/internal/links/link", deep: true,
+			reason: "conclusions about links follow from the reports alone, so that they can be tested without a network",
+			forbid: func(p string) bool { return !std(p) || under(p, "net", "log") },
+		},
+		{
 			who:    module + "/gossip/internal/boards/board",
 			reason: "which board is newer is decided without a clock, a network or a lock, so that a model can try every order",
 			forbid: func(p string) bool {

@@ -91,12 +91,14 @@ func Answered(trips []time.Duration) []time.Duration {
 	return slices.DeleteFunc(slices.Clone(trips), func(rtt time.Duration) bool { return rtt == Lost })
 }
 
-func median(trips []time.Duration) time.Duration {
+func median(trips []time.Duration) time.Duration { return percentile(trips, 50) }
+
+func percentile(trips []time.Duration, p int) time.Duration {
 	if trips = Answered(trips); len(trips) == 0 {
 		return 0
 	}
 	slices.Sort(trips)
-	return trips[len(trips)/2]
+	return trips[len(trips)*p/100]
 }
 
 // Conclusive reports whether more echoes are unlikely to change the outcome. A slow first round is not conclusive,
@@ -129,7 +131,8 @@ func withoutOutage(trips []time.Duration) []time.Duration {
 
 // Classify names the state of a link. Round trips longer than slow make it Slow.
 func Classify(t Test, slow time.Duration) Observation {
-	trips := withoutOutage(t.Echoes)
+	// One pause can cause several runs: answers miss the end of a round, and then the peer's buffer overflows.
+	trips := withoutOutage(withoutOutage(withoutOutage(t.Echoes)))
 	if len(Answered(trips)) == 0 {
 		trips = Answered(t.Pings) // too few to measure loss
 	}
@@ -140,8 +143,8 @@ func Classify(t Test, slow time.Duration) Observation {
 	o := Observation{State: OK, Loss: float64(lost) / float64(len(trips)), RTT: median(trips)}
 	switch {
 	case lost >= lossyCount && o.Loss >= lossyShare:
-		o.State = Lossy
-	case o.RTT > slow:
+		o.State, o.Loss = Lossy, 1-float64(len(trips)-lost)/float64(len(t.Echoes))
+	case percentile(trips, 10) > slow: // a pause can delay most of a test, but hardly all of it
 		o.State = Slow
 	case t.TCPTested && !t.TCPWorks:
 		o.State, o.Out = TCPBlocked, true

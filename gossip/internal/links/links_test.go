@@ -1,0 +1,133 @@
+package links
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/boards/board"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/links/link"
+)
+
+func TestPauses(t *testing.T) {
+	start := time.Unix(1e9, 0)
+	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
+	p := newPauses(start)
+	p.expect(at(1000))
+	p.awake(at(1010)) // a node that is alone has only the timer
+	p.expect(at(2010))
+	p.awake(at(1800))
+	if fresh := p.take(); len(fresh) > 0 {
+		t.Fatalf("pauses while the timer is on time: %v", fresh)
+	}
+	p.awake(at(6900)) // gossip resumes before the timer fires
+	p.awake(at(6901))
+	if fresh := p.take(); len(fresh) != 1 || fresh[0] != (Pause{at(1800), 5100 * time.Millisecond}) {
+		t.Fatalf("pauses: %v, want one of 5.1 s", fresh)
+	}
+	for i := range 1000 {
+		p.awake(at(7901 + 1000*i))
+	}
+	if longest, count, _ := p.list(); count != 1001 || len(longest) != maxPauses || longest[0].At != at(1800) {
+		t.Errorf("%d of %d pauses are kept, and the first is %v", len(longest), count, longest[0])
+	}
+}
+
+// host is a node without a network.
+type host struct {
+	component.Host
+	posts  [][]byte
+	events []component.Event
+}
+
+func (*host) Name() string                  { return "n1" }
+func (*host) Started() time.Time            { return time.Unix(1e9, 0) }
+func (*host) Known() int                    { return 3 }
+func (*host) Go(func(context.Context)) bool { return false }
+func (h *host) Emit(e component.Event)      { h.events = append(h.events, e) }
+func (h *host) Post(_ string, _ uint8, body []byte) error {
+	h.posts = append(h.posts, body)
+	return nil
+}
+
+func newMonitor() (*Monitor, *host) {
+	h := new(host)
+	return Component(h, Config{ProbeInterval: time.Second, ProbeTimeout: time.Second / 2}).API.(*Monitor), h
+}
+
+func TestSummaryIsGossipedOnlyOnMaterialChange(t *testing.T) {
+	m, h := newMonitor()
+	now := h.Started()
+	run := func(seconds, lossPercent int, pause time.Duration) Summary {
+		for i := range seconds {
+			m.pauses.expect(now.Add(time.Second / 10))
+			m.pauses.awake(now)
+			m.pauses.awake(now.Add(pause))
+			now = now.Add(pause + time.Second/4)
+			m.noteProbe("n2", time.Millisecond, i%100 >= lossPercent)
+			m.shareSummaries(now)
+		}
+		if len(h.posts) == 0 {
+			return Summary{}
+		}
+		return m.decodeSummary([]board.Shown{{Slot: board.Slot{Body: h.posts[len(h.posts)-1]}}})
+	}
+	if run(3000, 8, 600*time.Millisecond); len(h.posts) != 0 {
+		t.Fatalf("%d posts for short pauses and slight loss", len(h.posts))
+	}
+	if s := run(3000, 40, 0); len(h.posts) != 1 || s.Loss != 40 {
+		t.Fatalf("%d posts for steady loss, the last is %+v", len(h.posts), s)
+	}
+	if s := run(3000, 1, 0); len(h.posts) != 2 || s.Loss != 0 {
+		t.Fatalf("%d posts after the loss ended, the last is %+v", len(h.posts), s)
+	}
+	if s := run(40, 0, 2*time.Second); len(h.posts) > 2+9 || len(s.Pauses) != summaryPauses || len(h.events) != 40 {
+		t.Fatalf("%d posts and %d events for 40 pauses in 90 s, the last is %+v", len(h.posts), len(h.events), s)
+	}
+}
+
+func TestRecordsAreBoundedAndKeepProblems(t *testing.T) {
+	m, h := newMonitor()
+	broken := link.Observation{Peer: "bad", State: link.Broken, At: time.Now()}
+	if m.record(broken, false); len(h.events)+len(m.problems()) > 0 {
+		t.Error("a single background test is reported")
+	}
+	m.record(broken, false)
+	for i := range 1000 {
+		m.noteProbe(fmt.Sprint("n", i), time.Millisecond, true)
+	}
+	if len(m.peers) != maxPeers || len(h.events) != 1 || len(m.problems()) != 1 {
+		t.Errorf("%d records, events %v, problems %v", len(m.peers), h.events, m.problems())
+	}
+}
+
+func FuzzMessages(f *testing.F) {
+	now := time.Now()
+	f.Add(pack.Encode(linkReports([]link.Observation{{Peer: "n2", State: link.OneWay, Out: true}}, false, now)[0]))
+	f.Add(pack.Encode(message{Measured: encodeStats(Measurements{Pauses: []Pause{{now, time.Second}}}, now)}))
+	f.Add(pack.Encode(wireSummary{Pauses: [][2]int64{{1 << 62, -1}}, Loss: 1000}))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		m, _ := newMonitor()
+		m.receive("n2", body)
+		if s := m.decodeSummary([]board.Shown{{Slot: board.Slot{Body: body}}}); s.Loss > 100 || len(s.Pauses) > summaryPauses {
+			t.Errorf("summary: %+v", s)
+		}
+		var msg message
+		if pack.Decode(body, &msg) != nil {
+			return
+		}
+		members := []link.Member{{Name: "n1", Reported: true}, {Name: "n2"}, {Name: "n3"}}
+		for _, w := range msg.Links {
+			members[0].Links = append(members[0].Links, w.decode(now))
+		}
+		if link.Conclude(members, false).OK() {
+			t.Error("OK without the reports of two members")
+		}
+		if msg.Measured != nil && len(msg.Measured.decode("n2", now).Pauses) > maxPauses {
+			t.Error("too many pauses")
+		}
+	})
+}
