@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -265,6 +266,23 @@ func TestLinksWhileThingsChange(t *testing.T) {
 				t.Errorf("%s still has %v", n.name(), problems)
 			}
 		}
+	})
+}
+
+// Each survey waits 3 s for the dead member, so these would take a minute one after the other.
+func TestLinkSurveysAreShared(t *testing.T) {
+	runLinks(t, 4, 1, "", "kill: {node: n4, machine: true}", func(r linkRun) {
+		time.Sleep(20 * time.Second)
+		var callers sync.WaitGroup
+		for range 20 {
+			callers.Go(func() {
+				if err := says(0, "unreachable n4")(r, false); err != nil {
+					t.Error(err)
+				}
+			})
+			time.Sleep(time.Millisecond)
+		}
+		callers.Wait()
 	})
 }
 

@@ -48,8 +48,8 @@ type Monitor struct {
 
 	inbox     mail.Box[message]
 	responder *wait.Worker
-	streams   atomic.Int32  // messages that are being sent by TCP
-	turn      chan struct{} // held during a survey
+	streams   atomic.Int32 // messages that are being sent by TCP
+	surveyors map[uint8]*surveyor
 
 	stateChanged atomic.Bool
 	summaries    summaries // used only by run
@@ -75,8 +75,11 @@ type Totals struct {
 // Component adds link and pause measurement to a node.
 func Component(h component.Host, cfg Config) component.Component {
 	m := &Monitor{
-		host: h, cfg: cfg, pauses: newPauses(h.Started()), turn: make(chan struct{}, 1),
+		host: h, cfg: cfg, pauses: newPauses(h.Started()), surveyors: make(map[uint8]*surveyor),
 		peers: make(map[string]*peer), waiting: make(map[uint64]func(string, message)),
+	}
+	for _, kind := range []uint8{typeLinks, typeProbe, typeMeasurements} {
+		m.surveyors[kind] = &surveyor{turn: make(chan struct{}, 1)}
 	}
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{

@@ -3,6 +3,7 @@ package links
 import (
 	"context"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -27,16 +28,46 @@ type response struct {
 	at time.Time
 }
 
-// survey sends a request to every other member that has not left, and returns the members and their reports. Failed
-// members are asked too, because they may be running behind a broken link.
+// surveyor runs the surveys of one type, one at a time.
+type surveyor struct {
+	callers atomic.Int32
+	turn    chan struct{} // held during a survey; guards the fields below
+
+	began   time.Time
+	members []membership.Member
+	reports map[string]response
+}
+
+// survey returns the members and their reports, which must not be changed. Callers that wait at the same time share the
+// next survey.
 func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, map[string]response, error) {
-	began := time.Now()
+	called, s := time.Now(), m.surveyors[kind]
+	s.callers.Add(1)
+	defer s.callers.Add(-1)
 	select {
-	case m.turn <- struct{}{}:
-		defer func() { <-m.turn }()
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
 	case <-ctx.Done():
 		return nil, nil, ctx.Err()
 	}
+	if !s.began.After(called) {
+		began := time.Now()
+		members, reports := m.collect(ctx, kind)
+		if ctx.Err() != nil {
+			return nil, nil, ctx.Err()
+		}
+		s.began, s.members, s.reports = began, members, reports
+	}
+	members, reports := s.members, s.reports
+	if s.callers.Load() == 1 { // the reports of a large cluster take megabytes
+		s.began, s.members, s.reports = time.Time{}, nil, nil
+	}
+	return members, reports, nil
+}
+
+// collect sends a request to every member that has not left. Failed members are asked too, because they may be running
+// behind a broken link.
+func (m *Monitor) collect(ctx context.Context, kind uint8) ([]membership.Member, map[string]response) {
 	var members []membership.Member
 	received := make(map[string]response) // guarded by m.mu; has a key for each member that is asked
 	for member := range m.host.View().All() {
@@ -59,7 +90,7 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 	started, next := time.Now(), time.Now()
 	timeout := reportTimeout + time.Duration(len(members))*perRequest
 	for round := 0; ; {
-		request := message{Type: kind, ID: id, Age: time.Since(began).Milliseconds(), Short: round >= 2}
+		request := message{Type: kind, ID: id, Age: time.Since(started).Milliseconds(), Short: round >= 2}
 		own := m.responses(m.host.Name(), request)[0]
 		m.mu.Lock()
 		responses := maps.Clone(received)
@@ -78,7 +109,7 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 		}
 		if len(pending) == 0 || ctx.Err() != nil {
 			maps.DeleteFunc(responses, func(_ string, r response) bool { return !r.Response || r.Busy })
-			return members, responses, ctx.Err()
+			return members, responses
 		}
 		if !time.Now().Before(next) {
 			m.request(ctx, request, round, pending, reached, responses)
