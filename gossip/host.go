@@ -35,6 +35,11 @@ func (h componentHost) Post(key string, kind uint8, body []byte) error {
 	return h.n.Post(key, SlotKind(kind), body)
 }
 
+func (h componentHost) PostSummary(summary []byte) {
+	h.n.summary.Store(&summary)
+	h.n.boards.Describe()
+}
+
 func (h componentHost) Emit(e component.Event) {
 	h.n.mu.Lock() // orders it among the numbered events
 	defer h.n.mu.Unlock()

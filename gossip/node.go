@@ -83,6 +83,7 @@ type Node struct {
 	servicesEnded atomic.Bool
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
+	summary       atomic.Pointer[[]byte]  // for wire.About.Links
 	expected      atomic.Pointer[lastRun] // nil unless Expect is waiting
 
 	ring atomic.Pointer[ring.Ring] // nil when the engine alone probes; packets can arrive before it is set
@@ -148,7 +149,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, cfg.rotation(n.missing)),
 		links.Component(h, links.Config{
-			Kind: uint8(SlotLinks), ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
+			ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
 		}),
 	}
 	n.boards.OnChange(n.stateChanged)

@@ -12,10 +12,11 @@ import (
 
 // About is what a member tells of itself in slot 0 of its board. Readers skip what a later version adds.
 type About struct {
-	Version  string   `codec:"v,omitempty"` // of its program, as people write it; at most MaxAboutText bytes
-	Features []string `codec:"f,omitempty"` // what it can do that others may rely on; at most MaxAboutItems names of at most MaxAboutText bytes
-	Keys     []string `codec:"k,omitempty"` // IDs of the keys that it has, the one it sends with first; at most MaxAboutItems
-	API      string   `codec:"a,omitempty"` // where others may ask its API; at most MaxAboutText bytes; empty when they may not
+	Version  string   `codec:"v,omitempty"`     // of its program, as people write it; at most MaxAboutText bytes
+	Features []string `codec:"f,omitempty"`     // what it can do that others may rely on; at most MaxAboutItems names of at most MaxAboutText bytes
+	Keys     []string `codec:"k,omitempty"`     // IDs of the keys that it has, the one it sends with first; at most MaxAboutItems
+	API      string   `codec:"a,omitempty"`     // where others may ask its API; at most MaxAboutText bytes; empty when they may not
+	Links    []byte   `codec:"links,omitempty"` // its pauses and loss: see package gossip/internal/links
 }
 
 // The bounds of an About.

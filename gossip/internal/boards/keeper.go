@@ -147,6 +147,12 @@ func (k *Keeper) Post(key string, kind uint8, body []byte) error {
 	return k.write(func(w *board.Writer) error { return w.Post(key, kind, body, time.Now()) })
 }
 
+// Describe writes the entry about the node, even if nothing else has been posted.
+func (k *Keeper) Describe() {
+	about := k.node.About()
+	_ = k.write(func(w *board.Writer) error { w.Begin(about, time.Now()); return nil })
+}
+
 // Apply makes all changes in one write, or none.
 func (k *Keeper) Apply(changes []board.Change) error {
 	return k.write(func(w *board.Writer) error { return w.Apply(changes, time.Now()) })

@@ -57,6 +57,8 @@ type Host interface {
 
 	// Post sets an entry of this node's gossiped state. A nil body removes it.
 	Post(key string, kind uint8, body []byte) error
+	// PostSummary sets wire.About.Links. That entry takes none of the keys that services and embedders may need.
+	PostSummary(summary []byte)
 	// Slots is the gossiped state of all members. It is Incomplete for a moment after a join.
 	Slots() *boards.Snapshot
 	Incomplete() bool

@@ -32,7 +32,6 @@ const (
 
 // Config holds the node's settings that the component needs.
 type Config struct {
-	Kind                        uint8 // of the summary's entry in the gossiped state
 	ProbeInterval, ProbeTimeout time.Duration
 	TCP                         bool // TCP probes are enabled
 }

@@ -10,6 +10,7 @@ import (
 	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/links/link"
+	"heartbeat/gossip/wire"
 )
 
 func TestPauses(t *testing.T) {
@@ -48,9 +49,10 @@ func (*host) Started() time.Time            { return time.Unix(1e9, 0) }
 func (*host) Known() int                    { return 3 }
 func (*host) Go(func(context.Context)) bool { return false }
 func (h *host) Emit(e component.Event)      { h.events = append(h.events, e) }
-func (h *host) Post(_ string, _ uint8, body []byte) error {
-	h.posts = append(h.posts, body)
-	return nil
+func (h *host) PostSummary(body []byte)     { h.posts = append(h.posts, body) }
+
+func entryOf(summary []byte) []board.Shown {
+	return []board.Shown{{Slot: board.Slot{Body: pack.Encode(wire.About{Links: summary})}}}
 }
 
 func newMonitor() (*Monitor, *host) {
@@ -73,7 +75,7 @@ func TestSummaryIsGossipedOnlyOnMaterialChange(t *testing.T) {
 		if len(h.posts) == 0 {
 			return Summary{}
 		}
-		return m.decodeSummary([]board.Shown{{Slot: board.Slot{Body: h.posts[len(h.posts)-1]}}})
+		return decodeSummary(entryOf(h.posts[len(h.posts)-1]))
 	}
 	if run(3000, 8, 600*time.Millisecond); len(h.posts) != 0 {
 		t.Fatalf("%d posts for short pauses and slight loss", len(h.posts))
@@ -112,7 +114,7 @@ func FuzzMessages(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		m, _ := newMonitor()
 		m.receive("n2", body)
-		if s := m.decodeSummary([]board.Shown{{Slot: board.Slot{Body: body}}}); s.Loss > 100 || len(s.Pauses) > summaryPauses {
+		if s := decodeSummary(entryOf(body)); s.Loss > 100 || len(s.Pauses) > summaryPauses {
 			t.Errorf("summary: %+v", s)
 		}
 		var msg message

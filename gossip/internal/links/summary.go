@@ -1,6 +1,7 @@
 package links
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
 )
 
 // What counts as a material change, and how often one is gossiped.
@@ -65,9 +67,10 @@ func (m *Monitor) shareSummaries(now time.Time) {
 			s.own.Loss, s.unsent = 0, true
 		}
 	}
-	if s.unsent && now.Sub(s.postedAt) >= summaryEvery {
-		s.postedAt = now
-		s.unsent = m.host.Post("heartbeat/links", m.cfg.Kind, pack.Encode(s.own)) != nil // the entries may all be in use
+	// The first write replaces the gossiped state of the previous process, so it must not precede the services.
+	if s.unsent && now.Sub(s.postedAt) >= summaryEvery && now.Sub(m.host.Started()) >= summaryEvery {
+		s.postedAt, s.unsent = now, false
+		m.host.PostSummary(pack.Encode(s.own))
 	}
 	if m.stateChanged.Swap(false) {
 		m.emitOthersPauses()
@@ -77,7 +80,7 @@ func (m *Monitor) shareSummaries(now time.Time) {
 func (m *Monitor) emitOthersPauses() {
 	latest := make(map[string]time.Time)
 	for owner, entries := range m.host.Slots().All() {
-		for _, p := range m.decodeSummary(entries).Pauses {
+		for _, p := range decodeSummary(entries).Pauses {
 			isNew := p.At.After(m.summaries.latest[owner]) && p.At.Add(p.Length).After(m.host.Started())
 			if latest[owner] = p.At; isNew && owner != m.host.Name() {
 				m.emitPause(owner, p)
@@ -97,12 +100,15 @@ func (m *Monitor) emitPause(member string, p Pause) {
 }
 
 // Summary returns what a member has gossiped.
-func (m *Monitor) Summary(member string) Summary { return m.decodeSummary(m.host.Slots().Of(member)) }
+func (m *Monitor) Summary(member string) Summary { return decodeSummary(m.host.Slots().Of(member)) }
 
-func (m *Monitor) decodeSummary(entries []board.Shown) (s Summary) {
+func decodeSummary(entries []board.Shown) (s Summary) {
+	// Most members have no summary, and this runs for all of them whenever the gossiped state changes.
+	if len(entries) == 0 || entries[0].Number != 0 || !bytes.Contains(entries[0].Body, []byte("links")) {
+		return s
+	}
 	var w wireSummary
-	i := slices.IndexFunc(entries, func(e board.Shown) bool { return e.Kind == m.cfg.Kind })
-	if i < 0 || pack.Decode(entries[i].Body, &w) != nil {
+	if about, err := wire.DecodeAbout(entries[0].Body); err != nil || pack.Decode(about.Links, &w) != nil {
 		return s
 	}
 	s.Loss = min(max(w.Loss, 0), 100)

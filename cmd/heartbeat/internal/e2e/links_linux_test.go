@@ -76,6 +76,17 @@ func TestLinksWithAnOldAgent(t *testing.T) {
 	want := `^unknown +old: no report .*\n\nincomplete for 1 of 3 members; 3 of 3 pairs`
 	eventually(t, agents[0].linksSay(1, want, "--probe"))
 	eventually(t, agents[0].linksSay(1, want))
+	agents[1].signal(syscall.SIGSTOP)
+	eventually(t, agents[0].linksSay(1, `n2`))
+	agents[1].signal(syscall.SIGCONT)
+	eventually(t, agents[0].shows("n2 was paused", "why", "n2"))
+	eventually(t, func() error { // the entry that carries the pause must stay readable for the old agent
+		m, err := old.client.Member(t.Context(), "n2")
+		if err == nil && !strings.Contains(fmt.Sprintf("%+v", m.About), "boards") {
+			err = fmt.Errorf("the old agent knows %+v", m.About)
+		}
+		return err
+	})
 	if out := old.output(); strings.Contains(out, `"level":"error"`) || strings.Contains(out, " ERR ") {
 		t.Errorf("the old agent logged an error:\n%s", out)
 	}

@@ -150,6 +150,12 @@ func (w *Writer) Describe(about []byte, now time.Time) {
 	}
 }
 
+// Begin is Describe that also starts a board on which nothing has been posted.
+func (w *Writer) Begin(about []byte, now time.Time) {
+	w.about = about
+	w.put(Slot{Number: aboutNumber, Kind: aboutKind, Body: about}, now)
+}
+
 // Clear empties the slot of that key, if there is one.
 func (w *Writer) Clear(key string, now time.Time) {
 	if number, known := w.keys[key]; known {
