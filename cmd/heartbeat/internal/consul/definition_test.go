@@ -71,7 +71,7 @@ func TestConvert(t *testing.T) {
 		t.Error(err)
 	}
 	messages.body = strings.Join(c.Omitted, "\n")
-	if err := messages.check(0, "no checks outside", "already defines this ID", `"a.b" is no name`, "UDP checks"); err != nil {
+	if err := messages.check(0, "no checks outside", "already defines this ID", `service "a.b": name:`, "UDP checks"); err != nil {
 		t.Error(err)
 	}
 	file, _ := json.Marshal(c.Services)
