@@ -30,7 +30,7 @@ const (
 	CallbackForbidden // the responder does not connect to such an address
 )
 
-// The field is: outcome (1 byte), Unix time in nanoseconds (8), IP (16), port (2), length of the name (1), name, padding.
+// The field is: outcome (1 byte), Unix time in nanoseconds (8), IP (16), port (2), name length (1), name, padding.
 const (
 	checkupKey   = "Checkup"
 	checkupFixed = 28

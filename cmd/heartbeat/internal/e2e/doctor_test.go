@@ -5,6 +5,8 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -72,6 +74,8 @@ func TestDoctor(t *testing.T) {
 	}
 	port := freePort(t, "127.0.0.1")
 	plain := newAgent(t, "plain").start()
+	web := httptest.NewServer(http.NotFoundHandler())
+	defer web.Close()
 	// Parallel subtests would fork while wrap has a script open for writing.
 	limited, limitedAgent := host(t, "new"), newAgent(t, "limited", "CLUSTER_SEEDS="+plain.Advertise)
 	limited.wrap("ulimit -n 200")
@@ -92,6 +96,8 @@ func TestDoctor(t *testing.T) {
 			"one seed is nothing": {[]string{seed + ",file:" + write(t, 0o644, "\n")}, []string{"warning seeds: does not resolve"}},
 			"seed is itself": {[]string{fmt.Sprint("NETWORK_PORT=", port), fmt.Sprint("CLUSTER_SEEDS=127.0.0.1:", port)},
 				[]string{"problem seeds: this node itself"}},
+			"seed is no agent": {[]string{"CLUSTER_SEEDS=" + web.Listener.Addr().String()},
+				[]string{"problem seeds: did not respond like a heartbeat agent"}},
 			"missing keyring": {[]string{"ENCRYPTION_KEYRING=" + filepath.Join(t.TempDir(), "absent")},
 				[]string{"problem config: encryption.keyring", "unchecked network:"}},
 		} {

@@ -153,8 +153,8 @@ func (e *evidence) judgeStream(h *Host, p *peer, add adder) (member bool) {
 			"this host has a key, but there is none on PEER")
 	case p.encrypted && len(h.Keys) == 0, refused("is not encrypted"):
 		add("key", Problem, keyFix, "this host does not encrypt, but encryption is required by PEER")
-	case p.encrypted && p.tcpErr != nil, refused("decrypt"):
-		add("key", Problem, keyFix, "this host's keys (primary %s) do not match those of PEER", keys.ID(h.sendKey()))
+	case len(h.Keys) > 0 && (p.encrypted && p.tcpErr != nil || refused("decrypt")):
+		add("key", Problem, keyFix, "this host's keys (primary %s) do not match those of PEER", keys.ID(h.Keys[0]))
 	case p.members != nil && !p.encrypted && len(h.Keys) > 0 && !h.AcceptPlain:
 		add("key", Problem, "set encryption.accept_plain until every member encrypts",
 			"this host rejects plain text, which is still sent by PEER")
