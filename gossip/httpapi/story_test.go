@@ -72,7 +72,7 @@ func TestStories(t *testing.T) {
 		{"failed by a verdict, accused by one with an odd name", `
 			60 accused 3 x inbound
 			60.01 heard 3 n4 inbound that node still receives its packets
-			60.1 verdict 3 - rule accused by x, their controls answered; its host refuses packets for it, confirmed by n9 and n12 within 51ms, their controls answered`, "failed", nil},
+			60.1 verdict 3 - rule accused by x, their controls answered; its machine refuses packets for it, confirmed by n9 and n12 within 51ms, their controls answered`, "failed", nil},
 		{"failed by a verdict that waited: it had been heard just before", `
 			60 accused 3 n3 inbound n3 got no answer from it
 			60 heard 3 - rule its last packet arrived here 1.2s before the accusation

@@ -14,7 +14,7 @@ const (
 )
 
 // ProcessGone ends a Verdict on a member whose machine refused the witnesses.
-const ProcessGone = "its host refuses packets for it"
+const ProcessGone = "its machine refuses packets for it"
 
 // ProcessStalled ends a failure that waited for verdict.stall. `heartbeat tune` finds it in stored events.
 const ProcessStalled = "its host accepts connections, but the process does not reply"
