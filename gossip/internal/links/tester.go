@@ -46,8 +46,9 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP bo
 		// The signs of life count only if the peer is still silent after them. Otherwise it was paused.
 		answered = m.firstRound(ctx, member, &t, grace)
 	}
-	for _, count := range link.Rounds[1:] {
-		if answered && !link.Conclusive(t.Echoes, m.cfg.slow()) {
+	wasLossy := m.Confirmed()[member.Name] == link.Lossy // one lucky round must not clear that
+	for i, count := range link.Rounds[1:] {
+		if answered && (i == 0 && wasLossy || !link.Conclusive(t.Echoes, m.cfg.slow())) {
 			longest := max(slices.Max(t.Echoes), slices.Max(t.Pings))
 			t.Echoes = append(t.Echoes, m.echo(ctx, member.Name, count, min(2*longest+grace, firstAnswer))...)
 		}
