@@ -20,8 +20,8 @@ type LinkReport struct {
 }
 
 // Links sets the faults of the network beside what the nodes reported by themselves, without a probe. Each matrix has a
-// string for each sender, with a character for each receiver: x for cut, u for UDP cut, t for TCP cut, l for lossy, s for
-// slow, - for a node that is stopped, and a period for none of these.
+// string for each sender, with a character for each receiver: x for cut, u for UDP cut, t for TCP cut, l for lossy,
+// s for slow, - for a node that is stopped, and a period for none of these.
 type Links struct {
 	// At is the end of the longest network fault, or of the run.
 	At    Number   `json:"at_s"`

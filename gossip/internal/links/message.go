@@ -22,7 +22,7 @@ const (
 	shortBytes = 1000
 )
 
-// message is encoded as a map, so that releases can add fields. Times are ages in milliseconds, which need no common clock.
+// message is encoded as a map, so that releases can add fields. Times are ages in milliseconds: clocks may differ.
 type message struct {
 	Type     uint8  `codec:"t"`
 	ID       uint64 `codec:"i"`
@@ -45,6 +45,7 @@ type message struct {
 }
 
 type wireLink struct {
+	//lint:ignore U1000 the codec reads the tag
 	_struct bool `codec:",toarray"`
 
 	Peer             string
@@ -56,6 +57,7 @@ type wireLink struct {
 }
 
 type wireStats struct {
+	//lint:ignore U1000 the codec reads the tag
 	_struct bool `codec:",toarray"`
 
 	Age          int64

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// A gap between two signs of life is a pause if it has this length and the timer is overdue by half of it. The signs
-	// alone prove nothing, because gossip stops when a node is alone. The timer alone is too coarse to give the length.
+	// A gap between two signs of life is a pause if it has this length and the timer is overdue by half of it. The
+	// signs alone prove nothing, because gossip stops when a node is alone. The timer is too coarse to give the length.
 	shortestPause = 500 * time.Millisecond
 	maxPauses     = 32
 )

@@ -134,7 +134,7 @@ func (g *grouping) byHost() {
 		}
 		least := 2
 		if len(g.faulty) == 1 && g.faulty[0].directed() {
-			// A host that is cut off in one direction may have a single link with evidence, whose far end cannot report.
+			// A host that is cut off one way may have a single link with evidence, whose far end cannot report.
 			// If the near end has healthy links, the far end is that host; otherwise it is the near end.
 			near, far := g.faulty[0].a, g.faulty[0].b
 			if !g.members[near].Reported {

@@ -1,7 +1,7 @@
 // Package link draws conclusions about the network between members. It has no clock and does no I/O.
 //
 // Invariants:
-//   - A link is called broken only with evidence that the member at its other end was running. Silence alone is NoAnswer.
+//   - A link is called broken only with evidence that its peer was running. Silence alone is NoAnswer.
 //   - A Diagnosis is OK only if every member reported and has at least one measured link.
 package link
 
