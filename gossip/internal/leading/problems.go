@@ -11,7 +11,10 @@ import (
 	"heartbeat/gossip/internal/leading/lead"
 )
 
-const stalledDisk = 5 * time.Second
+const (
+	stalledDisk  = 5 * time.Second
+	stalledFence = 30 * time.Second
+)
 
 func problem(code string, args ...string) component.Problem {
 	p := component.Problem{Code: code}
@@ -41,6 +44,12 @@ func (k *Keeper) problems() (problems []component.Problem) {
 		problems = append(problems, problem("voter_state_lost", "voter", k.cfg.Name, "command", command))
 	case k.voters.Current == nil && len(k.wants) > 0:
 		problems = append(problems, problem("no_voters"))
+	}
+	for _, w := range k.wants {
+		if w.lease.Holds(now) && w.lease.Fencing() && now-w.acquired > stalledFence {
+			reason := k.cfg.Name + " holds the lease, but its --fence command has not succeeded; see that command's output"
+			problems = append(problems, problem("lead_no_leader", "lead", w.lease.Lead, "reason", reason))
+		}
 	}
 	if b.voter != nil && b.voter.Leaderless(now) || b.voter == nil && k.majorityDown() {
 		problems = append(problems, problem("voter_no_quorum"))

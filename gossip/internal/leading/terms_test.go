@@ -319,3 +319,23 @@ func TestFeaturesWaitForAVoterOfUnknownRelease(t *testing.T) {
 		next(t, w, Got, 20*time.Second)
 	})
 }
+
+func TestStalledFenceIsAProblem(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		n := c.nodes["n4"]
+		time.Sleep(time.Minute)
+		got := next(t, want(t, n, "db", Options{Fence: true}), Got, 15*time.Second)
+		for _, step := range []struct {
+			wait  time.Duration
+			codes int
+		}{{stalledFence / 2, 0}, {stalledFence, 1}} {
+			time.Sleep(step.wait)
+			if p := n.problems(); len(p) != step.codes || len(p) > 0 && p[0].Code != "lead_no_leader" {
+				t.Errorf("the problems are %v, want %d", p, step.codes)
+			}
+		}
+		if err := n.Fenced("db", got.Held.Number); err != nil || len(n.problems()) > 0 {
+			t.Errorf("after the fence: %v, %v", n.problems(), err)
+		}
+	})
+}

@@ -69,7 +69,8 @@ type Want struct {
 	ended  bool
 	asked  bool // a handover was requested
 
-	announced uint64 // the last attempt that was gossiped
+	announced uint64        // the last attempt that was gossiped
+	acquired  time.Duration // when the current attempt got the lead
 }
 
 // ErrEnded: the node has ended, or the caller has.
@@ -326,6 +327,9 @@ func (w *Want) look(now time.Duration) {
 			w.reason = reason
 			w.tell(Event{State: Waiting, Holder: w.holder, Cause: cause, Reason: reason})
 		}
+	}
+	if held.Number != w.held.Number {
+		w.acquired = now
 	}
 	w.announce(held)
 	w.held = held
