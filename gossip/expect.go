@@ -2,29 +2,41 @@ package gossip
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
 )
 
-// returnProbes is how many probe intervals the members of the last run get to come back.
-const returnProbes = 30
+const (
+	// returnProbes is how many probe intervals the members of the last run get to come back.
+	returnProbes = 30
+	// sharePeers is how many members a node exchanges state with after it has restored records.
+	sharePeers = 8
+	// saveLag exceeds the time by which a saved member list trails the cluster.
+	saveLag = 10 * time.Second
+)
 
 type lastRun struct {
-	members []membership.Member
-	asOf    time.Time
+	members  []membership.Member
+	asOf     time.Time
+	restored atomic.Bool
 }
 
 // Expect gives the node the member list of its last run, which was current at asOf. Without it, a cluster whose nodes
 // all restart forgets the hosts that stay down.
 //
-// Once the node has met another member, it waits 30 probe intervals and reports the absent ones as the problem
-// member_missing. Then it records them as failed, or as left if they had left, and closes the returned channel. It
-// records nothing if it finds no member of the list, or if the others may have forgotten a leave since asOf.
+// The node reports absent members as the problem member_missing until about 30 probe intervals after it has met
+// another member. Then it records them as failed, or as left if they had left, and closes the returned channel. It
+// ignores the list if it has joined a cluster with none of its members, or if the others may have forgotten a leave
+// since asOf.
 func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan struct{}) {
-	n.expected.Store(&lastRun{slices.Clone(members), asOf})
+	last := &lastRun{members: slices.Clone(members), asOf: asOf}
+	n.expected.Store(last)
 	finished := make(chan struct{})
 	n.goOn(func(ctx context.Context) {
 		for events := n.Watch(0); n.View().Count(membership.Alive) < 2; {
@@ -32,37 +44,79 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 				return
 			}
 		}
-		if wait.For(ctx, returnProbes*n.cfg.ProbeInterval); ctx.Err() != nil {
+		// The jitter lets most nodes of a large cluster get the records from a few.
+		if wait.For(ctx, returnProbes*n.cfg.ProbeInterval+rand.N(3*n.cfg.ProbeInterval)); ctx.Err() != nil {
 			return
 		}
-		for _, r := range n.absent() {
-			n.inbox.Put(r)
-		}
-		n.drain()
-		n.expected.Store(nil)
+		n.restore(n.absent())
+		last.restored.Store(true)
 		close(finished)
 	})
 	return finished
 }
 
-// missing names the absent members that may still return.
-func (n *Node) missing() (names []string) {
+// restore adds records to the view and shares them. Gossip does not carry records, and nodes that stopped at
+// different times have different ones.
+func (n *Node) restore(records []membership.Record) {
+	if len(records) == 0 {
+		return
+	}
+	for _, r := range records {
+		n.inbox.Put(r)
+	}
+	n.drain()
+	n.goOn(func(ctx context.Context) {
+		wait.For(ctx, n.cfg.GossipInterval) // ForceLeave is about to change the record
+		for _, peer := range random.Some(n.heldOthers(), sharePeers) {
+			_ = n.exchange(peer.Addr.String()) // the periodic exchange makes up for a failed one
+		}
+	})
+}
+
+// unseen names the members of the last run that this run has not seen alive, and that may still be running somewhere.
+func (n *Node) unseen() (names []string) {
+	last := n.expected.Load()
+	if last == nil {
+		return nil
+	}
+	absent, view := map[string]bool{}, n.View()
 	for _, r := range n.absent() {
-		if !r.ForcedOut {
-			names = append(names, r.Name)
+		absent[r.Name] = !r.ForcedOut
+	}
+	for _, m := range last.members {
+		known, ok := view.Member(m.Name)
+		gone := known.State == membership.Failed || known.State == membership.Left && !known.ForcedOut
+		if !ok && absent[m.Name] || gone && known.Since.Before(n.started) {
+			names = append(names, m.Name)
 		}
 	}
 	return names
 }
 
-// absent returns records for the members of the last run that the cluster knows nothing about.
+// awaitsCluster reports whether the node has just restarted and its running peers have yet to find it. An empty list
+// of services would be wrong then.
+func (n *Node) awaitsCluster() bool {
+	last := n.expected.Load()
+	if last == nil || time.Since(n.started) > returnProbes*n.cfg.ProbeInterval || n.View().Len() > 1 {
+		return false
+	}
+	return !n.outdated(last) &&
+		slices.ContainsFunc(last.members, func(m membership.Member) bool { return m.State == membership.Alive })
+}
+
+// outdated leaves a margin, because nodes stop sharing a record a little before they forget it.
+func (n *Node) outdated(last *lastRun) bool {
+	return time.Since(last.asOf) > min(n.cfg.ForgetFailed, n.cfg.ForgetLeft)*7/8
+}
+
+// absent returns the records that the cluster lacks about the members of the last run.
 func (n *Node) absent() (absent []membership.Record) {
 	last := n.expected.Load()
-	// Nodes stop sharing a record a little before they forget it.
-	if last == nil || time.Since(last.asOf) > min(n.cfg.ForgetFailed, n.cfg.ForgetLeft)*7/8 {
+	if last == nil || last.restored.Load() || n.outdated(last) {
 		return nil
 	}
-	view, sameCluster := n.View(), false
+	view := n.View()
+	sameCluster := view.Count(membership.Alive) == 1
 	pruned := map[string]bool{}
 	n.mu.Lock()
 	for _, r := range n.core.Records(time.Now()) {
@@ -72,22 +126,28 @@ func (n *Node) absent() (absent []membership.Record) {
 	for _, m := range last.members {
 		known, ok := view.Member(m.Name)
 		sameCluster = sameCluster || ok && !known.Local
-		// A node that stopped before the member left has recorded it as failed.
-		corrects := m.State == membership.Left && known.State == membership.Failed && known.Incarnation == 0
-		if ok && !corrects || pruned[m.Name] {
-			continue
-		}
 		// Incarnations start again with the cluster, so the record has none.
 		r := membership.Record{Name: m.Name, Addr: m.Addr, State: membership.Failed, By: n.cfg.Name}
-		r.Age = time.Since(last.asOf)
-		retention := n.cfg.ForgetFailed
+		since, retention := last.asOf, n.cfg.ForgetFailed
 		if m.State == membership.Left {
 			r.State, r.ForcedOut, retention = membership.Left, m.ForcedOut, n.cfg.ForgetLeft
 		}
 		if m.State == r.State && !m.Since.IsZero() {
-			r.Age = time.Since(m.Since)
+			since = m.Since
 		}
-		if r.Age < retention*7/8 {
+		// Another node may have restored an older state. Left overrides failed, except at a higher incarnation.
+		switch restored := known.Incarnation == 0; {
+		case !ok:
+		case restored && known.State == membership.Failed && r.State == membership.Left:
+			if known.Since.Sub(since) > saveLag { // it came back after this node saw it leave
+				continue
+			}
+		case restored && known.State == membership.Left && r.State != known.State && since.Sub(known.Since) > saveLag:
+			r.Incarnation = 1
+		default:
+			continue
+		}
+		if r.Age = time.Since(since); r.Age < retention*7/8 && !pruned[m.Name] {
 			absent = append(absent, r)
 		}
 	}

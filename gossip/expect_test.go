@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -26,20 +27,45 @@ func TestExpectRestoresOnlyWhatTheClusterLost(t *testing.T) {
 	}
 	want := []string{"ran failed 0s", "left left 1h0m0s", "failed failed 48h0m0s"}
 	for name, tt := range map[string]struct {
-		run  lastRun
+		run  *lastRun
 		want []string
 	}{
-		"a short outage":                      {lastRun{all, now}, want},
-		"others may have forgotten a leave":   {lastRun{all, now.Add(-23 * time.Hour)}, nil},
-		"the node has joined another cluster": {lastRun{all[2:], now}, nil},
+		"a short outage":                      {&lastRun{members: all, asOf: now}, want},
+		"others may have forgotten a leave":   {&lastRun{members: all, asOf: now.Add(-23 * time.Hour)}, nil},
+		"the node has joined another cluster": {&lastRun{members: all[2:], asOf: now}, nil},
 	} {
-		a.expected.Store(&tt.run)
+		a.expected.Store(tt.run)
 		var got []string
 		for _, r := range a.absent() {
 			got = append(got, fmt.Sprint(r.Name, " ", r.State, " ", r.Age.Truncate(time.Hour)))
 		}
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: restores %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+// Two nodes stopped at different times. The later state of each absent member wins, whichever node restores first.
+func TestRestoredRecordsConverge(t *testing.T) {
+	for first := range 2 {
+		nodes, now := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour }), time.Now()
+		addr, hourAgo := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-time.Hour)
+		nodes[0].expected.Store(&lastRun{asOf: hourAgo, members: []membership.Member{
+			nodes[1].Self(), {Name: "retired", Addr: addr, State: membership.Alive},
+			{Name: "crashed", Addr: addr, State: membership.Left, Since: hourAgo},
+		}})
+		nodes[1].expected.Store(&lastRun{asOf: now, members: []membership.Member{
+			nodes[0].Self(), {Name: "retired", Addr: addr, State: membership.Left, Since: now},
+			{Name: "crashed", Addr: addr, State: membership.Alive},
+		}})
+		a, b := nodes[first], nodes[1-first]
+		a.restore(a.absent())
+		eventually(t, func() error { return wantCounts(b, 2, 1, 1) })
+		b.restore(b.absent())
+		for _, n := range nodes {
+			eventually(t, func() error {
+				return errors.Join(wantState(n, "retired", membership.Left), wantState(n, "crashed", membership.Failed))
+			})
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (h componentHost) Lives(names []string) map[string]uint32 { return h.n.book
 func (h componentHost) Reborn() uint64                         { return h.n.book.Reborn() }
 func (h componentHost) About() []byte                          { return h.n.about() }
 func (h componentHost) Slots() *boards.Snapshot                { return h.n.boards.Snapshot() }
-func (h componentHost) Incomplete() bool                       { return h.n.boards.Incomplete() }
+func (h componentHost) Incomplete() bool                       { return h.n.boards.Incomplete() || h.n.awaitsCluster() }
 
 func (h componentHost) Post(key string, kind uint8, body []byte) error {
 	if body == nil {

@@ -84,7 +84,7 @@ type Node struct {
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
 	summary       atomic.Pointer[[]byte]  // for wire.About.Links
-	expected      atomic.Pointer[lastRun] // nil unless Expect is waiting
+	expected      atomic.Pointer[lastRun] // nil without Expect
 
 	ring atomic.Pointer[ring.Ring] // nil when the engine alone probes; packets can arrive before it is set
 
@@ -144,10 +144,10 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
-		leading.Component(h, uint8(SlotLead), cfg.Clock),
+		leading.Component(h, uint8(SlotLead), cfg.Clock, n.unseen),
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
-		rotation.Component(h, cfg.rotation(n.missing)),
+		rotation.Component(h, cfg.rotation(n.unseen)),
 		links.Component(h, links.Config{
 			ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
 		}),

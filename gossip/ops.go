@@ -160,6 +160,7 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 		return err
 	}
 	defer n.ops.Done()
+	n.restore(slices.DeleteFunc(n.absent(), func(r membership.Record) bool { return r.Name != name }))
 	m, ok := n.View().Member(name)
 	switch {
 	case !ok:

@@ -59,7 +59,7 @@ type Host interface {
 	Post(key string, kind uint8, body []byte) error
 	// PostSummary sets wire.About.Links. That entry takes none of the keys that services and embedders may need.
 	PostSummary(summary []byte)
-	// Slots is the gossiped state of all members. It is Incomplete for a moment after a join.
+	// Slots is the gossiped state of all members. It is Incomplete for a moment after a join or a restart.
 	Slots() *boards.Snapshot
 	Incomplete() bool
 

@@ -186,6 +186,9 @@ func (k *Keeper) Arrange(ctx context.Context, wish lead.Wish) error {
 	if err := wish.Check(); err != nil {
 		return err
 	}
+	if k.cfg.Unseen != nil {
+		wish.Unseen = k.cfg.Unseen()
+	}
 	a := &arranging{done: make(chan struct{})}
 	k.mu.Lock()
 	k.readBoards()

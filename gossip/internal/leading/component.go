@@ -16,8 +16,8 @@ import (
 const Name = "leads"
 
 // Component adds leader election to a node. now is the lease clock; nil selects the machine's.
-func Component(h component.Host, kind uint8, now func() time.Duration) component.Component {
-	cfg := Config{Name: h.Name(), Clock: clock.Or(now), Random: rand.Uint64, Logger: h.Logger()}
+func Component(h component.Host, kind uint8, now func() time.Duration, unseen func() []string) component.Component {
+	cfg := Config{Name: h.Name(), Clock: clock.Or(now), Random: rand.Uint64, Logger: h.Logger(), Unseen: unseen}
 	k := New(&hostNode{Host: h, kind: kind}, cfg)
 	o := &observer{node: hostNode{Host: h, kind: kind}, last: map[string]tenure{}}
 	observing := wait.NewWorker(h.Go, o.step, nil)

@@ -45,7 +45,7 @@ type Config struct {
 	// Plain is set if the node sends or accepts unencrypted messages.
 	Plain         bool
 	ProbeInterval time.Duration
-	// Missing lists the members of the node's last run that have not reached its view yet.
+	// Missing lists the members of the node's last run that it has not seen since.
 	Missing func() []string
 }
 

@@ -168,7 +168,7 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 	known, absent := rings{}, map[string]Member{}
 	for _, name := range missingBefore {
 		if _, listed := view.Member(name); !listed {
-			absent[name] = Member{Name: name, Down: true, Problem: "has not come back since the cluster restarted"}
+			absent[name] = Member{Name: name, Down: true, Problem: "has not been seen since this node restarted"}
 		}
 	}
 	for name, reply := range replies {

@@ -3,7 +3,7 @@
 # reconnects the sides.
 version: 1
 name: halves
-description: Six nodes are split in half for two minutes.
+description: The cluster is split in half for two minutes.
 cluster: {nodes: 6}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5

@@ -43,18 +43,17 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		case s.Cluster != k.cluster:
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		}
-		all := slices.DeleteFunc(slices.Concat(s.Members, s.Departed), func(m knownMember) bool { return m.Name == self })
-		for _, m := range all {
-			members = append(members, m.member())
+		for i, m := range slices.Concat(s.Members, s.Departed) {
+			if m.Name != self {
+				m.Departed = i >= len(s.Members) || s.Left && !rejoin
+				k.earlier, members = append(k.earlier, m), append(members, m.member())
+			}
 		}
 		if k.asOf = s.AsOf; k.asOf.IsZero() {
 			k.asOf = slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
 		}
-		switch {
-		case s.Left && !rejoin:
+		if s.Left && !rejoin {
 			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully: its members are not used to rejoin (leave.rejoin)")
-		default:
-			k.earlier = all
 		}
 		return nil
 	})
@@ -84,9 +83,7 @@ const maxRejoin = 32
 // rejoinAddrs picks addresses of the last run at random, those of members that
 // were alive first.
 func (k *keeper) rejoinAddrs() []string {
-	candidates := slices.DeleteFunc(slices.Clone(k.earlier), func(m knownMember) bool {
-		return m.State == membership.Left.String()
-	})
+	candidates := slices.DeleteFunc(slices.Clone(k.earlier), func(m knownMember) bool { return m.Departed })
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	slices.SortStableFunc(candidates, func(a, b knownMember) int { return wasDown(a) - wasDown(b) })
 	var addrs []string

@@ -18,7 +18,7 @@ type snapshot struct {
 	// Left tells that the node left gracefully after this.
 	Left    bool          `json:"left"`
 	Members []knownMember `json:"members"`
-	// Departed have left. They are separate, because earlier releases try to rejoin through all Members.
+	// Departed are not used to rejoin, because they or this node left. Earlier releases try all Members.
 	Departed []knownMember `json:"departed,omitempty"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
@@ -32,6 +32,8 @@ type knownMember struct {
 	// Since is when a member failed or left, in Unix seconds.
 	Since     int64 `json:"since,omitempty"`
 	ForcedOut bool  `json:"forced_out,omitempty"`
+
+	Departed bool `json:"-"`
 }
 
 func (m knownMember) member() membership.Member {
@@ -105,7 +107,7 @@ func snapshotOf(view *membership.View, cluster string, earlier []knownMember) sn
 func (s *snapshot) add(m knownMember) {
 	switch {
 	case len(s.Members)+len(s.Departed) >= maxSnapshotMembers:
-	case m.State == membership.Left.String():
+	case m.Departed || m.State == membership.Left.String():
 		s.Departed = append(s.Departed, m)
 	default:
 		s.Members = append(s.Members, m)

@@ -276,7 +276,10 @@ func TestRestartedClusterMissesAHost(t *testing.T) {
 		if err != nil || s.OK {
 			t.Fatalf("status without n4: %+v, %v", s, err)
 		}
-		return contains(strings.Join(problemCodes(s), " "), "member_")
+		if codes := problemCodes(s); len(codes) != 1 || s.Reporting != 3 || !strings.HasPrefix(codes[0], "member_") {
+			return fmt.Errorf("the problems are %v, from %d members", codes, s.Reporting)
+		}
+		return nil
 	})
 	n1.keys("rotate", 1, "stopped before activating", "n4: ")
 	eventually(t, n2.reports("member_failed"))
@@ -303,4 +306,44 @@ func TestRotationStopsBesideAnOldAgent(t *testing.T) {
 		t.Error("n1 has activated a key that n2 lacks")
 	}
 	awaitAllAlive(t, agents)
+}
+
+// A node that left gracefully and has no other seed is alone after a restart, while its cluster may be running.
+func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
+	t.Parallel()
+	agents := encryptedCluster(t, 3)
+	n1 := agents[0]
+	n1.env = append(n1.env, "HEARTBEAT_CLUSTER_SEEDS=")
+	eventually(t, func() error {
+		if !n1.hasSnapshotOf(2) {
+			return fmt.Errorf("n1 has not saved all members")
+		}
+		return nil
+	})
+	for i := range 2 { // the second start must remember as much as the first
+		if err := n1.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if i == 0 {
+			agents[1].crash()
+			agents[2].crash()
+		}
+		n1.start()
+	}
+	if services, err := n1.client.Services(t.Context()); err != nil || !services.Incomplete {
+		t.Errorf("n1 presents its list of services as complete: %+v, %v", services, err)
+	}
+	if err := n1.reports("member_missing")(); err != nil {
+		t.Error(err)
+	}
+	n1.keys("rotate", 1, "n2: has not been seen", "n3: has not been seen")
+	_, errs, status := heartbeat(t, nil, "lead", "voters", "n1", "--new", "--address", n1.api)
+	if wantIn(t, errs, "--gone n2 --gone n3"); status != 1 {
+		t.Errorf("lead voters --new exits with %d", status)
+	}
+	n1.succeed("force-leave", "n2")
+	n1.succeed("force-leave", "--prune", "n3")
+	eventually(t, n1.reports())
+	n1.keys("rotate", 0, "is active on 1 member")
+	n1.succeed("lead", "voters", "n1", "--new")
 }

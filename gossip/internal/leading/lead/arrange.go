@@ -78,6 +78,8 @@ type Wish struct {
 	Gone  []string      // voters of an earlier group that will never come back
 
 	Previous time.Duration // the longest lease of earlier groups, if the operator knows it
+	// Unseen are the members that this node has not seen since it restarted. It has forgotten whether they are voters.
+	Unseen []string
 }
 
 // Check says what is wrong with a wish, whatever the cluster is like.
@@ -243,6 +245,14 @@ func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
 		if a.refuse(s) {
 			return nil
 		}
+	}
+	declared := func(name string) bool { return slices.Contains(a.wish.Gone, name) }
+	if unseen := slices.DeleteFunc(slices.Clone(a.wish.Unseen), declared); len(unseen) > 0 && len(a.groups()) == 0 {
+		unseen = unseen[:min(len(unseen), 5)]
+		a.fail("this node has not seen %s since it restarted, so there may be voters behind a partition; a second "+
+			"group could cause a split brain. If those hosts are permanently lost, remove them with "+
+			"`heartbeat force-leave`, or add: %s", strings.Join(unseen, ", "), gone(unseen))
+		return nil
 	}
 	var founders []Member
 	for _, name := range a.wish.Names {
