@@ -3870,7 +3870,8 @@ components:
           description: Either `tcp` (the default) or `udp`.
           type: string
         remove_after:
-          description: Deregister the instance after it has failed for this duration. The default is never.
+          description: Deregister the instance after it has failed or waited for its first beat for this duration.
+            The default is never.
           type: string
         tags:
           description: A map, or a list of `KEY` and `KEY=VALUE`. All members can read them.

@@ -284,7 +284,7 @@ fields:
     name: 1 to 63 letters, digits, dashes and underscores.
     id: Identifies the instance on this node. The default is the name.
     protocol: Either `tcp` (the default) or `udp`.
-    remove_after: Deregister the instance after it has failed for this duration. The default is never.
+    remove_after: Deregister the instance after it has failed or waited for its first beat for this duration. The default is never.
     address: An IP address or a host name. The default is the node's address.
     port: The service's port. The default is none.
     weight: Share of the traffic, 0 to 255. The default is 100, and 0 means no traffic.

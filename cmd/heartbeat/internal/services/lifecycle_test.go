@@ -151,6 +151,24 @@ func TestRemoveAfter(t *testing.T) {
 	})
 }
 
+func TestRemoveAfterIncludesTheWaitForTheFirstBeat(t *testing.T) {
+	run(t, func(t *testing.T, m *machine, start starter) {
+		s, _ := start(Kept{})
+		for name, ttl := range map[string]string{"silent": "1h", "expired": "30s", "failed": "1h", "passed": "1h"} {
+			r := httpapi.ServiceRegistration{Name: name, RemoveAfter: "1m", Checks: []httpapi.ServiceCheck{{TTL: ttl}}}
+			wantError(t, s.Register(t.Context(), r), "")
+		}
+		time.Sleep(59 * time.Second)
+		wantError(t, s.FailTTL(t.Context(), "failed", 0, nil, ""), "")
+		wantError(t, s.Beat(t.Context(), "passed", 0, nil), "")
+		m.heard()
+		m.after(t, 2*time.Second, "expired gone; failed gone; silent gone")
+		wantError(t, s.FailTTL(t.Context(), "passed", 0, nil, "late"), "")
+		m.after(t, 59*time.Second, "passed failing: ttl: late")
+		m.after(t, time.Second, "passed gone")
+	})
+}
+
 func TestPublishErrorsReachTheCaller(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start starter) {
 		s, _ := start(Kept{})

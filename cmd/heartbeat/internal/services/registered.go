@@ -205,8 +205,13 @@ func (s *Services) lookup(id string) (*service, error) {
 		return svc, nil
 	}
 	if ids, _ := s.match(id); len(ids) > 0 {
-		return nil, httpapi.BadRequest(fmt.Sprintf("no instance of %q has the service name as its ID", id),
-			fmt.Sprintf("give an ID: %.300s", strings.Join(ids, ", ")))
+		return nil, NotAnIDError{httpapi.BadRequest(fmt.Sprintf("no instance of %q has the service name as its ID", id),
+			fmt.Sprintf("give an ID: %.300s", strings.Join(ids, ", ")))}
 	}
 	return nil, nil
 }
+
+// NotAnIDError reports a service name that was given in place of an instance ID.
+type NotAnIDError struct{ error }
+
+func (e NotAnIDError) Unwrap() error { return e.error }

@@ -23,6 +23,7 @@ type service struct {
 	// wasDrained is as of the last refresh. RemoveAfter counts from graceFrom at the earliest.
 	wasDrained bool
 	graceFrom  time.Time
+	downSince  time.Time // since when it has been failing or waiting for its first beat; zero if it is neither
 
 	before standing // of an earlier run or earlier checks: it stands in for checks that have not decided
 	well   standing // how it is, drained or not
@@ -110,6 +111,11 @@ func (s *service) update(at time.Time) bool {
 	if found.Since.IsZero() || found.Grade != s.well.Grade || found.Starting != s.well.Starting {
 		found.Since = at.UTC().Round(0)
 	}
+	if found.Grade != health.Failing && !s.beat.pending() {
+		s.downSince = time.Time{}
+	} else if s.downSince.IsZero() {
+		s.downSince = at
+	}
 	changed := found != s.well || s.drain != drained
 	s.well = found
 	return changed
@@ -118,7 +124,7 @@ func (s *service) update(at time.Time) bool {
 // removal returns when RemoveAfter takes effect, or the zero time. A failure that no current check has confirmed does
 // not count.
 func (s *service) removal() time.Time {
-	if s.RemoveAfter == 0 || s.well.Grade != health.Failing || s.wasDrained {
+	if s.RemoveAfter == 0 || s.downSince.IsZero() || s.wasDrained {
 		return time.Time{}
 	}
 	for _, c := range s.checks {
@@ -126,10 +132,10 @@ func (s *service) removal() time.Time {
 			return time.Time{}
 		}
 	}
-	if s.graceFrom.After(s.well.Since) {
+	if s.graceFrom.After(s.downSince) {
 		return s.graceFrom.Add(s.RemoveAfter)
 	}
-	return s.well.Since.Add(s.RemoveAfter)
+	return s.downSince.Add(s.RemoveAfter)
 }
 
 // deadlines returns the times at which the state changes by itself. Some may be zero or past.

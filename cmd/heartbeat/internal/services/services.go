@@ -292,7 +292,7 @@ func (s *Services) expire(svc *service) (err error) {
 	if err == nil {
 		svc.told = gossip.Service{}
 		s.log.Warn().Str("service", svc.id()).Str("reason", svc.well.Reason).
-			Msgf("removed the instance after it failed for %s (remove_after)", short(svc.RemoveAfter))
+			Msgf("removed the instance after it was unhealthy for %s (remove_after)", short(svc.RemoveAfter))
 	}
 	return err
 }
