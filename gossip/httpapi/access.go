@@ -127,13 +127,20 @@ func (s *Service) restrict(rt Route, handle handler) handler {
 	return s.require(need, slices.Contains(s.cfg.Streams, rt.Path), isAudited(rt, need), handle)
 }
 
+// refuse logs a refusal and returns it, both with the status that the client will receive.
+func (s *Service) refuse(rec *recorder, c caller, r *http.Request, p *problem) *problem {
+	if p.Status == http.StatusUnauthorized && rec.unauthorized != 0 {
+		p.Status = rec.unauthorized
+	}
+	s.audit.refused(c, r, p)
+	return p
+}
+
 func (s *Service) require(need Role, stream, audited bool, handle handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		rec := recorderOf(w)
 		if !rec.caller.role.includes(need) {
-			p := s.guard.refusal(rec.caller, need)
-			s.audit.refused(rec.caller, r, p)
-			return p
+			return s.refuse(rec, rec.caller, r, s.guard.refusal(rec.caller, need))
 		}
 		if audited {
 			rec.onStatus = func() { s.audit.changed(rec, r, need) }

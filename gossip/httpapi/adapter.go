@@ -18,6 +18,8 @@ type Adapter struct {
 	Token func(*http.Request) string
 	// WriteError writes every error response, including those for refused requests and unknown paths.
 	WriteError func(http.ResponseWriter, *http.Request, Problem)
+	// UnauthorizedStatus, if set, replaces 401 in responses and in the audit log.
+	UnauthorizedStatus int
 }
 
 // AdapterRoute is a route and the role that it needs.
@@ -78,9 +80,7 @@ func (s *Server) Block(w http.ResponseWriter, r *http.Request, changed <-chan st
 	for over := false; ; {
 		p := s.guard.policy.Load()
 		if c := p.identify(r, rec.conn); !c.role.includes(RoleRead) {
-			refusal := s.guard.refusal(c, RoleRead)
-			s.audit.refused(c, r, refusal)
-			return refusal
+			return s.refuse(rec, c, r, s.guard.refusal(c, RoleRead))
 		}
 		if over {
 			return nil

@@ -292,13 +292,14 @@ func (s *Service) wrap(router http.Handler, adapter *Adapter) http.Handler {
 		rec := &recorder{ResponseWriter: w, conn: connOf(r)}
 		if adapter != nil {
 			rec.writeError = func(p Problem) { adapter.WriteError(rec, r, p) }
+			rec.unauthorized = adapter.UnauthorizedStatus
 		}
 		rec.conn.work()
 		defer rec.conn.wait()
 		defer s.finish(rec, r, begin)
 		rec.caller = s.guard.policy.Load().identify(r, rec.conn)
 		if p := s.guard.check(r, rec.caller); p != nil {
-			s.audit.refused(rec.caller, r, p)
+			p = s.refuse(rec, rec.caller, r, p)
 			if r.TLS != nil && rec.caller.cert == nil && s.guard.policy.Load().mutualTLS() {
 				w.Header().Set("Connection", "close") // only a new handshake can bring another certificate
 			}
@@ -355,8 +356,9 @@ type recorder struct {
 	onStatus func() // called once the status is known; may be nil
 	subject  string // see auditSubject
 
-	slot       chan struct{} // that the request holds; see takeSlot
-	writeError func(Problem) // set for an adapter's request
+	slot         chan struct{} // that the request holds; see takeSlot
+	writeError   func(Problem) // set for an adapter's request
+	unauthorized int           // see Adapter.UnauthorizedStatus
 }
 
 // recorderOf finds the recorder behind a handler's writer.

@@ -98,7 +98,10 @@ func (a *API) Serve(ctx context.Context, ln net.Listener) error {
 	defer cancel()
 	events := a.cfg.Node.Watch(0) // before the first query, which must not miss a change
 	follower.Go(func() { a.follow(ctx, events) })
-	return a.cfg.Server.ServeAdapter(ctx, ln, httpapi.Adapter{Routes: a.Routes(), Token: token, WriteError: writeError})
+	return a.cfg.Server.ServeAdapter(ctx, ln, httpapi.Adapter{
+		Routes: a.Routes(), Token: token, WriteError: writeError,
+		UnauthorizedStatus: http.StatusForbidden, // to Consul's clients, 401 means that ACLs are disabled
+	})
 }
 
 // ready returns an error until the node has first been synchronized. Clients keep their last list after a 500.
@@ -146,8 +149,8 @@ func writeError(w http.ResponseWriter, r *http.Request, p httpapi.Problem) {
 		}
 		// Not 404, which clients take for an empty result.
 		p.Status, p.Detail, p.Hint = http.StatusNotImplemented, "heartbeat does not support "+feature, "see docs/consul.md"
-	case p.Status == http.StatusUnauthorized: // to Consul's clients, 401 means that ACLs are disabled
-		p.Status, p.Detail = http.StatusForbidden, "Permission denied: "+p.Detail
+	case p.Type == httpapi.ProblemUnauthorised:
+		p.Detail = "Permission denied: " + p.Detail
 	}
 	if p.Hint != "" {
 		p.Detail += "; " + p.Hint

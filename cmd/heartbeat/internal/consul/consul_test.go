@@ -307,6 +307,9 @@ func TestRefusals(t *testing.T) {
 		`"Connect":{"Native":true}`:                                           "Connect",
 		`"Kind":"connect-proxy"`:                                              "Connect",
 		`"Weights":{"Passing":256,"Warning":1}`:                               "at most 255",
+		`"Weights":{"Passing":0}`:                                             "at least 1",
+		`"Weights":{"Warning":1}`:                                             "at least 1",
+		`"Weights":{}`:                                                        "at least 1",
 		`"Port":"80"`:                                                         "without quotes",
 		`"Port":65536`:                                                        "port",
 		`"name":"other"`:                                                      "twice",
@@ -355,6 +358,8 @@ func TestTTLChecks(t *testing.T) {
 
 	f.register(`{"Name":"b","Check":{"CheckID":"jobs/b","TTL":"1h","Status":"passing"}}`)
 	f.want("GET health/checks/b", "", 200, `"CheckID":"jobs/b"`, `"passing"`, `"ServiceTags":[]`)
+	f.register(`{"Name":"b","Check":{"CheckID":"jobs/b","TTL":"1h"}}`)
+	f.want("GET health/checks/b", "", 200, `"passing"`)
 	f.want("PUT agent/check/fail/jobs/b", "", 200)
 	f.want("PUT agent/check/pass/service:b", "", 404)
 	f.want("PUT agent/service/register", `{"Name":"c","Check":{"CheckID":"jobs/b","TTL":"1h"}}`, 400, "another instance")
@@ -406,6 +411,8 @@ func TestMaintenance(t *testing.T) {
 	f.want("GET health/state/passing", "", 200, "=[]") // the node drain holds
 	f.want("PUT agent/service/deregister/web", "", 200)
 	f.want("GET health/service/web", "", 200, `"web-2"`, `!"ID":"web",`)
+	f.want("PUT agent/service/deregister/web", "", 404, "not a name")
+	f.want("GET health/service/web", "", 200, `"web-2"`)
 }
 
 func TestUnsavedChangeIsAnError(t *testing.T) {
@@ -556,7 +563,7 @@ func TestConsulAccess(t *testing.T) {
 	if err := f.cfg.Server.SetAccess(httpapi.Access{Grants: grants[1:]}); err != nil {
 		t.Fatal(err)
 	}
-	if err := (<-revoked).check(403); err != nil {
+	if err := (<-revoked).check(403, "Permission denied"); err != nil {
 		t.Error(err)
 	}
 	f.do("PUT agent/service/register", `{"Name":"db"}`, header, app)
@@ -565,7 +572,8 @@ func TestConsulAccess(t *testing.T) {
 	}
 	f.stop()
 	log := response{body: f.log.String()}
-	err := log.check(0, `"caller":"token:app"`, `"subject":"web; ignored fields: EnableTagOverride"`, "API request refused", "!"+app)
+	err := log.check(0, `"caller":"token:app"`, `"subject":"web; ignored fields: EnableTagOverride"`, "API request refused", "!"+app,
+		`"status":403`, `!"status":401`)
 	if err != nil {
 		t.Error(err)
 	}

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/services"
@@ -24,41 +26,92 @@ type Conversion struct {
 }
 
 // Convert reads Consul's JSON configuration files, or bodies of registrations. A service is converted with all its
-// checks or not at all, because without one it would get traffic while it is unhealthy.
+// checks or not at all, because without one it would get traffic while it is unhealthy. That includes the top-level
+// checks that name it.
 func Convert(paths []string) (Conversion, error) {
-	var c Conversion
-	from := map[string]string{} // by instance ID
-	for _, path := range paths {
-		root, err := readFile(path)
-		if err != nil {
+	c := converter{checks: map[string][]*object{}, defined: map[string]bool{}, ids: map[string]string{},
+		ttlIDs: map[string]string{}}
+	for _, path := range paths { // all of them first, because a check may name a service of any file
+		if err := c.read(path); err != nil {
 			return Conversion{}, err
 		}
-		list := []*object{root}
-		if _, bare := root.fields["name"]; !bare {
-			list = root.objects("service", "services")
-			for _, check := range root.objects("check", "checks") {
-				c.Omitted = append(c.Omitted, fmt.Sprintf("%s: %s: heartbeat has no checks outside a service; "+
-					"move it into the services that depend on it", path, strings.TrimSuffix(check.path, ".")))
-			}
-			if *root.err != nil {
-				return Conversion{}, fmt.Errorf("%s: %w", path, *root.err)
-			}
-			if rest := root.rest(); len(rest) > 0 {
-				c.Notes = append(c.Notes, fmt.Sprintf("%s: ignored the agent settings %s", path, strings.Join(rest, ", ")))
-			}
-		}
-		for _, o := range list {
-			o.err = new(error) // one service does not fail the others
-			c.add(path, o, from)
-		}
 	}
+	for _, s := range c.services {
+		s.err = new(error) // one service does not fail the others
+		c.add(s.file, s.object)
+	}
+	c.reportLostChecks()
 	if len(c.Services)+len(c.Omitted) == 0 {
-		return c, errors.New(`found no service definition: expected a "service" or "services" key`)
+		return c.Conversion, errors.New(`found no service definition: expected a "service" or "services" key`)
 	}
 	if err := validate(c.Services); len(c.Services) > 0 && err != nil {
 		return Conversion{}, err
 	}
-	return c, nil
+	return c.Conversion, nil
+}
+
+type converter struct {
+	Conversion
+	services []fileService
+	checks   map[string][]*object // top-level ones, by the service ID that they name; "" for checks of the node
+	defined  map[string]bool      // instance IDs, including those that were left out
+	ids      map[string]string    // the file of each converted instance
+	ttlIDs   map[string]string    // the converted instance that has each TTL check ID
+}
+
+type fileService struct {
+	*object
+	file string
+}
+
+// read collects the services and top-level checks of a file.
+func (c *converter) read(path string) error {
+	root, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	var list, checks []*object
+	switch {
+	case root.has("service_id") || root.has("interval") || root.has("ttl"): // the registration of a check
+		root.path, checks = "check.", []*object{root}
+	case root.has("name"):
+		list = []*object{root}
+	default:
+		list, checks = root.objects("service", "services"), root.objects("check", "checks")
+		if rest := root.rest(); len(rest) > 0 {
+			c.Notes = append(c.Notes, fmt.Sprintf("%s: ignored the agent settings %s", path, strings.Join(rest, ", ")))
+		}
+	}
+	for _, o := range list {
+		c.services = append(c.services, fileService{o, path})
+	}
+	for _, check := range checks {
+		id := check.text("service_id")
+		check.path = path + ": " + check.path
+		c.checks[id] = append(c.checks[id], check)
+	}
+	if *root.err != nil {
+		return fmt.Errorf("%s: %w", path, *root.err)
+	}
+	return nil
+}
+
+// reportLostChecks names the top-level checks that belong to none of the services.
+func (c *converter) reportLostChecks() {
+	for _, id := range slices.Sorted(maps.Keys(c.checks)) {
+		reason := fmt.Sprintf("no file defines its service %.128q; convert both in one command", id)
+		if id == "" {
+			reason = "heartbeat has no checks outside a service; give it a service_id, or copy it into each service"
+			if len(c.ids) > 0 { // in Consul, a failing check of the node stops the traffic of all its services
+				reason += ". Converted without it: " + strings.Join(slices.Sorted(maps.Keys(c.ids)), ", ")
+			}
+		} else if c.defined[id] {
+			continue
+		}
+		for _, check := range c.checks[id] {
+			c.Omitted = append(c.Omitted, strings.TrimSuffix(check.path, ".")+": "+reason)
+		}
+	}
 }
 
 func readFile(path string) (*object, error) {
@@ -76,20 +129,24 @@ func readFile(path string) (*object, error) {
 	return root, nil
 }
 
-func (c *Conversion) add(path string, o *object, from map[string]string) {
-	d, err := readDefinition(o)
+func (c *converter) add(path string, o *object) {
+	d, err := readDefinition(o, c.checks)
+	c.defined[d.id()] = true
 	if err == nil {
 		err = validate(d)
 	}
-	if first, twice := from[d.id()]; twice && err == nil {
+	if first, twice := c.ids[d.id()]; twice && err == nil {
 		err = fmt.Errorf("%s already defines this ID", first)
+	}
+	if owner, twice := c.ttlIDs[d.ttlID]; twice && d.ttlID != "" && err == nil {
+		err = fmt.Errorf("service %q already has the check ID %.128q; give each check its own", owner, d.ttlID)
 	}
 	about := fmt.Sprintf("%s: service %.128q", path, d.id())
 	if err != nil {
 		c.Omitted = append(c.Omitted, fmt.Sprintf("%s: %v", about, err))
 		return
 	}
-	from[d.id()] = path
+	c.ids[d.id()], c.ttlIDs[d.ttlID] = path, d.id()
 	data, _ := json.Marshal(d) // validate has encoded it
 	c.Services = append(c.Services, data)
 	if d.ttlStatus != "" && d.ttlStatus != critical {

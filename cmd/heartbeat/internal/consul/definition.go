@@ -3,6 +3,7 @@ package consul
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -25,6 +26,7 @@ type definition struct {
 	httpapi.ServiceRegistration
 	Checks []check `json:"checks,omitempty"`
 
+	ttlID     string   // the ID of the TTL check, if there is one
 	ttlStatus string   // the initial state of the TTL check, if one is given
 	ignored   []string // fields that have no counterpart, and without which the instance still works
 	// differences are ways in which the checks will not behave as they did in Consul.
@@ -48,8 +50,9 @@ func (d *definition) differ(format string, args ...any) {
 }
 
 // readDefinition reads a registration, or a service of a configuration file. It refuses what would leave an instance
-// unreachable or unchecked if it were ignored. The services package validates the values.
-func readDefinition(o *object) (*definition, error) {
+// unreachable or unchecked if it were ignored. The services package validates the values. topLevel are the checks that
+// files define outside a service, by the ID of the service that they name.
+func readDefinition(o *object, topLevel map[string][]*object) (*definition, error) {
 	d := &definition{ServiceRegistration: httpapi.ServiceRegistration{
 		Name: o.text("name"), ID: o.text("id"), Address: o.text("address"), Port: o.number("port"),
 		Pass: 1, Fail: 1, None: "empty", // Consul acts on the first result, and does not fail open
@@ -72,10 +75,16 @@ func readDefinition(o *object) (*definition, error) {
 			checks = append(checks, c)
 		}
 	}
+	embedded := len(checks)
+	for _, c := range topLevel[d.id()] { // copied, because a second definition of the ID may read them again
+		checks = append(checks, &object{path: c.path, fields: maps.Clone(c.fields), err: o.err})
+	}
 	var removeAfter time.Duration
 	for i, c := range checks {
 		id := "service:" + d.id()
-		if len(checks) > 1 {
+		if i >= embedded {
+			id = cmp.Or(c.text("name"), id)
+		} else if embedded > 1 {
 			id += ":" + strconv.Itoa(i+1)
 		}
 		d.readCheck(c, id)
@@ -121,15 +130,22 @@ func refuseMesh(o *object) {
 
 func (d *definition) readWeights(o *object) {
 	pass, warn := 1, 1
+	if o.path == "" && o.has("weights") { // Consul fills in a missing weight in a file, but not in a registration
+		pass, warn = 0, 0
+	}
 	for _, w := range o.objects("weights") {
-		if _, given := w.fields["warning"]; given {
+		if w.has("passing") {
+			pass = w.number("passing")
+		}
+		if w.has("warning") {
 			warn = w.number("warning")
 		}
-		pass = cmp.Or(w.number("passing"), 1)
-		if min(pass, warn) < 0 || max(pass, warn) > maxWeight {
-			o.failf("%sweights must be at most %d, and not negative; scale them down", o.path, maxWeight)
-		}
 		d.ignored = append(d.ignored, w.rest()...)
+	}
+	if pass < 1 || warn < 0 {
+		o.failf("%sweights: passing must be at least 1, and warning at least 0", o.path)
+	} else if max(pass, warn) > maxWeight {
+		o.failf("%sweights must be at most %d; scale them down", o.path, maxWeight)
 	}
 	if d.Weight = &pass; warn != pass {
 		d.Tags[warningWeightTag] = strconv.Itoa(warn)
@@ -146,13 +162,11 @@ func (d *definition) readCheck(o *object, defaultID string) {
 	refuse(o, "script checks without args", "script")
 	c := check{Run: get[[]string](o, "a list of strings", "args", "script_args")}
 	c.HTTP, c.TCP, c.GRPC = o.text("http"), withHost(o.text("tcp")), withHost(o.text("grpc"))
-	d.Pass = max(d.Pass, o.number("success_before_passing"))
-	d.Fail = max(d.Fail, o.number("failures_before_critical"))
 	place := strings.TrimSuffix(o.path, ".")
 	if ttl := o.duration("ttl"); ttl > 0 {
 		c.TTL = ttl.String()
-		if id := cmp.Or(o.text("check_id", "id"), defaultID); id != "service:"+d.id() {
-			d.Tags[checkIDTag] = id
+		if d.ttlID = cmp.Or(o.text("check_id", "id"), defaultID); d.ttlID != "service:"+d.id() {
+			d.Tags[checkIDTag] = d.ttlID
 		}
 		if d.ttlStatus = o.text("status"); d.ttlStatus != "" && !isStatus(d.ttlStatus) {
 			o.failf("%sstatus: expected passing, warning or critical", o.path)
@@ -160,6 +174,11 @@ func (d *definition) readCheck(o *object, defaultID string) {
 	} else if c.HTTP == "" && c.TCP == "" && c.GRPC == "" && c.Run == nil {
 		o.failf("%s: expected one of http, tcp, grpc, args and ttl", place)
 	} else {
+		d.Pass = max(d.Pass, o.number("success_before_passing"))
+		d.Fail = max(d.Fail, o.number("failures_before_critical"))
+		if d.Fail > 1 && c.Run == nil {
+			d.differ("a refused connection fails a check at once, whereas Consul waits for failures_before_critical")
+		}
 		every, timeout := o.duration("interval"), networkTimeout
 		if every == 0 {
 			o.failf("%sinterval is missing", o.path)

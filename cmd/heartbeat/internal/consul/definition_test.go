@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -41,7 +42,7 @@ func TestDefinitions(t *testing.T) {
 		`"TCP":":80","deregister_critical_service_after":"2h"`: `"remove_after":"2h0m0s"`,
 	} {
 		o, _ := parseObject([]byte(`{"Name":"a","Check":{"Interval":"1m",` + check + "}}"))
-		d, err := readDefinition(o)
+		d, err := readDefinition(o, nil)
 		if got, _ := json.Marshal(d); err != nil || !strings.Contains(string(got), want) || validate(d) != nil {
 			t.Errorf("%s: got %s (%v, %v), want %s", check, got, err, validate(d), want)
 		}
@@ -68,6 +69,9 @@ func TestConvert(t *testing.T) {
 	}
 	messages := response{body: strings.Join(c.Notes, "\n")}
 	if err := messages.check(0, "settings datacenter", "enable_tag_override", ".token", "shortened", "redirects", "!s3cr3t"); err != nil {
+		t.Error(err)
+	}
+	if err := messages.check(0, "a refused connection fails a check at once"); err != nil {
 		t.Error(err)
 	}
 	messages.body = strings.Join(c.Omitted, "\n")
@@ -104,6 +108,67 @@ func TestConvert(t *testing.T) {
 	}
 }
 
+func TestConvertAcrossDefinitions(t *testing.T) {
+	const web, tcp = `{"service":{"name":"web"}}`, `"tcp":"localhost:1","interval":"1s"`
+	const attached = `{"check":{"service_id":"web",` + tcp + `}}`
+	for name, c := range map[string]struct {
+		files, services []string
+		omitted         string
+	}{
+		"same file":    {[]string{`{"service":{"name":"web"},` + attached[1:]}, []string{`"tcp":"localhost:1"`}, ""},
+		"earlier file": {[]string{attached, web}, []string{`"tcp":"localhost:1"`}, ""},
+		"registration": {[]string{web, `{"Name":"up","ServiceID":"web",` + tcp + `}`}, []string{`"tcp":`, `!"up"`}, ""},
+		"by ID":        {[]string{`{"service":{"name":"a","id":"web"}}`, attached}, []string{`"tcp":`}, ""},
+		"not by name": {[]string{`{"service":{"name":"web","id":"a"}}`, attached}, []string{`!"tcp":`},
+			`1.json: check: no file defines its service "web"`},
+		"name as check ID": {[]string{web, `{"checks":[{"service_id":"web","name":"up","ttl":"1m"}]}`},
+			[]string{`"consul.check_id":"up"`}, ""},
+		"embedded check ID stays": {[]string{`{"name":"web","check":{"ttl":"1m"}}`, attached},
+			[]string{`"ttl":`, `"tcp":`, "!check_id"}, ""},
+		"unsupported check": {[]string{web, `{"check":{"service_id":"web","udp":"localhost:1"}}`}, []string{"=null"},
+			`0.json: service "web": 1.json: check.udp`},
+		"after an invalid twin": {[]string{`{"name":"web","port":-1}`, web, attached}, []string{`"tcp":`}, "port"},
+		"check of the node":     {[]string{web, `{"check":{` + tcp + `}}`}, []string{"web"}, "without it: web"},
+		"same TTL check ID": {
+			[]string{`{"name":"a","check":{"id":"x","ttl":"1m"}}`, `{"name":"b","check":{"id":"x","ttl":"1m"}}`},
+			[]string{`"a"`, `!"b"`}, `service "a" already has the check ID "x"`},
+		"same as a default ID": {
+			[]string{`{"name":"a","check":{"id":"service:b","ttl":"1m"}}`, `{"name":"b","check":{"ttl":"1m"}}`},
+			[]string{`!"b"`}, "already has the check ID"},
+		"thresholds of a TTL check": {[]string{`{"name":"a","check":{"ttl":"1m","failures_before_critical":5}}`},
+			[]string{`"fail":1`}, ""},
+		"default weight in a file": {[]string{`{"service":{"name":"a","weights":{"warning":1}}}`},
+			[]string{`"weight":1`, "!warning_weight"}, ""},
+		"zero weight in a file": {[]string{`{"service":{"name":"a","weights":{"passing":0}}}`}, []string{"=null"},
+			"at least 1"},
+		"default weight in a registration": {[]string{`{"Name":"a","Weights":{"Passing":2}}`},
+			[]string{`"consul.warning_weight":"0"`}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			var paths []string
+			for i, text := range c.files {
+				paths = append(paths, strconv.Itoa(i)+".json")
+				if err := os.WriteFile(paths[i], []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			got, err := Convert(paths)
+			if err != nil {
+				t.Fatal(err)
+			}
+			file, _ := json.Marshal(got.Services)
+			if err := (response{body: string(file)}).check(0, c.services...); err != nil {
+				t.Error(err)
+			}
+			omitted := strings.Join(got.Omitted, "\n")
+			if (omitted == "") != (c.omitted == "") || !strings.Contains(omitted, c.omitted) {
+				t.Errorf("omitted %q, want %q", omitted, c.omitted)
+			}
+		})
+	}
+}
+
 // FuzzRegistration requires that any body is refused or becomes a definition whose tags reach clients unchanged.
 func FuzzRegistration(f *testing.F) {
 	f.Add([]byte(`{"Name":"web","Tags":["a=1","a=2"],"Meta":{"k":"v"},"Weights":{"Passing":2,"Warning":0},"Check":null}`))
@@ -120,7 +185,7 @@ func FuzzRegistration(f *testing.F) {
 		}
 		var sent []string
 		_ = json.Unmarshal(o.fields["tags"].value, &sent) // readDefinition reports an error
-		d, err := readDefinition(o)
+		d, err := readDefinition(o, nil)
 		if err != nil || validate(d) != nil {
 			return
 		}

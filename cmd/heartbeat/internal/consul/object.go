@@ -75,6 +75,12 @@ func (o *object) child(name string, value json.RawMessage) *object {
 	return c
 }
 
+// has reports whether a field has a value other than null, even an empty one.
+func (o *object) has(key string) bool {
+	f, ok := o.fields[normalize(key)]
+	return ok && string(f.value) != "null"
+}
+
 // take removes a field, and reports whether it has a value other than null or an empty one.
 func (o *object) take(key string) (field, bool) {
 	f, ok := o.fields[normalize(key)]

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/gossip"
+	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 )
@@ -45,7 +45,7 @@ func (a *API) register(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	d, err := readDefinition(o)
+	d, err := readDefinition(o, nil)
 	subject := fmt.Sprintf("%.128s", d.id())
 	if len(d.ignored) > 0 {
 		subject += "; ignored fields: " + strings.Join(d.ignored, ", ")
@@ -79,9 +79,8 @@ func (a *API) registration(ctx context.Context, d *definition) (httpapi.ServiceR
 		case c.Body != "":
 			return r, errors.New("heartbeat does not support a check with a body through an API; use a file in services.dir")
 		case c.TTL != "":
-			id := checkID(gossip.Service{ID: d.id(), Tags: d.Tags})
-			if slices.ContainsFunc(a.ownersOf(id), func(owner string) bool { return owner != d.id() }) {
-				return r, fmt.Errorf("another instance has the check ID %.128q; give each check its own", id)
+			if slices.ContainsFunc(a.ownersOf(d.ttlID), func(owner string) bool { return owner != d.id() }) {
+				return r, fmt.Errorf("another instance has the check ID %.128q; give each check its own", d.ttlID)
 			}
 		}
 		if err := a.pin(ctx, &c); err != nil {
@@ -148,7 +147,12 @@ func (a *API) localAddress(ctx context.Context, name string) (netip.Addr, error)
 }
 
 func (a *API) deregister(_ http.ResponseWriter, r *http.Request) error {
-	return a.cfg.Own.Remove(r.Context(), r.PathValue("id"))
+	id := r.PathValue("id")
+	err := a.cfg.Own.Remove(r.Context(), id)
+	if _, isName := errors.AsType[services.NotAnIDError](err); isName {
+		return failure(http.StatusNotFound, "this node has no instance with the ID %q; give an ID, not a name", id)
+	}
+	return err
 }
 
 func (a *API) maintenance(w http.ResponseWriter, r *http.Request) error {
