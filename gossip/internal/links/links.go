@@ -51,7 +51,11 @@ type Monitor struct {
 	surveyors map[uint8]*surveyor
 
 	stateChanged atomic.Bool
-	summaries    summaries // used only by run
+
+	// These are used only by run.
+	summaries  summaries
+	reviewed   uint64 // the view's version at the last review
+	reviewedAt time.Time
 
 	mu       sync.Mutex // never held during a call of host
 	trips    link.Histogram

@@ -37,7 +37,7 @@ func (m *Monitor) repeatAfter(members int) time.Duration {
 	return time.Duration(max(30, 2*members)) * m.cfg.ProbeInterval
 }
 
-// peerLocked returns the record of a link. If the table is full, it replaces the oldest record of a healthy link, and
+// peerLocked returns the record of a link. If the table is full, it replaces the oldest of a few healthy links, and
 // returns nil if there is none.
 func (m *Monitor) peerLocked(name string) *peer {
 	if p := m.peers[name]; p != nil {
@@ -45,9 +45,16 @@ func (m *Monitor) peerLocked(name string) *peer {
 	}
 	if len(m.peers) >= maxPeers {
 		var oldest *peer
+		sample := 4
 		for _, p := range m.peers {
-			if p.due.IsZero() && !p.testing && (oldest == nil || p.At.Before(oldest.At)) {
+			if !p.due.IsZero() || p.testing {
+				continue
+			}
+			if oldest == nil || p.At.Before(oldest.At) {
 				oldest = p
+			}
+			if sample--; sample == 0 {
+				break
 			}
 		}
 		if oldest == nil {
@@ -91,6 +98,10 @@ func (m *Monitor) noteProbe(member string, rtt time.Duration, answered bool) {
 // review follows the member list. A failed member is tested only while there is a sign that it is running.
 func (m *Monitor) review(now time.Time) {
 	view := m.host.View()
+	if view.Count(membership.Failed) == 0 && view.Version() == m.reviewed && now.Sub(m.reviewedAt) < time.Minute {
+		return
+	}
+	m.reviewed, m.reviewedAt = view.Version(), now
 	heard := make(map[string]bool)
 	if view.Count(membership.Failed) > 0 {
 		for member := range view.All() {
