@@ -38,6 +38,8 @@ type entry struct {
 	perNode bool
 	// derived marks a problem that every node computes from its view and the gossiped state.
 	derived bool
+	// mutual marks a problem between the reporting node and its subject, which both may report.
+	mutual bool
 	// causes are codes that replace this one in a survey if they have the same subject.
 	causes  []string
 	message string
@@ -75,10 +77,10 @@ var catalog = map[string]entry{
 	"more_problems": {severity: Warning, perNode: true,
 		message: "$count more problems on $nodes are not listed", command: "heartbeat status", runOn: "$node"},
 
-	"link_broken": {severity: Warning, subject: "member",
-		message: "the network between $nodes and $member is broken ($state)", command: "heartbeat links"},
-	"link_degraded": {severity: Warning, subject: "member",
-		message: "the network between $nodes and $member is $state", command: "heartbeat links"},
+	"link_broken": {severity: Warning, subject: "member", mutual: true,
+		message: "the link to $member is broken ($state), as measured by $nodes", command: "heartbeat links"},
+	"link_degraded": {severity: Warning, subject: "member", mutual: true,
+		message: "the link to $member is $state, as measured by $nodes", command: "heartbeat links"},
 
 	"service_down": {severity: Critical, subject: "service", derived: true,
 		message: "service $service has no healthy instance", command: "heartbeat services $service"},

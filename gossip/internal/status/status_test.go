@@ -231,3 +231,19 @@ func FuzzMessage(f *testing.F) {
 		}
 	})
 }
+
+func TestLinkIsListedOnce(t *testing.T) {
+	link := func(subject string, nodes ...string) Finding {
+		return Finding{Code: "link_broken", Subject: subject, Nodes: nodes}
+	}
+	var got []string
+	for _, f := range withoutMirrored([]Finding{
+		link("a", "b"), link("b", "a"), link("c", "hub"), link("d", "hub"), link("hub", "c", "d"), link("e", "f"),
+		{Code: "member_failed", Subject: "x", Nodes: []string{"y"}}, {Code: "member_failed", Subject: "y", Nodes: []string{"x"}},
+	}) {
+		got = append(got, fmt.Sprint(f.Subject, f.Nodes))
+	}
+	if want := []string{"a[b]", "hub[c d]", "e[f]", "x[y]", "y[x]"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

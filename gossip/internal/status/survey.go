@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -209,6 +210,7 @@ func (s *Survey) merge(self string, p progress) {
 		f.Nodes = slices.Compact(f.Nodes)
 		s.Findings = append(s.Findings, *f)
 	}
+	s.Findings = withoutMirrored(s.Findings)
 	slices.SortFunc(s.Findings, compare)
 	if more := len(s.Findings) - maxFindings; more > 0 {
 		rest := reported{"more_problems", s.Findings[maxFindings].Severity, map[string]string{"count": strconv.Itoa(more)}}
@@ -217,4 +219,25 @@ func (s *Survey) merge(self string, p progress) {
 	for i := range s.Findings {
 		s.Findings[i].describe(self)
 	}
+}
+
+// withoutMirrored lists a link that both ends report once, under the member that more nodes complain about.
+func withoutMirrored(findings []Finding) (kept []Finding) {
+	about := make(map[[2]string]Finding)
+	for _, f := range findings {
+		if lookup(f.Code).mutual {
+			about[[2]string{f.Code, f.Subject}] = f
+		}
+	}
+	for _, f := range findings {
+		f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(node string) bool {
+			mirror := about[[2]string{f.Code, node}]
+			_, reported := slices.BinarySearch(mirror.Nodes, f.Subject)
+			return reported && cmp.Or(len(mirror.Nodes)-len(f.Nodes), cmp.Compare(f.Subject, node)) > 0
+		})
+		if len(f.Nodes) > 0 {
+			kept = append(kept, f)
+		}
+	}
+	return kept
 }
