@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/services"
@@ -67,6 +68,19 @@ func TestStoredAfterF3e54e8(t *testing.T) {
 	run := []string{"--address", "unix:" + a.socket, "lead", "run"}
 	await(t, a.background(t, append(run, "nightly", "--run", "monday", "--", "true")...), "has already succeeded")
 	await(t, a.background(t, append(run, "power", "--fence", "true", "--", "echo", "done")...), "done\n", "fencing the previous leader")
+}
+
+func TestStoredTTLWarnings(t *testing.T) {
+	a := &agent{home: t.TempDir()}
+	a.socket = filepath.Join(a.home, "api.sock")
+	write(t, filepath.Join(a.home, "data", "services.state"), editSample(t, old("next/services.state"), func(body string) string {
+		return timestamp.ReplaceAllString(body, time.Now().UTC().Format(time.RFC3339)) // TTL checks expire
+	}))
+	a.background(t, "agent", "--set", "node.name=n1", "--set", "cluster.name=samples", "--set", "network.bind=127.0.0.1",
+		"--set", "network.port=0", "--set", "api.address=unix:"+a.socket, "--set", "data_dir="+a.home+"/data")
+	await(t, func() string { return a.get(t, "/v1/services/job") }, `"state":"warning"`, "ttl: retrying")
+	await(t, func() string { return a.get(t, "/v1/services/slow") }, `"state":"warning"`, "ttl: backlog",
+		`"consul.check_id":"alive"`)
 }
 
 func TestOldInstances(t *testing.T) {

@@ -23,22 +23,31 @@ func copySamples(t *testing.T, home, peer string) {
 		return at
 	}
 	age := time.Since(parse(string(read(t, old("f3e54e8/stopped"))))).Truncate(time.Second) - time.Second
-	timestamp := regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`)
 	for _, dir := range []string{"data", "services"} {
 		for _, file := range glob(t, old("f3e54e8"), dir, "*") {
-			data := read(t, file)
-			if header, body, _ := strings.Cut(string(data), "\n"); strings.HasPrefix(header, "heartbeat ") {
-				header, ok := strings.CutSuffix(header, fmt.Sprintf("%x", sha256.Sum256([]byte(body))))
-				if !ok {
-					t.Fatalf("%s was edited", file)
-				}
+			write(t, filepath.Join(home, dir, filepath.Base(file)), editSample(t, file, func(body string) string {
 				body = timestamp.ReplaceAllStringFunc(body, func(at string) string { return parse(at).Add(age).Format(time.RFC3339Nano) })
-				body = strings.ReplaceAll(body, "127.31.2.2:17946", peer)
-				data = fmt.Appendf(nil, "%s%x\n%s", header, sha256.Sum256([]byte(body)), body)
-			}
-			write(t, filepath.Join(home, dir, filepath.Base(file)), data)
+				return strings.ReplaceAll(body, "127.31.2.2:17946", peer)
+			}))
 		}
 	}
+}
+
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`)
+
+// editSample returns a file with its body edited and its checksum updated. A file without a checksum is not edited.
+func editSample(t *testing.T, file string, edit func(body string) string) []byte {
+	data := read(t, file)
+	header, body, _ := strings.Cut(string(data), "\n")
+	if !strings.HasPrefix(header, "heartbeat ") {
+		return data
+	}
+	header, ok := strings.CutSuffix(header, fmt.Sprintf("%x", sha256.Sum256([]byte(body))))
+	if !ok {
+		t.Fatalf("%s was edited", file)
+	}
+	body = edit(body)
+	return fmt.Appendf(nil, "%s%x\n%s", header, sha256.Sum256([]byte(body)), body)
 }
 
 // testStored asks the API for the content of each stored file. The peer is new, so it cannot have supplied any.
