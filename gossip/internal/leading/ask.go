@@ -186,13 +186,15 @@ func (k *Keeper) Arrange(ctx context.Context, wish lead.Wish) error {
 	if err := wish.Check(); err != nil {
 		return err
 	}
+	var unseen []string
 	if k.cfg.Unseen != nil {
-		wish.Unseen = k.cfg.Unseen()
+		unseen = k.cfg.Unseen()
 	}
 	a := &arranging{done: make(chan struct{})}
 	k.mu.Lock()
 	k.readBoards()
 	a.Arrangement = lead.Arrange(k.now(), wish, k.node.Up(), k.voters.Current, k.cfg.Random())
+	a.Unseen = unseen
 	k.arranges = append(k.arranges, a)
 	k.mu.Unlock()
 	k.worker.Rouse()

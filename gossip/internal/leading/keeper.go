@@ -36,7 +36,7 @@ type Config struct {
 	Clock  clock.Clock
 	Random func() uint64
 	Logger zerolog.Logger
-	Unseen func() []string // optional; see lead.Wish
+	Unseen func() []string // optional; see lead.Arrangement
 }
 
 // Keeper is safe for concurrent use.

@@ -78,8 +78,6 @@ type Wish struct {
 	Gone  []string      // voters of an earlier group that will never come back
 
 	Previous time.Duration // the longest lease of earlier groups, if the operator knows it
-	// Unseen are the members that this node has not seen since it restarted. It has forgotten whether they are voters.
-	Unseen []string
 }
 
 // Check says what is wrong with a wish, whatever the cluster is like.
@@ -104,6 +102,9 @@ func (w *Wish) Check() error {
 // Arrangement carries out a Wish: it asks members what they are, and has them found a group or change it. Whoever drives it sends what Tick returns and hands it what is
 // answered, until Done.
 type Arrangement struct {
+	// Unseen are the members that this node has not seen since it restarted. It has forgotten whether they are voters.
+	Unseen []string
+
 	wish     Wish
 	members  []string           // those that are up
 	known    map[uint64]*Voters // by group, as this node and the members remember: its voters may not respond any more
@@ -247,7 +248,7 @@ func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
 		}
 	}
 	declared := func(name string) bool { return slices.Contains(a.wish.Gone, name) }
-	if unseen := slices.DeleteFunc(slices.Clone(a.wish.Unseen), declared); len(unseen) > 0 && len(a.groups()) == 0 {
+	if unseen := slices.DeleteFunc(slices.Clone(a.Unseen), declared); len(unseen) > 0 && len(a.groups()) == 0 {
 		unseen = unseen[:min(len(unseen), 5)]
 		a.fail("this node has not seen %s since it restarted, so there may be voters behind a partition; a second "+
 			"group could cause a split brain. If those hosts are permanently lost, remove them with "+
