@@ -29,7 +29,7 @@ func (a *app) doctorVerb() *cli.Command {
 		Name: "doctor", Category: categoryAsk,
 		Usage: "check this host against the cluster, before or after joining",
 		Description: "Takes the agent's flags, variables and configuration file, and tests the seeds, cluster name,\n" +
-			"key, node name, advertised address, UDP, TCP, MTU, clock and file limit. It does not join.\n" +
+			"key, node name, advertised address, loss, UDP, TCP, MTU, clock and file limit. It does not join.\n" +
 			"If none of these is given, it reads " + systemConfigFile + ". The exit code is 1 if a check\n" +
 			"found a problem or could not be performed, or if the bundle could not be written.",
 		Flags: append([]cli.Flag{
@@ -80,8 +80,12 @@ func (a *app) doctor(c *cli.Context) error {
 	} else {
 		if api != nil && info == nil {
 			noAgent = explain(c.Context, api, noAgent)
-			if f, ok := errors.AsType[*failure](noAgent); !ok || f.code != exitUnreachable || c.IsSet(flagAddress) {
+			if f, ok := errors.AsType[*failure](noAgent); !ok || f.code != exitUnreachable {
 				unasked = []gossip.Finding{{Check: "agent", Result: gossip.FindingUnchecked, Message: noAgent.Error()}}
+			} else if c.IsSet(flagAddress) { // normal before joining, but the address may be a mistake
+				unasked = []gossip.Finding{{Check: "agent", Result: gossip.FindingWarning,
+					Message: fmt.Sprintf("no agent responds at %s, so only the given settings were tested", api.Address()),
+					Fix:     "none is needed before joining; if the agent is running, correct --address"}}
 			}
 		}
 		api = nil

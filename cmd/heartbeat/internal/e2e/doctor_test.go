@@ -5,11 +5,13 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -120,6 +122,13 @@ func TestDoctor(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", status, out)
 	}
 
+	// Before joining, an API address without an agent is no failure.
+	early := host(t, "new")
+	early.env = append(early.env, "HEARTBEAT_ADDRESS="+early.api)
+	if text := early.doctor("warning agent: no agent responds"); strings.Contains(text, "unchecked") {
+		t.Error(text)
+	}
+
 	for _, a := range cluster {
 		journal, err := a.client.Journal(t.Context(), "")
 		if err != nil {
@@ -134,17 +143,51 @@ func TestDoctor(t *testing.T) {
 }
 
 func TestDoctorLeavesTheAddressOfACrashedAgentAlone(t *testing.T) {
-	seed := newAgent(t, "n1").start()
+	first := newAgent(t, "n1")
+	seed := first.start()
 	a := newAgent(t, "n2", "CLUSTER_SEEDS="+seed.Advertise, fmt.Sprint("NETWORK_PORT=", freePort(t, "127.0.0.1")))
 	a.start()
 	eventually(t, a.sees(2, 0, 0))
 	a.crash()
 	a.doctor("unchecked advertise: still probes n2", "unchecked udp: incoming UDP was not tested")
+	// n2 is in n1's view, but is not its seed.
+	first.doctor("problem members: check that the agent there is running", "ok seeds:")
+}
+
+func TestDoctorFindsFilesInUse(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the agent's open files are counted in /proc")
+	}
+	const limit = 700
+	seed := newAgent(t, "n1").start()
+	a := newAgent(t, "n2", "CLUSTER_SEEDS="+seed.Advertise, "NETWORK_MAX_STREAMS=64")
+	a.wrap(fmt.Sprint("ulimit -n ", limit))
+	a.start()
+	eventually(t, a.sees(2, 0, 0))
+	a.doctor("ok files: may open 700 files")
+	for range limit * 85 / 100 { // API clients that keep their connections open
+		conn, err := net.Dial("unix", strings.TrimPrefix(a.api, "unix:"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		fmt.Fprint(conn, "GET /v1/info HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		if _, err := conn.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.doctor("problem files: may open 700 files, and has 6")
 }
 
 func (i island) filter(rules ...string) {
 	i.do("nft", "add table ip doctor; add chain ip doctor in { type filter hook input priority 0; }; "+
 		"add rule ip doctor in ct state established accept; add rule ip doctor in "+strings.Join(rules, "; add rule ip doctor in "))
+}
+
+// lose drops a share of all incoming packets.
+func (i island) lose(percent int) {
+	i.do("nft", fmt.Sprintf("add table ip loss; add chain ip loss in { type filter hook input priority -1; }; "+
+		"add rule ip loss in iifname sea numgen random mod 100 < %d drop", percent))
 }
 
 func TestDoctorOnRealNetworks(t *testing.T) {
@@ -175,6 +218,12 @@ func TestDoctorOnRealNetworks(t *testing.T) {
 		"joined, incoming TCP": {joined: true, fault: func(_, h island) { h.filter(tcp) }, want: []string{"problem tcp: TCP from n1"}},
 		"joined, incoming UDP": {joined: true, want: []string{"problem udp: UDP from n1"},
 			fault: func(_, h island) { h.filter(udp); h.do("nft", "insert rule ip doctor in "+udp) }},
+		"25% loss":         {fault: func(_, h island) { h.lose(25) }, want: []string{"problem loss: round trips to", "ok mtu:"}},
+		"70% loss":         {fault: func(_, h island) { h.lose(70) }, want: []string{"problem loss: round trips to"}},
+		"joined, 25% loss": {joined: true, fault: func(_, h island) { h.lose(25) }, want: []string{"problem loss:", "ok udp:"}},
+		"joined, 70% loss": {joined: true, fault: func(_, h island) { h.lose(70) }, want: []string{"problem loss:"}},
+		"loss, incoming UDP": {joined: true, want: []string{"problem loss:", "problem udp: UDP from"},
+			fault: func(_, h island) { h.lose(30); h.filter(udp); h.do("nft", "insert rule ip doctor in "+udp) }},
 		// A veth silently drops frames that exceed the receiver's MTU, like a switch or a tunnel.
 		"MTU here":  {fault: func(_, h island) { h.do("ip", "link", "set", "sea", "mtu", "1200") }, want: []string{"problem mtu: packet_size: 11"}},
 		"MTU there": {fault: func(s, _ island) { s.do("ip", "link", "set", "sea", "mtu", "1200") }, want: []string{"problem mtu: packet_size: 11"}},

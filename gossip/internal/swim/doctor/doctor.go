@@ -4,6 +4,7 @@
 //   - It sends only pings and requests for the member list, which change no member's view.
 //   - It never sends from the gossip port, and answers no ping for the node's name, so it is no sign of life.
 //   - It listens on the gossip port only after the cluster has shown that it is not probing that address.
+//   - Silence counts as a blocked path only if the measured loss cannot explain it.
 //   - A check without evidence is Unchecked, never OK.
 package doctor
 
@@ -55,6 +56,7 @@ type evidence struct {
 // peer is what was observed of one address.
 type peer struct {
 	addr netip.AddrPort
+	seed bool // otherwise it is from the running node's view
 
 	connected bool
 	tcpErr    error
@@ -63,6 +65,7 @@ type peer struct {
 	members   []wire.Listed
 
 	udp      bool
+	loss     loss
 	checkup  *wire.Checkup // nil from an agent that does not support them
 	skew     time.Duration // this host's clock minus the peer's
 	rtt      time.Duration
@@ -73,6 +76,12 @@ type peer struct {
 	calledBack bool // the inbound tests ran
 	udpIn      bool
 	tcpIn      wire.Callback
+}
+
+// timedOut reports whether the request for the member list met silence, as opposed to a refusal or a bad response.
+func (p *peer) timedOut() bool {
+	err, ok := errors.AsType[net.Error](p.tcpErr)
+	return ok && err.Timeout()
 }
 
 // Run returns at least one finding for each check.
@@ -123,16 +132,16 @@ func (e *evidence) contact(ctx context.Context, h *Host, port int, members []net
 		}
 	}
 	seen := map[netip.AddrPort]bool{}
-	for _, addr := range slices.Concat(append(found, members)...) {
+	seedAddrs := slices.Concat(found...)
+	for i, addr := range slices.Concat(seedAddrs, members) {
 		switch {
 		case seen[addr] || h.IsSelf(addr):
 		case len(e.peers) == maxPeers:
 			e.untested++
 		default:
-			p := &peer{addr: addr}
+			p := &peer{addr: addr, seed: i < len(seedAddrs)}
 			e.peers = append(e.peers, p)
-			wg.Go(func() { h.list(ctx, p) })
-			wg.Go(func() { h.ping(ctx, p) })
+			wg.Go(func() { h.outbound(ctx, p) })
 		}
 		seen[addr] = true
 	}
@@ -162,7 +171,12 @@ func (e *evidence) callBack(ctx context.Context, h *Host) {
 		p.calledBack = true
 		wg.Go(func() { p.udpIn = h.inboundUDP(ctx, p, stand) })
 		if p.checkup != nil {
-			wg.Go(func() { p.tcpIn = h.inboundTCP(ctx, p, stand) })
+			wg.Go(func() {
+				p.tcpIn = h.inboundTCP(ctx, p, stand)
+				for try := 1; try < tcpTries && p.loss.lost > 0 && p.tcpIn == wire.CallbackFailed; try++ {
+					p.tcpIn = h.inboundTCP(ctx, p, stand)
+				}
+			})
 		}
 	}
 	wg.Wait()

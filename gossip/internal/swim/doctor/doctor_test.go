@@ -3,6 +3,8 @@ package doctor
 import (
 	"context"
 	"net/netip"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +53,33 @@ func TestClockAllowsForTheRoundTrip(t *testing.T) {
 		p := peer{udp: true, checkup: new(wire.Checkup), skew: c.skew, rtt: c.rtt}
 		if p.judgeClock(func(_, result, _, _ string, _ ...any) { got = result }); got != c.want {
 			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestSilenceIsBlockedOnlyIfLossCannotExplainIt(t *testing.T) {
+	addr := netip.MustParseAddrPort("192.0.2.1:7946")
+	h := &Host{Advertise: addr, Local: map[netip.Addr]bool{addr.Addr(): true}, PacketSize: 1400}
+	for lost, want := range map[int]string{
+		0:   "advertise tcp",
+		20:  "udp",
+		50:  "loss udp",
+		180: "loss",
+		199: "loss",
+	} {
+		// Small pings work, and every other test met silence.
+		e := evidence{portInUse: true, peers: []*peer{{
+			addr: netip.MustParseAddrPort("192.0.2.2:7946"), seed: true, udp: true, loss: loss{maxTries, lost},
+			tcpErr: os.ErrDeadlineExceeded, checkup: new(wire.Checkup), calledBack: true, tcpIn: wire.CallbackFailed,
+		}}}
+		var problems []string
+		for _, f := range e.judge(h) {
+			if f.Result == Problem {
+				problems = append(problems, f.Check)
+			}
+		}
+		if got := strings.Join(problems, " "); got != want {
+			t.Errorf("%d lost: problems with %q, want %q", lost, got, want)
 		}
 	}
 }

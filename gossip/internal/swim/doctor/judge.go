@@ -30,7 +30,7 @@ const (
 	Problem   = "problem"
 )
 
-var checks = []string{"seeds", "cluster", "key", "name", "advertise", "udp", "tcp", "mtu", "clock"}
+var checks = []string{"seeds", "members", "cluster", "key", "name", "loss", "advertise", "udp", "tcp", "mtu", "clock"}
 
 const (
 	// maxSkew is about the time that a client needs to reconnect, which session epochs rely on.
@@ -39,6 +39,7 @@ const (
 	minPacketSize = 1024
 
 	upgradeFix = "upgrade that member, or use a seed that runs this release"
+	lossFix    = "remove the packet loss, and try again"
 )
 
 // report merges the findings that differ only in their peer, for which a message has a placeholder.
@@ -71,6 +72,7 @@ func (e *evidence) judge(h *Host) (all []Finding) {
 			r.add(label, check, result, fmt.Sprintf(strings.ReplaceAll(format, "PEER", placeholder), args...), fix)
 		}
 		if e.judgeStream(h, p, add) {
+			p.judgeLoss(add)
 			e.judgePaths(h, p, add)
 			p.judgeMTU(h, add)
 			p.judgeClock(add)
@@ -78,7 +80,7 @@ func (e *evidence) judge(h *Host) (all []Finding) {
 	}
 	for _, check := range checks {
 		list := slices.DeleteFunc(slices.Clone(r.findings), func(f Finding) bool { return f.Check != check })
-		if len(list) == 0 {
+		if len(list) == 0 && check != "members" { // only a running node has members
 			list = []Finding{{check, Unchecked, "cannot be tested until the problems above are fixed", ""}}
 		}
 		for _, f := range list {
@@ -104,7 +106,7 @@ func (e *evidence) judgeSeeds(h *Host, r *report) {
 		}
 	}
 	const fix = "add the address of another member to cluster.seeds; only the first node of a new cluster needs none"
-	isSeed := func(p *peer) bool { return !slices.Contains(h.Members, p.addr) }
+	isSeed := func(p *peer) bool { return p.seed }
 	switch {
 	case len(h.Seeds) == 0 && len(e.peers) == 0:
 		r.add("", "seeds", Problem, "no seeds are set, so there is no cluster to test against", fix)
@@ -114,6 +116,8 @@ func (e *evidence) judgeSeeds(h *Host, r *report) {
 	case e.untested > 0 && slices.ContainsFunc(e.peers, isSeed):
 		r.add("", "seeds", Warning, fmt.Sprintf("%d more addresses were not tested; the limit is %d", e.untested, maxPeers),
 			"name the ones to test with --join")
+	case len(e.peers) > 0 && len(e.unresolved) == 0 && !slices.ContainsFunc(e.peers, isSeed):
+		r.add("", "seeds", OK, "no seed names another node, so the agent's members are tested instead", "")
 	}
 }
 
@@ -144,6 +148,9 @@ func (e *evidence) judgeStream(h *Host, p *peer, add adder) (member bool) {
 	refused := func(text string) bool { return strings.Contains(strings.ToLower(p.refusal), text) }
 	isMember := slices.ContainsFunc(p.members, func(m wire.Listed) bool { return m.Ours })
 	switch {
+	case p.timedOut() && p.loss.explainsTCP():
+		add("tcp", Unchecked, lossFix, "no member list arrived from PEER, which the packet loss can explain")
+		return true
 	case refused("another cluster"), refused("cluster with a label"):
 		add("cluster", Problem, "set cluster.name as on the members (`heartbeat info` shows it there), or correct the seed",
 			"PEER rejected the cluster name %q", h.Cluster)
@@ -153,7 +160,7 @@ func (e *evidence) judgeStream(h *Host, p *peer, add adder) (member bool) {
 			"this host has a key, but there is none on PEER")
 	case p.encrypted && len(h.Keys) == 0, refused("is not encrypted"):
 		add("key", Problem, keyFix, "this host does not encrypt, but encryption is required by PEER")
-	case len(h.Keys) > 0 && (p.encrypted && p.tcpErr != nil || refused("decrypt")):
+	case len(h.Keys) > 0 && (p.encrypted && p.tcpErr != nil && !p.timedOut() || refused("decrypt")):
 		add("key", Problem, keyFix, "this host's keys (primary %s) do not match those of PEER", keys.ID(h.Keys[0]))
 	case p.members != nil && !p.encrypted && len(h.Keys) > 0 && !h.AcceptPlain:
 		add("key", Problem, "set encryption.accept_plain until every member encrypts",
@@ -173,9 +180,17 @@ func (e *evidence) judgeStream(h *Host, p *peer, add adder) (member bool) {
 		e.judgeSilent(p, add)
 		return false
 	}
-	add("seeds", OK, "", "reached PEER")
+	add(p.source(), OK, "", "reached PEER")
 	add("cluster", OK, "", "the cluster name %q is accepted", h.Cluster)
 	return isMember && (p.encrypted || len(h.Keys) == 0 || h.AcceptPlain)
+}
+
+// source is the check that reports whether p can be reached.
+func (p *peer) source() string {
+	if p.seed {
+		return "seeds"
+	}
+	return "members"
 }
 
 func dialError(err error) string {
@@ -195,13 +210,16 @@ func (e *evidence) judgeSilent(p *peer, add adder) {
 	if m.Live || !e.hasListing() {
 		result = Problem
 	}
+	text := "cannot reach PEER by UDP or TCP: " + dialError(p.tcpErr)
+	fix := "start the agent there, correct the address, or open its port for both UDP and TCP"
 	if p.connected {
-		add("seeds", result, "give a member's gossip port (7946 by default), not its API port",
-			"PEER accepted a connection, but did not respond like a heartbeat agent")
-		return
+		text = "PEER accepted a connection, but did not respond like a heartbeat agent"
+		fix = "give a member's gossip port (7946 by default), not its API port"
 	}
-	add("seeds", result, "start the agent there, correct the address, or open its port for both UDP and TCP",
-		"cannot reach PEER by UDP or TCP: %s", dialError(p.tcpErr))
+	if !p.seed {
+		fix = "check that the agent there is running, and that its port is open for both UDP and TCP"
+	}
+	add(p.source(), result, fix, "%s", strings.Replace(text, "PEER", placeholder, 1))
 }
 
 func (p *peer) judgeName(h *Host, add adder) {
@@ -229,7 +247,7 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 		}
 		return fix
 	}
-	tcpIn := p.tcpIn == wire.CallbackAnswered
+	tcpIn, tcpBlocked := p.tcpIn == wire.CallbackAnswered, p.tcpIn == wire.CallbackFailed && !p.loss.explainsTCP()
 	switch {
 	case !p.udp:
 		add("udp", Problem, fmt.Sprintf("allow UDP to port %d, and its replies, in the firewalls of this host and that one",
@@ -246,7 +264,9 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 		add("advertise", Problem, "add its network to network.allowed on the members, or set network.advertise",
 			"the advertised address %s is not allowed by PEER", h.Advertise)
 		return
-	case !p.udpIn && !tcpIn && (p.tcpIn == wire.CallbackFailed || !h.Local[ip]):
+	case !p.udpIn && p.loss.explainsUDP():
+		add("udp", Unchecked, lossFix, "no UDP from PEER arrived at %s, which the packet loss can explain", h.Advertise)
+	case !p.udpIn && !tcpIn && (tcpBlocked || !h.Local[ip]):
 		fix := addressFix + ", or " + openFix("UDP and TCP")
 		if e.portInUse {
 			fix += "; check that this node's agent is what listens on " + h.Bind.String()
@@ -262,13 +282,15 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 		add("advertise", OK, "", "%s is reachable from PEER", h.Advertise)
 	}
 	switch {
-	case p.tcpIn == wire.CallbackFailed:
+	case tcpBlocked:
 		add("tcp", Problem, openFix("TCP"), "TCP from PEER to %s is blocked, while UDP works", h.Advertise)
 	case p.members == nil: // judgeStream has reported the outgoing direction
 	case tcpIn:
 		add("tcp", OK, "", "works to and from PEER")
 	case p.checkup == nil:
 		add("tcp", Unchecked, upgradeFix, "outgoing TCP works; the release on PEER cannot test incoming TCP")
+	case p.loss.explainsTCP():
+		add("tcp", Unchecked, lossFix, "incoming TCP from PEER did not succeed, which the packet loss can explain")
 	default:
 		add("tcp", Unchecked, "try again", "outgoing TCP works; no result for incoming TCP arrived from PEER")
 	}
@@ -288,6 +310,8 @@ func (p *peer) judgeMTU(h *Host, add adder) {
 	}
 	switch {
 	case !p.udp:
+	case p.largest == 0 && p.loss.explainsUDP():
+		add("mtu", Unchecked, lossFix, "no full packet returned from PEER, which the packet loss can explain")
 	case p.largest == 0:
 		add("mtu", Unchecked, "try again", "PEER stopped responding during the test")
 	case p.largest < h.PacketSize:

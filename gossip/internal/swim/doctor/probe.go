@@ -6,15 +6,13 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 
 	"heartbeat/gossip/wire"
 )
 
 const (
-	// tries is how often a packet is sent before its path counts as broken. At 10% loss each way, all fail once in
-	// 20,000 tests.
-	tries = 6
 	// smallPacket is the UDP payload of the first ping. It has room for the longest cluster name, and fits IPv4's
 	// minimum MTU.
 	smallPacket = 400
@@ -40,7 +38,30 @@ func (h *Host) peeker() *wire.Peeker {
 }
 
 // newSeqNo returns a number far above memberlist's own, so that a misdirected ack completes no member's probe.
-func newSeqNo() uint32 { return wire.OwnPings/2 + rand.Uint32N(wire.OwnPings/2-tries) }
+func newSeqNo() uint32 { return wire.OwnPings/2 + rand.Uint32N(wire.OwnPings/2-maxTries) }
+
+// outbound runs the tests that this host begins. Loss is measured first, because it decides what silence means.
+func (h *Host) outbound(ctx context.Context, p *peer) {
+	var wg sync.WaitGroup
+	wg.Go(func() { h.list(ctx, p) })
+	if r, ok := h.echo(ctx, p, smallPacket); ok {
+		p.record(r)
+	}
+	wg.Wait()
+	if !p.udp && p.members == nil && (p.refusal != "" || p.encrypted) && !p.timedOut() {
+		return // the wrong key or cluster name: the peer would log every further ping
+	}
+	if h.measureLoss(ctx, p); !p.udp {
+		return
+	}
+	wg.Go(func() {
+		for try := 1; try < tcpTries && p.loss.lost > 0 && p.timedOut(); try++ {
+			h.list(ctx, p)
+		}
+	})
+	h.findLargest(ctx, p)
+	wg.Wait()
+}
 
 // list requests the peer's member list with an empty state exchange.
 func (h *Host) list(ctx context.Context, p *peer) {
@@ -84,13 +105,21 @@ func (h *Host) send(conn *net.UDPConn, to netip.AddrPort, message []byte) {
 	}
 }
 
-// exchange sends a request until it is acknowledged, and returns the ack and when its request was sent. delay is how
-// long the peer may work on a request.
-func (h *Host) exchange(ctx context.Context, to netip.AddrPort, delay time.Duration,
-	request func(seqNo uint32) []byte) (ack wire.Seen, sent time.Time, ok bool) {
+// reply is an ack, with the number of the request that it answers and that request's timing.
+type reply struct {
+	wire.Seen
+	try  int
+	sent time.Time
+	rtt  time.Duration
+}
+
+// repeat sends a request up to tries times, gap apart, and waits for last after the final one. It stops as soon as
+// done accepts a reply.
+func (h *Host) repeat(ctx context.Context, to netip.AddrPort, tries int, gap, last time.Duration,
+	request func(seqNo uint32) []byte, done func(reply) bool) (ok bool) {
 	conn, err := h.socket()
 	if err != nil {
-		return ack, sent, false
+		return false
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
@@ -99,47 +128,65 @@ func (h *Host) exchange(ctx context.Context, to netip.AddrPort, delay time.Durat
 	for try := range uint32(tries) {
 		times = append(times, time.Now())
 		h.send(conn, to, request(first+try))
-		wait := (h.Timeout + delay) / 2
-		if try == tries-1 {
-			wait *= 2
+		if len(times) == tries {
+			gap = last
 		}
-		for err = conn.SetReadDeadline(time.Now().Add(wait)); err == nil; {
+		for err = conn.SetReadDeadline(time.Now().Add(gap)); err == nil; {
 			var n int
 			n, err = conn.Read(buf)
 			_ = peeker.Peek(buf[:max(n, 0)], func(s wire.Seen) {
-				if s.Kind == wire.Ack && s.SeqNo-first <= try {
-					ack, sent, ok = s, times[s.SeqNo-first], true
+				if i := s.SeqNo - first; s.Kind == wire.Ack && i <= try && !ok {
+					ok = done(reply{s, int(i), times[i], time.Since(times[i])})
 				}
 			})
 			if ok {
-				return ack, sent, true
+				return true
 			}
 		}
 	}
-	return ack, sent, false
+	return false
+}
+
+// exchange sends a request until it is acknowledged. Loss makes it send faster, not for longer. delay is how long the
+// peer may work on a request.
+func (h *Host) exchange(ctx context.Context, p *peer, delay time.Duration,
+	request func(seqNo uint32) []byte) (ack reply, ok bool) {
+	tries, _ := p.loss.tries()
+	wait := h.Timeout + delay
+	ok = h.repeat(ctx, p.addr, tries, 3*wait/time.Duration(tries), wait, request, func(r reply) bool {
+		ack = r
+		return true
+	})
+	return ack, ok
 }
 
 // echo sends a checkup in a UDP payload of exactly size bytes.
-func (h *Host) echo(ctx context.Context, to netip.AddrPort, size int) (wire.Seen, time.Time, bool) {
+func (h *Host) echo(ctx context.Context, p *peer, size int) (reply, bool) {
 	sample, _ := wire.Wrap(wire.Checkup{Size: size}.Encode(wire.Ping, 0), h.Cluster, h.sendKey())
 	request := wire.Checkup{Size: size - (len(sample) - size)}
-	return h.exchange(ctx, to, 0, func(seqNo uint32) []byte { return request.Encode(wire.Ping, seqNo) })
+	return h.exchange(ctx, p, 0, func(seqNo uint32) []byte { return request.Encode(wire.Ping, seqNo) })
 }
 
-// ping tests outbound UDP, reads the peer's clock, and finds the largest packet that passes.
-func (h *Host) ping(ctx context.Context, p *peer) {
-	ack, sent, ok := h.echo(ctx, p.addr, smallPacket)
-	if !ok {
+// record notes that outbound UDP works, and reads the peer's clock from the first reply.
+func (p *peer) record(r reply) {
+	if p.udp {
 		return
 	}
-	p.udp, p.checkup, p.rtt = true, ack.Checkup, time.Since(sent)
+	p.udp, p.checkup, p.rtt = true, r.Checkup, r.rtt
 	if p.checkup != nil {
-		p.skew = sent.Add(p.rtt / 2).Sub(p.checkup.Time)
+		p.skew = r.sent.Add(p.rtt / 2).Sub(p.checkup.Time)
 	}
+}
+
+// findLargest finds the largest packet that passes.
+func (h *Host) findLargest(ctx context.Context, p *peer) {
 	p.linkName, p.linkMTU = linkTo(p.addr)
-	passes := func(size int) bool { _, _, ok := h.echo(ctx, p.addr, size); return ok }
+	passes := func(size int) bool { _, ok := h.echo(ctx, p, size); return ok }
 	if passes(h.PacketSize) {
 		p.largest = h.PacketSize
+		return
+	}
+	if p.loss.explainsUDP() {
 		return
 	}
 	low, high := smallPacket, h.PacketSize
@@ -180,7 +227,7 @@ func linkTo(addr netip.AddrPort) (name string, mtu int) {
 // inboundUDP has the peer send a packet to the advertised address. Both ways use plain memberlist messages.
 func (h *Host) inboundUDP(ctx context.Context, p *peer, stand *standIn) bool {
 	if stand == nil {
-		_, _, ok := h.exchange(ctx, p.addr, h.Timeout, func(seqNo uint32) []byte {
+		_, ok := h.exchange(ctx, p, h.Timeout, func(seqNo uint32) []byte {
 			return wire.EncodeIndirectPing(seqNo, h.Name, h.Advertise)
 		})
 		return ok
@@ -191,12 +238,13 @@ func (h *Host) inboundUDP(ctx context.Context, p *peer, stand *standIn) bool {
 	}
 	defer conn.Close()
 	seqNo, arrived := stand.expect()
+	tries, _ := p.loss.tries()
 	for range tries {
 		h.send(conn, p.addr, wire.EncodePingFrom(seqNo, h.Advertise))
 		select {
 		case <-arrived:
 			return true
-		case <-time.After(h.Timeout):
+		case <-time.After(minTries * h.Timeout / time.Duration(tries)):
 		case <-ctx.Done():
 			return false
 		}
@@ -210,7 +258,7 @@ func (h *Host) inboundTCP(ctx context.Context, p *peer, stand *standIn) wire.Cal
 	if stand != nil {
 		request.Name = stand.name
 	}
-	ack, _, ok := h.exchange(ctx, p.addr, callbackTimeout, func(seqNo uint32) []byte {
+	ack, ok := h.exchange(ctx, p, callbackTimeout, func(seqNo uint32) []byte {
 		return request.Encode(wire.Ping, seqNo)
 	})
 	switch {
