@@ -12,6 +12,8 @@ func TestWordsThatTuneReads(t *testing.T) {
 		"nobody has accused it for 1m0s ": Passed{time.Minute},
 		"this node may be cut off":        Unheard{},
 		"but it answered only":            Unreliable{Accusers: []string{"n1"}},
+		" and not refuted for ":           GivenUp{Accusers: []string{"n1"}},
+		"memberlist declared it failed":   GivenUp{},
 		"but the process does not reply":  GivenUp{Stalled: true},
 	} {
 		if !strings.Contains(r.String(), want) {

@@ -26,7 +26,8 @@ func (a *app) tuneVerb() *cli.Command {
 			"failed and the same process returned, it recommends the longest such absence plus 1.5s:\n" +
 			"as verdict.silence if the host was unreachable, and as verdict.stall if the process was\n" +
 			"paused. Crashes, restarts and long outages do not count. The exit code is 1 if there is no\n" +
-			"advice and too little data to rule it out.",
+			"advice and too little data to rule it out, or if the advice is incomplete because a member\n" +
+			"has just failed or is on probation.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Value: "30d", Usage: "use the history from `WHEN`: a duration ago, or a time"},
 			&cli.StringFlag{Name: "min-data", Value: "1h", Usage: "`DURATION` of data needed to recommend no change"},
@@ -101,7 +102,7 @@ func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData ti
 	} else {
 		err = a.print(tuningText(a.stdout, out))
 	}
-	if !out.Enough && len(out.Advice) == 0 && (err == nil || isClosedPipe(err)) {
+	if (len(out.Pending) > 0 || !out.Enough && len(out.Advice) == 0) && (err == nil || isClosedPipe(err)) {
 		return status(exitFailed)
 	}
 	return err
@@ -110,9 +111,19 @@ func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData ti
 // readRecords adds the history and the measurements to in. The history is read first: a member that restarts in
 // between then only looks younger, which cannot turn a crash into a false positive.
 func readRecords(ctx context.Context, api *httpapi.Client, since string, in *tune.Input) error {
+	// Before the history, so that a probation that ends in between is seen in one of the two.
+	view, err := api.Members(ctx, httpapi.Filter{})
+	if err != nil {
+		return err
+	}
+	for _, m := range view.Members {
+		if m.Probation {
+			in.Probation = append(in.Probation, m.Name)
+		}
+	}
 	var firstStored time.Time
 	opts := httpapi.EventOptions{Since: since, NoFollow: true, Include: []string{httpapi.EventPause}}
-	err := api.Events(ctx, opts, func(ev httpapi.Event) error {
+	err = api.Events(ctx, opts, func(ev httpapi.Event) error {
 		switch {
 		case ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset:
 			if len(in.Events) > 0 {

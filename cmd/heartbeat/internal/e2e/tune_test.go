@@ -79,6 +79,49 @@ func TestTuneOnAHealthyCluster(t *testing.T) {
 	runAsPrinted(t, r.Command)
 }
 
+func TestTuneIsIncompleteDuringProbation(t *testing.T) {
+	testtier.System(t)
+	agents := startCluster(t, 4, "VERDICT_STALL=2s", "VERDICT_PROBATION=5m")
+	observer, flapping := agents[0], agents[3]
+	for range 2 {
+		eventually(t, observer.sees(4, 0, 0))
+		flapping.signal(syscall.SIGSTOP)
+		eventually(t, observer.sees(3, 1, 0))
+		flapping.signal(syscall.SIGCONT)
+	}
+	eventually(t, func() error {
+		m, err := observer.client.Member(t.Context(), flapping.name)
+		if err == nil && (!m.Member.Probation || time.Since(m.Member.Since) < 21*time.Second) { // any younger failure is pending
+			err = fmt.Errorf("%+v", m)
+		}
+		return err
+	})
+	r, status := observer.tune("--min-data", "1s")
+	if status != 1 || !strings.Contains(r.Summary, "on probation: n4") || strings.Contains(fmt.Sprint(r), "crash") {
+		t.Errorf("exit code %d: %+v", status, r)
+	}
+}
+
+// The verdict on a host that rejects packets does not wait for verdict.silence, so tune must not recommend it.
+func TestTuneDoesNotWaitForARejectingHost(t *testing.T) {
+	testtier.System(t)
+	there, here := twoIslands(t)
+	env := []string{"NETWORK_PORT=7946", "VERDICT_SILENCE=10m", "CLUSTER_SEEDS=" + there.address}
+	observer, host := there.newAgent("n1", env...), here.newAgent("n2", env...)
+	observer.start()
+	host.start()
+	eventually(t, observer.sees(2, 0, 0))
+	wait(t.Context(), 5*time.Second) // tune cannot tell a process that has only just started from a replacement
+	here.do("nft", "add table ip wall; add chain ip wall in { type filter hook input priority 0; }; "+
+		"add rule ip wall in iifname sea reject")
+	eventually(t, observer.sees(1, 1, 0))
+	here.do("nft", "delete table ip wall")
+	eventually(t, observer.sees(2, 0, 0))
+	if r, _ := observer.tune(); len(r.Advice) > 0 || !strings.Contains(fmt.Sprint(r.Notes), "Look for a firewall rule") {
+		t.Errorf("%+v", r)
+	}
+}
+
 // tuneRun starts five agents on a bridge, and injects outages, pauses and one power loss with a reboot. It returns the
 // agent that had no fault, and the verdicts of all agents about members that kept running.
 func tuneRun(t *testing.T, seed uint64, settings ...string) (observer *agent, falsePositives int) {

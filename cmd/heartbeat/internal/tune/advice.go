@@ -15,8 +15,8 @@ const (
 	step   = 500 * time.Millisecond
 	// highLoss is the share of packets in one direction from which loss is worth a note.
 	highLoss = 0.05
-	// minProbes is how many probes a statement on loss or latency needs. Among fewer, the probes of one absent member
-	// look like loss.
+	// minProbes is how many probes, of all members together, a statement on loss or latency needs. Among fewer, the
+	// probes of one absent member look like loss.
 	minProbes = 1000
 )
 
@@ -25,7 +25,9 @@ type Report struct {
 	Node       string  `json:"node"`
 	ObservedMS float64 `json:"observed_ms"`
 	// Enough is false if an empty Advice means nothing.
-	Enough  bool     `json:"enough_data"`
+	Enough bool `json:"enough_data"`
+	// Pending are the members whose latest absence may still change the advice.
+	Pending []string `json:"pending,omitempty"`
 	Summary string   `json:"summary"`
 	Advice  []Advice `json:"advice"`
 	Notes   []string `json:"notes"`
@@ -83,7 +85,11 @@ func Advise(in Input) Report {
 		cause cause
 		text  string
 	}{
-		{crashed, "crashed, restarted or has not returned. That is no false positive."},
+		{crashed, "crashed or restarted. That is no false positive."},
+		{pending, "is still failed or on probation, so the length of its absence is not known yet."},
+		{missing, "has not returned. No timeout would have covered that."},
+		{noQuorum, "was declared failed by memberlist's timeout, without a quorum. verdict.silence does not delay that " +
+			"if the host rejects packets or only two members are up. Look for a firewall rule; run `heartbeat links`."},
 		{outage, fmt.Sprintf("was away for more than %s. That is an outage, which should be detected.", seconds(in.longestWait()))},
 		{unproven, "cannot be judged, because it may have restarted."},
 		{rejected, "kept running while its host refused packets. Look for a firewall rule that rejects gossip."},
@@ -100,9 +106,18 @@ func Advise(in Input) Report {
 	}
 	in.noteMeasurements(note)
 
+	for _, f := range failures {
+		// A member on probation can be absent again without an event, so even a measured pause may not be the longest.
+		if f.ongoing && f.cause != lossy && f.cause != cutOff {
+			r.Pending = append(r.Pending, f.member)
+		}
+	}
 	r.Enough = observed >= in.MinData && len(in.Members) > 1
 	basis := fmt.Sprintf("%s of data from %d of %d members", span(observed), len(in.Members), len(in.Members)+len(in.Unknown))
 	switch {
+	case len(r.Pending) > 0:
+		r.Summary = fmt.Sprintf("The advice is incomplete, and a longer timeout may be needed. Still failed or on "+
+			"probation: %s. Run tune again when that has ended. There is %s.", some(r.Pending), basis)
 	case len(r.Advice) > 0 && r.Enough:
 		r.Summary = "The advice rests on " + basis + "."
 	case len(r.Advice) > 0:
@@ -120,8 +135,12 @@ func (in Input) observed() time.Duration {
 	if len(in.Members) == 0 {
 		return 0
 	}
-	since := median(in.Members, func(m Member) time.Duration { return in.Now.Sub(m.Since) })
-	return max(0, min(in.Now.Sub(in.From), since))
+	return max(0, min(in.Now.Sub(in.From), in.uptime()))
+}
+
+// uptime is the period that the median member's measurements cover. It needs at least one member.
+func (in Input) uptime() time.Duration {
+	return median(in.Members, func(m Member) time.Duration { return in.Now.Sub(m.Since) })
 }
 
 // apply returns false if the current timeout is long enough, or if the rule has no evidence.
@@ -191,11 +210,14 @@ func (in Input) noteMeasurements(note func(string, ...any)) {
 	}
 	if n := in.network(); n.probes >= minProbes {
 		if n.loss >= highLoss {
-			note("%.0f%% of packets are lost. Repair the network before changing a timeout; run `heartbeat links`.", 100*n.loss)
+			note("%.0f%% of packets were lost in the %s since the members started, including past outages. If "+
+				"`heartbeat links --probe` still finds loss, repair the network before changing a timeout.",
+				100*n.loss, span(in.uptime()))
 		}
 		if n.p90 > in.Settings.ProbeTimeout {
-			note("One round trip in ten takes over %v, and probe.timeout is %v. Run `heartbeat links`; between regions, use "+
-				"profile: wan.", n.p90.Round(time.Millisecond), in.Settings.ProbeTimeout)
+			note("One round trip in ten took over %v in the %s since the members started, and probe.timeout is %v. Run "+
+				"`heartbeat links`; between regions, use profile: wan.",
+				n.p90.Round(time.Millisecond), span(in.uptime()), in.Settings.ProbeTimeout)
 		}
 	}
 }

@@ -25,6 +25,7 @@ type Input struct {
 	Members   []Member // those that reported measurements
 	Unknown   []string // those that did not
 	Pauses    []Pause  // may list one twice
+	Probation []string // members that run, but stay failed for now
 }
 
 // Settings are those of the observer.
@@ -64,7 +65,10 @@ type cause int
 const (
 	silent   cause = iota // it ran, and its host did not respond
 	paused                // it did not run, and its host responded
-	crashed               // it restarted or has not returned
+	crashed               // it restarted
+	pending               // the absence has no known length yet
+	missing               // it has not returned, and no longer can in time to count
+	noQuorum              // memberlist's timeout decided
 	unproven              // it may have restarted
 	rejected              // it ran, and its host refused packets
 	lossy                 // it ran, and answered few probes
@@ -79,6 +83,7 @@ type failure struct {
 	reason                string
 	broken                bool // the history has a gap before its return
 	observerCutOff        bool
+	ongoing               bool // the member is still failed, and may yet turn out to have been away briefly
 
 	cause cause
 	away  time.Duration
@@ -96,6 +101,8 @@ const (
 	reasonProbation = "nobody has accused it for "
 	reasonUnheard   = "this node may be cut off"
 	reasonLossy     = "but it answered only"
+	reasonUnrefuted = " and not refuted for "
+	reasonUnaccused = "memberlist declared it failed"
 )
 
 // failures pairs each verdict with the accusation before it and the return after it.
@@ -132,6 +139,9 @@ func (in Input) failures() []*failure {
 			delete(open, ev.Member)
 			delete(accused, ev.Member)
 		}
+	}
+	for name, f := range open {
+		f.ongoing = slices.Contains(in.Probation, name) || in.Now.Sub(f.failed) < in.longestWait()
 	}
 	for _, f := range all {
 		f.cause, f.away = in.explain(f)
@@ -170,8 +180,10 @@ func (in Input) explain(f *failure) (cause, time.Duration) {
 	case pause > 0: // proof even if the process has restarted since
 	case strings.Contains(f.reason, reasonLossy):
 		return lossy, 0
+	case f.ongoing:
+		return pending, 0
 	case f.back.IsZero():
-		return crashed, 0
+		return missing, 0
 	case f.broken || f.accused.IsZero():
 		return unproven, 0
 	case !sameProcess && (refused || i >= 0 && in.Members[i].Since.Before(f.back.Add(slack))):
@@ -185,16 +197,22 @@ func (in Input) explain(f *failure) (cause, time.Duration) {
 	if strings.HasSuffix(f.reason, membership.ProcessStalled) {
 		c = paused
 	}
+	byTimeout := strings.Contains(f.reason, reasonUnrefuted) || strings.HasPrefix(f.reason, reasonUnaccused)
 	if away == 0 {
 		// An accusation takes a probe interval, and a verdict waits for the timeout after the last packet.
 		began := f.accused.Add(-in.Settings.ProbeInterval)
-		if latest := f.failed.Add(-in.Settings.Silence); f.failed.After(in.Started) && latest.Before(began) {
+		if latest := f.failed.Add(-in.Settings.Silence); !byTimeout && f.failed.After(in.Started) && latest.Before(began) {
 			began = latest
 		}
 		away = f.back.Sub(began)
 	}
 	if away > in.longestWait() {
 		return outage, away
+	}
+	// Without a quorum, verdict.silence is ignored if the host refused packets or if only two members were left. The
+	// reason records neither. A frozen machine refuses nothing.
+	if c == silent && byTimeout && (pause == 0 || in.Size <= 2) {
+		return noQuorum, away
 	}
 	return c, away
 }

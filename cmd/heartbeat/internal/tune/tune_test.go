@@ -39,6 +39,11 @@ func (in *Input) absent(began, away float64, reason string) {
 
 func TestAdviceRules(t *testing.T) {
 	beforeReturn := func(in *Input, ev Event) { in.Events = slices.Insert(in.Events, len(in.Events)-1, ev) }
+	const unrefuted = "accused by n2 and not refuted for 3.996s"
+	frozen := func(in *Input) {
+		in.absent(100, 9, unrefuted)
+		in.Pauses = append(in.Pauses, Pause{"n7", at(100), 8 * time.Second})
+	}
 	for name, c := range map[string]struct {
 		change       func(*Input)
 		advice, text string
@@ -72,8 +77,21 @@ func TestAdviceRules(t *testing.T) {
 		"replace": {func(in *Input) { in.absent(100, 4, ""); in.Members[6].Since = at(99) }, "", "crashed"},
 		"hung and killed": {func(in *Input) { in.absent(100, 9, membership.ProcessStalled); in.Members[6].Since = at(108) },
 			"", "crashed"},
-		"dead":          {func(in *Input) { in.absent(100, 0, "") }, "", "has not returned"},
-		"later restart": {func(in *Input) { in.absent(100, 4, ""); in.Members[6].Since = at(5000) }, "", "cannot be judged"},
+		"dead":        {func(in *Input) { in.absent(100, 0, "") }, "", "has not returned"},
+		"just failed": {func(in *Input) { in.absent(100, 0, ""); in.Now = at(110) }, "", "is incomplete"},
+		"on probation": {func(in *Input) { in.absent(100, 4, ""); in.absent(200, 0, ""); in.Probation = []string{"n7"} },
+			"verdict.silence=5.5s", "[Not counted: n7 (once): the member is still failed or on probation, so the length " +
+				"of its absence is not known yet.] The advice is incomplete"},
+		"on probation after a pause": {func(in *Input) {
+			in.absent(100, 0, membership.ProcessStalled)
+			in.Pauses, in.Probation = append(in.Pauses, Pause{"n7", at(100), 8 * time.Second}), []string{"n7"}
+		}, "verdict.stall=9.5s", "is incomplete"},
+		"no quorum": {func(in *Input) { in.absent(100, 9, unrefuted) }, "", "without a quorum"},
+		"no quorum, stalled": {func(in *Input) { in.absent(100, 9, unrefuted+"; "+membership.ProcessStalled) },
+			"verdict.stall=10.5s", ""},
+		"no quorum, frozen":   {frozen, "verdict.silence=9.5s", ""},
+		"two members, frozen": {func(in *Input) { frozen(in); in.Size = 2 }, "", "without a quorum"},
+		"later restart":       {func(in *Input) { in.absent(100, 4, ""); in.Members[6].Since = at(5000) }, "", "cannot be judged"},
 		"older release": {func(in *Input) { in.absent(100, 4, ""); in.Members, in.Unknown = in.Members[:6], []string{"n7"} },
 			"", "No measurements from n7"},
 		"gap":         {func(in *Input) { in.absent(100, 9, ""); beforeReturn(in, Event{Gap: true}) }, "", "has gaps"},
@@ -87,7 +105,13 @@ func TestAdviceRules(t *testing.T) {
 			for i := range in.Members {
 				in.Members[i].Lost, in.Members[i].P90 = 190, time.Second
 			}
-		}, "", "10% of packets are lost. Repair the network before changing a timeout; run `heartbeat links`. One round trip"},
+		}, "", "10% of packets were lost in the 6 days since the members started"},
+		"latency": {func(in *Input) {
+			in.From = in.Now.Add(-2 * time.Hour) // --since does not shorten the measurements
+			for i := range in.Members {
+				in.Members[i].P90 = time.Second
+			}
+		}, "", "took over 1s in the 6 days since"},
 		"young cluster": {func(in *Input) { in.Now = at(600) }, "", "Too little data: there is 10 minutes"},
 		"short history": {func(in *Input) { in.From = in.Now.Add(-time.Minute) }, "", "Too little data"},
 		"alone":         {func(in *Input) { in.Members = in.Members[:1] }, "", "Too little data"},
@@ -100,7 +124,9 @@ func TestAdviceRules(t *testing.T) {
 			advice = append(advice, a.Setting+"="+a.Value)
 		}
 		text := fmt.Sprint(r.Advice, r.Notes, " ", r.Summary)
-		if strings.Join(advice, ",") != c.advice || !strings.Contains(text, c.text) || r.Enough == strings.Contains(text, "Too little") {
+		if strings.Join(advice, ",") != c.advice || !strings.Contains(text, c.text) ||
+			r.Pending == nil && r.Enough == strings.Contains(text, "Too little") ||
+			(r.Pending != nil) != strings.Contains(c.text, "is incomplete") {
 			t.Errorf("%s: want %q and %q, got %q, enough %v: %s", name, c.advice, c.text, advice, r.Enough, text)
 		}
 	}
