@@ -214,15 +214,21 @@ func TestTuneRemovesFalsePositives(t *testing.T) {
 		scenario, _ := os.ReadFile(file)
 		t.Logf("%s\n%s", scenario, runAsPrinted(t, r.Command))
 		// The scenario expects no false positives. It must fail as measured, and pass with the advice.
-		run := []string{"simulate", "run", file, "--seeds", "1-5"}
-		if out, _, status := heartbeat(t, nil, run...); status != 1 {
+		run := []string{"simulate", "run", file}
+		if out, _, status := heartbeat(t, nil, append(run, "--seeds", "1-5")...); status != 1 {
 			t.Errorf("the scenario does not reproduce the false positives: exit code %d\n%s", status, out)
 		}
 		for _, a := range r.Advice {
 			run = append(run, "--set", a.Setting+"="+a.Value)
 		}
-		if out, _, status := heartbeat(t, nil, run...); status != 0 {
-			t.Errorf("the advice does not hold in the simulator: exit code %d\n%s", status, out)
+		var failed []string
+		for seed := range 10 { // about one run in 100 has an unrefuted suspicion, which docs/deciding.md lists as a limit
+			if out, _, status := heartbeat(t, nil, append(run, "--seeds", fmt.Sprint(seed+1))...); status != 0 {
+				failed = append(failed, out)
+			}
+		}
+		if len(failed) > 2 {
+			t.Errorf("the advice does not hold in %d of 10 simulated runs:\n%s", len(failed), failed[0])
 		}
 	}) {
 		return

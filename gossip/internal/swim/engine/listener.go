@@ -18,6 +18,8 @@ type Listener struct {
 	recent []arrival                      // guarded by mu; by the hash of the address, so that it is bounded whoever sends
 	byName map[string]*listened           // guarded by mu; suspects
 	byAddr map[netip.AddrPort][]*listened // guarded by mu; the same members
+	// seed differs between the nodes of one process, or all of them would forget the same member in a collision.
+	seed maphash.Seed
 }
 
 // arrival is the last packet from an address.
@@ -40,13 +42,11 @@ const reportEvery = 100 * time.Millisecond
 // maxArrivals is several times as many as a node hears in the seconds that matter.
 const maxArrivals = 512
 
-var arrivalSeed = maphash.MakeSeed()
-
 func (l *Listener) slotOf(addr netip.AddrPort) *arrival {
 	if l.recent == nil {
-		l.recent = make([]arrival, maxArrivals)
+		l.recent, l.seed = make([]arrival, maxArrivals), maphash.MakeSeed()
 	}
-	return &l.recent[maphash.Comparable(arrivalSeed, addr)%uint64(len(l.recent))]
+	return &l.recent[maphash.Comparable(l.seed, addr)%uint64(len(l.recent))]
 }
 
 // Last returns when the last packet from the address arrived; false when it is not remembered.

@@ -77,3 +77,24 @@ func TestListenerOfTwoAtOneAddress(t *testing.T) {
 	note("new", membership.Suspect)
 	want("it is suspect once more", "new")
 }
+
+func TestListenersForgetDifferentAddresses(t *testing.T) {
+	var listeners [8]Listener
+	addr := func(i int) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(i+1)) }
+	const members = 100
+	for i := range members {
+		for j := range listeners {
+			listeners[j].Heard(net.UDPAddrFromAddrPort(addr(i)), time.Now())
+		}
+	}
+	for i := range members {
+		remembered := false
+		for j := range listeners {
+			_, ok := listeners[j].Last(addr(i))
+			remembered = remembered || ok
+		}
+		if !remembered {
+			t.Errorf("no node remembers the last packet of %v", addr(i))
+		}
+	}
+}
