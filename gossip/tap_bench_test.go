@@ -13,6 +13,7 @@ import (
 	"heartbeat/gossip/internal/swim/reach"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
+	"heartbeat/simulator/racefree"
 )
 
 // tapped is a node that has a tap, and nothing else that runs.
@@ -115,12 +116,12 @@ func tapCases(tb testing.TB) []tapCase {
 // Most packets hold a probe or an ack: those cost no allocation.
 func TestTapAllocatesNothingForProbesAndAcks(t *testing.T) {
 	for _, c := range tapCases(t) {
-		// The least of three: the race detector lets a sync.Pool lose things on purpose, and others allocate meanwhile.
+		// The least of three, because others allocate meanwhile. The race detector makes every sync.Pool lose things.
 		n := testing.AllocsPerRun(200, c.run)
 		for range 2 {
 			n = min(n, testing.AllocsPerRun(200, c.run))
 		}
-		if n != 0 {
+		if n != 0 && !racefree.Detector {
 			t.Errorf("%s: %v allocations", c.name, n)
 		}
 		if s := c.n.tap.Stats(); s.Unreadable != 0 || s.Messages[wire.Ping]+s.Messages[wire.Ack] == 0 {

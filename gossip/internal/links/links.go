@@ -2,8 +2,9 @@
 // whole cluster. Package link draws the conclusions.
 //
 // Invariants:
-//   - A healthy node sends nothing. It tests a link only after a routine probe was lost or slow, after a failed member
-//     was heard from, or on request. Background tests are rate-limited, and none of them changes a verdict directly.
+//   - A healthy node sends nothing. It tests a link only after a routine probe was lost or slow, after another link
+//     broke, after a failed member was heard from, or on request. Background tests are rate-limited, and none of them
+//     changes a verdict directly.
 //   - Memory does not grow with the cluster, except during a survey.
 //   - Only the summary is gossiped, and only when it changes materially.
 package links
@@ -110,6 +111,7 @@ func (m *Monitor) run(ctx context.Context) {
 		m.shareSummaries(now)
 		if round%5 == 0 {
 			m.review(now)
+			m.sweep(now)
 		}
 		m.startDueTest(now)
 	}

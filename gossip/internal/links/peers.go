@@ -142,6 +142,36 @@ func (m *Monitor) review(now time.Time) {
 	}
 }
 
+// sweep tests the links that routine probes have not passed since another one broke. Such faults seldom hit one link,
+// and failed probes slow the rotation down. A cluster with more members than records is left to the rotation.
+func (m *Monitor) sweep(now time.Time) {
+	var broke time.Time
+	m.mu.Lock()
+	for _, p := range m.peers {
+		if p.reported.Silent() && (broke.IsZero() || p.Since.Before(broke)) {
+			broke = p.Since
+		}
+	}
+	m.mu.Unlock()
+	if broke.IsZero() {
+		return
+	}
+	view := m.host.View()
+	if view.Len() > maxPeers || now.Sub(broke) < m.repeatAfter(view.Len()) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for member := range view.All() {
+		if member.Local || member.State != membership.Alive {
+			continue
+		}
+		if p := m.peerLocked(member.Name); p != nil && p.due.IsZero() && p.At.Before(broke) {
+			p.due = now
+		}
+	}
+}
+
 // startDueTest begins the background test that has waited longest.
 func (m *Monitor) startDueTest(now time.Time) {
 	var due []peer
