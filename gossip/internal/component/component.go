@@ -46,7 +46,7 @@ type Host interface {
 	Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error
 
 	// Ping, PingVia and PingTCP send memberlist's pings, which every member answers: directly by UDP, through relays
-	// and by TCP. The member adds pending gossip to each UDP ack, so many pings in a row would use up its retransmissions.
+	// and by TCP. Each UDP ack carries pending gossip, so many pings in a row would use up its retransmissions.
 	Ping(ctx context.Context, m membership.Member, timeout time.Duration) (rtt time.Duration, answered bool)
 	PingVia(ctx context.Context, m membership.Member, relays []netip.AddrPort, timeout time.Duration) bool
 	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
