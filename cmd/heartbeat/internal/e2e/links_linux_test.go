@@ -87,8 +87,11 @@ func TestLinksWithAnOldAgent(t *testing.T) {
 		}
 		return err
 	})
-	if out := old.output(); strings.Contains(out, `"level":"error"`) || strings.Contains(out, " ERR ") {
-		t.Errorf("the old agent logged an error:\n%s", out)
+	for line := range strings.Lines(old.output()) {
+		probedPaused := strings.Contains(line, "Failed fallback TCP ping") // its own probe of the stopped n2
+		if !probedPaused && (strings.Contains(line, `"level":"error"`) || strings.Contains(line, " ERR ")) {
+			t.Errorf("the old agent logged an error: %s", line)
+		}
 	}
 }
 
@@ -116,7 +119,7 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 	eventually(t, n1.linksSay(1, `\n\* +n5 .* UDP blocked, TCP works: check the firewall on n5 \(4 of 4 pairs\)`))
 	eventually(t, func() error {
 		out, _, code := heartbeat(t, nil, "--address", n1.api, "status")
-		if code != 1 || !strings.Contains(out, "and n5 is broken (udp-blocked)") {
+		if code != 1 || !strings.Contains(out, "the link to n5 is broken (udp-blocked)") {
 			return fmt.Errorf("exit code %d:\n%s", code, out)
 		}
 		return nil
