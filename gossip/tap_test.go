@@ -2,7 +2,9 @@ package gossip
 
 import (
 	"net"
+	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 
@@ -35,5 +37,28 @@ func TestTapKeepsAChangedVersionFromTheEngine(t *testing.T) {
 	whole[0] = 0
 	if n.tap.Inbound(p) != nil {
 		t.Error("the packet with another version reaches the engine, which does not survive it")
+	}
+}
+
+// verdict.silence counts from a member's last packet, so forgetting one brings its verdict forward.
+func TestTapRemembersEverySendersLastPacket(t *testing.T) {
+	n, began := tapped(t, nil), time.Now()
+	addr := func(i int) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("10.0.0.2"), uint16(i+1)) }
+	at := func(i int) time.Time { return began.Add(time.Duration(i) * time.Millisecond) }
+	ack, err := memberlist.AddLabelHeaderToPacket(wire.EncodeAck(1), n.cfg.Cluster)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const members = 3000
+	for i := range members {
+		n.tap.Inbound(&memberlist.Packet{Buf: ack, From: net.UDPAddrFromAddrPort(addr(i)), Timestamp: at(i)})
+	}
+	for i := range members {
+		if got := n.tap.LastHeard("m", addr(i)); !got.Equal(at(i)) {
+			t.Fatalf("the last packet from %v arrived at %v, want %v", addr(i), got, at(i))
+		}
+	}
+	if got := n.tap.LastHeard("m", addr(members)); !got.IsZero() {
+		t.Errorf("an address that never sent anything was heard at %v", got)
 	}
 }

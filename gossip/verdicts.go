@@ -69,8 +69,7 @@ func (n *Node) carryOut(effect membership.Effect) {
 	case membership.PatientProbe:
 		n.look(func(ctx context.Context) { n.eye.LookPatiently(ctx, e) })
 	case membership.Listen:
-		at, ok := n.tap.Suspects.Last(e.Subject.Addr)
-		if ok && !n.tap.Taken(e.Subject.Addr, e.Subject.Name) && n.hearsOthers() {
+		if at := n.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() && n.hearsOthers() {
 			n.inbox.Put(membership.Heard{Subject: e.Subject.Name, At: at})
 		}
 	case membership.Testify:

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"hash/maphash"
 	"net"
 	"net/netip"
 	"slices"
@@ -11,21 +10,11 @@ import (
 	"heartbeat/membership"
 )
 
-// Listener remembers when packets of others arrived, and notices those of members that are suspect. Its zero
-// value is ready.
+// Listener notices the packets of members that are suspect. Its zero value is ready.
 type Listener struct {
 	mu     sync.Mutex
-	recent []arrival                      // guarded by mu; by the hash of the address, so that it is bounded whoever sends
 	byName map[string]*listened           // guarded by mu; suspects
 	byAddr map[netip.AddrPort][]*listened // guarded by mu; the same members
-	// seed differs between the nodes of one process, or all of them would forget the same member in a collision.
-	seed maphash.Seed
-}
-
-// arrival is the last packet from an address.
-type arrival struct {
-	from netip.AddrPort
-	at   time.Time
 }
 
 // listened is a suspect to listen for.
@@ -38,24 +27,6 @@ type listened struct {
 
 // reportEvery bounds how often one suspect is reported: evidence may have begun anew in between.
 const reportEvery = 100 * time.Millisecond
-
-// maxArrivals is several times as many as a node hears in the seconds that matter.
-const maxArrivals = 512
-
-func (l *Listener) slotOf(addr netip.AddrPort) *arrival {
-	if l.recent == nil {
-		l.recent, l.seed = make([]arrival, maxArrivals), maphash.MakeSeed()
-	}
-	return &l.recent[maphash.Comparable(l.seed, addr)%uint64(len(l.recent))]
-}
-
-// Last returns when the last packet from the address arrived; false when it is not remembered.
-func (l *Listener) Last(addr netip.AddrPort) (time.Time, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	slot := l.slotOf(addr)
-	return slot.at, slot.from == addr
-}
 
 // Note takes the member's new state.
 func (l *Listener) Note(m membership.Member) {
@@ -101,7 +72,6 @@ func (l *Listener) Heard(from net.Addr, at time.Time) (string, netip.AddrPort) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	*l.slotOf(addr) = arrival{addr, at}
 	there := l.byAddr[addr]
 	if len(there) != 1 || there[0].taken || at.Sub(there[0].at) < reportEvery {
 		return "", addr

@@ -26,14 +26,6 @@ func TestListener(t *testing.T) {
 			t.Errorf("from %s: %q, want %q", tt.from, got, tt.want)
 		}
 	}
-	for _, a := range []string{"10.0.0.1:7946", "10.0.0.2:7946"} {
-		if at, ok := l.Last(addr(a)); !ok || !at.Equal(now) {
-			t.Errorf("the last packet from %s was at %v (%v), want %v", a, at, ok, now)
-		}
-	}
-	if _, ok := l.Last(addr("10.0.0.5:7946")); ok {
-		t.Error("it has heard of somebody who never sent anything")
-	}
 	// It has moved: only the new address counts.
 	l.Note(membership.Member{Name: "n2", Addr: addr("10.0.0.9:7946"), State: membership.Suspect})
 	if a, b := heard(from("10.0.0.2:7946")), heard(from("10.0.0.9:7946")); a != "" || b != "n2" {
@@ -76,25 +68,4 @@ func TestListenerOfTwoAtOneAddress(t *testing.T) {
 	note("new", membership.Alive)
 	note("new", membership.Suspect)
 	want("it is suspect once more", "new")
-}
-
-func TestListenersForgetDifferentAddresses(t *testing.T) {
-	var listeners [8]Listener
-	addr := func(i int) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(i+1)) }
-	const members = 100
-	for i := range members {
-		for j := range listeners {
-			listeners[j].Heard(net.UDPAddrFromAddrPort(addr(i)), time.Now())
-		}
-	}
-	for i := range members {
-		remembered := false
-		for j := range listeners {
-			_, ok := listeners[j].Last(addr(i))
-			remembered = remembered || ok
-		}
-		if !remembered {
-			t.Errorf("no node remembers the last packet of %v", addr(i))
-		}
-	}
 }

@@ -20,6 +20,9 @@ type senders struct {
 }
 
 func (s *senders) note(from netip.AddrPort, now time.Time) {
+	if now.IsZero() { // a transport that sets no timestamps
+		now = time.Now()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.latest == nil || now.Sub(s.began) > senderMemory || len(s.latest) >= maxSenders {

@@ -125,11 +125,11 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 	defer t.reading.Unlock()
 	t.from, t.byStranger = p.From, false
 	err := t.peeker.Peek(p.Buf, visit)
-	if from, ok := p.From.(*net.UDPAddr); ok && err == nil {
-		t.senders.note(engine.PlainAddr(from.AddrPort()), time.Now())
-	}
 	if errors.Is(err, wire.ErrUnsafe) || t.byStranger { // the news beside the answer would make his cluster's members ours
 		return nil
+	}
+	if from, ok := p.From.(*net.UDPAddr); ok && err == nil {
+		t.senders.note(engine.PlainAddr(from.AddrPort()), p.Timestamp)
 	}
 	if err == nil && t.cfg.Verdicts {
 		name, addr := t.Suspects.Heard(p.From, p.Timestamp)
