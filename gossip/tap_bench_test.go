@@ -121,7 +121,7 @@ func TestTapAllocatesNothingForProbesAndAcks(t *testing.T) {
 		for range 2 {
 			n = min(n, testing.AllocsPerRun(200, c.run))
 		}
-		if n != 0 && !racefree.Detector {
+		if n > 1 || n == 1 && !racefree.Detector {
 			t.Errorf("%s: %v allocations", c.name, n)
 		}
 		if s := c.n.tap.Stats(); s.Unreadable != 0 || s.Messages[wire.Ping]+s.Messages[wire.Ack] == 0 {
