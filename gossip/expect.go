@@ -48,25 +48,28 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 		if wait.For(ctx, returnProbes*n.cfg.ProbeInterval+rand.N(3*n.cfg.ProbeInterval)); ctx.Err() != nil {
 			return
 		}
-		n.restore(n.absent())
+		if n.restore(n.absent()) {
+			n.shareRecords()
+		}
 		last.restored.Store(true)
 		close(finished)
 	})
 	return finished
 }
 
-// restore adds records to the view and shares them. Gossip does not carry records, and nodes that stopped at
-// different times have different ones.
-func (n *Node) restore(records []membership.Record) {
-	if len(records) == 0 {
-		return
-	}
+// restore adds records to the view, and reports whether there were any.
+func (n *Node) restore(records []membership.Record) bool {
 	for _, r := range records {
 		n.inbox.Put(r)
 	}
 	n.drain()
-	n.goOn(func(ctx context.Context) {
-		wait.For(ctx, n.cfg.GossipInterval) // ForceLeave is about to change the record
+	return len(records) > 0
+}
+
+// shareRecords follows a restore. Gossip does not carry records, and nodes that stopped at different times have
+// different ones.
+func (n *Node) shareRecords() {
+	n.goOn(func(context.Context) {
 		for _, peer := range random.Some(n.heldOthers(), sharePeers) {
 			_ = n.exchange(peer.Addr.String()) // the periodic exchange makes up for a failed one
 		}

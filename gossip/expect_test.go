@@ -60,12 +60,31 @@ func TestRestoredRecordsConverge(t *testing.T) {
 		}})
 		a, b := nodes[first], nodes[1-first]
 		a.restore(a.absent())
+		a.shareRecords()
 		eventually(t, func() error { return wantCounts(b, 2, 1, 1) })
 		b.restore(b.absent())
+		b.shareRecords()
 		for _, n := range nodes {
 			eventually(t, func() error {
 				return errors.Join(wantState(n, "retired", membership.Left), wantState(n, "crashed", membership.Failed))
 			})
 		}
 	}
+}
+
+func TestForceLeaveOfAMissingMemberReachesTheCluster(t *testing.T) {
+	nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
+	missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
+	nodes[0].expected.Store(&lastRun{asOf: time.Now(), members: []membership.Member{nodes[1].Self(), missing}})
+	if err := nodes[0].ForceLeave(t.Context(), missing.Name, false); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Left) })
+}
+
+func TestExpectSharesWhatItRestores(t *testing.T) {
+	nodes := cluster(t, 2, func(c *Config) { c.SyncInterval, c.HealInterval, c.SyncDigest = time.Hour, 0, false })
+	missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
+	nodes[0].Expect([]membership.Member{nodes[1].Self(), missing}, time.Now())
+	eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Failed) })
 }

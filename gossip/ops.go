@@ -160,7 +160,9 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 		return err
 	}
 	defer n.ops.Done()
-	n.restore(slices.DeleteFunc(n.absent(), func(r membership.Record) bool { return r.Name != name }))
+	if n.restore(slices.DeleteFunc(n.absent(), func(r membership.Record) bool { return r.Name != name })) {
+		defer n.shareRecords() // the others ignore an order about a member that they do not know
+	}
 	m, ok := n.View().Member(name)
 	switch {
 	case !ok:
