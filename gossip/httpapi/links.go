@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"heartbeat/gossip"
 	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/links/link"
 )
@@ -153,13 +152,10 @@ func (s *Server) surveying(survey func(*http.Request, *links.Monitor) (any, erro
 				return err
 			}
 		}
-		if s.cfg.Node.Info().Left {
-			return gossip.ErrLeft
-		}
-		if err := TakeTime(w); err != nil {
+		ctx, cancel, err := s.surveyContext(w, r)
+		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), maxSlowRequest)
 		defer cancel()
 		out, err := survey(r.WithContext(ctx), monitor)
 		if err == nil {

@@ -99,18 +99,27 @@ func (s *Server) reportProblems() {
 	})
 }
 
+// surveyContext prepares a request that asks all members.
+func (s *Server) surveyContext(w http.ResponseWriter, r *http.Request) (context.Context, context.CancelFunc, error) {
+	if s.cfg.Node.Info().Left {
+		return nil, nil, gossip.ErrLeft
+	}
+	if err := TakeTime(w); err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), maxSlowRequest)
+	return ctx, cancel, nil
+}
+
 func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	reporter, err := componentOf[*status.Reporter](s, FeatureStatus)
 	if err != nil {
 		return err
 	}
-	if s.cfg.Node.Info().Left {
-		return gossip.ErrLeft
-	}
-	if err := TakeTime(w); err != nil {
+	ctx, cancel, err := s.surveyContext(w, r)
+	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), maxSlowRequest)
 	defer cancel()
 	leads := LeadsAnswer{Leads: []Lead{}, Voters: []Voter{}}
 	var asking sync.WaitGroup
