@@ -251,7 +251,13 @@ func TestReleasesAreDelivered(t *testing.T) {
 			})
 			kill()
 			c.releasers()
-			time.Sleep(65 * time.Second) // the length of the outage
+			eventually(t, func() error {
+				queue, err := n1.client.PendingReleases(t.Context(), 1)
+				if err == nil && (queue.Pending != 100 || time.Since(queue.Releases[0].At) < 70*time.Second) {
+					err = fmt.Errorf("100 releases have not waited for 70 s: %+v", queue)
+				}
+				return err
+			})
 			eventually(t, c.agents[1].reports("release_backlog"))
 			if err := os.Remove(down); err != nil {
 				t.Fatal(err)
