@@ -116,6 +116,10 @@ func TestSurvey(t *testing.T) {
 		}, "critical | member n9 has failed or is unreachable |  | heartbeat why n9"},
 		"a failure that this node has missed": {func(c *cluster) { c.report("n2", "member_failed", "member", "n9") },
 			"critical | member n9 has failed or is unreachable (as seen by n2) | n2 | heartbeat why n9"},
+		"a link that both ends report": {func(c *cluster) {
+			c.report("n2", "link_degraded", "member", "n3", "state", "lossy")
+			c.report("n3", "link_degraded", "member", "n2", "state", "lossy")
+		}, "warning | the link to n2 is lossy, as measured by n3 |  | heartbeat links"},
 		"no response": {func(c *cluster) { c.drop = func(from, _ string) bool { return from == "n2" } },
 			"unknown | no status report from n2: unreachable, overloaded, or running an older release | n2 | heartbeat info"},
 		"lost packets": {func(c *cluster) { c.drop = func(string, string) bool { return c.sent <= 5 } }, ""},

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/miekg/dns"
+
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
@@ -313,7 +315,8 @@ func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
 	t.Parallel()
 	agents := encryptedCluster(t, 3)
 	n1 := agents[0]
-	n1.env = append(n1.env, "HEARTBEAT_CLUSTER_SEEDS=")
+	resolver := fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	n1.env = append(n1.env, "HEARTBEAT_CLUSTER_SEEDS=", "HEARTBEAT_DNS_ADDRESS="+resolver)
 	eventually(t, func() error {
 		if !n1.hasSnapshotOf(2) {
 			return fmt.Errorf("n1 has not saved all members")
@@ -332,6 +335,10 @@ func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
 	}
 	if services, err := n1.client.Services(t.Context()); err != nil || !services.Incomplete {
 		t.Errorf("n1 presents its list of services as complete: %+v, %v", services, err)
+	}
+	query := new(dns.Msg).SetQuestion("web.service.heartbeat.", dns.TypeA)
+	if m, err := dns.Exchange(query, resolver); err != nil || m.Rcode != dns.RcodeServerFailure {
+		t.Errorf("want SERVFAIL, got %v, %v", m, err)
 	}
 	if err := n1.reports("member_missing")(); err != nil {
 		t.Error(err)
