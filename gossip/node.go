@@ -245,6 +245,9 @@ func (n *Node) startEngine() error {
 		_ = inner.Shutdown()
 		return fmt.Errorf("cannot start memberlist: %w", err)
 	}
+	if err := engine.ProtectBroadcasts(n.engine); err != nil {
+		n.log.Warn().Err(err).Msg("memberlist may lose gossip messages")
+	}
 	n.running.Store(true)
 	if n.sockets != nil {
 		_ = n.engine.UpdateNode(time.Nanosecond) // in place of what it has queued without a port; nobody waits for it

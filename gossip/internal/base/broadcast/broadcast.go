@@ -12,8 +12,18 @@ type Queue struct {
 // New returns a queue that sends each message mult times the logarithm of the cluster's size, rounded up, and holds so many at most: the oldest are
 // dropped beyond.
 func New(mult int, nodes func() int, most int) *Queue {
-	return &Queue{list: memberlist.TransmitLimitedQueue{RetransmitMult: mult, NumNodes: nodes}, most: most}
+	q := &Queue{list: memberlist.TransmitLimitedQueue{RetransmitMult: mult, NumNodes: nodes}, most: most}
+	Protect(&q.list)
+	return q
 }
+
+// Protect keeps a memberlist queue from losing messages. The queue tells messages of equal length apart by a counter
+// that restarts whenever it is empty, even for an instant while it replaces or hands out a message. A new message can
+// then overwrite a waiting one (hashicorp/memberlist#263). Protect adds an entry that fits in no packet, so the queue is
+// never empty. Prune removes that entry last.
+func Protect(list *memberlist.TransmitLimitedQueue) { list.QueueBroadcast(single(unsendable[:])) }
+
+var unsendable [1 << 17]byte
 
 // Put queues a message, which must not be changed any more. It replaces an older one about the same; about nothing it replaces none.
 func (q *Queue) Put(about string, message []byte) {
@@ -22,16 +32,21 @@ func (q *Queue) Put(about string, message []byte) {
 	} else {
 		q.list.QueueBroadcast(&latest{about, message})
 	}
-	if q.list.NumQueued() > q.most {
-		q.list.Prune(q.most)
+	if q.Len() > q.most {
+		q.list.Prune(q.most + 1)
 	}
 }
 
 // Take hands out messages for a packet with that much room, of which each takes the overhead beside its own length.
-func (q *Queue) Take(overhead, room int) [][]byte { return q.list.GetBroadcasts(overhead, room) }
+func (q *Queue) Take(overhead, room int) [][]byte {
+	if q.Len() == 0 { // GetBroadcasts would allocate
+		return nil
+	}
+	return q.list.GetBroadcasts(overhead, min(room, len(unsendable)-1))
+}
 
 // Len is how many messages wait.
-func (q *Queue) Len() int { return q.list.NumQueued() }
+func (q *Queue) Len() int { return q.list.NumQueued() - 1 }
 
 // latest is a message that replaces an older one about the same.
 type latest struct {

@@ -1,9 +1,6 @@
 package engine
 
 import (
-	"errors"
-	"reflect"
-
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
 
@@ -20,15 +17,4 @@ func EncodeAlive(n *memberlist.Node, incarnation uint32) ([]byte, error) {
 		Addr, Meta, Vsn []byte
 	}{incarnation, n.Name, n.Port, n.Addr, n.Meta, []byte{n.PMin, n.PMax, n.PCur, n.DMin, n.DMax, n.DCur}})
 	return append([]byte{byte(wire.Alive)}, body...), err
-}
-
-// DropBroadcasts empties memberlist's gossip queue. memberlist does not export the queue, so this depends on the name
-// of a private field and fails if that changes. Agents never call it.
-func DropBroadcasts(m *memberlist.Memberlist) error {
-	field := reflect.ValueOf(m).Elem().FieldByName("broadcasts")
-	if !field.IsValid() || field.Type() != reflect.TypeFor[*memberlist.TransmitLimitedQueue]() {
-		return errors.New("cannot find the gossip queue in this version of memberlist; let the nodes join instead")
-	}
-	(*memberlist.TransmitLimitedQueue)(field.UnsafePointer()).Reset()
-	return nil
 }
