@@ -81,7 +81,9 @@ func (v verbs) Spread(id uint64, message []byte, says membership.Input) {
 func (v verbs) Disputed(name string)       { v.n.healer.Disputed(name) }
 func (v verbs) Refused(at netip.AddrPort)  { v.n.eye.HearRefusal(at) }
 func (v verbs) PingedBy(at netip.AddrPort) { v.n.ring.Load().Pinged(at) }
-func (v verbs) Redirect(messages [][]byte) { v.n.outbox.Redirect(messages) }
+func (v verbs) Redirect(send func(membership.Target)) {
+	v.n.outbox.Redirect(send)
+}
 func (v verbs) Heard(m membership.Member, a engine.Answer) {
 	v.n.digests.Hear(m.Name, m.Addr, a.Digest, a.Who == engine.Agent)
 }

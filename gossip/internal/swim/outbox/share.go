@@ -97,11 +97,11 @@ func (o *Outbox) sendOwn() {
 	}
 }
 
-// Redirect sends messages of ours, which must fit into a packet, to a member picked at random that understands them. It waits for nothing.
-func (o *Outbox) Redirect(messages [][]byte) {
+// Redirect calls send with a member picked at random that understands our messages. It waits for nothing.
+func (o *Outbox) Redirect(send func(membership.Target)) {
 	o.node.Go(func(context.Context) {
 		if to, ok := o.someAgent(); ok {
-			o.node.SendAsEngine(to, wire.EncodeUsers(messages)) // they are sent more than once
+			send(to)
 		}
 	})
 }

@@ -89,8 +89,8 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	return t.fitFor(there, to, b)
 }
 
-// fitFor returns what may be sent of a packet of the engine's; nil for nothing. Our own messages in it, which are sent a few times only, go to
-// somebody else who understands them.
+// fitFor returns what may be sent of a packet of the engine's; nil for nothing. Messages that are sent only a few times
+// and that no other node would repeat go to another agent instead: ours, and this node's refutation.
 func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 	rest, ours, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool { return a.mayHear(s, to.Name) })
 	if err != nil { // as good as lost: nobody can say what is in it
@@ -98,7 +98,13 @@ func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 		return nil
 	}
 	if len(ours) > 0 {
-		t.node.Redirect(ours)
+		t.node.Redirect(func(other membership.Target) { t.SendAsEngine(other, wire.EncodeUsers(ours)) })
+	}
+	refutation, _, _ := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
+		return s.Kind == wire.Alive && s.Node == t.cfg.Name && !a.mayHear(s, to.Name)
+	})
+	if refutation != nil {
+		t.node.Redirect(func(other membership.Target) { t.carry(other, refutation) })
 	}
 	return rest
 }

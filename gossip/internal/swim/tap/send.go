@@ -24,10 +24,11 @@ func (t *Tap) Send(to netip.AddrPort, message []byte) bool {
 // SendAsEngine is Send for a message that counts as the engine's own: the tap reads it, and sends what is for the member.
 func (t *Tap) SendAsEngine(to membership.Target, message []byte) bool {
 	buf, err := wire.Wrap(message, t.cfg.Cluster, t.sendKey())
-	if err != nil {
-		return false
-	}
-	_, err = t.carrier.WriteToAddress(buf, memberlist.Address{Addr: to.Addr.String(), Name: to.Name})
+	return err == nil && t.carry(to, buf)
+}
+
+func (t *Tap) carry(to membership.Target, packet []byte) bool {
+	_, err := t.carrier.WriteToAddress(packet, memberlist.Address{Addr: to.Addr.String(), Name: to.Name})
 	return err == nil
 }
 

@@ -38,8 +38,8 @@ type Node interface {
 	Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup)
 	// Probed takes the outcome of a routine ping.
 	Probed(member string, rtt time.Duration, answered bool)
-	// Redirect sends messages of ours to a member that understands them.
-	Redirect(messages [][]byte)
+	// Redirect calls send with a live agent, if there is one.
+	Redirect(send func(membership.Target))
 	// Metered returns the connection, or one that counts its bytes.
 	Metered(conn net.Conn, addr string) net.Conn
 }
