@@ -229,8 +229,8 @@ type GiveUp struct {
 	Incarnation uint32
 }
 
-// Reconcile asks the owner to exchange state with the subject. It answers this node though the engine was told that it
-// failed, and no refutation has come: either gossip of it has missed this node, or the subject has not heard of the accusation. At
+// Reconcile asks the owner to exchange state with the subject. It answers this node though it is accused or
+// reported failed, and no refutation has come: either gossip of it has missed this node, or the subject has not heard of the accusation. At
 // most one is asked for a subject in a patience; the owner may leave one out.
 type Reconcile struct {
 	Subject Target

@@ -33,6 +33,7 @@ type witnessing struct {
 	at        time.Duration // when it looked last; 0 = never
 	fresh     bool          // there is a reason to look
 	abstained int           // how often its controls were silent too
+	synced    bool          // it has asked for a state exchange with the suspect
 }
 
 // lastLook is this node's own look before it tells its subscribers.
@@ -94,6 +95,17 @@ func (c *Core) lookAsWitness(r *row) {
 	}
 	if p := c.panel(r, s.inc); slices.Contains(p.witnesses, c.self) && c.begin(r, false, c.controls(r, s.inc), 0) {
 		s.witness.at, s.witness.fresh = c.now, false
+	}
+}
+
+// fetchRefutation lets a witness exchange state, once, with a suspect that answered it and whose refutation is overdue.
+// A member refutes only once, and gossip can miss a node. The stale suspicion would shorten the member's next timeout.
+func (c *Core) fetchRefutation(r *row) {
+	s := r.suspicion
+	answered := r.phase == phaseAccused && s.witness.at != 0 && s.own.found == foundAnswering
+	if answered && !s.witness.synced && c.now-s.own.at >= 2*c.cfg.Verdicts.Patience {
+		s.witness.synced = true
+		c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 	}
 }
 

@@ -39,6 +39,7 @@ func (c *Core) follow(r *row, due bool) {
 	s.refused = s.refused || c.refused(s) // from now on, whoever of them fails next
 	c.tell(r)
 	c.lookAsWitness(r)
+	c.fetchRefutation(r)
 	c.judge(r)
 	if due && r.fact.state == Suspect {
 		c.askForQuorum(r)

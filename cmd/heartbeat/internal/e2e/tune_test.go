@@ -221,14 +221,8 @@ func TestTuneRemovesFalsePositives(t *testing.T) {
 		for _, a := range r.Advice {
 			run = append(run, "--set", a.Setting+"="+a.Value)
 		}
-		var failed []string
-		for seed := range 10 { // about one run in 100 has an unrefuted suspicion, which docs/deciding.md lists as a limit
-			if out, _, status := heartbeat(t, nil, append(run, "--seeds", fmt.Sprint(seed+1))...); status != 0 {
-				failed = append(failed, out)
-			}
-		}
-		if len(failed) > 2 {
-			t.Errorf("the advice does not hold in %d of 10 simulated runs:\n%s", len(failed), failed[0])
+		if out, _, status := heartbeat(t, nil, append(run, "--seeds", "1-10")...); status != 0 {
+			t.Errorf("the advice does not hold in the simulator: exit code %d\n%s", status, out)
 		}
 	}) {
 		return
