@@ -93,6 +93,9 @@ func (c *Core) become(r *row, p phase, f fact) {
 	if p != phaseHeldBack {
 		r.hold = hold{}
 	}
+	if p == phaseFailed { // the roll call stops asking, so it would never report an answer
+		r.missedAt = 0
+	}
 	if p != phaseProbation {
 		r.trial = trial{}
 	}

@@ -135,11 +135,20 @@ func (c *Contact) stillHeld(members []membership.Member) []membership.Member {
 	for _, m := range c.node.Others() {
 		incarnations[m.Name] = m.Incarnation
 	}
-	return slices.DeleteFunc(members, func(m membership.Member) bool {
-		// A refutation makes the core forget the silence, so a member that is silent again must be reported again.
+	// A refutation makes the core forget the silence, so a member that is silent again must be reported again. If the
+	// refutation came before the report, the core still waits for an answer, and must be told of this one.
+	var refuted []string
+	members = slices.DeleteFunc(members, func(m membership.Member) bool {
 		latest, up := incarnations[m.Name]
+		if latest > m.Incarnation {
+			refuted = append(refuted, m.Name)
+		}
 		return latest > m.Incarnation || !up && !c.node.Holds(m.Name)
 	})
+	if len(refuted) > 0 {
+		c.node.Tell(membership.RollCall{Answering: refuted})
+	}
+	return members
 }
 
 func (c *Contact) tellSilent(silent []membership.Member) {

@@ -145,10 +145,35 @@ func TestSilenceAfterARefutationIsReportedAgain(t *testing.T) {
 		}
 		cancel()
 		c.routines.Wait()
-		if got, want := fmt.Sprint(c.told), "[{[m0 m1] []} {[m0 m1] []}]"; got != want {
+		if got, want := fmt.Sprint(c.told), "[{[m0 m1] []} {[] [m0 m1]} {[m0 m1] []}]"; got != want {
 			t.Errorf("the core was told %s, want %s", got, want)
 		}
 	})
+}
+
+// The core keeps a silent member failed until it is told of an answer, whenever the member's refutation arrives.
+func TestEverySilenceIsTakenBack(t *testing.T) {
+	for refutation := time.Duration(0); refutation < 6*time.Second; refutation += 500 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			c := &cluster{ctx: ctx, members: 2}
+			c.silence(0)
+			contact := New(c, time.Second, 400*time.Millisecond)
+			contact.Doubt()
+			time.Sleep(refutation)
+			c.mu.Lock()
+			c.inc++
+			c.mu.Unlock()
+			time.Sleep(10 * time.Second)
+			c.silence(2)
+			time.Sleep(10 * time.Second)
+			cancel()
+			c.routines.Wait()
+			if got, want := fmt.Sprint(c.told), "[{[m0 m1] []} {[] [m0 m1]}]"; got != want {
+				t.Errorf("refutation after %v: the core was told %s, want %s", refutation, got, want)
+			}
+		})
+	}
 }
 
 // A node that is frozen again and again reads for a few hundredths of a second in between. That may be too short to find out who answers, but whatever it waits for
