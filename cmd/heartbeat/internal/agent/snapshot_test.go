@@ -278,23 +278,36 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 
 // A file of the first version that was promised opens for ever.
 func TestOldSnapshot(t *testing.T) {
-	data, err := os.ReadFile("../promises/testdata/old/members.snapshot")
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := decodeSnapshot(data)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := snapshot{
-		Node: "n1", Cluster: "old", Saved: time.Date(2026, 12, 18, 17, 41, 40, 0, time.UTC),
-		Members: []knownMember{
-			{Name: "n2", Addr: netip.MustParseAddrPort("127.77.0.2:47946"), State: "suspect"},
-			{Name: "n3", Addr: netip.MustParseAddrPort("127.77.0.3:47946"), State: "failed"},
+	at := netip.MustParseAddrPort
+	for file, want := range map[string]snapshot{
+		"members.snapshot": {
+			Node: "n1", Cluster: "old", Saved: time.Date(2026, 12, 18, 17, 41, 40, 0, time.UTC),
+			Members: []knownMember{
+				{Name: "n2", Addr: at("127.77.0.2:47946"), State: "suspect"},
+				{Name: "n3", Addr: at("127.77.0.3:47946"), State: "failed"},
+			},
 		},
-	}
-	if diff := cmp.Diff(want, got, cmpopts.EquateComparable(netip.AddrPort{})); diff != "" {
-		t.Errorf("the members differ (-want +got):\n%s", diff)
+		"next/members.snapshot": {
+			Node: "n1", Cluster: "samples", Saved: time.Date(2026, 12, 26, 3, 10, 21, 0, time.UTC), Left: true,
+			AsOf: time.Date(2026, 12, 26, 3, 10, 21, 92763389, time.UTC),
+			Members: []knownMember{
+				{Name: "n5", Addr: at("127.31.2.5:17946"), State: "alive"},
+				{Name: "n2", Addr: at("127.31.2.2:17946"), State: "failed", Since: 1798254617},
+			},
+			Departed: []knownMember{
+				{Name: "n3", Addr: at("127.31.2.3:17946"), State: "left", Since: 1798254618},
+				{Name: "n4", Addr: at("127.31.2.4:17946"), State: "left", Since: 1798254619, ForcedOut: true},
+			},
+		},
+	} {
+		data, err := os.ReadFile("../promises/testdata/old/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := decodeSnapshot(data)
+		if diff := cmp.Diff(want, got, cmpopts.EquateComparable(netip.AddrPort{})); err != nil || diff != "" {
+			t.Errorf("%s: %v; the members differ (-want +got):\n%s", file, err, diff)
+		}
 	}
 }
 
