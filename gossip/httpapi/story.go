@@ -43,15 +43,15 @@ func (s *story) say(format string, args ...any) {
 // heading says what is known now and by whom.
 func (s *story) heading(state string) {
 	m := s.why.Member
-	who := "says " + s.why.Node + ", by its clock"
+	who := "according to " + s.why.Node
 	if m.Local {
-		who = "as the node itself says, by its clock"
+		who = "according to the node itself"
 	}
 	inc := "incarnation not known yet"
 	if m.Incarnation != 0 {
 		inc = fmt.Sprintf("incarnation %d", m.Incarnation)
 	}
-	s.say("%s %s %s (%s), %s.", m.Name, state, moment(m.Since), inc, who)
+	s.say("%s %s %s (%s), %s. Times are from %s's clock.", m.Name, state, moment(m.Since), inc, who, s.why.Node)
 }
 
 // last is the latest case, or nil.
@@ -92,7 +92,7 @@ func (s *story) failure() {
 	case end.Kind == kindUnreliable:
 		s.say("It is running but unreliable: %s.", inWords(end))
 	case end.Via == membership.SourceMemory.String():
-		s.say("%s did not observe the failure: it learned of it from %s memory, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), whom(end.By))
+		s.say("%s did not observe the failure: it learned of it from %s records, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), whom(end.By))
 	case c == nil || c.end != end:
 		s.say("%s saw no accusation: another node reported the failure through memberlist.", s.why.Node)
 	default:
@@ -154,12 +154,12 @@ func (s *story) findings(c *caseInJournal) {
 	if c.end != nil {
 		waits, has = "had to wait", "had"
 	}
-	if in, last := inTime(c.Testimonies); len(in) > 0 {
+	if in := inTime(c.Testimonies); len(in) > 0 {
 		who, whose := "witness "+in[0], "its"
 		if len(in) > 1 {
 			who, whose = "witnesses "+words.List(in), "their"
 		}
-		s.say("Confirmed within %s by the %s, whose probes got no answer while most of %s control probes succeeded.", span(last), who, whose)
+		s.say("Confirmed by the %s, whose probes got no answer while most of %s control probes succeeded.", who, whose)
 	}
 	if n := len(c.Abstentions); n > 0 {
 		s.say("%s itself abstained %s: its control probes failed too, so the fault may be its own.", s.why.Node, words.Times(n))
@@ -177,7 +177,7 @@ func (s *story) findings(c *caseInJournal) {
 	if c.stalled != nil && !gone {
 		s.say("%s noted: %s.", s.why.Node, inWords(c.stalled))
 	}
-	if in, _ := inTime(c.Hearers); len(in) > 0 && !gone {
+	if in := inTime(c.Hearers); len(in) > 0 && !gone {
 		s.say("Its packets still reached %s after the accusation: it may only be slow, so a verdict %s as long as memberlist would.", words.List(in), waits)
 	}
 	if c.held != nil {
@@ -196,7 +196,7 @@ func (s *story) decision(c *caseInJournal) {
 		return
 	}
 	if c.silence != nil && c.end.Via == membership.SourceRule.String() {
-		s.say("That lasted for %s, memberlist's longest suspicion timeout; then %s held it failed.", took, s.why.Node)
+		s.say("That lasted for %s, memberlist's longest suspicion timeout; then %s declared it failed.", took, s.why.Node)
 		return
 	}
 	if c.HeldBack != nil {
@@ -294,7 +294,7 @@ func (s *story) left() {
 	if !s.why.Member.ForcedOut {
 		s.heading("left at")
 		if e != nil && e.Via == membership.SourceMemory.String() {
-			s.say("It left gracefully; %s learned that from %s memory.", s.why.Node, whose(e.By))
+			s.say("It left gracefully; %s learned that from %s records.", s.why.Node, whose(e.By))
 		} else {
 			s.say("It left gracefully; it did not fail.")
 		}
@@ -335,13 +335,13 @@ func (s *story) reservations() {
 }
 
 // inTime returns who spoke before the case ended, and when the last of them did.
-func inTime(said []Statement) (by []string, last time.Duration) {
+func inTime(said []Statement) (by []string) {
 	for _, st := range said {
 		if !st.Late {
-			by, last = append(by, st.By), max(last, afterOf(st))
+			by = append(by, st.By)
 		}
 	}
-	return by, last
+	return by
 }
 
 func afterOf(st Statement) time.Duration {
@@ -360,7 +360,7 @@ func moment(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000
 
 // span writes a duration with as many digits as tell something.
 func span(d time.Duration) string {
-	switch {
+	switch d = d.Round(time.Millisecond); {
 	case d < time.Second:
 		return fmt.Sprintf("%d ms", d.Milliseconds())
 	case d < 100*time.Second:

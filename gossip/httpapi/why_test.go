@@ -58,7 +58,7 @@ func TestWhyOfARealCrash(t *testing.T) {
 	if why.Detector != gossip.DetectorVerdicts || why.Case == nil || why.Case.Outcome != "verdict" || why.Case.Ended == nil || why.Case.Incarnation != why.Member.Incarnation {
 		t.Fatalf("%+v, case %+v", why, why.Case)
 	}
-	testified, _ := inTime(why.Case.Testimonies)
+	testified := inTime(why.Case.Testimonies)
 	if why.Rules.Quorum != 3 || len(testified) < 3 || len(why.Rules.Witnesses) != 4 || slices.Contains(why.Rules.Witnesses, "n5") {
 		t.Errorf("rules %+v, testimonies %v", why.Rules, testified)
 	}
