@@ -113,9 +113,9 @@ func (n *Node) SaveBoard() []byte { return n.boards.Save() }
 func (n *Node) RecallBoard(saved []byte) error {
 	earlier, err := board.DecodeSaved(saved)
 	if err != nil {
-		return fmt.Errorf("the saved board cannot be used: %w", err)
+		return fmt.Errorf("the saved gossiped state cannot be used: %w", err)
 	}
-	err = n.write("what was saved", func() error { return n.boards.Recall(earlier, uint8(SlotAnnouncement)) })
+	err = n.write("the saved entries", func() error { return n.boards.Recall(earlier, uint8(SlotAnnouncement)) })
 	if err == nil {
 		n.announced().Restored()
 	}
@@ -128,12 +128,12 @@ func (n *Node) RecallBoard(saved []byte) error {
 func (n *Node) AwaitBoard(ctx context.Context) (silent []string, err error) {
 	ctx, end, err := n.during(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("wait until all members have the board: %w", err)
+		return nil, fmt.Errorf("wait until all members have this node's gossiped state: %w", err)
 	}
 	defer end()
 	silent, err = n.boards.Await(ctx)
 	if errors.Is(err, ErrClosed) {
-		return nil, fmt.Errorf("wait until all members have the board: %w", ErrClosed)
+		return nil, fmt.Errorf("wait until all members have this node's gossiped state: %w", ErrClosed)
 	}
 	return silent, err
 }

@@ -59,7 +59,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}'
-          description: 'Run `systemctl status heartbeat` on the host. If the agent is running, check api.address and the token.'
+          description: 'Run `systemctl status heartbeat` on the host. If the agent is running, check api.read_address and the firewall.'
 
       - alert: HeartbeatFalseAlarms
         expr: quantile by (job) (0.5, increase(heartbeat_verdicts_overturned_total[1h])) > 3
@@ -127,7 +127,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Voter {{ $labels.subject }} cannot vote'
-          description: 'Leader election tolerates one failure less. `heartbeat status` shows the cause and the repair.'
+          description: 'Leader election tolerates one fewer failure. `heartbeat status` shows the cause and the repair.'
 
       - alert: HeartbeatJobFailed
         expr: max by (job, subject) (heartbeat_problem{code=~"job_failed|job_interrupted"})

@@ -475,8 +475,8 @@ consul:
 #data_dir: ""
 
 voters:
-  # Raft voters of a new cluster, for leader election. The agent bootstraps them
-  # when all have joined, but only if its data_dir has the file
+  # Initial Raft voters of a new cluster, for leader election. The agent
+  # bootstraps them when all have joined, but only if its data_dir has the file
   # bootstrap-voters, which it then deletes. "heartbeat init" creates that file
   # on the first host, so hosts that lose their state never form a second group.
   # Use "heartbeat lead voters" to change existing voters.
@@ -486,7 +486,7 @@ voters:
 leave:
   # Time limit for a graceful leave. Members that are not reached in time see a
   # failure instead. Keep it below the supervisor's stop timeout (docker stop:
-  # 10 s, systemd: 90 s).
+  # 10 s, heartbeat.service: 30 s).
   # Allowed: 100ms to 1m.
   #timeout: 5s
 
@@ -500,7 +500,7 @@ log:
   # Allowed: trace, debug, info, warn or error. [reload]
   #level: info
 
-  # Log format: console, json or auto. With auto, the agent uses console if
-  # stderr is a terminal and json otherwise.
+  # Format of log lines. With auto, the agent uses console if stderr is a
+  # terminal and json otherwise.
   # Allowed: auto, console or json.
   #format: auto

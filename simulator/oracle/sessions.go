@@ -135,7 +135,7 @@ func (j *Judge) excuse(observer, owner int) string {
 	case o.stopped.since(since) && back-o.stoppedAt >= max(agentAway, j.timing.Grace):
 		return fmt.Sprintf("%s had been stopped for %v", j.name(owner), max(agentAway, j.timing.Grace))
 	case broken:
-		return "there was no way to " + j.name(owner)
+		return "there was no network path to " + j.name(owner)
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ timeline:
 		{Release{At: 14 * time.Second, Observer: 3, Owner: 1, Client: 1}, "duplicate, because n3 already got the release"}, // the third one is forgotten
 		{Release{At: 62 * time.Second, Observer: 0, Owner: 2, Client: 0}, "wrong, because the client is connected and nothing kept n1 from knowing"},
 		{Release{At: 100 * time.Second, Observer: 0, Owner: 0, Client: 2}, "wrong, because the client is connected and nothing kept n1 from knowing"},
-		{Release{At: 125 * time.Second, Observer: 0, Owner: 3, Client: 0}, "unavoidable, because there was no way to n4"}, // and soon the client is gone
+		{Release{At: 125 * time.Second, Observer: 0, Owner: 3, Client: 0}, "unavoidable, because there was no network path to n4"}, // and soon the client is gone
 		{Release{At: 133 * time.Second, Observer: 0, Owner: 3, Client: 1}, "correct, because the host failed"},
 		{Release{At: 135 * time.Second, Observer: 0, Owner: 3, Client: 2}, "correct, because the host failed"},
 		{Release{At: 229 * time.Second, Observer: 0, Owner: 4, Client: 0}, "wrong, because the client is connected and nothing kept n1 from knowing"}, // the agent may be back soon

@@ -104,7 +104,7 @@ var catalog = map[string]entry{
 	"voter_failed": {severity: Warning, subject: "voter", perNode: true,
 		message: "voting has stopped on $nodes: $error", command: readLog, runOn: "$node"},
 	"voter_unreachable": {severity: Warning, subject: "voter", causes: []string{"voter_failed", "voter_state_lost"},
-		message: "voter $voter does not respond, so leader election tolerates one failure less",
+		message: "voter $voter does not respond, so leader election tolerates one fewer failure",
 		command: "heartbeat leads"},
 	"voter_state_lost": {severity: Warning, subject: "voter",
 		message: "voter $voter lost its Raft state and cannot vote until it is added again", command: "heartbeat leads"},

@@ -129,7 +129,7 @@ func (a *agent) saveLast() (lost error) {
 		switch {
 		case err == nil:
 		case cache:
-			a.log.Warn().Msgf("%v; %s stay as they were saved last", err, s.file.content)
+			a.log.Warn().Msgf("%v; the last saved copy of %s is unchanged", err, s.file.content)
 		default:
 			a.log.Error().Err(err).Msgf("%s were not saved at shutdown", s.file.content)
 			lost = errors.Join(lost, fmt.Errorf("%s was not saved, so the next start lacks its latest changes: %w", s.file.name, err))

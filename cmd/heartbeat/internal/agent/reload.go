@@ -77,7 +77,7 @@ func (a *agent) reloadOnSignal(ctx context.Context) {
 		return
 	}
 	if _, err := a.reload(ctx); err != nil {
-		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("the configuration is refused: nothing was changed")
+		a.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("the configuration was rejected: nothing was changed")
 	}
 }
 

@@ -139,7 +139,7 @@ func checkTags(t *testing.T, c *httpapi.Client, want map[string]string) {
 func TestABrokenConfigurationChangesNothing(t *testing.T) {
 	r := beginReloadable(t, "")
 	r.file2(t, "node: {name: n, tags: {zone: b}}\nlog: {format: json, level: debug}\nprobe: {intervall: 3}\n")
-	line := r.reload(t, "the configuration is refused")
+	line := r.reload(t, "the configuration was rejected")
 	problems, _ := line["problems"].([]any)
 	if len(problems) != 1 || !strings.Contains(fmt.Sprint(problems[0]), "agent.yaml:6:9") {
 		t.Errorf("problems = %v, want the place of the unknown key", problems)
@@ -151,7 +151,7 @@ func TestABrokenConfigurationChangesNothing(t *testing.T) {
 	if err := os.Remove(r.file); err != nil {
 		t.Fatal(err)
 	}
-	r.reload(t, "the configuration is refused")
+	r.reload(t, "the configuration was rejected")
 }
 
 func TestReloadReadsTheCertificateAnew(t *testing.T) {
@@ -181,7 +181,7 @@ func TestReloadReadsTheCertificateAnew(t *testing.T) {
 	if err := os.WriteFile(dir+"/cert.pem", []byte("broken"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.reload(t, "the configuration is refused")
+	r.reload(t, "the configuration was rejected")
 	if got := served(t, address); !slices.Equal(got, second) {
 		t.Error("a broken file has changed what is served")
 	}

@@ -33,7 +33,8 @@ func (a *app) initVerb() *cli.Command {
 			"encrypted, and local users other than root can only read. On the first host it creates\n" +
 			"the key, and prints the command for the other hosts:\n\n" +
 			"  heartbeat init --voters n1,n2,n3\n" +
-			"  ssh root@10.0.0.1 cat " + systemDataDir + "/keyring.json | heartbeat init --join 10.0.0.1\n\n" +
+			"  ssh root@10.0.0.1 cat " + systemDataDir + "/keyring.json |\n" +
+			"    heartbeat init --join 10.0.0.1\n\n" +
 			"It never replaces a key or a configuration that has been changed. See docs/tutorial.md.",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "voters", Usage: "on the first host: the `NAMES` of 1, 3 or 5 hosts that vote in leader elections, separated by commas"},

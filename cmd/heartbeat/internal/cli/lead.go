@@ -184,9 +184,9 @@ func (a *app) moveLead(c *cli.Context, api *httpapi.Client) error {
 	if err != nil {
 		return err
 	}
-	text := clean(lead.Holder) + " leads " + clean(name) + " now"
+	text := clean(lead.Holder) + " is now the leader of " + clean(name)
 	if lead.Holder == "" {
-		text = "nobody leads " + clean(name) + " yet"
+		text = clean(name) + " has no leader yet"
 		if len(lead.Waiting) > 0 {
 			text += "; the candidates are " + clean(strings.Join(lead.Waiting, ", "))
 		}

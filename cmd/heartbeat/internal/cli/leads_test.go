@@ -48,7 +48,7 @@ func TestLeads(t *testing.T) {
 		{"lead voters n1 --new --previous-lease 11m", agent, "", "1s to 10m", exitUsage},
 		{"lead voters n1 --lease 5s", agent, "", "need --new", exitUsage},
 		{"lead voters n1 --new --lease 1s", agent, "", "give 3s to 10m", exitUsage},
-		{"lead move db --to n2", agent, "n2 leads db now\n", "", 0},
+		{"lead move db --to n2", agent, "n2 is now the leader of db\n", "", 0},
 		{"lead held db", agent, "", "", 0},
 		{"lead held vip", agent, "", "", exitFailed},
 		{"lead run db", agent, "", "too few arguments: heartbeat lead run NAME -- COMMAND...", exitUsage},

@@ -16,7 +16,7 @@ func (a *app) simulateCompareVerb() *cli.Command {
 		Name: "compare", Usage: "compare settings, scenarios or engines using the same seeds", ArgsUsage: scenarioArg,
 		Description: "Each configuration is an arm, and the first --arm is the baseline. A single arm is\n" +
 			"compared with the unmodified scenario. The presets are memberlist (memberlist alone,\n" +
-			"with its own defaults), swim (memberlist without Lifeguard), verdicts (memberlist\n" +
+			"without partition healing or digests), swim (memberlist without Lifeguard), verdicts (memberlist\n" +
 			"with only heartbeat's failure detector added) and heartbeat (all defaults). An arm\n" +
 			"can also be another scenario; if it has the same steps, each seed produces the same\n" +
 			"crashes. Use at least 20 seeds, because with few seeds only very large differences\n" +

@@ -133,14 +133,14 @@ var table = bySection(slices.Concat(
 				have to exist. The configuration file can also list definitions itself, under services.instances.`},
 		{Key: "voters.bootstrap", Kind: "list", Bounds: "1, 3 or 5 node names",
 			Field: func(s *Settings) any { return (*voters)(&s.BootstrapVoters) },
-			Text: `Raft voters of a new cluster, for leader election. The agent bootstraps them when all have joined, but
-				only if its data_dir has the file bootstrap-voters, which it then deletes. "heartbeat init" creates that
-				file on the first host, so hosts that lose their state never form a second group. Use "heartbeat lead
-				voters" to change existing voters.`},
+			Text: `Initial Raft voters of a new cluster, for leader election. The agent bootstraps them when all have
+				joined, but only if its data_dir has the file bootstrap-voters, which it then deletes. "heartbeat init"
+				creates that file on the first host, so hosts that lose their state never form a second group. Use
+				"heartbeat lead voters" to change existing voters.`},
 		{Key: "leave.timeout", Kind: "duration", Bounds: "100ms to 1m", Default: "5s",
 			Field: func(s *Settings) any { return &s.Leave.Timeout },
 			Text: `Time limit for a graceful leave. Members that are not reached in time see a failure instead. Keep
-				it below the supervisor's stop timeout (docker stop: 10 s, systemd: 90 s).`},
+				it below the supervisor's stop timeout (docker stop: 10 s, heartbeat.service: 30 s).`},
 		{Key: "leave.rejoin", Kind: "bool", Default: "false",
 			Field: func(s *Settings) any { return &s.Leave.Rejoin },
 			Text: `Rejoin through the persisted members even after a graceful leave. If false, the next start uses
@@ -151,8 +151,7 @@ var table = bySection(slices.Concat(
 				them without changing this setting.`},
 		{Key: "log.format", Kind: "choice", Bounds: "auto, console or json", Default: "auto",
 			Field: func(s *Settings) any { return &s.Log.Format },
-			Text: `Log format: console, json or auto. With auto, the agent uses console if stderr is a terminal and
-				json otherwise.`},
+			Text:  `Format of log lines. With auto, the agent uses console if stderr is a terminal and json otherwise.`},
 	},
 ))
 

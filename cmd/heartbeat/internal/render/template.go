@@ -60,7 +60,7 @@ func (t *Template) Render(source Source) (Result, error) {
 	}
 	result := Result{Content: content}
 	if empty := slices.Sorted(maps.Keys(e.empty)); len(empty) > 0 {
-		problem := fmt.Sprintf("no instance of %s serves", strings.Join(empty, " or "))
+		problem := fmt.Sprintf("no instance of %s is serving", strings.Join(empty, " or "))
 		hint := fmt.Sprintf("to handle this in the template, write {{serving %q %q}}", empty[0], orEmpty)
 		if !data.hasOtherContent() {
 			return Result{}, errors.New(problem + ", so the file is unchanged; " + hint)

@@ -46,8 +46,8 @@ func TestTemplate(t *testing.T) {
 		{`{{index (serving "web") 2}}`, "", "out of range"},
 
 		{`{{range serving "db" "or-empty"}}x{{else}}none{{end}}`, "none", ""},
-		{`{{serving "admin"}}`, "", "no instance of admin serves, so the file is unchanged"},
-		{`{{serving "db"}}{{serving "cache"}}`, "", "cache or db serves, so the file is unchanged"},
+		{`{{serving "admin"}}`, "", "no instance of admin is serving, so the file is unchanged"},
+		{`{{serving "db"}}{{serving "cache"}}`, "", "cache or db is serving, so the file is unchanged"},
 		{`{{range serving "admin"}}{{.Addr}} {{.Weight}} {{end}}` + site(`{{.Addr}}`), "224.0.0.0:1 1 10.0.0.1:82", "placeholder"},
 		{`{{range serving "db"}}{{end}}{{len (serving "admin" "or-empty")}}`, "0", "placeholder"},
 

@@ -85,7 +85,7 @@ func Advise(in Input) Report {
 		cause cause
 		text  string
 	}{
-		{crashed, "crashed or restarted. That is no false positive."},
+		{crashed, "crashed or restarted. That is not a false positive."},
 		{pending, "is still failed or on probation, so the length of its absence is not known yet."},
 		{missing, "has not returned. No timeout would have covered that."},
 		{noQuorum, "was declared failed by memberlist's timeout, without a quorum. verdict.silence does not delay that " +
@@ -162,7 +162,7 @@ func (in Input) apply(rule rule, failures []*failure) (a Advice, ok bool) {
 			g[0].member, rule.state, length, times(len(g)), span(in.Now.Sub(in.From)), each))
 	}
 	if len(groups) > shown {
-		a.Evidence = append(a.Evidence, fmt.Sprintf("So were %d more members, for no longer.", len(groups)-shown))
+		a.Evidence = append(a.Evidence, fmt.Sprintf("The same happened to %d more members, whose absences were no longer.", len(groups)-shown))
 	}
 	value := (groups[0][0].away + margin + step - 1).Truncate(step)
 	if slices.ContainsFunc(slices.Concat(groups...), func(f *failure) bool { return f.failed.After(in.Started) }) {

@@ -54,7 +54,7 @@ func DecodeSaved(data []byte) (Saved, error) {
 	last, keys := aboutNumber, make(map[string]bool)
 	for _, slot := range s.Slots {
 		if int(slot.Number) <= last || slot.Number >= MaxSlots || slot.Kind == 0 || len(slot.Body) > MaxBody || keys[slot.Key] {
-			return Saved{}, fmt.Errorf("slot %d, of key %.40q, is not a valid saved entry", slot.Number, slot.Key)
+			return Saved{}, fmt.Errorf("saved entry %d (key %.40q) is not valid", slot.Number, slot.Key)
 		}
 		last, keys[slot.Key] = int(slot.Number), true
 	}

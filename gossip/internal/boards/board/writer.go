@@ -58,7 +58,7 @@ const (
 )
 
 // ErrNoSlot: all slots of a board are in use.
-var ErrNoSlot = errors.New("the board is full")
+var ErrNoSlot = errors.New("the gossiped state is full")
 
 // NewWriter returns the writer of a process of that life.
 func NewWriter(life uint32) *Writer {
