@@ -341,8 +341,8 @@ paths:
         name: name
         schema:
           type: string
-      - description: Opt-in event kinds, separated by commas; `lead` for leader changes, or `all`. IDs then have
-          the form `epoch-number.cursor`.
+      - description: Opt-in event kinds, separated by commas; `lead` for leader changes, `link` for link problems,
+          `pause` for pauses, or `all`. IDs then have the form `epoch-number.cursor`.
         in: query
         name: include
         schema:
@@ -1670,8 +1670,8 @@ paths:
       x-role: admin
   /v1/why/{name}:
     get:
-      description: The node knows its own probes and what it was told, but not which other witnesses abstained.
-        A name that is neither known nor in the journal gives 404 `no-such-member`.
+      description: The node knows its own probes and the reports that it received, but not which other witnesses
+        abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
       operationId: getWhyByName
       parameters:
       - in: path
@@ -1800,7 +1800,7 @@ components:
           type: string
         heard_before:
           description: When this node last recorded that a packet had arrived somewhere shortly before the accusation;
-            that entry's note says how shortly. The verdict waits for `verdict.patience` and `verdict.silence`.
+            that entry's note gives the interval. The verdict waits for `verdict.patience` and `verdict.silence`.
           format: date-time
           type: string
         hearers:
@@ -2644,8 +2644,8 @@ components:
           nullable: true
           type: integer
         id:
-          description: The run's name; empty if it has none. Of a named run before the last, only `id` and `state`
-            are known.
+          description: The run's name; empty if it has none. For an earlier named run, only `id` and `state` are
+            known.
           type: string
         node:
           description: The node that ran it.

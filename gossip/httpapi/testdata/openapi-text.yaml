@@ -16,8 +16,8 @@ routes:
   GET /v1/history: Get member states for the last hour. With a `data_dir`, the history survives restarts. A client that
     also reads the member list should resume events from the older of the two event IDs; changes that it already has
     then repeat with the same `at`.
-  GET /v1/why/{name}: Explain a member's state. The node knows its own probes and what it was told, but not which other
-    witnesses abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
+  GET /v1/why/{name}: Explain a member's state. The node knows its own probes and the reports that it received, but not
+    which other witnesses abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
   GET /v1/partitions: Group members by their view. The node asks each alive or suspect member for its digest, or a
     random sample of 512 in a larger cluster. This takes as long as a probe, or twice that if a member does not respond.
     Digests differ for a second or two after each change. Failed members are not asked, so each side of a partition
@@ -124,8 +124,8 @@ parameters:
   beat: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
   vitals: Also send `vitals` events when the node's health or round-trip times change, at most this often (`1s` to
     `1m`). They have no ID, and are sent when no other event is waiting. The first has all round-trip times.
-  include: Opt-in event kinds, separated by commas; `lead` for leader changes, or `all`. IDs then have the form
-    `epoch-number.cursor`.
+  include: Opt-in event kinds, separated by commas; `lead` for leader changes, `link` for link problems, `pause` for
+    pauses, or `all`. IDs then have the form `epoch-number.cursor`.
   level: Minimum severity, one of `debug`, `info` (the default), `warn` or `error`. It is independent of `log.level`.
   port: List all members with this port. With `service`, it replaces the instances' ports.
   service: List the instances of this service. Then `name` matches their nodes, `tag` matches their own tags, and
@@ -364,7 +364,7 @@ fields:
     hearers: Members that received its packets after the accusation. It may only be slow, so the verdict waits for
       memberlist's timeout.
     heard_before: When this node last recorded that a packet had arrived somewhere shortly before the accusation; that
-      entry's note says how shortly. The verdict waits for `verdict.patience` and `verdict.silence`.
+      entry's note gives the interval. The verdict waits for `verdict.patience` and `verdict.silence`.
     held_back: Since when memberlist's failure report has been held back.
   Statement:
     by: The member that reported it.
@@ -464,7 +464,7 @@ fields:
     run: The last run if the lead is a scheduled job; otherwise null.
     eligible: The only nodes that may lead; empty if the lead has no eligible set.
   LeadRun:
-    id: The run's name; empty if it has none. Of a named run before the last, only `id` and `state` are known.
+    id: The run's name; empty if it has none. For an earlier named run, only `id` and `state` are known.
     node: The node that ran it.
     term: The fencing token under which it started.
     attempt: Counts from 1.
