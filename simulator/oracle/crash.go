@@ -13,20 +13,22 @@ import (
 // noticed (or until the end of the crash), counts once: in Times, Already or Undetected.
 type Crash struct {
 	Node string `json:"node"`
-	// At and Until are when the crash begins and ends.
+	// At and Until are the start and end times of the crash.
 	At    Number `json:"at_s"`
 	Until Number `json:"until_s"`
-	// Times are, sorted, the times from the kill to each observer's verdict.
+	// Times are the detection times, from the kill to each observer's verdict, in ascending order.
 	Times []Number `json:"times_s"`
-	// Undetected counts observers without a verdict that listed the node to the end.
+	// Undetected counts observers that reached no verdict and still listed the node at the end of the crash.
 	Undetected int `json:"undetected"`
-	// Already counts observers without a verdict that did not list the node in the end: it was failed or left to
-	// them before the kill. They are part of no time.
+	// Already counts observers that reached no verdict and did not list the node at the end of the crash, because they
+	// had it as failed or left before the kill. They contribute no detection time.
 	Already int `json:"already"`
-	// Excused counts the other nodes, of which nothing could be expected.
+	// Excused counts the remaining nodes. They were stopped, paused or partitioned, and so were not expected to detect
+	// the crash.
 	Excused int `json:"excused"`
-	// First is the time of the first verdict, Majority that at which more than half of those that count in Times and
-	// Undetected have theirs, Full that of the last one when nobody is left, Spread Full minus First. null: never.
+	// First is the time from the kill to the first verdict. Majority is the time until more than half of the observers
+	// in Times and Undetected had reached a verdict, and Full the time until all of them had. Spread is Full minus
+	// First. A null value means never.
 	First    Number `json:"first_s"`
 	Majority Number `json:"majority_s"`
 	Full     Number `json:"full_s"`

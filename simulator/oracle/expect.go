@@ -15,12 +15,13 @@ import (
 
 // Outcome says whether one expectation holds.
 type Outcome struct {
-	// Expected is the expectation in words.
+	// Expected describes the expectation.
 	Expected string `json:"expected"`
 	Holds    bool   `json:"holds"`
-	// Text says in a plain sentence what was measured.
+	// Text describes the measured result in one sentence.
 	Text string `json:"text"`
-	// Seeds are those of the runs that break the expectation. Empty when it holds or is about all runs together.
+	// Seeds lists the seeds of the runs that violate the expectation. It is empty if the expectation holds, or applies
+	// to all runs together.
 	Seeds []uint64 `json:"seeds,omitempty"`
 }
 

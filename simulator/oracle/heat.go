@@ -13,19 +13,19 @@ const maxBuckets = 240
 
 // Heat says, over time, how many running observers hold each node failed.
 type Heat struct {
-	// Bucket is how long a bucket is: whole seconds, and such that there are at most 240.
+	// Bucket is the length of a bucket in whole seconds, chosen so that there are at most 240 buckets.
 	Bucket Number `json:"bucket_s"`
-	// Buckets is how many there are.
+	// Buckets is the number of buckets.
 	Buckets int `json:"buckets"`
-	// Rows are the nodes that somebody held failed at some time.
+	// Rows has one entry for each node that any observer considered failed at some time.
 	Rows []HeatRow `json:"rows"`
 }
 
 // HeatRow is one node's line in the heatmap.
 type HeatRow struct {
 	Node string `json:"node"`
-	// Steps are pairs of a bucket and the largest number of observers within it, which also holds for the buckets
-	// after it until the next step. Before the first step it is 0.
+	// Steps are pairs of a bucket index and the largest number of observers that considered the node failed in that
+	// bucket. The number also applies to the following buckets, until the next step. Before the first step it is 0.
 	Steps [][2]int `json:"steps"`
 }
 
@@ -119,14 +119,15 @@ func (h *heat) finish() Heat {
 
 // Band is a fault of the plan, or a node's being stopped, as spans of time to draw behind a heatmap.
 type Band struct {
-	// Kind is partition, link, pause, stall or stopped.
+	// Kind is partition, link, pause, stall, unwell or stopped.
 	Kind string `json:"kind"`
-	// Text says what it is, with the words of a scenario.
+	// Text describes the band in the terms of a scenario file.
 	Text string `json:"text"`
-	// Nodes are those paused, stalled or stopped. Partitions and links name theirs in Text only.
+	// Nodes lists the nodes that are paused, stalled or stopped, or whose service instance is unhealthy. Partitions and
+	// link faults name their nodes only in Text.
 	Nodes []string `json:"nodes,omitempty"`
-	// Spans are pairs of beginning and end. Spans less than a bucket of the heatmap apart are drawn as one, so there
-	// are at most as many as buckets.
+	// Spans are pairs of start and end times. Spans less than one heatmap bucket apart are merged, so there are at most
+	// as many spans as buckets.
 	Spans [][2]Number `json:"spans_s"`
 }
 

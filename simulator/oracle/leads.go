@@ -22,11 +22,12 @@ type Hold struct {
 // Led says who had a lead, by what each node believed of itself. What came and went at one moment does not count.
 type Led struct {
 	Lead string `json:"lead"`
-	// MostHolders is how many nodes had it at the same time, Holders who they were, and HeldAt when that began; of several such times the first.
+	// MostHolders is the largest number of simultaneous leaders. Holders names them, and HeldAt is when that period
+	// began. If there were several such periods, both describe the first.
 	MostHolders int      `json:"most_holders"`
 	Holders     []string `json:"holders"`
 	HeldAt      Number   `json:"held_at_s"`
-	// Unheld are the times for which nobody had it, sorted.
+	// Unheld lists the durations of the periods without a leader, in ascending order.
 	Unheld []Number `json:"unheld_s"`
 }
 

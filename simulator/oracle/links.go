@@ -23,10 +23,11 @@ type LinkReport struct {
 // string for each sender, with a character for each receiver: x for cut, u for UDP cut, t for TCP cut, l for lossy,
 // s for slow, - for a node that is stopped, and a period for none of these.
 type Links struct {
-	// At is the end of the longest network fault, or of the run.
+	// At is the end of the longest network fault, or the end of the run if there is no such fault.
 	At    Number   `json:"at_s"`
 	Nodes []string `json:"nodes"`
-	// True marks any loss and delay that a fault adds, also below the thresholds of the nodes.
+	// True is the actual state of the links. It marks any loss or delay that a fault adds, even below the nodes'
+	// reporting thresholds.
 	True     []string `json:"true"`
 	Reported []string `json:"reported"`
 }

@@ -8,14 +8,15 @@ import (
 
 // Load is what nodes sent and received.
 type Load struct {
-	// Samples is how many there were. Without any, nothing else here means anything.
+	// Samples is the number of traffic samples. If it is 0, the other load fields are meaningless.
 	Samples int `json:"samples"`
-	// NodeSeconds is the time from 0 to the end that nodes ran, added up over the nodes.
+	// NodeSeconds is the total running time of all nodes between time 0 and the end of the run.
 	NodeSeconds Number `json:"node_seconds"`
 	// UDP and TCP are the mean rates: all traffic divided by NodeSeconds.
 	UDP Rates `json:"udp"`
 	TCP Rates `json:"tcp"`
-	// PeakOut and PeakIn are over single samples: the bytes of one node, UDP and TCP together, within one sample.
+	// PeakOut and PeakIn are computed from individual samples. Each value is one node's byte rate in one sample, UDP
+	// and TCP combined.
 	PeakOut Peak `json:"peak_out"`
 	PeakIn  Peak `json:"peak_in"`
 }

@@ -8,54 +8,56 @@ type RunResult struct {
 	Nodes int    `json:"nodes"`
 	// End is when the run ended.
 	End Number `json:"end_s"`
-	// BrokenOff says why the run was broken off. When it is not empty, nothing else here was measured in full.
+	// BrokenOff is the reason why the run was aborted. If it is set, the run's other measurements are incomplete.
 	BrokenOff string `json:"broken_off,omitempty"`
 	// Joined is the time from the first start until every node listed every other as alive.
 	Joined Number `json:"joined_s"`
-	// Verdicts are the decisions of observers that a subject is failed.
+	// Verdicts counts how often one node (the observer) declared another (the subject) failed.
 	Verdicts Verdicts `json:"verdicts"`
-	// Accusations are nodes' own findings that another did not answer. The observer is the accuser.
+	// Accusations counts how often a node itself found that another node did not respond. The observer is the accuser.
 	Accusations Classes `json:"accusations"`
-	// Refutations counts the incarnations by which nodes refuted suspicions.
+	// Refutations counts the incarnations with which nodes refuted suspicions.
 	Refutations int `json:"refutations"`
-	// ViewChanges are changes of the state of a member in a node's view. What a newly started process learns when
-	// it first hears of a member is none.
+	// ViewChanges counts changes of a member's state in a node's view. A newly started process's first discovery of a
+	// member does not count.
 	ViewChanges Changes `json:"view_changes"`
-	// ListChanges are those among them by which a member enters or leaves the list of those that are up (alive or
-	// suspect).
+	// ListChanges counts the view changes in which a member enters or leaves the list of live (alive or suspect)
+	// members.
 	ListChanges Changes `json:"list_changes"`
-	// Crashes are the kills, in the order of time.
+	// Crashes has one entry for each kill, in chronological order.
 	Crashes []Crash `json:"crashes"`
-	// Convergence is about the time after the last action of the plan.
+	// Convergence describes how the views converged after the plan's last action.
 	Convergence Convergence `json:"convergence"`
-	// RunningAtEnd is how many nodes ran in the end.
+	// RunningAtEnd is the number of nodes running at the end of the run.
 	RunningAtEnd int `json:"running_at_end"`
-	// EndStates say as what nodes were seen in the end. Nodes that all others saw alive are left out.
+	// EndStates gives each node's final state as seen by the other running nodes. Nodes that all others saw as alive
+	// are omitted.
 	EndStates []EndState `json:"end_states"`
-	// HeldFailed are, for each node that ran in the end and held anybody failed, those that it held failed. Left
-	// out in clusters of more than 100 nodes.
+	// HeldFailed lists the nodes that each running node considered failed at the end of the run. Observers that
+	// considered no node failed have no entry. It is omitted for clusters of more than 100 nodes.
 	HeldFailed []HeldFailed `json:"held_failed,omitempty"`
 	Load       Load         `json:"load"`
-	// Processes are the real processes that ran in calm moments of both the first and the last third of the run; absent
-	// for virtual time, in which nodes are no processes.
+	// Processes gives the resource usage of each process that ran during quiet periods of both the first and the last
+	// third of the run. It is omitted for virtual time, where nodes are not processes.
 	Processes []Process `json:"processes,omitempty"`
-	// Services say how wrong the lists of who serves were; absent without services.
+	// Services describes how long service discovery results were wrong. It is omitted if the scenario has no services.
 	Services []Routed `json:"services,omitempty"`
-	// Leads say who had which lead; absent without leads.
+	// Leads describes the leaders of each lead (a named lease). It is omitted if the scenario has no leader elections.
 	Leads []Led `json:"leads,omitempty"`
-	// Sessions says how clients' sessions were released; absent without sessions.
+	// Sessions describes how client sessions were released. It is omitted if the scenario has no sessions.
 	Sessions *Released `json:"sessions,omitempty"`
-	// Links are the true and the reported faults of links; absent if there are none, or with more than 32 nodes.
+	// Links compares the actual link faults with those that the nodes reported. It is omitted if there are neither, or
+	// if the cluster has more than 32 nodes.
 	Links *Links `json:"links,omitempty"`
-	// CPU is the processor time that the run took, in all; 0 when the engine did not tell.
+	// CPU is the total CPU time of the run, or 0 if the engine did not report it.
 	CPU Number `json:"cpu_s"`
-	// Clock says how exact the times are; absent for virtual time, which is exact.
+	// Clock describes the accuracy of the measured times. It is omitted for virtual time, which is exact.
 	Clock *Clock `json:"clock,omitempty"`
 	// Heat is the heatmap.
 	Heat Heat `json:"heat"`
-	// Bands are the faults and stops of this run, to draw with the heatmap: other seeds pick other nodes.
+	// Bands are this run's faults and node stops, for display with the heatmap. Other seeds pick other nodes.
 	Bands []Band `json:"bands"`
-	// Examples are the first false alarms, at most 50.
+	// Examples are the first false positives, at most 50.
 	Examples []Example `json:"examples"`
 }
 
@@ -91,10 +93,10 @@ func (c *Classes) add(f finding) {
 // Verdicts count verdicts: one each time that an observer comes to hold a subject failed.
 type Verdicts struct {
 	Classes
-	// Late counts those among the true and the justified whose cause was over when they came.
+	// Late counts the true and justified verdicts that were reached after their cause had ended.
 	Late int `json:"late"`
-	// FalseSubjects counts the nodes about which there was any false alarm, FalseHealthySubjects those about which
-	// there was one while they were healthy.
+	// FalseSubjects counts the nodes that were the subject of at least one false positive. FalseHealthySubjects counts
+	// those that were the subject of one while healthy.
 	FalseSubjects        int `json:"false_subjects"`
 	FalseHealthySubjects int `json:"false_healthy_subjects"`
 }
@@ -102,10 +104,12 @@ type Verdicts struct {
 // Changes count changes of views.
 type Changes struct {
 	Total int `json:"total"`
-	// MostByObserver is the largest number in one node's view, WorstObserver the first such node; empty when 0.
+	// MostByObserver is the largest number of changes in one node's view. WorstObserver is the first node with that
+	// number, or empty if the number is 0.
 	MostByObserver int    `json:"most_by_observer"`
 	WorstObserver  string `json:"worst_observer,omitempty"`
-	// MostAboutSubject is the largest number about one node in all views, WorstSubject the first such node.
+	// MostAboutSubject is the largest number of changes about one node, summed over all views. WorstSubject is the
+	// first node with that number.
 	MostAboutSubject int    `json:"most_about_subject"`
 	WorstSubject     string `json:"worst_subject,omitempty"`
 }
@@ -113,24 +117,26 @@ type Changes struct {
 // Convergence is about when views became right. A node's view is right when it lists, as alive or suspect, exactly
 // the nodes that run.
 type Convergence struct {
-	// LastAction is when the plan's last action happened, 0 without any.
+	// LastAction is the time of the plan's last action, or 0 if the plan has no actions.
 	LastAction Number `json:"last_action_s"`
-	// First is the time from there to the first moment at which every running node's view was right.
+	// First is the time from the last action until the views of all running nodes were first correct.
 	First Number `json:"first_s"`
-	// Settled is the time from there to the moment from which on every running node's view was right until the end.
+	// Settled is the time from the last action until the views of all running nodes became correct for the rest of the
+	// run.
 	Settled Number `json:"settled_s"`
-	// WrongAtEnd counts, in the end, pairs of a running observer and a node about which it was wrong.
+	// WrongAtEnd counts the pairs of a running observer and a node for which the observer's final view was wrong.
 	WrongAtEnd int `json:"wrong_at_end"`
 }
 
 // EndState is how many of the other running nodes saw a node in which state in the end.
 type EndState struct {
-	Node     string `json:"node"`
-	Alive    int    `json:"alive"`
-	Suspect  int    `json:"suspect"`
-	Failed   int    `json:"failed"`
-	Left     int    `json:"left"`
-	Unlisted int    `json:"unlisted"` // never heard of, or removed
+	Node    string `json:"node"`
+	Alive   int    `json:"alive"`
+	Suspect int    `json:"suspect"`
+	Failed  int    `json:"failed"`
+	Left    int    `json:"left"`
+	// Unlisted counts observers that never learned of the node, or had removed it.
+	Unlisted int `json:"unlisted"`
 }
 
 // HeldFailed is whom one node held failed in the end, in the order of the nodes.
@@ -141,21 +147,22 @@ type HeldFailed struct {
 
 // Clock says how exact the times of a run in real time are.
 type Clock struct {
-	// Skew is the largest difference measured between a node's clock and the one that the timeline went by.
+	// Skew is the largest measured difference between a node's clock and the clock that drove the timeline.
 	Skew Number `json:"skew_s"`
-	// Step is how much that clock was set forward (or back: negative) during the run.
+	// Step is how far the timeline's clock was stepped during the run. A negative value is a step backward.
 	Step Number `json:"step_s"`
-	// Lag is the longest time from when an action was planned until it had taken effect. The oracle judges by the
-	// moment of the effect.
+	// Lag is the longest delay between an action's planned time and its effect. The oracle uses the time of the effect.
 	Lag Number `json:"lag_s"`
 }
 
 // Example is one false alarm.
 type Example struct {
-	At        Number `json:"at_s"`
-	Suspected Number `json:"suspected_s"` // when the suspicion behind it began
+	At Number `json:"at_s"`
+	// Suspected is the start time of the suspicion that led to the verdict.
+	Suspected Number `json:"suspected_s"`
 	Observer  string `json:"observer"`
 	Subject   string `json:"subject"`
 	Class     string `json:"class"`
-	Reason    string `json:"reason,omitempty"` // what the observer gave as its reason
+	// Reason is the observer's stated reason for the verdict.
+	Reason string `json:"reason,omitempty"`
 }

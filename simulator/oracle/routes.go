@@ -22,8 +22,9 @@ type Route struct {
 // Routed says for how long lists were wrong about instances of a service. Each time is that of one instance on the list of one node.
 type Routed struct {
 	Service string `json:"service"`
-	// Misrouted are the times for which a list held an instance that did not answer from there, Missing those for which it lacked one that would
-	// have; both sorted.
+	// Misrouted lists the durations for which a node listed an instance that was unhealthy or unreachable from that
+	// node. Missing lists the durations for which a node omitted a healthy, reachable instance. Both are in ascending
+	// order.
 	Misrouted []Number `json:"misrouted_s"`
 	Missing   []Number `json:"missing_s"`
 }

@@ -19,17 +19,19 @@ type Release struct {
 
 // Released says how sessions were released.
 type Released struct {
-	// Lost counts the sessions of machines that went off.
+	// Lost counts the sessions whose hosts lost power.
 	Lost int `json:"lost"`
-	// Never counts those among them that no node was told to release.
+	// Never counts the lost sessions for which no node got a release event.
 	Never int `json:"never"`
-	// Again counts those that nodes were told to release more than once.
+	// Again counts the lost sessions that had more than one release event.
 	Again int `json:"again"`
-	// Median is the median time from when a machine went off until a node was first told to release a session; null when none was.
+	// Median is the median time from a host's power loss to a session's first release event, or null if no lost session
+	// was released.
 	Median Number `json:"median_s"`
-	// Slowest is the longest such time.
+	// Slowest is the longest time from a host's power loss to a session's first release event.
 	Slowest Number `json:"slowest_s"`
-	// Wrong counts releases of sessions whose clients were there, at a node that the others could not take for gone.
+	// Wrong counts releases of sessions whose clients were still connected, at a node that the other nodes had no
+	// reason to consider down.
 	Wrong int `json:"wrong"`
 }
 

@@ -14,13 +14,13 @@ const confidence = 0.95
 type Summary struct {
 	Runs      int `json:"runs"`
 	BrokenOff int `json:"broken_off"`
-	// Counts are of events in a run.
+	// Counts summarizes the number of events per run.
 	Counts []CountSummary `json:"counts"`
-	// Shares are of runs in which something happened.
+	// Shares gives the fraction of runs in which each kind of event occurred.
 	Shares []ShareSummary `json:"shares"`
-	// Times are distributions of times over crashes, observers or runs.
+	// Times summarizes distributions of durations across crashes, observers or runs.
 	Times []TimeSummary `json:"times"`
-	// Levels are measured once a run.
+	// Levels summarizes values that are measured once per run.
 	Levels []LevelSummary `json:"levels"`
 }
 
@@ -40,11 +40,13 @@ func estimate(value float64, i stats.Interval) Estimate {
 type CountSummary struct {
 	Name  string `json:"name"`
 	Total int    `json:"total"`
-	// PerRun is the mean, with the exact interval of a Poisson count, widened by the dispersion when that is above 1.
+	// PerRun is the mean count per run, with an exact Poisson confidence interval. The interval is widened by the
+	// dispersion if that exceeds 1.
 	PerRun Estimate `json:"per_run"`
 	// Most is the largest count of any run.
 	Most int `json:"most"`
-	// Dispersion is the variance over runs divided by the mean. Well above 1, events come in bursts.
+	// Dispersion is the variance across runs divided by the mean. A value well above 1 means that events come in
+	// bursts.
 	Dispersion Number `json:"dispersion"`
 }
 
@@ -52,18 +54,18 @@ type CountSummary struct {
 type ShareSummary struct {
 	Name  string `json:"name"`
 	Count int    `json:"count"`
-	// Share is of the runs that were not broken off, with Wilson's interval.
+	// Share is Count as a fraction of the runs that were not aborted, with a Wilson score interval.
 	Share Estimate `json:"share"`
 }
 
 // TimeSummary is about times in seconds. What never happened is part of it, as infinity (null).
 type TimeSummary struct {
 	Name string `json:"name"`
-	// Values is how many times there are, Never how many of them are infinite.
+	// Values is the number of measured times. Never is how many of them are infinite.
 	Values int `json:"values"`
 	Never  int `json:"never"`
-	// P50 and P99 are percentiles over all values of all runs, with intervals by order statistics that treat runs,
-	// and not values, as independent. They are null, from 0 to null, when there are no values.
+	// P50 and P99 are percentiles of all values from all runs. Their confidence intervals use order statistics and
+	// treat runs, not values, as independent. If there are no values, each is null, with an interval from 0 to null.
 	P50 Estimate `json:"p50"`
 	P99 Estimate `json:"p99"`
 	Max Number   `json:"max"`
@@ -73,7 +75,8 @@ type TimeSummary struct {
 type LevelSummary struct {
 	Name string `json:"name"`
 	Unit string `json:"unit"`
-	// Mean, Least and Most are over the runs; Median has an interval by order statistics.
+	// Mean, Least and Most are the mean, minimum and maximum across runs. Median has a confidence interval based on
+	// order statistics.
 	Mean   Number   `json:"mean"`
 	Median Estimate `json:"median"`
 	Least  Number   `json:"least"`

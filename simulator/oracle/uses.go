@@ -23,18 +23,20 @@ type UseSample struct {
 // Process is what one process held while no fault disturbed it, early and late in the run.
 type Process struct {
 	Node string `json:"node"`
-	// Early and Late are medians over the calm moments of the first and of the last third of the run.
+	// Early and Late are the median resource usage in the first and the last third of the run. Only samples from quiet
+	// periods count: no fault is active, and the last action was at least 10s ago.
 	Early Use `json:"early"`
 	Late  Use `json:"late"`
 }
 
 // Use is what a process held.
 type Use struct {
-	// Samples is how many there were.
+	// Samples is the number of resource usage samples.
 	Samples     int    `json:"samples"`
 	Goroutines  Number `json:"goroutines"`
 	Descriptors Number `json:"descriptors"`
-	// Resident is the memory that the machine gave, Heap what Go's heap held of it, garbage included; in bytes.
+	// Resident is the process's resident memory, and Heap is the part used by the Go heap, including garbage. Both are
+	// in bytes.
 	Resident Number `json:"resident_bytes"`
 	Heap     Number `json:"heap_bytes"`
 }

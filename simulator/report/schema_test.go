@@ -133,9 +133,9 @@ func TestSchemaIsGeneratedFromTheTypes(t *testing.T) {
 	}
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	schema["title"] = "heartbeat simulation result"
-	schema["description"] = "Times are in seconds. A number of null is infinite: it never happened, or is not bounded."
+	schema["description"] = "Times are in seconds. A null number is infinite: the event never happened, or there is no bound."
 	schema["$defs"] = w.defs
-	schema["properties"].(object)["version"] = object{"const": result.Version, "description": "The version of the format. A reader refuses newer ones."}
+	schema["properties"].(object)["version"] = object{"const": result.Version, "description": "The format version. Readers reject newer versions."}
 	var want bytes.Buffer
 	enc := json.NewEncoder(&want)
 	enc.SetEscapeHTML(false)

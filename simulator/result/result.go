@@ -21,31 +21,30 @@ const Version = 1
 // Result is one scenario under one group of settings.
 type Result struct {
 	Version int `json:"version"`
-	// Scenario is what was run.
+	// Scenario describes the scenario that was run.
 	Scenario Scenario `json:"scenario"`
-	// Engine is virtual, netns or compose. Figures of different engines are
-	// not put into one table without naming them.
+	// Engine is virtual, netns or compose. A table that mixes results from different engines must name the engines.
 	Engine string `json:"engine"`
-	// Settings are all settings of the nodes, with the values they had.
+	// Settings lists all node settings with their effective values.
 	Settings map[string]string `json:"settings"`
-	// Seeds are the seeds asked for, in the notation of a scenario.
+	// Seeds are the requested seeds, in the syntax of a scenario file.
 	Seeds string `json:"seeds"`
-	// Command repeats the run.
+	// Command is the command line that repeats the run.
 	Command string `json:"command"`
-	// Partial tells that the run was interrupted: Runs holds what was
-	// finished, and no expectation can be called kept.
+	// Partial is true if the simulation was interrupted. Runs then contains only the finished runs, and no expectation
+	// passes.
 	Partial bool `json:"partial"`
-	// Machine is where it ran.
+	// Machine describes the host that ran the simulation.
 	Machine Machine `json:"machine"`
-	// Began is when, Wall how long it took, CPU the processor time of all runs.
+	// Began is the start time, Wall the elapsed wall-clock time, and CPU the total CPU time of all runs.
 	Began time.Time     `json:"began"`
 	Wall  oracle.Number `json:"wall_s"`
 	CPU   oracle.Number `json:"cpu_s"`
 	// Runs has one entry for each finished seed, in the order of the seeds.
 	Runs []oracle.RunResult `json:"runs"`
-	// Summary puts the runs together.
+	// Summary aggregates all runs.
 	Summary oracle.Summary `json:"summary"`
-	// Checks say of each expectation whether it holds.
+	// Checks reports whether each expectation holds.
 	Checks []oracle.Outcome `json:"checks"`
 }
 
@@ -55,16 +54,16 @@ type Scenario struct {
 	Description string `json:"description,omitempty"`
 	// Source is the file's text, before the overrides.
 	Source string `json:"source,omitempty"`
-	// Set are the overrides, as key=value.
+	// Set lists the overrides, as key=value.
 	Set []string `json:"set,omitempty"`
-	// Words explain what happens when.
+	// Words describes the timeline in prose.
 	Words string `json:"words"`
-	// Profile and Detector are those of the nodes.
+	// Profile and Detector are the nodes' settings profile and failure detector.
 	Profile  string `json:"profile,omitempty"`
 	Detector string `json:"detector,omitempty"`
-	// Changed are the settings on top of the profile, by name.
+	// Changed lists the settings that override the profile, by name.
 	Changed map[string]string `json:"changed,omitempty"`
-	// Nodes and End repeat the size and the length, for tables.
+	// Nodes and End repeat the cluster size and the run's duration, for use in tables.
 	Nodes int           `json:"nodes"`
 	End   oracle.Number `json:"end_s"`
 	// Bands are the faults of the first seed over time, for the heatmap.
@@ -77,7 +76,7 @@ type Machine struct {
 	Arch string `json:"arch"`
 	CPUs int    `json:"cpus"`
 	Go   string `json:"go"`
-	// Version is heartbeat's own.
+	// Version is the heartbeat version.
 	Version string `json:"version"`
 }
 

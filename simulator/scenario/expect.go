@@ -7,15 +7,15 @@ import "time"
 // Counts must hold in each run by itself. Times are taken over all runs together, so that percentiles mean
 // something. Everything counts from time 0 on, except Joined.
 type Expectation struct {
-	// FalseAlarms bounds verdicts about nodes that run and that the observer can reach.
+	// FalseAlarms bounds false positives: an observer declares a running, reachable node failed.
 	FalseAlarms *FalseAlarms `yaml:"false_alarms,choice"`
-	// Justified bounds verdicts about nodes that run but that the observer cannot reach.
+	// Justified bounds justified verdicts: an observer declares a running but unreachable node failed.
 	Justified *Justified `yaml:"justified,choice"`
-	// Detected bounds the time from the kill of a node to its verdict.
+	// Detected bounds the time from the kill of a node until it is declared failed.
 	Detected *Detected `yaml:"detected,choice"`
 	// Joined bounds the time from the first start until every node lists every other as alive.
 	Joined *Within `yaml:"joined,choice"`
-	// Converged bounds the time from the end of the last step until every running node's view is right.
+	// Converged bounds the time from the end of the last step until every running node's view is correct.
 	Converged *Within `yaml:"converged,choice"`
 	// StateAtEnd is the state in which nodes must be seen when the run ends.
 	StateAtEnd *StateAtEnd `yaml:"state_at_end,choice"`
@@ -25,11 +25,11 @@ type Expectation struct {
 	Suspicions *Count `yaml:"suspicions,choice"`
 	// Refutations bounds how often, in a run, any node refutes a suspicion about itself.
 	Refutations *Count `yaml:"refutations,choice"`
-	// Load bounds what nodes send.
+	// Load bounds the traffic that nodes send.
 	Load *LoadBounds `yaml:"load,choice"`
-	// Misrouted bounds for how long a node's list holds an instance that does not answer from there.
+	// Misrouted bounds how long a node lists a service instance that is unhealthy or unreachable from that node.
 	Misrouted *Routing `yaml:"misrouted,choice"`
-	// Missing bounds for how long a node's list lacks an instance that would answer from there.
+	// Missing bounds how long a node omits a service instance that is healthy and reachable from that node.
 	Missing *Routing `yaml:"missing,choice"`
 	// Holders bounds how many nodes consider themselves the leader at the same time.
 	Holders *Holding `yaml:"holders,choice"`
@@ -37,9 +37,9 @@ type Expectation struct {
 	Unheld *Vacancy `yaml:"unheld,choice"`
 	// Released bounds the release of sessions whose hosts lost power.
 	Released *Released `yaml:"released,choice"`
-	// Growth bounds by how much a process may grow from the first third of a run to the last.
+	// Growth bounds the increase in a process's resource usage from the first third of a run to the last.
 	Growth *Growth `yaml:"growth,choice"`
-	// NoVerdicts, always true, says that nobody declares anybody failed.
+	// NoVerdicts requires that no node is declared failed. The value must be true.
 	NoVerdicts bool `yaml:"no_verdicts,choice"`
 }
 
@@ -47,11 +47,12 @@ func (Expectation) choice() (what, where string) { return "expectation", "per en
 
 // FalseAlarms bounds verdicts about nodes that run and that the observer can reach.
 type FalseAlarms struct {
-	// Max is how many there may be in a run.
+	// Max is the maximum number of false positives per run.
 	Max int `yaml:"max,required"`
 	// About restricts the count to false positives about healthy or about frozen (paused or slow) nodes. Default: any.
 	About Health `yaml:"about"`
-	// Observers restricts the count to observers that are healthy, or frozen, themselves. Default: any.
+	// Observers restricts the count to false positives by healthy or by frozen (paused or slow) observers. Default:
+	// any.
 	Observers Health `yaml:"observers"`
 }
 
@@ -71,9 +72,9 @@ func (f *FalseAlarms) setDefaults() { f.About, f.Observers = Any, Any }
 
 // Justified bounds verdicts about nodes that run but that the observer cannot reach.
 type Justified struct {
-	// Min is how many there must be in a run.
+	// Min is the minimum number of justified verdicts per run.
 	Min int `yaml:"min"`
-	// Max is how many there may be in a run. Default: no limit.
+	// Max is the maximum number of justified verdicts per run. Default: no limit.
 	Max *int `yaml:"max"`
 }
 
@@ -82,7 +83,7 @@ type Justified struct {
 type Detected struct {
 	// Nodes are the nodes that must be detected. Default: all that were killed.
 	Nodes Targets `yaml:"nodes,alias=node"`
-	// By says whose verdicts count. Default: all-live.
+	// By selects the observers whose verdicts count. Default: all-live.
 	By By `yaml:"by"`
 	// P50 is the limit for the median.
 	P50 time.Duration `yaml:"p50"`
@@ -117,9 +118,9 @@ type Within struct {
 
 // StateAtEnd says as what nodes must be seen when the run ends, by every node that runs then.
 type StateAtEnd struct {
-	// Nodes are the nodes seen.
+	// Nodes are the nodes whose final state is checked.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
-	// Is is the state in which they are seen.
+	// Is is the state that these nodes must have in every running node's view.
 	Is State `yaml:"is,required"`
 }
 
@@ -140,13 +141,13 @@ func (State) values() []string {
 
 // PerNode bounds a count for each node by itself.
 type PerNode struct {
-	// MaxPerNode is how many there may be for any one node in a run.
+	// MaxPerNode is the maximum count for any one node in a run.
 	MaxPerNode int `yaml:"max_per_node,required"`
 }
 
 // Count bounds a count over all nodes.
 type Count struct {
-	// Max is how many there may be in a run.
+	// Max is the maximum count per run.
 	Max int `yaml:"max,required"`
 }
 
@@ -155,9 +156,9 @@ type Count struct {
 type LoadBounds struct {
 	// Only counts one protocol: udp or tcp. Default: both together.
 	Only Protocol `yaml:"only"`
-	// PacketsPerNodeSecond bounds the packets: datagrams for UDP, writes for TCP.
+	// PacketsPerNodeSecond bounds the packets sent per node per second: datagrams for UDP, writes for TCP.
 	PacketsPerNodeSecond *Limit `yaml:"packets_per_node_second"`
-	// BytesPerNodeSecond bounds the bytes of their payload.
+	// BytesPerNodeSecond bounds the payload bytes sent per node per second.
 	BytesPerNodeSecond *Limit `yaml:"bytes_per_node_second"`
 }
 

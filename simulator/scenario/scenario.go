@@ -30,21 +30,21 @@ const afterLastStep = 60 * time.Second
 type Scenario struct {
 	// Version of the file format. It is 1.
 	Version int `yaml:"version,required"`
-	// Name identifies the scenario in reports: lower-case letters, digits and dashes, at most 64.
+	// Name identifies the scenario in reports: at most 64 lowercase letters, digits and dashes.
 	Name string `yaml:"name,required"`
-	// Description says what the scenario shows, for people.
+	// Description tells readers what the scenario demonstrates.
 	Description string `yaml:"description"`
 	// Cluster describes the nodes and their settings.
 	Cluster Cluster `yaml:"cluster,required"`
 	// Network describes every link while there is no fault. Default: instant and lossless.
 	Network Network `yaml:"network"`
-	// Seeds are the runs: one run a seed. Default: 1.
+	// Seeds are the random seeds, with one run per seed. Default: 1.
 	Seeds Seeds `yaml:"seeds"`
 	// Timeline lists the faults, in any order.
 	Timeline []Step `yaml:"timeline"`
-	// Duration is how long the run goes on after time 0. Default: 60 s after the last step is over.
+	// Duration is the length of the run after time 0. Default: until 60s after the last step ends.
 	Duration time.Duration `yaml:"duration"`
-	// Expect lists what must hold. Counts must hold in every run; times are taken over all runs together.
+	// Expect lists the expectations. Counts must hold in every run; times are taken over all runs together.
 	Expect []Expectation `yaml:"expect"`
 
 	check checks
@@ -57,31 +57,34 @@ type Cluster struct {
 	Nodes int `yaml:"nodes,required"`
 	// Profile is the set of defaults that the nodes start from: lan, wan or local. Default: lan.
 	Profile Profile `yaml:"profile"`
-	// Detector decides when a member is failed. Default: verdicts.
+	// Detector is the failure detector: verdicts or memberlist. Default: verdicts.
 	Detector string `yaml:"detector"`
-	// Encryption gives all nodes one common key.
+	// Encryption encrypts gossip with a key that all nodes share.
 	Encryption bool `yaml:"encryption"`
 	// Settings overrides settings of the nodes, by name, on top of the profile.
 	Settings map[string]string `yaml:"settings"`
-	// Services says which nodes have an instance of which service, such as {web: n1..n6}. At most 8.
+	// Services lists the nodes that run an instance of each service, such as {web: n1..n6}. At most 8 services.
 	Services map[string]Targets `yaml:"services"`
-	// Leads lists the voters and candidates of leader elections. Time 0 is when every lead has a leader.
+	// Leads lists the voters and candidates of leader elections. A lead is a named lease, and its holder is the leader.
+	// Time 0 is not reached until every lead has a leader.
 	Leads Leads `yaml:"leads"`
-	// Sessions says which sessions clients keep at the nodes. Default: none.
+	// Sessions describes the client sessions on each node. Default: none.
 	Sessions Sessions `yaml:"sessions"`
 	// Join says how the nodes start.
 	Join Join `yaml:"join"`
-	// Warmup is the quiet time between the moment at which every node lists every other as alive and time 0. Default: 5s.
+	// Warmup is the idle time before time 0. It starts when every node lists every other as alive. Default: 5s.
 	Warmup time.Duration `yaml:"warmup"`
 }
 
 // Join says how the nodes start and find each other.
 type Join struct {
-	// Within is the time over which the starts are spread, drawn evenly by the seed. Default: 1s.
+	// Within is the period over which node starts are spread, uniformly at random by the run's seed. Default: 1s.
 	Within time.Duration `yaml:"within"`
-	// Seeds is how many nodes, from n1 on, start first and are the others' seeds. Default: 1.
+	// Seeds is the number of seed nodes, counted from n1. They start first, and the others join through them. Default:
+	// 1.
 	Seeds int `yaml:"seeds"`
-	// Timeout is how long after the first start the nodes may take to agree, or the run is aborted. Default: 10m.
+	// Timeout is how long the cluster may take to form after the first start. The run is aborted if it takes longer.
+	// Default: 10m.
 	Timeout time.Duration `yaml:"timeout"`
 	// Converged skips joining in virtual time: every node is given the full member list. Joining takes most of the CPU
 	// time of a large run. Real engines ignore this key.
@@ -92,7 +95,7 @@ type Join struct {
 type Network struct {
 	// Latency is the time a packet takes, one way.
 	Latency time.Duration `yaml:"latency"`
-	// Jitter varies the latency evenly by up to this much in either direction. At most the latency.
+	// Jitter varies the latency uniformly by up to this much in either direction. It must not exceed the latency.
 	Jitter time.Duration `yaml:"jitter"`
 	// Loss is the share of packets lost, each way, independently.
 	Loss Fraction `yaml:"loss"`

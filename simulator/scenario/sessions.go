@@ -10,7 +10,7 @@ import (
 // Sessions says which sessions clients keep at the nodes. A client stays at its node, and opens its session there again when the node does not know it
 // any more. It is gone for good once its node's machine has gone off.
 type Sessions struct {
-	// Each is how many clients each node has.
+	// Each is the number of clients per node.
 	Each int `yaml:"each,required"`
 	// Beat is the keepalive interval. Default: a third of the ttl.
 	Beat time.Duration `yaml:"beat"`
@@ -33,9 +33,9 @@ func (s Sessions) explain(b *strings.Builder) {
 
 // Released bounds the release of sessions whose hosts lost power.
 type Released struct {
-	// Within is the longest that it may take from the moment at which the machine goes off until a node is told to release the session.
+	// Within is the time limit from a host's power loss until a node gets the session's release event.
 	Within time.Duration `yaml:"within,required"`
-	// By, with the value one, allows no second release of a session. Default: any number.
+	// By, if set to one, forbids duplicate releases of a session. Default: any number of releases.
 	By Releasers `yaml:"by"`
 	// Wrong is how many sessions of connected clients may be released in a run. Default: no limit.
 	Wrong *int `yaml:"wrong"`

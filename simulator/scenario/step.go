@@ -9,20 +9,21 @@ import "time"
 type Step struct {
 	// At is when the fault starts, counted from time 0.
 	At time.Duration `yaml:"at,required"`
-	// For is how long it lasts. When it is over the fault is gone.
+	// For is how long the fault lasts before it is removed.
 	For time.Duration `yaml:"for"`
 	// Flap turns a lasting fault on and off for the duration of the step.
 	Flap *Flap `yaml:"flap"`
 	// Every repeats the step at this interval. Randomly chosen nodes are chosen again each time.
 	Every time.Duration `yaml:"every"`
-	// Times is how often the step happens in all, with Every: 2 to 10000.
+	// Times is the total number of times that a step with Every runs: 2 to 10000.
 	Times int `yaml:"times"`
 
-	// Partition cuts the network into parts.
+	// Partition splits the network into groups that cannot reach each other.
 	Partition *Partition `yaml:"partition,choice"`
-	// Link makes links worse, or cuts them, in one direction or both.
+	// Link degrades or cuts links, in one direction or both.
 	Link *LinkFault `yaml:"link,choice"`
-	// Pause freezes nodes: no packet is read or sent while their timers run on. What arrives is read when the pause is over.
+	// Pause pauses nodes: they neither read nor send packets, while their timers keep running. Queued packets are read
+	// when the pause ends.
 	Pause *Pause `yaml:"pause,choice"`
 	// Stall makes nodes slow: each packet waits before it is read, while timers run and sending works.
 	Stall *Stall `yaml:"stall,choice"`
@@ -32,7 +33,7 @@ type Step struct {
 	Kill *Crash `yaml:"kill,choice"`
 	// Start starts stopped nodes, which then join again.
 	Start *NodeChange `yaml:"start,choice"`
-	// Leave makes nodes leave gracefully and stop. A frozen node cannot: it just stops.
+	// Leave makes nodes leave gracefully and stop. A paused node cannot leave, so it just stops.
 	Leave *NodeChange `yaml:"leave,choice"`
 	// Restart stops nodes and starts them again.
 	Restart *Restart `yaml:"restart,choice"`
@@ -42,24 +43,25 @@ func (Step) choice() (what, where string) { return "fault", "per step" }
 
 // Flap makes a fault come and go: it is on for Down, then off for Up, and so on, beginning with on.
 type Flap struct {
-	// Down is how long the fault is on each time.
+	// Down is how long the fault is active in each cycle.
 	Down time.Duration `yaml:"down,required"`
-	// Up is how long it is off in between.
+	// Up is how long the fault is inactive in each cycle.
 	Up time.Duration `yaml:"up,required"`
 }
 
 // Partition cuts the network into parts. Nodes in different parts do not reach each other; packets vanish
 // silently. What shapes leave open is drawn by the seed.
 type Partition struct {
-	// Shape says how the network is cut. Default: groups where groups are given, with via a bridge.
+	// Shape selects how the network is partitioned. Default: bridge if via is set, otherwise groups if groups is set.
 	Shape Shape `yaml:"shape"`
-	// Groups are the parts, for the shapes groups and bridge: a list of lists of names. Nodes in no group form one more part (groups only).
+	// Groups lists the sides of the partition for the shapes groups and bridge, each as a list of node names. With the
+	// shape groups, all remaining nodes form one more group.
 	Groups []Targets `yaml:"groups"`
-	// Via are the nodes that see both sides of a bridge.
+	// Via lists the bridge nodes, which can reach both sides.
 	Via Targets `yaml:"via"`
-	// Nodes are those that the shape isolate cuts off, each from everybody. Default: one.
+	// Nodes are the nodes that the shape isolate cuts off, each from all other nodes. Default: one.
 	Nodes Targets `yaml:"nodes,alias=node"`
-	// Only restricts the cut to one protocol: udp or tcp.
+	// Only restricts the partition to one protocol: udp or tcp.
 	Only Protocol `yaml:"only"`
 }
 
@@ -112,7 +114,7 @@ func (p Protocol) covers(q Protocol) bool { return p == "" || p == q }
 type LinkFault struct {
 	// From are the senders.
 	From Targets `yaml:"from,required"`
-	// To are the receivers. When the seed picks them, it picks among those not in From.
+	// To are the receivers. Random selection excludes the nodes in From.
 	To Targets `yaml:"to,required"`
 	// Both applies the fault in both directions.
 	Both bool `yaml:"both"`
@@ -124,7 +126,7 @@ type LinkFault struct {
 	Loss Fraction `yaml:"loss"`
 	// Delay is added to the latency.
 	Delay time.Duration `yaml:"delay"`
-	// Jitter is added to the network's jitter. The two together are at most latency and delay together.
+	// Jitter is added to the network's jitter. The sum must not exceed latency plus delay.
 	Jitter time.Duration `yaml:"jitter"`
 	// Duplicate is the share of UDP packets that arrive twice.
 	Duplicate Fraction `yaml:"duplicate"`
@@ -136,18 +138,18 @@ type LinkFault struct {
 
 // Pause freezes nodes.
 type Pause struct {
-	// Nodes are the nodes to freeze. When the seed picks them, it picks among those that run.
+	// Nodes are the nodes to pause. Random selection picks only running nodes.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
-	// Machine freezes the whole host, like a suspended virtual machine: packets to it are lost and connections time
-	// out. Otherwise only the process stops, and its kernel still accepts connections.
+	// Machine pauses the whole host, like a suspended virtual machine: packets to it are lost and connections time out.
+	// Otherwise only the process is paused, and its kernel still accepts connections.
 	Machine bool `yaml:"machine"`
 }
 
 // Stall makes nodes read late.
 type Stall struct {
-	// Nodes are the slow nodes. When the seed picks them, it picks among those that run.
+	// Nodes are the slow nodes. Random selection picks only running nodes.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
-	// Late is how long each packet waits before it is read, drawn evenly from a range such as 500ms..2.5s.
+	// Late is how long each packet waits before it is read, drawn uniformly from a range such as 500ms..2.5s.
 	Late DurationRange `yaml:"late,required"`
 }
 
@@ -155,38 +157,40 @@ type Stall struct {
 type Unwell struct {
 	// Service is one of the cluster's services.
 	Service string `yaml:"service,required"`
-	// Nodes are those whose instance is unhealthy. When the seed picks them, it picks among those that have one.
+	// Nodes are the nodes whose instance becomes unhealthy. Random selection picks only nodes that have an instance of
+	// the service.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
 }
 
 // Crash stops nodes without a goodbye.
 type Crash struct {
-	// Nodes are the nodes to kill. When the seed picks them, it picks among those that run.
+	// Nodes are the nodes to kill. Random selection picks only running nodes.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
-	// Stagger is the time from one node to the next. Default: all at once.
+	// Stagger is the delay between nodes. Default: all at once.
 	Stagger time.Duration `yaml:"stagger"`
-	// Machine powers off the whole host, which then no longer refuses packets or connections. Otherwise only the process
-	// ends. A node that is started again has its machine back.
+	// Machine powers off the whole host, so packets and connections are silently dropped instead of refused. Otherwise
+	// only the process exits. Starting the node again also powers its host back on.
 	Machine bool `yaml:"machine"`
 }
 
 // NodeChange starts nodes, or lets them leave.
 type NodeChange struct {
-	// Nodes are the nodes concerned. When the seed picks them, it picks among those for which it makes a difference.
+	// Nodes are the nodes that start or leave. Random selection picks only stopped nodes for start, and only running
+	// nodes for leave.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
-	// Stagger is the time from one node to the next. Default: all at once.
+	// Stagger is the delay between nodes. Default: all at once.
 	Stagger time.Duration `yaml:"stagger"`
 }
 
 // Restart stops nodes and starts them again.
 type Restart struct {
-	// Nodes are the nodes to restart. When the seed picks them, it picks among those that run.
+	// Nodes are the nodes to restart. Random selection picks only running nodes.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
-	// Stagger is the time from one node to the next. Default: all at once.
+	// Stagger is the delay between nodes. Default: all at once.
 	Stagger time.Duration `yaml:"stagger"`
 	// Down is how long each node is stopped.
 	Down time.Duration `yaml:"down,required"`
-	// Graceful lets each node leave first, instead of being killed.
+	// Graceful makes each node leave the cluster instead of being killed.
 	Graceful bool `yaml:"graceful"`
 }
 
