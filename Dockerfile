@@ -1,8 +1,8 @@
-# The static binary is built first (make image), so that no base image and no
-# network is needed. 65532 is no user of the host.
+# Build the static binary first (make image). The image build then needs no base image and no network access.
+# UID 65532 does not belong to any user on the host.
 FROM scratch
 COPY bin/image/heartbeat /heartbeat
-# Empty directories that volumes inherit their owner from.
+# Volumes mounted on these empty directories inherit their owner.
 COPY --chown=65532:65532 bin/image/empty /data
 COPY --chown=65532:65532 bin/image/empty /keys
 USER 65532:65532

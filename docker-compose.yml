@@ -1,33 +1,30 @@
-# Two clusters in one file, for docker-compose 1.29 and `docker compose` v2. Build
-# the image first: make image.
+# This file defines two clusters, for docker-compose 1.29 and `docker compose` v2. Build the image first: make image.
 #
-# n1 to n5 are a cluster to use: five nodes that join through n1.
+# n1 to n5 are a regular cluster: five nodes that join through the seeds n1 and n2.
 #
-#   make compose-up      start and wait until all see each other
-#   make compose-down    stop and remove everything, keys included
+#   make compose-up      start the nodes and wait until they all see each other
+#   make compose-down    stop and remove everything, including the keys
 #
-# net1 to net5 and sim1 to sim5 are a cluster to break: five sidecars do faults
-# to five agents while a scenario runs, see docs/reference/compose.md.
+# net1 to net5 and sim1 to sim5 are a cluster for fault injection: five sidecars inject faults into five agents while a
+# scenario runs. See docs/reference/compose.md.
 #
 #   docker-compose run --rm simulate halves
 #
-# Whoever wants the first alone names its services, as make does: up -d n1 n2 n3
-# n4 n5. The second has no profile, since docker-compose 1.29 does not start what
-# the dependencies of a service depend on when it has one.
+# To start only the first cluster, name its services, as make does: docker-compose up -d n1 n2 n3 n4 n5. The second
+# cluster has no Compose profile, because docker-compose 1.29 does not start indirect dependencies that have one.
 #
-# Environment, for a second project beside the first (docker-compose -p NAME):
+# Environment variables, for example to run a second copy of this project (docker-compose -p NAME):
 #
-#   HB_IMAGE   the image, default heartbeat:local
-#   HB_SUBNET  first three bytes of the addresses, default 172.30.79: gossip has
-#              the lower half, control the upper one
-#   HB_PORTS   all but the last digit of the API's ports on the host's loopback,
-#              default 1798: n1 answers at 127.0.0.1:17981
-#   HB_REPORTS directory of the reports, default ./reports
-#   HB_USER    UID:GID that the reports shall belong to, default 0:0
+#   HB_IMAGE   image name, default heartbeat:local
+#   HB_SUBNET  first three octets of all addresses, default 172.30.79; the gossip network uses the lower half of the
+#              subnet, and the control network the upper half
+#   HB_PORTS   API ports on the host's loopback interface, without the last digit, default 1798; n1 then listens on
+#              127.0.0.1:17981
+#   HB_REPORTS report directory, default ./reports
+#   HB_USER    UID:GID that owns the reports, default 0:0
 #
-# Each node is a service of its own with a fixed address in the gossip network,
-# so that something else can own a node's network namespace and the agent join
-# it with network_mode.
+# Each node is a separate service with a fixed address in the gossip network, so that another container can own the
+# node's network namespace and the agent can join it with network_mode.
 
 x-node: &node
   image: ${HB_IMAGE:-heartbeat:local}
@@ -40,36 +37,36 @@ x-node: &node
     HEARTBEAT_CLUSTER_SEEDS: n1,n2
     HEARTBEAT_NETWORK_BIND: 0.0.0.0
     HEARTBEAT_ENCRYPTION_KEYRING: /keys/keyring.json
-    # The API listens on all addresses of the container, so it demands a token.
+    # The API listens on all addresses of the container, so it requires a token.
     HEARTBEAT_API_ADDRESS: 0.0.0.0:7980
     HEARTBEAT_API_TOKEN_FILE: /keys/token
     # For the CLI inside the container: docker-compose exec n1 /heartbeat members
     HEARTBEAT_ADDRESS: 127.0.0.1:7980
     HEARTBEAT_TOKEN_FILE: /keys/token
 
-# What a container of the simulated cluster may not do.
+# Restrictions for the simulated cluster's containers.
 x-confined: &confined
   image: ${HB_IMAGE:-heartbeat:local}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # A probe every few seconds in each container would disturb what is measured.
+  # A health check every few seconds in each container would disturb the measurements.
   healthcheck: {disable: true}
 
-# A sidecar owns a node's network and process namespaces, and does the faults.
+# A sidecar owns a node's network and PID namespaces, and injects the faults.
 x-net: &net
   <<: *confined
   command: ["fault-agent"]
   restart: always
-  user: "0:0" # capabilities are for root alone
+  user: "0:0" # only root gets the added capabilities
   cap_add: [NET_ADMIN, KILL]
   depends_on:
     simulate-keys: {condition: service_completed_successfully}
   volumes: ["sidecar-token:/secrets:ro"]
 
-# The agent beside it. It waits at the gate for the sidecar to let it go, after
-# each of its ends anew, in the same container: Docker would wait longer and
-# longer before it restarts one whose agent is killed every few seconds.
+# The agent that is paired with a sidecar. `fault gate` waits until the sidecar allows the agent to start, and waits
+# again after each exit. The container keeps running, because Docker's restart backoff would keep growing if the agent
+# were killed every few seconds.
 x-sim: &sim
   <<: *confined
   command: ["fault", "gate", "--again", "--", "/heartbeat", "agent"]
@@ -80,16 +77,15 @@ x-sim-environment: &sim-environment
   HEARTBEAT_CLUSTER_SEEDS: ${HB_SUBNET:-172.30.79}.21,${HB_SUBNET:-172.30.79}.22
   HEARTBEAT_API_TOKEN_FILE: /secrets/token
   HEARTBEAT_FAULT_TOKEN_FILE: /secrets/token
-  # For the CLI inside the container, beside HEARTBEAT_ADDRESS.
+  # For the CLI inside the container, together with HEARTBEAT_ADDRESS.
   HEARTBEAT_TOKEN_FILE: /secrets/token
-  # Each life of an agent begins with nothing.
+  # No state is persisted across agent restarts.
   HEARTBEAT_DATA_DIR: ""
   HEARTBEAT_LOG_FORMAT: console
   GOMAXPROCS: "1" # five agents share the machine, as elsewhere in the simulator
 
 services:
-  # Makes the encryption key and the API token once, in a volume that only the
-  # nodes see.
+  # Generates the encryption key and the API token once, in a volume that is shared only with the nodes.
   keys:
     image: ${HB_IMAGE:-heartbeat:local}
     command: ["keygen", "--if-missing", "--keyring", "/keys/keyring.json", "--token", "/keys/token"]
@@ -127,8 +123,8 @@ services:
     networks: {gossip: {ipv4_address: "${HB_SUBNET:-172.30.79}.15"}}
     ports: ["127.0.0.1:${HB_PORTS:-1798}5:7980"]
 
-  # One token for the sidecars and the agents' APIs, in a volume for each kind
-  # of user: a file that others can read is refused.
+  # Generates one token for the sidecars and the agents' APIs. Each kind of user gets a copy in its own volume, because
+  # heartbeat rejects a token file that other users can read.
   simulate-keys:
     <<: *confined
     command: ["keygen", "--if-missing", "--token", "/sidecar/token", "--token-for", "65532:65532:/agent/token", "--token-for", "${HB_USER:-0:0}:/simulate/token"]
@@ -216,23 +212,21 @@ services:
       HEARTBEAT_API_ADDRESS: "${HB_SUBNET:-172.30.79}.135:7980"
       HEARTBEAT_ADDRESS: "${HB_SUBNET:-172.30.79}.135:7980"
       HEARTBEAT_FAULT_ADDRESS: "${HB_SUBNET:-172.30.79}.135:7981"
-  # Plays a scenario on the simulated cluster: docker-compose run --rm simulate
-  # SCENARIO [flags]. One seed unless told otherwise: minutes are minutes here.
-  # The report goes to reports/NAME, NAME being the scenario's. reports/ has the
-  # same name here and on the host, and the file of one's own scenario can be
-  # there, too.
+  # Runs a scenario on the simulated cluster: docker-compose run --rm simulate SCENARIO [flags]. The default is one
+  # seed, because scenarios run in real time. The report is written to reports/NAME, where NAME is the scenario's name.
+  # reports/ has the same name in the container and on the host, so you can also put your own scenario files there.
   simulate:
     <<: *confined
-    profiles: [simulate] # not with `up`
+    profiles: [simulate] # not started by `up`
     entrypoint: ["/heartbeat", "simulate", "run", "--engine", "compose", "--set", "nodes=5", "--seeds", "1"]
     command: ["halves"]
     user: "${HB_USER:-0:0}"
-    cap_add: [DAC_OVERRIDE] # root may write to a directory that is another one's
+    cap_add: [DAC_OVERRIDE] # lets root write to a directory that another user owns
     working_dir: /
-    stop_grace_period: 30s # to end the faults
+    stop_grace_period: 30s # time to remove the faults
     depends_on: [net1, net2, net3, net4, net5, sim1, sim2, sim3, sim4, sim5]
     environment:
-      # GOSSIP=CONTROL for n1, n2, ...
+      # GOSSIP=CONTROL address pairs for n1, n2, ...
       HEARTBEAT_COMPOSE_NODES: "${HB_SUBNET:-172.30.79}.21=${HB_SUBNET:-172.30.79}.131 ${HB_SUBNET:-172.30.79}.22=${HB_SUBNET:-172.30.79}.132 ${HB_SUBNET:-172.30.79}.23=${HB_SUBNET:-172.30.79}.133 ${HB_SUBNET:-172.30.79}.24=${HB_SUBNET:-172.30.79}.134 ${HB_SUBNET:-172.30.79}.25=${HB_SUBNET:-172.30.79}.135"
       HEARTBEAT_COMPOSE_TOKEN_FILE: /secrets/token
     networks: [control]
