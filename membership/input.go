@@ -184,12 +184,13 @@ type Effect interface{ effect() }
 type Changed struct{ Change }
 
 // Probe asks the owner to probe the subject, and at the same moment the controls, directly, to report with an early [Probed] if the subject has
-// not answered after a while, and to report the outcome with another. At most 16 with controls and 64 without are
+// not answered after a while, and to report the outcome with another. At most 16 that need most controls and 64 others are
 // under way at a time, and as many as 64 of each that wait; one whose outcome does not come within Wait and six probe intervals is given up.
 type Probe struct {
 	Subject     Target
 	Incarnation uint32
-	Controls    []Target      // at most Verdicts.Controls, or this node if no other is left; mostly none before a verdict
+	Controls    []Target      // at most Verdicts.Controls, or this node if no other is left
+	AnyControl  bool          // the controls only rule out this node's own outage: Probed counts them as one
 	Last        bool          // it decides what this node tells; Probed has to repeat it
 	Wait        time.Duration // for how long after Verdicts.ProbeTimeout an answer of the subject still counts
 	Connect     bool          // also open a TCP connection to the subject, and report [Accepted] if it gets no reply

@@ -22,7 +22,7 @@ type look struct {
 	subject    string
 	inc        uint32
 	last       bool
-	controlled bool          // it has controls
+	controlled bool          // most of its controls must answer
 	alone      bool          // every other member was accused or gone when it began
 	waits      bool          // for late answers, which takes long; so these keep no others from beginning
 	givenUp    time.Duration // when its outcome is no longer waited for
@@ -60,9 +60,9 @@ const (
 
 // begin notes a look and asks the owner for it, unless the same one or too many are under way. Late answers count for as
 // long as wait.
-func (c *Core) begin(r *row, last bool, controls []Target, wait time.Duration) bool {
+func (c *Core) begin(r *row, last, controlled bool, wait time.Duration) bool {
 	c.looking = slices.DeleteFunc(c.looking, func(l look) bool { return c.now >= l.givenUp })
-	l := look{subject: r.fact.name, inc: r.suspicion.inc, last: last, controlled: len(controls) > 0, waits: wait > 0, givenUp: c.now + 6*c.cfg.Verdicts.ProbeInterval + wait}
+	l := look{subject: r.fact.name, inc: r.suspicion.inc, last: last, controlled: controlled, waits: wait > 0, givenUp: c.now + 6*c.cfg.Verdicts.ProbeInterval + wait}
 	l.alone = c.table.counts[Alive] == 1
 	alike, most := 0, maxLastLooks
 	if l.controlled && !l.waits {
@@ -81,7 +81,11 @@ func (c *Core) begin(r *row, last bool, controls []Target, wait time.Duration) b
 	}
 	c.looking = append(c.looking, l)
 	connect := !r.suspicion.refused && (r.suspicion.accepted.from == "" || c.needsRenewal(r))
-	c.effects = append(c.effects, Probe{Subject: Target{r.fact.name, r.fact.addr}, Incarnation: l.inc, Controls: controls, Last: last, Wait: wait, Connect: connect})
+	probe := Probe{Subject: Target{r.fact.name, r.fact.addr}, Incarnation: l.inc, Last: last, Wait: wait, Connect: connect}
+	if controlled || !r.suspicion.refused { // a node that is cut off has missed the refutation and finds everybody silent
+		probe.Controls, probe.AnyControl = c.controls(r, l.inc), !controlled
+	}
+	c.effects = append(c.effects, probe)
 	return true
 }
 
@@ -93,7 +97,7 @@ func (c *Core) lookAsWitness(r *row) {
 	if !renew && !testify || s.witness.at != 0 && c.now-s.witness.at < c.cfg.Verdicts.ProbeInterval {
 		return
 	}
-	if p := c.panel(r, s.inc); slices.Contains(p.witnesses, c.self) && c.begin(r, false, c.controls(r, s.inc), 0) {
+	if p := c.panel(r, s.inc); slices.Contains(p.witnesses, c.self) && c.begin(r, false, true, 0) {
 		s.witness.at, s.witness.fresh = c.now, false
 	}
 }
@@ -109,17 +113,13 @@ func (c *Core) fetchRefutation(r *row) {
 	}
 }
 
-// lookLast begins a last look at r, with controls or without, unless there is one that is under way or recent enough.
+// lookLast begins a last look at r, for which most controls must answer or any one, unless there is one that is under way or recent enough.
 func (c *Core) lookLast(r *row, controlled bool) {
 	s, v, wait := r.suspicion, c.cfg.Verdicts, c.lateness(r)
 	recent := c.now-s.own.at <= v.Patience+v.ProbeTimeout+s.own.wait
 	if s.own.found == notLooked || !recent || s.own.found == foundSilent && s.own.wait < wait || s.own.found == foundNobody && r.phase != phaseHeldBack {
 		s.own.found = notLooked
-		var controls []Target
-		if controlled {
-			controls = c.controls(r, s.inc)
-		}
-		if c.begin(r, true, controls, wait) {
+		if c.begin(r, true, controlled, wait) {
 			s.own.found, s.own.at, s.own.wait = lookingNow, c.now, wait
 		}
 	}

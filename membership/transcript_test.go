@@ -400,7 +400,8 @@ func formatEffects(effects []Effect) string {
 			for _, c := range e.Controls {
 				controls = append(controls, c.Name)
 			}
-			fmt.Fprintf(&out, "probe %s at %v inc=%d with %v%s%s\n", e.Subject.Name, e.Subject.Addr, e.Incarnation, controls,
+			fmt.Fprintf(&out, "probe %s at %v inc=%d with %s%v%s%s\n", e.Subject.Name, e.Subject.Addr, e.Incarnation,
+				map[bool]string{true: "any of "}[e.AnyControl], controls,
 				map[bool]string{true: " for the last time"}[e.Last], map[bool]string{true: fmt.Sprintf(", %v of late answers", e.Wait)}[e.Wait > 0])
 			continue
 		case Testify:

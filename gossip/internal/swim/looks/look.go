@@ -40,7 +40,7 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 	}
 	over := make(chan struct{})
 	defer close(over)
-	subject, began := make(chan bool, pings+2), time.Now()
+	subject, began := make(chan bool, pings+4), time.Now()
 	tcp := &handshake{reported: make(chan struct{})}
 	for i := range pings {
 		delay := time.Duration(i) * e.cfg.ProbeTimeout / time.Duration(2*pings)
@@ -48,6 +48,9 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 		if p.Connect && !e.cfg.DisableTCPProbes {
 			e.connect(delay+e.cfg.ProbeTimeout/heedRefusals, p, tcp, over) // a healthy member has answered by then
 		}
+	}
+	if p.Wait > 0 { // the first pings may have fallen into an outage that ends meanwhile
+		e.pingPatiently(p.Wait, p.Subject, subject, over)
 	}
 	timeout := e.timeout(p.Subject.Name)
 	retry := make(chan struct{}) // closed when the controls have not answered in time
@@ -60,6 +63,9 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 		}
 	}
 	outcome := membership.Probed{Subject: p.Subject.Name, Incarnation: p.Incarnation, Last: p.Last, ControlsAsked: len(p.Controls)}
+	if p.AnyControl {
+		outcome.ControlsAsked = 1
+	}
 	due := timeout + p.Wait
 	end := time.NewTimer(due)
 	defer end.Stop()
@@ -83,10 +89,13 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 		case outcome.Answered = <-subject:
 		case <-controls:
 			wasDeaf := outcome.Deaf()
-			outcome.ControlsAnswered++
+			outcome.ControlsAnswered = min(outcome.ControlsAnswered+1, outcome.ControlsAsked)
 			if alone {
 				extend(0)
 			} else if wasDeaf && !outcome.Deaf() {
+				if time.Since(began) > e.cfg.ProbeTimeout/2 { // this node's own outage may have just ended
+					e.pingPatiently(0, p.Subject, subject, over)
+				}
 				extend(time.Since(began) / 4)
 			}
 		case <-heed.C:
@@ -98,6 +107,12 @@ func (e *Eye) LookAt(ctx context.Context, p membership.Probe, tellEarly func(mem
 			tellEarly(soFar(outcome))
 		case <-end.C:
 			took := time.Since(began)
+			if p.AnyControl && outcome.Deaf() && time.Since(e.cfg.Tap.LastPacket()) < e.cfg.ProbeTimeout {
+				outcome.ControlsAnswered = 1 // this node or its controls are slow, but it is not cut off
+				e.pingPatiently(0, p.Subject, subject, over)
+				extend(e.cfg.ProbeTimeout)
+				continue
+			}
 			if outcome.Deaf() && took >= e.cfg.ProbeInterval {
 				e.cfg.Contact.Doubt()
 			}

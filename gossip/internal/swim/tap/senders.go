@@ -15,7 +15,7 @@ const (
 // senders remembers when the last readable packet came from each address.
 type senders struct {
 	mu            sync.Mutex
-	began         time.Time
+	began, last   time.Time
 	latest, older map[netip.AddrPort]time.Time
 }
 
@@ -28,7 +28,14 @@ func (s *senders) note(from netip.AddrPort, now time.Time) {
 	if s.latest == nil || now.Sub(s.began) > senderMemory || len(s.latest) >= maxSenders {
 		s.began, s.older, s.latest = now, s.latest, make(map[netip.AddrPort]time.Time)
 	}
-	s.latest[from] = now
+	s.latest[from], s.last = now, now
+}
+
+// LastPacket returns when the last readable packet arrived from anybody.
+func (t *Tap) LastPacket() time.Time {
+	t.senders.mu.Lock()
+	defer t.senders.mu.Unlock()
+	return t.senders.last
 }
 
 // LastHeard returns when the member's last packet arrived. It is zero if that was long ago, or if another member has
