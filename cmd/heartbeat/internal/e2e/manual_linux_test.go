@@ -44,9 +44,16 @@ func TestManual(t *testing.T) {
 		"docs/sessions.md":        true,
 		"docs/reference/api.md":   true,
 		"docs/ui.md":              true,
+		"docs/services.md":        true,
+		"docs/tasks.md":           true,
+		"docs/diagnose.md":        true,
+		"docs/containers.md":      true,
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
+			if page == "docs/services.md" {
+				testtier.NeedProgram(t, "python3")
+			}
 			steps := manualSteps(t, page)
 			if needsCluster { // start the README's agents, and list them
 				steps = append(manualSteps(t, "README.md")[:2], steps...)
@@ -55,7 +62,55 @@ func TestManual(t *testing.T) {
 			for _, step := range steps {
 				sh.follow(step)
 			}
+			switch page {
+			case "docs/tasks.md":
+				checkShopTasks(sh)
+			case "docs/containers.md":
+				checkContainerCommands(sh)
+			}
 		})
+	}
+}
+
+// checkShopTasks validates the declarations of docs/tasks.md, with the template of docs/traffic.md. Only the reader's
+// user, programs and nginx directory are replaced.
+func checkShopTasks(sh *readerShell) {
+	t := sh.t
+	tasks := pageFile(t, "tasks.md", "shop.yaml", "user: shop", "user: root", "/etc/nginx/conf.d", t.TempDir(),
+		"/srv/shop/mailer", "/bin/true", "/srv/shop/report", "/bin/true", "/srv/shop/release-cart", "/bin/true",
+		"/usr/local/bin/replace-host", "/bin/true", "[nginx,", "[/bin/true,")
+	sh.follow(manualStep{command: fmt.Sprintf(`install -d -m 755 shop && install -m 644 %q %q shop
+		heartbeat config check /dev/null --tasks shop`, tasks, pageFile(t, "traffic.md", "web.tmpl"))})
+}
+
+// checkContainerCommands types the Docker and Kubernetes blocks of docs/containers.md with stand-ins for make,
+// docker-compose and kubectl. They check that each target, service, manifest and Secret exists, and run the commands
+// meant for a container against n1.
+func checkContainerCommands(sh *readerShell) {
+	t := sh.t
+	sh.follow(manualStep{command: fmt.Sprintf("checkout=%q", repository(t)) + `
+		manifest=$checkout/docs/kubernetes/statefulset.yaml
+		make() { grep -q "^$1:" "$checkout/Makefile"; }
+		docker-compose() {
+			grep -q "^  $2:" "$checkout/docker-compose.yml" || return
+			case "$1 $3" in
+			"exec /heartbeat") heartbeat "${@:4}" ;;
+			"kill ") ;;
+			*) false ;;
+			esac
+		}
+		kubectl() {
+			case "$*" in
+			"create secret generic $4 --from-file=keyring.json")
+				test -s keyring.json && grep -q "secretName: $4," "$manifest" ;;
+			"apply -f $3") test "$checkout/$3" = "$manifest" ;;
+			"exec heartbeat-0 -- /heartbeat "*) heartbeat "${@:5}" ;;
+			*) false ;;
+			esac
+		}
+		mkdir containers && cd containers`})
+	for _, section := range []string{"## Docker and docker-compose", "## Kubernetes"} {
+		sh.follow(manualStep{command: guideRecipe(t, "containers.md", section)})
 	}
 }
 
@@ -95,7 +150,7 @@ func manualSteps(t *testing.T, page string) []manualStep {
 // outputPattern matches whole output. "..." stands for any text. Spacing, ages, times, fencing tokens and measured
 // values may differ; names, addresses, states and counts may not.
 func outputPattern(shown string) *regexp.Regexp {
-	variable := regexp.MustCompile(`^([\d-]+T[\d:.]+Z|\d{10,}|[+\[]?\d+\.\d+[s,]?)$`)
+	variable := regexp.MustCompile(`^([\d-]+T[\d:.]+Z,?|\d{10,}|[+\[]?\d+\.\d+[s,]?)$`)
 	shown = regexp.MustCompile(`\d+s ago`).ReplaceAllString(shown, "AGE")
 	var words []string
 	for _, word := range strings.Fields(shown) {
