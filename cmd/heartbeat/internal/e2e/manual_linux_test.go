@@ -176,6 +176,9 @@ type readerShell struct {
 
 func newReaderShell(t *testing.T) *readerShell {
 	home, bin := t.TempDir(), t.TempDir()
+	if err := os.Chmod(home, 0o755); err != nil { // whatever the umask: the task runner refuses a writable path
+		t.Fatal(err)
+	}
 	if err := os.Symlink(program, filepath.Join(bin, "heartbeat")); err != nil {
 		t.Fatal(err)
 	}
