@@ -63,6 +63,8 @@ func TestManual(t *testing.T) {
 				sh.follow(step)
 			}
 			switch page {
+			case "docs/lead.md":
+				runLeadCommands(sh)
 			case "docs/tasks.md":
 				checkShopTasks(sh)
 			case "docs/containers.md":
@@ -70,6 +72,24 @@ func TestManual(t *testing.T) {
 			}
 		})
 	}
+}
+
+// runLeadCommands runs the blocks of docs/lead.md that need the reader's own programs and a second interface.
+func runLeadCommands(sh *readerShell) {
+	sh.follow(manualStep{command: `for pid in $(jobs -l | awk '/lead run/ {print $2}'); do kill $pid; wait $pid || true; done
+		printf '#!/bin/sh\necho "$0" "$@" >>ran\nexec sleep 3600\n' | tee worker >serve
+		printf '#!/bin/sh\necho "$0" "$@" >>ran\n' | tee notify >nightly
+		chmod +x worker serve notify nightly
+		ip link add eth1 type veth peer name switch1 && ip link set eth1 up && ip link set switch1 up`})
+	page, err := os.ReadFile(filepath.Join(repository(sh.t), "docs/lead.md"))
+	if err != nil {
+		sh.t.Fatal(err)
+	}
+	for _, block := range regexp.MustCompile("(?m)^```text\n(?:0 2 [* ]+)?(.*)\n```$").FindAllSubmatch(page, -1) {
+		sh.follow(manualStep{command: strings.Replace(string(block[1]), "/usr/local/bin/", "./", 1) + " &"})
+	}
+	sh.follow(manualStep{"LC_ALL=C sort -u ran | grep -v read-only", "./nightly ./notify up ./serve ./worker"})
+	sh.follow(manualStep{"ip -brief address | sort", "eth0... 10.0.0.9/24 fd00::9/64 ... eth1... 192.0.2.9/24 ..."})
 }
 
 // checkShopTasks validates the declarations of docs/tasks.md, with the template of docs/traffic.md. Only the reader's
