@@ -100,7 +100,8 @@ func checkShopTasks(sh *readerShell) {
 		"/srv/shop/mailer", "/bin/true", "/srv/shop/report", "/bin/true", "/srv/shop/release-cart", "/bin/true",
 		"/usr/local/bin/replace-host", "/bin/true", "[nginx,", "[/bin/true,")
 	sh.follow(manualStep{command: fmt.Sprintf(`install -d -m 755 shop && install -m 644 %q %q shop
-		heartbeat config check /dev/null --tasks shop`, tasks, pageFile(t, "traffic.md", "web.tmpl"))})
+		heartbeat config check /dev/null --tasks shop 2>notes`, tasks, pageFile(t, "traffic.md", "web.tmpl"))})
+	sh.follow(manualStep{"grep ignored notes || echo none", "none"})
 }
 
 // checkContainerCommands types the Docker and Kubernetes blocks of docs/containers.md with stand-ins for make,

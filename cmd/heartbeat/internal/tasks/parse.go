@@ -252,7 +252,7 @@ func (p *parser) source(t *Task, node *yaml.Node) {
 	if len(t.operands) > 0 && filepath.Clean(t.operands[0]) == filepath.Clean(path) {
 		p.Wrong(node, "source and file are the same, so rendering would overwrite the template")
 	}
-	t.template = string(text)
+	t.template, t.source = string(text), filepath.Clean(path)
 }
 
 func (p *parser) addresses(t *Task, address, dev *yaml.Node) {

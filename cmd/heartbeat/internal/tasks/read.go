@@ -17,7 +17,7 @@ const maxTasks = 256
 type Declarations struct {
 	// Tasks are the valid ones.
 	Tasks []*Task
-	// Ignored are the files whose names do not end in .yaml, .yml or .json.
+	// Ignored are the files whose names do not end in .yaml, .yml or .json, and that no task uses as a template.
 	Ignored []string
 }
 
@@ -63,6 +63,9 @@ func (o *Options) read() (Declarations, error) {
 			d.Tasks = append(d.Tasks, t)
 		}
 	}
+	d.Ignored = slices.DeleteFunc(d.Ignored, func(path string) bool {
+		return slices.ContainsFunc(d.Tasks, func(t *Task) bool { return t.source == path })
+	})
 	if len(problems) > 0 {
 		return d, &config.Error{Problems: problems}
 	}

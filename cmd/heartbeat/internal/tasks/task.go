@@ -77,6 +77,8 @@ var (
 type Task struct {
 	name  string
 	place string // file, line and column
+	// source is the path of its template file, if it has one.
+	source string
 	spec
 }
 
