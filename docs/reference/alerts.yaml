@@ -159,6 +159,14 @@ groups:
           summary: '{{ $labels.instance }} cannot save its state'
           description: 'A restart would lose recent changes. `heartbeat status` shows the file and the error.'
 
+      - alert: HeartbeatStateLost
+        expr: max by (job, instance, subject) (heartbeat_problem{code="state_lost"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} could not restore {{ $labels.subject }}'
+          description: 'Acknowledged changes, such as drains, were lost. `heartbeat status` shows which kind, and how to clear this alert.'
+
       - alert: HeartbeatLinkProblem
         expr: max by (job, code) (heartbeat_problem{code=~"link_broken|link_degraded"})
         for: 1m
@@ -173,7 +181,7 @@ groups:
           max by (job, code) (heartbeat_problem{severity=~"critical|warning",
           code!~"member_failed|partitioned|address_unreachable|service_down|service_fail_open|check_failing|task_failed",
           code!~"lead_no_leader|lead_no_eligible_host|no_voters|voter_no_quorum|voter_failed|voter_unreachable|voter_state_lost",
-          code!~"link_broken|link_degraded",
+          code!~"link_broken|link_degraded|state_lost",
           code!~"job_failed|job_interrupted|job_overdue|release_backlog|releases_dropped|state_unsaved|session_store_failing"})
         for: 5m
         labels: {severity: warning}

@@ -109,6 +109,7 @@ tests:
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="job_overdue", severity="warning", subject="nightly"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="release_backlog", severity="warning", subject=""}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="state_unsaved", severity="warning", subject="board"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="state_lost", severity="warning", subject="board"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="link_broken", severity="warning", subject="n2"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="sessions_full", severity="warning", subject=""}', values: '1+0x20'}
     promql_expr_test:
@@ -130,6 +131,7 @@ tests:
           - {labels: '{alertname="HeartbeatJobOverdue"}', value: 1}
           - {labels: '{alertname="HeartbeatReleaseBacklog"}', value: 1}
           - {labels: '{alertname="HeartbeatStateUnsaved"}', value: 1}
+          - {labels: '{alertname="HeartbeatStateLost"}', value: 1}
           - {labels: '{alertname="HeartbeatLinkProblem"}', value: 1}
           - {labels: '{alertname="HeartbeatOtherProblem"}', value: 1}
 

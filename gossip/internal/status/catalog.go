@@ -136,6 +136,10 @@ var catalog = map[string]entry{
 
 	"state_unsaved": {severity: Warning, subject: "file", perNode: true,
 		message: "cannot save $file on $nodes: $error", command: readLog, runOn: "$node"},
+	"state_lost": {severity: Warning, subject: "file", perNode: true,
+		message: "$file could not be restored on $nodes, which lost its $lost; " +
+			"create them again if needed, then $acknowledge",
+		command: readLog, runOn: "$node"},
 	"api_open": {severity: Advice, perNode: true,
 		message: "every local user has full access to the API on $nodes; set api.roles",
 		command: "heartbeat config sample"},

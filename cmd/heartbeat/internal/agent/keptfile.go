@@ -34,10 +34,13 @@ type keptFile struct {
 	replace func(path string, data []byte, mode fs.FileMode) error
 	log     zerolog.Logger
 	metrics *saveMetrics
+	losses  *losses
 	limit   int // bytes; 0: maxKeptBytes
 
 	// For people, in the plural: what the file has, and what an agent does without it.
 	content, ofLastRun, without string
+	// lost names the acknowledged changes that are lost with the file. It is empty for a cache or a history.
+	lost string
 
 	err error             // why the last attempt to save failed; it was logged
 	sum [sha256.Size]byte // of what was saved last
@@ -59,10 +62,15 @@ func (f *keptFile) load(decode func([]byte) error) {
 	if f.dir == nil {
 		return
 	}
+	defer f.noteLoss()
 	path := f.dir.file(f.name)
 	f.prune("."+f.name+".[0-9]*", 0) // temporary files of writes that a crash interrupted
 	data, err := readBounded(path, f.maxBytes()+1)
 	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	if err != nil && f.lost != "" {
+		f.setAside(path, err) // or the next save would replace it without a trace
 		return
 	}
 	if err != nil {
@@ -88,7 +96,11 @@ func readBounded(path string, limit int) ([]byte, error) {
 
 func (f *keptFile) setAside(path string, cause error) {
 	aside := fmt.Sprintf("%s.corrupt-%s", path, time.Now().UTC().Format("20060102T150405.000000000"))
-	if err := errors.Join(os.Rename(path, aside), gossip.SyncDir(f.dir.path)); err != nil {
+	err := os.Rename(path, aside)
+	if err != nil && f.lost != "" && f.losses != nil {
+		f.losses.files.Store(f.name, loss{file: *f, inPlace: true})
+	}
+	if err := errors.Join(err, gossip.SyncDir(f.dir.path)); err != nil {
 		f.log.Warn().AnErr("cause", cause).Err(err).Str("file", path).
 			Msgf("%s cannot be used, and their file cannot be set aside: %s", f.ofLastRun, f.without)
 		return

@@ -18,6 +18,7 @@ type savers struct {
 	stores                     []*saver       // of Node.Stores
 	events                     *eventRecorder // nil without an event history
 	metrics                    *saveMetrics
+	losses                     losses
 	stop                       context.CancelFunc
 }
 
@@ -35,6 +36,7 @@ func (s *savers) start() {
 	if s.events != nil {
 		go s.events.run(ctx)
 	}
+	go s.losses.run(ctx)
 }
 
 // flush implements httpapi.ServerConfig.Persist.
@@ -52,6 +54,8 @@ func (a *agent) recall(self, cluster string) {
 	a.savers.metrics = newSaveMetrics()
 	a.node.ReportProblems(a.savers.metrics.problems)
 	file := keptFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log, metrics: a.savers.metrics}
+	file.losses = &a.savers.losses
+	a.node.ReportProblems(file.losses.problems)
 	if file.replace == nil {
 		file.replace = gossip.WriteFileAtomic
 	}

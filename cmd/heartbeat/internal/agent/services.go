@@ -24,6 +24,7 @@ const (
 func (a *agent) lookAfterServices(file keptFile, self, dirOwner storeHeader) {
 	file.name, file.limit, file.content = servicesName, maxServicesBytes, "the service states"
 	file.ofLastRun, file.without = "the services of the last run", "drains and registered services are not restored"
+	file.lost = "drains, registered services and TTL checks"
 	type saved struct {
 		storeHeader
 		services.Kept

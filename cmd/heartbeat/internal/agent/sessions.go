@@ -25,6 +25,7 @@ func (a *agent) openSessions(file keptFile, old gossip.Store, owner storeHeader)
 				a.log.Error().Err(err).Msg("sessions and pending releases will not survive a restart of this agent")
 			}
 		}
+		db.noteLoss()
 		a.migrateSessions(f)
 	}
 	return newSaver(&db, func(final bool) bool {

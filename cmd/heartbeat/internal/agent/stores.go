@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -17,6 +18,11 @@ const (
 	// node's sessions lost.
 	restartTime = 28 * time.Second
 )
+
+var lostWithStore = map[string]string{
+	"board":    "announcements",
+	"sessions": "sessions and pending releases that no other member has",
+}
 
 // storeFile persists one gossip.Store in a file of its name. The content is a storeHeader with one more field, also
 // of that name, for the state: verbatim if that is a compact JSON object, and in base64 otherwise.
@@ -35,6 +41,7 @@ type storeHeader struct {
 func newStoreFile(file keptFile, store gossip.Store, owner storeHeader) *storeFile {
 	file.name, file.limit, file.content = store.Name, maxStoreBytes, "the contents of the "+store.Name+" file"
 	file.ofLastRun, file.without = file.content, "only data that other members have replicated is restored"
+	file.lost = cmp.Or(lostWithStore[store.Name], file.content)
 	return &storeFile{keptFile: file, store: store, owner: owner}
 }
 
