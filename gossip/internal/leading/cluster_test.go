@@ -553,3 +553,18 @@ func TestChangeWithoutAnyVoter(t *testing.T) {
 		}
 	})
 }
+
+func TestIdleVoterRestoresItsRemovedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "n1")
+		defer c.end()
+		found(t, c.nodes["n1"], "n1")
+		time.Sleep(time.Minute)
+		if err := os.Remove(filepath.Join(c.dir, "n1")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		c.kill("n1")
+		next(t, want(t, c.start("n1"), "db", Options{}), Got, time.Minute)
+	})
+}

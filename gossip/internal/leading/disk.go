@@ -48,6 +48,14 @@ func (f *file) Open() (saved []byte, err error) {
 
 func (f *file) Save(state []byte) error { return f.store.Save(state) }
 
+// verifier is a Disk that can lose its state while it is open.
+type verifier interface {
+	// Verify saves the last state again if it is gone.
+	Verify() error
+}
+
+func (f *file) Verify() error { return f.store.Verify() }
+
 func (f *file) Close() error {
 	if f.store == nil {
 		return nil

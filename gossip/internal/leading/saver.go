@@ -27,6 +27,9 @@ type batch struct {
 // maxHeld bounds the messages that wait for a stalled disk. Raft and the candidates repeat what is lost.
 const maxHeld = 4096
 
+// verifyEvery is how long an idle voter can go without noticing that its file was removed.
+const verifyEvery = 10 * time.Second
+
 func (b *batch) hold(out ...lead.Out) {
 	b.out = append(b.out, out[:min(len(out), maxHeld-len(b.out))]...)
 }
@@ -65,13 +68,19 @@ func (b *bench) flush(now time.Duration) error {
 			return nil
 		}
 	}
-	if s.next.state == nil {
+	disk, state := b.disk, s.next.state
+	write := func() error { return disk.Save(state) }
+	if state == nil {
 		b.release(&s.next)
-		return nil
+		v, ok := disk.(verifier)
+		if !ok || b.leaving || now-s.began < verifyEvery {
+			return nil
+		}
+		write, s.next.standing = v.Verify, b.voter.Standing()
 	}
-	disk, state, done := b.disk, s.next.state, make(chan error, 1)
+	done := make(chan error, 1)
 	if k.node.Go(func(context.Context) {
-		done <- disk.Save(state)
+		done <- write()
 		k.worker.Nudge()
 	}) {
 		*s = saver{writing: s.next, began: now, done: done}

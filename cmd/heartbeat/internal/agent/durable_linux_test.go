@@ -218,3 +218,22 @@ func TestADamagedVoterFileIsRepaired(t *testing.T) {
 	bootstrap()
 	waitVoting(1)
 }
+
+func TestARemovedSessionStoreIsWrittenAgain(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c, path := spawnIn(t, dir), filepath.Join(dir, sessionsFile)
+	noError(t, failure(c.api.OpenSession(t.Context(), httpapi.SessionRequest{ID: "u", TTLMS: 600_000})))
+	exists := func() string {
+		if _, err := os.Stat(path); err != nil {
+			return err.Error()
+		}
+		return ""
+	}
+	eventually(t, exists)
+	for i := range 3 { // a commit that was already scheduled could restore it once
+		noError(t, os.Remove(path))
+		noError(t, c.api.Announce(t.Context(), "v", fmt.Sprint(i))) // runs the savers, and changes no session
+		eventually(t, exists)
+	}
+}

@@ -24,6 +24,7 @@ type Store struct {
 	path  string
 	file  *os.File
 	fsync func(*os.File) error
+	last  []byte // the state that was saved last
 	empty bool   // nothing was ever saved
 	turn  uint64 // numbers the last write; its parity is the half of the file that it went to
 }
@@ -111,12 +112,39 @@ func (s *Store) Save(state []byte) error {
 	if len(state) > storeHalf-storeHeader {
 		return fmt.Errorf("cannot store %d bytes of voter state in %s: at most %d fit", len(state), s.path, storeHalf-storeHeader)
 	}
+	s.last = state
+	if err := s.writeBoth(); err != nil {
+		return err
+	}
+	return s.Verify()
+}
+
+// Verify writes the last state to a new file if the open one was removed or replaced: a restart would not find it.
+// After an error the store must not be used.
+func (s *Store) Verify() error {
+	if s.empty || s.atPath() {
+		return nil
+	}
+	s.empty = true
+	if err := s.writeBoth(); err != nil || s.atPath() {
+		return err
+	}
+	return fmt.Errorf("cannot save the voter's state: %s was removed or replaced during the write", s.path)
+}
+
+func (s *Store) atPath() bool {
+	open, err := s.file.Stat()
+	there, errThere := os.Stat(s.path)
+	return err == nil && errThere == nil && os.SameFile(open, there)
+}
+
+func (s *Store) writeBoth() error {
 	for range 2 {
 		write := s.overwrite
 		if s.empty {
 			write = s.create
 		}
-		if err := write(state); err != nil {
+		if err := write(s.last); err != nil {
 			return fmt.Errorf("cannot save the voter's state: %w", err)
 		}
 	}
@@ -125,7 +153,7 @@ func (s *Store) Save(state []byte) error {
 
 // create writes the first copy atomically: torn, with no other beside it, it would look like lost state.
 func (s *Store) create(state []byte) (err error) {
-	_ = s.file.Close()         // nothing was written
+	_ = s.file.Close()         // empty, or no longer at the path
 	s.turn, s.empty = 2, false // the first half; earlier releases ignore write 0
 	if err = atomicfile.Write(s.path, encodeCopy(s.turn, state), 0o600); err == nil {
 		s.file, err = os.OpenFile(s.path, os.O_RDWR, 0)

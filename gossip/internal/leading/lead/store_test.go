@@ -202,3 +202,23 @@ func FuzzDecodeLetter(f *testing.F) {
 		}
 	})
 }
+
+func TestStoreWritesToTheFileAtItsPath(t *testing.T) {
+	for name, displace := range map[string]func(path string) error{
+		"removed":  os.Remove,
+		"replaced": func(path string) error { return errors.Join(os.Remove(path), os.WriteFile(path, nil, 0o600)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "voter")
+			s, _, err := OpenStore(path)
+			noError(t, err)
+			defer s.Close()
+			noError(t, errors.Join(s.Save([]byte("old")), displace(path), s.Save([]byte("new"))))
+			wantInBothCopies(t, fileImage(t, path), "new")
+			noError(t, os.RemoveAll(filepath.Dir(path)))
+			if s.Save([]byte("newer")) == nil {
+				t.Error("a save without a directory succeeded")
+			}
+		})
+	}
+}

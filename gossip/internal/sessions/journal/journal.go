@@ -135,6 +135,9 @@ func (f *File) Appendable() bool {
 // kernel may have discarded the pages that it could not write.
 func (f *File) Append(header []byte, chunks [][]byte) error {
 	err := guard(func() error { return write(f.db, header, chunks) })
+	if err == nil && !f.Appendable() {
+		err = fmt.Errorf("%s was removed or replaced during the write", f.Path)
+	}
 	if err != nil {
 		_ = f.Close()
 	}
