@@ -128,7 +128,7 @@ func toVoter(m lead.Member, list leading.List) Voter {
 	case told.Trouble != "":
 		v.Reason = told.Trouble
 	case told.ID != m.ID:
-		v.Reason = "it lost its Raft state and cannot vote; run `" + list.Repair() + "` to add it again"
+		v.Reason = "it lost its Raft state and cannot vote; " + list.Repair()
 	case list.Voters.Sealed && told.Level < lead.Level:
 		v.Answers, v.Reason = false, "it runs an older release and cannot vote; upgrade it"
 	case !told.Led:

@@ -141,6 +141,9 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.
 	if len(leads.Voters) > 0 && !slices.ContainsFunc(leads.Voters, func(v Voter) bool { return v.Leads }) {
 		findings = append(slices.Clone(findings), status.Describe(gossip.Problem{Code: "leads_unknown"}, info.Name))
+		for i, f := range findings {
+			findings[i] = f.WithoutRaftLeader(info.Name)
+		}
 		status.Sort(findings)
 	}
 	for _, f := range findings {

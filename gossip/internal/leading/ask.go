@@ -56,8 +56,31 @@ type List struct {
 	Decided bool // the answers are those of the voter that leads the others, not of one that may be behind
 }
 
-// Repair returns the command that adds a voter again after it has lost its state.
-func (l List) Repair() string { return votersCommand(l.Voters.Members, "", "") }
+// Repair says how to recover a voter that has lost its state. Adding it again takes a majority that still has theirs.
+func (l List) Repair() string {
+	var intact int
+	var lost []string
+	for _, m := range l.Voters.Members {
+		switch told, responds := l.Told[m.Name]; {
+		case !responds || told.Trouble != "":
+		case told.ID == m.ID:
+			intact++
+		default:
+			lost = append(lost, m.Name)
+		}
+	}
+	command, all := votersCommand(l.Voters.Members, "", ""), len(l.Voters.Members)
+	switch {
+	case l.Decided || intact > all/2:
+		return "run `" + command + "` to add it again"
+	case intact+len(lost) == all:
+		return fmt.Sprintf("no majority of the voters has its state, so bootstrap again with `%s --new --gone %s`, "+
+			"which deletes job records and eligible sets", command, strings.Join(lost, " --gone "))
+	}
+	return "bring a majority of the voters back and run `" + command + "`, or " + withoutMajority
+}
+
+const withoutMajority = "see `heartbeat help lead voters` if a majority is lost permanently"
 
 const listPatience = time.Second
 

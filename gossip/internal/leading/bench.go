@@ -67,8 +67,8 @@ func (b *bench) checkOwner() error {
 	if owner == "" || owner == self {
 		return nil
 	}
-	return fmt.Errorf("%s belongs to the voter %s, so this host was renamed or its disk was copied; to make %s a voter in place of %s, run: %s",
-		b.disk, owner, self, owner, votersCommand(b.voter.Standing().Members, owner, self))
+	return fmt.Errorf("%s belongs to the voter %s, so this host was renamed or its disk was copied; to make %s a voter in place of %s, run: %s; %s",
+		b.disk, owner, self, owner, votersCommand(b.voter.Standing().Members, owner, self), withoutMajority)
 }
 
 // votersCommand is what makes these members the voters, one in place of another.

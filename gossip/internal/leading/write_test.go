@@ -235,3 +235,17 @@ func TestCandidatesThatLeftAreNoProblem(t *testing.T) {
 		}
 	})
 }
+
+func TestRepairNeedsAMajority(t *testing.T) {
+	voters := &lead.Voters{Members: []lead.Member{{Name: "a", ID: 1}, {Name: "b", ID: 2}, {Name: "c", ID: 3}}}
+	for want, told := range map[string]map[string]lead.Standing{
+		"`heartbeat lead voters a b c` to add it again":         {"a": {}, "b": {ID: 2}, "c": {ID: 3}},
+		"`heartbeat lead voters a b c --new --gone a --gone b`": {"a": {}, "b": {ID: 9}, "c": {ID: 3}},
+		"bring a majority of the voters back":                   {"a": {}, "c": {ID: 3}},
+		"`heartbeat help lead voters`":                          {"a": {}, "b": {Trouble: "disk full"}, "c": {ID: 3}},
+	} {
+		if got := (List{Voters: voters, Told: told}).Repair(); !strings.Contains(got, want) {
+			t.Errorf("the advice is %q, want %q", got, want)
+		}
+	}
+}

@@ -183,6 +183,17 @@ func Describe(p component.Problem, self string) Finding {
 	return f
 }
 
+// WithoutRaftLeader withdraws a reported command that reconfigures the voters, which only a Raft leader can do. The
+// catalog's own command takes its place.
+func (f Finding) WithoutRaftLeader(self string) Finding {
+	if plainCommand.MatchString(f.Args["command"]) {
+		f.Args = maps.Clone(f.Args)
+		delete(f.Args, "command")
+		f.describe(self)
+	}
+	return f
+}
+
 // Sort puts the worst findings first.
 func Sort(findings []Finding) { slices.SortStableFunc(findings, compare) }
 

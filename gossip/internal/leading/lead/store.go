@@ -42,7 +42,8 @@ const (
 var ErrNotStore = errors.New("a later release wrote it; upgrade this agent, or remove the file and run heartbeat lead voters again")
 
 // ErrDamaged: nobody knows any more what the voter has promised.
-var ErrDamaged = errors.New("both copies of the Raft state are damaged; run heartbeat lead voters to add this voter again")
+var ErrDamaged = errors.New("both copies of the Raft state are damaged; run heartbeat lead voters to add this voter again, " +
+	"with --new and --gone if no majority of the voters has its state")
 
 // OpenStore opens or creates the file, repairs a damaged or outdated copy, and returns what was saved last; nil when
 // nothing was. An error names the file.
