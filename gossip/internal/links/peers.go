@@ -234,13 +234,14 @@ func (m *Monitor) testInBackground(ctx context.Context, member membership.Member
 }
 
 // record stores the outcome of a test. A problem is reported once two tests in a row have found it, or one on request.
-func (m *Monitor) record(o link.Observation, requested bool) {
+// It returns the outcome with the time at which its problem was first found.
+func (m *Monitor) record(o link.Observation, requested bool) link.Observation {
 	members := m.host.Known()
 	m.mu.Lock()
 	p := m.peerLocked(o.Peer)
 	if p == nil {
 		m.mu.Unlock()
-		return
+		return o
 	}
 	repeated, reported := p.State == o.State, p.reported
 	if repeated && o.State != link.OK {
@@ -263,6 +264,7 @@ func (m *Monitor) record(o link.Observation, requested bool) {
 	if changed {
 		m.emitLink(o)
 	}
+	return o
 }
 
 func (m *Monitor) emitLink(o link.Observation) {

@@ -225,8 +225,7 @@ func (m *Monitor) probe(ctx context.Context) {
 		all.Go(func() {
 			wait.For(ctx, time.Duration(i)*echoSpacing) // spreads the TCP connections
 			if o, valid := m.test(ctx, member, true); valid {
-				outcomes[i] = o
-				m.record(o, true)
+				outcomes[i] = m.record(o, true)
 			}
 		})
 	}
