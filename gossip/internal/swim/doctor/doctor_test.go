@@ -83,3 +83,26 @@ func TestSilenceIsBlockedOnlyIfLossCannotExplainIt(t *testing.T) {
 		}
 	}
 }
+
+func TestSilentLocalAgentIsNamedAsACause(t *testing.T) {
+	addr := netip.MustParseAddrPort("192.0.2.1:7946")
+	h := &Host{Advertise: addr, Local: map[netip.Addr]bool{addr.Addr(): true}}
+	for _, tt := range []struct {
+		portInUse bool
+		tcpIn     wire.Callback
+		want      bool
+	}{
+		{true, wire.CallbackFailed, true},
+		{true, wire.CallbackNone, true}, // the peer cannot test TCP
+		{true, wire.CallbackAnswered, false},
+		{false, wire.CallbackFailed, false},
+	} {
+		p := &peer{addr: netip.MustParseAddrPort("192.0.2.2:7946"), udp: true, loss: loss{maxTries, 0}}
+		p.calledBack, p.tcpIn = true, tt.tcpIn
+		var advice string
+		(&evidence{portInUse: tt.portInUse}).judgePaths(h, p, func(_, _, fix, _ string, _ ...any) { advice += fix })
+		if strings.Contains(advice, "stalled") != tt.want {
+			t.Errorf("%+v: the advice is %q", tt, advice)
+		}
+	}
+}

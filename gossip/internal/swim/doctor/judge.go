@@ -248,6 +248,12 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 		return fix
 	}
 	tcpIn, tcpBlocked := p.tcpIn == wire.CallbackAnswered, p.tcpIn == wire.CallbackFailed && !p.loss.explainsTCP()
+	// A stalled agent holds the port and answers nothing, which looks like a firewall from outside.
+	agentFix := ""
+	if e.portInUse && !tcpIn {
+		agentFix = fmt.Sprintf("check that this node's agent is what listens on %s, and that it is not stalled or stopped "+
+			"(`heartbeat health` must respond); otherwise ", h.Bind)
+	}
 	switch {
 	case !p.udp:
 		add("udp", Problem, fmt.Sprintf("allow UDP to port %d, and its replies, in the firewalls of this host and that one",
@@ -267,14 +273,11 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 	case !p.udpIn && p.loss.explainsUDP():
 		add("udp", Unchecked, lossFix, "no UDP from PEER arrived at %s, which the packet loss can explain", h.Advertise)
 	case !p.udpIn && !tcpIn && (tcpBlocked || !h.Local[ip]):
-		fix := addressFix + ", or " + openFix("UDP and TCP")
-		if e.portInUse {
-			fix += "; check that this node's agent is what listens on " + h.Bind.String()
-		}
+		fix := agentFix + addressFix + ", or " + openFix("UDP and TCP")
 		add("advertise", Problem, fix, "the advertised address %s is unreachable from PEER", h.Advertise)
 		return
 	case !p.udpIn:
-		add("udp", Problem, openFix("UDP"), "UDP from PEER to %s is blocked", h.Advertise)
+		add("udp", Problem, agentFix+openFix("UDP"), "UDP from PEER to %s is blocked", h.Advertise)
 	default:
 		add("udp", OK, "", "works to and from PEER")
 	}
