@@ -28,7 +28,12 @@ func must(t *testing.T, err error) {
 
 func open(t *testing.T, path string, limits Limits) *Store {
 	t.Helper()
-	s := New(path, limits, func(error) { must(t, os.Rename(path, path+".aside")) })
+	s := New(path, limits, func(cause error) {
+		if !errors.Is(cause, errDamaged) || strings.Contains(cause.Error(), "runtime error") {
+			t.Errorf("the damage is described as %q", cause)
+		}
+		must(t, os.Rename(path, path+".aside"))
+	})
 	t.Cleanup(s.Close)
 	must(t, s.Append(nil, t0))
 	return s
@@ -115,6 +120,7 @@ func TestDamagedFile(t *testing.T) {
 		"text":      func([]byte) []byte { return []byte("hello\n") },
 		"zeros":     func(b []byte) []byte { return make([]byte, len(b)) },
 		"truncated": func(b []byte) []byte { return b[:3*page] },
+		"only meta": func(b []byte) []byte { return b[:2*page] },
 		"bad pages": func(b []byte) []byte { return append(b[:2*page], bytes.Repeat([]byte{0x55}, len(b)-2*page)...) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -152,5 +158,12 @@ func TestFormat1(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "events.db")
 		must(t, os.WriteFile(path, tt.data, 0o600))
 		wantAfter(t, open(t, path, roomy), "a-0", tt.want)
+	}
+}
+
+func TestMemoryFaultIsCalledDamage(t *testing.T) {
+	err := guarded(func() error { return *[]*error{nil}[0] })
+	if !errors.Is(err, errDamaged) || strings.Contains(err.Error(), "runtime error") {
+		t.Errorf("the error is %v", err)
 	}
 }

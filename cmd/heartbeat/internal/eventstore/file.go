@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -147,6 +148,9 @@ func guarded(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
+			if _, ok := cause.(runtime.Error); ok { // its text reads like a crash of the agent
+				cause = "it is truncated or has an invalid page"
+			}
 			err = fmt.Errorf("%w: %v", errDamaged, cause)
 		}
 	}()

@@ -45,6 +45,9 @@ func guard(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
+			if _, ok := cause.(runtime.Error); ok { // its text reads like a crash of the agent
+				cause = "it is truncated or has an invalid page"
+			}
 			err = fmt.Errorf("%w: %v", ErrDamaged, cause)
 		}
 	}()
