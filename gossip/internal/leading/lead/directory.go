@@ -27,6 +27,12 @@ type Directory struct {
 	told     map[string]Standing
 	next     time.Duration
 	pause    time.Duration
+
+	// The new voters must wait out the leases of the group that this node has left, which only this node may remember.
+	// One of them may have missed the question that named it, so it is repeated.
+	left     *Voters
+	warnings int // still to send
+	warnAt   time.Duration
 }
 
 const (
@@ -35,6 +41,8 @@ const (
 	// so the pause between rounds grows to rivalPause.
 	rivalListen = time.Second
 	rivalPause  = 30 * time.Second
+
+	leftWarnings, warnEvery = 10, 300 * time.Millisecond
 )
 
 // Gossiped takes all configurations that gossip shows now.
@@ -56,6 +64,9 @@ func oneIf(b bool) int {
 // Follow takes a configuration that this node knows at first hand.
 func (d *Directory) Follow(v *Voters) {
 	if d.Current == nil || v.Group != d.Current.Group || v.Newer(d.Current) {
+		if d.Current != nil && v.Group != d.Current.Group {
+			d.left, d.warnings = d.Current, leftWarnings
+		}
 		d.Current = v
 		d.settle()
 	}
@@ -99,10 +110,27 @@ func (d *Directory) settle() {
 }
 
 // Next returns when to call Tick, if at all.
-func (d *Directory) Next() (at time.Duration, needed bool) { return d.next, len(d.rivals) > 0 }
+func (d *Directory) Next() (at time.Duration, needed bool) {
+	if d.warnings > 0 && (len(d.rivals) == 0 || d.warnAt < d.next) {
+		return d.warnAt, true
+	}
+	return d.next, len(d.rivals) > 0
+}
 
-// Tick ends a round of questions or begins one.
-func (d *Directory) Tick(now time.Duration, random func() uint64) (out []Out) {
+// Tick returns the messages that are due.
+func (d *Directory) Tick(now time.Duration, random func() uint64) []Out {
+	out := d.ask(now, random)
+	if d.warnings > 0 && now >= d.warnAt {
+		d.warnings, d.warnAt = d.warnings-1, now+warnEvery
+		for _, m := range d.Current.Members {
+			out = append(out, Out{m.Name, Letter{Ask: random() | 1, Known: d.left}})
+		}
+	}
+	return out
+}
+
+// ask ends a round of questions or begins one.
+func (d *Directory) ask(now time.Duration, random func() uint64) (out []Out) {
 	if len(d.rivals) == 0 || now < d.next {
 		return nil
 	}
