@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -52,19 +53,22 @@ func signalAll(program int, s syscall.Signal) []string {
 			all[pid] = process{string(stat[begin+1 : end]), parent}
 		}
 	}
-	self := os.Getpid()
-	var found []string
+	children := map[int][]int{}
 	for pid, p := range all {
-		top, above := pid, p.parent
-		for steps := 0; above != self && above > 1 && steps < len(all); steps++ {
-			top, above = above, all[above].parent
-		}
-		if above == self && !helpers.pids[top] {
-			found = append(found, fmt.Sprintf("%d (%s)", pid, p.name))
-			_ = syscall.Kill(pid, s) // it may have ended
-			if program == 0 && pid == top {
-				_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
-			}
+		children[p.parent] = append(children[p.parent], pid)
+	}
+	// Parents go first. A script that saw its child die before its own signal would run its next command, or exit
+	// without its trap.
+	self := os.Getpid()
+	queue := slices.DeleteFunc(children[self], func(pid int) bool { return helpers.pids[pid] })
+	delete(children, self) // /proc is not read atomically, so a reused PID could form a cycle
+	var found []string
+	for ; len(queue) > 0; queue = append(queue[1:], children[queue[0]]...) {
+		pid := queue[0]
+		found = append(found, fmt.Sprintf("%d (%s)", pid, all[pid].name))
+		_ = syscall.Kill(pid, s) // it may have ended
+		if program == 0 && all[pid].parent == self {
+			_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
 		}
 	}
 	return found
