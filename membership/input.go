@@ -184,7 +184,8 @@ type Effect interface{ effect() }
 type Changed struct{ Change }
 
 // Probe asks the owner to probe the subject, and at the same moment the controls, directly, to report with an early [Probed] if the subject has
-// not answered after a while, and to report the outcome with another. At most 16 that need most controls and 64 others are
+// not answered after a while, and to report the outcome with another.
+// At most 16 that need most controls and 64 others are
 // under way at a time, and as many as 64 of each that wait; one whose outcome does not come within Wait and six probe intervals is given up.
 type Probe struct {
 	Subject     Target
@@ -231,8 +232,8 @@ type GiveUp struct {
 }
 
 // Reconcile asks the owner to exchange state with the subject. It answers this node though it is accused or
-// reported failed, and no refutation has come: either gossip of it has missed this node, or the subject has not heard of the accusation. At
-// most one is asked for a subject in a patience; the owner may leave one out.
+// reported failed, and no refutation has come: either gossip of it has missed this node, or the subject has not heard
+// of the accusation. At most one is asked for a subject in a patience; the owner may leave one out.
 type Reconcile struct {
 	Subject Target
 }

@@ -113,7 +113,8 @@ func (c *Core) fetchRefutation(r *row) {
 	}
 }
 
-// lookLast begins a last look at r, for which most controls must answer or any one, unless there is one that is under way or recent enough.
+// lookLast begins a last look at r, for which most controls must answer or any one, unless there is one that is
+// under way or recent enough.
 func (c *Core) lookLast(r *row, controlled bool) {
 	s, v, wait := r.suspicion, c.cfg.Verdicts, c.lateness(r)
 	recent := c.now-s.own.at <= v.Patience+v.ProbeTimeout+s.own.wait

@@ -19,8 +19,8 @@ func New(mult int, nodes func() int, most int) *Queue {
 
 // Protect keeps a memberlist queue from losing messages. The queue tells messages of equal length apart by a counter
 // that restarts whenever it is empty, even for an instant while it replaces or hands out a message. A new message can
-// then overwrite a waiting one (hashicorp/memberlist#263). Protect adds an entry that fits in no packet, so the queue is
-// never empty. Prune removes that entry last.
+// then overwrite a waiting one (hashicorp/memberlist#263). Protect adds an entry that fits in no packet, so the queue
+// is never empty. Prune removes that entry last.
 func Protect(list *memberlist.TransmitLimitedQueue) { list.QueueBroadcast(single(unsendable[:])) }
 
 var unsendable [1 << 17]byte

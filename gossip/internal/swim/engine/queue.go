@@ -9,8 +9,8 @@ import (
 	"heartbeat/gossip/internal/base/broadcast"
 )
 
-// gossipQueue returns memberlist's gossip queue. memberlist does not export it, so this depends on the name of a private
-// field and fails if that changes.
+// gossipQueue returns memberlist's gossip queue. memberlist does not export it, so this depends on the name of a
+// private field and fails if that changes.
 func gossipQueue(m *memberlist.Memberlist) (*memberlist.TransmitLimitedQueue, error) {
 	field := reflect.ValueOf(m).Elem().FieldByName("broadcasts")
 	if !field.IsValid() || field.Type() != reflect.TypeFor[*memberlist.TransmitLimitedQueue]() {
