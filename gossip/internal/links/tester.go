@@ -199,7 +199,7 @@ func (m *Monitor) investigate(ctx context.Context, member membership.Member, t *
 	// A member that crashes is heard until then, so only a packet well after the start of its silence counts.
 	silentSince, heard := began, m.host.LastHeard(member)
 	t.Failed, t.Refused = member.State == membership.Failed, m.host.Refused(member, began)
-	if t.Failed && !member.Probation && !t.Replied && !t.Refused {
+	if (t.Failed && !member.Probation || member.State == membership.Suspect) && !t.Replied && !t.Refused {
 		silentSince = member.Since
 	}
 	t.HeardFrom = heard.After(silentSince.Add(time.Second)) && time.Since(heard) < heardFor
