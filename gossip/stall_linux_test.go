@@ -11,7 +11,7 @@ import (
 
 // Linux drops handshakes when the accept queue is full. A dial that hangs is no evidence of a stall.
 func TestFullAcceptQueueLooksLikeASilentHost(t *testing.T) {
-	nodes := cluster(t, 3, tolerantOfStalls)
+	nodes := cluster(t, 3, outlastingStrayEvidence)
 	listener := impersonate(t, nodes[2])
 	socket, err := listener.(*net.TCPListener).SyscallConn()
 	if err != nil {
@@ -27,7 +27,7 @@ func TestFullAcceptQueueLooksLikeASilentHost(t *testing.T) {
 	defer filler.Close()
 	accepted := func(e membership.Entry) bool { return e.Kind == membership.EntryAccepted }
 	for _, n := range nodes[:2] {
-		eventually(t, func() error { return wantState(n, "n3", membership.Failed) })
+		eventually(t, func() error { return wantFailed(n, "n3") })
 		if journal := n.Journal("n3"); slices.ContainsFunc(journal, accepted) {
 			t.Errorf("%s saw a stall: %v", n.cfg.Name, journal)
 		}

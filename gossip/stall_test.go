@@ -35,6 +35,21 @@ func tolerantOfStalls(c *Config) {
 	c.VerdictStall, c.VerdictSilence, c.ProbeInterval, c.ProbeTimeout = time.Hour, time.Second, 600*time.Millisecond, 500*time.Millisecond
 }
 
+// outlastingStrayEvidence lets only evidence that is renewed delay a verdict beyond the tests' deadline. On a busy
+// machine, one of the member's last packets can be read after the accusation, which costs memberlist's timeout.
+func outlastingStrayEvidence(c *Config) {
+	tolerantOfStalls(c)
+	c.SuspicionMult = 10
+}
+
+// wantFailed explains a member that is still suspect.
+func wantFailed(n *Node, name string) error {
+	if err := wantState(n, name, membership.Failed); err != nil {
+		return fmt.Errorf("%w; the journal of %s: %+v", err, n.cfg.Name, n.Journal(name))
+	}
+	return nil
+}
+
 func TestAcceptedConnectionDelaysTheVerdict(t *testing.T) {
 	nodes := cluster(t, 3, tolerantOfStalls)
 	impersonate(t, nodes[2])
@@ -51,7 +66,7 @@ func TestAcceptedConnectionDelaysTheVerdict(t *testing.T) {
 
 // A proxy in front of a dead container accepts connections and closes them. That is no stall.
 func TestClosedConnectionDoesNotDelayTheVerdict(t *testing.T) {
-	nodes := cluster(t, 3, tolerantOfStalls)
+	nodes := cluster(t, 3, outlastingStrayEvidence)
 	proxy := impersonate(t, nodes[2])
 	go func() {
 		for conn, err := proxy.Accept(); err == nil; conn, err = proxy.Accept() {
@@ -59,6 +74,6 @@ func TestClosedConnectionDoesNotDelayTheVerdict(t *testing.T) {
 		}
 	}()
 	for _, n := range nodes[:2] {
-		eventually(t, func() error { return wantState(n, "n3", membership.Failed) })
+		eventually(t, func() error { return wantFailed(n, "n3") })
 	}
 }
