@@ -92,7 +92,13 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 // fitFor returns what may be sent of a packet of the engine's; nil for nothing. Messages that are sent only a few times
 // and that no other node would repeat go to another agent instead: ours, and this node's refutation.
 func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
-	rest, ours, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool { return a.mayHear(s, to.Name) })
+	ownAlive := func(s wire.Seen) bool { return s.Kind == wire.Alive && s.Node == t.cfg.Name }
+	refutationCut := false
+	rest, ours, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
+		keep := a.mayHear(s, to.Name)
+		refutationCut = refutationCut || !keep && ownAlive(s)
+		return keep
+	})
 	if err != nil { // as good as lost: nobody can say what is in it
 		t.cfg.Logger.Debug().Err(err).Str("to", to.Addr).Msg("dropped a packet that its recipient may not understand")
 		return nil
@@ -100,10 +106,8 @@ func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 	if len(ours) > 0 {
 		t.node.Redirect(func(other membership.Target) { t.SendAsEngine(other, wire.EncodeUsers(ours)) })
 	}
-	refutation, _, _ := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
-		return s.Kind == wire.Alive && s.Node == t.cfg.Name && !a.mayHear(s, to.Name)
-	})
-	if refutation != nil {
+	if refutationCut {
+		refutation, _, _ := t.peeker.Cut(packet, t.sendKey(), ownAlive) // it was read without an error above
 		t.node.Redirect(func(other membership.Target) { t.carry(other, refutation) })
 	}
 	return rest
