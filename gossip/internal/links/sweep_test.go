@@ -22,21 +22,27 @@ func (h idleHost) View() *membership.View      { return h.view }
 func (idleHost) Started() time.Time            { return time.Now() }
 func (idleHost) Go(func(context.Context)) bool { return true }
 
+// viewOf returns the view of the node "self" after the peers have joined.
+func viewOf(t *testing.T, peers ...string) *membership.View {
+	core, err := membership.New(membership.Config{
+		Self: "self", SuspicionLapse: time.Minute, LongestSuspicion: time.Minute, FailedRetention: time.Hour,
+		LeftRetention: time.Hour, MaxMembers: 16, JournalTotal: 64,
+	}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, name := range append([]string{"self"}, peers...) {
+		addr := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(i+1))
+		core.Step(time.Now(), membership.Joined{Name: name, Addr: addr})
+	}
+	return core.View(time.Now())
+}
+
 func TestBrokenLinkPromptsTestsOfUnprobedLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		core, err := membership.New(membership.Config{
-			Self: "self", SuspicionLapse: time.Minute, LongestSuspicion: time.Minute, FailedRetention: time.Hour,
-			LeftRetention: time.Hour, MaxMembers: 16, JournalTotal: 64,
-		}, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i, name := range []string{"self", "broken", "probed", "unprobed"} {
-			addr := netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(i+1))
-			core.Step(time.Now(), membership.Joined{Name: name, Addr: addr})
-		}
+		view := viewOf(t, "broken", "probed", "unprobed")
 		cfg := Config{ProbeInterval: time.Second, ProbeTimeout: time.Second}
-		m := Component(idleHost{view: core.View(time.Now())}, cfg).API.(*Monitor)
+		m := Component(idleHost{view: view}, cfg).API.(*Monitor)
 		m.peers["broken"] = &peer{
 			Observation: link.Observation{Peer: "broken", State: link.Broken, Since: time.Now(), At: time.Now()},
 			reported:    link.Broken,

@@ -32,19 +32,8 @@ func (udpOnlyHost) Go(f func(context.Context)) bool {
 
 func TestProbeKeepsTheOnsetOfAFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		core, err := membership.New(membership.Config{
-			Self: "self", SuspicionLapse: time.Minute, LongestSuspicion: time.Minute, FailedRetention: time.Hour,
-			LeftRetention: time.Hour, MaxMembers: 16, JournalTotal: 64,
-		}, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i, name := range []string{"self", "peer"} {
-			addr := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(i+1))
-			core.Step(time.Now(), membership.Joined{Name: name, Addr: addr})
-		}
 		cfg := Config{ProbeInterval: time.Second, ProbeTimeout: time.Second, TCP: true}
-		m := Component(udpOnlyHost{idleHost{view: core.View(time.Now())}}, cfg).API.(*Monitor)
+		m := Component(udpOnlyHost{idleHost{view: viewOf(t, "peer")}}, cfg).API.(*Monitor)
 		onset := time.Now()
 		for range 2 {
 			m.probe(t.Context())
@@ -53,4 +42,44 @@ func TestProbeKeepsTheOnsetOfAFault(t *testing.T) {
 			}
 		}
 	})
+}
+
+// muteHost sends nothing that arrives. It last heard from its peer at the given time.
+type muteHost struct {
+	udpOnlyHost
+	heard time.Time
+}
+
+func (muteHost) UnicastTCP(string, uint8, []byte)          {}
+func (muteHost) Refused(membership.Member, time.Time) bool { return false }
+func (h muteHost) LastHeard(membership.Member) time.Time   { return h.heard }
+
+func (muteHost) PingVia(context.Context, membership.Member, []netip.AddrPort, time.Duration) bool {
+	return false
+}
+
+// The peers of a mute node stop probing it, so their last packets can be older than the test.
+func TestPacketsCountFromTheStartOfTheSilence(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		state      membership.State
+		heardAfter time.Duration // since the state began, 10 s before the test
+		want       bool
+	}{
+		{"a suspect that kept sending", membership.Suspect, 5 * time.Second, true},
+		{"a suspect that crashed", membership.Suspect, 500 * time.Millisecond, false},
+		{"a live member that has just crashed", membership.Alive, 9 * time.Second, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			since := time.Now().Add(-10 * time.Second)
+			host := muteHost{udpOnlyHost{idleHost{view: viewOf(t, "peer")}}, since.Add(c.heardAfter)}
+			m := Component(host, Config{ProbeInterval: time.Second, ProbeTimeout: time.Second}).API.(*Monitor)
+			var result link.Test
+			peer := membership.Member{Name: "peer", State: c.state, Since: since}
+			m.investigate(t.Context(), peer, &result, time.Now())
+			if result.HeardFrom != c.want {
+				t.Errorf("%s: heard from = %v", c.name, result.HeardFrom)
+			}
+		})
+	}
 }
