@@ -167,7 +167,7 @@ boards: ## check that gossiped state converges after churn, partitions and resta
 
 .PHONY: lead-world
 lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
-	nice $(GO) test ./gossip/internal/leading/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
+	nice $(GO) test ./gossip/internal/election/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
 .PHONY: tune-check
 tune-check: build ## inject ROUNDS (3) of outages and pauses on real agents, apply the advice of tune, and repeat (root)

@@ -12,7 +12,7 @@ import (
 
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/random"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -217,7 +217,7 @@ func (n *Node) addressProblem() string {
 
 // classify tells whose an address is. A stream from this node's own host is a member's if another member lives there.
 func (n *Node) classify(addr netip.AddrPort) transport.Peer {
-	own := engine.PlainAddr(n.address())
+	own := peers.PlainAddr(n.address())
 	addr = netip.AddrPortFrom(addr.Addr().WithZone(""), addr.Port())
 	switch {
 	case addr == own:

@@ -23,8 +23,8 @@ const (
 	MaxAnnouncementText = announcements.MaxText // bytes
 )
 
-func (n *Node) announced() *announcements.Keeper {
-	return n.Component(announcements.Name).(*announcements.Keeper)
+func (n *Node) announced() *announcements.Announcer {
+	return n.Component(announcements.Name).(*announcements.Announcer)
 }
 
 func (n *Node) tellAnnouncement(a announcements.Announcement) {

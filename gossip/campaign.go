@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/leading"
-	"heartbeat/gossip/internal/leading/lead"
+	"heartbeat/gossip/internal/election"
+	"heartbeat/gossip/internal/election/lead"
 )
 
 // Lead is a named lease that at most one node holds at a time. Its holder is the leader while Context lasts.
 type Lead struct {
-	want      *leading.Want
+	want      *election.Want
 	node      *Node
 	name      string
 	number    uint64
@@ -79,7 +79,7 @@ func (n *Node) Lead(ctx context.Context, name string) (*Lead, error) {
 func (n *Node) campaign(ctx context.Context, name string, terms lead.Terms, grace time.Duration, movable bool) (_ *Lead, err error) {
 	l := &Lead{node: n, name: name, began: n.Leading().Clock().Now()}
 	l.ctx, l.lose = context.WithCancelCause(context.WithoutCancel(ctx))
-	if l.want, err = n.Leading().Want(ctx, name, leading.Options{Caller: l.ctx, Terms: terms}); err != nil {
+	if l.want, err = n.Leading().Want(ctx, name, election.Options{Caller: l.ctx, Terms: terms}); err != nil {
 		l.lose(err)
 		return nil, fmt.Errorf("lead %q: %w", name, err)
 	}
@@ -96,7 +96,7 @@ func (n *Node) campaign(ctx context.Context, name string, terms lead.Terms, grac
 		l.until.Store(int64(ev.Held.Until))
 		grace := min(grace, ev.Held.Lease/3)
 		// A grant that arrives too late to be used counts from its first renewal.
-		if (ev.State == leading.Got || ev.State == leading.Renewed) && l.remaining() > grace {
+		if (ev.State == election.Got || ev.State == election.Renewed) && l.remaining() > grace {
 			l.number, l.term, l.previous, l.released = ev.Held.Number, ev.Held.Term, ev.Previous, ev.Released
 			go l.count(grace)
 			go l.watch(movable)
@@ -110,12 +110,12 @@ func (l *Lead) watch(movable bool) {
 	defer l.want.End()
 	for {
 		switch ev, err := l.want.Next(l.ctx); {
-		case err != nil || ev.State == leading.Lost:
+		case err != nil || ev.State == election.Lost:
 			l.lose(ErrLeadLost)
 			return
-		case ev.State == leading.Renewed:
+		case ev.State == election.Renewed:
 			l.until.Store(int64(ev.Held.Until))
-		case ev.State == leading.Asked && movable:
+		case ev.State == election.Asked && movable:
 			l.successor.Store(ev.To)
 			l.lose(ErrLeadMoved)
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
 
@@ -26,7 +26,7 @@ func Converge(ctx context.Context, nodes []*Node) error {
 		if n.sockets != nil || n.book.Size() != 1 {
 			return fmt.Errorf("cannot converge %s: it must be a new node on a Config.Transport; use Join", n.cfg.Name)
 		}
-		message, err := engine.EncodeAlive(n.engine.LocalNode(), firstIncarnation)
+		message, err := peers.EncodeAlive(n.engine.LocalNode(), firstIncarnation)
 		if err != nil {
 			return fmt.Errorf("cannot converge %s: %w", n.cfg.Name, err)
 		}
@@ -52,13 +52,13 @@ func Converge(ctx context.Context, nodes []*Node) error {
 }
 
 // preload adds the peers to this node's tables and discards the gossip that this causes.
-func (n *Node) preload(ctx context.Context, peers []*Node, alive map[*Node][]byte) error {
-	for _, p := range peers {
+func (n *Node) preload(ctx context.Context, others []*Node, alive map[*Node][]byte) error {
+	for _, p := range others {
 		if p != n {
 			n.tap.TellEngine(alive[p])
 		}
 	}
-	for _, p := range peers {
+	for _, p := range others {
 		for pause := time.Nanosecond; !n.book.Holds(p.cfg.Name); pause *= 2 {
 			if pause > n.cfg.StreamTimeout {
 				return fmt.Errorf("it does not admit %s; check members.max and the allowed networks", p.cfg.Name)
@@ -68,10 +68,10 @@ func (n *Node) preload(ctx context.Context, peers []*Node, alive map[*Node][]byt
 			}
 		}
 	}
-	n.engine.LocalNode()      // takes memberlist's lock, so the last join has been reported
-	for _, p := range peers { // memberlist reports no incarnations; the tap would have read them from gossip
-		n.book.Alive(p.cfg.Name, firstIncarnation, engine.AddrOf(p.engine.LocalNode()))
+	n.engine.LocalNode()       // takes memberlist's lock, so the last join has been reported
+	for _, p := range others { // memberlist reports no incarnations; the tap would have read them from gossip
+		n.book.Alive(p.cfg.Name, firstIncarnation, peers.AddrOf(p.engine.LocalNode()))
 		n.inbox.Put(membership.Refuted{Subject: p.cfg.Name, Incarnation: firstIncarnation})
 	}
-	return engine.DropBroadcasts(n.engine)
+	return peers.DropBroadcasts(n.engine)
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/heal"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -44,10 +44,10 @@ func (d delegate) NotifyAlive(m *memberlist.Node) error {
 			return err
 		}
 	}
-	if err := engine.CheckPeer(m); err != nil {
+	if err := peers.CheckPeer(m); err != nil {
 		return err
 	}
-	if !d.n.allowed(engine.PeerAddr(m).Addr()) {
+	if !d.n.allowed(peers.PeerAddr(m).Addr()) {
 		return fmt.Errorf("%v is in none of the allowed networks", m.Addr)
 	}
 	if !d.n.book.Admit(m.Name, time.Now()) {
@@ -65,23 +65,23 @@ func (d delegate) NotifyJoin(m *memberlist.Node) {
 	if m.Name == d.n.cfg.Name && m.Port == 0 {
 		d.n.own.adopt(m)
 	}
-	if failed := d.n.book.Joined(m.Name, engine.AddrOf(m)); !failed.IsZero() {
+	if failed := d.n.book.Joined(m.Name, peers.AddrOf(m)); !failed.IsZero() {
 		d.n.healer.Returned(failed)
 	}
 	if m.Name != d.n.cfg.Name {
 		d.n.book.Settle(m.Name, wire.IsOurs(m.Meta))
 	}
-	tags, life := engine.MetaOf(m)
+	tags, life := peers.MetaOf(m)
 	d.n.book.Live(m.Name, life)
-	d.n.inbox.Put(membership.Joined{Name: m.Name, Addr: engine.PeerAddr(m), Tags: tags, Life: life})
+	d.n.inbox.Put(membership.Joined{Name: m.Name, Addr: peers.PeerAddr(m), Tags: tags, Life: life})
 	d.n.book.Retell(m.Name)
 }
 
 // NotifyUpdate reports changed tags.
 func (d delegate) NotifyUpdate(m *memberlist.Node) {
-	tags, life := engine.MetaOf(m)
+	tags, life := peers.MetaOf(m)
 	d.n.book.Live(m.Name, life)
-	d.n.inbox.Put(membership.Updated{Name: m.Name, Addr: engine.PeerAddr(m), Tags: tags, Life: life})
+	d.n.inbox.Put(membership.Updated{Name: m.Name, Addr: peers.PeerAddr(m), Tags: tags, Life: life})
 	d.n.book.Retell(m.Name)
 }
 
@@ -102,26 +102,26 @@ func (d delegate) NotifyLeave(m *memberlist.Node) {
 // NotifyConflict reports that two nodes use one name, as the engine does for
 // every message of the other one. One process at two addresses is a node that moves (see ownAddress), whose news arrive in any order.
 func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
-	_, ours := engine.MetaOf(existing)
-	_, theirs := engine.MetaOf(other)
-	d.n.inbox.Offer(membership.Conflict{Name: existing.Name, Ours: engine.PeerAddr(existing), Theirs: engine.PeerAddr(other), Moved: ours != 0 && ours == theirs})
+	_, ours := peers.MetaOf(existing)
+	_, theirs := peers.MetaOf(other)
+	d.n.inbox.Offer(membership.Conflict{Name: existing.Name, Ours: peers.PeerAddr(existing), Theirs: peers.PeerAddr(other), Moved: ours != 0 && ours == theirs})
 }
 
 // NotifyMerge refuses to join a cluster in which somebody else has this node's
 // name.
-func (d delegate) NotifyMerge(peers []*memberlist.Node) error {
+func (d delegate) NotifyMerge(others []*memberlist.Node) error {
 	d.n.digests.Exchanged()
-	d.n.healer.Met(heldBy(peers))
+	d.n.healer.Met(heldBy(others))
 	own := d.n.address()
-	for _, p := range peers {
+	for _, p := range others {
 		held := p.State == memberlist.StateAlive || p.State == memberlist.StateSuspect
-		if p.Name == d.n.cfg.Name && held && engine.PeerAddr(p) != own {
-			return fmt.Errorf("%w: %q is the node at %s; give this node (%s) another name", ErrNameConflict, p.Name, engine.PeerAddr(p), own)
+		if p.Name == d.n.cfg.Name && held && peers.PeerAddr(p) != own {
+			return fmt.Errorf("%w: %q is the node at %s; give this node (%s) another name", ErrNameConflict, p.Name, peers.PeerAddr(p), own)
 		}
 		if held && d.n.book.Disputed(p.Name, 0) {
 			d.n.healer.Disputed(p.Name)
 			if wire.IsOurs(p.Meta) {
-				d.n.tap.Vouch(engine.PeerAddr(p))
+				d.n.tap.Vouch(peers.PeerAddr(p))
 			}
 		}
 	}
@@ -129,10 +129,10 @@ func (d delegate) NotifyMerge(peers []*memberlist.Node) error {
 }
 
 // heldBy returns the members that somebody holds, with their addresses.
-func heldBy(peers []*memberlist.Node) iter.Seq2[string, netip.AddrPort] {
+func heldBy(others []*memberlist.Node) iter.Seq2[string, netip.AddrPort] {
 	return func(yield func(string, netip.AddrPort) bool) {
-		for _, p := range peers {
-			if (p.State == memberlist.StateAlive || p.State == memberlist.StateSuspect) && !yield(p.Name, engine.PeerAddr(p)) {
+		for _, p := range others {
+			if (p.State == memberlist.StateAlive || p.State == memberlist.StateSuspect) && !yield(p.Name, peers.PeerAddr(p)) {
 				return
 			}
 		}
@@ -155,13 +155,13 @@ func (d delegate) NotifyMsg(b []byte) {
 	}
 	switch msg := msg.(type) {
 	case *wire.ForcedOut:
-		if engine.CheckName(msg.Subject) == nil && engine.CheckName(msg.By) == nil {
+		if peers.CheckName(msg.Subject) == nil && peers.CheckName(msg.By) == nil {
 			d.n.outbox.Spread(msg.ID, b, membership.ForcedOut{Subject: msg.Subject, Incarnation: msg.Incarnation, Prune: msg.Prune, By: msg.By})
 		}
 	case *wire.Testimony:
 		d.n.outbox.HearTestimony(msg)
 	case *wire.Merged:
-		if engine.CheckName(msg.Sought) == nil && engine.CheckName(msg.Found) == nil && engine.CheckName(msg.By) == nil {
+		if peers.CheckName(msg.Sought) == nil && peers.CheckName(msg.Found) == nil && peers.CheckName(msg.By) == nil {
 			d.n.outbox.Spread(msg.ID, b, heal.Merged(msg))
 		}
 	case *wire.Boards, *wire.AskBoards, *wire.BoardsSum:
@@ -178,7 +178,7 @@ func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 }
 
 // LocalState carries what the engine does not: failed and left members, which
-// it forgets. It is for nodes of this package alone (see engine.Hush).
+// it forgets. It is for nodes of this package alone (see peers.Hush).
 func (d delegate) LocalState(bool) []byte {
 	n := d.n
 	if n.tap.Hush.Now() {
@@ -218,7 +218,7 @@ func (d delegate) MergeRemoteState(buf []byte, _ bool) {
 		return
 	}
 	for _, r := range sync.Records {
-		if engine.CheckName(r.Name) != nil {
+		if peers.CheckName(r.Name) != nil {
 			continue
 		}
 		tags, _ := wire.DecodeTags(r.Meta)
@@ -239,7 +239,7 @@ func (d delegate) AckPayload() []byte { return d.n.digests.Payload() }
 func (d delegate) NotifyPingComplete(m *memberlist.Node, rtt time.Duration, payload []byte) {
 	d.n.book.Answered(m.Name, rtt)
 	d.n.noteHealth()
-	d.n.digests.Compare(m.Name, engine.PeerAddr(m), payload)
+	d.n.digests.Compare(m.Name, peers.PeerAddr(m), payload)
 	d.n.ring.Load().Yield(d.n.ctx)
 }
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/netip"
 
-	"heartbeat/gossip/internal/swim/doctor"
+	"heartbeat/gossip/internal/doctor"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -79,5 +79,5 @@ func (v verbs) Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup) 
 
 func (v verbs) PingTCP(ctx context.Context, name string, addr netip.AddrPort) bool {
 	deadline, _ := ctx.Deadline()
-	return v.n.eye.AnswersStream(ctx, membership.Member{Name: name, Addr: addr}, deadline)
+	return v.n.probes.AnswersStream(ctx, membership.Member{Name: name, Addr: addr}, deadline)
 }

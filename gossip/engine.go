@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 )
 
 // engineConfig translates the Config into memberlist's.
@@ -47,7 +47,7 @@ func (n *Node) engineConfig(tr memberlist.Transport) *memberlist.Config {
 		mc.GossipVerifyOutgoing = !c.SendPlain
 	}
 	mc.Delegate, mc.Events, mc.Alive, mc.Conflict, mc.Merge, mc.Ping = d, d, d, d, d, d
-	n.engineLog = engine.NewLog(n.log, errMoves) // that is how changeEntry works, and no trouble
+	n.engineLog = peers.NewLog(n.log, errMoves) // that is how changeEntry works, and no trouble
 	mc.LogOutput, mc.Logger = nil, n.engineLog.Logger
 	if c.Engine != nil {
 		c.Engine(mc)

@@ -3,7 +3,7 @@ package gossip
 import (
 	"errors"
 
-	"heartbeat/gossip/internal/swim/keys"
+	"heartbeat/gossip/internal/keyring"
 )
 
 var (
@@ -18,11 +18,11 @@ var (
 	// ErrNameConflict: another node of the cluster already has this node's name.
 	ErrNameConflict = errors.New("another node already uses this name")
 	// ErrNoSuchKey: the key is not installed.
-	ErrNoSuchKey = keys.ErrNone
+	ErrNoSuchKey = keyring.ErrNone
 	// ErrPrimaryKey: the primary key cannot be removed; use another one first.
-	ErrPrimaryKey = keys.ErrPrimary
+	ErrPrimaryKey = keyring.ErrPrimary
 	// ErrKeyringFull: the keyring holds as many keys as it may; remove one first.
-	ErrKeyringFull = keys.ErrFull
+	ErrKeyringFull = keyring.ErrFull
 	// ErrNoDigest: the node neither tells nor compares digests.
 	ErrNoDigest = errors.New("digests are turned off")
 	// ErrNoKeyring: the node runs without encryption.

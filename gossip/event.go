@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/component"
-	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/election"
 	"heartbeat/gossip/internal/links"
 	"heartbeat/membership"
 )
@@ -38,7 +38,7 @@ type EventDetail = component.Event
 // Kinds for Watcher.Include.
 const (
 	// EventLead reports a leader change. Its fields are lead, term, state, cause and previous: see docs/lead.md.
-	EventLead = leading.EventKind
+	EventLead = election.EventKind
 	// EventLink reports that this node's link to a member broke or recovered. Its fields are state and direction.
 	EventLink = links.EventLink
 	// EventPause reports that a member's process was paused. Its fields are began and duration_ms.

@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/seeds"
 	"heartbeat/gossip/internal/swim/heal"
-	"heartbeat/gossip/internal/swim/seeds"
 	"heartbeat/membership"
 )
 

@@ -84,15 +84,15 @@ func (h componentHost) stream(m membership.Member, message []byte) {
 }
 
 func (h componentHost) Ping(ctx context.Context, m membership.Member, timeout time.Duration) (time.Duration, bool) {
-	return h.n.eye.Ping(ctx, m, timeout)
+	return h.n.probes.Ping(ctx, m, timeout)
 }
 
 func (h componentHost) PingVia(ctx context.Context, m membership.Member, via []netip.AddrPort, d time.Duration) bool {
-	return h.n.eye.PingVia(ctx, m, via, d)
+	return h.n.probes.PingVia(ctx, m, via, d)
 }
 
 func (h componentHost) PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool {
-	return h.n.eye.AnswersStream(ctx, m, time.Now().Add(timeout))
+	return h.n.probes.AnswersStream(ctx, m, time.Now().Add(timeout))
 }
 
 func (h componentHost) LastHeard(m membership.Member) time.Time {

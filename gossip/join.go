@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 )
 
 // maxDials bounds the seeds that are tried at the same time.
@@ -100,7 +100,7 @@ func (n *Node) joinAtDefaultPort(ctx context.Context, seeds []string, first Join
 	seeds = slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool {
 		s, err := ParseSeed(seed, 0)
 		return err != nil || s.SRV || s.Port != 0 ||
-			slices.ContainsFunc(first.Failed, func(f *SeedError) bool { return f.Seed == seed && engine.RefusalOf(f.Err) != engine.NobodyThere })
+			slices.ContainsFunc(first.Failed, func(f *SeedError) bool { return f.Seed == seed && peers.RefusalOf(f.Err) != peers.NobodyThere })
 	})
 	second, _ := n.joinThrough(ctx, seeds, DefaultPort)
 	if len(second.Joined) > 0 {
@@ -257,7 +257,7 @@ func joinError(err error) error {
 	if i := strings.Index(text, ErrNameConflict.Error()); i >= 0 {
 		return fmt.Errorf("%w%s", ErrNameConflict, strings.TrimRight(text[i+len(ErrNameConflict.Error()):], "\n "))
 	}
-	if explained := engine.Explain(err); explained != nil {
+	if explained := peers.Explain(err); explained != nil {
 		return explained
 	}
 	return errors.New(strings.Join(strings.Fields(text), " "))
@@ -313,5 +313,5 @@ func joinWait(attempt int, err error) time.Duration {
 // onlyOtherPrograms says whether another program has answered at each of the seeds.
 func onlyOtherPrograms(err error) bool {
 	all, ok := err.(interface{ Unwrap() []error }) // as Join returns it
-	return ok && !slices.ContainsFunc(all.Unwrap(), func(e error) bool { return engine.RefusalOf(e) != engine.AnotherProgram })
+	return ok && !slices.ContainsFunc(all.Unwrap(), func(e error) bool { return peers.RefusalOf(e) != peers.AnotherProgram })
 }

@@ -1,15 +1,15 @@
 package gossip
 
 import (
+	"heartbeat/gossip/internal/keyring"
 	"heartbeat/gossip/internal/rotation"
-	"heartbeat/gossip/internal/swim/keys"
 )
 
 // Keyring holds the AES keys of a node. The primary key encrypts; all of them
 // decrypt, so that a cluster can move from one key to the next without a
 // break: install the new one everywhere, use it everywhere, remove the old one.
 // All methods are safe for concurrent use.
-type Keyring struct{ ring *keys.Ring }
+type Keyring struct{ ring *keyring.Ring }
 
 // KeyInfo tells about an installed key without showing it.
 type KeyInfo struct {
@@ -22,32 +22,32 @@ type KeyInfo struct {
 }
 
 // GenerateKey returns a random key in base64. bits is 128, 192 or 256.
-func GenerateKey(bits int) (string, error) { return keys.Generate(bits) }
+func GenerateKey(bits int) (string, error) { return keyring.Generate(bits) }
 
 // ParseKey decodes a base64 key of 16, 24 or 32 bytes. Its errors never show
 // the key.
-func ParseKey(text string) ([]byte, error) { return keys.Parse(text) }
+func ParseKey(text string) ([]byte, error) { return keyring.Parse(text) }
 
 // KeyID is a key's fingerprint, by which it can be named without showing it.
-func KeyID(key []byte) string { return keys.ID(key) }
+func KeyID(key []byte) string { return keyring.ID(key) }
 
 // NewKeyring holds the given base64 keys in memory, the primary one first.
 func NewKeyring(primary string, others ...string) (*Keyring, error) {
-	return keyring(keys.New(primary, others...))
+	return wrapKeyring(keyring.New(primary, others...))
 }
 
 // LoadKeyring reads a keyring file: a JSON list of base64 keys, the primary one
 // first. Other users must not be able to read the file (usertext.CheckPrivate).
 // Later changes are written back to it.
-func LoadKeyring(path string) (*Keyring, error) { return keyring(keys.Load(path)) }
+func LoadKeyring(path string) (*Keyring, error) { return wrapKeyring(keyring.Load(path)) }
 
 // CreateKeyring writes a new keyring file with one key, which must not exist
 // yet (else the error is fs.ErrExist), and returns it.
 func CreateKeyring(path, primary string) (*Keyring, error) {
-	return keyring(keys.Create(path, primary))
+	return wrapKeyring(keyring.Create(path, primary))
 }
 
-func keyring(ring *keys.Ring, err error) (*Keyring, error) {
+func wrapKeyring(ring *keyring.Ring, err error) (*Keyring, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (k *Keyring) Use(id string) error { return k.ring.Use(id) }
 func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
 
 func (c *Config) rotation(missing func() []string) rotation.Config {
-	cfg := rotation.Config{KeyID: keys.ID, Plain: c.AcceptPlain || c.SendPlain, ProbeInterval: c.ProbeInterval}
+	cfg := rotation.Config{KeyID: keyring.ID, Plain: c.AcceptPlain || c.SendPlain, ProbeInterval: c.ProbeInterval}
 	cfg.Missing = missing
 	if c.Keyring != nil {
 		cfg.Keyring = c.Keyring.ring

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"heartbeat/gossip/internal/swim/keys"
+	"heartbeat/gossip/internal/keyring"
 	"heartbeat/gossip/usertext/usertexttest"
 	"heartbeat/membership"
 )
@@ -330,18 +330,18 @@ func TestCreateKeyringOnce(t *testing.T) {
 }
 
 func TestKeyringIsBounded(t *testing.T) {
-	texts := make([]string, keys.Most+1)
+	texts := make([]string, keyring.Most+1)
 	for i := range texts {
 		texts[i] = newKey(t, 128)
 	}
 	if _, err := NewKeyring(texts[0], texts[1:]...); !errors.Is(err, ErrKeyringFull) {
 		t.Errorf("%d keys: %v, want ErrKeyringFull", len(texts), err)
 	}
-	k, err := NewKeyring(texts[0], texts[1:keys.Most]...)
+	k, err := NewKeyring(texts[0], texts[1:keyring.Most]...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := k.Install(texts[keys.Most]); !errors.Is(err, ErrKeyringFull) {
+	if _, err := k.Install(texts[keyring.Most]); !errors.Is(err, ErrKeyringFull) {
 		t.Errorf("one key more: %v, want ErrKeyringFull", err)
 	}
 }

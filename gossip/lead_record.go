@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/leading"
-	"heartbeat/gossip/internal/leading/lead"
+	"heartbeat/gossip/internal/election"
+	"heartbeat/gossip/internal/election/lead"
 )
 
 // Errors of leader election.
 var (
 	// ErrOldVoters means that per-lead leases, priorities and records are refused until all voters are upgraded.
-	ErrOldVoters = leading.ErrOldVoters
+	ErrOldVoters = election.ErrOldVoters
 	// ErrStaleToken means that the voters refused a write because the lead was released or has a later leader.
-	ErrStaleToken = leading.ErrStaleToken
+	ErrStaleToken = election.ErrStaleToken
 )
 
 // RunOptions identify a run of a scheduled job.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/leading"
-	"heartbeat/gossip/internal/leading/lead"
+	"heartbeat/gossip/internal/election"
+	"heartbeat/gossip/internal/election/lead"
 )
 
 // LeadHolder is a member that says that it has a lead.
@@ -24,7 +24,7 @@ func (n *Node) LeadHolders() []LeadHolder {
 			if s.Kind != SlotLead {
 				continue
 			}
-			if name, term, ok := leading.ReadHolding(s.Body); ok {
+			if name, term, ok := election.ReadHolding(s.Body); ok {
 				holders = append(holders, LeadHolder{name, owner, term})
 			}
 		}
@@ -35,23 +35,23 @@ func (n *Node) LeadHolders() []LeadHolder {
 
 // OpenVoter lets this node be one of the voters that decide about leads. What it promises is kept in the file, whose folder must exist and which no other process may use; a
 // node that was a voter goes on as one. Call it after RecallBoard, if at all. After an error the node has no voice; the error says what to do.
-func (n *Node) OpenVoter(file string) error { return n.Leading().Open(leading.File(file)) }
+func (n *Node) OpenVoter(file string) error { return n.Leading().Open(election.File(file)) }
 
 // Leading is for the API in package httpapi, which knows its type, and for simulations. Other programs use Lead.
-func (n *Node) Leading() *leading.Keeper { return n.Component(leading.Name).(*leading.Keeper) }
+func (n *Node) Leading() *election.Manager { return n.Component(election.Name).(*election.Manager) }
 
 // BootstrapVoters creates the Raft group for leader election and waits until it is ready. Call it once per cluster, with
 // 1, 3 or 5 members that have called OpenVoter. A zero lease selects the default of 10 s.
 func (n *Node) BootstrapVoters(ctx context.Context, lease time.Duration, names ...string) error {
-	return n.arrange(ctx, lead.Wish{Names: names, New: true, Lease: lease})
+	return n.arrange(ctx, lead.Reconfiguration{Names: names, New: true, Lease: lease})
 }
 
 // SetVoters reconfigures the Raft voters. A majority of the current voters must be reachable.
 func (n *Node) SetVoters(ctx context.Context, names ...string) error {
-	return n.arrange(ctx, lead.Wish{Names: names})
+	return n.arrange(ctx, lead.Reconfiguration{Names: names})
 }
 
-func (n *Node) arrange(ctx context.Context, wish lead.Wish) error {
+func (n *Node) arrange(ctx context.Context, wish lead.Reconfiguration) error {
 	ctx, end, err := n.during(ctx)
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/internal/leading/lead"
+	"heartbeat/gossip/internal/election/lead"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -28,7 +28,7 @@ func TestLeadInVirtualTime(t *testing.T) {
 		if err := m.nodes[0].OpenVoter(voter); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.nodes[0].Leading().Arrange(ctx, lead.Wish{Names: []string{"n1"}, New: true}); err != nil {
+		if err := m.nodes[0].Leading().Arrange(ctx, lead.Reconfiguration{Names: []string{"n1"}, New: true}); err != nil {
 			t.Fatal(err)
 		}
 		first := take(1)

@@ -23,20 +23,20 @@ import (
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
-	"heartbeat/gossip/internal/leading"
+	"heartbeat/gossip/internal/doctor"
+	"heartbeat/gossip/internal/election"
 	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/rotation"
 	"heartbeat/gossip/internal/services"
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/internal/swim/digest"
-	"heartbeat/gossip/internal/swim/doctor"
-	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/inbox"
-	"heartbeat/gossip/internal/swim/looks"
+	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/outbox"
-	"heartbeat/gossip/internal/swim/reach"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/gossip/internal/swim/ring"
 	"heartbeat/gossip/internal/swim/tap"
 	"heartbeat/gossip/transport"
@@ -55,10 +55,10 @@ type Node struct {
 	lifetime
 	cfg       Config
 	log       zerolog.Logger
-	engineLog *engine.Log
+	engineLog *peers.Log
 	engine    *memberlist.Memberlist
 	tap       *tap.Tap
-	eye       *looks.Eye
+	probes    *probe.Prober
 	doctor    *doctor.Responder
 	outbox    *outbox.Outbox
 	sockets   *transport.Transport // nil with a Transport of the caller's
@@ -72,12 +72,12 @@ type Node struct {
 	inbox      *inbox.Inbox
 	events     *eventlog.Log[Event]
 	optIn      *eventlog.Log[Event] // separate, so that the IDs of events have no gaps
-	book       *engine.Book
-	health     engine.Health  // as the core was told it
-	contact    *reach.Contact // with the others
+	book       *peers.PeerTable
+	health     peers.Health       // as the core was told it
+	contact    *isolation.Contact // with the others
 	healer     *heal.Healer
 	digests    *digest.Comparer // nil with sync.digest off
-	boards     *boards.Keeper
+	boards     *boards.Replicator
 	components []component.Component // fixed before the network starts
 	// servicesEnded: this node tells of no service any more.
 	servicesEnded atomic.Bool
@@ -128,7 +128,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		inbox:   inbox.New(),
 		events:  eventlog.New[Event](cfg.EventBuffer),
 		optIn:   eventlog.New[Event](cfg.EventBuffer),
-		book:    engine.NewBook(cfg.MaxMembers, cfg.engineMemory),
+		book:    peers.NewPeerTable(cfg.MaxMembers, cfg.engineMemory),
 	}
 	h := componentHost{verbs{n}}
 	n.boards = boards.New(h, boards.Config{
@@ -138,13 +138,13 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.ownServices = services.NewPublisher(n.boards, n.cfg.Name, uint8(SlotService))
 	n.outbox = outbox.New(verbs{n}, outbox.Config{
 		Name: cfg.Name, Cluster: cfg.Cluster, Encrypted: cfg.Keyring != nil && !cfg.SendPlain, PacketSize: cfg.PacketSize, RetransmitMult: cfg.RetransmitMult,
-		GossipNodes: cfg.GossipNodes, GossipInterval: cfg.GossipInterval, GossipToTheDead: cfg.GossipToTheDead, Book: n.book, Boards: n.boards,
+		GossipNodes: cfg.GossipNodes, GossipInterval: cfg.GossipInterval, GossipToTheDead: cfg.GossipToTheDead, PeerTable: n.book, Boards: n.boards,
 	})
 	n.components = []component.Component{
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
-		leading.Component(h, uint8(SlotLead), cfg.Clock, n.unseen),
+		election.Component(h, uint8(SlotLead), cfg.Clock, n.unseen),
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, cfg.rotation(n.unseen)),
@@ -161,7 +161,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if err := n.initCore(); err != nil {
 		return nil, err
 	}
-	n.contact = reach.New(verbs{n}, cfg.ProbeInterval, cfg.ProbeTimeout)
+	n.contact = isolation.New(verbs{n}, cfg.ProbeInterval, cfg.ProbeTimeout)
 	if cfg.SyncDigest {
 		n.digests = digest.New(verbs{n}, digest.Config{
 			GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, SyncInterval: cfg.SyncInterval, MaxMembers: cfg.MaxMembers,
@@ -245,7 +245,7 @@ func (n *Node) startEngine() error {
 		_ = inner.Shutdown()
 		return fmt.Errorf("cannot start memberlist: %w", err)
 	}
-	if err := engine.ProtectBroadcasts(n.engine); err != nil {
+	if err := peers.ProtectBroadcasts(n.engine); err != nil {
 		n.log.Warn().Err(err).Msg("memberlist may lose gossip messages")
 	}
 	n.running.Store(true)
@@ -266,11 +266,11 @@ func (n *Node) makeTap() {
 	n.tap = tap.New(verbs{n}, tap.Config{
 		Name: c.Name, Cluster: c.Cluster, Port: uint16(c.Port), Allowed: n.allowed, Keys: keys, AcceptPlain: c.AcceptPlain, SendPlain: c.SendPlain,
 		Verdicts: c.Detector == DetectorVerdicts, HidePort: n.sockets != nil, VouchFor: vouchedRounds * c.GossipInterval,
-		ProbeTimeout: c.ProbeTimeout, LostAfter: 3 * c.ProbeInterval, Book: n.book, Contact: n.contact, Logger: c.Logger,
+		ProbeTimeout: c.ProbeTimeout, LostAfter: 3 * c.ProbeInterval, PeerTable: n.book, Contact: n.contact, Logger: c.Logger,
 	})
-	n.eye = looks.New(verbs{n}, looks.Config{
+	n.probes = probe.New(verbs{n}, probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, Silence: c.VerdictSilence, IndirectProbes: c.IndirectProbes,
-		DisableTCPProbes: c.DisableTCPProbes, Address: n.address, Loopback: n.loopback, Tap: n.tap, Book: n.book, Contact: n.contact,
+		DisableTCPProbes: c.DisableTCPProbes, Address: n.address, Loopback: n.loopback, Tap: n.tap, PeerTable: n.book, Contact: n.contact,
 	})
 }
 
@@ -322,8 +322,8 @@ func (n *Node) run() {
 		}
 		select {
 		case <-n.inbox.Wake:
-		case at := <-n.eye.Refusals:
-			n.eye.AccuseAt(at)
+		case at := <-n.probes.Refusals:
+			n.probes.AccuseAt(at)
 		case <-timer.C:
 			timer.Reset(maxIdle)
 			armed = time.Now().Add(maxIdle)

@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/membership"
@@ -606,7 +606,7 @@ func TestCloseEndsAPingThatManyFollowed(t *testing.T) {
 	n := start(t, c)
 	n.tryLook(func(context.Context) { _, _ = n.engine.Ping("silent", silent) })
 	eventually(t, func() error { return waiting(n) })
-	for range 2 * engine.MaxPings {
+	for range 2 * peers.MaxPings {
 		if _, err := n.engine.Ping("n2", net.UDPAddrFromAddrPort(other.Self().Addr)); err != nil {
 			t.Fatal(err)
 		}

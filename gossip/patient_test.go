@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/swim/looks"
+	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -70,7 +70,7 @@ func TestLastLookWaitsForLateAnswers(t *testing.T) {
 	ended, early := make(chan result, 1), make(chan membership.Probed, 4) // a look tells at most two
 	look := func(wait time.Duration) {
 		n.tryLook(func(ctx context.Context) {
-			outcome, ok := n.eye.LookAt(ctx, membership.Probe{Subject: subject, Incarnation: 7, Last: true, Wait: wait}, func(so membership.Probed) { early <- so })
+			outcome, ok := n.probes.LookAt(ctx, membership.Probe{Subject: subject, Incarnation: 7, Last: true, Wait: wait}, func(so membership.Probed) { early <- so })
 			ended <- result{outcome, ok}
 		})
 	}
@@ -116,16 +116,16 @@ func TestPatientLookAtOneThatIsLate(t *testing.T) {
 	c.VerdictSilence = time.Hour
 	n := start(t, c)
 	subject := membership.Target{Name: "s", Addr: netip.MustParseAddrPort("127.0.0.1:9")}
-	n.tryLook(func(ctx context.Context) { n.eye.LookPatiently(ctx, membership.PatientProbe{Subject: subject}) })
+	n.tryLook(func(ctx context.Context) { n.probes.LookPatiently(ctx, membership.PatientProbe{Subject: subject}) })
 	eventually(t, func() error { // long enough for all others, if they were sent as the first ones are
-		if got := olderPings(n, 2*n.cfg.ProbeTimeout+looks.PatientPings*n.cfg.ProbeInterval); len(got) < looks.FirstPings {
+		if got := olderPings(n, 2*n.cfg.ProbeTimeout+probe.PatientPings*n.cfg.ProbeInterval); len(got) < probe.FirstPings {
 			return fmt.Errorf("%d pings are old", len(got))
 		}
 		return nil
 	})
 	seqNos := olderPings(n, 0)
-	if len(seqNos) != looks.FirstPings {
-		t.Errorf("%d pings before an answer may have come, want %d", len(seqNos), looks.FirstPings)
+	if len(seqNos) != probe.FirstPings {
+		t.Errorf("%d pings before an answer may have come, want %d", len(seqNos), probe.FirstPings)
 	}
 	arrive(t, n, wire.EncodeAck(seqNos[0]))
 	arrive(t, n, wire.EncodeAck(seqNos[1]))

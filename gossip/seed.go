@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"heartbeat/gossip/internal/swim/seeds"
+	"heartbeat/gossip/internal/seeds"
 )
 
 // Resolver looks names of seeds up. *net.Resolver is one.

@@ -83,7 +83,7 @@ func (n *Node) Services() *Services {
 	return last
 }
 
-func (n *Node) services() *services.Keeper { return n.Component(services.Name).(*services.Keeper) }
+func (n *Node) services() *services.Catalog { return n.Component(services.Name).(*services.Catalog) }
 
 func toInstances(found []service.Instance) []Instance {
 	if found == nil {

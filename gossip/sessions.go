@@ -12,7 +12,7 @@ import (
 )
 
 // Sessions is for the API in package httpapi, which knows its type: what this node has of clients' sessions.
-func (n *Node) Sessions() *sessions.Keeper { return n.Component(sessions.Name).(*sessions.Keeper) }
+func (n *Node) Sessions() *sessions.Manager { return n.Component(sessions.Name).(*sessions.Manager) }
 
 func (c *Config) sessions() sessions.Config {
 	limits := session.Limits{Sessions: c.MaxSessions, Pending: c.MaxPendingReleases, Retention: c.ReleaseRetention}

@@ -44,7 +44,7 @@ func (n *Node) statusFacts() status.Facts {
 	if digest, ok := n.digests.Own(); ok {
 		facts.Digest = digest.Sum
 	}
-	stats := n.Component(sessions.Name).(*sessions.Keeper).Stats()
+	stats := n.Component(sessions.Name).(*sessions.Manager).Stats()
 	facts.Sessions, facts.Pending = stats.Active+stats.Idle, stats.Pending
 	return facts
 }

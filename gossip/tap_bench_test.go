@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/inbox"
-	"heartbeat/gossip/internal/swim/reach"
+	"heartbeat/gossip/internal/swim/isolation"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 	"heartbeat/simulator/racefree"
@@ -21,8 +21,8 @@ func tapped(tb testing.TB, keys *Keyring) *Node {
 	tb.Helper()
 	c := Local()
 	c.Name, c.Cluster, c.Keyring, c.Detector = "n1", "blue", keys, DetectorVerdicts
-	n := &Node{cfg: c, inbox: inbox.New(), book: engine.NewBook(c.MaxMembers, c.engineMemory)}
-	n.contact = reach.New(verbs{n}, time.Hour, time.Second) // so long, or it would ask why nobody answers
+	n := &Node{cfg: c, inbox: inbox.New(), book: peers.NewPeerTable(c.MaxMembers, c.engineMemory)}
+	n.contact = isolation.New(verbs{n}, time.Hour, time.Second) // so long, or it would ask why nobody answers
 	n.makeTap()
 	tr := memberlist.MockNetwork{}
 	mc := memberlist.DefaultLocalConfig()
@@ -60,7 +60,7 @@ type tapCase struct {
 	run  func()
 }
 
-func suspects(l *engine.Listener, count int) {
+func suspects(l *peers.Listener, count int) {
 	for i := range count {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 1, byte(i)}), 7946)
 		l.Note(membership.Member{Name: addr.String(), Addr: addr, State: membership.Suspect})
@@ -131,7 +131,7 @@ func TestTapAllocatesNothingForProbesAndAcks(t *testing.T) {
 }
 
 // settled notes that a member has joined.
-func settled(b *engine.Book, name, addr string, agent bool) {
+func settled(b *peers.PeerTable, name, addr string, agent bool) {
 	b.Joined(name, netip.MustParseAddrPort(addr))
 	b.Settle(name, agent)
 }

@@ -6,14 +6,14 @@ import (
 	"net/netip"
 	"time"
 
+	"heartbeat/gossip/internal/seeds"
 	"heartbeat/gossip/internal/swim/digest"
-	"heartbeat/gossip/internal/swim/engine"
 	"heartbeat/gossip/internal/swim/heal"
-	"heartbeat/gossip/internal/swim/looks"
+	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/outbox"
-	"heartbeat/gossip/internal/swim/reach"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/gossip/internal/swim/ring"
-	"heartbeat/gossip/internal/swim/seeds"
 	"heartbeat/gossip/internal/swim/tap"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -24,13 +24,13 @@ import (
 type verbs struct{ n *Node }
 
 var (
-	_ digest.Node = verbs{}
-	_ heal.Node   = verbs{}
-	_ looks.Node  = verbs{}
-	_ outbox.Node = verbs{}
-	_ reach.Node  = verbs{}
-	_ ring.Node   = verbs{}
-	_ tap.Node    = verbs{}
+	_ digest.Node    = verbs{}
+	_ heal.Node      = verbs{}
+	_ probe.Node     = verbs{}
+	_ outbox.Node    = verbs{}
+	_ isolation.Node = verbs{}
+	_ ring.Node      = verbs{}
+	_ tap.Node       = verbs{}
 )
 
 // Who is there.
@@ -79,13 +79,13 @@ func (v verbs) Spread(id uint64, message []byte, says membership.Input) {
 // What rooms tell each other.
 
 func (v verbs) Disputed(name string)       { v.n.healer.Disputed(name) }
-func (v verbs) Refused(at netip.AddrPort)  { v.n.eye.HearRefusal(at) }
+func (v verbs) Refused(at netip.AddrPort)  { v.n.probes.HearRefusal(at) }
 func (v verbs) PingedBy(at netip.AddrPort) { v.n.ring.Load().Pinged(at) }
 func (v verbs) Redirect(send func(membership.Target)) {
 	v.n.outbox.Redirect(send)
 }
-func (v verbs) Heard(m membership.Member, a engine.Answer) {
-	v.n.digests.Hear(m.Name, m.Addr, a.Digest, a.Who == engine.Agent)
+func (v verbs) Heard(m membership.Member, a peers.Answer) {
+	v.n.digests.Hear(m.Name, m.Addr, a.Digest, a.Who == peers.Agent)
 }
 func (v verbs) Remind(accuser, subject string, incarnation uint32) {
 	v.n.outbox.Remind(accuser, subject, incarnation)
@@ -116,21 +116,21 @@ func (v verbs) Ping(t membership.Target) error {
 // Answers pings as the engine does, by which the member knows that it is meant.
 func (v verbs) Answers(m membership.Member, patience time.Duration) bool {
 	answers := true
-	v.n.lookHere(func() { answers = v.n.eye.Answers(v.n.ctx, m, patience) })
+	v.n.lookHere(func() { answers = v.n.probes.Answers(v.n.ctx, m, patience) })
 	return answers
 }
 
 // Probe says so as well while this node is slow: all answers are late to it, and to probe on would only add to what it has to read.
 func (v verbs) Probe(m membership.Member) bool {
-	return v.n.eye.Probe(v.n.ctx, m) || !v.n.hearsOthers()
+	return v.n.probes.Probe(v.n.ctx, m) || !v.n.hearsOthers()
 }
 
-func (v verbs) AskForPings(members []netip.AddrPort, within time.Duration, tell func(engine.Answer)) {
-	v.n.eye.AskForPings(v.n.ctx, members, within, tell)
+func (v verbs) AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
+	v.n.probes.AskForPings(v.n.ctx, members, within, tell)
 }
 
-func (v verbs) Ask(addrs []netip.AddrPort, within time.Duration, tell func(engine.Answer)) {
-	v.n.eye.Ask(v.n.ctx, addrs, within, tell)
+func (v verbs) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
+	v.n.probes.Ask(v.n.ctx, addrs, within, tell)
 }
 
 // Packets and streams.

@@ -14,8 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"heartbeat/gossip/internal/base/clock"
-	"heartbeat/gossip/internal/leading"
-	"heartbeat/gossip/internal/leading/lead"
+	"heartbeat/gossip/internal/election"
+	"heartbeat/gossip/internal/election/lead"
 )
 
 func (s *Server) leadsAPI() capability {
@@ -67,16 +67,16 @@ func (s *Server) collectLeads(m *scrape) {
 }
 
 // leading is the node's part in who leads.
-func (s *Server) leading() (*leading.Keeper, error) {
-	return componentOf[*leading.Keeper](s, FeatureLeads)
+func (s *Server) leading() (*election.Manager, error) {
+	return componentOf[*election.Manager](s, FeatureLeads)
 }
 
 // leadProblem is the answer to what the voters or holders do not allow.
 func leadProblem(err error) error {
 	switch {
-	case errors.Is(err, leading.ErrOldVoters):
+	case errors.Is(err, election.ErrOldVoters):
 		return newProblem(http.StatusConflict, ProblemLeadOldVoters, err.Error(), "")
-	case errors.Is(err, leading.ErrStaleToken):
+	case errors.Is(err, election.ErrStaleToken):
 		return newProblem(http.StatusConflict, ProblemLeadStale, err.Error(), "stop the work of that term")
 	case errors.Is(err, context.DeadlineExceeded):
 		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "heartbeat leads shows which voters answer")
@@ -95,7 +95,7 @@ func (s *Server) getLeads(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-func (s *Server) leadsAnswer(ctx context.Context, k *leading.Keeper) LeadsAnswer {
+func (s *Server) leadsAnswer(ctx context.Context, k *election.Manager) LeadsAnswer {
 	list := k.List(ctx)
 	out := LeadsAnswer{Node: s.cfg.Node.View().Self().Name, Leads: []Lead{}, Voters: []Voter{}}
 	if list.Voters == nil {
@@ -119,7 +119,7 @@ func (s *Server) leadsAnswer(ctx context.Context, k *leading.Keeper) LeadsAnswer
 	return out
 }
 
-func toVoter(m lead.Member, list leading.List) Voter {
+func toVoter(m lead.Member, list election.List) Voter {
 	told, answers := list.Told[m.Name]
 	v := Voter{Name: m.Name, Answers: answers && told.ID == m.ID, Leads: told.Leads}
 	switch {
@@ -147,7 +147,7 @@ func toLead(a lead.Answer, decided bool) Lead {
 	if !decided {
 		a.Cause = lead.NoQuorum
 	}
-	l.Cause, l.Reason = string(a.Cause), leading.Vacancy(a)
+	l.Cause, l.Reason = string(a.Cause), election.Vacancy(a)
 	if a.Row.Number != 0 && decided && a.Left > 0 {
 		since := time.Unix(int64(min(a.Row.Term, 1<<40)), 0).UTC()
 		l.Holder, l.Since = a.Row.Node, &since
@@ -174,8 +174,8 @@ func (s *Server) postVoters(w http.ResponseWriter, r *http.Request) error {
 	if previous != 0 && !req.New {
 		return badRequest("previous_lease is given without new", "omit it: reconfigured voters know all leases")
 	}
-	wish := lead.Wish{Names: req.Names, New: req.New, Lease: lease, Gone: req.Gone, Previous: previous}
-	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
+	wish := lead.Reconfiguration{Names: req.Names, New: req.New, Lease: lease, Gone: req.Gone, Previous: previous}
+	return s.askVoters(w, r, func(ctx context.Context, k *election.Manager) (any, error) {
 		if err := k.Arrange(ctx, wish); err != nil {
 			return nil, err
 		}
@@ -184,7 +184,7 @@ func (s *Server) postVoters(w http.ResponseWriter, r *http.Request) error {
 }
 
 // askVoters answers with what the voters have decided, for which it waits a while.
-func (s *Server) askVoters(w http.ResponseWriter, r *http.Request, ask func(context.Context, *leading.Keeper) (any, error)) error {
+func (s *Server) askVoters(w http.ResponseWriter, r *http.Request, ask func(context.Context, *election.Manager) (any, error)) error {
 	k, err := s.leading()
 	if err != nil {
 		return err
@@ -203,7 +203,7 @@ func (s *Server) askVoters(w http.ResponseWriter, r *http.Request, ask func(cont
 }
 
 // readHold reads how somebody wants a lead.
-func readHold(r *http.Request) (opts leading.Options, err error) {
+func readHold(r *http.Request) (opts election.Options, err error) {
 	var req HoldRequest
 	if err := readBody(r, &req); err != nil {
 		return opts, err
@@ -241,8 +241,8 @@ func parseNumber(text string) (uint64, error) {
 
 func formatNumber(number uint64) string { return strconv.FormatUint(number, 16) }
 
-var leadStates = map[leading.State]string{
-	leading.Waiting: LeadWaiting, leading.Got: LeadHeld, leading.Renewed: LeadRenewed, leading.Asked: LeadAsked, leading.Lost: LeadLost,
+var leadStates = map[election.State]string{
+	election.Waiting: LeadWaiting, election.Got: LeadHeld, election.Renewed: LeadRenewed, election.Asked: LeadAsked, election.Lost: LeadLost,
 }
 
 func (s *Server) postHold(w http.ResponseWriter, r *http.Request) error {
@@ -280,7 +280,7 @@ func (s *Server) postHold(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func toLeadEvent(name string, ev leading.Event, by clock.Clock) LeadEvent {
+func toLeadEvent(name string, ev election.Event, by clock.Clock) LeadEvent {
 	out := LeadEvent{State: leadStates[ev.State], Name: name, Holder: ev.Holder, Reason: ev.Reason, To: ev.To}
 	out.Cause, out.Previous, out.Released, out.Unfenced = string(ev.Cause), ev.Previous, ev.Released, ev.Unfenced
 	out.Fencing = ev.Fencing
@@ -330,7 +330,7 @@ func (s *Server) postRelease(w http.ResponseWriter, r *http.Request) error {
 	} else if req.Done {
 		end = lead.Completed
 	}
-	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
+	return s.askVoters(w, r, func(ctx context.Context, k *election.Manager) (any, error) {
 		return struct{}{}, k.ReleaseAs(ctx, r.PathValue("name"), number, req.To, end)
 	})
 }
@@ -342,7 +342,7 @@ func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
+	return s.askVoters(w, r, func(ctx context.Context, k *election.Manager) (any, error) {
 		a, err := k.Move(ctx, r.PathValue("name"), req.To)
 		return toLead(a, true), err
 	})

@@ -7,8 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"heartbeat/gossip/internal/leading"
-	"heartbeat/gossip/internal/leading/lead"
+	"heartbeat/gossip/internal/election"
+	"heartbeat/gossip/internal/election/lead"
 )
 
 // States of a LeadRun.
@@ -210,7 +210,7 @@ func (s *Server) writeRecord(w http.ResponseWriter, r *http.Request, token uint6
 	if err := write.Check(); err != nil {
 		return badRequest(err.Error(), "see docs/reference/api.md")
 	}
-	return s.askVoters(w, r, func(ctx context.Context, k *leading.Keeper) (any, error) {
+	return s.askVoters(w, r, func(ctx context.Context, k *election.Manager) (any, error) {
 		result, err := k.Write(ctx, r.PathValue("name"), token, write)
 		if write.Op != lead.StartRun && write.Op != lead.FinishRun {
 			return struct{}{}, err

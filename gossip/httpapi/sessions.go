@@ -80,8 +80,8 @@ func (s *Server) collectSessions(m *scrape) {
 	}
 }
 
-func (s *Server) sessions() (*sessions.Keeper, error) {
-	return componentOf[*sessions.Keeper](s, FeatureSessions)
+func (s *Server) sessions() (*sessions.Manager, error) {
+	return componentOf[*sessions.Manager](s, FeatureSessions)
 }
 
 func (s *Server) self() string { return s.cfg.Node.View().Self().Name }
@@ -119,7 +119,7 @@ func (s *Server) toOwnSession(node string, own session.Own) Session {
 }
 
 // sessionRequest reads the body of a request to the sessions component.
-func (s *Server) sessionRequest(r *http.Request, body any) (*sessions.Keeper, error) {
+func (s *Server) sessionRequest(r *http.Request, body any) (*sessions.Manager, error) {
 	if err := readBody(r, body); err != nil {
 		return nil, err
 	}

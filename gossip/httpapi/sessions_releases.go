@@ -125,7 +125,7 @@ func (s *Server) postReleaseAck(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (s *Server) releaseSelection(r *http.Request) (req ReleaseSelection, k *sessions.Keeper, err error) {
+func (s *Server) releaseSelection(r *http.Request) (req ReleaseSelection, k *sessions.Manager, err error) {
 	if k, err = s.sessionRequest(r, &req); err == nil && req.All == (len(req.IDs) > 0) {
 		err = badRequest("the request needs either ids or all", "name the sessions, or select all pending releases")
 	}

@@ -5,7 +5,7 @@ const MaxLetter = 128<<10 + 512
 
 // What letters are about. Their numbers are part of the protocol.
 const (
-	AboutLeads    = 1 // see package gossip/internal/leading/lead
+	AboutLeads    = 1 // see package gossip/internal/election/lead
 	AboutSessions = 2 // see package gossip/internal/sessions/session
 	AboutServices = 3 // see package gossip/internal/services
 	AboutStatus   = 4 // see package gossip/internal/status

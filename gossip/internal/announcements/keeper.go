@@ -21,8 +21,8 @@ const Name = "announcements"
 // KeyPrefix begins the keys of announcements in the node's gossiped state.
 const KeyPrefix = "announcement "
 
-// Keeper remembers what a node has told its watchers. Its methods are safe for concurrent use.
-type Keeper struct {
+// Announcer remembers what a node has told its watchers. Its methods are safe for concurrent use.
+type Announcer struct {
 	node    component.Host
 	kind    uint8 // of slots with announcements
 	publish func(Announcement)
@@ -36,14 +36,14 @@ type Keeper struct {
 
 // Component adds announcements to a node. It calls publish for each new one.
 func Component(h component.Host, kind uint8, publish func(Announcement)) component.Component {
-	k := &Keeper{
+	k := &Announcer{
 		node: h, kind: kind, publish: publish, known: map[string]map[string]Announcement{}, renewed: map[string]bool{},
 	}
 	return component.Component{Name: Name, API: k, OnState: k.Tell}
 }
 
 // List returns what members announce now, the newest last.
-func (k *Keeper) List() []Announcement {
+func (k *Announcer) List() []Announcement {
 	var all []Announcement
 	for owner, slots := range k.node.Slots().All() {
 		var byKey map[string]Announcement
@@ -72,7 +72,7 @@ func (k *Keeper) List() []Announcement {
 }
 
 // Tell has watchers see what is new on the boards. What was announced before this node started is no news.
-func (k *Keeper) Tell() {
+func (k *Announcer) Tell() {
 	k.Renew()
 	present := k.List()
 	k.mu.Lock()
@@ -106,7 +106,7 @@ func (k *Keeper) Tell() {
 const renewAfter = 4500 * time.Millisecond
 
 // Renew has what an earlier process of this node has announced posted again.
-func (k *Keeper) Renew() {
+func (k *Announcer) Renew() {
 	for _, slot := range k.node.Slots().Of(k.node.Name()) {
 		if !slot.Old || slot.Kind != k.kind {
 			continue
@@ -117,7 +117,7 @@ func (k *Keeper) Renew() {
 	}
 }
 
-func (k *Keeper) firstTime(key string) bool {
+func (k *Announcer) firstTime(key string) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	_, known := k.renewed[key]
@@ -129,10 +129,10 @@ func (k *Keeper) firstTime(key string) bool {
 
 // Restored says that the node has its saved board. That overrides what other members remember of its announcements:
 // they may have missed the last change before a crash.
-func (k *Keeper) Restored() { k.restored.Store(true) }
+func (k *Announcer) Restored() { k.restored.Store(true) }
 
 // Withdraw keeps an announcement of an earlier process from being posted again.
-func (k *Keeper) Withdraw(key string) {
+func (k *Announcer) Withdraw(key string) {
 	k.Renew()
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -141,7 +141,7 @@ func (k *Keeper) Withdraw(key string) {
 	}
 }
 
-func (k *Keeper) renew(ctx context.Context, a Announcement, body []byte) {
+func (k *Announcer) renew(ctx context.Context, a Announcement, body []byte) {
 	replaced := func(b Announcement) bool { return b.Node == k.node.Name() && b.Key == a.Key && b.At.After(a.At) }
 	if !wait.For(ctx, renewAfter) || slices.ContainsFunc(k.List(), replaced) {
 		return

@@ -15,7 +15,7 @@ const maxQuestions = 256
 
 // Await waits until every member that is up and understands boards has what this node has posted so far. When ctx ends first it returns the names of those that have
 // not said so, sorted, with an error.
-func (k *Keeper) Await(ctx context.Context) (silent []string, err error) {
+func (k *Replicator) Await(ctx context.Context) (silent []string, err error) {
 	k.expectAnswers(1)
 	defer k.expectAnswers(-1)
 	write := k.flush()
@@ -43,7 +43,7 @@ func (k *Keeper) Await(ctx context.Context) (silent []string, err error) {
 }
 
 // expectAnswers counts who waits for what members say of this node's board.
-func (k *Keeper) expectAnswers(more int) {
+func (k *Replicator) expectAnswers(more int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.awaiting += more; k.awaiting == 0 {
@@ -54,7 +54,7 @@ func (k *Keeper) expectAnswers(more int) {
 }
 
 // flush returns the number of the write that has all that was posted so far, and hastens it.
-func (k *Keeper) flush() uint64 {
+func (k *Replicator) flush() uint64 {
 	defer k.worker.Nudge()
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -64,7 +64,7 @@ func (k *Keeper) flush() uint64 {
 
 // lackedBy reports whether a write has happened, and returns the members that have confirmed neither it nor a later
 // one. Waiting for the latest would never end beside an entry that keeps changing.
-func (k *Keeper) lackedBy(write uint64) (written bool, lacking []membership.Member) {
+func (k *Replicator) lackedBy(write uint64) (written bool, lacking []membership.Member) {
 	others := slices.DeleteFunc(k.node.Others(), func(m membership.Member) bool { return !k.node.Understands(m.Addr) })
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -84,7 +84,7 @@ func (k *Keeper) lackedBy(write uint64) (written bool, lacking []membership.Memb
 }
 
 // askWhetherTheyHave asks members for what they have of this node's board.
-func (k *Keeper) askWhetherTheyHave(members []membership.Member) {
+func (k *Replicator) askWhetherTheyHave(members []membership.Member) {
 	message, err := wire.Encode(k.question(wire.WantListed))
 	if err != nil {
 		return // a name and a sum are always encoded

@@ -38,7 +38,7 @@ type Node interface {
 	Go(f func(context.Context)) bool
 }
 
-// Config is what a Keeper goes by.
+// Config is what a Replicator goes by.
 type Config struct {
 	Name           string // of the node
 	Life           uint32 // of its process
@@ -50,8 +50,8 @@ type Config struct {
 	Logger         zerolog.Logger
 }
 
-// Keeper keeps the boards of one node. Its methods are safe for concurrent use.
-type Keeper struct {
+// Replicator keeps the boards of one node. Its methods are safe for concurrent use.
+type Replicator struct {
 	node   Node
 	cfg    Config
 	news   *broadcast.Queue
@@ -91,8 +91,8 @@ type whom struct {
 }
 
 // New returns the keeper of a node that starts now.
-func New(node Node, cfg Config) *Keeper {
-	k := &Keeper{
+func New(node Node, cfg Config) *Replicator {
+	k := &Replicator{
 		node: node, cfg: cfg, news: newQueue(cfg.Nodes),
 		store: board.NewStore(cfg.Name, cfg.MaxBytes), own: board.NewWriter(cfg.Life),
 		repair: board.Repair{Quiet: 10 * cfg.GossipInterval, Spacing: cfg.ProbeInterval},
@@ -127,7 +127,7 @@ type Stats struct {
 }
 
 // Stats returns the counters.
-func (k *Keeper) Stats() Stats {
+func (k *Replicator) Stats() Stats {
 	c := &k.counts
 	s := Stats{
 		Kinds: make(map[uint8]int), Written: c.written.Load(), Taken: c.taken.Load(), Repaired: c.repaired.Load(), Vain: c.vain.Load(),
@@ -143,36 +143,36 @@ func (k *Keeper) Stats() Stats {
 }
 
 // Post has the slot of that key hold the body, which the caller leaves to it.
-func (k *Keeper) Post(key string, kind uint8, body []byte) error {
+func (k *Replicator) Post(key string, kind uint8, body []byte) error {
 	return k.write(func(w *board.Writer) error { return w.Post(key, kind, body, time.Now()) })
 }
 
 // Describe writes the entry about the node, even if nothing else has been posted.
-func (k *Keeper) Describe() {
+func (k *Replicator) Describe() {
 	about := k.node.About()
 	_ = k.write(func(w *board.Writer) error { w.Begin(about, time.Now()); return nil })
 }
 
 // Apply makes all changes in one write, or none.
-func (k *Keeper) Apply(changes []board.Change) error {
+func (k *Replicator) Apply(changes []board.Change) error {
 	return k.write(func(w *board.Writer) error { return w.Apply(changes, time.Now()) })
 }
 
 // Free is the number of further keys that can be posted.
-func (k *Keeper) Free() int {
+func (k *Replicator) Free() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.own.Free()
 }
 
 // Clear empties the slot of that key, if there is one.
-func (k *Keeper) Clear(key string) {
+func (k *Replicator) Clear(key string) {
 	_ = k.write(func(w *board.Writer) error { w.Clear(key, time.Now()); return nil })
 }
 
 // Recall takes the board that an earlier process of this node has saved.
 // Slots of the kind carried stay posted.
-func (k *Keeper) Recall(saved board.Saved, carried uint8) error {
+func (k *Replicator) Recall(saved board.Saved, carried uint8) error {
 	return k.write(func(w *board.Writer) error {
 		err := w.Recall(saved, time.Now())
 		if err == nil {
@@ -182,17 +182,17 @@ func (k *Keeper) Recall(saved board.Saved, carried uint8) error {
 	})
 }
 
-func (k *Keeper) write(change func(*board.Writer) error) error {
+func (k *Replicator) write(change func(*board.Writer) error) error {
 	k.mu.Lock()
 	err := change(k.own)
 	k.shown = nil
 	k.mu.Unlock()
-	k.worker.Rouse()
+	k.worker.WakeUp()
 	return err
 }
 
 // Save returns what this process has on its board, for Recall; nil while it has written nothing.
-func (k *Keeper) Save() []byte {
+func (k *Replicator) Save() []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	saved, ok := k.own.Save()
@@ -207,17 +207,17 @@ func (k *Keeper) Save() []byte {
 }
 
 // OnChange has f called after each change of any board, by a goroutine that waits for it. f must not be slow.
-func (k *Keeper) OnChange(f func()) {
+func (k *Replicator) OnChange(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.listeners = append(k.listeners, f)
 }
 
 // Running says whether anybody has ever posted anything, as far as this node knows.
-func (k *Keeper) Running() bool { return k.worker.Running() }
+func (k *Replicator) Running() bool { return k.worker.Running() }
 
 // Hear takes a message about boards of that many bytes. It is called by the engine, and waits for nothing.
-func (k *Keeper) Hear(msg wire.Message, size int) {
+func (k *Replicator) Hear(msg wire.Message, size int) {
 	if ask, ok := msg.(*wire.AskBoards); ok && len(ask.Have) == 0 && !k.worker.Running() {
 		return // neither has any
 	}
@@ -232,10 +232,10 @@ func (k *Keeper) Hear(msg wire.Message, size int) {
 		k.counts.crowd.Add(1)
 		return
 	}
-	k.worker.Rouse()
+	k.worker.WakeUp()
 }
 
-func (k *Keeper) takeHeard() []wire.Message {
+func (k *Replicator) takeHeard() []wire.Message {
 	k.heardMu.Lock()
 	defer k.heardMu.Unlock()
 	all := k.heard
@@ -244,7 +244,7 @@ func (k *Keeper) takeHeard() []wire.Message {
 }
 
 // work is never idle: anti-entropy goes on for as long as the node does.
-func (k *Keeper) work(ctx context.Context) (pause time.Duration, idle bool) {
+func (k *Replicator) work(ctx context.Context) (pause time.Duration, idle bool) {
 	if time.Now().Before(k.due) { // woken by a change, and more may follow
 		wait.For(ctx, batch)
 	}
@@ -268,7 +268,7 @@ type owned struct {
 }
 
 // Step does what is due and returns when to do so again. The goroutine that keeps the boards calls it.
-func (k *Keeper) Step(now time.Time) time.Duration {
+func (k *Replicator) Step(now time.Time) time.Duration {
 	told := k.takeHeard()
 	looks := whom{reborn: k.node.Reborn()} // before what it stands for, so that a change meanwhile is seen the next time
 	view := k.node.View()
@@ -336,7 +336,7 @@ func (k *Keeper) Step(now time.Time) time.Duration {
 }
 
 // refreshOwners has the store know of those who have a board here what this node knows now. It says whether that changes anything that is shown.
-func (k *Keeper) refreshOwners(view *membership.View) (changed bool) {
+func (k *Replicator) refreshOwners(view *membership.View) (changed bool) {
 	k.mu.Lock()
 	owners := k.store.Owners()
 	k.mu.Unlock()
@@ -358,7 +358,7 @@ func ownersTold(told []wire.Message) (owners []string) {
 }
 
 // members returns what this node knows of members by their names. Whom it does not know is missing.
-func (k *Keeper) members(view *membership.View, names []string) map[string]board.Member {
+func (k *Replicator) members(view *membership.View, names []string) map[string]board.Member {
 	lives, known := k.node.Lives(names), make(map[string]board.Member, len(names))
 	for _, name := range names {
 		if m, ok := view.Member(name); ok {
@@ -369,7 +369,7 @@ func (k *Keeper) members(view *membership.View, names []string) map[string]board
 }
 
 // hearLocked takes one message.
-func (k *Keeper) hearLocked(s *look, msg wire.Message) {
+func (k *Replicator) hearLocked(s *look, msg wire.Message) {
 	switch msg := msg.(type) {
 	case *wire.Boards:
 		before := k.counts.taken.Load()
@@ -396,7 +396,7 @@ func (k *Keeper) hearLocked(s *look, msg wire.Message) {
 }
 
 // takeLocked merges what was told of a board with what is known, and hands on what is new unless it is the answer of somebody.
-func (k *Keeper) takeLocked(s *look, owner string, told board.Board, answers string) {
+func (k *Replicator) takeLocked(s *look, owner string, told board.Board, answers string) {
 	if owner == k.cfg.Name {
 		s.changed = k.own.Hear(told, s.now) || s.changed
 		return

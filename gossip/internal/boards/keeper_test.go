@@ -17,7 +17,7 @@ import (
 type cluster struct {
 	ctx      context.Context
 	routines sync.WaitGroup
-	keepers  map[netip.AddrPort]*Keeper
+	keepers  map[netip.AddrPort]*Replicator
 	view     *membership.View // all know the same members
 }
 
@@ -26,7 +26,7 @@ func newCluster(t *testing.T, ctx context.Context, size int) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{ctx: ctx, keepers: make(map[netip.AddrPort]*Keeper)}
+	c := &cluster{ctx: ctx, keepers: make(map[netip.AddrPort]*Replicator)}
 	for i := range size {
 		name, addr := fmt.Sprint("n", i), netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), 7946)
 		core.Step(time.Now(), membership.Joined{Name: name, Addr: addr})

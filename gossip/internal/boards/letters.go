@@ -29,7 +29,7 @@ const letterUnit = 8 << 10
 const maxStreams = 8
 
 // sendLetters sends each letter in a packet if it fits into one, else on a stream. What is lost, or more than the budget allows, is repaired later.
-func (k *Keeper) sendLetters(view *membership.View, letters []letter) {
+func (k *Replicator) sendLetters(view *membership.View, letters []letter) {
 	for _, l := range letters {
 		m, known := view.Member(l.to)
 		if !known || m.Local || !k.node.Understands(m.Addr) {
@@ -51,7 +51,7 @@ func (k *Keeper) sendLetters(view *membership.View, letters []letter) {
 	}
 }
 
-func (k *Keeper) sendOnStream(m membership.Member, message []byte) {
+func (k *Replicator) sendOnStream(m membership.Member, message []byte) {
 	if k.sent.streams.Load() >= maxStreams {
 		return
 	}

@@ -23,7 +23,7 @@ func newQueue(size func() int) *broadcast.Queue {
 }
 
 // spread passes a change on to other members.
-func (k *Keeper) spread(news owned) {
+func (k *Replicator) spread(news owned) {
 	message, err := news.encode()
 	if err != nil || len(message) <= k.cfg.MaxMessage || !k.push(news, message) {
 		k.queue(news)
@@ -35,7 +35,7 @@ func (o owned) encode() ([]byte, error) {
 }
 
 // queue queues the slots for gossip: in one message if that is not too long, else in several.
-func (k *Keeper) queue(news owned) {
+func (k *Replicator) queue(news owned) {
 	message, err := news.encode()
 	switch slots := news.Slots; {
 	case err == nil && len(message) <= k.cfg.MaxMessage:
@@ -52,7 +52,7 @@ func (k *Keeper) queue(news owned) {
 }
 
 // News are what is new on boards and waits to be gossiped.
-func (k *Keeper) News() *broadcast.Queue { return k.news }
+func (k *Replicator) News() *broadcast.Queue { return k.news }
 
 func onWire(owner string, b board.Board) wire.Board {
 	return wire.Board{Owner: owner, Run: b.Run, Slots: b.Slots}

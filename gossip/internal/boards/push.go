@@ -20,7 +20,7 @@ const (
 
 // push forwards a change that is larger than a packet over streams. In packets, a full board would take ten seconds,
 // and readers would see parts of the change. It returns false if the caller has to use packets after all.
-func (k *Keeper) push(news owned, message []byte) bool {
+func (k *Replicator) push(news owned, message []byte) bool {
 	if k.pushed.streams.Load() >= maxPushes || !k.pushed.budget.Take(1+len(message)/pushUnit, time.Now()) {
 		return false
 	}

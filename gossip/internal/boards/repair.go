@@ -52,7 +52,7 @@ func (t *toldSum) due(now time.Time, probeInterval time.Duration) bool {
 const sumSize = 16
 
 // Sum returns the message with the sum of all boards when it is time to tell it and there is that much room; else nil.
-func (k *Keeper) Sum(room int) []byte {
+func (k *Replicator) Sum(room int) []byte {
 	sum := k.told.sum.Load()
 	if sum == 0 || room < sumSize || !k.told.due(time.Now(), k.cfg.ProbeInterval) {
 		return nil
@@ -65,7 +65,7 @@ func (k *Keeper) Sum(room int) []byte {
 }
 
 // compare takes the sum that somebody has told, and asks him for the boards that differ if it is worth it.
-func (k *Keeper) compare(s *look, view *membership.View, theirs *wire.BoardsSum) {
+func (k *Replicator) compare(s *look, view *membership.View, theirs *wire.BoardsSum) {
 	if !k.repair.Compare(theirs.Sum, s.now) {
 		return
 	}
@@ -78,7 +78,7 @@ func (k *Keeper) compare(s *look, view *membership.View, theirs *wire.BoardsSum)
 }
 
 // question is the one for boards that others have otherwise.
-func (k *Keeper) question(want wire.Wanted) *wire.AskBoards {
+func (k *Replicator) question(want wire.Wanted) *wire.AskBoards {
 	ask := &wire.AskBoards{From: k.cfg.Name, Want: want}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -93,7 +93,7 @@ func (k *Keeper) question(want wire.Wanted) *wire.AskBoards {
 }
 
 // AskForAll asks the member that this node has joined through for all boards. One packet is enough: should it be lost, sums tell.
-func (k *Keeper) AskForAll(seed netip.AddrPort) {
+func (k *Replicator) AskForAll(seed netip.AddrPort) {
 	if !k.node.Understands(seed) {
 		return
 	}
@@ -104,7 +104,7 @@ func (k *Keeper) AskForAll(seed netip.AddrPort) {
 }
 
 // Joining takes that others are asked to take this node in: it knows them before their boards.
-func (k *Keeper) Joining() { k.asked.Store(time.Now().UnixNano()) }
+func (k *Replicator) Joining() { k.asked.Store(time.Now().UnixNano()) }
 
 const (
 	// answerParts is within which time the parts of the first answer have come: more boards than fit into a message take several.
@@ -114,7 +114,7 @@ const (
 )
 
 // Incomplete says whether this node has joined others just now, and may lack boards that they have.
-func (k *Keeper) Incomplete() bool {
+func (k *Replicator) Incomplete() bool {
 	asked, answered := k.asked.Load(), k.answered.Load()
 	if answered != 0 {
 		return time.Since(time.Unix(0, answered)) < answerParts
@@ -123,7 +123,7 @@ func (k *Keeper) Incomplete() bool {
 }
 
 // answerLocked answers a question for boards.
-func (k *Keeper) answerLocked(s *look, ask *wire.AskBoards) {
+func (k *Replicator) answerLocked(s *look, ask *wire.AskBoards) {
 	sums := ask.Have.Map()
 	answer := &wire.Boards{From: k.cfg.Name, Yours: k.store.SumOf(ask.From)}
 	differing, lacking := k.store.Compare(sums, ask.Want == wire.WantAll)
@@ -138,7 +138,7 @@ func (k *Keeper) answerLocked(s *look, ask *wire.AskBoards) {
 }
 
 // bringLocked brings somebody who has answered what is newer here, and what he lacks.
-func (k *Keeper) bringLocked(s *look, answer *wire.Boards) {
+func (k *Replicator) bringLocked(s *look, answer *wire.Boards) {
 	var owners []string
 	for _, told := range answer.Boards {
 		if here := k.store.SumOf(told.Owner); here != 0 && here != fromWire(told).Sum(told.Owner) {
@@ -162,7 +162,7 @@ func (k *Keeper) bringLocked(s *look, answer *wire.Boards) {
 }
 
 // tellLocked sends somebody whole boards, in as many messages as it takes.
-func (k *Keeper) tellLocked(s *look, to string, message *wire.Boards, owners []string) {
+func (k *Replicator) tellLocked(s *look, to string, message *wire.Boards, owners []string) {
 	room := wire.MaxBoardMessage - letterFrame - 9*len(message.Lacks)
 	for _, owner := range owners {
 		told := onWire(owner, k.store.Board(owner))

@@ -36,7 +36,7 @@ func (s *Snapshot) Of(owner string) []board.Shown {
 }
 
 // Snapshot returns what all members have on their boards now: the same one as long as nothing changes.
-func (k *Keeper) Snapshot() *Snapshot {
+func (k *Replicator) Snapshot() *Snapshot {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.shown != nil {

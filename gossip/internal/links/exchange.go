@@ -78,7 +78,7 @@ func (m *Monitor) receive(from string, body []byte) {
 	}
 	if !msg.Response || msg.To != "" {
 		m.inbox.Put(from, msg)
-		m.responder.Rouse()
+		m.responder.WakeUp()
 		return
 	}
 	m.mu.Lock()

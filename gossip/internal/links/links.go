@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/base/mail"
+	"heartbeat/gossip/internal/base/msgqueue"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/links/link"
@@ -46,7 +46,7 @@ type Monitor struct {
 	cfg    Config
 	pauses *pauses
 
-	inbox     mail.Box[message]
+	inbox     msgqueue.Box[message]
 	responder *wait.Worker
 	streams   atomic.Int32 // messages that are being sent by TCP
 	surveyors map[uint8]*surveyor

@@ -114,7 +114,7 @@ func (m *Manager) receive(from string, body []byte) {
 	}
 	m.mu.Unlock()
 	if !msg.Reply {
-		m.responder.Rouse()
+		m.responder.WakeUp()
 	}
 }
 

@@ -218,11 +218,11 @@ func (a *asks) retryTimeouts() {
 }
 
 // ask starts the probes that are due and sends the hints.
-func (k *Keeper) ask(now time.Time) {
+func (k *Catalog) ask(now time.Time) {
 	for t, target := range k.asks.due(now, k.node.Known()) {
 		k.node.Go(func(ctx context.Context) { // it refuses only when the node stops
 			if k.asks.heard(t, k.probe(ctx, target)) {
-				k.worker.Rouse()
+				k.worker.WakeUp()
 			}
 		})
 	}
@@ -238,7 +238,7 @@ func (k *Keeper) ask(now time.Time) {
 	}
 }
 
-func (k *Keeper) probe(ctx context.Context, t tries) service.Answer {
+func (k *Catalog) probe(ctx context.Context, t tries) service.Answer {
 	agent := func() service.Answer { return k.connect(ctx, t.Agent) }
 	again := !t.Gone && (t.missed > 0 || t.answer.Down())
 	result := make(chan service.Answer, 1)
@@ -255,7 +255,7 @@ func (k *Keeper) probe(ctx context.Context, t tries) service.Answer {
 	return answer
 }
 
-func (k *Keeper) connect(ctx context.Context, addr netip.AddrPort) service.Answer {
+func (k *Catalog) connect(ctx context.Context, addr netip.AddrPort) service.Answer {
 	switch err := k.node.Connect(ctx, addr, askTimeout); {
 	case err == nil:
 		return service.Accepts

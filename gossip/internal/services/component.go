@@ -16,7 +16,7 @@ const Name = "services"
 
 // Component adds service discovery to a node. publish delivers changes to watchers and returns the ID of the last.
 func Component(h component.Host, kind uint8, networks []netip.Prefix, publish func([]service.Change) uint64) component.Component {
-	k := &Keeper{node: h, kind: kind, networks: slices.Clone(networks), publish: publish, shown: &Seen{List: new(service.List)}}
+	k := &Catalog{node: h, kind: kind, networks: slices.Clone(networks), publish: publish, shown: &Seen{List: new(service.List)}}
 	k.worker = wait.NewWorker(h.Go, k.step, nil)
 	var used atomic.Bool // membership changes matter only once there is gossiped state
 	return component.Component{
@@ -28,11 +28,11 @@ func Component(h component.Host, kind uint8, networks []netip.Prefix, publish fu
 		},
 		OnState: func() {
 			used.Store(true)
-			k.worker.Rouse()
+			k.worker.WakeUp()
 		},
 		OnView: func() {
 			if used.Load() {
-				k.worker.Rouse()
+				k.worker.WakeUp()
 			}
 		},
 	}

@@ -19,7 +19,7 @@ type members struct {
 	boards.Node
 	component.Host
 	core   *membership.Core
-	boards *boards.Keeper
+	boards *boards.Replicator
 }
 
 func (m *members) View() *membership.View         { return m.core.View(time.Now()) }
@@ -50,7 +50,7 @@ func amongManyBoards(tb testing.TB, count int) (change func()) {
 		Name: "n", MaxBytes: 1 << 26, MaxMessage: 1000, GossipInterval: time.Second, ProbeInterval: time.Second, Nodes: func() int { return count },
 	})
 	publish := func(c []service.Change) uint64 { return uint64(len(c)) }
-	keeper, run := Component(node, kind, nil, publish).API.(*Keeper), uint64(now.Unix())<<32
+	keeper, run := Component(node, kind, nil, publish).API.(*Catalog), uint64(now.Unix())<<32
 	told := func(i int, version uint32) wire.Board {
 		state := service.Passing
 		if version%2 == 0 {

@@ -30,9 +30,9 @@ type Seen struct {
 	Incomplete bool
 }
 
-// Keeper keeps the list of who serves. Where no member tells of a service there is no goroutine for it, and what it takes otherwise ends when nobody has to be
+// Catalog keeps the list of who serves. Where no member tells of a service there is no goroutine for it, and what it takes otherwise ends when nobody has to be
 // asked and nothing changes. Its methods are safe for concurrent use.
-type Keeper struct {
+type Catalog struct {
 	node    component.Host
 	kind    uint8 // of slots about services
 	publish func([]service.Change) uint64
@@ -73,7 +73,7 @@ const maxCounted = 200
 const Beyond = "_others"
 
 // step updates the list and probes the instances for which nobody can vouch.
-func (k *Keeper) step(ctx context.Context) (pause time.Duration, idle bool) {
+func (k *Catalog) step(ctx context.Context) (pause time.Duration, idle bool) {
 	began := time.Now()
 	list := k.Now()
 	k.ask(time.Now())
@@ -89,7 +89,7 @@ func (k *Keeper) step(ctx context.Context) (pause time.Duration, idle bool) {
 }
 
 // Now brings the list up to date, tells what has changed, and returns it.
-func (k *Keeper) Now() *Seen {
+func (k *Catalog) Now() *Seen {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	view, slots, answers := k.node.View(), k.node.Slots(), k.asks.turns()
@@ -127,7 +127,7 @@ func (k *Keeper) Now() *Seen {
 }
 
 // memberLocked looks members up in a view, each once for all lists that are made of it.
-func (k *Keeper) memberLocked(view *membership.View) func(name string) *membership.Member {
+func (k *Catalog) memberLocked(view *membership.View) func(name string) *membership.Member {
 	return func(name string) *membership.Member {
 		member, seen := k.members[name]
 		if !seen {
@@ -142,7 +142,7 @@ func (k *Keeper) memberLocked(view *membership.View) func(name string) *membersh
 }
 
 // readLocked yields what the boards say of services. What was read before is not read again.
-func (k *Keeper) readLocked(slots *boards.Snapshot) iter.Seq[service.Slot] {
+func (k *Catalog) readLocked(slots *boards.Snapshot) iter.Seq[service.Slot] {
 	return func(yield func(service.Slot) bool) {
 		before := k.read
 		k.read = make([]readBoard, 0, slots.Len())
@@ -173,7 +173,7 @@ func (r readBoard) is(shown []board.Shown) bool {
 }
 
 // readAgain reads what a board shows now, but for what it said before.
-func (k *Keeper) readAgain(r readBoard, shown []board.Shown) readBoard {
+func (k *Catalog) readAgain(r readBoard, shown []board.Shown) readBoard {
 	now := readBoard{owner: r.owner, shown: shown}
 	// An instance is in two entries while a restart or a move has arrived only in part. The newer entry counts.
 	newest := slices.SortedFunc(slices.Values(shown), func(a, b board.Shown) int { return cmp.Compare(b.Version, a.Version) })
@@ -206,7 +206,7 @@ func readSlot(known []readBody, raw []byte) readBody {
 	return readBody{raw: raw, instances: instances}
 }
 
-func (k *Keeper) countLocked(changes []service.Change) {
+func (k *Catalog) countLocked(changes []service.Change) {
 	if k.changes == nil {
 		k.changes = make(map[string]uint64)
 	}
@@ -224,7 +224,7 @@ func (k *Keeper) countLocked(changes []service.Change) {
 }
 
 // Counts returns how many changes were told, by service.
-func (k *Keeper) Counts() map[string]uint64 {
+func (k *Catalog) Counts() map[string]uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return maps.Clone(k.changes)

@@ -9,7 +9,7 @@ import (
 
 // Anybody in the cluster can tell of new services.
 func TestChangesAreCountedByNameForSomeServicesOnly(t *testing.T) {
-	var s Keeper
+	var s Catalog
 	for i := range 3 * maxCounted {
 		s.countLocked([]service.Change{{After: &service.Instance{Body: &service.Body{Name: fmt.Sprint("s", i)}}}})
 	}

@@ -11,7 +11,7 @@ import (
 // taskService is the TTL check through which each host's task runner reports.
 const taskService = "heartbeat-tasks"
 
-func (k *Keeper) problems() (found []component.Problem) {
+func (k *Catalog) problems() (found []component.Problem) {
 	seen := k.Now()
 	for _, name := range seen.Names {
 		found = append(found, problemsOf(name, seen.Of(name))...)

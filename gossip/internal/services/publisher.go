@@ -15,7 +15,7 @@ import (
 // Publisher writes a node's own instances to its gossiped state. Each call is one atomic change, and a call that fails
 // changes nothing. Its methods are safe for concurrent use.
 type Publisher struct {
-	boards *boards.Keeper
+	boards *boards.Replicator
 	self   string
 	kind   uint8
 
@@ -33,7 +33,7 @@ type Drain struct {
 }
 
 // NewPublisher returns the publisher of the node named self, whose entries have the given kind.
-func NewPublisher(b *boards.Keeper, self string, kind uint8) *Publisher {
+func NewPublisher(b *boards.Replicator, self string, kind uint8) *Publisher {
 	return &Publisher{boards: b, self: self, kind: kind, posted: make(map[string]service.Body)}
 }
 

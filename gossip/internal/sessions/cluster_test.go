@@ -35,7 +35,7 @@ type cluster struct {
 }
 
 type node struct {
-	*Keeper
+	*Manager
 	cluster *cluster
 	name    string
 	process uint32
@@ -60,7 +60,7 @@ func newClusterWith(nodes int, cfg Config, dir string) *cluster {
 func (c *cluster) start(name string) *node {
 	n := &node{cluster: c, name: name}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.Keeper = New(n, name, c.config, time.Now(), zerolog.Nop())
+	n.Manager = New(n, name, c.config, time.Now(), zerolog.Nop())
 	c.mu.Lock()
 	c.version++
 	n.process = uint32(c.version)

@@ -11,7 +11,7 @@ import (
 // Every node has a keeper, and most never see a session.
 func TestKeeperWithoutSessionsIsSmall(t *testing.T) {
 	var before, after runtime.MemStats
-	keepers := make([]*Keeper, 100)
+	keepers := make([]*Manager, 100)
 	runtime.ReadMemStats(&before)
 	for i := range keepers {
 		keepers[i] = New(struct{ Node }{}, "n1", testConfig, time.Now(), zerolog.Nop())

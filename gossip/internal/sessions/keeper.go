@@ -15,12 +15,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/eventlog"
-	"heartbeat/gossip/internal/base/mail"
+	"heartbeat/gossip/internal/base/msgqueue"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/sessions/session"
 )
 
-// Node is what a Keeper needs of the node that it belongs to.
+// Node is what a Manager needs of the node that it belongs to.
 type Node interface {
 	// Go runs f until it ends or the node does. It says whether it could.
 	Go(f func(context.Context)) bool
@@ -42,24 +42,24 @@ type Peers struct {
 	CutOff  bool                 // the node reaches only a minority
 }
 
-// Keeper is a node's part for sessions: it has the node's own and, for the pages of which the node is one of session.Keepers, copies of others'.
+// Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of session.Placement, copies of others'.
 // It is safe for concurrent use.
-type Keeper struct {
+type Manager struct {
 	self   string
 	node   Node
 	logger zerolog.Logger
 	log    *eventlog.Log[Event]
-	heard  mail.Box[*session.Letter]
+	heard  msgqueue.Box[*session.Letter]
 	worker *wait.Worker // takes the steps, while there are sessions or copies
 	limits session.Limits
 	run    uint64 // when this process began, in Unix milliseconds
 	store  atomic.Pointer[store]
 
 	mu      sync.Mutex
-	own     *session.Table   // guarded by mu, as all below
-	telling *session.Telling // to the keepers of this node's sessions
-	copies  *session.Copies  // of others
-	keepers *session.Keepers
+	own     *session.Table      // guarded by mu, as all below
+	telling *session.Replicator // to the keepers of this node's sessions
+	copies  *session.Copies     // of others
+	keepers *session.Placement
 	peers   Peers
 	cutOff  time.Time // when this node was last cut off
 	ends    map[session.Kind]uint64
@@ -105,12 +105,12 @@ const staleView = 2 * time.Second
 const looksEvery = time.Second
 
 // New returns the keeper of a node.
-func New(node Node, self string, cfg Config, started time.Time, logger zerolog.Logger) *Keeper {
+func New(node Node, self string, cfg Config, started time.Time, logger zerolog.Logger) *Manager {
 	own, run := session.NewTable(self, cfg.Limits, started), uint64(started.UnixMilli())
-	k := &Keeper{
+	k := &Manager{
 		self: self, node: node, logger: logger, log: eventlog.New[Event](logSize), limits: cfg.Limits, run: run,
-		own: own, telling: session.NewTelling(self, run), copies: session.NewCopies(self, own, cfg.Grace),
-		keepers: &session.Keepers{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
+		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
+		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
@@ -124,21 +124,21 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 }
 
 // unlock ends an operation that may have changed sessions or releases.
-func (k *Keeper) unlock() {
+func (k *Manager) unlock() {
 	k.wakeReleasers()
 	k.mu.Unlock()
-	k.worker.Rouse()
+	k.worker.WakeUp()
 	k.store.Load().schedule()
 }
 
 // Open opens a session of this node, or gives one that is open new terms.
-func (k *Keeper) Open(s session.Session) (own session.Own, err error) {
+func (k *Manager) Open(s session.Session) (own session.Own, err error) {
 	err = k.OpenAll([]session.Session{s}, func(opened *session.Own) { own = *opened })
 	return own, err
 }
 
 // OpenAll opens all of the sessions or none. It passes each to opened, in order and under the keeper's lock.
-func (k *Keeper) OpenAll(sessions []session.Session, opened func(*session.Own)) error {
+func (k *Manager) OpenAll(sessions []session.Session, opened func(*session.Own)) error {
 	for i := range sessions {
 		if err := sessions[i].CheckNew(); err != nil {
 			if len(sessions) > 1 {
@@ -173,7 +173,7 @@ func (k *Keeper) OpenAll(sessions []session.Session, opened func(*session.Own)) 
 }
 
 // noticeStall makes up for the time in which this process did not run.
-func (k *Keeper) noticeStall(now time.Time) {
+func (k *Manager) noticeStall(now time.Time) {
 	if late := now.Sub(k.awake); !k.awake.IsZero() && late > looksEvery {
 		k.own.Stood(now, late)
 		k.awake = now
@@ -185,7 +185,7 @@ func (k *Keeper) noticeStall(now time.Time) {
 }
 
 // Beat takes a sign of life of many sessions of this node, and returns those that it does not know. active are those whose clients did something.
-func (k *Keeper) Beat(ids, active []string) (unknown []string) {
+func (k *Manager) Beat(ids, active []string) (unknown []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	unknown, changes := k.own.Beat(time.Now(), ids, active)
@@ -194,10 +194,10 @@ func (k *Keeper) Beat(ids, active []string) (unknown []string) {
 }
 
 // Close ends a session of this node. It says whether there was one.
-func (k *Keeper) Close(id string) bool { return len(k.CloseAll([]string{id})) == 0 }
+func (k *Manager) Close(id string) bool { return len(k.CloseAll([]string{id})) == 0 }
 
 // CloseAll ends sessions of this node without a release, and returns the IDs that were not open.
-func (k *Keeper) CloseAll(ids []string) (unknown []string) {
+func (k *Manager) CloseAll(ids []string) (unknown []string) {
 	k.mu.Lock()
 	defer k.unlock()
 	now, seen := time.Now(), make(map[string]bool, len(ids))
@@ -213,23 +213,23 @@ func (k *Keeper) CloseAll(ids []string) (unknown []string) {
 }
 
 // Get returns a session of this node.
-func (k *Keeper) Get(id string) (session.Own, bool) {
+func (k *Manager) Get(id string) (session.Own, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.own.Get(id)
 }
 
 // All returns the sessions of this node, sorted by id.
-func (k *Keeper) All() []session.Own {
+func (k *Manager) All() []session.Own {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.own.All()
 }
 
 // happened tells what has become of sessions.
-func (k *Keeper) happened(changes []session.Change) { k.happenedAt(time.Now(), changes) }
+func (k *Manager) happened(changes []session.Change) { k.happenedAt(time.Now(), changes) }
 
-func (k *Keeper) happenedAt(now time.Time, changes []session.Change) {
+func (k *Manager) happenedAt(now time.Time, changes []session.Change) {
 	for _, c := range changes {
 		k.log.Append(Event{At: now, Change: c})
 		switch c.Kind {
@@ -255,7 +255,7 @@ type Stats struct {
 }
 
 // Stats returns what there is now.
-func (k *Keeper) Stats() Stats {
+func (k *Manager) Stats() Stats {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s := Stats{Copies: k.copies.Sessions(), Ends: map[session.Kind]uint64{}}
@@ -275,17 +275,17 @@ func (k *Keeper) Stats() Stats {
 }
 
 // Hear takes a letter of another member. It waits for nothing.
-func (k *Keeper) Hear(from string, letter []byte) {
+func (k *Manager) Hear(from string, letter []byte) {
 	l, err := session.DecodeLetter(letter)
 	if err != nil {
 		k.logger.Debug().Err(err).Str("from", from).Msg("dropped an invalid session message")
 		return
 	}
 	k.heard.Put(from, l)
-	k.worker.Rouse()
+	k.worker.WakeUp()
 }
 
-func (k *Keeper) read(now time.Time, from string, l *session.Letter) {
+func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if l.Flags&session.FlagReleaser != 0 {
 		k.releaserHeard = now
 	}
@@ -343,7 +343,7 @@ func (k *Keeper) read(now time.Time, from string, l *session.Letter) {
 const takenAtOnce = 3000
 
 // confirm tells an owner which of its pages this node has taken.
-func (k *Keeper) confirm(owner string) {
+func (k *Manager) confirm(owner string) {
 	for part := range slices.Chunk(k.taken[owner], takenAtOnce) {
 		k.out = append(k.out, session.Out{To: owner, Letter: session.Letter{Taken: part}})
 	}
@@ -351,7 +351,7 @@ func (k *Keeper) confirm(owner string) {
 }
 
 // revoke ends the sessions that were released while this node was away.
-func (k *Keeper) revoke(from string, releases []uint64) {
+func (k *Manager) revoke(from string, releases []uint64) {
 	changes := k.own.Revoke(releases)
 	if k.happened(changes); len(changes) > 0 {
 		k.logger.Warn().Int("sessions", len(changes)).Str("reported_by", from).
@@ -361,7 +361,7 @@ func (k *Keeper) revoke(from string, releases []uint64) {
 }
 
 // settle ends sessions whose clients are at another node by now.
-func (k *Keeper) settle(l *session.Letter) {
+func (k *Manager) settle(l *session.Letter) {
 	now := time.Now()
 	for _, d := range l.Raise {
 		k.happened(k.own.Dispute(now, d, true))
@@ -375,7 +375,7 @@ func (k *Keeper) settle(l *session.Letter) {
 }
 
 // find returns who has a session by what this node knows.
-func (k *Keeper) find(id string) *session.Found {
+func (k *Manager) find(id string) *session.Found {
 	if own, open := k.own.Get(id); open {
 		return &session.Found{Owner: k.self, Session: own.Session}
 	}
@@ -385,7 +385,7 @@ func (k *Keeper) find(id string) *session.Found {
 const findPatience = time.Second
 
 // Find returns who has a session, by asking those who keep its copies; false when nobody does, or does not answer within a second.
-func (k *Keeper) Find(ctx context.Context, id string) (session.Found, bool) {
+func (k *Manager) Find(ctx context.Context, id string) (session.Found, bool) {
 	k.mu.Lock()
 	k.look()
 	if found := k.find(id); found != nil {
@@ -398,7 +398,7 @@ func (k *Keeper) Find(ctx context.Context, id string) (session.Found, bool) {
 		k.out = append(k.out, session.Out{To: name, Letter: session.Letter{Find: number, ID: id}})
 	}
 	k.mu.Unlock()
-	k.worker.Rouse()
+	k.worker.WakeUp()
 	defer func() {
 		k.mu.Lock()
 		delete(k.finding, number)
@@ -416,10 +416,10 @@ func (k *Keeper) Find(ctx context.Context, id string) (session.Found, bool) {
 }
 
 // Changed is to be called when members have come or gone.
-func (k *Keeper) Changed() { k.worker.Nudge() }
+func (k *Manager) Changed() { k.worker.Nudge() }
 
 // step does what is due and returns when to do so again; the zero time when there is nothing to wait for.
-func (k *Keeper) step(ctx context.Context, now time.Time) time.Time {
+func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	letters := k.heard.Take()
 	k.mu.Lock()
 	k.look()
@@ -480,7 +480,7 @@ func (k *Keeper) step(ctx context.Context, now time.Time) time.Time {
 }
 
 // replicate sends changes to this node's keepers and confirmations to owners, once they have been collected.
-func (k *Keeper) replicate(now time.Time) {
+func (k *Manager) replicate(now time.Time) {
 	if k.own.HasDirty() {
 		k.tellAt = sooner(k.tellAt, now.Add(collect))
 	}
@@ -509,7 +509,7 @@ func sooner(a, b time.Time) time.Time {
 }
 
 // look takes who is up now.
-func (k *Keeper) look() {
+func (k *Manager) look() {
 	peers := k.node.Peers()
 	if peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff; peers.CutOff || len(peers.Up) < 2 {
 		k.accompanied = time.Time{}
@@ -534,7 +534,7 @@ func (k *Keeper) look() {
 }
 
 // watchOwners notes who of those for whom there are copies is up, and returns those whose machines somebody should look at.
-func (k *Keeper) watchOwners(now time.Time) (down []string) {
+func (k *Manager) watchOwners(now time.Time) (down []string) {
 	if k.peers.CutOff { // what it sees of others now says nothing of them, and they are back a moment after it is
 		k.cutOff = now
 		k.copies.CutOff()
@@ -561,12 +561,12 @@ func (k *Keeper) watchOwners(now time.Time) (down []string) {
 }
 
 // lookAtMachine finds out whether a member that is down may come back soon: its agent may just have been stopped.
-func (k *Keeper) lookAtMachine(ctx context.Context, name string) {
+func (k *Manager) lookAtMachine(ctx context.Context, name string) {
 	if k.node.MachineAnswers(ctx, name) || ctx.Err() != nil {
 		return
 	}
 	k.mu.Lock()
 	k.copies.Dead(name)
 	k.mu.Unlock()
-	k.worker.Rouse()
+	k.worker.WakeUp()
 }

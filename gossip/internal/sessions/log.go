@@ -19,7 +19,7 @@ type Event struct {
 const logSize = 1 << 16
 
 // Next returns the event of that number, or the oldest that is held after it, and waits for it.
-func (k *Keeper) Next(ctx context.Context, id uint64) (Event, error) {
+func (k *Manager) Next(ctx context.Context, id uint64) (Event, error) {
 	for events := k.log.Read(max(id, 1)); ; {
 		read, err := events.Next(ctx)
 		if err != nil {
@@ -33,4 +33,4 @@ func (k *Keeper) Next(ctx context.Context, id uint64) (Event, error) {
 }
 
 // Newest is the number of the newest event; 0 before the first.
-func (k *Keeper) Newest() uint64 { return k.log.Last() }
+func (k *Manager) Newest() uint64 { return k.log.Last() }

@@ -22,7 +22,7 @@ const (
 
 // Claim reserves up to most releases for a lease, and waits until one is due or ctx ends. A release that is neither
 // acknowledged nor extended within the lease can be claimed again.
-func (k *Keeper) Claim(ctx context.Context, most int, lease time.Duration) []session.Pending {
+func (k *Manager) Claim(ctx context.Context, most int, lease time.Duration) []session.Pending {
 	for {
 		k.mu.Lock()
 		now := time.Now()
@@ -70,7 +70,7 @@ type Outcome struct {
 }
 
 // Settle applies an outcome, and returns the releases in it that are not pending here.
-func (k *Keeper) Settle(o Outcome) (unknown []session.Key) {
+func (k *Manager) Settle(o Outcome) (unknown []session.Key) {
 	k.mu.Lock()
 	defer k.unlock()
 	now := time.Now()
@@ -92,21 +92,21 @@ func (k *Keeper) Settle(o Outcome) (unknown []session.Key) {
 }
 
 // Pending returns up to most pending releases, oldest first, and the number of all.
-func (k *Keeper) Pending(most int) (oldest []session.Pending, total int) {
+func (k *Manager) Pending(most int) (oldest []session.Pending, total int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.own.Oldest(time.Now(), most), k.own.Backlog()
 }
 
 // Retry makes the releases of some sessions, or all, due now. It returns their number and the IDs that have none.
-func (k *Keeper) Retry(ids []string, all bool) (count int, unknown []string) {
+func (k *Manager) Retry(ids []string, all bool) (count int, unknown []string) {
 	k.mu.Lock()
 	defer k.unlock()
 	return k.own.Retry(time.Now(), ids, all)
 }
 
 // Discard removes the releases of some sessions, or all. It returns their number and the IDs that have none.
-func (k *Keeper) Discard(ids []string, all bool) (count int, unknown []string) {
+func (k *Manager) Discard(ids []string, all bool) (count int, unknown []string) {
 	k.mu.Lock()
 	defer k.unlock()
 	if count, unknown = k.own.Discard(ids, all); count > 0 {
@@ -116,7 +116,7 @@ func (k *Keeper) Discard(ids []string, all bool) (count int, unknown []string) {
 }
 
 // wakeReleasers has waiting calls of Claim look at the queue again.
-func (k *Keeper) wakeReleasers() {
+func (k *Manager) wakeReleasers() {
 	if k.claimable != nil && k.own.Backlog() > 0 {
 		close(k.claimable)
 		k.claimable = nil
@@ -124,7 +124,7 @@ func (k *Keeper) wakeReleasers() {
 }
 
 // expectsReleaser reports whether a releaser has claimed here, or on a node that exchanges shards with this one.
-func (k *Keeper) expectsReleaser(now time.Time) bool {
+func (k *Manager) expectsReleaser(now time.Time) bool {
 	return now.Sub(k.releaserSeen) < releaserMemory || now.Sub(k.releaserHeard) < releaserMemory
 }
 
@@ -137,7 +137,7 @@ type drops struct {
 }
 
 // reportDrops logs dropped releases, and returns when it must be called again.
-func (k *Keeper) reportDrops(now time.Time) (next time.Time) {
+func (k *Manager) reportDrops(now time.Time) (next time.Time) {
 	d, stats := &k.drops, k.own.QueueStats()
 	count := stats.Overflowed - d.seen.Overflowed
 	if k.expectsReleaser(now) { // without one, ageing out is how every release ends
@@ -163,7 +163,7 @@ func (k *Keeper) reportDrops(now time.Time) (next time.Time) {
 }
 
 // Problems lists what needs an operator's attention.
-func (k *Keeper) Problems() (problems []component.Problem) {
+func (k *Manager) Problems() (problems []component.Problem) {
 	add := func(code string, args map[string]string) {
 		problems = append(problems, component.Problem{Code: code, Args: args})
 	}

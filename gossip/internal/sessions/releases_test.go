@@ -375,7 +375,7 @@ func TestRestartedAloneReleasesNobody(t *testing.T) {
 	})
 }
 
-func storeOn(t *testing.T, name, file string) (*Keeper, error) {
+func storeOn(t *testing.T, name, file string) (*Manager, error) {
 	k := New(&still{}, name, testConfig, time.Now(), zerolog.Nop())
 	t.Cleanup(func() { _ = k.CloseStore(context.Background()) })
 	return k, k.OpenStore(file, "c")
@@ -385,7 +385,7 @@ func TestDamagedStoreIsNeverTakenForWhole(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "db")
 	k, _ := storeOn(t, "n1", file)
 	for range 3 {
-		openMany(t, &node{Keeper: k}, many, time.Duration(1+rand.IntN(1e6))*time.Second)
+		openMany(t, &node{Manager: k}, many, time.Duration(1+rand.IntN(1e6))*time.Second)
 		if err := k.Sync(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -428,7 +428,7 @@ func TestFailingStoreIsAProblemUntilItRecovers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{Keeper: k}
+	n := &node{Manager: k}
 	open(t, n, "a", time.Hour)
 	if err := k.Sync(t.Context()); err == nil || !slices.Equal(n.problems(), []string{"session_store_failing"}) {
 		t.Errorf("without a directory: %v, %v", err, n.problems())
@@ -444,7 +444,7 @@ func TestFailingStoreIsAProblemUntilItRecovers(t *testing.T) {
 func TestStoreDoesNotGrowWithChurn(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "db")
 	k, _ := storeOn(t, "n1", file)
-	n, largest := &node{Keeper: k}, int64(0)
+	n, largest := &node{Manager: k}, int64(0)
 	for round := range 40 {
 		openMany(t, n, 2000, time.Duration(1+round)*time.Hour)
 		err := k.Sync(t.Context())

@@ -21,7 +21,7 @@ const (
 
 // Save returns the sessions of this node for Restore after an orderly restart; nil when there have never been any. That
 // all have ended is worth saving: others may still have copies.
-func (k *Keeper) Save() []byte {
+func (k *Manager) Save() []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.had {
@@ -36,11 +36,11 @@ func (k *Keeper) Save() []byte {
 
 // Restore takes what Save has returned in an earlier process. Each session has its whole ttl from now on, since its
 // client could not beat.
-func (k *Keeper) Restore(saved []byte) error { return k.Migrate(saved, time.Now()) }
+func (k *Manager) Restore(saved []byte) error { return k.Migrate(saved, time.Now()) }
 
 // Migrate is Restore for a document that was saved at a known time. If the store is older, the document replaces its
 // sessions, because an earlier release has run in between. If the store is newer, it has the document already.
-func (k *Keeper) Migrate(saved []byte, at time.Time) error {
+func (k *Manager) Migrate(saved []byte, at time.Time) error {
 	var all []session.Session
 	if err := pack.Decode(saved, &all); err != nil {
 		return fmt.Errorf("the saved sessions cannot be read: %w", err)
@@ -68,7 +68,7 @@ func (k *Keeper) Migrate(saved []byte, at time.Time) error {
 }
 
 // restoreStore takes the content of a store. Only a whole one can vouch for what replicas need not return.
-func (k *Keeper) restoreStore(replay *session.Replay, h header, whole bool) {
+func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 	if k.copies.Restore(time.Now(), replay) {
 		// Until it has rejoined, the node would take every owner for failed.
 		k.quorum = max(h.Members/2+1, 2)
@@ -84,12 +84,12 @@ func (k *Keeper) restoreStore(replay *session.Replay, h header, whole bool) {
 }
 
 // recalled reports whether the table includes everything that replicas had of earlier runs.
-func (k *Keeper) recalled() bool {
+func (k *Manager) recalled() bool {
 	return !k.accompanied.IsZero() && time.Since(k.accompanied) > recallTime
 }
 
 // rejoining reports whether a node with restored copies still sees too few members to judge their owners.
-func (k *Keeper) rejoining(up int) bool {
+func (k *Manager) rejoining(up int) bool {
 	if up >= k.quorum || up > 1 && time.Since(time.UnixMilli(int64(k.run))) > quorumTime {
 		k.quorum = 0
 	}
@@ -98,7 +98,7 @@ func (k *Keeper) rejoining(up int) bool {
 
 // recall reads what a keeper has of an earlier process of this node. What the store knew better is ignored, or sessions
 // that were closed and releases that were acknowledged would come back.
-func (k *Keeper) recall(from string, l *session.Letter) {
+func (k *Manager) recall(from string, l *session.Letter) {
 	if l.Run != 0 && l.Run != k.run {
 		return // abridged for an earlier process
 	}
@@ -120,7 +120,7 @@ func (k *Keeper) recall(from string, l *session.Letter) {
 	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, Covered: new(k.covered)}})
 }
 
-func (k *Keeper) merge(now time.Time, page session.Copy) {
+func (k *Manager) merge(now time.Time, page session.Copy) {
 	k.had = true
 	for _, r := range page.Ended {
 		k.own.Enqueue(now, r)

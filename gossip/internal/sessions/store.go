@@ -42,9 +42,9 @@ type header struct {
 	Table session.Position
 }
 
-// store commits a Keeper's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
+// store commits a Manager's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
 type store struct {
-	keeper *Keeper
+	keeper *Manager
 	wake   chan struct{}
 	stop   chan struct{}
 	done   chan struct{} // closed after the last commit
@@ -72,7 +72,7 @@ type commit struct {
 
 // OpenStore restores the state in a file and commits all further changes to it. On ErrStoreUnusable it has restored
 // what it could read; the caller moves the file away and calls it again.
-func (k *Keeper) OpenStore(path, cluster string) error {
+func (k *Manager) OpenStore(path, cluster string) error {
 	s := &store{
 		keeper: k, file: journal.File{Path: path}, next: &commit{done: make(chan struct{})},
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
@@ -96,7 +96,7 @@ func (k *Keeper) OpenStore(path, cluster string) error {
 	}
 
 	k.mu.Lock()
-	defer k.worker.Rouse()
+	defer k.worker.WakeUp()
 	defer k.mu.Unlock()
 	fresh := k.copies.Live() == 0
 	k.restoreStore(replay, s.last, found)
@@ -232,7 +232,7 @@ func (s *store) commit(final bool) error {
 }
 
 // storeStatus returns the number of failed commits, and why the store is not working now. It needs k.mu.
-func (k *Keeper) storeStatus() (failures uint64, err error) {
+func (k *Manager) storeStatus() (failures uint64, err error) {
 	if s := k.store.Load(); s != nil {
 		return s.status()
 	}
@@ -249,7 +249,7 @@ func (s *store) status() (failures uint64, err error) {
 }
 
 // Sync returns nil once all earlier changes are on disk, or at once without a store.
-func (k *Keeper) Sync(ctx context.Context) error {
+func (k *Manager) Sync(ctx context.Context) error {
 	s := k.store.Load()
 	if s == nil {
 		k.mu.Lock()
@@ -272,7 +272,7 @@ func (k *Keeper) Sync(ctx context.Context) error {
 }
 
 // CloseStore commits once more and closes the file. Later changes are not saved.
-func (k *Keeper) CloseStore(ctx context.Context) error {
+func (k *Manager) CloseStore(ctx context.Context) error {
 	s := k.store.Load()
 	if s == nil {
 		return nil

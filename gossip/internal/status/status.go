@@ -103,7 +103,7 @@ func (r *Reporter) receive(from string, body []byte) {
 	}
 	r.mu.Unlock()
 	if !m.Report {
-		r.responder.Rouse()
+		r.responder.WakeUp()
 	}
 }
 

@@ -19,10 +19,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"heartbeat/cmd/heartbeat/internal/childproc"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/nameserver"
-	"heartbeat/cmd/heartbeat/internal/offspring"
 	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
@@ -222,7 +222,7 @@ func (a *agent) serve(ctx context.Context) error {
 	voters := a.settings.BootstrapVoters
 	a.work.Go(func() { a.bootstrapVoters(work, voters) })
 	if os.Getpid() == 1 {
-		a.work.Go(func() { offspring.ReapOrphans(work) })
+		a.work.Go(func() { childproc.ReapOrphans(work) })
 	}
 	if a.notify.watchdog > 0 {
 		a.work.Go(func() { a.feedWatchdog(work) })

@@ -18,7 +18,7 @@ const (
 
 // eventRecorder copies the node's events to the event store. While the disk fails, they wait in the node's buffer.
 type eventRecorder struct {
-	file  keptFile
+	file  stateFile
 	store *eventstore.Store
 	next  func(context.Context) (httpapi.Event, error)
 	batch []httpapi.Event // read, and not yet stored
@@ -26,7 +26,7 @@ type eventRecorder struct {
 }
 
 // openEvents returns nil if the agent keeps no event history.
-func (a *agent) openEvents(file keptFile) *eventRecorder {
+func (a *agent) openEvents(file stateFile) *eventRecorder {
 	limits := eventstore.Limits{MaxAge: a.settings.Events.MaxAge, MaxBytes: a.settings.Events.MaxBytes}
 	if a.dir == nil || limits.MaxAge == 0 {
 		return nil

@@ -112,7 +112,7 @@ func decodePast(data []byte) (past, error) {
 // node's events like any other watcher, so that it can hold up neither the node nor
 // be held up by the disk.
 type history struct {
-	file  keptFile // used by one goroutine at a time
+	file  stateFile // used by one goroutine at a time
 	saved time.Time
 	size  int // of what was saved then
 
@@ -121,7 +121,7 @@ type history struct {
 	newest uint64 // guarded by mu; the last event of this run that is in it
 }
 
-func newHistory(file keptFile, cluster string) *history {
+func newHistory(file stateFile, cluster string) *history {
 	file.name, file.content = historyName, "the membership changes of the last hour"
 	file.ofLastRun, file.without = "the changes before this start", "the history starts empty"
 	return &history{file: file, past: past{Cluster: cluster, States: map[string]string{}}}

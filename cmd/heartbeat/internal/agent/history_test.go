@@ -108,7 +108,7 @@ func drawInput(t *rapid.T) membership.Input {
 func TestHistoryIsWhatTheNodeSaw(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		now := noon
-		w := newWitness(t, newHistory(keptFile{}, "c"), now)
+		w := newWitness(t, newHistory(stateFile{}, "c"), now)
 		type look struct {
 			at     time.Time
 			states map[string]string
@@ -126,7 +126,7 @@ func TestHistoryIsWhatTheNodeSaw(t *testing.T) {
 				rt.Fatal(err)
 			}
 			looks = append(looks, look{now, map[string]string{}})
-			h := newHistory(keptFile{}, "c")
+			h := newHistory(stateFile{}, "c")
 			if h.past, err = decodePast(data); err != nil {
 				rt.Fatal(err)
 			}
@@ -153,7 +153,7 @@ func TestHistoryIsWhatTheNodeSaw(t *testing.T) {
 // A member that comes and goes makes the history shorter, and it says so.
 func TestHistoryIsBounded(t *testing.T) {
 	now := noon
-	w := newWitness(t, newHistory(keptFile{}, "c"), now)
+	w := newWitness(t, newHistory(stateFile{}, "c"), now)
 	for inc := range uint32(maxChanges) {
 		now = now.Add(10 * time.Millisecond)
 		w.step(now, membership.Joined{Name: "n1", Addr: netip.MustParseAddrPort("127.0.1.1:7946"), Incarnation: inc + 1})
@@ -176,7 +176,7 @@ func TestHistoryIsBounded(t *testing.T) {
 
 // A new history begins with the agent, and has nothing of a member that only changes its tags.
 func TestHistoryHasWhatItSawAlone(t *testing.T) {
-	w := newWitness(t, newHistory(keptFile{}, "c"), noon)
+	w := newWitness(t, newHistory(stateFile{}, "c"), noon)
 	addr := netip.MustParseAddrPort("127.0.1.1:7946")
 	w.step(noon.Add(time.Second), membership.Joined{Name: "n1", Addr: addr, Incarnation: 1})
 	w.step(noon.Add(time.Minute), membership.Updated{Name: "n1", Addr: addr, Tags: map[string]string{"a": "b"}, Incarnation: 2})
@@ -196,7 +196,7 @@ func TestHistoryHasWhatItSawAlone(t *testing.T) {
 
 // A clock that was set back, here while the agent did not run, leaves nothing in the future.
 func TestHistoryWithAClockThatWasSetBack(t *testing.T) {
-	w := newWitness(t, newHistory(keptFile{}, "c"), noon)
+	w := newWitness(t, newHistory(stateFile{}, "c"), noon)
 	w.step(noon.Add(time.Minute), membership.Joined{Name: "n1", Addr: netip.MustParseAddrPort("127.0.1.1:7946"), Incarnation: 1})
 	now := noon.Add(-24 * time.Hour)
 	w = newWitness(t, w.history, now)
@@ -219,7 +219,7 @@ func TestHistoryIsNotWrittenAllTheTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer d.close()
-		h := newHistory(keptFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.Nop()}, "c")
+		h := newHistory(stateFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.Nop()}, "c")
 		w := newWitness(t, h, time.Now())
 		for i := range 4000 {
 			w.step(time.Now(), membership.Joined{Name: fmt.Sprint("member-", i), Addr: netip.MustParseAddrPort("127.0.1.1:7946"), Incarnation: 1})
@@ -241,7 +241,7 @@ func TestHistoryIsNotWrittenAllTheTime(t *testing.T) {
 }
 
 func TestUnusableHistoriesAreSetAside(t *testing.T) {
-	w := newWitness(t, newHistory(keptFile{}, "another"), noon)
+	w := newWitness(t, newHistory(stateFile{}, "another"), noon)
 	foreign, err := w.encode(noon)
 	if err != nil {
 		t.Fatal(err)
@@ -264,7 +264,7 @@ func TestUnusableHistoriesAreSetAside(t *testing.T) {
 			if err := os.WriteFile(path, data, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			h := newHistory(k.keptFile, "")
+			h := newHistory(k.stateFile, "")
 			h.load()
 			if aside, err := filepath.Glob(path + ".corrupt-*"); err != nil || len(aside) != 1 || !strings.Contains(log.String(), aside[0]) {
 				t.Errorf("set aside: %v, %v; the log says:\n%s", aside, err, &log)
@@ -283,7 +283,7 @@ func TestOldHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := newHistory(keptFile{}, "old")
+	h := newHistory(stateFile{}, "old")
 	if h.past, err = decodePast(data); err != nil {
 		t.Fatal(err)
 	}
@@ -295,7 +295,7 @@ func TestOldHistory(t *testing.T) {
 }
 
 func FuzzDecodePast(f *testing.F) {
-	w := newWitness(f, newHistory(keptFile{}, "c"), noon)
+	w := newWitness(f, newHistory(stateFile{}, "c"), noon)
 	data, err := w.encode(noon)
 	if err != nil {
 		f.Fatal(err)
@@ -314,7 +314,7 @@ func FuzzDecodePast(f *testing.F) {
 		if err != nil {
 			return
 		}
-		h := newHistory(keptFile{}, "")
+		h := newHistory(stateFile{}, "")
 		h.past = p
 		w := newWitness(t, h, noon)
 		got, _ := w.History(noon.Add(-time.Hour))
@@ -411,7 +411,7 @@ func TestHistoryWithLostEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	a := &agent{node: node, history: newHistory(keptFile{}, "")}
+	a := &agent{node: node, history: newHistory(stateFile{}, "")}
 	a.history.begin(node.View())
 	for i := range 2 * cfg.EventBuffer {
 		if _, err := node.UpdateTags(t.Context(), map[string]string{"turn": fmt.Sprint(i)}, nil); err != nil {

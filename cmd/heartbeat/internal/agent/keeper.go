@@ -14,7 +14,7 @@ const snapshotName = "members.snapshot"
 // keeper loads and saves the snapshot of members. Its methods are called by one
 // goroutine at a time.
 type keeper struct {
-	keptFile
+	stateFile
 	cluster string
 	owner   storeHeader // of the snapshot that load found, if any
 
@@ -25,16 +25,16 @@ type keeper struct {
 	last    snapshot // as of its last change
 }
 
-func newKeeper(file keptFile, cluster string) *keeper {
+func newKeeper(file stateFile, cluster string) *keeper {
 	file.name, file.content = snapshotName, "the known members"
 	file.ofLastRun, file.without = "the members of the last run", "this start relies on the seeds alone"
-	return &keeper{keptFile: file, cluster: cluster}
+	return &keeper{stateFile: file, cluster: cluster}
 }
 
 // load reads the snapshot of the last run and returns its members, also if they are not used to rejoin. The file is
 // written only on a change, so lastRun says until when it was current.
 func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []membership.Member) {
-	k.keptFile.load(func(data []byte) error {
+	k.stateFile.load(func(data []byte) error {
 		s, err := decodeSnapshot(data)
 		k.owner = storeHeader{Node: s.Node, Cluster: s.Cluster}
 		switch {
@@ -74,7 +74,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	if !sameMembers(k.last, s) { // or the new time alone would have the file written
 		k.last = s
 	}
-	return k.keptFile.save(k.last.encode())
+	return k.stateFile.save(k.last.encode())
 }
 
 // maxRejoin bounds how many addresses of the snapshot are tried together.

@@ -21,12 +21,12 @@ type losses struct {
 }
 
 type loss struct {
-	file    keptFile
+	file    stateFile
 	inPlace bool // it could not be set aside, so only this process knows of the loss
 }
 
 // noteLoss reports a loss if this run or an earlier one has set the file aside.
-func (f *keptFile) noteLoss() {
+func (f *stateFile) noteLoss() {
 	if f.lost == "" || f.losses == nil {
 		return
 	}
@@ -35,7 +35,7 @@ func (f *keptFile) noteLoss() {
 	}
 }
 
-func (f *keptFile) hasAside() (bool, error) {
+func (f *stateFile) hasAside() (bool, error) {
 	entries, err := os.ReadDir(f.dir.path)
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		return strings.HasPrefix(e.Name(), f.name+".corrupt-")

@@ -53,7 +53,7 @@ func (s *savers) flush(ctx context.Context) error {
 func (a *agent) recall(self, cluster string) {
 	a.savers.metrics = newSaveMetrics()
 	a.node.ReportProblems(a.savers.metrics.problems)
-	file := keptFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log, metrics: a.savers.metrics}
+	file := stateFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log, metrics: a.savers.metrics}
 	file.losses = &a.savers.losses
 	a.node.ReportProblems(file.losses.problems)
 	if file.replace == nil {
@@ -67,7 +67,7 @@ func (a *agent) recall(self, cluster string) {
 		accounted = a.node.Expect(earlier, members.asOf)
 	}
 	a.known = members.rejoinAddrs()
-	a.savers.members = newSaver(&members.keptFile, func(final bool) bool {
+	a.savers.members = newSaver(&members.stateFile, func(final bool) bool {
 		select {
 		case <-accounted:
 			members.joined()

@@ -20,7 +20,7 @@ var errDiskHangs = errors.New("the disk does not respond")
 // saver keeps one file up to date from a goroutine of its own, so that a hung disk blocks nothing else. Requests that
 // arrive during a write share the next one.
 type saver struct {
-	file *keptFile
+	file *stateFile
 	// save writes the current state and reports whether the file is up to date. final is set at shutdown.
 	save func(final bool) bool
 	wake chan struct{}
@@ -38,7 +38,7 @@ type attempt struct {
 
 func newAttempt() *attempt { return &attempt{done: make(chan struct{})} }
 
-func newSaver(file *keptFile, save func(final bool) bool) *saver {
+func newSaver(file *stateFile, save func(final bool) bool) *saver {
 	file.metrics.saved(file.name)
 	return &saver{file: file, save: save, wake: make(chan struct{}, 1), next: newAttempt(), last: newAttempt()}
 }

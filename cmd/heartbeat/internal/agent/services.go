@@ -21,7 +21,7 @@ const (
 
 // lookAfterServices restores the services of the last run and loads the service files. An invalid file is no reason
 // not to start. dirOwner is taken for the owner of saved state that names none.
-func (a *agent) lookAfterServices(file keptFile, self, dirOwner storeHeader) {
+func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 	file.name, file.limit, file.content = servicesName, maxServicesBytes, "the service states"
 	file.ofLastRun, file.without = "the services of the last run", "drains and registered services are not restored"
 	file.lost = "drains, registered services and TTL checks"

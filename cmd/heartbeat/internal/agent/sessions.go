@@ -12,10 +12,10 @@ const sessionsFile = "sessions.db"
 
 // openSessions opens the session store and migrates the file of an earlier release. The store commits by itself, so the
 // saver that it returns only closes it, and prompts a commit if the file is missing.
-func (a *agent) openSessions(file keptFile, old gossip.Store, owner storeHeader) *saver {
+func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader) *saver {
 	file.metrics = nil // the store has its own
 	f := newStoreFile(file, old, owner)
-	db, sessions := f.keptFile, a.node.Sessions()
+	db, sessions := f.stateFile, a.node.Sessions()
 	db.name = sessionsFile
 	if a.dir != nil {
 		path := a.dir.file(sessionsFile)

@@ -151,7 +151,7 @@ func testKeeper(t *testing.T, dir string, log *logLines) *keeper {
 		t.Fatal(err)
 	}
 	t.Cleanup(d.close)
-	return newKeeper(keptFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.New(log)}, "")
+	return newKeeper(stateFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.New(log)}, "")
 }
 
 func names(members []knownMember) string {

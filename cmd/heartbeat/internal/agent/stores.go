@@ -27,7 +27,7 @@ var lostWithStore = map[string]string{
 // storeFile persists one gossip.Store in a file of its name. The content is a storeHeader with one more field, also
 // of that name, for the state: verbatim if that is a compact JSON object, and in base64 otherwise.
 type storeFile struct {
-	keptFile
+	stateFile
 	store gossip.Store
 	owner storeHeader
 }
@@ -38,21 +38,21 @@ type storeHeader struct {
 	At      time.Time `json:"at,omitzero"` // only for state saved at shutdown
 }
 
-func newStoreFile(file keptFile, store gossip.Store, owner storeHeader) *storeFile {
+func newStoreFile(file stateFile, store gossip.Store, owner storeHeader) *storeFile {
 	file.name, file.limit, file.content = store.Name, maxStoreBytes, "the contents of the "+store.Name+" file"
 	file.ofLastRun, file.without = file.content, "only data that other members have replicated is restored"
 	file.lost = cmp.Or(lostWithStore[store.Name], file.content)
-	return &storeFile{keptFile: file, store: store, owner: owner}
+	return &storeFile{stateFile: file, store: store, owner: owner}
 }
 
 // openStore restores a store from its file and returns its saver.
-func openStore(file keptFile, store gossip.Store, owner storeHeader) *saver {
+func openStore(file stateFile, store gossip.Store, owner storeHeader) *saver {
 	f := newStoreFile(file, store, owner)
 	f.load(f.restore)
 	if store.AtShutdown {
 		f.remove() // after a crash it would bring back outdated state
 	}
-	return newSaver(&f.keptFile, f.write)
+	return newSaver(&f.stateFile, f.write)
 }
 
 func (f *storeFile) restore(data []byte) error {

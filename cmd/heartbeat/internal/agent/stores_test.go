@@ -39,7 +39,7 @@ func TestStoresAreRestoredAsTheyWereSaved(t *testing.T) {
 		{"empty", false, "", 0, "", 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			file, restores := testKeeper(t, t.TempDir(), &logLines{}).keptFile, 0
+			file, restores := testKeeper(t, t.TempDir(), &logLines{}).stateFile, 0
 			start := func() *saver {
 				return openStore(file, gossip.Store{
 					Name: c.name, AtShutdown: c.atShutdown, Save: func() []byte { return []byte(c.state) },
@@ -82,7 +82,7 @@ func TestFlushOnASlowDisk(t *testing.T) {
 		defer cancel()
 		disk := make(chan bool) // completes one write
 		defer close(disk)
-		s := newSaver(&keptFile{dir: &dataDir{}}, func(bool) bool { return <-disk })
+		s := newSaver(&stateFile{dir: &dataDir{}}, func(bool) bool { return <-disk })
 		go s.run(ctx)
 		if err := s.Flush(ctx); err == nil {
 			t.Fatal("Flush succeeded while the disk hangs")

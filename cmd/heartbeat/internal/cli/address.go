@@ -2,7 +2,7 @@ package cli
 
 import "github.com/urfave/cli/v2"
 
-func (a *app) addressVerb() *cli.Command {
+func (a *app) addressCmd() *cli.Command {
 	return &cli.Command{
 		Name:      "address",
 		Usage:     "hold virtual IPs while this host is the leader",

@@ -5,12 +5,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/floating"
-	"heartbeat/cmd/heartbeat/internal/lead/until"
+	"heartbeat/cmd/heartbeat/internal/leadrun/until"
+	"heartbeat/cmd/heartbeat/internal/virtualip"
 )
 
 func (a *app) address(c *cli.Context) error {
-	specs, err := floating.Parse(c.Args().Slice(), c.StringSlice("dev"))
+	specs, err := virtualip.Parse(c.Args().Slice(), c.StringSlice("dev"))
 	if err != nil {
 		return usagef("%w", err)
 	}
@@ -23,5 +23,5 @@ func (a *app) address(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return floating.Hold(c.Context, specs, lease, func(text string) { a.note("%s", text) })
+	return virtualip.Hold(c.Context, specs, lease, func(text string) { a.note("%s", text) })
 }

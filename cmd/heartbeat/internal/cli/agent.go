@@ -10,7 +10,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 )
 
-func (a *app) agentVerb() *cli.Command {
+func (a *app) agentCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "agent",
 		Usage: "run the agent in the foreground until Ctrl-C or SIGTERM",

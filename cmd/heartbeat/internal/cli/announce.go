@@ -8,7 +8,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) announceVerb() *cli.Command {
+func (a *app) announceCmd() *cli.Command {
 	return &cli.Command{
 		Name: "announce", Category: categoryAsk,
 		Usage:     "broadcast a short text to all members, or list the announcements",

@@ -12,7 +12,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) beatVerb() *cli.Command {
+func (a *app) beatCmd() *cli.Command {
 	return &cli.Command{
 		Name: "beat", Category: categoryAsk,
 		Usage:     "pass or fail a TTL check, such as that of a cron job",

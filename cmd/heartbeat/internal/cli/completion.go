@@ -18,7 +18,7 @@ const completeName = "__complete"
 
 var shells = []string{"bash", "zsh", "fish", "powershell"}
 
-func (a *app) completionVerb() *cli.Command {
+func (a *app) completionCmd() *cli.Command {
 	return &cli.Command{
 		Name:      "completion",
 		Usage:     "print a shell completion script",
@@ -41,7 +41,7 @@ func (a *app) completionVerb() *cli.Command {
 
 // completeVerb answers the scripts. It succeeds when a file's name may stand there
 // as well, and fails when only a candidate can.
-func (a *app) completeVerb() *cli.Command {
+func (a *app) completeCmd() *cli.Command {
 	return &cli.Command{
 		Name: completeName, Hidden: true,
 		Usage:     "print completions for the last word",

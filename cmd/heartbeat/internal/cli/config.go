@@ -10,12 +10,12 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 )
 
-func (a *app) configVerb() *cli.Command {
+func (a *app) configCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "config",
 		Usage: "validate a configuration, show its effective values, or print a sample",
 		Subcommands: []*cli.Command{
-			a.configCheckVerb(),
+			a.configCheckCmd(),
 			a.fromConsulCommand(),
 			{
 				Name: "show", Usage: "show the value and source of every setting, for an agent with these flags",

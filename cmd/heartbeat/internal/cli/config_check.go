@@ -24,7 +24,7 @@ const (
 	systemConfigDir = "/etc/heartbeat"
 )
 
-func (a *app) configCheckVerb() *cli.Command {
+func (a *app) configCheckCmd() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "FILE",
 		Description: "Runs the agent's own validation of the settings, keyring, tokens, certificates, listen\n" +

@@ -12,7 +12,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) demoVerb() *cli.Command {
+func (a *app) demoCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "demo",
 		Usage: "run five local agents through a crash, a restart and a leave",

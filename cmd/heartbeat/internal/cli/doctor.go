@@ -24,7 +24,7 @@ import (
 
 const systemConfigFile = systemConfigDir + "/agent.yaml"
 
-func (a *app) doctorVerb() *cli.Command {
+func (a *app) doctorCmd() *cli.Command {
 	return &cli.Command{
 		Name: "doctor", Category: categoryAsk,
 		Usage: "check this host against the cluster, before or after joining",

@@ -11,7 +11,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) drainVerb() *cli.Command {
+func (a *app) drainCmd() *cli.Command {
 	return &cli.Command{
 		Name: "drain", Category: categoryAsk,
 		Usage:     "stop new traffic to a local service, or to the whole node",
@@ -80,7 +80,7 @@ func drainText(answer *httpapi.DrainAnswer, d httpapi.Drain) string {
 	return text + "did not wait for open connections or load balancer reloads\n"
 }
 
-func (a *app) undrainVerb() *cli.Command {
+func (a *app) undrainCmd() *cli.Command {
 	return &cli.Command{
 		Name: "undrain", Category: categoryAsk,
 		Usage:     "end the drain of a local service, or all drains on the node",

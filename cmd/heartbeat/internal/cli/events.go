@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) eventsVerb() *cli.Command {
+func (a *app) eventsCmd() *cli.Command {
 	return &cli.Command{
 		Name: "events", Category: categoryAsk,
 		Usage:     "show past or live events, or run a program for each",

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
+	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 	"heartbeat/membership"
@@ -25,7 +25,7 @@ type following struct {
 	initial   bool // begin with the current members
 	failedFor time.Duration
 	gap       func(reason string) // reports missing events when --kind hides the notice
-	lasting   *handler.Lasting    // nil: failures are told at once
+	lasting   *eventhook.Lasting  // nil: failures are told at once
 	tell      func(context.Context, httpapi.Event) error
 	failed    int // runs of the program that failed
 	now       func() time.Time
@@ -70,7 +70,7 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 		if after <= 0 {
 			return nil, usagef("invalid --failed-for %v: it must be positive", after)
 		}
-		f.lasting = handler.NewLasting(after)
+		f.lasting = eventhook.NewLasting(after)
 	} else {
 		f.opts.States = filter.States // who is back must be known to Lasting, but to nobody else
 	}
@@ -125,7 +125,7 @@ func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi
 		return nil, err
 	}
 	return func(ctx context.Context, ev httpapi.Event) error {
-		if err := command.Run(ctx, handler.OfEvent(ev)); err == nil {
+		if err := command.Run(ctx, eventhook.OfEvent(ev)); err == nil {
 			a.task.report("")
 		} else if ctx.Err() == nil {
 			a.note("%s", clean(err.Error())) // the next event is another matter
@@ -137,8 +137,8 @@ func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi
 }
 
 // program is the one that the command line names, run for what an agent tells.
-func (a *app) program(c *cli.Context) (*handler.Command, error) {
-	command := &handler.Command{
+func (a *app) program(c *cli.Context) (*eventhook.Command, error) {
+	command := &eventhook.Command{
 		Program: c.Args().First(), Args: c.Args().Tail(), Limit: c.Duration("limit"), Retries: c.Int("retries"),
 		// What the program asks of heartbeat, it asks the agent that has told the event.
 		Env:    []string{"HEARTBEAT_ADDRESS=" + strings.Join(addresses(c), ",")},

@@ -14,7 +14,7 @@ import (
 	"heartbeat/simulator/kernelfault"
 )
 
-func (a *app) faultVerb() *cli.Command {
+func (a *app) faultCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "fault",
 		Usage: "inject temporary network faults between this host and its peers",

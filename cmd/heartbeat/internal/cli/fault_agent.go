@@ -16,7 +16,7 @@ import (
 	"heartbeat/simulator/sidecar"
 )
 
-func (a *app) faultAgentVerb() *cli.Command {
+func (a *app) faultAgentCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "fault-agent",
 		Usage: "serve an API that injects faults into this network namespace and its agent",

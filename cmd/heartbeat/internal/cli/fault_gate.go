@@ -16,8 +16,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/childproc"
 	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/offspring"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/sidecar"
 )
@@ -79,14 +79,14 @@ const againPause = 100 * time.Millisecond
 
 // passAgain runs the gate as a child until ctx ends or a child ends badly.
 func (a *app) passAgain(ctx context.Context, exe string, args []string) error {
-	runtime.LockOSThread() // see offspring.Attr
+	runtime.LockOSThread() // see childproc.Attr
 	defer runtime.UnlockOSThread()
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)
 	defer signal.Stop(reload)
 	for {
 		child := &exec.Cmd{Path: exe, Args: args, Env: append(os.Environ(), faultParentEnv+"="+strconv.Itoa(os.Getpid())),
-			Stdout: a.stdout.Writer, Stderr: a.stderr, SysProcAttr: offspring.Attr()} // files, for Wait also waits for the end of pipes
+			Stdout: a.stdout.Writer, Stderr: a.stderr, SysProcAttr: childproc.Attr()} // files, for Wait also waits for the end of pipes
 		if err := child.Start(); err != nil {
 			return fmt.Errorf("cannot run the gate: %w", err)
 		}
@@ -153,7 +153,7 @@ func (a *app) passGate(c *cli.Context) error {
 	}
 	if parent, err := strconv.Atoi(os.Getenv(faultParentEnv)); err == nil {
 		runtime.LockOSThread()
-		if err := offspring.Keep(parent); err != nil {
+		if err := childproc.Keep(parent); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) forceLeaveVerb() *cli.Command {
+func (a *app) forceLeaveCmd() *cli.Command {
 	return &cli.Command{
 		Name: "force-leave", Category: categoryAsk,
 		Usage:     "mark a failed member as left, in the whole cluster",

@@ -9,7 +9,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) healthVerb() *cli.Command {
+func (a *app) healthCmd() *cli.Command {
 	return &cli.Command{
 		Name: "health", Category: categoryAsk,
 		Usage: "exit 0 if the agent is healthy, and 1 if not",

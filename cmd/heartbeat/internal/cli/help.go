@@ -16,7 +16,7 @@ var topics = []struct{ name, title, text string }{
 	{"exit-codes", "exit codes of all commands", exitCodesTopic},
 }
 
-func (a *app) helpVerb() *cli.Command {
+func (a *app) helpCmd() *cli.Command {
 	return &cli.Command{
 		Name:      "help",
 		Usage:     "show help for a command or a topic (words, exit-codes)",

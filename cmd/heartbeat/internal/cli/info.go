@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) infoVerb() *cli.Command {
+func (a *app) infoCmd() *cli.Command {
 	return &cli.Command{
 		Name: "info", Category: categoryAsk,
 		Usage:     "show the details of a member, or of the local agent",

@@ -25,7 +25,7 @@ import (
 
 const systemDataDir = "/var/lib/heartbeat"
 
-func (a *app) initVerb() *cli.Command {
+func (a *app) initCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "init",
 		Usage: "write a secure configuration for this host's systemd service",

@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) joinVerb() *cli.Command {
+func (a *app) joinCmd() *cli.Command {
 	return &cli.Command{
 		Name: "join", Category: categoryAsk,
 		Usage:     "join a cluster through seed addresses",

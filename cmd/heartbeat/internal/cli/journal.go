@@ -8,7 +8,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) journalVerb() *cli.Command {
+func (a *app) journalCmd() *cli.Command {
 	return &cli.Command{
 		Name: "journal", Category: categoryAsk,
 		Usage:       "show the failure detector's records for one member or all",

@@ -15,7 +15,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) keygenVerb() *cli.Command {
+func (a *app) keygenCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "keygen",
 		Usage: "generate an encryption key or an API token",

@@ -14,7 +14,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) keysVerb() *cli.Command {
+func (a *app) keysCmd() *cli.Command {
 	return &cli.Command{
 		Name: "keys", Category: categoryAsk,
 		Usage: "list, change and rotate the gossip encryption keys",

@@ -11,7 +11,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) leadVerb() *cli.Command {
+func (a *app) leadCmd() *cli.Command {
 	return &cli.Command{
 		Name: "lead", Aliases: []string{"leader"}, Category: categoryAsk,
 		Usage: "leader election: run a program on one host, and fail over when that host dies",
@@ -30,7 +30,7 @@ Limits:
   - Leader election does not replicate data. Use an eligible set to keep stale
     replicas from leading.`,
 		Subcommands: []*cli.Command{
-			a.leadRunVerb(),
+			a.leadRunCmd(),
 			{
 				Name: "voters", Usage: "bootstrap or reconfigure the Raft voters: 1, 3 or 5 members", ArgsUsage: "NODE...",
 				Description: "Bootstrap once with --new. To reconfigure, omit it; a majority of the current\n" +
@@ -89,7 +89,7 @@ Limits:
 					return err
 				}),
 			},
-			a.leadKeepVerb(),
+			a.leadKeepCmd(),
 		},
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-func (a *app) leadRunVerb() *cli.Command {
+func (a *app) leadRunCmd() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "run a command while this host is the leader", ArgsUsage: "NAME -- COMMAND...",
 		Description: `  heartbeat lead run worker -- /usr/local/bin/worker

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/floating"
-	"heartbeat/cmd/heartbeat/internal/lead"
-	"heartbeat/cmd/heartbeat/internal/lead/keeper"
+	"heartbeat/cmd/heartbeat/internal/leadrun"
+	"heartbeat/cmd/heartbeat/internal/leadrun/supervisor"
+	"heartbeat/cmd/heartbeat/internal/virtualip"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )
@@ -36,20 +36,20 @@ func (a *app) leadRun(c *cli.Context) error {
 	for _, spec := range addresses {
 		o.Interfaces, o.Childless = append(o.Interfaces, spec.Interface), true
 	}
-	if addresses != nil && o.Lease != 0 && o.Lease < floating.MinLease {
-		return usagef("a virtual IP needs a --lease of at least %v, because the kernel counts address lifetimes in seconds", floating.MinLease)
+	if addresses != nil && o.Lease != 0 && o.Lease < virtualip.MinLease {
+		return usagef("a virtual IP needs a --lease of at least %v, because the kernel counts address lifetimes in seconds", virtualip.MinLease)
 	}
 	slices.Sort(o.Interfaces)
 	o.Interfaces = slices.Compact(o.Interfaces)
 	return a.call(func(c *cli.Context, api *httpapi.Client) error {
 		// A host that cannot do the work would otherwise take the lead and keep it while its command fails.
 		for _, name := range o.Interfaces {
-			if _, err := floating.Carrier(name); err != nil {
+			if _, err := virtualip.Carrier(name); err != nil {
 				return err
 			}
 		}
 		if addresses != nil {
-			if err := floating.Check(addresses); err != nil {
+			if err := virtualip.Check(addresses); err != nil {
 				return err
 			}
 		}
@@ -80,7 +80,7 @@ func (a *app) leadRun(c *cli.Context) error {
 		if o.Stdin != nil && term.IsTerminal(int(o.Stdin.Fd())) {
 			o.Stdin = nil // the command is a group of its own, which the terminal would stop when it reads
 		}
-		outcome := lead.Run(c.Context, o)
+		outcome := leadrun.Run(c.Context, o)
 		switch {
 		case errors.Is(outcome.Err, context.Canceled):
 			return c.Context.Err()
@@ -93,14 +93,14 @@ func (a *app) leadRun(c *cli.Context) error {
 	})(c)
 }
 
-func leadOptions(c *cli.Context) (lead.Options, error) {
+func leadOptions(c *cli.Context) (leadrun.Options, error) {
 	command := c.Args().Tail()
-	o := lead.Options{
+	o := leadrun.Options{
 		Command: command,
 		Env:     []string{"HEARTBEAT_ADDRESS=" + strings.Join(addresses(c), ",")},
 		Service: c.String("service"), Interfaces: c.StringSlice("track-interface"),
 		OnGain: c.String("on-gain"), OnLoss: c.String("on-loss"),
-		Rules: lead.Rules{
+		Rules: leadrun.Rules{
 			Name: c.Args().First(), Asked: gossip.Clock(), Wait: c.Duration("wait"), Apart: c.String("apart"),
 			Program: command[0], Fence: c.String("fence"), Standby: c.String("standby"),
 			Grace: c.Duration("grace"), Keep: c.Duration("keep"), Tries: c.Int("tries"),
@@ -142,7 +142,7 @@ func leadOptions(c *cli.Context) (lead.Options, error) {
 }
 
 // virtualIPs returns the addresses of a command that is `heartbeat address`, and nil for any other.
-func (a *app) virtualIPs(command []string) ([]floating.Spec, error) {
+func (a *app) virtualIPs(command []string) ([]virtualip.Spec, error) {
 	if !isHeartbeat(command[0]) || !slices.Contains(command[1:], "address") {
 		return nil, nil
 	}
@@ -156,7 +156,7 @@ func (a *app) virtualIPs(command []string) ([]floating.Spec, error) {
 			interfaces = append(interfaces, name)
 		}
 	}
-	specs, err := floating.Parse(inv.args, interfaces)
+	specs, err := virtualip.Parse(inv.args, interfaces)
 	if err != nil {
 		return nil, usagef("%w", err)
 	}
@@ -177,9 +177,9 @@ func inherited(stream any) *os.File {
 	return f
 }
 
-func (a *app) leadKeepVerb() *cli.Command {
+func (a *app) leadKeepCmd() *cli.Command {
 	return &cli.Command{
-		Name: keeper.Verb, Hidden: true, ArgsUsage: "COMMAND...", Usage: "run a command for `heartbeat lead run`",
-		Action: func(c *cli.Context) error { return keeper.Main(c.Args().Slice()) },
+		Name: supervisor.Verb, Hidden: true, ArgsUsage: "COMMAND...", Usage: "run a command for `heartbeat lead run`",
+		Action: func(c *cli.Context) error { return supervisor.Main(c.Args().Slice()) },
 	}
 }

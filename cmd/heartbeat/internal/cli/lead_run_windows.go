@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/lead/keeper"
+	"heartbeat/cmd/heartbeat/internal/leadrun/supervisor"
 )
 
 func (a *app) leadRun(*cli.Context) error {
@@ -13,6 +13,6 @@ func (a *app) leadRun(*cli.Context) error {
 		hint: "hold the lead through POST /v1/leads/{name}/hold, and stop your work by the deadlines that it reports"}
 }
 
-func (a *app) leadKeepVerb() *cli.Command {
-	return &cli.Command{Name: keeper.Verb, Hidden: true, Action: a.leadRun}
+func (a *app) leadKeepCmd() *cli.Command {
+	return &cli.Command{Name: supervisor.Verb, Hidden: true, Action: a.leadRun}
 }

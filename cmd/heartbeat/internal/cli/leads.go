@@ -11,7 +11,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) leadsVerb() *cli.Command {
+func (a *app) leadsCmd() *cli.Command {
 	return &cli.Command{
 		Name: "leads", Category: categoryAsk,
 		Usage: "show the leaders, candidates and last job results, and whether the voters respond",

@@ -6,7 +6,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) leaveVerb() *cli.Command {
+func (a *app) leaveCmd() *cli.Command {
 	return &cli.Command{
 		Name: "leave", Category: categoryAsk,
 		Usage:       "leave the cluster gracefully and stop the agent",

@@ -9,7 +9,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) linksVerb() *cli.Command {
+func (a *app) linksCmd() *cli.Command {
 	return &cli.Command{
 		Name: "links", Category: categoryAsk,
 		Usage: "show broken, one-way, lossy and slow links between members",

@@ -14,7 +14,7 @@ import (
 
 var memberFormats = []string{formatTable, formatWide, formatJSON, formatJSONL, formatYAML, formatNames}
 
-func (a *app) membersVerb() *cli.Command {
+func (a *app) membersCmd() *cli.Command {
 	return &cli.Command{
 		Name: "members", Category: categoryAsk,
 		Usage: "list the members as this agent sees them",

@@ -11,7 +11,7 @@ import (
 
 var logLevels = []string{"debug", "info", "warn", "error"}
 
-func (a *app) monitorVerb() *cli.Command {
+func (a *app) monitorCmd() *cli.Command {
 	return &cli.Command{
 		Name: "monitor", Category: categoryAsk,
 		Usage:       "stream the agent's log",

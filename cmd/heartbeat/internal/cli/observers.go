@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) observersVerb() *cli.Command {
+func (a *app) observersCmd() *cli.Command {
 	return &cli.Command{
 		Name: "observers", Category: categoryAsk,
 		Usage:     "list a member's witnesses and recent accusers",

@@ -102,7 +102,7 @@ func (a *app) parseWord(inv *invocation, word string) error {
 	if len(inv.path) > 0 {
 		what = "subcommand of " + inv.name()
 	}
-	if meant, ok := habits[word]; ok && len(inv.path) == 0 {
+	if meant, ok := suggestions[word]; ok && len(inv.path) == 0 {
 		return usagef("%q is not a command: %s", word, meant)
 	}
 	if near := gossip.Nearest(word, visibleNames(candidates)); near != "" {

@@ -315,7 +315,7 @@ func TestCompletion(t *testing.T) {
 // TestHabitsLeadSomewhere: what the hints recommend exists.
 func TestHabitsLeadSomewhere(t *testing.T) {
 	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
-	for typed, meant := range habits {
+	for typed, meant := range suggestions {
 		if slices.Contains(visibleNames(a.root.Commands), typed) {
 			t.Errorf("%s is a verb", typed)
 		}

@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) partitionsVerb() *cli.Command {
+func (a *app) partitionsCmd() *cli.Command {
 	return &cli.Command{
 		Name: "partitions", Category: categoryAsk,
 		Usage: "compare the members' views to find network partitions",

@@ -9,7 +9,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) reloadVerb() *cli.Command {
+func (a *app) reloadCmd() *cli.Command {
 	return &cli.Command{
 		Name: "reload", Category: categoryAsk,
 		Usage: "reload the agent's configuration, and list what needs a restart",

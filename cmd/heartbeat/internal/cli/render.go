@@ -19,7 +19,7 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-func (a *app) renderVerb() *cli.Command {
+func (a *app) renderCmd() *cli.Command {
 	return &cli.Command{
 		Name: "render", Category: categoryAsk,
 		Usage:     "keep a configuration file up to date with services and members",

@@ -15,7 +15,7 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-func (a *app) servicesVerb() *cli.Command {
+func (a *app) servicesCmd() *cli.Command {
 	return &cli.Command{
 		Name: "services", Category: categoryAsk,
 		Usage:     "show which service instances get traffic, and why others do not",

@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) sessionsVerb() *cli.Command {
+func (a *app) sessionsCmd() *cli.Command {
 	return &cli.Command{
 		Name: "sessions", Category: categoryAsk,
 		Usage: "track client sessions, and release their resources when they end",

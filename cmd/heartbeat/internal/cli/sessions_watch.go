@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
+	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/cmd/heartbeat/internal/releaser"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -49,7 +49,7 @@ func (a *app) watchSessionsCommand() *cli.Command {
 // sessionWatch is a call of sessions watch.
 type sessionWatch struct {
 	app      *app
-	command  *handler.Command // nil: events are printed
+	command  *eventhook.Command // nil: events are printed
 	jsonl    bool
 	position position
 }
@@ -176,7 +176,7 @@ func (w *sessionWatch) tell(ctx context.Context, ev httpapi.SessionEvent) error 
 		return nil
 	}
 	began := w.app.now()
-	if err := w.command.Run(ctx, handler.OfSession(ev)); err != nil {
+	if err := w.command.Run(ctx, eventhook.OfSession(ev)); err != nil {
 		if ctx.Err() != nil {
 			return context.Cause(ctx) // it is told again next time
 		}

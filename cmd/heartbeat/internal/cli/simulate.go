@@ -27,7 +27,7 @@ const (
 	scenarioArg = "SCENARIO"
 )
 
-func (a *app) simulateVerb() *cli.Command {
+func (a *app) simulateCmd() *cli.Command {
 	return &cli.Command{
 		Name:  simulateName,
 		Usage: "simulate partitions, packet loss and crashes on a cluster of nodes",
@@ -38,17 +38,17 @@ func (a *app) simulateVerb() *cli.Command {
 			"hold, 1 if one fails or the run is interrupted, and 2 if the scenario is invalid or\n" +
 			"cannot run on this host.",
 		Subcommands: []*cli.Command{
-			a.simulateRunVerb(),
-			a.simulateListVerb(),
-			a.simulateShowVerb(),
-			a.simulateCheckVerb(),
-			a.simulateGenerateVerb(),
-			a.simulateExplainVerb(),
-			a.simulateSweepVerb(),
-			a.simulateCompareVerb(),
-			a.simulateLoadVerb(),
-			a.simulateSchemaVerb(),
-			a.simulateChildVerb(),
+			a.simulateRunCmd(),
+			a.simulateListCmd(),
+			a.simulateShowCmd(),
+			a.simulateCheckCmd(),
+			a.simulateGenerateCmd(),
+			a.simulateExplainCmd(),
+			a.simulateSweepCmd(),
+			a.simulateCompareCmd(),
+			a.simulateLoadCmd(),
+			a.simulateSchemaCmd(),
+			a.simulateChildCmd(),
 		},
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-func (a *app) simulateCheckVerb() *cli.Command {
+func (a *app) simulateCheckCmd() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "validate a scenario and describe its timeline without running it", ArgsUsage: scenarioArg,
 		Flags: []cli.Flag{seedsFlag(), overrideFlag()},
@@ -22,7 +22,7 @@ func (a *app) simulateCheckVerb() *cli.Command {
 	}
 }
 
-func (a *app) simulateSchemaVerb() *cli.Command {
+func (a *app) simulateSchemaCmd() *cli.Command {
 	return &cli.Command{
 		Name: "schema", Usage: "print the JSON Schema of scenario files, for editors",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "result", Usage: "print the schema of result.json instead"}},

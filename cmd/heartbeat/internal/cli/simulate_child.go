@@ -12,7 +12,7 @@ import (
 // a process of its own for each.
 const childName = "child"
 
-func (a *app) simulateChildVerb() *cli.Command {
+func (a *app) simulateChildCmd() *cli.Command {
 	return &cli.Command{
 		Name: childName, Hidden: true, Usage: "run one seed for a parent process",
 		Action: func(c *cli.Context) error {

@@ -11,7 +11,7 @@ import (
 	results "heartbeat/simulator/result"
 )
 
-func (a *app) simulateCompareVerb() *cli.Command {
+func (a *app) simulateCompareCmd() *cli.Command {
 	return &cli.Command{
 		Name: "compare", Usage: "compare settings, scenarios or engines using the same seeds", ArgsUsage: scenarioArg,
 		Description: "Each configuration is an arm, and the first --arm is the baseline. A single arm is\n" +

@@ -25,7 +25,7 @@ func TestCommandOfTheService(t *testing.T) {
 		{"", "--engine compose --set nodes=5 halves", "heartbeat simulate run halves --set nodes=5 --engine compose", ""},
 	} {
 		t.Setenv(compose.NodesEnv, c.nodes)
-		verb := newApp(nil, new(strings.Builder), new(strings.Builder)).simulateRunVerb()
+		verb := newApp(nil, new(strings.Builder), new(strings.Builder)).simulateRunCmd()
 		verb.Action = func(ctx *cli.Context) error {
 			if got := commandLine(ctx); got != c.command {
 				t.Errorf("%s: %q, want %q", c.args, got, c.command)

@@ -14,7 +14,7 @@ import (
 	"heartbeat/simulator/trace"
 )
 
-func (a *app) simulateExplainVerb() *cli.Command {
+func (a *app) simulateExplainCmd() *cli.Command {
 	return &cli.Command{
 		Name: "explain", Usage: "show one node's timeline from a trace", ArgsUsage: "DIR|TRACE",
 		Description: "DIR is the directory that `simulate run --out` wrote to. TRACE is one trace file in it.",

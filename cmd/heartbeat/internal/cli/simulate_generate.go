@@ -9,7 +9,7 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-func (a *app) simulateGenerateVerb() *cli.Command {
+func (a *app) simulateGenerateCmd() *cli.Command {
 	return &cli.Command{
 		Name: "generate", Usage: "generate a scenario with random faults",
 		Description: "The scenario has partitions, degraded links, pauses, stalls, kills and restarts,\n" +

@@ -21,7 +21,7 @@ type builtinScenario struct {
 	Teaches     string `json:"teaches"`
 }
 
-func (a *app) simulateListVerb() *cli.Command {
+func (a *app) simulateListCmd() *cli.Command {
 	return &cli.Command{
 		Name: "list", Usage: "list the built-in scenarios",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatNames)},
@@ -69,7 +69,7 @@ func builtinScenarios() ([]builtinScenario, error) {
 	return all, nil
 }
 
-func (a *app) simulateShowVerb() *cli.Command {
+func (a *app) simulateShowCmd() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "print a scenario's file, for example as a starting point for your own", ArgsUsage: scenarioArg,
 		Action: func(c *cli.Context) error {

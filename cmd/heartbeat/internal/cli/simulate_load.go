@@ -14,7 +14,7 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-func (a *app) simulateLoadVerb() *cli.Command {
+func (a *app) simulateLoadCmd() *cli.Command {
 	accuracy := simulator.DefaultAccuracy
 	return &cli.Command{
 		Name: "load", Usage: "measure an idle node's network traffic by cluster size",

@@ -22,7 +22,7 @@ import (
 // some megabytes.
 const fewRuns = 5
 
-func (a *app) simulateRunVerb() *cli.Command {
+func (a *app) simulateRunCmd() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
 		Description: "Runs are not deterministic: a seed fixes the faults, the network and the affected\n" +

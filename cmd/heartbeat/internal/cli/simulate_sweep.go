@@ -9,7 +9,7 @@ import (
 	"heartbeat/simulator/report"
 )
 
-func (a *app) simulateSweepVerb() *cli.Command {
+func (a *app) simulateSweepCmd() *cli.Command {
 	return &cli.Command{
 		Name: "sweep", Usage: "run a scenario for every combination of one or two parameters", ArgsUsage: scenarioArg,
 		Description: "The table shows where the expectations hold, but they do not affect the exit code,\n" +

@@ -11,7 +11,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) statusVerb() *cli.Command {
+func (a *app) statusCmd() *cli.Command {
 	return &cli.Command{
 		Name: "status", Category: categoryAsk,
 		Usage: "show the cluster's problems, each with the next command to run",

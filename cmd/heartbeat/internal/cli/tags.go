@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) tagsVerb() *cli.Command {
+func (a *app) tagsCmd() *cli.Command {
 	format := func() []cli.Flag { return []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)} }
 	return &cli.Command{
 		Name: "tags", Category: categoryAsk,

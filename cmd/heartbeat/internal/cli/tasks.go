@@ -16,7 +16,7 @@ import (
 
 const startRunner = "start the runner with systemctl enable --now heartbeat-tasks"
 
-func (a *app) tasksVerb() *cli.Command {
+func (a *app) tasksCmd() *cli.Command {
 	control := func() cli.Flag {
 		return &cli.StringFlag{Name: flagControl, Value: tasks.DefaultControl, Usage: "`PATH` of the runner's control socket"}
 	}
@@ -46,7 +46,7 @@ func (a *app) tasksVerb() *cli.Command {
 				Flags:       []cli.Flag{control()},
 				Action:      func(c *cli.Context) error { return a.changeTasks(c, tasks.RestartCommand, c.Args().First()) },
 			},
-			a.taskExecVerb(),
+			a.taskExecCmd(),
 		},
 	}
 }

@@ -23,7 +23,7 @@ func (m taskMode) report(problem string) {
 	}
 }
 
-func (a *app) taskExecVerb() *cli.Command {
+func (a *app) taskExecCmd() *cli.Command {
 	return &cli.Command{
 		Name: "exec", Hidden: true, ArgsUsage: "COMMAND...", Usage: "run a heartbeat command for `heartbeat tasks run`",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "check", Usage: "only validate the command"}},

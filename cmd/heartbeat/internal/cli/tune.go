@@ -18,7 +18,7 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-func (a *app) tuneVerb() *cli.Command {
+func (a *app) tuneCmd() *cli.Command {
 	return &cli.Command{
 		Name: "tune", Category: categoryAsk,
 		Usage: "recommend timeouts from the cluster's false positives; changes nothing",

@@ -14,7 +14,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) uiVerb() *cli.Command {
+func (a *app) uiCmd() *cli.Command {
 	return &cli.Command{
 		Name: "ui", Category: categoryAsk,
 		Usage: "show the cluster live in the browser",

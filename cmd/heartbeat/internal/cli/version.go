@@ -45,7 +45,7 @@ func currentBuild() build {
 	return b
 }
 
-func (a *app) versionVerb() *cli.Command {
+func (a *app) versionCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "version",
 		Usage: "show the version",

@@ -10,7 +10,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) whyVerb() *cli.Command {
+func (a *app) whyCmd() *cli.Command {
 	return &cli.Command{
 		Name: "why", Category: categoryAsk,
 		Usage:     "explain why a member is alive, suspect, failed or left",

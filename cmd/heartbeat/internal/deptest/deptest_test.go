@@ -220,7 +220,7 @@ func TestImports(t *testing.T) {
 // enginesOwners are the packages that know the engine.
 var enginesOwners = []string{
 	module + "/gossip", module + "/gossip/transport", module + "/gossip/transport/transporttest",
-	module + "/gossip/internal/swim/engine", module + "/gossip/internal/swim/keys", module + "/gossip/internal/base/broadcast", module + "/gossip/internal/swim/tap", module + "/simulator/fabric",
+	module + "/gossip/internal/swim/peers", module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/gossip/internal/swim/tap", module + "/simulator/fabric",
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {

@@ -15,6 +15,9 @@ func TestCapabilitiesAndSwimStayApart(t *testing.T) {
 	layers := map[string]layer{
 		"base":      {nil, "utilities know nothing of their users"},
 		"swim":      {[]string{"base"}, "failure detection must work without any capability"},
+		"seeds":     {[]string{"base"}, "seed addresses are parsed and resolved without a node"},
+		"keyring":   {[]string{"base"}, "keys are stored without a node"},
+		"doctor":    {[]string{"base", "seeds", "keyring"}, "the doctor checks a host that may run no node"},
 		"boards":    {[]string{"base"}, "gossiped state does not know what it carries"},
 		"component": {[]string{"base", "boards"}, "the interface depends on neither of its sides"},
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
+	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -32,10 +32,10 @@ func testVariables(t *testing.T, leadEnv, leadEventEnv string) {
 	for hook, env := range map[string][]string{
 		"lead-run":           strings.Split(leadEnv, "\n"),
 		"lead-event":         strings.Split(leadEventEnv, "\n"),
-		"member-event":       handler.OfEvent(member).Env,
-		"service-event":      handler.OfEvent(service).Env,
-		"announcement-event": handler.OfEvent(announcement).Env,
-		"session-release":    handler.OfSession(session).Env,
+		"member-event":       eventhook.OfEvent(member).Env,
+		"service-event":      eventhook.OfEvent(service).Env,
+		"announcement-event": eventhook.OfEvent(announcement).Env,
+		"session-release":    eventhook.OfSession(session).Env,
 	} {
 		for _, pair := range env {
 			if m := variable.FindStringSubmatch(pair); m != nil {

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
+	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -47,7 +47,7 @@ type Result struct {
 // Releaser connects an agent with a program.
 type Releaser struct {
 	API     *httpapi.Client
-	Command handler.Command
+	Command eventhook.Command
 	// Stream selects one long-running program that reads JSON lines, instead of one run per release.
 	Stream bool
 	// Parallel is the number of releases in progress at a time.
@@ -129,7 +129,7 @@ func (r *Releaser) Run(ctx context.Context) error {
 	command.Retries = 0
 	deliver := func(release httpapi.PendingRelease) {
 		programs.Go(func() {
-			occasion := handler.OfSession(release.Event())
+			occasion := eventhook.OfSession(release.Event())
 			occasion.Input = release
 			c.finish(release, command.Run(ctx, occasion))
 		})

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
-	"heartbeat/cmd/heartbeat/internal/offspring"
+	"heartbeat/cmd/heartbeat/internal/childproc"
+	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -29,7 +29,7 @@ const (
 // stream runs a program that reads one release per line and answers each with a line that has its id and epoch, and an
 // error if it failed. Answers may come in any order.
 type stream struct {
-	command handler.Command
+	command eventhook.Command
 	input   chan httpapi.PendingRelease
 	finish  func(httpapi.PendingRelease, error)
 	note    func(format string, args ...any)
@@ -81,7 +81,7 @@ func (p *process) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cmd := offspring.Command(ctx, stopGrace, p.command.Program, p.command.Args...)
+	cmd := childproc.Command(ctx, stopGrace, p.command.Program, p.command.Args...)
 	cmd.Env = append(os.Environ(), p.command.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, p, p.command.Stderr
 	var helpers sync.WaitGroup

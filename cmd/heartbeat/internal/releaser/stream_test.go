@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/handler"
+	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -29,7 +29,7 @@ func TestStreamFailsWhatIsNotAnswered(t *testing.T) {
 		}
 		results := make(chan error, 1)
 		s := &stream{
-			command: handler.Command{Program: "sh", Args: []string{"-c", script}, Limit: limit},
+			command: eventhook.Command{Program: "sh", Args: []string{"-c", script}, Limit: limit},
 			input:   make(chan httpapi.PendingRelease, 1),
 			finish:  func(_ httpapi.PendingRelease, err error) { results <- err },
 			note:    func(string, ...any) {},
@@ -47,7 +47,7 @@ func TestStreamFailsWhatIsNotAnswered(t *testing.T) {
 }
 
 func TestStreamReportsAProgramThatCannotStart(t *testing.T) {
-	p := &process{stream: &stream{command: handler.Command{Program: "/no/such/program", Limit: time.Minute}}}
+	p := &process{stream: &stream{command: eventhook.Command{Program: "/no/such/program", Limit: time.Minute}}}
 	if err := p.run(t.Context()); err == nil || !strings.Contains(err.Error(), "no such file") {
 		t.Errorf("got %v", err)
 	}

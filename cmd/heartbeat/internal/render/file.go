@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/offspring"
+	"heartbeat/cmd/heartbeat/internal/childproc"
 )
 
 // CandidateArg stands for the path of the candidate file in File.Validate.
@@ -110,7 +110,7 @@ func (f *File) run(ctx context.Context, command []string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, f.Limit, fmt.Errorf("timed out after %v (--limit)", f.Limit))
 	defer cancel()
 	var out tail
-	cmd := offspring.Command(ctx, time.Second, command[0], command[1:]...)
+	cmd := childproc.Command(ctx, time.Second, command[0], command[1:]...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(ctx); err != nil {
 		return fmt.Errorf("%s: %w%s", strings.Join(command, " "), err, strings.TrimRight("\n"+string(out), " \r\n"))

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/account"
+	"heartbeat/cmd/heartbeat/internal/childproc"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/offspring"
 	"heartbeat/cmd/heartbeat/internal/plaintext"
 )
 
@@ -43,13 +43,13 @@ const (
 )
 
 // command prepares a process of the task, with an environment that does not depend on who started the runner.
-func (o *Options) command(ctx context.Context, t *Task, due time.Time, execFlags ...string) (offspring.Group, error) {
+func (o *Options) command(ctx context.Context, t *Task, due time.Time, execFlags ...string) (childproc.Group, error) {
 	args := append([]string{"tasks", "exec"}, execFlags...)
 	args = append(args, "--")
 	if o.AgentFlags != nil {
 		args = append(args, o.AgentFlags()...)
 	}
-	cmd := offspring.Command(ctx, t.grace+stopMargin, o.Self, append(args, t.args(o.Self, due)...)...)
+	cmd := childproc.Command(ctx, t.grace+stopMargin, o.Self, append(args, t.args(o.Self, due)...)...)
 	user := account.Self()
 	if t.user != "" {
 		var err error

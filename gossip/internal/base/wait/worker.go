@@ -24,8 +24,8 @@ func NewWorker(start func(run func(context.Context)) bool, step func(context.Con
 	return &Worker{start: start, step: step, end: end, wake: make(chan struct{}, 1)}
 }
 
-// Rouse has the worker take a step soon. It returns false when the node has ended.
-func (w *Worker) Rouse() bool {
+// WakeUp has the worker take a step soon. It returns false when the node has ended.
+func (w *Worker) WakeUp() bool {
 	w.mu.Lock()
 	begin := !w.running
 	w.running, w.again = true, true
@@ -44,7 +44,7 @@ func (w *Worker) Rouse() bool {
 // Nudge does so only if the worker runs: what is new concerns nobody else.
 func (w *Worker) Nudge() {
 	if w.Running() {
-		w.Rouse()
+		w.WakeUp()
 	}
 }
 
@@ -85,7 +85,7 @@ func (w *Worker) run(ctx context.Context) {
 		case <-w.wake:
 		case <-timer.C:
 		case <-ctx.Done():
-			w.stopped() // before end, which thus sees to all for which Rouse has returned true
+			w.stopped() // before end, which thus sees to all for which WakeUp has returned true
 			if w.end != nil {
 				w.end()
 			}

@@ -27,7 +27,7 @@ func TestWorker(t *testing.T) {
 		w = NewWorker(start, func(context.Context) (time.Duration, bool) {
 			if steps.Add(1) == 1 {
 				work.Store(3)
-				w.Rouse() // somebody comes during the step that finds nothing
+				w.WakeUp() // somebody comes during the step that finds nothing
 				return 0, true
 			}
 			return time.Second, work.Add(-1) <= 0
@@ -38,7 +38,7 @@ func TestWorker(t *testing.T) {
 		if begun.Load() != 0 {
 			t.Error("it runs though nobody needs it")
 		}
-		w.Rouse()
+		w.WakeUp()
 		time.Sleep(time.Minute)
 		if begun.Load() != 1 || steps.Load() != 4 || ended.Load() != 0 {
 			t.Errorf("begun %d times with %d steps, ended %d; want once with 4", begun.Load(), steps.Load(), ended.Load())
@@ -46,11 +46,11 @@ func TestWorker(t *testing.T) {
 		running.Wait()
 
 		work.Store(1 << 30)
-		w.Rouse()
+		w.WakeUp()
 		synctest.Wait()
 		cancel()
 		running.Wait()
-		if w.Rouse() || begun.Load() != 2 || ended.Load() != 1 {
+		if w.WakeUp() || begun.Load() != 2 || ended.Load() != 1 {
 			t.Errorf("after its node: begun %d times, ended %d; want 2 and 1, and no more", begun.Load(), ended.Load())
 		}
 	})

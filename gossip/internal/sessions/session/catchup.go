@@ -171,7 +171,7 @@ func (c *Copies) Releases(from string, t *Told) *Told {
 
 // left returns the sessions that nobody else was to release, as far as this node has learned. What others told before the owner was up again does not count, nor
 // what somebody told who is gone by now: he may not have come to releasing it.
-func (c *Copies) left(owner string, page Copy, keepers *Keepers) Copy {
+func (c *Copies) left(owner string, page Copy, keepers *Placement) Copy {
 	if c.learned == nil || c.learned.up[owner] {
 		return page
 	}

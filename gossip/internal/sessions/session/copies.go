@@ -292,7 +292,7 @@ func (c *Copies) Dead(name string) {
 }
 
 // Drop forgets pages that are no longer this node's to keep.
-func (c *Copies) Drop(keepers *Keepers) {
+func (c *Copies) Drop(keepers *Placement) {
 	if c.learned != nil {
 		for name := range keepers.up {
 			c.learned.up[name] = true

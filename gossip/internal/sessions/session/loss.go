@@ -23,7 +23,7 @@ type loss struct {
 	told    map[uint64]bool // by releaseOf, whether this node was to release it
 	noted   map[int]bool    // pages that were told for others to release
 	has     map[int]string  // who has a page and is to release it
-	keepers *Keepers        // those for whom this is right
+	keepers *Placement      // those for whom this is right
 	next    time.Time       // when to look again; zero while nothing is missing
 	handing int             // pages that were handed over and not confirmed
 }
@@ -40,7 +40,7 @@ type Handed struct {
 
 // Lose returns the sessions of owners that are gone for good, each once, and again when this node is the first of the keepers only since another one is gone; and letters to
 // other first keepers. It returns when to ask again; the zero time when nobody is gone. It must not be called while this node itself is cut off.
-func (c *Copies) Lose(now time.Time, keepers *Keepers) (changes []Change, out []Out, next time.Time) {
+func (c *Copies) Lose(now time.Time, keepers *Placement) (changes []Change, out []Out, next time.Time) {
 	for _, name := range c.Owners() {
 		o := c.owners[name]
 		if o.gone.IsZero() {
@@ -117,7 +117,7 @@ func (c *Copies) forgetOldest() bool {
 	return oldest != ""
 }
 
-func (c *Copies) lose(now time.Time, name string, o *owner, keepers *Keepers) (changes []Change, out []Out) {
+func (c *Copies) lose(now time.Time, name string, o *owner, keepers *Placement) (changes []Change, out []Out) {
 	l, hand := o.loss, map[string][]Copy{}
 	for _, page := range sorted(o.pages) {
 		of := keepers.Of(page.Page, name)

@@ -6,7 +6,7 @@ import (
 )
 
 // keeper is n1, which alone keeps the page of a session of n3's.
-func keeper() (c *Copies, keepers *Keepers, page Copy) {
+func keeper() (c *Copies, keepers *Placement, page Copy) {
 	s := Session{ID: "a", Epoch: 1, TTL: time.Minute}
 	return NewCopies("n1", newTable("n1"), 0), NewKeepers([]string{"n1"}), Copy{Page: PageOf(s.ID), Version: 1, Sessions: []Session{s}}
 }

@@ -32,9 +32,9 @@ func mix(x, salt uint64) uint64 {
 	return x ^ x>>31
 }
 
-// Keepers are the members that keep copies of others' sessions: two for each page, given who is up. Its methods do not change it.
+// Placement are the members that keep copies of others' sessions: two for each page, given who is up. Its methods do not change it.
 // The zero value has none and takes no room: most nodes never see a session.
-type Keepers struct {
+type Placement struct {
 	lots *[Groups]ranking
 	up   map[string]*member
 }
@@ -59,11 +59,11 @@ func (r *ranking) offer(m *member, group int) {
 }
 
 // NewKeepers draws the keepers among the members that are up.
-func NewKeepers(up []string) *Keepers { return new(Keepers).With(up) }
+func NewKeepers(up []string) *Placement { return new(Placement).With(up) }
 
 // With returns the placement for another set of members. Only groups that lost a member are ranked from scratch.
-func (k *Keepers) With(up []string) *Keepers {
-	next := &Keepers{lots: new([Groups]ranking), up: make(map[string]*member, len(up))}
+func (k *Placement) With(up []string) *Placement {
+	next := &Placement{lots: new([Groups]ranking), up: make(map[string]*member, len(up))}
 	all, joined := make([]*member, 0, len(up)), []*member(nil)
 	for _, name := range up {
 		m := k.up[name]
@@ -90,14 +90,14 @@ func (k *Keepers) With(up []string) *Keepers {
 }
 
 // Up says whether a member is up.
-func (k *Keepers) Up(name string) bool { return k.up[name] != nil }
+func (k *Placement) Up(name string) bool { return k.up[name] != nil }
 
 // Of returns the keepers of an owner's page, at most two: somebody else than the owner.
-func (k *Keepers) Of(page int, owner string) []string {
+func (k *Placement) Of(page int, owner string) []string {
 	return k.appendOf(make([]string, 0, 2), page, owner) // inlined, so callers do not allocate
 }
 
-func (k *Keepers) appendOf(names []string, page int, owner string) []string {
+func (k *Placement) appendOf(names []string, page int, owner string) []string {
 	if k.lots == nil {
 		return nil
 	}

@@ -49,7 +49,7 @@ func (c *Copies) revoke(now time.Time, owner string, sessions []Session) {
 }
 
 // Revocations returns the messages that are due to owners that are back, and when to call it again.
-func (c *Copies) Revocations(now time.Time, keepers *Keepers) (out []Out, next time.Time) {
+func (c *Copies) Revocations(now time.Time, keepers *Placement) (out []Out, next time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(c.revoked)) {
 		r := c.revoked[name]
 		end, due := r.at.Add(rememberTold), r.at.Add(revokeAfter)

@@ -102,7 +102,7 @@ func TestDeltasAddUpToTheShard(t *testing.T) {
 // Agents of earlier releases rank every member for every group, and all nodes must agree.
 func TestIncrementalPlacementEqualsAFullRanking(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		keepers := &Keepers{}
+		keepers := &Placement{}
 		for range 4 {
 			up := rapid.SliceOfNDistinct(rapid.StringMatching("n[0-9]"), 0, 10, rapid.ID).Draw(t, "up")
 			keepers = keepers.With(slices.Clone(up))

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -104,10 +104,10 @@ func residents(members []membership.Member) map[netip.AddrPort]membership.Member
 
 // ask pings the member once and returns the digest that it told, if it did.
 func (c *Comparer) ask(m membership.Member, within time.Duration) (told *membership.Digest, answered bool) {
-	c.node.Ask([]netip.AddrPort{m.Addr}, within, func(answer engine.Answer) {
+	c.node.Ask([]netip.AddrPort{m.Addr}, within, func(answer peers.Answer) {
 		answered = true
-		c.note(m.Name, answer.Digest, answer.Who == engine.Agent)
-		if answer.Who == engine.Agent {
+		c.note(m.Name, answer.Digest, answer.Who == peers.Agent)
+		if answer.Who == peers.Agent {
 			digest := decoded(answer.Digest)
 			told = &digest
 		}

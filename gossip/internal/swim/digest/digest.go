@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -22,7 +22,7 @@ type Node interface {
 	// Others are the members that are up, alive or suspect, but for the node itself.
 	Others() []membership.Member
 	// Ask pings whoever has the addresses, by packets that carry nothing else, and tells who answers within that time.
-	Ask(addrs []netip.AddrPort, within time.Duration, tell func(engine.Answer))
+	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
 	// Exchange exchanges state with whoever has the address. The view has what it brought in when it returns.
 	Exchange(addr netip.AddrPort) error
 	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.

@@ -11,17 +11,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
-// peers are the other members of a node, and what they answer when they are asked.
-type peers struct {
+// fakeNode are the other members of a node, and what they answer when they are asked.
+type fakeNode struct {
 	t      *testing.T
 	up     []membership.Member
-	say    func(m membership.Member) (engine.Answer, time.Duration) // and after which time
-	routes sync.WaitGroup                                           // goroutines that Go began
+	say    func(m membership.Member) (peers.Answer, time.Duration) // and after which time
+	routes sync.WaitGroup                                          // goroutines that Go began
 
 	mu        sync.Mutex
 	asked     []string         // guarded by mu
@@ -30,9 +30,9 @@ type peers struct {
 	busiest   int              // guarded by mu
 }
 
-func (p *peers) Others() []membership.Member { return slices.Clone(p.up) }
+func (p *fakeNode) Others() []membership.Member { return slices.Clone(p.up) }
 
-func (p *peers) Ask(addrs []netip.AddrPort, within time.Duration, tell func(engine.Answer)) {
+func (p *fakeNode) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
 	for i, addr := range addrs {
 		m := p.up[slices.IndexFunc(p.up, func(m membership.Member) bool { return m.Addr == addr })]
 		p.mu.Lock()
@@ -42,7 +42,7 @@ func (p *peers) Ask(addrs []netip.AddrPort, within time.Duration, tell func(engi
 		p.mu.Unlock()
 		answer, after := p.say(m)
 		time.Sleep(min(after, within))
-		if answer.Who != engine.Nobody && after < within {
+		if answer.Who != peers.Nobody && after < within {
 			answer.To = i
 			tell(answer)
 		}
@@ -52,14 +52,14 @@ func (p *peers) Ask(addrs []netip.AddrPort, within time.Duration, tell func(engi
 	}
 }
 
-func (p *peers) Exchange(addr netip.AddrPort) error {
+func (p *fakeNode) Exchange(addr netip.AddrPort) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.exchanged = append(p.exchanged, addr)
 	return nil
 }
 
-func (p *peers) Go(f func(context.Context)) bool {
+func (p *fakeNode) Go(f func(context.Context)) bool {
 	p.routes.Go(func() { f(p.t.Context()) })
 	return true
 }
@@ -76,8 +76,8 @@ func members(count int) (list []membership.Member) {
 var wan = Config{GossipInterval: 500 * time.Millisecond, ProbeInterval: 5 * time.Second, ProbeTimeout: 2 * time.Second, SyncInterval: 10 * time.Minute, MaxMembers: 1000}
 
 // telling is the answer of a node with that digest.
-func telling(sum uint64, held uint32) engine.Answer {
-	return engine.Answer{Who: engine.Agent, Digest: wire.Digest{Sum: sum, Held: held}}
+func telling(sum uint64, held uint32) peers.Answer {
+	return peers.Answer{Who: peers.Agent, Digest: wire.Digest{Sum: sum, Held: held}}
 }
 
 func TestAsk(t *testing.T) {
@@ -85,19 +85,19 @@ func TestAsk(t *testing.T) {
 		up := members(4)
 		up = append(up, membership.Member{Name: "before", Addr: up[0].Addr, State: membership.Suspect})
 		lost := 0
-		node := &peers{t: t, up: up, say: func(m membership.Member) (engine.Answer, time.Duration) {
+		node := &fakeNode{t: t, up: up, say: func(m membership.Member) (peers.Answer, time.Duration) {
 			switch m.Name {
 			case "n0000":
 				return telling(7, 5), time.Millisecond
 			case "n0001":
-				return engine.Answer{Who: engine.Somebody}, time.Millisecond
+				return peers.Answer{Who: peers.Somebody}, time.Millisecond
 			case "n0002": // the first ping is lost, and the second answered late
 				if lost++; lost == 1 {
-					return engine.Answer{}, time.Hour
+					return peers.Answer{}, time.Hour
 				}
 				return telling(8, 4), 3 * time.Second
 			}
-			return engine.Answer{}, time.Hour
+			return peers.Answer{}, time.Hour
 		}}
 		c := New(node, wan, time.Now())
 		own, said, err := c.Ask(t.Context())
@@ -125,7 +125,7 @@ func TestAsk(t *testing.T) {
 // An ask ends before the API gives up waiting for it, should none of a great many answer, and stops when it is given up.
 func TestAskEndsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := &peers{t: t, up: members(1000), say: func(membership.Member) (engine.Answer, time.Duration) { return engine.Answer{}, time.Hour }}
+		node := &fakeNode{t: t, up: members(1000), say: func(membership.Member) (peers.Answer, time.Duration) { return peers.Answer{}, time.Hour }}
 		c := New(node, wan, time.Now())
 		began := time.Now()
 		_, said, err := c.Ask(t.Context())
@@ -149,7 +149,7 @@ func TestAskEndsInTime(t *testing.T) {
 func TestAnotherPeerIsAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		up := members(2)
-		node := &peers{t: t, up: up, say: func(membership.Member) (engine.Answer, time.Duration) { return telling(42, 3), time.Millisecond }}
+		node := &fakeNode{t: t, up: up, say: func(membership.Member) (peers.Answer, time.Duration) { return telling(42, 3), time.Millisecond }}
 		c := New(node, wan, time.Now())
 		c.Publish(digest(1, 3), time.Now())
 		time.Sleep(time.Minute) // nobody has joined lately
@@ -168,7 +168,7 @@ func TestAnotherPeerIsAsked(t *testing.T) {
 func TestWhatIsSaidIsBounded(t *testing.T) {
 	cfg := wan
 	cfg.MaxMembers = 2
-	c := New(&peers{t: t}, cfg, time.Now())
+	c := New(&fakeNode{t: t}, cfg, time.Now())
 	for _, name := range []string{"a", "b", "c", "a"} {
 		c.Compare(name, netip.AddrPort{}, nil)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
 
@@ -27,10 +27,10 @@ type Node interface {
 	View() *membership.View
 	Held() int
 	// Ask pings whoever has the addresses, by packets that carry nothing else, and tells who answers within that time.
-	Ask(addrs []netip.AddrPort, within time.Duration, tell func(engine.Answer))
+	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
 	// Dial opens a stream to whoever has the address.
 	Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, error)
-	// Exchange exchanges state with whoever has the address. engine.RefusalOf tells why it failed.
+	// Exchange exchanges state with whoever has the address. peers.RefusalOf tells why it failed.
 	Exchange(addr netip.AddrPort) error
 	// Accuse tells the member, and nobody else, that this node suspects it at that incarnation.
 	Accuse(name string, addr netip.AddrPort, incarnation uint32)
@@ -272,14 +272,14 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 		h.attempts.Add(1)
 		who := h.ask(addr, stream)
 		switch who {
-		case engine.Nobody:
+		case peers.Nobody:
 			continue
-		case engine.Stranger:
+		case peers.Stranger:
 			strangers = append(strangers, addr)
 			continue
-		case engine.Silent, engine.Somebody:
+		case peers.Silent, peers.Somebody:
 			if ours, err := h.belongs(addr); !ours {
-				if err == nil || who == engine.Silent { // one that is overloaded answers packets nevertheless
+				if err == nil || who == peers.Silent { // one that is overloaded answers packets nevertheless
 					strangers = append(strangers, addr)
 				}
 				h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: cannot confirm that the responding node belongs to this cluster")
@@ -287,11 +287,11 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 			}
 		}
 		if err := h.node.Exchange(addr); err != nil {
-			switch engine.RefusalOf(err) {
-			case engine.AnotherCluster, engine.AnotherProgram:
+			switch peers.RefusalOf(err) {
+			case peers.AnotherCluster, peers.AnotherProgram:
 				strangers = append(strangers, addr)
-			case engine.WithoutAnswer: // one that is overloaded answers packets nevertheless
-				if who == engine.Silent {
+			case peers.WithoutAnswer: // one that is overloaded answers packets nevertheless
+				if who == peers.Silent {
 					strangers = append(strangers, addr)
 				}
 			}
@@ -316,16 +316,16 @@ func (h *Healer) shun(strangers []netip.AddrPort, held int) {
 // ask asks by one packet, or by opening a stream, with the patience of a
 // probe: a dial of the engine's may hang for long. Whoever has the address now
 // is welcome, so the packet names nobody.
-func (h *Healer) ask(addr netip.AddrPort, stream bool) (who engine.Who) {
+func (h *Healer) ask(addr netip.AddrPort, stream bool) (who peers.Who) {
 	if stream {
 		conn, err := h.node.Dial(addr, h.cfg.ProbeTimeout)
 		if err != nil {
-			return engine.Nobody
+			return peers.Nobody
 		}
 		_ = conn.Close()
-		who = engine.Silent
+		who = peers.Silent
 	}
-	h.node.Ask([]netip.AddrPort{addr}, h.cfg.ProbeTimeout, func(a engine.Answer) { who = max(who, a.Who) })
+	h.node.Ask([]netip.AddrPort{addr}, h.cfg.ProbeTimeout, func(a peers.Answer) { who = max(who, a.Who) })
 	return who
 }
 

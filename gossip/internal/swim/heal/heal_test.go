@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
 
@@ -22,12 +22,12 @@ type world struct {
 	t *testing.T
 
 	mu       sync.Mutex
-	core     *membership.Core              // guarded by mu
-	there    map[netip.AddrPort]engine.Who // guarded by mu
-	names    map[netip.AddrPort]string     // guarded by mu; who joins by an exchange of state
-	asked    map[netip.AddrPort]int        // guarded by mu
-	accused  map[string]int                // guarded by mu
-	notes    []membership.Healed           // guarded by mu
+	core     *membership.Core             // guarded by mu
+	there    map[netip.AddrPort]peers.Who // guarded by mu
+	names    map[netip.AddrPort]string    // guarded by mu; who joins by an exchange of state
+	asked    map[netip.AddrPort]int       // guarded by mu
+	accused  map[string]int               // guarded by mu
+	notes    []membership.Healed          // guarded by mu
 	allowed  func(netip.Addr) bool
 	exchange error // of everybody
 }
@@ -46,7 +46,7 @@ func newWorld(t *testing.T, failed ...netip.AddrPort) *world {
 		t.Fatal(err)
 	}
 	w := &world{
-		t: t, core: core, there: map[netip.AddrPort]engine.Who{}, names: map[netip.AddrPort]string{}, asked: map[netip.AddrPort]int{},
+		t: t, core: core, there: map[netip.AddrPort]peers.Who{}, names: map[netip.AddrPort]string{}, asked: map[netip.AddrPort]int{},
 		accused: map[string]int{}, allowed: func(netip.Addr) bool { return true },
 	}
 	w.join("n1", self)
@@ -68,14 +68,14 @@ func (w *world) View() *membership.View {
 
 func (w *world) Held() int { return w.View().Count(membership.Alive) }
 
-func (w *world) Ask(addrs []netip.AddrPort, within time.Duration, tell func(engine.Answer)) {
+func (w *world) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
 	for i, addr := range addrs {
 		w.mu.Lock()
 		w.asked[addr]++
 		who := w.there[addr]
 		w.mu.Unlock()
-		if who > engine.Silent {
-			tell(engine.Answer{To: i, Who: who})
+		if who > peers.Silent {
+			tell(peers.Answer{To: i, Who: who})
 		}
 	}
 	time.Sleep(within)
@@ -84,7 +84,7 @@ func (w *world) Ask(addrs []netip.AddrPort, within time.Duration, tell func(engi
 func (w *world) Dial(addr netip.AddrPort, _ time.Duration) (net.Conn, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.there[addr] == engine.Nobody {
+	if w.there[addr] == peers.Nobody {
 		return nil, errors.New("connection refused")
 	}
 	here, there := net.Pipe()
@@ -153,7 +153,7 @@ func TestWhoIsReachedBringsTheOthersBack(t *testing.T) {
 			t.Fatalf("while nobody is there: %+v, %v", s, w.notes)
 		}
 		for i := 2; i <= 4; i++ {
-			w.there[addrOf(i)], w.names[addrOf(i)] = engine.Agent, fmt.Sprint("n", i)
+			w.there[addrOf(i)], w.names[addrOf(i)] = peers.Agent, fmt.Sprint("n", i)
 		}
 		w.run(h, 10*time.Second)
 		if w.Held() != 4 {
@@ -175,7 +175,7 @@ func TestWhoIsReachedBringsTheOthersBack(t *testing.T) {
 func TestDisputedMembersAreTriedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, addrOf(2), addrOf(3))
-		w.there[addrOf(3)], w.names[addrOf(3)] = engine.Agent, "n3"
+		w.there[addrOf(3)], w.names[addrOf(3)] = peers.Agent, "n3"
 		cfg := testConfig
 		cfg.Interval = time.Hour
 		h := New(w, cfg)
@@ -191,7 +191,7 @@ func TestDisputedMembersAreTriedAtOnce(t *testing.T) {
 func TestStrangersAreNoMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, addrOf(2))
-		w.there[addrOf(2)], w.names[addrOf(2)] = engine.Stranger, "stranger"
+		w.there[addrOf(2)], w.names[addrOf(2)] = peers.Stranger, "stranger"
 		h := New(w, testConfig)
 		w.run(h, time.Hour)
 		if asked := w.asked[addrOf(2)]; asked < 5 || asked > 10 || w.Held() != 1 {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 )
 
 // signs are what has been noticed of a partition's end.
@@ -99,11 +99,11 @@ func (h *Healer) accuseAll(failed []Target, within time.Duration) {
 	for i, t := range failed {
 		addrs[i] = t.Addr
 	}
-	h.node.Ask(addrs, within, func(a engine.Answer) {
-		if a.Who == engine.Agent {
+	h.node.Ask(addrs, within, func(a peers.Answer) {
+		if a.Who == peers.Agent {
 			h.node.Vouch(addrs[a.To])
 		}
-		if t := failed[a.To]; a.Who != engine.Stranger {
+		if t := failed[a.To]; a.Who != peers.Stranger {
 			h.node.Accuse(t.Name, t.Addr, t.Incarnation)
 		}
 	})

@@ -28,11 +28,11 @@ func (b *bounded) affords(packets int) bool {
 
 // Remind tells the accuser of a member that it has left, if it has. It waits for nothing: the caller reads packets.
 func (o *Outbox) Remind(accuser, subject string, incarnation uint32) {
-	to, known := o.cfg.Book.AddressOf(accuser)
+	to, known := o.cfg.PeerTable.AddressOf(accuser)
 	if !known || accuser == o.cfg.Name {
 		return
 	}
-	left, ok := o.cfg.Book.Farewell(subject, incarnation, time.Now(), o.cfg.GossipToTheDead, o.cfg.GossipInterval)
+	left, ok := o.cfg.PeerTable.Farewell(subject, incarnation, time.Now(), o.cfg.GossipToTheDead, o.cfg.GossipInterval)
 	if !ok || !o.reminders.affords(1) {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 	"heartbeat/gossip/internal/base/broadcast"
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/packet"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
 
@@ -41,8 +41,8 @@ type Config struct {
 	GossipNodes     int
 	GossipInterval  time.Duration
 	GossipToTheDead time.Duration
-	Book            *engine.Book // of the node's peers
-	Boards          State        // whose news are gossiped as well
+	PeerTable       *peers.PeerTable // of the node's peers
+	Boards          State            // whose news are gossiped as well
 }
 
 // State is gossiped in the room that the detector's messages leave.
@@ -79,8 +79,8 @@ const maxOrders = 1024
 func New(node Node, cfg Config) *Outbox {
 	return &Outbox{
 		node: node, cfg: cfg,
-		orders:      broadcast.New(3*cfg.RetransmitMult, cfg.Book.Size, maxOrders), // orders are rare and must arrive
-		testimonies: newTestimonies(cfg.RetransmitMult, cfg.Book.Size),
+		orders:      broadcast.New(3*cfg.RetransmitMult, cfg.PeerTable.Size, maxOrders), // orders are rare and must arrive
+		testimonies: newTestimonies(cfg.RetransmitMult, cfg.PeerTable.Size),
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/boards"
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -34,11 +34,13 @@ func (*fake) Go(func(context.Context)) bool               { return true }
 func (*fake) Send(netip.AddrPort, []byte) bool            { return true }
 func (*fake) SendAsEngine(membership.Target, []byte) bool { return true }
 
-func book() *engine.Book { return engine.NewBook(9, func(int) time.Duration { return time.Minute }) }
+func book() *peers.PeerTable {
+	return peers.NewPeerTable(9, func(int) time.Duration { return time.Minute })
+}
 
 func newOutbox(node Node) *Outbox {
 	b := book()
-	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, Book: b, Boards: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
+	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, PeerTable: b, Boards: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
 }
 
 // What a node is told is what another one knew.
@@ -84,7 +86,7 @@ func TestTestimonyQueueHasRoomForAQuorum(t *testing.T) {
 		{9000, wire.MaxWitnesses, 4, 11, 3},
 		{65507, wire.MaxWitnesses, 4, 11, 3},
 	} {
-		o := New(new(fake), Config{PacketSize: tt.packet, RetransmitMult: 4, Book: book()})
+		o := New(new(fake), Config{PacketSize: tt.packet, RetransmitMult: 4, PeerTable: book()})
 		witnesses := long("w", tt.witnesses)
 		refused := make([]bool, len(witnesses))
 		refused[len(refused)-1] = true

@@ -20,7 +20,7 @@ var messageSeed = maphash.MakeSeed()
 // PassOn hands on a message of another program. The bytes are the caller's again when it returns. What may be sent is looked at before anything else is done for a
 // message: anyone can send those.
 func (o *Outbox) PassOn(message []byte) {
-	receivers := min(o.cfg.Book.PlainMembers(), o.cfg.GossipNodes)
+	receivers := min(o.cfg.PeerTable.PlainMembers(), o.cfg.GossipNodes)
 	if receivers == 0 || len(message)+packet.MaxFrame > o.cfg.PacketSize || !o.passed.firstTime(maphash.Bytes(messageSeed, message)) ||
 		!o.passing.affords(receivers) {
 		return

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -25,7 +25,7 @@ const (
 
 // AudienceOf says who is at an address.
 func (t *Tap) AudienceOf(addr netip.AddrPort) Audience {
-	switch there, vouched := t.cfg.Book.At(engine.PlainAddr(addr)); {
+	switch there, vouched := t.cfg.PeerTable.At(peers.PlainAddr(addr)); {
 	case there.Agents > 0, vouched && there.Plain == 0: // a plain member is vouched for too when it accuses this node
 		return Agents
 	case there.Plain > 0:
@@ -35,7 +35,7 @@ func (t *Tap) AudienceOf(addr netip.AddrPort) Audience {
 }
 
 // Vouch notes that a node of this package runs at the address, whose member may be gone here.
-func (t *Tap) Vouch(addr netip.AddrPort) { t.cfg.Book.Vouch(addr, time.Now().Add(t.cfg.VouchFor)) }
+func (t *Tap) Vouch(addr netip.AddrPort) { t.cfg.PeerTable.Vouch(addr, time.Now().Add(t.cfg.VouchFor)) }
 
 // mayHear says whether a message is for the audience, when it is addressed to the member of that name.
 func (a Audience) mayHear(s wire.Seen, addressed string) bool {
@@ -79,7 +79,7 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 		there = t.AudienceOf(addr)
 	}
 	o := t.outgoing.Get().(*outgoing)
-	o.to, o.addr, o.there, o.whole = to.Name, engine.PlainAddr(addr), there, true
+	o.to, o.addr, o.there, o.whole = to.Name, peers.PlainAddr(addr), there, true
 	err = t.peeker.Peek(b, o.visit)
 	whole := o.whole
 	t.outgoing.Put(o)

@@ -5,19 +5,19 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 )
 
 // What may be sent depends on who is known to be there.
 func TestAudience(t *testing.T) {
 	at := netip.MustParseAddrPort
-	book := engine.NewBook(9, func(int) time.Duration { return time.Minute })
+	book := peers.NewPeerTable(9, func(int) time.Duration { return time.Minute })
 	for name, addr := range map[string]string{"agent": "10.0.0.1:1", "plain": "10.0.0.2:1", "doubted": "10.0.0.3:1"} {
 		book.Joined(name, at(addr))
 		book.Settle(name, name != "plain")
 	}
-	tap := New(nil, Config{Book: book})
+	tap := New(nil, Config{PeerTable: book})
 	book.Doubt("doubted", true)
 	book.Vouch(at("10.0.0.4:1"), time.Now().Add(time.Hour))
 	book.Vouch(at("10.0.0.5:1"), time.Now())

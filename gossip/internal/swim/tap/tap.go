@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/swim/engine"
-	"heartbeat/gossip/internal/swim/reach"
+	"heartbeat/gossip/internal/swim/isolation"
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -55,9 +55,9 @@ type Config struct {
 	HidePort               bool                  // the engine's pings name no port to answer at
 	VouchFor               time.Duration         // how long it is believed that a node of ours runs where a member is gone
 	ProbeTimeout           time.Duration
-	LostAfter              time.Duration  // a routine ping counts as lost after this time
-	Book                   *engine.Book   // of the node's peers
-	Contact                *reach.Contact // with them
+	LostAfter              time.Duration      // a routine ping counts as lost after this time
+	PeerTable              *peers.PeerTable   // of the node's peers
+	Contact                *isolation.Contact // with them
 	Logger                 zerolog.Logger
 }
 
@@ -67,9 +67,9 @@ type Config struct {
 // every suspicion, refutation and death that it believes; inbound ones show
 // the same one gossip round earlier, and who said it.
 type Tap struct {
-	Suspects engine.Listener
-	Pings    engine.Pings // that wait for an answer
-	Hush     engine.Hush  // over the node's memory of failed and left members
+	Suspects peers.Listener
+	Pings    peers.Pings // that wait for an answer
+	Hush     peers.Hush  // over the node's memory of failed and left members
 
 	node   Node
 	cfg    Config
@@ -129,7 +129,7 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 		return nil
 	}
 	if from, ok := p.From.(*net.UDPAddr); ok && err == nil {
-		t.senders.note(engine.PlainAddr(from.AddrPort()), p.Timestamp)
+		t.senders.note(peers.PlainAddr(from.AddrPort()), p.Timestamp)
 	}
 	if err == nil && t.cfg.Verdicts {
 		name, addr := t.Suspects.Heard(p.From, p.Timestamp)
@@ -142,7 +142,7 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 
 // Taken says whether another member, or this node, is where the suspect is or was: a packet from there is no sign of it.
 func (t *Tap) Taken(addr netip.AddrPort, suspect string) bool {
-	return addr == engine.PlainAddr(t.node.Address()) || t.cfg.Book.HasOther(suspect, addr)
+	return addr == peers.PlainAddr(t.node.Address()) || t.cfg.PeerTable.HasOther(suspect, addr)
 }
 
 // heeds says whether the engine takes alive messages from the sender of a packet, whomever they are about.
@@ -155,14 +155,14 @@ func (t *Tap) heeds(from net.Addr) bool {
 // what aliveNode of memberlist and the node's delegate look at before anything changes. The peeker shows none with more meta
 // data than is possible, and versions of 0 when some are missing.
 func (t *Tap) engineTakes(s wire.Seen) bool {
-	return engine.Usable(s.Addr) && engine.SpeaksOurs(s.Versions) && engine.CheckName(s.Node) == nil && t.cfg.Allowed(s.Addr.Addr().Unmap())
+	return peers.Usable(s.Addr) && peers.SpeaksOurs(s.Versions) && peers.CheckName(s.Node) == nil && t.cfg.Allowed(s.Addr.Addr().Unmap())
 }
 
 func (t *Tap) see(s wire.Seen, source membership.Source) {
-	inbound, book := source == membership.SourceInbound, t.cfg.Book
+	inbound, book := source == membership.SourceInbound, t.cfg.PeerTable
 	switch s.Kind {
 	case wire.Suspect:
-		if engine.CheckName(s.From) != nil {
+		if peers.CheckName(s.From) != nil {
 			return
 		}
 		t.accusedBySender(s, source)
@@ -186,7 +186,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 	case wire.Ack:
 		if inbound { // only then is t.from guarded
 			if from, ok := t.from.(*net.UDPAddr); ok {
-				t.timeAck(s.SeqNo, engine.PlainAddr(from.AddrPort()))
+				t.timeAck(s.SeqNo, peers.PlainAddr(from.AddrPort()))
 			}
 		}
 		switch {
@@ -209,7 +209,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		} else if inbound {
 			t.cfg.Contact.Pinged()
 			if from, ok := t.from.(*net.UDPAddr); ok && s.SeqNo >= wire.OwnPings {
-				t.node.PingedBy(engine.PlainAddr(from.AddrPort()))
+				t.node.PingedBy(peers.PlainAddr(from.AddrPort()))
 			}
 		} else {
 			t.Pings.Sent(s.SeqNo)
@@ -222,7 +222,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 func (t *Tap) doctorAt(s wire.Seen, inbound bool) (netip.AddrPort, bool) {
 	if inbound && s.Checkup != nil {
 		if from, ok := t.from.(*net.UDPAddr); ok {
-			return engine.PlainAddr(from.AddrPort()), true
+			return peers.PlainAddr(from.AddrPort()), true
 		}
 	}
 	return netip.AddrPort{}, false
@@ -235,7 +235,7 @@ func (t *Tap) seeAlive(s wire.Seen) {
 	if !t.engineTakes(s) {
 		return
 	}
-	book := t.cfg.Book
+	book := t.cfg.PeerTable
 	disputed := book.Disputed(s.Node, s.Incarnation)
 	if disputed {
 		t.node.Disputed(s.Node)
@@ -244,7 +244,7 @@ func (t *Tap) seeAlive(s wire.Seen) {
 		return
 	}
 	if !disputed {
-		t.Suspects.Take(s.Node, engine.PlainAddr(s.Addr))
+		t.Suspects.Take(s.Node, peers.PlainAddr(s.Addr))
 	}
 	if !book.Accused(s.Node) { // it has refuted
 		book.Doubt(s.Node, false)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/engine"
+	"heartbeat/gossip/internal/swim/peers"
 )
 
 // hooked is a transport that shows and takes inbound packets without a
@@ -60,7 +60,7 @@ func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 		t.Inject = h.Inject
 		return w
 	}
-	relayed := make(chan *memberlist.Packet, engine.MaxPings)
+	relayed := make(chan *memberlist.Packet, peers.MaxPings)
 	w.relayed = relayed
 	t.Inject = func(p *memberlist.Packet) {
 		select {
@@ -96,7 +96,7 @@ func (t *Tap) Close() {
 
 // hearRefusal takes that a machine refuses packets. Others may run there than a member, and anybody can forge the answer, so only what a member's machine says counts.
 func (t *Tap) hearRefusal(at netip.AddrPort) {
-	if there, _ := t.cfg.Book.At(at); there.All > 0 {
+	if there, _ := t.cfg.PeerTable.At(at); there.All > 0 {
 		t.node.Refused(at)
 	}
 }
@@ -151,7 +151,7 @@ func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Durati
 		return nil, err
 	}
 	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap}, addr.Addr)
-	if to, err := netip.ParseAddrPort(addr.Addr); err == nil && w.tap.cfg.Book.AgentAt(to) {
+	if to, err := netip.ParseAddrPort(addr.Addr); err == nil && w.tap.cfg.PeerTable.AgentAt(to) {
 		return conn, nil
 	}
 	return w.tap.Hush.Dialled(conn), nil // a seed may be anybody, and a newcomer has no memory

@@ -27,7 +27,7 @@ type trips struct {
 // TimePing measures a ping that is being sent. Pings to a suspect say more about it than about the network, and are
 // left out. A lost ping is reported when a later one is sent, so that no timer is needed.
 func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
-	now, wanted := time.Now(), !t.cfg.Book.Accused(member)
+	now, wanted := time.Now(), !t.cfg.PeerTable.Accused(member)
 	var lost []string
 	t.trips.mu.Lock()
 	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > t.cfg.LostAfter {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/offspring"
+	"heartbeat/cmd/heartbeat/internal/childproc"
 	"heartbeat/cmd/heartbeat/internal/plaintext"
 	"heartbeat/cmd/heartbeat/internal/services/health"
 )
@@ -34,7 +34,7 @@ func (c runCheck) probe(ctx context.Context) health.Outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	out := &output{full: cancel}
-	program := offspring.Command(ctx, grace, c.Run[0], c.Run[1:]...)
+	program := childproc.Command(ctx, grace, c.Run[0], c.Run[1:]...)
 	program.Stdout, program.Stderr = out, out
 	err := program.Run(ctx)
 	if program.Process == nil { // it was not started

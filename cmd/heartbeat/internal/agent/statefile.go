@@ -1,0 +1,200 @@
+package agent
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"heartbeat/gossip"
+)
+
+const (
+	maxKeptBytes = 8 << 20
+	// maxAside is how many files of a kind that could not be read are kept for people.
+	maxAside = 3
+)
+
+// keptFile is a file in the data directory with what a restart needs. It is written
+// as a whole, so after a crash the old content is there or the new one. Its methods
+// are called by one goroutine at a time.
+type stateFile struct {
+	dir     *dataDir // nil: nothing is kept
+	name    string
+	replace func(path string, data []byte, mode fs.FileMode) error
+	log     zerolog.Logger
+	metrics *saveMetrics
+	losses  *losses
+	limit   int // bytes; 0: maxKeptBytes
+
+	// For people, in the plural: what the file has, and what an agent does without it.
+	content, ofLastRun, without string
+	// lost names the acknowledged changes that are lost with the file. It is empty for a cache or a history.
+	lost string
+
+	err error             // why the last attempt to save failed; it was logged
+	sum [sha256.Size]byte // of what was saved last
+}
+
+func (f *stateFile) maxBytes() int { return cmp.Or(f.limit, maxKeptBytes) }
+
+// checkSize applies to reading and writing alike, so whatever was saved can be loaded.
+func (f *stateFile) checkSize(data []byte) error {
+	if len(data) > f.maxBytes() {
+		return fmt.Errorf("it has more than %d bytes", f.maxBytes())
+	}
+	return nil
+}
+
+// load lets decode read the file, if there is one. A file that decode refuses is set
+// aside: it is never a reason not to start.
+func (f *stateFile) load(decode func([]byte) error) {
+	if f.dir == nil {
+		return
+	}
+	defer f.noteLoss()
+	path := f.dir.file(f.name)
+	f.prune("."+f.name+".[0-9]*", 0) // temporary files of writes that a crash interrupted
+	data, err := readBounded(path, f.maxBytes()+1)
+	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	if err != nil && f.lost != "" {
+		f.setAside(path, err) // or the next save would replace it without a trace
+		return
+	}
+	if err != nil {
+		f.log.Warn().Err(err).Msgf("cannot read %s: %s", f.ofLastRun, f.without)
+		return
+	}
+	if err = f.checkSize(data); err == nil {
+		err = decode(data)
+	}
+	if err != nil {
+		f.setAside(path, err)
+	}
+}
+
+func readBounded(path string, limit int) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, int64(limit)))
+}
+
+func (f *stateFile) setAside(path string, cause error) {
+	aside := fmt.Sprintf("%s.corrupt-%s", path, time.Now().UTC().Format("20060102T150405.000000000"))
+	err := os.Rename(path, aside)
+	if err != nil && f.lost != "" && f.losses != nil {
+		f.losses.files.Store(f.name, loss{file: *f, inPlace: true})
+	}
+	if err := errors.Join(err, gossip.SyncDir(f.dir.path)); err != nil {
+		f.log.Warn().AnErr("cause", cause).Err(err).Str("file", path).
+			Msgf("%s cannot be used, and their file cannot be set aside: %s", f.ofLastRun, f.without)
+		return
+	}
+	f.log.Warn().Err(cause).Str("file", aside).Msgf("%s cannot be used: their file was set aside, %s", f.ofLastRun, f.without)
+	f.prune(f.name+".corrupt-*", maxAside)
+}
+
+// prune removes the files that match a pattern, except the last few by name.
+func (f *stateFile) prune(pattern string, keep int) {
+	names, _ := fs.Glob(os.DirFS(f.dir.path), pattern) // sorted; only a bad pattern fails
+	for _, name := range names[:max(0, len(names)-keep)] {
+		if err := os.Remove(f.dir.file(name)); err != nil {
+			f.log.Warn().Err(err).Msg("cannot remove a leftover file")
+		}
+	}
+}
+
+// remove deletes the file durably.
+func (f *stateFile) remove() {
+	if f.dir == nil || !f.isThere() {
+		return
+	}
+	if err := errors.Join(os.Remove(f.dir.file(f.name)), gossip.SyncDir(f.dir.path)); err != nil {
+		f.log.Warn().Err(err).Msgf("cannot remove %s: after a crash they would be restored again", f.ofLastRun)
+	}
+}
+
+// isThere tells whether nobody has removed the file.
+func (f *stateFile) isThere() bool {
+	_, err := os.Stat(f.dir.file(f.name))
+	return err == nil
+}
+
+// save replaces the file unless it has that content already, and reports whether it is up to date. A failure is
+// logged once, until saving works again.
+func (f *stateFile) save(data []byte, err error) bool {
+	sum := sha256.Sum256(data)
+	if err == nil && f.err == nil && sum == f.sum && f.isThere() {
+		return true
+	}
+	if err = cmp.Or(err, f.checkSize(data), f.dir.hold()); err == nil {
+		err = f.replace(f.dir.file(f.name), data, 0o600)
+	}
+	if err != nil {
+		f.metrics.failed(f.name, err)
+	}
+	switch {
+	case err != nil && f.err == nil:
+		f.log.Warn().Err(err).Msgf("cannot save %s; keeping the previous file and retrying", f.content)
+	case err == nil && f.err != nil:
+		f.log.Info().Msgf("%s are saved again", f.content)
+	}
+	f.err, f.sum = err, sum
+	return err == nil
+}
+
+// seal makes the content of a file: one line of text and a JSON object.
+//
+//	heartbeat KIND VERSION <SHA-256 of all that follows the line, in hex>
+//	{"node":"n1",...}
+func seal(kind, version string, content any) ([]byte, error) {
+	body, err := json.Marshal(content)
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode its content: %w", err)
+	}
+	return sealJSON(kind, version, body), nil
+}
+
+func sealJSON(kind, version string, body []byte) []byte {
+	body = append(body, '\n')
+	sum := sha256.Sum256(body)
+	return append([]byte("heartbeat "+kind+" "+version+" "+hex.EncodeToString(sum[:])+"\n"), body...)
+}
+
+// unseal reads back what seal has made. It fails on anything that is not whole and
+// of this kind and version.
+func unseal(kind, version string, data []byte, into ...any) error {
+	head, body, whole := bytes.Cut(data, []byte("\n"))
+	rest, ours := strings.CutPrefix(string(head), "heartbeat "+kind+" ")
+	its, sum, hasSum := strings.Cut(rest, " ")
+	switch {
+	case !ours:
+		return fmt.Errorf("it does not begin with %q", "heartbeat "+kind)
+	case its != version:
+		return fmt.Errorf("it has version %.16q, which this agent cannot read", its)
+	}
+	if got := sha256.Sum256(body); !whole || !hasSum || sum != hex.EncodeToString(got[:]) {
+		return errors.New("its checksum does not match: it is incomplete or was modified")
+	}
+	for _, content := range into {
+		if err := json.Unmarshal(body, content); err != nil {
+			return fmt.Errorf("its content cannot be read: %w", err)
+		}
+	}
+	return nil
+}

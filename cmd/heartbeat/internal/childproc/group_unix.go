@@ -1,0 +1,23 @@
+//go:build unix
+
+package childproc
+
+import (
+	"os"
+	"runtime"
+	"syscall"
+)
+
+// end asks the process group of a program that Attr has given one to end, or makes it.
+func end(p *os.Process, force bool) error {
+	sig := syscall.SIGTERM
+	if force {
+		sig = syscall.SIGKILL
+	}
+	return syscall.Kill(-p.Pid, sig)
+}
+
+func keepThread() (release func()) {
+	runtime.LockOSThread()
+	return runtime.UnlockOSThread
+}

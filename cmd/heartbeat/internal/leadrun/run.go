@@ -1,0 +1,258 @@
+//go:build unix
+
+package leadrun
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/leadrun/supervisor"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+// Options are all that Run needs. This process must have no children of its own.
+type Options struct {
+	Rules
+	// Service must be healthy at this node, unless it is empty, and Interfaces must have carrier.
+	Service    string
+	Interfaces []string
+	// OnGain and OnLoss are shell commands, or empty.
+	OnGain, OnLoss string
+	// Childless says that Command starts no other process.
+	Childless bool
+
+	Command []string
+	Env     []string // beside that of this process
+	Agent   *httpapi.Client
+	Log     io.Writer // takes a line at a time; must not block
+	// What the program gets as its own.
+	Stdin, Stdout, Stderr *os.File
+}
+
+// Run holds a lead and runs a program under it, until that has ended or ctx does. When it returns nothing of the program is left.
+func Run(ctx context.Context, o Options) Outcome {
+	calls, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the lead is renewed and given back after ctx has ended
+	defer cancel()
+	alarm, err := supervisor.NewAlarm()
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	r := &run{Options: o, calls: calls, inputs: make(chan func(time.Duration)), alarm: alarm}
+	r.clock = clockCheck{id: gossip.ClockID(), local: isLocal(o.Agent.Address())}
+	r.hooks = make(chan hook, maxHooks)
+	var hooks sync.WaitGroup
+	hooks.Go(r.runHooks)
+	defer hooks.Wait()
+	defer close(r.hooks)
+	requirements := r.watchRequirements()
+	r.course = Begin(gossip.Clock(), o.Rules, r, requirements...)
+	quit := ctx.Done()
+	for {
+		if outcome := r.course.Outcome(); outcome != nil {
+			return *outcome
+		}
+		now := gossip.Clock()
+		timer := time.NewTimer(r.course.Next(now) - now)
+		select {
+		case input := <-r.inputs:
+			input(gossip.Clock())
+		case <-alarm.C:
+			r.course.Tick(gossip.Clock())
+		case <-timer.C:
+			r.course.Tick(gossip.Clock())
+		case <-quit:
+			quit = nil
+			r.course.Quit(gossip.Clock(), context.Cause(ctx))
+		}
+		timer.Stop()
+	}
+}
+
+// run is Effects for a StateMachine. All but what its goroutines do belongs to Run's own.
+type run struct {
+	Options
+	course  *StateMachine
+	calls   context.Context
+	inputs  chan func(now time.Duration) // run one after the other
+	hang    context.CancelFunc           // ends the stream
+	stream  int                          // counts them, so that nothing is heard of an earlier one
+	program *supervisor.Run
+	standby *supervisor.Run
+	abandon context.CancelFunc // ends the call about the record
+	hooks   chan hook
+	clock   clockCheck
+	noted   bool              // that the program has no cgroup
+	alarm   *supervisor.Alarm // rings when the lease ends: the agent renews it as long as this process is there, if only stopped
+}
+
+// later hands something to the course, from another goroutine.
+func (r *run) later(ctx context.Context, input func(now time.Duration)) error {
+	select {
+	case r.inputs <- input:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Ask implements Effects.
+func (r *run) Ask(req httpapi.HoldRequest) {
+	ctx, cancel := context.WithCancel(r.calls)
+	r.hang = cancel
+	r.stream++
+	this := r.stream
+	go func() {
+		defer cancel()
+		err := r.Agent.HoldLead(ctx, r.Name, req, func(ev httpapi.LeadEvent) error {
+			return r.later(ctx, func(now time.Duration) {
+				if r.stream == this { // it may have been hung up since
+					r.told(now, ev)
+				}
+			})
+		})
+		_ = r.later(r.calls, func(now time.Duration) {
+			if r.stream == this {
+				r.course.Broke(now, err, final(err))
+			}
+		})
+	}()
+}
+
+// Hang implements Effects.
+func (r *run) Hang() {
+	r.stream++
+	r.hang()
+}
+
+// told refuses times that are none of this machine's.
+func (r *run) told(now time.Duration, ev httpapi.LeadEvent) {
+	usable, err := r.clock.check(now, ev)
+	if err != nil {
+		if r.course.lease == nil && r.program == nil {
+			ctx, cancel := context.WithTimeout(r.calls, time.Second)
+			defer cancel()
+			_ = r.Agent.ReleaseLead(ctx, r.Name, httpapi.ReleaseRequest{Number: ev.Number, Unfenced: !r.OldAgent}) // else it runs out
+		}
+		r.course.Quit(now, fmt.Errorf("the agent at %s has another clock: %w; use the agent on this host", r.Agent.Address(), err))
+	}
+	if !usable {
+		return
+	}
+	if ev.Until > 0 {
+		if err := r.alarm.Set(time.Duration(ev.Until)); err != nil {
+			r.course.Quit(now, err)
+		}
+	}
+	r.course.Told(now, ev)
+}
+
+func shell(command string) []string { return []string{"sh", "-c", command} }
+
+// env is the environment of a command under a lease. The standby command has none, so its variables are empty.
+func (r *run) env(l Lease) []string {
+	term := ""
+	if l.Term != 0 {
+		term = fmt.Sprint(l.Term)
+	}
+	return append([]string{
+		config.LeadPrefix + "NAME=" + r.Name,
+		config.LeadPrefix + "TERM=" + term,
+		config.LeadPrefix + "BEFORE=" + l.Before,
+	}, r.Env...)
+}
+
+// await waits for the program that supervisor.Start has returned.
+func await(program *supervisor.Run, err error, executed func()) supervisor.Result {
+	if err != nil {
+		return supervisor.Result{Problem: err.Error()}
+	}
+	return program.Wait(executed)
+}
+
+// Start implements Effects.
+func (r *run) Start(fence bool, l Lease) {
+	command := r.Command
+	if fence {
+		command = shell(r.Fence)
+	}
+	program, err := supervisor.Start(r.limits(l), command, r.env(l), r.Stdin, r.Stdout, r.Stderr)
+	r.program = program
+	if err == nil && program.Uncontained != nil && !r.noted && !r.Childless {
+		r.noted = true
+		r.Say(fmt.Sprintf("note: %v; if `lead run` and its supervisor get SIGKILL together, "+
+			"processes that have left the command's process group survive", program.Uncontained))
+	}
+	go func() {
+		result := await(program, err, func() { _ = r.later(r.calls, func(now time.Duration) { r.course.Executed(now) }) })
+		_ = r.later(r.calls, func(now time.Duration) { r.program = nil; r.course.Ended(now, result) })
+	}()
+}
+
+// Renew implements Effects.
+func (r *run) Renew(l Lease) {
+	if r.program != nil {
+		r.program.Renew(r.limits(l))
+	}
+}
+
+// Stop implements Effects.
+func (r *run) Stop() {
+	if r.program != nil {
+		r.program.Stop()
+	}
+}
+
+// Kill implements Effects.
+func (r *run) Kill() {
+	if r.program != nil {
+		r.program.Kill()
+	}
+}
+
+// Fenced implements Effects.
+func (r *run) Fenced(number string) {
+	go func() { _ = r.Agent.ConfirmFence(r.calls, r.Name, httpapi.FencedRequest{Number: number}) }()
+}
+
+// Release implements Effects.
+func (r *run) Release(req httpapi.ReleaseRequest) {
+	go func() {
+		err := r.Agent.ReleaseLead(r.calls, r.Name, req)
+		_ = r.later(r.calls, func(now time.Duration) { r.course.Released(now, req.Number, err) })
+	}()
+}
+
+// Record implements Effects.
+func (r *run) Record(call Call) {
+	if r.abandon != nil {
+		r.abandon()
+	}
+	ctx, cancel := context.WithCancel(r.calls)
+	r.abandon = cancel
+	go func() {
+		var answer *httpapi.RunAnswer
+		var err error
+		switch {
+		case call.Start != nil:
+			answer, err = r.Agent.StartRun(ctx, r.Name, *call.Start)
+		case call.Confirm != nil:
+			answer, err = r.Agent.ConfirmRun(ctx, r.Name, *call.Confirm)
+		default:
+			answer, err = r.Agent.FinishRun(ctx, r.Name, *call.Finish)
+		}
+		_ = r.later(ctx, func(now time.Duration) {
+			if ctx.Err() == nil {
+				r.course.Recorded(now, answer, err)
+			}
+		})
+	}()
+}
+
+// Say implements Effects.
+func (r *run) Say(text string) { _, _ = io.WriteString(r.Log, text+"\n") }

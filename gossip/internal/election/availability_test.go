@@ -1,0 +1,157 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"heartbeat/gossip/internal/election/lead"
+)
+
+const shortLease = 3 * time.Second
+
+// threeVoters returns a cluster of four nodes, and a node for each role.
+func threeVoters(t *testing.T) (*cluster, map[string]*node) {
+	c := newCluster(t, "n1", "n2", "n3", "n4")
+	t.Cleanup(c.end)
+	roles := map[string]*node{"non-voter": c.nodes["n4"]}
+	wish := lead.Reconfiguration{Names: []string{"n1", "n2", "n3"}, New: true, Lease: shortLease}
+	if err := c.nodes["n4"].Arrange(t.Context(), wish); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(2 * shortLease)
+	for name, s := range c.nodes["n4"].List(t.Context()).Told {
+		if s.Leads {
+			roles["leader"] = c.nodes[name]
+		} else {
+			roles["follower"] = c.nodes[name]
+		}
+	}
+	return c, roles
+}
+
+// keepsLead fails if the lease gets so short that `lead run` would stop its command.
+func keepsLead(t *testing.T, n *node) {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < 4*shortLease; time.Sleep(20 * time.Millisecond) {
+		if left := n.Stats().Left["db"]; left < shortLease/3 {
+			t.Fatalf("after %v, %s has %v of its lease left", time.Since(began), n.name, left)
+		}
+	}
+}
+
+func TestFollowersForwardClaims(t *testing.T) {
+	for _, role := range []string{"follower", "non-voter"} {
+		for _, direction := range []string{"to", "from", "to and from"} {
+			t.Run(fmt.Sprintf("%s cut %s the Raft leader", role, direction), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c, roles := threeVoters(t)
+					n, leader := roles[role], roles["leader"].name
+					c.mu.Lock()
+					c.cutLinks = map[[2]string]bool{{n.name, leader}: direction != "from", {leader, n.name}: direction != "to"}
+					c.mu.Unlock()
+					got := next(t, want(t, n, "db", Options{}), Got, shortLease)
+					keepsLead(t, n)
+					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					defer cancel()
+					if err := n.Release(ctx, "db", got.Held.Number, ""); err != nil {
+						t.Error(err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// slowDisk delays each save, and fails it if err is set.
+type slowDisk struct {
+	Disk
+	t     *testing.T
+	delay time.Duration
+	err   error
+}
+
+func (d slowDisk) Save(state []byte) error {
+	select {
+	case <-time.After(d.delay):
+	case <-d.t.Context().Done():
+	}
+	if d.err != nil {
+		return d.err
+	}
+	return d.Disk.Save(state)
+}
+
+func slowDown(t *testing.T, n *node, delay time.Duration, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.bench.disk = slowDisk{n.bench.disk, t, delay, err}
+}
+
+func TestOneSlowDiskCostsNoLease(t *testing.T) {
+	for _, tc := range [][2]string{{"leader", "leader"}, {"leader", "non-voter"}, {"follower", "follower"}} {
+		for _, delay := range []time.Duration{300 * time.Millisecond, 900 * time.Millisecond, time.Hour} {
+			t.Run(fmt.Sprintf("%s saves in %v, %s holds", tc[0], delay, tc[1]), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					_, roles := threeVoters(t)
+					next(t, want(t, roles[tc[1]], "db", Options{}), Got, shortLease)
+					slowDown(t, roles[tc[0]], delay, nil)
+					keepsLead(t, roles[tc[1]])
+				})
+			})
+		}
+	}
+}
+
+// An election cannot help when every disk is slow, or when the slow voter is needed for a majority.
+func TestNoPointlessLeadershipTransfer(t *testing.T) {
+	for _, allSlow := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			const delay = 450 * time.Millisecond
+			c, roles := threeVoters(t)
+			leader := roles["leader"]
+			next(t, want(t, roles["non-voter"], "db", Options{}), Got, shortLease)
+			if !allSlow {
+				c.kill(roles["follower"].name)
+			}
+			for _, n := range c.nodes {
+				if allSlow && n != leader {
+					slowDown(t, n, delay, nil)
+				}
+			}
+			time.Sleep(shortLease)
+			slowDown(t, leader, delay, nil)
+			for range 100 {
+				time.Sleep(lead.TickEvery)
+				leader.mu.Lock()
+				leads := leader.bench.voter.Standing().Leads
+				leader.mu.Unlock()
+				if !leads {
+					t.Fatalf("all disks slow: %t; the Raft leader stepped down", allSlow)
+				}
+			}
+		})
+	}
+}
+
+// A single voter decides in memory at once, so only the saver keeps an unsaved grant from the candidate.
+func TestUnsavedGrantIsNeverRevealed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "n1", "n2")
+		t.Cleanup(c.end)
+		found(t, c.nodes["n1"], "n1")
+		time.Sleep(3 * lead.DefaultLease)
+		slowDown(t, c.nodes["n1"], 3*time.Second, errors.New("disk failed"))
+		n := c.nodes["n2"]
+		want(t, n, "db", Options{})
+		for range 8 {
+			time.Sleep(500 * time.Millisecond)
+			if list := n.List(t.Context()); n.Stats().Taken > 0 || len(list.Answers) > 0 {
+				t.Fatalf("acquired %d times, listed as %+v", n.Stats().Taken, list.Answers)
+			}
+		}
+	})
+}

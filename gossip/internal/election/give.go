@@ -1,0 +1,97 @@
+package election
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"heartbeat/gossip/internal/election/lead"
+)
+
+// giving is a lead that is being given back: it is repeated until a voter answers, for one lost packet would cost a lease.
+type giving struct {
+	claim      lead.Claim
+	term       uint64 // under which it was held; 0: not known
+	next, last time.Duration
+	sent       bool
+	done       chan struct{} // closed when the voters have agreed
+}
+
+const giveEvery = 200 * time.Millisecond
+
+func (k *Manager) give(now time.Duration, c lead.Claim, term uint64) <-chan struct{} {
+	g := giving{claim: c, term: term, next: now, last: now + k.leaseLength(), done: make(chan struct{})}
+	k.givings = append(k.givings, g)
+	return g.done
+}
+
+// answered says whether the lead is not this attempt's any more.
+func (g giving) answered(a lead.Answer) bool {
+	if a.Row.Number == g.claim.Number || a.Row.Term == 0 || a.Row.Term < g.term { // the last: of a voter that is behind
+		return false
+	}
+	close(g.done)
+	return true
+}
+
+func (k *Manager) tickGivings(now time.Duration) time.Duration {
+	next := forever
+	left := k.givings[:0]
+	for _, g := range k.givings {
+		if now >= g.last {
+			continue // it has run out by itself
+		}
+		if now >= g.next {
+			k.toVoters(lead.Letter{Claims: []lead.Claim{g.claim}, Retry: g.sent})
+			g.next, g.sent = now+giveEvery, true
+		}
+		next = min(next, g.next)
+		left = append(left, g)
+	}
+	k.givings = left
+	return next
+}
+
+// Release gives a lead back, in favour of to unless that is empty, and waits until the voters have agreed or ctx ends. number is that of the attempt.
+func (k *Manager) Release(ctx context.Context, name string, number uint64, to string) error {
+	return k.ReleaseAs(ctx, name, number, to, lead.Released)
+}
+
+// ReleaseAs is Release with a statement about the work.
+func (k *Manager) ReleaseAs(ctx context.Context, name string, number uint64, to string, end lead.End) error {
+	k.mu.Lock()
+	now := k.now()
+	c := lead.Claim{Lead: name, Node: k.cfg.Name, Number: number, Free: true, To: to}
+	last := k.ending(name) // the caller may have ended its Want already
+	for _, w := range k.wants {
+		if w.lease.Lead == name && w.held.Number == number {
+			last = ending{held: w.held, asked: w.asked}
+			c = w.lease.Give(to)
+			w.held = lead.Held{}
+			w.lease.Rest(now + k.leaseOf(w)/4) // others go first
+		}
+	}
+	c.End = end
+	var term uint64
+	if last.held.Number == number {
+		cause := causeReleased
+		if now >= last.held.Until {
+			cause = causeExpired
+		} else if last.asked {
+			cause = causeMoved
+		}
+		term = last.held.Term
+		k.ended(name, last.held, cause, last.asked)
+	}
+	done := k.give(now, c, term)
+	ctx, cancel := context.WithTimeout(ctx, k.leaseLength()) // the claim is not repeated after that
+	defer cancel()
+	k.mu.Unlock()
+	k.worker.WakeUp()
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("no majority of the voters has confirmed the release of %q; the lease will expire instead: %w", name, context.Cause(ctx))
+	}
+}

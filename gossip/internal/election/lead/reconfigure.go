@@ -1,0 +1,438 @@
+package lead
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"heartbeat/gossip/internal/base/pack"
+)
+
+// Found makes this voter one of a new group. All of its members do so alike; who misses it is taken in by the others. A voter that belongs to a group stays there.
+func (v *Voter) Found(now time.Duration, f Founding) error {
+	if v.group != 0 || !slices.ContainsFunc(f.Members, func(m Member) bool { return m.ID == v.id }) {
+		return nil
+	}
+	ids := make([]uint64, len(f.Members))
+	for i, m := range f.Members {
+		ids[i] = m.ID
+	}
+	first := &pb.Snapshot{
+		Data:     pack.Encode(&Table{Lease: f.Lease, Members: f.Members, Changed: 1, Earlier: f.Earlier, Origin: f.Origin}),
+		Metadata: &pb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &pb.ConfState{Voters: ids}},
+	}
+	if err := errors.Join(v.log.ApplySnapshot(first), v.log.SetHardState(&pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}), v.restore(now, first)); err != nil {
+		return err
+	}
+	v.group, v.unsaved = f.Group, true
+	return v.start()
+}
+
+// Change brings the voters one step nearer to those wanted, if this one leads them and no other change is under way: one comes, one goes. It is to be called until Standing
+// says that all is as wanted.
+func (v *Voter) Change(want []Member) {
+	if !v.leads() || len(v.conf.GetVotersOutgoing()) > 0 {
+		return
+	}
+	var old uint64
+	for _, id := range v.conf.GetVoters() {
+		if !hasID(want, id) && (old == 0 || old == v.id) { // who leads goes last
+			old = id
+		}
+	}
+	i := slices.IndexFunc(want, func(m Member) bool { return !slices.Contains(v.conf.GetVoters(), m.ID) })
+	for n, m := range want {
+		for _, id := range v.conf.GetVoters() {
+			if id != m.ID && v.table.name(id) == m.Name { // its disk was lost: that one cannot answer any more, so it goes first
+				old, i = id, n
+			}
+		}
+	}
+	if old == 0 && i < 0 {
+		return
+	}
+	var c pb.ConfChangeV2
+	if old != 0 {
+		c.Changes = append(c.Changes, &pb.ConfChangeSingle{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(old)})
+	}
+	if i >= 0 {
+		c.Changes = append(c.Changes, &pb.ConfChangeSingle{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(want[i].ID)})
+		c.Context = pack.Encode([]Member{want[i]})
+	}
+	if err := v.node.ProposeConfChange(&c); errors.Is(err, raft.ErrProposalDropped) {
+		return // it is asked for again
+	}
+}
+
+// Reconfiguration is which members are to be the voters.
+type Reconfiguration struct {
+	Names []string
+	New   bool          // found a group
+	Lease time.Duration // of a new group
+	Gone  []string      // voters of an earlier group that will never come back
+
+	Previous time.Duration // the longest lease of earlier groups, if the operator knows it
+}
+
+// Check says what is wrong with a wish, whatever the cluster is like.
+func (w *Reconfiguration) Check() error {
+	if n := len(w.Names); n != 1 && n != 3 && n != 5 {
+		return fmt.Errorf("%d voters: use 1, 3 or 5, because an even number tolerates no more failures than one voter fewer", n)
+	}
+	if w.New && (w.Lease < MinLease || w.Lease > MaxLease) {
+		return fmt.Errorf("a lease of %v is out of range: %v to %v", w.Lease, MinLease, MaxLease)
+	}
+	if w.Previous < 0 || w.Previous > MaxLease {
+		return fmt.Errorf("a previous lease of %v is out of range: use at most %v", w.Previous, MaxLease)
+	}
+	for i, name := range w.Names {
+		if slices.Contains(w.Names[:i], name) {
+			return fmt.Errorf("%.80q is named twice", name)
+		}
+	}
+	return nil
+}
+
+// Arrangement carries out a Reconfiguration: it asks members what they are, and has them found a group or change it. Whoever drives it sends what Tick returns and hands it what is
+// answered, until Done.
+type Arrangement struct {
+	// Unseen are the members that this node has not seen since it restarted. It has forgotten whether they are voters.
+	Unseen []string
+
+	wish     Reconfiguration
+	members  []string           // those that are up
+	known    map[uint64]*Voters // by group, as this node and the members remember: its voters may not respond any more
+	holding  time.Duration      // the longest that a member has reported
+	began    time.Duration
+	next     time.Duration
+	question uint64 // the first; each round has the next one
+	round    uint64
+	rounds   map[string]uint64 // in which a member was asked for what it has told
+	told     map[string]Standing
+	founding *Founding
+	done     bool
+	err      error
+}
+
+const (
+	arrangeEvery    = 300 * time.Millisecond
+	arrangeListen   = 2 * time.Second // for who has not been asked to be a voter, but may know of a group
+	arrangePatience = 15 * time.Second
+)
+
+// Arrange begins to carry out a wish that Check has passed. members are those that are up, known the newest voters that boards tell of, if any; question is a random number.
+func Arrange(now time.Duration, wish Reconfiguration, members []string, known *Voters, question uint64) *Arrangement {
+	a := &Arrangement{
+		wish: wish, members: members, began: now, next: now, question: question | 1,
+		known: map[uint64]*Voters{}, rounds: map[string]uint64{}, told: map[string]Standing{},
+	}
+	a.learn(known)
+	for _, name := range wish.Names {
+		if !slices.Contains(members, name) && !wish.New {
+			continue // it may be a voter that is down
+		}
+		if !slices.Contains(members, name) {
+			a.fail("%.80q is not a live member; heartbeat members lists them", name)
+		}
+	}
+	return a
+}
+
+func (a *Arrangement) fail(format string, args ...any) {
+	if !a.done {
+		a.done, a.err = true, fmt.Errorf(format, args...)
+	}
+}
+
+// Done says whether the arrangement has ended, and how.
+func (a *Arrangement) Done() (bool, error) { return a.done, a.err }
+
+// Hear takes what a member has answered, unless it has answered a later question already.
+func (a *Arrangement) Hear(from string, l *Letter) {
+	if round := l.Reply - a.question; round <= a.round && round >= a.rounds[from] && l.Standing != nil {
+		a.rounds[from], a.told[from] = round, *l.Standing
+		a.holding = max(a.holding, min(l.Standing.Holding, MaxLease))
+		a.learn(l.Known)
+	}
+}
+
+func (a *Arrangement) learn(v *Voters) {
+	if v != nil && v.Newer(a.known[v.Group]) && (a.known[v.Group] != nil || len(a.known) <= len(a.members)) {
+		a.known[v.Group] = v
+	}
+}
+
+// Founded returns the group that the arrangement has bootstrapped, if any.
+func (a *Arrangement) Founded() *Voters {
+	f := a.founding
+	if f == nil || !a.done || a.err != nil {
+		return nil
+	}
+	return &Voters{Group: f.Group, Changed: 1, Lease: f.Lease, Members: f.Members, Longest: f.Earlier, Origin: f.Origin}
+}
+
+// Tick returns what is to be asked now.
+func (a *Arrangement) Tick(now time.Duration, wall time.Time) (out []Out) {
+	if a.done || now < a.next {
+		return nil
+	}
+	a.next = now + arrangeEvery
+	a.round++
+	if a.wish.New {
+		out = a.found(now, wall)
+	} else {
+		out = a.change(now)
+	}
+	if now-a.began > arrangePatience {
+		a.fail("the voters are not ready after %v: %s", arrangePatience, a.awaited())
+	}
+	if a.done {
+		return nil
+	}
+	return out
+}
+
+// ask asks members for their standing. Those that are to be voters get ready for it.
+func (a *Arrangement) ask(members []string) (out []Out) {
+	for _, name := range members {
+		out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: slices.Contains(a.wish.Names, name)}})
+	}
+	return out
+}
+
+func (a *Arrangement) awaited() string {
+	var missing []string
+	for _, name := range a.wish.Names {
+		switch s, answered := a.told[name]; {
+		case !answered:
+			missing = append(missing, fmt.Sprintf("%.80s does not respond (is it running a version with leader election?)", name))
+		case s.Trouble != "":
+			missing = append(missing, fmt.Sprintf("%.80s cannot be a voter: %.200s", name, s.Trouble))
+		case !s.Led:
+			missing = append(missing, fmt.Sprintf("%.80s reaches no majority", name))
+		}
+	}
+	if len(missing) == 0 {
+		return "the change is under way; heartbeat leads shows its progress"
+	}
+	return strings.Join(missing, "; ")
+}
+
+// ready says whether all named members have answered and can be voters.
+func (a *Arrangement) ready() bool {
+	for _, name := range a.wish.Names {
+		if s, ok := a.told[name]; !ok || s.ID == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
+	if a.founding != nil {
+		return a.follow()
+	}
+	out = a.ask(a.members)
+	if !a.ready() || len(a.told) < len(a.members) && now-a.began < arrangeListen {
+		return out
+	}
+	for _, s := range a.groups() {
+		if a.refuse(s) {
+			return nil
+		}
+	}
+	declared := func(name string) bool { return slices.Contains(a.wish.Gone, name) }
+	if unseen := slices.DeleteFunc(slices.Clone(a.Unseen), declared); len(unseen) > 0 && len(a.groups()) == 0 {
+		unseen = unseen[:min(len(unseen), 5)]
+		a.fail("this node has not seen %s since it restarted, so there may be voters behind a partition; a second "+
+			"group could cause a split brain. If those hosts are permanently lost, remove them with "+
+			"`heartbeat force-leave`, or add: %s", strings.Join(unseen, ", "), gone(unseen))
+		return nil
+	}
+	var founders []Member
+	for _, name := range a.wish.Names {
+		s := a.told[name]
+		if s.Group != 0 { // what is left of a group whose majority is gone for good
+			if len(s.Members) > 0 {
+				a.learn(s.Voters())
+			}
+			delete(a.told, name)
+			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group}})
+			continue
+		}
+		founders = append(founders, Member{Name: name, ID: s.ID})
+	}
+	if len(founders) < len(a.wish.Names) {
+		return out
+	}
+	a.founding = a.successor(wall, founders)
+	return a.follow()
+}
+
+// successor describes a new group that outranks all known ones and waits out their leases.
+func (a *Arrangement) successor(wall time.Time, founders []Member) *Founding {
+	f := &Founding{Lease: a.wish.Lease, Members: founders, Earlier: max(a.wish.Previous, a.holding)}
+	for _, s := range a.groups() {
+		f.Origin.Replaces, f.Earlier = max(f.Origin.Replaces, s.Group), max(f.Earlier, s.Voters().longest())
+	}
+	f.Group = max(groupNumber(wall, len(a.members)), f.Origin.Replaces+1)
+	for _, name := range a.wish.Gone[:min(len(a.wish.Gone), maxGone)] {
+		f.Origin.Gone = append(f.Origin.Gone, hashName(name))
+	}
+	if len(a.wish.Gone) > 0 && f.Origin.Replaces == 0 && a.wish.Previous == 0 {
+		f.Earlier = MaxLease // there was a group, and nobody knows its leases
+	}
+	return f
+}
+
+// groupNumber orders groups whose founders knew nothing of each other, as when a machine with voters of its own joins a cluster: the one that was founded among more members
+// goes on, then the older one. A group that is founded in place of others gets a greater number than theirs.
+func groupNumber(founded time.Time, members int) uint64 {
+	const times = 1 << 43 // milliseconds since 1970, for 278 years
+	return uint64(members)*times + times - 1 - uint64(min(max(founded.UnixMilli(), 1), times-1))
+}
+
+// groups are those of which anybody has told.
+func (a *Arrangement) groups() (all []Standing) {
+	for _, group := range slices.Sorted(maps.Keys(a.known)) {
+		v := a.known[group]
+		all = append(all, Standing{Group: group, Members: v.Members, Changed: v.Changed, Lease: v.Lease, Earlier: v.Longest})
+	}
+	for _, name := range sortedKeys(a.told) {
+		if s := a.told[name]; s.Group != 0 && len(s.Members) > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// refuse ends the arrangement if that group may still decide something: two groups give one lead to two.
+func (a *Arrangement) refuse(s Standing) bool {
+	names, answer := make([]string, 0, len(s.Members)), 0
+	var silent []string
+	for _, m := range s.Members {
+		names = append(names, m.Name)
+		switch told, ok := a.told[m.Name]; {
+		case ok && told.ID == m.ID && (told.Group == s.Group || told.Group == 0): // 0: it belongs to the first that speaks to it
+			answer++
+		case ok: // its disk was lost, or it is another group's
+		case !slices.Contains(a.wish.Gone, m.Name):
+			silent = append(silent, m.Name)
+		}
+	}
+	list := strings.Join(names, " ")
+	switch {
+	case s.Led || answer > len(s.Members)/2:
+		a.fail("there are voters already: %s. To reconfigure them, omit --new", list)
+	case len(silent) > 0:
+		a.fail("the voters were %s, and %s may still be running behind a partition; a second group of voters could cause a split brain. "+
+			"If they are permanently lost, run: %s", list, strings.Join(silent, " and "), gone(silent))
+	}
+	return a.done
+}
+
+// follow tells the founders of their group until one of them leads the others.
+func (a *Arrangement) follow() (out []Out) {
+	for _, m := range a.founding.Members {
+		s := a.told[m.Name]
+		if s.Group == a.founding.Group && s.Leads {
+			a.done = true
+			return nil
+		}
+		l := Letter{Ask: a.question + a.round}
+		if s.Group == 0 {
+			l.Found = a.founding
+		}
+		out = append(out, Out{m.Name, l})
+	}
+	return out
+}
+
+func (a *Arrangement) change(now time.Duration) (out []Out) {
+	out = a.ask(a.members)
+	leader, group := "", Standing{}
+	for _, name := range sortedKeys(a.told) {
+		if s := a.told[name]; s.Leads && s.Group >= group.Group {
+			leader, group = name, s
+		}
+	}
+	if leader == "" {
+		if now-a.began > arrangePatience/3 && len(a.told) > 0 {
+			a.withoutMajority()
+		}
+		return out
+	}
+	if slices.ContainsFunc(group.Members, func(m Member) bool {
+		s, answered := a.told[m.Name]
+		return answered && s.ID == m.ID && len(s.Members) == 0
+	}) {
+		return out // a newcomer has not got the table yet: until then it is one more that may not fail
+	}
+	var want []Member
+	for _, name := range a.wish.Names {
+		s, answered := a.told[name]
+		present := slices.IndexFunc(group.Members, func(m Member) bool { return m.Name == name })
+		switch {
+		case answered && s.Trouble != "":
+			a.fail("%.80s cannot be a voter: %.200s", name, s.Trouble)
+		case answered && s.ID != 0 && group.Sealed && s.Level < Level:
+			a.fail("%.80s cannot be a voter: it runs an older release, and this cluster uses per-lead leases, "+
+				"priorities or records; upgrade it first", name)
+		case answered && s.ID == 0:
+			return out
+		case answered && s.Group != 0 && s.Group != group.Group:
+			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group}})
+			return out
+		case answered:
+			want = append(want, Member{Name: name, ID: s.ID})
+		case present >= 0 && now-a.began > arrangeListen: // it is down, and stays a voter
+			want = append(want, group.Members[present])
+		default:
+			return out
+		}
+	}
+	if !group.Joint && len(group.Members) == len(want) && !slices.ContainsFunc(want, func(m Member) bool { return !hasID(group.Members, m.ID) }) {
+		a.done = true
+		return nil
+	}
+	return append(out, Out{leader, Letter{Ask: a.question + a.round, Want: want}})
+}
+
+func hasID(members []Member, id uint64) bool {
+	return slices.ContainsFunc(members, func(m Member) bool { return m.ID == id })
+}
+
+// gone is how the command line says that voters will not come back.
+func gone(names []string) string { return "--gone " + strings.Join(names, " --gone ") }
+
+// withoutMajority ends a change that nobody can decide on.
+func (a *Arrangement) withoutMajority() {
+	var present Standing
+	for _, s := range a.groups() {
+		if s.Group > present.Group || s.Group == present.Group && s.Changed > present.Changed {
+			present = s
+		}
+	}
+	if present.Group == 0 {
+		a.fail("there are no voters yet: add --new")
+		return
+	}
+	var silent []string
+	for _, m := range present.Members {
+		if told, ok := a.told[m.Name]; !ok || told.ID != m.ID {
+			silent = append(silent, m.Name)
+		}
+	}
+	if len(silent) > 0 {
+		a.fail("without %s no majority of the current voters responds. Bring one back; if they are permanently lost, bootstrap again with: heartbeat lead voters %s --new %s",
+			strings.Join(silent, " and "), strings.Join(a.wish.Names, " "), gone(silent))
+	}
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

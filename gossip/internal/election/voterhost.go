@@ -1,0 +1,312 @@
+package election
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/internal/election/lead"
+)
+
+// bench is where the node's voter sits, if it has one. All of it is guarded by the keeper's lock.
+type bench struct {
+	keeper  *Manager
+	disk    Disk // nil: the node cannot be a voter
+	voter   *lead.Voter
+	nextRun time.Duration // the next tick
+	rests   bool          // the others go on without the voter, which is on its disk should they need it
+	trouble error         // why there is no voter though there should be one
+	retryAt time.Duration
+	lost    bool         // the trouble is that the voter does not know what it has promised: it must not vote again, and a new one may take its place
+	posted  *lead.Voters // what the node's board tells
+
+	saver   saver
+	leaving bool // the voter was removed, and rests once its state is saved
+}
+
+// reopenAfter is the shortest time between attempts to use a disk that has failed.
+const reopenAfter = 500 * time.Millisecond
+
+func (b *bench) taken() bool { return b.voter != nil || b.trouble != nil }
+
+// open reads the voter from its disk. Without one there it makes a new voter, if that is wanted.
+func (b *bench) open(now time.Duration, anew bool) error {
+	b.rests = false
+	saved, err := b.disk.Open()
+	if err != nil {
+		return b.fail(now, err)
+	}
+	var others error // the state is that of another member
+	if saved != nil {
+		if b.voter, err = lead.OpenVoter(now, saved); err == nil {
+			others = b.checkOwner()
+		}
+	}
+	if saved == nil || others != nil {
+		if !anew { // somebody has moved the file away, or brought one
+			b.close()
+			b.trouble = nil
+			return others
+		}
+		b.voter, err = lead.NewVoter(now, b.keeper.cfg.Random())
+	}
+	if err != nil {
+		b.close()
+		return b.fail(now, fmt.Errorf("%s: %w", b.disk, err))
+	}
+	b.trouble, b.nextRun = nil, now
+	return nil
+}
+
+// checkOwner refuses a voter of another name: the machine was renamed, and the others look for its voter under the old name, or its disk is a copy, and the voter has one vote
+// already.
+func (b *bench) checkOwner() error {
+	owner, self := b.voter.Owner(), b.keeper.cfg.Name
+	if owner == "" || owner == self {
+		return nil
+	}
+	return fmt.Errorf("%s belongs to the voter %s, so this host was renamed or its disk was copied; to make %s a voter in place of %s, run: %s; %s",
+		b.disk, owner, self, owner, votersCommand(b.voter.Standing().Members, owner, self), withoutMajority)
+}
+
+// votersCommand is what makes these members the voters, one in place of another.
+func votersCommand(members []lead.Member, old, other string) string {
+	var names []string
+	for _, m := range members {
+		if m.Name == old {
+			m.Name = other
+		}
+		names = append(names, m.Name)
+	}
+	slices.Sort(names)
+	return "heartbeat lead voters " + strings.Join(slices.Compact(names), " ")
+}
+
+func (b *bench) fail(now time.Duration, err error) error {
+	b.trouble, b.retryAt, b.lost = err, now+reopenAfter, errors.Is(err, lead.ErrDamaged) || errors.Is(err, errSetBack)
+	return err
+}
+
+func (b *bench) close() {
+	b.saver.discard()
+	if b.disk != nil {
+		_ = b.disk.Close() // what was promised is on it already
+	}
+	b.voter, b.leaving = nil, false
+}
+
+// forget ends the voter for good: it has no voice any more.
+func (b *bench) forget() {
+	b.close()
+	b.rests, b.trouble, b.lost = false, nil, false
+	if err := b.disk.Remove(); err != nil {
+		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot remove the former voter's Raft state; remove the file by hand")
+	}
+	b.unpost()
+}
+
+func (b *bench) unpost() {
+	if b.posted != nil {
+		b.posted = nil
+		_ = b.keeper.node.PostNotice(votersKey, nil)
+	}
+}
+
+const votersKey = "lead voters"
+
+// errSetBack: the others have heard more of the voter than it has on its disk.
+var errSetBack = errors.New("its Raft state is older than the other voters expect, for example after restoring a backup")
+
+// guard runs f with the voter. When raft finds its promises broken it panics, and what it holds cannot be relied on: the voter ends, not the node.
+func (b *bench) guard(now time.Duration, f func() error) {
+	if b.voter == nil {
+		return
+	}
+	var err error
+	func() {
+		defer func() {
+			if broken := recover(); broken != nil {
+				err = fmt.Errorf("%w; to add it again, run: %s (%v)", errSetBack, votersCommand(b.voter.Standing().Members, "", ""), broken)
+			}
+		}()
+		err = f()
+	}()
+	if err != nil {
+		b.close()
+		b.keeper.cfg.Logger.Error().Err(b.fail(now, err)).Msg("this node's voter has stopped; the others continue if they are a majority")
+	}
+}
+
+// step ticks the voter and has it save and send, and returns when to do so again.
+func (b *bench) step(now time.Duration) time.Duration {
+	if b.voter == nil {
+		if b.trouble == nil || b.lost {
+			return forever
+		}
+		if now < b.retryAt {
+			return b.retryAt
+		}
+		if err := b.open(now, false); err != nil || b.voter == nil {
+			// Opening blocks this node's leases, so a disk that is slow to fail is tried less often.
+			b.retryAt = now + max(reopenAfter, 20*(b.keeper.now()-now))
+			return b.retryAt
+		}
+	}
+	b.guard(now, func() error {
+		for name, level := range b.keeper.levels {
+			b.voter.Learn(name, level)
+		}
+		pace := b.voter.Pace()
+		if now >= b.nextRun {
+			b.voter.Tick()
+			b.nextRun = now + pace
+		}
+		b.nextRun = min(b.nextRun, now+pace)
+		out, err := b.voter.Work(now, b.saver.queue)
+		if err != nil {
+			return err
+		}
+		b.keeper.voters.Guide(b.voter)
+		for _, o := range out {
+			if o.Immediate() {
+				b.keeper.out = append(b.keeper.out, o)
+			} else {
+				b.saver.next.hold(o)
+			}
+		}
+		return b.flush(now)
+	})
+	if b.leaving {
+		b.compare()
+	}
+	return b.nextRun
+}
+
+// post tells all members who the voters are, once this voter knows of a change.
+func (b *bench) post(s lead.Standing) {
+	voters := s.Voters()
+	if len(s.Members) == 0 || s.Joint || !voters.Newer(b.posted) {
+		return
+	}
+	if err := b.keeper.node.PostNotice(votersKey, (&lead.Notice{Voters: voters, Level: lead.Level}).Encode()); err != nil {
+		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot gossip the list of voters")
+	}
+	b.posted = voters
+	if d := &b.keeper.voters; d.Current.Group == voters.Group {
+		d.Follow(voters)
+	}
+}
+
+// compare ends the voter if the others go on without it. Unless their group is another one it can be opened again.
+func (b *bench) compare() {
+	if b.voter == nil {
+		return
+	}
+	outdated, forGood := b.voter.Outdated(&b.keeper.voters)
+	b.leaving = outdated && !forGood && b.saver.done != nil
+	if !outdated || b.leaving {
+		return
+	}
+	b.keeper.cfg.Logger.Info().Msg("this node is no longer a voter: the voters were reconfigured")
+	if forGood {
+		b.forget()
+		return
+	}
+	b.close()
+	b.rests = true
+	b.unpost()
+}
+
+// read takes what a letter says to the voter.
+func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
+	if len(l.Raft) > 0 {
+		if b.rests {
+			if err := b.open(now, false); err != nil {
+				b.keeper.cfg.Logger.Error().Err(err).Msg("another voter needs this node's vote, but its Raft state cannot be opened")
+			}
+		}
+		b.guard(now, func() error {
+			if err := b.voter.Hear(from, l); err != nil {
+				b.keeper.cfg.Logger.Debug().Err(err).Str("from", from).Msg("cannot decode a voter's message")
+			}
+			return nil
+		})
+	}
+	if len(l.Claims) > 0 || l.Forward != nil {
+		b.guard(now, func() error {
+			b.saver.next.hold(b.voter.Receive(now, time.Now(), from, l)...)
+			return nil
+		})
+	}
+	if l.Ask == 0 {
+		return
+	}
+	if l.Known != nil && b.voter != nil {
+		b.voter.Beware(l.Known)
+	}
+	if l.Summon {
+		b.summon(now) // also one that rests, for what it has promised may be what is to be forgotten
+	}
+	if l.Forget != 0 && b.voter != nil && b.voter.Standing().Group == l.Forget {
+		b.keeper.cfg.Logger.Warn().Str("by", from).Msg("discarding this node's Raft state: the voters are being bootstrapped again")
+		b.forget()
+		b.summon(now)
+	}
+	b.guard(now, func() error {
+		if l.Found != nil {
+			if err := b.voter.Found(now, *l.Found); err != nil {
+				return err
+			}
+		}
+		if len(l.Want) > 0 && (l.Level >= lead.Level || !b.voter.Standing().Sealed) { // an old agent would add old voters
+			b.voter.Change(l.Want)
+		}
+		return nil
+	})
+	if b.voter == nil {
+		b.keeper.reply(from, b.standing(now, l))
+		return
+	}
+	b.saver.next.hold(lead.Out{To: from, Letter: b.standing(now, l)})
+}
+
+// summon opens the voter, or makes one that belongs to no group yet.
+func (b *bench) summon(now time.Duration) {
+	if b.lost {
+		b.forget()
+	}
+	if b.disk == nil || b.voter != nil || b.trouble != nil {
+		return
+	}
+	if err := b.open(now, true); err != nil {
+		b.keeper.cfg.Logger.Error().Err(err).Msg("this node cannot be a voter")
+	}
+}
+
+func (b *bench) standing(now time.Duration, l *lead.Letter) lead.Letter {
+	answer := lead.Letter{Reply: l.Ask, Standing: &lead.Standing{Level: lead.Level}}
+	switch {
+	case b.trouble != nil:
+		answer.Standing.Trouble = b.trouble.Error()
+	case b.voter != nil:
+		*answer.Standing = b.voter.Standing()
+		if l.List {
+			answer.Answers = b.voter.List(now)
+		}
+	case b.disk == nil:
+		answer.Standing.Trouble = "it has no data_dir for its Raft state"
+	}
+	if !l.List {
+		answer.Known = b.keeper.voters.Current
+		for _, w := range b.keeper.wants {
+			answer.Standing.Holding = max(answer.Standing.Holding, w.lease.Held(now).Until-now)
+		}
+	}
+	return answer
+}
+
+func (k *Manager) reply(to string, l lead.Letter) {
+	k.out = append(k.out, lead.Out{To: to, Letter: l})
+}

@@ -1,0 +1,418 @@
+package election
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/internal/election/lead"
+)
+
+// State is what has become of a lead that somebody wants.
+type State uint8
+
+// The states of a Want.
+const (
+	Waiting State = iota + 1 // somebody else has the lead, or nobody can get it
+	Got                      // it is this node's from now on
+	Renewed                  // it still is
+	Asked                    // another node is to take it: stop, and give it back
+	Lost                     // it is somebody else's, or has run out
+)
+
+// Event is one thing that has become of a lead.
+type Event struct {
+	State  State
+	Held   lead.Held
+	Holder string // who has it, as far as this node knows
+	Reason string // for people
+	To     string // with Asked: who is to have it first
+
+	Cause    lead.Cause // with Waiting
+	Previous string     // with Got and Renewed: the leader before, if the voters know it
+	Released bool       // Previous stopped its work and released the lead
+	Unfenced bool       // no Previous is known, and the last holder released the lead before its fence succeeded
+	Backlog  lead.Names // the leaders before Previous that nobody has fenced
+	Fencing  bool       // the caller has yet to call Fenced
+}
+
+// Options say how somebody wants a lead.
+type Options struct {
+	Wait   time.Duration // lets others go first for so long
+	Apart  string        // a node that holds another lead of this group waits one lease longer
+	Terms  lead.Terms
+	Fence  bool      // the node does not count as the leader until the caller has called Fenced
+	Resume lead.Held // what the caller had from an earlier process of this node
+	// Caller ends when the caller does not want the lead any more, if he cannot say so by End at once: from then on another Want may begin. Nil: never.
+	Caller context.Context
+}
+
+// Want is a lead that a caller waits for or holds.
+type Want struct {
+	keeper *Manager
+	opts   Options
+	lease  lead.Lease
+	since  time.Duration // when it was last without the lead
+	told   time.Duration // when a voter answered last
+
+	events []Event       // what the caller has not read yet; renewals replace each other
+	more   chan struct{} // has room for one
+	held   lead.Held     // as the last event told
+	holder string
+	reason string
+	last   lead.Answer // the latest from a voter
+	row    lead.Row    // the latest that granted the lead to this node
+	ended  bool
+	asked  bool // a handover was requested
+
+	announced uint64        // the last attempt that was gossiped
+	acquired  time.Duration // when the current attempt got the lead
+}
+
+// ErrEnded: the node has ended, or the caller has.
+var ErrEnded = errors.New("leader election has stopped on this node")
+
+// ErrWanted: a node holds a lead once.
+var ErrWanted = errors.New("this node already has a candidate for the lead; heartbeat leads shows the leader and the candidates")
+
+// Want begins to ask for a lead, unless ctx has ended. End must be called.
+func (k *Manager) Want(ctx context.Context, name string, opts Options) (*Want, error) {
+	if err := errors.Join(lead.CheckName(name), opts.Terms.Check()); err != nil {
+		return nil, err
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	k.mu.Lock()
+	now := k.now()
+	if i := slices.IndexFunc(k.wants, func(w *Want) bool { return w.lease.Lead == name }); i >= 0 {
+		if caller := k.wants[i].opts.Caller; caller == nil || caller.Err() == nil {
+			k.mu.Unlock()
+			return nil, fmt.Errorf("%q: %w", name, ErrWanted)
+		}
+		k.drop(k.wants[i])
+	}
+	w := &Want{
+		keeper: k, opts: opts, since: now, told: now, more: make(chan struct{}, 1),
+		lease: lead.Lease{Lead: name, Node: k.cfg.Name, Random: k.cfg.Random, Terms: opts.Terms, Fence: opts.Fence},
+	}
+	if e := k.ending(name); e.asked {
+		w.lease.Rest(e.at + k.leaseOf(w)/2) // or this node would take the lead right back
+	}
+	w.lease.Resume(now, opts.Resume)
+	w.held.Number = w.lease.Held(now).Number
+	k.wants = append(k.wants, w)
+	k.mu.Unlock()
+	if !k.worker.WakeUp() {
+		w.End()
+		return nil, ErrEnded
+	}
+	return w, nil
+}
+
+// Next returns what has become of the lead since the last call, and waits for it. When the node ends it fails with ErrEnded.
+func (w *Want) Next(ctx context.Context) (Event, error) {
+	for {
+		w.keeper.mu.Lock()
+		if len(w.events) > 0 {
+			ev := w.events[0]
+			w.events = w.events[1:]
+			w.keeper.mu.Unlock()
+			return ev, nil
+		}
+		ended := w.ended
+		w.keeper.mu.Unlock()
+		if ended {
+			return Event{}, ErrEnded
+		}
+		select {
+		case <-w.more:
+		case <-ctx.Done():
+			return Event{}, context.Cause(ctx)
+		}
+	}
+}
+
+// Holds says whether this node has the lead now, and has no predecessor left to fence.
+func (k *Manager) Holds(name string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.now()
+	return slices.ContainsFunc(k.wants, func(w *Want) bool {
+		return w.lease.Lead == name && w.lease.Holds(now) && !w.lease.Fencing()
+	})
+}
+
+// Fenced notes that the caller has fenced all predecessors of the attempt with that number. The next renewal tells the
+// voters; if none does, the next leader fences them again.
+func (k *Manager) Fenced(name string, number uint64) error {
+	defer k.worker.Nudge()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.now()
+	for _, w := range k.wants {
+		if w.lease.Lead == name && w.lease.Held(now).Number == number {
+			w.lease.Fenced(now)
+			w.announce(w.lease.Held(now))
+			return nil
+		}
+	}
+	return fmt.Errorf("this node does not hold %.80q under that number: %w", name, ErrStaleToken)
+}
+
+// Stats are what a node does for leads.
+type Stats struct {
+	Voter, Led bool                     // it is a voter, and reaches a majority of them
+	Taken      uint64                   // times when it got a lead
+	Left       map[string]time.Duration // of each lead that it holds
+	Leads      []lead.Answer            // on the Raft leader: all leads
+}
+
+// Stats returns what the node does now.
+func (k *Manager) Stats() Stats {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s, now := Stats{Taken: k.taken, Left: map[string]time.Duration{}}, k.now()
+	for _, w := range k.wants {
+		if held := w.lease.Held(now); held.Number != 0 {
+			s.Left[w.lease.Lead] = held.Until - now
+		}
+	}
+	s.Voter = k.bench.trouble != nil // a voter whose disk fails must not vanish from the metrics
+	if k.bench.voter != nil {
+		standing := k.bench.voter.Standing()
+		s.Voter, s.Led = standing.Group != 0, standing.Led
+		if standing.Leads {
+			s.Leads = k.bench.voter.List(now)
+		}
+	}
+	return s
+}
+
+// End stops asking. A lead that is held is not given back, for the work may still be under way: it runs out.
+func (w *Want) End() {
+	w.keeper.mu.Lock()
+	defer w.keeper.mu.Unlock()
+	if !w.ended {
+		w.keeper.drop(w)
+	}
+}
+
+func (k *Manager) drop(w *Want) {
+	k.wants = slices.DeleteFunc(k.wants, func(other *Want) bool { return other == w })
+	if w.held.Number != 0 {
+		k.ended(w.lease.Lead, w.held, causeAbandoned, w.asked)
+	}
+	w.end()
+}
+
+func (w *Want) end() {
+	w.ended = true
+	w.signal()
+}
+
+func (w *Want) signal() {
+	select {
+	case w.more <- struct{}{}:
+	default:
+	}
+}
+
+// tell queues an event.
+func (w *Want) tell(ev Event) {
+	if last := len(w.events) - 1; last >= 0 && w.events[last].State == ev.State && (ev.State == Renewed || ev.State == Waiting || ev.State == Asked) {
+		w.events[last] = ev
+	} else {
+		w.events = append(w.events, ev)
+	}
+	w.signal()
+}
+
+// tickWants asks the voters for all leads that are due, in one letter, and returns when the next are.
+func (k *Manager) tickWants(now time.Duration) time.Duration {
+	next := forever
+	claims := map[bool][]lead.Claim{} // by Extended: earlier releases cannot read a letter with such a claim
+	retry := false
+	due := map[time.Duration]bool{} // by lease
+	for _, w := range k.wants {
+		if w.lease.Holds(now) && w.lease.Next() <= now {
+			due[w.opts.Terms.Lease] = true
+		}
+	}
+	for _, w := range k.wants {
+		if due[w.opts.Terms.Lease] { // equal leases together, which is one entry for the voters instead of many
+			w.lease.Hurry(now)
+		}
+		if w.lease.Next() > now {
+			w.look(now)
+			next = min(next, w.lease.Next())
+			continue
+		}
+		w.lease.Wait = w.opts.Wait
+		if w.opts.Apart != "" && k.holdsOther(w) {
+			w.lease.Wait = min(w.lease.Wait+k.leaseOf(w), lead.MaxLease)
+		}
+		for _, c := range w.lease.Tick(now) {
+			if c.Free {
+				k.give(now, c, w.held.Term)
+				continue
+			}
+			claims[c.Extended()], retry = append(claims[c.Extended()], c), retry || w.lease.Retrying()
+		}
+		w.look(now)
+		next = min(next, w.lease.Next())
+	}
+	for _, extended := range []bool{false, true} {
+		for part := range slices.Chunk(claims[extended], lead.MaxClaims) {
+			k.toVoters(lead.Letter{Claims: part, Retry: retry})
+		}
+	}
+	return next
+}
+
+func (k *Manager) leaseLength() time.Duration {
+	if k.voters.Current == nil {
+		return lead.DefaultLease
+	}
+	return k.voters.Current.Lease
+}
+
+func (k *Manager) leaseOf(w *Want) time.Duration { return cmp.Or(w.opts.Terms.Lease, k.leaseLength()) }
+
+// holdsOther says whether this node has another lead of the same group.
+func (k *Manager) holdsOther(w *Want) bool {
+	return slices.ContainsFunc(k.wants, func(other *Want) bool {
+		return other != w && other.opts.Apart == w.opts.Apart && other.held.Number != 0
+	})
+}
+
+func (w *Want) holding(state State, held lead.Held) Event {
+	return Event{
+		State: state, Held: held, Holder: w.keeper.cfg.Name,
+		Previous: w.row.Previous, Released: w.row.Clean && !w.row.Unfenced(), Unfenced: w.row.Unfenced(),
+		Backlog: w.row.Backlog, Fencing: w.lease.Fencing(),
+	}
+}
+
+// look tells the caller what has changed.
+func (w *Want) look(now time.Duration) {
+	k, held := w.keeper, w.lease.Held(now)
+	switch {
+	case held == w.held && held.Number != 0:
+		return
+	case held.Number != 0 && held.Number == w.held.Number:
+		w.tell(w.holding(Renewed, held))
+	case held.Number != 0:
+		if w.held.Number != 0 {
+			w.tell(Event{State: Lost, Held: w.held, Reason: "the lease expired and was acquired again"})
+		}
+		w.tell(w.holding(Got, held))
+		w.holder, w.reason = "", ""
+		k.taken++
+		w.asked = false
+	case w.held.Number != 0:
+		reason := "no majority of the voters renewed the lease in time"
+		if w.holder != "" && w.holder != k.cfg.Name {
+			reason = w.holder + " is the leader now"
+		}
+		w.tell(Event{State: Lost, Held: w.held, Reason: reason})
+		w.since = now
+		k.ended(w.lease.Lead, w.held, causeExpired, false)
+	default:
+		if cause, reason := k.whyNot(w, now); reason != "" && reason != w.reason {
+			w.reason = reason
+			w.tell(Event{State: Waiting, Holder: w.holder, Cause: cause, Reason: reason})
+		}
+	}
+	if held.Number != w.held.Number {
+		w.acquired = now
+	}
+	w.announce(held)
+	w.held = held
+}
+
+// announce gossips a term that was acquired, or resumed after the agent restarted. DNS sends clients there, so it waits
+// for the fence.
+func (w *Want) announce(held lead.Held) {
+	if held.Number != 0 && held.Number != w.announced && !w.lease.Fencing() {
+		w.announced = held.Number
+		w.keeper.notice(w.lease.Lead, &lead.Notice{Holding: &lead.Holding{Lead: w.lease.Lead, Term: held.Term}})
+	}
+}
+
+// whyNot says why a lead is awaited; nothing while that is not clear yet.
+func (k *Manager) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
+	old, silent := k.oldVoters(), now-w.told > k.leaseOf(w)/2+time.Second // it asks at least every quarter
+	switch {
+	case k.voters.Current == nil && now-w.since >= time.Second:
+		return lead.NoVoters, NoVoters
+	case k.voters.Current == nil:
+		return "", ""
+	case w.opts.Terms != lead.Terms{} && len(old) > 0:
+		return lead.OldVoters, oldVotersError(old).Error()
+	case silent:
+		names := make([]string, len(k.voters.Current.Members))
+		for i, m := range k.voters.Current.Members {
+			names[i] = m.Name
+		}
+		return lead.NoQuorum, "no majority of the voters responds (" + strings.Join(names, ", ") + ")"
+	case w.last.Cause == lead.OldVoters:
+		return lead.OldVoters, oldVotersError(w.last.Old).Error()
+	case w.last.Cause == lead.NotEligible && len(eligible(w.last)) > 0:
+		return lead.NotEligible, "this node is not in the eligible set (" + strings.Join(eligible(w.last), ", ") + ")"
+	case w.last.Cause == lead.NotEligible, w.last.Cause == lead.Full:
+		return w.last.Cause, Vacancy(w.last)
+	case w.holder == k.cfg.Name:
+		return lead.Expiring, "this node's previous lease has to expire first"
+	case w.holder != "":
+		return lead.IsHeld, w.holder + " has it"
+	case w.told > w.since:
+		return lead.Expiring, "waiting for the previous lease to expire"
+	}
+	return "", ""
+}
+
+// NoVoters is why nobody can have a lead before there are voters.
+const NoVoters = "there are no voters yet"
+
+// answered takes what a voter says of a lead.
+func (k *Manager) answered(now time.Duration, a lead.Answer) {
+	for _, w := range k.wants {
+		if w.lease.Lead != a.Lead {
+			continue
+		}
+		w.told, w.last, w.holder = now, a, ""
+		// Without a renewal he may have died long ago, and the voters have only started.
+		if a.Row.Number != 0 && a.Renewed && (a.Cause == "" || a.Cause == lead.IsHeld) {
+			w.holder = a.Row.Node
+		}
+		w.lease.Told(now, a)
+		mine := a.Row.Number != 0 && a.Row.Number == w.lease.Held(now).Number
+		if mine {
+			w.row = a.Row
+		}
+		w.look(now)
+		if mine && a.Successor != "" && !w.asked {
+			w.ask(a.Successor, a.Successor+" has a higher priority")
+		}
+	}
+	k.givings = slices.DeleteFunc(k.givings, func(g giving) bool { return g.claim.Lead == a.Lead && g.answered(a) })
+}
+
+// yield asks whoever holds a lead here to stop.
+func (k *Manager) yield(y lead.Yield) {
+	for _, w := range k.wants {
+		if w.lease.Lead == y.Lead && w.held.Number != 0 {
+			w.ask(y.To, "an operator requested a handover")
+		}
+	}
+}
+
+func (w *Want) ask(to, reason string) {
+	w.asked = true
+	w.tell(Event{State: Asked, Held: w.held, To: to, Reason: reason})
+}

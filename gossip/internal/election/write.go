@@ -1,0 +1,151 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"heartbeat/gossip/internal/election/lead"
+)
+
+var (
+	// ErrOldVoters means that a feature is refused until all voters are upgraded.
+	ErrOldVoters = errors.New("per-lead leases, priorities and records need all voters to run this release")
+	// ErrStaleToken means that a write's fencing token is not the current one.
+	ErrStaleToken = errors.New("the fencing token is not the current one")
+)
+
+func oldVotersError(names []string) error {
+	return fmt.Errorf("%w; upgrade or start %s", ErrOldVoters, strings.Join(names, ", "))
+}
+
+// oldVoters returns the voters that gossip shows to be of an earlier release. As Raft leader, such a voter ignores
+// what it does not support, so there is no response that could say so.
+func (k *Manager) oldVoters() (names []string) {
+	if k.voters.Current == nil || k.voters.Current.Sealed {
+		return nil
+	}
+	for _, m := range k.voters.Current.Members {
+		if level, known := k.levels[m.Name]; known && level < lead.Level {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// writing is a call of Write. Its claim is repeated until it is answered.
+type writing struct {
+	claim       lead.Claim
+	write       lead.Write
+	began, next time.Duration
+	sent        bool
+	done        chan lead.Answer // has room for one
+}
+
+const writeEvery = 100 * time.Millisecond
+
+// Write applies an operation to a lead's record under a fencing token, or under none if that is 0. It waits until the
+// voters have committed it. After an error from ctx the write may still be applied, but not after a later one.
+func (k *Manager) Write(ctx context.Context, name string, token uint64, write lead.Write) (lead.Result, error) {
+	if err := errors.Join(lead.CheckName(name), write.Check(), context.Cause(ctx)); err != nil {
+		return lead.Result{}, err
+	}
+	k.mu.Lock()
+	w := &writing{
+		claim: lead.Claim{Lead: name, Node: k.cfg.Name, Number: k.cfg.Random() | 1, Term: token},
+		write: write, began: k.now(), done: make(chan lead.Answer, 1),
+	}
+	k.writings = append(k.writings, w)
+	k.mu.Unlock()
+	defer func() {
+		k.mu.Lock()
+		k.writings = slices.DeleteFunc(k.writings, func(other *writing) bool { return other == w })
+		k.mu.Unlock()
+		k.worker.Nudge()
+	}()
+	if !k.worker.WakeUp() {
+		return lead.Result{}, ErrEnded
+	}
+	select {
+	case a, ok := <-w.done:
+		if !ok {
+			return lead.Result{}, ErrEnded
+		}
+		return *a.Result, writeError(token, a)
+	case <-ctx.Done():
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		why := "no majority of the voters responded"
+		if k.voters.Current == nil {
+			why = NoVoters
+		}
+		return lead.Result{}, fmt.Errorf("the record of %s is unavailable: %s: %w", name, why, context.Cause(ctx))
+	}
+}
+
+func writeError(token uint64, a lead.Answer) error {
+	switch a.Result.Outcome {
+	case lead.Done, lead.Covered, lead.NotCovered:
+		return nil
+	case lead.Unsupported:
+		return oldVotersError(a.Old)
+	case lead.StaleToken:
+		return fmt.Errorf("cannot write the record of %s under token %d: %w", a.Lead, token, ErrStaleToken)
+	case lead.HasLeader:
+		return fmt.Errorf("%s has a leader, or its last lease has not expired; stop the leader, or try again in %v",
+			a.Lead, a.Left.Truncate(time.Second)+time.Second)
+	case lead.UnknownLead:
+		return fmt.Errorf("there is no lead %s; heartbeat leads lists them", a.Lead)
+	case lead.NoRoom:
+		return fmt.Errorf("cannot store the record of %s: the voters keep at most %d records of %d KiB in total; "+
+			"delete unused ones with heartbeat lead forget", a.Lead, lead.MaxRecords, lead.MaxRecordBytes>>10)
+	}
+	return fmt.Errorf("the voters reported the unknown outcome %d; upgrade this agent", a.Result.Outcome)
+}
+
+// tickWritings sends the oldest write of each lead, so that this node's writes are applied in order.
+func (k *Manager) tickWritings(now time.Duration) time.Duration {
+	next := forever
+	for i, w := range k.writings {
+		if slices.ContainsFunc(k.writings[:i], func(earlier *writing) bool { return earlier.claim.Lead == w.claim.Lead }) {
+			continue
+		}
+		if old := k.oldVoters(); len(old) > 0 && now-w.began >= time.Second { // a Raft leader would have responded
+			w.finish(lead.Answer{Old: old, Result: &lead.Result{Outcome: lead.Unsupported}})
+			continue
+		}
+		if now >= w.next {
+			c, write := w.claim, w.write
+			write.Age += now - w.began
+			c.Write = &write
+			k.toVoters(lead.Letter{Claims: []lead.Claim{c}, Retry: w.sent})
+			w.next, w.sent = now+writeEvery, true
+		}
+		next = min(next, w.next)
+	}
+	return next
+}
+
+func (w *writing) finish(a lead.Answer) {
+	select {
+	case w.done <- a:
+	default:
+	}
+	w.next = forever
+}
+
+// written takes the result of a write.
+func (k *Manager) written(now time.Duration, a lead.Answer) {
+	for _, w := range k.writings {
+		switch {
+		case w.claim.Number != a.Result.Number || w.next == forever:
+		case a.Result.Outcome != lead.Outdated:
+			w.finish(a)
+		case a.Result.After > w.write.After:
+			w.write.After, w.next = a.Result.After, now
+		}
+	}
+}

@@ -1,0 +1,329 @@
+package peers
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+
+	"heartbeat/membership"
+)
+
+// PeerTable is what this node knows of its peers beside what the engine tells. It mirrors which names the engine may hold in its table, so that the
+// table can be bounded: memberlist itself takes every alive message. Whose an address is stands in places.
+type PeerTable struct {
+	limit  int
+	linger func(held int) time.Duration // how long the engine may still hold a member that is gone
+
+	mu      sync.Mutex
+	entries map[string]*entry // guarded by mu
+	held    int               // guarded by mu; entries that are not gone
+	swept   time.Time         // guarded by mu; when a full table was last searched for room
+	denied  uint64            // guarded by mu
+	reborn  uint64            // guarded by mu; how often another process of a member was noted
+	places                    // has a lock of its own, which is taken last
+}
+
+// entry is a name that the engine may hold.
+type entry struct {
+	addr  netip.AddrPort // as the engine holds and compares it; while gone, where it last said that it is alive
+	since time.Time      // when it was given up, or let in without having joined; zero while held
+	rtt   time.Duration  // of the last probe it answered; zero when there was none
+	agent bool           // it is a node of this package
+	plain bool           // it is a plain memberlist; neither while it has never joined, and for this node itself
+	home  resident       // as it is counted in places, while it is held
+	life  uint32         // of its process, as it said last; 0 when it did not
+
+	gone *departure // nil while held; a pointer, because a simulation has millions of entries
+	rumour
+}
+
+// departure is how a member was given up.
+type departure struct {
+	failedAt   time.Time // zero after a leave
+	leftAt     time.Time // zero after a failure
+	remindedAt time.Time // when an accuser was last told of the leave
+}
+
+// NewPeerTable returns an empty book for a table of that many members. linger tells how long the engine may still hold one that is gone, when it holds so many.
+func NewPeerTable(limit int, linger func(held int) time.Duration) *PeerTable {
+	return &PeerTable{limit: limit, linger: linger, entries: make(map[string]*entry)}
+}
+
+// sweepEvery bounds how often a full table is searched for room, since anyone
+// can send alive messages of new names.
+const sweepEvery = time.Second
+
+// Admit says whether the engine may take in a member of that name, and keeps
+// room for it: an alive message of incarnation 0 gets into the engine's table
+// without an event.
+func (b *PeerTable) Admit(name string, now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e, known := b.entries[name]; known {
+		if !e.since.IsZero() {
+			e.since = now
+		}
+		return true
+	}
+	if len(b.entries) >= b.limit {
+		b.sweepLocked(now)
+	}
+	if len(b.entries) >= b.limit {
+		b.denied++
+		return false
+	}
+	b.entries[name] = &entry{since: now}
+	return true
+}
+
+func (b *PeerTable) sweepLocked(now time.Time) {
+	if now.Sub(b.swept) < sweepEvery {
+		return
+	}
+	b.swept = now
+	linger := b.linger(b.held)
+	for name, e := range b.entries {
+		if !e.since.IsZero() && now.Sub(e.since) > linger {
+			delete(b.entries, name)
+		}
+	}
+}
+
+// Joined notes that the engine holds the member from now on. It returns since
+// when it was failed; zero when it was not.
+func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil { // let in by the engine without asking
+		e = &entry{since: time.Now()}
+		b.entries[name] = e
+	}
+	if !e.since.IsZero() {
+		b.held++
+	}
+	// The tap is ahead of the engine. What it has seen of this life already
+	// must stay, but only an alive message tells that it is of this life.
+	if e.aliveAt <= e.endedAt || e.addr != addr {
+		e.rumour = rumour{}
+	}
+	if e.gone != nil {
+		failed = e.gone.failedAt
+	}
+	e.addr, e.since, e.gone, e.rtt, e.endedAt = addr, time.Time{}, nil, 0, 0
+	return failed
+}
+
+// Settle notes what kind of program has joined, another one than this node, and that the address is its own from now on.
+func (b *PeerTable) Settle(name string, agent bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		e.agent, e.plain = agent, !agent
+		b.house(e, resident{addr: PlainAddr(e.addr), agent: agent})
+	}
+}
+
+// Live notes which process of the member runs.
+func (b *PeerTable) Live(name string, life uint32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil && e.life != life {
+		e.life = life
+		b.reborn++
+	}
+}
+
+// Reborn returns how often another process of a member was noted: while that stays the same, so does what Lives returns of members that are known.
+func (b *PeerTable) Reborn() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reborn
+}
+
+// Lives returns which processes of the members ran last, by name; 0 when that is not known.
+func (b *PeerTable) Lives(names []string) map[string]uint32 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	lives := make(map[string]uint32, len(names))
+	for _, name := range names {
+		if e := b.entries[name]; e != nil {
+			lives[name] = e.life
+		}
+	}
+	return lives
+}
+
+// Doubt notes whether the member, if the engine holds it, is held failed here.
+func (b *PeerTable) Doubt(name string, doubted bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil && e.home != (resident{}) {
+		home := e.home
+		home.doubted = doubted
+		b.house(e, home)
+	}
+}
+
+// house changes how the member is counted in places.
+func (b *PeerTable) house(e *entry, home resident) {
+	if e.home != home {
+		b.places.move(e.home, home)
+		e.home = home
+	}
+}
+
+// HasOther reports whether a member of another name is at the address.
+func (b *PeerTable) HasOther(name string, addr netip.AddrPort) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	there, _ := b.At(addr)
+	if e := b.entries[name]; e != nil && e.home.addr == addr {
+		there.All--
+	}
+	return there.All > 0
+}
+
+// AddressOf returns where the engine holds the member; false when it does not, and for this node.
+func (b *PeerTable) AddressOf(name string) (netip.AddrPort, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil && e.home != (resident{}) {
+		return e.home.addr, true
+	}
+	return netip.AddrPort{}, false
+}
+
+// AgentAt says whether a member that is held, or was, and is a node of this package has that address.
+func (b *PeerTable) AgentAt(addr netip.AddrPort) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, e := range b.entries {
+		if e.agent && PlainAddr(e.addr) == PlainAddr(addr) {
+			return true
+		}
+	}
+	return false
+}
+
+// Moved notes that the member is at another address from now on.
+func (b *PeerTable) Moved(name string, addr netip.AddrPort) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		e.addr = addr
+	}
+}
+
+// Incarnation is the highest one at which the member said that it is alive.
+func (b *PeerTable) Incarnation(name string) uint32 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		return e.aliveAt
+	}
+	return 0
+}
+
+// PlainAt says whether a member that is held, or was, has that address, and only plain memberlists have had it.
+func (b *PeerTable) PlainAt(addr netip.AddrPort) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	plain := false
+	for _, e := range b.entries {
+		if PlainAddr(e.addr) == PlainAddr(addr) {
+			if e.agent {
+				return false
+			}
+			plain = plain || e.plain
+		}
+	}
+	return plain
+}
+
+// Gone notes that the engine gave the member up. It returns why, failed or
+// left, and at which incarnation (0 when that is not known).
+//
+// Without any rumour it is left: the engine then got it from a full exchange of
+// state, in which only a graceful leave counts as final (memberlist turns a
+// failure heard that way into a suspicion).
+func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, incarnation uint32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil {
+		return membership.Left, 0
+	}
+	if e.since.IsZero() {
+		b.held--
+	}
+	e.since, e.rtt = now, 0
+	b.house(e, resident{})
+	was := e.rumour
+	e.rumour = rumour{endedAt: max(was.aliveAt, was.suspectAt, was.deadAt)}
+	defer func() {
+		if why == membership.Failed {
+			e.gone = &departure{failedAt: now}
+		} else {
+			e.gone = &departure{leftAt: now}
+		}
+	}()
+	switch {
+	case was.suspected && (was.suspectAt > was.deadAt || !was.left):
+		return membership.Failed, max(was.suspectAt, was.deadAt)
+	case was.dead && !was.left:
+		return membership.Failed, was.deadAt
+	case !was.left && now.Sub(was.refuted) < handoffTime:
+		return membership.Failed, was.refutedAt
+	}
+	return membership.Left, was.deadAt
+}
+
+// Answered notes the round-trip time of a probe.
+func (b *PeerTable) Answered(name string, rtt time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil && e.since.IsZero() {
+		e.rtt = rtt
+	}
+}
+
+// RTT returns the round-trip time of the last probe that the member answered; false when there was none since it joined.
+func (b *PeerTable) RTT(name string) (time.Duration, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil || e.rtt == 0 {
+		return 0, false
+	}
+	return e.rtt, true
+}
+
+// Size returns how many names the engine may hold.
+func (b *PeerTable) Size() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.entries)
+}
+
+// Holds says whether the engine holds the member.
+func (b *PeerTable) Holds(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	return e != nil && e.since.IsZero()
+}
+
+// Held returns how many members the engine holds, this node included.
+func (b *PeerTable) Held() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.held
+}
+
+// Refused counts the names that found no room.
+func (b *PeerTable) Refused() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.denied
+}

@@ -1,0 +1,81 @@
+package peers
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/membership"
+)
+
+// Listener notices the packets of members that are suspect. Its zero value is ready.
+type Listener struct {
+	mu     sync.Mutex
+	byName map[string]*listened           // guarded by mu; suspects
+	byAddr map[netip.AddrPort][]*listened // guarded by mu; the same members
+}
+
+// listened is a suspect to listen for.
+type listened struct {
+	name  string
+	addr  netip.AddrPort
+	at    time.Time // when it was reported last
+	taken bool      // another member has its address now
+}
+
+// reportEvery bounds how often one suspect is reported: evidence may have begun anew in between.
+const reportEvery = 100 * time.Millisecond
+
+// Note takes the member's new state.
+func (l *Listener) Note(m membership.Member) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if old := l.byName[m.Name]; old != nil {
+		delete(l.byName, m.Name)
+		rest := slices.DeleteFunc(l.byAddr[old.addr], func(s *listened) bool { return s == old })
+		if l.byAddr[old.addr] = rest; len(rest) == 0 {
+			delete(l.byAddr, old.addr)
+		}
+	}
+	if m.State == membership.Suspect && !m.Local {
+		if l.byName == nil {
+			l.byName, l.byAddr = make(map[string]*listened), make(map[netip.AddrPort][]*listened)
+		}
+		s := &listened{name: m.Name, addr: m.Addr}
+		l.byName[m.Name] = s
+		l.byAddr[m.Addr] = append(l.byAddr[m.Addr], s)
+	}
+}
+
+// Take notes that a member of that name is at the address: what comes from there is no packet of others any more. A
+// process that was started again under another name says so in its first packets, before anybody holds it.
+func (l *Listener) Take(name string, addr netip.AddrPort) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.byAddr[addr] {
+		s.taken = s.taken || s.name != name
+	}
+}
+
+// Heard takes that a packet from the address arrived, and returns the suspect whose it is and the address, or "" when it
+// is nobody's, may be somebody else's or was reported just now.
+func (l *Listener) Heard(from net.Addr, at time.Time) (string, netip.AddrPort) {
+	udp, ok := from.(*net.UDPAddr)
+	if !ok {
+		return "", netip.AddrPort{}
+	}
+	addr := PlainAddr(udp.AddrPort())
+	if at.IsZero() { // a transport that sets no timestamps
+		at = time.Now()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	there := l.byAddr[addr]
+	if len(there) != 1 || there[0].taken || at.Sub(there[0].at) < reportEvery {
+		return "", addr
+	}
+	there[0].at = at
+	return there[0].name, addr
+}

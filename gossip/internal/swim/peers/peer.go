@@ -1,0 +1,85 @@
+package peers
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// CheckPeer says why no table should hold such a member; nil when one may.
+func CheckPeer(m *memberlist.Node) error {
+	switch {
+	case len(m.Meta) > memberlist.MetaMaxSize:
+		return fmt.Errorf("its metadata has %d bytes; the limit is %d", len(m.Meta), memberlist.MetaMaxSize)
+	case !Usable(AddrOf(m)):
+		return fmt.Errorf("%v port %d is not a valid address", m.Addr, m.Port)
+	case !SpeaksOurs(versionsOf(m)):
+		return fmt.Errorf("it speaks protocol %d of %d to %d, delegate protocol %d of %d to %d, which this node does not support",
+			m.PCur, m.PMin, m.PMax, m.DCur, m.DMin, m.DMax)
+	}
+	return CheckName(m.Name)
+}
+
+// Usable tells whether a member can have the address.
+func Usable(addr netip.AddrPort) bool {
+	return addr.IsValid() && addr.Port() != 0 && !addr.Addr().Unmap().IsUnspecified()
+}
+
+// CheckName is more lenient than what a node demands of its own name, for plain memberlist nodes
+// choose their names by other rules, but lets nothing in that would garble a
+// terminal.
+func CheckName(name string) error {
+	switch {
+	case name == "" || len(name) > membership.MaxNameBytes:
+		return fmt.Errorf("its name has %d bytes; it must have 1 to %d", len(name), membership.MaxNameBytes)
+	case !utf8.ValidString(name):
+		return errors.New("its name is not valid UTF-8")
+	case strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return errors.New("its name contains control characters")
+	}
+	return nil
+}
+
+// SpeaksOurs tells whether the member's versions fit with those of every node of
+// today. The engine looks at the versions of its whole table in each exchange
+// of state and refuses all of them for a single one that does not fit.
+func SpeaksOurs(versions [6]uint8) bool {
+	pMin, pMax, pCur, dMin, dCur := versions[0], versions[1], versions[2], versions[3], versions[5]
+	protocol := pMin != 0 && pMin <= memberlist.ProtocolVersionMin && pMax >= memberlist.ProtocolVersionMax &&
+		pCur >= memberlist.ProtocolVersionMin && pCur <= memberlist.ProtocolVersionMax
+	return protocol && dMin == 0 && dCur == 0
+}
+
+// versionsOf are the member's versions in the order in which they travel.
+func versionsOf(m *memberlist.Node) [6]uint8 {
+	return [6]uint8{m.PMin, m.PMax, m.PCur, m.DMin, m.DMax, m.DCur}
+}
+
+// AddrOf is the member's address as the engine compares it: to it IPv4 that is mapped into IPv6 is another address.
+func AddrOf(m *memberlist.Node) netip.AddrPort {
+	ip, _ := netip.AddrFromSlice(m.Addr)
+	return netip.AddrPortFrom(ip, m.Port)
+}
+
+// PeerAddr is the member's address for everybody else.
+func PeerAddr(m *memberlist.Node) netip.AddrPort {
+	addr := AddrOf(m)
+	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
+}
+
+// MetaOf are the member's tags and what tells its process from an earlier one; a plain memberlist node has neither.
+func MetaOf(m *memberlist.Node) (tags map[string]string, life uint32) {
+	tags, life, err := wire.DecodeMeta(m.Meta)
+	if err != nil {
+		return nil, 0
+	}
+	return tags, life
+}

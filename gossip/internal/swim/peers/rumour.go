@@ -1,0 +1,150 @@
+package peers
+
+import (
+	"net/netip"
+	"time"
+)
+
+// rumour is what passed about a member in its present life. Together with the
+// engine's bare "it is gone" it tells why. What the engine ignores must not
+// count here: messages about an earlier life, which echo for seconds, and those
+// of another node with the same name.
+type rumour struct {
+	aliveAt   uint32 // highest incarnation at which it said that it is alive
+	suspectAt uint32 // incarnation of the newest suspicion, when suspected
+	deadAt    uint32 // incarnation of the newest dead message, when dead or left
+	endedAt   uint32 // highest incarnation of the life that ended, while gone
+	toldAt    uint32 // incarnation at which the core was told last that it is alive; 0 = it is to be told
+	suspected bool
+	dead      bool // somebody declared it failed
+	left      bool // it said itself that it leaves
+
+	// The tap sees a refutation before memberlist does, whose suspicion timer can fire in between.
+	refuted   time.Time
+	refutedAt uint32 // incarnation of that suspicion
+}
+
+// handoffTime bounds how long a message waits in memberlist's queue on an overloaded node.
+const handoffTime = 10 * time.Second
+
+// Alive notes an alive message that the engine takes by itself, and says whether
+// it may be the member's own: not when the engine holds the name at another
+// address, or has no room for it. When the engine finds room after all, it
+// gossips the message.
+func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	switch {
+	case e == nil:
+		return len(b.entries) < b.limit
+	case e.since.IsZero() && addr != e.addr:
+		return false
+	case addr == e.addr && incarnation <= e.aliveAt:
+		return true
+	}
+	e.aliveAt, e.addr = incarnation, addr
+	if e.suspectAt < incarnation {
+		if e.suspected {
+			e.refuted, e.refutedAt = time.Now(), e.suspectAt
+		}
+		e.suspected, e.suspectAt = false, 0
+	}
+	if e.deadAt < incarnation {
+		e.dead, e.left, e.deadAt = false, false, 0
+	}
+	return true
+}
+
+// Untold says whether the core has yet to hear that the member is alive at that incarnation, and notes that it does now. Gossip repeats each
+// alive message dozens of times, and the echoes would crowd accusations out of the core's inbox.
+func (b *PeerTable) Untold(name string, incarnation uint32) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil || !e.since.IsZero() {
+		return true
+	}
+	untold := incarnation > e.toldAt
+	e.toldAt = max(e.toldAt, incarnation)
+	return untold
+}
+
+// Retell makes the member's next alive message untold: the last one found no room, or the engine's word has been queued behind it, which names no
+// incarnation and may have the core begin anew.
+func (b *PeerTable) Retell(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		e.toldAt = 0
+	}
+}
+
+// Suspect notes a suspicion.
+func (b *PeerTable) Suspect(name string, incarnation uint32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil && e.concerns(incarnation) {
+		e.suspected, e.suspectAt = true, max(e.suspectAt, incarnation)
+	}
+}
+
+// Accused says whether a suspicion of the member stands that it has not refuted.
+func (b *PeerTable) Accused(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	return e != nil && e.suspected
+}
+
+// Dead notes a dead message, by which the member leaves or somebody else
+// declares it failed. It says whether the name is known.
+func (b *PeerTable) Dead(name string, incarnation uint32, leaves bool) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil || !e.concerns(incarnation) {
+		return e != nil
+	}
+	switch {
+	case !e.dead && !e.left, incarnation > e.deadAt:
+		e.deadAt, e.dead, e.left = incarnation, !leaves, leaves
+	case incarnation == e.deadAt:
+		e.left = e.left || leaves
+	}
+	return true
+}
+
+// concerns reports whether a message of that incarnation is about the present
+// life; the engine ignores others.
+func (e *entry) concerns(incarnation uint32) bool {
+	return incarnation >= e.aliveAt && (e.since.IsZero() || incarnation > e.endedAt)
+}
+
+// Disputed reports whether the member is gone here though somebody says that it
+// is alive, at an incarnation that does not override that it is gone; 0 when it
+// is not known.
+func (b *PeerTable) Disputed(name string, incarnation uint32) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	return e != nil && e.endedAt > 0 && incarnation <= e.endedAt
+}
+
+// Farewell returns the incarnation at which a member has left, if an accusation at that incarnation is about the life that ended so,
+// and if nobody was reminded in the time between. A later life may begin at the same incarnation, but only when the engines have forgotten
+// the earlier one, which they remember for the given time at least.
+func (b *PeerTable) Farewell(name string, incarnation uint32, now time.Time, remembered, between time.Duration) (uint32, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	if e == nil || e.gone == nil || now.Sub(e.gone.leftAt) >= remembered || now.Sub(e.gone.remindedAt) < between {
+		return 0, false
+	}
+	left := max(e.endedAt, e.deadAt)
+	if left == 0 || incarnation > left {
+		return 0, false
+	}
+	e.gone.remindedAt = now
+	return left, true
+}

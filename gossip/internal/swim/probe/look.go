@@ -1,0 +1,220 @@
+package probe
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// The pings of one look at the subject, spread over half of probe.timeout: a single one is lost too easily. Controls get one.
+const (
+	pingsAsWitness = 2
+	pingsAtLast    = 3
+)
+
+// earlyReport is the part of probe.timeout, in tenths, after which a look reports what it has found so far: the last ping was sent
+// a fifteenth of it ago at least.
+const earlyReport = 4
+
+// Look probes the subject and the controls at the same time and reports the outcome. The core bounds how many looks are under way.
+func (e *Prober) Look(ctx context.Context, p membership.Probe) {
+	outcome, ok := e.LookAt(ctx, p, func(early membership.Probed) { e.node.Tell(early) })
+	if !ok {
+		return
+	}
+	e.node.Tell(outcome)
+}
+
+// LookAt returns the outcome of a look after probe.timeout and p.Wait or, when the subject answers, at once; false when
+// the node is being closed. If the subject has not answered early on, it tells so, and sooner when the subject's machine refuses the pings.
+// While most controls are silent too, it waits for them up to longestLook, and then gives the subject a little longer
+// than they took: the network, the controls or this node may be slow.
+func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(membership.Probed)) (membership.Probed, bool) {
+	pings := pingsAsWitness
+	if p.Last {
+		pings = pingsAtLast
+	}
+	over := make(chan struct{})
+	defer close(over)
+	subject, began := make(chan bool, pings+4), time.Now()
+	tcp := &handshake{reported: make(chan struct{})}
+	for i := range pings {
+		delay := time.Duration(i) * e.cfg.ProbeTimeout / time.Duration(2*pings)
+		e.pingPatiently(delay, p.Subject, subject, over)
+		if p.Connect && !e.cfg.DisableTCPProbes {
+			e.connect(delay+e.cfg.ProbeTimeout/heedRefusals, p, tcp, over) // a healthy member has answered by then
+		}
+	}
+	if p.Wait > 0 { // the first pings may have fallen into an outage that ends meanwhile
+		e.pingPatiently(p.Wait, p.Subject, subject, over)
+	}
+	timeout := e.timeout(p.Subject.Name)
+	retry := make(chan struct{}) // closed when the controls have not answered in time
+	controls := make(chan bool, len(p.Controls))
+	for _, target := range p.Controls {
+		if target.Name == e.cfg.Name {
+			e.controlSelf(timeout, controls, over)
+		} else {
+			e.control(target, retry, controls, over)
+		}
+	}
+	outcome := membership.Probed{Subject: p.Subject.Name, Incarnation: p.Incarnation, Last: p.Last, ControlsAsked: len(p.Controls)}
+	if p.AnyControl {
+		outcome.ControlsAsked = 1
+	}
+	due := timeout + p.Wait
+	end := time.NewTimer(due)
+	defer end.Stop()
+	early := time.NewTimer(e.cfg.ProbeTimeout / 10 * earlyReport)
+	defer early.Stop()
+	heed := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals)
+	defer heed.Stop()
+	extend := func(by time.Duration) {
+		due = max(timeout+p.Wait, time.Since(began)+by)
+		end.Reset(due - time.Since(began))
+	}
+	// The subject gets every chance that the controls get, or the end of an outage would look like its failure.
+	pingAgain := sync.OnceFunc(func() {
+		close(retry)
+		e.pingPatiently(0, p.Subject, subject, over)
+		e.pingPatiently(e.cfg.ProbeTimeout/heedRefusals, p.Subject, subject, over)
+	})
+	alone := len(p.Controls) == 1 && p.Controls[0].Name == e.cfg.Name
+	for waiting := true; waiting && !outcome.Answered; {
+		select {
+		case outcome.Answered = <-subject:
+		case <-controls:
+			wasDeaf := outcome.Deaf()
+			outcome.ControlsAnswered = min(outcome.ControlsAnswered+1, outcome.ControlsAsked)
+			if alone {
+				extend(0)
+			} else if wasDeaf && !outcome.Deaf() {
+				if time.Since(began) > e.cfg.ProbeTimeout/2 { // this node's own outage may have just ended
+					e.pingPatiently(0, p.Subject, subject, over)
+				}
+				extend(time.Since(began) / 4)
+			}
+		case <-heed.C:
+			if outcome.Refused = e.cfg.Tap.RefusedBy(p.Subject.Addr, began); outcome.Refused {
+				tellEarly(soFar(outcome))
+			}
+		case <-early.C:
+			outcome.Refused = e.cfg.Tap.RefusedBy(p.Subject.Addr, began)
+			tellEarly(soFar(outcome))
+		case <-end.C:
+			took := time.Since(began)
+			if p.AnyControl && outcome.Deaf() && time.Since(e.cfg.Tap.LastPacket()) < e.cfg.ProbeTimeout {
+				outcome.ControlsAnswered = 1 // this node or its controls are slow, but it is not cut off
+				e.pingPatiently(0, p.Subject, subject, over)
+				extend(e.cfg.ProbeTimeout)
+				continue
+			}
+			if outcome.Deaf() && took >= e.cfg.ProbeInterval {
+				e.cfg.Contact.Doubt()
+			}
+			if outcome.Deaf() && !alone {
+				pingAgain()
+			}
+			paused := took > due+e.cfg.ProbeTimeout // this process was; answers may wait in its socket
+			if waiting = paused || outcome.Deaf() && took < e.longestLook(); waiting {
+				extend(e.cfg.ProbeTimeout)
+			}
+		case <-ctx.Done():
+			return outcome, false
+		}
+	}
+	if !outcome.Answered && tcp.connected.Load() {
+		<-tcp.reported // evidence of a stall must reach the core before the silence does
+	}
+	outcome.Refused = outcome.Refused || e.cfg.Tap.RefusedBy(p.Subject.Addr, began)
+	select {
+	case outcome.Answered = <-subject: // it came while this process stood still, like the end of the look
+	default:
+	}
+	return outcome, true
+}
+
+// longestLook is how long a probe waits for its controls and for a handshake.
+func (e *Prober) longestLook() time.Duration { return 3 * e.cfg.ProbeInterval }
+
+// timeout is how long to wait for the member's answer: probe.timeout, or longer if its round trips are.
+func (e *Prober) timeout(name string) time.Duration {
+	rtt, _ := e.cfg.PeerTable.RTT(name)
+	return max(e.cfg.ProbeTimeout, min(rtt*3/2, e.cfg.ProbeInterval))
+}
+
+// control pings a control, and once more at retry unless it has answered.
+func (e *Prober) control(t membership.Target, retry <-chan struct{}, answered chan<- bool, over <-chan struct{}) {
+	answers := make(chan bool, 2)
+	e.pingPatiently(0, t, answers, over)
+	e.node.Go(func(context.Context) {
+		for {
+			select {
+			case <-answers:
+				answered <- true
+				return
+			case <-retry:
+				retry = nil
+				e.pingPatiently(0, t, answers, over)
+			case <-over:
+				return
+			}
+		}
+	})
+}
+
+// controlSelf is the control probe of a node that has no other member left. It sends two packets to its own socket, a
+// timeout apart. The first shows that the pings have been sent, the second that any answer has been read.
+func (e *Prober) controlSelf(timeout time.Duration, answered chan<- bool, over <-chan struct{}) {
+	e.node.Go(func(ctx context.Context) {
+		first, echoes := e.cfg.Tap.Pings.BeginQuestions(2)
+		defer e.cfg.Tap.Pings.EndQuestions(first, 2)
+		echo := func(seqNo uint32) bool {
+			e.node.Send(e.cfg.Loopback(), wire.EncodeAck(wire.OwnPings|seqNo))
+			select {
+			case <-echoes:
+				return true
+			case <-over:
+				return false
+			}
+		}
+		if echo(first) && wait.Unless(ctx, over, timeout) && echo(first+1) {
+			answered <- true
+		}
+	})
+}
+
+func soFar(outcome membership.Probed) membership.Probed {
+	outcome.Early = true
+	return outcome
+}
+
+// ping has the engine ping a member, and sends whether it was answered to the channel, which must have room.
+func (e *Prober) ping(t membership.Target, answered chan<- bool) {
+	e.node.Look(func(context.Context) { answered <- e.node.Ping(t) == nil })
+}
+
+// pingPatiently is ping after a delay, for an answer that may be as late as it likes, until over is closed: the engine waits no longer than probe.timeout.
+func (e *Prober) pingPatiently(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
+	e.node.Look(func(ctx context.Context) {
+		if !wait.Unless(ctx, over, delay) {
+			return
+		}
+		w := e.cfg.Tap.Pings.Watch(t.Name, 1, e.cfg.ProbeTimeout)
+		defer e.cfg.Tap.Pings.Forget(w)
+		if e.node.Ping(t) == nil {
+			answered <- true
+			return
+		}
+		select {
+		case <-w.Enough:
+			answered <- true
+		case <-over:
+		case <-ctx.Done():
+		}
+	})
+}

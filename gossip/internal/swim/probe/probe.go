@@ -1,0 +1,122 @@
+package probe
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// The engine chooses by itself whom it probes. What follows is such a probe of a member that this node chooses, by the same ways and with the same patience.
+
+// Inquiry is a probe under way.
+type Inquiry struct {
+	probes  *Prober
+	member  membership.Member
+	began   time.Time
+	wait    time.Duration       // for the member's own answer, before others are asked
+	first   uint32              // its question is the member's own ping, those behind it are for whoever pings it in turn
+	answers <-chan peers.Answer // to them
+}
+
+// Probe pings the member and says whether it answered within probe.timeout, or as long as its round trips take, which is sooner known to be in vain when its machine refuses the ping. If it did not,
+// the node insists by itself.
+func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool) {
+	q := e.Inquire(m)
+	timer := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals) // first for a refusal, then for the end
+	defer timer.Stop()
+	for heeded := false; ; heeded = true {
+		select {
+		case a := <-q.answers:
+			q.take(a)
+			q.end()
+			return true
+		case <-timer.C:
+			if heeded {
+				if !e.node.Go(q.Insist) {
+					q.end()
+				}
+				return false
+			}
+			if e.cfg.Tap.RefusedBy(m.Addr, q.began) { // and is accused for it
+				q.end()
+				return false
+			}
+			timer.Reset(q.wait - e.cfg.ProbeTimeout/heedRefusals)
+		case <-ctx.Done():
+			q.end()
+			return true
+		}
+	}
+}
+
+// Inquire pings the member. The caller calls end, or Insist does. An answer tells that this node is not cut off; when there is none the engine, whose turn is
+// next, finds out.
+func (e *Prober) Inquire(m membership.Member) Inquiry {
+	q := Inquiry{probes: e, member: m, began: time.Now(), wait: e.timeout(m.Name)}
+	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)
+	e.cfg.Tap.TimePing(wire.OwnPings|q.first, m.Name, m.Addr)
+	e.node.Send(m.Addr, wire.EncodePingTo(wire.OwnPings|q.first, m.Name, e.cfg.Name))
+	return q
+}
+
+func (q Inquiry) end() { q.probes.cfg.Tap.Pings.EndQuestions(q.first, 1+q.probes.cfg.IndirectProbes) }
+
+// take notes an answer, and says whether the member has given a sign of life.
+func (q Inquiry) take(a peers.Answer) bool {
+	if a.Who == peers.Nobody {
+		return false
+	}
+	q.probes.cfg.Contact.Answered()
+	if a.To == 0 {
+		q.probes.cfg.PeerTable.Answered(q.member.Name, time.Since(q.began))
+		q.probes.node.Heard(q.member, a)
+	}
+	return true
+}
+
+// Insist asks others to ping the member, and itself by a stream, and accuses it when no way brings an answer. One of the others must have said that it got none
+// either: else it may be this node that is cut off, which the engine's own probes take care of.
+func (q Inquiry) Insist(ctx context.Context) {
+	defer q.end()
+	e := q.probes
+	others := slices.DeleteFunc(e.node.Others(), func(m membership.Member) bool { return m.State != membership.Alive || m.Name == q.member.Name })
+	for i, m := range random.Some(others, e.cfg.IndirectProbes) {
+		e.node.Send(m.Addr, wire.EncodeIndirectPing(wire.OwnPings|(q.first+1+uint32(i)), q.member.Name, q.member.Addr))
+	}
+	// An ack counts as long as it does to the engine, and a node that is slow itself waits longer.
+	patience := max(e.cfg.ProbeInterval, q.wait+e.cfg.ProbeTimeout*3/2) * time.Duration(1+e.node.Health())
+	stream := make(chan struct{}, 1)
+	if !e.cfg.DisableTCPProbes {
+		e.node.Go(func(ctx context.Context) {
+			if e.AnswersStream(ctx, q.member, q.began.Add(patience)) {
+				stream <- struct{}{}
+			}
+		})
+	}
+	end := time.NewTimer(time.Until(q.began.Add(patience)))
+	defer end.Stop()
+	for silentToo := len(others) < 2; ; { // of two or three nodes, this may be the only survivor
+		select {
+		case a := <-q.answers:
+			if q.take(a) {
+				return
+			}
+			silentToo = true
+		case <-stream:
+			e.cfg.Contact.Answered()
+			return
+		case <-end.C:
+			if m, ok := e.node.View().Member(q.member.Name); silentToo && ok && m.State == membership.Alive && m.Incarnation == q.member.Incarnation {
+				e.accuse(m)
+			}
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
