@@ -54,7 +54,7 @@ jobs:
 
 // TestOldTaskFiles pins what the sample's tasks run. Package promises pins the flags themselves.
 func TestOldTaskFiles(t *testing.T) {
-	samples, dir := os.DirFS("../promises/testdata/old/next"), filepath.Join(t.TempDir(), "tasks")
+	samples, dir := os.DirFS("../promises/testdata/old/d3755a3"), filepath.Join(t.TempDir(), "tasks")
 	if err := os.Mkdir(dir, 0o755); err != nil { // a checkout may be group-writable
 		t.Fatal(err)
 	}

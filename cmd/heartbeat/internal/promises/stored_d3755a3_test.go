@@ -16,14 +16,14 @@ import (
 	"heartbeat/cmd/heartbeat/internal/services"
 )
 
-// The samples in testdata/old/next have the formats that came after f3e54e8: voter 2, sessions.db 2, events.db 1 and
+// The samples in testdata/old/d3755a3 have the formats that came after f3e54e8: voter 2, sessions.db 2, events.db 1 and
 // services.instances. Package tasks opens the task files.
 
 func TestStoredAfterF3e54e8(t *testing.T) {
 	a := &agent{home: t.TempDir()}
 	a.socket = filepath.Join(a.home, "api.sock")
 	for _, name := range []string{"voter", "sessions.db", "events.db"} {
-		r, err := gzip.NewReader(bytes.NewReader(read(t, old("next/data/"+name+".gz"))))
+		r, err := gzip.NewReader(bytes.NewReader(read(t, old("d3755a3/data/"+name+".gz"))))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,13 +45,13 @@ func TestStoredAfterF3e54e8(t *testing.T) {
 	await(t, func() string { return a.get(t, "/v1/leads") }, `"leads":true`, `"name":"power"`)
 
 	for file, path := range map[string]string{"leads": "/v1/leads", "sessions": "/v1/sessions", "releases": "/v1/sessions/releases"} {
-		for _, lost := range lostJSON(t, read(t, old("next/expected/"+file+".json")), []byte(a.get(t, path))) {
+		for _, lost := range lostJSON(t, read(t, old("d3755a3/expected/"+file+".json")), []byte(a.get(t, path))) {
 			t.Errorf("%s: %s", path, lost)
 		}
 	}
 	for file, filter := range map[string]string{"events": "", "lead-events": "--kind lead"} {
 		_, out, problems := heartbeat(t, "--address unix:"+a.socket+" events --since 87600h --follow=false -o jsonl "+filter)
-		for want := range strings.Lines(string(read(t, old("next/expected/"+file+".jsonl")))) {
+		for want := range strings.Lines(string(read(t, old("d3755a3/expected/"+file+".jsonl")))) {
 			id, _, _ := strings.Cut(want, ",")
 			_, rest, found := strings.Cut(out, id+",")
 			if !found {
@@ -73,7 +73,7 @@ func TestStoredAfterF3e54e8(t *testing.T) {
 func TestStoredTTLWarnings(t *testing.T) {
 	a := &agent{home: t.TempDir()}
 	a.socket = filepath.Join(a.home, "api.sock")
-	write(t, filepath.Join(a.home, "data", "services.state"), editSample(t, old("next/services.state"), func(body string) string {
+	write(t, filepath.Join(a.home, "data", "services.state"), editSample(t, old("d3755a3/services.state"), func(body string) string {
 		return timestamp.ReplaceAllString(body, time.Now().UTC().Format(time.RFC3339)) // TTL checks expire
 	}))
 	a.background(t, "agent", "--set", "node.name=n1", "--set", "cluster.name=samples", "--set", "network.bind=127.0.0.1",
@@ -85,7 +85,7 @@ func TestStoredTTLWarnings(t *testing.T) {
 
 func TestOldInstances(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "agent.yaml") // a checkout may be group-writable
-	write(t, file, read(t, old("next/agent.yaml")))
+	write(t, file, read(t, old("d3755a3/agent.yaml")))
 	settings, err := config.Resolve(config.Sources{File: file})
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +99,7 @@ func TestOldInstances(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, lost := range lostJSON(t, read(t, old("next/definitions.json")), now) {
+	for _, lost := range lostJSON(t, read(t, old("d3755a3/definitions.json")), now) {
 		t.Error(lost)
 	}
 }
