@@ -383,3 +383,35 @@ func TestAgentThatStoodStill(t *testing.T) {
 		})
 	}
 }
+
+// leave stops an agent cleanly: it sees itself gone, and then commits once more.
+func (c *cluster) leave(t *testing.T, name string) {
+	n := c.nodes[name]
+	c.see(func() { delete(c.nodes, name); c.down[name] = time.Now() })
+	time.Sleep(2 * time.Second)
+	n.cancel()
+	n.done.Wait()
+	if err := n.CloseStore(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCleanShutdownKeepsReplicas(t *testing.T) {
+	for _, order := range [][]string{{"n1", "n2", "n3"}, {"n2", "n1", "n3"}, {"n2", "n3", "n1"}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newClusterWith(3, testConfig, t.TempDir())
+			defer c.end()
+			openMany(t, c.nodes["n1"], 100, time.Hour)
+			time.Sleep(5 * time.Second)
+			for _, name := range order {
+				c.leave(t, name)
+			}
+			c.start("n2")
+			c.start("n3")
+			time.Sleep(time.Minute)
+			if told := c.released(session.Lost); len(told) != 100 {
+				t.Errorf("after stopping %v, %d of 100 sessions were released", order, len(told))
+			}
+		})
+	}
+}

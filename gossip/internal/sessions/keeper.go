@@ -511,7 +511,10 @@ func sooner(a, b time.Time) time.Time {
 // look takes who is up now.
 func (k *Manager) look() {
 	peers := k.node.Peers()
-	if peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff; peers.CutOff || len(peers.Up) < 2 {
+	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is shutting
+	// down, nobody takes them over.
+	left := !slices.Contains(peers.Up, k.self)
+	if peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff || left; peers.CutOff || len(peers.Up) < 2 {
 		k.accompanied = time.Time{}
 	} else if k.members = len(peers.Up); k.accompanied.IsZero() {
 		k.accompanied = time.Now()
@@ -519,7 +522,7 @@ func (k *Manager) look() {
 	if peers.Version == k.peers.Version && peers.CutOff == k.peers.CutOff && k.peers.Up != nil {
 		return
 	}
-	same := slices.Equal(peers.Up, k.peers.Up)
+	same := slices.Equal(peers.Up, k.peers.Up) && peers.CutOff == k.peers.CutOff
 	k.peers = peers
 	if same {
 		return

@@ -140,6 +140,24 @@ func TestPendingReleasesSurviveRestarts(t *testing.T) {
 	c.awaitMetric(n1, "releases_pending", 0)
 }
 
+func TestReplicasSurviveACleanShutdown(t *testing.T) {
+	testtier.System(t) // the missing owner gets 30 s
+	t.Parallel()
+	c := newSessionCluster(t, 3)
+	owner, replicas := c.agents[0], c.agents[1:]
+	c.open(owner, 100, time.Hour)
+	for _, a := range replicas {
+		c.awaitMetric(a, "copies", 100)
+	}
+	c.stop(replicas[0], replicas[1], owner)
+	replicas[0].start()
+	replicas[1].start()
+	for _, a := range replicas {
+		c.releaser(a)
+	}
+	c.awaitReleased(100)
+}
+
 func TestSessionTextRoundTrips(t *testing.T) {
 	t.Parallel()
 	c := newSessionCluster(t, 1)
