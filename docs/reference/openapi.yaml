@@ -1996,6 +1996,10 @@ components:
           items:
             type: string
           type: array
+        position:
+          description: Describes the data that all these nodes have, in up to 64 bytes. The voters only store it,
+            so that the next leader can detect that its copy was replaced or restored from a backup.
+          type: string
         term:
           description: The fencing token, which increases with each new leader.
           format: int64
@@ -2510,6 +2514,9 @@ components:
         name:
           description: The lead's name.
           type: string
+        position:
+          description: The text that the leader stored with the eligible set; absent if there is none.
+          type: string
         reason:
           description: The cause in words, and what to do.
           type: string
@@ -2657,6 +2664,9 @@ components:
           description: On the Raft leader's clock.
           format: date-time
           nullable: true
+          type: string
+        started_by:
+          description: The API client that started the run, named as in the audit log; absent if that is unknown.
           type: string
         state:
           description: One of `running`, `succeeded`, `failed`, `interrupted` and `canceled` (the command was never
@@ -4201,7 +4211,9 @@ components:
           description: Report a problem if the next run does not start within this time.
           type: string
         run:
-          description: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead.
+          description: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. An
+            RFC 3339 time is refused before that time (409 `lead-run-too-early`), and when it is older than all
+            remembered times (410 `lead-run-too-old`).
           type: string
         term:
           description: The leader's fencing token. With 0 nothing is written, and the response only has the covering

@@ -78,6 +78,11 @@ func leadProblem(err error) error {
 		return newProblem(http.StatusConflict, ProblemLeadOldVoters, err.Error(), "")
 	case errors.Is(err, election.ErrStaleToken):
 		return newProblem(http.StatusConflict, ProblemLeadStale, err.Error(), "stop the work of that term")
+	case errors.Is(err, election.ErrRunTooEarly):
+		return newProblem(http.StatusConflict, ProblemLeadRunEarly, err.Error(), "try again at that time, and check this host's clock")
+	case errors.Is(err, election.ErrRunTooOld):
+		return newProblem(http.StatusGone, ProblemLeadRunOld, err.Error(),
+			"check this host's clock; to run the job anyway, give an ID that is not a time")
 	case errors.Is(err, context.DeadlineExceeded):
 		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "heartbeat leads shows which voters answer")
 	}
@@ -143,6 +148,7 @@ func toLead(a lead.Answer, decided bool) Lead {
 	l.LeaseMS = millis(a.Lease)
 	if a.Record != nil {
 		l.Run, l.Eligible = toLeadRun(a.Record.Run), append(l.Eligible, a.Record.Eligible...)
+		l.Position = a.Record.Position
 	}
 	if !decided {
 		a.Cause = lead.NoQuorum

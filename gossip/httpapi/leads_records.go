@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,12 +33,14 @@ type LeadRun struct {
 	State string `json:"state"`
 	// Confirmed is true once the node has reported that the command was executed. A run is recorded before that.
 	Confirmed bool `json:"confirmed"`
-	// Started and Ended are on the Raft leader's clock. Ended and ExitCode are null unless the node has reported them.
+	// Started and Ended are on the voters' clocks. Ended and ExitCode are null unless the node has reported them.
 	Started  *time.Time `json:"started"`
 	Ended    *time.Time `json:"ended"`
 	ExitCode *int       `json:"exit_code"`
 	// Overdue is true if the next run should have started by now.
 	Overdue bool `json:"overdue"`
+	// StartedBy is the API client that started the run, named as in the audit log. It is empty if that is unknown.
+	StartedBy string `json:"started_by,omitempty"`
 }
 
 // StartRunRequest is the body of POST /v1/leads/{name}/run/start. It can be repeated after an error.
@@ -45,7 +48,8 @@ type StartRunRequest struct {
 	// Term is the leader's fencing token. With 0 nothing is written: the response only has the run that covers this
 	// invocation, if any.
 	Term uint64 `json:"term,omitempty"`
-	// Run names the run, in up to 128 bytes. The voters remember the last 33 names of each lead.
+	// Run names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. A name that is an
+	// RFC 3339 time is refused before that time, and when it is older than all remembered times.
 	Run string `json:"run,omitempty"`
 	// Keep applies to an unnamed run: it covers all invocations that began until Keep after its end, or after the end
 	// of its lease if it was interrupted.
@@ -92,6 +96,9 @@ type EligibleRequest struct {
 	Term uint64 `json:"term"`
 	// Nodes are the 1 to 16 nodes that hold every acknowledged write.
 	Nodes []string `json:"nodes"`
+	// Position describes the data that all of them have, in up to 64 bytes. The voters only store it, so that the next
+	// leader can detect that its copy was replaced or restored from a backup.
+	Position string `json:"position,omitempty"`
 }
 
 // OverrideRequest is the body of POST /v1/leads/{name}/override, which replaces the eligible set of a lead that has no
@@ -111,7 +118,7 @@ func toLeadRun(r lead.Run) *LeadRun {
 		return nil
 	}
 	out := &LeadRun{
-		ID: r.ID, Node: r.Node, Term: r.Term, Attempt: r.Attempt, State: runStates[r.State],
+		ID: r.ID, Node: r.Node, Term: r.Term, Attempt: r.Attempt, State: runStates[r.State], StartedBy: r.Caller,
 		Confirmed: r.Confirmed || r.State == lead.Succeeded || r.State == lead.Failed, Overdue: r.IsOverdue(time.Now()),
 	}
 	if r.Term != 0 {
@@ -145,6 +152,8 @@ func (s *Server) postStartRun(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	caller := recorderOf(w).caller.String()
+	write.Run.Caller = strings.ToValidUTF8(caller[:min(len(caller), lead.MaxCaller)], "")
 	return s.writeRecord(w, r, req.Term, write)
 }
 
@@ -178,7 +187,7 @@ func (s *Server) postEligible(w http.ResponseWriter, r *http.Request) error {
 	if err := readBody(r, &req); err != nil {
 		return err
 	}
-	return s.writeAsLeader(w, r, req.Term, lead.Write{Op: lead.SetEligible, Eligible: req.Nodes})
+	return s.writeAsLeader(w, r, req.Term, lead.Write{Op: lead.SetEligible, Eligible: req.Nodes, Position: req.Position})
 }
 
 func (s *Server) postOverride(w http.ResponseWriter, r *http.Request) error {

@@ -36,6 +36,8 @@ type Lead struct {
 	Run *LeadRun `json:"run"`
 	// Eligible are the only nodes that may lead; empty if the lead has no eligible set.
 	Eligible []string `json:"eligible"`
+	// Position is what the leader stored with the eligible set, if anything.
+	Position string `json:"position,omitempty"`
 }
 
 // Why a candidate waits, or a lead has no leader.

@@ -26,6 +26,8 @@ const (
 	ProblemLead           = "urn:heartbeat:problem:lead"
 	ProblemLeadOldVoters  = "urn:heartbeat:problem:lead-old-voters"
 	ProblemLeadStale      = "urn:heartbeat:problem:lead-stale-token"
+	ProblemLeadRunEarly   = "urn:heartbeat:problem:lead-run-too-early"
+	ProblemLeadRunOld     = "urn:heartbeat:problem:lead-run-too-old"
 	ProblemNotFailed      = "urn:heartbeat:problem:not-failed"
 	ProblemNoSuchKey      = "urn:heartbeat:problem:no-such-key"
 	ProblemPrimaryKey     = "urn:heartbeat:problem:primary-key"
@@ -61,6 +63,8 @@ var titles = map[string]string{
 	ProblemLead:           "the voters refused the request",
 	ProblemLeadOldVoters:  "a voter must be upgraded first",
 	ProblemLeadStale:      "the fencing token is stale",
+	ProblemLeadRunEarly:   "the run is not due yet",
+	ProblemLeadRunOld:     "the run is too old",
 	ProblemNotFailed:      "the member is not failed",
 	ProblemNoSuchKey:      "no such key",
 	ProblemPrimaryKey:     "the primary key cannot be removed",

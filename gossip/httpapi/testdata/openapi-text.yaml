@@ -463,7 +463,9 @@ fields:
     reason: The cause in words, and what to do.
     run: The last run if the lead is a scheduled job; otherwise null.
     eligible: The only nodes that may lead; empty if the lead has no eligible set.
+    position: The text that the leader stored with the eligible set; absent if there is none.
   LeadRun:
+    started_by: The API client that started the run, named as in the audit log; absent if that is unknown.
     id: The run's name; empty if it has none. For an earlier named run, only `id` and `state` are known.
     node: The node that ran it.
     term: The fencing token under which it started.
@@ -476,7 +478,9 @@ fields:
     overdue: The next run should have started by now.
   StartRunRequest:
     term: The leader's fencing token. With 0 nothing is written, and the response only has the covering run.
-    run: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead.
+    run: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. An RFC 3339 time is
+      refused before that time (409 `lead-run-too-early`), and when it is older than all remembered times (410
+      `lead-run-too-old`).
     keep: An unnamed run covers all invocations that began until this long after its end.
     age: How long ago this invocation began.
     attempt: Attempt n+1 repeats attempt n if that failed or was interrupted. The default is 1.
@@ -494,6 +498,8 @@ fields:
     started: The caller of `run/start` must execute the command now.
     run: The run that covers the invocation; null if there is none.
   EligibleRequest:
+    position: Describes the data that all these nodes have, in up to 64 bytes. The voters only store it, so that the
+      next leader can detect that its copy was replaced or restored from a backup.
     nodes: The 1 to 16 nodes that hold every acknowledged write.
   OverrideRequest:
     nodes: The 1 to 16 nodes that may lead.

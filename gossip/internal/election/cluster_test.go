@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,8 +42,9 @@ type node struct {
 	cancel  context.CancelFunc
 	ctx     context.Context
 	done    sync.WaitGroup
-	cut     bool // guarded by cluster.mu; nothing reaches it, and it reaches nobody
-	deaf    bool // guarded by cluster.mu; nothing reaches it
+	cut     bool         // guarded by cluster.mu; nothing reaches it, and it reaches nobody
+	deaf    bool         // guarded by cluster.mu; nothing reaches it
+	skew    atomic.Int64 // of its time of day
 }
 
 func newCluster(t *testing.T, names ...string) *cluster {
@@ -69,6 +71,7 @@ func (c *cluster) open(name string) (*node, error) {
 	n := &node{cluster: c, name: name}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.Manager = New(n, Config{Name: name, Clock: c, Random: rand.Uint64, Logger: zerolog.Nop()})
+	n.wall = func() time.Time { return time.Now().Add(time.Duration(n.skew.Load())) }
 	c.mu.Lock()
 	c.nodes[name] = n
 	c.mu.Unlock()

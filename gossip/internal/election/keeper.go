@@ -43,6 +43,7 @@ type Config struct {
 type Manager struct {
 	cfg    Config
 	node   Node
+	wall   func() time.Time
 	worker *wait.Worker // takes the steps
 	heard  msgqueue.Box[*lead.Letter]
 
@@ -63,7 +64,7 @@ type Manager struct {
 
 // New returns the keeper of a node, which can be a voter after Open.
 func New(node Node, cfg Config) *Manager {
-	k := &Manager{cfg: cfg, node: node, levels: map[string]uint8{}}
+	k := &Manager{cfg: cfg, node: node, wall: time.Now, levels: map[string]uint8{}}
 	k.worker = wait.NewWorker(node.Go, func(context.Context) (time.Duration, bool) { return k.step() }, k.close)
 	k.bench = bench{keeper: k}
 	return k
@@ -153,6 +154,9 @@ const forever = time.Duration(1<<63 - 1)
 func (k *Manager) send(out []lead.Out) (own bool) {
 	for _, o := range out {
 		o.Letter.Level = lead.Level
+		if len(o.Letter.Raft) > 0 {
+			o.Letter.Wall = k.wall().UnixMilli()
+		}
 		if o.To == k.cfg.Name {
 			letter := o.Letter
 			k.heard.Put(o.To, &letter)

@@ -228,6 +228,7 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 			}
 		}
 		b.guard(now, func() error {
+			b.voter.HearClock(now, from, l.Wall)
 			if err := b.voter.Hear(from, l); err != nil {
 				b.keeper.cfg.Logger.Debug().Err(err).Str("from", from).Msg("cannot decode a voter's message")
 			}
@@ -236,9 +237,12 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 	}
 	if len(l.Claims) > 0 || l.Forward != nil {
 		b.guard(now, func() error {
-			b.saver.next.hold(b.voter.Receive(now, time.Now(), from, l)...)
+			b.saver.next.hold(b.voter.Receive(now, b.keeper.wall(), from, l)...)
 			return nil
 		})
+	}
+	if b.voter != nil {
+		b.voter.HearCandidate(now, from, l)
 	}
 	if l.Ask == 0 {
 		return

@@ -366,6 +366,8 @@ func (k *Manager) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
 		return lead.NotEligible, "this node is not in the eligible set (" + strings.Join(eligible(w.last), ", ") + ")"
 	case w.last.Cause == lead.NotEligible, w.last.Cause == lead.Full:
 		return w.last.Cause, Vacancy(w.last)
+	case w.last.Cause == lead.Unconfirmed:
+		return "", ""
 	case w.holder == k.cfg.Name:
 		return lead.Expiring, "this node's previous lease has to expire first"
 	case w.holder != "":

@@ -16,6 +16,10 @@ var (
 	ErrOldVoters = errors.New("per-lead leases, priorities and records need all voters to run this release")
 	// ErrStaleToken means that a write's fencing token is not the current one.
 	ErrStaleToken = errors.New("the fencing token is not the current one")
+	// ErrRunTooEarly means that the time in a run's ID has not come.
+	ErrRunTooEarly = errors.New("its scheduled time has not come on the voters' clocks")
+	// ErrRunTooOld means that a run may have been executed and forgotten.
+	ErrRunTooOld = errors.New("it is older than the runs that the voters remember, so it may have been executed already")
 )
 
 func oldVotersError(names []string) error {
@@ -74,7 +78,7 @@ func (k *Manager) Write(ctx context.Context, name string, token uint64, write le
 		if !ok {
 			return lead.Result{}, ErrEnded
 		}
-		return *a.Result, writeError(token, a)
+		return *a.Result, writeError(token, write, a)
 	case <-ctx.Done():
 		k.mu.Lock()
 		defer k.mu.Unlock()
@@ -86,10 +90,18 @@ func (k *Manager) Write(ctx context.Context, name string, token uint64, write le
 	}
 }
 
-func writeError(token uint64, a lead.Answer) error {
+func writeError(token uint64, write lead.Write, a lead.Answer) error {
 	switch a.Result.Outcome {
 	case lead.Done, lead.Covered, lead.NotCovered:
+		if a.Result.TooOld {
+			return fmt.Errorf("cannot start run %s of %s: %w", write.Run.ID, a.Lead, ErrRunTooOld)
+		}
+		if write.Op == lead.SetEligible && a.Result.Position != write.Position {
+			return fmt.Errorf("the eligible set of %s was stored without its position; upgrade all voters", a.Lead)
+		}
 		return nil
+	case lead.TooEarly:
+		return fmt.Errorf("cannot start run %s of %s: %w", write.Run.ID, a.Lead, ErrRunTooEarly)
 	case lead.Unsupported:
 		return oldVotersError(a.Old)
 	case lead.StaleToken:

@@ -34,7 +34,8 @@ Limits:
 			{
 				Name: "voters", Usage: "bootstrap or reconfigure the Raft voters: 1, 3 or 5 members", ArgsUsage: "NODE...",
 				Description: "Bootstrap once with --new. To reconfigure, omit it; a majority of the current\n" +
-					"voters must respond. A voter needs a data_dir, and can also be a leader.\n" +
+					"voters, and of the new ones, must respond. A voter needs a data_dir, and can also\n" +
+					"be a leader.\n" +
 					"Use --new again only when a majority is lost permanently. That deletes all job\n" +
 					"records and eligible sets, and if the lost voters still run somewhere, there\n" +
 					"can be two leaders. New voters first wait out the longest old lease that any\n" +
@@ -57,8 +58,13 @@ Limits:
 					"A leader passes its fencing token: --token \"$HEARTBEAT_LEAD_TERM\".\n" +
 					"Without --token this is an operator's override, which works only while the lead\n" +
 					"has no leader. Naming a node that lacks acknowledged writes loses them.\n" +
-					"docs/postgres.md has an example.",
-				Flags:  []cli.Flag{&cli.Uint64Flag{Name: "token", Usage: "the leader's fencing `TOKEN`", DefaultText: "none"}},
+					"A leader can store a position with the set, against which the next leader checks\n" +
+					"its copy of the data. docs/postgres.md has an example.",
+				Flags: []cli.Flag{
+					&cli.Uint64Flag{Name: "token", Usage: "the leader's fencing `TOKEN`", DefaultText: "none"},
+					&cli.StringFlag{Name: "position", Usage: "with --token: a `TEXT` of up to 64 bytes that describes the data that all these nodes have"},
+					&cli.BoolFlag{Name: "show-position", Usage: "print the stored position instead of the nodes, or an empty line if there is none"},
+				},
 				Action: a.ask(a.leadEligible),
 			},
 			{
@@ -139,12 +145,17 @@ func (a *app) leadVoters(c *cli.Context) error {
 func (a *app) leadEligible(c *cli.Context, api *httpapi.Client) error {
 	name, nodes := c.Args().First(), c.Args().Tail()
 	switch {
-	case len(nodes) == 0 && c.IsSet("token"):
+	case c.Bool("show-position") && (len(nodes) > 0 || c.IsSet("position")):
+		return usagef("--show-position changes nothing: omit the nodes and --position")
+	case c.IsSet("position") && (!c.IsSet("token") || c.String("position") == ""):
+		return usagef("--position needs --token and a text that is not empty")
+	case len(nodes) == 0 && c.IsSet("token") && !c.Bool("show-position"):
 		return usagef("name the eligible nodes: the set cannot be empty")
 	case len(nodes) == 0:
 		return a.showEligible(c, api, name)
 	case c.IsSet("token"):
-		return api.SetEligible(c.Context, name, httpapi.EligibleRequest{Term: c.Uint64("token"), Nodes: nodes})
+		req := httpapi.EligibleRequest{Term: c.Uint64("token"), Nodes: nodes, Position: c.String("position")}
+		return api.SetEligible(c.Context, name, req)
 	}
 	if err := api.OverrideEligible(c.Context, name, httpapi.OverrideRequest{Nodes: nodes}); err != nil {
 		return err
@@ -170,6 +181,12 @@ func (a *app) showEligible(c *cli.Context, api *httpapi.Client, name string) err
 	i := slices.IndexFunc(all.Leads, func(l httpapi.Lead) bool { return l.Name == name && len(l.Eligible) > 0 })
 	if i < 0 {
 		return fmt.Errorf("%s has no eligible set", clean(name))
+	}
+	if c.IsSet("token") && all.Leads[i].Term != c.Uint64("token") { // a deposed Raft leader may have an older position
+		return fmt.Errorf("the voters report fencing token %d for %s, not %d", all.Leads[i].Term, clean(name), c.Uint64("token"))
+	}
+	if c.Bool("show-position") {
+		return a.print(clean(all.Leads[i].Position) + "\n")
 	}
 	var text strings.Builder
 	for _, node := range all.Leads[i].Eligible {

@@ -76,6 +76,7 @@ func (a *app) leadRun(c *cli.Context) error {
 		log := daemonlog.New(a.stderr)
 		defer log.Close()
 		o.Agent, o.Node, o.Log = api, all.Node, log
+		o.DefaultLease = time.Duration(all.LeaseMS * float64(time.Millisecond))
 		o.Stdin, o.Stdout, o.Stderr = inherited(a.stdin), inherited(a.stdout.Writer), inherited(a.stderr)
 		if o.Stdin != nil && term.IsTerminal(int(o.Stdin.Fd())) {
 			o.Stdin = nil // the command is a group of its own, which the terminal would stop when it reads

@@ -106,6 +106,9 @@ func (a *app) lastRun(r *httpapi.LeadRun) string {
 	} else {
 		text += ", started " + ago(a.now(), *r.Started)
 	}
+	if r.StartedBy != "" && r.StartedBy != "anonymous" {
+		text += " (" + r.StartedBy + ")"
+	}
 	if r.ID != "" {
 		text = r.ID + ": " + text
 	}

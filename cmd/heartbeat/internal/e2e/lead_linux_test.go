@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -82,4 +83,19 @@ func TestLeadRunInASandbox(t *testing.T) {
 			`cat seen`, "0",
 			`kill $run; wait $run || true`, "")
 	}
+}
+
+func TestJobRunsAlthoughTheFirstHostGetsNoUDP(t *testing.T) {
+	testtier.System(t)
+	testtier.NeedProgram(t, "nft")
+	const job = `heartbeat lead run job --keep 8s %s -- sh -c 'echo "%s after [$HEARTBEAT_LEAD_BEFORE]" >>runs' 2>>log`
+	leaderHost(t).steps(
+		`heartbeat agent --name n2 --bind 127.0.0.2 --set api.address=127.0.0.2:7980 --join 127.0.0.1 >n2.log 2>&1 &`, "",
+		`heartbeat lead run other --address 127.0.0.2:7980 -- true 2>/dev/null; echo $?`, "0",
+		`nft 'add table ip t; add chain ip t in { type filter hook input priority 0; }; `+
+			`add rule ip t in ip daddr 127.0.0.2 meta l4proto udp drop'`, "",
+		fmt.Sprintf(job, "--address 127.0.0.2:7980", "n2")+" &", "",
+		`heartbeat leads | grep -c '^job .*n2' || true`, "1",
+		fmt.Sprintf(job, "", "n1")+" &", "",
+		`cat runs`, "n1 after []")
 }

@@ -25,6 +25,8 @@ type Rules struct {
 	// Keep or Run make the program a scheduled job. They and Overdue are as in httpapi.StartRunRequest.
 	Keep, Overdue time.Duration
 	Run           string
+	// DefaultLease is the cluster's, or 0 if that is unknown.
+	DefaultLease time.Duration
 
 	// OldAgent says that the agent lacks httpapi.FeatureLeadRecords.
 	OldAgent bool

@@ -1,6 +1,7 @@
 package leadrun
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -69,6 +70,14 @@ func (r Rules) startWithin() time.Duration {
 	return 5 * time.Minute
 }
 
+// failoverWithin is how long a host tries at least while the voters keep records. That outlasts the lease of a host
+// that was granted the lead and then died or lost its network.
+func (r Rules) failoverWithin() time.Duration { return r.Wait + 2*cmp.Or(r.Lease, r.DefaultLease) }
+
+// scheduledTime is the requirement that a run's time has come. Without it, a host whose clock is ahead would keep the
+// lead from the hosts that have a run to start.
+const scheduledTime = "the scheduled time"
+
 func (r Rules) mayFollow(attempt int) bool { return r.Tries == 0 || attempt < r.Tries }
 
 // mayStart reports whether the record allows the program to be started under the current lease.
@@ -92,11 +101,11 @@ func (c *StateMachine) attendSchedule(now time.Duration) {
 		c.end(Outcome{})
 	case now >= s.giveUp:
 		why := c.reason
-		if s.problem != nil && leads {
+		if s.problem != nil && (leads || c.unmet[scheduledTime]) {
 			why = s.problem.Error()
 		}
 		c.end(Outcome{Err: fmt.Errorf("could not start %s within %v%s; the job did not run on this host",
-			c.rules.Name, c.rules.startWithin(), because(why))})
+			c.rules.Name, max(c.rules.startWithin(), (s.giveUp-c.rules.Asked).Round(time.Second)), because(why))})
 	}
 	if s.claim != 0 && s.finish == nil && c.job != running && (c.lease == nil || c.lease.Term != s.claim || c.leaving != staying) {
 		c.finishRun(now, httpapi.FinishRunRequest{Canceled: true})
@@ -177,7 +186,15 @@ func (c *StateMachine) Recorded(now time.Duration, answer *httpapi.RunAnswer, er
 	}
 	stale := refused.Type == httpapi.ProblemLeadStale
 	settled := err == nil || stale || final(err) || refused.Type == httpapi.ProblemLeadOldVoters
+	if err == nil && op == querying {
+		delete(c.unmet, scheduledTime)
+		s.giveUp = max(s.giveUp, c.rules.Asked+c.rules.failoverWithin())
+	}
 	switch {
+	case refused.Type == httpapi.ProblemLeadRunEarly:
+		if !c.unmet[scheduledTime] {
+			c.require(Requirement{Name: scheduledTime, Problem: "has not come on the voters' clocks"})
+		}
 	case !settled: // it is repeated
 	case op == finishing:
 		if err != nil && s.finish != nil && !s.finish.Canceled {

@@ -38,6 +38,7 @@ func TestScheduledJob(t *testing.T) {
 		ok        = answer(&httpapi.RunAnswer{}, nil)
 		timeout   = answer(nil, errors.New("timeout"))
 		oldVoters = answer(nil, &httpapi.APIError{Status: http.StatusConflict, Type: httpapi.ProblemLeadOldVoters, Detail: "upgrade n3"})
+		early     = answer(nil, &httpapi.APIError{Status: http.StatusConflict, Type: httpapi.ProblemLeadRunEarly, Detail: "not due"})
 		released  = func(c *StateMachine, now time.Duration) { c.Released(now, "n7", nil) }
 	)
 	const (
@@ -79,6 +80,12 @@ func TestScheduledJob(t *testing.T) {
 		{"has failed elsewhere", unnamed, []step{covered(httpapi.RunFailed, true)}, "", "failed"},
 		{"was interrupted elsewhere", unnamed, []step{covered(httpapi.RunInterrupted, false)}, "", "interrupted"},
 		{"cannot be started", unnamed, []step{other, tick(30 * s)}, "", "did not run"},
+		{"outlasts a grant that is never used", Rules{Keep: 4 * s, DefaultLease: 5 * s}, []step{ok, other, other, other, other, got, granted(1)},
+			query + ", " + run, ""},
+		{"gives up after two leases", Rules{Keep: 4 * s, DefaultLease: 5 * s}, []step{ok, tick(10 * s)}, "", "within 10s"},
+		{"gives up the lead until its time", named, []step{got, early, (*StateMachine).Tick, ok, released, ok, got, granted(1)},
+			"claim term=7 attempt=1, cancel term=7, release, " + query + ", " + run, ""},
+		{"its time does not come", named, []step{early, tick(300 * s)}, "", "not due"},
 		{"its agent came up late", Rules{Keep: 20 * s, Asked: -5 * s}, []step{tick(5 * s)}, "", "did not run"},
 		{"runs unrecorded under old voters", unnamed, []step{oldVoters, got}, "start", ""},
 		{"refuses --run under old voters", named, []step{oldVoters}, "", "upgrade n3"},

@@ -3,6 +3,7 @@
 //
 //   - table.go is what the voters agree on, without a clock.
 //   - record.go adds job runs and the eligible set to it, and seal.go keeps earlier releases away from them.
+//   - schedule.go refuses runs that are too early or too old.
 //   - voter.go keeps it with the others, store.go on disk. pace.go sets Raft's tick.
 //   - grant.go decides who gets a lead and when, and list.go reports on that.
 //   - forward.go and slowdisk.go keep one bad link or disk from stalling it.

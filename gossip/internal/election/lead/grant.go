@@ -93,9 +93,10 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 		return nil
 	}
 	var propose []Claim
+	timeOfDay := v.timeOfDay(now, wall)
 	for _, c := range claims {
 		row := v.table.Rows[c.Lead]
-		c.Wall = wall.UnixMilli()
+		c.Wall = timeOfDay
 		if c.Write != nil {
 			if a := v.prepareWrite(now, &c); a.Result != nil {
 				answers = append(answers, a)
@@ -156,9 +157,11 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 // prepareWrite completes a write for the log, or answers it with a Result if it needs no entry.
 func (v *Voter) prepareWrite(now time.Duration, c *Claim) Answer {
 	a, op := v.answer(now, c.Lead), c.Write.Op
-	switch {
+	switch refusal := v.table.untimely(*c); {
 	case op != Forget && len(v.old()) > 0:
 		a.Old, a.Result = v.old(), &Result{Number: c.Number, Outcome: Unsupported}
+	case refusal != nil:
+		a.Result = refusal
 	case op == StartRun && c.Term == 0:
 		a.Result = &Result{Number: c.Number, Outcome: NotCovered}
 		if run, ok := v.table.covering(*c, v.table.lastRun(c.Lead, a.Left == 0)); ok {
@@ -227,6 +230,8 @@ func (v *Voter) obstacle(now time.Duration, c Claim) (Cause, time.Duration) {
 		return Expiring, opens + c.Wait - now
 	case v.table.Rows[c.Lead].Term == 0 && v.full(now):
 		return Full, lease
+	case c.Deaf: // it might never learn of the grant, and all others would have to wait out the lease
+		return Unconfirmed, 0
 	case named || now >= opens+lease/4: // a preferred candidate may have died
 		return "", 0
 	}

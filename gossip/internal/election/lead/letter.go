@@ -41,6 +41,8 @@ type Letter struct {
 	// Known is the group that the sender follows. Gossip may have lost it, and its leases may still be running.
 	Known *Voters
 
+	Wall int64 // with Raft: the sender's time of day, in Unix milliseconds
+
 	heartbeat bool // not encoded
 }
 

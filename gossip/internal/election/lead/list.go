@@ -24,6 +24,9 @@ const (
 	NoCandidate Cause = "no_candidate"
 	OldVoters   Cause = "old_voters"
 	Full        Cause = "full"
+
+	// Unconfirmed is only sent to a candidate, which must ask again to show that it receives answers.
+	Unconfirmed Cause = "unconfirmed"
 )
 
 // silence is how long a voter or a Raft leader may be missing before that is reported.
@@ -38,7 +41,7 @@ func (v *Voter) List(now time.Duration) []Answer {
 		a := v.answer(now, name)
 		a.Lease = v.table.lease(a.Row.Lease) // earlier releases take their own lease from lists too
 		if record, ok := v.table.Records[name]; ok {
-			a.Record = &Record{Run: v.table.lastRun(name, a.Left == 0 && v.leads()), Eligible: record.Eligible}
+			a.Record = &Record{Run: v.table.lastRun(name, a.Left == 0 && v.leads()), Eligible: record.Eligible, Position: record.Position}
 		}
 		if a.Record != nil || a.Row.Term > 0 && !a.Row.Forgotten || len(v.waiters(now, name)) > 0 {
 			a.Cause = v.vacancy(now, name)

@@ -279,6 +279,9 @@ func (m *machine) read(from string, l *Letter) {
 	if l.Ask != 0 {
 		m.question(now, from, l)
 	}
+	if m.voter != nil {
+		m.voter.HearCandidate(now, from, l)
+	}
 	if l.Reply != 0 && m.arrangement != nil {
 		m.arrangement.Hear(from, l)
 	}

@@ -34,27 +34,31 @@ func (v *Voter) Found(now time.Duration, f Founding) error {
 	return v.start()
 }
 
-// Change brings the voters one step nearer to those wanted, if this one leads them and no other change is under way: one comes, one goes. It is to be called until Standing
-// says that all is as wanted.
+// respondsWithin is how recently a voter must have responded to count as live for a change.
+const respondsWithin = 2 * time.Second
+
+// Change brings the voters one step nearer to those wanted, if this one leads them and no other change is under way:
+// one comes, one goes. It is to be called until Standing says that all is as wanted. It takes no step after which the
+// live voters are not a majority, because they could not undo it.
 func (v *Voter) Change(want []Member) {
 	if !v.leads() || len(v.conf.GetVotersOutgoing()) > 0 {
 		return
 	}
-	var old uint64
-	for _, id := range v.conf.GetVoters() {
-		if !hasID(want, id) && (old == 0 || old == v.id) { // who leads goes last
-			old = id
+	current := v.conf.GetVoters()
+	var wanted []uint64
+	for _, m := range want {
+		if wanted = append(wanted, m.ID); !slices.Contains(current, m.ID) {
+			// The operator's node may reach it while this one does not.
+			v.out = append(v.out, Out{m.Name, Letter{Ask: v.id, Summon: true}})
 		}
 	}
-	i := slices.IndexFunc(want, func(m Member) bool { return !slices.Contains(v.conf.GetVoters(), m.ID) })
-	for n, m := range want {
-		for _, id := range v.conf.GetVoters() {
-			if id != m.ID && v.table.name(id) == m.Name { // its disk was lost: that one cannot answer any more, so it goes first
-				old, i = id, n
-			}
-		}
+	v.candidates = want
+	old, i := v.nextStep(want)
+	next := slices.DeleteFunc(slices.Clone(current), func(id uint64) bool { return id == old })
+	if i >= 0 {
+		next = append(next, want[i].ID)
 	}
-	if old == 0 && i < 0 {
+	if old == 0 && i < 0 || i >= 0 && !v.live(want[i].ID) || !v.liveMajority(next) || !v.liveMajority(wanted) {
 		return
 	}
 	var c pb.ConfChangeV2
@@ -68,6 +72,46 @@ func (v *Voter) Change(want []Member) {
 	if err := v.node.ProposeConfChange(&c); errors.Is(err, raft.ErrProposalDropped) {
 		return // it is asked for again
 	}
+}
+
+// nextStep returns the voter to remove, or 0, and the index of the member to add, or -1.
+func (v *Voter) nextStep(want []Member) (old uint64, add int) {
+	current := v.conf.GetVoters()
+	for i, m := range want {
+		for _, id := range current {
+			if id != m.ID && v.table.name(id) == m.Name { // its disk was lost, so it cannot respond any more
+				return id, i
+			}
+		}
+	}
+	for _, id := range current { // dead voters go first, and the Raft leader last
+		if !hasID(want, id) && (old == 0 || old == v.id || !v.live(id)) {
+			old = id
+		}
+	}
+	return old, slices.IndexFunc(want, func(m Member) bool { return !slices.Contains(current, m.ID) })
+}
+
+// HearCandidate takes the response of a member that Change is about to add.
+func (v *Voter) HearCandidate(now time.Duration, from string, l *Letter) {
+	if l.Reply == v.id && l.Standing != nil && slices.Contains(v.candidates, Member{Name: from, ID: l.Standing.ID}) {
+		v.heardAt[l.Standing.ID] = now
+	}
+}
+
+func (v *Voter) live(id uint64) bool {
+	at, heard := v.heardAt[id]
+	return id == v.id || heard && v.now-at < respondsWithin
+}
+
+func (v *Voter) liveMajority(ids []uint64) bool {
+	live := 0
+	for _, id := range ids {
+		if v.live(id) {
+			live++
+		}
+	}
+	return live > len(ids)/2
 }
 
 // Reconfiguration is which members are to be the voters.
@@ -219,7 +263,7 @@ func (a *Arrangement) awaited() string {
 		}
 	}
 	if len(missing) == 0 {
-		return "the change is under way; heartbeat leads shows its progress"
+		return "the change is under way, or the Raft leader does not reach the new voters; heartbeat leads shows its progress"
 	}
 	return strings.Join(missing, "; ")
 }
@@ -375,6 +419,7 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 		return out // a newcomer has not got the table yet: until then it is one more that may not fail
 	}
 	var want []Member
+	var silent []string
 	for _, name := range a.wish.Names {
 		s, answered := a.told[name]
 		present := slices.IndexFunc(group.Members, func(m Member) bool { return m.Name == name })
@@ -392,7 +437,7 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 		case answered:
 			want = append(want, Member{Name: name, ID: s.ID})
 		case present >= 0 && now-a.began > arrangeListen: // it is down, and stays a voter
-			want = append(want, group.Members[present])
+			want, silent = append(want, group.Members[present]), append(silent, name)
 		default:
 			return out
 		}
@@ -400,6 +445,10 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 	if !group.Joint && len(group.Members) == len(want) && !slices.ContainsFunc(want, func(m Member) bool { return !hasID(group.Members, m.ID) }) {
 		a.done = true
 		return nil
+	}
+	if len(want)-len(silent) <= len(want)/2 {
+		a.fail("%s cannot be the voters: without %s, no majority of them responds, so there would be no leaders and no "+
+			"way to change the voters again; name live members instead", strings.Join(a.wish.Names, " "), strings.Join(silent, " and "))
 	}
 	return append(out, Out{leader, Letter{Ask: a.question + a.round, Want: want}})
 }

@@ -18,6 +18,8 @@ const (
 	MaxRunID       = 128      // bytes
 	MaxPastRuns    = 32       // named runs that are remembered besides the last
 	MaxEligible    = 16
+	MaxCaller      = 48 // bytes
+	MaxPosition    = 64 // bytes
 )
 
 // Record is what the voters store about a lead besides its lease. Only Forget removes it.
@@ -28,6 +30,10 @@ type Record struct {
 	Run      Run    // the last; its Term is 0 if there was none
 	Past     []PastRun
 	Eligible []string // sorted; if there are any, only these nodes are granted the lead
+
+	// Voters of d3755a3 drop these fields and Run.Caller, so Table.Write must not decide anything by them.
+	Times    []int64 // the latest scheduled times of the runs before the last, sorted; see schedule.go
+	Position string  // the leader's description of the data that every eligible node has
 }
 
 // RunState is how far a run got.
@@ -58,6 +64,7 @@ type Run struct {
 	ExitCode  int
 	Keep      time.Duration
 	Overdue   time.Duration // the next run should start within this time; 0: no expectation
+	Caller    string        // the API client that started it
 }
 
 // IsOverdue reports whether the next run should have started by now.
@@ -98,9 +105,10 @@ type Write struct {
 	// After must exceed the record's version, so that a delayed copy of a write cannot undo a later one.
 	// The sender learns it from an Outdated result.
 	After    uint64
-	Run      Run           // StartRun: ID, Attempt, Keep, Overdue. FinishRun: Attempt, State, ExitCode
+	Run      Run           // StartRun: ID, Attempt, Keep, Overdue, Caller. FinishRun: Attempt, State, ExitCode
 	Age      time.Duration // StartRun: how long ago the invocation began
 	Eligible []string
+	Position string // SetEligible
 }
 
 // Check validates a write.
@@ -110,6 +118,10 @@ func (w *Write) Check() error {
 		return fmt.Errorf("unknown record operation %d", w.Op)
 	case len(w.Run.ID) > MaxRunID:
 		return fmt.Errorf("the run ID has %d bytes; the limit is %d", len(w.Run.ID), MaxRunID)
+	case len(w.Run.Caller) > MaxCaller:
+		return fmt.Errorf("the caller's name has %d bytes; the limit is %d", len(w.Run.Caller), MaxCaller)
+	case len(w.Position) > MaxPosition:
+		return fmt.Errorf("the position has %d bytes; the limit is %d", len(w.Position), MaxPosition)
 	case w.Run.Keep < 0 || w.Run.Overdue < 0 || w.Age < 0 || w.Run.Attempt < 0:
 		return errors.New("the durations and the attempt of a run must not be negative")
 	case w.Op == FinishRun && (w.Run.State < Running || w.Run.State > Canceled):
@@ -134,6 +146,7 @@ const (
 	UnknownLead                    // there is nothing to forget
 	NoRoom                         // a limit of records is reached
 	Unsupported                    // Answer.Old have not confirmed that they support records
+	TooEarly                       // StartRun: the run's scheduled time has not come
 )
 
 // Result answers a write.
@@ -144,6 +157,11 @@ type Result struct {
 	Outcome Outcome
 	After   uint64
 	Run     Run
+
+	// TooOld qualifies Covered: the voters no longer know whether the run was executed. Agents of d3755a3 see an
+	// interrupted run, which they do not repeat either.
+	TooOld   bool
+	Position string // SetEligible: as stored
 }
 
 // eligible reports whether the claimant may be granted the lead.
@@ -211,11 +229,21 @@ func (t *Table) put(lead string, record Record, force bool) bool {
 	if t.Records == nil {
 		t.Records = make(map[string]Record)
 	}
-	before := len(pack.Encode(t.Records))
+	before := t.recordBytes()
 	record.Version = t.Writes
 	t.Records[lead] = record
-	size := len(pack.Encode(t.Records))
+	size := t.recordBytes()
 	return force || len(t.Records) <= MaxRecords && (size <= MaxRecordBytes || size <= before)
+}
+
+// recordBytes is the size that counts toward MaxRecordBytes. All voters must refuse the same writes, so it excludes the
+// fields that some of them drop. Those have limits of their own.
+func (t *Table) recordBytes() int {
+	size := len(pack.Encode(t.Records))
+	for _, r := range t.Records {
+		size -= len(pack.Encode([]any{r.Times, r.Position, r.Run.Caller})) - 1 // the array's header is one byte
+	}
+	return size
 }
 
 func (t *Table) edit(c Claim, record Record) (Record, Result) {
@@ -230,8 +258,8 @@ func (t *Table) edit(c Claim, record Record) (Record, Result) {
 	case w.Op == StartRun:
 		return t.startRun(c, record)
 	case w.Op == SetEligible:
-		record.Eligible = slices.Compact(slices.Sorted(slices.Values(w.Eligible)))
-		return record, Result{Outcome: Done}
+		record.Eligible, record.Position = slices.Compact(slices.Sorted(slices.Values(w.Eligible))), w.Position
+		return record, Result{Outcome: Done, Position: w.Position}
 	case known: // the row stays, so that the next token is higher
 		row.Forgotten = true
 		t.Rows[c.Lead] = row
@@ -245,7 +273,7 @@ func (t *Table) startRun(c Claim, record Record) (Record, Result) {
 	asked, last, row := c.Write.Run, t.lastRun(c.Lead, false), t.Rows[c.Lead]
 	run := Run{
 		ID: asked.ID, Node: row.Node, Term: c.Term, Attempt: 1, State: Running, Keep: asked.Keep, Overdue: asked.Overdue,
-		Started: c.Wall, Ended: c.Wall + t.span(row).Milliseconds(),
+		Started: c.Wall, Ended: c.Wall + t.span(row).Milliseconds(), Caller: asked.Caller,
 	}
 	switch covering, covered := t.covering(c, last); {
 	case covering.State == Running: // under this token, so the caller has missed the first answer
@@ -260,6 +288,8 @@ func (t *Table) startRun(c Claim, record Record) (Record, Result) {
 		}
 		kept := record.Past[max(0, len(record.Past)-MaxPastRuns+1):]
 		record.Past = append(slices.Clone(kept), PastRun{Hash: hashName(last.ID), State: last.State})
+		record.Times = record.times(c.Wall)
+		record.Times = record.Times[max(0, len(record.Times)-MaxPastRuns):]
 	}
 	record.Run = run
 	return record, Result{Outcome: Done, Run: run}

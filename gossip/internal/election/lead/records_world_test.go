@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/gossip/internal/base/pack"
 )
 
 // ledger is what the leaders of lead 0 were told about its record.
@@ -136,4 +138,14 @@ func TestRecordsAndOwnLeasesAmongFaults(t *testing.T) {
 	w.run(20 * time.Minute)
 	check(0, w)
 	inHours(c, *worldHours, check)
+}
+
+// Voters of d3755a3 apply the same log, and must reach the limit at the same write.
+func TestRecordSizeIsThatOfEarlierVoters(t *testing.T) {
+	run := Run{ID: "2026-01-01T00:00:00Z", Node: "n1", Term: 7, Caller: "user:root"}
+	table := Table{Records: map[string]Record{"a": {Run: run, Times: []int64{1 << 30, 1 << 31}, Position: "7 1 0/1"}}}
+	oldRun := []any{run.ID, run.Node, run.Term, 0, 0, 0, 0, false, false, 0, 0, 0}
+	if got, want := table.recordBytes(), len(pack.Encode(map[string]any{"a": []any{0, oldRun, nil, nil}})); got != want {
+		t.Errorf("the records count as %d bytes, want %d", got, want)
+	}
 }

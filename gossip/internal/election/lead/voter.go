@@ -57,6 +57,8 @@ type Voter struct {
 	outage      time.Duration            // and for how long it had known no Raft leader then
 	changedAt   time.Duration            // when the members last changed
 	heardAt     map[uint64]time.Duration // when each member's last message arrived
+	clocks      map[string]reading       // of the other members
+	candidates  []Member                 // the voters that Change was last asked for
 }
 
 const keep = 24 // entries beyond the last snapshot
@@ -109,7 +111,7 @@ func empty(now time.Duration) *Voter {
 		log: raft.NewMemoryStorage(), started: now, conf: &pb.ConfState{}, changed: map[string]time.Duration{}, renewed: map[string]bool{},
 		waiting: map[string]map[string]waiter{}, turns: map[string]turn{}, callers: map[uint64]string{},
 		routes: map[route]time.Duration{}, disk: diskWatch{heard: map[uint64]int64{}},
-		levels: map[uint64]uint8{}, heardAt: map[uint64]time.Duration{}, now: now,
+		levels: map[uint64]uint8{}, heardAt: map[uint64]time.Duration{}, clocks: map[string]reading{}, now: now,
 	}
 }
 
