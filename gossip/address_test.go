@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -24,8 +24,8 @@ func TestANodeMoves(t *testing.T) {
 			})
 			mover := nodes[3]
 			for _, host := range []string{"127.0.0.8", "127.0.0.9"} {
-				to := netip.AddrPortFrom(netip.MustParseAddr(host), mover.address().Port())
-				if err := mover.move(to); err != nil {
+				to := netip.AddrPortFrom(netip.MustParseAddr(host), mover.detector.Address().Port())
+				if err := mover.detector.Move(to); err != nil {
 					t.Fatal(err)
 				}
 				if _, err := mover.UpdateTags(t.Context(), map[string]string{"at": host}, nil); err != nil {
@@ -40,7 +40,7 @@ func TestANodeMoves(t *testing.T) {
 					})
 				}
 			}
-			if mover.Info().Advertise != mover.address().String() {
+			if mover.Info().Advertise != mover.detector.Address().String() {
 				t.Errorf("it says that it is at %s", mover.Info().Advertise)
 			}
 			for _, n := range nodes {
@@ -70,28 +70,13 @@ func TestAMovedNodeIsAliveAfterItsFarewell(t *testing.T) {
 		Incarnation: 1, Node: "mute", Addr: []byte{127, 0, 0, 1}, Port: uint16(mute.LocalAddr().(*net.UDPAddr).Port), Vsn: []uint8{1, 5, 2, 0, 0, 0},
 	}))
 	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
-	farewell := n.book.Incarnation("n1") + untold
-	if err := n.move(netip.AddrPortFrom(netip.MustParseAddr("127.0.0.8"), n.address().Port())); err != nil {
+	farewell := n.parts().Table.Incarnation("n1") + swim.Untold
+	if err := n.detector.Move(netip.AddrPortFrom(netip.MustParseAddr("127.0.0.8"), n.detector.Address().Port())); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, func() error {
-		if said := n.book.Incarnation("n1"); said <= farewell {
+		if said := n.parts().Table.Incarnation("n1"); said <= farewell {
 			return fmt.Errorf("it is alive at incarnation %d, and left at %d", said, farewell)
-		}
-		return nil
-	})
-}
-
-// What keeps a node where it is, is an error that it keeps for those who ask.
-func TestTheAddressProblemIsKept(t *testing.T) {
-	n := start(t, quick("n1"))
-	n.noteAddressProblem(errors.New("gone"))
-	if got := n.Info().AddressProblem; got != "gone" {
-		t.Errorf("the problem is %q", got)
-	}
-	eventually(t, func() error { // keepAddress finds none
-		if got := n.Info().AddressProblem; got != "" {
-			return errors.New(got)
 		}
 		return nil
 	})
@@ -100,9 +85,10 @@ func TestTheAddressProblemIsKept(t *testing.T) {
 // early lets the engine take a packet before it makes this node's own entry.
 type early struct {
 	delegate
-	send func()
-	once *sync.Once
-	seen chan struct{}
+	alive memberlist.AliveDelegate
+	send  func()
+	once  *sync.Once
+	seen  chan struct{}
 }
 
 func (e early) NodeMeta(limit int) []byte {
@@ -114,7 +100,7 @@ func (e early) NodeMeta(limit int) []byte {
 }
 
 func (e early) NotifyAlive(m *memberlist.Node) error {
-	err := e.delegate.NotifyAlive(m) // under the engine's lock, so what follows from it comes before anything else
+	err := e.alive.NotifyAlive(m) // under the engine's lock, so what follows from it comes before anything else
 	select {
 	case e.seen <- struct{}{}:
 	default:
@@ -129,7 +115,7 @@ func TestNewsOfAnEarlierLifeAtTheStart(t *testing.T) {
 	c.Bind, c.Advertise, c.Tags = "0.0.0.0", "127.0.0.1", map[string]string{"life": "second"}
 	c.Engine = func(mc *memberlist.Config) {
 		d := mc.Delegate.(delegate)
-		e := early{delegate: d, once: new(sync.Once), seen: make(chan struct{}, 1), send: func() {
+		e := early{delegate: d, alive: mc.Alive, once: new(sync.Once), seen: make(chan struct{}, 1), send: func() {
 			arrive(t, d.n, aliveAt(t, "n2", 7))
 		}}
 		mc.Delegate, mc.Alive = e, e
@@ -147,9 +133,9 @@ func TestNewsOfAnEarlierLifeAtTheStart(t *testing.T) {
 			return nil
 		})
 	}
-	want(n.address())
-	to := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.8"), n.address().Port())
-	if err := n.move(to); err != nil {
+	want(n.detector.Address())
+	to := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.8"), n.detector.Address().Port())
+	if err := n.detector.Move(to); err != nil {
 		t.Fatal(err)
 	}
 	want(to)
@@ -162,12 +148,12 @@ func TestNewsOfAnEarlierLifeAtTheStart(t *testing.T) {
 
 // conflictTeller says what the engine has told of a conflict.
 type conflictTeller struct {
-	delegate
+	memberlist.ConflictDelegate
 	conflicts chan uint16 // the other one's port
 }
 
 func (c conflictTeller) NotifyConflict(existing, other *memberlist.Node) {
-	c.delegate.NotifyConflict(existing, other)
+	c.ConflictDelegate.NotifyConflict(existing, other)
 	c.conflicts <- other.Port
 }
 
@@ -175,7 +161,7 @@ func (c conflictTeller) NotifyConflict(existing, other *memberlist.Node) {
 func TestAMovingNodeIsNoConflict(t *testing.T) {
 	conflicts := make(chan uint16, 1)
 	c := slow("n1")
-	c.Engine = func(mc *memberlist.Config) { mc.Conflict = conflictTeller{mc.Delegate.(delegate), conflicts} }
+	c.Engine = func(mc *memberlist.Config) { mc.Conflict = conflictTeller{mc.Conflict, conflicts} }
 	n := start(t, c)
 	claim := func(port uint16, life uint32) {
 		t.Helper()

@@ -24,17 +24,17 @@ type PeerDigest struct {
 // of the same moment. Failed members are not asked. It pings all of them, or 512 at random of more; what others said last stands with its time. It fails with
 // ErrNoDigest when sync.digest is off, and when ctx ends or the node is closed.
 func (n *Node) AskDigests(ctx context.Context) (own membership.Digest, peers []PeerDigest, err error) {
-	if n.digests == nil {
+	if n.detector.Digests() == nil {
 		return own, nil, ErrNoDigest
 	}
-	ctx, end, err := n.during(ctx)
+	ctx, end, err := n.detector.During(ctx)
 	if err != nil {
 		return own, nil, err
 	}
 	defer end()
-	now, said, err := n.digests.Ask(ctx)
+	now, said, err := n.detector.Digests().Ask(ctx)
 	switch {
-	case n.ctx.Err() != nil: // not all had the time to answer
+	case n.detector.Context().Err() != nil: // not all had the time to answer
 		return own, nil, ErrClosed
 	case err != nil:
 		return own, nil, err

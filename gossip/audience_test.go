@@ -194,7 +194,7 @@ func TestOnlyOurNodesGetOurMessages(t *testing.T) {
 		eventually(t, func() error { return wantCounts(n, 5, 0, 1) })
 	}
 	eventually(t, func() error { // else the newcomer takes n4 over as alive
-		if held := nodes[2].engine.NumMembers(); held != 5 {
+		if held := nodes[2].parts().Memberlist.NumMembers(); held != 5 {
 			return fmt.Errorf("the engine holds %d members", held)
 		}
 		return nil
@@ -222,8 +222,8 @@ func TestAFloodOfOthersMessagesIsBounded(t *testing.T) {
 	n := start(t, slow("n1"))
 	arrive(t, n, aliveAt(t, "plain", 1))
 	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
-	n.mu.Lock() // nothing that is begun comes to its end
-	defer n.mu.Unlock()
+	n.parts().Lock.Lock() // nothing that is begun comes to its end
+	defer n.parts().Lock.Unlock()
 	before := runtime.NumGoroutine()
 	for i := range 5000 {
 		delegate{n}.NotifyMsg(fmt.Append(nil, "news ", i))
@@ -278,8 +278,8 @@ func TestVouchingLeavesAPlainMemberPlain(t *testing.T) {
 	if _, err := n.Join(t.Context(), []string{addr}); err != nil {
 		t.Fatal(err)
 	}
-	n.tap.Vouch(netip.MustParseAddrPort(addr))
-	if !(verbs{n}).Plain(netip.MustParseAddrPort(addr)) {
+	n.parts().Tap.Vouch(netip.MustParseAddrPort(addr))
+	if !n.detector.Plain(netip.MustParseAddrPort(addr)) {
 		t.Error("the plain member would receive our messages")
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/inbox"
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -67,7 +67,7 @@ func believing(t *testing.T) *Node {
 func TestEngineTakesAliveForms(t *testing.T) {
 	n := believing(t)
 	holds := func(name string) bool {
-		return slices.ContainsFunc(n.engine.Members(), func(m *memberlist.Node) bool { return m.Name == name })
+		return slices.ContainsFunc(n.parts().Memberlist.Members(), func(m *memberlist.Node) bool { return m.Name == name })
 	}
 	for i, f := range aliveForms {
 		arrive(t, n, aliveForm(t, fmt.Sprint("s", i), 1, f.edit))
@@ -103,7 +103,7 @@ func TestRefusedAliveIsNotBelieved(t *testing.T) {
 			var node string
 			forged := aliveForm(t, "s", math.MaxUint32, func(a *aliveBody) { f.edit(a); node = a.Node })
 			arrive(t, n, forged)
-			n.drain()
+			n.detector.Drain()
 			m, _ := n.View().Member("s")
 			if believed := m.Incarnation == math.MaxUint32; node == "s" && believed != f.held {
 				t.Errorf("it is held at incarnation %d; believed: %v, want %v", m.Incarnation, believed, f.held)
@@ -130,8 +130,8 @@ func TestAliveFromANetworkThatIsNotAllowedIsNotBelieved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(netip.MustParseAddrPort(tt.from)), Timestamp: time.Now()})
-		n.drain()
+		n.parts().Tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(netip.MustParseAddrPort(tt.from)), Timestamp: time.Now()})
+		n.detector.Drain()
 		if m, _ := n.View().Member("s"); m.Incarnation != tt.want {
 			t.Errorf("after %d from %s it is held at incarnation %d, want %d", tt.inc, tt.from, m.Incarnation, tt.want)
 		}
@@ -147,7 +147,7 @@ func TestBookBoundsNamesThatNeverJoin(t *testing.T) {
 	refused := 0
 	for i := range 100 {
 		m := &memberlist.Node{Name: fmt.Sprintf("s%d", i), Addr: []byte{127, 0, 0, 1}, Port: 9, PMin: 1, PMax: 5, PCur: 2}
-		if (delegate{n}).NotifyAlive(m) != nil {
+		if n.parts().Delegate.NotifyAlive(m) != nil {
 			refused++
 		}
 	}
@@ -162,7 +162,7 @@ func TestBookBoundsNamesThatNeverJoin(t *testing.T) {
 // Forged in one packet, it once made the crash of a member look like a leave to the node that got it.
 func TestRefusedAliveDoesNotHideACrash(t *testing.T) {
 	nodes := cluster(t, 4, nil)
-	victim := nodes[3].address()
+	victim := nodes[3].detector.Address()
 	arrive(t, nodes[0], engineMessage(t, wire.Alive, aliveBody{Incarnation: math.MaxUint32, Node: "n4", Addr: victim.Addr().AsSlice(), Port: victim.Port()}))
 	if err := nodes[3].Close(); err != nil {
 		t.Fatal(err)
@@ -187,12 +187,12 @@ func TestEchoesDoNotCrowdOutAccusations(t *testing.T) {
 	arrive(t, n, aliveAt(t, "s", 1))
 	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
 	echo, accusation := packetOf(t, n, aliveAt(t, "s", 1)), packetOf(t, n, suspectAt(t, "s", "n2", 1))
-	n.mu.Lock()
-	for range inbox.Most {
-		n.tap.Inbound(echo)
+	n.parts().Lock.Lock()
+	for range swim.MaxOffered {
+		n.parts().Tap.Inbound(echo)
 	}
-	n.tap.Inbound(accusation)
-	n.mu.Unlock()
+	n.parts().Tap.Inbound(accusation)
+	n.parts().Lock.Unlock()
 	if err := wantState(n, "s", membership.Suspect); err != nil {
 		t.Error(err)
 	}
@@ -204,14 +204,14 @@ func TestDroppedRefutationCountsWhenRepeated(t *testing.T) {
 	arrive(t, n, aliveAt(t, "s", 1))
 	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
 	refutation := packetOf(t, n, aliveAt(t, "s", 2))
-	n.mu.Lock()
-	for range inbox.Most {
-		n.inbox.Put(membership.Tick{})
+	n.parts().Lock.Lock()
+	for range swim.MaxOffered {
+		n.detector.Tell(membership.Tick{})
 	}
-	n.tap.Inbound(refutation)
-	n.mu.Unlock()
-	n.drain()
-	n.tap.Inbound(refutation)
+	n.parts().Tap.Inbound(refutation)
+	n.parts().Lock.Unlock()
+	n.detector.Drain()
+	n.parts().Tap.Inbound(refutation)
 	if m, _ := n.View().Member("s"); m.Incarnation != 2 {
 		t.Errorf("it is held at incarnation %d, want 2", m.Incarnation)
 	}
@@ -219,14 +219,16 @@ func TestDroppedRefutationCountsWhenRepeated(t *testing.T) {
 
 // The engine names no incarnation. When its word makes the core begin anew with a member, an echo tells it again.
 func TestEchoAfterTheEnginesWord(t *testing.T) {
-	for name, notify := range map[string]func(delegate, *memberlist.Node){"joined": delegate.NotifyJoin, "updated": delegate.NotifyUpdate} {
+	for name, notify := range map[string]func(memberlist.EventDelegate, *memberlist.Node){
+		"joined": memberlist.EventDelegate.NotifyJoin, "updated": memberlist.EventDelegate.NotifyUpdate,
+	} {
 		n, s := believing(t), &memberlist.Node{Name: "s", Addr: net.IP{127, 0, 0, 1}, Port: 9}
-		delegate{n}.NotifyJoin(s)
+		n.parts().Delegate.NotifyJoin(s)
 		echo := packetOf(t, n, aliveForm(t, "s", 5, func(*aliveBody) {}))
-		n.tap.Inbound(echo)
-		n.inbox.Put(membership.EngineFailed{Name: "s"}) // for the core alone, as by a verdict
-		notify(delegate{n}, s)
-		n.tap.Inbound(echo)
+		n.parts().Tap.Inbound(echo)
+		n.detector.Tell(membership.EngineFailed{Name: "s"}) // for the core alone, as by a verdict
+		notify(n.parts().Delegate, s)
+		n.parts().Tap.Inbound(echo)
 		if m, _ := n.View().Member("s"); m.State != membership.Alive || m.Incarnation != 5 {
 			t.Errorf("%s: it is %v at incarnation %d, want alive at 5", name, m.State, m.Incarnation)
 		}

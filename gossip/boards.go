@@ -89,9 +89,9 @@ func (n *Node) Clear(key string) error {
 
 // write changes this node's board.
 func (n *Node) write(key string, change func() error) error {
-	err := n.begin()
+	err := n.detector.Begin()
 	if err == nil {
-		defer n.ops.Done()
+		defer n.detector.End()
 		err = change()
 	}
 	if err != nil {
@@ -126,7 +126,7 @@ func (n *Node) RecallBoard(saved []byte) error {
 // it returns the names of those that have not said so, sorted, with an error. Older versions of this program, which have no boards, never do; members that
 // are plain memberlists are not asked. It fails with ErrLeft and ErrClosed as well.
 func (n *Node) AwaitBoard(ctx context.Context) (silent []string, err error) {
-	ctx, end, err := n.during(ctx)
+	ctx, end, err := n.detector.During(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("wait until all members have this node's gossiped state: %w", err)
 	}

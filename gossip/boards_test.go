@@ -72,7 +72,7 @@ func TestBoardAfterARestart(t *testing.T) {
 		t.Run(fmt.Sprintf("kept=%v", kept), func(t *testing.T) {
 			other := start(t, quick("other"))
 			first := start(t, quick("n"))
-			if _, err := first.Join(t.Context(), []string{other.address().String()}); err != nil {
+			if _, err := first.Join(t.Context(), []string{other.detector.Address().String()}); err != nil {
 				t.Fatal(err)
 			}
 			for _, key := range []string{"web", "db"} {
@@ -95,7 +95,7 @@ func TestBoardAfterARestart(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if _, err := second.Join(t.Context(), []string{other.address().String()}); err != nil {
+			if _, err := second.Join(t.Context(), []string{other.detector.Address().String()}); err != nil {
 				t.Fatal(err)
 			}
 			eventually(t, func() error {
@@ -133,13 +133,13 @@ func TestAwaitBoard(t *testing.T) {
 		nodes = append(nodes, start(t, c))
 	}
 	for _, n := range nodes[1:] {
-		if _, err := n.Join(t.Context(), []string{nodes[0].address().String()}); err != nil {
+		if _, err := n.Join(t.Context(), []string{nodes[0].detector.Address().String()}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	eventually(t, func() error {
-		if len(nodes[0].heldOthers()) != 2 {
-			return fmt.Errorf("%d others", len(nodes[0].heldOthers()))
+		if len(nodes[0].detector.Others()) != 2 {
+			return fmt.Errorf("%d others", len(nodes[0].detector.Others()))
 		}
 		return nil
 	})
@@ -188,7 +188,7 @@ func TestBoardsBesideAnotherProgram(t *testing.T) {
 			eventually(t, func() error { return sees(nodes[(i+1)%2], nodes[i%2].cfg.Name, state) })
 		}
 		eventually(t, func() error {
-			if pending := nodes[0].outbox.Waiting() + nodes[1].outbox.Waiting(); pending > 0 {
+			if pending := nodes[0].parts().Outbox.Waiting() + nodes[1].parts().Outbox.Waiting(); pending > 0 {
 				return fmt.Errorf("%d messages wait to be gossiped", pending)
 			}
 			return nil

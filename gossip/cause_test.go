@@ -81,12 +81,12 @@ func arrive(t testing.TB, n *Node, messages ...[]byte) {
 			t.Fatal(err)
 		}
 		p := &memberlist.Packet{Buf: buf, From: silentAt, Timestamp: time.Now()}
-		if p = n.tap.Inbound(p); p != nil {
+		if p = n.parts().Tap.Inbound(p); p != nil {
 			packets = append(packets, p)
 		}
 	}
 	for _, p := range packets {
-		n.tap.Inject(p)
+		n.parts().Tap.Inject(p)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // Store is a part of a node's state that should survive a restart. Persist the result of Save under Name, unless it is
@@ -61,7 +62,8 @@ func (n *Node) dispatch(l *wire.Letter) {
 	}
 }
 
-func (n *Node) viewChanged() {
+func (n *Node) memberChanged(change membership.Change) {
+	n.events.Append(Event{Change: change})
 	for _, c := range n.components {
 		if c.OnView != nil {
 			c.OnView()
@@ -85,9 +87,9 @@ func (n *Node) awake() {
 	}
 }
 
-func (v verbs) Probed(member string, rtt time.Duration, answered bool) {
-	for i := range v.n.components {
-		if f := v.n.components[i].OnProbe; f != nil {
+func (n *Node) probed(member string, rtt time.Duration, answered bool) {
+	for i := range n.components {
+		if f := n.components[i].OnProbe; f != nil {
 			f(member, rtt, answered)
 		}
 	}

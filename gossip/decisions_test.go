@@ -14,7 +14,7 @@ import (
 
 // engineHolds says whether the engine holds the member, alive or suspect: which of the two it tells nobody.
 func engineHolds(n *Node, name string) bool {
-	return slices.ContainsFunc(n.engine.Members(), func(m *memberlist.Node) bool { return m.Name == name })
+	return slices.ContainsFunc(n.parts().Memberlist.Members(), func(m *memberlist.Node) bool { return m.Name == name })
 }
 
 func viewHolds(n *Node, name string) bool {

@@ -31,7 +31,7 @@ func payloadNode(t *testing.T, name string, say func() []byte, join *Node) *memb
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = m.Shutdown() })
-	if _, err := m.Join([]string{join.address().String()}); err != nil {
+	if _, err := m.Join([]string{join.detector.Address().String()}); err != nil {
 		t.Fatal(err)
 	}
 	return m

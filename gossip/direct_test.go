@@ -49,9 +49,9 @@ func TestSentDirectly(t *testing.T) {
 				{membership.EntryAccused, membership.Summon{Subject: "n3", Incarnation: subject.Incarnation + 200, To: to}},
 				{membership.EntryTestified, membership.Testify{Findings: membership.Findings{Subject: "n3", Incarnation: subject.Incarnation + 300, Witnesses: []string{"n1"}, Before: -1, Asker: "n1"}, To: to}},
 			} {
-				n.mu.Lock()
-				n.carryOut(send.effect)
-				n.mu.Unlock()
+				n.parts().Lock.Lock()
+				n.parts().Apply(send.effect)
+				n.parts().Lock.Unlock()
 				eventually(t, func() error {
 					journal := nodes[1].Journal("n3")
 					if !slices.ContainsFunc(journal, func(e membership.Entry) bool {

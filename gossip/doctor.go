@@ -9,8 +9,6 @@ import (
 
 	"heartbeat/gossip/internal/doctor"
 	"heartbeat/gossip/transport"
-	"heartbeat/gossip/wire"
-	"heartbeat/membership"
 )
 
 // Finding is the outcome of one check of Diagnose.
@@ -69,15 +67,4 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	}
 	findings := doctor.Run(ctx, host)
 	return findings, ctx.Err()
-}
-
-func (v verbs) Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup) {
-	if v.n.running.Load() {
-		v.n.doctor.Respond(from, seqNo, request)
-	}
-}
-
-func (v verbs) PingTCP(ctx context.Context, name string, addr netip.AddrPort) bool {
-	deadline, _ := ctx.Deadline()
-	return v.n.probes.AnswersStream(ctx, membership.Member{Name: name, Addr: addr}, deadline)
 }

@@ -4,13 +4,14 @@ import (
 	"errors"
 
 	"heartbeat/gossip/internal/keyring"
+	"heartbeat/gossip/internal/swim"
 )
 
 var (
 	// ErrClosed: the node is closed; nothing more can be done with it.
-	ErrClosed = errors.New("the node is closed")
+	ErrClosed = swim.ErrClosed
 	// ErrLeft: the node has left its cluster; it can only be closed and started anew.
-	ErrLeft = errors.New("the node has left the cluster")
+	ErrLeft = swim.ErrLeft
 	// ErrNoSuchMember: no member of that name is known here.
 	ErrNoSuchMember = errors.New("no such member")
 	// ErrNotFailed: only failed (or left) members can be forced out.

@@ -66,14 +66,15 @@ type ServiceChange struct {
 }
 
 // tellWatchers gives events that are not about members a place among those that are, and returns the number of the last.
-func (n *Node) tellWatchers(events ...Event) uint64 {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	now := time.Now()
-	for _, ev := range events {
-		ev.Change.At = now
-		n.core.CountChange()
-		n.events.Append(ev)
-	}
-	return n.core.View(now).Changes()
+func (n *Node) tellWatchers(events ...Event) (last uint64) {
+	n.detector.Sequence(func(c *membership.Core) {
+		now := time.Now()
+		for _, ev := range events {
+			ev.Change.At = now
+			c.CountChange()
+			n.events.Append(ev)
+		}
+		last = c.View(now).Changes()
+	})
+	return last
 }

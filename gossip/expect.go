@@ -38,7 +38,7 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 	last := &lastRun{members: slices.Clone(members), asOf: asOf}
 	n.expected.Store(last)
 	finished := make(chan struct{})
-	n.goOn(func(ctx context.Context) {
+	n.detector.Go(func(ctx context.Context) {
 		for events := n.Watch(0); n.View().Count(membership.Alive) < 2; {
 			if _, err := events.Next(ctx); err != nil {
 				return
@@ -60,18 +60,18 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 // restore adds records to the view, and reports whether there were any.
 func (n *Node) restore(records []membership.Record) bool {
 	for _, r := range records {
-		n.inbox.Put(r)
+		n.detector.Tell(r)
 	}
-	n.drain()
+	n.detector.Drain()
 	return len(records) > 0
 }
 
 // shareRecords follows a restore. Gossip does not carry records, and nodes that stopped at different times have
 // different ones.
 func (n *Node) shareRecords() {
-	n.goOn(func(context.Context) {
-		for _, peer := range random.Some(n.heldOthers(), sharePeers) {
-			_ = n.exchange(peer.Addr.String()) // the periodic exchange makes up for a failed one
+	n.detector.Go(func(context.Context) {
+		for _, peer := range random.Some(n.detector.Others(), sharePeers) {
+			_ = n.detector.Exchange(peer.Addr) // the periodic exchange makes up for a failed one
 		}
 	})
 }
@@ -89,7 +89,7 @@ func (n *Node) unseen() (names []string) {
 	for _, m := range last.members {
 		known, ok := view.Member(m.Name)
 		gone := known.State == membership.Failed || known.State == membership.Left && !known.ForcedOut
-		if !ok && absent[m.Name] || gone && known.Since.Before(n.started) {
+		if !ok && absent[m.Name] || gone && known.Since.Before(n.detector.Started()) {
 			names = append(names, m.Name)
 		}
 	}
@@ -100,7 +100,7 @@ func (n *Node) unseen() (names []string) {
 // of services would be wrong then.
 func (n *Node) awaitsCluster() bool {
 	last := n.expected.Load()
-	if last == nil || time.Since(n.started) > returnProbes*n.cfg.ProbeInterval || n.View().Len() > 1 {
+	if last == nil || time.Since(n.detector.Started()) > returnProbes*n.cfg.ProbeInterval || n.View().Len() > 1 {
 		return false
 	}
 	return !n.outdated(last) &&
@@ -121,11 +121,9 @@ func (n *Node) absent() (absent []membership.Record) {
 	view := n.View()
 	sameCluster := view.Count(membership.Alive) == 1
 	pruned := map[string]bool{}
-	n.mu.Lock()
-	for _, r := range n.core.Records(time.Now()) {
+	for _, r := range n.detector.Records() {
 		pruned[r.Name] = r.Pruned
 	}
-	n.mu.Unlock()
 	for _, m := range last.members {
 		known, ok := view.Member(m.Name)
 		sameCluster = sameCluster || ok && !known.Local

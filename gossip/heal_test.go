@@ -285,7 +285,7 @@ func TestBusySeedIsAskedAgainQuietly(t *testing.T) {
 
 func TestSeedsAreRemembered(t *testing.T) {
 	n := start(t, quick("n1"))
-	seeds := n.healer.Seeds
+	seeds := n.parts().Healer.Seeds
 	other := start(t, quick("n2"))
 	if _, err := n.Join(t.Context(), []string{"127.0.0.1:1"}); err == nil || len(seeds()) != 0 {
 		t.Errorf("%v: %v is remembered of a join that failed", err, seeds())
@@ -327,7 +327,7 @@ func TestLoneNodeWithoutAnAddressIsFetched(t *testing.T) {
 	for _, n := range nodes {
 		eventually(t, func() error {
 			for _, other := range nodes {
-				if m, _ := n.View().Member(other.Self().Name); m.State != membership.Alive || m.Addr != other.address() {
+				if m, _ := n.View().Member(other.Self().Name); m.State != membership.Alive || m.Addr != other.detector.Address() {
 					return fmt.Errorf("%s holds %s %v at %v", n.Self().Name, m.Name, m.State, m.Addr)
 				}
 			}

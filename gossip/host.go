@@ -6,27 +6,27 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
 // componentHost implements component.Host, and the transport of the gossiped state that Host offers.
-type componentHost struct{ verbs }
+type componentHost struct {
+	*swim.Detector
+	n *Node
+}
 
-func (h componentHost) Name() string                           { return h.n.cfg.Name }
-func (h componentHost) Started() time.Time                     { return h.n.started }
-func (h componentHost) Logger() zerolog.Logger                 { return h.n.log }
-func (h componentHost) Lives(names []string) map[string]uint32 { return h.n.book.Lives(names) }
-func (h componentHost) Reborn() uint64                         { return h.n.book.Reborn() }
-func (h componentHost) About() []byte                          { return h.n.about() }
-func (h componentHost) Slots() *boards.Snapshot                { return h.n.boards.Snapshot() }
-func (h componentHost) Incomplete() bool                       { return h.n.boards.Incomplete() || h.n.awaitsCluster() }
+func (h componentHost) Name() string            { return h.n.cfg.Name }
+func (h componentHost) Logger() zerolog.Logger  { return h.n.cfg.Logger }
+func (h componentHost) About() []byte           { return h.n.about() }
+func (h componentHost) Slots() *boards.Snapshot { return h.n.boards.Snapshot() }
+func (h componentHost) Incomplete() bool        { return h.n.boards.Incomplete() || h.n.awaitsCluster() }
 
 func (h componentHost) Post(key string, kind uint8, body []byte) error {
 	if body == nil {
@@ -41,9 +41,9 @@ func (h componentHost) PostSummary(summary []byte) {
 }
 
 func (h componentHost) Emit(e component.Event) {
-	h.n.mu.Lock() // orders it among the numbered events
-	defer h.n.mu.Unlock()
-	h.n.optIn.Append(Event{ID: h.n.events.Last(), Change: membership.Change{At: time.Now()}, Detail: &e})
+	h.Sequence(func(*membership.Core) {
+		h.n.optIn.Append(Event{ID: h.n.events.Last(), Change: membership.Change{At: time.Now()}, Detail: &e})
+	})
 }
 
 // Unicast uses a packet if the message fits into one, and otherwise a stream.
@@ -71,7 +71,7 @@ func (h componentHost) addressed(to string, topic uint8, body []byte) (membershi
 	}
 	message, err := wire.Encode(&wire.Letter{About: topic, From: h.n.cfg.Name, Body: body})
 	if err != nil {
-		h.n.log.Debug().Err(err).Str("member", to).Msg("a message was not sent")
+		h.n.cfg.Logger.Debug().Err(err).Str("member", to).Msg("a message was not sent")
 		return m, nil
 	}
 	return m, message
@@ -79,32 +79,8 @@ func (h componentHost) addressed(to string, topic uint8, body []byte) (membershi
 
 func (h componentHost) stream(m membership.Member, message []byte) {
 	if err := h.SendOnStream(m, message); err != nil {
-		h.n.log.Debug().Err(err).Str("member", m.Name).Msg("a message was not sent; it is sent again when it is needed")
+		h.n.cfg.Logger.Debug().Err(err).Str("member", m.Name).Msg("a message was not sent; it is sent again when it is needed")
 	}
-}
-
-func (h componentHost) Ping(ctx context.Context, m membership.Member, timeout time.Duration) (time.Duration, bool) {
-	return h.n.probes.Ping(ctx, m, timeout)
-}
-
-func (h componentHost) PingVia(ctx context.Context, m membership.Member, via []netip.AddrPort, d time.Duration) bool {
-	return h.n.probes.PingVia(ctx, m, via, d)
-}
-
-func (h componentHost) PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool {
-	return h.n.probes.AnswersStream(ctx, m, time.Now().Add(timeout))
-}
-
-func (h componentHost) LastHeard(m membership.Member) time.Time {
-	return h.n.tap.LastHeard(m.Name, m.Addr)
-}
-
-func (h componentHost) Refused(m membership.Member, since time.Time) bool {
-	return h.n.tap.RefusedBy(m.Addr, since)
-}
-
-func (h componentHost) SendOnStream(to membership.Member, message []byte) error {
-	return h.n.engine.SendReliable(&memberlist.Node{Name: to.Name, Addr: to.Addr.Addr().AsSlice(), Port: to.Addr.Port()}, message)
 }
 
 // Connect goes by the node's transport when that is a caller's, over which there may be another network than that of this machine.
@@ -114,7 +90,7 @@ func (h componentHost) Connect(ctx context.Context, addr netip.AddrPort, patienc
 	if h.n.sockets != nil {
 		conn, err = (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", addr.String())
 	} else {
-		conn, err = h.n.transport.DialTimeout(addr.String(), patience)
+		conn, err = h.n.cfg.Transport.DialTimeout(addr.String(), patience)
 	}
 	if err == nil {
 		_ = conn.Close()

@@ -3,7 +3,7 @@ package gossip
 import (
 	"testing"
 
-	"heartbeat/gossip/internal/swim/inbox"
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -24,22 +24,22 @@ func TestOrdersFromTheNetworkAreBounded(t *testing.T) {
 		}
 		delegate{n}.NotifyMsg(buf)
 	}
-	n.mu.Lock() // nothing is carried out
-	for id := range uint64(inbox.Most + 100) {
+	n.parts().Lock.Lock() // nothing is carried out
+	for id := range uint64(swim.MaxOffered + 100) {
 		order("stranger", id+1)
 	}
 	order("s", 1<<40)
-	dropped := n.inbox.Dropped()
-	n.mu.Unlock()
+	n.parts().Lock.Unlock()
+	dropped := n.Stats().DroppedInputs
 	if dropped < 50 {
-		t.Errorf("%d of %d orders were dropped", dropped, inbox.Most+101)
+		t.Errorf("%d of %d orders were dropped", dropped, swim.MaxOffered+101)
 	}
-	n.drain()
+	n.detector.Drain()
 	if err := wantState(n, "s", membership.Failed); err != nil {
 		t.Errorf("an order that found no room: %v", err)
 	}
 	order("s", 1<<40)
-	n.drain()
+	n.detector.Drain()
 	if err := wantState(n, "s", membership.Left); err != nil {
 		t.Errorf("the order's next copy: %v", err)
 	}

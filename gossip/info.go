@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"net"
+	"strconv"
 	"time"
 
 	"heartbeat/gossip/internal/boards"
@@ -45,26 +47,30 @@ func (n *Node) Info() Info {
 	for _, s := range []membership.State{membership.Alive, membership.Suspect, membership.Failed, membership.Left} {
 		counts[s] = view.Count(s)
 	}
+	bind := "(given transport)"
+	if n.sockets != nil {
+		bind = net.JoinHostPort(n.cfg.Bind, strconv.Itoa(n.cfg.Port))
+	}
 	info := Info{
 		Name:              n.cfg.Name,
 		Cluster:           n.cfg.Cluster,
 		Profile:           n.cfg.Profile,
 		Detector:          n.cfg.Detector,
-		Bind:              n.own.bind,
+		Bind:              bind,
 		Advertise:         view.Self().Addr.String(),
 		Epoch:             n.epoch,
-		Started:           n.started,
+		Started:           n.detector.Started(),
 		Condition:         view.Condition(),
-		HealthScore:       n.engine.GetHealthScore(),
+		HealthScore:       n.detector.Health(),
 		Members:           counts,
 		Encrypted:         n.cfg.Keyring != nil,
-		Left:              n.left.Load(),
-		AddressProblem:    n.addressProblem(),
-		PendingBroadcasts: n.outbox.Orders(),
+		Left:              n.detector.Left(),
+		AddressProblem:    n.detector.AddressProblem(),
+		PendingBroadcasts: n.detector.PendingOrders(),
 		ViewVersion:       view.Version(),
 	}
-	if own, ok := n.digests.Own(); ok {
-		counts := n.digests.Counts()
+	if own, ok := n.detector.Digests().Own(); ok {
+		counts := n.detector.Digests().Counts()
 		info.Digest, info.LastAgreed, info.LastDiffered = &own, counts.LastAgree, counts.LastDiffer
 	}
 	return info
@@ -148,20 +154,13 @@ type HealStats struct {
 
 // Stats returns the node's counters.
 func (n *Node) Stats() Stats {
-	s := Stats{Tap: n.tap.Stats(), DroppedInputs: n.inbox.Dropped(), Events: n.events.Last()}
-	s.Heal = HealStats(n.healer.Stats())
-	s.UserPackets, s.DirectPackets = n.outbox.Sent()
-	if n.sockets != nil {
-		s.Transport = n.sockets.Stats()
+	d := n.detector.Stats()
+	return Stats{
+		Transport: d.Transport, Tap: d.Tap, DroppedInputs: d.DroppedInputs, UserPackets: d.UserPackets,
+		DirectPackets: d.DirectPackets, IgnoredMembers: d.IgnoredMembers, Verdicts: d.Verdicts, Heard: d.Heard,
+		Heal: HealStats(d.Heal), Digest: DigestCounts(n.detector.Digests().Counts()), Boards: toBoardStats(n.boards.Stats()),
+		Events: n.events.Last(), ServiceChanges: n.services().Counts(),
 	}
-	s.Digest = DigestCounts(n.digests.Counts())
-	s.ServiceChanges = n.services().Counts()
-	s.Boards = toBoardStats(n.boards.Stats())
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	s.Verdicts, s.Heard = n.core.Tally(), n.core.Counts()
-	s.IgnoredMembers = n.core.Ignored() + n.book.Refused()
-	return s
 }
 
 func toBoardStats(of boards.Stats) BoardStats {

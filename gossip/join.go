@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/internal/swim"
 )
 
 // maxDials bounds the seeds that are tried at the same time.
@@ -52,26 +52,26 @@ type JoinResult struct {
 // After a success the seeds are remembered, but for those that can never be one: the node returns to them when
 // members are failed (see Config.HealInterval). A seed that has too much to do is asked again, quietly.
 func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return JoinResult{}, err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	if len(seeds) == 0 {
 		return JoinResult{}, errors.New("no seed is given")
 	}
-	_ = n.followMachine() // the network may have come up since; keepAddress tells what is wrong
+	_ = n.detector.FollowHost() // the network may have come up since; Info.AddressProblem reports a failure
 	result, self := n.joinThrough(ctx, seeds, n.defaultPort())
 	if len(result.Joined) == 0 && n.defaultPort() != DefaultPort {
 		result = n.joinAtDefaultPort(ctx, seeds, result)
 	}
-	if len(result.Joined) > 0 && n.book.Held() == 1 { // an address in front of this node, such as that of a service, has led back to it
+	if len(result.Joined) > 0 && n.detector.Held() == 1 { // an address in front of this node, such as that of a service, has led back to it
 		result.Joined, self = nil, true
 	}
 	if err := ctx.Err(); err != nil && len(result.Joined) == 0 {
 		return result, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
 	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
-		n.healer.AddSeeds(slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { _, err := ParseSeed(seed, DefaultPort); return err != nil }))
+		n.detector.AddSeeds(slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { _, err := ParseSeed(seed, DefaultPort); return err != nil }))
 		return result, nil
 	}
 	errs := make([]error, len(result.Failed))
@@ -100,11 +100,11 @@ func (n *Node) joinAtDefaultPort(ctx context.Context, seeds []string, first Join
 	seeds = slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool {
 		s, err := ParseSeed(seed, 0)
 		return err != nil || s.SRV || s.Port != 0 ||
-			slices.ContainsFunc(first.Failed, func(f *SeedError) bool { return f.Seed == seed && peers.RefusalOf(f.Err) != peers.NobodyThere })
+			slices.ContainsFunc(first.Failed, func(f *SeedError) bool { return f.Seed == seed && !swim.NobodyThere(f.Err) })
 	})
 	second, _ := n.joinThrough(ctx, seeds, DefaultPort)
 	if len(second.Joined) > 0 {
-		n.own.atDefaultPort.Store(true)
+		n.ownPort.Store(false)
 	} else if len(first.Failed) == 0 { // a node that is its own seed, the first of its cluster
 		return first
 	}
@@ -162,9 +162,7 @@ func (n *Node) tryTargets(ctx context.Context, targets []*SeedError) []*SeedErro
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	for _, t := range targets {
-		n.ops.Add(1) // the caller holds one already, so Close still waits
-		go func() {
-			defer n.ops.Done()
+		n.detector.Fork(func() {
 			select {
 			case slots <- struct{}{}:
 				defer func() { <-slots }()
@@ -179,7 +177,7 @@ func (n *Node) tryTargets(ctx context.Context, targets []*SeedError) []*SeedErro
 				t.Err = context.Cause(ctx)
 			}
 			outcomes <- t
-		}()
+		})
 	}
 	var known []*SeedError
 	var enough <-chan time.Time
@@ -215,10 +213,8 @@ const (
 func (n *Node) joinPatiently(ctx context.Context, addr string) error {
 	wait := crowdedWait
 	for try := 1; ; try++ {
-		n.exchanges.Add(1)
 		n.boards.Joining()
-		_, err := n.engine.Join([]string{addr})
-		n.exchanges.Add(-1)
+		err := n.detector.Join(addr)
 		if err == nil {
 			if seed, err := netip.ParseAddrPort(addr); err == nil {
 				n.boards.AskForAll(seed)
@@ -232,7 +228,7 @@ func (n *Node) joinPatiently(ctx context.Context, addr string) error {
 		case <-time.After(wait/2 + rand.N(wait)):
 		case <-ctx.Done():
 			return joinError(err)
-		case <-n.ctx.Done():
+		case <-n.detector.Context().Done():
 			return joinError(err)
 		}
 		wait *= 2
@@ -257,10 +253,7 @@ func joinError(err error) error {
 	if i := strings.Index(text, ErrNameConflict.Error()); i >= 0 {
 		return fmt.Errorf("%w%s", ErrNameConflict, strings.TrimRight(text[i+len(ErrNameConflict.Error()):], "\n "))
 	}
-	if explained := peers.Explain(err); explained != nil {
-		return explained
-	}
-	return errors.New(strings.Join(strings.Fields(text), " "))
+	return swim.Explain(err)
 }
 
 // Bounds of the wait between two attempts of JoinUntil.
@@ -292,7 +285,7 @@ func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attemp
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return result, fmt.Errorf("gave up joining after %d attempts: %w; the last error was: %w", attempt, context.Cause(ctx), err)
-		case <-n.ctx.Done():
+		case <-n.detector.Context().Done():
 			return result, ErrClosed
 		}
 	}
@@ -313,5 +306,5 @@ func joinWait(attempt int, err error) time.Duration {
 // onlyOtherPrograms says whether another program has answered at each of the seeds.
 func onlyOtherPrograms(err error) bool {
 	all, ok := err.(interface{ Unwrap() []error }) // as Join returns it
-	return ok && !slices.ContainsFunc(all.Unwrap(), func(e error) bool { return peers.RefusalOf(e) != peers.AnotherProgram })
+	return ok && !slices.ContainsFunc(all.Unwrap(), func(e error) bool { return !swim.AnotherProgram(e) })
 }

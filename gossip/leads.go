@@ -52,7 +52,7 @@ func (n *Node) SetVoters(ctx context.Context, names ...string) error {
 }
 
 func (n *Node) arrange(ctx context.Context, wish lead.Reconfiguration) error {
-	ctx, end, err := n.during(ctx)
+	ctx, end, err := n.detector.During(ctx)
 	if err != nil {
 		return err
 	}

@@ -22,15 +22,15 @@ func TestSuspectIsHeard(t *testing.T) {
 	n := nodes[0]
 	m, _ := n.View().Member("n4")
 	send := func(buf []byte) {
-		n.tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(m.Addr), Timestamp: time.Now()})
+		n.parts().Tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(m.Addr), Timestamp: time.Now()})
 	}
 	ack, err := wire.Wrap(wire.EncodeAck(1), n.cfg.Cluster, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	send(ack)
-	n.inbox.Put(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: "n2", Source: membership.SourceInbound})
-	n.drain()
+	n.detector.Tell(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: "n2", Source: membership.SourceInbound})
+	n.detector.Drain()
 	if !slices.ContainsFunc(n.Journal("n4"), func(e membership.Entry) bool { return e.Kind == membership.EntryHeard }) {
 		t.Errorf("its packet before the accusation is forgotten: %v", n.Journal("n4"))
 	}
@@ -64,8 +64,8 @@ func TestRenamedMemberIsNotHeard(t *testing.T) {
 				arrive(t, n, aliveAt(t, "new", 1))
 				eventually(t, func() error { return wantState(n, "new", membership.Alive) })
 			}
-			n.inbox.Put(membership.Accused{Subject: "old", Incarnation: 1, Accuser: "n1", Source: membership.SourceOutbound})
-			n.drain()
+			n.detector.Tell(membership.Accused{Subject: "old", Incarnation: 1, Accuser: "n1", Source: membership.SourceOutbound})
+			n.detector.Drain()
 			if err := wantState(n, "old", membership.Suspect); err != nil {
 				t.Fatal(err)
 			}
@@ -73,7 +73,7 @@ func TestRenamedMemberIsNotHeard(t *testing.T) {
 				arrive(t, n, aliveAt(t, "new", 1))
 			}
 			arrive(t, n, wire.EncodeAck(1))
-			n.drain()
+			n.detector.Drain()
 			for _, e := range n.Journal("old") {
 				if e.Kind == membership.EntryHeard && e.By != "" {
 					t.Errorf("it is heard: %+v", e)
@@ -92,7 +92,7 @@ func TestRenamedMemberFails(t *testing.T) {
 	crashed := time.Now()
 	c := quick("renamed")
 	judging(&c)
-	c.Port = int(nodes[4].address().Port())
+	c.Port = int(nodes[4].detector.Address().Port())
 	renamed := start(t, c)
 	if _, err := renamed.Join(t.Context(), seedOf(nodes[0])); err != nil {
 		t.Fatal(err)

@@ -19,7 +19,7 @@ func quietPair(t *testing.T) (a, b *Node, flush func()) {
 	a, b = nodes[0], nodes[1]
 	return a, b, func() {
 		for range 10 * a.cfg.RetransmitMult {
-			if _, err := b.engine.Ping(a.cfg.Name, net.UDPAddrFromAddrPort(a.address())); err != nil {
+			if _, err := b.parts().Memberlist.Ping(a.cfg.Name, net.UDPAddrFromAddrPort(a.detector.Address())); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -39,7 +39,7 @@ func TestRefutationSurvivesAcksToAStranger(t *testing.T) {
 	a, b, flush := quietPair(t)
 	flush()
 	const accused = 100
-	a.tap.TellEngine(suspectAt(t, a.cfg.Name, b.cfg.Name, accused))
+	a.parts().Tap.TellEngine(suspectAt(t, a.cfg.Name, b.cfg.Name, accused))
 	eventually(t, func() error {
 		arrive(t, a, wire.EncodePing(1, "stranger"))
 		return wantIncarnationAbove(b, a.cfg.Name, accused)
@@ -51,7 +51,7 @@ func TestQueuedGossipIsNotOverwritten(t *testing.T) {
 	apply := func(message []byte, members int) {
 		arrive(t, a, message)
 		eventually(t, func() error {
-			if got := a.engine.NumMembers(); got != members {
+			if got := a.parts().Memberlist.NumMembers(); got != members {
 				return fmt.Errorf("memberlist has %d members, want %d", got, members)
 			}
 			return nil

@@ -70,7 +70,7 @@ func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
 			}
 
 			failed, _ := nodes[0].View().Member("n4")
-			if reached, _ := nodes[0].healer.TryMember(heal.Target{Name: failed.Name, Addr: failed.Addr}); !reached {
+			if reached, _ := nodes[0].parts().Healer.TryMember(heal.Target{Name: failed.Name, Addr: failed.Addr}); !reached {
 				t.Fatal("nobody was reached")
 			}
 			if tc.want == "" {

@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
 
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/transport/transporttest"
@@ -592,7 +593,7 @@ func TestCloseEndsAProbeUnderWay(t *testing.T) {
 
 // waiting is nil while a ping of the node waits for its ack.
 func waiting(n *Node) error {
-	if len(n.tap.Pings.Open(time.Hour)) == 0 {
+	if len(n.parts().Tap.Pings.Open(time.Hour)) == 0 {
 		return errors.New("no ping is waiting")
 	}
 	return nil
@@ -604,10 +605,10 @@ func TestCloseEndsAPingThatManyFollowed(t *testing.T) {
 	c := quick("n1")
 	c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
 	n := start(t, c)
-	n.tryLook(func(context.Context) { _, _ = n.engine.Ping("silent", silent) })
+	n.detector.GoProbe(func(context.Context) { _, _ = n.parts().Memberlist.Ping("silent", silent) })
 	eventually(t, func() error { return waiting(n) })
 	for range 2 * peers.MaxPings {
-		if _, err := n.engine.Ping("n2", net.UDPAddrFromAddrPort(other.Self().Addr)); err != nil {
+		if _, err := n.parts().Memberlist.Ping("n2", net.UDPAddrFromAddrPort(other.Self().Addr)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -687,3 +688,5 @@ func hasIPv6(t *testing.T) bool {
 	n.Close()
 	return true
 }
+
+func (n *Node) parts() swim.Parts { return n.detector.Parts() }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -33,23 +32,25 @@ func timeoutOf(ctx context.Context) time.Duration {
 func (n *Node) Leave(ctx context.Context) error {
 	n.turn.Lock()
 	defer n.turn.Unlock()
-	if n.left.Load() {
+	if n.detector.Left() {
 		return nil
 	}
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(ctx))
 	defer cancel()
 	others := n.confidants()
 	if len(others) == 0 && n.awaitExchanges(ctx) {
 		others = n.confidants()
 	}
-	n.left.Store(true)
 	// Gossip needs a few rounds; when it takes longer nobody is there to hear.
-	err := n.engine.Leave(min(timeoutOf(ctx), 15*n.cfg.GossipInterval))
-	if n.confide(ctx, others) || len(n.heldOthers()) == 0 {
+	err := n.detector.Leave(min(timeoutOf(ctx), 15*n.cfg.GossipInterval))
+	if errors.Is(err, ErrClosed) {
+		return err
+	}
+	if n.confide(ctx, others) || len(n.detector.Others()) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
@@ -63,14 +64,14 @@ const joinGrace = time.Second
 // there was one. A node that leaves while it joins may be a member to its seed
 // already, though it knows nobody yet to whom it could say goodbye.
 func (n *Node) awaitExchanges(ctx context.Context) bool {
-	if n.exchanges.Load() == 0 {
+	if !n.detector.Joining() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinGrace)
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for n.exchanges.Load() > 0 {
+	for n.detector.Joining() {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -115,10 +116,10 @@ func (n *Node) confide(ctx context.Context, addrs []string) bool {
 func (n *Node) UpdateTags(ctx context.Context, set map[string]string, remove []string) (map[string]string, error) {
 	n.turn.Lock()
 	defer n.turn.Unlock()
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return nil, err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	tags := maps.Clone(n.tags.Load().tags)
 	if tags == nil {
 		tags = make(map[string]string)
@@ -132,19 +133,10 @@ func (n *Node) UpdateTags(ctx context.Context, set map[string]string, remove []s
 		return nil, fmt.Errorf("the tags are unchanged: %w", err)
 	}
 	n.tags.Store(&localTags{tags: tags, meta: meta})
-	if err := n.announce(timeoutOf(ctx) / 2); err != nil {
+	if err := n.detector.Announce(timeoutOf(ctx) / 2); err != nil {
 		return maps.Clone(tags), fmt.Errorf("the tags are set here but other members may learn them late: %w", err)
 	}
 	return maps.Clone(tags), nil
-}
-
-// announce lets the engine tell the others about this node anew, and waits for that, twice if need be: the engine says that it has told
-// them without waiting for anybody to listen, and on a busy machine that may be before it listens itself.
-func (n *Node) announce(timeout time.Duration) error {
-	if n.engine.UpdateNode(timeout) == nil {
-		return nil
-	}
-	return n.engine.UpdateNode(timeout)
 }
 
 // ForceLeave turns a failed member into one that has left, here and by gossip
@@ -156,10 +148,10 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	if n.restore(slices.DeleteFunc(n.absent(), func(r membership.Record) bool { return r.Name != name })) {
 		defer n.shareRecords() // the others ignore an order about a member that they do not know
 	}
@@ -175,18 +167,7 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 	default:
 		return fmt.Errorf("%w, and %q is %s", ErrNotFailed, name, m.State)
 	}
-	order := &wire.ForcedOut{
-		Subject: name, Incarnation: m.Incarnation, Prune: prune, By: n.cfg.Name,
-		ID: rand.Uint64(), At: time.Now().UnixMilli(),
-	}
-	buf, err := wire.Encode(order)
-	if err != nil {
-		return fmt.Errorf("cannot encode the order to force %q out; nothing has changed: %w", name, err)
-	}
-	n.inbox.Put(membership.ForcedOut{Subject: name, Incarnation: m.Incarnation, Prune: prune, By: n.cfg.Name})
-	n.outbox.Relay(order.ID, buf)
-	n.drain()
-	return nil
+	return n.detector.ForceOut(m, prune)
 }
 
 // Close stops the node without telling the others, who will hold it failed
@@ -200,19 +181,7 @@ func (n *Node) Close() error {
 }
 
 func (n *Node) shutdown() error {
-	n.opsMu.Lock()
-	n.cancel()
-	n.opsMu.Unlock()
-	n.turn.Lock()
-	n.endLooks()
-	err := n.engine.Shutdown()
-	n.turn.Unlock()
-	n.engineLog.Close()
-	n.ops.Wait()
-	n.tap.Close()
-	n.loop.Wait()
-	n.inbox.Close()
-	n.drain()
+	err := n.detector.Close()
 	n.events.Close()
 	n.logging.Wait()
 	if err = errors.Join(err, n.closeSessionStore()); err != nil {

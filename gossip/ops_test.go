@@ -44,7 +44,7 @@ func TestLogWriterMayAskTheNode(t *testing.T) {
 	go func() {
 		defer close(done)
 		self := &memberlist.Node{Name: "n1", Addr: []byte{127, 0, 0, 1}, Port: 9}
-		delegate{n}.NotifyConflict(self, &memberlist.Node{Name: "n1", Addr: []byte{127, 0, 0, 2}, Port: 9})
+		n.parts().Delegate.NotifyConflict(self, &memberlist.Node{Name: "n1", Addr: []byte{127, 0, 0, 2}, Port: 9})
 		n.View()
 		n.Close()
 	}()
@@ -66,8 +66,8 @@ func TestNothingHappensAfterClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := n.Stats().Events
-	n.book.Suspect("s", 1)
-	delegate{n}.NotifyLeave(&memberlist.Node{Name: "s"}) // a suspicion timer that outlives the engine
+	n.parts().Table.Suspect("s", 1)
+	n.parts().Delegate.NotifyLeave(&memberlist.Node{Name: "s"}) // a suspicion timer that outlives the engine
 	if err := wantState(n, "s", membership.Alive); err != nil {
 		t.Errorf("after close: %v", err)
 	}

@@ -58,7 +58,7 @@ func TestLargePacketSizesStillStart(t *testing.T) {
 	if err := c.Warnings(); err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("gossip.packet_size: 65507 is reduced to %d", packet.Largest)) {
 		t.Errorf("got %v", err)
 	}
-	if got := (&Node{cfg: c}).engineConfig(nil).UDPBufferSize; got != packet.Largest {
+	if got := (&Node{cfg: c}).memberlistConfig().UDPBufferSize; got != packet.Largest {
 		t.Errorf("the engine fills packets of %d bytes", got)
 	}
 	c.PacketSize = packet.Largest

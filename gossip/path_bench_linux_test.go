@@ -45,7 +45,7 @@ var pathArms = []struct {
 				b.Error(err)
 			}
 		})
-		return n.engine
+		return n.parts().Memberlist
 	}},
 	{"memberlist", startBare(true)},
 	{"memberlist-uncompressed", startBare(false)},

@@ -21,12 +21,12 @@ func TestPatientLookAtOneThatAnswers(t *testing.T) {
 		c.VerdictProbation = time.Minute
 	})
 	n := nodes[0]
-	looks := func() int { return n.tap.Pings.Watches() }
+	looks := func() int { return n.parts().Tap.Pings.Watches() }
 	accuse := func(by string) {
 		m, _ := n.View().Member("n4")
-		n.inbox.Put(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: by, Source: membership.SourceInbound})
-		n.inbox.Put(membership.Refuted{Subject: "n4", Incarnation: m.Incarnation + 1})
-		n.drain()
+		n.detector.Tell(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: by, Source: membership.SourceInbound})
+		n.detector.Tell(membership.Refuted{Subject: "n4", Incarnation: m.Incarnation + 1})
+		n.detector.Drain()
 	}
 	for _, by := range []string{"n1", "n2", "n3"} {
 		accuse(by)
@@ -55,8 +55,8 @@ func TestPatientLookAtOneThatAnswers(t *testing.T) {
 
 // olderPings are those that were not answered and were sent longer ago than that.
 func olderPings(n *Node, longAgo time.Duration) []uint32 {
-	newer := n.tap.Pings.Open(longAgo)
-	return slices.DeleteFunc(n.tap.Pings.Open(time.Hour), func(seqNo uint32) bool { return slices.Contains(newer, seqNo) })
+	newer := n.parts().Tap.Pings.Open(longAgo)
+	return slices.DeleteFunc(n.parts().Tap.Pings.Open(time.Hour), func(seqNo uint32) bool { return slices.Contains(newer, seqNo) })
 }
 
 // A last look that may wait takes an answer that comes long after the engine has given up its ping. Either reports early that there is none yet.
@@ -69,8 +69,8 @@ func TestLastLookWaitsForLateAnswers(t *testing.T) {
 	}
 	ended, early := make(chan result, 1), make(chan membership.Probed, 4) // a look tells at most two
 	look := func(wait time.Duration) {
-		n.tryLook(func(ctx context.Context) {
-			outcome, ok := n.probes.LookAt(ctx, membership.Probe{Subject: subject, Incarnation: 7, Last: true, Wait: wait}, func(so membership.Probed) { early <- so })
+		n.detector.GoProbe(func(ctx context.Context) {
+			outcome, ok := n.parts().Prober.LookAt(ctx, membership.Probe{Subject: subject, Incarnation: 7, Last: true, Wait: wait}, func(so membership.Probed) { early <- so })
 			ended <- result{outcome, ok}
 		})
 	}
@@ -94,7 +94,7 @@ func TestLastLookWaitsForLateAnswers(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	eventually(t, func() error {
-		if n.tap.Pings.Watches() != 0 {
+		if n.parts().Tap.Pings.Watches() != 0 {
 			return errors.New("the look is over and its answers are still counted")
 		}
 		return nil
@@ -116,7 +116,9 @@ func TestPatientLookAtOneThatIsLate(t *testing.T) {
 	c.VerdictSilence = time.Hour
 	n := start(t, c)
 	subject := membership.Target{Name: "s", Addr: netip.MustParseAddrPort("127.0.0.1:9")}
-	n.tryLook(func(ctx context.Context) { n.probes.LookPatiently(ctx, membership.PatientProbe{Subject: subject}) })
+	n.detector.GoProbe(func(ctx context.Context) {
+		n.parts().Prober.LookPatiently(ctx, membership.PatientProbe{Subject: subject})
+	})
 	eventually(t, func() error { // long enough for all others, if they were sent as the first ones are
 		if got := olderPings(n, 2*n.cfg.ProbeTimeout+probe.PatientPings*n.cfg.ProbeInterval); len(got) < probe.FirstPings {
 			return fmt.Errorf("%d pings are old", len(got))
@@ -130,7 +132,7 @@ func TestPatientLookAtOneThatIsLate(t *testing.T) {
 	arrive(t, n, wire.EncodeAck(seqNos[0]))
 	arrive(t, n, wire.EncodeAck(seqNos[1]))
 	eventually(t, func() error {
-		if n.tap.Pings.Watches() != 0 {
+		if n.parts().Tap.Pings.Watches() != 0 {
 			return errors.New("two answers were late, and the look goes on")
 		}
 		return nil

@@ -81,10 +81,10 @@ func TestProbe(t *testing.T) {
 			tr.mute.Store(!tc.streams)
 			tr.dropped.Store(!tc.packets)
 			n := nodes[0]
-			if got := n.probes.Probe(t.Context(), member.Self()); got != tc.want {
+			if got := n.parts().Prober.Probe(t.Context(), member.Self()); got != tc.want {
 				t.Errorf("it has answered: %v, want %v", got, tc.want)
 			}
-			n.probes.Inquire(member.Self()).Insist(t.Context())
+			n.parts().Prober.Inquire(member.Self()).Insist(t.Context())
 			if got := accusedBy(n, "probed"); got != tc.accuse {
 				t.Errorf("it is accused: %v, want %v", got, tc.accuse)
 			}
@@ -111,11 +111,11 @@ func TestStreamPing(t *testing.T) {
 					return start(t, c)
 				}
 				n, m := begin("n1"), begin("n2").Self()
-				if !n.probes.AnswersStream(t.Context(), m, time.Now().Add(30*time.Second)) {
+				if !n.parts().Prober.AnswersStream(t.Context(), m, time.Now().Add(30*time.Second)) {
 					t.Error("n2 runs, and does not answer")
 				}
 				m.Name = "n3"
-				if n.probes.AnswersStream(t.Context(), m, time.Now().Add(30*time.Second)) {
+				if n.parts().Prober.AnswersStream(t.Context(), m, time.Now().Add(30*time.Second)) {
 					t.Error("n2 answers for n3")
 				}
 			})

@@ -27,7 +27,7 @@ func TestANodeNoticesThatNobodyReachesIt(t *testing.T) {
 	}
 	problem := func(n *Node) string { return n.Info().AddressProblem }
 	eventually(t, func() error {
-		if text := problem(lost); !strings.Contains(text, "reach this node at "+lost.address().String()) || !strings.Contains(text, "network.advertise") {
+		if text := problem(lost); !strings.Contains(text, "reach this node at "+lost.detector.Address().String()) || !strings.Contains(text, "network.advertise") {
 			return fmt.Errorf("its problem is %q", text)
 		}
 		return nil
@@ -38,7 +38,7 @@ func TestANodeNoticesThatNobodyReachesIt(t *testing.T) {
 		}
 	}
 
-	way, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(lost.address()))
+	way, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(lost.detector.Address()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestANodeNoticesThatNobodyReachesIt(t *testing.T) {
 			if err != nil {
 				return
 			}
-			_, _ = way.WriteToUDP(buf[:size], &net.UDPAddr{IP: net.IPv4(127, 0, 0, 2), Port: int(lost.address().Port())})
+			_, _ = way.WriteToUDP(buf[:size], &net.UDPAddr{IP: net.IPv4(127, 0, 0, 2), Port: int(lost.detector.Address().Port())})
 		}
 	}()
 	defer func() {

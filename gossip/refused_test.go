@@ -38,7 +38,7 @@ func TestLookTellsOfRefusals(t *testing.T) {
 	}
 	eventually(t, func() error { // a machine gives few such answers a second
 		told := 0 // as soon as the answer can be there, and when any look tells what it has found so far
-		outcome, _ := nodes[0].probes.LookAt(t.Context(), membership.Probe{Subject: membership.Target{Name: "n3", Addr: crashed.Addr}}, func(so membership.Probed) {
+		outcome, _ := nodes[0].parts().Prober.LookAt(t.Context(), membership.Probe{Subject: membership.Target{Name: "n3", Addr: crashed.Addr}}, func(so membership.Probed) {
 			if so.Refused && so.Early {
 				told++
 			}
@@ -65,7 +65,7 @@ func TestRefusalIsAnAccusation(t *testing.T) {
 	}
 	eventually(t, func() error { // a machine gives few such answers a second
 		for _, m := range []membership.Member{runs, crashed} {
-			if !n.tap.Send(m.Addr, wire.EncodeAck(1)) {
+			if !n.parts().Tap.Send(m.Addr, wire.EncodeAck(1)) {
 				t.Fatalf("no packet to %s", m.Name)
 			}
 		}

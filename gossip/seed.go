@@ -43,7 +43,7 @@ func ParseSeed(seed string, defaultPort int) (Seed, error) {
 // SetSeeds replaces the seeds that this node returns to when members are
 // failed, at most 64. Join adds to them those it was given, once it has succeeded, so only a
 // program whose seeds change needs this.
-func (n *Node) SetSeeds(seeds []string) { n.healer.SetSeeds(seeds) }
+func (n *Node) SetSeeds(seeds []string) { n.detector.SetSeeds(seeds) }
 
 // resolve looks a seed up, within StreamTimeout. What it returns is of the
 // family that this node can send to.
@@ -60,16 +60,33 @@ func (n *Node) resolve(ctx context.Context, seed string, defaultPort int) ([]net
 	}
 	var own netip.Addr
 	if n.sockets != nil && n.cfg.Bind != "::" {
-		own = n.address().Addr()
+		own = n.detector.Address().Addr()
 	}
 	return seeds.Resolve(ctx, resolver, s, own)
+}
+
+// seedResolver implements swim.Seeds.
+type seedResolver struct{ n *Node }
+
+func (r seedResolver) IsSelf() func(netip.AddrPort) bool { return r.n.selfCheck() }
+
+func (r seedResolver) Literal(seed string) (netip.AddrPort, bool) {
+	s, err := seeds.Parse(seed, r.n.defaultPort())
+	if err != nil {
+		return netip.AddrPort{}, false
+	}
+	return s.Literal()
+}
+
+func (r seedResolver) Resolve(ctx context.Context, seed string) ([]netip.AddrPort, error) {
+	return r.n.resolve(ctx, seed, r.n.defaultPort())
 }
 
 // defaultPort is the port of a seed that names none: this node's own, since the nodes of a cluster mostly share it, unless
 // that one was picked at random or the cluster was found at DefaultPort.
 func (n *Node) defaultPort() int {
-	if n.address().Port() != 0 && n.own.fixedPort && !n.own.atDefaultPort.Load() {
-		return int(n.address().Port())
+	if n.detector.Address().Port() != 0 && n.ownPort.Load() {
+		return int(n.detector.Address().Port())
 	}
 	return DefaultPort
 }
@@ -78,9 +95,9 @@ func (n *Node) defaultPort() int {
 // them. It asks the host for its own once at most, which may have hundreds.
 func (n *Node) selfCheck() func(netip.AddrPort) bool {
 	if n.sockets == nil {
-		return func(addr netip.AddrPort) bool { return addr == n.address() }
+		return func(addr netip.AddrPort) bool { return addr == n.detector.Address() }
 	}
-	return selfCheck(n.address(), n.cfg.Bind, n.sockets.Port())
+	return selfCheck(n.detector.Address(), n.cfg.Bind, n.sockets.Port())
 }
 
 func selfCheck(advertised netip.AddrPort, bind string, port int) func(netip.AddrPort) bool {

@@ -117,9 +117,9 @@ func toInstance(i *service.Instance) Instance {
 // logService writes to the log when an instance gets traffic, or gets none any more.
 func (n *Node) logService(c ServiceChange) {
 	i, serving := c.Instance, c.Instance.Serving && !c.Gone
-	ev := n.log.Debug()
+	ev := n.cfg.Logger.Debug()
 	if serving != c.Served {
-		ev = n.log.Info()
+		ev = n.cfg.Logger.Info()
 	}
 	if i.ID != i.Name {
 		ev = ev.Str("id", i.ID)

@@ -100,7 +100,7 @@ func TestAListSaysWhenItMayLackInstances(t *testing.T) {
 	}
 	joined := make(chan error, 1)
 	go func() {
-		_, err := late.Join(t.Context(), []string{nodes[0].address().String()})
+		_, err := late.Join(t.Context(), []string{nodes[0].detector.Address().String()})
 		joined <- err
 	}()
 	for deadline := time.Now().Add(30 * time.Second); ; runtime.Gosched() { // it takes milliseconds
@@ -150,7 +150,7 @@ func TestReusedAddressIsNotListed(t *testing.T) {
 	post(t, nodes[3], Service{Name: "web", Port: port, State: ServicePassing})
 	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 passing+ ") })
 	successor := quick("billing")
-	successor.Port = int(nodes[3].address().Port())
+	successor.Port = int(nodes[3].detector.Address().Port())
 	nodes[3].Close()
 	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 unwatched+ ") })
 	if _, err := start(t, successor).Join(t.Context(), seedOf(nodes[0])); err != nil {

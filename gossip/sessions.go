@@ -50,10 +50,10 @@ func toSession(owner string, s session.Session) Session {
 
 // OpenSession opens a session at this node, or updates an open one. It is replicated within about a second.
 func (n *Node) OpenSession(s Session) (Session, error) {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return Session{}, err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	own, err := n.Sessions().Open(session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle})
 	if err != nil {
 		return Session{}, fmt.Errorf("open session %.80q: %w", s.ID, err)
@@ -63,10 +63,10 @@ func (n *Node) OpenSession(s Session) (Session, error) {
 
 // OpenSessions is OpenSession for a batch. It opens all of the sessions or none.
 func (n *Node) OpenSessions(batch []Session) (opened []Session, err error) {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return nil, err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	terms := make([]session.Session, len(batch))
 	for i, s := range batch {
 		terms[i] = session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle}
@@ -80,29 +80,29 @@ func (n *Node) OpenSessions(batch []Session) (opened []Session, err error) {
 
 // CloseSessions is CloseSession for a batch. It returns the IDs that were not open.
 func (n *Node) CloseSessions(ids []string) (unknown []string, err error) {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return nil, err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	return n.Sessions().CloseAll(ids), nil
 }
 
 // KeepAliveSessions renews the sessions in ids and marks those in active as not idle. Call it every third of the TTL.
 // It returns the IDs that are not open at this node; open them again if their clients are still connected.
 func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err error) {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return nil, err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	return n.Sessions().Beat(ids, active), nil
 }
 
 // CloseSession ends a session of this node without a release.
 func (n *Node) CloseSession(id string) error {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	if !n.Sessions().Close(id) {
 		return fmt.Errorf("close session %.80q: %w", id, ErrNoSuchSession)
 	}
@@ -111,7 +111,7 @@ func (n *Node) CloseSession(id string) error {
 
 // FindSession looks a session up across the cluster. ErrNoSuchSession means that no replica reported it within a second.
 func (n *Node) FindSession(ctx context.Context, id string) (Session, error) {
-	ctx, end, err := n.during(ctx)
+	ctx, end, err := n.detector.During(ctx)
 	if err != nil {
 		return Session{}, err
 	}
@@ -138,7 +138,7 @@ type SessionEvent struct {
 func (n *Node) NextSessionEvent(ctx context.Context, after uint64) (SessionEvent, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(n.ctx, func() { cancel(ErrClosed) })()
+	defer context.AfterFunc(n.detector.Context(), func() { cancel(ErrClosed) })()
 	ev, err := n.Sessions().Next(ctx, after+1)
 	return SessionEvent{ev.ID, ev.At, string(ev.Kind), toSession(ev.Owner, ev.Session), ev.Yours, ev.Lost}, err
 }

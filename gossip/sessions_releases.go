@@ -20,10 +20,10 @@ const storeCloseTime = 15 * time.Second
 // about 200 ms until Close. Call it before Join. It replaces SaveSessions and RestoreSessions. The file is created with
 // the first change.
 func (n *Node) OpenSessionStore(file string) error {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	if err := n.Sessions().OpenStore(file, n.cfg.Cluster); err != nil {
 		return fmt.Errorf("open %s: %w", file, err)
 	}
@@ -56,7 +56,7 @@ func (n *Node) ClaimReleases(ctx context.Context, most int, lease time.Duration)
 	if most < 1 || lease <= 0 {
 		return nil, fmt.Errorf("claim releases: the number (%d) and the lease (%v) must be positive", most, lease)
 	}
-	ctx, end, err := n.during(ctx)
+	ctx, end, err := n.detector.During(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,10 +73,10 @@ func (n *Node) ClaimReleases(ctx context.Context, most int, lease time.Duration)
 
 // FinishRelease acknowledges a release if failure is nil, and otherwise has it retried after a backoff.
 func (n *Node) FinishRelease(r SessionRelease, failure error) error {
-	if err := n.begin(); err != nil {
+	if err := n.detector.Begin(); err != nil {
 		return err
 	}
-	defer n.ops.Done()
+	defer n.detector.End()
 	key := session.Key{ID: r.Session.ID, Epoch: r.Session.Epoch}
 	if failure == nil {
 		n.Sessions().Settle(sessions.Outcome{Done: []session.Key{key}})

@@ -35,13 +35,13 @@ func (n *Node) statusFacts() status.Facts {
 	case membership.Degraded:
 		add("degraded", nil)
 	}
-	if reason := n.addressProblem(); reason != "" {
+	if reason := n.detector.AddressProblem(); reason != "" {
 		add("address_unreachable", map[string]string{"reason": reason})
 	}
 	if n.cfg.Keyring == nil || n.cfg.SendPlain || n.cfg.AcceptPlain {
 		add("unencrypted", nil)
 	}
-	if digest, ok := n.digests.Own(); ok {
+	if digest, ok := n.detector.Digests().Own(); ok {
 		facts.Digest = digest.Sum
 	}
 	stats := n.Component(sessions.Name).(*sessions.Manager).Stats()

@@ -13,7 +13,7 @@ func restarted(t *testing.T, old *Node, seeds []string, edit func(*Config)) *Nod
 	t.Helper()
 	c := quick(old.cfg.Name)
 	edit(&c)
-	c.Port = int(old.address().Port())
+	c.Port = int(old.detector.Address().Port())
 	n := start(t, c)
 	if _, err := n.Join(t.Context(), seeds); err != nil {
 		t.Fatal(err)

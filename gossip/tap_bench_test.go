@@ -8,8 +8,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/swim/inbox"
-	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -21,30 +19,19 @@ func tapped(tb testing.TB, keys *Keyring) *Node {
 	tb.Helper()
 	c := Local()
 	c.Name, c.Cluster, c.Keyring, c.Detector = "n1", "blue", keys, DetectorVerdicts
-	n := &Node{cfg: c, inbox: inbox.New(), book: peers.NewPeerTable(c.MaxMembers, c.engineMemory)}
-	n.contact = isolation.New(verbs{n}, time.Hour, time.Second) // so long, or it would ask why nobody answers
-	n.makeTap()
-	tr := memberlist.MockNetwork{}
-	mc := memberlist.DefaultLocalConfig()
-	mc.Transport, mc.Name = tr.NewTransport("n1"), "n1"
-	mc.LogOutput = discard{}
-	engine, err := memberlist.Create(mc)
+	c.ProbeInterval = time.Hour // or a roll call would ask why nobody answers
+	c.Transport = new(memberlist.MockNetwork).NewTransport("n1")
+	n, err := Start(tb.Context(), c)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() {
-		if err := engine.Shutdown(); err != nil {
+		if err := n.Close(); err != nil {
 			tb.Error(err)
 		}
 	})
-	n.engine = engine
-	n.running.Store(true)
 	return n
 }
-
-type discard struct{}
-
-func (discard) Write(p []byte) (int, error) { return len(p), nil }
 
 // sink takes packets and forgets them.
 type sink struct{ memberlist.NodeAwareTransport }
@@ -97,16 +84,17 @@ func tapCases(tb testing.TB) []tapCase {
 				p := &memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(netip.MustParseAddrPort("10.0.0.2:7946")), Timestamp: time.Now()}
 				switch state {
 				case "others":
-					suspects(&n.tap.Suspects, 10)
+					suspects(&n.parts().Tap.Suspects, 10)
 				case "sender":
-					suspects(&n.tap.Suspects, 10)
+					suspects(&n.parts().Tap.Suspects, 10)
 					p.From = net.UDPAddrFromAddrPort(netip.MustParseAddrPort("10.0.1.3:7946"))
 				}
-				cases = append(cases, tapCase{security.name + "/" + packet.name + "/in/suspects=" + state, n, func() { n.tap.Inbound(p) }})
+				tap := n.parts().Tap
+				cases = append(cases, tapCase{security.name + "/" + packet.name + "/in/suspects=" + state, n, func() { tap.Inbound(p) }})
 			}
 			n := tapped(tb, security.ring)
-			settled(n.book, "n2", "10.0.0.2:7946", true)
-			out := n.tap.Wrap(sink{})
+			settled(n.parts().Table, "n2", "10.0.0.2:7946", true)
+			out := n.parts().Tap.Wrap(sink{})
 			cases = append(cases, tapCase{security.name + "/" + packet.name + "/out", n, func() { _, _ = out.WriteToAddress(buf, memberlist.Address{Addr: "10.0.0.2:7946"}) }})
 		}
 	}
@@ -124,7 +112,7 @@ func TestTapAllocatesNothingForProbesAndAcks(t *testing.T) {
 		if n > 1 || n == 1 && !racefree.Detector {
 			t.Errorf("%s: %v allocations", c.name, n)
 		}
-		if s := c.n.tap.Stats(); s.Unreadable != 0 || s.Messages[wire.Ping]+s.Messages[wire.Ack] == 0 {
+		if s := c.n.parts().Tap.Stats(); s.Unreadable != 0 || s.Messages[wire.Ping]+s.Messages[wire.Ack] == 0 {
 			t.Errorf("%s: the tap has not read its packets: %+v", c.name, s)
 		}
 	}

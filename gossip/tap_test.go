@@ -31,11 +31,11 @@ func TestTapKeepsAChangedVersionFromTheEngine(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := &memberlist.Packet{Buf: whole, From: &net.UDPAddr{}}
-	if n.tap.Inbound(p) != p {
+	if n.parts().Tap.Inbound(p) != p {
 		t.Error("the packet as it was sent does not reach the engine")
 	}
 	whole[0] = 0
-	if n.tap.Inbound(p) != nil {
+	if n.parts().Tap.Inbound(p) != nil {
 		t.Error("the packet with another version reaches the engine, which does not survive it")
 	}
 }
@@ -51,14 +51,14 @@ func TestTapRemembersEverySendersLastPacket(t *testing.T) {
 	}
 	const members = 3000
 	for i := range members {
-		n.tap.Inbound(&memberlist.Packet{Buf: ack, From: net.UDPAddrFromAddrPort(addr(i)), Timestamp: at(i)})
+		n.parts().Tap.Inbound(&memberlist.Packet{Buf: ack, From: net.UDPAddrFromAddrPort(addr(i)), Timestamp: at(i)})
 	}
 	for i := range members {
-		if got := n.tap.LastHeard("m", addr(i)); !got.Equal(at(i)) {
+		if got := n.parts().Tap.LastHeard("m", addr(i)); !got.Equal(at(i)) {
 			t.Fatalf("the last packet from %v arrived at %v, want %v", addr(i), got, at(i))
 		}
 	}
-	if got := n.tap.LastHeard("m", addr(members)); !got.IsZero() {
+	if got := n.parts().Tap.LastHeard("m", addr(members)); !got.IsZero() {
 		t.Errorf("an address that never sent anything was heard at %v", got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -22,7 +23,7 @@ func judging(c *Config) {
 // lastChange returns the last change of that kind about the member.
 func lastChange(n *Node, kind membership.ChangeKind, member string) (membership.Change, bool) {
 	var found membership.Change
-	n.drain()
+	n.detector.Drain()
 	for w := n.events.Read(1); ; {
 		read, more, err := w.Poll()
 		if more != nil || err != nil {
@@ -120,7 +121,7 @@ func TestTestimoniesWithoutVerdicts(t *testing.T) {
 	if m, _ := nodes[0].View().Member("n2"); m.State != membership.Alive || m.Incarnation >= 5 {
 		t.Errorf("n2 is %+v", m)
 	}
-	if n := nodes[0].outbox.Waiting(); n != 0 {
+	if n := nodes[0].parts().Outbox.Waiting(); n != 0 {
 		t.Errorf("%d messages wait to be gossiped", n)
 	}
 }
@@ -131,7 +132,7 @@ func TestForgedDeath(t *testing.T) {
 		judging(c)
 		c.VerdictPatience = 5 * time.Second
 	})
-	arrive(t, nodes[0], deadAt(t, "n5", "n4", nodes[4].book.Incarnation("n5")+untold))
+	arrive(t, nodes[0], deadAt(t, "n5", "n4", nodes[4].parts().Table.Incarnation("n5")+swim.Untold))
 	eventually(t, func() error {
 		if _, ok := lastChange(nodes[0], membership.ChangeRefuted, "n5"); !ok {
 			return fmt.Errorf("n5 has not refuted: %v", nodes[0].Journal("n5"))
@@ -155,7 +156,7 @@ func TestCloseWhileLooking(t *testing.T) {
 	if err := nodes[3].Close(); err != nil {
 		t.Fatal(err)
 	}
-	arrive(t, nodes[0], suspectAt(t, "n4", "n2", nodes[3].book.Incarnation("n4")+untold))
+	arrive(t, nodes[0], suspectAt(t, "n4", "n2", nodes[3].parts().Table.Incarnation("n4")+swim.Untold))
 	eventually(t, func() error {
 		if waiting(nodes[0]) != nil {
 			return fmt.Errorf("n1 does not look: %v", nodes[0].Journal("n4"))

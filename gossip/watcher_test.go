@@ -9,7 +9,7 @@ func TestSlowWatcherLearnsOfLostOptInEvents(t *testing.T) {
 	cfg := quick("a")
 	n := start(t, cfg)
 	w := n.Watch(0).Include("wanted")
-	emit := componentHost{verbs{n}}.Emit
+	emit := componentHost{n.detector, n}.Emit
 	for range cfg.EventBuffer + 2 {
 		emit(EventDetail{Kind: "other"})
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // recorder is a node without a network, whose callbacks never finish.
@@ -17,9 +18,9 @@ type recorder struct {
 	started int
 }
 
-func (r *recorder) Send(_ netip.AddrPort, m []byte) bool                 { r.sent = append(r.sent, m); return true }
-func (r *recorder) Go(func(context.Context)) bool                        { r.started++; return true }
-func (r *recorder) PingTCP(context.Context, string, netip.AddrPort) bool { return false }
+func (r *recorder) Send(_ netip.AddrPort, m []byte) bool                           { r.sent = append(r.sent, m); return true }
+func (r *recorder) Go(func(context.Context)) bool                                  { r.started++; return true }
+func (r *recorder) PingTCP(context.Context, membership.Member, time.Duration) bool { return false }
 
 func TestResponderIsBounded(t *testing.T) {
 	from := netip.MustParseAddrPort("192.0.2.1:4000")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 type Node interface {
 	Send(to netip.AddrPort, message []byte) bool
 	Go(func(context.Context)) bool
-	PingTCP(ctx context.Context, name string, addr netip.AddrPort) bool
+	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
 }
 
 // Responder is a member's side of a checkup. It keeps nothing about the sender.
@@ -51,9 +52,7 @@ func (r *Responder) Respond(from netip.AddrPort, seqNo uint32, request wire.Chec
 		// Go fails only on a node that is closing, so the slot need not be returned then.
 		r.node.Go(func(ctx context.Context) {
 			defer func() { <-r.slots }()
-			ctx, cancel := context.WithTimeout(ctx, callbackTimeout)
-			defer cancel()
-			if r.node.PingTCP(ctx, request.Name, request.Addr) {
+			if r.node.PingTCP(ctx, membership.Member{Name: request.Name, Addr: request.Addr}, callbackTimeout) {
 				reply(wire.CallbackAnswered)
 			} else {
 				reply(wire.CallbackFailed)

@@ -217,16 +217,17 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// enginesOwners are the packages that know the engine.
+// enginesOwners are the packages that may import memberlist.
 var enginesOwners = []string{
 	module + "/gossip", module + "/gossip/transport", module + "/gossip/transport/transporttest",
-	module + "/gossip/internal/swim/peers", module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/gossip/internal/swim/tap", module + "/simulator/fabric",
+	module + "/gossip/internal/swim", module + "/gossip/internal/swim/peers", module + "/gossip/internal/swim/tap",
+	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric",
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {
 	for _, p := range list(t) {
 		if slices.Contains(p.Imports, "github.com/hashicorp/memberlist") && !slices.Contains(enginesOwners, p.ImportPath) {
-			t.Errorf("%s imports memberlist, but only %v do: all others reach the engine by what a node does for them (gossip/verbs.go)", p.ImportPath, enginesOwners)
+			t.Errorf("%s imports memberlist, but only %v do: all others reach it through swim.Detector", p.ImportPath, enginesOwners)
 		}
 	}
 }

@@ -40,3 +40,19 @@ func TestCapabilitiesAndSwimStayApart(t *testing.T) {
 		}
 	}
 }
+
+func TestDetectorRunsAlone(t *testing.T) {
+	const swim = module + "/gossip/internal/swim"
+	for _, p := range list(t) {
+		for _, imported := range p.Imports {
+			if strings.HasPrefix(imported, swim+"/") && !strings.HasPrefix(p.ImportPath, swim) {
+				t.Errorf("%s imports %s, but the detector's parts are reached only through swim.Detector", p.ImportPath, imported)
+			}
+		}
+		for _, dep := range p.Deps {
+			if p.ImportPath == swim && (dep == module+"/gossip" || strings.HasPrefix(dep, "go.etcd.io/")) {
+				t.Errorf("%s imports %s, but a Detector runs without a Node, Raft or a database", swim, dep)
+			}
+		}
+	}
+}

@@ -42,7 +42,7 @@ type Config struct {
 	GossipInterval  time.Duration
 	GossipToTheDead time.Duration
 	PeerTable       *peers.PeerTable // of the node's peers
-	Boards          State            // whose news are gossiped as well
+	State           State            // may be nil
 }
 
 // State is gossiped in the room that the detector's messages leave.
@@ -51,6 +51,11 @@ type State interface {
 	// Sum returns the anti-entropy checksum if it is due and fits, and otherwise nil.
 	Sum(room int) []byte
 }
+
+type noState struct{ empty *broadcast.Queue }
+
+func (s noState) News() *broadcast.Queue { return s.empty }
+func (noState) Sum(int) []byte           { return nil }
 
 // Outbox is that of one node. Its methods are safe for concurrent use, but for Testify and Summon.
 type Outbox struct {
@@ -77,6 +82,9 @@ const maxOrders = 1024
 
 // New returns the outbox of a node.
 func New(node Node, cfg Config) *Outbox {
+	if cfg.State == nil {
+		cfg.State = noState{broadcast.New(1, cfg.PeerTable.Size, 0)}
+	}
 	return &Outbox{
 		node: node, cfg: cfg,
 		orders:      broadcast.New(3*cfg.RetransmitMult, cfg.PeerTable.Size, maxOrders), // orders are rare and must arrive

@@ -40,7 +40,7 @@ func book() *peers.PeerTable {
 
 func newOutbox(node Node) *Outbox {
 	b := book()
-	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, PeerTable: b, Boards: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
+	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, PeerTable: b, State: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
 }
 
 // What a node is told is what another one knew.

@@ -34,12 +34,12 @@ func (o *Outbox) take(overhead, room int) [][]byte {
 	}
 	messages := first.Take(overhead, room)
 	messages = append(messages, second.Take(overhead, room-packet.Size(messages, overhead))...)
-	return append(messages, o.cfg.Boards.News().Take(overhead, room-packet.Size(messages, overhead))...) // a verdict never waits for a check
+	return append(messages, o.cfg.State.News().Take(overhead, room-packet.Size(messages, overhead))...) // a verdict never waits for a check
 }
 
 // Waiting is how many messages of ours wait to be gossiped.
 func (o *Outbox) Waiting() int {
-	return o.orders.Len() + o.testimonies.Len() + o.cfg.Boards.News().Len()
+	return o.orders.Len() + o.testimonies.Len() + o.cfg.State.News().Len()
 }
 
 // Broadcasts hands out our messages for the room that the engine has left in a packet.
@@ -58,7 +58,7 @@ func (o *Outbox) Broadcasts(overhead, room int) [][]byte {
 	if len(messages) == 0 && room >= o.wholeRoom() {
 		return nil // no packet is sent for the sum of boards alone
 	}
-	if sum := o.cfg.Boards.Sum(room - packet.Size(messages, overhead) - overhead); sum != nil {
+	if sum := o.cfg.State.Sum(room - packet.Size(messages, overhead) - overhead); sum != nil {
 		messages = append(messages, sum)
 	}
 	return messages

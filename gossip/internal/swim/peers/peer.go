@@ -10,7 +10,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -73,13 +72,4 @@ func AddrOf(m *memberlist.Node) netip.AddrPort {
 func PeerAddr(m *memberlist.Node) netip.AddrPort {
 	addr := AddrOf(m)
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
-}
-
-// MetaOf are the member's tags and what tells its process from an earlier one; a plain memberlist node has neither.
-func MetaOf(m *memberlist.Node) (tags map[string]string, life uint32) {
-	tags, life, err := wire.DecodeMeta(m.Meta)
-	if err != nil {
-		return nil, 0
-	}
-	return tags, life
 }

@@ -195,18 +195,18 @@ func soFar(outcome membership.Probed) membership.Probed {
 
 // ping has the engine ping a member, and sends whether it was answered to the channel, which must have room.
 func (e *Prober) ping(t membership.Target, answered chan<- bool) {
-	e.node.Look(func(context.Context) { answered <- e.node.Ping(t) == nil })
+	e.node.GoProbe(func(context.Context) { answered <- e.node.MemberlistPing(t) == nil })
 }
 
 // pingPatiently is ping after a delay, for an answer that may be as late as it likes, until over is closed: the engine waits no longer than probe.timeout.
 func (e *Prober) pingPatiently(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
-	e.node.Look(func(ctx context.Context) {
+	e.node.GoProbe(func(ctx context.Context) {
 		if !wait.Unless(ctx, over, delay) {
 			return
 		}
 		w := e.cfg.Tap.Pings.Watch(t.Name, 1, e.cfg.ProbeTimeout)
 		defer e.cfg.Tap.Pings.Forget(w)
-		if e.node.Ping(t) == nil {
+		if e.node.MemberlistPing(t) == nil {
 			answered <- true
 			return
 		}

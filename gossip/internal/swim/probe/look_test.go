@@ -20,7 +20,7 @@ type recovering struct {
 	controlTakes time.Duration
 }
 
-func (n recovering) Ping(t membership.Target) error {
+func (n recovering) MemberlistPing(t membership.Target) error {
 	switch {
 	case t.Name != "subject":
 		time.Sleep(n.controlTakes)
@@ -31,7 +31,7 @@ func (n recovering) Ping(t membership.Target) error {
 }
 
 func (n recovering) Go(f func(context.Context)) bool   { go f(n.ctx); return true }
-func (n recovering) Look(f func(context.Context)) bool { return n.Go(f) }
+func (n recovering) GoProbe(f func(context.Context)) bool { return n.Go(f) }
 
 // The first pings of a probe fall into an outage. A member that is reachable before the probe ends is not silent.
 func TestProbeOutlastsAnOutage(t *testing.T) {

@@ -30,8 +30,8 @@ type Node interface {
 	Disputed(name string)
 	// Remind tells the accuser of a member that it has left, if it has.
 	Remind(accuser, subject string, incarnation uint32)
-	// Refused takes that the machine of a member refuses packets.
-	Refused(netip.AddrPort)
+	// RefusedAt takes that the machine of a member refuses packets.
+	RefusedAt(netip.AddrPort)
 	// PingedBy takes a ping that another heartbeat node sent itself, rather than its memberlist.
 	PingedBy(netip.AddrPort)
 	// Checkup takes a request of `heartbeat doctor`, which the engine does not see.

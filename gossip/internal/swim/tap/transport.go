@@ -97,7 +97,7 @@ func (t *Tap) Close() {
 // hearRefusal takes that a machine refuses packets. Others may run there than a member, and anybody can forge the answer, so only what a member's machine says counts.
 func (t *Tap) hearRefusal(at netip.AddrPort) {
 	if there, _ := t.cfg.PeerTable.At(at); there.All > 0 {
-		t.node.Refused(at)
+		t.node.RefusedAt(at)
 	}
 }
 

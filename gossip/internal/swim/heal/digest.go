@@ -1,7 +1,4 @@
-// Package digest finds out which members hold another view than this node, and repairs what gossip has lost: each node tells a digest of its view
-// with each answer to a ping, compares those of others with its own, and begins a full exchange of state where they differ for good. When that is so
-// is in policy.go, without I/O.
-package digest
+package heal
 
 import (
 	"context"
@@ -17,8 +14,11 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what is done by way of the node whose view it is. Once that is being closed none of it begins, and what is under way ends soon.
-type Node interface {
+// Anti-entropy repairs what gossip has lost. Each ack carries a digest of the sender's view, and a node exchanges state
+// with a member whose digest stays different. digest_policy.go decides when, without I/O.
+
+// DigestNode is what is done by way of the node whose view it is. Once that is being closed none of it begins, and what is under way ends soon.
+type DigestNode interface {
 	// Others are the members that are up, alive or suspect, but for the node itself.
 	Others() []membership.Member
 	// Ask pings whoever has the addresses, by packets that carry nothing else, and tells who answers within that time.
@@ -29,8 +29,8 @@ type Node interface {
 	Go(f func(context.Context)) bool
 }
 
-// Config is what a Comparer goes by.
-type Config struct {
+// DigestConfig is what a Comparer goes by.
+type DigestConfig struct {
 	GossipInterval time.Duration
 	ProbeInterval  time.Duration
 	ProbeTimeout   time.Duration
@@ -40,7 +40,7 @@ type Config struct {
 
 // times derives the times of the policy. Gossip reaches everybody within 10 rounds in a cluster of
 // 1000 (t99.99 of Serf, which gossips as this engine does: 1.84 s for 100 and 2.15 s for 1000 nodes at 200 ms).
-func (c Config) times() times {
+func (c DigestConfig) times() times {
 	return times{
 		quiet:    10 * c.GossipInterval,
 		second:   c.ProbeInterval / 4,
@@ -55,8 +55,8 @@ func (c Config) times() times {
 // Comparer tells the digest of a node's view and compares it with those of others. Its methods are safe for concurrent use, and on a nil one, that of a
 // node without digests, those that take something do nothing.
 type Comparer struct {
-	node Node
-	cfg  Config
+	node DigestNode
+	cfg  DigestConfig
 	own  atomic.Pointer[ownDigest]
 	asks chan struct{} // bounds the calls of Ask
 
@@ -86,8 +86,8 @@ type Counts struct {
 	LastAgree   time.Time
 }
 
-// New returns the comparer of a node that started then and has an empty view.
-func New(node Node, cfg Config, started time.Time) *Comparer {
+// NewComparer returns the comparer of a node that started then and has an empty view.
+func NewComparer(node DigestNode, cfg DigestConfig, started time.Time) *Comparer {
 	c := &Comparer{
 		node: node, cfg: cfg, asks: make(chan struct{}, maxAsks), said: make(map[string]Said),
 		policy: newPolicy(cfg.times(), started, rand.Float64),

@@ -1,5 +1,4 @@
-// Package inbox queues what a node's core is to be told, by whoever must not wait for it.
-package inbox
+package swim
 
 import (
 	"sync"
@@ -7,13 +6,12 @@ import (
 	"heartbeat/membership"
 )
 
-// Most bounds the droppable inputs in an inbox. What the engine has
-// decided is never dropped: it is bounded by the engine's own table.
-const Most = 8192
+// MaxOffered bounds the droppable inputs in the inbox. memberlist's own decisions are never dropped; its member table
+// bounds them.
+const MaxOffered = 8192
 
-// Inbox queues what the engine's callbacks and the tap report. Putting never
-// blocks, for callbacks run under the engine's lock.
-type Inbox struct {
+// inbox queues inputs for the core. Adding one never blocks, because memberlist's callbacks run under its lock.
+type inbox struct {
 	Wake chan struct{} // holds a token while something waits
 
 	mu      sync.Mutex
@@ -23,11 +21,10 @@ type Inbox struct {
 	dropped uint64             // guarded by mu
 }
 
-// New returns an empty inbox.
-func New() *Inbox { return &Inbox{Wake: make(chan struct{}, 1)} }
+func newInbox() *inbox { return &inbox{Wake: make(chan struct{}, 1)} }
 
-// Put queues what must not be lost.
-func (b *Inbox) Put(in membership.Input) {
+// Put queues an input that must not be lost.
+func (b *inbox) Put(in membership.Input) {
 	b.mu.Lock()
 	if !b.closed {
 		b.waiting = append(b.waiting, in)
@@ -36,19 +33,17 @@ func (b *Inbox) Put(in membership.Input) {
 	b.signal()
 }
 
-// Close makes the inbox drop what comes from now on: the engine's timers
-// outlive it.
-func (b *Inbox) Close() {
+// Close drops all later inputs. memberlist's suspicion timers can fire after its shutdown.
+func (b *inbox) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true
 }
 
-// Offer is Put for inputs that the network sends again anyway. It says whether
-// there was room.
-func (b *Inbox) Offer(in membership.Input) bool {
+// Offer queues an input that the network will repeat, and reports whether there was room.
+func (b *inbox) Offer(in membership.Input) bool {
 	b.mu.Lock()
-	full := len(b.waiting) >= Most
+	full := len(b.waiting) >= MaxOffered
 	switch {
 	case full:
 		b.dropped++
@@ -62,7 +57,7 @@ func (b *Inbox) Offer(in membership.Input) bool {
 	return !full
 }
 
-func (b *Inbox) signal() {
+func (b *inbox) signal() {
 	select {
 	case b.Wake <- struct{}{}:
 	default:
@@ -70,7 +65,7 @@ func (b *Inbox) signal() {
 }
 
 // Take returns everything that waits, in order.
-func (b *Inbox) Take() []membership.Input {
+func (b *inbox) Take() []membership.Input {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	batch := b.waiting
@@ -79,7 +74,7 @@ func (b *Inbox) Take() []membership.Input {
 }
 
 // Recycle gives a drained batch back for reuse.
-func (b *Inbox) Recycle(batch []membership.Input) {
+func (b *inbox) Recycle(batch []membership.Input) {
 	clear(batch)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,7 +82,7 @@ func (b *Inbox) Recycle(batch []membership.Input) {
 }
 
 // Dropped counts the inputs that found no room.
-func (b *Inbox) Dropped() uint64 {
+func (b *inbox) Dropped() uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.dropped

@@ -23,8 +23,8 @@ type Node interface {
 	Others() []membership.Member
 	// Left says whether the node has left its cluster.
 	Left() bool
-	// Ping has the engine ping the member, which takes probe.timeout at most, and says why there was no answer.
-	Ping(membership.Target) error
+	// MemberlistPing has the engine ping the member, which takes probe.timeout at most, and says why there was no answer.
+	MemberlistPing(membership.Target) error
 	// Health is the engine's score of the node's own health: 0 is best.
 	Health() int
 	// Send sends one of the engine's messages in a packet of its own.
@@ -35,9 +35,9 @@ type Node interface {
 	Tell(membership.Input)
 	// Heard takes what came with the answer to a ping.
 	Heard(m membership.Member, a peers.Answer)
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. Look does so for what needs the engine until it ends.
+	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. GoProbe does so for what needs the engine until it ends.
 	Go(f func(context.Context)) bool
-	Look(f func(context.Context)) bool
+	GoProbe(f func(context.Context)) bool
 }
 
 // Config is what an Prober goes by.
@@ -108,7 +108,7 @@ func (e *Prober) Answers(ctx context.Context, m membership.Member, patience time
 	w := e.cfg.Tap.Pings.Watch(m.Name, 1, e.cfg.ProbeTimeout)
 	defer e.cfg.Tap.Pings.Forget(w)
 	for range patientTries {
-		if e.node.Ping(membership.Target{Name: m.Name, Addr: m.Addr}) == nil || ctx.Err() != nil {
+		if e.node.MemberlistPing(membership.Target{Name: m.Name, Addr: m.Addr}) == nil || ctx.Err() != nil {
 			return true
 		}
 		if time.Since(began) >= patience {

@@ -1,4 +1,4 @@
-package digest
+package heal
 
 import (
 	"context"
@@ -73,7 +73,7 @@ func members(count int) (list []membership.Member) {
 }
 
 // wan are the times of the slowest profile.
-var wan = Config{GossipInterval: 500 * time.Millisecond, ProbeInterval: 5 * time.Second, ProbeTimeout: 2 * time.Second, SyncInterval: 10 * time.Minute, MaxMembers: 1000}
+var wan = DigestConfig{GossipInterval: 500 * time.Millisecond, ProbeInterval: 5 * time.Second, ProbeTimeout: 2 * time.Second, SyncInterval: 10 * time.Minute, MaxMembers: 1000}
 
 // telling is the answer of a node with that digest.
 func telling(sum uint64, held uint32) peers.Answer {
@@ -99,7 +99,7 @@ func TestAsk(t *testing.T) {
 			}
 			return peers.Answer{}, time.Hour
 		}}
-		c := New(node, wan, time.Now())
+		c := NewComparer(node, wan, time.Now())
 		own, said, err := c.Ask(t.Context())
 		if err != nil || own != (membership.Digest{}) || len(said) != 5 {
 			t.Fatalf("%+v %+v %v", own, said, err)
@@ -126,7 +126,7 @@ func TestAsk(t *testing.T) {
 func TestAskEndsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fakeNode{t: t, up: members(1000), say: func(membership.Member) (peers.Answer, time.Duration) { return peers.Answer{}, time.Hour }}
-		c := New(node, wan, time.Now())
+		c := NewComparer(node, wan, time.Now())
 		began := time.Now()
 		_, said, err := c.Ask(t.Context())
 		if took := time.Since(began); err != nil || len(said) != 1000 || took > 55*time.Second {
@@ -150,7 +150,7 @@ func TestAnotherPeerIsAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		up := members(2)
 		node := &fakeNode{t: t, up: up, say: func(membership.Member) (peers.Answer, time.Duration) { return telling(42, 3), time.Millisecond }}
-		c := New(node, wan, time.Now())
+		c := NewComparer(node, wan, time.Now())
 		c.Publish(digest(1, 3), time.Now())
 		time.Sleep(time.Minute) // nobody has joined lately
 		c.Compare(up[0].Name, up[0].Addr, wire.Digest{Sum: 42, Held: 3}.Encode())
@@ -168,7 +168,7 @@ func TestAnotherPeerIsAsked(t *testing.T) {
 func TestWhatIsSaidIsBounded(t *testing.T) {
 	cfg := wan
 	cfg.MaxMembers = 2
-	c := New(&fakeNode{t: t}, cfg, time.Now())
+	c := NewComparer(&fakeNode{t: t}, cfg, time.Now())
 	for _, name := range []string{"a", "b", "c", "a"} {
 		c.Compare(name, netip.AddrPort{}, nil)
 	}

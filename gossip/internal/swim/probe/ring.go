@@ -1,7 +1,4 @@
-// Package ring has each member probed at known times. The engine probes all members in random order: on average somebody probes each of them once in an
-// interval, but it may take many until somebody does. So the nodes stand in a ring, by a hash of their names, and every second turn to probe
-// belongs to the successor there, and the engine has the others.
-package ring
+package probe
 
 import (
 	"context"
@@ -14,8 +11,11 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what is done by way of the node.
-type Node interface {
+// memberlist probes members in random order, so a member is probed once per interval on average, but gaps can be long.
+// The ring bounds the gap: members are ordered by a hash of their names, and every second probe goes to the successor.
+
+// RingNode is what a Ring needs from the detector.
+type RingNode interface {
 	// View says who is alive.
 	View() *membership.View
 	// Probe pings the member and says whether it answered within probe.timeout, or nobody would. If not, the node goes on to look for a sign of life by
@@ -32,7 +32,7 @@ const mostInTurn = 4
 // Ring shares a node's turns to probe between the ring and the engine. Its methods are safe for concurrent use, but for Run, which is called once; on a nil one,
 // that of a node without a ring, Yield and Pinged do nothing.
 type Ring struct {
-	node     Node
+	node     RingNode
 	name     string
 	interval time.Duration // between two turns
 	began    time.Time     // the ring's first turn
@@ -46,9 +46,9 @@ type Ring struct {
 	overdue  *time.Timer                       // fires when the predecessor has missed its turn
 }
 
-// New returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
+// NewRing returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
 // of gossip; where rounds divide the interval, as in every profile, the turns fall on those moments, for waking up is most of what an idle node costs.
-func New(node Node, name string, interval, round time.Duration) *Ring {
+func NewRing(node RingNode, name string, interval, round time.Duration) *Ring {
 	r := &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
 	r.overdue = time.NewTimer(interval)
 	r.overdue.Stop()

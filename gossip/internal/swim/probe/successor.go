@@ -1,4 +1,4 @@
-package ring
+package probe
 
 import (
 	"hash/fnv"

@@ -1,0 +1,61 @@
+package gossip
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/rs/zerolog"
+
+	"heartbeat/membership"
+)
+
+// logChanges writes changes to the log, in a goroutine of its own and without a
+// lock: the writer may be slow, and may ask the node. It ends with the events.
+func (n *Node) logChanges() {
+	for w := n.watch(1).Include(EventAll); ; {
+		ev, err := w.Next(context.Background())
+		switch {
+		case err != nil:
+			return
+		case ev.Lost > 0:
+			n.cfg.Logger.Warn().Uint64("lost", ev.Lost).Msg("the log cannot keep up; some changes were not logged")
+		case ev.Detail != nil:
+			line := n.cfg.Logger.Info().Str("event", ev.Detail.Kind).Str("member", ev.Detail.Node)
+			for _, key := range slices.Sorted(maps.Keys(ev.Detail.Fields)) {
+				line.Str(key, ev.Detail.Fields[key])
+			}
+			line.Msg(ev.Detail.Message)
+		case ev.Service != nil:
+			n.logService(*ev.Service)
+		case ev.Announcement != nil:
+			n.cfg.Logger.Info().Str("event", "announcement").Str("member", ev.Announcement.Node).Str("key", ev.Announcement.Key).Msg(ev.Announcement.Text)
+		default:
+			n.logChange(ev.Change)
+		}
+	}
+}
+
+func (n *Node) logChange(c membership.Change) {
+	var ev *zerolog.Event
+	switch c.Kind {
+	case membership.ChangeFailed, membership.ChangeConflict, membership.ChangeCondition, membership.ChangeMerged:
+		ev = n.cfg.Logger.Warn()
+	case membership.ChangeSuspected, membership.ChangeRefuted, membership.ChangeUpdated:
+		ev = n.cfg.Logger.Debug()
+	default:
+		ev = n.cfg.Logger.Info()
+	}
+	if ev == nil {
+		return
+	}
+	ev = ev.Str("event", c.Kind.String())
+	if c.Kind == membership.ChangeCondition {
+		ev.Stringer("condition", c.Condition).Msg(c.Reason)
+		return
+	}
+	if len(c.By) > 0 {
+		ev = ev.Strs("by", c.By)
+	}
+	ev.Str("member", c.Member.Name).Stringer("addr", c.Member.Addr).Msg(c.Reason)
+}

@@ -1,0 +1,245 @@
+package swim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/transport"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// ownAddress is the address that this node advertises. memberlist reads it once, at its creation, but a host may get its
+// address late or change it. Two things allow a change:
+//
+//   - memberlist's pings name no reply port (tap.Config.HidePort), so the receiver replies to the packet's source.
+//   - memberlist announces this node from one entry of its table, which it passes to the delegates under its lock.
+//     Delegates are asked not to modify entries. Changing this one's address is safe, because memberlist finds entries
+//     by name and nothing else writes that address.
+//
+// This needs Config.Sockets. Any other transport states its address once.
+type ownAddress struct {
+	told    atomic.Pointer[netip.AddrPort] // as advertised
+	next    atomic.Pointer[netip.AddrPort] // a pending change of entry
+	entry   *memberlist.Node               // set during memberlist's creation; its fields are guarded by memberlist's lock
+	problem atomic.Pointer[string]
+	look    sync.Mutex // held while the host's addresses are read
+}
+
+// Address returns the advertised address.
+func (d *Detector) Address() netip.AddrPort {
+	if told := d.own.told.Load(); told != nil {
+		return *told
+	}
+	return netip.AddrPort{}
+}
+
+// initAddress rejects an address outside the allowed networks. memberlist would not list this node, and panic in Leave.
+func (d *Detector) initAddress() error {
+	ip, port, err := d.cfg.Transport.FinalAdvertiseAddr(d.cfg.AdvertiseAddr, d.cfg.AdvertisePort)
+	if err != nil {
+		return fmt.Errorf("cannot determine which address to advertise: %w; set network.advertise", err)
+	}
+	addr, ok := netip.AddrFromSlice(ip)
+	if !ok {
+		return fmt.Errorf("the address to advertise, %q, is not an IP address", ip)
+	}
+	own := netip.AddrPortFrom(addr.Unmap(), uint16(port))
+	d.own.told.Store(&own)
+	if d.cfg.Sockets != nil {
+		d.cfg.Sockets.SetClassify(d.classify)
+	}
+	if d.Allowed(addr.Unmap()) {
+		return nil
+	}
+	return fmt.Errorf("this node's own address %s is in none of the allowed networks %v: add its network or advertise another address", addr.Unmap(), d.cfg.Networks)
+}
+
+// adopt takes memberlist's new entry for this node, which has no port yet. memberlist's lock is held.
+func (o *ownAddress) adopt(entry *memberlist.Node) {
+	o.entry = entry
+	o.write(*o.told.Load())
+}
+
+var errMoves = errors.New("this node's address is changing")
+
+// changeEntry applies a pending change under memberlist's lock. The error stops memberlist from announcing the old
+// address.
+func (o *ownAddress) changeEntry() error {
+	next := o.next.Swap(nil)
+	if next == nil {
+		return nil
+	}
+	o.write(*next)
+	return errMoves
+}
+
+func (o *ownAddress) write(addr netip.AddrPort) {
+	o.entry.Addr, o.entry.Port = addr.Addr().AsSlice(), addr.Port()
+}
+
+// FollowHost moves this node to the current address of its host.
+func (d *Detector) FollowHost() error {
+	if d.cfg.Sockets == nil || d.cfg.AdvertiseAddr != "" || d.Left() {
+		return nil
+	}
+	d.own.look.Lock()
+	defer d.own.look.Unlock()
+	ip, err := d.cfg.Sockets.Follow()
+	if err != nil {
+		return fmt.Errorf("%w: give it one, or set network.advertise", err)
+	}
+	before, now := d.Address(), netip.AddrPortFrom(ip, uint16(d.cfg.Sockets.Port()))
+	if now == before {
+		return nil
+	}
+	if !d.Allowed(ip) {
+		return fmt.Errorf("this host's address is now %v, which is in none of the allowed networks %v: add its network, or set network.advertise", ip, d.cfg.Networks)
+	}
+	if d.Move(now) == nil {
+		d.cfg.Log.Info().Stringer("addr", now).Stringer("before", before).Msg("this host's address has changed; advertising the new one")
+	}
+	return nil
+}
+
+const (
+	// farewells is how often a member is told that this node leaves its old address, because a packet may be lost.
+	farewells = 2
+	// Untold exceeds the number of times that memberlist may have raised its incarnation without gossiping it.
+	Untold = 10
+)
+
+// Move changes the advertised address. Members accept no new address for a live member, so the node first leaves at the
+// old one. A member that misses the leave declares it failed some seconds later, and readmits it then.
+func (d *Detector) Move(to netip.AddrPort) error {
+	d.turn.Lock() // UpdateNode reads memberlist's entry without a lock
+	defer d.turn.Unlock()
+	if err := d.Begin(); err != nil {
+		return err
+	}
+	defer d.End()
+	farewell := wire.EncodeDead(d.cfg.Name, d.cfg.Name, d.table.Incarnation(d.cfg.Name)+Untold)
+	d.own.next.Store(&to)
+	_ = d.list.UpdateNode(time.Nanosecond) // stops in changeEntry
+	d.own.told.Store(&to)
+	d.table.Moved(d.cfg.Name, to)
+	id := d.hooks.Identify(d.cfg.Delegate.NodeMeta(memberlist.MetaMaxSize))
+	d.inbox.Put(membership.Updated{Name: d.cfg.Name, Addr: to, Tags: id.Tags, Life: id.Life})
+
+	var members []membership.Target
+	for _, m := range random.Some(d.Others(), budget.Burst) { // they tell the rest
+		members = append(members, membership.Target{Name: m.Name, Addr: m.Addr})
+	}
+	for range farewells {
+		d.outbox.Tell(members, farewell)
+		d.tap.TellEngine(farewell) // memberlist refutes it, which raises the incarnation
+		wait.For(d.ctx, d.cfg.GossipInterval/farewells)
+	}
+	_ = d.announce(d.cfg.ProbeTimeout) // if this is lost, the next refutation carries the address
+	return nil
+}
+
+// addressEvery is how often the host's address is checked. While pings arrive, a check can only find a better address,
+// so reachedAddressEvery is enough. A change is therefore noticed at most two seconds after the last ping.
+const (
+	addressEvery        = time.Second
+	reachedAddressEvery = 10 * time.Second
+)
+
+// watchAddress follows the host's address, and tests whether the other members can reach it.
+func (d *Detector) watchAddress() {
+	unreached, looked := false, time.Time{}
+	tick := time.NewTicker(addressEvery) // in step with the gossip of every profile, so that the process wakes once for both
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-d.ctx.Done():
+			return
+		}
+		if d.own.problem.Load() == nil && d.contact.Reached(addressEvery) && time.Since(looked) < reachedAddressEvery {
+			continue
+		}
+		looked = time.Now()
+		problem := d.FollowHost()
+		if problem == nil {
+			if unreached = d.contact.Unreached(unreached); unreached {
+				problem = d.errUnreached()
+			}
+		}
+		if d.Left() {
+			return
+		}
+		d.noteAddressProblem(problem)
+	}
+}
+
+func (d *Detector) errUnreached() error {
+	return fmt.Errorf("other members cannot reach this node at %v and will declare it failed: set network.advertise to an address that they can reach, "+
+		"or allow UDP and TCP to this one", d.Address())
+}
+
+// noteAddressProblem stores the problem, and logs when it changes.
+func (d *Detector) noteAddressProblem(problem error) {
+	var text *string
+	if problem != nil {
+		s := problem.Error()
+		text = &s
+	}
+	before := d.own.problem.Swap(text)
+	switch {
+	case text == nil && before != nil:
+		d.cfg.Log.Info().Stringer("addr", d.Address()).Msg("this node's address is reachable again")
+	case text != nil && (before == nil || *before != *text):
+		d.cfg.Log.Warn().Msg(*text)
+	}
+}
+
+// AddressProblem says why other members cannot reach this node. It is empty if no reason is known.
+func (d *Detector) AddressProblem() string {
+	if p := d.own.problem.Load(); p != nil {
+		return *p
+	}
+	return ""
+}
+
+// classify attributes an address. A stream from this host counts as a member's if another member runs here.
+func (d *Detector) classify(addr netip.AddrPort) transport.Peer {
+	own := peers.PlainAddr(d.Address())
+	addr = netip.AddrPortFrom(addr.Addr().WithZone(""), addr.Port())
+	switch {
+	case addr == own:
+		return transport.PeerSelf
+	case d.table.Has(addr):
+		return transport.PeerMember
+	case addr.Port() == 0 && addr.Addr() == own.Addr():
+		return transport.PeerSelf
+	}
+	return transport.PeerUnknown
+}
+
+// loopback returns where this node reaches its own socket. Its advertised address may lead through a NAT.
+func (d *Detector) loopback() netip.AddrPort {
+	if d.cfg.Sockets == nil {
+		return d.Address()
+	}
+	ip, err := netip.ParseAddr(cmp.Or(d.cfg.BindAddr, "0.0.0.0"))
+	switch {
+	case err != nil: // the name of an interface
+		ip = d.Address().Addr()
+	case ip.IsUnspecified():
+		ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	return netip.AddrPortFrom(ip, uint16(d.cfg.Sockets.Port()))
+}

@@ -1,0 +1,96 @@
+package swim
+
+import (
+	"context"
+	"math"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/rs/zerolog"
+
+	"heartbeat/gossip/internal/swim/outbox"
+	"heartbeat/gossip/transport"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Config configures a Detector.
+type Config struct {
+	// Config is the owner's memberlist configuration, with its transport and delegates. The detector observes the
+	// delegates' calls and passes them on. Without Logger and LogOutput, memberlist's lines go to Log.
+	*memberlist.Config
+	// Adjust may change the final configuration, after the detector has installed its own delegates.
+	Adjust func(*memberlist.Config)
+	// Sockets is Transport if the owner opened it on this host. The detector then follows the host's address.
+	Sockets *transport.Transport
+	// Networks is CIDRsAllowed in the form that packets are checked against.
+	Networks []netip.Prefix
+	// Keys returns the keys of Keyring, the primary one first. It is nil without encryption.
+	Keys func() [][]byte
+
+	// Verdicts has the rules' settings. If it is nil, memberlist alone declares members failed.
+	Verdicts *membership.Verdicts
+	// HealInterval is the mean time between the cluster's attempts to reach failed members; 0 disables healing.
+	HealInterval time.Duration
+	// Digests enables anti-entropy, with a full state exchange after SyncInterval at the latest. The owner must put
+	// Detector.DigestPayload into its acks.
+	Digests      bool
+	SyncInterval time.Duration
+
+	MaxMembers               int
+	ForgetFailed, ForgetLeft time.Duration
+	JournalSize              int
+	Log                      zerolog.Logger
+}
+
+// Hooks connect a Detector to its owner. Only Identify is required.
+type Hooks struct {
+	// Identify reads a member's metadata. It runs under memberlist's lock.
+	Identify func(meta []byte) Identity
+	// OnChange gets every change of the view, in order. It runs under Detector.mu, so it must not block and may call no
+	// method of the detector but Go.
+	OnChange func(membership.Change)
+	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
+	OnProbe func(member string, rtt time.Duration, answered bool)
+	// OnCheckup gets a request of `heartbeat doctor`. It must not block.
+	OnCheckup func(from netip.AddrPort, seqNo uint32, request wire.Checkup)
+	// State is gossiped in the room that the detector's messages leave.
+	State outbox.State
+	// Seeds interprets the seeds given to SetSeeds and AddSeeds. Without it, healing tries only failed members.
+	Seeds Seeds
+}
+
+// Identity is what a member's metadata says about it.
+type Identity struct {
+	Tags  map[string]string
+	Life  uint32 // distinguishes this process from earlier ones of the same name; 0 if unknown
+	Agent bool   // the member understands the detector's messages
+}
+
+// Seeds interprets seed addresses for healing.
+type Seeds interface {
+	// IsSelf returns a test for this node's own addresses.
+	IsSelf() func(netip.AddrPort) bool
+	// Literal returns the address of a seed that needs no lookup.
+	Literal(seed string) (netip.AddrPort, bool)
+	Resolve(ctx context.Context, seed string) ([]netip.AddrPort, error)
+}
+
+// longestSuspicion bounds memberlist's suspicion timeout in a cluster of that size: SuspicionMaxTimeoutMult *
+// SuspicionMult * max(1, log10(N)) * ProbeInterval (Lifeguard, section IV.B), plus one probe interval of slack.
+func (c Config) longestSuspicion(members int) time.Duration {
+	scale := max(1, math.Log10(float64(members)))
+	shortest := float64(c.SuspicionMult) * scale * float64(c.ProbeInterval)
+	return time.Duration(float64(c.SuspicionMaxTimeoutMult)*shortest) + c.ProbeInterval
+}
+
+// deadRetention bounds how long memberlist keeps a dead member in a cluster of that size. It removes dead members after
+// GossipToTheDeadTime, but only between rounds of probes. The result is doubled for slow nodes.
+func (c Config) deadRetention(members int) time.Duration {
+	round := float64(members+1) * float64(c.ProbeInterval)
+	return 2 * (c.GossipToTheDeadTime + time.Duration(min(round, float64(maxRound))))
+}
+
+// maxRound keeps the duration of a round of probes from overflowing.
+const maxRound = 365 * 24 * time.Hour

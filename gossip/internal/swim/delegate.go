@@ -1,0 +1,174 @@
+package swim
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/membership"
+)
+
+// delegate observes memberlist's callbacks and passes them on to the owner's delegates. Most run under memberlist's
+// node lock, so they only queue inputs: they never wait, call memberlist or take Detector.mu. NotifyPingComplete runs
+// without that lock, and waits.
+type delegate struct{ d *Detector }
+
+// errEarlierLife rejects gossip about this node before memberlist has its own entry. memberlist would refute it with an
+// entry that holds no more than that gossip.
+var errEarlierLife = errors.New("it concerns an earlier run of this node, which is still starting")
+
+// NotifyAlive rejects members that no table should hold. Anyone who can send a packet can send an alive message.
+func (o delegate) NotifyAlive(m *memberlist.Node) error {
+	d := o.d
+	if m.Name == d.cfg.Name {
+		if d.cfg.Sockets != nil && d.own.entry == nil { // memberlist is being created: see ownAddress
+			if m.Port != 0 {
+				return errEarlierLife
+			}
+			return nil
+		}
+		if err := d.own.changeEntry(); err != nil {
+			return err
+		}
+	}
+	if err := peers.CheckPeer(m); err != nil {
+		return err
+	}
+	if !d.Allowed(peers.PeerAddr(m).Addr()) {
+		return fmt.Errorf("%v is in none of the allowed networks", m.Addr)
+	}
+	if d.cfg.Alive != nil {
+		if err := d.cfg.Alive.NotifyAlive(m); err != nil {
+			return err
+		}
+	}
+	if !d.table.Admit(m.Name, time.Now()) {
+		return fmt.Errorf("the table is full (members.max = %d)", d.cfg.MaxMembers)
+	}
+	return nil
+}
+
+func (o delegate) NotifyJoin(m *memberlist.Node) {
+	d, id := o.d, o.d.hooks.Identify(m.Meta)
+	if m.Name == d.cfg.Name && m.Port == 0 {
+		d.own.adopt(m)
+	}
+	if failed := d.table.Joined(m.Name, peers.AddrOf(m)); !failed.IsZero() {
+		d.healer.Returned(failed)
+	}
+	if m.Name != d.cfg.Name {
+		d.table.Settle(m.Name, id.Agent)
+	}
+	d.table.Live(m.Name, id.Life)
+	d.inbox.Put(membership.Joined{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life})
+	d.table.Retell(m.Name)
+	if d.cfg.Events != nil {
+		d.cfg.Events.NotifyJoin(m)
+	}
+}
+
+func (o delegate) NotifyUpdate(m *memberlist.Node) {
+	d, id := o.d, o.d.hooks.Identify(m.Meta)
+	d.table.Live(m.Name, id.Life)
+	d.inbox.Put(membership.Updated{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life})
+	d.table.Retell(m.Name)
+	if d.cfg.Events != nil {
+		d.cfg.Events.NotifyUpdate(m)
+	}
+}
+
+// NotifyLeave has three causes, which memberlist does not distinguish: a dead message, its own suspicion timer, and a
+// state exchange. The peer table can, because the tap has seen the dead message or the suspicion.
+func (o delegate) NotifyLeave(m *memberlist.Node) {
+	d := o.d
+	d.digests.Forget(m.Name)
+	if why, incarnation := d.table.Gone(m.Name, time.Now()); why == membership.Failed && m.Name != d.cfg.Name {
+		d.inbox.Put(membership.EngineFailed{Name: m.Name, Incarnation: incarnation})
+	} else {
+		d.inbox.Put(membership.EngineLeft{Name: m.Name, Incarnation: incarnation})
+	}
+	if d.cfg.Events != nil {
+		d.cfg.Events.NotifyLeave(m)
+	}
+}
+
+// NotifyConflict is called for every message of a second node with a known name. One process at two addresses is a node
+// that is moving (see ownAddress), whose messages arrive in any order.
+func (o delegate) NotifyConflict(existing, other *memberlist.Node) {
+	d := o.d
+	ours, theirs := d.hooks.Identify(existing.Meta).Life, d.hooks.Identify(other.Meta).Life
+	d.inbox.Offer(membership.Conflict{
+		Name: existing.Name, Ours: peers.PeerAddr(existing), Theirs: peers.PeerAddr(other), Moved: ours != 0 && ours == theirs,
+	})
+	if d.cfg.Conflict != nil {
+		d.cfg.Conflict.NotifyConflict(existing, other)
+	}
+}
+
+// NotifyMerge shows the other side's members during a join.
+func (o delegate) NotifyMerge(others []*memberlist.Node) error {
+	d := o.d
+	d.digests.Exchanged()
+	d.healer.Met(func(yield func(string, netip.AddrPort) bool) {
+		for _, p := range others {
+			if addr, up := UpAt(p); up && !yield(p.Name, addr) {
+				return
+			}
+		}
+	})
+	if d.cfg.Merge != nil {
+		if err := d.cfg.Merge.NotifyMerge(others); err != nil {
+			return err
+		}
+	}
+	for _, p := range others {
+		if addr, up := UpAt(p); up && d.table.Disputed(p.Name, 0) {
+			d.healer.Disputed(p.Name)
+			if d.hooks.Identify(p.Meta).Agent {
+				d.tap.Vouch(addr)
+			}
+		}
+	}
+	return nil
+}
+
+// UpAt returns the member's address, and reports whether it is alive or suspect.
+func UpAt(m *memberlist.Node) (netip.AddrPort, bool) {
+	return peers.PeerAddr(m), m.State == memberlist.StateAlive || m.State == memberlist.StateSuspect
+}
+
+func (o delegate) AckPayload() []byte {
+	if o.d.cfg.Ping == nil {
+		return nil
+	}
+	return o.d.cfg.Ping.AckPayload()
+}
+
+// NotifyPingComplete records an answered probe. memberlist probes nobody else until it returns, which is how the ring
+// gets its turns.
+func (o delegate) NotifyPingComplete(m *memberlist.Node, rtt time.Duration, payload []byte) {
+	d := o.d
+	d.table.Answered(m.Name, rtt)
+	d.noteHealth()
+	d.digests.Compare(m.Name, peers.PeerAddr(m), payload)
+	if d.cfg.Ping != nil && d.ctx.Err() == nil { // Close invents acks
+		d.cfg.Ping.NotifyPingComplete(m, rtt, payload)
+	}
+	d.ring.Load().Yield(d.ctx)
+}
+
+// noteHealth reports a change of memberlist's health score to the core. It samples the score only after an answered
+// probe: a score that rises while nobody answers says more about the others, and nothing would lower it again.
+// memberlist subtracts one for this probe right afterward.
+func (d *Detector) noteHealth() {
+	if !d.running.Load() {
+		return
+	}
+	if score, changed := d.health.Note(max(d.Health()-1, 0), d.cfg.AwarenessMaxMultiplier); changed {
+		d.inbox.Put(membership.Health{Score: score})
+	}
+}

@@ -1,0 +1,322 @@
+package swim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/internal/swim/heal"
+	"heartbeat/gossip/internal/swim/isolation"
+	"heartbeat/gossip/internal/swim/outbox"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/internal/swim/probe"
+	"heartbeat/gossip/internal/swim/tap"
+	"heartbeat/membership"
+)
+
+// Detector is one member of a cluster. It owns memberlist, the membership core, the core's lock and the loop that feeds
+// it. Its methods are safe for concurrent use.
+type Detector struct {
+	lifetime
+	cfg     Config
+	hooks   Hooks
+	started time.Time
+
+	list    *memberlist.Memberlist
+	listLog *Log
+	running atomic.Bool // list is set; memberlist calls its delegates before that
+	own     ownAddress
+
+	inbox   *inbox
+	table   *peers.PeerTable
+	health  peers.Health // as last reported to the core
+	tap     *tap.Tap
+	prober  *probe.Prober
+	ring    atomic.Pointer[probe.Ring] // nil if memberlist alone probes; packets can arrive before it is set
+	outbox  *outbox.Outbox
+	contact *isolation.Contact
+	healer  *heal.Healer
+	digests *heal.Comparer // nil unless cfg.Digests
+
+	mu   sync.Mutex
+	core *membership.Core // guarded by mu
+
+	// turn serializes memberlist's UpdateNode, Leave and Shutdown. memberlist panics on a Leave during its shutdown,
+	// and an update would wait for packets that a node sends neither after leaving nor during its shutdown.
+	turn sync.Mutex
+
+	reconciling atomic.Bool  // a state exchange that the core asked for is in progress
+	joining     atomic.Int32 // calls of Join in progress
+}
+
+// New returns a detector that does nothing until Start. The two steps let the owner build on the detector before the
+// first callback arrives.
+func New(cfg Config) (*Detector, error) {
+	d := &Detector{cfg: cfg, started: time.Now(), inbox: newInbox()}
+	d.table = peers.NewPeerTable(cfg.MaxMembers, cfg.deadRetention)
+	var err error
+	d.core, err = membership.New(membership.Config{
+		Self:             cfg.Name,
+		SuspicionLapse:   cfg.longestSuspicion(cfg.MaxMembers),
+		LongestSuspicion: cfg.longestSuspicion(1),
+		FailedRetention:  cfg.ForgetFailed,
+		LeftRetention:    cfg.ForgetLeft,
+		MaxMembers:       cfg.MaxMembers,
+		JournalTotal:     cfg.JournalSize,
+		Verdicts:         cfg.Verdicts,
+	}, d.started)
+	if err != nil {
+		return nil, fmt.Errorf("cannot set up the membership table: %w", err)
+	}
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	return d, nil
+}
+
+// Start starts memberlist and the detector's goroutines. After an error nothing runs, and the owner must shut the
+// transport down.
+func (d *Detector) Start(hooks Hooks) error {
+	d.hooks = hooks
+	d.buildParts()
+	if err := d.startMemberlist(); err != nil {
+		d.cancel()
+		return err
+	}
+	d.loop.Go(d.run)
+	if d.cfg.Sockets != nil {
+		d.loop.Go(d.watchAddress)
+	}
+	if d.digests != nil {
+		d.Go(d.digests.Run)
+	}
+	if r := d.ring.Load(); r != nil {
+		d.Go(r.Run)
+	}
+	if d.cfg.HealInterval > 0 {
+		d.Go(d.healer.Run)
+	}
+	return nil
+}
+
+// vouchedRounds is for how many gossip rounds a member that is gone here, but alive elsewhere, still gets gossip. That
+// is long enough for it to refute and be readmitted.
+const vouchedRounds = 5 * heal.SettleRounds
+
+func (d *Detector) buildParts() {
+	c := d.cfg
+	sendPlain, acceptPlain := c.Keys != nil && !c.GossipVerifyOutgoing, c.Keys != nil && !c.GossipVerifyIncoming
+	d.outbox = outbox.New(d, outbox.Config{
+		Name: c.Name, Cluster: c.Label, Encrypted: c.Keys != nil && !sendPlain, PacketSize: c.UDPBufferSize,
+		RetransmitMult: c.RetransmitMult, GossipNodes: c.GossipNodes, GossipInterval: c.GossipInterval,
+		GossipToTheDead: c.GossipToTheDeadTime, PeerTable: d.table, State: d.hooks.State,
+	})
+	d.healer = heal.New(d, heal.Config{
+		Name: c.Name, Interval: c.HealInterval, Apart: c.Label != "" || c.Keys != nil, GossipInterval: c.GossipInterval,
+		ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, StreamTimeout: c.TCPTimeout, Logger: c.Log,
+	})
+	d.contact = isolation.New(d, c.ProbeInterval, c.ProbeTimeout)
+	if c.Digests {
+		d.digests = heal.NewComparer(d, heal.DigestConfig{
+			GossipInterval: c.GossipInterval, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout,
+			SyncInterval: c.SyncInterval, MaxMembers: c.MaxMembers,
+		}, d.started)
+	}
+	d.tap = tap.New(d, tap.Config{
+		Name: c.Name, Cluster: c.Label, Port: uint16(c.BindPort), Allowed: d.Allowed, Keys: c.Keys,
+		AcceptPlain: acceptPlain, SendPlain: sendPlain, Verdicts: c.Verdicts != nil, HidePort: c.Sockets != nil,
+		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, LostAfter: 3 * c.ProbeInterval,
+		PeerTable: d.table, Contact: d.contact, Logger: c.Log,
+	})
+	probing := probe.Config{
+		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,
+		DisableTCPProbes: c.DisableTcpPings, Address: d.Address, Loopback: d.loopback,
+		Tap: d.tap, PeerTable: d.table, Contact: d.contact,
+	}
+	if c.Verdicts != nil {
+		probing.Silence = c.Verdicts.Silence
+	}
+	d.prober = probe.New(d, probing)
+}
+
+func (d *Detector) startMemberlist() (err error) {
+	if err := d.initAddress(); err != nil {
+		return err
+	}
+	mc, observer := *d.cfg.Config, delegate{d}
+	mc.Transport = d.tap.Wrap(d.cfg.Transport)
+	mc.Events, mc.Alive, mc.Conflict, mc.Merge, mc.Ping = observer, observer, observer, observer, observer
+	d.listLog = NewLog(d.cfg.Log, errMoves) // changeEntry returns errMoves by design
+	if mc.Logger == nil && mc.LogOutput == nil {
+		mc.Logger = d.listLog.Logger
+	}
+	if d.cfg.Adjust != nil {
+		d.cfg.Adjust(&mc)
+	}
+	// The ring gets its turns by delaying memberlist in NotifyPingComplete.
+	if d.cfg.Verdicts != nil && mc.ProbeInterval > 0 && mc.Ping == memberlist.PingDelegate(observer) {
+		d.ring.Store(probe.NewRing(d, d.cfg.Name, mc.ProbeInterval, mc.GossipInterval))
+	}
+	if d.list, err = memberlist.Create(&mc); err != nil {
+		d.tap.Close()
+		return fmt.Errorf("cannot start memberlist: %w", err)
+	}
+	if err := peers.ProtectBroadcasts(d.list); err != nil {
+		d.cfg.Log.Warn().Err(err).Msg("memberlist may lose gossip messages")
+	}
+	d.running.Store(true)
+	if d.cfg.Sockets != nil {
+		_ = d.list.UpdateNode(time.Nanosecond) // replaces the queued announcement, which has no port
+	}
+	return nil
+}
+
+// maxIdle bounds how long the loop sleeps when the core has no deadline.
+const maxIdle = time.Hour
+
+// run drains the inbox whenever an input arrives or a deadline of the core passes.
+func (d *Detector) run() {
+	timer := time.NewTimer(maxIdle)
+	defer timer.Stop()
+	// The core's deadline changes with nearly every packet, so the timer is only moved earlier. An early Tick is harmless.
+	armed := time.Now().Add(maxIdle)
+	for {
+		if due := time.Now().Add(d.Drain()); due.Before(armed) {
+			timer.Reset(time.Until(due))
+			armed = due
+		}
+		select {
+		case <-d.inbox.Wake:
+		case at := <-d.prober.Refusals:
+			d.prober.AccuseAt(at)
+		case <-timer.C:
+			timer.Reset(maxIdle)
+			armed = time.Now().Add(maxIdle)
+			d.inbox.Put(membership.Tick{})
+		case <-d.ctx.Done():
+			return
+		}
+	}
+}
+
+// Drain feeds all queued inputs to the core, and returns the time until its next deadline.
+func (d *Detector) Drain() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.drainLocked()
+	wake, ok := d.core.NextWake()
+	if !ok {
+		return maxIdle
+	}
+	return min(max(time.Until(wake), 0), maxIdle)
+}
+
+func (d *Detector) drainLocked() {
+	for batch := d.inbox.Take(); len(batch) > 0; batch = d.inbox.Take() {
+		now := time.Now()
+		for _, in := range batch {
+			for _, effect := range d.core.Step(now, in) {
+				d.apply(effect)
+			}
+		}
+		d.inbox.Recycle(batch)
+		if d.digests != nil {
+			d.digests.Publish(d.core.Digest(), now)
+		}
+	}
+}
+
+// Announce gossips this node's current metadata, and waits for up to twice the timeout until it has been sent.
+func (d *Detector) Announce(timeout time.Duration) error {
+	d.turn.Lock()
+	defer d.turn.Unlock()
+	if err := d.Begin(); err != nil {
+		return err
+	}
+	defer d.End()
+	return d.announce(timeout)
+}
+
+// announce tries twice, because memberlist signals completion without blocking, and on a busy machine UpdateNode may
+// not be waiting for that signal yet.
+func (d *Detector) announce(timeout time.Duration) error {
+	if d.list.UpdateNode(timeout) == nil {
+		return nil
+	}
+	return d.list.UpdateNode(timeout)
+}
+
+// Leave gossips that this node leaves, and waits until that has been sent. The detector then starts no more work.
+func (d *Detector) Leave(timeout time.Duration) error {
+	d.turn.Lock()
+	defer d.turn.Unlock()
+	if err := d.Begin(); errors.Is(err, ErrLeft) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer d.End()
+	d.left.Store(true)
+	return d.list.Leave(timeout)
+}
+
+// Close stops memberlist and its transport, and waits for every goroutine and operation. Call it once.
+func (d *Detector) Close() error {
+	d.opsMu.Lock()
+	d.cancel()
+	d.opsMu.Unlock()
+	d.turn.Lock()
+	d.finishProbes()
+	err := d.list.Shutdown()
+	d.turn.Unlock()
+	d.listLog.Close()
+	d.ops.Wait()
+	d.tap.Close()
+	d.loop.Wait()
+	d.inbox.Close()
+	d.Drain()
+	return err
+}
+
+// finishProbes ends the probes in progress by feeding memberlist the acks that they wait for. memberlist must still run.
+func (d *Detector) finishProbes() {
+	ended := make(chan struct{})
+	go func() {
+		d.probes.Wait()
+		close(ended)
+	}()
+	longest := d.cfg.ProbeInterval * time.Duration(d.cfg.AwarenessMaxMultiplier)
+	for {
+		d.tap.FinishProbes(longest)
+		select {
+		case <-ended:
+			return
+		case <-time.After(5 * time.Millisecond): // a ping may have just begun
+		}
+	}
+}
+
+// Parts exposes a detector's parts to tests that inject packets and inputs.
+type Parts struct {
+	Memberlist *memberlist.Memberlist
+	Delegate   interface {
+		memberlist.EventDelegate
+		memberlist.AliveDelegate
+		memberlist.ConflictDelegate
+	}
+	Table  *peers.PeerTable
+	Tap    *tap.Tap
+	Prober *probe.Prober
+	Outbox *outbox.Outbox
+	Healer *heal.Healer
+	Lock   *sync.Mutex             // of the core
+	Apply  func(membership.Effect) // needs Lock
+}
+
+// Parts returns the parts of a started detector.
+func (d *Detector) Parts() Parts {
+	return Parts{d.list, delegate{d}, d.table, d.tap, d.prober, d.outbox, d.healer, &d.mu, d.apply}
+}

@@ -1,0 +1,105 @@
+package swim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+	"go.uber.org/goleak"
+
+	"heartbeat/gossip/transport"
+	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// owner is the least that a program supplies to run a Detector.
+type owner struct {
+	*Detector
+	meta []byte
+}
+
+func (o *owner) NodeMeta(int) []byte                        { return o.meta }
+func (o *owner) NotifyMsg(b []byte)                         { o.Receive(b) }
+func (o *owner) GetBroadcasts(overhead, limit int) [][]byte { return o.Broadcasts(overhead, limit) }
+func (o *owner) LocalState(bool) []byte                     { return nil }
+func (o *owner) MergeRemoteState([]byte, bool)              {}
+
+func startDetector(t *testing.T, name string) *Detector {
+	t.Helper()
+	host := transporttest.Host()
+	sockets, err := transport.New(transport.Config{Bind: host})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, mc := new(owner), memberlist.DefaultLocalConfig()
+	if o.meta, err = wire.EncodeMeta(nil, 1); err != nil {
+		t.Fatal(err)
+	}
+	mc.Name, mc.BindAddr, mc.Transport, mc.Delegate, mc.SuspicionMult = name, host, sockets, o, 60
+	mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = 200*time.Millisecond, 100*time.Millisecond, 20*time.Millisecond
+	o.Detector, err = New(Config{Config: mc, Sockets: sockets, MaxMembers: 16, Verdicts: &membership.Verdicts{
+		ProbeInterval: mc.ProbeInterval, ProbeTimeout: mc.ProbeTimeout,
+	}})
+	if err == nil {
+		err = o.Start(Hooks{Identify: func([]byte) Identity { return Identity{Agent: true} }})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if o.Context().Err() == nil {
+			_ = o.Close()
+		}
+	})
+	return o.Detector
+}
+
+func eventually(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(30 * time.Second); !ok(); <-tick.C {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+func TestDetectorsRunWithoutANode(t *testing.T) {
+	var all []*Detector
+	for i := range 4 {
+		all = append(all, startDetector(t, fmt.Sprint("n", i)))
+		if err := all[i].Exchange(all[0].Address()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, d := range all {
+		eventually(t, "all members are alive", func() bool { return d.View().Count(membership.Alive) == len(all) })
+	}
+	if err := all[3].Close(); err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range all[:3] {
+		eventually(t, "witnesses declare n3 failed", func() (found bool) {
+			d.Read(func(c *membership.Core) {
+				found = slices.ContainsFunc(c.Journal("n3"), func(e membership.Entry) bool { return e.Kind == membership.EntryVerdict })
+			})
+			return found
+		})
+	}
+}
+
+func TestAddressProblemIsKeptUntilItEnds(t *testing.T) {
+	d := startDetector(t, "n1")
+	d.noteAddressProblem(errors.New("gone"))
+	if got := d.AddressProblem(); got != "gone" {
+		t.Errorf("the problem is %q", got)
+	}
+	eventually(t, "the problem is cleared", func() bool { return d.AddressProblem() == "" })
+}

@@ -1,0 +1,30 @@
+// Package swim is the failure detector: memberlist, the rules of package membership, and the probes and messages that
+// connect them. A [Detector] runs alone. Its owner supplies what any memberlist program does (metadata, user messages,
+// push/pull state and ack payloads) and learns of changes through [Hooks].
+//
+// # From a missed ack to a verdict
+//
+//  1. A probe gets no ack. memberlist gossips a suspect message, which the tap reads on its way out, or the ring's
+//     probe accuses the member itself (probe/probe.go). Either queues membership.Accused in the inbox. On other nodes
+//     the tap reads the same message on its way in. Locks: the tap's for an inbound packet, then the inbox's.
+//  2. The loop (Detector.run) takes Detector.mu and feeds the inbox to the core. The core marks the member suspect and,
+//     on a witness, returns the effect membership.Probe.
+//  3. Detector.apply (effects.go) starts the probe in a goroutine, still under mu. The probe (probe/look.go) pings the
+//     suspect and the controls with no lock held, and queues membership.Probed.
+//  4. Under mu again, the core returns membership.Testify, and the outbox sends the testimony. Other nodes pass it to
+//     Detector.Receive, which queues membership.Testified. memberlist holds no lock during that call.
+//  5. When a quorum has testified and the timeout is near, every node's core asks for a last probe, as in step 3. If
+//     that is unanswered too, the core returns membership.Changed with the verdict. Hooks.OnChange gets it under mu.
+//
+// # Lock order
+//
+// Detector.turn, memberlist's node lock, Detector.mu, then the leaf locks (inbox, peer table, tap, healer). Nothing
+// calls memberlist under mu, except for its health score, which has a lock of its own. memberlist's event callbacks run
+// under its node lock, so the detector only queues inputs there.
+//
+// # Parts
+//
+// Package tap reads memberlist's packets, peers mirrors its member table, probe sends the node's own probes, outbox
+// sends testimonies, isolation finds out whether this node is cut off, and heal repairs partitions and lost gossip.
+// Each part declares the methods of Detector that it needs as an interface.
+package swim

@@ -1,0 +1,68 @@
+package swim
+
+import (
+	"context"
+
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// apply executes an effect of the core. It runs under d.mu, so it only starts work.
+func (d *Detector) apply(effect membership.Effect) {
+	switch e := effect.(type) {
+	case membership.Changed:
+		if d.hooks.OnChange != nil {
+			d.hooks.OnChange(e.Change)
+		}
+		if e.Change.Kind == membership.ChangeFailed {
+			d.healer.Failed()
+		}
+		m := e.Change.Member
+		d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation)
+		if d.cfg.Verdicts != nil {
+			d.tap.Suspects.Note(m)
+		}
+	case membership.Probe:
+		d.startProbe(func(ctx context.Context) { d.prober.Look(ctx, e) })
+	case membership.PatientProbe:
+		d.startProbe(func(ctx context.Context) { d.prober.LookPatiently(ctx, e) })
+	case membership.Listen:
+		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() && d.HearsOthers() {
+			d.inbox.Put(membership.Heard{Subject: e.Subject.Name, At: at})
+		}
+	case membership.Testify:
+		d.outbox.Testify(e)
+	case membership.Summon:
+		d.outbox.Summon(e)
+	case membership.Reconcile:
+		d.reconcile(e.Subject)
+	case membership.GiveUp:
+		d.tap.TellEngine(wire.EncodeDead(e.Subject, d.cfg.Name, e.Incarnation))
+	case membership.Refute: // memberlist refutes, unless the incarnation is older than its own
+		d.tap.TellEngine(wire.EncodeSuspect(d.cfg.Name, e.Witness, e.Incarnation))
+	}
+}
+
+func (d *Detector) startProbe(f func(context.Context)) {
+	if !d.Left() {
+		d.GoProbe(f)
+	}
+}
+
+// reconcile exchanges state with a member that answers although memberlist lists it as dead. One exchange runs at a
+// time; the core asks again for the others.
+func (d *Detector) reconcile(t membership.Target) {
+	if !d.reconciling.CompareAndSwap(false, true) {
+		return
+	}
+	begun := d.Go(func(context.Context) {
+		defer d.reconciling.Store(false)
+		if err := d.exchange(t.Addr); err != nil {
+			d.cfg.Log.Debug().Err(err).Str("member", t.Name).
+				Msg("it answers although memberlist lists it as dead; the state exchange with it failed and will be retried")
+		}
+	})
+	if !begun {
+		d.reconciling.Store(false)
+	}
+}

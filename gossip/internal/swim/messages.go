@@ -1,0 +1,115 @@
+package swim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"heartbeat/gossip/internal/swim/heal"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// The detector has no channel of its own. Its owner decides where the data below travels.
+
+// Receive handles a message that another detector's Broadcasts returned. It returns a message of ours that is not for
+// the detector, and otherwise nil. Unknown versions are ignored, and other programs' messages are relayed to them.
+func (d *Detector) Receive(b []byte) wire.Message {
+	msg, err := wire.Decode(b)
+	if err != nil {
+		if !wire.IsOurs(b) {
+			d.outbox.PassOn(b)
+		}
+		return nil
+	}
+	switch msg := msg.(type) {
+	case *wire.ForcedOut:
+		if peers.CheckName(msg.Subject) == nil && peers.CheckName(msg.By) == nil {
+			d.outbox.Spread(msg.ID, b, forcedOut(msg))
+		}
+	case *wire.Testimony:
+		d.outbox.HearTestimony(msg)
+	case *wire.Merged:
+		if peers.CheckName(msg.Sought) == nil && peers.CheckName(msg.Found) == nil && peers.CheckName(msg.By) == nil {
+			d.outbox.Spread(msg.ID, b, heal.Merged(msg))
+		}
+	default:
+		return msg
+	}
+	return nil
+}
+
+func forcedOut(order *wire.ForcedOut) membership.ForcedOut {
+	return membership.ForcedOut{Subject: order.Subject, Incarnation: order.Incarnation, Prune: order.Prune, By: order.By}
+}
+
+// ForceOut marks a failed member as left, or with prune removes it, here and by gossip on every node.
+func (d *Detector) ForceOut(m membership.Member, prune bool) error {
+	order := &wire.ForcedOut{
+		Subject: m.Name, Incarnation: m.Incarnation, Prune: prune, By: d.cfg.Name,
+		ID: rand.Uint64(), At: time.Now().UnixMilli(),
+	}
+	buf, err := wire.Encode(order)
+	if err != nil {
+		return fmt.Errorf("cannot encode the order to force %q out; nothing has changed: %w", m.Name, err)
+	}
+	d.inbox.Put(forcedOut(order))
+	d.outbox.Relay(order.ID, buf)
+	d.Drain()
+	return nil
+}
+
+// Broadcasts returns messages to gossip, like memberlist.Delegate.GetBroadcasts.
+func (d *Detector) Broadcasts(overhead, limit int) [][]byte {
+	return d.outbox.Broadcasts(overhead, limit)
+}
+
+// DigestPayload returns the digest of the view for an ack, or nil without Config.Digests.
+func (d *Detector) DigestPayload() []byte { return d.digests.Payload() }
+
+// LocalState encodes the failed and left members, which memberlist forgets, for a state exchange. It returns nil while
+// the peer may be another program (see peers.Hush).
+func (d *Detector) LocalState() []byte {
+	if d.tap.Hush.Now() {
+		return nil
+	}
+	records := d.Records()
+	out := make([]wire.Record, 0, len(records))
+	for _, r := range records {
+		meta, err := wire.EncodeTags(r.Tags)
+		if err != nil {
+			continue
+		}
+		out = append(out, wire.Record{
+			Name: r.Name, Addr: r.Addr, Incarnation: r.Incarnation, State: uint8(r.State), Meta: meta,
+			AgeMillis: r.Age.Milliseconds(), ForcedOut: r.ForcedOut, Pruned: r.Pruned,
+		})
+	}
+	buf, err := wire.Encode(&wire.StateSync{Records: wire.Fit(out)})
+	if err != nil {
+		d.cfg.Log.Warn().Err(err).Msg("cannot encode the records of failed members; this state exchange omits them")
+		return nil
+	}
+	return buf
+}
+
+// MergeRemoteState merges the result of another detector's LocalState.
+func (d *Detector) MergeRemoteState(buf []byte) {
+	d.digests.Exchanged()
+	msg, _ := wire.Decode(buf)
+	sync, ok := msg.(*wire.StateSync)
+	if !ok {
+		return
+	}
+	for _, r := range sync.Records {
+		if peers.CheckName(r.Name) != nil {
+			continue
+		}
+		tags, _ := wire.DecodeTags(r.Meta)
+		d.inbox.Offer(membership.Record{
+			Name: r.Name, Addr: r.Addr, Tags: tags, Incarnation: r.Incarnation, State: membership.State(r.State),
+			Age: time.Duration(r.AgeMillis) * time.Millisecond, ForcedOut: r.ForcedOut, Pruned: r.Pruned,
+		})
+	}
+}

@@ -1,0 +1,92 @@
+package swim
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/membership"
+)
+
+// Send sends one of memberlist's messages in a packet of its own, and reports whether it could.
+func (d *Detector) Send(to netip.AddrPort, message []byte) bool {
+	return d.ctx.Err() == nil && d.tap.Send(to, message)
+}
+
+// SendOnStream sends a user message over a TCP connection of its own.
+func (d *Detector) SendOnStream(to membership.Member, message []byte) error {
+	return d.list.SendReliable(&memberlist.Node{Name: to.Name, Addr: to.Addr.Addr().AsSlice(), Port: to.Addr.Port()}, message)
+}
+
+// Dial opens a stream through the transport.
+func (d *Detector) Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error) {
+	if d.ctx.Err() != nil {
+		return nil, ErrClosed
+	}
+	return d.cfg.Transport.DialTimeout(addr.String(), timeout)
+}
+
+// Ping, PingVia and PingTCP test a link: directly, through relays and by TCP. The core does not learn the outcome.
+func (d *Detector) Ping(ctx context.Context, m membership.Member, timeout time.Duration) (time.Duration, bool) {
+	return d.prober.Ping(ctx, m, timeout)
+}
+
+func (d *Detector) PingVia(ctx context.Context, m membership.Member, via []netip.AddrPort, timeout time.Duration) bool {
+	return d.prober.PingVia(ctx, m, via, timeout)
+}
+
+func (d *Detector) PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool {
+	return d.prober.AnswersStream(ctx, m, time.Now().Add(timeout))
+}
+
+// Join exchanges state with the node at addr, and returns memberlist's error. The caller must have begun an operation.
+func (d *Detector) Join(addr string) error {
+	d.joining.Add(1)
+	defer d.joining.Add(-1)
+	_, err := d.list.Join([]string{addr})
+	return err
+}
+
+// Joining reports whether a Join is in progress.
+func (d *Detector) Joining() bool { return d.joining.Load() > 0 }
+
+// Exchange exchanges state with the node at addr. The view has the result when it returns.
+func (d *Detector) Exchange(addr netip.AddrPort) error {
+	defer d.Drain()
+	return d.exchange(addr)
+}
+
+func (d *Detector) exchange(addr netip.AddrPort) error {
+	if err := d.Begin(); err != nil {
+		return err
+	}
+	defer d.End()
+	if _, err := d.list.Join([]string{addr.String()}); err != nil {
+		return Explain(err)
+	}
+	return nil
+}
+
+// SetSeeds replaces the seeds that healing returns to, and AddSeeds adds to them.
+func (d *Detector) SetSeeds(seeds []string) { d.healer.SetSeeds(seeds) }
+func (d *Detector) AddSeeds(seeds []string) { d.healer.AddSeeds(seeds) }
+
+// Explain turns an error of Join into one that says what to do, and that NobodyThere and AnotherProgram understand.
+func Explain(err error) error {
+	if explained := peers.Explain(err); explained != nil {
+		return explained
+	}
+	return errors.New(strings.Join(strings.Fields(err.Error()), " "))
+}
+
+// NobodyThere reports whether a state exchange failed because nothing listens at the address.
+func NobodyThere(err error) bool { return peers.RefusalOf(err) == peers.NobodyThere }
+
+// AnotherProgram reports whether a state exchange failed because a program such as Serf listens at the address.
+func AnotherProgram(err error) bool { return peers.RefusalOf(err) == peers.AnotherProgram }
