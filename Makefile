@@ -187,9 +187,13 @@ engines-agree: build ## compare the virtual engine with real agents in network n
 	@bash -o pipefail -c 'scripts/engines-agree.sh $(BIN) | tee docs/figures/engines.txt'
 
 .PHONY: chaos
-chaos: build ## five real hosts under random faults (root; SEED, DURATION=5m, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
+chaos: build ## five real hosts under random faults (root; SEED, DURATION=8m, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
 		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
+
+.PHONY: mutations
+mutations: ## check that chaos catches each of the broken builds in scripts/mutations/patches (root; MUTATIONS, FLAGS)
+	@$(TEST_ENV) $(GO) run ./scripts/mutations -go $(GO) $(FLAGS) $(MUTATIONS)
 
 .PHONY: verdicts-netns
 verdicts-netns: build ## compare failure detection with memberlist on real agents, using SIGKILL and SIGSTOP (root, 15 minutes); results in docs/figures/

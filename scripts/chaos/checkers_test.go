@@ -165,23 +165,40 @@ func TestCrashChecker(t *testing.T) {
 }
 
 func TestScheduleIsSeededAndCoversEveryFault(t *testing.T) {
+	_, faults, err := selection()
+	noError(t, err)
 	deal := func(seed uint64) (plan string) {
-		s, seen := newSchedule(seed, commonFaults), map[string]bool{}
-		for len(seen) < len(commonFaults) {
+		s, seen := newSchedule(seed, faults), map[string]bool{}
+		for n := 0; len(seen) < len(faults)-1; n++ {
 			r := s.next()
 			plan += fmt.Sprintln(r.faults, r.gap, r.hold, r.seed)
 			for _, f := range r.faults {
-				if seen[f.name] {
+				switch {
+				case seen[f.name]:
 					t.Fatalf("seed %d repeats %s before all faults have occurred", seed, f)
+				case f.name == loseHost.name, slices.Contains(alone, f.name) && len(r.faults) > 1:
+					t.Fatalf("seed %d has the round %v", seed, r.faults)
+				case f.name == "power-loss" && (n >= len(opening[0]) || !r.lasting):
+					t.Fatalf("seed %d does not begin with a lasting power loss", seed)
 				}
 				seen[f.name] = true
 			}
+		}
+		if len(s.closing) != 1 {
+			t.Fatalf("seed %d loses no host", seed)
 		}
 		return plan
 	}
 	for seed := range uint64(50) {
 		if plan := deal(seed); plan != deal(seed) || plan == deal(seed+1) {
 			t.Fatalf("seed %d does not determine the schedule", seed)
+		}
+	}
+	for _, r := range slices.Concat(opening...) {
+		for _, name := range r.faults {
+			if _, err := choose("fault", name, slices.Clone(faults)); err != nil && clockFaults() != nil {
+				t.Errorf("the opening has an %v", err)
+			}
 		}
 	}
 }

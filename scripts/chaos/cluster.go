@@ -29,6 +29,8 @@ type cluster struct {
 	out       string // the report's directory
 	log       io.Writer
 	began     time.Duration
+	victim    *host         // of the current round, if it is aimed
+	nextCheck time.Duration // of the invariants
 }
 
 const agentUnit = "agent"
@@ -40,6 +42,10 @@ func newCluster(workloads []*workload) *cluster {
 	must(err)
 	c := &cluster{workloads: workloads, began: now()}
 	c.openReport()
+	go recordStarvation()
+	binary, err := os.ReadFile(*program)
+	must(err)
+	must(os.WriteFile(sharedProgram, binary, 0o755))
 	lan, err := netns.NewLAN(*hostCount)
 	must(err)
 	for i := range *hostCount {
@@ -54,11 +60,10 @@ func newCluster(workloads []*workload) *cluster {
 	key, err := gossip.GenerateKey(256)
 	must(err)
 	for _, h := range c.hosts {
-		keyring := filepath.Join(h.dir, "keyring.json")
-		_, err = gossip.CreateKeyring(keyring, key)
+		_, err = gossip.CreateKeyring(h.keyring(), key)
 		must(err)
-		args := []string{*program, "agent", "--name", h.name, "--bind", h.addr.String(), "--api", h.api.Address(),
-			"--keyring", keyring, "--data-dir", filepath.Join(h.disk.dir, "heartbeat"), "--set", "leave.rejoin=true"}
+		args := []string{h.program, "agent", "--name", h.name, "--bind", h.addr.String(), "--api", h.api.Address(),
+			"--keyring", h.keyring(), "--data-dir", filepath.Join(h.disk.dir, "heartbeat"), "--set", "leave.rejoin=true"}
 		for _, seed := range c.hosts[:3] {
 			args = append(args, "--join", seed.addr.String())
 		}
@@ -100,7 +105,7 @@ func (c *cluster) joined(h *host) error {
 	if err != nil {
 		return err
 	}
-	if view.Total != len(c.hosts) {
+	if view.Total < len(c.hosts) {
 		return fmt.Errorf("it knows %d members", view.Total)
 	}
 	conn, err := net.DialTimeout("tcp", netip.AddrPortFrom(h.addr, gossip.DefaultPort).String(), time.Second)
@@ -116,18 +121,28 @@ func (c *cluster) say(format string, args ...any) {
 
 // operate runs, prints and records an operator's heartbeat command, and reports whether it exited 0.
 func (c *cluster) operate(h *host, args ...string) bool {
-	output, code := h.run(append([]string{*program}, args...)...)
+	output, code := h.run(append([]string{h.program}, args...)...)
 	command := "heartbeat " + strings.Join(args, " ")
 	record(event{Kind: kindOperator, Host: h.name, Key: command, Value: uint64(code), Text: output})
 	c.say("  operator@%s$ %s: exit %d: %s", h, command, code, output)
 	return code == 0
 }
 
+// moveLead moves a lead to a host, and waits until its clients see it there. The next fault does not depend on that, so
+// it gives up without complaint.
+func (c *cluster) moveLead(lead string, to *host, holder func(history) string) {
+	there := func() bool { return holder(c.history.read()) == to.name }
+	for try := 0; try < 3 && !there(); try++ {
+		to.run(to.program, "lead", "move", "--timeout", "5s", "--to", to.name, lead)
+		poll(2*time.Second, there)
+	}
+}
+
 // dumpState prints what each agent says, for whoever debugs a failed run.
 func (c *cluster) dumpState() {
 	for _, h := range c.hosts {
 		for _, command := range []string{"members", "leads"} {
-			output, _ := h.run(*program, command)
+			output, _ := h.runFor(5*time.Second, h.program, command)
 			c.say("%s$ heartbeat %s\n%s", h, command, output)
 		}
 	}
@@ -135,6 +150,9 @@ func (c *cluster) dumpState() {
 
 // target picks one of the candidates, and prefers hosts that have a role.
 func (c *cluster) target(r *rand.Rand, candidates []*host) *host {
+	if slices.Contains(candidates, c.victim) {
+		return c.victim
+	}
 	names := []string{oneOf(r, candidates...).name}
 	if c.voters.names != nil {
 		names = append(names, c.voters.raftLeader, oneOf(r, c.voters.names...))

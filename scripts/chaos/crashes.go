@@ -42,6 +42,8 @@ func checkCrashes(h history, f *findings) {
 		case e.Kind == kindExit && round["wipe-disk"] && (round["full-disk"] || round["sync-error"]) &&
 			strings.Contains(e.Text, "cannot use the data directory"):
 			f.note("exempt: %s could not create its data directory at %.1fs", e.Host, (e.At - h[0].At).Seconds())
+		case e.Kind == kindStuck:
+			f.violation("%s on %s did not stop within %v of SIGTERM", e.Key, e.Host, stopLimit)
 		case e.Kind == kindPanic:
 			f.violation("%s: %s", e.Key, e.Text)
 		case e.Kind == kindExit && e.Key == agentUnit:

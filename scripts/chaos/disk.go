@@ -24,6 +24,7 @@ type disk struct {
 	size   int64 // 0: diskSize
 	image  *os.File
 	device string
+	backup *os.File // an earlier image; nil until the next power loss
 }
 
 func (d *disk) bytes() int64 { return cmp.Or(d.size, diskSize) }
@@ -52,10 +53,41 @@ func (d *disk) format() error {
 }
 
 // losePower replaces the disk with a copy of its image, which lacks all writes that were still in the page cache.
+// If the disk has no backup, another such copy becomes it.
 func (d *disk) losePower() error {
-	image, err := d.newImage()
+	image, err := d.copyImage()
+	if err == nil && d.backup == nil {
+		d.backup, err = d.copyImage()
+	}
 	if err != nil {
 		return err
+	}
+	return d.mount(image)
+}
+
+// restore replaces the disk with its backup.
+func (d *disk) restore() error {
+	image := d.backup
+	d.backup = nil
+	if err := d.mount(image); err != nil {
+		return err
+	}
+	return d.free() // the backup may be of a full disk
+}
+
+func (d *disk) sync() error {
+	dir, err := os.Open(d.dir)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return os.NewSyscallError("syncfs", unix.Syncfs(int(dir.Fd())))
+}
+
+func (d *disk) copyImage() (*os.File, error) {
+	image, err := d.newImage()
+	if err != nil {
+		return nil, err
 	}
 	// A copy that overlaps writeback could be in a state that the disk never had. The I/O counters reveal that.
 	counters := filepath.Join("/sys/block", filepath.Base(d.device), "stat")
@@ -64,13 +96,13 @@ func (d *disk) losePower() error {
 		_, err := io.Copy(io.NewOffsetWriter(image, 0), io.NewSectionReader(d.image, 0, d.bytes()))
 		after, errAfter := os.ReadFile(counters)
 		if err := errors.Join(errBefore, err, errAfter); err != nil {
-			return fmt.Errorf("copy the image of %s: %w", d.device, err)
+			return nil, fmt.Errorf("copy the image of %s: %w", d.device, err)
 		}
 		if bytes.Equal(before, after) {
-			return d.mount(image)
+			return image, nil
 		}
 	}
-	return fmt.Errorf("cannot copy the image of %s: it is still being written", d.device)
+	return nil, fmt.Errorf("cannot copy the image of %s: it is still being written", d.device)
 }
 
 func (d *disk) mount(image *os.File) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -34,6 +35,17 @@ var commonFaults = []fault{
 		boot()
 		return fmt.Sprint(c.killable()), nil
 	}},
+	{"shutdown-all", func(c *cluster, r *rand.Rand) (string, func()) {
+		hosts := shuffled(r, c.killable())
+		powerOn := make([]func(), len(hosts))
+		var stopping sync.WaitGroup
+		for i, h := range hosts {
+			stopping.Go(func() { powerOn[i] = h.shutDown() })
+		}
+		stopping.Wait()
+		all(powerOn[1:])()
+		return hosts[0].name + " stays down until healing", powerOn[0]
+	}},
 	{"kill-agent", terminateAgent(syscall.SIGKILL)},
 	{"restart-agent", terminateAgent(syscall.SIGTERM)},
 	{"pause-agent", func(c *cluster, r *rand.Rand) (string, func()) {
@@ -48,6 +60,10 @@ var commonFaults = []fault{
 	{"unplug", func(c *cluster, r *rand.Rand) (string, func()) {
 		h := c.target(r, c.hosts)
 		return h.name, h.unplug()
+	}},
+	{"isolate", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := []*host{c.target(r, c.hosts)}
+		return h[0].name, all([]func(){impair(h, c.hosts, cut), impair(c.hosts, h, cut)})
 	}},
 	{"partition", func(c *cluster, r *rand.Rand) (string, func()) {
 		hosts, n := shuffled(r, c.hosts), 1+r.IntN(len(c.hosts)/2)
@@ -86,18 +102,18 @@ var commonFaults = []fault{
 	{"full-disk", func(c *cluster, r *rand.Rand) (string, func()) {
 		h := c.target(r, c.hosts)
 		must(h.disk.fill())
-		return h.name, func() { must(h.disk.free()) }
+		return h.name, h.trouble(func() { must(h.disk.free()) })
 	}},
 	// Overwriting a file succeeds on a full ext4, so full-disk alone would not reach every error path.
 	{"sync-error", func(c *cluster, r *rand.Rand) (string, func()) {
 		h, errno := c.target(r, c.hosts), oneOf(r, syscall.ENOSPC, syscall.EIO)
 		h.syncs.errno.Store(int32(errno))
-		return fmt.Sprint(h, ": ", errno), func() { h.syncs.errno.Store(0) }
+		return fmt.Sprint(h, ": ", errno), h.trouble(func() { h.syncs.errno.Store(0) })
 	}},
 	{"slow-disk", func(c *cluster, r *rand.Rand) (string, func()) {
 		h, d := c.target(r, c.hosts), oneOf[time.Duration](r, 200, 700, 3000)*time.Millisecond
 		h.syncs.delay.Store(int64(d))
-		return fmt.Sprint(h, " by ", d), func() { h.syncs.delay.Store(0) }
+		return fmt.Sprint(h, " by ", d), h.trouble(func() { h.syncs.delay.Store(0) })
 	}},
 	{"wipe-disk", func(c *cluster, r *rand.Rand) (string, func()) {
 		h := c.target(r, c.killable())
@@ -107,12 +123,41 @@ var commonFaults = []fault{
 		c.voters.needOperator = c.voters.needOperator || slices.Contains(c.voters.names, h.name)
 		return h.name, nil
 	}},
+	// The backup is from the host's first power loss since its last restore.
+	{"restore-disk", func(c *cluster, r *rand.Rand) (string, func()) {
+		h := c.target(r, c.killable())
+		if h.disk.backup == nil {
+			powerOff(h)()
+			time.Sleep(3 * *lease)
+		}
+		powerOn := powerOff(h)
+		return h.name, func() {
+			must(h.disk.restore())
+			powerOn()
+			c.voters.needOperator = c.voters.needOperator || slices.Contains(c.voters.names, h.name)
+		}
+	}},
 }
+
+// loseHost ends with the remaining hosts as the whole cluster. The operator replaces the host if it was a voter.
+var loseHost = fault{"lose-host", func(c *cluster, r *rand.Rand) (string, func()) {
+	h := c.target(r, c.killable())
+	powerOff(h)
+	return h.name, func() {
+		record(event{Kind: kindGone, Host: h.name})
+		h.gone.Store(true)
+		c.hosts = slices.DeleteFunc(slices.Clone(c.hosts), func(other *host) bool { return other == h })
+		if slices.Contains(c.voters.names, h.name) {
+			c.voters.choose(shuffled(r, c.hosts)[:3])
+			c.voters.needOperator = true
+		}
+	}
+}}
 
 func terminateAgent(sig syscall.Signal) func(*cluster, *rand.Rand) (string, func()) {
 	return func(c *cluster, r *rand.Rand) (string, func()) {
 		staysDown, h := oneOf(r, true, false), c.target(r, c.killable())
-		if staysDown {
+		if staysDown || c.victim != nil {
 			return h.name + ", down until healing", h.stop(agentUnit, sig)
 		}
 		h.signal(agentUnit, sig)
@@ -130,6 +175,8 @@ func impair(from, to []*host, effect kernelfault.Effect) (heal func()) {
 		for _, sender := range from {
 			if sender != receiver {
 				f.Peers = append(f.Peers, sender.addr)
+				receiver.impairedFrom[sender]++
+				heals = append(heals, func() { receiver.impairedFrom[sender]-- })
 			}
 		}
 		if len(f.Peers) == 0 {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,17 +29,26 @@ type event struct {
 // The kinds of events that the harness records.
 const (
 	kindHost     = "host"     // Host takes part in the run
+	kindGone     = "gone"     // Host never returns
+	kindKilled   = "killed"   // the agent on Host has just been killed
 	kindFault    = "fault"    // the fault Key is about to be injected
 	kindHealed   = "healed"   // no fault is in effect from now on; Text names the round
 	kindThaw     = "thaw"     // the frozen Host is about to wake
 	kindOperator = "operator" // the command Key ran on Host, with exit code Value and output Text
 	kindExit     = "exit"     // the unit Key exited on Host by itself; Text has its status and last output
+	kindStuck    = "stuck"    // the unit Key on Host did not stop after SIGTERM
 	kindPanic    = "panic"    // the log Key has the line Text
 )
 
 // history holds events in the order in which the kernel appended them to one file. This is the real order of the
 // appends across all hosts; At is taken just before and can be slightly out of order.
 type history []event
+
+// forever is later than any event.
+const forever = time.Duration(math.MaxInt64)
+
+// seconds returns the time of an event as the log shows it.
+func (h history) seconds(e event) float64 { return (e.At - h[0].At).Seconds() }
 
 // of returns the events of one kind.
 func (h history) of(kind string) (found history) {

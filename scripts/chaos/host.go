@@ -6,14 +6,17 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -29,6 +32,7 @@ type host struct {
 	name     string
 	addr     netip.Addr
 	dir      string // for configuration and sockets; no fault touches it
+	program  string // its own path to the binary, which gives it its own clock
 	disk     *disk
 	api      *httpapi.Client
 	settings []string // KEY=VALUE, for the agent
@@ -44,19 +48,36 @@ type host struct {
 	mu    sync.Mutex
 	units map[string]*unit
 	// These count faults, because two can overlap on one host.
-	halted, unplugged int
+	halted, unplugged, troubled int
+
+	impairedFrom map[*host]int // counts the faults on the links to this host
+	gone         atomic.Bool   // it never returns
 }
 
 func (h *host) String() string { return h.name }
+
+func (h *host) keyring() string { return filepath.Join(h.dir, "keyring.json") }
+
+func (h *host) writeConfig(name, text string) (path string) {
+	path = filepath.Join(h.dir, name)
+	must(os.MkdirAll(filepath.Dir(path), 0o755))
+	must(os.WriteFile(path, []byte(text), 0o644))
+	return path
+}
+
+// sharedProgram is the copy of the binary that each host's program is a hard link to, until its clock is set.
+const sharedProgram = scratch + "/heartbeat"
 
 func newHost(lan *netns.LAN, index int, logs string) *host {
 	name := fmt.Sprintf("n%d", index+1)
 	h := &host{
 		name: name, addr: lan.Address(index), dir: filepath.Join(scratch, name),
 		lan: lan, index: index, logs: logs, thread: make(chan func()), units: map[string]*unit{},
+		program: filepath.Join(scratch, name, "heartbeat"), impairedFrom: map[*host]int{},
 	}
 	h.disk = &disk{dir: filepath.Join(h.dir, "disk")}
 	must(os.MkdirAll(h.disk.dir, 0o755))
+	must(os.Link(sharedProgram, h.program))
 	must(h.disk.format())
 	var err error
 	h.api, err = httpapi.NewClient(httpapi.ClientConfig{Address: "unix:" + h.dir + "/api.sock", Timeout: 3 * time.Second})
@@ -88,7 +109,11 @@ func (h *host) start(cmd *exec.Cmd) {
 // run runs a command for up to two minutes, and returns its output and exit code. As with ssh, the code is 255 if the
 // host is down or the command was killed.
 func (h *host) run(args ...string) (output string, code uint8) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	return h.runFor(2*time.Minute, args...)
+}
+
+func (h *host) runFor(limit time.Duration, args ...string) (output string, code uint8) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
@@ -110,6 +135,15 @@ func (h *host) signalAll(sig syscall.Signal) int {
 }
 
 func (h *host) signalMatching(sig syscall.Signal, match func(pid int) bool) (n int) {
+	for _, pid := range h.processes() {
+		if match(pid) && unix.Kill(pid, sig) == nil {
+			n++
+		}
+	}
+	return n
+}
+
+func (h *host) processes() (pids []int) {
 	var own, other unix.Stat_t
 	must(unix.Fstat(h.lan.Namespace(h.index), &own))
 	entries, err := os.ReadDir("/proc")
@@ -119,11 +153,11 @@ func (h *host) signalMatching(sig syscall.Signal, match func(pid int) bool) (n i
 		if err != nil || pid == os.Getpid() || unix.Stat("/proc/"+e.Name()+"/ns/net", &other) != nil {
 			continue
 		}
-		if other.Ino == own.Ino && match(pid) && unix.Kill(pid, sig) == nil {
-			n++
+		if other.Ino == own.Ino {
+			pids = append(pids, pid)
 		}
 	}
-	return n
+	return pids
 }
 
 // adjust changes one of the counters that h.mu guards and returns its new value.
@@ -132,6 +166,26 @@ func (h *host) adjust(counter *int, by int) int {
 	defer h.mu.Unlock()
 	*counter += by
 	return *counter
+}
+
+// trouble marks the host as unhealthy, for a fault that leaves no other trace on it, until undo has been called.
+func (h *host) trouble(undo func()) (heal func()) {
+	h.adjust(&h.troubled, 1)
+	return func() {
+		undo()
+		h.adjust(&h.troubled, -1)
+	}
+}
+
+// condition reports whether no fault is in effect on the host itself, and whether it has no power.
+func (h *host) condition() (healthy, down bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	faults := h.halted + h.unplugged + h.troubled
+	for _, u := range h.units {
+		faults += u.held
+	}
+	return faults == 0, h.halted > 0 && h.unplugged > 0
 }
 
 func (h *host) unplug() (plugIn func()) {
@@ -160,6 +214,7 @@ func kill(hosts ...*host) (boot func()) {
 		}
 		h.mu.Unlock()
 		h.signalAll(unix.SIGSTOP)
+		record(event{Kind: kindKilled, Host: h.name})
 	}
 	for _, h := range hosts {
 		h.signalAll(unix.SIGKILL)
@@ -193,6 +248,29 @@ func powerOff(hosts ...*host) (powerOn func()) {
 		must(h.lan.ResetAddresses(h.index))
 	}
 	return all(undo)
+}
+
+// stopLimit is systemd's default TimeoutStopSec.
+const stopLimit = 90 * time.Second
+
+// shutDown stops the host as systemd does: the units that depend on the agent, then the agent, and then the disk.
+func (h *host) shutDown() (powerOn func()) {
+	h.mu.Lock()
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(h.units)), func(name string) bool { return name == agentUnit })
+	h.mu.Unlock()
+	var restarts []func()
+	for _, stage := range [][]string{names, {agentUnit}} {
+		for _, name := range stage {
+			restarts = append(restarts, h.stop(name, unix.SIGTERM))
+		}
+		for _, name := range stage {
+			if !poll(stopLimit, func() bool { return !h.runs(name) }) {
+				record(event{Kind: kindStuck, Host: h.name, Key: name})
+			}
+		}
+	}
+	must(h.disk.sync())
+	return all(append(restarts, powerOff(h)))
 }
 
 func all(steps []func()) func() {

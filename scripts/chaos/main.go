@@ -17,13 +17,12 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 )
 
 var (
 	program       = flag.String("heartbeat", "bin/heartbeat", "the `binary` to test")
 	seed          = flag.Uint64("seed", 0, "seed of the fault schedule (default random)")
-	duration      = flag.Duration("duration", 5*time.Minute, "how long to keep starting rounds of faults")
+	duration      = flag.Duration("duration", 0, "how long to keep starting rounds of faults (default the opening, and 8m in all)")
 	hostCount     = flag.Int("hosts", 5, "number of hosts, 5 to 30")
 	workloadNames = flag.String("workloads", "", "comma-separated `workloads` (default all but the opt-in ones)")
 	faultNames    = flag.String("faults", "", "comma-separated `faults` (default all)")
@@ -68,8 +67,8 @@ func selection() (workloads []*workload, faults []fault, err error) {
 		return nil, nil, fmt.Errorf("unexpected argument %q; -h lists the flags", flag.Arg(0))
 	case *hostCount < 5 || *hostCount > 30:
 		return nil, nil, errors.New("-hosts must be 5 to 30")
-	case *duration <= 0:
-		return nil, nil, errors.New("-duration must be positive")
+	case *duration < 0:
+		return nil, nil, errors.New("-duration must not be negative")
 	}
 	if workloads, err = choose("workload", *workloadNames, allWorkloads()); err != nil {
 		return nil, nil, err
@@ -77,7 +76,10 @@ func selection() (workloads []*workload, faults []fault, err error) {
 	if *workloadNames == "" {
 		workloads = slices.DeleteFunc(workloads, func(w *workload) bool { return w.optIn })
 	}
-	faults = slices.Clone(commonFaults)
+	faults = slices.Concat(commonFaults, clockFaults())
+	if !slices.ContainsFunc(workloads, func(w *workload) bool { return w.optIn }) { // those give hosts fixed roles
+		faults = append(faults, loseHost)
+	}
 	for _, w := range workloads {
 		faults = append(faults, w.faults...)
 	}

@@ -10,37 +10,119 @@ import (
 
 // round is one or two overlapping faults.
 type round struct {
-	faults []fault
-	gap    time.Duration // after each injection
-	hold   time.Duration // until healing
-	seed   uint64        // for the faults' own choices, so that the cluster's state cannot shift the schedule
+	faults  []fault
+	aim     aim
+	lasting bool          // the faults stay until every workload has made progress, and longer than every lease
+	gap     time.Duration // after each injection
+	hold    time.Duration // the least time until healing
+	seed    uint64        // for the faults' own choices, so that the cluster's state cannot shift the schedule
 }
 
-// schedule deals faults from a shuffled deck, so every kind occurs once before any occurs twice.
+// aim says which host the faults of a round hit. An aimed round first moves every lead to that host.
+type aim int
+
+const (
+	unaimed aim = iota
+	anyHost
+	raftLeader
+	raftFollower // any other host: the voters count its leases without the delay of an election
+)
+
+type plannedRound struct {
+	faults  []string
+	aim     aim
+	lasting bool
+	hold    time.Duration
+}
+
+// opening has the rounds that each put one guarantee to the test, which random rounds do only by chance. The groups
+// come in this order, and the seed orders each group.
+var opening = [][]plannedRound{{
+	{faults: []string{"power-loss"}, aim: raftLeader, lasting: true},
+	{faults: []string{"isolate"}, aim: raftFollower, lasting: true, hold: 45 * time.Second}, // until gossip to it ends
+	{faults: []string{"pause-lead-run"}, aim: anyHost, lasting: true},
+	{faults: []string{"power-loss-all"}},
+}, {
+	{faults: []string{"shutdown-all"}, lasting: true},
+	{faults: []string{"restart-agent"}, aim: anyHost, lasting: true, hold: 12 * time.Second}, // beyond the grace
+	{faults: []string{"slow-disk"}, aim: raftLeader, lasting: true},
+	{faults: []string{"drop-inbound", "rotate-key"}, aim: anyHost, lasting: true},
+	{faults: []string{"kill-address", "change-voters"}},
+	{faults: []string{"kill-supervisors"}},
+	{faults: []string{"sync-error", "full-disk"}, aim: raftLeader, lasting: true},
+	{faults: []string{"clock-step"}, aim: raftLeader},
+}, {
+	{faults: []string{"freeze"}, aim: anyHost, lasting: true},
+	{faults: []string{"clock-at-boot"}, aim: anyHost, lasting: true},
+	{faults: []string{"restore-disk"}, aim: anyHost},
+}}
+
+// alone are the faults that overlap no other. shutdown-all needs hosts that can stop cleanly. A restored voter may
+// cause two leaders if a second fault keeps the other voters from correcting it; guarantees.md lists that exception.
+var alone = []string{"shutdown-all", "restore-disk"}
+
+// schedule deals the opening and then a shuffled deck, so every kind of fault occurs once before any occurs twice.
 type schedule struct {
 	rand      *rand.Rand
+	opening   []round
+	closing   []round // its host never returns, so it comes last
 	all, deck []fault
 }
 
 func newSchedule(seed uint64, faults []fault) *schedule {
-	return &schedule{rand: rand.New(rand.NewPCG(seed, 0)), all: faults}
+	s := &schedule{rand: rand.New(rand.NewPCG(seed, 0))}
+	left := slices.Clone(faults)
+	plan := func(to *[]round, p plannedRound) {
+		var found []fault
+		for _, name := range p.faults {
+			if i := slices.IndexFunc(left, func(f fault) bool { return f.name == name }); i >= 0 {
+				found = append(found, left[i])
+				left = slices.Delete(left, i, i+1)
+			}
+		}
+		if found != nil {
+			r := s.newRound(found)
+			r.aim, r.lasting, r.hold = p.aim, p.lasting, max(r.hold, p.hold)
+			*to = append(*to, r)
+		}
+	}
+	plan(&s.closing, plannedRound{faults: []string{loseHost.name}, aim: anyHost, lasting: true})
+	s.all = slices.Clone(left)
+	for _, group := range opening {
+		for _, p := range shuffled(s.rand, group) {
+			plan(&s.opening, p)
+		}
+	}
+	s.deck = shuffled(s.rand, left)
+	return s
 }
 
-func (s *schedule) next() round {
-	if len(s.deck) == 0 {
-		s.deck = shuffled(s.rand, s.all)
-	}
-	n := min(oneOf(s.rand, 1, 2, 2), len(s.deck))
-	r := round{
-		faults: s.deck[:n],
+func (s *schedule) newRound(faults []fault) round {
+	return round{
+		faults: faults,
 		gap:    between(s.rand, 0, time.Second),
 		hold:   time.Second + between(s.rand, *lease/5, *lease*5/2),
 		seed:   s.rand.Uint64(),
 	}
+}
+
+func (s *schedule) next() (r round) {
+	if len(s.opening) > 0 {
+		r, s.opening = s.opening[0], s.opening[1:]
+		return r
+	}
+	if len(s.deck) == 0 {
+		s.deck = shuffled(s.rand, s.all)
+	}
+	n := min(oneOf(s.rand, 1, 2, 2), len(s.deck))
+	if slices.ContainsFunc(s.deck[:n], func(f fault) bool { return slices.Contains(alone, f.name) }) {
+		n = 1
+	}
+	r, s.deck = s.newRound(s.deck[:n]), s.deck[n:]
+	r.lasting = s.rand.IntN(3) == 0
 	if s.rand.IntN(30) == 0 { // long enough for memberlist to give up on the other side of a partition
 		r.hold += 90 * time.Second
 	}
-	s.deck = s.deck[n:]
 	return r
 }
 

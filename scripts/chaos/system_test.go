@@ -23,11 +23,14 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(roleVariable) != "" {
+	switch os.Getenv(roleVariable) {
+	case "":
+		m.Run()
+	case "clock":
+		tellTime()
+	default:
 		main()
-		return
 	}
-	m.Run()
 }
 
 func needDisks(t *testing.T) {
@@ -52,12 +55,12 @@ func chaosCommand(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// A minute has room for about eight faults. These catch a lease that is granted early and a missing fsync, and naming
-// them keeps the schedule the same when a workload adds faults.
+// A minute has room for three rounds. These catch a missing failover, a command that outlives its lease and a missing
+// fsync. The run then loses a host for good.
 func TestChaos(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	const faults = "power-loss,power-loss-all,partition,unplug,freeze,slow-disk,change-voters,kill-lead-run"
+	const faults = "power-loss,power-loss-all,pause-lead-run,lose-host"
 	output, err := chaosCommand(t, "-seed", "2", "-duration", "1m", "-leases", "3s,4s", "-slack", "15s", "-faults", faults).CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil || !strings.Contains(string(output), "chaos: PASS") {
@@ -188,6 +191,12 @@ func TestDiskFaultsTakeEffect(t *testing.T) {
 	noError(t, d.losePower())
 	if got, err := os.ReadFile(path); string(got) != "synced" {
 		t.Errorf("after a power loss the file holds %q, %v", got, err)
+	}
+
+	noError(t, write("latest"))
+	noError(t, d.restore())
+	if got, err := os.ReadFile(path); string(got) != "synced" {
+		t.Errorf("after a restore the file holds %q, %v", got, err)
 	}
 
 	twoBlocks := strings.Repeat("x", 8192)

@@ -72,6 +72,9 @@ func (h *host) signal(name string, sig syscall.Signal) {
 	if u := h.units[name]; u.process != nil {
 		u.signaled = u.signaled || sig == syscall.SIGKILL || sig == syscall.SIGTERM
 		_ = u.process.Signal(sig) // it may just have exited
+		if name == agentUnit && sig == syscall.SIGKILL {
+			record(event{Kind: kindKilled, Host: h.name})
+		}
 	}
 }
 
@@ -87,5 +90,11 @@ func (h *host) stop(name string, sig syscall.Signal) (restart func()) {
 
 func (h *host) pause(name string) (resume func()) {
 	h.signal(name, syscall.SIGSTOP)
-	return func() { h.signal(name, syscall.SIGCONT) }
+	return h.trouble(func() { h.signal(name, syscall.SIGCONT) })
+}
+
+func (h *host) runs(name string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.units[name].process != nil
 }

@@ -26,7 +26,7 @@ const votersLimit = 30 * time.Second
 type voters struct {
 	names        []string // sorted; nil if no workload needs voters
 	raftLeader   string   // as of the last review
-	needOperator bool     // a voter's disk was wiped, or a change was not acknowledged
+	needOperator bool     // a voter's disk was wiped or restored, its host was lost, or a change was not acknowledged
 }
 
 // needVoters bootstraps the voters unless another workload has.
@@ -48,19 +48,23 @@ func (c *cluster) setVoters(h *host, flags ...string) bool {
 	return ok
 }
 
-func changeVoters(c *cluster, r *rand.Rand) (string, func()) {
-	c.voters.names = nil
-	for _, h := range shuffled(r, c.hosts)[:oneOf(r, 3, 3, 5)] {
-		c.voters.names = append(c.voters.names, h.name)
+func (v *voters) choose(hosts []*host) {
+	v.names = nil
+	for _, h := range hosts {
+		v.names = append(v.names, h.name)
 	}
-	slices.Sort(c.voters.names)
+	slices.Sort(v.names)
+}
+
+func changeVoters(c *cluster, r *rand.Rand) (string, func()) {
+	c.voters.choose(shuffled(r, c.hosts)[:oneOf(r, 3, 3, 5)])
 	if !c.setVoters(oneOf(r, c.hosts...), "--timeout", "8s") {
 		c.voters.needOperator = true
 	}
 	return fmt.Sprint(c.voters.names), nil
 }
 
-// reviewVoters records whether every host lists the right voters, all healthy. It repeats `lead voters` in the two
+// reviewVoters records whether every host lists the right voters, all healthy. It repeats `lead voters` in the
 // cases in which the manual calls for that. All other faults, power loss included, must need no operator.
 func (c *cluster) reviewVoters(round string) bool {
 	if c.voters.names == nil {

@@ -47,6 +47,8 @@ func TestJobsChecker(t *testing.T) {
 		{"twice on one host", during(run("b", 3, 3, 1, "n1", "n1")), "b ran twice"},
 		{"missed silently", during(run("b", 0, 1, 0)), "never started, but n2 exited 0"},
 		{"fails silently", during(run("b", 3, 0, 0, "n1")), "failed on n1"},
+		{"covered because of a wrong clock", during(append(history{{Kind: kindClock, Text: "1h"}}, run("unnamed-1", 0, 0, 0)...)), ""},
+		{"repeated because of a wrong clock", during(append(history{{Kind: kindClock, Text: "1h"}}, run("b", 0, 0, 0, "n1", "n2")...)), "twice"},
 		{"missed without a fault", []history{first, run("b", 0, 1, 1)}, "no fault was in effect"},
 		{"nothing runs after the fault", []history{first, fault}, "no recovery"},
 		{"no runs", nil, "never worked"},

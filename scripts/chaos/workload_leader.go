@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -23,7 +24,7 @@ const kindWrite = "write"
 const wakeGrace = time.Second
 
 // leads are named after their leases.
-var leads = leaseList{"1s", "3s", "20s"}
+var leads = leaseList{"1s", "3s", "10s"}
 
 var slack = flag.Duration("slack", 2*time.Second, "the leader workload wants a leader within two leases plus this")
 
@@ -63,7 +64,7 @@ func leaderWorkload() *workload {
 			c.needVoters()
 			for _, h := range c.hosts {
 				for _, lead := range leads {
-					run := []string{*program, "lead", "run", lead, "--lease", lead, "--"}
+					run := []string{h.program, "lead", "run", lead, "--lease", lead, "--"}
 					h.install("lead-"+lead, 3*time.Second, append(run, clientCommand("leader", h.name)...)...)
 				}
 			}
@@ -72,9 +73,25 @@ func leaderWorkload() *workload {
 		recovered: leadersWrite,
 		// This only ends the run. checkFailover has the limit for each lead.
 		recoveryLimit: 3*longest + *slack + 15*time.Second,
-		check: func(h history, f *findings) {
+		progress:      func(o outage) (bool, error) { return o.quorum, leadersFailOver(o.events) },
+		progressLimit: 3*longest + *slack + electionTime,
+		invariants: func(h history, f *findings) {
 			checkFencing(h, f)
 			checkFailover(h, f)
+		},
+		exercised: func(h history) bool {
+			return !slices.ContainsFunc(leads, func(lead string) bool {
+				return !changesHost(h, func(e event) bool { return e.Kind == kindWrite && e.Key == lead })
+			})
+		},
+		exercise: "a lead never changed hosts",
+		lease:    longest,
+		gather: func(c *cluster, to *host) {
+			var moves sync.WaitGroup
+			for _, lead := range leads {
+				moves.Go(func() { c.moveLead(lead, to, func(h history) string { return h.last(kindWrite, lead).Host }) })
+			}
+			moves.Wait()
 		},
 		targets: func(h history) (hosts []string) {
 			for _, lead := range leads {
@@ -152,6 +169,36 @@ func leadersWrite(_ []string, calm history) (last time.Duration, err error) {
 	return last, nil
 }
 
+// electionTime is what a failover may take in addition during a fault, in which the voters can need a Raft election.
+const electionTime = 5 * time.Second
+
+// leadersFailOver requires a leader of each lead in time. A token that is first used well into the outage was granted
+// during it, which proves as much as a renewal. Short leases must be renewed in any case.
+func leadersFailOver(during history) error {
+	for _, lead := range leads {
+		limit := 2*leaseOf(lead) + *slack + electionTime
+		at, ok := firstLeader(lead, during)
+		if !ok && leaseOf(lead) > electionTime {
+			writes := slices.DeleteFunc(during.of(kindWrite), func(e event) bool { return e.Key != lead })
+			if i := slices.IndexFunc(writes, func(e event) bool { return e.Value > writes[0].Value }); i >= 0 {
+				at, ok = writes[i].At, true
+			} else if len(writes) > 0 {
+				at, ok = writes[0].At, writes[0].At > during[0].At+electionTime
+			}
+		}
+		if !ok || at > during.deadline(limit) {
+			return fmt.Errorf("%s had no lasting leader within %v", lead, limit)
+		}
+	}
+	return nil
+}
+
+// changesHost reports whether the matching events come from more than one host.
+func changesHost(h history, match func(event) bool) bool {
+	first := slices.IndexFunc(h, match)
+	return first >= 0 && slices.ContainsFunc(h[first:], func(e event) bool { return match(e) && e.Host != h[first].Host })
+}
+
 func checkFailover(h history, f *findings) {
 	periods := h.calmPeriods()
 	for _, lead := range leads {
@@ -159,7 +206,7 @@ func checkFailover(h history, f *findings) {
 		for _, calm := range periods[min(1, len(periods)):] { // the first election waits for the cluster's lease
 			at, ok := firstLeader(lead, calm)
 			took := at - calm[0].At
-			if slowest = max(slowest, took); ok && took > limit {
+			if slowest = max(slowest, took); ok && at > calm.deadline(limit) {
 				f.violation("%s: the first lasting leader came %.1fs after %s; the limit is %v", lead, took.Seconds(), calm[0].Text, limit)
 			}
 		}

@@ -26,11 +26,13 @@ func membershipWorkload() *workload {
 		name: "membership",
 		start: func(c *cluster) {
 			for _, h := range c.hosts {
-				go pollView(h)
+				go pollView(h, c.hosts)
 			}
 		},
 		recovered:     viewsConverged,
 		recoveryLimit: 15*time.Second + stableFor,
+		progress:      func(o outage) (bool, error) { return o.majority() && len(o.down) > 0, crashesSeen(o) },
+		progressLimit: time.Minute,
 		finish: func(c *cluster) {
 			poll(probationLimit, func() bool { return finalViews(c.history.read()) == nil })
 		},
@@ -43,7 +45,7 @@ func membershipWorkload() *workload {
 	}
 }
 
-func pollView(h *host) {
+func pollView(h *host, hosts []*host) {
 	for range time.Tick(500 * time.Millisecond) {
 		view, err := h.api.Members(context.Background(), httpapi.Filter{})
 		if err != nil {
@@ -52,7 +54,8 @@ func pollView(h *host) {
 		}
 		var states []string
 		for _, m := range view.Members {
-			if strings.HasPrefix(m.Name, guestPrefix) {
+			gone := slices.ContainsFunc(hosts, func(other *host) bool { return other.name == m.Name && other.gone.Load() })
+			if strings.HasPrefix(m.Name, guestPrefix) || gone && (m.State == "failed" || m.State == "left") {
 				continue
 			}
 			if m.Probation {
@@ -62,6 +65,27 @@ func pollView(h *host) {
 		}
 		record(event{Kind: kindView, Host: h.name, Text: strings.Join(states, " ")})
 	}
+}
+
+// crashesSeen requires a view of each healthy host that has itself, and has no host without power as a live member.
+func crashesSeen(o outage) error {
+	views := o.events.of(kindView)
+	for _, host := range o.healthy {
+		var last string
+		if !slices.ContainsFunc(views, func(e event) bool {
+			if e.Host != host {
+				return false
+			}
+			last = e.Text
+			return strings.Contains(e.Text, host+"=") && !slices.ContainsFunc(strings.Fields(e.Text), func(word string) bool {
+				member, state, _ := strings.Cut(word, "=")
+				return slices.Contains(o.down, member) && state != "failed" && state != "left"
+			})
+		}) {
+			return fmt.Errorf("%v are down, but %s reports %q", o.down, host, last)
+		}
+	}
+	return nil
 }
 
 func viewsConverged(hosts []string, calm history) (time.Duration, error) {

@@ -39,15 +39,16 @@ const (
 	roamers, roamEvery = 20, 8 * time.Second
 
 	appUnit, releaserUnit = "app", "releaser"
+	failReleases          = "fail-releases"
 )
 
 func databaseDown() string { return filepath.Join(scratch, "database-down") }
 
 // sessionsWorkload runs a presence server and a releaser on every host. The releasers' program fails and crashes at
-// random; half of them stream.
+// random. All but the first stream, because a process for each release costs much CPU time.
 func sessionsWorkload() *workload {
 	return &workload{
-		name: "sessions", optIn: true,
+		name: "sessions",
 		configure: func(c *cluster) {
 			for _, h := range c.hosts {
 				h.settings = append(h.settings, "sessions.grace="+grace.String())
@@ -56,8 +57,8 @@ func sessionsWorkload() *workload {
 		start: func(c *cluster) {
 			for i, h := range c.hosts {
 				h.install(appUnit, time.Second, clientCommand("sessions", appUnit, h.name, fmt.Sprint(i), fmt.Sprint(len(c.hosts)))...)
-				mode := []string{"--parallel=4", "--stream"}[i%2]
-				watch := []string{*program, "sessions", "watch", "--release", mode, "--"}
+				mode := []string{"--parallel=4", "--stream"}[min(i, 1)]
+				watch := []string{h.program, "sessions", "watch", "--release", mode, "--"}
 				h.install(releaserUnit, time.Second, append(watch, clientCommand("sessions", mode, h.name)...)...)
 			}
 			go recordAlive(c.hosts)
@@ -70,13 +71,16 @@ func sessionsWorkload() *workload {
 			}
 		},
 		recovered: probesReleased, recoveryLimit: 45 * time.Second,
-		check: checkSessions,
+		progress: deadHostsReleased, progressLimit: 100 * time.Second,
+		invariants: checkReleases, check: checkAllReleased,
+		exercised: func(h history) bool { return slices.ContainsFunc(h.of(kindReleased), isLost) },
+		exercise:  "no session of a dead host was released",
 		faults: []fault{
 			{"kill-releaser", func(c *cluster, r *rand.Rand) (string, func()) {
 				h := oneOf(r, c.hosts...)
 				return h.name, h.stop(releaserUnit, syscall.SIGKILL)
 			}},
-			{"fail-releases", func(*cluster, *rand.Rand) (string, func()) {
+			{failReleases, func(*cluster, *rand.Rand) (string, func()) {
 				must(os.WriteFile(databaseDown(), nil, 0o644))
 				return "on all hosts", func() { must(os.RemoveAll(databaseDown())) }
 			}},
@@ -220,7 +224,7 @@ func releaseUnreliably(host string, stream bool) {
 		if _, err := os.Stat(databaseDown()); err == nil || rand.IntN(10) == 0 {
 			answer.Error = "the database is down"
 		} else {
-			text := fmt.Sprint(int64(now()-time.Since(r.At)), " ", r.Kind, " ", r.Node)
+			text := fmt.Sprint(int64(onRunClock(r.At, now)), " ", r.Kind, " ", r.Node)
 			record(event{Kind: kindReleased, Host: host, Key: r.ID, Value: r.Epoch, Text: text})
 			if rand.IntN(100) == 0 {
 				record(event{Kind: kindCrashing, Host: host, Key: r.ID, Value: r.Epoch})

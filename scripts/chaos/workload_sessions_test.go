@@ -15,7 +15,12 @@ func TestSessionsChecker(t *testing.T) {
 		return event{At: d, Kind: kind, Host: "n1", Key: "a", Value: epoch, Text: fmt.Sprint(int64(d), " ", text)}
 	}
 	opened := at(10, kindOpened, 5, "")
-	crash := func(s time.Duration) event { return event{At: s * time.Second, Kind: kindFault, Key: "power-loss"} }
+	crash := func(s time.Duration) event { return event{At: s * time.Second, Kind: kindKilled, Host: "n1"} }
+	starved := event{At: 11 * second, Kind: kindStarved, Value: uint64(second)}
+	clock := func(s time.Duration, by string) event {
+		return event{At: s * second, Kind: kindClock, Host: "n1", Text: by}
+	}
+	restart := history{{At: 11 * second, Kind: kindFault, Key: "restart-agent"}, {At: 60 * second, Kind: kindHealed}}
 	for _, tt := range []struct {
 		want   string
 		events history
@@ -24,6 +29,12 @@ func TestSessionsChecker(t *testing.T) {
 		{"never released", history{opened}},
 		{"never released", history{opened, crash(12)}},
 		{"", history{opened, crash(11)}},
+		{"", history{opened, starved, crash(12)}},
+		{"never released", history{opened, {At: 11 * second, Kind: kindKilled, Host: "n2"}}},
+		{"only an agent", history{opened, restart[0], at(16, kindReleased, 5, "lost n1"), restart[1]}},
+		{"", history{opened, restart[0], at(42, kindReleased, 5, "lost n1"), restart[1]}},
+		{"", history{opened, clock(11, "-2s"), at(14, kindReleased, 5, "expired n1")}},
+		{"despite a keepalive", history{opened, clock(11, "-2s"), at(12, kindReleased, 5, "expired n1")}},
 		{"", history{opened, at(12, kindClosing, 5, "")}},
 		{"", history{opened, at(12, kindOpened, 6, ""), at(18, kindReleased, 6, "expired n1")}},
 		{"despite a keepalive", history{opened, at(14, kindKeptAlive, 0, "a@5"), at(16, kindReleased, 5, "expired n1")}},
@@ -34,7 +45,8 @@ func TestSessionsChecker(t *testing.T) {
 		other := history{at(1, kindOpened, 1, ""), at(7, kindReleased, 1, "expired n1")}
 		other[0].Key, other[1].Key = "b", "b"
 		var f findings
-		checkSessions(append(other, tt.events...), &f)
+		checkReleases(append(other, tt.events...), &f)
+		checkAllReleased(append(other, tt.events...), &f)
 		if got := strings.Join(f.violations, "\n"); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%v: the violations are %q, want %q", tt.events, got, tt.want)
 		}

@@ -57,17 +57,11 @@ func trafficWorkload() *workload {
 			map[string]func(string){"serve": serveAs, "request": sendRequests, "dns": pollDNS, "file": pollFile}[args[0]](args[1])
 		},
 		faults:        []fault{{deployFault, rollingDeploy}, {reuseFault, reuseAddress}},
+		without:       []string{"rotate-key"}, // a rotation waits for the members that borrowed an address
 		recovered:     trafficRecovered,
 		recoveryLimit: 10*time.Second + stableFor,
 		check:         checkTraffic,
 	}
-}
-
-func (h *host) writeConfig(name, text string) (path string) {
-	path = filepath.Join(h.dir, name)
-	must(os.MkdirAll(filepath.Dir(path), 0o755))
-	must(os.WriteFile(path, []byte(text), 0o644))
-	return path
 }
 
 func (h *host) writeRecipe(name string) (path string) {
@@ -101,7 +95,7 @@ http {
   server { listen 127.0.0.1:8081; proxy_connect_timeout 1s; location / { proxy_pass http://web; } }
 }`)
 	h.install("nginx", time.Second, strings.Fields(nginx)...)
-	render := []string{*program, "render", h.writeRecipe("web.tmpl"), rendered, "--check", nginx + " -t", "--"}
+	render := []string{h.program, "render", h.writeRecipe("web.tmpl"), rendered, "--check", nginx + " -t", "--"}
 	h.install("render", time.Second, append(render, strings.Fields(nginx+" -s reload")...)...)
 	h.install("file-client", time.Second, clientCommand("traffic", "file", rendered)...)
 }
@@ -180,7 +174,7 @@ func rollingDeploy(c *cluster, r *rand.Rand) (string, func()) {
 		if !drained || !c.operate(h, "undrain", "web") {
 			// Another fault is in the way. The script retries in the background, on the recovery clock.
 			return "stopped at " + h.name, func() {
-				go poll(time.Minute, func() bool { _, code := h.run(*program, "undrain", "web"); return code == 0 })
+				go poll(time.Minute, func() bool { _, code := h.run(h.program, "undrain", "web"); return code == 0 })
 			}
 		}
 	}
@@ -200,8 +194,8 @@ func reuseAddress(c *cluster, r *rand.Rand) (string, func()) {
 	time.Sleep(vacant)
 	guest := fmt.Sprint(guestPrefix, len(c.history.read().of(kindFault)))
 	h.install(guest+"-server", time.Second, clientCommand("traffic", "serve", "billing "+h.name)...)
-	h.install(guest, time.Second, *program, "agent", "--name", guest, "--bind", h.addr.String(),
-		"--api", "unix:"+filepath.Join(h.dir, guest), "--keyring", filepath.Join(h.dir, "keyring.json"),
+	h.install(guest, time.Second, h.program, "agent", "--name", guest, "--bind", h.addr.String(),
+		"--api", "unix:"+filepath.Join(h.dir, guest), "--keyring", h.keyring(),
 		"--join", c.hosts[0].addr.String(), "--join", c.hosts[1].addr.String())
 	for i, name := range balancers {
 		if poll(10*time.Second, func() bool { _, err := c.hosts[i].api.Member(context.Background(), guest); return err == nil }) {

@@ -45,22 +45,34 @@ func vipWorkload() *workload {
 			c.needVoters()
 			vip := c.hosts[0].lan.Address(199)
 			for _, h := range c.hosts {
-				h.install(vipUnit, time.Second, *program, "lead", "run", "vip", "--tries", "1", "--lease", vipLease().String(),
-					"--", *program, "address", vip.String()+"/24", "--dev", "eth0")
+				h.install(vipUnit, time.Second, h.program, "lead", "run", "vip", "--tries", "1", "--lease", vipLease().String(),
+					"--", h.program, "address", vip.String()+"/24", "--dev", "eth0")
 			}
 			startPings(c, vip)
 		},
 		recovered:     vipAnswers,
 		recoveryLimit: 3*vipLease() + 15*time.Second,
-		check:         checkOneAnswers,
-		targets:       func(h history) []string { return []string{h.last(kindPong, "").Host} },
+		progress: func(o outage) (bool, error) {
+			_, err := vipAnswers(nil, o.events)
+			return o.quorum, err
+		},
+		progressLimit: 3*vipLease() + 15*time.Second,
+		invariants:    checkOneAnswers,
+		exercised:     func(h history) bool { return changesHost(h, func(e event) bool { return e.Kind == kindPong }) },
+		exercise:      "the virtual IP never moved",
+		lease:         vipLease(),
+		gather: func(c *cluster, to *host) {
+			c.moveLead("vip", to, func(h history) string { return h.last(kindPong, "").Host })
+		},
+		targets: func(h history) []string { return []string{h.last(kindPong, "").Host} },
 		faults: []fault{
 			{"kill-address", func(c *cluster, r *rand.Rand) (string, func()) {
 				h := holder(c, r)
-				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, commandStarts(*program+" address "))), nil
+				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, commandStarts(h.program+" address "))), nil
 			}},
 			{"kill-supervisors", func(c *cluster, r *rand.Rand) (string, func()) {
-				h, supervisors := holder(c, r), commandStarts(*program+" lead run ", *program+" lead keep ")
+				h := holder(c, r)
+				supervisors := commandStarts(h.program+" lead run ", h.program+" lead keep ")
 				h.signalMatching(syscall.SIGSTOP, supervisors)
 				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, supervisors)), nil
 			}},

@@ -1,0 +1,142 @@
+//go:build linux
+
+package main
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// These events describe the cluster once all faults of a round are in effect.
+const (
+	kindHealthy = "healthy" // no fault affects Host, or its links to the other healthy hosts
+	kindDown    = "down"    // Host has no power
+	kindOutage  = "outage"  // follows them. Text names the round, and Value is 1 if most voters are healthy
+	kindHealing = "healing" // the outage is about to end
+)
+
+// outage is a period in which faults are in effect and do not change.
+type outage struct {
+	hosts, healthy, down []string
+	quorum               bool    // a majority of the voters is healthy
+	faults               history // the round's kindFault events
+	events               history // from its kindOutage event on
+	before               history // all earlier events
+}
+
+func (o outage) String() string { return o.events[0].Text }
+
+func (o outage) majority() bool { return 2*len(o.healthy) > len(o.hosts) }
+
+func (h history) outages() (all []outage) {
+	var o outage
+	var roster history
+	for i, e := range h {
+		switch e.Kind {
+		case kindHost, kindGone:
+			roster = append(roster, e)
+		case kindHealed:
+			o = outage{}
+		case kindFault:
+			o.faults = append(o.faults, e)
+		case kindHealthy:
+			o.healthy = append(o.healthy, e.Host)
+		case kindDown:
+			o.down = append(o.down, e.Host)
+		case kindOutage:
+			o.hosts, o.quorum, o.before = roster.hosts(), e.Value == 1, h[:i]
+			o.events = h[i:].until(func(e event) bool { return e.Kind == kindHealing })
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// recordOutage derives which hosts are healthy from the state that faults have left on them, so that a new fault needs
+// no declaration.
+func (c *cluster) recordOutage(round string) {
+	var candidates []*host
+	for _, h := range c.hosts {
+		healthy, down := h.condition()
+		if healthy {
+			candidates = append(candidates, h)
+		} else if down {
+			record(event{Kind: kindDown, Host: h.name})
+		}
+	}
+	healthy := largestConnected(candidates)
+	var names []string
+	votes, e := 0, event{Kind: kindOutage, Text: round}
+	for _, h := range healthy {
+		record(event{Kind: kindHealthy, Host: h.name})
+		names = append(names, h.name)
+		if slices.Contains(c.voters.names, h.name) {
+			votes++
+		}
+	}
+	// While the voters need the operator, it is not known which of them can vote.
+	if 2*votes > len(c.voters.names) && !c.voters.needOperator {
+		e.Value = 1
+	}
+	record(e)
+	c.say("  healthy: %s; a majority of the voters: %v", strings.Join(names, " "), e.Value == 1)
+}
+
+// largestConnected returns a large set of hosts with no impaired link between them. It drops the host with the most
+// impaired links until none is left.
+func largestConnected(hosts []*host) []*host {
+	for {
+		worst, most := 0, 0
+		for i, h := range hosts {
+			n := 0
+			for _, other := range hosts {
+				if h.impairedFrom[other]+other.impairedFrom[h] > 0 {
+					n++
+				}
+			}
+			if n > most {
+				worst, most = i, n
+			}
+		}
+		if most == 0 {
+			return hosts
+		}
+		hosts = slices.Delete(hosts, worst, worst+1)
+	}
+}
+
+// progressIn runs the workload's progress checker. An error is overdue once the outage has outlasted the limit.
+func (w *workload) progressIn(o outage) (required, overdue bool, err error) {
+	if w.progress == nil {
+		return false, false, nil
+	}
+	length := len(o.events)
+	o.events = o.events.limitedTo(w.progressLimit)
+	required, err = w.progress(o)
+	if !required {
+		return false, false, nil
+	}
+	return true, err != nil && len(o.events) < length, err
+}
+
+// awaitProgress keeps the faults in effect until each workload has made progress or has run out of time.
+func (c *cluster) awaitProgress() (ok bool) {
+	for _, w := range c.workloads {
+		for ; ; time.Sleep(500 * time.Millisecond) {
+			outages := c.history.read().outages()
+			o := outages[len(outages)-1]
+			required, overdue, err := w.progressIn(o)
+			if overdue || c.violated() {
+				return false
+			}
+			if err == nil {
+				if required {
+					c.say("  %s: progress within %.1fs", w, (now() - o.events[0].At).Seconds())
+				}
+				break
+			}
+		}
+	}
+	return true
+}
