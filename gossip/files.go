@@ -4,6 +4,7 @@ import (
 	"io/fs"
 
 	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/internal/base/boltcheck"
 )
 
 // WriteFileAtomic replaces a file in one step: after a crash or on a full disk
@@ -21,3 +22,7 @@ func CreateFileAtomic(path string, data []byte, mode fs.FileMode) error {
 // SyncDir makes the creations, renames and removals in a directory survive a power loss. It does nothing on Windows,
 // on file systems that cannot sync a directory, and in a directory that the user may not read.
 func SyncDir(path string) error { return atomicfile.SyncDir(path) }
+
+// CheckBoltFile validates the pages of a bbolt database that is not open for writing. bbolt itself can hang or exhaust
+// memory on a damaged file. The error is a *fs.PathError if the file cannot be read, and otherwise describes the damage.
+func CheckBoltFile(path string) error { return boltcheck.File(path) }

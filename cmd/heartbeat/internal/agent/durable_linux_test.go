@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -235,5 +236,45 @@ func TestARemovedSessionStoreIsWrittenAgain(t *testing.T) {
 		noError(t, os.Remove(path))
 		noError(t, c.api.Announce(t.Context(), "v", fmt.Sprint(i))) // runs the savers, and changes no session
 		eventually(t, exists)
+	}
+}
+
+func TestDatabasesTruncatedUnderARunningAgent(t *testing.T) {
+	for _, pages := range []int{0, 1, 3} {
+		t.Run(fmt.Sprint(pages, " pages"), func(t *testing.T) {
+			t.Parallel()
+			dir, ctx := t.TempDir(), t.Context()
+			c := spawnIn(t, dir)
+			save := func(id string) {
+				noError(t, failure(c.api.OpenSession(ctx, httpapi.SessionRequest{ID: id, TTLMS: 600_000})))
+				eventually(t, func() string { // a discard waits for a commit
+					if _, err := c.api.DiscardReleases(ctx, httpapi.ReleaseSelection{IDs: []string{"nobody"}}); err != nil {
+						return err.Error()
+					}
+					return ""
+				})
+			}
+			save("before")
+			for _, name := range []string{sessionsFile, eventsFile} {
+				noError(t, os.Truncate(filepath.Join(dir, name), int64(pages*os.Getpagesize())))
+			}
+			history, cancel := context.WithTimeout(ctx, patience)
+			defer cancel()
+			responded := errors.New("the history responded")
+			if err := c.api.Events(history, httpapi.EventOptions{Since: "1h"}, func(httpapi.Event) error { return responded }); !errors.Is(err, responded) {
+				t.Errorf("reading the history: %v", err)
+			}
+			noError(t, c.api.Announce(ctx, "v", "1"))
+			c.log.wait(t, "the stored events cannot be used")
+			save("after")
+			c.signal(t, syscall.SIGTERM)
+			if status := c.exit(t); status != 0 {
+				t.Errorf("exit status %d", status)
+			}
+			c = spawnIn(t, dir)
+			for _, id := range []string{"before", "after"} {
+				noError(t, c.api.CloseSession(ctx, id))
+			}
+		})
 	}
 }

@@ -11,7 +11,7 @@ import (
 const sessionsFile = "sessions.db"
 
 // openSessions opens the session store and migrates the file of an earlier release. The store commits by itself, so the
-// saver that it returns only closes it, and prompts a commit if the file is missing.
+// saver that it returns only closes it, and prompts it to check its file.
 func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader) *saver {
 	file.metrics = nil // the store has its own
 	f := newStoreFile(file, old, owner)
@@ -31,8 +31,8 @@ func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader
 	return newSaver(&db, func(final bool) bool {
 		if final {
 			db.err = sessions.CloseStore(context.Background()) // saveLast bounds the wait
-		} else if !db.isThere() {
-			// An idle store does not notice that its file was removed. It reports a failed commit by itself.
+		} else {
+			// An idle store does not notice that its file was removed or truncated. It reports a failed commit by itself.
 			noWait, cancel := context.WithCancel(context.Background())
 			cancel()
 			_ = sessions.Sync(noWait)

@@ -104,10 +104,7 @@ func size(value []byte) uint64 { return uint64(16 + keySize + len(value)) }
 // Append stores events that come from httpapi.WatchEvents, and removes those beyond the limits. It may be repeated
 // after an error. Only one goroutine may call it.
 func (s *Store) Append(events []httpapi.Event, now time.Time) error {
-	if err := s.ensureOpen(); err != nil {
-		return err
-	}
-	err := s.transact(true, func(tx *bolt.Tx) error {
+	return s.update(func(tx *bolt.Tx) error {
 		for _, ev := range events {
 			if err := put(tx, ev); err != nil {
 				return err
@@ -119,10 +116,6 @@ func (s *Store) Append(events []httpapi.Event, now time.Time) error {
 		}
 		return err
 	})
-	if err == errUnchanged {
-		return nil
-	}
-	return err
 }
 
 // errUnchanged rolls back a transaction, so that an idle agent does not write.
@@ -204,7 +197,7 @@ func (s *Store) prune(tx *bolt.Tx, now time.Time) (removed int, err error) {
 
 // After implements httpapi.EventStore.
 func (s *Store) After(id string) (events []httpapi.Event, err error) {
-	err = s.transact(false, func(tx *bolt.Tx) error {
+	err = s.view(func(tx *bolt.Tx) error {
 		var after []byte
 		if id != "" {
 			p, ok := parseID(id)
@@ -253,7 +246,7 @@ func gap(tx *bolt.Tx, after []byte) (httpapi.Event, bool) {
 
 // Seek implements httpapi.EventStore. It scans, because the clock may have been set back between two events.
 func (s *Store) Seek(t time.Time) (id string, begins time.Time, err error) {
-	err = s.transact(false, func(tx *bolt.Tx) error {
+	err = s.view(func(tx *bolt.Tx) error {
 		c := tx.Bucket(eventsBucket).Cursor()
 		key, value := c.First()
 		var before []byte

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -134,6 +135,51 @@ func TestDamagedFile(t *testing.T) {
 			must(t, s.Append(numbered("a", 501, 501), t0))
 			wantAfter(t, s, "a-490", "a-500.0 (10 lost) a-501.0")
 		})
+	}
+}
+
+func TestTruncationUnderReaders(t *testing.T) {
+	for pages := range 12 {
+		path := filepath.Join(t.TempDir(), "events.db")
+		s := open(t, path, roomy)
+		must(t, s.Append(numbered("a", 0, 500), t0))
+		var readers sync.WaitGroup
+		for range 4 {
+			readers.Go(func() {
+				for range 3 {
+					_, _ = s.After("") // it must only return
+				}
+			})
+		}
+		err := os.Truncate(path, int64(pages*os.Getpagesize()))
+		if readers.Wait(); err != nil {
+			t.Skip(err) // Windows does not truncate a mapped file
+		}
+		if pages%2 == 0 {
+			_, _, _ = s.Seek(t0)
+		}
+		must(t, s.Append(numbered("a", 501, 501), t0))
+		wantAfter(t, s, "a-490", "a-500.0 (10 lost) a-501.0")
+	}
+}
+
+func TestAnyDamagedPageAtStart(t *testing.T) {
+	path, size := filepath.Join(t.TempDir(), "events.db"), os.Getpagesize()
+	s := open(t, path, roomy)
+	must(t, errors.Join(s.Append(numbered("a", 0, 50), t0), s.Append(numbered("a", 51, 100), t0)))
+	s.Close()
+	whole, err := os.ReadFile(path)
+	must(t, err)
+	for page := range min(len(whole)/size, 16) {
+		for _, from := range []int{0, 12, 16} { // the page's ID, its length, its content
+			data := bytes.Clone(whole)
+			copy(data[page*size+from:], bytes.Repeat([]byte{0x7f}, 32))
+			must(t, os.WriteFile(path, data, 0o600))
+			s = open(t, path, roomy)
+			must(t, s.Append(numbered("a", 101, 102), t0))
+			wantAfter(t, s, "a-101", "a-102.0")
+			s.Close()
+		}
 	}
 }
 

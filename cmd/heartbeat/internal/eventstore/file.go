@@ -1,6 +1,7 @@
 package eventstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -8,8 +9,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -21,41 +20,59 @@ import (
 // errDamaged means that the file will never be usable, unlike one on a full or failing disk.
 var errDamaged = errors.New("the file is damaged or of another version")
 
-// Store is the event history in one file. Append opens it again whenever it was removed or found damaged.
+// readPatience bounds how long a reader waits for a write, which may hang with the disk.
+const readPatience = 5 * time.Second
+
+// Store is the event history in one file. Append opens it again whenever it was removed, changed or found damaged.
 type Store struct {
 	path     string
 	limits   Limits
 	setAside func(cause error)
-	damage   atomic.Pointer[error]
 
-	mu   sync.RWMutex // held for writing only to replace db
-	db   *bolt.DB     // nil while the file cannot be opened
-	file os.FileInfo
+	// turn is a lock on the fields below. Transactions take turns, because one that is inside bbolt while another
+	// panics there can block forever.
+	turn   chan struct{}
+	db     *bolt.DB // nil while the file cannot be used
+	file   *os.File
+	info   os.FileInfo // of file, after the last write
+	damage error       // why the file must be set aside
 }
 
 // New returns a store that Append opens. setAside must move a damaged file out of the way.
 func New(path string, limits Limits, setAside func(cause error)) *Store {
-	return &Store{path: path, limits: limits, setAside: setAside}
+	return &Store{path: path, limits: limits, setAside: setAside, turn: make(chan struct{}, 1)}
 }
 
-// Close waits for running transactions.
+func (s *Store) unlock() { <-s.turn }
+
+// Close waits for the running transaction.
 func (s *Store) Close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.turn <- struct{}{}
+	defer s.unlock()
+	s.close()
+}
+
+func (s *Store) close() {
 	if s.db != nil {
 		_ = guarded(s.db.Close) // every commit was synced
-		s.db = nil
+	} else if s.file != nil {
+		_ = s.file.Close() // the handle was abandoned, or bbolt has panicked in Open
 	}
+	s.db, s.file = nil, nil
 }
 
 func (s *Store) ensureOpen() error {
-	damage := s.damage.Swap(nil)
-	if there, err := os.Stat(s.path); damage == nil && s.db != nil && err == nil && os.SameFile(there, s.file) {
-		return nil
+	if there, err := os.Stat(s.path); s.damage == nil && s.db != nil && err == nil && os.SameFile(there, s.info) {
+		if there.Size() == s.info.Size() && there.ModTime().Equal(s.info.ModTime()) {
+			return nil
+		}
+		if there.Size() == 0 { // bbolt would take it for a new file
+			s.damage = fmt.Errorf("%w: it is empty", errDamaged)
+		}
 	}
-	s.Close()
-	if damage != nil {
-		s.setAside(*damage)
+	s.close()
+	if s.damage != nil {
+		s.setAside(s.damage)
 	}
 	err := s.open()
 	if errors.Is(err, errDamaged) {
@@ -66,78 +83,103 @@ func (s *Store) ensureOpen() error {
 }
 
 func (s *Store) open() error {
-	_, missing := os.Stat(s.path)
-	var db *bolt.DB
-	var file *os.File
+	info, missing := os.Stat(s.path)
+	if missing == nil && info.Size() > 0 {
+		err := gossip.CheckBoltFile(s.path)
+		if _, unreadable := errors.AsType[*os.PathError](err); unreadable {
+			return err
+		} else if err != nil {
+			return fmt.Errorf("%w: %w", errDamaged, err)
+		}
+	}
 	options := &bolt.Options{Timeout: time.Second, OpenFile: func(path string, flag int, mode os.FileMode) (_ *os.File, err error) {
-		file, err = os.OpenFile(path, flag, mode)
-		return file, err
+		s.file, err = os.OpenFile(path, flag, mode)
+		return s.file, err
 	}}
 	err := guarded(func() (err error) {
-		if db, err = bolt.Open(s.path, 0o600, options); err != nil {
-			return err
-		}
-		db.AllocSize = 64 << 10 // the default of 16 MiB would exceed a small limit
-		return initialize(db)
+		s.db, err = bolt.Open(s.path, 0o600, options)
+		return err
 	})
-	var info os.FileInfo
 	if err == nil {
-		info, err = file.Stat()
+		s.db.AllocSize = 64 << 10 // the default of 16 MiB would exceed a small limit
+		err = s.transact(true, initialize)
 	}
 	if err == nil && missing != nil {
 		err = gossip.SyncDir(filepath.Dir(s.path))
 	}
-	if err != nil {
-		if db != nil {
-			_ = guarded(db.Close)
-		} else if file != nil {
-			_ = file.Close() // bbolt leaves it open if it panics
-		}
-		if missing != nil && file != nil {
+	if s.damage = nil; err != nil {
+		created := missing != nil && s.file != nil
+		if s.close(); created {
 			_ = os.Remove(s.path) // half written, as on a full disk
 		}
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.db, s.file = db, info
-	return nil
-}
-
-func initialize(db *bolt.DB) error {
-	err := db.Update(func(tx *bolt.Tx) error {
-		if meta := tx.Bucket(metaBucket); meta != nil {
-			if found := meta.Get(versionKey); string(found) != version {
-				return fmt.Errorf("%w: it has format %.16q", errDamaged, found)
-			}
-			return errUnchanged
-		}
-		for _, name := range [][]byte{eventsBucket, runsBucket, metaBucket} {
-			if _, err := tx.CreateBucket(name); err != nil {
-				return fmt.Errorf("%w: %w", errDamaged, err)
-			}
-		}
-		return tx.Bucket(metaBucket).Put(versionKey, []byte(version))
-	})
-	if err == errUnchanged {
-		return nil
 	}
 	return err
 }
 
-func (s *Store) transact(write bool, f func(*bolt.Tx) error) error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+func initialize(tx *bolt.Tx) error {
+	if meta := tx.Bucket(metaBucket); meta != nil {
+		if found := meta.Get(versionKey); string(found) != version {
+			return fmt.Errorf("%w: it has format %.16q", errDamaged, found)
+		}
+		return errUnchanged
+	}
+	for _, name := range [][]byte{eventsBucket, runsBucket, metaBucket} {
+		if _, err := tx.CreateBucket(name); err != nil {
+			return fmt.Errorf("%w: %w", errDamaged, err)
+		}
+	}
+	return tx.Bucket(metaBucket).Put(versionKey, []byte(version))
+}
+
+// update opens the file if necessary, and commits unless f returns an error or errUnchanged.
+func (s *Store) update(f func(*bolt.Tx) error) error {
+	s.turn <- struct{}{}
+	defer s.unlock()
+	if err := s.ensureOpen(); err != nil {
+		return err
+	}
+	return s.transact(true, f)
+}
+
+func (s *Store) view(f func(*bolt.Tx) error) error {
+	select {
+	case s.turn <- struct{}{}:
+		defer s.unlock()
+	case <-time.After(readPatience):
+		return errors.New("the disk does not respond")
+	}
 	if s.db == nil {
-		return fmt.Errorf("%s is not open", filepath.Base(s.path))
+		return cmp.Or(s.damage, fmt.Errorf("%s is not open", filepath.Base(s.path)))
 	}
-	run := s.db.View
-	if write {
-		run = s.db.Update
-	}
-	err := guarded(func() error { return run(f) })
+	return s.transact(false, f)
+}
+
+// transact replaces bbolt's View and Update. After a panic those read the file again, and a second panic keeps the
+// write lock.
+func (s *Store) transact(write bool, f func(*bolt.Tx) error) error {
+	err := guarded(func() error {
+		// A panic in Begin leaves locks held that Close would wait for. The handle is then abandoned, and its mapping
+		// stays until the process exits.
+		db := s.db
+		s.db = nil
+		tx, err := db.Begin(write)
+		if s.db = db; err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		if err := f(tx); err != nil || !write {
+			return err
+		}
+		return tx.Commit()
+	})
 	if errors.Is(err, errDamaged) {
-		s.damage.Store(&err)
+		s.damage = err
+	}
+	if write && (err == nil || err == errUnchanged) {
+		var info os.FileInfo
+		if info, err = s.file.Stat(); err == nil {
+			s.info = info
+		}
 	}
 	return err
 }

@@ -22,6 +22,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/internal/base/boltcheck"
 )
 
 // ErrDamaged means that the file was read, and is not a whole journal.
@@ -36,8 +37,8 @@ var (
 // File is a journal for one goroutine at a time. It exists on disk from the first Rewrite on.
 type File struct {
 	Path string
-	db   *bbolt.DB
-	info fs.FileInfo // of the file that db has open
+	db   *database
+	info fs.FileInfo // of the file that db has open, after the last write
 }
 
 // guard turns the panics and memory faults with which bbolt meets a damaged or truncated file into an error.
@@ -54,16 +55,52 @@ func guard(f func() error) (err error) {
 	return f()
 }
 
-func open(path string, readOnly bool) (*bbolt.DB, error) {
+// database is a bbolt handle that can be closed after any panic.
+type database struct {
+	bolt *bbolt.DB
+	file *os.File
+	// stuck means that bbolt has panicked in Begin, which leaves locks held that its Close would wait for.
+	stuck bool
+}
+
+// transact replaces bbolt's View and Update. After a panic those read the file again, and a second panic keeps the
+// write lock.
+func (d *database) transact(writable bool, f func(*bbolt.Tx) error) error {
+	d.stuck = true
+	tx, err := d.bolt.Begin(writable)
+	if d.stuck = false; err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if err := f(tx); err != nil || !writable {
+		return err
+	}
+	return tx.Commit()
+}
+
+// close abandons a stuck handle, whose mapping then stays until the process exits.
+func (d *database) close() error {
+	if d.stuck {
+		return d.file.Close()
+	}
+	return d.bolt.Close()
+}
+
+func open(path string, readOnly bool) (_ *database, err error) {
+	d := &database{}
 	options := &bbolt.Options{Timeout: time.Second, ReadOnly: readOnly}
+	options.OpenFile = func(path string, flag int, mode fs.FileMode) (_ *os.File, err error) {
+		d.file, err = os.OpenFile(path, flag, mode)
+		return d.file, err
+	}
 	if !readOnly && runtime.GOOS != "windows" { // where a mapping cannot be larger than its file
 		options.InitialMmapSize = 256 << 20 // each remapping copies the transaction that causes it
 	}
-	db, err := bbolt.Open(path, 0o600, options)
-	if err == nil {
-		db.AllocSize = 1 << 20
+	if d.bolt, err = bbolt.Open(path, 0o600, options); err != nil {
+		return nil, err
 	}
-	return db, err
+	d.bolt.AllocSize = 1 << 20
+	return d, nil
 }
 
 func seal(value []byte) []byte {
@@ -85,14 +122,18 @@ func (f *File) Read(header, chunk func([]byte) error) error {
 		if info, err := os.Stat(f.Path); err == nil && info.Size() == 0 {
 			return fmt.Errorf("%w: it is empty", ErrDamaged)
 		}
+		invalid := boltcheck.File(f.Path)
+		if errors.Is(invalid, boltcheck.ErrCycle) { // with any other damage, the chunks before it are still read
+			return fmt.Errorf("%w: %v", ErrDamaged, invalid)
+		}
 		db, err := open(f.Path, true)
 		if pathError := (*fs.PathError)(nil); errors.As(err, &pathError) || errors.Is(err, bolterrors.ErrTimeout) {
 			return err
 		} else if err != nil {
 			return fmt.Errorf("%w: %v", ErrDamaged, err)
 		}
-		defer db.Close() // unmaps the pages that were read
-		return db.View(func(tx *bbolt.Tx) error {
+		defer db.close() // unmaps the pages that were read
+		return db.transact(false, func(tx *bbolt.Tx) error {
 			headers, chunks := tx.Bucket(headerBucket), tx.Bucket(chunkBucket)
 			if headers == nil || chunks == nil {
 				return fmt.Errorf("%w: a bucket is missing", ErrDamaged)
@@ -110,6 +151,9 @@ func (f *File) Read(header, chunk func([]byte) error) error {
 			if err == nil && count != chunks.Sequence() {
 				return fmt.Errorf("%w: it has %d of %d batches", ErrDamaged, count, chunks.Sequence())
 			}
+			if err == nil && invalid != nil {
+				return fmt.Errorf("%w: %v", ErrDamaged, invalid)
+			}
 			return err
 		})
 	})
@@ -125,19 +169,23 @@ func (f *File) Resume() error {
 	})
 }
 
-// Appendable reports whether the file is open, and has not been removed or replaced.
+// Appendable reports whether the file is open, and nobody else has removed, replaced or changed it. A write to a
+// truncated file can succeed, and leave a hole where earlier batches were.
 func (f *File) Appendable() bool {
 	if f.db == nil {
 		return false
 	}
 	info, err := os.Stat(f.Path)
-	return err == nil && os.SameFile(info, f.info)
+	return err == nil && os.SameFile(info, f.info) && info.Size() == f.info.Size() && info.ModTime().Equal(f.info.ModTime())
 }
 
 // Append replaces the header and adds chunks, atomically and durably. After an error only Rewrite can continue: the
 // kernel may have discarded the pages that it could not write.
 func (f *File) Append(header []byte, chunks [][]byte) error {
 	err := guard(func() error { return write(f.db, header, chunks) })
+	if err == nil {
+		f.info, err = f.db.file.Stat()
+	}
 	if err == nil && !f.Appendable() {
 		err = fmt.Errorf("%s was removed or replaced during the write", f.Path)
 	}
@@ -147,8 +195,8 @@ func (f *File) Append(header []byte, chunks [][]byte) error {
 	return err
 }
 
-func write(db *bbolt.DB, header []byte, chunks [][]byte) error {
-	return db.Update(func(tx *bbolt.Tx) error {
+func write(db *database, header []byte, chunks [][]byte) error {
+	return db.transact(true, func(tx *bbolt.Tx) error {
 		headers, err := tx.CreateBucketIfNotExists(headerBucket)
 		if err != nil {
 			return err
@@ -188,14 +236,14 @@ func (f *File) Rewrite(header []byte, chunks [][]byte) error {
 		if err != nil {
 			return err
 		}
-		defer db.Close()
-		db.NoSync, db.NoGrowSync = true, true
+		defer db.close()
+		db.bolt.NoSync, db.bolt.NoGrowSync = true, true
 		for ; len(chunks) > chunksAtOnce; chunks = chunks[chunksAtOnce:] {
 			if err := write(db, header, chunks[:chunksAtOnce]); err != nil {
 				return err
 			}
 		}
-		return errors.Join(write(db, header, chunks), db.Sync())
+		return errors.Join(write(db, header, chunks), db.bolt.Sync())
 	})
 	if err == nil {
 		err = os.Rename(f.temporary(), f.Path)
@@ -215,5 +263,5 @@ func (f *File) Close() error {
 	if f.db = nil; db == nil {
 		return nil
 	}
-	return db.Close()
+	return db.close()
 }

@@ -47,3 +47,20 @@ func TestMemoryFaultIsCalledDamage(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
+
+func TestFileIsRewrittenAfterATruncation(t *testing.T) {
+	ignore := func([]byte) error { return nil }
+	for pages := range 24 {
+		f := written(t)
+		if err := os.Truncate(f.Path, int64(pages*os.Getpagesize())); err != nil {
+			t.Skip(err) // Windows does not truncate a mapped file
+		}
+		if f.Appendable() {
+			t.Errorf("%d pages: the truncation is not noticed", pages)
+		}
+		_ = f.Append([]byte("header"), [][]byte{{1}}) // as if it came just after that check
+		if err := errors.Join(f.Rewrite([]byte("header"), nil), f.Close(), f.Read(ignore, ignore)); err != nil {
+			t.Errorf("%d pages: %v", pages, err)
+		}
+	}
+}
