@@ -94,15 +94,17 @@ func secret(t *testing.T, name string) string {
 	return file
 }
 
-// The scenario has every word of the format.
+// Together, the scenarios have every word of the format.
 func TestOldScenario(t *testing.T) {
-	s, err := scenario.Load(old("scenario.yaml"), scenario.Options{CheckSetting: simulator.CheckSetting, Detectors: gossip.Detectors()})
-	if err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"scenario", "d3755a3/release/scenario"} {
+		s, err := scenario.Load(old(name+".yaml"), scenario.Options{CheckSetting: simulator.CheckSetting, Detectors: gossip.Detectors()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var values []string
+		inWords("", reflect.ValueOf(*s), &values)
+		holds(t, old(name+".txt"), among(values))
 	}
-	var values []string
-	inWords("", reflect.ValueOf(*s), &values)
-	holds(t, old("scenario.txt"), among(values))
 }
 
 // inWords lists what a scenario says in the words of the format, such as

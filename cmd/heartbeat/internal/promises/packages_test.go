@@ -13,10 +13,11 @@ import (
 	"testing"
 )
 
-// TestGo pins every importable package under gossip and membership, and with them the JSON fields of the HTTP API.
+// TestGo pins package simulator and every importable package under gossip and membership, and with them the JSON fields
+// of the HTTP API.
 func TestGo(t *testing.T) {
 	root := repository(t)
-	all := run(t, root, "go", "list", "-f", "{{if .GoFiles}}{{.ImportPath}}{{end}}", "./gossip/...", "./membership/...")
+	all := run(t, root, "go", "list", "-f", "{{if .GoFiles}}{{.ImportPath}}{{end}}", "./gossip/...", "./membership/...", "./simulator")
 	public := slices.DeleteFunc(strings.Fields(all), func(p string) bool { return strings.Contains(p+"/", "/internal/") })
 	files := map[string]string{}
 	list := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, public...)
