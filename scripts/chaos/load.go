@@ -34,7 +34,7 @@ func recordStarvation() {
 }
 
 // deadline returns when a limit that begins with the first event expires. Time in which processes waited for a CPU
-// counts a third, so the limit triples on a saturated machine.
+// counts a third, so a saturated machine triples the limit, or adds a minute if that is less.
 func (h history) deadline(limit time.Duration) time.Duration {
 	end := h[0].At + limit
 	for _, e := range h {
@@ -42,7 +42,7 @@ func (h history) deadline(limit time.Duration) time.Duration {
 			end += starved * 2 / 3
 		}
 	}
-	return end
+	return min(end, h[0].At+limit+time.Minute)
 }
 
 // limitedTo returns the events up to the deadline.
