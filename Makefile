@@ -15,14 +15,38 @@ TESTFLAGS ?=
 INTERNAL := cmd/heartbeat/internal
 
 .PHONY: help
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", gap, substr($$0, 5); gap = "\n"} \
+		/^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Everyday
 
 GO_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
 
 .PHONY: build
 build: ## build the static binary into bin/
 	$(GO_BUILD) -o $(BIN) ./cmd/heartbeat
+
+# Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
+TEST_ENV = GO=$(GO) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
+
+.PHONY: check
+check: ## vet, short tests and lint, changed packages first; stops at the first failure
+	@$(TEST_ENV) scripts/check.sh
+
+.PHONY: test
+test: ## test every package and a cluster of real processes; needs only Go and make
+	@$(TEST_ENV) scripts/test.sh quick $(TESTFLAGS)
+
+.PHONY: demo
+demo: build ## watch five real agents join, crash, rejoin and leave
+	@$(BIN) demo
+
+.PHONY: clean
+clean: ## remove bin/ and reports/
+	rm -rf bin reports
+
+##@ Install and package
 
 # Where install puts things: the program into PREFIX/bin. DESTDIR goes before every path.
 PREFIX  ?= /usr/local
@@ -47,27 +71,39 @@ package: build ## build .deb, .rpm and .tar.gz packages for amd64 and arm64, wit
 	$(foreach arch,$(ARCHITECTURES),GOOS=linux GOARCH=$(arch) $(GO_BUILD) -o bin/linux-$(arch)/heartbeat ./cmd/heartbeat && ) true
 	GO=$(GO) scripts/package/build.sh bin/package '$(VERSION)' $(BIN) $(foreach arch,$(ARCHITECTURES),$(arch)=bin/linux-$(arch)/heartbeat)
 
-.PHONY: demo
-demo: build ## watch five real agents join, crash, rejoin and leave
-	@$(BIN) demo
+.PHONY: image
+image: ## build the container image from a static binary
+	GOOS=linux $(GO_BUILD) -o bin/image/heartbeat ./cmd/heartbeat
+	mkdir -p bin/image/empty
+	docker build --quiet -t $(HB_IMAGE) .
 
-BALANCER ?= haproxy
-STORY    ?= servers
+##@ Containers
 
-.PHONY: demo-traffic
-demo-traffic: build ## send requests through HAProxy (or BALANCER=nginx, nginx-file) while servers are killed and drained (STORY=agent: while its local agent fails)
-	@$(GO) run ./scripts/demo-traffic -heartbeat $(BIN) -balancer $(BALANCER) -story $(STORY)
+.PHONY: compose-up
+compose-up: build image ## start five nodes in containers and wait until they see each other
+	$(COMPOSE) down --remove-orphans
+	$(COMPOSE) up -d n1 n2 n3 n4 n5
+	scripts/compose-wait.sh $(COMPOSE)
 
-# Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
-TEST_ENV = GO=$(GO) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
+# The scenario of compose-simulate, a built-in one or a file in reports/, and
+# further flags, such as --seeds 1-3. The reports belong to HB_USER.
+SCENARIO ?= halves
+FLAGS    ?=
+SIMULATED := net1 net2 net3 net4 net5 sim1 sim2 sim3 sim4 sim5
+export HB_USER ?= $(shell id -u):$(shell id -g)
 
-.PHONY: check
-check: ## vet, short tests and lint, changed packages first; stops at the first failure
-	@$(TEST_ENV) scripts/check.sh
+.PHONY: compose-simulate
+compose-simulate: image ## run SCENARIO on five containers with kernel faults; report in reports/
+	@if [ -n "$$($(COMPOSE) --profile simulate ps -q simulate)" ]; then echo "another run is in progress on this cluster: wait for it to finish" >&2; exit 2; fi
+	mkdir -p reports
+	$(COMPOSE) rm --stop --force simulate-keys $(SIMULATED) # they may be of another image, or the token of another user
+	$(COMPOSE) run --rm simulate $(SCENARIO) $(FLAGS)
 
-.PHONY: test
-test: ## test every package and a cluster of real processes; needs only Go and make
-	@$(TEST_ENV) scripts/test.sh quick $(TESTFLAGS)
+.PHONY: compose-down
+compose-down: ## stop and remove the containers, networks and volumes
+	$(COMPOSE) --profile simulate down --volumes --remove-orphans
+
+##@ More tests (docs/testing.md)
 
 # The targets that test-system runs, one at a time: several of them measure time or memory.
 SYSTEM_PARTS := vet lint race test-long test-kernel test-e2e
@@ -114,22 +150,36 @@ e2e: build ## the end-to-end tests of both test and test-e2e; select some with T
 fuzz: ## run every fuzz target for FUZZTIME each
 	GO=$(GO) scripts/fuzz.sh $(FUZZTIME)
 
-.PHONY: bench
-bench: ## run the Go benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./...
+##@ Long checks of the guarantees
 
-.PHONY: bench-lookups
-bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and a bare Go server (Linux; FLAGS)
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
+.PHONY: chaos
+chaos: build ## five real hosts under random faults (root; SEED, DURATION=8m, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
+		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
 
-.PHONY: bench-sessions
-bench-sessions: build ## sessions per CPU second against Redis, the cost of a release, growth to a million (Linux; FLAGS="-old BINARY")
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
+.PHONY: mutations
+mutations: ## check that chaos catches each of the broken builds in scripts/mutations/patches (root; MUTATIONS, FLAGS)
+	@$(TEST_ENV) $(GO) run ./scripts/mutations -go $(GO) $(FLAGS) $(MUTATIONS)
 
-.PHONY: bench-transport
-bench-transport: ## compare packets per CPU second with memberlist's transport, and measure the overhead of the packet tap
-	mkdir -p docs/figures
-	@bash -o pipefail -c 'scripts/bench-transport.sh | tee docs/figures/transport.txt'
+.PHONY: lead-world
+lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
+	nice $(GO) test ./gossip/internal/election/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
+
+.PHONY: key-rotations
+key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h
+
+.PHONY: boards
+boards: ## check that gossiped state converges after churn, partitions and restarts (50 seeds)
+	nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h
+
+.PHONY: links
+links: ## check the conclusions of `heartbeat links` under six network faults and none, at 7 and 30 nodes (100 seeds)
+	nice $(GO) test ./simulator/virtual -count=1 -run TestLinkConclusions -link-seeds 100 -v -timeout 4h
+
+.PHONY: tune-check
+tune-check: build ## inject ROUNDS (3) of outages and pauses on real agents, apply the advice of tune, and repeat (root)
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestTuneRemoves -tune.rounds $(or $(ROUNDS),3) -tune.seed $(or $(SEED),1) -v -timeout 1h
 
 # The seeds of simulate-suite.
 SEEDS ?= 1-50
@@ -143,114 +193,42 @@ simulate-suite: build ## run every built-in scenario with many seeds (SEEDS); re
 	if [ -n "$$failed" ]; then echo "failed scenarios:$$failed; see reports/"; exit 1; fi
 
 .PHONY: simulate-validate
-simulate-validate: ## validate the simulator against theory (about an hour); results in docs/figures/
+simulate-validate: ## validate the simulator against theory (about an hour); results in reports/
 	nice $(GO) test ./simulator -count=1 -run TestEngineAgainstTheory -validate -v -timeout 6h
 
-# The part of verdict-bars: crash, big, idle, frozen, late-50, late-200, partitions, loss-50, loss-200, flapping, pauses or sweep; all together take hours.
-PART ?= crash
+##@ Measurements (docs/measurements.md)
 
-.PHONY: verdict-bars
-verdict-bars: ## compare failure detection with memberlist (PART=crash and others, SEEDS=1-30); results in docs/figures/verdicts/
-	nice $(GO) test ./simulator -count=1 -run 'TestVerdictBars/$(PART)$$' -verdict-bars $(if $(filter-out file,$(origin SEEDS)),-verdict-seeds=$(SEEDS)) -v -timeout 12h
+.PHONY: bench
+bench: ## run the Go benchmarks
+	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-.PHONY: search
-search: ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
-	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
+.PHONY: bench-lookups
+bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and a bare Go server (Linux; FLAGS)
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
 
-.PHONY: links
-links: ## check the conclusions of `heartbeat links` under six network faults and none, at 7 and 30 nodes (100 seeds)
-	nice $(GO) test ./simulator/virtual -count=1 -run TestLinkConclusions -link-seeds 100 -v -timeout 4h
-
-.PHONY: boards
-boards: ## check that gossiped state converges after churn, partitions and restarts (50 seeds)
-	nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h
-
-.PHONY: lead-world
-lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
-	nice $(GO) test ./gossip/internal/election/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
-
-.PHONY: tune-check
-tune-check: build ## inject ROUNDS (3) of outages and pauses on real agents, apply the advice of tune, and repeat (root)
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestTuneRemoves -tune.rounds $(or $(ROUNDS),3) -tune.seed $(or $(SEED),1) -v -timeout 1h
-
-.PHONY: key-rotations
-key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h
+.PHONY: bench-sessions
+bench-sessions: build ## sessions per CPU second against Redis, the cost of a release, growth to a million (Linux; FLAGS="-old BINARY")
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: takeovers
 takeovers: build ## failover times beside keepalived (root, 6 minutes); FLAGS="-with heartbeat" or "-with keepalived" looks for split brain
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
 
-.PHONY: engines-agree
-engines-agree: build ## compare the virtual engine with real agents in network namespaces (root, 15 minutes); results in docs/figures/
-	mkdir -p docs/figures
-	@bash -o pipefail -c 'scripts/engines-agree.sh $(BIN) | tee docs/figures/engines.txt'
+BALANCER ?= haproxy
+STORY    ?= servers
 
-.PHONY: chaos
-chaos: build ## five real hosts under random faults (root; SEED, DURATION=8m, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
-		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
-
-.PHONY: mutations
-mutations: ## check that chaos catches each of the broken builds in scripts/mutations/patches (root; MUTATIONS, FLAGS)
-	@$(TEST_ENV) $(GO) run ./scripts/mutations -go $(GO) $(FLAGS) $(MUTATIONS)
-
-.PHONY: verdicts-netns
-verdicts-netns: build ## compare failure detection with memberlist on real agents, using SIGKILL and SIGSTOP (root, 15 minutes); results in docs/figures/
-	mkdir -p docs/figures
-	@bash -o pipefail -c 'scripts/verdicts-netns.sh $(BIN) | tee docs/figures/verdicts-netns.txt'
-
-.PHONY: condition-bars
-condition-bars: build ## measure how soon a partitioned node reports its own condition (ENGINE=netns: root, 15 minutes)
-	scripts/conditions.sh $(BIN)
+.PHONY: demo-traffic
+demo-traffic: build ## send requests through HAProxy (or BALANCER=nginx, nginx-file) while servers are killed and drained (STORY=agent: while its local agent fails)
+	@$(GO) run ./scripts/demo-traffic -heartbeat $(BIN) -balancer $(BALANCER) -story $(STORY)
 
 .PHONY: idle-cost
 idle-cost: build ## compare an idle cluster's traffic and CPU time with commit BASE (6bfede0), over PAIRS (10) pairs of runs
 	@scripts/idle-cost.sh $(BIN)
 
-.PHONY: compare-serf
-compare-serf: build ## compare the agent's memory and CPU use with Serf's
-	mkdir -p docs/figures
-	@bash -o pipefail -c 'scripts/compare-serf.sh $(BIN) | tee docs/figures/serf.txt'
-
-.PHONY: bars
-bars: ## measure join, crash detection and leave times of five agents, and the cost of a CLI command
-	scripts/bars.sh
+.PHONY: search
+search: ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
+	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
 .PHONY: ui-bars
 ui-bars: build ## measure the web UI's responsiveness and memory growth while 1000 members change for a minute (Chromium)
 	HEARTBEAT_BIN=$(CURDIR)/$(BIN) $(GO) test -count=1 -v -run '^TestPageOfAThousand$$' ./$(INTERNAL)/e2e/ -page-bars
-
-.PHONY: image
-image: ## build the container image from a static binary
-	GOOS=linux $(GO_BUILD) -o bin/image/heartbeat ./cmd/heartbeat
-	mkdir -p bin/image/empty
-	docker build --quiet -t $(HB_IMAGE) .
-
-.PHONY: compose-up
-compose-up: build image ## start five nodes in containers and wait until they see each other
-	$(COMPOSE) down --remove-orphans
-	$(COMPOSE) up -d n1 n2 n3 n4 n5
-	scripts/compose-wait.sh $(COMPOSE)
-
-# The scenario of compose-simulate, a built-in one or a file in reports/, and
-# further flags, such as --seeds 1-3. The reports belong to HB_USER.
-SCENARIO ?= halves
-FLAGS    ?=
-SIMULATED := net1 net2 net3 net4 net5 sim1 sim2 sim3 sim4 sim5
-export HB_USER ?= $(shell id -u):$(shell id -g)
-
-.PHONY: compose-simulate
-compose-simulate: image ## run SCENARIO on five containers with kernel faults; report in reports/
-	@if [ -n "$$($(COMPOSE) --profile simulate ps -q simulate)" ]; then echo "another run is in progress on this cluster: wait for it to finish" >&2; exit 2; fi
-	mkdir -p reports
-	$(COMPOSE) rm --stop --force simulate-keys $(SIMULATED) # they may be of another image, or the token of another user
-	$(COMPOSE) run --rm simulate $(SCENARIO) $(FLAGS)
-
-.PHONY: compose-down
-compose-down: ## stop and remove the containers, networks and volumes
-	$(COMPOSE) --profile simulate down --volumes --remove-orphans
-
-.PHONY: clean
-clean: ## remove bin/ and reports/
-	rm -rf bin reports

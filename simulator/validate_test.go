@@ -17,7 +17,7 @@ import (
 
 var validate = flag.Bool("validate", false, "hold the engine against theory and write "+figuresPath+": takes the better part of an hour")
 
-var figuresPath = filepath.Join("..", "docs", "figures", "simulator-validation.txt")
+var figuresPath = filepath.Join("..", "reports", "simulator-validation.txt")
 
 // falseSuspicionCells and their law: DESIGN.md B2.
 var falseSuspicionCells = []struct {

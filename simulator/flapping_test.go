@@ -7,39 +7,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"heartbeat/simulator/testtier"
 )
-
-// barsOfFlapping measures members that are reachable now and then. How long the cluster runs well before does not matter to
-// either side, so it is short.
-func barsOfFlapping(t *testing.T, r *report) {
-	const begins, lasts = 10 * time.Second, 900 * time.Second
-	r.linef(t, "The fault begins at %v. Held failed: share of the time from %v on in which the other nodes hold the faulty ones failed. Changes: of one faulty", begins, begins+time.Minute)
-	r.linef(t, "member in the list of one other node (failed, joined), mean and most. Healthy: how often another node declared a healthy one failed.")
-	r.linef(t, "%4s %6s %6s %-22s | %-10s | %11s | %-13s | %s", "N", "faulty", "seeds", "what is lost", "arm", "held failed", "changes", "healthy declared failed")
-	for _, size := range []struct {
-		nodes, faulty int
-		seeds         string
-	}{{100, 1, "1-3"}, {300, 3, "1"}} {
-		for _, f := range []struct{ name, fault string }{
-			{"all in, 20 s of 40", "flap: {down: 20s, up: 20s}, link: {from: all, to: %s, cut: true}"},
-			{"80 % in", "link: {from: all, to: %s, loss: 80%%}"},
-			{"80 % out", "link: {from: %s, to: all, loss: 80%%}"},
-		} {
-			names := fmt.Sprintf("n1..n%d", size.faulty)
-			c := cell{nodes: size.nodes, seeds: size.seeds, duration: (begins + lasts).String(), traces: t.TempDir(), arms: []string{"memberlist", "heartbeat"},
-				timeline: fmt.Sprintf("  - {at: %v, for: %v, %s}\n", begins, lasts, fmt.Sprintf(f.fault, names))}
-			c.play(t)
-			for _, arm := range c.arms {
-				s := steadinessOf(t, filepath.Join(c.traces, arm), size.nodes, size.faulty, begins+time.Minute, begins+lasts)
-				r.linef(t, "%4d %6d %6s %-22s | %-10s | %10.2f%% | %6.2f %6d | %d", size.nodes, size.faulty, seedsOf(c), f.name, arm, 100*s.held, s.mean, s.most, s.healthy)
-			}
-		}
-	}
-}
 
 // steadiness is what the nodes without a fault made of those with one.
 type steadiness struct {
@@ -114,13 +87,26 @@ func overlap(begin, end float64, from, until time.Duration) float64 {
 	return max(0, min(end, until.Seconds())-max(begin, from.Seconds()))
 }
 
-// steadinessAboutOne plays a fault of n1, one of 20, for five minutes.
+// traceFault runs a fault in a cluster of 20 for five minutes, with three seeds, and returns the traces' directory.
+func traceFault(t *testing.T, fault string, set ...string) string {
+	t.Helper()
+	const text = "{version: 1, name: flapping, cluster: {nodes: 20}, network: {latency: 2ms, jitter: 1ms}, seeds: 1-3, " +
+		"duration: 310s, timeline: [{at: 10s, for: 5m, %s}]}"
+	arm, err := ParseArm("heartbeat")
+	if err != nil {
+		t.Fatal(err)
+	}
+	opts := Options{Child: child(t), TraceDir: t.TempDir()}
+	if _, err := Run(t.Context(), parse(t, fmt.Sprintf(text, fault), append(arm.Set, set...)...), opts); err != nil {
+		t.Fatal(err)
+	}
+	return opts.TraceDir
+}
+
+// steadinessAboutOne plays a fault of n1.
 func steadinessAboutOne(t *testing.T, set, fault string, from time.Duration) steadiness {
 	t.Helper()
-	run := cell{nodes: 20, seeds: "1-3", duration: "310s", traces: t.TempDir(), arms: []string{"heartbeat " + set},
-		timeline: "  - {at: 10s, for: 5m, " + fault + "}\n"}
-	run.play(t)
-	return steadinessOf(t, filepath.Join(run.traces, "heartbeat"), run.nodes, 1, from, 310*time.Second)
+	return steadinessOf(t, traceFault(t, fault, strings.Fields(set)...), 20, 1, from, 310*time.Second)
 }
 
 // Who loses most of what it should receive hears enough to refute every accusation: without probation it is never
@@ -138,10 +124,8 @@ func TestWhoAnswersTooLittleIsHeldFailed(t *testing.T) {
 // Who is late and no more answers in the end.
 func TestWhoIsLateIsNotTakenForUnreliable(t *testing.T) {
 	testtier.System(t)
-	run := cell{nodes: 20, loss: "2%", seeds: "1-3", duration: "310s", arms: []string{"heartbeat"}, traces: t.TempDir(),
-		timeline: "  - {at: 10s, for: 5m, stall: {nodes: n1..n2, late: 500ms..2s}}\n"}
-	run.play(t)
-	files, err := filepath.Glob(filepath.Join(run.traces, "heartbeat", "*.jsonl"))
+	traces := traceFault(t, "stall: {nodes: n1..n2, late: 500ms..2s}", "loss=2%")
+	files, err := filepath.Glob(filepath.Join(traces, "*.jsonl"))
 	if err != nil || len(files) != 3 {
 		t.Fatalf("%d traces: %v", len(files), err)
 	}
