@@ -71,11 +71,11 @@ func run(instances int) error {
 	var failed error
 	for _, kind := range []uint16{dns.TypeA, dns.TypeSRV} {
 		failed = errors.Join(failed, compare(dns.TypeToString[kind], instances, 0.5,
-			load{s.agent, "udp", agentDNS, dnsClient(kind, instances)},
-			load{s.unbound, "udp", peerDNS, dnsClient(kind, instances)}))
+			load{s.PID("agent"), "udp", agentDNS, dnsClient(kind, instances)},
+			load{s.PID("unbound"), "udp", peerDNS, dnsClient(kind, instances)}))
 	}
 	return errors.Join(failed, compare("HTTP", instances, 0.7,
-		load{s.agent, "tcp", agentHTTP, httpClient(instances)}, load{s.bare, "tcp", peerHTTP, httpClient(instances)}))
+		load{s.PID("agent"), "tcp", agentHTTP, httpClient(instances)}, load{s.PID("bare"), "tcp", peerHTTP, httpClient(instances)}))
 }
 
 // compare alternates between the servers, so that both see the same background load.

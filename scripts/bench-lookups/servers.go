@@ -10,67 +10,51 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/miekg/dns"
 
 	"heartbeat/gossip"
+	"heartbeat/scripts/internal/rig"
 )
 
 type servers struct {
-	agent, unbound, bare int // process IDs
-	dir                  string
-	cleanups             []func()
+	*rig.Group
+	node *gossip.Node
 }
 
 func (s *servers) stop() {
-	for _, cleanup := range s.cleanups {
-		cleanup()
+	if s.node != nil {
+		_ = s.node.Close()
 	}
-	_ = os.RemoveAll(s.dir)
-}
-
-func (s *servers) start(args ...string) (pid int, err error) {
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env, cmd.Stderr = []string{"HOME=" + s.dir}, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		return 0, err
-	}
-	s.cleanups = append(s.cleanups, func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	return cmd.Process.Pid, nil
+	s.Close()
 }
 
 // await waits until a server lists every instance.
-func await(network, address string, c client) (err error) {
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		if err = (load{0, network, address, c}).repeat(time.Now(), new(atomic.Int64)); err == nil {
-			break
-		}
-	}
-	return err
+func (s *servers) await(network, address string, c client) error {
+	return s.Explain(rig.Await(context.Background(), time.Minute, func() error {
+		return load{0, network, address, c}.repeat(time.Now(), new(atomic.Int64))
+	}))
 }
 
 // startAll starts the agent, an embedded node with the instances, and the peers with copies of the agent's responses.
 func (s *servers) startAll(ctx context.Context, instances int) (err error) {
-	if s.dir, err = os.MkdirTemp("", "bench-lookups"); err != nil {
+	if s.Group, err = rig.NewGroup(ctx, "bench-lookups"); err != nil {
 		return err
 	}
-	s.agent, err = s.start(*program, "agent", "--name", "agent", "--bind", host, "--api", agentHTTP,
-		"--set", "dns.address="+agentDNS, "--set", "log.level=error", "--set", "services.dir="+s.dir)
+	err = s.Start("agent", *program, "agent", "--name", "agent", "--bind", host, "--api", agentHTTP,
+		"--set", "dns.address="+agentDNS, "--set", "log.level=error", "--set", "services.Dir="+s.Dir)
 	if err == nil {
-		err = await("udp", agentDNS, dnsClient(dns.TypeA, 0))
+		err = s.await("udp", agentDNS, dnsClient(dns.TypeA, 0))
 	}
 	if err == nil {
 		err = s.startNode(ctx, instances)
 	}
 	if err == nil {
-		err = await("udp", agentDNS, dnsClient(dns.TypeA, instances))
+		err = s.await("udp", agentDNS, dnsClient(dns.TypeA, instances))
 	}
 	if err == nil {
 		err = errors.Join(s.startUnbound(), s.startBare())
@@ -78,7 +62,7 @@ func (s *servers) startAll(ctx context.Context, instances int) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(await("udp", peerDNS, dnsClient(dns.TypeA, instances)), await("tcp", peerHTTP, httpClient(instances)))
+	return errors.Join(s.await("udp", peerDNS, dnsClient(dns.TypeA, instances)), s.await("tcp", peerHTTP, httpClient(instances)))
 }
 
 func (s *servers) startNode(ctx context.Context, instances int) error {
@@ -88,7 +72,7 @@ func (s *servers) startNode(ctx context.Context, instances int) error {
 	if err != nil {
 		return err
 	}
-	s.cleanups = append(s.cleanups, func() { _ = node.Close() })
+	s.node = node
 	_, err = node.Join(ctx, []string{host})
 	for i := 1; err == nil && i <= instances; i++ {
 		err = node.PostService(gossip.Service{
@@ -112,7 +96,7 @@ func (s *servers) startUnbound() (err error) {
   max-udp-size: 8192
   rrset-roundrobin: yes
   local-zone: "." static
-`, strings.Replace(peerDNS, ":", "@", 1), s.dir)
+`, strings.Replace(peerDNS, ":", "@", 1), s.Dir)
 	for _, kind := range []uint16{dns.TypeA, dns.TypeSRV} {
 		m, err := dns.Exchange(newQuery(kind), agentDNS)
 		if err != nil {
@@ -122,9 +106,9 @@ func (s *servers) startUnbound() (err error) {
 			config += fmt.Sprintf("  local-data: '%v'\n", rr)
 		}
 	}
-	path := filepath.Join(s.dir, "unbound.conf")
+	path := filepath.Join(s.Dir, "unbound.conf")
 	if err = os.WriteFile(path, []byte(config), 0o600); err == nil {
-		s.unbound, err = s.start("unbound", "-d", "-c", path)
+		err = s.Start("unbound", "unbound", "-d", "-c", path)
 	}
 	return err
 }
@@ -136,9 +120,9 @@ func (s *servers) startBare() error {
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	path := filepath.Join(s.dir, "body")
+	path := filepath.Join(s.Dir, "body")
 	if err = errors.Join(err, os.WriteFile(path, body, 0o600)); err == nil {
-		s.bare, err = s.start("/proc/self/exe", "-serve", path)
+		err = s.Start("bare", "/proc/self/exe", "-serve", path)
 	}
 	return err
 }

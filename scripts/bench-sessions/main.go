@@ -134,8 +134,8 @@ func releaseCost(binary string, n int, args ...string) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	watch := []string{"--address", a.clients[0].Address(), "sessions", "watch", "--remember", filepath.Join(a.dir, "position"), "--release"}
-	releaser, err := a.start("releaser", binary, append(watch, args...)...)
+	watch := []string{"--address", a.clients[0].Address(), "sessions", "watch", "--remember", filepath.Join(a.Dir, "position"), "--release"}
+	err = a.Start("releaser", slices.Concat([]string{binary}, watch, args)...)
 	if err != nil {
 		return 0, err
 	}
@@ -148,7 +148,7 @@ func releaseCost(binary string, n int, args ...string) (time.Duration, error) {
 		return 0, fmt.Errorf("opening %d sessions took longer than their TTL; the machine is too busy", n)
 	}
 	cpu, err := a.measure(func() error {
-		return await(func() error { return releaser.logged("released here", n) })
+		return a.awaitLog("releaser", "released here", n)
 	})
 	return cpu / time.Duration(n), err
 }
@@ -184,7 +184,7 @@ func measureScale(n int) (s scale, err error) {
 	if err != nil {
 		return s, err
 	}
-	ids, idle := uuids(n), a.processes[0].memory()
+	ids, idle := uuids(n), a.memory("n1")
 	s.cpu, err = a.measure(func() error {
 		defer func(began time.Time) { s.wall = time.Since(began) }(time.Now())
 		return a.open(ids, ttl)
@@ -195,8 +195,8 @@ func measureScale(n int) (s scale, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.peak = a.processes[0].memory() - idle
-	if info, err := os.Stat(filepath.Join(a.dir, "n1", "sessions.db")); err == nil {
+	s.peak = a.memory("n1") - idle
+	if info, err := os.Stat(filepath.Join(a.Dir, "n1", "sessions.db")); err == nil {
 		s.disk = info.Size()
 	}
 	began := time.Now()
@@ -211,7 +211,7 @@ func measureScale(n int) (s scale, err error) {
 	if err == nil && len(unknown) > 0 {
 		err = fmt.Errorf("%d of %d sessions were not restored", len(unknown), n)
 	}
-	s.restored = a.processes[0].memory() - idle
+	s.restored = a.memory("n1") - idle
 	d, b := time.Duration(n), int64(n)
 	return scale{s.cpu / d, s.wall / d, s.restart / d, s.peak / b, s.restored / b, s.disk / b}, err
 }

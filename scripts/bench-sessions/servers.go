@@ -9,54 +9,25 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/scripts/internal/rig"
 )
 
-// group is the processes of one system, in a directory of their own.
-type group struct {
-	dir       string
-	processes []*process
-}
+// group is the processes of one system.
+type group struct{ *rig.Group }
 
-type process struct {
-	*exec.Cmd
-	log string
-}
-
-func (g *group) start(name, binary string, args ...string) (*process, error) {
-	p := &process{exec.CommandContext(interrupted, binary, args...), filepath.Join(g.dir, name+".log")}
-	log, err := os.Create(p.log)
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	p.Stdout, p.Stderr, p.Env = log, log, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + g.dir}
-	if err := p.Start(); err != nil {
-		return nil, err
-	}
-	g.processes = append(g.processes, p)
-	return p, nil
-}
-
-func (g *group) stop() {
-	for _, p := range g.processes {
-		_, _ = p.Process.Kill(), p.Wait()
-	}
-	_ = os.RemoveAll(g.dir)
-}
+func (g group) stop() { g.Close() }
 
 // cpu includes the children that the processes have waited for.
-func (g *group) cpu() (total time.Duration, err error) {
-	for _, p := range g.processes {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid))
+func (g group) cpu() (total time.Duration, err error) {
+	for _, name := range g.Names() {
+		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", g.PID(name)))
 		if err != nil {
 			return 0, err
 		}
@@ -68,7 +39,7 @@ func (g *group) cpu() (total time.Duration, err error) {
 	return total, nil
 }
 
-func (g *group) measure(work func() error) (time.Duration, error) {
+func (g group) measure(work func() error) (time.Duration, error) {
 	before, errBefore := g.cpu()
 	err := work()
 	time.Sleep(1200 * time.Millisecond) // both systems sync within a second
@@ -76,29 +47,25 @@ func (g *group) measure(work func() error) (time.Duration, error) {
 	return after - before, errors.Join(errBefore, err, errAfter)
 }
 
-// memory is the peak resident size.
-func (p *process) memory() (size int64) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Process.Pid))
+// memory is a process's peak resident size.
+func (g group) memory(name string) (size int64) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.PID(name)))
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
 	_, _ = fmt.Sscan(rest, &size)
 	return size << 10
 }
 
-func (p *process) logged(text string, times int) error {
-	log, err := os.ReadFile(p.log)
-	if got := bytes.Count(log, []byte(text)); err == nil && got < times {
-		return fmt.Errorf("%q was logged %d of %d times; the log ends with:\n%s", text, got, times, log[max(0, len(log)-500):])
-	}
-	return err
+// awaitLog waits until a process has logged a text that many times.
+func (g group) awaitLog(name, text string, times int) error {
+	return g.Explain(await(func() error {
+		if got := strings.Count(g.Log(name), text); got < times {
+			return fmt.Errorf("%s logged %q %d of %d times", name, text, got, times)
+		}
+		return nil
+	}))
 }
 
-func await(check func() error) error {
-	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(250 * time.Millisecond) {
-		if err := check(); err == nil || time.Now().After(end) || interrupted.Err() != nil {
-			return err
-		}
-	}
-}
+func await(check func() error) error { return rig.Await(interrupted, 2*time.Minute, check) }
 
 type agents struct {
 	group
@@ -107,20 +74,20 @@ type agents struct {
 
 func startAgents(binary string) (a *agents, err error) {
 	a = &agents{}
-	if a.dir, err = os.MkdirTemp("", "bench-sessions-"); err != nil {
+	if a.Group, err = rig.NewGroup(interrupted, "bench-sessions-"); err != nil {
 		return a, err
 	}
 	for i := range 3 {
 		name := fmt.Sprint("n", i+1)
-		api := "unix:" + filepath.Join(a.dir, name+".sock")
-		p, err := a.start(name, binary, "agent", "--name", name, "--bind", fmt.Sprint("127.35.7.", i+1), "--api", api,
-			"--join", "127.35.7.1", "--join", "127.35.7.2", "--data-dir", filepath.Join(a.dir, name), "--set", "sessions.max=1048576")
+		api := "unix:" + filepath.Join(a.Dir, name+".sock")
+		err := a.Start(name, binary, "agent", "--name", name, "--bind", fmt.Sprint("127.35.7.", i+1), "--api", api,
+			"--join", "127.35.7.1", "--join", "127.35.7.2", "--data-dir", filepath.Join(a.Dir, name), "--set", "sessions.max=1048576")
 		if err != nil {
 			return a, err
 		}
 		client, err := httpapi.NewClient(httpapi.ClientConfig{Address: api, Timeout: time.Minute})
 		if err == nil {
-			err = await(func() error { return p.logged("advertise", 1) })
+			err = a.awaitLog(name, "advertise", 1)
 		}
 		if err != nil {
 			return a, err
@@ -132,15 +99,9 @@ func startAgents(binary string) (a *agents, err error) {
 }
 
 func (a *agents) restartOwner() error {
-	before := a.processes[0]
-	if err := errors.Join(before.Process.Signal(syscall.SIGTERM), before.Wait()); err != nil {
+	if err := a.Restart("n1"); err != nil {
 		return err
 	}
-	p, err := a.start("n1", before.Path, before.Args[1:]...)
-	if err != nil {
-		return err
-	}
-	a.processes[0], a.processes = p, a.processes[:len(a.processes)-1]
 	return await(func() error { return a.clients[0].Health(interrupted) })
 }
 
@@ -191,11 +152,11 @@ const (
 
 func startRedis() (r *redis, err error) {
 	r = &redis{}
-	if r.dir, err = os.MkdirTemp("", "bench-sessions-"); err != nil {
+	if r.Group, err = rig.NewGroup(interrupted, "bench-sessions-"); err != nil {
 		return r, err
 	}
 	for i, port := range []string{"6390", "6391", "6392"} {
-		dir := filepath.Join(r.dir, port)
+		dir := filepath.Join(r.Dir, port)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return r, err
 		}
@@ -205,9 +166,9 @@ func startRedis() (r *redis, err error) {
 		if i > 0 {
 			args, ready = append(args, "--replicaof", redisHost, "6390"), "Background AOF rewrite finished successfully"
 		}
-		p, err := r.start(port, "redis-server", args...)
+		err := r.Start(port, append([]string{"redis-server"}, args...)...)
 		if err == nil {
-			err = await(func() error { return p.logged(ready, 1) })
+			err = r.awaitLog(port, ready, 1)
 		}
 		if err != nil {
 			return r, err

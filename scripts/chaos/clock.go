@@ -63,7 +63,7 @@ func (h *host) setClock(by time.Duration) {
 	record(event{Kind: kindClock, Host: h.name, Text: by.String()})
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	must(shiftClock(h.program, by, h.processes))
+	must(shiftClock(h.program, by, h.Processes))
 }
 
 // shiftClock sets the clock of a Go program's future processes, and of those among running that execute it.

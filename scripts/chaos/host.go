@@ -11,24 +11,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/scripts/internal/rig"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/netns"
 )
 
 // host is a network namespace, a disk, and the processes in that namespace.
 type host struct {
+	*rig.Host
+
 	name     string
 	addr     netip.Addr
 	dir      string // for configuration and sockets; no fault touches it
@@ -43,7 +43,6 @@ type host struct {
 	logs    string
 	packets *kernelfault.Table
 	syncs   syncGate
-	thread  chan func() // runs on the thread whose namespace and seccomp filter the host's processes inherit
 
 	mu    sync.Mutex
 	units map[string]*unit
@@ -72,7 +71,7 @@ func newHost(lan *netns.LAN, index int, logs string) *host {
 	name := fmt.Sprintf("n%d", index+1)
 	h := &host{
 		name: name, addr: lan.Address(index), dir: filepath.Join(scratch, name),
-		lan: lan, index: index, logs: logs, thread: make(chan func()), units: map[string]*unit{},
+		lan: lan, index: index, logs: logs, units: map[string]*unit{},
 		program: filepath.Join(scratch, name, "heartbeat"), impairedFrom: map[*host]int{},
 	}
 	h.disk = &disk{dir: filepath.Join(h.dir, "disk")}
@@ -84,14 +83,9 @@ func newHost(lan *netns.LAN, index int, logs string) *host {
 	must(err)
 	h.packets, err = kernelfault.Open(kernelfault.Config{Namespace: lan.Namespace(index)})
 	must(err)
-	go func() {
-		runtime.LockOSThread()
-		must(os.NewSyscallError("setns", unix.Setns(lan.Namespace(index), unix.CLONE_NEWNET)))
-		must(h.syncs.install())
-		for f := range h.thread {
-			f()
-		}
-	}()
+	h.Host, err = rig.NewHost(lan.Namespace(index))
+	must(err)
+	must(h.Do(h.syncs.install))
 	go h.supervise()
 	return h
 }
@@ -100,10 +94,7 @@ func newHost(lan *netns.LAN, index int, logs string) *host {
 func (h *host) start(cmd *exec.Cmd) {
 	cmd.Dir = h.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + h.dir, "HEARTBEAT_ADDRESS=" + h.api.Address()}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	started := make(chan error)
-	h.thread <- func() { started <- cmd.Start() }
-	must(<-started)
+	must(h.Start(cmd))
 }
 
 // run runs a command for up to two minutes, and returns its output and exit code. As with ssh, the code is 255 if the
@@ -127,37 +118,6 @@ func (h *host) runFor(limit time.Duration, args ...string) (output string, code 
 	h.mu.Unlock()
 	_ = cmd.Wait() // the exit code says it all
 	return strings.TrimSpace(out.String()), uint8(cmd.ProcessState.ExitCode())
-}
-
-// signalAll signals every process of the host and returns their number. /proc shows only this run's processes.
-func (h *host) signalAll(sig syscall.Signal) int {
-	return h.signalMatching(sig, func(int) bool { return true })
-}
-
-func (h *host) signalMatching(sig syscall.Signal, match func(pid int) bool) (n int) {
-	for _, pid := range h.processes() {
-		if match(pid) && unix.Kill(pid, sig) == nil {
-			n++
-		}
-	}
-	return n
-}
-
-func (h *host) processes() (pids []int) {
-	var own, other unix.Stat_t
-	must(unix.Fstat(h.lan.Namespace(h.index), &own))
-	entries, err := os.ReadDir("/proc")
-	must(err)
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil || pid == os.Getpid() || unix.Stat("/proc/"+e.Name()+"/ns/net", &other) != nil {
-			continue
-		}
-		if other.Ino == own.Ino {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }
 
 // adjust changes one of the counters that h.mu guards and returns its new value.
@@ -196,10 +156,10 @@ func (h *host) unplug() (plugIn func()) {
 
 func (h *host) freeze() (thaw func()) {
 	h.adjust(&h.halted, 1)
-	h.signalAll(unix.SIGSTOP)
+	h.Signal(unix.SIGSTOP, nil)
 	return func() {
 		record(event{Kind: kindThaw, Host: h.name})
-		h.signalAll(unix.SIGCONT)
+		h.Signal(unix.SIGCONT, nil)
 		h.adjust(&h.halted, -1)
 	}
 }
@@ -213,16 +173,14 @@ func kill(hosts ...*host) (boot func()) {
 			u.signaled = true
 		}
 		h.mu.Unlock()
-		h.signalAll(unix.SIGSTOP)
+		h.Signal(unix.SIGSTOP, nil)
 		record(event{Kind: kindKilled, Host: h.name})
 	}
 	for _, h := range hosts {
-		h.signalAll(unix.SIGKILL)
+		h.Signal(unix.SIGKILL, nil)
 	}
 	for _, h := range hosts {
-		if !poll(time.Minute, func() bool { return h.signalAll(unix.SIGKILL) == 0 }) {
-			must(fmt.Errorf("processes on %s survive SIGKILL", h))
-		}
+		must(h.Kill(nil))
 	}
 	return func() {
 		for _, h := range hosts {

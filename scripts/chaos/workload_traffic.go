@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 var recipes = flag.String("recipes", "docs/traffic.md", "traffic: the `page` with the load balancers' configurations")
@@ -65,13 +67,9 @@ func trafficWorkload() *workload {
 }
 
 func (h *host) writeRecipe(name string) (path string) {
-	page, err := os.ReadFile(*recipes)
+	text, err := rig.FromManual(*recipes, name)
 	must(err)
-	found := regexp.MustCompile("(?s)<!-- " + name + " -->\n```\n(.*?)```").FindSubmatch(page)
-	if found == nil {
-		must(fmt.Errorf("%s has no %s", *recipes, name))
-	}
-	return h.writeConfig(name, string(found[1]))
+	return h.writeConfig(name, text)
 }
 
 func startTraffic(c *cluster) {

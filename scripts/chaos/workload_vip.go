@@ -68,13 +68,13 @@ func vipWorkload() *workload {
 		faults: []fault{
 			{"kill-address", func(c *cluster, r *rand.Rand) (string, func()) {
 				h := holder(c, r)
-				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, commandStarts(h.program+" address "))), nil
+				return fmt.Sprint(h, ", processes: ", h.Signal(syscall.SIGKILL, commandStarts(h.program+" address "))), nil
 			}},
 			{"kill-supervisors", func(c *cluster, r *rand.Rand) (string, func()) {
 				h := holder(c, r)
 				supervisors := commandStarts(h.program+" lead run ", h.program+" lead keep ")
-				h.signalMatching(syscall.SIGSTOP, supervisors)
-				return fmt.Sprint(h, ", processes: ", h.signalMatching(syscall.SIGKILL, supervisors)), nil
+				h.Signal(syscall.SIGSTOP, supervisors)
+				return fmt.Sprint(h, ", processes: ", h.Signal(syscall.SIGKILL, supervisors)), nil
 			}},
 		},
 	}

@@ -3,25 +3,23 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"syscall"
 	"time"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 // stage is what runs.
 type stage struct {
-	ctx   context.Context
-	dir   string
-	self  string // this program
-	procs map[string]*exec.Cmd
+	*rig.Group
+	ctx  context.Context
+	self string // this program
 }
 
 func newStage(ctx context.Context) (*stage, error) {
@@ -29,8 +27,8 @@ func newStage(ctx context.Context) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "heartbeat-traffic")
-	return &stage{ctx: ctx, dir: dir, self: self, procs: map[string]*exec.Cmd{}}, err
+	group, err := rig.NewGroup(ctx, "heartbeat-traffic")
+	return &stage{Group: group, ctx: ctx, self: self}, err
 }
 
 func (s *stage) addr(n int) string { return fmt.Sprint(*network, n) }
@@ -54,17 +52,17 @@ func (s *stage) heartbeat(args ...string) error {
 // run starts machines: each has a web server, and an agent that checks it.
 func (s *stage) run(machines ...int) error {
 	for _, n := range machines {
-		dir := filepath.Join(s.dir, fmt.Sprint("n", n))
+		dir := filepath.Join(s.Dir, fmt.Sprint("n", n))
 		service := fmt.Sprintf("name: web\nport: 8080\nchecks:\n  - http: http://%s:8080/\n    every: 1s\n", s.addr(n))
 		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(service), 0o600)); err != nil {
 			return err
 		}
-		agent := []string{"agent", "--name", fmt.Sprint("n", n), "--bind", s.addr(n), "--api", s.addr(n) + ":7980", "--set", "services.dir=" + dir, "--set", "dns.address=" + s.addr(n) + ":8600",
+		agent := []string{"agent", "--name", fmt.Sprint("n", n), "--bind", s.addr(n), "--api", s.addr(n) + ":7980", "--set", "services.Dir=" + dir, "--set", "dns.address=" + s.addr(n) + ":8600",
 			"--join", s.addr(1 + n%2)} // whoever starts first finds nobody yet, and is found
 		if err := s.start(fmt.Sprint("agent ", n), *program, agent...); err != nil {
 			return err
 		}
-		if s.procs[fmt.Sprint("server ", n)] != nil {
+		if s.PID(fmt.Sprint("server ", n)) != 0 {
 			continue
 		}
 		if err := s.start(fmt.Sprint("server ", n), s.self, "-serve", s.addr(n)+":8080"); err != nil {
@@ -76,7 +74,7 @@ func (s *stage) run(machines ...int) error {
 
 // balance starts the balancer with its configuration in the manual, at addresses of its own.
 func (s *stage) balance() error {
-	nginx := []string{"-p", s.dir, "-e", "stderr", "-g", "daemon off; pid nginx.pid;", "-c"}
+	nginx := []string{"-p", s.Dir, "-e", "stderr", "-g", "daemon off; pid nginx.pid;", "-c"}
 	switch *balancer {
 	case "haproxy":
 		path, err := s.fromManual("haproxy.cfg")
@@ -89,7 +87,7 @@ func (s *stage) balance() error {
 		if err != nil {
 			return err
 		}
-		path, servers := filepath.Join(s.dir, "nginx.conf"), filepath.Join(s.dir, "web.conf")
+		path, servers := filepath.Join(s.Dir, "nginx.conf"), filepath.Join(s.Dir, "web.conf")
 		config := "events {}\nhttp {\n  include " + servers + ";\n  server {\n    listen " + s.addr(9) + ":8081;\n    location / { proxy_pass http://web; proxy_connect_timeout 1s; }\n  }\n}\n"
 		if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
 			return err
@@ -106,57 +104,22 @@ func (s *stage) balance() error {
 
 // fromManual writes a file of the manual, with the addresses that are used here, and returns its path.
 func (s *stage) fromManual(file string) (string, error) {
-	text, err := os.ReadFile(*manual)
+	text, err := rig.FromManual(*manual, file)
 	if err != nil {
 		return "", err
 	}
-	found := regexp.MustCompile("(?s)<!-- " + regexp.QuoteMeta(file) + " -->\n```\n(.*?)```").FindSubmatch(text)
-	if found == nil {
-		return "", fmt.Errorf("%s has no %s", *manual, file)
-	}
-	content := strings.NewReplacer("127.0.0.1:8600", s.addr(1)+":8600", "10.0.0.2:8600", s.addr(2)+":8600", "127.0.0.1:8081", s.addr(9)+":8081").Replace(string(found[1]))
-	path := filepath.Join(s.dir, file)
+	content := strings.NewReplacer("127.0.0.1:8600", s.addr(1)+":8600", "10.0.0.2:8600", s.addr(2)+":8600", "127.0.0.1:8081", s.addr(9)+":8081").Replace(text)
+	path := filepath.Join(s.Dir, file)
 	return path, os.WriteFile(path, []byte(content), 0o600)
 }
 
 func (s *stage) start(name, program string, args ...string) error {
-	cmd := exec.Command(program, args...)
-	cmd.Stdout, cmd.Stderr = new(bytes.Buffer), new(bytes.Buffer)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for this process, which ends the others
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("cannot start the %s: %w", name, err)
-	}
-	s.procs[name] = cmd
-	return nil
-}
-
-// kill ends a process and what it has started, without a chance to say goodbye.
-func (s *stage) kill(name string) {
-	if cmd := s.procs[name]; cmd != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		_ = cmd.Wait()
-		delete(s.procs, name)
-	}
+	return s.Start(name, append([]string{program}, args...)...)
 }
 
 func (s *stage) killMachine(n int) {
-	s.kill(fmt.Sprint("server ", n))
-	s.kill(fmt.Sprint("agent ", n))
-}
-
-// stop ends a process in order.
-func (s *stage) stop(name string) {
-	cmd := s.procs[name]
-	_ = cmd.Process.Signal(syscall.SIGTERM)
-	_ = cmd.Wait()
-	delete(s.procs, name)
-}
-
-func (s *stage) end() {
-	for name := range s.procs {
-		s.kill(name)
-	}
-	_ = os.RemoveAll(s.dir)
+	s.Kill(fmt.Sprint("server ", n))
+	s.Kill(fmt.Sprint("agent ", n))
 }
 
 // allServe asks the balancer until each of the servers has answered.
@@ -173,27 +136,10 @@ func (s *stage) allServe() bool {
 }
 
 func (s *stage) await(what string, done func() bool) error {
-	deadline := time.Now().Add(time.Minute)
-	for !done() {
-		if err := pause(s.ctx, 100*time.Millisecond); err != nil {
-			return err
+	return s.Explain(rig.Await(s.ctx, time.Minute, func() error {
+		if !done() {
+			return errors.New("not within a minute: " + what)
 		}
-		if time.Now().After(deadline) {
-			var logs strings.Builder
-			for name, cmd := range s.procs {
-				fmt.Fprintf(&logs, "== %s\n%s%s", name, cmd.Stdout, cmd.Stderr)
-			}
-			return fmt.Errorf("not within a minute: %s\n%s", what, logs.String())
-		}
-	}
-	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
 		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	}))
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 // serversGo kills one machine, and ends the server of another in order.
@@ -21,24 +23,26 @@ func serversGo(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer s.end()
+	defer s.Close()
 	defer load.end()
 	load.phase("nothing happens", s.servers(1, 2, 3, 4, 5)...)
-	if err := pause(ctx, 2*time.Second); err != nil {
+	if err := rig.Sleep(ctx, 2*time.Second); err != nil {
 		return err
 	}
 	load.phase("machine 2 dies: its server and its agent are killed", s.servers(1, 3, 4, 5)...)
 	s.killMachine(2)
-	if err := pause(ctx, 8*time.Second); err != nil {
+	if err := rig.Sleep(ctx, 8*time.Second); err != nil {
 		return err
 	}
 	load.phase("server 3 is drained, and ended", s.servers(1, 4, 5)...)
 	if err := s.heartbeat("drain", "web", "--wait", "--address", s.addr(3)+":7980"); err != nil {
 		return err
 	}
-	s.stop("server 3")
-	s.stop("agent 3")
-	if err := pause(ctx, 3*time.Second); err != nil {
+	_ = s.Stop("server 3") // it has no handler for the signal
+	if err := s.Stop("agent 3"); err != nil {
+		return err
+	}
+	if err := rig.Sleep(ctx, 3*time.Second); err != nil {
 		return err
 	}
 	return load.report()
@@ -54,7 +58,7 @@ func agentInTrouble(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer s.end()
+	defer s.Close()
 	defer load.end()
 	for _, step := range []struct {
 		name    string
@@ -63,7 +67,7 @@ func agentInTrouble(ctx context.Context) error {
 		last    time.Duration // at least
 		says    string        // the agent beside the balancer, in the end: its condition, and who serves; empty while it is away
 	}{
-		{"the agent beside the balancer is killed", []int{1, 2, 3, 4, 5}, func() error { s.kill("agent 1"); return nil }, 3 * time.Second, ""},
+		{"the agent beside the balancer is killed", []int{1, 2, 3, 4, 5}, func() error { s.Kill("agent 1"); return nil }, 3 * time.Second, ""},
 		{"machine 5 dies", []int{1, 2, 3, 4}, func() error { s.killMachine(5); return nil }, 7 * time.Second, ""},
 		{"the agent and machine 5 are started again", []int{1, 2, 3, 4}, func() error { return s.run(1, 5) }, 6 * time.Second, "connected 1 2 3 4 5"},
 		{"the agent is cut off", []int{1, 2, 3, 4, 5}, s.cut, *cutOff, "isolated 1 2 3 4 5"},
@@ -71,7 +75,7 @@ func agentInTrouble(ctx context.Context) error {
 		{"the agent is with the others again, and machine 4", []int{1, 2, 3, 5}, func() error { return errors.Join(s.mend(), s.run(4)) }, 6 * time.Second, "connected 1 2 3 4 5"},
 	} {
 		load.phase(step.name, s.servers(step.serving...)...)
-		if err := errors.Join(step.do(), pause(ctx, step.last)); err != nil {
+		if err := errors.Join(step.do(), rig.Sleep(ctx, step.last)); err != nil {
 			return err
 		}
 		if step.says == "" {
@@ -119,7 +123,7 @@ func open(ctx context.Context) (*stage, *load, error) {
 		func() error { return s.await("5 servers behind the balancer", s.allServe) },
 	)
 	if err != nil {
-		s.end()
+		s.Close()
 		return nil, nil, err
 	}
 	return s, begin(ctx, "http://"+s.addr(9)+":8081/"), nil

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"text/tabwriter"
 	"time"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 // The setups that are compared. Each of heartbeat's has the smallest lease for its purpose.
@@ -112,7 +114,7 @@ func (e *experiment) run(ctx context.Context, number int, dir string) (results [
 	}
 	for range e.trials / e.networks {
 		// Without this, the fault would always come at the same point between two renewals or advertisements.
-		if err := pause(ctx, rand.N(time.Second)); err != nil {
+		if err := rig.Sleep(ctx, rand.N(time.Second)); err != nil {
 			return results, err
 		}
 		r, err := e.trial(ctx, s)
@@ -147,7 +149,7 @@ func (s *site) failover(ctx context.Context, begin, end func() error) (r result,
 		return r, err
 	}
 	for deadline := time.Now().Add(30 * time.Second); !r.taken; {
-		if err := pause(ctx, every); err != nil {
+		if err := rig.Sleep(ctx, every); err != nil {
 			return r, err
 		}
 		holder, _ := s.watch.now()
@@ -155,7 +157,7 @@ func (s *site) failover(ctx context.Context, begin, end func() error) (r result,
 			return r, errors.New("no failover within 30 s")
 		}
 	}
-	err = pause(ctx, time.Second)
+	err = rig.Sleep(ctx, time.Second)
 	_, r.silence = s.watch.now()
 	return r, errors.Join(err, end())
 }
@@ -187,7 +189,7 @@ func (s *site) endure(ctx context.Context, d time.Duration, begin, end func() er
 	s.watch.begin(s.holder.name)
 	s.watch.says("fault beside " + s.holder.name)
 	before := s.starts()
-	if err := errors.Join(begin(), pause(ctx, d)); err != nil {
+	if err := errors.Join(begin(), rig.Sleep(ctx, d)); err != nil {
 		return r, err
 	}
 	holder, silence := s.watch.now()

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"text/tabwriter"
 	"time"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 // fault is what happens to the machine that has the address.
@@ -86,7 +88,7 @@ func (s *site) suffer(ctx context.Context, f fault) (r result, err error) {
 	}
 	last := began.Add(*lease * 5 / 2)
 	for !r.taken && time.Now().Before(last) {
-		if err := pause(ctx, every); err != nil {
+		if err := rig.Sleep(ctx, every); err != nil {
 			return r, err
 		}
 		holder, _ := s.watch.now()
@@ -96,11 +98,11 @@ func (s *site) suffer(ctx context.Context, f fault) (r result, err error) {
 	if !f.short && end.Before(last) {
 		end = last
 	}
-	if err := pause(ctx, time.Until(end)); err != nil {
+	if err := rig.Sleep(ctx, time.Until(end)); err != nil {
 		return r, err
 	}
 	s.watch.says(former.name + " is well again")
-	if err := errors.Join(f.end(s, former), pause(ctx, after)); err != nil {
+	if err := errors.Join(f.end(s, former), rig.Sleep(ctx, after)); err != nil {
 		return r, err
 	}
 	_, r.silence = s.watch.now()

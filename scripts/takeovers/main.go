@@ -13,16 +13,14 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"heartbeat/scripts/internal/rig"
 )
 
 var (
@@ -36,7 +34,6 @@ var (
 	networks = flag.Int("networks", 4, "with -with: how many networks of three hosts run at the same time")
 	logs     = flag.String("logs", "", "keep all logs and answers in this new directory; without it they are kept when something is wrong")
 	serve    = flag.String("serve", "", "be the server of the machine with this name")
-	inside   = flag.Bool("inside", false, "run in the namespaces that this program makes for itself")
 )
 
 func main() {
@@ -54,7 +51,7 @@ func main() {
 		err = errors.New("-trials must be positive")
 	case *with != "" && *with != "heartbeat" && *with != "keepalived", flag.NArg() > 0:
 		err = fmt.Errorf("-with is heartbeat or keepalived, not %s", strings.Join(append([]string{*with}, flag.Args()...), " "))
-	case *inside:
+	case os.Getenv(insideVariable) != "":
 		err = measure(ctx)
 	default:
 		err = enclose(ctx)
@@ -65,24 +62,17 @@ func main() {
 	}
 }
 
-// enclose runs this program again as the first process of namespaces for processes, mounts and networks: with it the kernel ends all that it has started and made.
+// insideVariable is set in the sandbox.
+const insideVariable = "TAKEOVERS_INSIDE"
+
+// enclose runs this program again in a sandbox. After Ctrl-C, it prints what it has measured.
 func enclose(ctx context.Context) error {
 	path, err := filepath.Abs(*program)
 	if err != nil {
 		return err
 	}
-	runtime.LockOSThread() // Pdeathsig means the thread that starts it
-	cmd := exec.CommandContext(ctx, "/proc/self/exe", append([]string{"-inside"}, append(os.Args[1:], "-heartbeat", path)...)...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it prints what it has measured
-	cmd.WaitDelay = 10 * time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWNET,
-		Pdeathsig:  syscall.SIGKILL,
-		Setpgid:    true, // Ctrl-C is for this process
-	}
-	err = cmd.Run()
-	if ended := (*exec.ExitError)(nil); errors.As(err, &ended) {
+	code, err := rig.RunSandbox(ctx, insideVariable+"=1", append(os.Args[1:], "-heartbeat", path)...)
+	if err == nil && code != 0 {
 		os.Exit(1) // it has said why
 	}
 	return err
@@ -90,13 +80,8 @@ func enclose(ctx context.Context) error {
 
 // measure has faults in all networks, and prints the table.
 func measure(ctx context.Context) error {
-	for _, m := range []struct {
-		kind, path string
-		flags      uintptr
-	}{{"", "/", unix.MS_REC | unix.MS_PRIVATE}, {"proc", "/proc", 0}, {"tmpfs", "/run", 0}} {
-		if err := unix.Mount(m.kind, m.path, m.kind, m.flags, ""); err != nil {
-			return fmt.Errorf("cannot mount %s: %w", m.path, err)
-		}
+	if err := rig.EnterSandbox(); err != nil {
+		return err
 	}
 	dir, err := *logs, error(nil)
 	if dir == "" {
@@ -171,13 +156,4 @@ func play(ctx context.Context, number int, dir string, done func(kind string, r 
 		}
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

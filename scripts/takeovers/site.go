@@ -9,14 +9,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/vishvananda/netns"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 // floating is the address that moves.
@@ -43,6 +43,8 @@ type site struct {
 
 // machine is a network namespace and what runs in it.
 type machine struct {
+	*rig.Host
+
 	name, namespace, address string
 	port                     string // its end of the cable at the bridge
 	gossip                   string // the address of its agent
@@ -127,7 +129,7 @@ func (s *site) starts() (n int) {
 func (s *site) settle(ctx context.Context) error {
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); {
 		s.watch.begin("")
-		if err := pause(ctx, 3*time.Second); err != nil {
+		if err := rig.Sleep(ctx, 3*time.Second); err != nil {
 			return err
 		}
 		name := s.watch.only()
@@ -142,6 +144,14 @@ func (s *site) settle(ctx context.Context) error {
 // plug makes the namespace, and its cable to the bridge.
 func (m *machine) plug(bridge string) error {
 	if err := ip("netns add "+m.namespace, "-n "+m.namespace+" link set lo up"); err != nil {
+		return err
+	}
+	namespace, err := netns.GetFromName(m.namespace)
+	if err != nil {
+		return err
+	}
+	defer namespace.Close()
+	if m.Host, err = rig.NewHost(int(namespace)); err != nil {
 		return err
 	}
 	if err := m.connect(bridge, m.port, "eth0", m.address); err != nil {
@@ -188,10 +198,9 @@ func (m *machine) start(log string, args ...string) (*exec.Cmd, error) {
 		return nil, err
 	}
 	defer file.Close()
-	cmd := exec.Command("ip", append([]string{"netns", "exec", m.namespace}, args...)...)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = file, file
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // or all hosts would share one session's CPU time (autogroup)
-	if err := cmd.Start(); err != nil {
+	if err := m.Start(cmd); err != nil {
 		return nil, fmt.Errorf("cannot start %v: %w", cmd, err)
 	}
 	go func() { _ = cmd.Wait() }()
@@ -207,66 +216,12 @@ func (m *machine) serve() error {
 	return err
 }
 
-// processes are those of the machine that run.
-func (m *machine) processes() (pids []int, err error) {
-	out, err := exec.Command("ip", "netns", "pids", m.namespace).Output()
-	for _, field := range strings.Fields(string(out)) {
-		pid, err := strconv.Atoi(field)
-		if err != nil {
-			return nil, err
-		}
-		pids = append(pids, pid)
-	}
-	return pids, err
-}
-
-// signal sends a signal to all processes of the machine.
-func (m *machine) signal(signal syscall.Signal) error {
-	pids, err := m.processes()
-	for _, pid := range pids {
-		_ = syscall.Kill(pid, signal) // it may have ended
-	}
-	return err
-}
-
-// kill ends all processes of the machine but one, which is 0 for none, and those too that are started meanwhile.
+// kill ends all processes of the machine but one, which is 0 for none.
 func (m *machine) kill(but int) error {
-	killed := map[int]bool{}
-	for {
-		pids, err := m.processes()
-		if err != nil {
-			return err
-		}
-		pids = slices.DeleteFunc(pids, func(pid int) bool { return pid == but })
-		if len(pids) == 0 {
-			break
-		}
-		for _, pid := range pids {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
-			killed[pid] = true
-		}
-	}
-	// This process has inherited those that others had started. Until it has waited for them, keepalived takes them for running and does not start again.
-	for pid := range killed {
-		_, _ = syscall.Wait4(pid, nil, 0, nil)
-	}
-	return nil
+	return m.Kill(func(pid int) bool { return pid != but })
 }
 
-// within runs f in the machine's network namespace. Sockets that it opens stay there.
-func (m *machine) within(f func() error) error {
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		namespace, err := netns.GetFromName(m.namespace)
-		if err == nil {
-			defer namespace.Close()
-			err = netns.Set(namespace)
-		}
-		if err == nil {
-			err = f()
-		}
-		done <- err
-	}()
-	return <-done
+func (m *machine) signal(signal syscall.Signal) error {
+	m.Signal(signal, nil)
+	return nil
 }

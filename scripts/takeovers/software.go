@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/scripts/internal/rig"
 )
 
 // software moves the address.
@@ -74,7 +75,7 @@ func (h *heartbeat) found(ctx context.Context) error {
 		if time.Now().After(deadline) {
 			return err
 		}
-		if err := pause(ctx, time.Second); err != nil {
+		if err := rig.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}

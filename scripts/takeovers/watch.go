@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 const (
@@ -65,7 +67,7 @@ func newWatch(ctx context.Context, log string, client, witness *machine, leads f
 	w.begin("")
 	for _, m := range []*machine{client, witness} {
 		var conn *net.UDPConn
-		if err := m.within(func() (err error) { conn, err = net.ListenUDP("udp4", nil); return err }); err != nil {
+		if err := m.Do(func() (err error) { conn, err = net.ListenUDP("udp4", nil); return err }); err != nil {
 			return nil, fmt.Errorf("the %s cannot ask: %w", m.name, err)
 		}
 		go ask(ctx, conn)
@@ -77,7 +79,7 @@ func newWatch(ctx context.Context, log string, client, witness *machine, leads f
 func ask(ctx context.Context, conn *net.UDPConn) {
 	defer conn.Close()
 	to := &net.UDPAddr{IP: net.ParseIP(floating), Port: port}
-	for number := uint64(1); pause(ctx, every) == nil; number++ {
+	for number := uint64(1); rig.Sleep(ctx, every) == nil; number++ {
 		_, _ = conn.WriteTo(binary.BigEndian.AppendUint64(nil, number), to) // nobody may have the address
 	}
 }
