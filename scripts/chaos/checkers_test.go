@@ -174,7 +174,7 @@ func TestScheduleIsSeededAndCoversEveryFault(t *testing.T) {
 			plan += fmt.Sprintln(r.faults, r.gap, r.hold, r.seed)
 			for _, f := range r.faults {
 				switch {
-				case seen[f.name]:
+				case seen[f.name] && n >= len(slices.Concat(opening...)):
 					t.Fatalf("seed %d repeats %s before all faults have occurred", seed, f)
 				case f.name == loseHost.name, slices.Contains(alone, f.name) && len(r.faults) > 1:
 					t.Fatalf("seed %d has the round %v", seed, r.faults)

@@ -43,6 +43,9 @@ func clockFaults() []fault {
 		}},
 		{"clock-at-boot", func(c *cluster, r *rand.Rand) (string, func()) {
 			h, by := c.target(r, c.killable()), clockError(c, r)*oneOf[time.Duration](r, 1, -1, -1)
+			if c.victim != nil { // its task runner then asks for runs that were executed and forgotten
+				by = -3 * time.Minute
+			}
 			powerOn := powerOff(h)
 			h.setClock(by)
 			powerOn()

@@ -48,7 +48,7 @@ var opening = [][]plannedRound{{
 	{faults: []string{"slow-disk"}, aim: raftLeader, lasting: true},
 	{faults: []string{"drop-inbound", "rotate-key"}, aim: anyHost, lasting: true},
 	{faults: []string{"kill-address", "change-voters"}},
-	{faults: []string{"kill-supervisors"}},
+	{faults: []string{"kill-supervisors", "rotate-key"}},
 	{faults: []string{"sync-error", "full-disk"}, aim: raftLeader, lasting: true},
 	{faults: []string{"clock-step"}, aim: raftLeader},
 }, {
@@ -61,7 +61,7 @@ var opening = [][]plannedRound{{
 // cause two leaders if a second fault keeps the other voters from correcting it; guarantees.md lists that exception.
 var alone = []string{"shutdown-all", "restore-disk"}
 
-// schedule deals the opening and then a shuffled deck, so every kind of fault occurs once before any occurs twice.
+// schedule deals the opening and then a shuffled deck, so every kind of fault occurs before a deck repeats any.
 type schedule struct {
 	rand      *rand.Rand
 	opening   []round
@@ -75,9 +75,9 @@ func newSchedule(seed uint64, faults []fault) *schedule {
 	plan := func(to *[]round, p plannedRound) {
 		var found []fault
 		for _, name := range p.faults {
-			if i := slices.IndexFunc(left, func(f fault) bool { return f.name == name }); i >= 0 {
-				found = append(found, left[i])
-				left = slices.Delete(left, i, i+1)
+			isNamed := func(f fault) bool { return f.name == name }
+			if i := slices.IndexFunc(faults, isNamed); i >= 0 {
+				found, left = append(found, faults[i]), slices.DeleteFunc(left, isNamed)
 			}
 		}
 		if found != nil {
