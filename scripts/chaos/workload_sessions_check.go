@@ -170,7 +170,8 @@ func (s *sessionHistory) faultAt(release event, ended time.Duration) string {
 		return ""
 	}
 	for _, other := range s.byID[r.id] {
-		if other.epoch <= r.epoch && slices.ContainsFunc(other.opens, func(x exchange) bool { return x.sent > ended+clockSlack }) {
+		if other.epoch <= r.epoch && slices.ContainsFunc(other.opens, func(x exchange) bool { return x.sent > ended+clockSlack }) &&
+			!skewedBetween(s.skews, other.opens[0].sent, other.opens[0].answered) {
 			return fmt.Sprintf("removes a client that has reconnected since, with epoch %d", other.epoch)
 		}
 	}

@@ -40,6 +40,8 @@ func TestSessionsChecker(t *testing.T) {
 		{"despite a keepalive", history{opened, at(14, kindKeptAlive, 0, "a@5"), at(16, kindReleased, 5, "expired n1")}},
 		{"", history{opened, at(11, kindSeenAlive, 0, "n1 n2"), at(16, kindReleased, 5, "lost n1")}},
 		{"within the grace", history{opened, at(13, kindSeenAlive, 0, "n1 n2"), at(16, kindReleased, 5, "lost n1")}},
+		{"", history{opened, at(16, kindReleased, 5, "expired n1"), clock(200, "-3m"), at(201, kindOpened, 4, "")}},
+		{"has reconnected", history{opened, at(16, kindReleased, 5, "expired n1"), at(201, kindOpened, 4, ""), clock(202, "-3m")}},
 		{"has reconnected", history{opened, at(17, kindOpened, 5, ""), at(16, kindReleased, 5, "lost n1")}},
 	} {
 		other := history{at(1, kindOpened, 1, ""), at(7, kindReleased, 1, "expired n1")}
