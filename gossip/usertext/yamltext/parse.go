@@ -71,7 +71,7 @@ func Parse(data []byte) (root *yaml.Node, err error) {
 			return nil, at(body, "a second YAML document begins here: a file can have only one")
 		default:
 			root = body
-			if _, err := (&reader{sizes: map[*yaml.Node]int{}}).tidy(root); err != nil {
+			if _, err := (&reader{sizes: map[*yaml.Node]size{}, maxBytes: 2*len(text) + maxAliasBytes}).tidy(root); err != nil {
 				return nil, err
 			}
 		}
@@ -96,14 +96,20 @@ func at(n *yaml.Node, format string, args ...any) *Error {
 	return &Error{Line: n.Line, Column: n.Column, Message: fmt.Sprintf(format, args...)}
 }
 
-// maxValues bounds what aliases make of a file.
-const maxValues = 1 << 18
+// Bounds of what aliases make of a file. Its own text, which escapes can lengthen by half, never reaches the second.
+const (
+	maxValues     = 1 << 18
+	maxAliasBytes = 4 << 20
+)
+
+// size is what a node holds with its aliases expanded.
+type size struct{ values, bytes int }
 
 // reader makes the tree of a file what Parse promises.
 type reader struct {
-	// sizes has the number of values in each node that was seen; 0 while it is
-	// being counted.
-	sizes map[*yaml.Node]int
+	// sizes has each node that was seen; zero while it is being counted.
+	sizes map[*yaml.Node]size
+	maxBytes int
 }
 
 // coreTags are the tags of the core schema, and those that the library gives to
@@ -112,25 +118,25 @@ var coreTags = map[string]bool{
 	"!!str": true, "!!int": true, "!!float": true, "!!bool": true, "!!null": true, "!!seq": true, "!!map": true, "!!timestamp": true, "!!merge": true, "!": true,
 }
 
-// tidy returns the number of values in a node.
-func (r *reader) tidy(n *yaml.Node) (int, error) {
-	if size, seen := r.sizes[n]; seen {
-		if size == 0 {
-			return 0, at(n, "an alias refers to a value that contains it")
+// tidy returns the size of a node.
+func (r *reader) tidy(n *yaml.Node) (size, error) {
+	if known, seen := r.sizes[n]; seen {
+		if known.values == 0 {
+			return size{}, at(n, "an alias refers to a value that contains it")
 		}
-		return size, nil
+		return known, nil
 	}
-	r.sizes[n] = 0
+	r.sizes[n] = size{}
 	switch tag := n.ShortTag(); {
 	case tag == "!!merge" && n.Style == 0:
-		return 0, at(n, "merge keys (<<) are not supported: write out the merged keys")
+		return size{}, at(n, "merge keys (<<) are not supported: write out the merged keys")
 	case !coreTags[tag]:
-		return 0, at(n, "the tag %s is not supported: remove it", tag)
+		return size{}, at(n, "the tag %s is not supported: remove it", tag)
 	}
 	if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 {
 		splitKeys(n)
 	}
-	size := 1
+	total := size{1, len(n.Value)}
 	for i, child := range n.Content {
 		target := child
 		if child.Kind == yaml.AliasNode {
@@ -138,19 +144,22 @@ func (r *reader) tidy(n *yaml.Node) (int, error) {
 		}
 		within, err := r.tidy(target)
 		if err != nil {
-			return 0, err
+			return size{}, err
 		}
 		if target != child {
 			here := *target
 			here.Line, here.Column = child.Line, child.Column
 			n.Content[i] = &here
 		}
-		if size += within; size > maxValues {
-			return 0, at(child, "the file has more than %d values", maxValues)
+		if total.values += within.values; total.values > maxValues {
+			return size{}, at(child, "the file has more than %d values", maxValues)
+		}
+		if total.bytes += within.bytes; total.bytes > r.maxBytes {
+			return size{}, at(child, "aliases add more than %d MiB to the file: use fewer or smaller ones", maxAliasBytes>>20)
 		}
 	}
-	r.sizes[n] = size
-	return size, nil
+	r.sizes[n] = total
+	return total, nil
 }
 
 // splitKeys reads {interval:2s} as {interval: 2s}. To YAML it is a long key

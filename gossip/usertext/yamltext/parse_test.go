@@ -154,3 +154,16 @@ func TestParseReadsJSONEscapes(t *testing.T) {
 		t.Errorf("half a surrogate pair: %v", err)
 	}
 }
+
+func TestAliasesAreBoundedInBytes(t *testing.T) {
+	long := strings.Repeat("x", 100_000)
+	for _, anchor := range []string{long, "[" + long + "]", "{? " + long + " : 1}"} {
+		file := func(aliases int) []byte { return []byte("[&a " + anchor + strings.Repeat(", *a", aliases) + "]") }
+		if _, err := Parse(file(40)); err != nil {
+			t.Errorf("4 MB: %v", err)
+		}
+		if _, err := Parse(file(30_000)); err == nil || !strings.Contains(err.Error(), "aliases add more than 4 MiB") {
+			t.Errorf("3 GB: %v", err)
+		}
+	}
+}

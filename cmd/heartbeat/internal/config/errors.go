@@ -34,10 +34,16 @@ type Error struct {
 	Problems []Problem
 }
 
+// maxProblems is how many problems an Error shows.
+const maxProblems = 100
+
 func (e *Error) Error() string {
-	lines := make([]string, len(e.Problems))
-	for i, p := range e.Problems {
-		lines[i] = p.String()
+	var lines []string
+	for _, p := range e.Problems[:min(len(e.Problems), maxProblems)] {
+		lines = append(lines, p.String())
+	}
+	if len(e.Problems) > maxProblems {
+		lines = append(lines, "there are more problems: fix these first")
 	}
 	return strings.Join(lines, "\n")
 }

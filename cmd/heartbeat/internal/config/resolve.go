@@ -60,7 +60,7 @@ func Resolve(src Sources) (*Settings, error) {
 	fromEnv, wrong := environment(src.Env)
 	given, problems = append(given, fromEnv...), append(problems, wrong...)
 	for _, f := range src.Flags {
-		a := assignment{key: canonical(f.Key), values: []string{f.Value}, source: "flag " + f.Name}
+		a := assignment{key: Canonical(f.Key), values: []string{f.Value}, source: "flag " + f.Name}
 		if _, ok := lookup(a.key); !ok {
 			problems = append(problems, a.problem(unknownKey(f.Key)))
 			continue

@@ -14,6 +14,7 @@ import (
 )
 
 // Walker reads the YAML tree of a configuration or service file, and collects every problem with its position.
+// It visits no more keys once it has more than maxProblems.
 type Walker struct {
 	Problems []Problem
 
@@ -46,7 +47,7 @@ func (w *Walker) Place(at *yaml.Node) string {
 // Wrong records a problem at a node.
 func (w *Walker) Wrong(at *yaml.Node, format string, args ...any) {
 	err := fmt.Errorf(format, args...)
-	if at.Line > 0 && at.Line <= len(w.lines) {
+	if at.Line > 0 && at.Line <= len(w.lines) && len(w.Problems) < maxProblems { // a line may be the whole file
 		if odd := yamltext.OddSpace(w.lines[at.Line-1]); odd != "" {
 			err = fmt.Errorf("%w; %s", err, odd)
 		}
@@ -56,7 +57,7 @@ func (w *Walker) Wrong(at *yaml.Node, format string, args ...any) {
 
 // Fields visits the entries of a mapping. The name is prefix plus the key, in lower case and with _ for -.
 func (w *Walker) Fields(what, prefix string, node *yaml.Node, visit func(name string, key, value *yaml.Node)) {
-	w.mapping(what, node, func(key string) string { return prefix + canonical(key) }, visit)
+	w.mapping(what, node, func(key string) string { return prefix + Canonical(key) }, visit)
 }
 
 // Tags reads a mapping of text, and keeps the keys as they are written.
@@ -78,6 +79,9 @@ func (w *Walker) mapping(what string, node *yaml.Node, nameOf func(string) strin
 	}
 	seen := map[string]int{}
 	for pair := range slices.Chunk(node.Content, 2) {
+		if len(w.Problems) > maxProblems {
+			return
+		}
 		switch key, name := pair[0], nameOf(pair[0].Value); {
 		case key.Kind != yaml.ScalarNode || yamltext.IsNull(key):
 			w.Wrong(key, "a key is a plain word, not %s", yamltext.KindOf(key))

@@ -105,8 +105,8 @@ func prefixed(item *yaml.Node) *yaml.Node {
 	return &value
 }
 
-// canonical is a key as the table has it.
-func canonical(key string) string { return strings.ReplaceAll(strings.ToLower(key), "-", "_") }
+// Canonical is a key as the tables have it: in lower case, and with _ for -.
+func Canonical(key string) string { return strings.ReplaceAll(strings.ToLower(key), "-", "_") }
 
 // sections are the keys above the settings: "probe", "api", "api.tls".
 func sections() []string {
