@@ -1302,7 +1302,20 @@ paths:
       x-role: app
   /v1/sessions:
     get:
+      description: Without `limit`, the response has all of them. A session that stays open during a listing appears
+        exactly once.
       operationId: getSessions
+      parameters:
+      - description: Only sessions whose IDs sort after this one, byte by byte.
+        in: query
+        name: after
+        schema:
+          type: string
+      - description: Return a page of at most this many sessions, 1 to 10,000.
+        in: query
+        name: limit
+        schema:
+          type: string
       responses:
         '200':
           content:
@@ -4171,6 +4184,9 @@ components:
       type: object
     SessionsAnswer:
       properties:
+        next:
+          description: Set if `limit` has cut the list short. Pass it as `after` to get the next page.
+          type: string
         node:
           description: The node that responded.
           type: string

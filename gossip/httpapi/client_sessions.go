@@ -2,7 +2,10 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"net/url"
+	"strconv"
 )
 
 // OpenSession opens a session at the agent's node, or gives an open one new terms.
@@ -18,10 +21,31 @@ func (c *Client) CloseSession(ctx context.Context, id string) error {
 	return c.call(ctx, c.timeout, http.MethodPost, sessionPath(id, "close"), nil, struct{}{}, &struct{}{})
 }
 
-// Sessions returns the sessions of the agent's node.
+// Sessions returns the sessions of the agent's node. It reads them in pages, so one that opens or ends meanwhile may
+// be missing.
 func (c *Client) Sessions(ctx context.Context) (*SessionsAnswer, error) {
+	all, err := c.SessionPage(ctx, "", maxSessionPage)
+	if refused, ok := errors.AsType[*APIError](err); ok && refused.Type == ProblemBadRequest { // it predates paging
+		var out SessionsAnswer
+		return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/sessions", nil, nil, &out))
+	}
+	for err == nil && all.Next != "" {
+		var page *SessionsAnswer
+		if page, err = c.SessionPage(ctx, all.Next, maxSessionPage); err == nil {
+			all.Sessions, all.Next = append(all.Sessions, page.Sessions...), page.Next
+		}
+	}
+	return answer(all, err)
+}
+
+// SessionPage returns up to limit sessions (1 to 10,000) of the agent's node whose IDs sort after the given one.
+func (c *Client) SessionPage(ctx context.Context, after string, limit int) (*SessionsAnswer, error) {
+	query := url.Values{"limit": {strconv.Itoa(limit)}}
+	if after != "" {
+		query.Set("after", after)
+	}
 	var out SessionsAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/sessions", nil, nil, &out))
+	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/sessions", query, nil, &out))
 }
 
 // FindSession returns a session wherever in the cluster it is.

@@ -7,7 +7,7 @@ const (
 	maxBody        = 64 << 10           // bytes of a request's body
 	maxHeader      = 16 << 10           // bytes of a request's header
 	maxConns       = 1024               // open connections of a listener, without streams
-	maxStreams     = 128                // streams of one kind whose callers have the same role
+	maxStreams     = 512                // streams of one kind whose callers have the same role: twice a runner's tasks
 	maxBlocking    = 4096               // blocking queries whose callers have the same role
 	maxSeeds       = 64                 // seeds of one join
 	maxTagFilters  = 32                 // tag conditions of one query

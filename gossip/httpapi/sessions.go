@@ -18,7 +18,7 @@ func (s *Server) sessionsAPI() capability {
 	return capability{
 		feature: FeatureSessions,
 		routes: []route{
-			get[SessionsAnswer]("/v1/sessions", accessRead, s.getSessions),
+			get[SessionsAnswer]("/v1/sessions", accessRead, s.getSessions, "after", "limit"),
 			post[SessionRequest, Session]("/v1/sessions", accessApp, s.postSession),
 			post[SessionBeats, SessionsUnknown]("/v1/sessions/beat", accessApp, s.postSessionBeats),
 			get[SessionEvent]("/v1/sessions/events", accessRead, s.getSessionEvents, "since").streaming(),
@@ -88,19 +88,6 @@ func (s *Server) self() string { return s.cfg.Node.View().Self().Name }
 
 func noSuchSession(id string) error {
 	return newProblem(http.StatusNotFound, ProblemNoSuchSession, fmt.Sprintf("there is no session %.80q", id), "it may have ended; open it again if its client is still connected")
-}
-
-func (s *Server) getSessions(w http.ResponseWriter, r *http.Request) error {
-	k, err := s.sessions()
-	if err != nil {
-		return err
-	}
-	out := SessionsAnswer{Node: s.self(), Sessions: []Session{}}
-	for _, own := range k.All() {
-		out.Sessions = append(out.Sessions, s.toOwnSession(out.Node, own))
-	}
-	WriteJSON(w, out)
-	return nil
 }
 
 func toSession(node string, of session.Session) Session {

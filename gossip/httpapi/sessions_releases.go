@@ -16,6 +16,7 @@ import (
 const (
 	defaultReleasesListed = 1000
 	maxReleasesListed     = 100_000
+	maxLongLists          = 4 // lists above the default length that callers with the same role read at a time
 	maxClaim              = 10_000
 	defaultClaimLease     = time.Minute
 	maxClaimLease         = 24 * time.Hour
@@ -59,14 +60,26 @@ func (s *Server) getReleases(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if limit > defaultReleasesListed { // the queue has no order to page by, so the list is copied whole
+		class := streamClass{"releases", recorderOf(w).caller.role}
+		if !s.streams.take(class, maxLongLists) {
+			return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "too many long lists of releases are being read",
+				fmt.Sprintf("try again later, or use a limit of at most %d", defaultReleasesListed))
+		}
+		defer s.streams.release(class)
+	}
 	oldest, total := k.Pending(limit)
-	out := PendingReleases{Node: s.self(), Pending: total, Releases: toReleases(oldest)}
+	list := beginList(w, PendingReleases{Node: s.self(), Pending: total, Releases: []PendingRelease{}})
 	for i, p := range oldest {
-		if out.Releases[i].Claimed = p.Claimed; !p.Claimed && p.Next.After(s.now()) {
-			out.Releases[i].RetryAt = new(p.Next.UTC())
+		release := toReleases(oldest[i : i+1])[0]
+		if release.Claimed = p.Claimed; !p.Claimed && p.Next.After(s.now()) {
+			release.RetryAt = new(p.Next.UTC())
+		}
+		if !list.add(&release) {
+			return nil
 		}
 	}
-	WriteJSON(w, out)
+	list.end("")
 	return nil
 }
 

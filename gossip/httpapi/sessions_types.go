@@ -35,6 +35,8 @@ type Session struct {
 type SessionsAnswer struct {
 	Node     string    `json:"node"`
 	Sessions []Session `json:"sessions"`
+	// Next is set if a limit has cut the list short. Pass it as after to get the next page.
+	Next string `json:"next,omitempty"`
 }
 
 // SessionBeats is the body of POST /v1/sessions/beat.

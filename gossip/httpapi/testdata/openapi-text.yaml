@@ -86,7 +86,8 @@ routes:
   POST /v1/leads/{name}/forget: Delete the runs and the eligible set of a lead that has no leader.
   GET /lead/{name}: Check whether this node is the leader. The status is 200 if it is and has no predecessor left to
     fence, and 503 otherwise.
-  GET /v1/sessions: List this node's sessions.
+  GET /v1/sessions: List this node's sessions. Without `limit`, the response has all of them. A session that stays
+    open during a listing appears exactly once.
   POST /v1/sessions: Open or update a session on this node.
   POST /v1/sessions/beat: Send keepalives for many sessions.
   GET /v1/sessions/events: Stream session events. It covers this node's sessions, and those of dead nodes that it
@@ -116,6 +117,8 @@ parameters:
   tag: A filter `key=pattern`. If repeated, all must match. `role=*` only requires the key.
   member: Only entries about this member.
   limit: Maximum number of entries to return.
+  /v1/sessions limit: Return a page of at most this many sessions, 1 to 10,000.
+  after: Only sessions whose IDs sort after this one, byte by byte.
   since: Resume after this event ID. A Last-Event-ID header takes precedence.
   /v1/events since: Resume after this event ID, or start at a time, given in RFC 3339 or as a duration such as `12h`. A
     Last-Event-ID header takes precedence.
@@ -658,6 +661,7 @@ fields:
     last_beat: Time of the last keepalive. Only the owner reports it.
   SessionsAnswer:
     sessions: Sorted by ID.
+    next: Set if `limit` has cut the list short. Pass it as `after` to get the next page.
   SessionBeats:
     ids: Sessions to keep alive.
     active: Those whose clients were active.

@@ -45,6 +45,8 @@ type Peers struct {
 // Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of session.Placement, copies of others'.
 // It is safe for concurrent use.
 type Manager struct {
+	listing sync.Mutex // see IDsAfter; taken before mu
+
 	self   string
 	node   Node
 	logger zerolog.Logger
