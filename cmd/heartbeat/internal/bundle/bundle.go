@@ -25,7 +25,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/gossip"
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 )
@@ -101,10 +101,7 @@ func Write(ctx context.Context, path string, src Sources) (missing []string, err
 	if err := errors.Join(w.Close(), zip.Close()); err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not a regular file", path)
-	}
-	return missing, gossip.WriteFileAtomic(path, archive.Bytes(), 0o600)
+	return missing, safepath.WriteFile(path, archive.Bytes(), 0o600)
 }
 
 func (c *collector) add(name string, data []byte, err error) {
@@ -170,13 +167,16 @@ func (c *collector) definitions(name, path string) {
 func (c *collector) agent(ctx context.Context, api *httpapi.Client) {
 	for _, route := range routes {
 		data, err := get(ctx, api, "/v1/"+route)
+		if route == "status" && err == nil {
+			data, err = withoutReleaseErrors(data)
+		}
 		c.add(route+".json", data, err)
 	}
 	data, err := get(ctx, api, "/metrics")
 	c.add("metrics.txt", data, err)
 	for _, part := range [][2]string{{"log", "log.jsonl"}, {"goroutine", "goroutine.pprof"}, {"heap", "heap.pprof"}} {
 		data, err := get(ctx, api, "/v1/debug/"+part[0])
-		c.add(part[1], withoutAnnouncements(data), err)
+		c.add(part[1], withoutApplicationText(data), err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, partTimeout)
 	defer cancel()
@@ -229,5 +229,5 @@ func (c *collector) systemJournal(ctx context.Context) {
 	if err == nil && len(data) == 0 {
 		err = errors.New("the unit heartbeat has no entries that this user may read")
 	}
-	c.add("journalctl.jsonl", withoutAnnouncements(data), err)
+	c.add("journalctl.jsonl", withoutApplicationText(data), err)
 }

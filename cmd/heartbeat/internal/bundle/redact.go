@@ -43,11 +43,45 @@ var (
 	jsonString = regexp.MustCompile(`("(?:[^"\\]|\\.)*")(?:(\s*:\s*)("(?:[^"\\]|\\.)*"))?`)
 )
 
-var announcementLine = regexp.MustCompile(`(?m)^.*(?:"event":"|event=)announcement\b.*$`)
+var (
+	announcementLine = regexp.MustCompile(`(?m)^.*(?:"event":"|event=)announcement\b.*$`)
+	// sessionPath matches a request for one session in the audit log, which escapes paths and may cut them short.
+	sessionPath = regexp.MustCompile(`(/v1/sessions/)[^\s"\\]+?((?:/close|/owner)?(?:[\s"\\]|$))`)
+)
 
-// withoutAnnouncements removes the log lines whose message is text from an application.
-func withoutAnnouncements(log []byte) []byte {
-	return announcementLine.ReplaceAll(log, []byte(`{"event":"announcement","message":"`+redacted+`"}`))
+// withoutApplicationText removes announcements and session IDs from a log.
+func withoutApplicationText(log []byte) []byte {
+	log = announcementLine.ReplaceAll(log, []byte(`{"event":"announcement","message":"`+redacted+`"}`))
+	return sessionPath.ReplaceAllFunc(log, func(match []byte) []byte {
+		if slices.Contains(sessionRoutes, strings.TrimRight(string(match[len("/v1/sessions/"):]), "\"\\ \t\r\n")) {
+			return match
+		}
+		return sessionPath.ReplaceAll(match, []byte("${1}"+redacted+"${2}"))
+	})
+}
+
+// sessionRoutes are the paths below /v1/sessions/ that have no ID.
+var sessionRoutes = strings.Fields(`beat events open close releases releases/claim releases/ack releases/retry
+	releases/discard {id}/close {id}/owner`)
+
+// withoutReleaseErrors removes a releaser's last error from a status. It names the session, and may say anything else.
+func withoutReleaseErrors(data []byte) ([]byte, error) {
+	var status map[string]any // not the API's type, which would drop the fields of a later release
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	if err := decoder.Decode(&status); err != nil {
+		return nil, err
+	}
+	problems, _ := status["problems"].([]any)
+	for _, p := range problems {
+		if problem, _ := p.(map[string]any); problem["code"] == "release_backlog" {
+			problem["message"] = "session releases are stuck: " + redacted
+			if args, ok := problem["args"].(map[string]any); ok {
+				args["error"] = redacted
+			}
+		}
+	}
+	return json.Marshal(status)
 }
 
 // secrets is a set of values that must appear nowhere.

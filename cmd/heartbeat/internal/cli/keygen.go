@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )
@@ -101,19 +102,22 @@ func (a *app) copyToken(from string, copies []tokenCopy) error {
 	if len(copies) == 0 {
 		return nil
 	}
-	token, err := httpapi.ReadTokenFile(from)
+	if _, err := httpapi.ReadTokenFile(from); err != nil {
+		return err
+	}
+	// Another user may own the token, and have replaced it with a link to a secret of root's.
+	in, err := safepath.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	token, err := readSecretFrom(in, from)
 	if err != nil {
 		return err
 	}
 	for _, f := range copies {
-		if err := os.Remove(f.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("cannot replace the token's copy: %w", err)
-		}
-		if err := writeNew(f.path, token+"\n"); err != nil {
-			return fmt.Errorf("cannot write a copy of the token: %w", err)
-		}
-		if err := giveAway(f.path, f.uid, f.gid); err != nil {
-			return errors.Join(fmt.Errorf("cannot change the owner of the token's copy, so it was removed: %w", err), os.Remove(f.path))
+		if err := f.write(token + "\n"); err != nil {
+			return fmt.Errorf("cannot write a copy of the token for user %d: %w", f.uid, err)
 		}
 		if err := a.print(fmt.Sprintf("wrote the token to %s for user %d\n", f.path, f.uid)); err != nil {
 			return err
@@ -139,11 +143,12 @@ func (a *app) writeSecret(path, what string, ifMissing bool, write func(string) 
 // left as it is.
 func writeNew(path, text string) error { return gossip.CreateFileAtomic(path, []byte(text), 0o600) }
 
-// giveAway changes the owner of a file durably.
-func giveAway(path string, uid, gid int) error {
-	f, err := os.Open(path)
+// write replaces the copy. Its directory may be the other user's, so the owner is set through the descriptor.
+func (c tokenCopy) write(text string) error {
+	file, err := safepath.Resolve(c.path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Chown(uid, gid), f.Sync(), f.Close())
+	defer file.Close()
+	return file.WriteAs([]byte(text), 0o600, func(f *os.File) error { return f.Chown(c.uid, c.gid) })
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -15,7 +14,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/eventhook"
 	"heartbeat/cmd/heartbeat/internal/releaser"
-	"heartbeat/gossip"
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -202,7 +201,12 @@ func (p *position) open(file string) (id string, err error) {
 	if p.file = file; file == "" {
 		return "", nil
 	}
-	text, err := os.ReadFile(file)
+	var text []byte
+	saved, err := safepath.Resolve(file)
+	if err == nil {
+		defer saved.Close()
+		text, err = saved.Read()
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("cannot read the saved position: %w", err)
 	}
@@ -227,7 +231,7 @@ func (p *position) save() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.unsaved != "" {
-		if p.err = gossip.WriteFileAtomic(p.file, []byte(p.unsaved+"\n"), 0o600); p.err != nil {
+		if p.err = safepath.WriteFile(p.file, []byte(p.unsaved+"\n"), 0o600); p.err != nil {
 			p.err = fmt.Errorf("cannot save the position: %w", p.err)
 		}
 		p.unsaved = ""

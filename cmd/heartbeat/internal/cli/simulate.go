@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/simulator"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/report"
@@ -235,7 +236,7 @@ func (s *simulation) write(name string, content func(io.Writer) error) error {
 		return nil
 	}
 	path := filepath.Join(s.out, name)
-	f, err := os.Create(path)
+	f, err := safepath.Create(path)
 	if err != nil {
 		return usagef("cannot write the report: %w", err)
 	}

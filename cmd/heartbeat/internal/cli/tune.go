@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/cmd/heartbeat/internal/tune"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -92,7 +93,7 @@ func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData ti
 	}
 	out := tuning{Report: tune.Advise(in)}
 	if file := c.String("scenario"); file != "" {
-		if err := gossip.WriteFileAtomic(file, []byte(tune.Scenario(in, profile, changed)), 0o644); err != nil {
+		if err := safepath.WriteFile(file, []byte(tune.Scenario(in, profile, changed)), 0o644); err != nil {
 			return fmt.Errorf("cannot write the scenario: %w", err)
 		}
 		out.Command = scenarioCommand(file, out.Advice)

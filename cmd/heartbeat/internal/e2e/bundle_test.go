@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 func readBundle(t *testing.T, name string) map[string]string {
@@ -101,6 +102,14 @@ checks:
 	if err := a.client.Announce(t.Context(), "deploy", "hushannounced"); err != nil {
 		t.Fatal(err)
 	}
+	stranger, err := httpapi.NewClient(httpapi.ClientConfig{Address: a.api, Token: "wrong"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stranger.Close()
+	if err := stranger.CloseSession(t.Context(), `hush "session"/1`); err == nil { // the audit log has the path
+		t.Fatal("a caller with a wrong token was not refused")
+	}
 	eventually(t, func() error {
 		web, err := a.client.Service(t.Context(), "web", httpapi.ServiceOptions{})
 		if err != nil {
@@ -133,6 +142,7 @@ checks:
 	} {
 		wantIn(t, name+": "+files[name], text)
 	}
+	wantIn(t, files["log.jsonl"], "POST /v1/sessions/[redacted]/close")
 	wantIn(t, stderr, "not in the bundle: tasks/broken.yaml")
 
 	if err := a.stop(); err != nil {
@@ -144,5 +154,37 @@ checks:
 	_, stderr, status := heartbeat(t, env, "doctor", "--bundle", filepath.Join(dir, "absent", "report.tar.gz"))
 	if wantIn(t, stderr, "cannot write the bundle"); status != 1 {
 		t.Errorf("exit code %d", status)
+	}
+}
+
+func TestBundleHasNoSessionOfAStuckRelease(t *testing.T) {
+	testtier.System(t)
+	t.Parallel() // it waits for a minute
+	a := newAgent(t, "n1")
+	a.start()
+	a.succeed("sessions", "open", "hushid", "--ttl", "1s")
+	eventually(t, func() error { return contains(a.succeed("sessions", "releases"), "hushid") })
+	var claimed httpapi.ClaimedReleases
+	err := a.client.Call(t.Context(), 0, http.MethodPost, "/v1/sessions/releases/claim", httpapi.ReleaseClaim{WaitMS: 5000}, &claimed)
+	if err != nil || len(claimed.Releases) != 1 {
+		t.Fatalf("%+v: %v", claimed, err)
+	}
+	failed := httpapi.FailedRelease{ID: "hushid", Epoch: claimed.Releases[0].Epoch, Error: `session "hushid": hushtext`}
+	if _, err := a.client.AcknowledgeReleases(t.Context(), httpapi.ReleaseOutcome{Failed: []httpapi.FailedRelease{failed}}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, func() error {
+		var status json.RawMessage
+		_ = a.client.Call(t.Context(), 0, http.MethodGet, "/v1/status", nil, &status) // it is asked again
+		return contains(string(status), "hushid")
+	})
+	file := filepath.Join(t.TempDir(), "report.tar.gz")
+	heartbeat(t, a.env, "doctor", "--bundle", file)
+	files := readBundle(t, file)
+	wantIn(t, files["status.json"], "release_backlog", `"pending": "1"`)
+	for name, text := range files {
+		if strings.Contains(text, "hush") {
+			t.Errorf("%s has the session:\n%s", name, text)
+		}
 	}
 }

@@ -5,101 +5,86 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
-	"strings"
 	"syscall"
 
-	"heartbeat/gossip"
+	"heartbeat/cmd/heartbeat/internal/safepath"
 )
 
-// Target returns the absolute path of the regular file that path names, which need not exist yet. It follows symbolic
-// links, so that they survive the replacement.
+// Target returns the absolute path of the regular file that path names, which need not exist yet.
 func Target(path string) (string, error) {
-	switch info, err := os.Stat(path); {
-	case err != nil && !errors.Is(err, fs.ErrNotExist): // includes a loop of links
+	target, err := openTarget(path)
+	if err != nil {
 		return "", err
-	case err == nil && !info.Mode().IsRegular():
-		return "", fmt.Errorf("%s is %w; render never replaces a device, pipe, socket or directory", path, ErrNotRegular)
 	}
-	dir, name := filepath.Split(path)
-	dir, err := filepath.EvalSymlinks(dir + ".")
-	if err != nil {
-		return "", fmt.Errorf("cannot write %s: %w", path, err)
+	defer target.Close()
+	return target.Path, nil
+}
+
+// openTarget follows the symbolic links that no other user controls, so that they survive the replacement.
+func openTarget(path string) (*safepath.File, error) {
+	target, err := safepath.Resolve(path)
+	switch {
+	case errors.Is(err, ErrNotRegular):
+		return nil, fmt.Errorf("%s is %w; render never replaces a device, pipe, socket or directory", path, ErrNotRegular)
+	case err != nil:
+		return nil, fmt.Errorf("cannot write %s: %w", path, err)
 	}
-	link, err := os.Readlink(path)
-	if err != nil {
-		return filepath.Abs(filepath.Join(dir, name))
-	}
-	if !filepath.IsAbs(link) {
-		link = dir + string(filepath.Separator) + link // Join would resolve ".." without regard to links
-	}
-	return Target(link)
+	return target, nil
 }
 
 // ErrNotRegular is the error for a target that must not be replaced.
-var ErrNotRegular = errors.New("not a regular file")
+var ErrNotRegular = safepath.ErrNotRegular
 
-// sibling names a file beside path that patterns such as conf.d/* and *.conf do not match.
-func sibling(path, suffix string) string {
-	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".heartbeat-"+suffix)
+// hidden names a file beside the target that patterns such as conf.d/* and *.conf do not match.
+func hidden(target *safepath.File, suffix string) string {
+	return "." + target.Name() + ".heartbeat-" + suffix
 }
 
 // processID keeps the candidates of two processes apart. It is constant so that a repeated error reads the same.
 var processID = rand.Text()[:8]
 
-// stage writes a durable candidate beside path, with the owner, group and mode of path if that exists.
-func stage(path string, content []byte) (candidate string, err error) {
-	prefix := sibling(path, "new-")
-	removeLeftovers(prefix)
-	mode := fs.FileMode(0o644) // the kernel applies the umask
-	old, err := os.Stat(path)
+// stage writes a durable candidate beside the target, with the owner, group and mode of the target if that exists.
+func stage(target *safepath.File, content []byte) (*safepath.File, error) {
+	prefix := hidden(target, "new-")
+	for _, leftover := range target.Siblings(prefix) { // of killed processes
+		_ = leftover.Remove()
+	}
+	mode := fs.FileMode(0o644)
+	old, err := target.Stat()
 	if err == nil {
 		mode = 0o600
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		return "", err
+		return nil, err
 	}
-	f, err := os.OpenFile(prefix+processID, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	candidate := target.Sibling(prefix + processID)
+	f, err := candidate.Create(mode)
 	if err != nil {
-		return "", fmt.Errorf("cannot write %s: %w; its directory must be writable (in a container, mount the directory)",
-			path, err)
+		return nil, fmt.Errorf("cannot write %s: %w; its directory must be writable (in a container, mount the directory)",
+			target.Path, err)
 	}
 	if _, err = f.Write(content); err == nil && old != nil {
 		err = errors.Join(copyOwner(f, old), f.Chmod(old.Mode())) // in this order: chown clears the set-ID bits
 	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		_ = os.Remove(f.Name())
-		return "", fmt.Errorf("cannot write %s: %w", path, err)
+		_ = candidate.Remove()
+		return nil, fmt.Errorf("cannot write %s: %w", target.Path, err)
 	}
-	return f.Name(), nil
+	return candidate, nil
 }
 
-// removeLeftovers deletes the candidates of killed processes, as far as it can.
-func removeLeftovers(prefix string) {
-	dir, name := filepath.Split(prefix)
-	entries, _ := os.ReadDir(dir)
-	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), name) {
-			_ = os.Remove(dir + entry.Name())
-		}
-	}
-}
-
-func rename(candidate, path string) error {
-	err := os.Rename(candidate, path)
+func rename(candidate, target *safepath.File) error {
+	err := candidate.RenameTo(target)
 	if errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.EXDEV) {
 		return fmt.Errorf("cannot replace %s: it is a bind mount (%w); mount its directory instead of the file",
-			path, errors.Unwrap(err))
+			target.Path, errors.Unwrap(err))
 	}
 	return err
 }
 
-func remove(path string) error {
-	err := os.Remove(path)
+func remove(f *safepath.File) error {
+	err := f.Remove()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(err, syncParent(path))
+	return errors.Join(err, f.SyncDir())
 }
-
-func syncParent(path string) error { return gossip.SyncDir(filepath.Dir(path)) }

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/childproc"
+	"heartbeat/cmd/heartbeat/internal/safepath"
 )
 
 // CandidateArg stands for the path of the candidate file in File.Validate.
@@ -28,18 +28,19 @@ type File struct {
 // Replace updates the file and reloads its reader, and finishes whatever an earlier call or process left undone.
 // It reports whether there was anything to do.
 func (f *File) Replace(ctx context.Context, content []byte) (done bool, err error) {
-	path, err := Target(f.Path)
+	target, err := openTarget(f.Path)
 	if err != nil {
 		return false, err
 	}
-	todo, err := readPending(path)
+	defer target.Close()
+	todo, err := readPending(target)
 	if err != nil {
 		return false, err
 	}
-	done, err = f.install(ctx, path, content, todo)
+	done, err = f.install(ctx, target, content, todo)
 	// Each step runs even if the new content was rejected: it may be owed for the content that is in place.
 	if todo.Unchecked != nil {
-		done, err = true, errors.Join(err, f.check(ctx, path, todo))
+		done, err = true, errors.Join(err, f.check(ctx, target, todo))
 	}
 	if todo.Reload && todo.Unchecked == nil && len(f.Then) > 0 {
 		done, err = true, errors.Join(err, f.reload(ctx, todo))
@@ -48,20 +49,20 @@ func (f *File) Replace(ctx context.Context, content []byte) (done bool, err erro
 }
 
 // install puts changed content in place, after recording what must follow.
-func (f *File) install(ctx context.Context, path string, content []byte, todo *pending) (changed bool, err error) {
-	old, err := os.ReadFile(path)
+func (f *File) install(ctx context.Context, target *safepath.File, content []byte, todo *pending) (changed bool, err error) {
+	old, err := target.Read()
 	existed := !errors.Is(err, fs.ErrNotExist)
 	if existed && (err != nil || bytes.Equal(old, content)) {
 		return false, err
 	}
-	candidate, err := stage(path, content)
+	candidate, err := stage(target, content)
 	if err != nil {
 		return false, err
 	}
-	defer os.Remove(candidate)
+	defer candidate.Remove()
 	var validate []string
 	for _, arg := range f.Validate {
-		validate = append(validate, strings.ReplaceAll(arg, CandidateArg, candidate))
+		validate = append(validate, strings.ReplaceAll(arg, CandidateArg, candidate.Path))
 	}
 	if err := f.run(ctx, validate); err != nil {
 		return false, fmt.Errorf("%s is unchanged because the new content failed validation: %w", f.Path, err)
@@ -72,20 +73,20 @@ func (f *File) install(ctx context.Context, path string, content []byte, todo *p
 	}
 	todo.Reload = todo.Reload || len(f.Then) > 0
 	if err = todo.save(); err == nil {
-		err = rename(candidate, path)
+		err = rename(candidate, target)
 	}
 	if err != nil {
 		*todo = before
 		_ = todo.save() // a leftover record only costs one more check and reload
 		return false, err
 	}
-	return true, syncParent(path)
+	return true, target.SyncDir()
 }
 
-func (f *File) check(ctx context.Context, path string, todo *pending) error {
+func (f *File) check(ctx context.Context, target *safepath.File, todo *pending) error {
 	err := f.run(ctx, f.Check)
 	if err != nil {
-		if failed := todo.Unchecked.restore(path); failed != nil {
+		if failed := todo.Unchecked.restore(target); failed != nil {
 			return fmt.Errorf("%s failed its check, and restoring the previous content failed: %w; %w", f.Path, failed, err)
 		}
 		err = fmt.Errorf("%s was restored because the new content failed its check: %w", f.Path, err)

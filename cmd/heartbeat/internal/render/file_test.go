@@ -115,3 +115,33 @@ func TestSpecialFilesAreNotReplaced(t *testing.T) {
 		}
 	}
 }
+
+// The directory is like /etc/heartbeat, where the agent's user can create files but not replace root's.
+func TestFilesOfOtherUsersRedirectNothing(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	const pending, record = ".web.conf.heartbeat-pending", `{"unchecked":{"existed":true,"content":"MQ=="}}`
+	for _, c := range []struct {
+		name, link string // without a link, it is a file with the record
+		step
+	}{
+		{"web.conf", "victim", step{"2", "true", "{}", "", "another user controls"}},
+		{pending, "victim", step{"2", "true", "", "", "not a regular file"}},
+		{pending, "", step{"bad", "true", "", "", "belongs to another user"}},
+		{".web.conf.heartbeat-new-" + processID, "victim", step{"2", "true", "2", "2", "true <nil>"}},
+	} {
+		t.Chdir(t.TempDir())
+		must(t, errors.Join(os.Chmod(".", 0o775|os.ModeSticky), os.WriteFile("victim", []byte("{}"), 0o600)))
+		if c.link != "" {
+			must(t, os.Symlink(c.link, c.name))
+		} else {
+			must(t, os.WriteFile(c.name, []byte(record), 0o600))
+		}
+		must(t, os.Lchown(c.name, 65534, -1))
+		c.run(t)
+		if got, _ := os.ReadFile("victim"); string(got) != "{}" {
+			t.Errorf("%s: the file behind the link has %q", c.name, got)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/account"
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/cmd/heartbeat/internal/tasks"
 	"heartbeat/gossip"
 )
@@ -76,7 +77,7 @@ func (h *Host) Write() (err error) {
 			return err
 		}
 	}
-	if err := gossip.WriteFileAtomic(h.ConfigFile, []byte(h.configText()), 0o644); err != nil {
+	if err := safepath.WriteFile(h.ConfigFile, []byte(h.configText()), 0o644); err != nil {
 		return fmt.Errorf("cannot write the configuration: %w", err)
 	}
 	return nil
