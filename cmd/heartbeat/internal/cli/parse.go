@@ -140,6 +140,9 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 		value = rest[0]
 		taken = append(taken, value)
 	}
+	if strings.TrimSpace(value) == "" && slices.Contains(guardFlags[inv.name()], flag.Names()[0]) {
+		return 0, usagef("flag --%s is empty; is a shell variable unset? Give a value, or omit the flag", name)
+	}
 	if _, ok := flag.(*cli.DurationFlag); ok {
 		d, err := usertext.Duration(value)
 		if err != nil {
@@ -154,6 +157,14 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 		inv.flags = append(inv.flags, taken...)
 	}
 	return len(taken) - 1, nil
+}
+
+// guardFlags restrict what a command does. An empty value would silently lift the restriction.
+var guardFlags = map[string][]string{
+	"heartbeat lead run":  {"fence", "service", "track-interface", "apart"},
+	"heartbeat lead move": {"to"},
+	"heartbeat render":    {"validate", "check"},
+	"heartbeat events":    {"name", "service"},
 }
 
 // lookupFlag finds a flag of the command or, where those apply, a global one.

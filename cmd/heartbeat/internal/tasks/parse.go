@@ -36,8 +36,8 @@ type parser struct {
 	flags Flags
 }
 
-// parse returns the valid tasks of a file, and the problems of the others.
-func parse(file string, data []byte, flags Flags) ([]*Task, []config.Problem) {
+// parse returns the valid tasks of a file, the claims of all, and the problems of the invalid ones.
+func parse(file string, data []byte, flags Flags) ([]*Task, []claim, []config.Problem) {
 	w, root := config.Walk(file, data)
 	p := &parser{Walker: w, dir: filepath.Dir(file), flags: flags}
 	if len(p.Problems) == 0 && strings.TrimSpace(string(data)) == "" { // as a failed copy leaves it
@@ -62,7 +62,7 @@ func parse(file string, data []byte, flags Flags) ([]*Task, []config.Problem) {
 			}
 		})
 	})
-	return tasks, p.Problems
+	return tasks, p.claims(root), p.Problems
 }
 
 func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
@@ -79,8 +79,10 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 	p.Fields(what, "", body, func(field string, key, value *yaml.Node) {
 		if !slices.Contains(keys, field) {
 			p.Wrong(key, "%s has no key %q%s", what, key.Value, cmp.Or(gossip.Nearest(field, keys), "; its keys are "+strings.Join(keys, ", ")))
-		} else if !yamltext.IsNull(value) || field == "user" { // a forgotten user must not mean root
+		} else if !isEmpty(value) {
 			given[field] = value
+		} else if field != "env" { // an unset variable must not drop a guard, or make the user root
+			p.Wrong(key, "%s: %s is empty; is a variable unset? Give a value, or remove the key", what, field)
 		}
 	})
 	for _, key := range k.required {
@@ -117,6 +119,11 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 	return t
 }
 
+// isEmpty reports whether a value is missing, blank or an empty list.
+func isEmpty(node *yaml.Node) bool {
+	return yamltext.IsNull(node) || len(node.Content) == 0 && strings.TrimSpace(node.Value) == ""
+}
+
 // flagKeys returns the flags that are keys of this kind, with _ for -.
 func (k *kind) flagKeys(flags Flags) map[string]FlagType {
 	keys := map[string]FlagType{}
@@ -132,6 +139,9 @@ func (p *parser) flag(t *Task, key string, typ FlagType, node *yaml.Node) {
 	prefix := "--" + strings.ReplaceAll(key, "_", "-") + "="
 	if typ == "list" {
 		for _, text := range p.list(key, node) {
+			if strings.TrimSpace(text) == "" {
+				p.Wrong(node, "%s has an empty entry; is a variable unset?", key)
+			}
 			t.flags = append(t.flags, prefix+text)
 		}
 		return
@@ -191,13 +201,9 @@ func (p *parser) field(t *Task, key string, node *yaml.Node) {
 	}
 }
 
-// text refuses an empty value, as an unset variable of a provisioning tool produces it.
 func (p *parser) text(key string, node *yaml.Node) string {
-	text, ok := p.Scalar(key, "string", node)
-	if text = strings.TrimSpace(text); ok && text == "" {
-		p.Wrong(node, "%s is empty", key)
-	}
-	return text
+	text, _ := p.Scalar(key, "string", node)
+	return strings.TrimSpace(text)
 }
 
 func (p *parser) absolute(key string, node *yaml.Node) string {
@@ -209,17 +215,20 @@ func (p *parser) absolute(key string, node *yaml.Node) string {
 }
 
 // list reads a list, or one value.
-func (p *parser) list(key string, node *yaml.Node) (words []string) {
-	items := []*yaml.Node{node}
-	if node.Kind == yaml.SequenceNode {
-		items = node.Content
-	}
-	for _, item := range items {
+func (p *parser) list(key string, node *yaml.Node) (texts []string) {
+	for _, item := range items(node) {
 		if word, ok := p.Scalar(key, "string", item); ok {
-			words = append(words, word)
+			texts = append(texts, word)
 		}
 	}
-	return words
+	return texts
+}
+
+func items(node *yaml.Node) []*yaml.Node {
+	if node.Kind == yaml.SequenceNode {
+		return node.Content
+	}
+	return []*yaml.Node{node}
 }
 
 func (p *parser) env(t *Task, node *yaml.Node) {
@@ -248,6 +257,8 @@ func (p *parser) source(t *Task, node *yaml.Node) {
 	text, err := readTrusted(path)
 	if err != nil {
 		p.Wrong(node, "source: %w", err)
+	} else if strings.TrimSpace(string(text)) == "" { // as a failed copy leaves it
+		p.Wrong(node, "source: %s is empty, so rendering would empty the file", path)
 	}
 	if len(t.operands) > 0 && filepath.Clean(t.operands[0]) == filepath.Clean(path) {
 		p.Wrong(node, "source and file are the same, so rendering would overwrite the template")

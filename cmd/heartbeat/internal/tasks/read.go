@@ -10,8 +10,12 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 )
 
-// maxTasks bounds the processes of one runner.
-const maxTasks = 256
+const (
+	// maxTasks bounds the processes of one runner. The agent's limits on streams and leads must leave room for them.
+	maxTasks = 256
+	// maxJobs is the number of records that the voters keep. A job without one cannot run.
+	maxJobs = 100
+)
 
 // Declarations are the contents of a task directory.
 type Declarations struct {
@@ -33,7 +37,8 @@ func (o *Options) read() (Declarations, error) {
 		return d, config.Join(fmt.Errorf("cannot read the task directory: %w", err))
 	}
 	var problems []config.Problem
-	places := map[string]string{}
+	var valid []*Task
+	var claims []claim
 	for _, entry := range entries {
 		path := filepath.Join(o.Dir, entry.Name())
 		if entry.IsDir() || strings.HasPrefix(entry.Name(), ".") {
@@ -48,23 +53,28 @@ func (o *Options) read() (Declarations, error) {
 			problems = append(problems, config.Problem{Err: fmt.Errorf("cannot read a task file: %w", err)})
 			continue
 		}
-		tasks, wrong := parse(path, data, o.Flags)
-		problems = append(problems, wrong...)
-		for _, t := range tasks {
-			if len(d.Tasks) == maxTasks {
-				tooMany := config.Problem{Source: t.place, Err: fmt.Errorf("there are more than %d tasks", maxTasks)}
-				return d, &config.Error{Problems: append(problems, tooMany)}
-			}
-			if first, twice := places[t.name]; twice {
-				problems = append(problems, config.Problem{Source: t.place, Err: fmt.Errorf("task %s is already declared in %s", t.name, first)})
+		tasks, claimed, wrong := parse(path, data, o.Flags)
+		valid, claims, problems = append(valid, tasks...), append(claims, claimed...), append(problems, wrong...)
+	}
+	conflicting, wrong := conflicts(claims)
+	problems = append(problems, wrong...)
+	jobs := 0
+	for _, t := range slices.DeleteFunc(slices.Clone(valid), func(t *Task) bool { return conflicting[t.name] }) {
+		if len(d.Tasks) == maxTasks {
+			problems = append(problems, config.Problem{Source: t.place, Err: fmt.Errorf("there are more than %d tasks", maxTasks)})
+			break
+		}
+		if t.kind == job {
+			if jobs++; jobs > maxJobs {
+				problems = append(problems, config.Problem{Source: t.place,
+					Err: fmt.Errorf("job %s is one too many: the voters record the runs of at most %d jobs", t.name, maxJobs)})
 				continue
 			}
-			places[t.name] = t.place
-			d.Tasks = append(d.Tasks, t)
 		}
+		d.Tasks = append(d.Tasks, t)
 	}
 	d.Ignored = slices.DeleteFunc(d.Ignored, func(path string) bool {
-		return slices.ContainsFunc(d.Tasks, func(t *Task) bool { return t.source == path })
+		return slices.ContainsFunc(valid, func(t *Task) bool { return t.source == path })
 	})
 	if len(problems) > 0 {
 		return d, &config.Error{Problems: problems}

@@ -98,7 +98,7 @@ func Run(ctx context.Context, o *Options, d Daemon) error {
 		r.problems = strings.Split(err.Error(), "\n")
 		r.log.Error().Strs("problems", r.problems).Msg("some tasks were not loaded: fix their files, then reload")
 	}
-	r.apply(ctx, declared)
+	r.apply(ctx, declared, wallClock().Add(-catchUp))
 
 	var work sync.WaitGroup
 	work.Go(func() {
@@ -144,6 +144,7 @@ var ownName = sync.OnceValue(func() string { return account.Self().Name })
 func (r *runner) reload(ctx context.Context) (Changes, error) {
 	r.changing.Lock()
 	defer r.changing.Unlock()
+	requested := wallClock()
 	declared, err := r.opts.read()
 	// A task that keeps running is not checked again: its own failure must not block changes to the others.
 	changed := slices.DeleteFunc(slices.Clone(declared.Tasks), r.runs)
@@ -151,7 +152,7 @@ func (r *runner) reload(ctx context.Context) (Changes, error) {
 		r.log.Error().Strs("problems", strings.Split(err.Error(), "\n")).Msg("the reload failed, and nothing has changed")
 		return Changes{}, err
 	}
-	changes := r.apply(ctx, declared)
+	changes := r.apply(ctx, declared, requested)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.problems = nil
@@ -163,8 +164,9 @@ func (r *runner) runs(t *Task) bool {
 	return s != nil && s.task.same(t)
 }
 
-// apply stops tasks before it starts any, because a renamed task may use the same address or file.
-func (r *runner) apply(ctx context.Context, declared Declarations) (c Changes) {
+// apply stops tasks before it starts any, because a renamed task may use the same address or file. New jobs
+// get the runs after since.
+func (r *runner) apply(ctx context.Context, declared Declarations, since time.Time) (c Changes) {
 	var start []*Task
 	removed := maps.Clone(r.tasks)
 	for _, t := range declared.Tasks {
@@ -185,7 +187,7 @@ func (r *runner) apply(ctx context.Context, declared Declarations) (c Changes) {
 	maps.DeleteFunc(r.tasks, func(name string, _ *supervisor) bool { return removed[name] != nil })
 	r.mu.Unlock()
 	for _, t := range start {
-		r.start(ctx, t)
+		r.start(ctx, t, since)
 	}
 	if len(declared.Ignored) > 0 {
 		r.log.Info().Strs("files", declared.Ignored).Msg("ignoring files that do not end in .yaml, .yml or .json")
@@ -206,15 +208,22 @@ func (r *runner) restart(ctx context.Context, name string) (Changes, error) {
 	if ctx.Err() != nil {
 		return Changes{}, errors.New("the runner is stopping")
 	}
-	r.start(ctx, s.task)
+	r.start(ctx, s.task, wallClock())
 	return Changes{Restarted: []string{name}}, nil
 }
 
-func (r *runner) start(ctx context.Context, t *Task) {
+// start replaces a stopped supervisor, if there is one. A job then continues where that one was, so that a run between
+// the two is not skipped.
+func (r *runner) start(ctx context.Context, t *Task, since time.Time) {
+	if old := r.tasks[t.name]; old != nil && t.kind == job && old.task.cron == t.cron && old.task.timezone == t.timezone {
+		if since = wallClock().Add(-catchUp); old.handled.After(since) {
+			since = old.handled
+		}
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	s := &supervisor{
 		task: t, opts: r.opts, log: r.log.With().Str("task", t.name).Logger(), output: r.output,
-		cancel: cancel, done: make(chan struct{}),
+		cancel: cancel, done: make(chan struct{}), handled: since,
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -67,9 +67,6 @@ func repeated(t time.Time) bool {
 	return t.Sub(start) < time.Duration(before-after)*time.Second
 }
 
-// maxLate is how late a run may start after the host has slept or its clock was set forward.
-const maxLate = time.Hour
-
 // latest returns the last scheduled time from due to now, or zero if that is more than maxLate ago.
 func (s schedule) latest(due, now time.Time) (latest time.Time) {
 	if oldest := now.Add(-maxLate); due.Before(oldest) {
@@ -79,16 +76,6 @@ func (s schedule) latest(due, now time.Time) (latest time.Time) {
 		latest = due
 	}
 	return latest
-}
-
-// sleepUntil waits for the wall clock, which can jump while a timer runs. It returns false if ctx ends first.
-func sleepUntil(ctx context.Context, t time.Time) bool {
-	for left := time.Until(t); left > 0; left = time.Until(t) {
-		if !sleep(ctx, min(left, 5*time.Second)) {
-			return false
-		}
-	}
-	return ctx.Err() == nil
 }
 
 func sleep(ctx context.Context, d time.Duration) bool {

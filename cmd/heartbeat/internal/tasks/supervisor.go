@@ -29,6 +29,9 @@ const (
 	maxStable = 30 * time.Minute
 	// failingAfter is how long a reported problem must last, so that an agent's restart does not count.
 	failingAfter = 10 * time.Second
+	// minRun is how long a run of a job is safe from a reload or stop. One that is interrupted just after the voters
+	// have recorded it would be lost without having done anything.
+	minRun = 3 * time.Second
 )
 
 // Status is the state of one task.
@@ -96,6 +99,8 @@ type supervisor struct {
 	output io.Writer
 	cancel context.CancelFunc
 	done   chan struct{}
+	// handled is the time up to which a job's runs need no attention. Others may read it once done is closed.
+	handled time.Time
 
 	mu sync.Mutex
 	h  history
@@ -148,32 +153,49 @@ func (s *supervisor) runOnSchedule(ctx context.Context) {
 		s.finishRun(time.Now(), err)
 		return
 	}
-	for next := plan.next(time.Now()); !next.IsZero(); {
-		s.update(func(h *history) { h.nextRun = next })
-		if !sleepUntil(ctx, next) {
+	times := timetable{plan: plan, now: wallClock, done: s.handled}
+	defer func() { s.handled = times.done }()
+	waiting := func(next time.Time) { s.update(func(h *history) { h.nextRun = next }) }
+	skipped := func(due time.Time) {
+		s.log.Warn().Time("scheduled", due).Msg("skipping a run: the host was asleep, or its clock was set forward")
+	}
+	for {
+		due := times.wait(ctx, waiting, skipped)
+		if due.IsZero() {
 			return
 		}
-		due := plan.latest(next, time.Now())
-		if due.IsZero() {
-			s.log.Warn().Time("scheduled", next).Msg("skipping a run: the host was asleep, or its clock was set forward")
-			next = plan.next(time.Now())
-			continue
-		}
-		next = plan.next(due)
-		s.update(func(h *history) { h.nextRun = next })
-		err := s.runOnce(ctx, due)
-		if ctx.Err() != nil {
+		waiting(plan.next(wallClock()))
+		began := time.Now()
+		run, cancel := atLeast(ctx, minRun)
+		err := s.runOnce(run, due)
+		stopped := run.Err() != nil
+		if cancel(); stopped {
+			// It may not have begun, so a successor offers it again.
 			if err != nil {
 				s.log.Warn().Time("scheduled", due).Msg("a run of the job was interrupted")
 			}
 			return
 		}
 		s.finishRun(due, err)
-		if now := time.Now(); now.After(next) {
-			s.log.Warn().Time("scheduled", next).Msg("skipping a run on this host: the previous one was still going")
-			next = plan.next(now)
+		if times.finished(due, time.Since(began)) {
+			s.log.Warn().Time("scheduled", plan.next(due)).Msg("skipping a run on this host: the previous one was still going")
 		}
 	}
+}
+
+// atLeast returns a context that ends with ctx, but not within d from now.
+func atLeast(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	go func() {
+		if sleep(later, d) {
+			select {
+			case <-ctx.Done():
+				cancel()
+			case <-later.Done():
+			}
+		}
+	}()
+	return later, cancel
 }
 
 func (s *supervisor) finishRun(due time.Time, err error) {

@@ -41,7 +41,7 @@ jobs:
 		"lead run --run=2026-06-05T00:00:00Z --overdue=72h10m0s -- report report", // a Friday
 	}
 	for name, saved := range usertexttest.Savings(file) {
-		tasks, problems := parse("f.yaml", []byte(saved), someFlags)
+		tasks, _, problems := parse("f.yaml", []byte(saved), someFlags)
 		var got []string
 		for _, task := range tasks {
 			got = append(got, strings.Join(task.args("HB", time.Date(2026, 6, 5, 0, 0, 0, 0, time.UTC)), " "))
@@ -94,7 +94,7 @@ var invalid = map[string]string{
 	"leaders: {a: {}}":                       "needs the key command",
 	"leaders: {a: {comand: [x]}}":            `did you mean "command"`,
 	"leaders: {a: {command: x y}}":           "not run by a shell",
-	"leaders: {a: {command: [x], user: }}":   "user has no value",
+	"leaders: {a: {command: [x], user: }}":   "user is empty",
 	`leaders: {a: {command: [x], user: ""}}`: "user is empty",
 	"leaders: {a: {command: [x], dir: srv}}": "not an absolute path",
 	"leaders: {a: {command: [x], env: [SECRET=1]}}":                      "env takes NAME: value pairs",
@@ -114,7 +114,7 @@ var invalid = map[string]string{
 
 func TestInvalidDeclarations(t *testing.T) {
 	for text, want := range invalid {
-		_, problems := parse("f.yaml", []byte(text), someFlags)
+		_, _, problems := parse("f.yaml", []byte(text), someFlags)
 		if len(problems) != 1 || !strings.Contains(problems[0].String(), want) || !strings.HasPrefix(problems[0].Source, "f.yaml") {
 			t.Errorf("%s: got %v, want %q", text, problems, want)
 		}
@@ -126,7 +126,7 @@ func FuzzParse(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		tasks, _ := parse("/nonexistent/f.yaml", []byte(text), someFlags)
+		tasks, _, _ := parse("/nonexistent/f.yaml", []byte(text), someFlags)
 		for _, task := range tasks {
 			if args := task.args("HB", time.Now()); args[len(args)-1] == "--" {
 				t.Errorf("a task without operands: %q", args)

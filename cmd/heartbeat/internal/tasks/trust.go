@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"heartbeat/cmd/heartbeat/internal/safepath"
 	"heartbeat/gossip/usertext"
 )
 
@@ -55,7 +56,7 @@ func resolve(path string, links *int) (string, fs.FileInfo, error) {
 	switch {
 	case err != nil:
 		return "", nil, err
-	case !ownedByUs(info):
+	case !safepath.Ours(info):
 		return "", nil, fmt.Errorf("%s is not owned by root, so its owner could choose what the tasks run: "+
 			"review it, then run chown -h root %[1]s", path)
 	// In a sticky directory such as /etc/heartbeat, others cannot replace or move in root's directories. They can
