@@ -44,6 +44,16 @@ type ClientConfig struct {
 	Timeout time.Duration
 	// Socket is the path of a Unix socket that each connection tries before Address. Empty: none.
 	Socket string
+	// Verifier, unless nil, checks each new connection. It is not used for HTTPS, where the certificate identifies the
+	// agent.
+	Verifier ConnVerifier
+}
+
+// ConnVerifier decides whether the agent is at the other end of a connection.
+type ConnVerifier interface {
+	// Verify is called before anything is sent, with the socket path or host:port that was dialed. If it returns an
+	// error, the agent is not reachable.
+	Verify(ctx context.Context, address string, conn net.Conn) error
 }
 
 // Client talks to one agent. It is safe for concurrent use. It uses no proxy
@@ -65,17 +75,23 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 		IdleConnTimeout:       30 * time.Second,
 		ResponseHeaderTimeout: slowTimeout,
 	}
-	base, err := parseAddress(cfg.Address, cfg.TLS != nil, transport)
+	base, socket, err := parseAddress(cfg.Address, cfg.TLS != nil)
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Socket != "" && transport.DialContext == nil {
-		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			if conn, err := new(net.Dialer).DialContext(ctx, "unix", cfg.Socket); err == nil {
+	if strings.HasPrefix(base, "https:") {
+		cfg.Verifier = nil
+	}
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if socket != "" {
+			return cfg.dial(ctx, "unix", socket)
+		}
+		if cfg.Socket != "" {
+			if conn, err := cfg.dial(ctx, "unix", cfg.Socket); err == nil {
 				return conn, nil
 			}
-			return new(net.Dialer).DialContext(ctx, network, address)
 		}
+		return cfg.dial(ctx, network, address)
 	}
 	if strings.ContainsFunc(cfg.Token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, errors.New("the token contains a space or a character that is not ASCII")
@@ -99,17 +115,25 @@ func (c *Client) Address() string { return c.address }
 // Close closes idle connections. The client stays usable.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// parseAddress returns the base URL of an agent's address and, for a unix
-// socket, makes the transport dial it.
-func parseAddress(address string, secure bool, transport *http.Transport) (string, error) {
+func (cfg *ClientConfig) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil || cfg.Verifier == nil {
+		return conn, err
+	}
+	if err := cfg.Verifier.Verify(ctx, address, conn); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// parseAddress returns the base URL of an agent's address and, for a Unix socket, its path.
+func parseAddress(address string, secure bool) (base, socket string, err error) {
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		if path == "" {
-			return "", fmt.Errorf("address %q lacks the socket's path, as in unix:/run/heartbeat/agent.sock", address)
+			return "", "", fmt.Errorf("address %q lacks the socket's path, as in unix:/run/heartbeat/agent.sock", address)
 		}
-		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", path)
-		}
-		return "http://localhost", nil
+		return "http://localhost", path, nil
 	}
 	full := address
 	if !strings.Contains(address, "://") {
@@ -120,15 +144,15 @@ func parseAddress(address string, secure bool, transport *http.Transport) (strin
 	}
 	u, err := url.Parse(full)
 	if err != nil || u.Host == "" || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return "", fmt.Errorf("address %q is not an agent's address: use host:port, [v6]:port, http(s)://host:port or unix:/path", address)
+		return "", "", fmt.Errorf("address %q is not an agent's address: use host:port, [v6]:port, http(s)://host:port or unix:/path", address)
 	}
 	if u.User != nil || u.RawQuery != "" || u.Fragment != "" || strings.Trim(u.Path, "/") != "" {
-		return "", fmt.Errorf("address %q must contain only a scheme, a host and a port", address)
+		return "", "", fmt.Errorf("address %q must contain only a scheme, a host and a port", address)
 	}
 	if u.Port() == "" && full != address {
-		return "", fmt.Errorf("address %q lacks a port, as in %s:7980", address, address)
+		return "", "", fmt.Errorf("address %q lacks a port, as in %s:7980", address, address)
 	}
-	return u.Scheme + "://" + u.Host, nil
+	return u.Scheme + "://" + u.Host, "", nil
 }
 
 // Call makes one request of an API with routes of its own (see Service), and

@@ -18,12 +18,6 @@ import (
 	"heartbeat/cmd/heartbeat/internal/tasks"
 )
 
-// The packaged agent's user and configuration directory.
-const (
-	agentUser       = "heartbeat"
-	systemConfigDir = "/etc/heartbeat"
-)
-
 func (a *app) configCheckCmd() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "FILE",

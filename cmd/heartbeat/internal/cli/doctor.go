@@ -22,8 +22,6 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-const systemConfigFile = systemConfigDir + "/agent.yaml"
-
 func (a *app) doctorCmd() *cli.Command {
 	return &cli.Command{
 		Name: "doctor", Category: categoryAsk,
@@ -163,6 +161,7 @@ func clientAt(c *cli.Context, address, tokenFile string) (*httpapi.Client, error
 	if cfg.Address, cfg.Socket = address, ""; cfg.Token == "" && tokenFile != "" && !c.IsSet(flagAddress) {
 		cfg.Token, _ = readSecret(tokenFile) // the config check reports an unreadable file
 	}
+	cfg.Verifier = verifier(c, address)
 	api, err := httpapi.NewClient(cfg)
 	if err != nil {
 		return nil, usagef("%w", err)

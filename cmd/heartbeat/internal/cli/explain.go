@@ -40,7 +40,7 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 		if _, again := api.Info(asking); errors.Is(again, httpapi.ErrNotAuthorised) && errors.As(again, &refused) {
 			return explainRefusal(ctx, api, refused)
 		}
-		return &failure{code: exitUnreachable, err: err, hint: "the agent stopped or closed the connection; start it with `heartbeat agent`"}
+		return &failure{code: exitUnreachable, err: err, hint: "the agent stopped or closed the connection; start it with " + startCommand()}
 	case errors.Is(err, fs.ErrPermission):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("this user may not use %s", api.Address()),
 			hint: "run as root or the agent's user, or give this user a role in api.roles"}
@@ -49,7 +49,7 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 			hint: "the API is at the agent's api.address, not at its gossip port; it uses HTTPS only if api.tls.cert is set"}
 	case errors.Is(err, httpapi.ErrNotReachable):
 		return &failure{code: exitUnreachable, err: fmt.Errorf("no agent responds at %s (%s)", api.Address(), cause(err, api.Address())),
-			hint: "start one with `heartbeat agent`, or select another with --address"}
+			hint: "start one with " + startCommand() + ", or select another with --address"}
 	}
 	return err
 }

@@ -23,8 +23,6 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-const systemDataDir = "/var/lib/heartbeat"
-
 func (a *app) initCmd() *cli.Command {
 	return &cli.Command{
 		Name:  "init",

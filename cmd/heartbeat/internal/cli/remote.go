@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -102,6 +101,9 @@ func newClient(c *cli.Context) (*httpapi.Client, error) {
 // addresses lists the agents to ask, at least one. Commas separate them, but the
 // path of a unix socket may hold one.
 func addresses(c *cli.Context) []string {
+	if onlySocket(c) {
+		return []string{"unix:" + config.DefaultAPISocket}
+	}
 	if prefersSocket(c) {
 		// A socket that is stale, or closed to this user, must not hide an agent on loopback.
 		if conn, err := net.DialTimeout("unix", config.DefaultAPISocket, time.Second); err == nil {
@@ -157,7 +159,7 @@ func newClients(c *cli.Context) ([]*httpapi.Client, error) {
 	}
 	var apis []*httpapi.Client
 	for _, address := range addresses(c) {
-		cfg.Address = address
+		cfg.Address, cfg.Verifier = address, verifier(c, address)
 		api, err := httpapi.NewClient(cfg)
 		if err != nil {
 			return nil, usagef("%w", err)
@@ -176,7 +178,7 @@ func readSecret(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	f, err := os.Open(path)
+	f, err := openSecret(path)
 	if err != nil {
 		return "", err
 	}

@@ -1,0 +1,12 @@
+//go:build !linux
+
+package systemagent
+
+import (
+	"context"
+	"errors"
+	"net"
+)
+
+// Verify needs Linux, as Installed does.
+func (Verifier) Verify(context.Context, string, net.Conn) error { return errors.ErrUnsupported }
