@@ -42,7 +42,7 @@ func postgresWorkload() *workload {
 	d := &database{}
 	return &workload{
 		name: "postgres", optIn: true,
-		without:   []string{"wipe-disk"}, // losing the only eligible copy loses data, by design
+		without:   []string{"wipe-disk", "restore-disk", "lose-host"}, // losing the only eligible copy needs an operator
 		configure: d.configure, start: d.start, finish: d.readRows,
 		recovered: insertsResume, recoveryLimit: 2**lease + time.Minute,
 		check:   checkRows,
@@ -157,6 +157,7 @@ func (d *database) start(c *cluster) {
 			run(asRoot, g.eligible)
 		}
 		h.install("postgres", g.restartAfter, slices.Concat(asOwner, g.command)...)
+		h.install("delete-old-copies", time.Second, "sh", "-c", `while sleep 1; do rm -rf "$0"/data.old-*; done`, dir)
 		go d.insertForever(h)
 	}
 	go func() {
