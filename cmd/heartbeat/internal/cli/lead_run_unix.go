@@ -19,6 +19,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/leadrun"
 	"heartbeat/cmd/heartbeat/internal/leadrun/supervisor"
+	"heartbeat/cmd/heartbeat/internal/tasks"
 	"heartbeat/cmd/heartbeat/internal/virtualip"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -81,8 +82,16 @@ func (a *app) leadRun(c *cli.Context) error {
 		if o.Stdin != nil && term.IsTerminal(int(o.Stdin.Fd())) {
 			o.Stdin = nil // the command is a group of its own, which the terminal would stop when it reads
 		}
-		outcome := leadrun.Run(c.Context, o)
+		ctx := c.Context
+		if due, err := time.Parse(time.RFC3339, o.Run); err == nil && a.task.reports != nil {
+			ctx, o.Starting = tasks.WhileDue(ctx, due)
+			defer o.Starting()
+		}
+		outcome := leadrun.Run(ctx, o)
 		switch {
+		case errors.Is(outcome.Err, tasks.ErrNotDue):
+			a.note("%v", outcome.Err)
+			return nil // no failure of the job: the runner starts the run again at its time
 		case errors.Is(outcome.Err, context.Canceled):
 			return c.Context.Err()
 		case outcome.Err != nil:

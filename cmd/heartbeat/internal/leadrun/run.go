@@ -26,6 +26,8 @@ type Options struct {
 	OnGain, OnLoss string
 	// Childless says that Command starts no other process.
 	Childless bool
+	// Starting, unless nil, is called before Command or the fence is started.
+	Starting func()
 
 	Command []string
 	Env     []string // beside that of this process
@@ -177,6 +179,9 @@ func await(program *supervisor.Run, err error, executed func()) supervisor.Resul
 
 // Start implements Effects.
 func (r *run) Start(fence bool, l Lease) {
+	if r.Starting != nil {
+		r.Starting()
+	}
 	command := r.Command
 	if fence {
 		command = shell(r.Fence)

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -63,4 +64,22 @@ func (t *timetable) finished(due time.Time, took time.Duration) (overran bool) {
 		t.done = t.now()
 	}
 	return overran
+}
+
+// ErrNotDue is why a job's process gives up a run that it has not started.
+var ErrNotDue = errors.New("the clock was set back, so this run is not due yet")
+
+// WhileDue is called by a job's process. The context ends with ErrNotDue if the clock goes back before the run's time,
+// because waiting for that run would hold up the ones that are really due. Calling the function ends the watch.
+func WhileDue(ctx context.Context, due time.Time) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	watching, stop := context.WithCancel(ctx)
+	go func() {
+		for sleep(watching, clockCheck) {
+			if wallClock().Before(due.Add(-clockCheck)) {
+				cancel(ErrNotDue)
+			}
+		}
+	}()
+	return ctx, stop
 }
