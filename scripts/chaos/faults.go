@@ -112,6 +112,9 @@ var commonFaults = []fault{
 	}},
 	{"slow-disk", func(c *cluster, r *rand.Rand) (string, func()) {
 		h, d := c.target(r, c.hosts), oneOf[time.Duration](r, 200, 700, 3000)*time.Millisecond
+		if c.victim != nil { // too slow for the shortest lease
+			d = max(d, 700*time.Millisecond)
+		}
 		h.syncs.delay.Store(int64(d))
 		return fmt.Sprint(h, " by ", d), h.trouble(func() { h.syncs.delay.Store(0) })
 	}},

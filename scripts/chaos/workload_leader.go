@@ -107,7 +107,14 @@ func leaderWorkload() *workload {
 			}},
 			{"pause-lead-run", func(c *cluster, r *rand.Rand) (string, func()) {
 				h, unit := leaderUnit(c, r)
-				return h.name + " " + unit, h.pause(unit)
+				if c.victim == nil {
+					return h.name + " " + unit, h.pause(unit)
+				}
+				var resume []func()
+				for _, lead := range leads {
+					resume = append(resume, c.victim.pause("lead-"+lead))
+				}
+				return c.victim.name + ", all leads", all(resume)
 			}},
 			{"move-lead", func(c *cluster, r *rand.Rand) (string, func()) {
 				lead, to := oneOf(r, leads...), oneOf(r, c.hosts...)
