@@ -185,6 +185,10 @@ func impair(from, to []*host, effect kernelfault.Effect) (heal func()) {
 		if len(f.Peers) == 0 {
 			continue
 		}
+		if !effect.Cut {
+			receiver.slowLinks++
+			heals = append(heals, func() { receiver.slowLinks-- })
+		}
 		must(receiver.packets.Change([]kernelfault.Fault{f}, nil))
 		heals = append(heals, func() { must(receiver.packets.Change(nil, []string{f.ID})) })
 	}

@@ -12,14 +12,14 @@ import (
 const (
 	kindHealthy = "healthy" // no fault affects Host, or its links to the other healthy hosts
 	kindDown    = "down"    // Host has no power
-	kindOutage  = "outage"  // follows them. Text names the round, and Value is 1 if most voters are healthy
+	kindOutage  = "outage"  // follows them. Text names the round, and Value is 1 if elections must work
 	kindHealing = "healing" // the outage is about to end
 )
 
 // outage is a period in which faults are in effect and do not change.
 type outage struct {
 	hosts, healthy, down []string
-	quorum               bool    // a majority of the voters is healthy
+	quorum               bool    // a majority of the voters is healthy, and no link is slow
 	faults               history // the round's kindFault events
 	events               history // from its kindOutage event on
 	before               history // all earlier events
@@ -75,12 +75,14 @@ func (c *cluster) recordOutage(round string) {
 			votes++
 		}
 	}
-	// While the voters need the operator, it is not known which of them can vote.
-	if 2*votes > len(c.voters.names) && !c.voters.needOperator {
+	// While the voters need the operator, it is not known which of them can vote. A host with slow links can remain the
+	// leader or the Raft leader although its renewals take too long for a short lease; guarantees.md lists that.
+	slow := slices.ContainsFunc(c.hosts, func(h *host) bool { return h.slowLinks > 0 })
+	if 2*votes > len(c.voters.names) && !c.voters.needOperator && !slow {
 		e.Value = 1
 	}
 	record(e)
-	c.say("  healthy: %s; a majority of the voters: %v", strings.Join(names, " "), e.Value == 1)
+	c.say("  healthy: %s; elections must work: %v", strings.Join(names, " "), e.Value == 1)
 }
 
 // largestConnected returns a large set of hosts with no impaired link between them. It drops the host with the most

@@ -28,7 +28,7 @@ const (
 	kindClosing   = "closing"   // Host is about to close session Key with epoch Value
 	kindReleased  = "released"  // Host released session Key with epoch Value; Text: when it ended, why, and its node
 	kindCrashing  = "crashing"  // the releaser of session Key is about to crash before it acknowledges
-	kindSeenAlive = "seenalive" // Text: when a poll began, then the hosts that every other host listed as alive
+	kindSeenAlive = "seenalive" // Text: when a poll began, then the hosts that no other host had declared failed
 )
 
 const (
@@ -105,7 +105,7 @@ func recordAlive(hosts []*host) {
 			ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 			if view, err := h.api.Members(ctx, httpapi.Filter{}); err == nil {
 				for _, m := range view.Members {
-					if m.Name != h.name && m.State == "alive" {
+					if m.Name != h.name && (m.State == "alive" || m.State == "suspect") {
 						votes[m.Name]++
 					}
 				}
