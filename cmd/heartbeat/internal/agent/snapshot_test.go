@@ -287,7 +287,7 @@ func TestOldSnapshot(t *testing.T) {
 				{Name: "n3", Addr: at("127.77.0.3:47946"), State: "failed"},
 			},
 		},
-		"next/members.snapshot": {
+		"d3755a3/members.snapshot": {
 			Node: "n1", Cluster: "samples", Saved: time.Date(2026, 12, 26, 3, 10, 21, 0, time.UTC), Left: true,
 			AsOf: time.Date(2026, 12, 26, 3, 10, 21, 92763389, time.UTC),
 			Members: []knownMember{
