@@ -13,6 +13,9 @@ import (
 func TestGroup(t *testing.T) {
 	t.Setenv("HEARTBEAT_ADDRESS", "inherited")
 	g, err := NewGroup(t.Context(), "rig")
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer g.Close()
 	ready := func() error {
 		return g.Explain(Await(t.Context(), time.Minute, func() error {
@@ -23,7 +26,7 @@ func TestGroup(t *testing.T) {
 		}))
 	}
 	const server = `trap 'exit 0' TERM; echo "ready$HEARTBEAT_ADDRESS"; while :; do sleep 0.1; done`
-	if err := errors.Join(err, g.Start("server", "sh", "-c", server), ready()); err != nil {
+	if err := errors.Join(g.Start("server", "sh", "-c", server), ready()); err != nil {
 		t.Fatal(err)
 	}
 	first := g.PID("server")
