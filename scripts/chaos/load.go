@@ -45,6 +45,15 @@ func (h history) deadline(limit time.Duration) time.Duration {
 	return min(end, h[0].At+limit+time.Minute)
 }
 
+// outlasts reports whether the deadline has passed for good. Until the next measurement, it could still be extended.
+func (h history) outlasts(limit time.Duration) bool {
+	last := h.last(kindStarved, "")
+	if last.Kind == "" {
+		last = h[len(h)-1]
+	}
+	return last.At > h.deadline(limit)
+}
+
 // limitedTo returns the events up to the deadline.
 func (h history) limitedTo(limit time.Duration) history {
 	end := h.deadline(limit)

@@ -113,13 +113,13 @@ func (w *workload) progressIn(o outage) (required, overdue bool, err error) {
 	if w.progress == nil {
 		return false, false, nil
 	}
-	length := len(o.events)
+	late := o.events.outlasts(w.progressLimit)
 	o.events = o.events.limitedTo(w.progressLimit)
 	required, err = w.progress(o)
 	if !required {
 		return false, false, nil
 	}
-	return true, err != nil && len(o.events) < length, err
+	return true, err != nil && late, err
 }
 
 // awaitProgress keeps the faults in effect until each workload has made progress or has run out of time.

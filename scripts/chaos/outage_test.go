@@ -66,13 +66,27 @@ func TestProgressIsRequiredDuringFaults(t *testing.T) {
 	} {
 		for length, want := range map[time.Duration]bool{200: c.want, 1: true} { // a short outage proves nothing
 			h := slices.Concat(begin[:2], c.before, crashAt(20, c.quorum), c.during)
-			h = append(h.until(func(e event) bool { return e.At > (20+length)*second }), repeat(20+length, 20+length, event{})...)
+			h = append(h.until(func(e event) bool { return e.At > (20+length)*second }), repeat(20+length, 20+length, event{Kind: kindStarved})...)
 			var f findings
 			c.w.judgeSoFar(h, &f)
 			if got := strings.Join(f.violations, "\n"); (got == "") != want || !want && !strings.Contains(got, "no progress") {
 				t.Errorf("%s, for %d s: got violations %q", c.name, length, got)
 			}
 		}
+	}
+}
+
+func TestPassedDeadlineIsNeverExtended(t *testing.T) {
+	var h history
+	for at, passed := time.Duration(0), false; at < 40*second; at += 50 * time.Millisecond {
+		e := event{At: at}
+		if at%second == 0 && at > 0 {
+			e.Kind, e.Value = kindStarved, uint64(second)
+		}
+		if h = append(h, e); passed && !h.outlasts(10*second) || at > 35*second && !passed {
+			t.Fatalf("at %v the deadline is %v", at, h.deadline(10*second))
+		}
+		passed = at > second && h.outlasts(10*second)
 	}
 }
 

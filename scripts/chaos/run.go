@@ -112,7 +112,7 @@ func (c *cluster) awaitRecovery(round string) bool {
 				c.say("  %s: working after %.1fs", w, took.Seconds())
 				break
 			}
-			if len(calm.limitedTo(w.recoveryLimit)) < len(calm) {
+			if calm.outlasts(w.recoveryLimit) {
 				return false
 			}
 		}

@@ -130,7 +130,7 @@ func (w *workload) judgeUpTo(h history, complete bool, f *findings) {
 	for _, calm := range h.calmPeriods() {
 		hosts := roster.until(func(e event) bool { return e.At > calm[0].At }).hosts()
 		switch took, err := w.recovery(hosts, calm); {
-		case err != nil && (complete || len(calm.limitedTo(w.recoveryLimit)) < len(calm)):
+		case err != nil && (complete || calm.outlasts(w.recoveryLimit)):
 			f.violation("no recovery within %v after %s: %v", w.recoveryLimit, calm[0].Text, err)
 		case err == nil && took >= slowest:
 			slowest, round = took, calm[0].Text
