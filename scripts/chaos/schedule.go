@@ -39,7 +39,7 @@ type plannedRound struct {
 // come in this order, and the seed orders each group.
 var opening = [][]plannedRound{{
 	{faults: []string{"power-loss"}, aim: raftLeader, lasting: true},
-	{faults: []string{"isolate"}, aim: raftFollower, lasting: true, hold: 45 * time.Second}, // until gossip to it ends
+	{faults: []string{"isolate"}, aim: raftFollower, lasting: true, hold: 75 * time.Second}, // until gossip to it ends
 	{faults: []string{"pause-lead-run"}, aim: anyHost, lasting: true},
 	{faults: []string{"power-loss-all"}},
 }, {
