@@ -2,6 +2,7 @@ package links
 
 import (
 	"context"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
@@ -49,6 +50,13 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP bo
 	wasLossy := m.Confirmed()[member.Name] == link.Lossy // one lucky round must not clear that
 	for i, count := range link.Rounds[1:] {
 		if answered && (i == 0 && wasLossy || !link.Conclusive(t.Echoes, m.cfg.slow())) {
+			if late := link.Answered(t.Echoes); len(late) > 0 && slices.Min(late) > m.cfg.slow() {
+				// Many echoes would overflow a slow reader's socket buffer, and the loss would trigger more tests.
+				if i > 0 {
+					break
+				}
+				count = link.Rounds[0]
+			}
 			longest := max(slices.Max(t.Echoes), slices.Max(t.Pings))
 			t.Echoes = append(t.Echoes, m.echo(ctx, member.Name, count, min(2*longest+grace, firstAnswer))...)
 		}
@@ -68,6 +76,9 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP bo
 	defer m.mu.Unlock()
 	m.totals.Tests++
 	m.restAt = began.Add(time.Duration(len(t.Echoes)) * echoCost)
+	if o.RTT > m.cfg.slow() { // every other node tests this member too
+		m.restAt = o.At.Add(rand.N(60 * m.cfg.ProbeInterval))
+	}
 	return o, after == pauses && ctx.Err() == nil
 }
 
