@@ -17,10 +17,7 @@ import (
 // Requests matter most when the network is broken, so they have three paths: UDP, TCP, and UDP through a relay. A
 // response takes the path of its request.
 
-const (
-	maxStreams  = 128
-	knownRelays = 3
-)
+const knownRelays = 3
 
 func (m *Monitor) send(to string, msg message) { m.host.Unicast(to, wire.AboutLinks, pack.Encode(msg)) }
 
@@ -31,12 +28,7 @@ func (m *Monitor) relay(via, to string, msg message) {
 
 func (m *Monitor) sendTCP(to string, msg message) {
 	msg.TCP = true
-	if m.streams.Add(1) > maxStreams || !m.host.Go(func(context.Context) {
-		defer m.streams.Add(-1)
-		m.host.UnicastTCP(to, wire.AboutLinks, pack.Encode(msg))
-	}) {
-		m.streams.Add(-1)
-	}
+	m.queries.Send(to, pack.Encode(msg), true)
 }
 
 // chooseRelays adds the relays that worked recently to a random sample: a single member may connect two sides.
@@ -83,17 +75,17 @@ func (m *Monitor) receive(from string, body []byte) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	take := m.waiting[msg.ID]
-	if take == nil {
-		return
-	}
 	if msg.Origin != "" {
 		from, msg.Origin = msg.Origin, from
-		if !slices.Contains(m.relays, msg.Origin) {
-			m.relays = append(m.relays[max(0, len(m.relays)-knownRelays+1):], msg.Origin)
-		}
 	}
-	take(from, msg)
+	if take := m.waiting[msg.ID]; take != nil {
+		take(from, msg)
+	} else if !m.queries.Deliver(msg.ID, from, response{msg, time.Now()}, len(body)) {
+		return
+	}
+	if msg.Origin != "" && !slices.Contains(m.relays, msg.Origin) {
+		m.relays = append(m.relays[max(0, len(m.relays)-knownRelays+1):], msg.Origin)
+	}
 }
 
 func (m *Monitor) respond(context.Context) (pause time.Duration, idle bool) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/msgqueue"
+	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/links/link"
@@ -48,7 +49,7 @@ type Monitor struct {
 
 	inbox     msgqueue.Box[message]
 	responder *wait.Worker
-	streams   atomic.Int32 // messages that are being sent by TCP
+	queries   query.Client[response]
 	surveyors map[uint8]*surveyor
 
 	stateChanged atomic.Bool
@@ -85,6 +86,7 @@ func Component(h component.Host, cfg Config) component.Component {
 	for _, kind := range []uint8{typeLinks, typeProbe, typeMeasurements} {
 		m.surveyors[kind] = &surveyor{turn: make(chan struct{}, 1)}
 	}
+	m.queries.Host, m.queries.Topic = h, wire.AboutLinks
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{
 		Name: Name, API: m, Topic: wire.AboutLinks, OnMessage: m.receive, OnProbe: m.noteProbe, Run: m.run,

@@ -6,18 +6,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/membership"
 )
 
 const (
-	retryAfter    = 300 * time.Millisecond
 	reportTimeout = 3 * time.Second // for a member's first response
 	probeTimeout  = 9500 * time.Millisecond
-	// Requests are sent in bursts, so that the reports do not overflow the socket's buffer.
-	burst      = 32
-	perRequest = 500 * time.Microsecond
 	// maxRelayed bounds the requests that one round sends through relays.
 	maxRelayed = 512
 )
@@ -68,91 +64,67 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 // collect sends a request to every member that has not left. Failed members are asked too, because they may be running
 // behind a broken link.
 func (m *Monitor) collect(ctx context.Context, kind uint8) ([]membership.Member, map[string]response) {
-	var members []membership.Member
-	received := make(map[string]response) // guarded by m.mu; has a key for each member that is asked
+	var members, reached []membership.Member
 	for member := range m.host.View().All() {
 		if member.State != membership.Left || member.Local {
-			members, received[member.Name] = append(members, member), response{}
+			members = append(members, member)
 		}
 	}
-	arrived := make(chan struct{}, 1)
-	id, done := m.await(func(from string, msg message) {
-		before, asked := received[from]
-		if asked && (!before.Response || before.Busy || before.Short && !msg.Short && !msg.Busy) {
-			received[from] = response{msg, time.Now()}
-			select {
-			case arrived <- struct{}{}:
-			default:
-			}
-		}
-	})
-	defer done()
-	started, next := time.Now(), time.Now()
-	timeout := reportTimeout + time.Duration(len(members))*perRequest
-	for round := 0; ; {
-		request := message{Type: kind, ID: id, Age: time.Since(started).Milliseconds(), Short: round >= 2}
-		own := m.responses(m.host.Name(), request)[0]
-		m.mu.Lock()
-		responses := maps.Clone(received)
-		m.mu.Unlock()
-		own.Response = true
-		responses[m.host.Name()] = response{own, time.Now()}
-		var pending, reached []membership.Member
-		for _, member := range members {
-			r := responses[member.Name]
-			if r.Busy && time.Since(started) < probeTimeout || !r.Response && time.Since(started) < timeout {
-				pending = append(pending, member)
-			}
-			if r.Response && r.Origin == "" && !r.TCP && !member.Local {
-				reached = append(reached, member)
-			}
-		}
-		if len(pending) == 0 || ctx.Err() != nil {
-			maps.DeleteFunc(responses, func(_ string, r response) bool { return !r.Response || r.Busy })
-			return members, responses
-		}
-		if !time.Now().Before(next) {
-			m.request(ctx, request, round, pending, reached, responses)
-			round, next = round+1, time.Now().Add(retryAfter)
-		}
-		if !wait.Unless(ctx, arrived, min(time.Until(next), max(time.Until(started.Add(probeTimeout)), echoSpacing))) {
-			wait.For(ctx, 2*time.Millisecond+time.Duration(len(members))*50*time.Microsecond) // more will follow
-		}
+	var (
+		responses map[string]response
+		pending   []string
+		relayed   = map[int]int{} // by round
+	)
+	started, timeout := time.Now(), reportTimeout+time.Duration(len(members))*500*time.Microsecond
+	request := func(round query.Round) message {
+		return message{Type: kind, ID: round.ID, Age: time.Since(started).Milliseconds(), Short: round.Number >= 2}
 	}
-}
-
-// request sends one round. It repeats the path that has worked for a member, and tries all paths to the others.
-func (m *Monitor) request(
-	ctx context.Context, request message, round int, pending, reached []membership.Member, responses map[string]response,
-) {
-	relayed := 0
-	for i, member := range pending {
-		if i%burst == burst-1 && !wait.For(ctx, burst*perRequest) {
-			return
-		}
-		switch r := responses[member.Name]; {
-		case member.Local:
-		case r.Origin != "":
-			m.relay(r.Origin, member.Name, request)
-			m.send(member.Name, request)
-		case r.TCP:
-			m.sendTCP(member.Name, request)
-		default:
-			m.send(member.Name, request)
-			if r.Response || round == 0 {
-				continue
-			}
-			if round%4 == 1 {
-				m.sendTCP(member.Name, request)
-			}
-			if relayed < maxRelayed {
-				for _, relay := range m.chooseRelays(reached, min(maxFanOut, 1+maxRelayed/len(pending))) {
-					m.relay(relay, member.Name, request)
-					relayed++
+	m.queries.Run(ctx, query.Query[response]{
+		Timeout: max(probeTimeout, timeout),
+		Replaces: func(earlier, later response) bool {
+			return earlier.Busy || earlier.Short && !later.Short && !later.Busy
+		},
+		Pending: func(received map[string]response) ([]string, bool) {
+			own := m.responses(m.host.Name(), request(query.Round{}))[0]
+			own.Response = true
+			responses, pending, reached = received, nil, nil
+			responses[m.host.Name()] = response{own, time.Now()}
+			for _, member := range members {
+				r := responses[member.Name]
+				if r.Busy && time.Since(started) < probeTimeout || !r.Response && time.Since(started) < timeout {
+					pending = append(pending, member.Name)
+				}
+				if r.Response && r.Origin == "" && !r.TCP && !member.Local {
+					reached = append(reached, member)
 				}
 			}
-		}
-	}
+			return pending, len(pending) == 0
+		},
+		// It repeats the path that has worked for a member, and tries all paths to the others.
+		Send: func(round query.Round, member string) {
+			switch r := responses[member]; {
+			case member == m.host.Name():
+			case r.Origin != "":
+				m.relay(r.Origin, member, request(round))
+				m.send(member, request(round))
+			case r.TCP:
+				m.sendTCP(member, request(round))
+			default:
+				m.send(member, request(round))
+				if !r.Response && round.TryTCP() {
+					m.sendTCP(member, request(round))
+				}
+				if !r.Response && round.Number > 0 && relayed[round.Number] < maxRelayed {
+					for _, relay := range m.chooseRelays(reached, min(maxFanOut, 1+maxRelayed/len(pending))) {
+						m.relay(relay, member, request(round))
+						relayed[round.Number]++
+					}
+				}
+			}
+		},
+	})
+	maps.DeleteFunc(responses, func(_ string, r response) bool { return !r.Response || r.Busy })
+	return members, responses
 }
 
 // Diagnose collects the state of all links. With probe, every member tests its links first.

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/wire"
@@ -54,19 +55,20 @@ type Manager struct {
 	host      component.Host
 	cfg       Config
 	responder *wait.Worker
+	queries   query.Client[message]
 	rotating  sync.Mutex
 	listing   chan struct{} // held during List
 
 	changing sync.Mutex // makes the check of a rule and the change of the keyring one step
 
 	mu       sync.Mutex
-	requests []envelope           // waiting for the responder
-	rounds   map[uint64]*exchange // by message ID
+	requests []envelope // waiting for the responder
 }
 
 // Component adds key rotation to a node.
 func Component(h component.Host, cfg Config) component.Component {
-	m := &Manager{host: h, cfg: cfg, listing: make(chan struct{}, 1), rounds: map[uint64]*exchange{}}
+	m := &Manager{host: h, cfg: cfg, listing: make(chan struct{}, 1)}
+	m.queries.Host, m.queries.Topic = h, wire.AboutKeys
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{Name: Name, API: m, Topic: wire.AboutKeys, OnMessage: m.receive}
 }
@@ -75,6 +77,7 @@ func Component(h component.Host, cfg Config) component.Component {
 type message struct {
 	ID    uint64 `codec:"i"`
 	Reply bool   `codec:"r,omitempty"`
+	TCP   bool   `codec:"c,omitempty"` // reply by TCP
 
 	Step   Step     `codec:"s,omitempty"`
 	Target string   `codec:"t,omitempty"`
@@ -105,17 +108,20 @@ func (m *Manager) receive(from string, body []byte) {
 	if m.cfg.Keyring == nil || len(body) > maxMessage || pack.Decode(body, &msg) != nil {
 		return
 	}
+	if msg.Reply {
+		if len(msg.Ring) > 0 && len(msg.Ring) <= maxRing && len(msg.Down) <= maxDown &&
+			!slices.ContainsFunc(msg.Ring, func(id string) bool { return len(id) != 16 }) {
+			m.queries.Deliver(msg.ID, from, msg, len(body))
+		}
+		return
+	}
 	m.mu.Lock()
-	if round := m.rounds[msg.ID]; msg.Reply && round != nil {
-		round.add(from, msg)
-	} else if !msg.Reply && len(m.requests) < maxRequests &&
-		!slices.ContainsFunc(m.requests, func(e envelope) bool { return e.ID == msg.ID }) {
+	if len(m.requests) < maxRequests &&
+		!slices.ContainsFunc(m.requests, func(e envelope) bool { return e.ID == msg.ID && e.TCP == msg.TCP }) {
 		m.requests = append(m.requests, envelope{from, msg})
 	}
 	m.mu.Unlock()
-	if !msg.Reply {
-		m.responder.WakeUp()
-	}
+	m.responder.WakeUp()
 }
 
 func (m *Manager) respond(ctx context.Context) (pause time.Duration, idle bool) {
@@ -125,7 +131,7 @@ func (m *Manager) respond(ctx context.Context) (pause time.Duration, idle bool) 
 	m.mu.Unlock()
 	for _, r := range requests {
 		if ctx.Err() == nil {
-			m.host.Unicast(r.from, wire.AboutKeys, pack.Encode(m.handle(r.from, r.message)))
+			m.queries.Send(r.from, pack.Encode(m.handle(r.from, r.message)), r.TCP)
 		}
 	}
 	return 0, true

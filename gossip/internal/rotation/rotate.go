@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	mathrand "math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/base/wait"
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -107,7 +106,6 @@ const (
 	maxSteps      = 10 // four are needed, and more if members join meanwhile
 	changeTimeout = 5 * time.Second
 	listTimeout   = 2 * time.Second
-	resendEvery   = 250 * time.Millisecond
 )
 
 func byName(a, b Member) int { return strings.Compare(a.Name, b.Name) }
@@ -197,71 +195,33 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 	return known, slices.SortedFunc(maps.Values(absent), byName), nil
 }
 
-// exchange collects the replies to one request. It is guarded by Manager.mu.
-type exchange struct {
-	waiting map[string]bool
-	replies map[string]message
-	arrived chan struct{} // has room for one
-}
-
-func (e *exchange) add(from string, reply message) {
-	valid := len(reply.Ring) > 0 && len(reply.Ring) <= maxRing && len(reply.Down) <= maxDown &&
-		!slices.ContainsFunc(reply.Ring, func(id string) bool { return len(id) != 16 })
-	if !valid || !e.waiting[from] {
-		return
-	}
-	delete(e.waiting, from)
-	e.replies[from] = reply
-	select {
-	case e.arrived <- struct{}{}:
-	default:
-	}
-}
-
 // ask repeats a request until the live ones among the members have replied, or the timeout has passed.
 func (m *Manager) ask(ctx context.Context, request message, members []string, timeout time.Duration) (map[string]message, error) {
-	request.ID = mathrand.Uint64()
-	round := &exchange{waiting: map[string]bool{}, replies: map[string]message{}, arrived: make(chan struct{}, 1)}
-	for _, name := range members {
-		round.waiting[name] = true
-	}
-	if self := m.host.Name(); round.waiting[self] {
-		reply := m.handle(self, request)
-		if round.add(self, reply); reply.Error != "" {
-			return round.replies, nil // nobody else gets a key that this node could not save
+	own, self := map[string]message{}, m.host.Name()
+	if slices.Contains(members, self) {
+		if own[self] = m.handle(self, request); own[self].Error != "" {
+			return own, nil // nobody else gets a key that this node could not save
 		}
 	}
-	m.mu.Lock()
-	m.rounds[request.ID] = round
-	m.mu.Unlock()
-	waiting := func() []string {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		return slices.Collect(maps.Keys(round.waiting))
-	}
-	body := pack.Encode(request)
-	deadline := time.Now().Add(max(timeout, 2*m.cfg.ProbeInterval) + time.Duration(len(members))*time.Millisecond)
-	for resend := time.Now(); ctx.Err() == nil && time.Now().Before(deadline); {
-		if !time.Now().Before(resend) {
-			for i, name := range waiting() {
-				if i%16 == 15 { // so that the replies fit into the socket's buffer
-					wait.For(ctx, 16*time.Millisecond)
+	replies := m.queries.Run(ctx, query.Query[message]{
+		Timeout: max(timeout, 2*m.cfg.ProbeInterval),
+		Pending: func(replies map[string]message) (waiting []string, done bool) {
+			view, done := m.host.View(), true
+			for _, name := range members {
+				if member, _ := view.Member(name); name != self && !replies[name].Reply {
+					waiting, done = append(waiting, name), done && !isLive(member)
 				}
-				m.host.Unicast(name, wire.AboutKeys, body)
 			}
-			resend = time.Now().Add(resendEvery)
-		}
-		view := m.host.View()
-		if !slices.ContainsFunc(waiting(), func(name string) bool { member, _ := view.Member(name); return isLive(member) }) {
-			break
-		}
-		wait.Unless(ctx, round.arrived, time.Until(resend))
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.rounds, request.ID)
+			return waiting, done
+		},
+		Send: func(round query.Round, member string) {
+			request.ID, request.TCP = round.ID, round.TryTCP()
+			m.queries.Send(member, pack.Encode(request), request.TCP)
+		},
+	})
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("interrupted while waiting for members: %w", context.Cause(ctx))
 	}
-	return round.replies, nil
+	maps.Copy(replies, own)
+	return replies, nil
 }

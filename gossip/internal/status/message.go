@@ -20,6 +20,7 @@ const (
 type message struct {
 	ID     uint64 `codec:"i"`
 	Report bool   `codec:"r,omitempty"`
+	TCP    bool   `codec:"t,omitempty"` // the request asks for a response by TCP, or the report is one
 	// Derived is a checksum of the sender's derived problems. A report lists them only if the request had another one.
 	Derived uint64 `codec:"d,omitempty"`
 

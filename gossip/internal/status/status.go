@@ -5,7 +5,7 @@
 //
 // Invariants:
 //   - A survey has no finding but advice only if every live heartbeat member reported none after the survey began.
-//   - One survey runs at a time, and it sends about one request per millisecond at most.
+//   - One survey runs at a time, and it sends two requests per millisecond at most.
 //   - Requests and reports from the network use bounded memory.
 package status
 
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/wire"
@@ -37,6 +38,7 @@ type Reporter struct {
 	facts     func() Facts
 	timeout   time.Duration // for a member's report
 	responder *wait.Worker
+	queries   query.Client[*message]
 
 	turn chan struct{} // held during a survey
 	last *Survey       // guarded by turn
@@ -44,13 +46,13 @@ type Reporter struct {
 	mu       sync.Mutex
 	sources  []func() []component.Problem
 	requests map[string]message // waiting for the responder, by member
-	inbox    *inbox             // of the running survey
 }
 
 // Component adds status reports to a node.
 func Component(h component.Host, probeInterval time.Duration, facts func() Facts) component.Component {
 	r := &Reporter{host: h, facts: facts, turn: make(chan struct{}, 1)}
 	r.timeout = min(max(2*probeInterval, 2*time.Second), 4*time.Second)
+	r.queries.Host, r.queries.Topic = h, wire.AboutStatus
 	r.responder = wait.NewWorker(h.Go, r.respond, nil)
 	return component.Component{Name: Name, API: r, Topic: wire.AboutStatus, OnMessage: r.receive}
 }
@@ -91,20 +93,19 @@ func (r *Reporter) receive(from string, body []byte) {
 	if len(body) > maxReportBytes || pack.Decode(body, &m) != nil {
 		return
 	}
+	if m.Report {
+		r.queries.Deliver(m.ID, from, &m, len(body))
+		return
+	}
 	r.mu.Lock()
-	switch {
-	case m.Report && r.inbox != nil:
-		r.inbox.add(from, m, len(body))
-	case !m.Report && len(r.requests) < maxRequests:
-		if r.requests == nil {
-			r.requests = make(map[string]message)
-		}
-		r.requests[from] = message{ID: m.ID, Derived: m.Derived}
+	if r.requests == nil {
+		r.requests = make(map[string]message)
+	}
+	if earlier := r.requests[from]; len(r.requests) < maxRequests {
+		r.requests[from] = message{ID: m.ID, Derived: m.Derived, TCP: m.TCP || earlier.ID == m.ID && earlier.TCP}
 	}
 	r.mu.Unlock()
-	if !m.Report {
-		r.responder.WakeUp()
-	}
+	r.responder.WakeUp()
 }
 
 func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool) {
@@ -125,11 +126,11 @@ func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool)
 	}
 	short, long := toReported(own), toReported(all)
 	for member, request := range requests {
-		report.ID, report.Problems = request.ID, short
+		report.ID, report.TCP, report.Problems = request.ID, request.TCP, short
 		if request.Derived != report.Derived {
 			report.Problems = long
 		}
-		r.host.Unicast(member, wire.AboutStatus, pack.Encode(report))
+		r.queries.Send(member, pack.Encode(report), request.TCP)
 	}
 	wait.For(ctx, 20*time.Millisecond) // bounds the work that a flood of requests causes
 	return 0, true

@@ -60,6 +60,8 @@ func (n *node) Unicast(to string, _ uint8, body []byte) {
 	}
 }
 
+func (n *node) UnicastTCP(to string, topic uint8, body []byte) { n.Unicast(to, topic, body) }
+
 // newCluster makes nodes n1 to nSIZE. Only n1 has a view, so only it can run a survey.
 func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{t: t, nodes: make(map[string]*node)}

@@ -4,25 +4,17 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
-	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/component"
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
 const (
-	// retryAfter is the time before a request is repeated: it was lost, or gossip was still under way.
-	retryAfter = 300 * time.Millisecond
-	// Requests are sent in bursts, so that the reports do not overflow the socket's buffer.
-	burst      = 32
-	perRequest = time.Millisecond
-
 	maxSurveyBytes = 8 << 20
 	maxFindings    = 500
 )
@@ -34,25 +26,6 @@ type Survey struct {
 	Reporting, Sessions, Pending int
 
 	began time.Time
-}
-
-// inbox collects the reports of one survey. Reporter.mu guards it.
-type inbox struct {
-	id      uint64
-	reports map[string]*message // has a key for each member that was asked
-	bytes   int
-	arrived chan struct{}
-}
-
-func (in *inbox) add(from string, m message, size int) {
-	if _, asked := in.reports[from]; !asked || m.ID != in.id || in.bytes+size > maxSurveyBytes {
-		return
-	}
-	in.reports[from], in.bytes = &m, in.bytes+size
-	select {
-	case in.arrived <- struct{}{}:
-	default:
-	}
 }
 
 // Survey asks all live members for their problems. Callers that wait at the same time share the next survey.
@@ -88,13 +61,10 @@ type progress struct {
 	unsynchronized    bool
 }
 
-func (r *Reporter) assess(in *inbox) progress {
+func (r *Reporter) assess(received map[string]*message) progress {
 	var p progress
 	p.own, p.facts = r.local()
 	p.derived, p.reports = checksumDerived(p.own), make(map[string]*message)
-	r.mu.Lock()
-	received := maps.Clone(in.reports)
-	r.mu.Unlock()
 	incomplete := r.host.Incomplete()
 	for m := range r.host.View().All() {
 		live := m.State == membership.Alive || m.State == membership.Suspect
@@ -120,52 +90,20 @@ func (r *Reporter) assess(in *inbox) progress {
 }
 
 // collect requests reports until all members have sent one that agrees with this node's view, or the time is up.
-func (r *Reporter) collect(ctx context.Context) progress {
-	in := &inbox{id: rand.Uint64(), reports: make(map[string]*message), arrived: make(chan struct{}, 1)}
-	r.setInbox(in)
-	defer r.setInbox(nil)
-	p := r.assess(in)
-	deadline := time.Now().Add(r.timeout + time.Duration(len(p.unsettled))*perRequest)
-	for retry := time.Now(); (len(p.unsettled) > 0 || p.unsynchronized) && ctx.Err() == nil; p = r.assess(in) {
-		if time.Now().After(deadline) {
-			break
-		}
-		if !time.Now().Before(retry) {
-			r.request(ctx, in, p, deadline)
-			retry = time.Now().Add(retryAfter)
-		}
-		select {
-		case <-in.arrived:
-			wait.For(ctx, 2*time.Millisecond+time.Duration(len(p.reports))*50*time.Microsecond) // more will follow
-		case <-time.After(time.Until(retry)):
-		case <-ctx.Done():
-		}
-	}
+func (r *Reporter) collect(ctx context.Context) (p progress) {
+	r.queries.Run(ctx, query.Query[*message]{
+		Timeout: r.timeout, MaxBytes: maxSurveyBytes,
+		Pending: func(reports map[string]*message) ([]string, bool) {
+			p = r.assess(reports)
+			return p.unsettled, len(p.unsettled) == 0 && !p.unsynchronized
+		},
+		Send: func(round query.Round, member string) {
+			report := p.reports[member]
+			tcp := report == nil && round.TryTCP() || report != nil && report.TCP
+			r.queries.Send(member, pack.Encode(message{ID: round.ID, Derived: p.derived, TCP: tcp}), tcp)
+		},
+	})
 	return p
-}
-
-func (r *Reporter) setInbox(in *inbox) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.inbox = in
-}
-
-func (r *Reporter) request(ctx context.Context, in *inbox, p progress, deadline time.Time) {
-	request := pack.Encode(message{ID: in.id, Derived: p.derived})
-	for members := range slices.Chunk(p.unsettled, burst) {
-		if ctx.Err() != nil || time.Now().After(deadline) {
-			return
-		}
-		for _, member := range members {
-			r.mu.Lock()
-			if _, asked := in.reports[member]; !asked {
-				in.reports[member] = nil
-			}
-			r.mu.Unlock()
-			r.host.Unicast(member, wire.AboutStatus, request)
-		}
-		wait.For(ctx, time.Duration(len(members))*perRequest)
-	}
 }
 
 // merge turns the reports into one list.

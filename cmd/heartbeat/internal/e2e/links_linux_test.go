@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/report/browsertest"
 	"heartbeat/simulator/testtier"
@@ -141,4 +143,44 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 	far.reconnect()
 	eventually(t, n1.linksSay(0, `^no problems`))
 	eventually(t, n1.shows("link to n5: ok", "events", "--since", "1h", "--kind", "link"))
+}
+
+func TestClusterWideQueriesReachAMemberWithoutUDP(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	near, far := twoIslands(t)
+	key, err := gossip.GenerateKey(256)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var agents []*agent
+	var env []string
+	for i, where := range []island{near, near, far} {
+		keyring := filepath.Join(t.TempDir(), "keyring.json")
+		if _, err := gossip.CreateKeyring(keyring, key); err != nil {
+			t.Fatal(err)
+		}
+		a := where.newAgent(fmt.Sprint("n", i+1), append(env, "ENCRYPTION_KEYRING="+keyring)...)
+		agents, env = append(agents, a), []string{"CLUSTER_SEEDS=" + a.start().Advertise}
+	}
+	for _, a := range agents {
+		eventually(t, a.sees(3, 0, 0))
+	}
+	far.do("nft", `add table ip storm; add chain ip storm in { type filter hook input priority 0; }; `+
+		`add rule ip storm in iifname "sea" meta l4proto udp drop`)
+	n1 := agents[0]
+	eventually(t, n1.linksSay(1, `UDP blocked, TCP works`))
+	eventually(t, func() error {
+		status, err := n1.client.Status(t.Context())
+		if err == nil && status.Reporting != 3 {
+			err = fmt.Errorf("status: %+v", status)
+		}
+		return err
+	})
+	wantIn(t, n1.succeed("keys", "list", "--cluster"), "n3")
+	before := agents[2].succeed("keys", "list")
+	n1.succeed("keys", "rotate")
+	if after := agents[2].succeed("keys", "list"); after == before || after != n1.succeed("keys", "list") {
+		t.Errorf("n3's keys before the rotation:\n%safter:\n%s", before, after)
+	}
 }

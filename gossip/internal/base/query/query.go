@@ -1,0 +1,148 @@
+// Package query sends a request to many members and collects their responses.
+//
+// Requests are paced, repeated until they are answered, and sent by TCP as well to members that UDP does not reach. The
+// caller owns the message format, so each capability stays compatible with its older releases.
+package query
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+)
+
+const (
+	// Requests are sent in bursts, so that the responses do not overflow the socket's buffer.
+	burst      = 32
+	perRequest = 500 * time.Microsecond
+	retryAfter = 300 * time.Millisecond
+	maxStreams = 128
+)
+
+// Host is the part of component.Host that a Client needs.
+type Host interface {
+	Go(f func(context.Context)) bool
+	Unicast(member string, topic uint8, body []byte)
+	UnicastTCP(member string, topic uint8, body []byte)
+}
+
+// Client runs the queries of one capability, whose responses have the type M. It is safe for concurrent use.
+type Client[M any] struct {
+	Host  Host
+	Topic uint8
+
+	streams atomic.Int32
+	mu      sync.Mutex
+	running map[uint64]*collector[M] // guarded by mu
+}
+
+// Query describes one request to many members.
+type Query[M any] struct {
+	// Timeout is extended by the time that the first round of requests takes.
+	Timeout time.Duration
+	// Pending returns the members to ask again, given the responses so far, and whether the query is finished. The
+	// first round is sent in any case.
+	Pending func(responses map[string]M) (members []string, done bool)
+	// Send sends the request to one member, usually with Client.Send.
+	Send func(round Round, member string)
+	// Replaces reports whether a member's later response replaces its earlier one. If it is nil, every one does.
+	Replaces func(earlier, later M) bool
+	// MaxBytes bounds the size of all responses; 0 means no bound.
+	MaxBytes int
+}
+
+// Round identifies one attempt of a query. Responses must carry ID.
+type Round struct {
+	ID     uint64
+	Number int // from 0
+}
+
+// TryTCP reports whether a member that has not responded by UDP should be asked by TCP in this round.
+func (r Round) TryTCP() bool { return r.Number%3 == 1 }
+
+type collector[M any] struct {
+	Query[M]
+	asked     map[string]bool
+	responses map[string]M
+	bytes     int
+	arrived   chan struct{}
+}
+
+// Send sends a request or a response. It does not block, and drops a TCP message while too many are in progress.
+func (c *Client[M]) Send(to string, body []byte, tcp bool) {
+	if !tcp {
+		c.Host.Unicast(to, c.Topic, body)
+	} else if c.streams.Add(1) > maxStreams || !c.Host.Go(func(context.Context) {
+		defer c.streams.Add(-1)
+		c.Host.UnicastTCP(to, c.Topic, body)
+	}) {
+		c.streams.Add(-1)
+	}
+}
+
+// Deliver passes on a response of that size, and reports whether its query is running and has asked the member.
+func (c *Client[M]) Deliver(id uint64, from string, response M, size int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := c.running[id]
+	if q == nil || !q.asked[from] {
+		return false
+	}
+	earlier, again := q.responses[from]
+	if again && q.Replaces != nil && !q.Replaces(earlier, response) || q.MaxBytes > 0 && q.bytes+size > q.MaxBytes {
+		return true
+	}
+	q.responses[from], q.bytes = response, q.bytes+size
+	select {
+	case q.arrived <- struct{}{}:
+	default:
+	}
+	return true
+}
+
+// Run repeats the request until the query is finished, its time is up or ctx ends. It returns the responses that
+// Pending saw last.
+func (c *Client[M]) Run(ctx context.Context, query Query[M]) (responses map[string]M) {
+	round := Round{ID: rand.Uint64()}
+	q := &collector[M]{Query: query, asked: map[string]bool{}, responses: map[string]M{}, arrived: make(chan struct{}, 1)}
+	c.locked(func() {
+		if c.running == nil {
+			c.running = map[uint64]*collector[M]{}
+		}
+		c.running[round.ID] = q
+	})
+	defer c.locked(func() { delete(c.running, round.ID) })
+	var deadline, retry time.Time
+	for {
+		c.locked(func() { responses = maps.Clone(q.responses) })
+		members, done := q.Pending(responses)
+		if round.Number == 0 {
+			deadline = time.Now().Add(q.Timeout + time.Duration(len(members))*2*perRequest)
+		} else if done || ctx.Err() != nil || !time.Now().Before(deadline) {
+			return responses
+		}
+		if !time.Now().Before(retry) {
+			for i, member := range members {
+				if i%burst == burst-1 && (!wait.For(ctx, burst*perRequest) || time.Now().After(deadline)) {
+					break
+				}
+				c.locked(func() { q.asked[member] = true })
+				q.Send(round, member)
+			}
+			round.Number, retry = round.Number+1, time.Now().Add(retryAfter)
+		}
+		if !done && !wait.Unless(ctx, q.arrived, min(time.Until(retry), time.Until(deadline))) {
+			wait.For(ctx, 2*time.Millisecond+time.Duration(len(members)+len(responses))*50*time.Microsecond) // more will follow
+		}
+	}
+}
+
+func (c *Client[M]) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
