@@ -77,9 +77,9 @@ func (n *Node) Lead(ctx context.Context, name string) (*Lead, error) {
 }
 
 func (n *Node) campaign(ctx context.Context, name string, terms lead.Terms, grace time.Duration, movable bool) (_ *Lead, err error) {
-	l := &Lead{node: n, name: name, began: n.Leading().Clock().Now()}
+	l := &Lead{node: n, name: name, began: n.election().Clock().Now()}
 	l.ctx, l.lose = context.WithCancelCause(context.WithoutCancel(ctx))
-	if l.want, err = n.Leading().Want(ctx, name, election.Options{Caller: l.ctx, Terms: terms}); err != nil {
+	if l.want, err = n.election().Want(ctx, name, election.Options{Caller: l.ctx, Terms: terms}); err != nil {
 		l.lose(err)
 		return nil, fmt.Errorf("lead %q: %w", name, err)
 	}
@@ -131,7 +131,7 @@ func (l *Lead) count(grace time.Duration) {
 }
 
 func (l *Lead) remaining() time.Duration {
-	return time.Duration(l.until.Load()) - l.node.Leading().Clock().Now()
+	return time.Duration(l.until.Load()) - l.node.election().Clock().Now()
 }
 
 // Context is canceled when the work must stop. context.Cause says why.
@@ -149,5 +149,5 @@ func (l *Lead) Previous() (node string, released bool) { return l.previous, l.re
 func (l *Lead) Release(ctx context.Context) error {
 	l.lose(context.Canceled)
 	to, _ := l.successor.Load().(string)
-	return l.node.Leading().Release(ctx, l.name, l.number, to)
+	return l.node.election().Release(ctx, l.name, l.number, to)
 }

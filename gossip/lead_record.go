@@ -43,8 +43,8 @@ type Run struct {
 // StartRun records in Raft that this leader starts a run, unless it was started before. After an error do not do the
 // work. The call can be repeated.
 func (l *Lead) StartRun(ctx context.Context, opts RunOptions) (Run, error) {
-	result, err := l.node.Leading().Write(ctx, l.name, l.term, lead.Write{
-		Op: lead.StartRun, Age: l.node.Leading().Clock().Now() - l.began,
+	result, err := l.node.election().Write(ctx, l.name, l.term, lead.Write{
+		Op: lead.StartRun, Age: l.node.election().Clock().Now() - l.began,
 		Run: lead.Run{ID: opts.ID, Keep: opts.Keep, Attempt: opts.Attempt, Overdue: opts.Overdue},
 	})
 	if err != nil {
@@ -61,7 +61,7 @@ func (l *Lead) FinishRun(ctx context.Context, run Run, exitCode int) error {
 	if exitCode != 0 {
 		end.State = lead.Failed
 	}
-	_, err := l.node.Leading().Write(ctx, l.name, l.term, lead.Write{Op: lead.FinishRun, Run: end})
+	_, err := l.node.election().Write(ctx, l.name, l.term, lead.Write{Op: lead.FinishRun, Run: end})
 	return err
 }
 
@@ -69,19 +69,19 @@ func (l *Lead) FinishRun(ctx context.Context, run Run, exitCode int) error {
 // Remove a replica before you stop waiting for it, and add it only when it has caught up. After an error, either the
 // old or the new set is in force until a later call succeeds.
 func (l *Lead) SetEligible(ctx context.Context, nodes ...string) error {
-	_, err := l.node.Leading().Write(ctx, l.name, l.term, lead.Write{Op: lead.SetEligible, Eligible: slices.Clone(nodes)})
+	_, err := l.node.election().Write(ctx, l.name, l.term, lead.Write{Op: lead.SetEligible, Eligible: slices.Clone(nodes)})
 	return err
 }
 
 // OverrideEligible replaces the eligible set of a lead that has no leader, or writes its first one. Naming a node that
 // lacks acknowledged writes loses them.
 func (n *Node) OverrideEligible(ctx context.Context, name string, nodes ...string) error {
-	_, err := n.Leading().Write(ctx, name, 0, lead.Write{Op: lead.SetEligible, Eligible: slices.Clone(nodes)})
+	_, err := n.election().Write(ctx, name, 0, lead.Write{Op: lead.SetEligible, Eligible: slices.Clone(nodes)})
 	return err
 }
 
 // ForgetLead deletes the runs and the eligible set of a lead that has no leader.
 func (n *Node) ForgetLead(ctx context.Context, name string) error {
-	_, err := n.Leading().Write(ctx, name, 0, lead.Write{Op: lead.Forget})
+	_, err := n.election().Write(ctx, name, 0, lead.Write{Op: lead.Forget})
 	return err
 }

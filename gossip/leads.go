@@ -35,10 +35,9 @@ func (n *Node) LeadHolders() []LeadHolder {
 
 // OpenVoter lets this node be one of the voters that decide about leads. What it promises is kept in the file, whose folder must exist and which no other process may use; a
 // node that was a voter goes on as one. Call it after RecallBoard, if at all. After an error the node has no voice; the error says what to do.
-func (n *Node) OpenVoter(file string) error { return n.Leading().Open(election.File(file)) }
+func (n *Node) OpenVoter(file string) error { return n.election().Open(election.File(file)) }
 
-// Leading is for the API in package httpapi, which knows its type, and for simulations. Other programs use Lead.
-func (n *Node) Leading() *election.Manager { return n.Component(election.Name).(*election.Manager) }
+func (n *Node) election() *election.Manager { return n.Component(election.Name).(*election.Manager) }
 
 // BootstrapVoters creates the Raft group for leader election and waits until it is ready. Call it once per cluster, with
 // 1, 3 or 5 members that have called OpenVoter. A zero lease selects the default of 10 s.
@@ -58,5 +57,5 @@ func (n *Node) arrange(ctx context.Context, wish lead.Reconfiguration) error {
 	}
 	defer end()
 	wish.Names = slices.Clone(wish.Names)
-	return n.Leading().Arrange(ctx, wish)
+	return n.election().Arrange(ctx, wish)
 }

@@ -11,8 +11,7 @@ import (
 	"heartbeat/gossip/internal/sessions/session"
 )
 
-// Sessions is for the API in package httpapi, which knows its type: what this node has of clients' sessions.
-func (n *Node) Sessions() *sessions.Manager { return n.Component(sessions.Name).(*sessions.Manager) }
+func (n *Node) sessions() *sessions.Manager { return n.Component(sessions.Name).(*sessions.Manager) }
 
 func (c *Config) sessions() sessions.Config {
 	limits := session.Limits{Sessions: c.MaxSessions, Pending: c.MaxPendingReleases, Retention: c.ReleaseRetention}
@@ -21,10 +20,10 @@ func (c *Config) sessions() sessions.Config {
 
 // SaveSessions returns the sessions that clients have at this node, for RestoreSessions after an orderly restart; nil when there has never been one. It is worth saving when all
 // have ended, too: other members may not know yet. It leaves out pending releases: prefer OpenSessionStore.
-func (n *Node) SaveSessions() []byte { return n.Sessions().Save() }
+func (n *Node) SaveSessions() []byte { return n.sessions().Save() }
 
 // RestoreSessions takes what SaveSessions has returned in an earlier process of this node. Without it the node has its sessions back from the members that keep copies.
-func (n *Node) RestoreSessions(saved []byte) error { return n.Sessions().Restore(saved) }
+func (n *Node) RestoreSessions(saved []byte) error { return n.sessions().Restore(saved) }
 
 // Session is a client's presence at one node.
 type Session struct {
@@ -54,7 +53,7 @@ func (n *Node) OpenSession(s Session) (Session, error) {
 		return Session{}, err
 	}
 	defer n.detector.End()
-	own, err := n.Sessions().Open(session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle})
+	own, err := n.sessions().Open(session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle})
 	if err != nil {
 		return Session{}, fmt.Errorf("open session %.80q: %w", s.ID, err)
 	}
@@ -71,7 +70,7 @@ func (n *Node) OpenSessions(batch []Session) (opened []Session, err error) {
 	for i, s := range batch {
 		terms[i] = session.Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle}
 	}
-	err = n.Sessions().OpenAll(terms, func(own *session.Own) { opened = append(opened, toSession(n.cfg.Name, own.Session)) })
+	err = n.sessions().OpenAll(terms, func(own *session.Own) { opened = append(opened, toSession(n.cfg.Name, own.Session)) })
 	if err != nil {
 		return nil, fmt.Errorf("open %d sessions: %w", len(batch), err)
 	}
@@ -84,7 +83,7 @@ func (n *Node) CloseSessions(ids []string) (unknown []string, err error) {
 		return nil, err
 	}
 	defer n.detector.End()
-	return n.Sessions().CloseAll(ids), nil
+	return n.sessions().CloseAll(ids), nil
 }
 
 // KeepAliveSessions renews the sessions in ids and marks those in active as not idle. Call it every third of the TTL.
@@ -94,7 +93,7 @@ func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err er
 		return nil, err
 	}
 	defer n.detector.End()
-	return n.Sessions().Beat(ids, active), nil
+	return n.sessions().Beat(ids, active), nil
 }
 
 // CloseSession ends a session of this node without a release.
@@ -103,7 +102,7 @@ func (n *Node) CloseSession(id string) error {
 		return err
 	}
 	defer n.detector.End()
-	if !n.Sessions().Close(id) {
+	if !n.sessions().Close(id) {
 		return fmt.Errorf("close session %.80q: %w", id, ErrNoSuchSession)
 	}
 	return nil
@@ -116,7 +115,7 @@ func (n *Node) FindSession(ctx context.Context, id string) (Session, error) {
 		return Session{}, err
 	}
 	defer end()
-	found, ok := n.Sessions().Find(ctx, id)
+	found, ok := n.sessions().Find(ctx, id)
 	if !ok {
 		return Session{}, fmt.Errorf("find session %.80q: %w", id, cmp.Or(context.Cause(ctx), ErrNoSuchSession))
 	}
@@ -139,6 +138,6 @@ func (n *Node) NextSessionEvent(ctx context.Context, after uint64) (SessionEvent
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.detector.Context(), func() { cancel(ErrClosed) })()
-	ev, err := n.Sessions().Next(ctx, after+1)
+	ev, err := n.sessions().Next(ctx, after+1)
 	return SessionEvent{ev.ID, ev.At, string(ev.Kind), toSession(ev.Owner, ev.Session), ev.Yours, ev.Lost}, err
 }

@@ -24,19 +24,19 @@ func (n *Node) OpenSessionStore(file string) error {
 		return err
 	}
 	defer n.detector.End()
-	if err := n.Sessions().OpenStore(file, n.cfg.Cluster); err != nil {
+	if err := n.sessions().OpenStore(file, n.cfg.Cluster); err != nil {
 		return fmt.Errorf("open %s: %w", file, err)
 	}
 	return nil
 }
 
 // SyncSessions returns nil once all earlier changes of sessions and releases are in the store, if there is one.
-func (n *Node) SyncSessions(ctx context.Context) error { return n.Sessions().Sync(ctx) }
+func (n *Node) SyncSessions(ctx context.Context) error { return n.sessions().Sync(ctx) }
 
 func (n *Node) closeSessionStore() error {
 	ctx, cancel := context.WithTimeout(context.Background(), storeCloseTime)
 	defer cancel()
-	if err := n.Sessions().CloseStore(ctx); err != nil {
+	if err := n.sessions().CloseStore(ctx); err != nil {
 		return fmt.Errorf("saving sessions: %w", err)
 	}
 	return nil
@@ -62,7 +62,7 @@ func (n *Node) ClaimReleases(ctx context.Context, most int, lease time.Duration)
 	}
 	defer end()
 	var claimed []SessionRelease
-	for _, p := range n.Sessions().Claim(ctx, most, lease) {
+	for _, p := range n.sessions().Claim(ctx, most, lease) {
 		claimed = append(claimed, SessionRelease{toSession(p.Owner, p.Session), string(p.Kind()), p.Ended(), p.Attempts})
 	}
 	if len(claimed) == 0 {
@@ -79,9 +79,9 @@ func (n *Node) FinishRelease(r SessionRelease, failure error) error {
 	defer n.detector.End()
 	key := session.Key{ID: r.Session.ID, Epoch: r.Session.Epoch}
 	if failure == nil {
-		n.Sessions().Settle(sessions.Outcome{Done: []session.Key{key}})
+		n.sessions().Settle(sessions.Outcome{Done: []session.Key{key}})
 	} else {
-		n.Sessions().Settle(sessions.Outcome{Failed: []sessions.Failure{{Key: key, Error: failure.Error()}}})
+		n.sessions().Settle(sessions.Outcome{Failed: []sessions.Failure{{Key: key, Error: failure.Error()}}})
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/status"
 	"heartbeat/membership"
 )
@@ -44,7 +43,7 @@ func (n *Node) statusFacts() status.Facts {
 	if digest, ok := n.detector.Digests().Own(); ok {
 		facts.Digest = digest.Sum
 	}
-	stats := n.Component(sessions.Name).(*sessions.Manager).Stats()
+	stats := n.sessions().Stats()
 	facts.Sessions, facts.Pending = stats.Active+stats.Idle, stats.Pending
 	return facts
 }
