@@ -64,6 +64,22 @@ func (n *Node) dispatch(l *wire.Letter) {
 
 func (n *Node) memberChanged(change membership.Change) {
 	n.events.Append(Event{Change: change})
+	n.viewChanged()
+}
+
+func (n *Node) reachabilityChanged(r membership.Reachability) {
+	state := "reachable"
+	if r.Member.Unreachable {
+		state = "unreachable"
+	}
+	n.appendOptIn(EventDetail{
+		Kind: EventUnreachable, Node: r.Member.Name, Message: r.Member.Name + " is " + state + ": " + r.Reason,
+		Fields: map[string]string{"state": state},
+	})
+	n.viewChanged()
+}
+
+func (n *Node) viewChanged() {
 	for _, c := range n.components {
 		if c.OnView != nil {
 			c.OnView()

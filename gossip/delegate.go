@@ -16,10 +16,15 @@ type delegate struct{ n *Node }
 // NodeMeta returns the encoded tags, which Validate and UpdateTags keep within the limit.
 func (d delegate) NodeMeta(int) []byte { return d.n.tags.Load().meta }
 
+// watchProtocol is the highest delegate protocol version that a node advertises if it accepts watches (see
+// transport.Transport.Watch). The version in use stays 0, so older releases accept the node.
+const watchProtocol = 1
+
 // identify reads the metadata of any member. A plain memberlist node has neither tags nor a life.
-func identify(meta []byte) swim.Identity {
-	id := swim.Identity{Agent: wire.IsOurs(meta)}
-	if tags, life, err := wire.DecodeMeta(meta); err == nil {
+func identify(m *memberlist.Node) swim.Identity {
+	id := swim.Identity{Agent: wire.IsOurs(m.Meta)}
+	id.Watch = id.Agent && m.DMax >= watchProtocol
+	if tags, life, err := wire.DecodeMeta(m.Meta); err == nil {
 		id.Tags, id.Life = tags, life
 	}
 	return id

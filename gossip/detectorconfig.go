@@ -92,6 +92,9 @@ func (n *Node) memberlistConfig() *memberlist.Config {
 		mc.GossipVerifyIncoming = !c.AcceptPlain
 		mc.GossipVerifyOutgoing = !c.SendPlain
 	}
+	if _, ok := c.Transport.(interface{ SetWatchEnded(func()) }); ok {
+		mc.DelegateProtocolMax = watchProtocol
+	}
 	mc.Delegate, mc.Merge, mc.Ping = d, d, d
 	return mc
 }

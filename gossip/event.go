@@ -43,6 +43,8 @@ const (
 	EventLink = links.EventLink
 	// EventPause reports that a member's process was paused. Its fields are began and duration_ms.
 	EventPause = links.EventPause
+	// EventUnreachable reports a change of [membership.Member.Unreachable]. Its field state is unreachable or reachable.
+	EventUnreachable = "unreachable"
 	// EventAll selects every opt-in kind, including those of later releases.
 	EventAll = "all"
 )
@@ -63,6 +65,11 @@ type ServiceChange struct {
 	Served bool
 	// Gone: its node does not tell of it any more, or was forgotten.
 	Gone bool
+}
+
+// appendOptIn needs the core's lock, which orders the event among the numbered ones.
+func (n *Node) appendOptIn(e EventDetail) {
+	n.optIn.Append(Event{ID: n.events.Last(), Change: membership.Change{At: time.Now()}, Detail: &e})
 }
 
 // tellWatchers gives events that are not about members a place among those that are, and returns the number of the last.

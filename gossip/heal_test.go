@@ -55,7 +55,12 @@ func TestWhoComesBackWithoutASeedIsFound(t *testing.T) {
 			again.Port = int(nodes[1].Self().Addr.Port())
 			again.HealInterval = 0
 			nodes[1].Close()
-			eventually(t, func() error { return wantCounts(nodes[0], 1, 1, 0) })
+			eventually(t, func() error {
+				if nodes[0].detector.Holds("n2") {
+					return errors.New("memberlist still probes n2")
+				}
+				return wantCounts(nodes[0], 1, 1, 0)
+			})
 			n2 := start(t, again)
 			for _, n := range []*Node{nodes[0], n2} {
 				eventually(t, func() error { return wantCounts(n, 2, 0, 0) })

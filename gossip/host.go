@@ -41,9 +41,7 @@ func (h componentHost) PostSummary(summary []byte) {
 }
 
 func (h componentHost) Emit(e component.Event) {
-	h.Sequence(func(*membership.Core) {
-		h.n.optIn.Append(Event{ID: h.n.events.Last(), Change: membership.Change{At: time.Now()}, Detail: &e})
-	})
+	h.Sequence(func(*membership.Core) { h.n.appendOptIn(e) })
 }
 
 // Unicast uses a packet if the message fits into one, and otherwise a stream.

@@ -29,6 +29,7 @@ type Info struct {
 	// Config.AwarenessMax-1 worst (Lifeguard's local health multiplier).
 	HealthScore int
 	Members     map[membership.State]int
+	Unreachable int // suspect members with Member.Unreachable
 	Encrypted   bool
 	Left        bool // the node has left its cluster and only waits for Close
 	// PendingBroadcasts are messages of our own that wait to be gossiped.
@@ -69,6 +70,13 @@ func (n *Node) Info() Info {
 		PendingBroadcasts: n.detector.PendingOrders(),
 		ViewVersion:       view.Version(),
 	}
+	if counts[membership.Suspect] > 0 {
+		for m := range view.All() {
+			if m.Unreachable {
+				info.Unreachable++
+			}
+		}
+	}
 	if own, ok := n.detector.Digests().Own(); ok {
 		counts := n.detector.Digests().Counts()
 		info.Digest, info.LastAgreed, info.LastDiffered = &own, counts.LastAgree, counts.LastDiffer
@@ -81,6 +89,9 @@ type Stats struct {
 	Transport transport.Stats // zero with a Transport of the caller's
 	// Tap counts what was read off passing packets.
 	Tap wire.Stats
+	// SentBytes counts the UDP payload sent by message type: ping, indirect_ping, ack, nack, suspect, alive, dead,
+	// testimony, state, unicast, other and framing.
+	SentBytes map[string]uint64
 	// DroppedInputs are accusations and refutations that were not looked at
 	// because too many were waiting.
 	DroppedInputs uint64
@@ -159,7 +170,7 @@ func (n *Node) Stats() Stats {
 		Transport: d.Transport, Tap: d.Tap, DroppedInputs: d.DroppedInputs, UserPackets: d.UserPackets,
 		DirectPackets: d.DirectPackets, IgnoredMembers: d.IgnoredMembers, Verdicts: d.Verdicts, Heard: d.Heard,
 		Heal: HealStats(d.Heal), Digest: DigestCounts(n.detector.Digests().Counts()), Boards: toBoardStats(n.boards.Stats()),
-		Events: n.events.Last(), ServiceChanges: n.services().Counts(),
+		SentBytes: d.SentBytes, Events: n.events.Last(), ServiceChanges: n.services().Counts(),
 	}
 }
 

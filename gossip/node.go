@@ -91,8 +91,8 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if n.detector, err = swim.New(n.detectorConfig()); err == nil {
 		n.buildComponents()
 		err = n.detector.Start(swim.Hooks{
-			Identify: identify, OnChange: n.memberChanged, OnProbe: n.probed, State: n.boards, Seeds: seedResolver{n},
-			OnCheckup: doctor.NewResponder(n.detector, n.detector.Allowed).Respond,
+			Identify: identify, OnChange: n.memberChanged, OnReachability: n.reachabilityChanged, OnProbe: n.probed,
+			State: n.boards, Seeds: seedResolver{n}, OnCheckup: doctor.NewResponder(n.detector, n.detector.Allowed).Respond,
 		})
 	}
 	if err != nil {

@@ -228,11 +228,12 @@ var table = []setting.Of[Config]{
 		Text: `Minimum time from the first accusation to a verdict, unless the member's host refuses packets. A
 			failure that only memberlist reports is held back equally long. A shorter time detects crashes sooner and
 			tolerates shorter pauses. A value above the profile's default raises verdict.silence to match.`},
-	{Key: "verdict.silence", Kind: "duration", Bounds: "1ms to 1h", Default: "3s", WAN: "15s",
+	{Key: "verdict.silence", Kind: "duration", Bounds: "1ms to 1h", Default: "6.2s", WAN: "15s", Local: "3s",
 		Field: func(c *Config) any { return &c.VerdictSilence },
-		Text: `How long a host must be silent before a verdict. It counts from the member's last packet that arrived anywhere. Longer
-			tolerates frozen virtual machines and short network outages, and detects a power loss later; less than probe.interval
-			has little effect.`},
+		Text: `How long a host must be silent before it is declared failed. It counts from the member's last packet that
+			arrived anywhere. Longer tolerates frozen virtual machines and network outages, up to 1.5 probe intervals less
+			than this value. It delays hooks and the release of sessions after a power loss, but not the unreachable
+			signal, on which service discovery acts.`},
 	{Key: "verdict.stall", Kind: "duration", Bounds: "0s to 1h", Default: "0s",
 		Field: func(c *Config) any { return &c.VerdictStall },
 		Text: `Time from the first accusation to a verdict on a stalled process, 0 = about as long as memberlist waits. A process is

@@ -281,8 +281,8 @@ func TestPatienceAboveItsDefaultCountsAsSilence(t *testing.T) {
 		set     string
 		want    time.Duration
 	}{
-		{"lan", "verdict.patience=1.2s", 3 * time.Second},
-		{"lan", "verdict.patience=2s", 3 * time.Second},
+		{"lan", "verdict.patience=1.2s", 6200 * time.Millisecond},
+		{"lan", "verdict.patience=2s", 6200 * time.Millisecond},
 		{"lan", "verdict.patience=8s", 8 * time.Second},
 		{"lan", "verdict.patience=8s verdict.silence=5s", 8 * time.Second},
 		{"lan", "verdict.silence=5s verdict.patience=8s", 8 * time.Second},

@@ -63,7 +63,7 @@ func TestVerdict(t *testing.T) {
 					t.Errorf("%s: the journal about n5 is %v, want testimonies and a verdict", n.cfg.Name, n.Journal("n5"))
 				}
 				c, ok := lastChange(n, membership.ChangeFailed, "n5")
-				if !ok || len(c.By) < 3 || slices.Contains(c.By, "n5") || !strings.Contains(c.Reason, "their controls answered") {
+				if !ok || len(c.By) < 3 || slices.Contains(c.By, "n5") || !strings.Contains(c.Reason, "confirmed by") {
 					t.Errorf("%s: n5 failed by %v: %s", n.cfg.Name, c.By, c.Reason)
 				}
 			}

@@ -85,7 +85,7 @@ func (w *Watcher) pollOptIn() (_ Event, more <-chan struct{}, ok bool) {
 }
 
 func (e Event) clone() Event {
-	e.Change.Member = e.Change.Member.Clone()
+	e.Change.Member, e.Change.CauseArgs = e.Change.Member.Clone(), maps.Clone(e.Change.CauseArgs)
 	if e.Service != nil {
 		e.Service = new(*e.Service)
 		e.Service.Instance.Tags = maps.Clone(e.Service.Instance.Tags)

@@ -24,9 +24,13 @@ type suspicion struct {
 	hearers     []string      // at most maxHearers members where packets of it still arrive, in order of arrival
 	accepted    acceptance
 	untold      untold
-	hastened    bool // this node has told others directly of a quorum
+	relayed     quorumKind // the best quorum that this node has passed on
+	gossiped    signs      // the signs of life that it has passed on
 	witness     witnessing
 	own         lastLook
+	check       finding // this node's [Check]
+	expired     bool    // see expireWithoutMajority
+	agreed      bool    // a quorum and this node's own probe found it silent, and it has not answered since
 }
 
 // testimony is a witness's finding that the subject did not answer.

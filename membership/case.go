@@ -43,7 +43,7 @@ func (c *Core) Case(name string) (Case, bool) {
 		return out, true
 	}
 	out.Patience = c.patience(r)
-	if c.outageAllowance(r) > c.cfg.Verdicts.Patience || r.suspicion != nil && r.past.hostUp && c.allowance(r) == c.longestStall(r) {
+	if c.outageAllowance(r) > c.silenceWait(neverHeard) || r.suspicion != nil && r.past.hostUp && c.allowance(r) == c.longestStall(r) {
 		out.Stall = r.past.stall
 	}
 	p := c.panel(r, out.Incarnation)

@@ -47,7 +47,8 @@ func (c *Core) census() (n census) {
 
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.
 func (c *Core) judgeCondition() {
-	if c.condition == Connected && c.health < c.cfg.DegradedScore && c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
+	if c.condition == Connected && c.health < c.cfg.DegradedScore && !c.slow &&
+		c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
 		return // nobody is missing
 	}
 	now, why := c.conditionNow()
@@ -78,6 +79,8 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 		return Minority, reason.Minority{Reachable: n.reachable, Stable: n.stable}
 	case c.health >= c.cfg.DegradedScore:
 		return Degraded, reason.Degraded{Score: c.health}
+	case c.slow:
+		return Degraded, reason.ReadsLate
 	default:
 		return Connected, reason.Connected{Reachable: n.reachable, Stable: n.stable}
 	}

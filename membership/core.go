@@ -19,6 +19,7 @@ type Core struct {
 	journal   journal
 	self      *row // nil until this node's own Joined
 	health    int
+	slow      bool
 	condition Condition
 	version   uint64
 	effects   []Effect // of the Step in progress
@@ -62,10 +63,11 @@ func New(cfg Config, now time.Time) (*Core, error) {
 func (c *Core) Step(now time.Time, in Input) []Effect {
 	c.now = max(c.now, now.Sub(c.epoch))
 	concluded := c.settle()
+	health, slow := c.health, c.slow
 	if in != nil {
 		in.input(c)
 	}
-	if _, health := in.(Health); c.settle() || concluded || health {
+	if c.settle() || concluded || c.health != health || c.slow != slow {
 		c.judgeCondition()
 	}
 	effects := c.effects

@@ -158,6 +158,9 @@ type Heard struct {
 // 0 is good, every unit makes the node probe that much more slowly.
 type Health struct{ Score int }
 
+// Slow says whether this node reads its packets later than the probe timeout, which makes it degraded.
+type Slow struct{ Slow bool }
+
 // Tick says that nothing happened but time. It is due at [Core.NextWake].
 type Tick struct{}
 
@@ -174,6 +177,7 @@ func (in Testified) input(c *Core)    { c.testified(in) }
 func (in Probed) input(c *Core)       { c.probed(in) }
 func (in Heard) input(c *Core)        { c.heardFrom(in) }
 func (in Health) input(c *Core)       { c.health = in.Score }
+func (in Slow) input(c *Core)         { c.slow = in.Slow }
 func (Tick) input(*Core)              {}
 
 // Effect is something the owner of the core has to do or to pass on. The set is sealed:
@@ -200,16 +204,15 @@ type Probe struct {
 // Listen asks the owner whether a packet of the subject has arrived lately, to be told with [Heard].
 type Listen struct{ Subject Target }
 
-// Testify asks the owner to broadcast all testimonies about the subject that are known here, this
-// node's own and those of others, in place of what it broadcasts about the subject so far: something
-// in them is news here and therefore may be news to others.
+// Testify asks the owner to send findings to the members in To. Unless Quietly is set, it also gossips them, in place
+// of its earlier message about the subject.
 type Testify struct {
 	Findings          // the owner's to keep
-	To       []Target // at most 20, mostly none: members to send it to directly as well; the owner's to keep
-	Quietly  bool     // to those alone: it is no news for others
+	To       []Target // at most 20; the owner's to keep
+	Quietly  bool     // to those alone
 }
 
-// Summon asks the owner to send this node's accusation of the subject directly to its witnesses, beside the engine's gossip. The owner may
+// Summon asks the owner to send this node's accusation of the subject directly to its witnesses, or to the subject so that it refutes. The owner may
 // leave it out: that costs time.
 type Summon struct {
 	Subject     string
@@ -224,8 +227,8 @@ type Refute struct {
 	Witness     string // who testified
 }
 
-// GiveUp asks the owner to let the engine hold the subject dead, as a verdict does already, because a node with its
-// name has started at another address.
+// GiveUp asks the owner to tell memberlist that the subject is dead. Either a node with its name has started at another
+// address after a verdict, or it has been unreachable for memberlist's suspicion timeout and no verdict is possible.
 type GiveUp struct {
 	Subject     string
 	Incarnation uint32

@@ -151,7 +151,7 @@ func (c *Core) probed(in Probed) {
 	}
 	r := c.table.get(in.Subject)
 	if in.Early { // that is enough about a member whose machine refuses packets
-		if r != nil && r.phase == phaseAccused && r.suspicion.inc == in.Incarnation && in.Refused && !in.Deaf() {
+		if r != nil && r.phase == phaseAccused && r.suspicion.inc == in.Incarnation && in.Refused {
 			c.foundSilent(r, in)
 		}
 		return
@@ -164,11 +164,12 @@ func (c *Core) probed(in Probed) {
 	s := r.suspicion
 	switch {
 	case in.Answered:
-		s.own = lastLook{found: foundAnswering, at: c.now, wait: s.own.wait}
-		c.write(EntryAnswered, r.fact, in.Incarnation, c.self.fact.name, SourceRule, reason.Answered)
+		c.answered(r)
 		if r.phase == phaseConvicted { // on the early report of this look
 			c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 		}
+	case in.Refused: // the refusal arrived, so no control is needed
+		c.foundSilent(r, in)
 	case alone && c.table.counts[Alive] > 1: // others are back, so this node was cut off and the silence proves nothing
 		s.own.found, s.own.silences, s.own.checked = foundNobody, 0, false
 	case in.Deaf():
@@ -187,6 +188,14 @@ func (c *Core) probed(in Probed) {
 	c.touch(r)
 }
 
+// answered records that the suspect answered a probe of this node.
+func (c *Core) answered(r *row) {
+	s := r.suspicion
+	s.own, s.check = lastLook{found: foundAnswering, at: c.now, wait: s.own.wait}, foundAnswering
+	c.write(EntryAnswered, r.fact, s.inc, c.self.fact.name, SourceRule, reason.Answered)
+	c.prompt(r)
+}
+
 // foundSilent takes that r did not answer: as a witness this node testifies against it.
 func (c *Core) foundSilent(r *row, in Probed) {
 	s := r.suspicion
@@ -194,6 +203,8 @@ func (c *Core) foundSilent(r *row, in Probed) {
 	case !in.Last:
 		s.own.checked = true
 		if c.panel(r, s.inc).quorum == 0 { // this node may be cut off, and its testimony must not spread after healing
+			s.refused = s.refused || in.Refused
+			c.touch(r)
 			return
 		}
 		why := reason.Testified{Controls: in.ControlsAsked, Answering: in.ControlsAnswered, Refused: in.Refused}

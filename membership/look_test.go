@@ -95,7 +95,7 @@ func lastLooks(t *testing.T, v Verdicts) []Probe {
 // A look that waits for late answers does so for verdict.silence, but no longer than the engine's suspicion takes in a small
 // cluster, and no other has to wait for the end of it.
 func TestLooksThatWait(t *testing.T) {
-	for silence, want := range map[time.Duration]time.Duration{2 * time.Second: 2 * time.Second, time.Hour: 4 * time.Second} {
+	for silence, want := range map[time.Duration]time.Duration{2 * time.Second: 2 * time.Second, 10 * time.Second: 4 * time.Second} {
 		subjects := map[string]bool{}
 		for _, l := range lastLooks(t, Verdicts{Silence: silence}) {
 			subjects[l.Subject.Name] = true

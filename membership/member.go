@@ -70,8 +70,9 @@ type trial struct {
 
 // become is the only way from one phase to another, and by which a fact about a name changes. What belongs to the phase that ends is cleared here.
 func (c *Core) become(r *row, p phase, f fact) {
-	before := r.fact.state
+	before, wasUnreachable := r.fact.state, r.fact.unreachable
 	f.state, f.probation = p.state(), p == phaseProbation
+	f.unreachable = f.unreachable && f.state == Suspect
 	accused := c.now
 	if r.suspicion != nil {
 		accused = r.suspicion.since
@@ -109,6 +110,9 @@ func (c *Core) become(r *row, p phase, f fact) {
 			r.missedAt = 0
 		}
 		c.keepPast(r, before, accused)
+	}
+	if f.unreachable != wasUnreachable && f.state.held() {
+		c.reportReachability(r)
 	}
 	c.touch(r)
 	if f.state != 0 || before != 0 {

@@ -132,17 +132,23 @@ func (c *Core) panel(r *row, inc uint32) panel {
 }
 
 // confirmed returns the testimonies that count against r if they are a quorum and this node may judge; else nil.
+//
+// Silence needs a majority, because it may be this node's side that is cut off. A refusal shows that the network works,
+// so it needs none, and without other witnesses this node's own is enough.
 func (c *Core) confirmed(r *row) []testimony {
 	s := r.suspicion
-	if s == nil || len(s.testimonies) < 2 {
+	if s == nil || len(s.testimonies) < 2 && !s.refused {
 		return nil
 	}
 	p := c.panel(r, s.inc)
+	if p.quorum == 0 && s.refused {
+		return []testimony{{witness: c.cfg.Self, at: s.since, refused: true}}
+	}
 	counting := slices.DeleteFunc(slices.Clone(s.testimonies), func(t testimony) bool {
 		w := c.table.get(t.witness)
 		return w == nil || w.fact.state != Alive || lot(p.seed, w) > p.plausible
 	})
-	if !p.majority || len(counting) < p.quorum {
+	if !p.majority && !s.refused || len(counting) < p.quorum {
 		return nil
 	}
 	return counting

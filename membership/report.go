@@ -12,33 +12,36 @@ type EntryKind uint8
 
 // The kinds of journal entry.
 const (
-	EntryJoined     EntryKind = iota + 1 // the engine holds it alive again or for the first time
-	EntryUpdated                         // its address or tags changed
-	EntryAccused                         // one accuser's first accusation at that incarnation
-	EntryRefuted                         // it raised its incarnation
-	EntryLapsed                          // a suspicion was dropped
-	EntryFailed                          // it failed
-	EntryLeft                            // it left
-	EntryForcedOut                       // an operator forced it out
-	EntryRemoved                         // it was forgotten or pruned
-	EntryCondition                       // this node's own condition changed
-	EntryConflict                        // two nodes use its name
-	EntryTestified                       // a witness got no answer from it though its controls answered
-	EntryAbstained                       // this node got no answer from it, nor from its controls
-	EntryAnswered                        // it answered this node, which looked as a witness
-	EntryVerdict                         // it failed by a quorum of witnesses
-	EntryOverturned                      // it proved itself alive after a verdict
-	EntryHeld                            // the engine's word that it failed is held back
-	EntryHeard                           // packets of it still arrive at By; without By, one had arrived shortly before it was accused
-	EntryHealed                          // this node reached it again, and members came back because of it
-	EntryProbation                       // it is back for the engine, but failed too often to count as back at once
-	EntryStalled                         // it is accused, but stalled before, so a verdict waits longer
-	EntryUnreliable                      // it failed though it refutes, for many accuse it and it answers too little
-	EntryAccepted                        // its host accepted a connection from By and the process did not reply: it is stalled
+	EntryJoined      EntryKind = iota + 1 // the engine holds it alive again or for the first time
+	EntryUpdated                          // its address or tags changed
+	EntryAccused                          // one accuser's first accusation at that incarnation
+	EntryRefuted                          // it raised its incarnation
+	EntryLapsed                           // a suspicion was dropped
+	EntryFailed                           // it failed
+	EntryLeft                             // it left
+	EntryForcedOut                        // an operator forced it out
+	EntryRemoved                          // it was forgotten or pruned
+	EntryCondition                        // this node's own condition changed
+	EntryConflict                         // two nodes use its name
+	EntryTestified                        // a witness got no answer from it though its controls answered
+	EntryAbstained                        // this node got no answer from it, nor from its controls
+	EntryAnswered                         // it answered this node, which looked as a witness
+	EntryVerdict                          // it failed by a quorum of witnesses
+	EntryOverturned                       // it proved itself alive after a verdict
+	EntryHeld                             // the engine's word that it failed is held back
+	EntryHeard                            // packets of it still arrive at By; without By, one had arrived shortly before it was accused
+	EntryHealed                           // this node reached it again, and members came back because of it
+	EntryProbation                        // it is back for the engine, but failed too often to count as back at once
+	EntryStalled                          // it is accused, but stalled before, so a verdict waits longer
+	EntryUnreliable                       // it failed though it refutes, for many accuse it and it answers too little
+	EntryAccepted                         // its host accepted a connection from By and the process did not reply: it is stalled
+	EntryUnreachable                      // the witnesses and this node get no answer from it; the verdict waits for its timeout
+	EntryReachable                        // it was unreachable, and has answered or refuted
 )
 
 var entryNames = []string{"", "joined", "updated", "accused", "refuted", "lapsed", "failed", "left", "forced-out",
-	"removed", "condition", "conflict", "testified", "abstained", "answered", "verdict", "overturned", "held-back", "heard", "healed", "probation", "stalled", "unreliable", "accepted"}
+	"removed", "condition", "conflict", "testified", "abstained", "answered", "verdict", "overturned", "held-back", "heard", "healed", "probation", "stalled", "unreliable", "accepted",
+	"unreachable", "reachable"}
 
 // String returns the kind as one word, such as "joined" or "forced-out".
 func (k EntryKind) String() string { return nameOf(entryNames, k) }
@@ -119,6 +122,7 @@ func (c *Core) emit(kind ChangeKind, f *fact, before State, by []string, why rea
 	if len(by) == 1 && by[0] == "" { // it is not known who said it
 		by = nil
 	}
+	cause, args := reason.Cause(why)
 	c.effects = append(c.effects, Changed{Change{
 		Kind:   kind,
 		At:     c.epoch.Add(c.now),
@@ -126,6 +130,8 @@ func (c *Core) emit(kind ChangeKind, f *fact, before State, by []string, why rea
 		Before: before,
 		By:     slices.Clone(by),
 		Reason: why.String(),
+
+		Cause: cause, CauseArgs: args,
 	}})
 }
 

@@ -70,7 +70,7 @@ func (c *Core) deadline(r *row) time.Duration {
 		step := max(c.cfg.StableAfter/8, 1)
 		return (f.since + c.cfg.StableAfter + step - 1) / step * step
 	case r.phase == phaseAccused && r.missedAt != 0:
-		return r.missedAt + c.longestSuspicion()
+		return max(min(r.missedAt+c.longestSuspicion(), c.expiryAt(r)), c.now+1)
 	case r.phase == phaseHeldBack, r.phase == phaseAccused && c.cfg.Verdicts != nil:
 		return c.reviewAt(r)
 	case r.phase == phaseAccused && c.cfg.SuspicionLapse > 0:

@@ -1,34 +1,53 @@
 package membership
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
-// An accusation and what witnesses find spread by gossip, and each takes a few rounds. That costs nothing while a verdict waits for
-// the silence to be long enough. A member that had been silent for that long already when somebody came to probe it,
-// as one crashed member in a hundred is for five seconds, would wait for the gossip alone. So such news goes the direct way, too: the
-// accuser tells the witnesses, a witness tells the others, and whoever has a quorum tells a few members more, which do the same.
-// Who gets it twice is none the wiser, and whoever is left out hears it by gossip.
+// Evidence travels in three ways:
 //
-// Where several members crash at once, or packets are lost, a node may still miss testimonies that all others have: it would wait for
-// the engine, for ten seconds and more. So who lacks a quorum asks, again and again, and who has one says it again.
+//   - The accuser tells the witnesses, and each witness tells the others, directly. No other node needs a single
+//     testimony.
+//   - A node that first sees a quorum passes it to its two neighbors in hash order and to one member at random. The
+//     neighbors make sure that it reaches everybody, and the random links that this takes few hops. That is three
+//     messages per node, where gossip would send nine and take several rounds.
+//   - Signs of life are gossiped, without the testimonies. They only matter when the timeout is near.
+//
+// If several members crash at once or packets are lost, a node may still miss the quorum. It then asks for it.
 
 const (
-	// tellDirectly is how many members a node tells that there is a quorum. With three, 19 of 20 have it after a few latencies.
-	tellDirectly = 3
 	// askedAtATime is how many members a node asks for the testimonies that it lacks. One of them may have crashed as well, and a packet be lost.
 	askedAtATime = 2
 	// inquiriesAtOnce is about how many suspects a node asks others about in each recheckEvery at most: each inquiry costs O(n), and no more would be sent.
 	inquiriesAtOnce = 32
 )
 
-// untold is what this Step has learnt of a suspicion that others may not know.
+// untold is what this Step has learned about a suspicion that others may not know.
 type untold uint8
 
 const (
-	nothing       untold = iota
-	news                 // it goes to gossip, with all that is known
-	ownTestimony         // likewise, and the other witnesses hear of it at once
-	ownAccusation        // which the engine gossips: the witnesses hear of it at once
+	nothing untold = iota
+	news
+	ownTestimony
+	ownAccusation // memberlist gossips it
 )
+
+// quorumKind ranks what a quorum has found.
+type quorumKind uint8
+
+const (
+	noQuorum quorumKind = iota
+	quorumOfSilence
+	quorumOfRefusals
+)
+
+// signs are the signs of life that can delay a verdict.
+type signs struct {
+	heard    bool
+	heardOf  time.Duration // 0 if unknown
+	accepted acceptance
+}
 
 // learnt notes what is to be told about r.
 func (c *Core) learnt(r *row, what untold) {
@@ -36,30 +55,68 @@ func (c *Core) learnt(r *row, what untold) {
 	c.touch(r)
 }
 
-// tell passes on what is untold. Each message has all that is known, so that a node that misses
-// some of them lacks nothing: of single ones, one observer in 800 got four of five.
+// tell passes on what is untold.
 func (c *Core) tell(r *row) {
 	s, what := r.suspicion, r.suspicion.untold
-	if what == nothing {
-		return
-	}
 	s.untold = nothing
 	var to []Target
-	hurry := r.fact.state == Suspect && c.patience(r) <= c.cfg.Verdicts.Patience // a verdict may come as soon as it can
-	if what == ownAccusation && hurry || what == ownTestimony && (hurry || s.by(c.cfg.Self).refused && r.fact.state == Suspect) {
+	if what >= ownTestimony && r.fact.state == Suspect {
 		to = c.targets(c.panel(r, s.inc).witnesses, maxWitnesses)
 	}
-	if what == ownAccusation {
-		if len(to) > 0 {
-			c.effects = append(c.effects, Summon{Subject: r.fact.name, Incarnation: s.inc, To: to})
+	if what == ownAccusation && len(to) > 0 {
+		c.effects = append(c.effects, Summon{Subject: r.fact.name, Incarnation: s.inc, To: to})
+		to = nil
+	}
+	quorum, now := quorumOfSilence, signs{heard: c.isHeard(s), accepted: s.accepted}
+	if s.refused {
+		quorum = quorumOfRefusals
+	}
+	if s.heardOf != neverHeard {
+		now.heardOf = s.heardOf
+	}
+	if s.relayed < quorum && (c.fullQuorum(s) || len(s.testimonies) >= 2 && c.confirmed(r) != nil) {
+		s.relayed, s.gossiped = quorum, now
+		for _, t := range append(c.neighbors(r), c.helpers(r, s.inc, c.now, 1)...) {
+			if !slices.Contains(to, t) {
+				to = append(to, t)
+			}
 		}
-		return
 	}
-	if hurry && !s.hastened && c.confirmed(r) != nil {
-		s.hastened = true
-		to = append(to, c.helpers(r, s.inc, c.now, tellDirectly)...)
+	if len(to) > 0 {
+		direct := c.testimony(r, to)
+		direct.Quietly = true
+		c.effects = append(c.effects, direct)
 	}
-	c.effects = append(c.effects, c.testimony(r, to))
+	// The wire format needs a witness or the time of a last packet.
+	if what != nothing && now != s.gossiped && !s.refused && (len(s.testimonies) > 0 || s.heardOf != neverHeard) {
+		s.gossiped = now
+		gossip := c.testimony(r, nil)
+		if gossip.Witnesses = nil; gossip.Before < 0 {
+			gossip.Witnesses = []string{s.testimonies[0].witness}
+		}
+		gossip.Refused = gossip.Refused[:len(gossip.Witnesses)]
+		c.effects = append(c.effects, gossip)
+	}
+}
+
+// neighbors are the unaccused members next to this node in the order of their hashes. It costs O(n).
+func (c *Core) neighbors(r *row) []Target {
+	var next, previous *row
+	for _, m := range c.table.rows {
+		if m.phase != phaseAlive || m == r || m == c.self {
+			continue
+		}
+		if next == nil || m.hash-c.self.hash < next.hash-c.self.hash {
+			next = m
+		}
+		if previous == nil || c.self.hash-m.hash < c.self.hash-previous.hash {
+			previous = m
+		}
+	}
+	if next == nil {
+		return nil
+	}
+	return c.targets([]*row{next, previous}, 2)
 }
 
 // testimony is all that is known here about r, as others are told.
@@ -80,14 +137,18 @@ func (r *row) relays(inc uint32) bool {
 	return r.phase == phaseConvicted && r.suspicion.inc == inc
 }
 
-// askForQuorum asks other members what they know about r if a verdict on it is due and testimonies are all that is missing. When there are
+// askForQuorum asks other members what they know about r if a quorum is overdue. When there are
 // many suspects chance decides whose turn it is, so that those of whom nobody knows more hold up no others.
 func (c *Core) askForQuorum(r *row) {
 	s, suspects := r.suspicion, uint64(c.table.counts[Suspect])
 	if suspects > inquiriesAtOnce && mix(r.hash+uint64(c.now))%suspects >= inquiriesAtOnce {
 		return
 	}
-	if c.now < s.since+c.patience(r) || c.confirmed(r) != nil || !c.panel(r, s.inc).majority {
+	wait := c.patience(r)
+	if s.accepted.from == "" && !c.isHeard(s) { // without a sign of life, the quorum is overdue much sooner
+		wait = min(wait, c.cfg.Verdicts.Patience)
+	}
+	if c.now < s.since+wait || c.confirmed(r) != nil || !c.panel(r, s.inc).majority {
 		return
 	}
 	ask := c.testimony(r, c.helpers(r, s.inc, c.now, askedAtATime))

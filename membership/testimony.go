@@ -193,6 +193,9 @@ func (c *Core) addHearer(r, by *row, via Source) {
 	}
 	s.hearers = append(s.hearers, by.fact.name)
 	c.write(EntryHeard, r.fact, s.inc, by.fact.name, via, reason.StillHeard)
+	if by == c.self {
+		c.prompt(r)
+	}
 	if len(s.testimonies) == 0 { // the first one will carry it
 		c.touch(r)
 		return
@@ -201,10 +204,10 @@ func (c *Core) addHearer(r, by *row, via Source) {
 }
 
 // lastHeard takes that a packet of r had arrived somewhere at a time before the accusation. Anybody may say so; it is no more than
-// Silence that a verdict then waits. It matters if that is longer than Patience.
+// Silence that a verdict then waits. It matters only if that is longer than the wait without it.
 func (c *Core) lastHeard(r *row, at time.Duration, via Source) {
-	s, v := r.suspicion, c.cfg.Verdicts
-	if at < s.heardOf+heardEnough || at+v.Silence <= s.since+v.Patience {
+	s := r.suspicion
+	if at < s.heardOf+heardEnough || c.silenceWait(at-s.since) <= c.silenceWait(neverHeard) {
 		return
 	}
 	s.heardOf = at

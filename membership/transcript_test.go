@@ -28,6 +28,7 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	accuse NAME inc=N by=NAME [via=inbound|outbound]
 //	testify NAME inc=N by=NAME[,NAME...] [hearer=NAME] [age=D] [refused] [for=ASKER]
 //	probed NAME inc=N [last] [early] [answered] [refused] [controls=ANSWERED/ASKED]
+//	checked NAME inc=N [answered]
 //	heard NAME [inc=N by=NAME]
 //	patient NAME answers=ANSWERS/PINGS [controls=ANSWERED/ASKED]
 //	refute|failed|left|accepted NAME [inc=N]
@@ -338,6 +339,8 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 			in.At = now.Add(-ago)
 		}
 		return in
+	case "checked":
+		return Checked{Subject: a.name, Incarnation: a.inc(), Answered: a.flag("answered")}
 	case "accepted":
 		return Accepted{Subject: a.name, Incarnation: a.inc()}
 	case "patient":
@@ -431,6 +434,12 @@ func formatEffects(effects []Effect) string {
 		case PatientProbe:
 			fmt.Fprintf(&out, "look at %s at %v patiently, with %d controls\n", e.Subject.Name, e.Subject.Addr, len(e.Controls))
 			continue
+		case Check:
+			fmt.Fprintf(&out, "check %s inc=%d\n", e.Subject.Name, e.Incarnation)
+			continue
+		case Reachability:
+			fmt.Fprintf(&out, "%s unreachable=%v: %s\n", e.Member.Name, e.Member.Unreachable, e.Reason)
+			continue
 		case Listen:
 			fmt.Fprintf(&out, "listen for %s\n", e.Subject.Name)
 			continue
@@ -480,6 +489,9 @@ func formatView(v *View) string {
 		}
 		if m.ForcedOut {
 			out.WriteString(" forced-out")
+		}
+		if m.Unreachable {
+			out.WriteString(" unreachable")
 		}
 		if m.Local {
 			out.WriteString(" local")

@@ -59,6 +59,9 @@ type Member struct {
 	ForcedOut   bool      // it is left because an operator forced it out
 	Probation   bool      // it is failed though it runs: it had failed too soon after coming back, or answers too little
 	Local       bool      // it is this node itself
+	// Unreachable marks a suspect that neither the witnesses nor this node get an answer from. It comes seconds before
+	// the state Failed, and ends without a trace if the member answers again.
+	Unreachable bool
 }
 
 // Clone returns a copy that shares nothing with m.
@@ -126,12 +129,25 @@ func (k *ChangeKind) UnmarshalText(text []byte) error {
 // Change is one visible change of the table or of this node's condition. It shares
 // nothing with the core.
 type Change struct {
-	Kind            ChangeKind
-	At              time.Time
-	Member          Member    // after the change; for ChangeRemoved as last known; for ChangeCondition this node
-	Before          State     // the member's state before; 0 when it was not known
-	By              []string  // who said it: accusers for suspected and failed (at most 16), the operator's node for forced out
-	Reason          string    // one plain sentence for people, without a full stop
+	Kind   ChangeKind
+	At     time.Time
+	Member Member   // after the change; for ChangeRemoved as last known; for ChangeCondition this node
+	Before State    // the member's state before; 0 when it was not known
+	By     []string // who said it: accusers for suspected and failed (at most 16), the operator's node for forced out
+	Reason string   // one plain sentence for people, without a full stop
+	// Cause and CauseArgs say for programs why a member failed or is alive again; Reason may be reworded in any release.
+	//
+	//	quorum             witnesses confirmed the failure; "evidence" is silent, refused or stalled
+	//	suspicion_timeout  memberlist declared it without a quorum; "evidence" is silent or stalled
+	//	cut_off            most members do not answer this node
+	//	unreliable         it refutes, but answers few pings
+	//	record             another node or an earlier run of this node recorded it
+	//	probation_passed   it has been running without an accusation for "duration"
+	//
+	// Cause is empty for other changes.
+	Cause     string
+	CauseArgs map[string]string
+
 	Condition       Condition // for ChangeCondition: this node's new condition; otherwise 0
 	ConditionBefore Condition // for ChangeCondition: the one that it had until then; otherwise 0
 }

@@ -15,7 +15,7 @@ const recheckEvery = 500 * time.Millisecond
 func (c *Core) follow(r *row, due bool) {
 	s, v, opened := r.suspicion, c.cfg.Verdicts, r.suspicion.next == 0
 	switch {
-	case due && r.phase == phaseAccused && r.missedAt != 0:
+	case due && r.phase == phaseAccused && r.missedAt != 0 && r.missedAt+c.longestSuspicion() <= c.now:
 		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, reason.Unheard{For: c.now - r.missedAt}, c.cfg.Self)
 		return
 	case due && r.phase == phaseAccused && s.since+c.cfg.SuspicionLapse <= c.now:
@@ -29,7 +29,7 @@ func (c *Core) follow(r *row, due bool) {
 	}
 	if opened {
 		c.effects = append(c.effects, Listen{Target{r.fact.name, r.fact.addr}})
-		if p := c.outageAllowance(r); p > v.Patience {
+		if p := c.outageAllowance(r); p > c.silenceWait(neverHeard) {
 			c.write(EntryStalled, r.fact, s.inc, "", SourceRule, reason.Stalled{Silence: r.past.stall, Ago: c.now - r.past.stallAt, Wait: p})
 		}
 	}
@@ -40,6 +40,8 @@ func (c *Core) follow(r *row, due bool) {
 	c.tell(r)
 	c.lookAsWitness(r)
 	c.fetchRefutation(r)
+	c.judgeReachability(r)
+	c.expireWithoutMajority(r)
 	c.judge(r)
 	if due && r.fact.state == Suspect {
 		c.askForQuorum(r)
@@ -54,9 +56,12 @@ func (c *Core) judge(r *row) {
 	if c.now < ripe-c.lookTakes(r) || len(s.testimonies) < 2 && !held && !s.own.checked {
 		return
 	}
+	if !held && !s.refused && !c.isHeard(s) && !c.panel(r, s.inc).majority { // no probe could lead to a verdict
+		return
+	}
 	// When others hear it, it is late, and if this node is as well it sees no answer at all.
 	others := func(hearer string) bool { return hearer != c.cfg.Self }
-	c.lookLast(r, held && !s.own.checked || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
+	c.lookLast(r, held && !s.own.checked && !s.agreed || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
 	if c.now < ripe {
 		return
 	}
@@ -101,15 +106,25 @@ func (c *Core) patience(r *row) time.Duration {
 	if s.refused { // the host is up and the process is gone
 		return v.Restart
 	}
-	// The host is silent. Evidence to the contrary takes Patience to reach every node.
-	wait := max(v.Patience, v.Silence-(s.since-s.heardOf), c.outageAllowance(r))
-	if c.isHeard(s) { // the process still sends, so it is slow
+	wait := max(c.silenceWait(s.heardOf-s.since), c.outageAllowance(r)) // the host is silent
+	if c.isHeard(s) {                                                   // the process still sends, so it is slow
 		wait = max(wait, c.engineTimeout())
 	}
 	if s.accepted.from != "" { // the host is up and the process is stalled
 		wait = max(wait, min(c.longestStall(r), s.accepted.after+c.usualStall()))
 	}
 	return wait
+}
+
+// silenceWait is how long after the accusation a silent host is declared failed, if its last known packet arrived at
+// that offset from the accusation.
+//
+// A member sends a probe in every interval and an accusation takes one more, so the silence is taken to have begun at
+// most two intervals earlier: its last packets may have gone to nodes that were cut off with it. Patience is the time
+// that evidence to the contrary needs to reach every node.
+func (c *Core) silenceWait(lastPacket time.Duration) time.Duration {
+	v := c.cfg.Verdicts
+	return max(v.Patience, v.Silence+max(lastPacket, -2*v.ProbeInterval))
 }
 
 func (c *Core) heldCount() int { return c.table.counts[Alive] + c.table.counts[Suspect] }

@@ -93,9 +93,9 @@ func (j *judge) saw(now time.Time, in Input, before, after []Member) {
 		switch {
 		case in.Answered:
 			delete(j.silentAt, k)
-		case in.Last && (controls || in.ControlsAsked == 0):
+		case in.Last && (controls || in.ControlsAsked == 0 || in.Refused):
 			j.silentAt[k] = now
-		case !in.Last && controls:
+		case !in.Last && (controls || in.Refused):
 			testified(k, "n0", in.Refused)
 		}
 	}
@@ -171,11 +171,11 @@ func (j *judge) allowed(k judgeKey, now time.Time, before []Member, stable map[s
 		recent += j.cfg.Silence
 	}
 	switch {
-	case len(candidates) < 2:
+	case len(candidates) < 2 && !j.vanished[k]:
 		return "there is nobody to ask"
-	case counting < quorum:
+	case len(candidates) >= 2 && counting < quorum:
 		return fmt.Sprintf("%d testimonies count, it takes %d", counting, quorum)
-	case 2*stableAlive <= len(stable) || 2*len(candidates) <= held:
+	case !j.vanished[k] && (2*stableAlive <= len(stable) || 2*len(candidates) <= held):
 		return "this node is in no majority"
 	case silentAt.IsZero() || now.Sub(silentAt) > recent:
 		return "this node has not looked"
@@ -354,7 +354,7 @@ func TestVerdictsAgainstJudge(t *testing.T) {
 			entries := core.Journal("")
 			last := entries[len(entries)-1]
 			// One of several changes at once may have been judged on the view that others left behind.
-			if core.Tally().Verdicts == tally || last.Kind != EntryVerdict || len(effects) > 1 {
+			if core.Tally().Verdicts == tally || last.Kind != EntryVerdict || len(slices.DeleteFunc(effects, isReachability)) > 1 {
 				return
 			}
 			judged++
@@ -386,6 +386,8 @@ func TestVerdictsAgainstJudge(t *testing.T) {
 	t.Logf("of %d verdicts %d were judged, %d of which came at once", verdicts, judged, quick)
 }
 
+func isReachability(e Effect) bool { _, is := e.(Reachability); return is }
+
 func checkVerdictBounds(t *rapid.T, c *Core) {
 	for _, r := range c.table.rows {
 		if r.suspicion != nil && len(r.suspicion.testimonies) > maxTestimonies {
@@ -393,6 +395,11 @@ func checkVerdictBounds(t *rapid.T, c *Core) {
 		}
 		if r.fact.state != r.phase.state() || (r.suspicion != nil) != (r.fact.state == Suspect || r.phase == phaseConvicted || r.suspicion != nil && r.fact.local) {
 			t.Fatalf("%s is %v in phase %d, with evidence %+v", r.fact.name, r.fact.state, r.phase, r.suspicion)
+		}
+	}
+	for _, r := range c.table.rows {
+		if r.fact.unreachable && (r.fact.state != Suspect || r.suspicion.own.found == foundAnswering && !r.suspicion.own.checked) {
+			t.Fatalf("%s is unreachable although it is %v, with evidence %+v", r.fact.name, r.fact.state, r.suspicion)
 		}
 	}
 	if len(c.looking) > maxLooks+3*maxLastLooks {

@@ -23,6 +23,8 @@ type fact struct {
 	forcedOut bool
 	probation bool
 	local     bool
+
+	unreachable bool
 }
 
 func (f *fact) claim() Claim { return Claim{f.inc, f.state} }
@@ -39,6 +41,7 @@ func (f *fact) member(epoch time.Time) Member {
 		ForcedOut:   f.forcedOut,
 		Probation:   f.probation,
 		Local:       f.local,
+		Unreachable: f.unreachable,
 	}
 }
 

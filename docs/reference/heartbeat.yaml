@@ -156,12 +156,13 @@ suspicion:
 #detector: verdicts
 
 verdict:
-  # How long a host must be silent before a verdict. It counts from the member's
-  # last packet that arrived anywhere. Longer tolerates frozen virtual machines
-  # and short network outages, and detects a power loss later; less than
-  # probe.interval has little effect.
+  # How long a host must be silent before it is declared failed. It counts from
+  # the member's last packet that arrived anywhere. Longer tolerates frozen
+  # virtual machines and network outages, up to 1.5 probe intervals less than
+  # this value. It delays hooks and the release of sessions after a power loss,
+  # but not the unreachable signal, on which service discovery acts.
   # Allowed: 1ms to 1h.
-  #silence: 3s
+  #silence: 6.2s
 
   # Time from the first accusation to a verdict on a stalled process, 0 = about
   # as long as memberlist waits. A process is stalled when its host accepts TCP

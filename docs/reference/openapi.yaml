@@ -341,8 +341,9 @@ paths:
         name: name
         schema:
           type: string
-      - description: Opt-in event kinds, separated by commas; `lead` for leader changes, `link` for link problems,
-          `pause` for pauses, or `all`. IDs then have the form `epoch-number.cursor`.
+      - description: Opt-in event kinds, separated by commas; `lead` for leader changes, `unreachable` for changes
+          of that field of a member, `link` for link problems, `pause` for pauses, or `all`. IDs then have the form
+          `epoch-number.cursor`.
         in: query
         name: include
         schema:
@@ -2040,6 +2041,16 @@ components:
           items:
             type: string
           type: array
+        cause:
+          description: Why the member failed (`quorum`, `suspicion_timeout`, `cut_off`, `unreliable`, `record`)
+            or is alive again (`probation_passed`). Absent for other changes, and in events stored by 0.3.0.
+          type: string
+        cause_args:
+          additionalProperties:
+            type: string
+          description: '`evidence` (`silent`, `refused` or `stalled`) for `quorum` and `suspicion_timeout`; `duration`
+            for `probation_passed`.'
+          type: object
         condition:
           description: The node's own condition after the change. Always present for `condition`.
           type: string
@@ -2073,7 +2084,7 @@ components:
           description: The member that an opt-in event is about.
           type: string
         reason:
-          description: A human-readable description.
+          description: A human-readable description, which may be reworded in any release.
           type: string
         service:
           allOf:
@@ -3000,6 +3011,10 @@ components:
             type: string
           description: The member's key-value pairs.
           type: object
+        unreachable:
+          description: It is suspect, and neither the witnesses nor the answering node get an answer from it. This
+            comes seconds before `failed`, and ends if it answers again.
+          type: boolean
       required:
       - name
       - addr

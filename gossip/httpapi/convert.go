@@ -31,6 +31,7 @@ func toMember(m membership.Member) Member {
 	return Member{
 		Name: m.Name, Addr: addrText(m.Addr), Tags: tags, State: m.State.String(), Incarnation: m.Incarnation,
 		Since: m.Since.UTC(), FirstSeen: m.FirstSeen.UTC(), ForcedOut: m.ForcedOut, Probation: m.Probation, Local: m.Local,
+		Unreachable: m.Unreachable,
 	}
 }
 
@@ -83,7 +84,7 @@ func toEntry(e membership.Entry) JournalEntry {
 // toEvent makes the wire form of a change. A change of the node's own
 // condition is about no member.
 func toEvent(id string, c membership.Change) Event {
-	ev := Event{ID: id, Kind: c.Kind.String(), At: c.At.UTC(), By: c.By, Reason: c.Reason}
+	ev := Event{ID: id, Kind: c.Kind.String(), At: c.At.UTC(), By: c.By, Reason: c.Reason, Cause: c.Cause, CauseArgs: c.CauseArgs}
 	if c.Condition != 0 {
 		ev.Condition = c.Condition.String()
 	}

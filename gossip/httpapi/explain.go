@@ -227,6 +227,9 @@ func (s *story) suspect() {
 			return
 		}
 	}
+	if e := s.turning(kindUnreachable); s.why.Member.Unreachable && e != nil {
+		s.say("It has been unreachable since %s: %s.", moment(e.At), e.Note)
+	}
 	if rules := s.why.Rules; rules != nil && rules.Quorum > 0 {
 		said := 0
 		if c != nil {

@@ -129,6 +129,8 @@ var (
 	descDrops       = describe("transport_drops_total", "Packets and streams that were not delivered, by reason.", "reason")
 	descDirect      = describe("direct_packets_total", "Failure detector messages sent directly to a member in addition to gossip.")
 	descUserAlone   = describe("user_packets_total", "Packets sent only for heartbeat messages, because memberlist's packets were full.")
+	descSentBytes   = describe("gossip_sent_bytes_total", "Bytes of UDP payload sent, by message type.", "type")
+	descUnreachable = describe("members_unreachable", "Suspect members that neither the witnesses nor this node get an answer from.")
 	descTapPackets  = describe("tap_packets_total", "Packets inspected by the failure detector, by outcome.", "outcome")
 	descTapKinds    = describe("tap_messages_total", "Membership messages observed in packets, by kind.", "kind")
 )
@@ -141,6 +143,7 @@ func (c *nodeCollector) Describe(ch chan<- *prometheus.Desc) {
 		descHealAttempts, descHealReached, descHeals,
 		descComparisons, descSyncs, descSyncBytes,
 		descPackets, descStreams, descBytes, descPeerPackets, descPeerStreams, descPeerBytes, descOpen, descDrops, descUserAlone, descDirect, descTapPackets, descTapKinds,
+		descSentBytes, descUnreachable,
 	} {
 		ch <- d
 	}
@@ -206,6 +209,10 @@ func (c *nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	count(descProbations, verdicts.Probations)
 	count(descUnreliable, verdicts.Unreliable)
 	ch <- detectionTimes(heard)
+	for kind, bytes := range stats.SentBytes {
+		count(descSentBytes, bytes, kind)
+	}
+	gauge(descUnreachable, float64(info.Unreachable))
 	count(descUserAlone, stats.UserPackets)
 	count(descDirect, stats.DirectPackets)
 	digest := stats.Digest

@@ -23,7 +23,7 @@ func (s *Server) capabilities() []capability {
 
 // membershipAPI is what every node offers, so it has no feature name.
 func (s *Server) membershipAPI() capability {
-	return capability{routes: []route{
+	return capability{events: []string{EventUnreachable}, routes: []route{
 		get[Members]("/v1/members", accessRead, s.getMembers, "state", "name", "tag"),
 		get[MemberAnswer]("/v1/members/{name}", accessRead, s.getMember),
 		get[Info]("/v1/info", accessRead, s.getInfo),

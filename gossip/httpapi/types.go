@@ -32,6 +32,8 @@ type Member struct {
 	// Probation tells that the member is failed though it runs: it failed too
 	// soon after coming back before, or answers hardly anything.
 	Probation bool `json:"probation,omitempty"`
+	// Unreachable marks a suspect that neither the witnesses nor the answering node get an answer from.
+	Unreachable bool `json:"unreachable,omitempty"`
 	// Local marks the answering node itself.
 	Local bool `json:"local"`
 	// AccusedBy are those who accuse a suspect or testify against it; absent
@@ -201,6 +203,9 @@ type Event struct {
 	By []string `json:"by,omitempty"`
 	// Reason says it in words.
 	Reason string `json:"reason,omitempty"`
+	// Cause and CauseArgs say for programs why a member failed or is alive again: see membership.Change.
+	Cause string `json:"cause,omitempty"`
+	CauseArgs map[string]string `json:"cause_args,omitempty"`
 	// Condition is the node's own condition after the change; always there
 	// when it is what changed.
 	Condition string `json:"condition,omitempty"`
@@ -221,10 +226,11 @@ type Event struct {
 
 // Kinds for EventOptions.Include.
 const (
-	EventLead  = gossip.EventLead  // a leader change
-	EventLink  = gossip.EventLink  // a link of the node broke or recovered
-	EventPause = gossip.EventPause // a member's process was paused
-	EventAll   = gossip.EventAll   // every opt-in kind
+	EventLead        = gossip.EventLead        // a leader change
+	EventLink        = gossip.EventLink        // a link of the node broke or recovered
+	EventPause       = gossip.EventPause       // a member's process was paused
+	EventUnreachable = gossip.EventUnreachable // a suspect became unreachable, or reachable again
+	EventAll         = gossip.EventAll         // every opt-in kind
 )
 
 // Notices among the events.

@@ -118,6 +118,10 @@ func (l limits) inspect(data []byte, dir direction) (head, error) {
 	}
 	h.kind = msg[0]
 	switch h.kind {
+	case msgWatch:
+		if dir == outbound {
+			err = refuse("a watch is not a response")
+		}
 	case msgEncrypt:
 		err = l.encrypted(&h, msg[1:])
 	case msgCompress:

@@ -95,6 +95,9 @@ func (t *Transport) serve(s *stream) error {
 		t.quiet.drop(StreamForeignLabel).Stringer("from", s.RemoteAddr()).Str("label", h.label).
 			Msg("rejected a stream: it belongs to another cluster")
 		return s.turnAway(foreignAnswer(h.label))
+	case h.kind == msgWatch:
+		t.serveWatch(s)
+		return errNotServed
 	}
 
 	t.gate.ask(s.pass, s.limits.withReply(h, t.reply.Load()))

@@ -104,6 +104,7 @@ type Transport struct {
 	quiet  quiet
 	// refusals synchronize themselves.
 	refusals refusals
+	watches  watches
 
 	packets  chan *memberlist.Packet
 	streams  chan net.Conn

@@ -174,10 +174,18 @@ var (
 // An error says why the packet, or some message of it, could not be read; all others have been visited then. The
 // engine's own judgement is not affected: hand the packet on as it is, unless the error is [ErrUnsafe].
 func (p *Peeker) Peek(packet []byte, visit func(Seen)) error {
+	return p.PeekAndCount(packet, visit, nil)
+}
+
+// PeekAndCount is Peek that also adds the packet to traffic, unless that is nil.
+func (p *Peeker) PeekAndCount(packet []byte, visit func(Seen), traffic *Traffic) error {
 	p.packets.Add(1)
 	w := walk{p: p, visit: visit}
 	w.packet(packet)
 	w.release()
+	if traffic != nil {
+		traffic.add(&w.sizes, len(packet))
+	}
 	if w.err != nil {
 		p.unreadable.Add(1)
 		return fmt.Errorf("peek into a packet of %d bytes: %w", len(packet), w.err)
@@ -191,7 +199,8 @@ type walk struct {
 	visit   func(Seen)
 	raw     func(Seen, []byte) // in place of visit, and without counting, for who needs the messages themselves; valid during the call
 	scratch *scratch           // taken from the pool when first needed
-	err     error              // the first, or one that is ErrUnsafe
+	sizes   messageSizes
+	err     error // the first, or one that is ErrUnsafe
 }
 
 // release gives the buffers back to the pool.
@@ -297,6 +306,7 @@ func (w *walk) message(message []byte, depth int) {
 			seen.Digest, seen.Told, seen.Foreign = readDigest(body)
 		}
 		w.p.messages[kind].Add(1)
+		w.sizes.add(message)
 		w.visit(seen)
 	}
 }

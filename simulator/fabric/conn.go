@@ -36,6 +36,7 @@ type conn struct {
 
 	err         syscall.Errno // why the stream broke; 0 when it did not
 	closed      bool
+	watch       bool // the accepting end of an Endpoint.Watch
 	read, write deadline
 }
 

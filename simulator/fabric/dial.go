@@ -28,7 +28,7 @@ func (e *Endpoint) DialTimeout(addr string, timeout time.Duration) (net.Conn, er
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
-	c, err := e.dial(to, timeout)
+	c, err := e.dial(to, timeout, false)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: err}
 	}
@@ -49,7 +49,7 @@ const (
 	accepted
 )
 
-func (e *Endpoint) dial(to netip.AddrPort, timeout time.Duration) (*conn, error) {
+func (e *Endpoint) dial(to netip.AddrPort, timeout time.Duration, watch bool) (*conn, error) {
 	if timeout < 0 {
 		return nil, os.ErrDeadlineExceeded
 	}
@@ -73,7 +73,7 @@ func (e *Endpoint) dial(to netip.AddrPort, timeout time.Duration) (*conn, error)
 			return nil, err
 		}
 		if ans == accepted {
-			c, off := e.connect(to)
+			c, off := e.connect(to, watch)
 			switch {
 			case c != nil:
 				return c, nil
@@ -165,7 +165,7 @@ func (n *Network) passage(from, to int, proto Proto) (time.Duration, bool) {
 // connect makes both ends of a stream whose handshake is done. It returns nil
 // when nobody listens at the address any more, and whether that is because the
 // machine is off. The other end hears of the stream through its first segment.
-func (e *Endpoint) connect(to netip.AddrPort) (c *conn, off bool) {
+func (e *Endpoint) connect(to netip.AddrPort, watch bool) (c *conn, off bool) {
 	n := e.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -179,7 +179,7 @@ func (e *Endpoint) connect(to netip.AddrPort) (c *conn, off bool) {
 	}
 	near := newConn(e, local, to)
 	far := newConn(dst.ep, to, local)
-	near.peer, far.peer = far, near
+	near.peer, far.peer, far.watch = far, near, watch
 	e.stats.Dials++
 	e.conns = append(e.conns, near)
 	near.sending = append(near.sending, piece{kind: opening})

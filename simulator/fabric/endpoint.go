@@ -36,15 +36,16 @@ const (
 // Endpoint is one process's transport: a UDP socket and a TCP listener at one
 // address. It is safe for concurrent use.
 type Endpoint struct {
-	net     *Network
-	host    *host
-	addr    netip.AddrPort
-	from    *net.UDPAddr
-	inbound atomic.Pointer[func(*memberlist.Packet) *memberlist.Packet]
-	refused atomic.Pointer[func(netip.AddrPort)]
-	packets chan *memberlist.Packet
-	streams chan net.Conn
-	done    chan struct{} // closed by Shutdown and Kill
+	net        *Network
+	host       *host
+	addr       netip.AddrPort
+	from       *net.UDPAddr
+	inbound    atomic.Pointer[func(*memberlist.Packet) *memberlist.Packet]
+	refused    atomic.Pointer[func(netip.AddrPort)]
+	watchEnded atomic.Pointer[func()]
+	packets    chan *memberlist.Packet
+	streams    chan net.Conn
+	done       chan struct{} // closed by Shutdown and Kill
 
 	// The rest is guarded by net.mu.
 	down     bool // shut down or killed

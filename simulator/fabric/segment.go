@@ -176,6 +176,11 @@ func (a *arrival) fire(n *Network) {
 
 // accept hands a new stream to the node, or resets it when too many wait.
 func (c *conn) accept() {
+	if c.watch {
+		c.ep.conns = append(c.ep.conns, c)
+		go c.serveWatch()
+		return
+	}
 	select {
 	case c.ep.streams <- net.Conn(c):
 		c.ep.stats.Accepts++

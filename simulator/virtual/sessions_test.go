@@ -19,8 +19,8 @@ name: pause-sessions
 cluster: {nodes: 5, sessions: {each: 50, ttl: 5m}, settings: `+settings+`}
 network: {latency: 1ms, jitter: 500us}
 timeline:
-  - {at: 10s, for: 5s, pause: {nodes: n5}}
-  - {at: 10s, for: 5s, partition: {groups: [[n5]]}}
+  - {at: 10s, for: 10s, pause: {nodes: n5}}
+  - {at: 10s, for: 10s, partition: {groups: [[n5]]}}
 duration: 1m
 `)
 		if err != nil || n.released != want {

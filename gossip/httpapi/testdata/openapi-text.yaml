@@ -127,7 +127,8 @@ parameters:
   beat: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
   vitals: Also send `vitals` events when the node's health or round-trip times change, at most this often (`1s` to
     `1m`). They have no ID, and are sent when no other event is waiting. The first has all round-trip times.
-  include: Opt-in event kinds, separated by commas; `lead` for leader changes, `link` for link problems, `pause` for
+  include: Opt-in event kinds, separated by commas; `lead` for leader changes, `unreachable` for changes of that
+    field of a member, `link` for link problems, `pause` for
     pauses, or `all`. IDs then have the form `epoch-number.cursor`.
   level: Minimum severity, one of `debug`, `info` (the default), `warn` or `error`. It is independent of `log.level`.
   port: List all members with this port. With `service`, it replaces the instances' ports.
@@ -168,6 +169,8 @@ fields:
     since: When it entered this state, by the responding node's clock.
     first_seen: When the responding node first learned of it.
     forced_out: An operator ran force-leave on it.
+    unreachable: It is suspect, and neither the witnesses nor the answering node get an answer from it. This comes
+      seconds before `failed`, and ends if it answers again.
     probation: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
       `verdict.probation`, or twice that, without an accusation.
     local: It is the responding node.
@@ -391,7 +394,11 @@ fields:
     member: The member after the change. Absent for `condition` and notices.
     before: The member's previous state; absent for a new member.
     by: Accusers or witnesses.
-    reason: A human-readable description.
+    reason: A human-readable description, which may be reworded in any release.
+    cause: Why the member failed (`quorum`, `suspicion_timeout`, `cut_off`, `unreliable`, `record`) or is alive again
+      (`probation_passed`). Absent for other changes, and in events stored by 0.3.0.
+    cause_args: '`evidence` (`silent`, `refused` or `stalled`) for `quorum` and `suspicion_timeout`; `duration` for
+      `probation_passed`.'
     condition: The node's own condition after the change. Always present for `condition`.
     condition_before: The previous condition, for `condition`.
     service: The instance, for `service`. A change of only a check's output is not an event.

@@ -22,9 +22,10 @@ const (
 	askEvery   = time.Second
 	askBackoff = 8 * time.Second // the longest interval for a target that is down
 	askTimeout = time.Second
-	askMisses  = 2   // timeouts in a row until a target is down
-	askAtOnce  = 256 // probes in progress
-	askCrowd   = 100 // members per second that may reach one target in their rotations
+	askPrompt  = 300 * time.Millisecond // after which a pending connection to a suspect is reported as Slow
+	askMisses  = 2                      // timeouts in a row until a target is down
+	askAtOnce  = 256                    // probes in progress
+	askCrowd   = 100                    // members per second that may reach one target in their rotations
 	askTick    = askEvery / 4
 
 	maxHints = 100 // in one message, so that it fits a packet
@@ -64,6 +65,7 @@ type tries struct {
 	backoff time.Duration
 
 	urgent, watched, running bool
+	accepted                 bool // the answer before Slow was Accepts
 }
 
 // turns is how many answers have changed so far.
@@ -150,6 +152,19 @@ func (a *asks) due(now time.Time, members int) map[*tries]tries {
 	return due
 }
 
+// pending notes that a probe has had no prompt answer, and reports whether that changes the target's answer. It is
+// enough to withdraw the instance of an unreachable member.
+func (a *asks) pending(t *tries) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !t.running || t.answer > service.Accepts {
+		return false
+	}
+	t.answer, t.accepted = service.Slow, t.answer == service.Accepts
+	a.turned++
+	return true
+}
+
 // heard records the result of one probe, and reports whether there is something to do because of it.
 func (a *asks) heard(t *tries, result service.Answer) bool {
 	a.mu.Lock()
@@ -168,13 +183,13 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	default:
 		t.urgent, t.backoff = false, min(max(2*t.backoff, askEvery), askBackoff)
 	}
-	before := t.answer
-	if result == before {
+	accepted := t.answer == service.Accepts || t.answer == service.Slow && t.accepted
+	if result == t.answer {
 		return false
 	}
 	t.answer = result
 	a.turned++
-	if t.Optional && result == service.Dead || !t.Optional && before == service.Accepts {
+	if t.Optional && result == service.Dead || !t.Optional && result.Down() && accepted {
 		if t.watched && len(a.hints) < 8*maxHints {
 			a.hints = binary.BigEndian.AppendUint64(a.hints, t.hash)
 		}
@@ -221,6 +236,13 @@ func (a *asks) retryTimeouts() {
 func (k *Catalog) ask(now time.Time) {
 	for t, target := range k.asks.due(now, k.node.Known()) {
 		k.node.Go(func(ctx context.Context) { // it refuses only when the node stops
+			if !target.Trusted && !target.Gone {
+				defer time.AfterFunc(askPrompt, func() {
+					if k.asks.pending(t) {
+						k.worker.WakeUp()
+					}
+				}).Stop()
+			}
 			if k.asks.heard(t, k.probe(ctx, target)) {
 				k.worker.WakeUp()
 			}

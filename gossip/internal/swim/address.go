@@ -134,7 +134,7 @@ func (d *Detector) Move(to netip.AddrPort) error {
 	_ = d.list.UpdateNode(time.Nanosecond) // stops in changeEntry
 	d.own.told.Store(&to)
 	d.table.Moved(d.cfg.Name, to)
-	id := d.hooks.Identify(d.cfg.Delegate.NodeMeta(memberlist.MetaMaxSize))
+	id := d.hooks.Identify(&memberlist.Node{Meta: d.cfg.Delegate.NodeMeta(memberlist.MetaMaxSize)})
 	d.inbox.Put(membership.Updated{Name: d.cfg.Name, Addr: to, Tags: id.Tags, Life: id.Life})
 
 	var members []membership.Target

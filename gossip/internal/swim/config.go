@@ -47,10 +47,12 @@ type Config struct {
 // Hooks connect a Detector to its owner. Only Identify is required.
 type Hooks struct {
 	// Identify reads a member's metadata. It runs under memberlist's lock.
-	Identify func(meta []byte) Identity
+	Identify func(*memberlist.Node) Identity
 	// OnChange gets every change of the view, in order. It runs under Detector.mu, so it must not block and may call no
 	// method of the detector but Go.
 	OnChange func(membership.Change)
+	// OnReachability gets every change of Member.Unreachable, under the same rules.
+	OnReachability func(membership.Reachability)
 	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
 	OnProbe func(member string, rtt time.Duration, answered bool)
 	// OnCheckup gets a request of `heartbeat doctor`. It must not block.
@@ -66,6 +68,7 @@ type Identity struct {
 	Tags  map[string]string
 	Life  uint32 // distinguishes this process from earlier ones of the same name; 0 if unknown
 	Agent bool   // the member understands the detector's messages
+	Watch bool   // its transport accepts a connection that stays open (transport.Transport.Watch)
 }
 
 // Seeds interprets seed addresses for healing.

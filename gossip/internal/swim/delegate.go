@@ -53,7 +53,7 @@ func (o delegate) NotifyAlive(m *memberlist.Node) error {
 }
 
 func (o delegate) NotifyJoin(m *memberlist.Node) {
-	d, id := o.d, o.d.hooks.Identify(m.Meta)
+	d, id := o.d, o.d.hooks.Identify(m)
 	if m.Name == d.cfg.Name && m.Port == 0 {
 		d.own.adopt(m)
 	}
@@ -64,6 +64,7 @@ func (o delegate) NotifyJoin(m *memberlist.Node) {
 		d.table.Settle(m.Name, id.Agent)
 	}
 	d.table.Live(m.Name, id.Life)
+	d.table.SetAcceptsWatch(m.Name, id.Watch)
 	d.inbox.Put(membership.Joined{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life})
 	d.table.Retell(m.Name)
 	if d.cfg.Events != nil {
@@ -72,8 +73,9 @@ func (o delegate) NotifyJoin(m *memberlist.Node) {
 }
 
 func (o delegate) NotifyUpdate(m *memberlist.Node) {
-	d, id := o.d, o.d.hooks.Identify(m.Meta)
+	d, id := o.d, o.d.hooks.Identify(m)
 	d.table.Live(m.Name, id.Life)
+	d.table.SetAcceptsWatch(m.Name, id.Watch)
 	d.inbox.Put(membership.Updated{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life})
 	d.table.Retell(m.Name)
 	if d.cfg.Events != nil {
@@ -100,7 +102,7 @@ func (o delegate) NotifyLeave(m *memberlist.Node) {
 // that is moving (see ownAddress), whose messages arrive in any order.
 func (o delegate) NotifyConflict(existing, other *memberlist.Node) {
 	d := o.d
-	ours, theirs := d.hooks.Identify(existing.Meta).Life, d.hooks.Identify(other.Meta).Life
+	ours, theirs := d.hooks.Identify(existing).Life, d.hooks.Identify(other).Life
 	d.inbox.Offer(membership.Conflict{
 		Name: existing.Name, Ours: peers.PeerAddr(existing), Theirs: peers.PeerAddr(other), Moved: ours != 0 && ours == theirs,
 	})
@@ -128,7 +130,7 @@ func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 	for _, p := range others {
 		if addr, up := UpAt(p); up && d.table.Disputed(p.Name, 0) {
 			d.healer.Disputed(p.Name)
-			if d.hooks.Identify(p.Meta).Agent {
+			if d.hooks.Identify(p).Agent {
 				d.tap.Vouch(addr)
 			}
 		}
@@ -170,5 +172,13 @@ func (d *Detector) noteHealth() {
 	}
 	if score, changed := d.health.Note(max(d.Health()-1, 0), d.cfg.AwarenessMaxMultiplier); changed {
 		d.inbox.Put(membership.Health{Score: score})
+	}
+}
+
+// noteSlowness reports to the core when this node begins or ceases to read late. memberlist's score does not show
+// that, because the node's probes succeed within their grace.
+func (d *Detector) noteSlowness() {
+	if slow := d.tap.Slow(); d.slow.Swap(slow) != slow {
+		d.inbox.Put(membership.Slow{Slow: slow})
 	}
 }

@@ -35,6 +35,7 @@ type Detector struct {
 	inbox   *inbox
 	table   *peers.PeerTable
 	health  peers.Health // as last reported to the core
+	slow    atomic.Bool  // likewise
 	tap     *tap.Tap
 	prober  *probe.Prober
 	ring    atomic.Pointer[probe.Ring] // nil if memberlist alone probes; packets can arrive before it is set
@@ -95,6 +96,9 @@ func (d *Detector) Start(hooks Hooks) error {
 	}
 	if r := d.ring.Load(); r != nil {
 		d.Go(r.Run)
+		if w, ok := d.cfg.Transport.(probe.Watcher); ok && !d.cfg.DisableTcpPings {
+			d.Go(func(ctx context.Context) { r.Watch(ctx, w, d.table.AcceptsWatch) })
+		}
 	}
 	if d.cfg.HealInterval > 0 {
 		d.Go(d.healer.Run)
@@ -128,7 +132,8 @@ func (d *Detector) buildParts() {
 	d.tap = tap.New(d, tap.Config{
 		Name: c.Name, Cluster: c.Label, Port: uint16(c.BindPort), Allowed: d.Allowed, Keys: c.Keys,
 		AcceptPlain: acceptPlain, SendPlain: sendPlain, Verdicts: c.Verdicts != nil, HidePort: c.Sockets != nil,
-		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, LostAfter: 3 * c.ProbeInterval,
+		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, ProbeInterval: c.ProbeInterval,
+		SuspicionTimeout: time.Duration(c.SuspicionMult) * c.ProbeInterval, RetransmitMult: c.RetransmitMult,
 		PeerTable: d.table, Contact: d.contact, Logger: c.Log,
 	})
 	probing := probe.Config{

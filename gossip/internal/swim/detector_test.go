@@ -47,7 +47,7 @@ func startDetector(t *testing.T, name string) *Detector {
 		ProbeInterval: mc.ProbeInterval, ProbeTimeout: mc.ProbeTimeout,
 	}})
 	if err == nil {
-		err = o.Start(Hooks{Identify: func([]byte) Identity { return Identity{Agent: true} }})
+		err = o.Start(Hooks{Identify: func(*memberlist.Node) Identity { return Identity{Agent: true} }})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -17,11 +17,19 @@ func (d *Detector) apply(effect membership.Effect) {
 		if e.Change.Kind == membership.ChangeFailed {
 			d.healer.Failed()
 		}
+		d.ring.Load().ViewChanged()
 		m := e.Change.Member
 		d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation)
 		if d.cfg.Verdicts != nil {
 			d.tap.Suspects.Note(m)
 		}
+	case membership.Reachability:
+		d.tap.Settle(e.Member)
+		if d.hooks.OnReachability != nil {
+			d.hooks.OnReachability(e)
+		}
+	case membership.Check:
+		d.Go(func(ctx context.Context) { d.prober.Check(ctx, e) })
 	case membership.Probe:
 		d.startProbe(func(ctx context.Context) { d.prober.Look(ctx, e) })
 	case membership.PatientProbe:

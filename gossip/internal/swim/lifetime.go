@@ -78,22 +78,11 @@ func (l *lifetime) Go(f func(context.Context)) bool {
 
 // GoProbe is Go for work that needs memberlist until it ends. It also runs after the node has left.
 func (l *lifetime) GoProbe(f func(context.Context)) bool {
-	if !l.beginProbe() {
-		return false
-	}
-	go func() {
-		defer l.probes.Done()
-		f(l.ctx)
-	}()
-	return true
-}
-
-func (l *lifetime) beginProbe() bool {
 	l.opsMu.RLock()
 	defer l.opsMu.RUnlock()
-	open := l.ctx.Err() == nil
-	if open {
-		l.probes.Add(1)
+	if l.ctx.Err() != nil {
+		return false
 	}
-	return open
+	l.probes.Go(func() { f(l.ctx) })
+	return true
 }

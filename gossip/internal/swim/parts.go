@@ -36,6 +36,7 @@ func (d *Detector) Heard(m membership.Member, a peers.Answer) {
 }
 
 func (d *Detector) Probed(member string, rtt time.Duration, answered bool) {
+	d.noteSlowness()
 	if d.hooks.OnProbe != nil {
 		d.hooks.OnProbe(member, rtt, answered)
 	}
@@ -53,10 +54,6 @@ func (d *Detector) MemberlistPing(t membership.Target) error {
 }
 
 func (d *Detector) Answers(m membership.Member, timeout time.Duration) bool {
-	if !d.beginProbe() {
-		return true
-	}
-	defer d.probes.Done()
 	return d.prober.Answers(d.ctx, m, timeout)
 }
 

@@ -107,6 +107,7 @@ func (d *Detector) Digests() *heal.Comparer { return d.digests }
 type Stats struct {
 	Transport                  transport.Stats // zero without Config.Sockets
 	Tap                        wire.Stats
+	SentBytes                  map[string]uint64
 	Heal                       heal.Stats
 	Verdicts                   membership.Tally
 	Heard                      membership.Counts
@@ -117,7 +118,7 @@ type Stats struct {
 
 // Stats returns the counters.
 func (d *Detector) Stats() Stats {
-	s := Stats{Tap: d.tap.Stats(), Heal: d.healer.Stats(), DroppedInputs: d.inbox.Dropped()}
+	s := Stats{Tap: d.tap.Stats(), SentBytes: d.tap.Sent.Bytes(), Heal: d.healer.Stats(), DroppedInputs: d.inbox.Dropped()}
 	s.UserPackets, s.DirectPackets = d.outbox.Sent()
 	if d.cfg.Sockets != nil {
 		s.Transport = d.cfg.Sockets.Stats()

@@ -108,7 +108,7 @@ type size struct{ values, bytes int }
 // reader makes the tree of a file what Parse promises.
 type reader struct {
 	// sizes has each node that was seen; zero while it is being counted.
-	sizes map[*yaml.Node]size
+	sizes    map[*yaml.Node]size
 	maxBytes int
 }
 

@@ -37,3 +37,6 @@ type Condition struct {
 func (r Condition) String() string {
 	return fmt.Sprintf("%v: %v", r.Now, r.Why)
 }
+
+// ReadsLate is why a node is degraded although its probes succeed.
+const ReadsLate Plain = "this node is slow: it reads most answers after the probe timeout, and other members have accused it"

@@ -13,6 +13,8 @@ const (
 	SilentLikeMost     Plain = "it does not answer this node, and neither do most others"
 	Answered           Plain = "it answered this node's probe"
 	StillHeard         Plain = "that node still receives its packets"
+	Unreachable        Plain = "neither the witnesses nor this node get an answer from it"
+	Reachable          Plain = "it has answered this node or refuted the accusation"
 	HeldForQuorum      Plain = "memberlist reported it failed, but no quorum has confirmed that"
 	HeldForTime        Plain = "memberlist reported it failed, but its timeout has not expired"
 )

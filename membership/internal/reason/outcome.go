@@ -16,7 +16,7 @@ const (
 // ProcessGone ends a Verdict on a member whose machine refused the witnesses.
 const ProcessGone = "its machine refuses packets for it"
 
-// ProcessStalled ends a failure that waited for verdict.stall. `heartbeat tune` finds it in stored events.
+// ProcessStalled ends a failure that waited for verdict.stall.
 const ProcessStalled = "its host accepts connections, but the process does not reply"
 
 // Verdict is a failure that a quorum has confirmed.
@@ -27,7 +27,10 @@ type Verdict struct {
 }
 
 func (r Verdict) String() string {
-	s := fmt.Sprintf("confirmed by %s within %v, their controls answered", List(r.Witnesses), r.Within.Round(time.Millisecond))
+	s := fmt.Sprintf("confirmed by %s within %v", List(r.Witnesses), r.Within.Round(time.Millisecond))
+	if !r.Refused { // a refusal needs no controls
+		s += ", their controls answered"
+	}
 	if len(r.Accusers) > 0 {
 		s = fmt.Sprintf("accused by %s, %s", briefly(r.Accusers), s)
 	}

@@ -1,23 +1,30 @@
 package reason
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 )
 
-// `heartbeat tune` classifies stored events by these words.
-func TestWordsThatTuneReads(t *testing.T) {
-	for want, r := range map[string]interface{ String() string }{
-		"nobody has accused it for 1m0s ": Passed{time.Minute},
-		"this node may be cut off":        Unheard{},
-		"but it answered only":            Unreliable{Accusers: []string{"n1"}},
-		" and not refuted for ":           GivenUp{Accusers: []string{"n1"}},
-		"memberlist declared it failed":   GivenUp{},
-		"but the process does not reply":  GivenUp{Stalled: true},
+// Stored events hold these codes, and `heartbeat tune` reads them.
+func TestCausesAreStable(t *testing.T) {
+	for _, tc := range []struct {
+		reason Reason
+		want   string
+	}{
+		{Verdict{}, "quorum map[evidence:silent]"},
+		{Verdict{Refused: true, Stalled: true}, "quorum map[evidence:refused]"},
+		{Verdict{Stalled: true}, "quorum map[evidence:stalled]"},
+		{GivenUp{}, "suspicion_timeout map[evidence:silent]"},
+		{GivenUp{Stalled: true}, "suspicion_timeout map[evidence:stalled]"},
+		{Unheard{}, "cut_off map[]"},
+		{Unreliable{}, "unreliable map[]"},
+		{NotReturned, "record map[]"},
+		{Passed{Took: time.Minute}, "probation_passed map[duration:1m0s]"},
+		{Joined, " map[]"},
 	} {
-		if !strings.Contains(r.String(), want) {
-			t.Errorf("%q lacks %q", r, want)
+		if code, args := Cause(tc.reason); fmt.Sprint(code, " ", args) != tc.want {
+			t.Errorf("%#v has the cause %q %v, want %s", tc.reason, code, args, tc.want)
 		}
 	}
 }

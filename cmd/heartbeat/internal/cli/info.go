@@ -50,6 +50,9 @@ func (a *app) memberInfo(c *cli.Context, api *httpapi.Client, name string) error
 	if m.ForcedOut {
 		state.text += " (forced out)"
 	}
+	if m.Unreachable {
+		state.text += ", unreachable"
+	}
 	if m.Probation {
 		state.text += " (on probation)"
 	}

@@ -140,6 +140,9 @@ func memberRow(m httpapi.Member, wide bool, now time.Time) []cell {
 	if m.ForcedOut {
 		state.text += " (forced out)"
 	}
+	if m.Unreachable {
+		state.text += ", unreachable"
+	}
 	if m.Probation {
 		state.text += " (on probation)"
 	}

@@ -138,7 +138,9 @@ func readRecords(ctx context.Context, api *httpapi.Client, since string, in *tun
 				in.Pauses = append(in.Pauses, tune.Pause{Member: ev.Node, At: began, For: fromMS(ms)})
 			}
 		case ev.Member != nil:
-			in.Events = append(in.Events, tune.Event{At: ev.At, Member: ev.Member.Name, State: ev.Member.State, Reason: ev.Reason})
+			in.Events = append(in.Events, tune.Event{
+				At: ev.At, Member: ev.Member.Name, State: ev.Member.State, Cause: ev.Cause, Args: ev.CauseArgs, Reason: ev.Reason,
+			})
 		case ev.Condition != "":
 			in.Events = append(in.Events, tune.Event{At: ev.At, Condition: ev.Condition})
 		}

@@ -268,11 +268,11 @@ func TestDeprecatedSettingsAreMarked(t *testing.T) {
 		silence, from    string
 		notes            []string
 	}{
-		{"none", Sources{}, "1.2s", "default (deprecated)", "3s", "default", nil},
+		{"none", Sources{}, "1.2s", "default (deprecated)", "6.2s", "default", nil},
 		{"in the file", Sources{File: file}, "10s", file + ":2:13 (deprecated)", "10s", file + ":2:13", []string{file + ":2:13: verdict.patience: it is deprecated"}},
 		{"lowered by a flag", Sources{File: file, Flags: set(t, "verdict.patience=1s")}, "1s", "flag --set verdict.patience (deprecated)", "4s", file + ":3:12", []string{"flag --set verdict.patience: verdict.patience: it is deprecated"}},
 		{
-			"in the environment", Sources{Env: []string{"HEARTBEAT_VERDICT_PATIENCE=2s", "HEARTBEAT_VERDICT_QUORUM=4"}}, "2s", "environment variable HEARTBEAT_VERDICT_PATIENCE (deprecated)", "3s", "default",
+			"in the environment", Sources{Env: []string{"HEARTBEAT_VERDICT_PATIENCE=2s", "HEARTBEAT_VERDICT_QUORUM=4"}}, "2s", "environment variable HEARTBEAT_VERDICT_PATIENCE (deprecated)", "6.2s", "default",
 			[]string{"environment variable HEARTBEAT_VERDICT_QUORUM: verdict.quorum: it is deprecated", "environment variable HEARTBEAT_VERDICT_PATIENCE: verdict.patience: it is deprecated"},
 		},
 	} {

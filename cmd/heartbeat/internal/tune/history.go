@@ -7,10 +7,7 @@ package tune
 
 import (
 	"slices"
-	"strings"
 	"time"
-
-	"heartbeat/membership"
 )
 
 // Input is what one node, the observer, knows. All times are by its clock.
@@ -38,10 +35,13 @@ type Settings struct {
 
 // Event is a change of a member's state, a change of the observer's condition, or a gap in the history.
 type Event struct {
-	At                    time.Time
-	Member, State, Reason string
-	Condition             string
-	Gap                   bool
+	At            time.Time
+	Member, State string
+	// Cause and Args are those of membership.Change. Reason is read only for records of 0.3.0 and earlier, which lack them.
+	Cause, Reason string
+	Args          map[string]string
+	Condition     string
+	Gap           bool
 }
 
 // Member has the measurements of a member's current process.
@@ -80,8 +80,8 @@ const (
 type failure struct {
 	member                string
 	accused, failed, back time.Time // back is zero if it has not returned
-	reason                string
-	broken                bool // the history has a gap before its return
+	code, evidence        string    // of the event's cause
+	broken                bool      // the history has a gap before its return
 	observerCutOff        bool
 	ongoing               bool // the member is still failed, and may yet turn out to have been away briefly
 
@@ -96,22 +96,13 @@ func (p Pause) explains(f *failure) bool {
 	return p.Member == f.member && f.failed.After(p.At) && f.failed.Before(p.At.Add(p.For+slack))
 }
 
-// Parts of the reasons in stored events. TestWordsThatTuneReads, in membership/internal/reason, pins them.
-const (
-	reasonProbation = "nobody has accused it for "
-	reasonUnheard   = "this node may be cut off"
-	reasonLossy     = "but it answered only"
-	reasonUnrefuted = " and not refuted for "
-	reasonUnaccused = "memberlist declared it failed"
-)
-
 // failures pairs each verdict with the accusation before it and the return after it.
 func (in Input) failures() []*failure {
 	var all []*failure
 	accused, open := map[string]time.Time{}, map[string]*failure{}
 	isCutOff := false
 	for _, ev := range in.Events {
-		f := open[ev.Member]
+		f, ev := open[ev.Member], withCause(ev)
 		switch {
 		case ev.Gap:
 			for _, f := range open {
@@ -130,11 +121,15 @@ func (in Input) failures() []*failure {
 				accused[ev.Member] = ev.At
 			}
 		case ev.State == "failed" && f == nil:
-			f = &failure{member: ev.Member, accused: accused[ev.Member], failed: ev.At, reason: ev.Reason, observerCutOff: isCutOff}
+			f = &failure{member: ev.Member, accused: accused[ev.Member], failed: ev.At, observerCutOff: isCutOff}
+			f.code, f.evidence = ev.Cause, ev.Args["evidence"]
 			all, open[ev.Member] = append(all, f), f
 		case ev.State != "failed":
 			if f != nil && ev.State == "alive" {
-				f.back = ev.At.Add(-probation(ev.Reason))
+				f.back = ev.At
+				if took, err := time.ParseDuration(ev.Args["duration"]); err == nil && ev.Cause == "probation_passed" {
+					f.back = ev.At.Add(-took)
+				}
 			}
 			delete(open, ev.Member)
 			delete(accused, ev.Member)
@@ -147,17 +142,6 @@ func (in Input) failures() []*failure {
 		f.cause, f.away = in.explain(f)
 	}
 	return all
-}
-
-// probation is how long a member had been back when an event with this reason declared it alive.
-func probation(reason string) time.Duration {
-	rest, ok := strings.CutPrefix(reason, reasonProbation)
-	if !ok {
-		return 0
-	}
-	text, _, _ := strings.Cut(rest, " ")
-	d, _ := time.ParseDuration(text)
-	return d
 }
 
 // longestWait separates a hiccup, which a timeout should cover, from an outage, which should be detected.
@@ -173,12 +157,12 @@ func (in Input) explain(f *failure) (cause, time.Duration) {
 	i := slices.IndexFunc(in.Members, func(m Member) bool { return m.Name == f.member })
 	// A replacement at another address can start before its predecessor is accused, so allow a few probes for that.
 	sameProcess := i >= 0 && in.Members[i].Since.Before(f.accused.Add(-4*in.Settings.ProbeInterval))
-	refused := strings.HasSuffix(f.reason, membership.ProcessGone)
+	refused := f.evidence == "refused"
 	switch {
-	case f.observerCutOff || strings.Contains(f.reason, reasonUnheard):
+	case f.observerCutOff || f.code == "cut_off":
 		return cutOff, 0
 	case pause > 0: // proof even if the process has restarted since
-	case strings.Contains(f.reason, reasonLossy):
+	case f.code == "unreliable":
 		return lossy, 0
 	case f.ongoing:
 		return pending, 0
@@ -194,10 +178,10 @@ func (in Input) explain(f *failure) (cause, time.Duration) {
 		return rejected, 0
 	}
 	c, away := silent, pause
-	if strings.HasSuffix(f.reason, membership.ProcessStalled) {
+	if f.evidence == "stalled" {
 		c = paused
 	}
-	byTimeout := strings.Contains(f.reason, reasonUnrefuted) || strings.HasPrefix(f.reason, reasonUnaccused)
+	byTimeout := f.code == "suspicion_timeout"
 	if away == 0 {
 		// An accusation takes a probe interval, and a verdict waits for the timeout after the last packet.
 		began := f.accused.Add(-in.Settings.ProbeInterval)

@@ -2,6 +2,7 @@ package tune
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -119,6 +120,15 @@ func TestAdviceRules(t *testing.T) {
 		in := healthy()
 		c.change(&in)
 		r := Advise(in)
+		for i, ev := range in.Events { // the same history as today's agents store it, with other words
+			if in.Events[i] = withCause(ev); in.Events[i].Cause == "" && ev.State == "failed" {
+				in.Events[i].Cause = "quorum"
+			}
+			in.Events[i].Reason = "reworded"
+		}
+		if reworded := Advise(in); !reflect.DeepEqual(r, reworded) {
+			t.Errorf("%s: the advice depends on the words of events:\n%+v\n%+v", name, r, reworded)
+		}
 		var advice []string
 		for _, a := range r.Advice {
 			advice = append(advice, a.Setting+"="+a.Value)

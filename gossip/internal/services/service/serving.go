@@ -26,6 +26,7 @@ type Answer uint8
 const (
 	NotKnown Answer = iota
 	Accepts
+	Slow        // the latest connection has not been accepted promptly; one more timeout makes it Silent
 	Silent      // connections time out
 	Unreachable // and so do those to its agent
 	Refused     // the instance's port is closed
@@ -236,6 +237,8 @@ func (l *List) judge(i, before *Instance, f *Facts) {
 	switch {
 	case i.takenBy != "", i.abandoned, i.hostDown:
 		i.State = Lost
+	case m.Unreachable && i.Body.State.Serves() && (!canAsk || i.answer.Down() || i.answer == Slow):
+		i.State = Lost // an instance that still accepts connections keeps its traffic: only its agent is affected
 	case vouched(m, i.old, cutOff) && (!cutOff || !i.answer.Down()): // who is cut off may not have noticed yet that a member is gone
 		i.State = i.Body.State
 	case !i.Body.State.Serves() && !gone(m):
@@ -289,6 +292,8 @@ func (i *Instance) Reason() string {
 		about = "its node failed"
 	case m.State == membership.Left:
 		about = "its agent has stopped"
+	case m.Unreachable:
+		return "its node is unreachable"
 	case i.answer.Down():
 		return "this node cannot connect to it"
 	case m.State == membership.Suspect:

@@ -16,16 +16,17 @@ var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // place is an instance of the service with all that decides about it.
 type place struct {
-	state     membership.State
-	forcedOut bool
-	local     bool
-	old       bool
-	says      State
-	port      uint16
-	elsewhere bool // the service has an address of its own
-	since     time.Duration
-	answer    Answer
-	none      bool
+	state       membership.State
+	forcedOut   bool
+	unreachable bool
+	local       bool
+	old         bool
+	says        State
+	port        uint16
+	elsewhere   bool // the service has an address of its own
+	since       time.Duration
+	answer      Answer
+	none        bool
 }
 
 func anyPlace(t *rapid.T) place {
@@ -65,7 +66,8 @@ func facts(condition membership.Condition, places []place) Facts {
 				return nil
 			}
 			p := places[n-1]
-			return &membership.Member{Name: name, Addr: netip.AddrPortFrom(addrOf(n-1), 7946), State: p.state, ForcedOut: p.forcedOut, Local: p.local, Since: now.Add(-p.since)}
+			return &membership.Member{Name: name, Addr: netip.AddrPortFrom(addrOf(n-1), 7946), State: p.state, Unreachable: p.unreachable,
+				ForcedOut: p.forcedOut, Local: p.local, Since: now.Add(-p.since)}
 		},
 		Slots: func(yield func(Slot) bool) {
 			for n, p := range places {
@@ -296,6 +298,29 @@ func TestWhoseReportIsTrusted(t *testing.T) {
 		list := find(c.condition, []place{c.place})
 		if got, probed := list.Of("web")[0].State, len(list.Ask) > 0; got != c.want || probed != c.probed {
 			t.Errorf("%s: got %v, probed %v; want %v, probed %v", c.name, got, probed, c.want, c.probed)
+		}
+	}
+}
+
+func TestUnreachableMembersInstances(t *testing.T) {
+	for name, tc := range map[string]struct {
+		place   place
+		serving bool
+	}{
+		"its probe has just begun":   {place{port: 80, answer: NotKnown}, true},
+		"only its agent is affected": {place{port: 80, answer: Accepts}, true},
+		"its probe is pending":       {place{port: 80, answer: Slow}, false},
+		"its probes time out":        {place{port: 80, answer: Silent}, false},
+		"it cannot be probed":        {place{port: 80, elsewhere: true}, false},
+	} {
+		tc.place.state, tc.place.says = membership.Suspect, Passing
+		places := []place{tc.place, {state: membership.Alive, says: Passing, port: 80}}
+		if !find(membership.Connected, places).Of("web")[0].Serving {
+			t.Errorf("%s: a mere suspicion withdraws the instance", name)
+		}
+		places[0].unreachable = true
+		if got := find(membership.Connected, places).Of("web")[0]; got.Serving != tc.serving {
+			t.Errorf("%s: serving = %v, want %v (%s)", name, got.Serving, tc.serving, got.Reason())
 		}
 	}
 }

@@ -15,22 +15,27 @@ func (o *Outbox) Testify(t membership.Testify) {
 	switch { // what is left out is asked again; and who asks, which anybody may, cannot use up what is to be known at once
 	case t.Asker != "":
 		from = &o.questions
-	case t.Quietly:
+	case t.Quietly && len(t.To) == 1: // an answer
 		from = &o.answers
 	}
 	message := encodeTestimony(t, o.packetSize())
 	if message == nil {
 		return
 	}
-	if !t.Quietly { // else it is for those few alone
+	sent := o.sendDirectly(from, wire.EncodeUsers([][]byte{message}), t.To)
+	if !t.Quietly || !sent && len(t.To) > 1 && from == &o.atOnce { // gossip packs many subjects into one packet
 		o.testimonies.Put(t.Subject, message)
 	}
-	o.sendDirectly(from, wire.EncodeUsers([][]byte{message}), t.To)
 }
 
 // Summon has members look at a suspect.
 func (o *Outbox) Summon(s membership.Summon) {
-	o.sendDirectly(&o.atOnce, wire.EncodeSuspect(s.Subject, o.cfg.Name, s.Incarnation), s.To)
+	message := wire.EncodeSuspect(s.Subject, o.cfg.Name, s.Incarnation)
+	if len(s.To) != 1 || s.To[0].Name != s.Subject {
+		o.sendDirectly(&o.atOnce, message, s.To)
+	} else if o.answers.Take(1, time.Now()) { // past the tap, which would record it as this node's own accusation
+		o.node.Go(func(context.Context) { o.node.Send(s.To[0].Addr, message) })
+	}
 }
 
 // Tell sends one of the engine's messages to each of the members, budget.Burst at most.
@@ -40,11 +45,11 @@ func (o *Outbox) Tell(to []membership.Target, message []byte) {
 
 // sendDirectly sends one of the engine's messages to each of the members, in a packet of its own and beside gossip, if the budget allows
 // that. It waits for nothing.
-func (o *Outbox) sendDirectly(from *budget.Budget, message []byte, to []membership.Target) {
+func (o *Outbox) sendDirectly(from *budget.Budget, message []byte, to []membership.Target) bool {
 	if len(to) == 0 || !from.Take(len(to), time.Now()) {
-		return
+		return false
 	}
-	o.node.Go(func(context.Context) {
+	return o.node.Go(func(context.Context) {
 		for _, t := range to {
 			if o.node.SendAsEngine(t, message) { // else gossip has it as well
 				o.sent.Add(1)

@@ -154,12 +154,22 @@ func TestAskingHasABudgetOfItsOwn(t *testing.T) {
 		o.Testify(membership.Testify{Findings: question, Quietly: true, To: to})
 	}
 	wantSpent(t, o.atOnce, o.questions, began)
-	for range 2 {
-		o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to})
+	for range 2 * budget.Burst {
+		o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to[:1]})
 	}
 	wantSpent(t, o.atOnce, o.answers, began)
 	if got := o.testimonies.Len(); got != 0 {
 		t.Errorf("%d messages are to be gossiped though they are for few", got)
+	}
+}
+
+func TestQuorumOverTheBudgetIsGossiped(t *testing.T) {
+	o, to := newOutbox(new(fake)), make([]membership.Target, budget.Burst)
+	for want, subject := range []string{"n3", "n4"} {
+		o.Testify(membership.Testify{Findings: membership.Findings{Subject: subject, Witnesses: []string{"n2"}}, Quietly: true, To: to})
+		if got := o.testimonies.Len(); got != want {
+			t.Errorf("after the quorum about %s, %d messages wait for gossip, want %d", subject, got, want)
+		}
 	}
 }
 

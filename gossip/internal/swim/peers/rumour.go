@@ -15,6 +15,7 @@ type rumour struct {
 	deadAt    uint32 // incarnation of the newest dead message, when dead or left
 	endedAt   uint32 // highest incarnation of the life that ended, while gone
 	toldAt    uint32 // incarnation at which the core was told last that it is alive; 0 = it is to be told
+	quorumAt  uint32 // incarnation at which a quorum found it unreachable; 0 = none
 	suspected bool
 	dead      bool // somebody declared it failed
 	left      bool // it said itself that it leaves
@@ -95,6 +96,31 @@ func (b *PeerTable) Accused(name string) bool {
 	defer b.mu.Unlock()
 	e := b.entries[name]
 	return e != nil && e.suspected
+}
+
+// SetConfirmed notes the incarnation at which a quorum found the member unreachable; 0 clears it.
+func (b *PeerTable) SetConfirmed(name string, incarnation uint32) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		e.quorumAt = incarnation
+	}
+}
+
+// Confirmed reports whether a quorum found the member unreachable at that incarnation.
+func (b *PeerTable) Confirmed(name string, incarnation uint32) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	return e != nil && e.quorumAt != 0 && e.quorumAt == incarnation
+}
+
+// RefutedWithin reports whether the member has refuted a suspicion in that time.
+func (b *PeerTable) RefutedWithin(name string, d time.Duration) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	return e != nil && time.Since(e.refuted) < d
 }
 
 // Dead notes a dead message, by which the member leaves or somebody else

@@ -30,6 +30,7 @@ type entry struct {
 	rtt   time.Duration  // of the last probe it answered; zero when there was none
 	agent bool           // it is a node of this package
 	plain bool           // it is a plain memberlist; neither while it has never joined, and for this node itself
+	watch bool           // it accepts a connection that stays open
 	home  resident       // as it is counted in places, while it is held
 	life  uint32         // of its process, as it said last; 0 when it did not
 
@@ -132,6 +133,23 @@ func (b *PeerTable) Live(name string, life uint32) {
 		e.life = life
 		b.reborn++
 	}
+}
+
+// SetAcceptsWatch notes whether the member accepts a connection that stays open.
+func (b *PeerTable) SetAcceptsWatch(name string, accepts bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil {
+		e.watch = accepts
+	}
+}
+
+// AcceptsWatch returns what SetAcceptsWatch noted.
+func (b *PeerTable) AcceptsWatch(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries[name]
+	return e != nil && e.watch
 }
 
 // Reborn returns how often another process of a member was noted: while that stays the same, so does what Lives returns of members that are known.
@@ -260,7 +278,7 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 	e.since, e.rtt = now, 0
 	b.house(e, resident{})
 	was := e.rumour
-	e.rumour = rumour{endedAt: max(was.aliveAt, was.suspectAt, was.deadAt)}
+	e.rumour = rumour{endedAt: max(was.aliveAt, was.suspectAt, was.deadAt), quorumAt: was.quorumAt}
 	defer func() {
 		if why == membership.Failed {
 			e.gone = &departure{failedAt: now}

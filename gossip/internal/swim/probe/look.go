@@ -40,13 +40,17 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 	}
 	over := make(chan struct{})
 	defer close(over)
-	subject, began := make(chan bool, pings+4), time.Now()
+	subject, began := make(chan bool, 2*pings+6), time.Now()
 	tcp := &handshake{reported: make(chan struct{})}
 	for i := range pings {
 		delay := time.Duration(i) * e.cfg.ProbeTimeout / time.Duration(2*pings)
-		e.pingPatiently(delay, p.Subject, subject, over)
+		if p.Last { // every node sends these
+			e.pingBare(delay, p.Subject, subject, over)
+		} else {
+			e.pingPatiently(delay, p.Subject, subject, over)
+		}
 		if p.Connect && !e.cfg.DisableTCPProbes {
-			e.connect(delay+e.cfg.ProbeTimeout/heedRefusals, p, tcp, over) // a healthy member has answered by then
+			e.connect(delay+e.cfg.ProbeTimeout/heedRefusals, p, tcp, subject, over) // a healthy member has answered by then
 		}
 	}
 	if p.Wait > 0 { // the first pings may have fallen into an outage that ends meanwhile
@@ -58,9 +62,13 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 	for _, target := range p.Controls {
 		if target.Name == e.cfg.Name {
 			e.controlSelf(timeout, controls, over)
-		} else {
+		} else if !p.AnyControl {
 			e.control(target, retry, controls, over)
 		}
+	}
+	alone := len(p.Controls) == 1 && p.Controls[0].Name == e.cfg.Name
+	if p.AnyControl && !alone {
+		e.anyControl(p.Controls, retry, controls, over)
 	}
 	outcome := membership.Probed{Subject: p.Subject.Name, Incarnation: p.Incarnation, Last: p.Last, ControlsAsked: len(p.Controls)}
 	if p.AnyControl {
@@ -80,10 +88,10 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 	// The subject gets every chance that the controls get, or the end of an outage would look like its failure.
 	pingAgain := sync.OnceFunc(func() {
 		close(retry)
+		e.pingTCP(0, p.Subject, subject, over)
 		e.pingPatiently(0, p.Subject, subject, over)
 		e.pingPatiently(e.cfg.ProbeTimeout/heedRefusals, p.Subject, subject, over)
 	})
-	alone := len(p.Controls) == 1 && p.Controls[0].Name == e.cfg.Name
 	for waiting := true; waiting && !outcome.Answered; {
 		select {
 		case outcome.Answered = <-subject:
@@ -101,6 +109,8 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 		case <-heed.C:
 			if outcome.Refused = e.cfg.Tap.RefusedBy(p.Subject.Addr, began); outcome.Refused {
 				tellEarly(soFar(outcome))
+			} else if time.Since(began) < e.cfg.ProbeTimeout/4 { // the first ping or its refusal may be lost
+				heed.Reset(e.cfg.ProbeTimeout / heedRefusals)
 			}
 		case <-early.C:
 			outcome.Refused = e.cfg.Tap.RefusedBy(p.Subject.Addr, began)
@@ -116,11 +126,11 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 			if outcome.Deaf() && took >= e.cfg.ProbeInterval {
 				e.cfg.Contact.Doubt()
 			}
-			if outcome.Deaf() && !alone {
+			if outcome.Deaf() && !alone && !outcome.Refused {
 				pingAgain()
 			}
 			paused := took > due+e.cfg.ProbeTimeout // this process was; answers may wait in its socket
-			if waiting = paused || outcome.Deaf() && took < e.longestLook(); waiting {
+			if waiting = paused || outcome.Deaf() && !outcome.Refused && took < e.longestLook(); waiting {
 				extend(e.cfg.ProbeTimeout)
 			}
 		case <-ctx.Done():
@@ -147,9 +157,9 @@ func (e *Prober) timeout(name string) time.Duration {
 	return max(e.cfg.ProbeTimeout, min(rtt*3/2, e.cfg.ProbeInterval))
 }
 
-// control pings a control, and once more at retry unless it has answered.
+// control pings a control. Unless it has answered by retry, it is pinged again, also by TCP.
 func (e *Prober) control(t membership.Target, retry <-chan struct{}, answered chan<- bool, over <-chan struct{}) {
-	answers := make(chan bool, 2)
+	answers := make(chan bool, 3)
 	e.pingPatiently(0, t, answers, over)
 	e.node.Go(func(context.Context) {
 		for {
@@ -160,9 +170,28 @@ func (e *Prober) control(t membership.Target, retry <-chan struct{}, answered ch
 			case <-retry:
 				retry = nil
 				e.pingPatiently(0, t, answers, over)
+				e.pingTCP(0, t, answers, over)
 			case <-over:
 				return
 			}
+		}
+	})
+}
+
+// anyControl rules out this node's own outage with as few packets as possible. A packet that arrives anyway will do,
+// and otherwise the controls are pinged one after the other until one answers.
+func (e *Prober) anyControl(controls []membership.Target, retry <-chan struct{}, answered chan<- bool, over <-chan struct{}) {
+	began := time.Now()
+	e.node.Go(func(ctx context.Context) {
+		for _, t := range controls {
+			if !wait.Unless(ctx, over, e.cfg.ProbeTimeout/heedRefusals) {
+				return
+			}
+			if e.cfg.Tap.LastPacket().After(began) {
+				answered <- true
+				return
+			}
+			e.control(t, retry, answered, over)
 		}
 	})
 }
@@ -184,6 +213,49 @@ func (e *Prober) controlSelf(timeout time.Duration, answered chan<- bool, over <
 		}
 		if echo(first) && wait.Unless(ctx, over, timeout) && echo(first+1) {
 			answered <- true
+		}
+	})
+}
+
+// Check reports whether the subject answers either of two pings within a fraction of the probe timeout.
+func (e *Prober) Check(ctx context.Context, c membership.Check) {
+	answered, over, began := make(chan bool, 2), make(chan struct{}), time.Now()
+	defer close(over)
+	step := e.cfg.ProbeTimeout / heedRefusals
+	e.pingBare(0, c.Subject, answered, over)
+	rtt, _ := e.cfg.PeerTable.RTT(c.Subject.Name)
+	outcome := membership.Checked{Subject: c.Subject.Name, Incarnation: c.Incarnation}
+	for i, timeout := range []time.Duration{step, step, min(max((earlyReport-2)*step, rtt*3/2), e.cfg.ProbeInterval)} {
+		if i == 1 {
+			e.pingBare(0, c.Subject, answered, over)
+		}
+		select {
+		case outcome.Answered = <-answered:
+		case <-time.After(timeout):
+		case <-ctx.Done():
+			return
+		}
+		if outcome.Answered || e.cfg.Tap.RefusedBy(c.Subject.Addr, began) {
+			break
+		}
+	}
+	e.node.Tell(outcome)
+}
+
+// pingBare is pingPatiently with a packet that carries no gossip, and half the size.
+func (e *Prober) pingBare(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
+	e.node.Go(func(ctx context.Context) {
+		if !wait.Unless(ctx, over, delay) {
+			return
+		}
+		first, answers := e.cfg.Tap.Pings.BeginQuestions(1)
+		defer e.cfg.Tap.Pings.EndQuestions(first, 1)
+		e.node.Send(t.Addr, wire.EncodePingTo(wire.OwnPings|first, t.Name, e.cfg.Name))
+		select {
+		case <-answers:
+			answered <- true
+		case <-over:
+		case <-ctx.Done():
 		}
 	})
 }

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"net/netip"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/tap"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -16,6 +18,7 @@ import (
 type recovering struct {
 	Node
 	ctx          context.Context
+	pings        *peers.Pings
 	reachableAt  time.Time
 	controlTakes time.Duration
 }
@@ -30,7 +33,14 @@ func (n recovering) MemberlistPing(t membership.Target) error {
 	return nil
 }
 
-func (n recovering) Go(f func(context.Context)) bool   { go f(n.ctx); return true }
+// Send carries only pings to the subject.
+func (n recovering) Send(_ netip.AddrPort, ping []byte) bool {
+	return time.Now().Before(n.reachableAt) || wire.NewPeeker("", nil).Peek(ping, func(s wire.Seen) {
+		n.pings.Answered(wire.Seen{Kind: wire.Ack, SeqNo: s.SeqNo})
+	}) == nil
+}
+
+func (n recovering) Go(f func(context.Context)) bool      { go f(n.ctx); return true }
 func (n recovering) GoProbe(f func(context.Context)) bool { return n.Go(f) }
 
 // The first pings of a probe fall into an outage. A member that is reachable before the probe ends is not silent.
@@ -46,10 +56,11 @@ func TestProbeOutlastsAnOutage(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			book := peers.NewPeerTable(9, func(int) time.Duration { return time.Minute })
-			node := recovering{ctx: t.Context(), reachableAt: time.Now().Add(c.outage), controlTakes: c.controlTakes}
+			packets := tap.New(nil, tap.Config{PeerTable: book})
+			node := recovering{ctx: t.Context(), pings: &packets.Pings, reachableAt: time.Now().Add(c.outage), controlTakes: c.controlTakes}
 			probes := New(node, Config{
 				ProbeInterval: time.Second, ProbeTimeout: 400 * time.Millisecond,
-				Tap: tap.New(nil, tap.Config{PeerTable: book}), PeerTable: book,
+				Tap: packets, PeerTable: book, DisableTCPProbes: true,
 			})
 			got, _ := probes.LookAt(t.Context(), membership.Probe{
 				Subject: membership.Target{Name: "subject"}, Controls: []membership.Target{{Name: "control"}},

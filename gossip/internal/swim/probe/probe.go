@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"net"
 	"slices"
 	"time"
 
@@ -90,16 +91,26 @@ func (q Inquiry) Insist(ctx context.Context) {
 	}
 	// An ack counts as long as it does to the engine, and a node that is slow itself waits longer.
 	patience := max(e.cfg.ProbeInterval, q.wait+e.cfg.ProbeTimeout*3/2) * time.Duration(1+e.node.Health())
+	end := time.NewTimer(time.Until(q.began.Add(patience)))
+	defer end.Stop()
 	stream := make(chan struct{}, 1)
 	if !e.cfg.DisableTCPProbes {
 		e.node.Go(func(ctx context.Context) {
-			if e.AnswersStream(ctx, q.member, q.began.Add(patience)) {
+			grace := e.cfg.Tap.Grace(q.member.Name)
+			dial := func(timeout time.Duration) (net.Conn, error) { return e.node.Dial(q.member.Addr, timeout) }
+			conn, err := e.cfg.Tap.DialProbe(dial, grace, time.Until(q.began.Add(patience)))
+			if err != nil {
+				return
+			}
+			until := q.began.Add(patience + grace)
+			end.Reset(time.Until(until))
+			if e.pingStream(ctx, conn, q.member.Name, until) == nil {
 				stream <- struct{}{}
+			} else if grace > 0 { // a closed connection earns no grace
+				end.Reset(time.Until(q.began.Add(patience)))
 			}
 		})
 	}
-	end := time.NewTimer(time.Until(q.began.Add(patience)))
-	defer end.Stop()
 	for silentToo := len(others) < 2; ; { // of two or three nodes, this may be the only survivor
 		select {
 		case a := <-q.answers:

@@ -21,7 +21,7 @@ func TestProbeWaitsAsLongAsRoundTripsTake(t *testing.T) {
 	m := membership.Member{Name: "n2", Addr: netip.MustParseAddrPort("10.0.0.2:7946")}
 	book := peers.NewPeerTable(9, func(int) time.Duration { return time.Minute })
 	book.Joined(m.Name, m.Addr)
-	e := New(deaf{}, Config{Name: "n1", ProbeInterval: interval, ProbeTimeout: timeout, Tap: tap.New(nil, tap.Config{PeerTable: book, LostAfter: time.Hour}), PeerTable: book})
+	e := New(deaf{}, Config{Name: "n1", ProbeInterval: interval, ProbeTimeout: timeout, Tap: tap.New(nil, tap.Config{PeerTable: book, ProbeInterval: time.Hour}), PeerTable: book})
 	for _, tc := range []struct{ rtt, want time.Duration }{{timeout / 100, timeout}, {timeout, timeout * 3 / 2}, {time.Hour, interval}} {
 		book.Answered(m.Name, tc.rtt)
 		q := e.Inquire(m)

@@ -6,9 +6,9 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 
-	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/tap"
@@ -60,7 +60,8 @@ type Prober struct {
 	node Node
 	cfg  Config
 	// Refusals are addresses of members whose machines refuse packets, for AccuseAt.
-	Refusals chan netip.AddrPort
+	Refusals  chan netip.AddrPort
+	verifying sync.Map // by name, the members whose refusal is being verified
 }
 
 // New returns the eye of a node.
@@ -102,24 +103,25 @@ func (e *Prober) ask(ctx context.Context, addrs []netip.AddrPort, question func(
 // patientTries is how many pings a member gets that may take its time to answer, should some be lost.
 const patientTries = 3
 
-// Answers says whether the member answers one of a few pings of the engine's, however late, within patience. It says so as well when nobody can tell.
+// Answers reports whether the member answers one of a few pings or a TCP ping within patience. It also returns true if
+// this process was paused meanwhile, because the answers may be waiting in its socket.
 func (e *Prober) Answers(ctx context.Context, m membership.Member, patience time.Duration) bool {
-	began := time.Now()
-	w := e.cfg.Tap.Pings.Watch(m.Name, 1, e.cfg.ProbeTimeout)
-	defer e.cfg.Tap.Pings.Forget(w)
-	for range patientTries {
-		if e.node.MemberlistPing(membership.Target{Name: m.Name, Addr: m.Addr}) == nil || ctx.Err() != nil {
-			return true
-		}
-		if time.Since(began) >= patience {
-			break
+	began, t := time.Now(), membership.Target{Name: m.Name, Addr: m.Addr}
+	answered, over := make(chan bool, patientTries+1), make(chan struct{})
+	defer close(over)
+	for i := range time.Duration(patientTries) {
+		if delay := i * e.cfg.ProbeTimeout; delay < patience {
+			e.pingBare(delay, t, answered, over)
 		}
 	}
-	wait.Unless(ctx, w.Enough, patience-time.Since(began))
+	e.pingTCP(e.cfg.ProbeTimeout/4, t, answered, over)
+	timeout := time.NewTimer(patience)
+	defer timeout.Stop()
 	select {
-	case <-w.Enough:
-		return true
-	default:
+	case <-answered:
+	case <-ctx.Done():
+	case <-timeout.C:
+		return len(answered) > 0 || time.Since(began) > patience+e.cfg.ProbeInterval
 	}
-	return time.Since(began) > patience+e.cfg.ProbeInterval // this process stood still, and its answers may wait to be read
+	return true
 }

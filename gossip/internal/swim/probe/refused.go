@@ -1,8 +1,11 @@
 package probe
 
 import (
+	"context"
 	"net/netip"
+	"time"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -28,9 +31,30 @@ func (e *Prober) HearRefusal(at netip.AddrPort) {
 func (e *Prober) AccuseAt(at netip.AddrPort) {
 	for m := range e.node.View().All() {
 		if m.Addr == at && !m.Local && m.State == membership.Alive {
-			e.accuse(m)
+			e.verifyRefusal(m)
 		}
 	}
+}
+
+// verifyRefusal accuses the member unless it answers by TCP, as it does behind a firewall that rejects only UDP. A host
+// without the process refuses the connection too, so this costs a crash one round trip.
+func (e *Prober) verifyRefusal(m membership.Member) {
+	if e.cfg.DisableTCPProbes {
+		e.accuse(m)
+		return
+	}
+	if _, running := e.verifying.LoadOrStore(m.Name, true); running {
+		return
+	}
+	e.node.Go(func(ctx context.Context) {
+		defer e.verifying.Delete(m.Name)
+		rtt, _ := e.cfg.PeerTable.RTT(m.Name)
+		if e.AnswersStream(ctx, m, time.Now().Add(max(e.cfg.ProbeTimeout/2, min(3*rtt, e.cfg.ProbeInterval)))) {
+			wait.For(ctx, e.cfg.ProbeInterval) // every packet to it is refused
+		} else if ctx.Err() == nil {
+			e.accuse(m)
+		}
+	})
 }
 
 // accuse accuses a member as the engine does when a probe was in vain.

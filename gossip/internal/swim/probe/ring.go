@@ -23,6 +23,8 @@ type RingNode interface {
 	Probe(m membership.Member) (answered bool)
 	// Left says whether the node has left its cluster.
 	Left() bool
+	// Go runs f in a goroutine that Close cancels and awaits.
+	Go(f func(context.Context)) bool
 }
 
 // mostInTurn is how many members are probed in one turn, should they be silent: neighbours in the ring may have failed together. With half of all members gone,
@@ -44,12 +46,16 @@ type Ring struct {
 
 	previous atomic.Pointer[membership.Member] // the predecessor as of that version; nil until there is one
 	overdue  *time.Timer                       // fires when the predecessor has missed its turn
+
+	changed    chan struct{} // holds a token when the view has changed
+	backingOff atomic.Bool   // there is no connection to the successor
 }
 
 // NewRing returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
 // of gossip; where rounds divide the interval, as in every profile, the turns fall on those moments, for waking up is most of what an idle node costs.
 func NewRing(node RingNode, name string, interval, round time.Duration) *Ring {
 	r := &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
+	r.changed = make(chan struct{}, 1)
 	r.overdue = time.NewTimer(interval)
 	r.overdue.Stop()
 	return r

@@ -24,7 +24,8 @@ type prober struct {
 	at     []time.Time // guarded by mu
 }
 
-func (p *prober) View() *membership.View { return p.view }
+func (p *prober) Go(f func(context.Context)) bool { go f(context.Background()); return true }
+func (p *prober) View() *membership.View          { return p.view }
 
 // viewOf returns the view of n1, which holds n1 and so on alive.
 func viewOf(t *testing.T, count int) *membership.View {

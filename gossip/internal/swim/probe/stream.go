@@ -38,6 +38,21 @@ func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, unt
 	return err
 }
 
+// pingTCP pings the member by TCP after the delay, unless over is closed by then. Only an answer is sent to the channel.
+func (e *Prober) pingTCP(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
+	if e.cfg.DisableTCPProbes {
+		return
+	}
+	e.node.Go(func(ctx context.Context) {
+		m := membership.Member{Name: t.Name, Addr: t.Addr}
+		if wait.Unless(ctx, over, delay) && e.AnswersStream(ctx, m, time.Now().Add(e.longestLook())) &&
+			!e.cfg.Tap.Taken(t.Addr, t.Name) {
+			e.cfg.Contact.Answered()
+			answered <- true
+		}
+	})
+}
+
 // handshake is a probe's attempt to connect to its subject.
 type handshake struct {
 	connected atomic.Bool
@@ -47,7 +62,7 @@ type handshake struct {
 // connect dials the subject after the delay, unless the probe is over or connected by then, and tells the core what
 // the connection shows. A failed dial shows nothing, because TCP may be blocked or the accept queue full. Neither does
 // a connection that the peer closes: a proxy in front of a dead container does that.
-func (e *Prober) connect(delay time.Duration, p membership.Probe, h *handshake, over <-chan struct{}) {
+func (e *Prober) connect(delay time.Duration, p membership.Probe, h *handshake, answered chan<- bool, over <-chan struct{}) {
 	e.node.Go(func(ctx context.Context) {
 		if !wait.Unless(ctx, over, delay) || h.connected.Load() {
 			return
@@ -66,6 +81,7 @@ func (e *Prober) connect(delay time.Duration, p membership.Probe, h *handshake, 
 		case e.cfg.Tap.Taken(p.Subject.Addr, p.Subject.Name):
 		case err == nil:
 			e.node.Tell(membership.Heard{Subject: p.Subject.Name})
+			answered <- true
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			e.node.Tell(membership.Accepted{Subject: p.Subject.Name, Incarnation: p.Incarnation})
 		}

@@ -80,13 +80,21 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	}
 	o := t.outgoing.Get().(*outgoing)
 	o.to, o.addr, o.there, o.whole = to.Name, peers.PlainAddr(addr), there, true
-	err = t.peeker.Peek(b, o.visit)
-	whole := o.whole
-	t.outgoing.Put(o)
-	if there == Agents || whole && err == nil {
-		return b
+	if thin := t.thins(to.Name); there != Agents || thin {
+		err = t.peeker.Peek(b, o.visit)
+		if there != Agents && (!o.whole || err != nil) {
+			b = t.fitFor(there, to, b)
+		} else if thin && err == nil {
+			b = t.thin(to.Name, b)
+		}
+		if b != nil {
+			t.peeker.Count(b, &t.Sent)
+		}
+	} else {
+		_ = t.peeker.PeekAndCount(b, o.visit, &t.Sent) // an agent gets the packet in any case
 	}
-	return t.fitFor(there, to, b)
+	t.outgoing.Put(o)
+	return b
 }
 
 // fitFor returns what may be sent of a packet of the engine's; nil for nothing. Messages that are sent only a few times

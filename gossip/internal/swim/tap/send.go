@@ -17,6 +17,7 @@ func (t *Tap) Send(to netip.AddrPort, message []byte) bool {
 	if err != nil { // a name may be too long for a packet: the next exchange of state tells it, too
 		return false
 	}
+	t.Sent.Add(message, len(buf))
 	_, err = t.inner.WriteTo(buf, to.String())
 	return err == nil
 }

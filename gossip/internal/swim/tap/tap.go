@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -55,7 +56,9 @@ type Config struct {
 	HidePort               bool                  // the engine's pings name no port to answer at
 	VouchFor               time.Duration         // how long it is believed that a node of ours runs where a member is gone
 	ProbeTimeout           time.Duration
-	LostAfter              time.Duration      // a routine ping counts as lost after this time
+	ProbeInterval          time.Duration
+	RetransmitMult         int
+	SuspicionTimeout       time.Duration      // memberlist's shortest, with up to ten members
 	PeerTable              *peers.PeerTable   // of the node's peers
 	Contact                *isolation.Contact // with them
 	Logger                 zerolog.Logger
@@ -69,7 +72,8 @@ type Config struct {
 type Tap struct {
 	Suspects peers.Listener
 	Pings    peers.Pings // that wait for an answer
-	Hush     peers.Hush  // over the node's memory of failed and left members
+	Sent     wire.Traffic
+	Hush     peers.Hush // over the node's memory of failed and left members
 
 	node   Node
 	cfg    Config
@@ -86,6 +90,7 @@ type Tap struct {
 	outgoing sync.Pool // of *outgoing
 	trips    trips
 	senders  senders
+	settled  atomic.Pointer[time.Time] // the last call of Settle for a quorum
 
 	reading sync.Mutex // held by Inbound: two goroutines may bring packets while the sockets change
 	// Of the packet that Inbound looks at.

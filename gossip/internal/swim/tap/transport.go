@@ -142,15 +142,16 @@ func (w *tapped) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, e
 }
 
 func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	dial := func() (net.Conn, error) { return w.Transport.DialTimeout(addr.Addr, timeout) }
+	dial := func(timeout time.Duration) (net.Conn, error) { return w.Transport.DialTimeout(addr.Addr, timeout) }
 	if w.aware != nil {
-		dial = func() (net.Conn, error) { return w.aware.DialAddressTimeout(addr, timeout) }
+		dial = func(timeout time.Duration) (net.Conn, error) { return w.aware.DialAddressTimeout(addr, timeout) }
 	}
-	conn, err := dial()
+	grace := w.tap.Grace(addr.Name)
+	conn, err := w.tap.DialProbe(dial, grace, timeout)
 	if err != nil {
 		return nil, err
 	}
-	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap}, addr.Addr)
+	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap, grace: grace}, addr.Addr)
 	if to, err := netip.ParseAddrPort(addr.Addr); err == nil && w.tap.cfg.PeerTable.AgentAt(to) {
 		return conn, nil
 	}
@@ -161,6 +162,7 @@ func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Durati
 type answering struct {
 	net.Conn
 	tap   *Tap
+	grace time.Duration
 	heard bool
 }
 

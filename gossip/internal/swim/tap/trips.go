@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"math/bits"
 	"net/netip"
 	"slices"
 	"sync"
@@ -22,6 +23,17 @@ type trip struct {
 type trips struct {
 	mu   sync.Mutex
 	open []trip // oldest first
+	late uint8  // a bit for each recent answer, set if it came after the probe timeout
+}
+
+// lostAfter is after how many probe intervals a routine ping counts as lost.
+const lostAfter = 3
+
+// slow reports whether most of the last five answers were late.
+func (t *trips) slow() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return bits.OnesCount8(t.late&0b11111) >= 3
 }
 
 // TimePing measures a ping that is being sent. Pings to a suspect say more about it than about the network, and are
@@ -30,7 +42,7 @@ func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
 	now, wanted := time.Now(), !t.cfg.PeerTable.Accused(member)
 	var lost []string
 	t.trips.mu.Lock()
-	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > t.cfg.LostAfter {
+	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > lostAfter*t.cfg.ProbeInterval {
 		lost = append(lost, t.trips.open[0].member)
 		t.trips.open = slices.Delete(t.trips.open, 0, 1)
 	}
@@ -56,6 +68,9 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	}
 	p := t.trips.open[i]
 	t.trips.open = slices.Delete(t.trips.open, i, i+1)
+	if t.trips.late <<= 1; time.Since(p.sent) > t.cfg.ProbeTimeout {
+		t.trips.late++
+	}
 	t.trips.mu.Unlock()
 	t.node.Probed(p.member, time.Since(p.sent), true)
 }

@@ -1,0 +1,101 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/membership"
+)
+
+// Each node holds an idle TCP connection to its successor in the ring, as JGroups' FD_SOCK does. When a process dies,
+// its kernel closes its connections, and both neighbors probe it at once. The end of a connection accuses nobody, so a
+// NAT or firewall that drops it costs one ping.
+
+// Watcher is a transport that can hold such connections.
+type Watcher interface {
+	// Watch holds a connection until it ends or ctx does. It returns an error if it cannot connect.
+	Watch(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error
+	// SetWatchEnded sets a function that is called when a peer ends its connection to this node.
+	SetWatchEnded(func())
+}
+
+// maxWatchBackoff is the longest wait between attempts to connect, in probe intervals.
+const maxWatchBackoff = 64
+
+// Watch holds the connection to the current successor until ctx ends. accepts reports whether a member's release
+// accepts such connections.
+func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) bool) {
+	predecessorGone := make(chan struct{}, 1)
+	w.SetWatchEnded(func() { signal(predecessorGone) })
+	var watched membership.Member
+	stop := func() {}
+	defer func() { stop() }()
+	for {
+		next, ok := Successor(r.name, r.node.View().All())
+		if next.Name != watched.Name || next.Addr != watched.Addr || next.Incarnation != watched.Incarnation && r.backingOff.Load() {
+			stop()
+			if watched = next; ok && accepts(next.Name) {
+				holding, cancel := context.WithCancel(ctx)
+				stop = cancel
+				r.node.Go(func(context.Context) { r.hold(holding, w, next) })
+			}
+		}
+		select {
+		case <-predecessorGone:
+			if m, ok := Predecessor(r.name, r.node.View().All()); ok {
+				r.node.Go(func(ctx context.Context) { r.probeSoon(ctx, m.Name) })
+			}
+		case <-r.changed:
+		case <-ctx.Done():
+			return
+		}
+		wait.For(ctx, r.interval/20) // bounds the work that many changes or a hostile peer can cause
+	}
+}
+
+// ViewChanged makes Watch look for a new successor. It does not block.
+func (r *Ring) ViewChanged() {
+	if r != nil {
+		signal(r.changed)
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// hold connects to the member again whenever the connection ends, with a backoff if connections do not last.
+func (r *Ring) hold(ctx context.Context, w Watcher, m membership.Member) {
+	for backoff := r.interval; ctx.Err() == nil && !r.node.Left(); backoff = min(2*backoff, maxWatchBackoff*r.interval) {
+		began := time.Now()
+		r.backingOff.Store(false)
+		err := w.Watch(ctx, m.Addr, 3*r.interval)
+		if ctx.Err() != nil {
+			return
+		}
+		r.backingOff.Store(true)
+		if time.Since(began) > maxWatchBackoff*r.interval {
+			backoff = r.interval
+		}
+		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+			r.probeSoon(ctx, m.Name)
+		}
+		wait.For(ctx, backoff)
+	}
+}
+
+// probeSoon waits a moment first, because a dying process may close its UDP socket after its connections.
+func (r *Ring) probeSoon(ctx context.Context, name string) {
+	if wait.For(ctx, r.interval/100) && !r.node.Left() {
+		if m, ok := r.node.View().Member(name); ok && m.State == membership.Alive {
+			r.node.Probe(m)
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package tap
+
+import (
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// memberlist gossips the accusation of a member, two confirmations and its death, each about a dozen times per node.
+// That is most of the traffic of a failure. Once a quorum has been passed to every node, those messages only keep
+// memberlist's own timers going, so the tap sends few of them. The accused member, older releases and plain memberlist
+// nodes still get all.
+
+// keptTransmissions is how often a node still sends each such message, on average.
+const keptTransmissions = 3
+
+// Settle notes a change of a member's reachability.
+func (t *Tap) Settle(m membership.Member) {
+	if !m.Unreachable {
+		t.cfg.PeerTable.SetConfirmed(m.Name, 0)
+		return
+	}
+	t.cfg.PeerTable.SetConfirmed(m.Name, m.Incarnation)
+	t.settled.Store(new(time.Now()))
+}
+
+// thins reports whether a packet to that member may hold redundant messages.
+func (t *Tap) thins(to string) bool {
+	last := t.settled.Load()
+	return last != nil && time.Since(*last) < 10*t.cfg.SuspicionTimeout && t.cfg.PeerTable.AcceptsWatch(to)
+}
+
+// thin returns the packet without most of its redundant messages; nil if nothing is left.
+func (t *Tap) thin(to string, packet []byte) []byte {
+	transmissions := t.cfg.RetransmitMult * int(math.Ceil(math.Log10(float64(t.cfg.PeerTable.Size()+1))))
+	dropped := false
+	rest, _, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
+		redundant := (s.Kind == wire.Suspect || s.Kind == wire.Dead && s.From != s.Node) && s.Node != to &&
+			t.cfg.PeerTable.Confirmed(s.Node, s.Incarnation) && rand.IntN(max(transmissions, 1)) >= keptTransmissions
+		dropped = dropped || redundant
+		return !redundant
+	})
+	if err != nil || !dropped {
+		return packet
+	}
+	return rest
+}

@@ -1,0 +1,35 @@
+package reason
+
+// Cause returns the code and arguments by which programs recognize a reason; see membership.Change.Cause. They are
+// stored with events, so they never change. The code is empty for a reason that the kind of its event already implies.
+func Cause(r Reason) (code string, args map[string]string) {
+	switch r := r.(type) {
+	case Verdict:
+		return "quorum", map[string]string{"evidence": evidence(r.Refused, r.Stalled)}
+	case GivenUp:
+		return "suspicion_timeout", map[string]string{"evidence": evidence(false, r.Stalled)}
+	case Unheard:
+		return "cut_off", nil
+	case Unreliable:
+		return "unreliable", nil
+	case Remembered:
+		return "record", nil
+	case Plain:
+		if r == NotReturned {
+			return "record", nil
+		}
+	case Passed:
+		return "probation_passed", map[string]string{"duration": r.Took.String()}
+	}
+	return "", nil
+}
+
+func evidence(refused, stalled bool) string {
+	switch {
+	case refused:
+		return "refused"
+	case stalled:
+		return "stalled"
+	}
+	return "silent"
+}

@@ -1,0 +1,225 @@
+package virtual
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/virtual/bubble"
+)
+
+// lanCluster is a cluster with default settings whose nodes are driven directly, without a scenario.
+type lanCluster struct {
+	net       *fabric.Network
+	endpoints []*fabric.Endpoint
+	nodes     []*gossip.Node
+
+	mu     sync.Mutex
+	failed []string // guarded by mu; "observer member: reason"
+}
+
+func onLANCluster(t *testing.T, size int, seed uint64, age time.Duration, f func(*lanCluster) error) {
+	t.Helper()
+	err := bubble.Run(t, func(ctx context.Context) error {
+		c := &lanCluster{net: fabric.New(fabric.Config{Seed: seed})}
+		c.cut(func(int, int, fabric.Proto) bool { return false })
+		defer func() {
+			for i, n := range c.nodes {
+				c.endpoints[i].Crash()
+				_ = n.Close()
+			}
+		}()
+		rng := rand.New(rand.NewPCG(seed, 0))
+		for i := range size {
+			endpoint, err := c.net.Listen(i, address(i))
+			if err != nil {
+				return err
+			}
+			cfg := gossip.LAN()
+			cfg.Name, cfg.Transport = fmt.Sprint("n", i), endpoint
+			n, err := gossip.Start(ctx, cfg)
+			if err != nil {
+				return err
+			}
+			c.endpoints, c.nodes = append(c.endpoints, endpoint), append(c.nodes, n)
+			go c.recordFailures(cfg.Name, n.Watch(0))
+			time.Sleep(time.Duration(rng.Int64N(int64(2*time.Second) / int64(size))))
+		}
+		if err := gossip.Converge(ctx, c.nodes); err != nil {
+			return err
+		}
+		time.Sleep(age + time.Duration(rng.Int64N(int64(2*time.Second))))
+		return f(c)
+	})
+	if err != nil {
+		t.Errorf("%d nodes, seed %d: %v", size, seed, err)
+	}
+}
+
+func (c *lanCluster) recordFailures(observer string, w *gossip.Watcher) {
+	for ev, err := w.Next(context.Background()); err == nil; ev, err = w.Next(context.Background()) {
+		if ev.Change.Kind == membership.ChangeFailed {
+			c.mu.Lock()
+			c.failed = append(c.failed, fmt.Sprintf("%s %s: %s", observer, ev.Change.Member.Name, ev.Change.Reason))
+			c.mu.Unlock()
+		}
+	}
+}
+
+func (c *lanCluster) wantFailures(want int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.failed) != want {
+		return fmt.Errorf("%d verdicts, want %d: %q", len(c.failed), want, c.failed)
+	}
+	return nil
+}
+
+func (c *lanCluster) cut(cut func(from, to int, proto fabric.Proto) bool) {
+	c.net.SetLinks(func(from, to int, proto fabric.Proto) fabric.Link {
+		return fabric.Link{Delay: 2 * time.Millisecond, Jitter: time.Millisecond, Cut: cut(from, to, proto)}
+	})
+}
+
+// stop ends the nodes from that index on.
+func (c *lanCluster) stop(from int, how func(*fabric.Endpoint)) {
+	for i := from; i < len(c.nodes); i++ {
+		how(c.endpoints[i])
+	}
+	for _, n := range c.nodes[from:] {
+		go n.Close()
+	}
+}
+
+// allSee waits, and checks that the nodes below that index see all the others so.
+func (c *lanCluster) allSee(after time.Duration, from int, want string, ok func(membership.Member) bool) error {
+	time.Sleep(after)
+	for i, n := range c.nodes[:from] {
+		for j := from; j < len(c.nodes); j++ {
+			if m, _ := n.View().Member(fmt.Sprint("n", j)); !ok(m) {
+				return fmt.Errorf("n%d does not see n%d %s: %+v", i, j, want, m)
+			}
+		}
+	}
+	return nil
+}
+
+func isUnreachable(m membership.Member) bool { return m.Unreachable }
+func isFailed(m membership.Member) bool      { return m.State == membership.Failed }
+func isAlive(m membership.Member) bool       { return m.State == membership.Alive }
+
+func (c *lanCluster) sentBytes() (sum uint64) {
+	for _, n := range c.nodes {
+		for _, bytes := range n.Stats().SentBytes {
+			sum += bytes
+		}
+	}
+	return sum
+}
+
+func TestKillIsNoticedAtOnce(t *testing.T) {
+	for _, tc := range []struct {
+		size, survivors int
+		age             time.Duration
+	}{{2, 1, 35 * time.Second}, {3, 2, time.Second}, {20, 19, time.Second}, {10, 3, 35 * time.Second}} {
+		for seed := range uint64(3) {
+			onLANCluster(t, tc.size, seed, tc.age, func(c *lanCluster) error {
+				c.stop(tc.survivors, (*fabric.Endpoint).Kill)
+				if tc.size-tc.survivors == 1 {
+					if err := c.allSee(300*time.Millisecond, tc.survivors, "unreachable", isUnreachable); err != nil {
+						return err
+					}
+					return c.allSee(400*time.Millisecond, tc.survivors, "failed", isFailed)
+				}
+				return c.allSee(time.Second, tc.survivors, "failed", isFailed)
+			})
+		}
+	}
+}
+
+func TestBriefOutageIsUnreachableButNotFailed(t *testing.T) {
+	for _, tc := range []struct {
+		size, from int
+		outage     time.Duration
+	}{{3, 2, 4500 * time.Millisecond}, {12, 11, 4500 * time.Millisecond}, {12, 9, 4 * time.Second}} {
+		for seed := range uint64(4) {
+			onLANCluster(t, tc.size, seed, 35*time.Second, func(c *lanCluster) error {
+				c.cut(func(from, to int, _ fabric.Proto) bool { return from < tc.from != (to < tc.from) })
+				err := c.allSee(tc.outage, tc.size-1, "unreachable", isUnreachable)
+				if err != nil && tc.from == tc.size-1 {
+					return err
+				}
+				c.cut(func(int, int, fabric.Proto) bool { return false })
+				if err := c.allSee(20*time.Second, tc.from, "alive", isAlive); err != nil {
+					return err
+				}
+				return c.wantFailures(0)
+			})
+		}
+	}
+}
+
+func TestOnlyTheDeadHostFailsWhenOnlyTCPPasses(t *testing.T) {
+	for seed := range uint64(3) {
+		onLANCluster(t, 5, seed, 35*time.Second, func(c *lanCluster) error {
+			c.cut(func(_, _ int, proto fabric.Proto) bool { return proto == fabric.UDP })
+			time.Sleep(15 * time.Second)
+			c.stop(4, (*fabric.Endpoint).Crash)
+			if err := c.allSee(90*time.Second, 4, "failed", isFailed); err != nil {
+				return err
+			}
+			return c.wantFailures(4)
+		})
+	}
+}
+
+func TestSlowNodesCostLittleAndShow(t *testing.T) {
+	onLANCluster(t, 30, 1, 5*time.Second, func(c *lanCluster) error {
+		for _, e := range c.endpoints[:3] {
+			e.Stall(500*time.Millisecond, 2500*time.Millisecond)
+		}
+		time.Sleep(20 * time.Second)
+		before := c.sentBytes()
+		time.Sleep(time.Minute)
+		if rate := (c.sentBytes() - before) / 30 / 60; rate > 700 { // 2,300 without the grace
+			return fmt.Errorf("%d bytes per node and second", rate)
+		}
+		for i, n := range c.nodes {
+			if degraded := n.View().Condition() == membership.Degraded; degraded != (i < 3) {
+				return fmt.Errorf("n%d is %v", i, n.View().Condition())
+			}
+		}
+		return c.wantFailures(0)
+	})
+}
+
+// memberlist declares a hung process failed after about 6 s at this size.
+func TestHangAfterARefutationIsNotMuchLater(t *testing.T) {
+	var took []time.Duration
+	for seed := range uint64(7) {
+		onLANCluster(t, 10, seed, 5*time.Second, func(c *lanCluster) error {
+			for c.nodes[0].Stats().Heard.Accusations == 0 {
+				c.endpoints[9].Freeze()
+				time.Sleep(100 * time.Millisecond)
+			}
+			c.endpoints[9].Thaw()
+			time.Sleep(5 * time.Second)
+			c.endpoints[9].Freeze()
+			began := time.Now()
+			for c.allSee(100*time.Millisecond, 9, "failed", isFailed) != nil && time.Since(began) < time.Minute {
+			}
+			took = append(took, time.Since(began))
+			return nil
+		})
+	}
+	if slices.Sort(took); took[len(took)/2] > 9*time.Second {
+		t.Errorf("verdicts took %v, want a median of at most 9 s", took)
+	}
+}
