@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"syscall"
 	"time"
 
@@ -38,13 +37,12 @@ var commonFaults = []fault{
 	{"shutdown-all", func(c *cluster, r *rand.Rand) (string, func()) {
 		hosts := shuffled(r, c.killable())
 		powerOn := make([]func(), len(hosts))
-		var stopping sync.WaitGroup
-		for i, h := range hosts {
-			stopping.Go(func() { powerOn[i] = h.shutDown() })
+		last := len(hosts) - 1
+		for i, h := range hosts { // in turn, so that nobody is left to take over what the earlier ones drop
+			powerOn[i] = h.shutDown()
 		}
-		stopping.Wait()
-		all(powerOn[1:])()
-		return hosts[0].name + " stays down until healing", powerOn[0]
+		all(powerOn[:last])()
+		return hosts[last].name + " stays down until healing", powerOn[last]
 	}},
 	{"kill-agent", terminateAgent(syscall.SIGKILL)},
 	{"restart-agent", terminateAgent(syscall.SIGTERM)},
