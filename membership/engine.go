@@ -30,8 +30,8 @@ func (c *Core) joined(in Joined) {
 	if f.local = in.Name == c.cfg.Self; f.local {
 		c.self = r
 	}
-	defer r.past.meet(in.Life) // what follows takes it for one that came back
-	anew := r.past.another(in.Life)
+	defer r.meet(in.Life) // what follows takes it for one that came back
+	anew := r.another(in.Life)
 	if !anew { // a crash and a start are no stall
 		c.overturned(r)
 	}
@@ -85,7 +85,7 @@ func (c *Core) updated(in Updated) {
 
 // update takes address, tags and incarnation of a member that is held.
 func (c *Core) update(r *row, in Updated) {
-	defer r.past.meet(in.Life) // the tap, or what follows, may take a new process for the end of a stall
+	defer r.meet(in.Life) // the tap, or what follows, may take a new process for the end of a stall
 	// The engine reports a member only when it has just heard it say that it is alive.
 	c.heardAlive(r, in.Incarnation, SourceEngine)
 

@@ -36,23 +36,31 @@ func (p phase) engineHolds() bool { return phases[p].engine }
 // counts says whether the member is one of those that make up the cluster, as digests tell it: one on probation runs.
 func (p phase) counts() bool { return p.state().held() || p == phaseProbation }
 
-// row is one name in the table: the fact that views share, and what only the rules need.
+// row is one name in the table. A simulation has millions, so it holds only what every member needs.
 type row struct {
-	fact      *fact
-	phase     phase
-	stable    bool       // it is in the last stable view
-	hash      uint64     // of the name; beside phase and stable, for a drawing of lots reads these three of every row
+	fact  *fact         // shared with views
+	hash  uint64        // of the name
+	due   time.Duration // when time alone changes something about it
+	print uint64        // what it contributes to the digest while it counts
+	*trouble
+
+	life   uint32 // identifies its process; 0 = not known
+	phase  phase
+	stable bool // it is in the last stable view
+	lost   bool // it is missed, or it is held back and was silent in this node's last probe
+}
+
+// trouble is the state of a member that is or was under suspicion. Rows without any share table.untroubled, which must
+// stay zero: a row may be written only after table.get, table.find or table.detach.
+type trouble struct {
 	suspicion *suspicion // the evidence against it; nil unless it is accused, held back or convicted
 	hold      hold       // while it is held back
 	trial     trial      // while it is on probation
 	past      past
-	due       time.Duration // when time alone changes something about it
-	print     uint64        // what it contributes to the digest while it counts
-	lost      bool          // it was silent when this node looked last, while it is held back, or is missed
-	missedAt  time.Duration // since when it answers no roll call, while it is suspect, or failed for nothing else; 0 = it is not missed
-	pruning   bool          // an operator ordered to prune it; it goes when the engine has given it up
+	missedAt  time.Duration // since when it answers no roll call, while it is suspect or failed only for that; 0 = it does
+	outSince  time.Duration // the first accusation, while it is failed by a verdict; else 0
 	rumour    uint32        // highest incarnation at which others held it alive since it was gone; 0 = none
-	outSince  time.Duration // while it is failed by a verdict: the first accusation; else 0
+	pruning   bool          // an operator pruned it; it is removed when memberlist has given it up
 }
 
 // hold is a failure that the engine reported, and that is held back from subscribers.
@@ -70,9 +78,9 @@ type trial struct {
 
 // become is the only way from one phase to another, and by which a fact about a name changes. What belongs to the phase that ends is cleared here.
 func (c *Core) become(r *row, p phase, f fact) {
-	before, wasUnreachable := r.fact.state, r.fact.unreachable
-	f.state, f.probation = p.state(), p == phaseProbation
-	f.unreachable = f.unreachable && f.state == Suspect
+	c.table.detach(r)
+	before, wasUnreachable := r.fact.state, r.fact.unreachable()
+	f.state, f.marked = p.state(), p == phaseProbation || f.unreachable() && p.state() == Suspect
 	accused := c.now
 	if r.suspicion != nil {
 		accused = r.suspicion.since
@@ -111,7 +119,7 @@ func (c *Core) become(r *row, p phase, f fact) {
 		}
 		c.keepPast(r, before, accused)
 	}
-	if f.unreachable != wasUnreachable && f.state.held() {
+	if f.unreachable() != wasUnreachable && f.state.held() {
 		c.reportReachability(r)
 	}
 	c.touch(r)

@@ -35,7 +35,6 @@ const (
 
 // past is how a member behaved before, for which it is judged later, or not believed at once when it comes back.
 type past struct {
-	life     uint32        // the process that this is about; 0 = not known
 	hostUp   bool          // its host accepted a connection during the latest suspicion
 	outage   bool          // its host was silent during the stall
 	stall    time.Duration // the longest silence from which it came back, as of stallAt; it fades
@@ -49,16 +48,16 @@ type past struct {
 	conflict time.Duration // no conflict about its name is reported before
 }
 
-// another says whether this is another process than that known so far.
-func (p *past) another(life uint32) bool { return life != 0 && p.life != 0 && p.life != life }
+// another reports whether this is another process than the one known so far.
+func (r *row) another(life uint32) bool { return life != 0 && r.life != 0 && r.life != life }
 
-// meet takes note of the member's process, and forgets what an earlier one did.
-func (p *past) meet(life uint32) {
-	if p.another(life) {
+// meet records the member's process, and forgets what an earlier one did.
+func (r *row) meet(life uint32) {
+	if p := &r.past; r.another(life) {
 		p.stall, p.back, p.flaps, p.blames, p.patient.answered = 0, 0, 0, nil, 0
 	}
 	if life != 0 {
-		p.life = life
+		r.life = life
 	}
 }
 

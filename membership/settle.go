@@ -35,6 +35,7 @@ func (c *Core) settle() (concluded bool) {
 
 // conclude does what follows for r from what was recorded, or from the time when something is due; the latter stands below.
 func (c *Core) conclude(r *row) {
+	c.table.detach(r)
 	switch due := r.due <= c.now; {
 	case r.phase == phaseAccused, r.phase == phaseHeldBack:
 		c.follow(r, due)
@@ -59,6 +60,7 @@ func (c *Core) conclude(r *row) {
 		return
 	}
 	c.table.arm(r, c.deadline(r))
+	c.table.share(r)
 }
 
 // deadline returns when time alone changes something about r.

@@ -3,6 +3,7 @@ package membership
 import (
 	"cmp"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -16,13 +17,30 @@ type table struct {
 	alarms []*row          // those for which time alone changes something, by byAlarm
 	counts [Left + 1]int   // by state; counts[0] are pruned names, which are not members
 	digest Digest
+
+	untroubled trouble // see trouble
 }
 
 // members returns the number of names that are members.
 func (t *table) members() int { return len(t.rows) - t.counts[0] }
 
 // get returns the row of a name, or nil. Almost every input asks for one.
-func (t *table) get(name string) *row { return t.byName[name] }
+func (t *table) get(name string) *row { return t.detach(t.byName[name]) }
+
+// detach gives a row its own trouble, so that it may be written. It passes nil through.
+func (t *table) detach(r *row) *row {
+	if r != nil && r.trouble == &t.untroubled {
+		r.trouble = new(trouble)
+	}
+	return r
+}
+
+// share undoes detach for a row that has nothing to remember.
+func (t *table) share(r *row) {
+	if r.phase == phaseAlive && !r.fact.local && reflect.ValueOf(r.trouble).Elem().IsZero() {
+		r.trouble = &t.untroubled
+	}
+}
 
 // find returns where the name is or would be, and its row or nil.
 func (t *table) find(name string) (int, *row) {
@@ -32,12 +50,12 @@ func (t *table) find(name string) (int, *row) {
 	if !ok {
 		return i, nil
 	}
-	return i, t.rows[i]
+	return i, t.detach(t.rows[i])
 }
 
 // insert adds a row for a name that is not a member yet at the index that find gave.
 func (t *table) insert(i int, name string) *row {
-	r := &row{fact: &fact{name: name}, due: never, hash: hashName(name)}
+	r := &row{fact: &fact{name: name}, due: never, hash: hashName(name), trouble: new(trouble)}
 	t.rows = slices.Insert(t.rows, i, r)
 	if t.byName == nil {
 		t.byName = make(map[string]*row)

@@ -59,8 +59,8 @@ func (c *Core) judgeReachability(r *row) {
 			c.effects = append(c.effects, Check{Target{r.fact.name, r.fact.addr}, s.inc})
 		}
 	}
-	if f := *r.fact; f.unreachable != s.agreed {
-		f.unreachable = s.agreed
+	if f := *r.fact; f.unreachable() != s.agreed {
+		f.marked = s.agreed
 		c.become(r, r.phase, f)
 	}
 }
@@ -94,7 +94,7 @@ func (c *Core) expiryAt(r *row) time.Duration {
 // reportReachability follows a change of the flag.
 func (c *Core) reportReachability(r *row) {
 	kind, why := EntryReachable, reason.Reachable
-	if r.fact.unreachable {
+	if r.fact.unreachable() {
 		kind, why = EntryUnreachable, reason.Unreachable
 	}
 	c.write(kind, r.fact, r.fact.inc, "", SourceRule, why)
@@ -104,7 +104,7 @@ func (c *Core) reportReachability(r *row) {
 // prompt sends the accusation to a suspect that has shown a sign of life, if it may not know of it. Either the gossip
 // died down while it was unreachable, or there are only testimonies, which are not gossiped.
 func (c *Core) prompt(r *row) {
-	if r.fact.unreachable || len(r.suspicion.accusers) == 0 && len(r.suspicion.testimonies) > 0 {
+	if r.fact.unreachable() || len(r.suspicion.accusers) == 0 && len(r.suspicion.testimonies) > 0 {
 		c.effects = append(c.effects, Summon{r.fact.name, r.suspicion.inc, []Target{{r.fact.name, r.fact.addr}}})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -398,9 +399,12 @@ func checkVerdictBounds(t *rapid.T, c *Core) {
 		}
 	}
 	for _, r := range c.table.rows {
-		if r.fact.unreachable && (r.fact.state != Suspect || r.suspicion.own.found == foundAnswering && !r.suspicion.own.checked) {
+		if r.fact.unreachable() && (r.fact.state != Suspect || r.suspicion.own.found == foundAnswering && !r.suspicion.own.checked) {
 			t.Fatalf("%s is unreachable although it is %v, with evidence %+v", r.fact.name, r.fact.state, r.suspicion)
 		}
+	}
+	if !reflect.ValueOf(c.table.untroubled).IsZero() {
+		t.Fatalf("a shared row was written: %+v", c.table.untroubled)
 	}
 	if len(c.looking) > maxLooks+3*maxLastLooks {
 		t.Fatalf("%d looks under way", len(c.looking))

@@ -21,11 +21,11 @@ type fact struct {
 	inc       uint32
 	state     State // 0 for a name that is remembered only because it was pruned
 	forcedOut bool
-	probation bool
+	marked    bool // a suspect is unreachable, or a failed member on probation; two fields would take 16 more bytes
 	local     bool
-
-	unreachable bool
 }
+
+func (f *fact) unreachable() bool { return f.marked && f.state == Suspect }
 
 func (f *fact) claim() Claim { return Claim{f.inc, f.state} }
 
@@ -39,9 +39,9 @@ func (f *fact) member(epoch time.Time) Member {
 		Since:       epoch.Add(f.since),
 		FirstSeen:   epoch.Add(f.firstSeen),
 		ForcedOut:   f.forcedOut,
-		Probation:   f.probation,
+		Probation:   f.marked && f.state == Failed,
 		Local:       f.local,
-		Unreachable: f.unreachable,
+		Unreachable: f.unreachable(),
 	}
 }
 

@@ -3,98 +3,140 @@ package peers
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
 
-// places tell whose an address is, for the transport's counters, the listener and what is sent there (see audience). They hold the
-// members that the engine holds, so they are as bounded as the engine's table. The zero value is ready.
-type places struct {
-	mu    sync.RWMutex
-	addrs map[netip.AddrPort]Residents // guarded by mu
-	hosts map[netip.Addr]int           // guarded by mu; how many members are there, whatever their port
-	plain int                          // guarded by mu; how many members are plain memberlists and not in doubt
-
-	// vouched are addresses of members that the engine has given up, where nodes of this package run nevertheless, and until when that
-	// is believed; about maxVouched at most, for anyone can send what makes this node believe it.
-	vouched map[netip.AddrPort]time.Time // guarded by mu
-	sweepAt int                          // guarded by mu; how many there are when those that are over are forgotten
-}
-
-// resident is a member with what is known of whoever has its address. The zero one is nobody.
-type resident struct {
-	addr    netip.AddrPort // as PlainAddr writes it
-	agent   bool           // it is a node of this package, and no plain memberlist
-	doubted bool           // it is held failed here, though not by the engine yet: somebody else may have its address
-}
-
-// Residents are the members with one address.
+// Residents are the members that memberlist holds at one address.
 type Residents struct {
 	All           int
 	Agents, Plain int // those that are not in doubt
 }
 
-func (r *Residents) add(who resident, by int) {
-	r.All += by
-	switch {
-	case who.doubted:
-	case who.agent:
-		r.Agents += by
-	default:
-		r.Plain += by
+// fromLocked returns the index of the first member at or after the address.
+func (b *PeerTable) fromLocked(addr netip.AddrPort) int {
+	i, _ := slices.BinarySearchFunc(b.byAddr, addr, func(e *entry, addr netip.AddrPort) int { return PlainAddr(e.addr).Compare(addr) })
+	return i
+}
+
+// indexLocked returns the entry's index in byAddr, or -1.
+func (b *PeerTable) indexLocked(e *entry) int {
+	if e == nil {
+		return -1
+	}
+	addr := PlainAddr(e.addr)
+	for i := b.fromLocked(addr); i < len(b.byAddr) && PlainAddr(b.byAddr[i].addr) == addr; i++ {
+		if b.byAddr[i] == e {
+			return i
+		}
+	}
+	return -1
+}
+
+// listLocked adds an entry to byAddr. Its address must not change until unlistLocked.
+func (b *PeerTable) listLocked(e *entry) {
+	b.byAddr = slices.Insert(b.byAddr, b.fromLocked(PlainAddr(e.addr)), e)
+	if e.plain && !e.doubted {
+		b.plain++
 	}
 }
 
-// move counts a member no longer as it was, and as it is now.
-func (p *places) move(was, is resident) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.countLocked(was, -1)
-	p.countLocked(is, 1)
+func (b *PeerTable) unlistLocked(e *entry) (listed bool) {
+	i := b.indexLocked(e)
+	if i >= 0 {
+		b.byAddr = slices.Delete(b.byAddr, i, i+1)
+		if e.plain && !e.doubted {
+			b.plain--
+		}
+	}
+	return i >= 0
 }
 
-func (p *places) countLocked(who resident, by int) {
-	if who == (resident{}) {
-		return
+func (b *PeerTable) atLocked(addr netip.AddrPort) (there Residents) {
+	for i := b.fromLocked(addr); i < len(b.byAddr) && PlainAddr(b.byAddr[i].addr) == addr; i++ {
+		there.All++
+		switch e := b.byAddr[i]; {
+		case e.doubted:
+		case e.agent:
+			there.Agents++
+		default:
+			there.Plain++
+		}
 	}
-	if p.addrs == nil {
-		p.addrs, p.hosts = make(map[netip.AddrPort]Residents), make(map[netip.Addr]int)
+	return there
+}
+
+// Doubt notes whether a member that memberlist still holds is failed here.
+func (b *PeerTable) Doubt(name string, doubted bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; e != nil && e.doubted != doubted && b.unlistLocked(e) {
+		e.doubted = doubted
+		b.listLocked(e)
 	}
-	there := p.addrs[who.addr]
-	p.plain -= there.Plain
-	there.add(who, by)
-	p.plain += there.Plain
-	if p.addrs[who.addr] = there; there.All == 0 {
-		delete(p.addrs, who.addr)
+}
+
+// HasOther reports whether a member of another name is at the address.
+func (b *PeerTable) HasOther(name string, addr netip.AddrPort) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	others := b.atLocked(addr).All
+	if e := b.entries[name]; b.indexLocked(e) >= 0 && PlainAddr(e.addr) == addr {
+		others--
 	}
-	if p.hosts[who.addr.Addr()] += by; p.hosts[who.addr.Addr()] == 0 {
-		delete(p.hosts, who.addr.Addr())
+	return others > 0
+}
+
+// AddressOf returns where memberlist holds the member; false if it does not, and for this node.
+func (b *PeerTable) AddressOf(name string) (netip.AddrPort, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.entries[name]; b.indexLocked(e) >= 0 {
+		return PlainAddr(e.addr), true
 	}
+	return netip.AddrPort{}, false
 }
 
 // Has reports whether a member is at the address; port 0 stands for any.
-func (p *places) Has(addr netip.AddrPort) bool {
-	p.mu.RLock()
-	defer p.mu.RUnlock()
-	if addr.Port() == 0 {
-		return p.hosts[addr.Addr()] > 0
+func (b *PeerTable) Has(addr netip.AddrPort) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	i := b.fromLocked(addr)
+	if i == len(b.byAddr) {
+		return false
 	}
-	return p.addrs[addr].All > 0
+	first := PlainAddr(b.byAddr[i].addr)
+	return first == addr || addr.Port() == 0 && first.Addr() == addr.Addr()
 }
 
-// PlainMembers returns how many members are plain memberlists, as far as nobody doubts it.
-func (p *places) PlainMembers() int {
-	p.mu.RLock()
-	defer p.mu.RUnlock()
-	return p.plain
+// PlainMembers returns how many members are plain memberlists and not in doubt.
+func (b *PeerTable) PlainMembers() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.plain
 }
 
 // At returns who is at the address, and whether somebody vouches for it.
-func (p *places) At(addr netip.AddrPort) (there Residents, vouched bool) {
+func (b *PeerTable) At(addr netip.AddrPort) (there Residents, vouched bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.atLocked(addr), b.vouchedFor(addr)
+}
+
+// vouches are addresses at which a heartbeat node is believed to run although memberlist has given its member up. Anyone
+// can send the messages that cause this, so there are about maxVouched at most. The zero value is ready.
+type vouches struct {
+	mu      sync.RWMutex
+	vouched map[netip.AddrPort]time.Time // guarded by mu; until when
+	sweepAt int                          // guarded by mu; the size at which expired ones are removed
+}
+
+func (p *vouches) vouchedFor(addr netip.AddrPort) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	until, vouched := p.vouched[addr]
-	return p.addrs[addr], vouched && time.Now().Before(until)
+	return vouched && time.Now().Before(until)
 }
 
 // maxVouched is more than come back at once when a large partition ends.
@@ -102,7 +144,7 @@ const maxVouched = 16384
 
 // Vouch notes that a node of this package runs at the address. It forgets now and then what is over, and all when that leaves too many: who is real is
 // vouched for again.
-func (p *places) Vouch(addr netip.AddrPort, until time.Time) {
+func (p *vouches) Vouch(addr netip.AddrPort, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.vouched == nil {

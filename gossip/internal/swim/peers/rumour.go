@@ -21,8 +21,8 @@ type rumour struct {
 	left      bool // it said itself that it leaves
 
 	// The tap sees a refutation before memberlist does, whose suspicion timer can fire in between.
-	refuted   time.Time
 	refutedAt uint32 // incarnation of that suspicion
+	refuted   stamp
 }
 
 // handoffTime bounds how long a message waits in memberlist's queue on an overloaded node.
@@ -39,7 +39,7 @@ func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) 
 	switch {
 	case e == nil:
 		return len(b.entries) < b.limit
-	case e.since.IsZero() && addr != e.addr:
+	case e.since == 0 && addr != e.addr:
 		return false
 	case addr == e.addr && incarnation <= e.aliveAt:
 		return true
@@ -47,7 +47,7 @@ func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) 
 	e.aliveAt, e.addr = incarnation, addr
 	if e.suspectAt < incarnation {
 		if e.suspected {
-			e.refuted, e.refutedAt = time.Now(), e.suspectAt
+			e.refuted, e.refutedAt = stampOf(time.Now()), e.suspectAt
 		}
 		e.suspected, e.suspectAt = false, 0
 	}
@@ -63,7 +63,7 @@ func (b *PeerTable) Untold(name string, incarnation uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[name]
-	if e == nil || !e.since.IsZero() {
+	if e == nil || e.since != 0 {
 		return true
 	}
 	untold := incarnation > e.toldAt
@@ -120,7 +120,7 @@ func (b *PeerTable) RefutedWithin(name string, d time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[name]
-	return e != nil && time.Since(e.refuted) < d
+	return e != nil && e.refuted.age(time.Now()) < d
 }
 
 // Dead notes a dead message, by which the member leaves or somebody else
@@ -144,7 +144,7 @@ func (b *PeerTable) Dead(name string, incarnation uint32, leaves bool) bool {
 // concerns reports whether a message of that incarnation is about the present
 // life; the engine ignores others.
 func (e *entry) concerns(incarnation uint32) bool {
-	return incarnation >= e.aliveAt && (e.since.IsZero() || incarnation > e.endedAt)
+	return incarnation >= e.aliveAt && (e.since == 0 || incarnation > e.endedAt)
 }
 
 // Disputed reports whether the member is gone here though somebody says that it

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"math"
 	"net/netip"
 	"sync"
 	"time"
@@ -9,7 +10,7 @@ import (
 )
 
 // PeerTable is what this node knows of its peers beside what the engine tells. It mirrors which names the engine may hold in its table, so that the
-// table can be bounded: memberlist itself takes every alive message. Whose an address is stands in places.
+// table can be bounded: memberlist itself takes every alive message. places.go has the lookups by address.
 type PeerTable struct {
 	limit  int
 	linger func(held int) time.Duration // how long the engine may still hold a member that is gone
@@ -20,22 +21,40 @@ type PeerTable struct {
 	swept   time.Time         // guarded by mu; when a full table was last searched for room
 	denied  uint64            // guarded by mu
 	reborn  uint64            // guarded by mu; how often another process of a member was noted
-	places                    // has a lock of its own, which is taken last
+	byAddr  []*entry          // guarded by mu; the other members that are held, sorted by address
+	plain   int               // guarded by mu; those of them that are plain memberlists and not in doubt
+	vouches                   // has a lock of its own, which is taken last
 }
 
-// entry is a name that the engine may hold.
+// entry is a name that memberlist may hold. A simulation has millions, so the fields are ordered to leave no padding.
 type entry struct {
-	addr  netip.AddrPort // as the engine holds and compares it; while gone, where it last said that it is alive
-	since time.Time      // when it was given up, or let in without having joined; zero while held
-	rtt   time.Duration  // of the last probe it answered; zero when there was none
-	agent bool           // it is a node of this package
-	plain bool           // it is a plain memberlist; neither while it has never joined, and for this node itself
-	watch bool           // it accepts a connection that stays open
-	home  resident       // as it is counted in places, while it is held
-	life  uint32         // of its process, as it said last; 0 when it did not
-
-	gone *departure // nil while held; a pointer, because a simulation has millions of entries
+	addr  netip.AddrPort // as memberlist holds and compares it; while gone, where it last said that it is alive
+	since stamp          // when it was given up, or admitted without having joined; 0 while held
+	rtt   time.Duration  // of the last probe that it answered; 0 if there was none
+	gone  *departure     // nil while held
 	rumour
+
+	life    uint32 // of its process, as it said last; 0 if it did not
+	agent   bool   // it is a heartbeat node
+	plain   bool   // it is a plain memberlist; neither is set before it has joined, or for this node itself
+	watch   bool   // it accepts a connection that stays open
+	doubted bool   // it is failed here, though memberlist still holds it: another process may have its address
+}
+
+// stamp is a time in a third of the space of a time.Time. It is 0 for never.
+type stamp time.Duration
+
+// epoch has a monotonic reading, which stamps keep.
+var epoch = time.Now()
+
+func stampOf(t time.Time) stamp { return stamp(t.Sub(epoch)) | 1 }
+
+// age is the time since the stamp, or the longest duration for never.
+func (s stamp) age(now time.Time) time.Duration {
+	if s == 0 {
+		return math.MaxInt64
+	}
+	return time.Duration(stampOf(now) - s)
 }
 
 // departure is how a member was given up.
@@ -61,8 +80,8 @@ func (b *PeerTable) Admit(name string, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if e, known := b.entries[name]; known {
-		if !e.since.IsZero() {
-			e.since = now
+		if e.since != 0 {
+			e.since = stampOf(now)
 		}
 		return true
 	}
@@ -73,7 +92,7 @@ func (b *PeerTable) Admit(name string, now time.Time) bool {
 		b.denied++
 		return false
 	}
-	b.entries[name] = &entry{since: now}
+	b.entries[name] = &entry{since: stampOf(now)}
 	return true
 }
 
@@ -84,7 +103,7 @@ func (b *PeerTable) sweepLocked(now time.Time) {
 	b.swept = now
 	linger := b.linger(b.held)
 	for name, e := range b.entries {
-		if !e.since.IsZero() && now.Sub(e.since) > linger {
+		if e.since != 0 && e.since.age(now) > linger {
 			delete(b.entries, name)
 		}
 	}
@@ -97,12 +116,13 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 	defer b.mu.Unlock()
 	e := b.entries[name]
 	if e == nil { // let in by the engine without asking
-		e = &entry{since: time.Now()}
+		e = &entry{since: stampOf(time.Now())}
 		b.entries[name] = e
 	}
-	if !e.since.IsZero() {
+	if e.since != 0 {
 		b.held++
 	}
+	b.unlistLocked(e)
 	// The tap is ahead of the engine. What it has seen of this life already
 	// must stay, but only an alive message tells that it is of this life.
 	if e.aliveAt <= e.endedAt || e.addr != addr {
@@ -111,7 +131,7 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 	if e.gone != nil {
 		failed = e.gone.failedAt
 	}
-	e.addr, e.since, e.gone, e.rtt, e.endedAt = addr, time.Time{}, nil, 0, 0
+	e.addr, e.since, e.gone, e.rtt, e.endedAt = addr, 0, nil, 0, 0
 	return failed
 }
 
@@ -120,8 +140,9 @@ func (b *PeerTable) Settle(name string, agent bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if e := b.entries[name]; e != nil {
-		e.agent, e.plain = agent, !agent
-		b.house(e, resident{addr: PlainAddr(e.addr), agent: agent})
+		b.unlistLocked(e)
+		e.agent, e.plain, e.doubted = agent, !agent, false
+		b.listLocked(e)
 	}
 }
 
@@ -170,46 +191,6 @@ func (b *PeerTable) Lives(names []string) map[string]uint32 {
 		}
 	}
 	return lives
-}
-
-// Doubt notes whether the member, if the engine holds it, is held failed here.
-func (b *PeerTable) Doubt(name string, doubted bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.home != (resident{}) {
-		home := e.home
-		home.doubted = doubted
-		b.house(e, home)
-	}
-}
-
-// house changes how the member is counted in places.
-func (b *PeerTable) house(e *entry, home resident) {
-	if e.home != home {
-		b.places.move(e.home, home)
-		e.home = home
-	}
-}
-
-// HasOther reports whether a member of another name is at the address.
-func (b *PeerTable) HasOther(name string, addr netip.AddrPort) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	there, _ := b.At(addr)
-	if e := b.entries[name]; e != nil && e.home.addr == addr {
-		there.All--
-	}
-	return there.All > 0
-}
-
-// AddressOf returns where the engine holds the member; false when it does not, and for this node.
-func (b *PeerTable) AddressOf(name string) (netip.AddrPort, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.home != (resident{}) {
-		return e.home.addr, true
-	}
-	return netip.AddrPort{}, false
 }
 
 // AgentAt says whether a member that is held, or was, and is a node of this package has that address.
@@ -272,11 +253,11 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 	if e == nil {
 		return membership.Left, 0
 	}
-	if e.since.IsZero() {
+	if e.since == 0 {
 		b.held--
 	}
-	e.since, e.rtt = now, 0
-	b.house(e, resident{})
+	e.since, e.rtt = stampOf(now), 0
+	b.unlistLocked(e)
 	was := e.rumour
 	e.rumour = rumour{endedAt: max(was.aliveAt, was.suspectAt, was.deadAt), quorumAt: was.quorumAt}
 	defer func() {
@@ -291,7 +272,7 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 		return membership.Failed, max(was.suspectAt, was.deadAt)
 	case was.dead && !was.left:
 		return membership.Failed, was.deadAt
-	case !was.left && now.Sub(was.refuted) < handoffTime:
+	case !was.left && was.refuted.age(now) < handoffTime:
 		return membership.Failed, was.refutedAt
 	}
 	return membership.Left, was.deadAt
@@ -301,7 +282,7 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 func (b *PeerTable) Answered(name string, rtt time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.since.IsZero() {
+	if e := b.entries[name]; e != nil && e.since == 0 {
 		e.rtt = rtt
 	}
 }
@@ -329,7 +310,7 @@ func (b *PeerTable) Holds(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[name]
-	return e != nil && e.since.IsZero()
+	return e != nil && e.since == 0
 }
 
 // Held returns how many members the engine holds, this node included.

@@ -89,7 +89,7 @@ func TestBookTellsWhy(t *testing.T) {
 		{"refuted long ago", func(b *PeerTable) {
 			b.Suspect("a", 3)
 			b.Alive("a", 4, bookAddr)
-			b.entries["a"].refuted = time.Now().Add(-handoffTime)
+			b.entries["a"].refuted = stampOf(time.Now().Add(-handoffTime))
 		}, membership.Left, 0},
 		{"refuted, then its own leave", func(b *PeerTable) {
 			b.Suspect("a", 3)
@@ -238,14 +238,14 @@ func TestWhoIsWhere(t *testing.T) {
 	b.Gone("a", time.Now())
 	b.Doubt("a", true)
 	want("gone", map[string]bool{"10.0.0.1:2": false, "10.0.0.1:0": false, "10.0.0.2:0": false})
-	if len(b.addrs)+len(b.hosts) != 0 {
-		t.Errorf("kept: %+v", b.addrs)
+	if len(b.byAddr) != 0 {
+		t.Errorf("kept: %+v", b.byAddr)
 	}
 }
 
 // Whoever accuses this node is believed to be one of ours, and may send from as many addresses as he likes.
 func TestVouchedAddressesAreBounded(t *testing.T) {
-	var b places
+	var b PeerTable
 	most, last := 0, netip.AddrPort{}
 	for i := range 4 * maxVouched {
 		last = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 16), 1}), uint16(i))
