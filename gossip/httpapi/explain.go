@@ -159,7 +159,11 @@ func (s *story) findings(c *caseInJournal) {
 		if len(in) > 1 {
 			who, whose = "witnesses "+words.List(in), "their"
 		}
-		s.say("Confirmed by the %s, whose probes got no answer while most of %s control probes succeeded.", who, whose)
+		if c.end != nil && c.end.refused {
+			s.say("Confirmed by the %s.", who)
+		} else {
+			s.say("Confirmed by the %s, whose probes got no answer while most of %s control probes succeeded.", who, whose)
+		}
 	}
 	if n := len(c.Abstentions); n > 0 {
 		s.say("%s itself abstained %s: its control probes failed too, so the fault may be its own.", s.why.Node, words.Times(n))

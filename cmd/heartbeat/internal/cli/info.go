@@ -51,7 +51,7 @@ func (a *app) memberInfo(c *cli.Context, api *httpapi.Client, name string) error
 		state.text += " (forced out)"
 	}
 	if m.Unreachable {
-		state.text += ", unreachable"
+		state.text += " (unreachable)"
 	}
 	if m.Probation {
 		state.text += " (on probation)"

@@ -134,14 +134,14 @@ func membersTable(term *terminal, view *httpapi.Members, wide bool, now time.Tim
 func memberRow(m httpapi.Member, wide bool, now time.Time) []cell {
 	state := styled(styleStates, clean(m.State))
 	name, addr, tags := plain(clean(m.Name)), plain(clean(m.Addr)), plain(tagList(m.Tags))
+	if m.Unreachable {
+		state.text += " (unreachable)"
+	}
 	if !wide {
 		return []cell{name, addr, state, plain(ago(now, m.Since)), tags}
 	}
 	if m.ForcedOut {
 		state.text += " (forced out)"
-	}
-	if m.Unreachable {
-		state.text += ", unreachable"
 	}
 	if m.Probation {
 		state.text += " (on probation)"

@@ -13,7 +13,7 @@ func TestUnreachableIsShownAndTakenBack(t *testing.T) {
 	agents := startCluster(t, 3, "VERDICT_STALL=10m")
 	n1, n3 := agents[0], agents[2]
 	n3.signal(syscall.SIGSTOP)
-	eventually(t, n1.shows("suspect, unreachable", "members"))
+	eventually(t, n1.shows("suspect (unreachable)", "members"))
 	wantIn(t, n1.succeed("why", "n3"), "It has been unreachable since")
 	n3.signal(syscall.SIGCONT)
 	eventually(t, n1.sees(3, 0, 0))
