@@ -159,6 +159,8 @@ type Verdicts struct {
 	// crashed one has mostly been silent for long when it is accused and nothing is lost; one that pauses was heard
 	// just before. Longer forgives longer pauses. Default 3 s, at most 10 years. A last look at a member that is still heard waits that long for late answers, but at most EngineTimeout.
 	Silence time.Duration
+	// SilenceGrows adds to Silence what EngineTimeout gains in a cluster of more than ten members.
+	SilenceGrows bool
 
 	// Stall is how long a verdict waits, counted as Patience is, while the host of the accused accepts connections and
 	// the process does not reply. Longer tolerates longer pauses and detects a hung process later. At most 10 years; 0,

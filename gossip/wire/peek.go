@@ -74,6 +74,8 @@ type Seen struct {
 	Foreign bool
 	// Checkup of a Ping or an Ack; nil unless `heartbeat doctor` is at the other end.
 	Checkup *Checkup
+	// Carried is the message in an Ack made by EncodeCarried.
+	Carried []byte
 	// Node is whom a Suspect, Alive or Dead is about.
 	Node string
 	// From is who says it, for Suspect and Dead. A Dead about a node from itself means that it leaves.
@@ -102,6 +104,7 @@ type Peeker struct {
 	label      []byte
 	keys       func() [][]byte
 	plainToo   bool // with keys, packets in plain text are read as well
+	expandTo   int  // bounds what one packet expands to
 	opener     opener
 	scratch    sync.Pool   // of *scratch
 	digests    atomic.Bool // read the payload of acks
@@ -116,9 +119,10 @@ type Peeker struct {
 // else who has no key could make the tap see accusations. See [AcceptPlain].
 func NewPeeker(label string, keys func() [][]byte, options ...PeekerOption) *Peeker {
 	p := &Peeker{
-		label:   []byte(label),
-		keys:    keys,
-		scratch: sync.Pool{New: func() any { return new(scratch) }},
+		label:    []byte(label),
+		keys:     keys,
+		expandTo: maxExpanded,
+		scratch:  sync.Pool{New: func() any { return new(scratch) }},
 	}
 	for _, option := range options {
 		option(p)
@@ -132,6 +136,12 @@ type PeekerOption func(*Peeker)
 // AcceptPlain lets a Peeker with keys read packets in plain text, too, as the engine does without GossipVerifyIncoming:
 // what no key opens is taken for plain.
 func AcceptPlain() PeekerOption { return func(p *Peeker) { p.plainToo = true } }
+
+// ExpandUpTo lets a Peeker read compressed packets that expand to that many bytes, if that is more than the default of
+// 64 KiB. Transports over TCP carry such packets.
+func ExpandUpTo(size int) PeekerOption {
+	return func(p *Peeker) { p.expandTo = max(size, maxExpanded) }
+}
 
 // ReadDigests says whether digests are to be read off all acks, which are every other packet; at first they are not.
 //
@@ -165,7 +175,6 @@ var (
 	errOverlong  = fmt.Errorf("%w: an extension in it is truncated (%w)", ErrUnsafe, errTruncated)
 	errDepth     = errors.New("its layers are nested too deep")
 	errAlgorithm = errors.New("its compression is unknown")
-	errExpanded  = fmt.Errorf("it expands to more than %d bytes", maxExpanded)
 )
 
 // Peek calls visit, before it returns, for each message in a packet as it came from or goes to the network, in the
@@ -344,7 +353,7 @@ func (w *walk) compressed(body []byte, depth int) {
 		w.fail(err)
 		return
 	}
-	message, err := w.buffers().expand(packed)
+	message, err := w.buffers().expand(packed, w.p.expandTo)
 	if err != nil {
 		w.fail(err)
 		return

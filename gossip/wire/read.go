@@ -45,6 +45,8 @@ func readSeqNo(c *cursor, seen *Seen) {
 		case "SeqNo":
 			seen.SeqNo = uint32(c.uint(math.MaxUint32))
 			return
+		case carriedKey:
+			seen.Carried = bytes.Clone(c.bounded(MaxBroadcast))
 		case checkupKey:
 			seen.Checkup = readCheckup(c.bounded(math.MaxUint16))
 		default:
@@ -138,14 +140,14 @@ func readCompressed(body []byte) ([]byte, error) {
 type scratch struct {
 	plain []byte // the decrypted packet
 	// expanded holds what the packet's compressed layers expand to, one behind the other: an outer one is still read
-	// while an inner one is added, so it must never move.
+	// while an inner one is added, so its bytes must never be overwritten.
 	expanded []byte
 	packed   bytes.Reader
 	lzw      lzw.Reader
 }
 
 // expand unpacks packed behind what is in expanded already.
-func (s *scratch) expand(packed []byte) ([]byte, error) {
+func (s *scratch) expand(packed []byte, limit int) ([]byte, error) {
 	if s.expanded == nil {
 		s.expanded = make([]byte, 0, maxExpanded+1)
 	}
@@ -154,12 +156,16 @@ func (s *scratch) expand(packed []byte) ([]byte, error) {
 	start, room := len(s.expanded), s.expanded[:cap(s.expanded)]
 	end := start
 	for {
+		if end == len(room) && end <= limit { // outer layers keep the old array
+			room = append(make([]byte, 0, min(2*end, limit+1)), room...)
+			room = room[:cap(room)]
+		}
 		n, err := s.lzw.Read(room[end:])
 		end += n
 		s.expanded = room[:end] // what fails later counts too: its cost was the same
 		switch {
-		case end > maxExpanded:
-			return nil, errExpanded
+		case end > limit:
+			return nil, fmt.Errorf("it expands to more than %d bytes", limit)
 		case errors.Is(err, io.EOF):
 			return room[start:end:end], nil
 		case err != nil:

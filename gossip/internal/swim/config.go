@@ -29,6 +29,21 @@ type Config struct {
 	// Keys returns the keys of Keyring, the primary one first. It is nil without encryption.
 	Keys func() [][]byte
 
+	// CarryInAcks leaves user messages and ack payloads to the owner. The detector then gossips its messages itself, in
+	// acks that plain memberlist ignores (see carried.go). Otherwise the owner calls Broadcasts and Receive.
+	CarryInAcks bool
+	// AdmitAny leaves admission to memberlist and the owner's AliveDelegate. Otherwise a member needs a printable name,
+	// a usable address and an agent's protocol versions.
+	AdmitAny bool
+	// VerifyNames assumes that a silent member's address may have passed to a stranger who cannot be told apart in any
+	// other way. Healing then pings by name, and an unreachable member's address gets no gossip about others.
+	VerifyNames bool
+	// ReplyAddress puts the advertised address into the detector's pings. A transport over TCP cannot answer at a
+	// packet's source.
+	ReplyAddress bool
+	// SendMayBlock sends the detector's packets in the background, for a transport that dials in WriteTo.
+	SendMayBlock bool
+
 	// Verdicts has the rules' settings. If it is nil, memberlist alone declares members failed.
 	Verdicts *membership.Verdicts
 	// HealInterval is the mean time between the cluster's attempts to reach failed members; 0 disables healing.

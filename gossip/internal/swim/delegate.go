@@ -35,7 +35,7 @@ func (o delegate) NotifyAlive(m *memberlist.Node) error {
 			return err
 		}
 	}
-	if err := peers.CheckPeer(m); err != nil {
+	if err := peers.CheckPeer(m); err != nil && !d.cfg.AdmitAny {
 		return err
 	}
 	if !d.Allowed(peers.PeerAddr(m).Addr()) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,8 +97,8 @@ func (d *Detector) Start(hooks Hooks) error {
 	}
 	if r := d.ring.Load(); r != nil {
 		d.Go(r.Run)
-		if w, ok := d.cfg.Transport.(probe.Watcher); ok && !d.cfg.DisableTcpPings {
-			d.Go(func(ctx context.Context) { r.Watch(ctx, w, d.table.AcceptsWatch) })
+		if w, accepts := d.watcher(); w != nil {
+			d.Go(func(ctx context.Context) { r.Watch(ctx, w, accepts) })
 		}
 	}
 	if d.cfg.HealInterval > 0 {
@@ -116,11 +117,12 @@ func (d *Detector) buildParts() {
 	d.outbox = outbox.New(d, outbox.Config{
 		Name: c.Name, Cluster: c.Label, Encrypted: c.Keys != nil && !sendPlain, PacketSize: c.UDPBufferSize,
 		RetransmitMult: c.RetransmitMult, GossipNodes: c.GossipNodes, GossipInterval: c.GossipInterval,
-		GossipToTheDead: c.GossipToTheDeadTime, PeerTable: d.table, State: d.hooks.State,
+		GossipToTheDead: c.GossipToTheDeadTime, PeerTable: d.table, State: d.hooks.State, CarryInAcks: c.CarryInAcks,
 	})
 	d.healer = heal.New(d, heal.Config{
 		Name: c.Name, Interval: c.HealInterval, Apart: c.Label != "" || c.Keys != nil, GossipInterval: c.GossipInterval,
 		ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, StreamTimeout: c.TCPTimeout, Logger: c.Log,
+		ByName: c.VerifyNames,
 	})
 	d.contact = isolation.New(d, c.ProbeInterval, c.ProbeTimeout)
 	if c.Digests {
@@ -135,6 +137,8 @@ func (d *Detector) buildParts() {
 		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, ProbeInterval: c.ProbeInterval,
 		SuspicionTimeout: time.Duration(c.SuspicionMult) * c.ProbeInterval, RetransmitMult: c.RetransmitMult,
 		PeerTable: d.table, Contact: d.contact, Logger: c.Log,
+		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
+		PacketSize: c.UDPBufferSize,
 	})
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,
@@ -169,8 +173,10 @@ func (d *Detector) startMemberlist() (err error) {
 		d.tap.Close()
 		return fmt.Errorf("cannot start memberlist: %w", err)
 	}
-	if err := peers.ProtectBroadcasts(d.list); err != nil {
-		d.cfg.Log.Warn().Err(err).Msg("memberlist may lose gossip messages")
+	if mc.UDPBufferSize <= math.MaxUint16 { // the protecting entry must fit into no packet
+		if err := peers.ProtectBroadcasts(d.list); err != nil {
+			d.cfg.Log.Warn().Err(err).Msg("memberlist may lose gossip messages")
+		}
 	}
 	d.running.Store(true)
 	if d.cfg.Sockets != nil {
@@ -285,6 +291,20 @@ func (d *Detector) Close() error {
 	d.Drain()
 	return err
 }
+
+// Stop is Close without the wait, for an owner whose delegates or transport may block. Call one of the two, once.
+func (d *Detector) Stop() {
+	d.opsMu.Lock()
+	d.cancel()
+	d.opsMu.Unlock()
+	_ = d.list.Shutdown() // it logs the transport's error and returns none
+	d.listLog.Close()
+	d.tap.Close()
+	d.inbox.Close()
+}
+
+// Memberlist returns the memberlist of a started detector. Leave and Shutdown must go through the detector.
+func (d *Detector) Memberlist() *memberlist.Memberlist { return d.list }
 
 // finishProbes ends the probes in progress by feeding memberlist the acks that they wait for. memberlist must still run.
 func (d *Detector) finishProbes() {

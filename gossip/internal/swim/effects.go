@@ -19,12 +19,15 @@ func (d *Detector) apply(effect membership.Effect) {
 		}
 		d.ring.Load().ViewChanged()
 		m := e.Change.Member
-		d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation)
+		d.doubt(m)
 		if d.cfg.Verdicts != nil {
 			d.tap.Suspects.Note(m)
 		}
 	case membership.Reachability:
 		d.tap.Settle(e.Member)
+		if d.cfg.VerifyNames {
+			d.doubt(e.Member)
+		}
 		if d.hooks.OnReachability != nil {
 			d.hooks.OnReachability(e)
 		}
@@ -49,6 +52,11 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Refute: // memberlist refutes, unless the incarnation is older than its own
 		d.tap.TellEngine(wire.EncodeSuspect(d.cfg.Name, e.Witness, e.Incarnation))
 	}
+}
+
+// doubt notes whether a stranger may have the member's address.
+func (d *Detector) doubt(m membership.Member) {
+	d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation || m.Unreachable && d.cfg.VerifyNames)
 }
 
 func (d *Detector) startProbe(f func(context.Context)) {

@@ -67,10 +67,32 @@ func (d *Detector) exchange(addr netip.AddrPort) error {
 		return err
 	}
 	defer d.End()
-	if _, err := d.list.Join([]string{addr.String()}); err != nil {
+	target := addr.String()
+	if d.cfg.RequireNodeNames {
+		target = d.lastAt(addr)[0].Name + "/" + target
+	}
+	if _, err := d.list.Join([]string{target}); err != nil {
 		return Explain(err)
 	}
 	return nil
+}
+
+// lastAt returns, for each address, the member there whose state changed last. Its name is empty if there is none.
+func (d *Detector) lastAt(addrs ...netip.AddrPort) []membership.Target {
+	last := make(map[netip.AddrPort]membership.Member, len(addrs))
+	for _, addr := range addrs {
+		last[addr] = membership.Member{}
+	}
+	for m := range d.View().All() {
+		if other, wanted := last[m.Addr]; wanted && m.Since.After(other.Since) {
+			last[m.Addr] = m
+		}
+	}
+	targets := make([]membership.Target, len(addrs))
+	for i, addr := range addrs {
+		targets[i] = membership.Target{Name: last[addr].Name, Addr: addr}
+	}
+	return targets
 }
 
 // SetSeeds replaces the seeds that healing returns to, and AddSeeds adds to them.

@@ -67,6 +67,10 @@ func (d *Detector) AskForPings(members []netip.AddrPort, within time.Duration, t
 }
 
 func (d *Detector) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
+	if d.cfg.VerifyNames {
+		d.prober.AskByName(d.ctx, d.lastAt(addrs...), within, tell)
+		return
+	}
 	d.prober.Ask(d.ctx, addrs, within, tell)
 }
 

@@ -64,7 +64,9 @@ type Config struct {
 	Name     string        // of this node
 	Interval time.Duration // in which the cluster makes one attempt; 0 for no healing
 	// Apart: the cluster has a name or a key, so that no other one's nodes and programs are understood.
-	Apart          bool
+	Apart bool
+	// ByName: Node.Ask pings the failed member by name, and nothing else shows that it is back.
+	ByName         bool
 	GossipInterval time.Duration
 	ProbeInterval  time.Duration
 	ProbeTimeout   time.Duration
@@ -317,7 +319,7 @@ func (h *Healer) shun(strangers []netip.AddrPort, held int) {
 // probe: a dial of the engine's may hang for long. Whoever has the address now
 // is welcome, so the packet names nobody.
 func (h *Healer) ask(addr netip.AddrPort, stream bool) (who peers.Who) {
-	if stream {
+	if stream && !h.cfg.ByName {
 		conn, err := h.node.Dial(addr, h.cfg.ProbeTimeout)
 		if err != nil {
 			return peers.Nobody

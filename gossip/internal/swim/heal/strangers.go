@@ -15,7 +15,7 @@ import (
 // belongs says whether whoever answers at the address may be of this cluster: it knows a node of ours, or a plain memberlist was a
 // member there. Within a name or a key nobody has to be asked, for others do not get that far.
 func (h *Healer) belongs(addr netip.AddrPort) (bool, error) {
-	if h.cfg.Apart || h.node.PlainAt(addr) {
+	if h.cfg.Apart || h.cfg.ByName || h.node.PlainAt(addr) {
 		return true, nil
 	}
 	answer, err := h.askForMembers(addr)

@@ -22,9 +22,10 @@ func (o *Outbox) Testify(t membership.Testify) {
 	if message == nil {
 		return
 	}
-	sent := o.sendDirectly(from, wire.EncodeUsers([][]byte{message}), t.To)
+	sent := o.sendDirectly(from, o.frame([][]byte{message}), t.To)
 	if !t.Quietly || !sent && len(t.To) > 1 && from == &o.atOnce { // gossip packs many subjects into one packet
 		o.testimonies.Put(t.Subject, message)
+		o.gossipAlone()
 	}
 }
 

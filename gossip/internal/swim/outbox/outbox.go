@@ -36,6 +36,7 @@ type Node interface {
 type Config struct {
 	Name, Cluster   string
 	Encrypted       bool // packets to others are
+	CarryInAcks     bool // see swim.Config
 	PacketSize      int
 	RetransmitMult  int
 	GossipNodes     int
@@ -64,7 +65,8 @@ type Outbox struct {
 	orders      *broadcast.Queue // messages that everybody hands on once
 	relayed     once
 	testimonies *broadcast.Queue
-	share       share // of all in what is sent
+	gossiping   atomic.Bool // see gossipAlone
+	share       share       // of all in what is sent
 
 	// For Testify and Summon.
 	atOnce    budget.Budget // for what the core wants to be known at once

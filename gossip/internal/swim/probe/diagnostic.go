@@ -15,7 +15,7 @@ import (
 // Ping sends one ping to the member and returns the round-trip time, if it is answered within the timeout.
 func (e *Prober) Ping(ctx context.Context, m membership.Member, timeout time.Duration) (rtt time.Duration, ok bool) {
 	sent := time.Now()
-	ping := func(seqNo uint32) []byte { return wire.EncodePingTo(seqNo, m.Name, e.cfg.Name) }
+	ping := func(_ int, seqNo uint32) []byte { return wire.EncodePingTo(seqNo, m.Name, e.cfg.Name) }
 	e.ask(ctx, []netip.AddrPort{m.Addr}, ping, timeout, func(peers.Answer) { rtt, ok = time.Since(sent), true })
 	return rtt, ok
 }
@@ -25,7 +25,7 @@ func (e *Prober) PingVia(ctx context.Context, m membership.Member, relays []neti
 	ctx, done := context.WithCancel(ctx)
 	defer done()
 	answered := false
-	request := func(seqNo uint32) []byte { return wire.EncodeIndirectPing(seqNo, m.Name, m.Addr) }
+	request := func(_ int, seqNo uint32) []byte { return wire.EncodeIndirectPing(seqNo, m.Name, m.Addr) }
 	e.ask(ctx, relays, request, timeout, func(a peers.Answer) {
 		if a.Who != peers.Nobody {
 			answered = true

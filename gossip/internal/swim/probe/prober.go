@@ -72,19 +72,33 @@ func New(node Node, cfg Config) *Prober {
 // Ask pings whoever has the addresses, all at the same time, and tells who answers within that time. The engine's own Ping would take news along, which are not for
 // everybody, and use up how often they are sent.
 func (e *Prober) Ask(ctx context.Context, addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
-	e.ask(ctx, addrs, func(seqNo uint32) []byte { return wire.EncodePing(seqNo, e.cfg.Name) }, within, tell)
+	e.ask(ctx, addrs, func(_ int, seqNo uint32) []byte { return wire.EncodePing(seqNo, e.cfg.Name) }, within, tell)
+}
+
+// AskByName is Ask with pings that only the named members answer.
+func (e *Prober) AskByName(ctx context.Context, members []membership.Target, within time.Duration, tell func(peers.Answer)) {
+	addrs := make([]netip.AddrPort, len(members))
+	for i, m := range members {
+		addrs[i] = m.Addr
+	}
+	ping := func(i int, seqNo uint32) []byte { return wire.EncodePingTo(seqNo, members[i].Name, e.cfg.Name) }
+	e.ask(ctx, addrs, ping, within, func(a peers.Answer) {
+		if members[a.To].Name != "" { // anybody answers a ping without a name
+			tell(a)
+		}
+	})
 }
 
 // AskForPings asks the members there to ping this node at its address, and tells who did.
 func (e *Prober) AskForPings(ctx context.Context, members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
-	e.ask(ctx, members, func(seqNo uint32) []byte { return wire.EncodeIndirectPing(seqNo, e.cfg.Name, e.cfg.Address()) }, within, tell)
+	e.ask(ctx, members, func(_ int, seqNo uint32) []byte { return wire.EncodeIndirectPing(seqNo, e.cfg.Name, e.cfg.Address()) }, within, tell)
 }
 
-func (e *Prober) ask(ctx context.Context, addrs []netip.AddrPort, question func(seqNo uint32) []byte, within time.Duration, tell func(peers.Answer)) {
+func (e *Prober) ask(ctx context.Context, addrs []netip.AddrPort, question func(i int, seqNo uint32) []byte, within time.Duration, tell func(peers.Answer)) {
 	first, answers := e.cfg.Tap.Pings.BeginQuestions(len(addrs))
 	defer e.cfg.Tap.Pings.EndQuestions(first, len(addrs))
 	for i, addr := range addrs {
-		e.node.Send(addr, question(wire.OwnPings|(first+uint32(i))))
+		e.node.Send(addr, question(i, wire.OwnPings|(first+uint32(i))))
 	}
 	timer := time.NewTimer(within)
 	defer timer.Stop()

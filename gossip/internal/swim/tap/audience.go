@@ -50,6 +50,11 @@ func (a Audience) mayHear(s wire.Seen, addressed string) bool {
 	return true
 }
 
+// mayHear also passes user messages that are the owner's, which may send them to any address.
+func (t *Tap) mayHear(a Audience, s wire.Seen, addressed string) bool {
+	return s.Kind == wire.User && t.cfg.CarryInAcks || a.mayHear(s, addressed)
+}
+
 // outgoing is the state of reading one outbound packet. It is pooled, because a closure would allocate for each packet.
 type outgoing struct {
 	to    string
@@ -63,7 +68,7 @@ func (t *Tap) newOutgoing() any {
 	o := new(outgoing)
 	o.visit = func(s wire.Seen) {
 		t.see(s, membership.SourceOutbound)
-		o.whole = o.whole && o.there.mayHear(s, o.to)
+		o.whole = o.whole && t.mayHear(o.there, s, o.to)
 		if s.Kind == wire.Ping && o.to != "" && !t.Pings.Addressed(s.SeqNo, o.to) {
 			t.TimePing(s.SeqNo, o.to, o.addr)
 		}
@@ -103,7 +108,7 @@ func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 	ownAlive := func(s wire.Seen) bool { return s.Kind == wire.Alive && s.Node == t.cfg.Name }
 	refutationCut := false
 	rest, ours, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
-		keep := a.mayHear(s, to.Name)
+		keep := t.mayHear(a, s, to.Name)
 		refutationCut = refutationCut || !keep && ownAlive(s)
 		return keep
 	})

@@ -13,13 +13,15 @@ import (
 
 // Send sends one of the engine's messages in a packet of its own, past the engine and this tap. It says whether it could; the packet may still be lost.
 func (t *Tap) Send(to netip.AddrPort, message []byte) bool {
+	if t.cfg.ReplyAddress {
+		message = wire.WithReplyAddress(message, t.cfg.Name, t.node.Address())
+	}
 	buf, err := wire.Wrap(message, t.cfg.Cluster, t.sendKey())
 	if err != nil { // a name may be too long for a packet: the next exchange of state tells it, too
 		return false
 	}
 	t.Sent.Add(message, len(buf))
-	_, err = t.inner.WriteTo(buf, to.String())
-	return err == nil
+	return t.write(func() (time.Time, error) { return t.inner.WriteTo(buf, to.String()) })
 }
 
 // SendAsEngine is Send for a message that counts as the engine's own: the tap reads it, and sends what is for the member.
@@ -29,15 +31,35 @@ func (t *Tap) SendAsEngine(to membership.Target, message []byte) bool {
 }
 
 func (t *Tap) carry(to membership.Target, packet []byte) bool {
-	_, err := t.carrier.WriteToAddress(packet, memberlist.Address{Addr: to.Addr.String(), Name: to.Name})
-	return err == nil
+	addr := memberlist.Address{Addr: to.Addr.String(), Name: to.Name}
+	return t.write(func() (time.Time, error) { return t.carrier.WriteToAddress(packet, addr) })
+}
+
+// maxSending bounds the writes that a transport may block at once. Further packets are dropped.
+const maxSending = 1024
+
+// write calls send, in the background if it may block: a dead host must not delay the packets to others.
+func (t *Tap) write(send func() (time.Time, error)) bool {
+	if !t.cfg.SendMayBlock {
+		_, err := send()
+		return err == nil
+	}
+	if t.sending.Add(1) > maxSending {
+		t.sending.Add(-1)
+		return false
+	}
+	go func() {
+		defer t.sending.Add(-1)
+		_, _ = send() // as good as a lost packet
+	}()
+	return true
 }
 
 // TellEngine hands the node's own engine a message as if it had arrived.
 func (t *Tap) TellEngine(message []byte) {
 	var key []byte
-	if t.cfg.Keys != nil && !t.cfg.AcceptPlain {
-		key = t.cfg.Keys()[0]
+	if !t.cfg.AcceptPlain {
+		key = t.primaryKey()
 	}
 	buf, err := wire.Wrap(message, t.cfg.Cluster, key)
 	if err != nil {
@@ -62,8 +84,18 @@ func (t *Tap) WrapStream(message []byte) ([]byte, error) {
 
 // sendKey is what packets to others are encrypted with; nil for plain text.
 func (t *Tap) sendKey() []byte {
-	if t.cfg.Keys != nil && !t.cfg.SendPlain {
-		return t.cfg.Keys()[0]
+	if t.cfg.SendPlain {
+		return nil
+	}
+	return t.primaryKey()
+}
+
+// primaryKey returns nil without encryption. A keyring may be empty until its first key is added.
+func (t *Tap) primaryKey() []byte {
+	if t.cfg.Keys != nil {
+		if keys := t.cfg.Keys(); len(keys) > 0 {
+			return keys[0]
+		}
 	}
 	return nil
 }

@@ -37,6 +37,8 @@ type Node interface {
 	PingedBy(netip.AddrPort)
 	// Checkup takes a request of `heartbeat doctor`, which the engine does not see.
 	Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup)
+	// Carried takes a message that arrived in an ack. from is not valid if the transport does not know it.
+	Carried(from netip.AddrPort, message []byte)
 	// Probed takes the outcome of a routine ping.
 	Probed(member string, rtt time.Duration, answered bool)
 	// Redirect calls send with a live agent, if there is one.
@@ -62,6 +64,9 @@ type Config struct {
 	PeerTable              *peers.PeerTable   // of the node's peers
 	Contact                *isolation.Contact // with them
 	Logger                 zerolog.Logger
+	PacketSize             int // memberlist's UDPBufferSize
+
+	CarryInAcks, AdmitAny, ReplyAddress, SendMayBlock bool // see swim.Config
 }
 
 // Tap is that of one node. Its methods are safe for concurrent use.
@@ -87,7 +92,8 @@ type Tap struct {
 	relay        sync.WaitGroup                // the goroutine of a transport without hooks
 	stop         chan struct{}
 
-	outgoing sync.Pool // of *outgoing
+	sending  atomic.Int32 // goroutines of write
+	outgoing sync.Pool    // of *outgoing
 	trips    trips
 	senders  senders
 	settled  atomic.Pointer[time.Time] // the last call of Settle for a quorum
@@ -100,7 +106,7 @@ type Tap struct {
 
 // New returns the tap of a node, which begins with Wrap.
 func New(node Node, cfg Config) *Tap {
-	var options []wire.PeekerOption
+	options := []wire.PeekerOption{wire.ExpandUpTo(cfg.PacketSize)}
 	if cfg.AcceptPlain {
 		options = append(options, wire.AcceptPlain())
 	}
@@ -122,27 +128,37 @@ func (t *Tap) Stats() wire.Stats { return t.peeker.Stats() }
 func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 	// A packet that the tap cannot read is the engine's to judge, but for
 	// those that it may not survive.
-	visit := t.seenIn
-	if !t.heeds(p.From) {
+	visit, source := t.seenIn, t.sourceOf(p)
+	if !t.heeds(source) {
 		visit = t.seenUnheeded
 	}
 	t.reading.Lock()
 	defer t.reading.Unlock()
-	t.from, t.byStranger = p.From, false
+	t.from, t.byStranger = source, false
 	err := t.peeker.Peek(p.Buf, visit)
 	if errors.Is(err, wire.ErrUnsafe) || t.byStranger { // the news beside the answer would make his cluster's members ours
 		return nil
 	}
-	if from, ok := p.From.(*net.UDPAddr); ok && err == nil {
+	if from, ok := source.(*net.UDPAddr); ok && err == nil {
 		t.senders.note(peers.PlainAddr(from.AddrPort()), p.Timestamp)
 	}
 	if err == nil && t.cfg.Verdicts {
-		name, addr := t.Suspects.Heard(p.From, p.Timestamp)
+		name, addr := t.Suspects.Heard(source, p.Timestamp)
 		if name != "" && !t.Taken(addr, name) && t.node.HearsOthers() {
 			t.node.Offer(membership.Heard{Subject: name})
 		}
 	}
 	return p
+}
+
+// sourceOf returns the packet's source, as a UDP address if a transport of another kind names an IP and a port.
+func (t *Tap) sourceOf(p *memberlist.Packet) net.Addr {
+	if _, udp := p.From.(*net.UDPAddr); !udp && p.From != nil && t.cfg.ReplyAddress {
+		if addr, err := netip.ParseAddrPort(p.From.String()); err == nil {
+			return net.UDPAddrFromAddrPort(addr)
+		}
+	}
+	return p.From
 }
 
 // Taken says whether another member, or this node, is where the suspect is or was: a packet from there is no sign of it.
@@ -160,14 +176,15 @@ func (t *Tap) heeds(from net.Addr) bool {
 // what aliveNode of memberlist and the node's delegate look at before anything changes. The peeker shows none with more meta
 // data than is possible, and versions of 0 when some are missing.
 func (t *Tap) engineTakes(s wire.Seen) bool {
-	return peers.Usable(s.Addr) && peers.SpeaksOurs(s.Versions) && peers.CheckName(s.Node) == nil && t.cfg.Allowed(s.Addr.Addr().Unmap())
+	admitted := t.cfg.AdmitAny || peers.SpeaksOurs(s.Versions) && peers.CheckName(s.Node) == nil
+	return admitted && peers.Usable(s.Addr) && t.cfg.Allowed(s.Addr.Addr().Unmap())
 }
 
 func (t *Tap) see(s wire.Seen, source membership.Source) {
 	inbound, book := source == membership.SourceInbound, t.cfg.PeerTable
 	switch s.Kind {
 	case wire.Suspect:
-		if peers.CheckName(s.From) != nil {
+		if !t.cfg.AdmitAny && peers.CheckName(s.From) != nil {
 			return
 		}
 		t.accusedBySender(s, source)
@@ -196,7 +213,13 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		}
 		switch {
 		case !inbound:
+		case s.Carried != nil && t.cfg.CarryInAcks:
+			from, _ := t.from.(*net.UDPAddr)
+			t.node.Carried(peers.PlainAddr(from.AddrPort()), s.Carried)
 		case s.SeqNo >= wire.OwnPings:
+			if t.cfg.CarryInAcks { // the payload is the owner's, and says nothing about the sender
+				s.Told, s.Foreign = true, false
+			}
 			t.Pings.Answered(s)
 			from, ok := t.from.(*net.UDPAddr)
 			t.byStranger = ok && !s.Told && t.AudienceOf(from.AddrPort()) == Strangers
