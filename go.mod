@@ -2,6 +2,16 @@ module heartbeat
 
 go 1.26.0
 
+// heartbeat itself is built with memberlist v0.7.0. Importers, to whom these directives do not apply, need only v0.6.0:
+// v0.7.0 would force go-metrics v0.7.0 on them, which lacks a package that hashicorp/raft and consul/api import.
+// The exclusion keeps go mod tidy from raising the requirement.
+replace (
+	github.com/hashicorp/go-metrics v0.6.0 => github.com/hashicorp/go-metrics v0.7.0
+	github.com/hashicorp/memberlist v0.6.0 => github.com/hashicorp/memberlist v0.7.0
+)
+
+exclude github.com/hashicorp/go-metrics v0.7.0
+
 require (
 	charm.land/lipgloss/v2 v2.0.6
 	github.com/charmbracelet/x/ansi v0.11.8
@@ -12,9 +22,9 @@ require (
 	github.com/getkin/kin-openapi v0.154.0
 	github.com/google/go-cmp v0.7.0
 	github.com/google/nftables v0.3.0
-	github.com/hashicorp/go-metrics v0.7.0
+	github.com/hashicorp/go-metrics v0.6.0
 	github.com/hashicorp/go-msgpack/v2 v2.1.5
-	github.com/hashicorp/memberlist v0.7.0
+	github.com/hashicorp/memberlist v0.6.0
 	github.com/joshdk/go-junit v1.0.0
 	github.com/mdlayher/netlink v1.7.3-0.20250113171957-fbb4dce95f42
 	github.com/netresearch/go-cron v0.15.1
@@ -62,7 +72,7 @@ require (
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
 	github.com/hashicorp/go-multierror v1.1.1 // indirect
-	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
+	github.com/hashicorp/go-sockaddr v1.0.7
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/lucasb-eyer/go-colorful v1.4.1 // indirect
 	github.com/mattn/go-colorable v0.1.14 // indirect
