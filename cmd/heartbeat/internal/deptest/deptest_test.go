@@ -117,6 +117,13 @@ func TestImports(t *testing.T) {
 			deep:   true,
 		},
 		{
+			who: module + "/gossip/memberlist", deep: true,
+			reason: "a program that switches from memberlist must not link the agent's dependencies",
+			forbid: func(p string) bool {
+				return p == module+"/gossip" || under(p, "go.etcd.io", "google.golang.org/protobuf", "github.com/prometheus")
+			},
+		},
+		{
 			who:    module + "/gossip/internal/services/service",
 			reason: "who serves follows from what is known, so that the table of the rules can be tested without a network or a clock",
 			forbid: func(p string) bool {
@@ -222,6 +229,7 @@ var enginesOwners = []string{
 	module + "/gossip", module + "/gossip/transport", module + "/gossip/transport/transporttest",
 	module + "/gossip/internal/swim", module + "/gossip/internal/swim/peers", module + "/gossip/internal/swim/tap",
 	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric",
+	module + "/gossip/memberlist",
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {

@@ -17,7 +17,8 @@ import (
 // of the HTTP API.
 func TestGo(t *testing.T) {
 	root := repository(t)
-	all := run(t, root, "go", "list", "-f", "{{if .GoFiles}}{{.ImportPath}}{{end}}", "./gossip/...", "./membership/...", "./simulator")
+	all := run(t, root, "go", "list", "-f", "{{if .GoFiles}}{{.ImportPath}}{{end}}", "./gossip/...", "./membership/...", "./simulator",
+		"./simulator/gossiptest")
 	public := slices.DeleteFunc(strings.Fields(all), func(p string) bool { return strings.Contains(p+"/", "/internal/") })
 	files := map[string]string{}
 	list := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, public...)
