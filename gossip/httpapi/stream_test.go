@@ -141,7 +141,8 @@ func TestEventsOnTheWire(t *testing.T) {
 		"id: " + testEpoch + "-6", "event: failed",
 		`data: {"id":"0badcafe-6","kind":"failed","at":"2026-03-01T11:00:05.123456789Z","member":{"name":"n4","addr":"10.0.0.4:7946","tags":{},"state":"failed",` +
 			`"incarnation":4,"since":"2026-03-01T11:00:05.123456789Z","first_seen":"2026-03-01T11:00:03.123456789Z","forced_out":false,"local":false},` +
-			`"before":"alive","by":["n2"],"reason":"it fell\nsilent","condition":"connected"}`,
+			`"before":"alive","by":["n2"],"reason":"it fell\nsilent","cause":"suspicion_timeout","cause_args":{"evidence":"silent"},` +
+			`"condition":"connected"}`,
 		"",
 		": alive", "id: " + testEpoch + "-6", "", // a sign of life
 		": alive", "id: " + testEpoch + "-6", "",

@@ -92,7 +92,8 @@ func observersText(o *observersAnswer) string {
 	case o.Rules == nil:
 		return fmt.Sprintf("%s is no longer in the member list of %s, so it is not probed.\n", name, node)
 	case o.Rules.Quorum == 0:
-		return fmt.Sprintf("On %s, memberlist alone decides about %s: all members probe it in turn, and accuse it if it does not answer.\n", node, name)
+		return fmt.Sprintf("On %s, memberlist alone decides about %s unless its host refuses packets: "+
+			"all members probe it in turn, and accuse it if it does not answer.\n", node, name)
 	case len(o.Rules.Witnesses) == 0:
 		return fmt.Sprintf("%s does not know the incarnation of %s yet, so it cannot determine its witnesses.\n", node, name)
 	}

@@ -156,7 +156,7 @@ func tuneRun(t *testing.T, seed uint64, settings ...string) (observer *agent, fa
 	for round := range *tuneRounds {
 		i := 1 + victims[2*round%3]
 		plug(i, "nomaster")
-		hold(5 * time.Second)
+		hold(8 * time.Second)
 		plug(i, "master", "hub")
 		settle()
 		paused := agents[1+victims[(2*round+1)%3]]
