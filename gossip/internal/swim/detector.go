@@ -125,6 +125,9 @@ func (d *Detector) buildParts() {
 		ByName: c.VerifyNames,
 	})
 	d.contact = isolation.New(d, c.ProbeInterval, c.ProbeTimeout)
+	if c.Verdicts == nil {
+		d.contact.DisableRollCall()
+	}
 	if c.Digests {
 		d.digests = heal.NewComparer(d, heal.DigestConfig{
 			GossipInterval: c.GossipInterval, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout,

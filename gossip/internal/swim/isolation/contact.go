@@ -37,6 +37,7 @@ type Contact struct {
 	node          Node
 	probeInterval time.Duration
 	probeTimeout  time.Duration
+	noRollCall    bool
 	began         time.Time // what moments are counted from: time.Since reads one clock, time.Now two
 
 	answered atomic.Int64 // the time since began
@@ -51,6 +52,9 @@ type Contact struct {
 func New(node Node, probeInterval, probeTimeout time.Duration) *Contact {
 	return &Contact{node: node, probeInterval: probeInterval, probeTimeout: probeTimeout, began: time.Now(), again: make(chan struct{}, 1)}
 }
+
+// DisableRollCall leaves it to memberlist to notice that the node is cut off. Call it before the node starts.
+func (c *Contact) DisableRollCall() { c.noRollCall = true }
 
 // Answered notes that a member answered a ping, by a packet or by a stream.
 func (c *Contact) Answered() {

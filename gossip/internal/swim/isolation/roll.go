@@ -47,7 +47,7 @@ func (c *Contact) Doubt() {
 
 // beginRollCall begins one unless one is under way.
 func (c *Contact) beginRollCall() {
-	if !c.calling.CompareAndSwap(false, true) {
+	if c.noRollCall || !c.calling.CompareAndSwap(false, true) {
 		return
 	}
 	select {
