@@ -24,8 +24,22 @@ help:
 GO_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
 
 .PHONY: build
-build: ## build the static binary into bin/
+build: agent simulator ## build bin/heartbeat, and bin/heartbeat-simulator for exact replay
+
+.PHONY: agent
+agent: ## build only the static binary bin/heartbeat
 	$(GO_BUILD) -o $(BIN) ./cmd/heartbeat
+
+# $(call SIMULATOR_BUILD,DIR,ENVIRONMENT) builds the simulator on an edited Go runtime, which must never run an agent.
+# If the edits do not fit this Go version, there is no such executable and `heartbeat simulate` works without it.
+SIMULATOR_BUILD = if overlay=$$(CGO_ENABLED=0 $(GO) run -trimpath ./simulator/cmd/overlay -go $(GO) bin/overlay); then \
+	$(2) CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -overlay "$$overlay" -ldflags '-s -w -X main.version=$(VERSION)' \
+	-o $(1)/heartbeat-simulator ./simulator/cmd/heartbeat-simulator; \
+	else rm -f $(1)/heartbeat-simulator; echo "not building heartbeat-simulator: simulations will be statistical" >&2; fi
+
+.PHONY: simulator
+simulator:
+	$(call SIMULATOR_BUILD,$(patsubst %/,%,$(dir $(BIN))))
 
 # Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
 TEST_ENV = GO=$(GO) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
@@ -39,7 +53,7 @@ test: ## test every package and a cluster of real processes; needs only Go and m
 	@$(TEST_ENV) scripts/test.sh quick $(TESTFLAGS)
 
 .PHONY: demo
-demo: build ## watch five real agents join, crash, rejoin and leave
+demo: agent ## watch five real agents join, crash, rejoin and leave
 	@$(BIN) demo
 
 .PHONY: clean
@@ -69,6 +83,7 @@ ARCHITECTURES := amd64 arm64
 .PHONY: package
 package: build ## build .deb, .rpm and .tar.gz packages for amd64 and arm64, with checksums, in bin/package/
 	$(foreach arch,$(ARCHITECTURES),GOOS=linux GOARCH=$(arch) $(GO_BUILD) -o bin/linux-$(arch)/heartbeat ./cmd/heartbeat && ) true
+	$(foreach arch,$(ARCHITECTURES),$(call SIMULATOR_BUILD,bin/linux-$(arch),GOOS=linux GOARCH=$(arch)) && ) true
 	GO=$(GO) scripts/package/build.sh bin/package '$(VERSION)' $(BIN) $(foreach arch,$(ARCHITECTURES),$(arch)=bin/linux-$(arch)/heartbeat)
 
 .PHONY: image
@@ -225,8 +240,12 @@ demo-traffic: build ## send requests through HAProxy (or BALANCER=nginx, nginx-f
 idle-cost: build ## compare an idle cluster's traffic and CPU time with commit BASE (6bfede0), over PAIRS (10) pairs of runs
 	@scripts/idle-cost.sh $(BIN)
 
+.PHONY: compare
+compare: simulator ## heartbeat beside memberlist: the table in reports/compare/table.md and the plots in docs/images (FLAGS="-more 5")
+	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(FLAGS)
+
 .PHONY: search
-search: ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
+search: simulator ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
 	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
 .PHONY: ui-bars

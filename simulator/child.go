@@ -83,14 +83,14 @@ func runtimeEnv(c scenario.Cluster) (env []string) {
 }
 
 // spawn plays one seed in a child process.
-func spawn(ctx context.Context, command []string, cluster scenario.Cluster, j job, passed func(time.Duration)) (oracle.RunResult, error) {
+func spawn(ctx context.Context, command, env []string, j job, passed func(time.Duration)) (oracle.RunResult, error) {
 	var none oracle.RunResult
 	input, err := json.Marshal(j)
 	if err != nil {
 		return none, fmt.Errorf("encode the job: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), runtimeEnv(cluster)...)
+	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdin = bytes.NewReader(input)
 	var complaints bytes.Buffer
 	cmd.Stderr = &limitedWriter{w: &complaints, left: 64 << 10}

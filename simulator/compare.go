@@ -9,6 +9,7 @@ import (
 
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
+	"heartbeat/simulator/scenario"
 )
 
 // Arm is one side of a comparison: overrides under a name.
@@ -33,24 +34,24 @@ func (a Arm) of(e *Experiment) (*Experiment, error) {
 // Presets are arms that are known by name: those of others, to compare with, and
 // heartbeat's own.
 //
-//   - memberlist: the engine as it comes, Lifeguard included.
-//   - swim: SWIM with suspicion as in the paper, without what Lifeguard adds to
-//     it: no stretching of probes by nodes that are slow themselves, and a
-//     suspicion timeout that does not depend on how many accuse.
-//   - verdicts: the engine with heartbeat's own detector, in which a quorum of
-//     witnesses decides, and nothing else of heartbeat.
+//   - memberlist: upstream memberlist alone, with its own defaults, Lifeguard included.
+//   - memberlist-fast: the same, with a probe interval short enough to notice a dead host in about 3 s at 30 nodes.
+//   - swim: memberlist without what Lifeguard adds to the SWIM paper: no stretching of probes by nodes that are slow
+//     themselves, and a suspicion timeout that does not depend on how many accuse.
+//   - verdicts: heartbeat without partition healing and digests.
 //   - heartbeat: everything as shipped, with verdicts.
 func Presets() []Arm {
+	const alone = "detector=" + scenario.Upstream
 	return []Arm{
-		{Label: "memberlist", Set: engineAlone("detector=memberlist")},
-		{Label: "swim", Set: engineAlone("detector=memberlist", "probe.awareness_max=1", "suspicion.max_timeout_mult=1")},
+		{Label: "memberlist", Set: []string{alone}},
+		{Label: "memberlist-fast", Set: []string{alone, "probe.interval=380ms", "probe.timeout=190ms"}},
+		{Label: "swim", Set: []string{alone, "probe.awareness_max=1", "suspicion.max_timeout_mult=1"}},
 		{Label: "verdicts", Set: engineAlone("detector=verdicts")},
 		{Label: "heartbeat", Set: []string{"detector=verdicts"}},
 	}
 }
 
-// engineAlone adds to the overrides those that turn off what heartbeat adds to the engine beside the detector:
-// what is left is memberlist with its settings for a LAN.
+// engineAlone adds to the overrides those that turn off what heartbeat adds to the engine beside the detector.
 func engineAlone(set ...string) []string {
 	return append(set, "heal.interval=0", "sync.digest=false", "sync.interval=30s")
 }

@@ -1,6 +1,8 @@
 package simulator
 
 import (
+	"encoding/binary"
+	"hash"
 	"time"
 
 	"heartbeat/membership"
@@ -16,6 +18,7 @@ type recorder struct {
 	judge      *oracle.Judge  // nil before time 0
 	index      map[string]int // nodes of the plan by name
 	trace      *tracer        // nil without
+	hash       hash.Hash      // of the trace, and of what a trace leaves out
 	err        error          // the first input that the oracle refused
 	ended      bool
 	plan       *scenario.Plan
@@ -41,6 +44,16 @@ func (r *recorder) note(err error) {
 	if r.err == nil {
 		r.err = err
 	}
+}
+
+// digest adds to the hash what the trace has no line for.
+func (r *recorder) digest(values ...uint64) {
+	var buffer [64]byte
+	data := buffer[:0]
+	for _, v := range values {
+		data = binary.LittleEndian.AppendUint64(data, v)
+	}
+	r.hash.Write(data)
 }
 
 // Begin implements engine.Recorder.
@@ -84,6 +97,7 @@ func (r *recorder) Accused(at time.Duration, observer int, subject string, incar
 
 // Routed implements engine.Recorder.
 func (r *recorder) Routed(at time.Duration, observer int, service string, node int, serving bool) {
+	r.digest(uint64(at), uint64(observer), uint64(node))
 	r.note(r.judge.Route(oracle.Route{At: at, Observer: observer, Service: service, Node: node, Serving: serving}))
 }
 
@@ -107,8 +121,19 @@ func (r *recorder) Linked(at time.Duration, observer int, peer string, fields ma
 	})
 }
 
+// Reached implements engine.SignalRecorder.
+func (r *recorder) Reached(at time.Duration, observer int, subject string, unreachable bool) {
+	if i, known := r.index[subject]; known {
+		r.note(r.judge.Reach(oracle.Reachability{At: at, Observer: observer, Subject: i, Unreachable: unreachable}))
+	}
+}
+
+// SentByType implements engine.SignalRecorder.
+func (r *recorder) SentByType(bytes map[string]uint64) { r.judge.SentByType(bytes) }
+
 // Sent implements engine.Recorder.
 func (r *recorder) Sent(node int, from, to time.Duration, l engine.Load) {
+	r.digest(uint64(to), uint64(node), l.PacketsOut, l.UDPBytesOut, l.UDPBytesIn, l.TCPBytesOut)
 	r.note(r.judge.Load(oracle.LoadSample{
 		Node: node, From: from, To: to,
 		UDP: oracle.Traffic{PacketsOut: l.PacketsOut, PacketsIn: l.PacketsIn, BytesOut: l.UDPBytesOut, BytesIn: l.UDPBytesIn},

@@ -15,6 +15,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/internal/replay"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
@@ -34,6 +35,9 @@ type Options struct {
 	// With it seeds run in processes of their own, in virtual time and Jobs at a
 	// time; without it, or in real time, one after the other in this one.
 	Child []string
+	// Replayer is the path of heartbeat-simulator (see FindReplayer). It takes the place of Child, and repeats each seed
+	// exactly. Without it, or with 2000 nodes or more, runs are statistical.
+	Replayer string
 	// Jobs is how many children run at a time; 0 means one a core.
 	Jobs int
 	// Progress, when not nil, is told how the runs go.
@@ -97,6 +101,13 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 	res.Partial = len(res.Runs) < seeds.Len()
 	res.Summary = oracle.Summarize(res.Runs)
 	res.Checks = oracle.Evaluate(e.Scenario.Expect, res.Runs)
+	for i, expected := range e.Scenario.Expect {
+		if e.Scenario.Cluster.Detector == scenario.Upstream && expected.NeedsHeartbeat() {
+			res.Checks[i] = oracle.Outcome{Expected: expected.String(), Text: "Not measured: memberlist alone has no services, leads or sessions."}
+		} else if !res.Checks[i].Holds && res.Summary.BrokenOff == 0 && len(res.Runs) > 0 {
+			res.Checks[i].Vary = e.vary(&expected, res.Settings)
+		}
+	}
 	if ctx.Err() != nil {
 		err = nil
 	}
@@ -125,7 +136,7 @@ func describe(e *Experiment, seeds scenario.Seeds, opts Options) (*result.Result
 		Settings: make(map[string]string),
 		Seeds:    seeds.String(),
 		Command:  opts.Command,
-		Machine:  result.Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Go: runtime.Version(), Version: opts.Version},
+		Machine:  result.Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Go: runtime.Version(), Version: opts.Version, Build: opts.build(e)},
 	}
 	for _, s := range gossip.Settings() {
 		if strings.HasPrefix(s.Key, "node.") || strings.HasPrefix(s.Key, "network.bind") {
@@ -156,7 +167,7 @@ func runAll(ctx context.Context, e *Experiment, seeds []uint64, opts Options) ([
 			jobs = 1
 		}
 	}
-	if len(opts.Child) == 0 || opts.Engine.RealTime() {
+	if len(opts.Child) == 0 && !opts.replays(e) || opts.Engine.RealTime() {
 		jobs = 1 // runs in one process, or on one machine's real clock, take turns
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -235,8 +246,11 @@ const TraceSuffix = ".trace.jsonl"
 func TraceName(seed uint64) string { return fmt.Sprintf("seed-%d%s", seed, TraceSuffix) }
 
 func play(ctx context.Context, e *Experiment, j job, opts Options, passed func(time.Duration)) (oracle.RunResult, error) {
+	if opts.replays(e) {
+		return spawn(ctx, []string{opts.Replayer, "child"}, replay.Env(j.Seed), j, passed)
+	}
 	if len(opts.Child) > 0 && !opts.Engine.RealTime() {
-		return spawn(ctx, opts.Child, e.Scenario.Cluster, j, passed)
+		return spawn(ctx, opts.Child, runtimeEnv(e.Scenario.Cluster), j, passed)
 	}
 	return playSeed(ctx, opts.Engine, e, j, passed)
 }

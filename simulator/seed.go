@@ -2,25 +2,33 @@ package simulator
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/internal/replay"
 	"heartbeat/simulator/oracle"
 )
 
 // playSeed plays a job's seed in this process.
 func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passed func(time.Duration)) (run oracle.RunResult, err error) {
-	rec := &recorder{experiment: e}
+	// In virtual time the trace is always made, so that writing it to a file changes nothing inside the run.
+	rec := &recorder{experiment: e, hash: sha256.New()}
+	var out io.Writer = rec.hash
 	if j.Trace != "" {
 		f, openErr := os.Create(j.Trace)
 		if openErr != nil {
 			return run, fmt.Errorf("cannot write the trace: %w", openErr)
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
-		rec.trace = newTracer(f, e.Scenario)
+		out = io.MultiWriter(out, f)
+	}
+	if j.Trace != "" || !on.RealTime() {
+		rec.trace = newTracer(out, e.Scenario)
 	}
 	measured, err := on.Play(ctx, e.Scenario, j.Seed, rec, passed)
 	err = errors.Join(err, rec.trace.close())
@@ -52,6 +60,9 @@ func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passe
 	}
 	if run, err = judge.Finish(); err == nil && rec.ended {
 		run.Links = oracle.JudgeLinks(rec.plan, rec.links)
+	}
+	if !on.RealTime() {
+		run.TraceHash, run.Exact = fmt.Sprintf("%x", rec.hash.Sum(nil)[:8]), replay.Active(j.Seed)
 	}
 	return run, err
 }

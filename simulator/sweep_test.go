@@ -144,7 +144,7 @@ func TestParseArm(t *testing.T) {
 		text string
 		want Arm
 	}{
-		{"swim", Arm{Label: "swim", Set: []string{"detector=memberlist", "probe.awareness_max=1", "suspicion.max_timeout_mult=1", "heal.interval=0", "sync.digest=false", "sync.interval=30s"}}},
+		{"swim", Arm{Label: "swim", Set: []string{"detector=upstream", "probe.awareness_max=1", "suspicion.max_timeout_mult=1"}}},
 		{"fast:probe.interval=500ms,loss=1%", Arm{Label: "fast", Set: []string{"probe.interval=500ms", "loss=1%"}}},
 		{"probe.interval=500ms", Arm{Label: "probe.interval=500ms", Set: []string{"probe.interval=500ms"}}},
 		{"now:", Arm{Label: "now", Set: []string{}}},
@@ -157,7 +157,7 @@ func TestParseArm(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
 		{"", "no label"},
 		{":loss=1%", "no label"},
-		{"lifeguard", "use a preset (memberlist, swim, verdicts, heartbeat)"},
+		{"lifeguard", "use a preset (memberlist, memberlist-fast, swim, verdicts, heartbeat)"},
 		{"missing.yaml", "read the scenario: open missing.yaml"},
 		{"fast:loss", "not of the form key=value"},
 		{"fast:loss=1%,,", "not of the form key=value"},

@@ -68,6 +68,12 @@ made=$(mktemp)
 trap 'rm -f "$made"' EXIT
 
 put 755 "$prefix/bin/heartbeat" cat "$program"
+simulator=$(dirname "$program")/heartbeat-simulator # optional: see the Makefile
+if [ "$action" = uninstall ] || [ -x "$simulator" ]; then
+	put 755 "$prefix/bin/heartbeat-simulator" cat "$simulator"
+else
+	rm -f "$dest$prefix/bin/heartbeat-simulator" # of an earlier version
+fi
 put 644 "$prefix/share/bash-completion/completions/heartbeat" "$native" completion bash
 put 644 "$prefix/share/zsh/site-functions/_heartbeat" "$native" completion zsh
 put 644 "$prefix/share/fish/vendor_completions.d/heartbeat.fish" "$native" completion fish

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/kernelfault"
@@ -129,21 +128,15 @@ func (e *Engine) settings(sc *scenario.Scenario) (map[string]string, error) {
 		variable("profile"):      string(sc.Cluster.Profile),
 		variable("journal.size"): "16384", // what a node accuses others of is read from there
 	}
-	if slices.ContainsFunc(gossip.Settings(), func(s gossip.Setting) bool { return s.Key == detector }) {
-		env[variable(detector)] = sc.Cluster.Detector
-	}
-	for _, key := range slices.Sorted(maps.Keys(sc.Cluster.Settings)) {
+	settings := sc.Cluster.AgentSettings()
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		if !sidecar.Settable(variable(key)) {
 			return nil, fmt.Errorf("the scenario %s sets %s, which is fixed in this cluster: remove it, or use the netns or virtual engine", sc.Name, key)
 		}
-		env[variable(key)] = sc.Cluster.Settings[key]
+		env[variable(key)] = settings[key]
 	}
 	return env, sidecar.CheckSettings(env)
 }
-
-// detector is the setting that decides when a member is failed. A program that
-// has but one way to decide has no such setting.
-const detector = "detector"
 
 // variable is the name of the environment variable that gives an agent a
 // setting.

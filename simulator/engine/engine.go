@@ -8,6 +8,7 @@ import (
 	"errors"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/scenario"
 )
@@ -96,6 +97,24 @@ type Recorder interface {
 type LinkRecorder interface {
 	// Linked reports an event of the kind gossip.EventLink.
 	Linked(at time.Duration, observer int, peer string, fields map[string]string)
+}
+
+// SignalRecorder is a Recorder that also wants the early signal and the traffic by message type.
+type SignalRecorder interface {
+	// Reached reports an event of the kind gossip.EventUnreachable.
+	Reached(at time.Duration, observer int, subject string, unreachable bool)
+	// SentByType reports, just before End, the UDP bytes that all nodes have sent since time 0.
+	SentByType(bytes map[string]uint64)
+}
+
+// TellOptIn passes a node's opt-in event to a recorder that wants its kind.
+func TellOptIn(rec Recorder, at time.Duration, observer int, kind, peer string, fields map[string]string) {
+	if links, ok := rec.(LinkRecorder); ok && kind == gossip.EventLink {
+		links.Linked(at, observer, peer, fields)
+	}
+	if signals, ok := rec.(SignalRecorder); ok && kind == gossip.EventUnreachable {
+		signals.Reached(at, observer, peer, fields["state"] == "unreachable")
+	}
 }
 
 // NotedKind says whether a journal's entry is one that recorders are told of:

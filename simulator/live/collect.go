@@ -221,7 +221,7 @@ func (l *life) history(h *History, zero time.Time, took []time.Duration) {
 	}
 	for _, ev := range l.links {
 		if since, ok := place(ev.At); ok {
-			h.Links = append(h.Links, LinkEvent{At: since, Observer: l.node.index, Peer: ev.Node, Fields: ev.Fields})
+			h.Links = append(h.Links, LinkEvent{At: since, Observer: l.node.index, Peer: ev.Node, Kind: ev.Kind, Fields: ev.Fields})
 		}
 	}
 	for _, r := range l.released {

@@ -1,20 +1,23 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/engine"
 )
 
-// LinkEvent is an event of the observer about one of its links.
+// LinkEvent is an event of the observer about one of its links, or about a member that it cannot reach.
 type LinkEvent struct {
 	At       time.Duration
 	Observer int
 	Peer     string
+	Kind     string // empty means httpapi.EventLink
 	Fields   map[string]string
 }
 
@@ -22,9 +25,9 @@ type LinkEvent struct {
 // because it is an older release, rejects the request.
 func (l *life) readLinkEvents(ctx context.Context) error {
 	var events []httpapi.Event
-	options := httpapi.EventOptions{Since: l.epoch + "-0.0", Include: []string{httpapi.EventLink}, NoFollow: true}
+	options := httpapi.EventOptions{Since: l.epoch + "-0.0", Include: []string{httpapi.EventLink, httpapi.EventUnreachable}, NoFollow: true}
 	err := l.node.api().Events(ctx, options, func(ev httpapi.Event) error {
-		if ev.Kind == httpapi.EventLink {
+		if slices.Contains(options.Include, ev.Kind) {
 			events = append(events, ev)
 		}
 		return nil
@@ -39,7 +42,5 @@ func (l *life) readLinkEvents(ctx context.Context) error {
 }
 
 func (e LinkEvent) tell(rec engine.Recorder) {
-	if rec, ok := rec.(engine.LinkRecorder); ok {
-		rec.Linked(e.At, e.Observer, e.Peer, e.Fields)
-	}
+	engine.TellOptIn(rec, e.At, e.Observer, cmp.Or(e.Kind, httpapi.EventLink), e.Peer, e.Fields)
 }

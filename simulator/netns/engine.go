@@ -11,13 +11,11 @@ package netns
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/scenario"
 )
@@ -69,10 +67,6 @@ func variable(key string) string {
 	return "HEARTBEAT_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
 }
 
-// detector is the setting that decides when a member is failed. A program that
-// has but one way to decide has no such setting.
-const detector = "detector"
-
 // environment is what all agents of a scenario are given: its settings, and
 // bounds that let many agents share a machine. It holds nothing of this
 // process's own environment, which may be meant for another agent.
@@ -84,10 +78,7 @@ func environment(sc *scenario.Scenario) []string {
 		"log.format":   "console",
 		"services.dir": "", // those of this machine do not run in the namespaces
 	}
-	if slices.ContainsFunc(gossip.Settings(), func(s gossip.Setting) bool { return s.Key == detector }) {
-		settings[detector] = sc.Cluster.Detector
-	}
-	for key, value := range sc.Cluster.Settings {
+	for key, value := range sc.Cluster.AgentSettings() {
 		settings[key] = value
 	}
 	env := []string{"GOMAXPROCS=1", "GOMEMLIMIT=64MiB"}

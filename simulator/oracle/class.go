@@ -59,10 +59,11 @@ func (m *mark) since(t time.Duration) bool { return m.on || m.end > t }
 
 // node is what the judge remembers about what was really the case with a node.
 type node struct {
-	stopped mark
-	held    mark // runs, and a pause or a stall holds it
-	cut     mark // runs, and has a path to fewer than half of the running nodes
-	away    mark // could not be expected to notice anything: stopped, paused or cut off
+	stopped    mark
+	held       mark // runs, and a pause or a stall holds it
+	hostFrozen mark // a pause holds its whole host
+	cut        mark // runs, and has a path to fewer than half of the running nodes
+	away       mark // could not be expected to notice anything: stopped, paused or cut off
 
 	leaving   bool          // it was stopped with a goodbye, which takes a while
 	stoppedAt time.Duration // when it was last stopped
@@ -79,7 +80,7 @@ type finding struct {
 // judge classifies a finding of now: by an observer, about a subject, of whom somebody has been suspicious since
 // a given moment. What was the case at some moment since one probe round before then may be behind it.
 func (j *Judge) judge(observer, subject int, suspected time.Duration) finding {
-	since := max(j.now-j.timing.Longest, suspected-j.timing.Round)
+	since := j.cause(suspected)
 	o, s := &j.nodes[observer], &j.nodes[subject]
 	f := finding{by: StandsHealthy, class: FalseHealthy}
 	switch {
@@ -97,4 +98,9 @@ func (j *Judge) judge(observer, subject int, suspected time.Duration) finding {
 		f.class = FalseFrozen
 	}
 	return f
+}
+
+// cause returns the earliest moment that can be behind a finding of now, whose suspicion began at the given one.
+func (j *Judge) cause(suspected time.Duration) time.Duration {
+	return max(j.now-j.timing.Longest, suspected-j.timing.Round)
 }

@@ -18,6 +18,9 @@ type Crash struct {
 	Until Number `json:"until_s"`
 	// Times are the detection times, from the kill to each observer's verdict, in ascending order.
 	Times []Number `json:"times_s"`
+	// Unreachable are the times from the kill until each observer in Times or Undetected marked the node unreachable or
+	// declared it failed, whichever came first, in ascending order. A null value means never.
+	Unreachable []Number `json:"unreachable_s,omitempty"`
 	// Undetected counts observers that reached no verdict and still listed the node at the end of the crash.
 	Undetected int `json:"undetected"`
 	// Already counts observers that reached no verdict and did not list the node at the end of the crash, because they
@@ -47,6 +50,13 @@ func (c *Crash) values() []float64 {
 	return out
 }
 
+func (c *Crash) unreachableValues() (out []float64) {
+	for _, t := range c.Unreachable {
+		out = append(out, float64(t))
+	}
+	return out
+}
+
 // witnessed says whether anybody was there to notice.
 func (c *Crash) witnessed() bool { return len(c.Times)+c.Undetected > 0 }
 
@@ -56,6 +66,7 @@ type openCrash struct {
 	place   int    // in the result
 	decided []bool // observers that had their verdict
 	times   []time.Duration
+	early   []Number // see Crash.Unreachable
 }
 
 // noticed notes a verdict about a node that has crashed.
@@ -67,7 +78,16 @@ func (j *Judge) noticed(observer, subject int) {
 	c.decided[observer] = true
 	if !j.nodes[observer].away.since(c.at) {
 		c.times = append(c.times, j.now-c.at)
+		c.early = append(c.early, j.unreachableAfter(c.at, observer, subject))
 	}
+}
+
+// unreachableAfter returns how long after the kill the observer withdrew the subject, or never.
+func (j *Judge) unreachableAfter(killed time.Duration, observer, subject int) Number {
+	if at, ok := j.unreachable[j.pairOf(observer, subject)]; ok {
+		return seconds(max(0, at-killed))
+	}
+	return never
 }
 
 // endCrash closes the crash of a node, if it has one.
@@ -87,11 +107,14 @@ func (j *Judge) endCrash(at time.Duration, subject int) {
 		case o == subject || c.decided[o] || j.nodes[o].away.since(c.at):
 		case j.views.get(o, subject).listed():
 			out.Undetected++
+			c.early = append(c.early, j.unreachableAfter(c.at, o, subject))
 		default:
 			out.Already++
 		}
 	}
 	out.Excused = len(j.nodes) - 1 - len(c.times) - out.Undetected - out.Already
+	slices.Sort(c.early)
+	out.Unreachable = c.early
 	values := out.values()
 	out.First, out.Majority, out.Full, out.Spread = never, never, never, never
 	if len(values) > 0 {

@@ -23,6 +23,8 @@ type Outcome struct {
 	// Seeds lists the seeds of the runs that violate the expectation. It is empty if the expectation holds, or applies
 	// to all runs together.
 	Seeds []uint64 `json:"seeds,omitempty"`
+	// Vary names the setting that governs a failed expectation, with values to try, as the argument of sweep's --vary.
+	Vary string `json:"vary,omitempty"`
 }
 
 // Evaluate holds the results of all runs of a scenario against its expectations, in their order. Counts and loads
@@ -67,6 +69,8 @@ func evaluate(e *scenario.Expectation, runs []RunResult) Outcome {
 			most = *e.Justified.Max
 		}
 		return inEvery(runs, "justified verdict", e.Justified.Min, most, func(r *RunResult) int { return r.Verdicts.Justified.Sum() })
+	case e.BriefOutages != nil:
+		return inEvery(runs, "brief-outage verdict", 0, e.BriefOutages.Max, func(r *RunResult) int { return r.Verdicts.Brief })
 	case e.Detected != nil:
 		return detected(e.Detected, runs)
 	case e.Joined != nil:

@@ -37,6 +37,11 @@ type Judge struct {
 	crashes []*openCrash // by node
 	ran     time.Duration
 
+	outages     outages
+	declared    declarations
+	unreachable map[pair]time.Duration // since when
+	sent        map[string]uint64      // bytes by message type
+
 	rightSince time.Duration // since when no view is wrong, when none is
 	firstRight time.Duration // the first such moment after the last action; negative: not yet
 
@@ -69,8 +74,9 @@ func New(plan *scenario.Plan, timing Timing) (*Judge, error) {
 	}
 	j := &Judge{
 		plan: plan, timing: timing, truth: scenario.NewTruth(plan), now: math.MinInt64,
-		nodes: make([]node, n), net: network{keep: timing.Longest + timing.Grace}, views: newViews(n), heat: newHeat(n, plan.End),
+		nodes: make([]node, n), net: network{keep: timing.Longest + max(timing.Grace, briefOutage(plan))}, views: newViews(n), heat: newHeat(n, plan.End),
 		loads: loads{until: make([]time.Duration, n)}, uses: newUses(plan), routes: newRoutes(plan), clients: newSessions(plan), crashes: make([]*openCrash, n),
+		outages: outages{brief: briefOutage(plan)}, declared: newDeclarations(n), unreachable: map[pair]time.Duration{},
 		tenures: newTenures(plan), firstRight: -1, rightSince: 0,
 		accused: map[accusation]struct{}{}, refuted: map[refutation]struct{}{}, alarmed: make([]Class, n),
 		result: RunResult{
@@ -79,7 +85,7 @@ func New(plan *scenario.Plan, timing Timing) (*Judge, error) {
 		},
 	}
 	for i := range j.nodes {
-		j.nodes[i] = node{stopped: unmarked, held: unmarked, cut: unmarked, away: unmarked}
+		j.nodes[i] = node{stopped: unmarked, held: unmarked, hostFrozen: unmarked, cut: unmarked, away: unmarked}
 	}
 	j.look(math.MinInt64)
 	return j, nil
@@ -155,6 +161,7 @@ func (j *Judge) apply(a scenario.Action) {
 // look notes what is the case with every node now.
 func (j *Judge) look(at time.Duration) {
 	e := j.net.begin(at, j.truth, len(j.nodes))
+	j.followOutages(e)
 	cut := e.cutOff()
 	for i := range j.nodes {
 		n := &j.nodes[i]
@@ -162,6 +169,7 @@ func (j *Judge) look(at time.Duration) {
 		isCut := running && cut[e.class[i]]
 		n.stopped.update(at, !running)
 		n.held.update(at, running && !j.truth.Healthy(i))
+		n.hostFrozen.update(at, j.truth.MachineFrozen(i))
 		n.cut.update(at, isCut)
 		n.away.update(at, !running || isCut || j.truth.Frozen(i))
 		if !n.away.on {
@@ -225,6 +233,9 @@ func (j *Judge) Observe(o Observation) error {
 	if now == believe(membership.Failed) && j.views.get(o.Observer, o.Subject) != now && o.At >= 0 {
 		j.verdict(o.Observer, o.Subject, o.Reason)
 	}
+	if o.Kind != membership.ChangeSuspected {
+		delete(j.unreachable, j.pairOf(o.Observer, o.Subject))
+	}
 	wrong := j.views.wrong
 	if j.views.put(o.At, o.Observer, o.Subject, now) {
 		j.heat.put(o.At, o.Subject, j.views.failed[o.Subject])
@@ -282,7 +293,12 @@ func (j *Judge) verdict(observer, subject int, reason string) {
 	if f.late {
 		j.result.Verdicts.Late++
 	}
+	j.withdraw(observer, subject)
 	j.noticed(observer, subject)
+	j.declared.mark(observer, subject, [...]byte{True: markTrue, Justified: markJustified, FalseFrozen: markFalse, FalseHealthy: markFalse}[f.class])
+	if f.class == Justified {
+		j.justified(observer, subject, j.cause(suspected))
+	}
 	if f.class < FalseFrozen {
 		return
 	}
@@ -330,7 +346,11 @@ func (j *Judge) Finish() (RunResult, error) {
 			j.result.RunningAtEnd++
 		}
 	}
+	j.endPartition(j.plan.End)
 	r := &j.result
+	if r.Verdicts.Sum() > 0 {
+		r.Declared = j.declared.result()
+	}
 	r.Refutations = len(j.refuted)
 	r.ViewChanges, r.ListChanges = j.views.viewChanges.result(), j.views.listChanges.result()
 	for _, worst := range j.alarmed {
@@ -338,6 +358,7 @@ func (j *Judge) Finish() (RunResult, error) {
 		r.Verdicts.FalseHealthySubjects += one(worst == FalseHealthy)
 	}
 	r.Load, r.Processes = j.loads.result(j.ran), j.uses.result()
+	r.SentByType = ratesByType(j.sent, j.ran)
 	for _, routes := range j.routes {
 		r.Services = append(r.Services, routes.finish(j.plan.End))
 	}

@@ -59,7 +59,7 @@ func JudgeLinks(plan *scenario.Plan, reports []LinkReport) *Links {
 		reported := slices.Clone(actual)
 		for to := range plan.Nodes {
 			if truth.Running(from) && truth.Running(to) {
-				actual[to] = trueLink(plan.Base, truth.Link(from, to, scenario.UDP), truth.Link(from, to, scenario.TCP))
+				actual[to] = trueLink(plan.BaseLink(from, to), truth.Link(from, to, scenario.UDP), truth.Link(from, to, scenario.TCP))
 				reported[to] = max(latest[[2]int{from, to}].mark("in"), latest[[2]int{to, from}].mark("out"))
 			}
 		}

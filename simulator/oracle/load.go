@@ -2,7 +2,9 @@ package oracle
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"time"
 )
 
@@ -19,6 +21,12 @@ type Load struct {
 	// and TCP combined.
 	PeakOut Peak `json:"peak_out"`
 	PeakIn  Peak `json:"peak_in"`
+}
+
+// TypeRate is the traffic of one message type.
+type TypeRate struct {
+	Type     string `json:"type"`
+	BytesOut Number `json:"bytes_out"`
 }
 
 // Rates are per node and second.
@@ -124,4 +132,16 @@ func (h *histogram) peak() Peak {
 		return Peak{P99: Number(min(h.max, math.Exp((float64(class)-0.5)*logStep))), Max: Number(h.max)}
 	}
 	return Peak{}
+}
+
+// SentByType notes the UDP bytes that all nodes sent during the run, by message type.
+func (j *Judge) SentByType(bytes map[string]uint64) { j.sent = bytes }
+
+func ratesByType(bytes map[string]uint64, ran time.Duration) (rates []TypeRate) {
+	for _, name := range slices.Sorted(maps.Keys(bytes)) {
+		if bytes[name] > 0 {
+			rates = append(rates, TypeRate{name, Traffic{BytesOut: bytes[name]}.rates(ran).BytesOut})
+		}
+	}
+	return rates
 }

@@ -32,6 +32,8 @@ var countMetrics = []countMetric{
 	{name: "false_alarms_about_frozen", count: func(r *RunResult) int { return r.Verdicts.FalseFrozen.Sum() }},
 	{name: "false_subjects", count: func(r *RunResult) int { return r.Verdicts.FalseSubjects }, independent: true},
 	{name: "justified", count: func(r *RunResult) int { return r.Verdicts.Justified.Sum() }},
+	{name: "brief_outage_verdicts", count: func(r *RunResult) int { return r.Verdicts.Brief }},
+	{name: "needless_withdrawals", count: func(r *RunResult) int { return r.Withdrawals.Needless }},
 	{name: "undetected", count: func(r *RunResult) int { return r.undetected() }},
 	{name: "suspicions", count: func(r *RunResult) int { return r.Accusations.Sum() }},
 	{name: "false_suspicions", count: func(r *RunResult) int { return r.Accusations.False() }, independent: true},
@@ -80,6 +82,9 @@ var timeMetrics = []timeMetric{
 	{"first_detection", func(r *RunResult) []float64 { return r.ofCrashes(single(func(c *Crash) Number { return c.First })) }},
 	{"full_detection", func(r *RunResult) []float64 { return r.ofCrashes(single(func(c *Crash) Number { return c.Full })) }},
 	{"spread", func(r *RunResult) []float64 { return r.ofCrashes(single(func(c *Crash) Number { return c.Spread })) }},
+	{"unreachable", func(r *RunResult) []float64 { return r.ofCrashes((*Crash).unreachableValues) }},
+	{"partition_detection", func(r *RunResult) []float64 { return r.ofPartitions(func(p Partition) Number { return p.Median }) }},
+	{"full_partition_detection", func(r *RunResult) []float64 { return r.ofPartitions(func(p Partition) Number { return p.Full }) }},
 	{"joined", func(r *RunResult) []float64 { return []float64{float64(r.Joined)} }},
 	{"converged", func(r *RunResult) []float64 { return []float64{float64(r.Convergence.First)} }},
 	{"settled", func(r *RunResult) []float64 { return []float64{float64(r.Convergence.Settled)} }},
@@ -96,6 +101,13 @@ func (r *RunResult) ofCrashes(values func(*Crash) []float64) []float64 {
 		if c := &r.Crashes[i]; c.witnessed() {
 			out = append(out, values(c)...)
 		}
+	}
+	return out
+}
+
+func (r *RunResult) ofPartitions(value func(Partition) Number) (out []float64) {
+	for _, p := range r.Partitions {
+		out = append(out, float64(value(p)))
 	}
 	return out
 }
@@ -151,6 +163,7 @@ func loadLevel(name, unit string, value func(*Load) Number) levelMetric {
 // timeLevels are the times that are compared between sets of runs, one a run: percentiles within it.
 var timeLevels = slices.Concat(
 	percentiles("detection", 0.5, 0.99),
+	percentiles("unreachable", 0.5),
 	percentiles("first_detection", 0.5),
 	percentiles("full_detection", 1),
 	percentiles("spread", 1),

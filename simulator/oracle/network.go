@@ -41,6 +41,7 @@ type graph struct {
 // newGraph looks at the links as they are, which must be those under the given faults.
 func newGraph(truth *scenario.Truth, n int, faults []*scenario.Fault) *graph {
 	g := &graph{faults: faults, class: make([]int32, n)}
+	g.split(truth.ZoneMarks())
 	var first, second []int // members of each class; second is -1 when there is but one
 	for _, f := range faults {
 		g.split(marks(f, n))

@@ -138,6 +138,13 @@ func TestJudgeAgreesWithItsNaiveTwin(t *testing.T) {
 		}
 		heat := got.Heat
 		got.Heat, got.Load, got.Examples, got.Bands = Heat{}, Load{}, nil, nil
+		if v, w := got.Verdicts, got.Withdrawals; v.Brief > v.Justified.Sum() || w.Total != v.Sum() || w.Needless > v.False() {
+			t.Fatalf("%swithout an early signal, verdicts %+v do not fit withdrawals %+v", text, v, w)
+		}
+		got.Verdicts.Brief, got.Declared, got.Partitions, got.Withdrawals = 0, nil, nil, Withdrawals{} // the twin has none
+		for i := range got.Crashes {
+			got.Crashes[i].Unreachable = nil
+		}
 		if diff := gocmp.Diff(want, got, gocmp.Comparer(sameNumber)); diff != "" {
 			t.Fatalf("%s(-twin +judge):\n%s", text, diff)
 		}

@@ -6,6 +6,10 @@ package oracle
 type RunResult struct {
 	Seed  uint64 `json:"seed"`
 	Nodes int    `json:"nodes"`
+	// TraceHash identifies everything that the run recorded. If Exact is true, the same build, scenario and seed
+	// give the same hash on the same architecture. Only virtual time has it.
+	TraceHash string `json:"trace_hash,omitempty"`
+	Exact     bool   `json:"exact,omitempty"`
 	// End is when the run ended.
 	End Number `json:"end_s"`
 	// BrokenOff is the reason why the run was aborted. If it is set, the run's other measurements are incomplete.
@@ -14,6 +18,14 @@ type RunResult struct {
 	Joined Number `json:"joined_s"`
 	// Verdicts counts how often one node (the observer) declared another (the subject) failed.
 	Verdicts Verdicts `json:"verdicts"`
+	// Declared shows who declared whom failed, with a string for each observer and a character for each subject. The
+	// character is the most serious of its verdicts: t for true, j for justified, b for a brief outage, f for a false
+	// positive, and a period for none. It is omitted without verdicts, and for clusters of more than 32 nodes.
+	Declared []string `json:"declared,omitempty"`
+	// Withdrawals counts the early signal, on which service discovery withdraws traffic.
+	Withdrawals Withdrawals `json:"withdrawals,omitzero"`
+	// Partitions has one entry for each period in which running nodes had no path to each other.
+	Partitions []Partition `json:"partitions,omitempty"`
 	// Accusations counts how often a node itself found that another node did not respond. The observer is the accuser.
 	Accusations Classes `json:"accusations"`
 	// Refutations counts the incarnations with which nodes refuted suspicions.
@@ -37,6 +49,8 @@ type RunResult struct {
 	// considered no node failed have no entry. It is omitted for clusters of more than 100 nodes.
 	HeldFailed []HeldFailed `json:"held_failed,omitempty"`
 	Load       Load         `json:"load"`
+	// SentByType divides the UDP bytes sent per node and second by message type. Only virtual time has it.
+	SentByType []TypeRate `json:"sent_by_type,omitempty"`
 	// Processes gives the resource usage of each process that ran during quiet periods of both the first and the last
 	// third of the run. It is omitted for virtual time, where nodes are not processes.
 	Processes []Process `json:"processes,omitempty"`
@@ -95,6 +109,9 @@ type Verdicts struct {
 	Classes
 	// Late counts the true and justified verdicts that were reached after their cause had ended.
 	Late int `json:"late"`
+	// Brief counts the justified verdicts about members whose outage lasted no longer than the scenario's brief_outage.
+	// They are not false positives, but an operator would not have wanted them.
+	Brief int `json:"brief,omitempty"`
 	// FalseSubjects counts the nodes that were the subject of at least one false positive. FalseHealthySubjects counts
 	// those that were the subject of one while healthy.
 	FalseSubjects        int `json:"false_subjects"`

@@ -41,7 +41,7 @@ func TestAboutArms(t *testing.T) {
 
 // What holds in virtual time only is not said of real processes.
 func TestRealEnginesAgainAndPauses(t *testing.T) {
-	const again, pause = "times and counts vary slightly between runs", "a pause stops the process, including its timers"
+	const again, pause = "These runs are statistical", "a pause stops the process, including its timers"
 	for _, tc := range []struct {
 		sample, engine string
 		again, pause   bool

@@ -15,6 +15,7 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 	p := &page{Title: "Comparison", Data: data{Charts: map[string]chart{}}}
 	if len(c.Arms) > 0 {
 		first := c.Arms[0].Result
+		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
 		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", first.Scenario.Description, aboutArms(c.Arms)
 		p.Seconds = armSeconds(c.Arms)
 		p.Banner = comparisonBanner(c)
@@ -134,6 +135,7 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 	p := &page{Title: "Sweep", Data: data{Charts: map[string]chart{}}}
 	if len(s.Points) > 0 && len(s.Parameters) > 0 {
 		first := s.Points[0].Result
+		p.AgainNote, p.Failing = againNote(first), repeatFailing(s.Points)
 		var varied []string
 		for _, v := range s.Parameters {
 			varied = append(varied, v.Key)

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
@@ -38,23 +39,24 @@ func (p *page) links(r *result.Result) {
 		"× is cut, U and T are cut for UDP or TCP, L is lossy, S is slow, and – is a stopped node. Nodes report a link only "+
 		"after their routine probes have met the fault, and only with evidence that the peer is running. A complete "+
 		"partition therefore shows as failed members, not here.", r.Runs[i].Seed, figure(l.At))
-	p.Sections = append(p.Sections, section{ID: "links", Title: "Links", Parts: []part{
-		{Text: text},
-		{Matrix: matrixOf("True faults", l.Nodes, l.True)},
-		{Matrix: matrixOf("Reported by the nodes", l.Nodes, l.Reported)},
-	}})
+	const title = "%s to %s: %s"
+	parts := []part{{Text: text}, {Matrix: matrixOf("True faults", l.Nodes, l.True, linkCells, title)}}
+	if strings.Trim(strings.Join(l.Reported, ""), ".-") != "" {
+		parts = append(parts, part{Matrix: matrixOf("Reported by the nodes", l.Nodes, l.Reported, linkCells, title)})
+	}
+	p.Sections = append(p.Sections, section{ID: "links", Title: "Links", Parts: parts})
 }
 
-func matrixOf(caption string, nodes, rows []string) *linkMatrix {
+func matrixOf(caption string, nodes, rows []string, cells map[byte]linkCell, title string) *linkMatrix {
 	m := &linkMatrix{Caption: caption, Nodes: nodes}
 	for i, marks := range rows[:min(len(rows), len(nodes))] {
 		row := linkRow{From: nodes[i]}
 		for j := range min(len(marks), len(nodes)) {
-			cell := linkCells[marks[j]]
+			cell := cells[marks[j]]
 			if i == j {
 				cell = linkCell{Kind: "self"}
 			} else if cell.Title != "" {
-				cell.Title = fmt.Sprintf("%s to %s: %s", nodes[i], nodes[j], cell.Title)
+				cell.Title = fmt.Sprintf(title, nodes[i], nodes[j], cell.Title)
 			}
 			row.Cells = append(row.Cells, cell)
 		}

@@ -19,7 +19,7 @@ const maxRows = 500
 // security policy forbids it to.
 func HTML(w io.Writer, r *result.Result) error {
 	p := &page{
-		Title: r.Scenario.Name, Description: r.Scenario.Description, Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r.Engine), Seconds: secondsOf(r.Engine),
+		Title: r.Scenario.Name, Description: r.Scenario.Description, Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
 		Data: data{Heat: heatOf(r.Runs), Charts: map[string]chart{}},
 	}
 	if len(r.Checks) > 0 {
@@ -28,15 +28,19 @@ func HTML(w io.Writer, r *result.Result) error {
 	if r.Summary.Runs > r.Summary.BrokenOff {
 		p.Cards = resultCards(r)
 		p.heat("Nodes declared failed over time")
+		p.declared(r)
 		p.links(r)
 		p.detection(r)
 		p.verdicts(r)
 		p.agreement(r)
-		p.load(&r.Summary)
+		p.load(r)
 		p.growth(r)
 	}
 	p.runs(r)
 	p.setup("Configuration", r)
+	if len(r.Runs) == 1 {
+		p.withoutIntervals()
+	}
 	return p.write(w)
 }
 
@@ -59,7 +63,7 @@ func untested(r *result.Result) bool { return r.Partial && len(r.Runs) == 0 }
 func checksOf(r *result.Result) []check {
 	var list []check
 	for _, c := range r.Checks {
-		k := check{Holds: c.Holds, Expected: c.Expected, Text: c.Text, Untested: untested(r)}
+		k := check{Holds: c.Holds, Expected: c.Expected, Text: c.Text, Untested: untested(r), Steps: advice(r, c)}
 		if k.Untested {
 			k.Text = "Not tested: no run finished."
 		} else if len(c.Seeds) > 1 || len(r.Runs) > 1 && len(c.Seeds) > 0 {
@@ -72,45 +76,17 @@ func checksOf(r *result.Result) []check {
 
 // resultCards are the key figures.
 func resultCards(r *result.Result) []card {
-	var cards []card
-	s := &r.Summary
-	if c, ok := countOf(s, "false_alarms"); ok {
-		kind := "good"
-		if c.Total > 0 {
-			kind = "bad"
-		}
-		cards = append(cards, card{Label: "False positives", Value: figure(c.PerRun.Value), Unit: "per run", Note: fmt.Sprintf("95 %%: %s, at most %s", interval(c.PerRun), count(c.Most)), Kind: kind})
-	}
-	if d, ok := timeOf(s, "detection"); ok && d.Values > 0 {
-		cards = append(cards, timeCard("Detection, median", d.P50), timeCard("Detection, p99", d.P99))
-		if d.Never > 0 {
-			cards[len(cards)-1].Note, cards[len(cards)-1].Kind = fmt.Sprintf("%s of %s undetected", count(d.Never), count(d.Values)), "bad"
-		}
-	}
-	if d, ok := timeOf(s, "settled"); ok && d.Values > 0 {
-		c := timeCard("Convergence time", d.P50)
-		if d.Never > 0 {
-			c.Note, c.Kind = fmt.Sprintf("never in %d of %s", d.Never, many(d.Values, "run")), "bad"
-		}
-		cards = append(cards, c)
-	}
-	if c, ok := countOf(s, "suspicions"); ok {
-		cards = append(cards, card{Label: "Suspicions", Value: figure(c.PerRun.Value), Unit: "per run", Note: "95 %: " + interval(c.PerRun)})
-	}
+	cards, s := findings(r), &r.Summary
 	for _, l := range []struct{ label, name string }{{"UDP per node", "udp_bytes_out"}, {"TCP per node", "tcp_bytes_out"}} {
 		if v, ok := levelOf(s, l.name); ok {
-			cards = append(cards, card{Label: l.label, Value: figure(v.Median.Value), Unit: "B/s", Note: fmt.Sprintf("%s to %s", figure(v.Least), figure(v.Most))})
+			c := card{Label: l.label, Value: figure(v.Median.Value), Unit: "B/s"}
+			if len(r.Runs) > 1 {
+				c.Note = fmt.Sprintf("%s to %s", figure(v.Least), figure(v.Most))
+			}
+			cards = append(cards, c)
 		}
 	}
 	return cards
-}
-
-func timeCard(label string, e oracle.Estimate) card {
-	c := card{Label: label, Value: figure(e.Value), Unit: "s", Note: "95 %: " + interval(e)}
-	if e.Value.Never() {
-		c.Unit = ""
-	}
-	return c
 }
 
 // heat adds the heatmap, when there is one.
@@ -135,12 +111,10 @@ func (p *page) detection(r *result.Result) {
 	s := section{ID: "detection", Title: "Detection"}
 	c, ok := detectionChart(r.Runs, &r.Summary)
 	if !ok {
-		s.Parts = []part{{Text: "There was no crash to detect."}}
-		p.Sections = append(p.Sections, s)
 		return
 	}
 	t := &grid{Caption: "Seconds from a crash to the verdict", Head: []string{"", "median", "95 %", "p99", "95 %", "slowest", "times", "never"}}
-	for _, name := range []string{"first_detection", "detection", "full_detection", "spread"} {
+	for _, name := range []string{"unreachable", "first_detection", "detection", "full_detection", "spread"} {
 		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
 			t.Rows = append(t.Rows, metricRow(name, figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max), count(d.Values), count(d.Never)))
 		}
@@ -151,7 +125,7 @@ func (p *page) detection(r *result.Result) {
 
 func (p *page) verdicts(r *result.Result) {
 	rows, late := classRows(r.Runs)
-	t := &grid{Caption: "Verdicts of all runs, by class and observer state", Head: []string{"", "all", "healthy", "frozen", "cut off"}}
+	t := &grid{Caption: "Verdicts of all runs, by class and observer state", Head: []string{"", "all", "healthy", "paused or slow", "cut off"}}
 	for _, c := range rows {
 		line := row(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
 		if c.False && c.Sum() > 0 {
@@ -170,7 +144,7 @@ func (p *page) verdicts(r *result.Result) {
 		parts = append(parts, part{Text: fmt.Sprintf("%s of the true and justified verdicts came after their cause had ended.", count(late))})
 	}
 	if worst := worstRuns(r.Runs, 10); len(worst) > 0 {
-		parts = append(parts, part{Table: examples(worst)}, part{Text: "If a trace was written, heartbeat simulate explain shows a node's timeline."})
+		parts = append(parts, part{Table: examples(worst)}, part{Text: "heartbeat simulate explain DIR --seed N --node NODE shows a node's timeline."})
 	}
 	p.Sections = append(p.Sections, section{ID: "verdicts", Title: "Verdicts", Parts: parts})
 }
@@ -183,7 +157,7 @@ func examples(worst []*oracle.RunResult) *grid {
 		line.Cells[0] = seedCell(run.Seed)
 		if len(run.Examples) > 0 {
 			e := &run.Examples[0]
-			line.Cells = append(line.Cells, row(e.At.String(), e.Suspected.String(), e.Observer, e.Subject, e.Class).Cells...)
+			line.Cells = append(line.Cells, row(e.At.String(), e.Suspected.String(), e.Observer, e.Subject, classText(e)).Cells...)
 			line.Cells = append(line.Cells, gridCell{Text: e.Reason, Kind: "words"})
 		}
 		t.Rows = append(t.Rows, line)
@@ -214,7 +188,8 @@ func (p *page) agreement(r *result.Result) {
 	p.Sections = append(p.Sections, s)
 }
 
-func (p *page) load(sum *oracle.Summary) {
+func (p *page) load(r *result.Result) {
+	sum := &r.Summary
 	if len(sum.Levels) == 0 {
 		return
 	}
@@ -233,14 +208,21 @@ func (p *page) load(sum *oracle.Summary) {
 		}
 		t.Rows = append(t.Rows, line)
 	}
-	p.Sections = append(p.Sections, section{ID: "load", Title: "Load", Parts: []part{{Table: t}}})
+	parts, types := []part{{Table: t}}, &grid{Caption: typeTitle, Head: []string{"", "mean", "share"}}
+	for _, cells := range typeRows(r.Runs) {
+		types.Rows = append(types.Rows, row(cells...))
+	}
+	if len(types.Rows) > 0 {
+		parts = append(parts, part{Table: types})
+	}
+	p.Sections = append(p.Sections, section{ID: "load", Title: "Load", Parts: parts})
 }
 
 func (p *page) runs(r *result.Result) {
 	if len(r.Runs) == 0 {
 		return
 	}
-	t := &grid{Caption: "Results per run", Head: []string{"run", "joined", "false alarms", "justified", "suspicions", "refutations", "slowest detection", "views right after", "UDP B/s", "TCP B/s", "CPU s"}}
+	t := &grid{Caption: "Results per run", Head: []string{"run", "joined", "false positives", "justified", "suspicions", "refutations", "slowest detection", "views right after", "UDP B/s", "TCP B/s", "CPU s"}}
 	for i := range r.Runs[:min(maxRows, len(r.Runs))] {
 		run := &r.Runs[i]
 		if run.BrokenOff != "" {

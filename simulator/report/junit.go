@@ -130,6 +130,9 @@ func checkCase(r *result.Result, o *oracle.Outcome) junitCase {
 		if r.Command != "" {
 			text += "\n" + r.Command
 		}
+		for _, next := range advice(r, *o) {
+			text += "\n" + next.Text + " " + next.Command
+		}
 		c.Failure = &junitMessage{Message: o.Text, Type: "expectation", Text: text}
 	case r.Partial:
 		c.Skipped = &junitMessage{Message: fmt.Sprintf("holds in the %s that finished", many(len(r.Runs), "run"))}

@@ -58,6 +58,8 @@ type page struct {
 	Cards              []card
 	Sections           []section
 	Command            string
+	// Failing is the command that repeats a failing seed of a group of runs, if any.
+	Failing string
 	// AgainNote says how much another run by that command is alike.
 	AgainNote string
 	// Seconds says what kind of seconds times are given in; virtual ones when empty.
@@ -104,6 +106,7 @@ type part struct {
 type check struct {
 	Holds, Untested       bool
 	Expected, Text, Seeds string
+	Steps                 []step
 }
 
 // grid is a table.

@@ -82,7 +82,7 @@ func (w *schemaWriter) fields(t reflect.Type, properties object, required *[]str
 			p["description"] = doc
 		}
 		properties[name] = p
-		if options != "omitempty" {
+		if options != "omitempty" && options != "omitzero" {
 			*required = append(*required, name)
 		}
 	}

@@ -24,7 +24,8 @@ const width = 100
 type sheet struct {
 	strings.Builder
 	color    bool
-	terminal int // its width, 0 for none
+	oneRun   bool // confidence intervals say nothing
+	terminal int  // its width, 0 for none
 }
 
 func newSheet(opts Options) *sheet { return &sheet{color: opts.Color, terminal: opts.Width} }
@@ -111,15 +112,15 @@ func (t *table) write(s *sheet) {
 	for _, w := range widths {
 		total += 2 + w
 	}
-	tooWide := s.terminal > 0 && total > s.terminal
-	if strings.Join(t.header, "") == "" {
+	noIntervals := s.oneRun || s.terminal > 0 && total > s.terminal
+	if strings.Trim(strings.Join(t.header, ""), "<") == "" {
 		all = t.rows
 	}
 	for _, row := range all {
 		var b strings.Builder
 		b.WriteString("  ")
 		for i, c := range row {
-			if tooWide && t.header[i] == intervals {
+			if noIntervals && t.header[i] == intervals {
 				continue
 			}
 			if i > 0 {

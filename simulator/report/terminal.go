@@ -32,15 +32,22 @@ type Options struct {
 // Terminal writes a summary of a result for people.
 func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s := newSheet(opts)
+	s.oneRun = len(r.Runs) == 1
 	s.identity(r)
+	measured := r.Summary.Runs > r.Summary.BrokenOff
+	if measured {
+		s.findings(r)
+	}
 	s.verdict(r)
 	s.checks(r)
-	if r.Summary.Runs > r.Summary.BrokenOff {
+	if measured {
+		s.declared(r)
 		s.detection(r)
 		s.classes(r)
 		s.events(&r.Summary)
 		s.agreement(&r.Summary)
 		s.load(&r.Summary)
+		s.types(r)
 		s.growth(r)
 		s.alarms(r, opts)
 	}
@@ -49,7 +56,7 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	if r.Command != "" {
 		s.heading("Reproduce")
 		s.line("  ", clean(r.Command))
-		s.words(2, &styleDim, againNote(r.Engine))
+		s.words(2, &styleDim, againNote(r))
 	}
 	return s.flush(w)
 }
@@ -92,7 +99,12 @@ func nodesText(r *result.Result) string {
 	if r.Scenario.Profile != "" {
 		nodes += ", " + r.Scenario.Profile + " profile"
 	}
-	if r.Scenario.Detector != "" {
+	switch {
+	case r.Scenario.Detector == scenario.Upstream && r.Engine == virtualEngine:
+		nodes += ", upstream memberlist alone"
+	case r.Scenario.Detector == scenario.Upstream:
+		nodes += ", heartbeat agents that leave detection to memberlist (not upstream memberlist alone)"
+	case r.Scenario.Detector != "":
 		nodes += ", detector " + r.Scenario.Detector
 	}
 	return nodes
@@ -129,14 +141,17 @@ func clockText(r *result.Result) string {
 		milliseconds(worst.Skew), milliseconds(worst.Step), milliseconds(worst.Lag))
 }
 
-// pauseText says in what a pause of a real process differs from what the
-// scenario's words say; empty for virtual time, and without a pause.
+// pauseText says what the scenario's pauses do and do not test; empty without any.
 func pauseText(r *result.Result) string {
 	paused := slices.ContainsFunc(r.Scenario.Bands, func(b oracle.Band) bool { return b.Kind == string(scenario.PauseFault) })
-	if r.Engine == virtualEngine || !paused {
-		return ""
+	var notes []string
+	if strings.Contains(r.Scenario.Words, "paused process") {
+		notes = append(notes, "this tests a paused process, not a frozen host: for a frozen host or VM, add machine: true to the pause")
 	}
-	return "a pause stops the process, including its timers"
+	if r.Engine != virtualEngine && paused {
+		notes = append(notes, "a pause stops the process, including its timers")
+	}
+	return strings.Join(notes, "; ")
 }
 
 func larger(a, b oracle.Number) oracle.Number {
@@ -232,20 +247,24 @@ func (s *sheet) checks(r *result.Result) {
 			text += " (" + c.Seeds + ")"
 		}
 		s.words(4, &styleDim, text)
+		for _, next := range c.Steps {
+			s.words(4, nil, next.Text)
+			s.line("      ", clean(next.Command))
+		}
 	}
 }
 
 // detection is about crashes.
 func (s *sheet) detection(r *result.Result) {
 	t := newTable("", "median", intervals, "p99", intervals, "slowest", "times", "never")
-	for _, name := range []string{"first_detection", "detection", "full_detection", "spread"} {
+	for _, name := range []string{"unreachable", "first_detection", "detection", "full_detection", "spread"} {
 		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
 			t.add(nestedName(name), figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max),
 				count(d.Values), count(d.Never))
 		}
 	}
 	if len(t.rows) > 0 {
-		s.heading("Detection: seconds from a crash to the verdict")
+		s.heading("Detection: seconds from a crash to the unreachable signal, and to the verdict")
 		t.write(s)
 	}
 }
@@ -260,7 +279,7 @@ type classRow struct {
 // classRows adds the verdicts of all finished runs up.
 func classRows(runs []oracle.RunResult) (rows []classRow, late int) {
 	rows = []classRow{
-		{Name: "true"}, {Name: "justified: no path"}, {Name: "false, about a frozen node", False: true}, {Name: "false, about a healthy node", False: true},
+		{Name: "true"}, {Name: "justified: no path"}, {Name: "false, paused or frozen node", False: true}, {Name: "false, healthy node", False: true},
 	}
 	for i := range runs {
 		v := &runs[i].Verdicts
@@ -280,7 +299,7 @@ func classRows(runs []oracle.RunResult) (rows []classRow, late int) {
 func (s *sheet) classes(r *result.Result) {
 	rows, late := classRows(r.Runs)
 	s.heading("Verdicts, by class and observer state")
-	t := newTable("", "all", "healthy", "frozen", "cut off")
+	t := newTable("", "all", "healthy", "paused", "cut off")
 	for _, c := range rows {
 		t.add(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
 		if c.False && c.Sum() > 0 {
@@ -296,7 +315,7 @@ func (s *sheet) classes(r *result.Result) {
 // eventNames are the counts shown, in order.
 var eventNames = []string{
 	"false_alarms", "false_alarms_about_healthy", "false_alarms_about_healthy_by_healthy", "false_alarms_about_frozen", "false_subjects",
-	"justified", "undetected", "suspicions", "false_suspicions", "refutations", "view_changes", "list_changes",
+	"brief_outage_verdicts", "needless_withdrawals", "justified", "undetected", "suspicions", "false_suspicions", "refutations", "view_changes", "list_changes",
 }
 
 func (s *sheet) events(sum *oracle.Summary) {
@@ -333,6 +352,17 @@ func (s *sheet) load(sum *oracle.Summary) {
 	t.write(s)
 }
 
+func (s *sheet) types(r *result.Result) {
+	t := newTable("", "mean", "share")
+	for _, row := range typeRows(r.Runs) {
+		t.add(row...)
+	}
+	if len(t.rows) > 0 {
+		s.heading(typeTitle)
+		t.write(s)
+	}
+}
+
 // alarms shows the runs with the most false alarms, and how they began.
 func (s *sheet) alarms(r *result.Result, opts Options) {
 	worst := worstRuns(r.Runs, 3)
@@ -352,11 +382,16 @@ func (s *sheet) alarms(r *result.Result, opts Options) {
 }
 
 func exampleText(e *oracle.Example) string {
-	text := fmt.Sprintf("at %s %s declared %s failed, suspected since %s: %s", e.At, e.Observer, e.Subject, e.Suspected, e.Class)
+	text := fmt.Sprintf("at %s %s declared %s failed, suspected since %s: %s", e.At, e.Observer, e.Subject, e.Suspected, classText(e))
 	if e.Reason != "" {
 		text += "; " + e.Reason
 	}
 	return text
+}
+
+// classText spells out the class "frozen", which result.json uses for three kinds of node.
+func classText(e *oracle.Example) string {
+	return strings.Replace(e.Class, "a frozen", "a paused, slow or frozen", 1)
 }
 
 // worstRuns are the runs with false alarms, those with the most first.

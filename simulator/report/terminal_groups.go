@@ -65,9 +65,13 @@ func secondsOf(engine string) string {
 }
 
 // againNote says how much another run is alike.
-func againNote(engine string) string {
-	if engine == virtualEngine {
-		return "The same seeds produce the same faults, but times and counts vary slightly between runs."
+func againNote(r *result.Result) string {
+	if len(r.Runs) > 0 && r.Runs[0].Exact {
+		return "Each seed replays exactly with this build: " + r.Machine.Build + "."
+	}
+	if r.Engine == virtualEngine {
+		return "These runs are statistical: the same seeds produce the same faults, but times and counts vary. " +
+			"Exact replay needs heartbeat-simulator, which make build provides, and fewer than 2000 nodes."
 	}
 	return "The same seeds produce the same faults, but results vary between runs with real processes and clocks."
 }
@@ -98,14 +102,18 @@ func finalViews(f *oracle.FinalViews) (text string, differences []string, style 
 // arms shows what the runs of each arm came to.
 func (s *sheet) arms(arms []result.Arm) {
 	header := []string{"", "<"}
-	for _, k := range keyFigures {
+	shown := slices.DeleteFunc(slices.Clone(keyFigures), func(k keyFigure) bool { // to fit the terminal
+		nonzero := func(a result.Arm) bool { e, _ := k.value(&a.Result.Summary); return e.Value != 0 }
+		return k.title == "suspicions" || (k.title == "missed" || k.title == "brief") && !slices.ContainsFunc(arms, nonzero)
+	})
+	for _, k := range shown {
 		header = append(header, k.title)
 	}
 	t := newTable(header...)
 	for i := range arms {
 		r := arms[i].Result
 		row := []string{arms[i].Label, armVerdict(r)}
-		for _, k := range keyFigures {
+		for _, k := range shown {
 			row = append(row, k.text(&r.Summary))
 		}
 		t.add(row...)
@@ -117,6 +125,11 @@ func (s *sheet) arms(arms []result.Arm) {
 	for i := range arms {
 		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
 	}
+	if command := repeatFailing(arms); command != "" {
+		s.words(2, nil, "Repeat a failing seed:")
+		s.line("    ", clean(command))
+	}
+	s.words(2, &styleDim, againNote(arms[0].Result))
 }
 
 func armVerdict(r *result.Result) string {
@@ -140,13 +153,15 @@ func (k keyFigure) text(s *oracle.Summary) string {
 	return figure(e.Value)
 }
 
-const keyFigureNote = "det: seconds from a crash to each observer's verdict; missed: times per run that an observer never detected a crash; false: false positives per run; right: seconds until all views are correct (median); UDP, TCP: bytes sent per node per second"
+const keyFigureNote = "unreach: seconds from a crash until each observer withdraws traffic (median); det: seconds from a crash to each observer's verdict; missed: times per run that an observer never detected a crash; false: false positives per run; brief: verdicts per run about brief outages; right: seconds until all views are correct (median); UDP, TCP: bytes sent per node per second"
 
 var keyFigures = []keyFigure{
+	{"unreach", "Unreachable, median", "seconds", timeFigure("unreachable", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
 	{"det p50", "Detection, median", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
 	{"det p99", "Detection, 99th percentile", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P99 })},
 	{"missed", "Crashes that an observer never detected, per run", "per run", countFigure("undetected")},
 	{"false", "False positives per run", "per run", countFigure("false_alarms")},
+	{"brief", "Brief-outage verdicts per run", "per run", countFigure("brief_outage_verdicts")},
 	{"suspicions", "Suspicions per run", "per run", countFigure("suspicions")},
 	{"right", "Convergence time, median", "seconds", timeFigure("settled", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
 	{"UDP B/s", "Sent per node, UDP", "bytes per second", levelFigure("udp_bytes_out")},

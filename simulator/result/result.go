@@ -78,6 +78,8 @@ type Machine struct {
 	Go   string `json:"go"`
 	// Version is the heartbeat version.
 	Version string `json:"version"`
+	// Build names the executable that ran the seeds, with a prefix of its SHA-256 sum.
+	Build string `json:"build,omitempty"`
 }
 
 // Holds says whether all runs were finished and all expectations hold.

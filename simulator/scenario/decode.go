@@ -64,6 +64,7 @@ func fieldsOf(t reflect.Type) []field {
 // decoder fills the types of a scenario from a syntax tree, strictly, and goes on after an error.
 type decoder struct {
 	*problems
+	zones *map[string]Zone // the scenario's; nil for an override
 }
 
 // value decodes n into v, which must be settable.
@@ -159,6 +160,9 @@ func (d *decoder) structure(path string, n *yaml.Node, v reflect.Value) {
 	if !ok {
 		d.add(path, "expected a mapping, not %s", kind(n))
 		return
+	}
+	if i := slices.IndexFunc(values, func(e entry) bool { return plain(e.key.Value) == "zones" }); i > 0 && path == "" {
+		values = slices.Concat(values[i:i+1], values[:i], values[i+1:]) // the other keys refer to them
 	}
 	fields := fieldsOf(v.Type())
 	seen := map[string]bool{}
@@ -343,7 +347,7 @@ func (t *Targets) decodeNode(d *decoder, path string, n *yaml.Node) {
 		}
 		for i, item := range n.Content {
 			d.pos[element(path, i)] = nodePosition(d.source, item)
-			d.text(element(path, i), item, t.addSpan)
+			d.text(element(path, i), item, d.orZone(t, t.addSpan))
 		}
 	case yaml.MappingNode:
 		var counted struct {
@@ -352,7 +356,7 @@ func (t *Targets) decodeNode(d *decoder, path string, n *yaml.Node) {
 		d.structure(path, n, reflect.ValueOf(&counted).Elem())
 		*t = Targets{Pick: PickCount, Count: counted.Count}
 	default:
-		d.text(path, n, t.parseText)
+		d.text(path, n, d.orZone(t, t.parseText))
 	}
 }
 

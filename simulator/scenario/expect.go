@@ -8,9 +8,11 @@ import "time"
 // something. Everything counts from time 0 on, except Joined.
 type Expectation struct {
 	// FalseAlarms bounds false positives: an observer declares a running, reachable node failed.
-	FalseAlarms *FalseAlarms `yaml:"false_alarms,choice"`
+	FalseAlarms *FalseAlarms `yaml:"false_alarms,choice,alias=false_positives"`
 	// Justified bounds justified verdicts: an observer declares a running but unreachable node failed.
 	Justified *Justified `yaml:"justified,choice"`
+	// BriefOutages bounds the justified verdicts about members that were cut off for no longer than brief_outage.
+	BriefOutages *Count `yaml:"brief_outages,choice"`
 	// Detected bounds the time from the kill of a node until it is declared failed.
 	Detected *Detected `yaml:"detected,choice"`
 	// Joined bounds the time from the first start until every node lists every other as alive.

@@ -53,12 +53,15 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	}
 	c.Leads.explain(b)
 	c.Sessions.explain(b)
+	if c.Detector == Upstream && (len(c.Services) > 0 || c.Leads.given() || c.Sessions.Each > 0) {
+		b.WriteString("memberlist alone has no services, leads or sessions, so these are left out.\n")
+	}
 	start := "at once"
 	if c.Join.Within > 0 {
 		start = "within " + formatDuration(c.Join.Within)
 	}
 	switch {
-	case c.Join.Converged:
+	case c.Join.Converged && c.Detector != Upstream:
 		fmt.Fprintf(b, "In virtual time they start as a converged cluster; real agents join as usual.\n")
 	case c.Join.Seeds == c.Nodes:
 		fmt.Fprintf(b, "They start at once, all of them seeds.\n")
@@ -71,6 +74,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	}
 	fmt.Fprintf(b, "The run is aborted if the cluster has not formed %s after the first start.\n", formatDuration(c.Join.Timeout))
 	fmt.Fprintf(b, "Every link: %s.\n", s.baseWords())
+	s.explainZones(b)
 	if n := s.Seeds.Len(); n == 1 {
 		fmt.Fprintf(b, "One run, with seed %s.\n", s.Seeds)
 	} else {
@@ -147,11 +151,13 @@ func (s *Scenario) describeFault(st *Step) string {
 	case st.Link != nil:
 		return describeLink(st.Link, n)
 	case st.Pause != nil:
-		who, verb := subject(st.Pause.Nodes, n, "is", "are")
 		if st.Pause.Machine {
-			return fmt.Sprintf("%s %s frozen with the whole host: packets are lost and connections time out", who, verb)
+			who, verb := subject(st.Pause.Nodes, n, "is a frozen host", "are frozen hosts")
+			return fmt.Sprintf("%s %s: packets are lost and connections time out", who, verb)
 		}
-		return fmt.Sprintf("%s %s frozen: no packets are read or sent, but timers keep running", who, verb)
+		who, verb := subject(st.Pause.Nodes, n, "is a paused process", "are paused processes")
+		return fmt.Sprintf("%s %s: no packets are read or sent, but the kernel still accepts connections "+
+			"(for a frozen host or VM, add machine: true)", who, verb)
 	case st.Stall != nil:
 		who, verb := subject(st.Stall.Nodes, n, "reads", "read")
 		late := strings.Replace(st.Stall.Late.String(), "..", " to ", 1)

@@ -24,6 +24,8 @@ func (e *Expectation) String() string {
 		return e.FalseAlarms.String()
 	case e.Justified != nil:
 		return e.Justified.String()
+	case e.BriefOutages != nil:
+		return atMost(e.BriefOutages.Max, "verdict") + " about members whose outage was brief"
 	case e.Detected != nil:
 		return e.Detected.String()
 	case e.Joined != nil:

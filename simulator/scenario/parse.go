@@ -36,7 +36,7 @@ func Parse(name string, data []byte, opts Options) (*Scenario, error) {
 	}
 	p := &problems{source: name, pos: s.pos}
 	if root := parseYAML(data, p); root != nil {
-		d := &decoder{problems: p}
+		d := &decoder{problems: p, zones: &s.Zones}
 		d.value("", root, reflect.ValueOf(&s).Elem())
 		s.validate(p)
 	}

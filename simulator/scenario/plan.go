@@ -18,6 +18,8 @@ type Plan struct {
 	SeedNodes int
 	// Base is what every link is like when no fault strikes.
 	Base Link
+	// Zones has each node's zone or nil, and is nil without any. See BaseLink.
+	Zones []*Zone
 	// Services has for each service the nodes with an instance, sorted.
 	Services map[string][]int
 	// Voters are the nodes that decide about leads, Candidates has for each lead those that want it, sorted. Lease is how long a holder may go on without voters.
@@ -30,6 +32,8 @@ type Plan struct {
 	Faults []*Fault
 	// Actions are what happens, in order. Their times count from time 0.
 	Actions []Action
+	// BriefOutage is that of the scenario.
+	BriefOutage time.Duration
 	// End is when the run ends, counted from time 0.
 	End time.Duration
 }

@@ -20,6 +20,9 @@ func (s *Scenario) Resolve(seed uint64) (*Plan, error) {
 	}
 	r := newResolver(s, seed)
 	r.run()
+	if p := r.plan; s.Cluster.Detector == Upstream {
+		p.Services, p.Voters, p.Candidates, p.Sessions = nil, nil, nil, Sessions{}
+	}
 	return r.plan, nil
 }
 
@@ -50,8 +53,10 @@ func newResolver(s *Scenario, seed uint64) *resolver {
 			Loss: float64(s.Network.Loss), Delay: s.Network.Latency, Jitter: s.Network.Jitter,
 			Duplicate: float64(s.Network.Duplicate), Reorder: float64(s.Network.Reorder), Rate: s.Network.Rate,
 		},
-		Sessions: s.Cluster.Sessions.resolved(),
-		End:      s.End(),
+		Sessions:    s.Cluster.Sessions.resolved(),
+		Zones:       s.zonesByNode(),
+		End:         s.End(),
+		BriefOutage: s.BriefOutage,
 	}
 	if len(s.Cluster.Services) > 0 {
 		plan.Services = make(map[string][]int, len(s.Cluster.Services))

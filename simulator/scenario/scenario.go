@@ -26,6 +26,9 @@ const (
 // enough to see what the last fault leads to with memberlist's LAN settings.
 const afterLastStep = 60 * time.Second
 
+// DefaultBriefOutage applies when Scenario.BriefOutage is 0.
+const DefaultBriefOutage = 5 * time.Second
+
 // Scenario is one experiment: a cluster, a network, faults over time, and what must hold.
 type Scenario struct {
 	// Version of the file format. It is 1.
@@ -36,6 +39,9 @@ type Scenario struct {
 	Description string `yaml:"description"`
 	// Cluster describes the nodes and their settings.
 	Cluster Cluster `yaml:"cluster,required"`
+	// Zones names groups of nodes, with the latency and loss between them. A zone's name selects its nodes wherever a
+	// node's name does.
+	Zones map[string]Zone `yaml:"zones"`
 	// Network describes every link while there is no fault. Default: instant and lossless.
 	Network Network `yaml:"network"`
 	// Seeds are the random seeds, with one run per seed. Default: 1.
@@ -44,6 +50,8 @@ type Scenario struct {
 	Timeline []Step `yaml:"timeline"`
 	// Duration is the length of the run after time 0. Default: until 60s after the last step ends.
 	Duration time.Duration `yaml:"duration"`
+	// BriefOutage is the longest loss of connectivity whose verdicts are counted as brief outages. Default: 5s.
+	BriefOutage time.Duration `yaml:"brief_outage"`
 	// Expect lists the expectations. Counts must hold in every run; times are taken over all runs together.
 	Expect []Expectation `yaml:"expect"`
 
@@ -57,7 +65,8 @@ type Cluster struct {
 	Nodes int `yaml:"nodes,required"`
 	// Profile is the set of defaults that the nodes start from: lan, wan or local. Default: lan.
 	Profile Profile `yaml:"profile"`
-	// Detector is the failure detector: verdicts or memberlist. Default: verdicts.
+	// Detector is the failure detector: verdicts, memberlist (a heartbeat node that leaves the decision to memberlist)
+	// or upstream (memberlist alone). Default: verdicts.
 	Detector string `yaml:"detector"`
 	// Encryption encrypts gossip with a key that all nodes share.
 	Encryption bool `yaml:"encryption"`

@@ -64,7 +64,8 @@ func (w *schemaWriter) of(t reflect.Type) object {
 			object{"enum": pickWords},
 			text(nodePattern),
 			text(percentPattern),
-			object{"type": "array", "minItems": 1, "items": text(nodePattern)},
+			text(zoneNamePattern),
+			object{"type": "array", "minItems": 1, "items": text("(" + nodePattern + "|" + zoneNamePattern + ")")},
 			object{
 				"type": "object", "additionalProperties": false, "required": []string{"count"},
 				"properties": object{"count": object{"type": "integer", "minimum": 1}},
@@ -126,6 +127,9 @@ func (w *schemaWriter) structure(t reflect.Type) object {
 		}
 		if f.choice {
 			choices = append(choices, choiceSchema(t, f.name))
+			if f.alias != "" {
+				choices = append(choices, choiceSchema(t, f.alias))
+			}
 		}
 	}
 	if required != nil {

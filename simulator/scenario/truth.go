@@ -67,7 +67,7 @@ func (l Link) String() string {
 // Apply takes time in the number of nodes concerned; Link takes time in the number of active faults, of
 // which there are few. It is not safe for concurrent use.
 type Truth struct {
-	base   Link
+	plan   *Plan
 	active []*Fault // partitions and link faults, by ID
 	unwell []*Fault // of services, by ID
 	nodes  []nodeTruth
@@ -86,7 +86,7 @@ type nodeTruth struct {
 
 // NewTruth returns the truth at time 0.
 func NewTruth(p *Plan) *Truth {
-	t := &Truth{base: p.Base, nodes: make([]nodeTruth, len(p.Nodes))}
+	t := &Truth{plan: p, nodes: make([]nodeTruth, len(p.Nodes))}
 	for i := range t.nodes {
 		t.nodes[i].running = true
 	}
@@ -144,7 +144,7 @@ func (t *Truth) Link(from, to int, p Protocol) Link {
 	if from == to {
 		return Link{}
 	}
-	l := t.base
+	l := t.plan.BaseLink(from, to)
 	for _, f := range t.active {
 		if f.Only.covers(p) && f.strikes(from, to) {
 			l.add(f.Link)

@@ -36,6 +36,7 @@ func (s *Scenario) validate(p *problems) {
 	if v.n < MinNodes || v.n > MaxNodes || v.touches("cluster.nodes") {
 		return
 	}
+	v.zones()
 	v.services()
 	v.leads()
 	v.sessions()
@@ -155,6 +156,8 @@ func (v *validator) expectation(path string, e *Expectation) {
 		v.atLeast0(join(path, "false_alarms.max"), e.FalseAlarms.Max)
 	case e.Justified != nil:
 		v.justified(join(path, "justified"), e.Justified)
+	case e.BriefOutages != nil:
+		v.atLeast0(join(path, "brief_outages.max"), e.BriefOutages.Max)
 	case e.Detected != nil:
 		v.detected(join(path, "detected"), e.Detected)
 	case e.Joined != nil:
@@ -196,7 +199,7 @@ func (e *Expectation) set() int {
 	for _, set := range []bool{
 		e.FalseAlarms != nil, e.Justified != nil, e.Detected != nil, e.Joined != nil, e.Converged != nil,
 		e.StateAtEnd != nil, e.ViewChanges != nil, e.Suspicions != nil, e.Refutations != nil, e.Load != nil, e.Growth != nil, e.Misrouted != nil, e.Missing != nil, e.NoVerdicts,
-		e.Holders != nil, e.Unheld != nil, e.Released != nil,
+		e.Holders != nil, e.Unheld != nil, e.Released != nil, e.BriefOutages != nil,
 	} {
 		if set {
 			n++

@@ -2,6 +2,7 @@ package virtual
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -33,7 +34,10 @@ func (*Engine) Name() string { return Name }
 func (e *Engine) RealTime() bool { return e.Window != nil }
 
 // Check implements engine.Engine.
-func (*Engine) Check(sc *scenario.Scenario) error {
+func (e *Engine) Check(sc *scenario.Scenario) error {
+	if e.Window != nil && sc.Cluster.Detector == scenario.Upstream {
+		return errors.New("memberlist alone has no API to watch: use --set detector=memberlist")
+	}
 	for _, expected := range sc.Expect {
 		if expected.Growth != nil {
 			return fmt.Errorf("the scenario %s has a growth expectation, which requires real processes: run it with another --engine", sc.Name)
@@ -77,6 +81,20 @@ type milestones struct {
 func (m milestones) Linked(at time.Duration, observer int, peer string, fields map[string]string) {
 	if rec, ok := m.Recorder.(engine.LinkRecorder); ok {
 		rec.Linked(at, observer, peer, fields)
+	}
+}
+
+// Reached implements engine.SignalRecorder.
+func (m milestones) Reached(at time.Duration, observer int, subject string, unreachable bool) {
+	if rec, ok := m.Recorder.(engine.SignalRecorder); ok {
+		rec.Reached(at, observer, subject, unreachable)
+	}
+}
+
+// SentByType implements engine.SignalRecorder.
+func (m milestones) SentByType(bytes map[string]uint64) {
+	if rec, ok := m.Recorder.(engine.SignalRecorder); ok {
+		rec.SentByType(bytes)
 	}
 }
 

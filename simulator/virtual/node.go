@@ -3,6 +3,7 @@ package virtual
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"heartbeat/membership"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/internal/upstream"
 	"heartbeat/simulator/scenario"
 )
 
@@ -26,8 +28,11 @@ type node struct {
 	sampled engine.Load          // the traffic up to the last sample; the timeline's own
 	noted   time.Time            // up to when the journal was read; the timeline's own
 
+	list atomic.Pointer[upstream.Node] // the newest life, if that is memberlist alone
+
 	mu       sync.Mutex
-	gossip   *gossip.Node     // guarded by mu; nil while it is stopped
+	process  io.Closer        // guarded by mu; a *gossip.Node or an *upstream.Node, nil while it is stopped
+	gossip   *gossip.Node     // guarded by mu; process, if that is one
 	endpoint *fabric.Endpoint // guarded by mu; the newest one
 	servers  servers          // beside it; used by whoever starts and stops the node
 	killed   *atomic.Bool     // guarded by mu; whether the newest life was ended by a kill
@@ -36,6 +41,8 @@ type node struct {
 	served   lifeAPI          // guarded by mu; of the last life that was asked for something
 	ended    engine.Load      // guarded by mu; the traffic of earlier lives
 	cancel   context.CancelFunc
+	// endedByType is the UDP traffic of earlier lives; guarded by mu.
+	endedByType map[string]uint64
 	// clientsGone ends the sessions of those beside it; nil without any.
 	clientsGone context.CancelFunc
 }
@@ -57,6 +64,9 @@ func (n *node) start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.name(), err)
 	}
+	if n.play.upstream != nil {
+		return n.startUpstream(ctx, endpoint)
+	}
 	cfg := n.play.template
 	cfg.Name = n.name()
 	cfg.Transport = endpoint
@@ -72,23 +82,39 @@ func (n *node) start(ctx context.Context) error {
 	}
 	joining, cancel := context.WithCancel(ctx)
 	n.mu.Lock()
-	if n.endpoint != nil {
-		n.ended = plus(n.ended, n.endpoint.Stats())
-	}
-	n.gossip, n.endpoint, n.killed, n.cancel = g, endpoint, new(atomic.Bool), cancel
+	n.begin(g, endpoint, new(atomic.Bool), cancel)
+	n.gossip = g
 	n.takePart(joining, g)
 	n.mu.Unlock()
 	n.release(joining, g)
 	if seeds := n.seeds(); len(seeds) > 0 && !(n.play.converged && n.first()) {
 		n.play.running.Go(func() {
-			_, _ = g.JoinUntil(joining, seeds, func(int, time.Duration, error) {
-				n.play.recMu.Lock()
-				n.play.failed++
-				n.play.recMu.Unlock()
-			})
+			_, _ = g.JoinUntil(joining, seeds, func(int, time.Duration, error) { n.play.joinFailed() })
 		})
 	}
 	return nil
+}
+
+// begin makes a process the node's newest life. It is called under mu.
+func (n *node) begin(process io.Closer, endpoint *fabric.Endpoint, killed *atomic.Bool, cancel context.CancelFunc) {
+	if n.endpoint != nil {
+		n.ended = plus(n.ended, n.endpoint.Stats())
+	}
+	n.process, n.endpoint, n.killed, n.cancel = process, endpoint, killed, cancel
+}
+
+// addSent adds the UDP bytes that a process, if any, has sent.
+func addSent(sum map[string]uint64, process io.Closer) {
+	var sent map[string]uint64
+	switch p := process.(type) {
+	case *gossip.Node:
+		sent = p.Stats().SentBytes
+	case *upstream.Node:
+		sent = p.Traffic.Bytes()
+	}
+	for name, bytes := range sent {
+		sum[name] += bytes
+	}
 }
 
 // probeFailed reports a probe of this node that stayed unanswered.
@@ -135,6 +161,9 @@ func (n *node) current() *gossip.Node {
 }
 
 func (n *node) alive() int {
+	if list := n.list.Load(); list != nil {
+		return list.Members()
+	}
 	g := n.current()
 	if g == nil {
 		return 0
@@ -150,7 +179,10 @@ func (n *node) watch(from uint64) {
 	n.mu.Lock()
 	g, killed := n.gossip, n.killed
 	n.mu.Unlock()
-	w := g.Watch(from).Include(gossip.EventLink)
+	if g == nil {
+		return // memberlist alone reports by callbacks
+	}
+	w := g.Watch(from).Include(gossip.EventLink, gossip.EventUnreachable)
 	n.play.running.Go(func() {
 		for {
 			ev, err := w.Next(context.Background()) // ends when the node is closed
@@ -165,8 +197,8 @@ func (n *node) watch(from uint64) {
 					n.routed(rec, at, s.Instance, s.Instance.Serving && !s.Gone)
 				} else if ev.AboutMembers() {
 					rec.Observed(at, n.index, ev.Change)
-				} else if links, ok := rec.(engine.LinkRecorder); ok && ev.Detail != nil {
-					links.Linked(at, n.index, ev.Detail.Node, ev.Detail.Fields)
+				} else if d := ev.Detail; d != nil {
+					engine.TellOptIn(rec, at, n.index, d.Kind, d.Node, d.Fields)
 				}
 			})
 		}
@@ -191,15 +223,19 @@ func (n *node) notes() {
 
 // take ends the node's life for the others to see and returns what has to be
 // closed, or nil when it is stopped already.
-func (n *node) take() (*gossip.Node, *fabric.Endpoint) {
+func (n *node) take() (io.Closer, *fabric.Endpoint) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	g := n.gossip
-	n.gossip = nil
-	if g != nil {
+	process := n.process
+	n.process, n.gossip = nil, nil
+	if process != nil {
 		n.cancel()
+		if n.endedByType == nil {
+			n.endedByType = map[string]uint64{}
+		}
+		addSent(n.endedByType, process)
 	}
-	return g, n.endpoint
+	return process, n.endpoint
 }
 
 // kill stops the node as SIGKILL does, or as its machine does when that goes off.
@@ -229,8 +265,13 @@ func (n *node) leave() {
 	n.play.running.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 		defer cancel()
-		n.giveBack(ctx, g)
-		_ = g.Leave(ctx) // when nobody hears it the oracle sees the consequence
+		switch g := g.(type) { // when nobody hears it the oracle sees the consequence
+		case *gossip.Node:
+			n.giveBack(ctx, g)
+			_ = g.Leave(ctx)
+		case *upstream.Node:
+			_ = g.Leave(leaveTimeout)
+		}
 		endpoint.Kill()
 		_ = g.Close()
 	})
@@ -240,7 +281,7 @@ func (n *node) leave() {
 func (n *node) hold(frozen bool, late scenario.DurationRange) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.gossip == nil {
+	if n.process == nil {
 		return
 	}
 	if frozen {

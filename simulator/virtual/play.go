@@ -14,6 +14,8 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/internal/replay"
+	"heartbeat/simulator/internal/upstream"
 	"heartbeat/simulator/scenario"
 )
 
@@ -30,6 +32,10 @@ func playThrough(ctx context.Context, sc *scenario.Scenario, seed uint64, rec en
 	if err != nil {
 		return err
 	}
+	if replay.Active(seed) && window == nil {
+		seedCrypto(seed)
+		defer p.collectGarbage()()
+	}
 	return p.run(ctx, sc.Cluster)
 }
 
@@ -44,7 +50,12 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 	}
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
 	p.converged = sc.Cluster.Join.Converged
-	p.net = fabric.New(fabric.Config{Seed: seed, Links: p.link})
+	network := fabric.Config{Seed: seed, Links: p.link}
+	if c := &sc.Cluster; c.Detector == scenario.Upstream {
+		p.upstream = new(upstream.Configure(cfg, c.Settings, c.Encryption))
+		p.converged, network.Tap = false, p.showPacket
+	}
+	p.net = fabric.New(network)
 	p.nodes = make([]*node, len(plan.Nodes))
 	for i := range p.nodes {
 		p.nodes[i] = &node{play: p, index: i, clock: machineClock(i)}
@@ -81,9 +92,8 @@ func NodeConfig(sc *scenario.Scenario) (gossip.Config, error) {
 	// A thousand nodes share this process's memory, and the engine reads the
 	// events as they happen.
 	cfg.EventBuffer, cfg.JournalSize = 512, 512
-	cfg.Detector = sc.Cluster.Detector
 	var errs []error
-	for key, value := range sc.Cluster.Settings {
+	for key, value := range sc.Cluster.AgentSettings() {
 		errs = append(errs, cfg.Set(key, value))
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -106,6 +116,7 @@ type play struct {
 	window   *Window // nil without
 	plan     *scenario.Plan
 	template gossip.Config
+	upstream *upstream.Config // not nil if the nodes are memberlist alone
 	net      *fabric.Network
 	fail     context.CancelCauseFunc // ends the run with an error
 	nodes    []*node
@@ -137,6 +148,12 @@ func (p *play) recordAt(moment time.Time, f func(rec engine.Recorder, at time.Du
 	if !p.zero.IsZero() && !p.over && !moment.Before(p.zero) {
 		f(p.rec, moment.Sub(p.zero))
 	}
+}
+
+func (p *play) joinFailed() {
+	p.recMu.Lock()
+	defer p.recMu.Unlock()
+	p.failed++
 }
 
 // link is the fabric's view of the truth.
@@ -215,6 +232,7 @@ func (p *play) timeline(ctx context.Context) error {
 		n.sampled = n.load()
 		n.watch(0)
 	}
+	sentBefore := p.sentByType()
 	p.recMu.Lock()
 	p.zero = time.Now()
 	zero := p.zero
@@ -255,6 +273,13 @@ func (p *play) timeline(ctx context.Context) error {
 		if err := sleep(ctx, next-now); err != nil {
 			return err
 		}
+	}
+	if rec, ok := p.rec.(engine.SignalRecorder); ok {
+		sent := p.sentByType()
+		for name, bytes := range sentBefore {
+			sent[name] -= bytes
+		}
+		p.record(func(engine.Recorder, time.Duration) { rec.SentByType(sent) })
 	}
 	p.recMu.Lock()
 	p.over = true
@@ -328,6 +353,20 @@ func (p *play) loads() []engine.Load {
 		loads[i] = n.load()
 	}
 	return loads
+}
+
+// sentByType adds up the UDP bytes of all processes so far.
+func (p *play) sentByType() map[string]uint64 {
+	sum := map[string]uint64{}
+	for _, n := range p.nodes {
+		n.mu.Lock()
+		addSent(sum, n.process)
+		for name, bytes := range n.endedByType {
+			sum[name] += bytes
+		}
+		n.mu.Unlock()
+	}
+	return sum
 }
 
 // stopAll ends all nodes and waits for everything that was started.

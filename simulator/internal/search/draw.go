@@ -7,15 +7,21 @@ import (
 	"strings"
 )
 
-// Class separates the situations in which heartbeat knowingly trades false positives for speed from all others.
+// Class is a kind of situation.
 type Class string
 
-// A frozen host, and a host that loses all connectivity for less than memberlist's timeout, are as silent as a host
-// without power. No detector can be faster on the last without being wrong on the first two.
+// The classes. All of them end with a crash.
 const (
-	General     Class = "general"
+	// General has loss, latency, sites, slow nodes, paused processes and partitions.
+	General Class = "general"
+	// FrozenHost adds a host that freezes for 1 to 10 s, and ShortOutage a host or rack that is cut off for 1 to 5 s.
+	// Both are as silent as a power loss, so no detector can be faster on that without being wrong on these.
 	FrozenHost  Class = "frozen-host"
 	ShortOutage Class = "short-outage"
+	// Long is General for two minutes, in which slow nodes and loss have time to build up traffic.
+	Long Class = "long"
+	// All takes the others in turn.
+	All Class = "all"
 )
 
 // Situation is a scenario drawn at random.
@@ -27,7 +33,13 @@ type Situation struct {
 
 // Draw returns the situation of that class and number. The same arguments always give the same situation.
 func Draw(class Class, number uint64) Situation {
-	d := &drawing{Rand: rand.New(rand.NewPCG(number, 0))}
+	if class == All {
+		class = []Class{General, ShortOutage, Long, FrozenHost}[number%4]
+	}
+	d := &drawing{Rand: rand.New(rand.NewPCG(number, 0)), seconds: 55}
+	if class == Long {
+		d.seconds = 120
+	}
 	d.nodes = d.scale(2, 64)
 	s := Situation{Name: fmt.Sprintf("%s-%d", class, number), Class: class}
 	latency, loss := d.scale(1, 5), 0
@@ -37,14 +49,14 @@ func Draw(class Class, number uint64) Situation {
 	if d.oneIn(2) {
 		loss = d.scale(1, 30)
 	}
-	d.step("at: 0s, for: 55s, link: {from: all, to: all, delay: %dms, jitter: %dus, loss: %d%%}", latency, latency*200, loss)
+	d.step("at: 0s, for: %ds, link: {from: all, to: all, delay: %dms, jitter: %dus, loss: %d%%}", d.seconds, latency, latency*200, loss)
 	d.sites(600 - latency)
 	d.disturbances()
 	switch class {
 	case FrozenHost:
 		d.step("at: 5s, for: %dms, pause: {nodes: n1, machine: true}", d.scale(1000, 10000))
 	case ShortOutage:
-		d.step("at: 5s, for: %dms, partition: {groups: [[n1]]}", d.scale(1000, 5000))
+		d.step("at: 5s, for: %dms, partition: {groups: [n1..n%d]}", d.scale(1000, 5000), d.scale(1, d.nodes/2))
 	default:
 		d.partition()
 	}
@@ -54,15 +66,16 @@ func Draw(class Class, number uint64) Situation {
 name: %s
 cluster: {nodes: %d, warmup: 34s, join: {converged: true}}
 network: {latency: 1ms}
-duration: 55s
+duration: %ds
 timeline:
-%s`, s.Name, d.nodes, d.timeline.String())
+%s`, s.Name, d.nodes, d.seconds, d.timeline.String())
 	return s
 }
 
 type drawing struct {
 	*rand.Rand
 	nodes    int
+	seconds  int
 	timeline strings.Builder
 }
 
@@ -93,15 +106,15 @@ func (d *drawing) sites(maxDelay int) {
 	sites := min(d.nodes, 2+d.IntN(3))
 	for site := range sites - 1 {
 		first, last := site*d.nodes/sites+1, (site+1)*d.nodes/sites
-		d.step("at: 0s, for: 55s, link: {from: n%d..n%d, to: n%d..n%d, both: true, delay: %dms}",
-			first, last, last+1, d.nodes, d.scale(10, maxDelay))
+		d.step("at: 0s, for: %ds, link: {from: n%d..n%d, to: n%d..n%d, both: true, delay: %dms}",
+			d.seconds, first, last, last+1, d.nodes, d.scale(10, maxDelay))
 	}
 }
 
 func (d *drawing) disturbances() {
 	if d.oneIn(3) {
 		late := d.scale(300, 2500)
-		d.step("at: 5s, for: 50s, stall: {nodes: %s, late: %dms..%dms}", d.some(1+d.IntN(d.nodes/2)), late/3, late)
+		d.step("at: 5s, for: %ds, stall: {nodes: %s, late: %dms..%dms}", d.seconds-5, d.some(1+d.IntN(d.nodes/2)), late/3, late)
 	}
 	if d.oneIn(3) {
 		d.step("at: %ds, for: %dms, pause: {nodes: %s}", 1+d.IntN(12), d.scale(1000, 12000), d.some(d.scale(1, d.nodes/2)))
@@ -122,5 +135,5 @@ func (d *drawing) crashes() {
 	if d.oneIn(2) {
 		stagger = d.scale(2000, 15000) / count
 	}
-	d.step("at: 20s, kill: {nodes: %s, stagger: %dms, machine: %t}", d.some(count), stagger, !d.oneIn(4))
+	d.step("at: %ds, kill: {nodes: %s, stagger: %dms, machine: %t}", d.seconds-35, d.some(count), stagger, !d.oneIn(4))
 }

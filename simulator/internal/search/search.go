@@ -28,7 +28,7 @@ const (
 // Score is how one detector did, with one value for each seed.
 type Score struct {
 	Detection      []float64 // median seconds to a verdict; a missed crash counts until the end of the run
-	FalsePositives []float64
+	FalsePositives []float64 // including verdicts about brief outages
 }
 
 // Median is the median detection time of the median run.
@@ -133,11 +133,7 @@ func score(ctx context.Context, s Situation, preset, seeds string, opts simulato
 		if run.BrokenOff != "" {
 			return score, fmt.Errorf("%s with %s, seed %d: %s", s.Name, preset, run.Seed, run.BrokenOff)
 		}
-		wrong := run.Verdicts.False()
-		if s.Class == ShortOutage { // the oracle excuses verdicts across a partition, however short
-			wrong += run.Verdicts.Justified.Sum()
-		}
-		score.FalsePositives = append(score.FalsePositives, float64(wrong))
+		score.FalsePositives = append(score.FalsePositives, float64(run.Verdicts.False()+run.Verdicts.Brief))
 		score.Detection = append(score.Detection, detection(run.Crashes))
 	}
 	return score, ctx.Err()

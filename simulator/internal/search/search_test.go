@@ -9,7 +9,7 @@ import (
 
 func TestDrawsAreValidScenarios(t *testing.T) {
 	for number := range uint64(300) {
-		s := Draw([]Class{General, FrozenHost, ShortOutage}[number%3], number)
+		s := Draw([]Class{General, FrozenHost, ShortOutage, Long, All}[number%5], number)
 		if _, err := simulator.Parse(s.Name, []byte(s.YAML)); err != nil {
 			t.Fatalf("%v\n%s", err, s.YAML)
 		}

@@ -12,13 +12,13 @@
       <error message="1 run aborted" type="broken-off">seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</error>
     </testcase>
     <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
-      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 2, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</failure>
+      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 2, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;Repeat seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}} --seeds 1</failure>
     </testcase>
     <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
       <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</failure>
     </testcase>
     <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
-      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</failure>
+      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;Repeat seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}} --seeds 1</failure>
     </testcase>
     <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000"></testcase>
     <system-out>&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</system-out>

@@ -12,13 +12,13 @@
       <error message="interrupted: 3 runs of seeds 1-4 finished" type="partial">seed 2: the nodes did not converge within 10m0s</error>
     </testcase>
     <testcase name="no false alarm" classname="mass-crash" time="0.000">
-      <failure message="12 false alarms in the run with seed 1; 4 of 4 runs are out of bounds." type="expectation">12 false alarms in the run with seed 1; 4 of 4 runs are out of bounds.&#xA;seeds 1, 2, 3, 4&#xA;heartbeat simulate run sample.yaml</failure>
+      <failure message="12 false alarms in the run with seed 1; 4 of 4 runs are out of bounds." type="expectation">12 false alarms in the run with seed 1; 4 of 4 runs are out of bounds.&#xA;seeds 1, 2, 3, 4&#xA;heartbeat simulate run sample.yaml&#xA;Repeat seed 1: heartbeat simulate run sample.yaml --seeds 1</failure>
     </testcase>
     <testcase name="n3, n8 is declared failed by every live node; time from the kill: median at most 8s, 99th percentile at most 9s" classname="mass-crash" time="0.000">
       <failure message="The median is 6.565 s; the 99th percentile is 10.18 s (allowed: 9 s); of 72 times in 8 crashes." type="expectation">The median is 6.565 s; the 99th percentile is 10.18 s (allowed: 9 s); of 72 times in 8 crashes.&#xA;heartbeat simulate run sample.yaml</failure>
     </testcase>
     <testcase name="every running node&#39;s view is right within 20s after the last step is over" classname="mass-crash" time="0.000">
-      <failure message="There was no convergence before the end of the run (allowed: 20 s); 3 of 4 runs are out of bounds." type="expectation">There was no convergence before the end of the run (allowed: 20 s); 3 of 4 runs are out of bounds.&#xA;seeds 1, 3, 4&#xA;heartbeat simulate run sample.yaml</failure>
+      <failure message="There was no convergence before the end of the run (allowed: 20 s); 3 of 4 runs are out of bounds." type="expectation">There was no convergence before the end of the run (allowed: 20 s); 3 of 4 runs are out of bounds.&#xA;seeds 1, 3, 4&#xA;heartbeat simulate run sample.yaml&#xA;Repeat seed 1: heartbeat simulate run sample.yaml --seeds 1</failure>
     </testcase>
     <testcase name="at the end every running node sees n3 as failed" classname="mass-crash" time="0.000">
       <skipped message="holds in the 3 runs that finished"></skipped>

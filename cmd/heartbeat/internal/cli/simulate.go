@@ -146,11 +146,11 @@ func (p *progress) Started(seed uint64, end time.Duration) {
 // newSimulation prepares runs of a scenario, which last until end in virtual
 // time, with the seeds given.
 func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end time.Duration) (*simulation, error) {
-	self, err := os.Executable()
+	opts, err := a.runners(c.Context)
 	if err != nil {
-		return nil, usagef("cannot find the heartbeat executable to start the runs: %w", err)
+		return nil, err
 	}
-	s := &simulation{app: a, out: c.String("out"), html: !c.Bool("no-html")}
+	s := &simulation{app: a, opts: opts, out: c.String("out"), html: !c.Bool("no-html")}
 	if s.out != "" {
 		if err := os.MkdirAll(s.out, 0o777); err != nil {
 			return nil, usagef("cannot create the report directory: %w", err)
@@ -167,11 +167,22 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 			_ = a.print(fmt.Sprintf("seeds %s: %s\n%s\n", seeds, command, a.stdout.wrap(s.notes))) // the report will fail as well
 		}),
 	}
-	s.opts = simulator.Options{
-		Child: []string{self, simulateName, childName}, Jobs: c.Int("jobs"), Progress: s.show,
-		Version: currentBuild().Version, Command: command,
-	}
+	s.opts.Jobs, s.opts.Progress, s.opts.Command = c.Int("jobs"), s.show, command
 	return s, nil
+}
+
+// runners returns the options that say which executables run the seeds.
+func (a *app) runners(ctx context.Context) (simulator.Options, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return simulator.Options{}, usagef("cannot find the heartbeat executable to start the runs: %w", err)
+	}
+	opts := simulator.Options{Child: []string{self, simulateName, childName}, Version: currentBuild().Version}
+	if opts.Replayer, err = simulator.FindReplayer(ctx, self, opts.Version); err != nil {
+		log := a.notices()
+		log.Warn().Msgf("runs will be statistical, because %v: build and install both with make", err)
+	}
+	return opts, nil
 }
 
 // note has a line, unless it is empty, said before the runs begin.

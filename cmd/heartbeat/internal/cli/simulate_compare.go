@@ -15,9 +15,10 @@ func (a *app) simulateCompareCmd() *cli.Command {
 	return &cli.Command{
 		Name: "compare", Usage: "compare settings, scenarios or engines using the same seeds", ArgsUsage: scenarioArg,
 		Description: "Each configuration is an arm, and the first --arm is the baseline. A single arm is\n" +
-			"compared with the unmodified scenario. The presets are memberlist (memberlist alone,\n" +
-			"without partition healing or digests), swim (memberlist without Lifeguard), verdicts (memberlist\n" +
-			"with only heartbeat's failure detector added) and heartbeat (all defaults). An arm\n" +
+			"compared with the unmodified scenario. The presets are memberlist (upstream memberlist\n" +
+			"alone, with its defaults), memberlist-fast (the same with a probe interval of 380ms),\n" +
+			"swim (memberlist without Lifeguard), verdicts (heartbeat without partition healing\n" +
+			"or digests) and heartbeat (all defaults). An arm\n" +
 			"can also be another scenario; if it has the same steps, each seed produces the same\n" +
 			"crashes. Use at least 20 seeds, because with few seeds only very large differences\n" +
 			"are statistically significant. The exit code is 0 if all runs finished.",

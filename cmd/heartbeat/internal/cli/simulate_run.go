@@ -25,9 +25,10 @@ const fewRuns = 5
 func (a *app) simulateRunCmd() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
-		Description: "Runs are not deterministic: a seed fixes the faults, the network and the affected\n" +
-			"nodes, but not goroutine scheduling. After Ctrl-C, the report covers the finished\n" +
-			"runs. The netns and compose engines run in real time, one seed at a time, so five\n" +
+		Description: "With heartbeat-simulator installed next to heartbeat, a seed replays exactly in\n" +
+			"virtual time. Otherwise it fixes the faults and the network, but not goroutine\n" +
+			"scheduling. After Ctrl-C, the report covers the finished runs.\n" +
+			"The netns and compose engines run in real time, one seed at a time, so five\n" +
 			"seeds of three minutes take 15 minutes. Without --out, the compose engine writes to\n" +
 			"reports/NAME, where NAME is the scenario's name.",
 		Flags: append([]cli.Flag{
@@ -79,6 +80,8 @@ func (a *app) simulateRun(c *cli.Context) error {
 	s.note(realTime(seeds.Len(), e.Scenario.End(), on))
 	if s.out != "" && (c.Bool("trace") || seeds.Len() <= fewRuns) {
 		s.opts.TraceDir = s.out
+	}
+	if s.opts.TraceDir != "" || s.out != "" && s.opts.Replayer != "" && !on.RealTime() {
 		s.report.Explain = func(seed uint64, node string) string {
 			return fmt.Sprintf("heartbeat simulate explain %s --seed %d --node %s", quoted(s.out), seed, node)
 		}

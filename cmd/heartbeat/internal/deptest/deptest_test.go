@@ -96,7 +96,8 @@ type rule struct {
 
 // engines are the packages that play scenarios, and what they are made of.
 var engines = []string{
-	module + "/simulator/virtual", module + "/simulator/fabric",
+	module + "/simulator/virtual", module + "/simulator/fabric", module + "/simulator/internal/upstream",
+	module + "/simulator/internal/upstream",
 	module + "/simulator/live", module + "/simulator/netns", module + "/simulator/compose",
 	module + "/simulator/kernelfault", module + "/simulator/sidecar",
 }
@@ -228,7 +229,7 @@ func TestImports(t *testing.T) {
 var enginesOwners = []string{
 	module + "/gossip", module + "/gossip/transport", module + "/gossip/transport/transporttest",
 	module + "/gossip/internal/swim", module + "/gossip/internal/swim/peers", module + "/gossip/internal/swim/tap",
-	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric",
+	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric", module + "/simulator/internal/upstream",
 	module + "/gossip/memberlist",
 }
 

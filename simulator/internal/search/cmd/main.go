@@ -17,7 +17,8 @@ import (
 )
 
 func main() {
-	class := flag.String("class", string(search.General), "general, frozen-host or short-outage")
+	class := flag.String("class", string(search.All), "general, frozen-host, short-outage, long, or all of them in turn")
+	replayer := flag.String("simulator", "bin/"+simulator.ReplayerName, "executable for exact replay; without it, runs are statistical")
 	first := flag.Uint64("first", 1, "number of the first situation")
 	count := flag.Uint64("count", 300, "how many situations to draw")
 	out := flag.String("out", "reports/search", "directory for the scenario files of confirmed losses")
@@ -30,7 +31,13 @@ func main() {
 		}
 		return
 	}
-	losses, err := run(search.Class(*class), *first, *count, max(*jobs, 1), *out)
+	opts := simulator.Options{Child: []string{os.Args[0], "-child"}, Jobs: 1}
+	if _, err := os.Stat(*replayer); err == nil {
+		opts.Replayer = *replayer
+	} else {
+		fmt.Fprintf(os.Stderr, "search: saved seeds will not replay exactly: %v\n", err)
+	}
+	losses, err := run(opts, search.Class(*class), *first, *count, max(*jobs, 1), *out)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "search:", err)
 		os.Exit(2)
@@ -44,8 +51,7 @@ type trial struct {
 }
 
 // tryAll delivers count trials in the order in which they end.
-func tryAll(class search.Class, first, count uint64, jobs int) <-chan trial {
-	opts := simulator.Options{Child: []string{os.Args[0], "-child"}, Jobs: 1}
+func tryAll(opts simulator.Options, class search.Class, first, count uint64, jobs int) <-chan trial {
 	trials := make(chan trial)
 	var begun atomic.Uint64
 	for range jobs {
@@ -59,13 +65,13 @@ func tryAll(class search.Class, first, count uint64, jobs int) <-chan trial {
 	return trials
 }
 
-func run(class search.Class, first, count uint64, jobs int, out string) (losses int, err error) {
-	if !slices.Contains([]search.Class{search.General, search.FrozenHost, search.ShortOutage}, class) {
-		return 0, fmt.Errorf("unknown class %q: use general, frozen-host or short-outage", class)
+func run(opts simulator.Options, class search.Class, first, count uint64, jobs int, out string) (losses int, err error) {
+	if !slices.Contains([]search.Class{search.General, search.FrozenHost, search.ShortOutage, search.Long, search.All}, class) {
+		return 0, fmt.Errorf("unknown class %q: use general, frozen-host, short-outage, long or all", class)
 	}
 	var ratios []float64
 	var ours, theirs float64
-	trials := tryAll(class, first, count, jobs)
+	trials := tryAll(opts, class, first, count, jobs)
 	for range count {
 		trial := <-trials
 		if trial.err != nil {

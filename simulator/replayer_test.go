@@ -1,0 +1,113 @@
+package simulator_test
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"heartbeat/simulator"
+	"heartbeat/simulator/internal/replay"
+	"heartbeat/simulator/internal/search"
+	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
+)
+
+var replayRandom = flag.Uint64("replay-random", 0, "TestExactReplay runs all built-in scenarios and this many random ones")
+
+// built returns the heartbeat of `make build`, which the Makefile passes to system tests.
+func built(t *testing.T) string {
+	t.Helper()
+	bin := os.Getenv("HEARTBEAT_BIN")
+	testtier.Need(t, bin != "", "HEARTBEAT_BIN, the path of bin/heartbeat after make build")
+	return bin
+}
+
+func TestExactReplay(t *testing.T) {
+	testtier.System(t)
+	replayer := filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)
+	sources := map[string]string{}
+	for _, b := range scenario.Builtins() {
+		if *replayRandom > 0 || strings.Contains(" halves takeover-cut-off lost-sessions unwell ", " "+b.Name+" ") {
+			sources[b.Name] = string(b.Data)
+		}
+	}
+	for number := range *replayRandom {
+		s := search.Draw(search.All, number)
+		sources[s.Name] = s.YAML
+	}
+	check := func(name, source string, set ...string) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			hashes := func(seeds string, opts simulator.Options) (hashes []string) {
+				e, err := simulator.Parse(name, []byte(source), append(set, "seeds="+seeds)...)
+				if err != nil {
+					t.Fatal(err)
+				}
+				opts.Replayer = replayer
+				res, err := simulator.Run(t.Context(), e, opts)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, run := range res.Runs {
+					if !run.Exact {
+						t.Fatalf("seed %d is not exact", run.Seed)
+					}
+					hashes = append(hashes, run.TraceHash)
+				}
+				return hashes
+			}
+			first := hashes("1-2", simulator.Options{Jobs: 2})
+			again, traced := hashes("1", simulator.Options{Jobs: 1}), hashes("1", simulator.Options{TraceDir: t.TempDir()})
+			if first[0] == first[1] || again[0] != first[0] || traced[0] != first[0] {
+				t.Errorf("seeds 1 and 2 gave %v; seed 1 again %v, and with a trace %v", first, again, traced)
+			}
+		})
+	}
+	for name, source := range sources {
+		check(name, source)
+	}
+	check("upstream", sources["halves"], "detector=upstream", "encryption=true")
+}
+
+func TestTheAgentHasTheStockRuntime(t *testing.T) {
+	testtier.System(t)
+	out, err := exec.Command(built(t), "version").Output()
+	if err != nil || !strings.Contains(string(out), "go1.") || strings.Contains(string(out), replay.VersionSuffix) {
+		t.Errorf("heartbeat version: %v\n%s", err, out)
+	}
+	out, err = exec.Command(testtier.NeedProgram(t, "make"), "-C", "..", "-n", "build", "install", "package", "image").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	agents := 0
+	for _, command := range strings.Split(string(out), " build ")[1:] {
+		if flags, target, ok := strings.Cut(command, " ./"); ok && strings.Fields(target)[0] == "cmd/heartbeat" {
+			if agents++; strings.Contains(flags, "-overlay") {
+				t.Errorf("an agent is built with %s", flags)
+			}
+		}
+	}
+	if agents < 4 {
+		t.Errorf("found %d builds of the agent in:\n%s", agents, out)
+	}
+}
+
+func TestAStaleReplayerIsNotUsed(t *testing.T) {
+	dir := t.TempDir()
+	heartbeat, path := filepath.Join(dir, "heartbeat"), filepath.Join(dir, simulator.ReplayerName)
+	if found, err := simulator.FindReplayer(t.Context(), heartbeat, "v2"); found != "" || err != nil {
+		t.Errorf("without one: %q, %v", found, err)
+	}
+	if err := os.WriteFile(path, []byte("#!/bin/sh\necho v1\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := simulator.FindReplayer(t.Context(), heartbeat, "v1"); found != path || err != nil {
+		t.Errorf("the same version: %q, %v", found, err)
+	}
+	if found, err := simulator.FindReplayer(t.Context(), heartbeat, "v2"); found != "" || err == nil {
+		t.Errorf("another version: %q, %v", found, err)
+	}
+}

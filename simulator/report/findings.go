@@ -1,0 +1,245 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
+	"heartbeat/simulator/scenario"
+)
+
+// findings are the figures that a report leads with: how fast faults were detected, the unwanted verdicts, and the
+// time to heal.
+func findings(r *result.Result) (cards []card) {
+	s := &r.Summary
+	timed := func(label, metric string, note func(oracle.TimeSummary) string) {
+		t, _ := timeOf(s, metric)
+		if t.Values == 0 {
+			return
+		}
+		c := card{Label: label, Value: figure(t.P50.Value), Unit: "s", Note: note(t)}
+		if t.P50.Value.Never() {
+			c.Unit = ""
+		}
+		if t.Never > 0 && metric != "partition_detection" { // a partition may be too short to be worth a verdict
+			c.Note, c.Kind = fmt.Sprintf("never in %s of %s", count(t.Never), many(t.Values, "case")), "bad"
+		}
+		cards = append(cards, c)
+	}
+	slowest := func(t oracle.TimeSummary) string {
+		if t.Values == 1 {
+			return ""
+		}
+		return "median; slowest " + t.Max.String()
+	}
+	counted := func(label, metric string, always bool) {
+		if c, ok := countOf(s, metric); ok && (always || c.Total > 0) {
+			found := card{Label: label, Value: figure(c.PerRun.Value), Unit: "per run", Kind: "good"}
+			if c.Total > 0 {
+				found.Kind = "bad"
+			}
+			if len(r.Runs) > 1 {
+				found.Note = fmt.Sprintf("%s in %s", count(c.Total), many(s.Runs-s.BrokenOff, "run"))
+			}
+			cards = append(cards, found)
+		}
+	}
+	timed("Partition detected", "partition_detection", func(t oracle.TimeSummary) string {
+		switch full, _ := timeOf(s, "full_partition_detection"); {
+		case t.P50.Value.Never():
+			return "it ended before most verdicts"
+		case full.Max.Never():
+			return "median; it ended before some verdicts"
+		default:
+			return "median; last verdict " + full.Max.String()
+		}
+	})
+	timed("Crash: unreachable", "unreachable", slowest)
+	timed("Crash: failed", "detection", slowest)
+	counted("False positives", "false_alarms", true)
+	counted("Brief-outage verdicts", "brief_outage_verdicts", true)
+	timed("Time to heal", "settled", slowest)
+	counted("Needless withdrawals", "needless_withdrawals", false)
+	return cards
+}
+
+func (s *sheet) findings(r *result.Result) {
+	t := newTable("", "<", "<")
+	for _, c := range findings(r) {
+		t.add(c.Label, strings.TrimSpace(c.Value+" "+c.Unit), c.Note)
+		if t.last()[2].style = &styleDim; c.Kind == "bad" {
+			t.last()[1].style = &styleBad
+		}
+	}
+	s.line()
+	t.write(s)
+}
+
+var (
+	seedsFlag  = regexp.MustCompile(` --seeds ('[^']*'|\S+)`)
+	engineFlag = regexp.MustCompile(` --engine \S+`)
+)
+
+// failingSeed returns a seed that broke an expectation or was aborted.
+func failingSeed(r *result.Result) (uint64, bool) {
+	for _, c := range r.Checks {
+		if len(c.Seeds) > 0 {
+			return c.Seeds[0], true
+		}
+	}
+	if i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return run.BrokenOff != "" }); i >= 0 {
+		return r.Runs[i].Seed, true
+	}
+	return 0, false
+}
+
+// repeatCommand returns the command that runs only that seed, or "" if the result has no command.
+func repeatCommand(r *result.Result, seed uint64) string {
+	if r.Command == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s --seeds %d", seedsFlag.ReplaceAllString(r.Command, ""), seed)
+}
+
+// repeatFailing returns the command that repeats the first failing seed of any arm, or "".
+func repeatFailing(arms []result.Arm) string {
+	for _, arm := range arms {
+		if seed, ok := failingSeed(arm.Result); ok {
+			return repeatCommand(arm.Result, seed)
+		}
+	}
+	return ""
+}
+
+// advice returns the next steps after a failed expectation.
+func advice(r *result.Result, c oracle.Outcome) (steps []step) {
+	if len(c.Seeds) > 0 && r.Command != "" {
+		steps = append(steps, step{fmt.Sprintf("Repeat seed %d:", c.Seeds[0]), repeatCommand(r, c.Seeds[0])})
+	}
+	if key, _, ok := strings.Cut(c.Vary, "="); ok {
+		sweep := "heartbeat simulate sweep SCENARIO"
+		if rest, ok := strings.CutPrefix(r.Command, "heartbeat simulate run "); ok {
+			sweep = "heartbeat simulate sweep " + engineFlag.ReplaceAllString(rest, "")
+		}
+		steps = append(steps, step{"The setting " + key + " governs this. Try other values:", sweep + " --vary " + c.Vary})
+	}
+	return steps
+}
+
+// step is a command with its purpose.
+type step struct{ Text, Command string }
+
+// typeRows returns each message type's mean bytes per node and second and its share, the largest first.
+func typeRows(runs []oracle.RunResult) (rows [][]string) {
+	var rates []oracle.TypeRate
+	var total, n oracle.Number
+	for i := range runs {
+		if runs[i].BrokenOff != "" {
+			continue
+		}
+		n++
+		for _, rate := range runs[i].SentByType {
+			k := slices.IndexFunc(rates, func(r oracle.TypeRate) bool { return r.Type == rate.Type })
+			if k < 0 {
+				k, rates = len(rates), append(rates, oracle.TypeRate{Type: rate.Type})
+			}
+			rates[k].BytesOut += rate.BytesOut
+			total += rate.BytesOut
+		}
+	}
+	slices.SortStableFunc(rates, func(a, b oracle.TypeRate) int { return cmp.Compare(b.BytesOut, a.BytesOut) })
+	for _, rate := range rates {
+		rows = append(rows, []string{rate.Type, figure(rate.BytesOut / n), percent(rate.BytesOut / total)})
+	}
+	return rows
+}
+
+const typeTitle = "UDP bytes sent per node per second, by message type"
+
+// declaredRun returns the run whose verdicts are shown pair by pair: the one with the most unwanted ones.
+func declaredRun(r *result.Result) (shown *oracle.RunResult) {
+	unwanted := func(run *oracle.RunResult) int { return run.Verdicts.False() + run.Verdicts.Brief }
+	for i := range r.Runs {
+		if run := &r.Runs[i]; len(run.Declared) > 0 && (shown == nil || unwanted(run) > unwanted(shown)) {
+			shown = run
+		}
+	}
+	return shown
+}
+
+var verdictCells = map[byte]linkCell{
+	't': {"T", "true", "true"}, 'j': {"J", "true", "justified"}, 'b': {"B", "warn", "brief outage"}, 'f': {"F", "bad", "false positive"},
+}
+
+func nodeNames(n int) (names []string) {
+	for i := range n {
+		names = append(names, scenario.NodeName(i))
+	}
+	return names
+}
+
+func (p *page) declared(r *result.Result) {
+	if run := declaredRun(r); run != nil {
+		p.Sections = append(p.Sections, section{ID: "declared", Title: "Who declared whom failed", Parts: []part{
+			{Text: "Rows are observers and columns are the nodes that they declared failed. T is a true verdict, J is " +
+				"justified because there was no path, B concerns a brief outage, and F is a false positive."},
+			{Matrix: matrixOf(fmt.Sprintf("Seed %d", run.Seed), nodeNames(len(run.Declared)), run.Declared, verdictCells, "%s declared %s failed: %s")},
+		}})
+	}
+}
+
+// declared lists the same, with one line for all observers that agree.
+func (s *sheet) declared(r *result.Result) {
+	run := declaredRun(r)
+	if run == nil {
+		return
+	}
+	s.heading(fmt.Sprintf("Who declared whom failed, in seed %d", run.Seed))
+	lines := 0
+	for _, mark := range []byte("fbjt") {
+		var order []string
+		observers := map[string][]string{}
+		for observer, row := range run.Declared {
+			var subjects []string
+			for subject := range len(row) {
+				if row[subject] == mark {
+					subjects = append(subjects, scenario.NodeName(subject))
+				}
+			}
+			if key := strings.Join(subjects, ", "); key != "" {
+				if observers[key] == nil {
+					order = append(order, key)
+				}
+				observers[key] = append(observers[key], scenario.NodeName(observer))
+			}
+		}
+		for _, subjects := range order {
+			if lines++; lines > maxDeclaredLines {
+				s.words(2, &styleDim, "and more: see report.html")
+				return
+			}
+			s.words(2, nil, fmt.Sprintf("%s declared %s failed: %s", strings.Join(observers[subjects], ", "), subjects, verdictCells[mark].Title))
+		}
+	}
+}
+
+const maxDeclaredLines = 6
+
+// withoutIntervals removes the columns of confidence intervals, which say nothing about a single run.
+func (p *page) withoutIntervals() {
+	for _, s := range p.Sections {
+		for _, part := range s.Parts {
+			for t := part.Table; t != nil && slices.Contains(t.Head, intervals); {
+				i := slices.Index(t.Head, intervals)
+				t.Head = slices.Delete(t.Head, i, i+1)
+				for k := range t.Rows {
+					t.Rows[k].Cells = slices.Delete(t.Rows[k].Cells, i, i+1)
+				}
+			}
+		}
+	}
+}

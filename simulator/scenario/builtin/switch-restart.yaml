@@ -1,0 +1,16 @@
+# A rack has no path to the others for a moment. A verdict would be justified and so no false positive, but nobody
+# wants a failover for it. The simulator counts such verdicts as brief outages.
+version: 1
+name: switch-restart
+description: A rack of four hosts among twelve loses its uplink for 3 s.
+cluster: {nodes: 12, warmup: 35s}
+zones:
+  rack: {nodes: n1..n4}
+network: {latency: 1ms, jitter: 500us}
+seeds: 1-10
+duration: 25s
+timeline:
+  - {at: 5s, for: 3s, partition: {groups: [rack]}}
+expect:
+  - {false_positives: {max: 0}}
+  - {brief_outages: {max: 0}}

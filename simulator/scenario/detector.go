@@ -1,0 +1,26 @@
+package scenario
+
+import "maps"
+
+// Upstream is the value of cluster.detector that replaces heartbeat by hashicorp/memberlist alone. Only virtual time
+// can run that. Such a cluster has no services, leads or sessions.
+const Upstream = "upstream"
+
+// AgentSettings returns the settings of real agents, including the detector. For Upstream, they come as close to
+// memberlist alone as an agent can.
+func (c *Cluster) AgentSettings() map[string]string {
+	settings := map[string]string{"detector": c.Detector}
+	if c.Detector == Upstream {
+		settings = map[string]string{
+			"detector": "memberlist", "heal.interval": "0", "sync.digest": "false", "gossip.compression": "true",
+			"sync.interval": map[Profile]string{LAN: "30s", WAN: "60s", Local: "15s"}[c.Profile],
+		}
+	}
+	maps.Copy(settings, c.Settings)
+	return settings
+}
+
+// NeedsHeartbeat reports whether the expectation is about services, leads or sessions.
+func (e *Expectation) NeedsHeartbeat() bool {
+	return e.Misrouted != nil || e.Missing != nil || e.Holders != nil || e.Unheld != nil || e.Released != nil
+}

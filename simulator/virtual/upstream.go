@@ -1,0 +1,55 @@
+package virtual
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/membership"
+	"heartbeat/simulator/engine"
+	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/internal/upstream"
+)
+
+// startUpstream is start for a scenario whose nodes are memberlist alone.
+func (n *node) startUpstream(ctx context.Context, endpoint *fabric.Endpoint) error {
+	p, killed := n.play, new(atomic.Bool)
+	record := func(f func(engine.Recorder, time.Duration)) {
+		if !killed.Load() {
+			p.record(f)
+		}
+	}
+	list, err := upstream.Start(*p.upstream, n.name(), endpoint, upstream.Hooks{
+		Changed: func(c membership.Change) {
+			record(func(rec engine.Recorder, at time.Duration) { rec.Observed(at, n.index, c) })
+		},
+		ProbeFailed: func(subject string, incarnation uint32) {
+			record(func(rec engine.Recorder, at time.Duration) { rec.Accused(at, n.index, subject, incarnation) })
+		},
+		Left: func(name string) bool {
+			p.truthMu.RLock()
+			defer p.truthMu.RUnlock()
+			return p.truth.Left(slices.Index(p.plan.Nodes, name))
+		},
+	})
+	if err != nil {
+		return err
+	}
+	joining, cancel := context.WithCancel(ctx)
+	n.mu.Lock()
+	n.begin(list, endpoint, killed, cancel)
+	n.mu.Unlock()
+	n.list.Store(list)
+	if seeds := n.seeds(); len(seeds) > 0 {
+		p.running.Go(func() { list.Join(joining, seeds, p.joinFailed) })
+	}
+	return nil
+}
+
+// showPacket is the fabric's tap in a run of upstream memberlist.
+func (p *play) showPacket(from, _ int, proto fabric.Proto, payload []byte) {
+	if list := p.nodes[from].list.Load(); list != nil && proto == fabric.UDP {
+		list.Sent(payload)
+	}
+}
