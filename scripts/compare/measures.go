@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
+)
+
+// measure is one row of a situation.
+type measure struct {
+	title string
+	text  func(*result.Result) string
+}
+
+var (
+	runsWithVerdict = measure{"runs with a verdict", func(r *result.Result) string {
+		return fmt.Sprintf("%.0f of %d", sum(r, hasVerdict), len(r.Runs))
+	}}
+	falsePositives      = perRun("false positives per run", func(r *oracle.RunResult) int { return r.Verdicts.False() })
+	needlessWithdrawals = perRun("needless withdrawals per run", func(r *oracle.RunResult) int { return r.Withdrawals.Needless })
+	bytesSent           = measure{"bytes per node and second", func(r *result.Result) string {
+		return fmt.Sprintf("%.0f", byteRate(r))
+	}}
+	healing = measure{"seconds to heal, median", func(r *result.Result) string { return seconds(times(r, "settled").P50.Value) }}
+)
+
+func perRun(title string, count func(*oracle.RunResult) int) measure {
+	return measure{title, func(r *result.Result) string {
+		return fmt.Sprintf("%.1f", mean(r, func(run *oracle.RunResult) float64 { return float64(count(run)) }))
+	}}
+}
+
+// timeTo is the time to a signal at every observer. memberlist has only one signal, which counts as both.
+func timeTo(signal string) measure {
+	metric := map[string]string{"unreachable": "unreachable", "failed": "detection"}[signal]
+	return measure{"seconds to " + signal + ", median / p99", func(r *result.Result) string {
+		t := times(r, metric)
+		if t.Values == 0 {
+			return "no observer"
+		}
+		return seconds(t.P50.Value) + " / " + seconds(t.P99.Value)
+	}}
+}
+
+func times(r *result.Result, name string) oracle.TimeSummary {
+	return r.Summary.Times[slices.IndexFunc(r.Summary.Times, func(t oracle.TimeSummary) bool { return t.Name == name })]
+}
+
+func seconds(n oracle.Number) string {
+	if n.Never() {
+		return "not in the run"
+	}
+	return fmt.Sprintf("%.2f", float64(n))
+}
+
+func hasVerdict(r *oracle.RunResult) float64 { return float64(min(r.Verdicts.Sum(), 1)) }
+
+func sum(r *result.Result, value func(*oracle.RunResult) float64) (total float64) {
+	for i := range r.Runs {
+		total += value(&r.Runs[i])
+	}
+	return total
+}
+
+func mean(r *result.Result, value func(*oracle.RunResult) float64) float64 {
+	return sum(r, value) / float64(len(r.Runs))
+}
+
+// byteRate is the UDP and TCP payload sent per node and second.
+func byteRate(r *result.Result) float64 {
+	return mean(r, func(run *oracle.RunResult) float64 { return float64(run.Load.UDP.BytesOut + run.Load.TCP.BytesOut) })
+}
+
+// byteRateAfter is the byteRate of the part of whole that follows start, a shorter run of the same scenario.
+func byteRateAfter(start, whole *result.Result) float64 {
+	from, to := float64(start.Scenario.End), float64(whole.Scenario.End)
+	return (byteRate(whole)*to - byteRate(start)*from) / (to - from)
+}
