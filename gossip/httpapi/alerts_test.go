@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"heartbeat/gossip/internal/status"
+	"heartbeat/gossip/internal/component"
 	"heartbeat/simulator/testtier"
 )
 
@@ -61,7 +61,7 @@ func TestAlertsSpeakOfRealSeries(t *testing.T) {
 			if strings.HasPrefix(s[1], "heartbeat_problem") { // only a real node has these; see TestAlertsOnRealFaults
 				for _, codes := range regexp.MustCompile(`code[=!]~?"([^"]*)"`).FindAllStringSubmatch(s[2], -1) {
 					for code := range strings.SplitSeq(codes[1], "|") {
-						if !slices.Contains(status.Codes(), code) {
+						if _, declared := component.ProblemTypes[code]; !declared {
 							t.Errorf("%s: there is no problem %s", path, code)
 						}
 					}
@@ -99,6 +99,15 @@ func TestEveryAlertIsTried(t *testing.T) {
 	for _, alert := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(readText(t, alertRules), -1) {
 		if !strings.Contains(played, `alertname="`+alert[1]+`"`) {
 			t.Errorf("%s says nowhere when %s fires", alertTests, alert[1])
+		}
+	}
+}
+
+func TestDocsListEveryCode(t *testing.T) {
+	doc := readText(t, "../../docs/monitoring.md")
+	for code, p := range component.ProblemTypes {
+		if !regexp.MustCompile("(?m)^\\|[^|]*`" + code + "`[^|]*\\| " + string(p.Severity) + " ").MatchString(doc) {
+			t.Errorf("docs/monitoring.md has no row for %s with severity %s", code, p.Severity)
 		}
 	}
 }

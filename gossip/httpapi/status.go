@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/status"
 )
 
@@ -160,13 +161,13 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 func summarize(findings []status.Finding) (ok bool, summary string) {
 	counts := countBySeverity(findings)
 	var parts []string
-	switch broken := counts[status.Critical] + counts[status.Warning]; {
+	switch broken := counts[component.Critical] + counts[component.Warning]; {
 	case broken == 1:
 		parts = append(parts, "1 problem")
 	case broken > 1:
 		parts = append(parts, fmt.Sprintf("%d problems", broken))
 	}
-	if counts[status.Unknown] > 0 {
+	if counts[component.Unknown] > 0 {
 		parts = append(parts, "status incomplete")
 	}
 	if len(parts) == 0 {
@@ -175,8 +176,8 @@ func summarize(findings []status.Finding) (ok bool, summary string) {
 	return false, strings.Join(parts, ", ")
 }
 
-func countBySeverity(findings []status.Finding) map[status.Severity]int {
-	counts := make(map[status.Severity]int)
+func countBySeverity(findings []status.Finding) map[component.Severity]int {
+	counts := make(map[component.Severity]int)
 	for _, f := range findings {
 		counts[f.Severity]++
 	}
@@ -217,7 +218,7 @@ func (s *Server) collectProblems(m *scrape) {
 	}
 	findings := reporter.Local()
 	counts := countBySeverity(findings)
-	for _, severity := range status.Severities {
+	for _, severity := range component.Severities {
 		m.gauge(descProblems, float64(counts[severity]), string(severity))
 	}
 	perCode, exported := make(map[string]int), make(map[[2]string]bool)

@@ -72,7 +72,7 @@ type Component struct {
 	Name string // also the feature name in the HTTP API
 	API  any    // what the capability's routes call
 
-	Topic     uint8 // selects the messages for OnMessage; part of the wire protocol
+	Topic     uint8 // selects the messages for OnMessage; unique, and part of the wire protocol
 	OnMessage func(from string, body []byte)
 	OnView    func() // membership changed
 	OnState   func() // a member's gossiped state changed
@@ -83,7 +83,7 @@ type Component struct {
 	Run func(context.Context) // runs from the start of the network until Close
 
 	Store    *Store
-	Problems func() []Problem
+	Problems func() []Problem // with codes from DeclareProblems
 }
 
 // Store is state that should survive a restart.

@@ -11,6 +11,32 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
+var _ = component.DeclareProblems(map[string]component.ProblemType{
+	"no_voters": {Severity: component.Critical, PerNode: true,
+		Message: "candidates on $nodes cannot become leader: no voters are configured", Command: "heartbeat leads"},
+	"voter_no_quorum": {Severity: component.Critical, PerNode: true,
+		Message: "no majority of the voters is reachable from $nodes", Command: "heartbeat leads"},
+	"leads_unknown": {Severity: component.Unknown, PerNode: true,
+		Message: "leads and jobs are not checked, because $nodes reaches no Raft leader", Command: "heartbeat leads"},
+	"voter_failed": {Severity: component.Warning, Subject: "voter", PerNode: true,
+		Message: "voting has stopped on $nodes: $error", Command: component.ReadLog, RunOn: "$node"},
+	"voter_unreachable": {Severity: component.Warning, Subject: "voter",
+		Message: "voter $voter does not respond, so leader election tolerates one fewer failure",
+		Command: "heartbeat leads", Causes: []string{"voter_failed", "voter_state_lost"}},
+	"voter_state_lost": {Severity: component.Warning, Subject: "voter",
+		Message: "voter $voter lost its Raft state and cannot vote until it is added again", Command: "heartbeat leads"},
+	"lead_no_leader": {Severity: component.Critical, Subject: "lead",
+		Message: "lead $lead has no leader: $reason", Command: "heartbeat leads"},
+	"lead_no_eligible_host": {Severity: component.Critical, Subject: "lead",
+		Message: "lead $lead has no leader: no eligible host is a candidate: $eligible", Command: "heartbeat leads"},
+	"job_failed": {Severity: component.Warning, Subject: "lead",
+		Message: "job $lead failed on $host with exit code $exit_code", Command: "heartbeat leads"},
+	"job_interrupted": {Severity: component.Warning, Subject: "lead",
+		Message: "job $lead was interrupted on $host", Command: "heartbeat leads"},
+	"job_overdue": {Severity: component.Warning, Subject: "lead",
+		Message: "job $lead is overdue; it last started at $last_start", Command: "heartbeat leads"},
+})
+
 const (
 	stalledDisk  = 5 * time.Second
 	stalledFence = 30 * time.Second

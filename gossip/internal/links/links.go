@@ -77,6 +77,13 @@ type Totals struct {
 	Probes, Lost, Tests uint64
 }
 
+var _ = component.DeclareProblems(map[string]component.ProblemType{
+	"link_broken": {Severity: component.Warning, Subject: "member", Mutual: true,
+		Message: "the link to $member is broken ($state), as measured by $nodes", Command: "heartbeat links"},
+	"link_degraded": {Severity: component.Warning, Subject: "member", Mutual: true,
+		Message: "the link to $member is $state, as measured by $nodes", Command: "heartbeat links"},
+})
+
 // Component adds link and pause measurement to a node.
 func Component(h component.Host, cfg Config) component.Component {
 	m := &Monitor{

@@ -8,6 +8,21 @@ import (
 	"heartbeat/gossip/usertext/words"
 )
 
+var _ = component.DeclareProblems(map[string]component.ProblemType{
+	"service_down": {Severity: component.Critical, Subject: "service", Derived: true,
+		Message: "service $service has no healthy instance", Command: "heartbeat services $service"},
+	"service_fail_open": {Severity: component.Critical, Subject: "service", Derived: true,
+		Message: "service $service has no healthy instance and fails open: unhealthy instances get traffic",
+		Command: "heartbeat services $service"},
+	"service_drained": {Severity: component.Advice, Subject: "service", Derived: true,
+		Message: "the only instance of service $service is drained",
+		Command: "heartbeat undrain $service", RunOn: "$member"},
+	"check_failing": {Severity: component.Warning, Subject: "service", Derived: true,
+		Message: "check $service is failing on $members: $reason", Command: "heartbeat services $service"},
+	"task_failed": {Severity: component.Warning, Subject: "member", Derived: true,
+		Message: "a task is failing on $member: $reason", Command: "heartbeat tasks", RunOn: "$member"},
+})
+
 // taskService is the TTL check through which each host's task runner reports.
 const taskService = "heartbeat-tasks"
 

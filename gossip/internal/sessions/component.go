@@ -16,6 +16,23 @@ import (
 // Name is the component's feature name.
 const Name = "sessions"
 
+var _ = component.DeclareProblems(map[string]component.ProblemType{
+	"release_backlog": {Severity: component.Warning, PerNode: true,
+		Message: "session releases are stuck on $nodes ($pending pending, the oldest for $oldest): $error",
+		Command: "heartbeat sessions releases", RunOn: "$node"},
+	"releases_dropped": {Severity: component.Warning, PerNode: true,
+		Message: "session releases were dropped on $nodes ($count so far); reconcile the application's records",
+		Command: component.ReadLog, RunOn: "$node"},
+	"releases_waiting": {Severity: component.Warning, PerNode: true,
+		Message: "session releases for absent hosts wait on $nodes until $needed members are back",
+		Command: "heartbeat members"},
+	"session_store_failing": {Severity: component.Warning, PerNode: true,
+		Message: "cannot save sessions on $nodes: $error", Command: component.ReadLog, RunOn: "$node"},
+	"sessions_full": {Severity: component.Warning, PerNode: true,
+		Message: "new sessions are refused on $nodes: sessions.max ($limit) is reached",
+		Command: "heartbeat sessions", RunOn: "$node"},
+})
+
 // Component adds client sessions to a node.
 func Component(h component.Host, cfg Config) component.Component {
 	k := New(hostNode{h}, h.Name(), cfg, h.Started(), h.Logger())

@@ -33,14 +33,14 @@ type message struct {
 
 // reported has a severity for receivers that do not know the code.
 type reported struct {
-	Code     string            `codec:"c"`
-	Severity Severity          `codec:"s"`
-	Args     map[string]string `codec:"a,omitempty"`
+	Code     string             `codec:"c"`
+	Severity component.Severity `codec:"s"`
+	Args     map[string]string  `codec:"a,omitempty"`
 }
 
 func (r reported) finding(node string) Finding {
 	f := classify(component.Problem{Code: clip(r.Code), Args: clipArgs(r.Args)}, node)
-	if r.Severity.rank() >= 0 {
+	if r.Severity.Rank() >= 0 {
 		f.Severity = r.Severity
 	}
 	return f
@@ -48,7 +48,7 @@ func (r reported) finding(node string) Finding {
 
 func checksumDerived(findings []Finding) (sum uint64) {
 	for _, f := range findings {
-		if lookup(f.Code).derived {
+		if lookup(f.Code).Derived {
 			h := fnv.New64a()
 			h.Write([]byte(f.key()))
 			sum += h.Sum64()

@@ -117,7 +117,7 @@ func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool)
 		return 0, true
 	}
 	all, facts := r.local()
-	own := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return lookup(f.Code).derived })
+	own := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return lookup(f.Code).Derived })
 	report := message{
 		Report: true, Derived: checksumDerived(all), Digest: facts.Digest, Sessions: facts.Sessions, Pending: facts.Pending,
 	}

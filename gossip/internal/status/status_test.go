@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +14,9 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
+	_ "heartbeat/gossip/internal/election" // the tests use the problem codes of these three
+	_ "heartbeat/gossip/internal/links"
+	_ "heartbeat/gossip/internal/sessions"
 	"heartbeat/membership"
 )
 
@@ -155,7 +156,9 @@ func TestSurvey(t *testing.T) {
 }
 
 func TestALaterReleaseSetsTheSeverity(t *testing.T) {
-	for sent, want := range map[Severity]Severity{Advice: Advice, Critical: Critical, "fatal": Warning} {
+	for sent, want := range map[component.Severity]component.Severity{
+		"advice": component.Advice, "critical": component.Critical, "fatal": component.Warning,
+	} {
 		if got := (reported{Code: "new_code", Severity: sent}).finding("n2").Severity; got != want {
 			t.Errorf("severity %s is shown as %s, want %s", sent, got, want)
 		}
@@ -208,21 +211,9 @@ func TestLongListsAreCountedNotDropped(t *testing.T) {
 	})
 }
 
-func TestDocsListEveryCode(t *testing.T) {
-	doc, err := os.ReadFile("../../../docs/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for code, e := range catalog {
-		if !regexp.MustCompile("(?m)^\\|[^|]*`" + code + "`[^|]*\\| " + string(e.severity) + " ").Match(doc) {
-			t.Errorf("docs/monitoring.md has no row for %s with severity %s", code, e.severity)
-		}
-	}
-}
-
 func FuzzMessage(f *testing.F) {
 	f.Add(pack.Encode(message{ID: 1}))
-	f.Add(pack.Encode(message{Report: true, Problems: []reported{{"member_failed", "", nil}, {"x", Advice, nil}}}))
+	f.Add(pack.Encode(message{Report: true, Problems: []reported{{"member_failed", "", nil}, {"x", "advice", nil}}}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var m message
 		if pack.Decode(body, &m) != nil {
@@ -231,7 +222,7 @@ func FuzzMessage(f *testing.F) {
 		var s Survey
 		s.merge("n1", progress{reports: map[string]*message{"n2": &m}})
 		for _, f := range s.Findings {
-			if f.Message == "" || f.Command == "" || f.Severity.rank() < 0 {
+			if f.Message == "" || f.Command == "" || f.Severity.Rank() < 0 {
 				t.Errorf("incomplete finding: %+v", f)
 			}
 		}

@@ -141,7 +141,7 @@ func (s *Survey) merge(self string, p progress) {
 		present[[2]string{f.Code, f.Subject}] = true
 	}
 	for _, f := range byKey {
-		if slices.ContainsFunc(lookup(f.Code).causes, func(code string) bool { return present[[2]string{code, f.Subject}] }) {
+		if slices.ContainsFunc(lookup(f.Code).Causes, func(code string) bool { return present[[2]string{code, f.Subject}] }) {
 			continue
 		}
 		slices.Sort(f.Nodes)
@@ -163,7 +163,7 @@ func (s *Survey) merge(self string, p progress) {
 func withoutMirrored(findings []Finding) (kept []Finding) {
 	about := make(map[[2]string]Finding)
 	for _, f := range findings {
-		if lookup(f.Code).mutual {
+		if lookup(f.Code).Mutual {
 			about[[2]string{f.Code, f.Subject}] = f
 		}
 	}

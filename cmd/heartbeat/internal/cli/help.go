@@ -64,15 +64,24 @@ func (a *app) showHelp(path []*cli.Command) error {
 	return a.print(a.stdout.wrap(a.commandHelp(path)))
 }
 
-// helpGroups arranges the commands by task. A command that is not named here is listed under "Other".
-var helpGroups = []struct{ title, commands string }{
-	{"Set up and run", "init agent tasks config reload keygen keys"},
-	{"Monitor and troubleshoot", "status health ui events monitor why observers journal partitions doctor links tune"},
-	{"Membership", "members info join leave force-leave tags announce"},
-	{"Service discovery", "services drain undrain beat render"},
-	{"Leader election and failover", "lead leads address"},
-	{"Client sessions", "sessions"},
-	{"Simulate and inject faults", "demo simulate fault fault-agent"},
+// helpGroup is a section of `heartbeat help`. Sections appear in the order of their ranks.
+type helpGroup struct {
+	rank            int
+	title, commands string
+}
+
+// helpGroups arranges the commands by task. A command that is in no group is listed under "Other".
+var helpGroups = []helpGroup{
+	{10, "Set up and run", "init agent tasks config reload keygen keys"},
+	{20, "Monitor and troubleshoot", "status health ui events monitor why observers journal partitions doctor links tune"},
+	{30, "Membership", "members info join leave force-leave tags announce"},
+	{90, "Simulate and inject faults", "demo simulate fault fault-agent"},
+}
+
+// addHelpGroup adds a capability's section. The capability's own file calls it from init.
+func addHelpGroup(rank int, title, commands string) {
+	helpGroups = append(helpGroups, helpGroup{rank, title, commands})
+	slices.SortStableFunc(helpGroups, func(a, b helpGroup) int { return a.rank - b.rank })
 }
 
 func (a *app) commandRows(names []string) (rows [][2]string) {

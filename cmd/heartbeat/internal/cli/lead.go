@@ -11,6 +11,8 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
+func init() { addHelpGroup(50, "Leader election and failover", "lead leads address") }
+
 func (a *app) leadCmd() *cli.Command {
 	return &cli.Command{
 		Name: "lead", Aliases: []string{"leader"}, Category: categoryAsk,

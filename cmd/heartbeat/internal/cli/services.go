@@ -15,6 +15,8 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
+func init() { addHelpGroup(40, "Service discovery", "services drain undrain beat render") }
+
 func (a *app) servicesCmd() *cli.Command {
 	return &cli.Command{
 		Name: "services", Category: categoryAsk,

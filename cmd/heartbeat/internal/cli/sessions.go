@@ -10,6 +10,8 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
+func init() { addHelpGroup(60, "Client sessions", "sessions") }
+
 func (a *app) sessionsCmd() *cli.Command {
 	return &cli.Command{
 		Name: "sessions", Category: categoryAsk,

@@ -32,7 +32,7 @@ func buildWithToy(t *testing.T) string {
 		{"gossip/node.go", `"heartbeat/gossip/internal/sessions"`, `"heartbeat/gossip/internal/pokes"`}, // its import
 		{"gossip/node.go", "sessions.Component(", "pokes.Component(h),"},
 		{"gossip/httpapi/routes.go", "s.sessionsAPI(),", "s.pokesAPI(),"},
-		{"cmd/heartbeat/internal/cli/commands.go", "a.sessionsVerb(),", "a.pokeCommand(),"},
+		{"cmd/heartbeat/internal/cli/commands.go", "a.sessionsCmd(),", "a.pokeCommand(),"},
 	} {
 		path := filepath.Join(root, edit.file)
 		source, err := os.ReadFile(cmp.Or(files[path], path))
@@ -58,7 +58,8 @@ func buildWithToy(t *testing.T) string {
 	return dir + "/heartbeat"
 }
 
-// A new capability gets a command, a route, messages, events, a metric, a feature name and a saved file.
+// A new capability gets a command, a route, messages, events, a metric, a feature name, a saved file, a problem
+// code and a help group.
 func TestToyCapability(t *testing.T) {
 	testtier.System(t)
 	n1 := newAgent(t, "n1")
@@ -76,6 +77,14 @@ func TestToyCapability(t *testing.T) {
 	}
 	events := followEvents(t, n1, "--kind", "poke")
 	eventually(t, func() error { return events.contains("poked by n2") })
+	if out, _ := exec.Command(n2.binary, "status", "--address", n2.api).CombinedOutput(); !strings.Contains(
+		string(out), "pokes on n1: 1") {
+		t.Errorf("status does not describe the toy's problem:\n%s", out)
+	}
+	if out, _ := exec.Command(n2.binary, "help").CombinedOutput(); !strings.Contains(
+		string(out), "\nPoking:\n  poke  poke a member\n\nSimulate") {
+		t.Errorf("help does not list the toy's group before the simulator's:\n%s", out)
+	}
 	if err := n1.stop(); err != nil {
 		t.Fatal(err)
 	}
