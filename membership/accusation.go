@@ -10,27 +10,30 @@ import (
 
 // suspicion is the evidence against one member at one incarnation.
 type suspicion struct {
-	inc      uint32
-	since    time.Duration // the first accusation at inc; with verdicts by another node, once there is one (seconded), and as witnesses know it (backdate)
-	next     time.Duration // when to look at it anew; 0 until that is settled for the first time
+	inc uint32
+	// since is when the first accusation at inc was made. With verdicts, the first accusation by another node restarts
+	// it (see seconded), and witnesses may move it earlier (see backdate).
+	since    time.Duration
+	next     time.Duration // when to review it next; 0 until it is first settled
 	accusers []string      // at most maxAccusers, in order of arrival
 
 	// With verdicts only:
-	first       time.Duration // like since, but as it was heard here
-	alone       bool          // nobody accuses it but this node
+	first       time.Duration // like since, but never backdated
+	alone       bool          // this node is the only accuser
 	testimonies []testimony   // at most maxTestimonies, of different witnesses, in order of arrival
-	refused     bool          // its machine refused the packets of a quorum: it is up, and the process is not
-	heardOf     time.Duration // when a packet of it arrived anywhere before the accusation; neverHeard if nobody says so
-	hearers     []string      // at most maxHearers members where packets of it still arrive, in order of arrival
-	accepted    acceptance
-	untold      untold
-	relayed     quorumKind // the best quorum that this node has passed on
-	gossiped    signs      // the signs of life that it has passed on
-	witness     witnessing
-	own         lastLook
-	check       finding // this node's [Check]
-	expired     bool    // see expireWithoutMajority
-	agreed      bool    // a quorum and this node's own probe found it silent, and it has not answered since
+	refused     bool          // its host refused a quorum's packets: the host is up, the process is not
+	// heardOf is when any node last received a packet from it before the accusation, or neverHeard.
+	heardOf  time.Duration
+	hearers  []string // at most maxHearers members that still receive its packets, in order of arrival
+	accepted acceptance
+	untold   untold
+	relayed  quorumKind // the best quorum that this node has passed on
+	gossiped signs      // the signs of life that it has passed on
+	witness  witnessing
+	own      lastLook
+	check    finding // this node's [Check]
+	expired  bool    // see expireWithoutMajority
+	agreed   bool    // a quorum and this node's own probe found it silent, and it has not answered since
 }
 
 // testimony is a witness's finding that the subject did not answer.
@@ -40,8 +43,9 @@ type testimony struct {
 	refused bool          // the subject's machine refused what the witness sent
 }
 
-// Bounds of the evidence about one member. The engine asks for 2 or 3 confirmations, and a verdict takes about 5 witnesses; as many
-// may testify as another view may have chosen, for the default of 8; and one hearer that is not accused itself is enough.
+// Bounds on the evidence about one member. memberlist needs 2 or 3 confirmations, and a verdict about 5 witnesses.
+// Testimonies are accepted from twice the default of 8 witnesses, because another view may choose others. One hearer
+// that is not itself accused is enough.
 const (
 	maxAccusers    = 16
 	maxTestimonies = 16
@@ -50,7 +54,7 @@ const (
 
 const neverHeard = math.MinInt64 / 2
 
-// accused takes an accusation that the tap saw.
+// accused records an accusation that the tap saw.
 func (c *Core) accused(in Accused) {
 	r := c.table.get(in.Subject)
 	if r == nil || r.fact.state == 0 {
@@ -78,18 +82,21 @@ func (c *Core) accused(in Accused) {
 			why = reason.OwnProbeUnanswered
 		}
 		note := why
-		if r.fact.state == Suspect { // it refuted in between, unseen: the evidence starts anew, though it was suspect here all along
+		// it refuted in between and this node missed that: the evidence restarts, but it stays suspect
+		if r.fact.state == Suspect {
 			note = reason.AccusedAnew
 		}
 		c.addAccuser(r, in, note)
 		c.suspect(r, phaseAccused, in.Incarnation, in.Accuser, why)
-		if in.Accuser == c.cfg.Self && in.Source == SourceOutbound { // anybody may send what says that this node accuses
+		// an inbound message could falsely name this node as the accuser
+		if in.Accuser == c.cfg.Self && in.Source == SourceOutbound {
 			r.suspicion.untold = ownAccusation
 		}
 	}
 }
 
-// suspect makes a held member a suspect at inc, accused or held back, and tells so if it was none. Its evidence is there already.
+// suspect moves a held member to the accused or held-back phase at inc, and emits a change unless it was already
+// suspect. The caller has recorded the evidence.
 func (c *Core) suspect(r *row, p phase, inc uint32, by string, why reason.Reason) {
 	before, f := r.fact.state, *r.fact
 	if r.phase == phaseHeldBack {
@@ -108,20 +115,21 @@ func (c *Core) suspect(r *row, p phase, inc uint32, by string, why reason.Reason
 	}
 }
 
-// evidence returns that against r, which starts anew when the incarnation is higher.
+// evidence returns the evidence against r. A higher incarnation starts a new record.
 func (c *Core) evidence(r *row, inc uint32) *suspicion {
 	if before := r.suspicion; before == nil || inc > before.inc {
 		r.suspicion = &suspicion{inc: inc, since: c.now, first: c.now, heardOf: neverHeard, witness: witnessing{fresh: true}}
 		r.past.hostUp = r.past.hostUp && before != nil
-		if r.phase == phaseHeldBack && before != nil { // what this node found itself stands: anybody may accuse at any incarnation
+		// keep this node's own findings: any node can accuse at any incarnation
+		if r.phase == phaseHeldBack && before != nil {
 			r.suspicion.own = before.own
 		}
 	}
 	return r.suspicion
 }
 
-// addAccuser adds one accuser to the evidence against r.
-// Repetitions and what is over the bound leave no trace: suspect messages are relayed many times.
+// addAccuser adds an accuser to the evidence against r. Duplicates and accusers over the limit are dropped without a
+// journal entry, because suspect messages are relayed many times.
 func (c *Core) addAccuser(r *row, in Accused, why reason.Reason) {
 	s := c.evidence(r, in.Incarnation)
 	if in.Incarnation < s.inc || len(s.accusers) >= maxAccusers || slices.Contains(s.accusers, in.Accuser) {
@@ -140,8 +148,8 @@ func (c *Core) addAccuser(r *row, in Accused, why reason.Reason) {
 	c.touch(r)
 }
 
-// seconded takes that another node accuses as well. The patience counts from there: a node that reads late finds many
-// silent, and when others do at last, their refutation is as late here as the accusation.
+// seconded restarts the timeout when a second node joins this node's accusation. A slow node finds many members silent,
+// and it reads their refutations as late as it reads the other node's accusation.
 func (c *Core) seconded(s *suspicion) {
 	if s.alone {
 		s.alone, s.since, s.first = false, c.now, c.now

@@ -5,28 +5,29 @@ import (
 	"time"
 )
 
-// Case is how a member is judged, or would be if it were accused now, as this node sees the members.
+// Case describes how this node judges a member, or would judge it if it were accused now.
 type Case struct {
-	// Incarnation is the one in question; 0 = not known, and then nobody can tell its witnesses.
+	// Incarnation is the incarnation in question. If it is 0 (unknown), the witnesses cannot be determined.
 	Incarnation uint32
-	// Accusers and Testified have spoken against it at that incarnation, in order of arrival, since the
-	// given time; both are empty for a member that nobody accuses.
+	// Accusers and Testified list the nodes that accused the member or testified against it at that incarnation, in
+	// order of arrival, starting at Since. Both are empty if the member is not accused.
 	Accusers  []string
 	Testified []string
 	Since     time.Time
-	// Witnesses are the members that look at it, the surest first; with the zero Quorum the engine alone
-	// decides, because there are no Verdicts or too few members.
+	// Witnesses are the members chosen to probe it, in rank order. If Quorum is 0, memberlist alone decides, because
+	// Config.Verdicts is nil or the cluster is too small.
 	Witnesses []string
 	Quorum    int
-	// Patience is how long after Since a verdict waits at least; Verdicts.Restart when its machine refuses packets for it.
+	// Patience is the minimum wait from Since to a verdict. It is Verdicts.Restart if the member's host refuses
+	// packets.
 	Patience time.Duration
-	// Stall is the silence from which the member came back before and for which Patience is longer; 0 = none.
+	// Stall is the length of an earlier silence that extends Patience, or 0.
 	Stall time.Duration
-	// Majority says that this node may pass a verdict: it is not on the smaller side of a split.
+	// Majority reports whether this node may reach a verdict: it is not on the smaller side of a partition.
 	Majority bool
 }
 
-// Case returns how the member is judged; false when it is not in the table. It costs O(n log n).
+// Case returns the member's case, or false if the member is not in the table. It costs O(n log n).
 func (c *Core) Case(name string) (Case, bool) {
 	r := c.table.get(name)
 	if r == nil || r.fact.state == 0 {

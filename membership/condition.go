@@ -2,21 +2,20 @@ package membership
 
 import "heartbeat/membership/internal/reason"
 
-// The last stable view is the yardstick for minority and isolated. A member enters it
-// when it has been held alive for Config.StableAfter without a break. It leaves it only by leaving,
-// by being forced out or pruned, when its retention ends, or when a newcomer takes its place; never merely because time has
-// passed since it failed. So the smaller side of a split says minority for as long as
-// the split lasts, and so does a cluster that has lost most of its machines for good, until an
-// operator says (force out, prune) that they will not come back. But where machines are replaced under new names, each newcomer
-// that enters the view takes the place of the member that has been failed for longest, if that is 20 times StableAfter: at a node that
-// is in the majority, with those still counted.
+// The conditions minority and isolated are measured against the last stable view. A member enters that view after being
+// alive for Config.StableAfter without interruption. It is removed only when it leaves, is forced out or pruned,
+// reaches the end of its retention, or is replaced by a newcomer. So the smaller side of a partition reports minority
+// for as long as the partition lasts. So does a cluster that has permanently lost most of its hosts, until an operator
+// forces them out or prunes them. To allow for hosts that are replaced under new names, each newcomer to the view
+// replaces the member that has been failed longest, provided that it has been failed for 20 times StableAfter and this
+// node is in the majority with that member still counted.
 //
-// Suspects count as reachable. A suspicion is one node's word, and one slow accuser may
-// accuse everybody: if it counted, that node would make all others believe that they
-// were cut off. A suspect that is silent to this node itself counts as lost, though: after a [RollCall], and while a failure that
-// the engine reports is held back. So who is cut off says that within seconds, and not that everybody has failed.
+// Suspects count as reachable. A suspicion is only one node's claim, and a slow node may accuse everyone, which would
+// make all other nodes believe that they were cut off. A suspect counts as lost only if this node itself finds it
+// silent: after a [RollCall], or while a failure reported by memberlist is held back. So a node that is cut off reports
+// that within seconds, instead of reporting that everyone else has failed.
 //
-// A node that has seen nobody for long enough is connected: a cluster of one is a cluster.
+// A node whose stable view contains no other member is connected: a cluster of one is valid.
 
 // census counts the members by which this node's condition is judged.
 type census struct {
@@ -49,7 +48,7 @@ func (c *Core) census() (n census) {
 func (c *Core) judgeCondition() {
 	if c.condition == Connected && c.health < c.cfg.DegradedScore && !c.slow &&
 		c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
-		return // nobody is missing
+		return // no member is missing
 	}
 	now, why := c.conditionNow()
 	before, self := c.condition, c.selfFact()
@@ -89,7 +88,7 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 // supersededAfter is how many times StableAfter a member must have been failed for a newcomer to take its place.
 const supersededAfter = 20
 
-// supersede lets the member that has been failed for longest leave the last stable view, because another has entered it.
+// supersede removes the longest-failed member from the last stable view, to make way for one that has just entered it.
 func (c *Core) supersede() {
 	if c.condition == Minority || c.condition == Isolated || c.table.counts[Failed] == 0 {
 		return

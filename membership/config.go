@@ -8,55 +8,52 @@ import (
 	"time"
 )
 
-// MaxNameBytes is the longest name of a member that is taken; inputs with longer names
-// are ignored and counted. DNS allows 253 bytes for a host name, but a name travels in
-// every packet about its member, and the engine's packets hold about 1400 bytes.
+// MaxNameBytes is the maximum length of a member name. Inputs with longer names are ignored and counted. DNS allows 253
+// bytes, but the name is in every message about its member, and memberlist's packets hold about 1400 bytes.
 const MaxNameBytes = 128
 
-// Config is the configuration of a [Core]. Zero fields have the defaults given. Agents do not use most of them: a node fills in Verdicts
-// and other fields from its settings, whose defaults stand in gossip/settings.go.
+// Config configures a [Core]. Zero fields take the documented defaults. Agents override most of them with their own
+// settings, whose defaults are in gossip/settings.go.
 type Config struct {
 	// Self is the name of this node: 1 to MaxNameBytes bytes. Required.
 	Self string
 
-	// StableAfter is how long a member must have been held alive without a break before
-	// it counts in the last stable view, by which minority and isolated are judged.
-	// Shorter: a newcomer that dies at once counts as a loss. Longer: a split soon after
-	// the start goes unreported. Default 30 s, at most 10 years.
+	// StableAfter is how long a member must be alive without interruption to enter the last stable view, against which
+	// minority and isolated are measured. If it is too short, a newcomer that dies at once counts as a loss. If it is
+	// too long, a partition soon after startup is not reported. Default 30 s, at most 10 years.
 	StableAfter time.Duration
 
-	// SuspicionLapse is how long a suspicion stands that is neither confirmed nor
-	// refuted. The tap misses refutations that arrive inside a push/pull, so this should be the
-	// engine's longest suspicion timeout plus slack: shorter hides suspicions that the
-	// engine still holds, longer shows ones that it has dropped. 0 means for ever, or 2 min
-	// with Verdicts; at most 10 years.
+	// SuspicionLapse is how long a suspicion lasts if it is neither confirmed nor refuted. The tap misses refutations
+	// that arrive in a push/pull, so set it slightly above memberlist's longest suspicion timeout. A shorter value
+	// hides suspicions that memberlist still holds; a longer one shows suspicions that it has dropped. 0 means forever,
+	// or 2 min with Verdicts. At most 10 years.
 	SuspicionLapse time.Duration
 
-	// LongestSuspicion is how long the engine lets a suspicion stand at most in a cluster of up to ten; in larger ones it grows with log10
-	// of their size. That is how long a failure that the engine reports is held back at most, and how long a member that went silent together with most others
-	// is no more than suspect. Never longer than SuspicionLapse. Default 30 s, at most 10 years.
+	// LongestSuspicion is memberlist's longest suspicion timeout in a cluster of up to ten members. In larger clusters
+	// it grows with log10 of the size. It limits how long a failure reported by memberlist is held back, and how long a
+	// member that fell silent together with most others stays suspect. It is capped at SuspicionLapse. Default 30 s, at
+	// most 10 years.
 	LongestSuspicion time.Duration
-	// FailedRetention and LeftRetention are how long failed and left members stay in
-	// the table. Longer keeps `failed` members in view and in the healing, and keeps
-	// minority reported; each costs a few hundred bytes. Defaults 72 h and 24 h, at most 10 years.
+	// FailedRetention and LeftRetention are how long failed and left members stay in the table. While a failed member
+	// stays, it is listed, partition healing tries to reach it, and it counts toward minority. Each costs a few hundred
+	// bytes. Defaults 72 h and 24 h, at most 10 years.
 	FailedRetention, LeftRetention time.Duration
 
 	// MaxMembers bounds the table, this node included; further unknown names are ignored
 	// and counted (see Core.Ignored). Records fill at most half of it. Default 16384, at most 2^24.
 	MaxMembers int
 
-	// JournalPerMember and JournalTotal bound the journal, in entries of about 200 bytes.
-	// The oldest entry of the member goes first, so a flood about one member does
-	// not push out what is known about others. Defaults 64 and 8192, at most 2^24.
+	// JournalPerMember and JournalTotal bound the journal, in entries of about 200 bytes. A member's own oldest entry
+	// is evicted first, so a flood about one member does not evict entries about others. Defaults 64 and 8192, at most
+	// 2^24.
 	JournalPerMember, JournalTotal int
 
-	// DegradedScore is the engine's health score from which on the condition is
-	// degraded. A score of 1 or 2 comes from one or two unanswered probes, which a single
-	// crashed peer or 1 % loss causes at a healthy node. At 3 the node probes four times more
-	// slowly than it should, so what it finds comes late. Default 3, at least 1.
+	// DegradedScore is the memberlist health score at which the condition becomes degraded. A healthy node reaches 1 or
+	// 2 after a single peer crashes or under 1% packet loss. At 3, the node probes four times more slowly than
+	// configured, so it detects failures late. Default 3, at least 1.
 	DegradedScore int
 
-	// Verdicts lets witnesses decide, with these settings. Nil: the engine alone decides.
+	// Verdicts enables and configures failure detection by witnesses. If it is nil, memberlist alone decides.
 	Verdicts *Verdicts
 }
 
@@ -66,7 +63,7 @@ const (
 	maxCount    = 1 << 24
 )
 
-// withDefaults returns cfg with its zero fields filled in, and what check says of it.
+// withDefaults returns cfg with its zero fields filled in, and the result of check.
 func (cfg Config) withDefaults() (Config, error) {
 	cfg.StableAfter = cmp.Or(cfg.StableAfter, 30*time.Second)
 	cfg.LongestSuspicion = cmp.Or(cfg.LongestSuspicion, 30*time.Second)
@@ -130,34 +127,34 @@ func (cfg Config) check() error {
 	return errors.Join(errs...)
 }
 
-// Verdicts are the settings by which witnesses decide that a member failed, before the
-// engine does. Zero fields have the defaults given; those of agents stand in gossip/settings.go.
+// Verdicts configures how witnesses confirm a failure before memberlist does. Zero fields take the documented defaults.
+// The defaults of agents are in gossip/settings.go.
 type Verdicts struct {
-	// Witnesses is how many members look for themselves after an accusation (K). More
-	// make it surer that Quorum of them are up and hear of it, at one look and one
-	// broadcast each. Default 8, 1 to 16.
+	// Witnesses is how many members probe an accused member (K). More witnesses make it likelier that a quorum of them
+	// is up and learns of the accusation. Each costs a probe and a message to the other witnesses. Default 8, 1 to 16.
 	Witnesses int
 
-	// Quorum is how many of them must have found the accused silent (Q). Higher means
-	// fewer false alarms; too close to Witnesses, and a single lost packet leaves the
-	// decision to the engine. It shrinks to a majority of the witnesses that there are. Default 5,
-	// at most Witnesses.
+	// Quorum is how many witnesses must find the accused member silent (Q). A higher value gives fewer false positives,
+	// but if it is too close to Witnesses, one lost packet leaves the decision to memberlist. It is capped at a
+	// majority of the available witnesses. Default 5, at most Witnesses.
 	Quorum int
 
-	// Controls is how many other members a witness probes at the same time (W): unless
-	// most of them answer, the fault may be the witness's own and it abstains. More tell a
-	// slow witness more surely, at two packets each. Default 3, 1 to 8.
+	// Controls is how many other members a witness probes at the same time (W). Unless most of them answer, the fault
+	// may be the witness's own, and it abstains. More controls identify a slow witness more reliably, at two packets
+	// each. Default 3, 1 to 8.
 	Controls int
 
-	// Patience is how long after the first accusation by another node than this one a verdict waits: the time in which
-	// a slow member may refute; it waits less only when Restart is due. Shorter finds crashes sooner and declares pauses
-	// failed: of pauses of 2 s 44 in 240 with 0.4 s, none in 840 from 1 s on, for the accusation may come a second after a pause began. Default 1.2 s, at most 10 years.
+	// Patience is the minimum wait from the first accusation by another node to a verdict, during which a slow member
+	// can refute. Only Restart shortens it. A shorter value detects crashes sooner but declares more pauses failed,
+	// because the accusation may come a second into the pause: 44 of 240 pauses of 2 s at 0.4 s, and none of 840 at 1 s
+	// or more. Default 1.2 s, at most 10 years.
 	Patience time.Duration
 
-	// Silence is how long nobody must have heard of a member before a verdict, counted from the last
-	// packet that arrived at any node before the accusation. A member sends a probe every ProbeInterval, so a
-	// crashed one has mostly been silent for long when it is accused and nothing is lost; one that pauses was heard
-	// just before. Longer forgives longer pauses. Default 3 s, at most 10 years. A last look at a member that is still heard waits that long for late answers, but at most EngineTimeout.
+	// Silence is how long a member must be silent before a verdict, counted from the last packet that any node received
+	// from it before the accusation. A member sends a probe every ProbeInterval. A crashed member has usually been
+	// silent for a while when it is accused, so this costs it little time, whereas a paused member was heard just
+	// before. A longer value tolerates longer pauses. The final probe of a member that is still heard also waits this
+	// long for late acks, up to EngineTimeout. Default 3 s, at most 10 years.
 	Silence time.Duration
 	// SilenceGrows adds to Silence what EngineTimeout gains in a cluster of more than ten members.
 	SilenceGrows bool
@@ -167,34 +164,36 @@ type Verdicts struct {
 	// the default, is EngineTimeout for the size of the cluster plus ProbeInterval.
 	Stall time.Duration
 
-	// Restart is how long a verdict waits, counted as Patience is and in place of it and Silence, when the machine of the accused refused packets of witnesses enough for a
-	// quorum: mostly it is up, and the process has crashed. Longer spares agents that start again soon, without having left, a failure. At most 10 years; 0,
-	// the default, waits for nothing.
+	// Restart replaces Patience and Silence when the accused member's host has refused packets from a quorum of
+	// witnesses, which usually means that the host is up and the process has crashed. It is counted like Patience. A
+	// longer value lets an agent restart without leaving and not be declared failed. Default 0 (no wait), at most 10
+	// years.
 	Restart time.Duration
 
-	// PatienceMax bounds the patience with a member that came back after a verdict: it is then twice
-	// the silence from which it came back, and that memory halves every 10 minutes. Who stays
-	// away for longer than PatienceMax was really gone and is judged as fast as others. Higher spares members
-	// that stall again and again, and notices their crashes later. Default 1 min, at most 10 years.
+	// PatienceMax caps the timeout for a member that came back after a verdict. That timeout is twice the silence from
+	// which the member recovered, and it halves every 10 minutes. A member that was away for longer than PatienceMax
+	// was really down and gets the normal timeout. A higher value tolerates repeated stalls but detects such a member's
+	// crash later. Default 1 min, at most 10 years.
 	PatienceMax time.Duration
 
-	// Probation is for how long nobody must have accused a member that comes back, before subscribers see it alive, if it had
-	// failed within ten times that after it last came back. It is twice as long when the member has passed it and fails that soon again, and for
-	// one that many accuse, that refutes, and that answers hardly any ping (see docs/deciding.md). Longer holds members failed that fail now and then; shorter, subscribers see them come and go. Default 30 s,
-	// at most 1 hour; negative turns it off.
+	// Probation damps flapping. If a member fails within ten times Probation of its last return, then after its next
+	// return subscribers see it as failed until it has gone unaccused for Probation. The period doubles for a member
+	// that passes and soon fails again, and for one that is accused by many and refutes but answers few pings (see
+	// docs/deciding.md). A longer value keeps intermittently failing members failed; a shorter one lets subscribers see
+	// them flap. Default 30 s, at most 1 hour; a negative value disables it.
 	Probation time.Duration
 
-	// ProbeInterval is the engine's time between two probes: a witness looks at one
-	// member no more often. Default 1 s, at most 10 years.
+	// ProbeInterval is memberlist's probe interval. A witness probes a given suspect at most once per interval. Default
+	// 1 s, at most 10 years.
 	ProbeInterval time.Duration
 
-	// ProbeTimeout is how long the owner waits for the answer to a probe. A verdict needs that this
-	// node's own probe, begun that long before the patience is over (or as much earlier as it waits for late answers),
-	// stays unanswered as well. Default 500 ms, at most 10 years.
+	// ProbeTimeout is how long the owner waits for an ack. A verdict also requires that this node's own final probe
+	// goes unanswered. That probe starts ProbeTimeout before the verdict is due, or earlier if it waits for late acks.
+	// Default 500 ms, at most 10 years.
 	ProbeTimeout time.Duration
 
-	// EngineTimeout is the engine's shortest suspicion timeout in a cluster of up to ten; in
-	// larger ones it grows with log10 of their size. Default 4 s, at most 10 years.
+	// EngineTimeout is memberlist's shortest suspicion timeout in a cluster of up to ten members. In larger clusters it
+	// grows with log10 of the size. Default 4 s, at most 10 years.
 	EngineTimeout time.Duration
 }
 
@@ -202,8 +201,8 @@ const (
 	maxWitnesses = 16
 	maxControls  = 8
 
-	// defaultLapse stands for a Config.SuspicionLapse of 0 when there are verdicts:
-	// nothing may then stand for ever.
+	// defaultLapse replaces a Config.SuspicionLapse of 0 when verdicts are enabled, because suspicions must then
+	// expire.
 	defaultLapse = 2 * time.Minute
 )
 
@@ -222,7 +221,7 @@ func (v Verdicts) withDefaults() Verdicts {
 	return v
 }
 
-// grown is one of the engine's times, given for up to ten members, in a cluster of that size.
+// grown scales a memberlist timeout, given for up to ten members, to the cluster size.
 func grown(d time.Duration, members int) time.Duration {
 	return time.Duration(float64(d) * max(1, math.Log10(float64(members))))
 }

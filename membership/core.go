@@ -8,9 +8,8 @@ import (
 
 // Core is the state machine. It has one owner and is not safe for concurrent use.
 //
-// Step, View and Journal never fail; what cannot be taken is ignored. Times are measured
-// on the clock of the times given, from the one given to New; a time that runs
-// backwards counts as no time passed.
+// Step, View and Journal never fail; invalid input is ignored. The core's only clock is the times passed to it,
+// starting with the one passed to New. If time goes backward, the core behaves as if no time had passed.
 type Core struct {
 	cfg       Config
 	epoch     time.Time
@@ -23,8 +22,8 @@ type Core struct {
 	condition Condition
 	version   uint64
 	effects   []Effect // of the Step in progress
-	touched   []*row   // members of whom this Step has recorded something that is not settled yet
-	looking   []look   // this node's looks that are under way; see begin for how many
+	touched   []*row   // members with input from this Step that is not settled yet
+	looking   []look   // this node's probes in progress; begin limits their number
 	totals    totals
 	shared    struct { // by views; valid while version is the core's
 		facts   []*fact
@@ -36,13 +35,12 @@ type Core struct {
 type totals struct {
 	tally   Tally
 	counts  Counts
-	changes uint64 // effects that were a Changed, and what the owner told beside them
+	changes uint64 // Changed effects and calls to CountChange
 	ignored uint64
 }
 
-// New returns the core of the node cfg.Self, with an empty table: the engine's Joined
-// for this node itself is expected first. The error names every field of cfg that is
-// out of bounds.
+// New returns the core for the node cfg.Self. Its table is empty, and it expects a [Joined] for this node first. The
+// error names every field of cfg that is out of bounds.
 func New(cfg Config, now time.Time) (*Core, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -57,9 +55,8 @@ func New(cfg Config, now time.Time) (*Core, error) {
 	}, nil
 }
 
-// Step advances the core to now, takes one input and returns what follows, in order;
-// nil when nothing does. The cost is O(log n) in the number of members, and one O(n) copy of
-// pointers when a name is new or forgotten.
+// Step advances the core to now, applies one input and returns the resulting effects in order, or nil. It costs O(log
+// n) in the number of members, plus an O(n) copy of pointers when a name is added or removed.
 func (c *Core) Step(now time.Time, in Input) []Effect {
 	c.now = max(c.now, now.Sub(c.epoch))
 	concluded := c.settle()
@@ -80,20 +77,20 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	return effects
 }
 
-// CountChange counts a change that the owner tells its subscribers between those of the core, so that [View.Changes] goes on counting all that they are told.
+// CountChange counts a change that the owner itself publishes among the core's changes, so that [View.Changes] counts
+// everything that subscribers receive.
 func (c *Core) CountChange() { c.totals.changes++ }
 
-// Journal returns what happened to the member, oldest first, or to everybody when the
-// name is empty. What is known about a member that was removed stays until newer
-// entries push it out.
+// Journal returns the entries about a member, oldest first, or all entries if name is empty. Entries about a removed
+// member stay until newer ones evict them.
 func (c *Core) Journal(name string) []Entry { return c.journal.entries(name, c.epoch) }
 
 // JournalSince returns the entries about all members from that time on. Its cost grows only with their number.
 func (c *Core) JournalSince(from time.Time) []Entry { return c.journal.since(from, c.epoch) }
 
-// NextWake returns when a Tick is due, because a suspicion lapses, a member becomes
-// stable or a retention ends; false when nothing waits for time. A Tick at that time
-// always does something, so the next NextWake is later. It costs O(1).
+// NextWake returns when the next [Tick] is due, for example because a suspicion lapses, a member becomes stable or a
+// retention ends. It returns false if no timer is set. A Tick at that time always makes progress, so the next NextWake
+// is later. It costs O(1).
 func (c *Core) NextWake() (time.Time, bool) {
 	if len(c.table.alarms) == 0 {
 		return time.Time{}, false
@@ -136,8 +133,8 @@ func (c *Core) selfFact() *fact {
 	return c.self.fact
 }
 
-// admit returns the row for a name, new when need be. It returns nil, and counts the
-// input as ignored, when the name is no name or the table already holds limit members.
+// admit returns the row for a name, creating it if needed. If the name is invalid or the table already has limit
+// members, it counts the input as ignored and returns nil.
 func (c *Core) admit(name string, limit int) *row {
 	i, r := c.table.find(name)
 	switch {
@@ -152,8 +149,8 @@ func (c *Core) admit(name string, limit int) *row {
 	return r
 }
 
-// makeRoom forgets the member that has been gone for longest if a new name would not fit below limit: the engine tells
-// but once of one that it holds, and who runs must not be missing because of who ran.
+// makeRoom forgets the longest-gone member if a new name would exceed limit. memberlist reports a join only once, so a
+// departed member must not keep a running one out of the table.
 func (c *Core) makeRoom(name string, limit int) {
 	if r := c.table.get(name); c.table.members() < limit || r != nil && r.fact.state != 0 || !validName(name) {
 		return
@@ -166,7 +163,7 @@ func (c *Core) makeRoom(name string, limit int) {
 
 func validName(name string) bool { return name != "" && len(name) <= MaxNameBytes }
 
-// Bounds of the tags of one member. The engine's own limit for all of its metadata is 512 bytes.
+// Bounds on the tags of one member. memberlist limits all of a node's metadata to 512 bytes.
 const (
 	maxTags     = 64
 	maxTagBytes = 1024

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Counts are what was heard about members since the start, whoever decides.
+// Counts are totals of the evidence seen since startup, with or without Config.Verdicts.
 type Counts struct {
-	Accusations        uint64 // by each accuser the first at an incarnation
+	Accusations        uint64 // each accuser counts once per member and incarnation
 	Refutations        uint64
-	TestimoniesHeard   uint64 // of other witnesses, those that were new
-	TestimoniesRefused uint64 // of nodes that are no witnesses here, or that say too much
-	// Detection counts the failures by how long after the first accusation the member was held failed:
-	// Detection[i] took at most DetectionBounds()[i], the last one longer than all bounds.
+	TestimoniesHeard   uint64 // new testimonies from other witnesses
+	TestimoniesRefused uint64 // from nodes that are not witnesses in this view, or are over their rate limit
+	// Detection is a histogram of the time from the first accusation to the failure. Detection[i] counts failures that
+	// took at most DetectionBounds()[i], and the last bucket those that exceeded all bounds.
 	Detection    [len(detectionBounds) + 1]uint64
 	DetectionSum time.Duration
 }

@@ -8,23 +8,23 @@ import (
 	"slices"
 )
 
-// Digest sums up the members that a node holds, alive, suspect or on probation, itself included: equal digests mean the same names,
-// addresses and tags. Suspicion is local and passing, so it does not count; members that are gone do not either, because each
-// node forgets them at its own time. One that is held here and gone there still makes a difference.
+// Digest is a checksum of the members that are alive, suspect or on probation, including this node. Equal digests mean
+// equal names, addresses and tags. Suspicion is excluded because it is local and transient. Failed and left members are
+// excluded because each node forgets them at a different time. A member that is alive in one view and gone in another
+// still changes the digest.
 type Digest struct {
-	// Sum adds up, modulo 2^64, a hash of each member held: it depends neither on their order nor on the way there, and
-	// changes in O(1) with one of them. The hash is the beginning of SHA-256, so two views that differ have equal sums
-	// with a chance of 2^-64, unless somebody searched for such members.
+	// Sum is the sum, modulo 2^64, of the members' hashes. It is independent of order and history, and is updated in
+	// O(1). The hash is truncated SHA-256, so different views collide with probability 2^-64, barring a deliberate
+	// search.
 	Sum uint64
-	// Held is how many members are held.
+	// Held is the number of members in the digest.
 	Held int
 }
 
 // Digest returns the digest of the table as of the last Step, in O(1).
 func (c *Core) Digest() Digest { return c.table.digest }
 
-// print is what a member contributes to Digest.Sum. Every text goes in with its length before it, so no two
-// members run into each other.
+// print returns the member's contribution to Digest.Sum. Strings are length-prefixed, so the encoding is unambiguous.
 func (f *fact) print() uint64 {
 	h := sha256.New()
 	write(h, f.name)

@@ -1,44 +1,54 @@
-// Package membership is what one node knows about the members of its cluster, and
-// the rules by which it comes to know it: the table, SWIM's merge rules, the journal
-// and the node's own condition.
+// Package membership is the state machine of the failure detector: one node's member table, SWIM's merge rules, the
+// journal and the node's own condition.
 //
-// It is a state machine and nothing else. [Core.Step] takes the time and one [Input]
-// and returns the [Effect] values that follow from it. There is no I/O, no clock, no
-// goroutine and no logging here, and the same inputs at the same times always give
-// the same effects, so every rule can be tested with a clock in hand and no network.
+// [Core.Step] takes the time and one [Input] and returns the resulting [Effect] values. The package has no I/O, clock,
+// goroutines or logging. The same inputs at the same times always give the same effects, so every rule can be tested
+// without a network.
 //
-// A [Core] has one owner and is not safe for concurrent use. What it hands out is:
-// a [View] is an immutable snapshot that may be kept and shared between goroutines,
-// and a [Member], [Change] or [Entry] is a value that shares nothing with the core.
+// A [Core] has one owner and is not safe for concurrent use. Its results are: a [View] is an immutable snapshot that
+// goroutines may keep and share, and a [Member], [Change] or [Entry] shares no memory with the core.
+//
+// # Terms
+//
+//   - An accusation is a claim that a member, the subject, did not answer. The subject refutes it by raising its
+//     incarnation number.
+//   - Witnesses are members, chosen by hashing, that probe an accused member. At the same time they send control probes
+//     to other members, to rule out a fault of their own. A testimony reports that the subject was silent.
+//   - A verdict declares a member failed. It needs a quorum of testimonies, a timeout and this node's own final probe.
+//   - A member is held while it is alive or suspect, and gone once it has failed or left.
+//   - A member on probation runs, but is shown as failed until it has gone unaccused for a while.
+//   - In identifiers, "engine" means memberlist, "look" a probe, and "patience" a timeout.
 //
 // # From an input to a verdict
 //
-// An input only records what it says: an accusation and its accusers in accusation.go, what witnesses and others know in
-// testimony.go, the outcome of this node's own look in look.go. Then Core.settle draws the conclusions, one member at a time, and
-// for a suspect they stand in follow and judge, in verdict.go: tell others, look as a witness, pass the verdict. How long a verdict
-// waits is Core.patience; who the witnesses are, panel.go; where a member stands, the phases in member.go. The rules state facts;
-// the sentences that people read stand in internal/reason.
+// An input only records a fact: accusations in accusation.go, other nodes' findings in testimony.go, and the results of
+// this node's probes in look.go. Core.settle then decides for one member at a time. For a suspect, follow and judge in
+// verdict.go share the evidence, probe as a witness and reach the verdict. Core.patience computes the timeout, panel.go
+// selects the witnesses, and member.go defines a member's phases. The rules produce structured reasons, which
+// internal/reason turns into text.
 //
 // # Who decides what
 //
-// With [Config.Verdicts], as agents have them, this node decides who has failed:
+// With [Config.Verdicts], which agents set, this node decides which members have failed:
 //
-//   - A quorum of witnesses and its own look make a member failed, mostly before the engine (memberlist) does: judge, in verdict.go.
-//   - What the engine reports without that ([EngineFailed]) is held back at first: heldback.go.
-//   - Who comes back and soon fails again, or hardly answers, stays failed on probation, though the engine holds it: past.go, unreliable.go.
+//   - A quorum of witnesses and this node's own probe make a member failed, usually before memberlist does
+//     (verdict.go).
+//   - A failure that memberlist reports ([EngineFailed]) without that evidence is held back at first (heldback.go).
+//   - A member that flaps or answers few probes stays failed on probation, although memberlist considers it alive
+//     (past.go, unreliable.go).
 //
-// Without Verdicts, or with two members and no sign of a stall, the engine's word is taken as it comes. So is always that a member left
-// ([EngineLeft]) and, but for probation, that it joined ([Joined]). A node that most others do not answer shows them as failed in the end:
-// rollcall.go.
+// Without Verdicts, or with two members and no sign of a stall, memberlist's failures are accepted as reported. Its
+// leaves ([EngineLeft]) are always accepted, and so are its joins ([Joined]) except for probation. A node that gets no
+// answer from most members eventually shows them as failed (rollcall.go).
 //
-// What the tap overhears of the engine's gossip ([Accused], [Refuted]) makes a member suspect or alive; it makes none failed, and brings
-// back only those that the engine has not given up: refutation.go. What other nodes remember of failed and left members ([Record]) fills
-// the gaps and never touches a member that the engine holds here. See [Merge] for the table.
+// The tap is the owner's reader of memberlist's gossip. Its inputs ([Accused], [Refuted]) make a member suspect or
+// alive. They never make one failed, and they revive only members that memberlist has not declared dead
+// (refutation.go). Other nodes' records of failed and left members ([Record]) fill gaps, and never change a member that
+// memberlist considers alive here. [Merge] has the table of rules.
 //
 // # Bounds
 //
-// Every list is bounded: members (Config.MaxMembers), the journal (per member and in
-// all), the evidence about one member, remembered prunes, and the length of names and
-// tags. No flood of inputs makes a core grow beyond these; what was refused is counted
-// by [Core.Ignored].
+// Every list is bounded: the members (Config.MaxMembers), the journal (per member and in total), the evidence about one
+// member, pruned names, and the length of names and tags. No flood of inputs makes a core exceed these bounds.
+// [Core.Ignored] counts rejected inputs.
 package membership

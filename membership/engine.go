@@ -9,7 +9,7 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// joined starts a new life of a member, whatever was known of it.
+// joined handles memberlist's report that a member is alive, which overrides any earlier state.
 func (c *Core) joined(in Joined) {
 	// Room is kept for this node itself, which may join its own table last.
 	limit := c.cfg.MaxMembers
@@ -30,15 +30,16 @@ func (c *Core) joined(in Joined) {
 	if f.local = in.Name == c.cfg.Self; f.local {
 		c.self = r
 	}
-	defer r.meet(in.Life) // what follows takes it for one that came back
+	defer r.meet(in.Life) // deferred, because the code below compares with the previous process
 	anew := r.another(in.Life)
-	if !anew { // a crash and a start are no stall
+	if !anew { // a restart is not a stall
 		c.overturned(r)
 	}
-	if r.phase == phaseHeldBack { // subscribers never hear of its failure. The engine takes a member back only at a higher incarnation
+	// subscribers never see the failure; memberlist revives a member only at a higher incarnation
+	if r.phase == phaseHeldBack {
 		c.totals.tally.Spared++
 		c.spared(r)
-		f.inc = max(f.inc, r.hold.inc+1) // an accusation may have raised the fact's since
+		f.inc = max(f.inc, r.hold.inc+1) // an accusation may have raised r.fact.inc in the meantime
 		c.become(r, phaseAlive, f)
 		c.report(r.fact, before, EntryRefuted, SourceEngine, reason.RefutedWhileHeld, f.name)
 		return
@@ -50,7 +51,7 @@ func (c *Core) joined(in Joined) {
 	c.report(r.fact, before, EntryJoined, SourceEngine, joinReason(before, f.local))
 }
 
-// newFact is what is known of a member that somebody tells of anew, as of now.
+// newFact returns a new fact for a member that is reported now.
 func (c *Core) newFact(r *row, addr netip.AddrPort, tags map[string]string, inc uint32) fact {
 	f := fact{name: r.fact.name, addr: addr, tags: c.boundedTags(tags), since: c.now, firstSeen: r.fact.firstSeen, inc: inc}
 	if r.fact.state == 0 {
@@ -73,8 +74,7 @@ func joinReason(before State, local bool) reason.Reason {
 	return reason.Joined
 }
 
-// updated takes a new address or new tags. For a member not held here the engine's word
-// means that its joining was missed.
+// updated applies a new address or new tags. If the member is not held, this node missed its join.
 func (c *Core) updated(in Updated) {
 	if r := c.table.get(in.Name); r != nil && r.fact.state.held() {
 		c.update(r, in)
@@ -83,10 +83,10 @@ func (c *Core) updated(in Updated) {
 	c.joined(Joined(in))
 }
 
-// update takes address, tags and incarnation of a member that is held.
+// update applies the address, tags and incarnation of a held member.
 func (c *Core) update(r *row, in Updated) {
-	defer r.meet(in.Life) // the tap, or what follows, may take a new process for the end of a stall
-	// The engine reports a member only when it has just heard it say that it is alive.
+	defer r.meet(in.Life) // this code, or the tap, may mistake a restart for the end of a stall
+	// memberlist reports an update only after it has received an alive message from the member.
 	c.heardAlive(r, in.Incarnation, SourceEngine)
 
 	f := *r.fact
@@ -99,8 +99,8 @@ func (c *Core) update(r *row, in Updated) {
 	c.report(r.fact, f.state, EntryUpdated, SourceEngine, what)
 }
 
-// engineGone takes the engine's word that a member failed or left. An incarnation that
-// is older than the known one does not weaken it: the tap may be ahead of the engine.
+// engineGone handles memberlist's report that a member failed or left. The report counts even if its incarnation is
+// lower than the known one, because the tap may be ahead of memberlist.
 func (c *Core) engineGone(name string, claim Claim) {
 	r := c.table.get(name)
 	if r == nil || r.fact.state == 0 || r.fact.local && claim.State == Failed {
@@ -125,7 +125,7 @@ func (c *Core) engineGone(name string, claim Claim) {
 	c.gone(r, claim)
 }
 
-// ended is the phase of a member that failed or left, and how that is told.
+// ended returns the phase and journal entry kind for a member that failed or left.
 func ended(s State) (phase, EntryKind) {
 	if s == Left {
 		return phaseLeft, EntryLeft
@@ -133,7 +133,7 @@ func ended(s State) (phase, EntryKind) {
 	return phaseFailed, EntryFailed
 }
 
-// gone makes a member failed or left by the engine's word. The evidence against it is the reason.
+// gone marks a member failed or left as memberlist reported, with the collected evidence as the reason.
 func (c *Core) gone(r *row, claim Claim) {
 	p, kind := ended(claim.State)
 	if claim.State == r.fact.state {
@@ -153,22 +153,23 @@ func (c *Core) gone(r *row, claim Claim) {
 	c.turn(r, p, claim.Incarnation, kind, SourceEngine, why, why.Accusers...)
 }
 
-// conflictQuiet is how long a conflict about one name is not reported again: the
-// engine reports it for every message of the other node, several times a second.
+// conflictQuiet is the minimum time between reports of a conflict over one name. memberlist reports it for every
+// message from the other node, several times a second.
 const conflictQuiet = time.Minute
 
 // conflict reports that two nodes use one name.
 func (c *Core) conflict(in Conflict) {
 	r := c.table.get(in.Name)
 	if r != nil && r.phase == phaseConvicted {
-		// A successor of one that crashed. The engine refuses it until its own suspicion is over.
+		// The other node replaces a crashed one. memberlist rejects it until its own suspicion ends.
 		c.effects = append(c.effects, GiveUp{Subject: r.fact.name, Incarnation: r.fact.inc})
 		return
 	}
 	if r == nil || r.fact.state == 0 || in.Moved || c.now < r.past.conflict {
 		return
 	}
-	if r.fact.state == Suspect { // who has its name may be its successor; if it refutes, the engine goes on to report the conflict
+	// the other node may be its replacement; if it refutes, memberlist reports the conflict again
+	if r.fact.state == Suspect {
 		return
 	}
 	r.past.conflict = c.now + conflictQuiet

@@ -2,11 +2,11 @@ package membership
 
 import "heartbeat/membership/internal/reason"
 
-// Healed says that this node has reached a failed member, or a seed, again and that members came back
-// because of it. It changes nothing but the journal: the members themselves come back by [Joined].
+// Healed reports that this node reached a failed member or a seed again, and that members returned as a result. It only
+// writes to the journal; the members return through [Joined].
 type Healed struct {
 	Name string // the member that was reached; this node itself when it was a seed
-	Note string // what was done and what came of it, one plain sentence
+	Note string // the action and its result, as one sentence
 }
 
 // maxNote bounds a note of the owner's, in bytes.
@@ -18,11 +18,11 @@ func (in Healed) input(c *Core) {
 	}
 }
 
-// Merged says that somebody found a node of another cluster where he looked for a failed member, which made the two clusters one. It changes
-// nothing but that subscribers hear of it.
+// Merged reports that a node, while trying to reach a failed member, found a node of another cluster, which merged the
+// two clusters. It only notifies subscribers.
 type Merged struct {
 	Found  string // the node that was found
-	By     string // who found it
+	By     string // the node that found it
 	Reason string // one plain sentence
 }
 

@@ -2,11 +2,13 @@ package membership
 
 import "heartbeat/membership/internal/reason"
 
-// holdBack weighs a failure that the engine reports, and says whether it is dealt with. It is passed on at once, as a verdict, if all that
-// one takes is there: a quorum, this node's own look, and the wait. Else it is held back from subscribers, until judge finds all that or
-// release lets it go. The engine believes any dead message, so one deaf or slow node would make healthy ones vanish for everybody; and it
-// believes its own timers, so a node that is cut off would hold everybody failed. To keep such a message from the engine as well came out
-// the same for subscribers, so packets stay as they are, and the member refutes what it was accused of.
+// holdBack handles a failure reported by memberlist, and returns false if the caller should apply it unchanged. If
+// there is a quorum, this node's own probe found the member silent and the timeout has expired, the failure becomes a
+// verdict at once. Otherwise it is hidden from subscribers until judge has that evidence or release lets it through.
+//
+// memberlist believes any dead message, so one deaf or slow node could remove healthy members everywhere. It also
+// trusts its own timers, so an isolated node would declare everyone failed. Hiding dead messages from memberlist too
+// made no difference to subscribers, so packets are left unchanged and the member refutes as usual.
 func (c *Core) holdBack(r *row, inc uint32) bool {
 	if !r.fact.state.held() || c.self == nil {
 		return false
@@ -16,7 +18,7 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 		return false
 	}
 	why := reason.HeldForQuorum
-	var own lastLook // what this node found itself stands, whatever the incarnation
+	var own lastLook // keep this node's own findings, whatever the incarnation
 	if s := r.suspicion; s != nil {
 		own = s.own
 		if witnesses := c.confirmed(r); s.inc >= inc && witnesses != nil {
@@ -40,14 +42,14 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	return true
 }
 
-// silencesAlone is how many probes, last looks and testimonies together, must find a member silent when the engine reports it failed though
-// witnesses enough for a quorum did not confirm it: that is more often the work of lost packets than a failure.
+// silencesAlone is how many final probes and testimonies, in total, must find a member silent when memberlist reports
+// it failed without a quorum. Such a report is more often caused by packet loss than by a failure.
 const silencesAlone = 3
 
-// release passes on a failure that was held back and that no quorum confirms, if it is time to: when silencesAlone probes
-// found the member silent and the controls not (one look, where this node sees no majority), and after longestSuspicion even if it answers.
-// It takes controls, for frozen observers called ten healthy members failed a run without them; and three silences, each of three pings,
-// for with 10 % loss one is not enough.
+// release applies a held-back failure that no quorum has confirmed. It does so when silencesAlone probes have found the
+// member silent while their controls answered (one probe, if this node sees no majority), or after longestSuspicion
+// even if the member answers. Without controls, paused observers declared ten healthy members failed per run. One
+// silent probe of three pings is not enough under 10% loss.
 func (c *Core) release(r *row) {
 	s, v, p, since := r.suspicion, c.cfg.Verdicts, c.panel(r, r.suspicion.inc), r.hold.since
 	alone := s.own.silences+len(s.testimonies) >= silencesAlone || !p.majority
@@ -68,6 +70,6 @@ func (c *Core) release(r *row) {
 		s.own.found = notLooked
 		c.lookLast(r, !s.own.checked && !s.agreed)
 	} else if s.own.found != lookingNow {
-		s.own.found, r.hold.until = notLooked, c.now+v.Patience // and then this node looks again
+		s.own.found, r.hold.until = notLooked, c.now+v.Patience // this node then probes again
 	}
 }

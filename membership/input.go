@@ -5,25 +5,23 @@ import (
 	"time"
 )
 
-// Input is something that happened. The set is sealed: the inputs are the struct types
-// of this package that say so. A core takes over the maps in an input: whoever
-// produced it must not change them afterwards, but may share one map among inputs.
+// Input is an event for [Core.Step]. Only types of this package implement it. The core takes ownership of the maps in
+// an input: the caller must not modify them afterward, but may share one map among inputs.
 type Input interface{ input(*Core) }
 
-// Joined says that the engine holds the member alive and did not before (memberlist's
-// NotifyJoin), for this node itself once at the start. It is a new life: it overrides
-// failed and left whatever the incarnation, because the engine has judged it by its own
-// table and may have forgotten the old incarnation. It is produced by the owner of the engine.
+// Joined reports that memberlist now considers the member alive (NotifyJoin). It is also reported once at startup for
+// this node. It overrides failed and left at any incarnation, because memberlist has checked it against its own table
+// and may have forgotten the old incarnation.
 type Joined struct {
 	Name        string
 	Addr        netip.AddrPort
 	Tags        map[string]string
 	Incarnation uint32 // 0 when not known
-	Life        uint32 // tells its process from an earlier one of the same name; 0 when not known
+	Life        uint32 // distinguishes the process from earlier ones with the same name; 0 when not known
 }
 
-// Updated says that the engine has a new address or new tags for a member that it holds
-// (memberlist's NotifyUpdate). For a member not held here it is as good as [Joined].
+// Updated reports that memberlist has a new address or new tags for a member (NotifyUpdate). For a member that is not
+// held, it is equivalent to [Joined].
 type Updated struct {
 	Name        string
 	Addr        netip.AddrPort
@@ -32,11 +30,10 @@ type Updated struct {
 	Life        uint32 // as in Joined
 }
 
-// Accused is an accusation: the accuser suspects the subject at that incarnation. It is
-// produced by the tap for every suspect message that passes, in either direction. It
-// counts for a held member when the incarnation is not lower than the one known: the
-// first one makes the member suspect, further accusers are kept as evidence. This node
-// itself never becomes suspect here: that accusation goes to the journal alone.
+// Accused reports that Accuser suspects Subject at the given incarnation. The tap produces it for every suspect
+// message, inbound or outbound. It counts if the member is held and the incarnation is not lower than the known one.
+// The first accusation makes the member suspect, and later accusers are kept as evidence. An accusation of this node
+// only goes to the journal.
 type Accused struct {
 	Subject     string
 	Incarnation uint32
@@ -44,25 +41,23 @@ type Accused struct {
 	Source      Source // SourceInbound, or SourceOutbound for this node's own and relayed ones
 }
 
-// Refuted says that the tap saw an alive message about the subject. When its incarnation
-// is higher than the one known, a member that the engine still holds is alive again, or on
-// probation, be it suspect or gone here. One that the engine has given up comes back
-// through [Joined] alone.
+// Refuted reports that the tap saw an alive message about the subject. If the incarnation is higher than the known one,
+// a member that memberlist has not declared dead becomes alive or goes on probation, whether it was suspect or gone. A
+// member that memberlist has declared dead returns only through [Joined].
 type Refuted struct {
 	Subject     string
 	Incarnation uint32
 }
 
-// EngineFailed says that the engine declared the member failed (memberlist's NotifyLeave
-// with the state dead). The accusers collected so far are its evidence. With Config.Verdicts
-// that may be held back: subscribers see a suspect, which may still refute.
+// EngineFailed reports that memberlist declared the member dead (NotifyLeave). The accusers collected so far are the
+// evidence. With Config.Verdicts the failure may be held back: subscribers see a suspect, which may still refute.
 type EngineFailed struct {
 	Name        string
 	Incarnation uint32 // 0 when not known
 }
 
-// EngineLeft says that the member left gracefully (memberlist's NotifyLeave with the
-// state left). It is the only input that takes this node itself out.
+// EngineLeft reports that the member left gracefully (memberlist's NotifyLeave with the state left). No other input can
+// make this node itself gone.
 type EngineLeft struct {
 	Name        string
 	Incarnation uint32 // 0 when not known
@@ -80,88 +75,88 @@ type ForcedOut struct {
 	By          string // the node at which the operator gave the order; empty when not known
 }
 
-// Record is one node's memory of a failed, left or pruned member. [Core.Records] produces
-// it, the user state of a push/pull carries it, and it is an input at the receiver. It
-// never changes a member that is held here, unless that is one whose failure is held back and who has left; it fills in unknown ones, so that a
-// newcomer's table equals everybody's, and merges into failed and left ones.
+// Record is one node's record of a failed, left or pruned member. [Core.Records] produces it, a push/pull carries it as
+// user state, and the receiver applies it as an input. It adds unknown members, so that a newcomer's table matches the
+// others, and merges into failed and left members. It never changes a held member, except one whose failure is held
+// back and that has in fact left.
 //
-// It is ignored in the last sixteenth of the receiver's retention for its state, and not
-// handed out then either: otherwise two nodes whose clocks of the same failure differ by
-// seconds would teach each other again and again what one of them has just forgotten.
+// A record is neither accepted nor sent during the last sixteenth of the retention for its state. Otherwise two nodes
+// that saw a failure seconds apart would keep restoring each other's expired records.
 type Record struct {
 	Name        string
-	Addr        netip.AddrPort // without one, address and tags that are known here stay
+	Addr        netip.AddrPort // if invalid, the known address and tags are kept
 	Tags        map[string]string
 	Incarnation uint32
 	State       State         // Failed or Left
 	Age         time.Duration // how long ago it entered State, or was pruned; ages need no common clock
 	ForcedOut   bool
 	Pruned      bool
-	By          string // the node that told it, set by the receiver; empty in what Core.Records returns
+	By          string // the sender, set by the receiver; empty in the result of Core.Records
 }
 
-// Conflict says that two nodes use one name (memberlist's NotifyConflict): Ours is the
-// address the engine keeps, Theirs the one it refused. Reported at most once a minute a name.
+// Conflict reports that two nodes use one name (memberlist's NotifyConflict). Ours is the address that memberlist
+// keeps, and Theirs the one it rejected. Subscribers are notified at most once a minute per name.
 type Conflict struct {
 	Name         string
 	Ours, Theirs netip.AddrPort
-	// Moved tells that both are the same process: the news that it left the one address have yet to come, so nobody is told of two nodes.
+	// Moved means that both addresses belong to one process, whose leave from the old address has not arrived yet. No
+	// conflict is reported.
 	Moved bool
 }
 
-// Findings are what is known about one accusation, as nodes tell each other.
+// Findings is the evidence about one accusation that nodes exchange.
 type Findings struct {
 	Subject     string
 	Incarnation uint32        // at which it is accused
-	Witnesses   []string      // whom it did not answer though their controls did, in order of arrival, at most 16, maybe none
+	Witnesses   []string      // up to 16 witnesses that found it silent, in order of arrival; may be empty
 	Asked       []bool        // Deprecated: it is ignored.
-	Refused     []bool        // of each of them, whether the subject's machine refused what it sent; missing ones are false
+	Refused     []bool        // per witness, whether the subject's host refused its packet; missing means false
 	Age         time.Duration // how long ago the subject was first accused
-	Hearers     []string      // where packets of it still arrive, in order of arrival, at most 4
-	Before      time.Duration // how long before the accusation a packet of it arrived anywhere; negative = not known
-	Asker       string        // the member that tells this because it lacks a quorum and wants to hear of one; mostly nobody
+	Hearers     []string      // up to 4 members that still receive its packets, in order of arrival
+	Before      time.Duration // time from its last packet at any node to the accusation; negative if unknown
+	Asker       string        // the sender, if it lacks a quorum and asks for one; usually empty
 
 	AcceptedFrom  string        // the member whose connection the subject's host accepted last (see [Accepted]); empty = none
 	AcceptedAfter time.Duration // how long after the accusation that was
 }
 
-// Testified says what another node knows about an accusation. Of its witnesses those count that are held
-// here and that this node, too, would have chosen, or nearly so. One that does is an accusation as
-// well. While packets of the subject still arrive at somebody, a verdict waits as long as the engine would; and it waits until nobody has
-// heard of the subject for Verdicts.Silence. When enough witnesses for a quorum were refused it waits for Verdicts.Restart, and for nothing else.
-// Without Config.Verdicts all of it is ignored.
+// Testified delivers another node's findings about an accusation. A witness counts if it is held and ranks at or near
+// the top of this node's own selection. A testimony that counts is also an accusation.
+//
+// While any member still receives the subject's packets, a verdict waits as long as memberlist would. It also waits
+// until the subject has been silent for Verdicts.Silence. If the subject's host refused a quorum of witnesses, it waits
+// only for Verdicts.Restart. Without Config.Verdicts, the input is ignored.
 type Testified struct{ Findings }
 
-// Probed is the outcome of a [Probe]. One that nobody waits for any more is ignored.
+// Probed is the result of a [Probe]. It is ignored if the core no longer waits for it.
 type Probed struct {
 	Subject          string
 	Incarnation      uint32 // of the Probe
-	Answered         bool   // the subject did
+	Answered         bool   // the subject answered
 	ControlsAsked    int
 	ControlsAnswered int
 	Last             bool // of the Probe
-	Early            bool // the look goes on, and its outcome follows; the subject has not answered yet
-	Refused          bool // the subject's machine refused a packet: it is up, and the subject does not run there
+	Early            bool // an interim result: no answer yet, and the final result follows
+	Refused          bool // the subject's host refused a packet: the host is up, but the process is not
 }
 
 // Deaf says that at least half of the controls were silent, so that the fault may be this node's own.
 func (p Probed) Deaf() bool { return p.ControlsAsked > 0 && 2*p.ControlsAnswered <= p.ControlsAsked }
 
-// Heard says that a packet of an accused member arrived at this node. It counts as in [Testified]. Without Config.Verdicts, and
-// about members that are no suspects, it is ignored.
+// Heard reports that this node received a packet from an accused member. It delays a verdict as described for
+// [Testified]. It is ignored without Config.Verdicts, or if the member is not suspect.
 type Heard struct {
 	Subject string
 	At      time.Time // zero = now
 }
 
-// Health is the engine's score of this node's own health (memberlist's GetHealthScore):
-// 0 is good, every unit makes the node probe that much more slowly.
+// Health reports this node's memberlist health score (GetHealthScore). 0 is healthy, and each point slows probing.
 type Health struct{ Score int }
 
 // Slow says whether this node reads its packets later than the probe timeout, which makes it degraded.
 type Slow struct{ Slow bool }
 
-// Tick says that nothing happened but time. It is due at [Core.NextWake].
+// Tick reports only that time has passed. It is due at [Core.NextWake].
 type Tick struct{}
 
 func (in Joined) input(c *Core)       { c.joined(in) }
@@ -180,36 +175,35 @@ func (in Health) input(c *Core)       { c.health = in.Score }
 func (in Slow) input(c *Core)         { c.slow = in.Slow }
 func (Tick) input(*Core)              {}
 
-// Effect is something the owner of the core has to do or to pass on. The set is sealed:
-// the effects are the struct types of this package that say so.
+// Effect is an action or notification that the core's owner must carry out. Only types of this package implement it.
 type Effect interface{ effect() }
 
 // Changed asks the owner to tell subscribers about a change.
 type Changed struct{ Change }
 
-// Probe asks the owner to probe the subject, and at the same moment the controls, directly, to report with an early [Probed] if the subject has
-// not answered after a while, and to report the outcome with another.
-// At most 16 that need most controls and 64 others are
-// under way at a time, and as many as 64 of each that wait; one whose outcome does not come within Wait and six probe intervals is given up.
+// Probe asks the owner to probe the subject and the controls directly and at the same time. The owner reports an early
+// [Probed] if the subject has not answered after a while, and a final one with the result. At most 16 probes that need
+// a majority of their controls and 64 others are in progress at a time, plus 64 of each kind with a Wait. A probe is
+// abandoned if its result does not arrive within Wait plus six probe intervals.
 type Probe struct {
 	Subject     Target
 	Incarnation uint32
 	Controls    []Target      // at most Verdicts.Controls, or this node if no other is left
 	AnyControl  bool          // the controls only rule out this node's own outage: Probed counts them as one
-	Last        bool          // it decides what this node tells; Probed has to repeat it
+	Last        bool          // the final probe before a verdict; Probed must repeat this value
 	Wait        time.Duration // for how long after Verdicts.ProbeTimeout an answer of the subject still counts
 	Connect     bool          // also open a TCP connection to the subject, and report [Accepted] if it gets no reply
 }
 
-// Listen asks the owner whether a packet of the subject has arrived lately, to be told with [Heard].
+// Listen asks the owner to report with [Heard] if it has recently received a packet from the subject.
 type Listen struct{ Subject Target }
 
 // Testify asks the owner to send findings to the members in To. Unless Quietly is set, it also gossips them, in place
 // of its earlier message about the subject.
 type Testify struct {
-	Findings          // the owner's to keep
-	To       []Target // at most 20; the owner's to keep
-	Quietly  bool     // to those alone
+	Findings          // the owner may retain it
+	To       []Target // at most 20; the owner may retain it
+	Quietly  bool     // send only to the members in To
 }
 
 // Summon asks the owner to send this node's accusation of the subject directly to its witnesses, or to the subject so that it refutes. The owner may
@@ -217,11 +211,11 @@ type Testify struct {
 type Summon struct {
 	Subject     string
 	Incarnation uint32
-	To          []Target // at most 16; the owner's to keep
+	To          []Target // at most 16; the owner may retain it
 }
 
-// Refute asks the owner to let the engine refute that this node was accused at that incarnation,
-// for a testimony does not pass through the engine.
+// Refute asks the owner to make memberlist refute an accusation of this node at that incarnation. It is needed because
+// testimonies do not pass through memberlist.
 type Refute struct {
 	Incarnation uint32
 	Witness     string // who testified
@@ -234,9 +228,9 @@ type GiveUp struct {
 	Incarnation uint32
 }
 
-// Reconcile asks the owner to exchange state with the subject. It answers this node though it is accused or
-// reported failed, and no refutation has come: either gossip of it has missed this node, or the subject has not heard
-// of the accusation. At most one is asked for a subject in a patience; the owner may leave one out.
+// Reconcile asks the owner to exchange state with the subject. The subject answers this node although it is accused or
+// reported failed, and no refutation has arrived: either gossip missed this node, or the subject does not know of the
+// accusation. It is requested at most once per subject in Verdicts.Patience, and the owner may skip it.
 type Reconcile struct {
 	Subject Target
 }

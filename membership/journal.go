@@ -16,7 +16,8 @@ type journal struct {
 	about            map[string][]*list.Element // the same by subject
 }
 
-// slot is an Entry as it is stored: its time counts from the core's epoch, for room, and it is worded when it is read.
+// slot is the stored form of an Entry. Its time is relative to the core's epoch, to save memory, and its reason is
+// formatted on read.
 type slot struct {
 	at      time.Duration
 	subject string

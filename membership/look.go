@@ -7,47 +7,47 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// A node looks at a suspect for one of two reasons: as a witness, with controls, to testify; and for the last
-// time before it tells its subscribers, because nobody should declare a member failed that answers him.
+// A node probes a suspect for one of two reasons: as a witness, with controls, in order to testify; or as a final check
+// before it notifies subscribers, because a node must not declare a member failed that answers it.
 
-// maxLooks and maxLastLooks bound how many looks of this node are under way, with controls and
-// without, and maxLastLooks those that wait for late answers; others wait for the next recheck.
+// maxLooks limits the probes in progress that need a majority of their controls. maxLastLooks limits the others, and
+// separately those that wait for late acks. A probe over the limit waits for the next recheck.
 const (
 	maxLooks     = 16
 	maxLastLooks = 64
 )
 
-// look is one look of this node, as a witness or before a verdict.
+// look is a probe in progress, sent as a witness or as the final check before a verdict.
 type look struct {
 	subject    string
 	inc        uint32
 	last       bool
 	controlled bool          // most of its controls must answer
 	alone      bool          // every other member was accused or gone when it began
-	waits      bool          // for late answers, which takes long; so these keep no others from beginning
+	waits      bool          // it waits for late acks; such probes are slow, so they have their own limit
 	givenUp    time.Duration // when its outcome is no longer waited for
 }
 
-// witnessing is what this node does about a suspicion as one of its witnesses.
+// witnessing is this node's state as a witness of one suspicion.
 type witnessing struct {
-	at        time.Duration // when it looked last; 0 = never
-	fresh     bool          // there is a reason to look
+	at        time.Duration // when it last probed; 0 = never
+	fresh     bool          // there is a reason to probe
 	abstained int           // how often its controls were silent too
 	synced    bool          // it has asked for a state exchange with the suspect
 }
 
-// lastLook is this node's own look before it tells its subscribers.
+// lastLook is this node's final probe before it notifies subscribers of a failure.
 type lastLook struct {
 	found    finding
 	at       time.Duration // when it began
 	wait     time.Duration // for how long it waits for late answers
-	silences int           // last looks in a row that found the member silent
+	silences int           // consecutive final probes that found the member silent
 	// checked says that the member was silent in a probe whose controls answered, and has not answered since. Only
 	// witnesses get that far before memberlist gives up. It spares them the wait for slow controls afterwards.
 	checked bool
 }
 
-// finding is how far a look has come.
+// finding is the state or result of a probe.
 type finding uint8
 
 const (
@@ -58,8 +58,8 @@ const (
 	foundNobody // neither it nor the controls: the fault may be this node's
 )
 
-// begin notes a look and asks the owner for it, unless the same one or too many are under way. Late answers count for as
-// long as wait.
+// begin records a probe and requests it from the owner, unless the same probe or too many are in progress. wait is how
+// long late acks still count.
 func (c *Core) begin(r *row, last, controlled bool, wait time.Duration) bool {
 	c.looking = slices.DeleteFunc(c.looking, func(l look) bool { return c.now >= l.givenUp })
 	l := look{subject: r.fact.name, inc: r.suspicion.inc, last: last, controlled: controlled, waits: wait > 0, givenUp: c.now + 6*c.cfg.Verdicts.ProbeInterval + wait}
@@ -89,8 +89,7 @@ func (c *Core) begin(r *row, last, controlled bool, wait time.Duration) bool {
 	return true
 }
 
-// lookAsWitness lets this node look at a suspect if it is a witness, and has either a reason to testify or
-// evidence of a stall to renew.
+// lookAsWitness probes a suspect if this node is a witness and has a reason to testify or evidence of a stall to renew.
 func (c *Core) lookAsWitness(r *row) {
 	s := r.suspicion
 	renew, testify := c.needsRenewal(r), s.witness.fresh && s.by(c.cfg.Self) == nil
@@ -113,8 +112,8 @@ func (c *Core) fetchRefutation(r *row) {
 	}
 }
 
-// lookLast begins a last look at r, for which most controls must answer or any one, unless there is one that is
-// under way or recent enough.
+// lookLast starts a final probe of r, unless one is in progress or recent enough. If controlled is set, most controls
+// must answer; otherwise any one is enough.
 func (c *Core) lookLast(r *row, controlled bool) {
 	s, v, wait := r.suspicion, c.cfg.Verdicts, c.lateness(r)
 	recent := c.now-s.own.at <= v.Patience+v.ProbeTimeout+s.own.wait
@@ -126,9 +125,10 @@ func (c *Core) lookLast(r *row, controlled bool) {
 	}
 }
 
-// lateness is how long a last look at r waits for late answers. Who is still heard is slow to read, not crashed: its answers
-// come later than a probe's timeout, and a node that has missed its refutation learns from them that it is alive. Once a look
-// has waited all do: else those that hear it, accused themselves now and then, would make this node look anew each time, and for ever.
+// lateness is how long a final probe of r waits for late acks. A member that is still heard is slow, not crashed. Its
+// acks arrive after the probe timeout, and they show a node that missed the refutation that it is alive. Once one probe
+// has waited, all later ones do. Otherwise hearers that are intermittently accused themselves would restart the probe
+// forever.
 func (c *Core) lateness(r *row) time.Duration {
 	if s := r.suspicion; !s.refused && (s.own.wait > 0 || c.isHeard(s)) {
 		return min(c.cfg.Verdicts.Silence, c.cfg.Verdicts.EngineTimeout)
@@ -136,12 +136,12 @@ func (c *Core) lateness(r *row) time.Duration {
 	return 0
 }
 
-// isSilent says whether this node's last look has found r silent.
+// isSilent reports whether this node's final probe found r silent.
 func (c *Core) isSilent(r *row) bool {
 	return r.suspicion.own.found == foundSilent && r.suspicion.own.wait >= c.lateness(r)
 }
 
-// probed takes the outcome of a look.
+// probed records the result of a probe.
 func (c *Core) probed(in Probed) {
 	i := slices.IndexFunc(c.looking, func(l look) bool {
 		return l.subject == in.Subject && l.inc == in.Incarnation && l.last == in.Last
@@ -150,7 +150,7 @@ func (c *Core) probed(in Probed) {
 		return
 	}
 	r := c.table.get(in.Subject)
-	if in.Early { // that is enough about a member whose machine refuses packets
+	if in.Early { // an early result is enough if the member's host refuses packets
 		if r != nil && r.phase == phaseAccused && r.suspicion.inc == in.Incarnation && in.Refused {
 			c.foundSilent(r, in)
 		}
@@ -165,7 +165,7 @@ func (c *Core) probed(in Probed) {
 	switch {
 	case in.Answered:
 		c.answered(r)
-		if r.phase == phaseConvicted { // on the early report of this look
+		if r.phase == phaseConvicted { // the verdict was based on this probe's early result
 			c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 		}
 	case in.Refused: // the refusal arrived, so no control is needed
@@ -196,7 +196,7 @@ func (c *Core) answered(r *row) {
 	c.prompt(r)
 }
 
-// foundSilent takes that r did not answer: as a witness this node testifies against it.
+// foundSilent records that r did not answer. If this node probed as a witness, it testifies.
 func (c *Core) foundSilent(r *row, in Probed) {
 	s := r.suspicion
 	switch {
@@ -214,7 +214,7 @@ func (c *Core) foundSilent(r *row, in Probed) {
 		if c.isSilent(r) {
 			s.own.silences++
 		}
-	case s.own.found == lookingNow && s.refused: // else something was found since it began
+	case s.own.found == lookingNow && s.refused: // otherwise a newer result has arrived since the probe began
 		s.own.found = foundSilent
 		c.touch(r)
 	}

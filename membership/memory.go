@@ -12,7 +12,7 @@ import (
 // maxPruned bounds the pruned names that are remembered; the oldest go first.
 const maxPruned = 1024
 
-// fresh returns the age up to which a record with that retention is handed out and taken.
+// fresh returns the maximum age at which a record with that retention is sent and accepted.
 func fresh(retention time.Duration) time.Duration { return retention - retention/16 }
 
 // Records returns what this node remembers of failed, left and pruned members, newest
@@ -41,7 +41,7 @@ func (c *Core) Records(now time.Time) []Record {
 	return records
 }
 
-// record weighs another node's memory.
+// record merges another node's record.
 func (c *Core) record(in Record) {
 	in.Age = max(0, in.Age)
 	state := in.State
@@ -64,14 +64,14 @@ func (c *Core) record(in Record) {
 	r := c.table.get(in.Name)
 	var known Claim
 	if r != nil {
-		if r.phase.engineHolds() { // it runs, as far as the engine knows, which will say so itself when it does not
+		if r.phase.engineHolds() { // memberlist considers it alive, and will report it if that changes
 			return
 		}
 		if r.fact.state == 0 && covers(r.fact.inc, r.fact.since, in.Incarnation, since) {
 			return
 		}
 		switch {
-		case r.phase == phaseHeldBack && state == Left && !in.ForcedOut: // for the engine it has failed
+		case r.phase == phaseHeldBack && state == Left && !in.ForcedOut: // memberlist considers it failed
 			known = Claim{r.hold.inc, Failed}
 		case r.fact.state != 0:
 			known = r.fact.claim()
@@ -86,7 +86,7 @@ func (c *Core) record(in Record) {
 	c.remember(r, in, since)
 }
 
-// remember takes a record about a member that is not held here.
+// remember applies a record about a member that is not held.
 func (c *Core) remember(r *row, in Record, since time.Duration) {
 	before := r.fact.state
 	f := c.newFact(r, in.Addr, in.Tags, in.Incarnation)
@@ -119,7 +119,7 @@ func (c *Core) forcedOut(in ForcedOut) {
 		return
 	}
 	r := c.table.get(in.Subject)
-	// What the engine still counts in must stay in the table until it does not.
+	// A member must stay in the table as long as memberlist considers it alive.
 	if in.Prune && (r == nil || !r.phase.engineHolds()) {
 		c.prune(in.Subject, in.Incarnation, c.now, in.By, SourceOperator)
 		return
@@ -128,7 +128,8 @@ func (c *Core) forcedOut(in ForcedOut) {
 		r.pruning = true
 		return
 	}
-	if r == nil || r.fact.state != Failed || r.phase == phaseProbation { // one on probation runs, and would not hear of it
+	// a member on probation is running, and would not learn of the order
+	if r == nil || r.fact.state != Failed || r.phase == phaseProbation {
 		return
 	}
 	claim := Claim{cmp.Or(in.Incarnation, r.fact.inc), Left}
@@ -144,9 +145,9 @@ func (c *Core) forcedOut(in ForcedOut) {
 	c.turn(r, p, claim.Incarnation, EntryForcedOut, SourceOperator, reason.ForcedOut{At: by}, by)
 }
 
-// covers reports whether an order to prune the incarnation prunedInc, given at prunedAt, is
-// about the life that ended at the incarnation inc at the time since. Times decide only when an
-// incarnation is not known: nodes notice one failure seconds apart, and some after the order.
+// covers reports whether an order to prune incarnation prunedInc, given at prunedAt, applies to a member that ended at
+// incarnation inc at the time since. Times are compared only if an incarnation is unknown, because nodes notice a
+// failure seconds apart, some after the order.
 func covers(prunedInc uint32, prunedAt time.Duration, inc uint32, since time.Duration) bool {
 	if prunedInc != 0 && inc != 0 {
 		return inc <= prunedInc
@@ -154,8 +155,8 @@ func covers(prunedInc uint32, prunedAt time.Duration, inc uint32, since time.Dur
 	return since <= prunedAt
 }
 
-// prune removes a member that is gone, and remembers the name so that older records do
-// not bring it back. The memory lasts as long as any record made before the order can.
+// prune removes a member that is gone, and keeps its name as a tombstone so that older records cannot restore it. The
+// tombstone outlives any record made before the order.
 func (c *Core) prune(name string, inc uint32, at time.Duration, by string, via Source) {
 	i, r := c.table.find(name)
 	switch {

@@ -2,9 +2,8 @@ package membership
 
 import "cmp"
 
-// Claim is what somebody says about a member: its state at an incarnation. Claims are
-// ordered by incarnation first, then by state in the order alive < suspect < failed < left.
-// The zero State says nothing and comes before all others.
+// Claim is a statement of a member's state at an incarnation. Claims are ordered by incarnation, then by state: alive <
+// suspect < failed < left. The zero State means unknown and sorts first.
 type Claim struct {
 	Incarnation uint32
 	State       State
@@ -17,7 +16,7 @@ const (
 	keep  outcome = iota // the claim is older or weaker: nothing changes
 	agree                // the claim says what is known: nothing changes, but it is further evidence
 	take                 // the claim replaces what is known
-	ask                  // the claim is stronger, but moves a member in or out: whose may, doc.go says
+	ask                  // the claim is stronger, but moves the member between held and gone; see doc.go
 )
 
 // mergeRules says for every known state, claimed state, and claimed incarnation lower

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Who is a witness follows from names alone, so that no message is needed to choose:
-// each member draws a lot for each (subject, incarnation), and the lowest lots win. The
-// hash is part of the protocol: nodes that hash otherwise choose other witnesses.
+// Witnesses are selected by rendezvous hashing, so the selection needs no messages. Each member has a score (lot) for
+// each subject and incarnation, and the lowest scores win. The hash is part of the protocol: a node with a different
+// hash would select different witnesses.
 
 // hashName is FNV-1a with 64 bits, finished by mix.
 func hashName(name string) uint64 {
@@ -27,15 +27,15 @@ func mix(h uint64) uint64 {
 	return h ^ h>>31
 }
 
-// seedOf is what the lots about one suspicion have in common.
+// seedOf returns the seed for all scores of one suspicion.
 func seedOf(subject *row, inc uint32) uint64 {
 	return mix(subject.hash + uint64(inc)*0x9e3779b97f4a7c15)
 }
 
-// lot is what m draws.
+// lot returns m's score.
 func lot(seed uint64, m *row) uint64 { return mix(seed ^ m.hash) }
 
-// drawn are up to that many members beside r that are not accused, the lowest lot first. It costs O(n).
+// drawn returns up to most unaccused members other than r, lowest score first. It costs O(n).
 func (c *Core) drawn(seed uint64, r *row, most int) []*row {
 	lots, drawn := make([]uint64, 0, most+1), make([]*row, 0, most+1)
 	for _, m := range c.table.rows {
@@ -59,7 +59,7 @@ type Target struct {
 	Addr netip.AddrPort
 }
 
-// helpers are up to that many members beside r and this node that are not accused. Each node draws its own, and with each salt others.
+// helpers returns up to most unaccused members other than r and this node. The choice differs by node and by salt.
 func (c *Core) helpers(r *row, inc uint32, salt time.Duration, most int) []Target {
 	return c.targets(c.drawn(mix(seedOf(r, inc)+c.self.hash+uint64(salt)), r, most+1), most)
 }
@@ -89,16 +89,16 @@ func (c *Core) targets(members []*row, most int) []Target {
 	return targets
 }
 
-// panel is who may judge a subject, as this node sees the members now.
+// panel is the set of witnesses for a subject in this node's current view.
 type panel struct {
 	seed      uint64
-	witnesses []*row // the lowest lot first
-	plausible uint64 // the highest lot with which another view may have a member among its witnesses
-	quorum    int    // 0 when there are too few members: then the engine alone decides
-	majority  bool   // this node may judge: most of the last stable view, and of those held, are not accused
+	witnesses []*row // lowest score first
+	plausible uint64 // the highest score that could make a member a witness in another node's view
+	quorum    int    // 0 if there are too few members, in which case memberlist alone decides
+	majority  bool   // a verdict is allowed: most stable members and most held members are unaccused
 }
 
-// quorumOf is how many testimonies it takes when so many members may be witnesses; 0 when they are too few.
+// quorumOf returns the testimonies needed with that many possible witnesses, or 0 if they are too few.
 func (v *Verdicts) quorumOf(available int) int {
 	if available < 2 {
 		return 0
@@ -106,9 +106,9 @@ func (v *Verdicts) quorumOf(available int) int {
 	return min(v.Quorum, min(v.Witnesses, available)/2+1)
 }
 
-// panel draws the lots of all members. It costs O(n).
+// panel scores all members and selects the witnesses. It costs O(n).
 func (c *Core) panel(r *row, inc uint32) panel {
-	k, available, stable, alive := c.cfg.Verdicts.Witnesses, 0, 0, 0 // alive are those of the stable ones
+	k, available, stable, alive := c.cfg.Verdicts.Witnesses, 0, 0, 0 // alive counts only stable members
 	for _, m := range c.table.rows {
 		if m.stable {
 			stable++
@@ -126,7 +126,7 @@ func (c *Core) panel(r *row, inc uint32) panel {
 		p.plausible = lot(p.seed, drawn[2*k-1])
 	}
 	p.witnesses = drawn[:min(k, len(drawn))]
-	// The subject, alive or not, is one of those that must be outnumbered.
+	// The subject counts toward the total, whether or not it is alive.
 	p.majority = p.quorum > 0 && 2*alive > stable && 2*available > c.heldCount()
 	return p
 }
@@ -154,7 +154,7 @@ func (c *Core) confirmed(r *row) []testimony {
 	return counting
 }
 
-// refused says whether the machine of the accused refused the packets of as many members that are not accused as make a quorum.
+// refused reports whether the accused member's host refused packets from a quorum of unaccused witnesses.
 func (c *Core) refused(s *suspicion) bool {
 	refused, quorum := 0, c.cfg.Verdicts.quorumOf(c.table.counts[Alive])
 	for _, t := range s.testimonies {
@@ -165,7 +165,7 @@ func (c *Core) refused(s *suspicion) bool {
 	return quorum > 0 && refused >= quorum
 }
 
-// names are those of the witnesses, the surest first.
+// names returns the witnesses' names in rank order.
 func (p panel) names() []string {
 	names := make([]string, len(p.witnesses))
 	for i, m := range p.witnesses {

@@ -2,14 +2,14 @@ package membership
 
 import "heartbeat/membership/internal/reason"
 
-// refuted weighs an alive message that the tap saw.
+// refuted applies an alive message that the tap saw.
 func (c *Core) refuted(in Refuted) {
 	if r := c.table.get(in.Subject); r != nil && r.fact.state != 0 {
 		c.heardAlive(r, in.Incarnation, SourceInbound)
 	}
 }
 
-// heardAlive takes the claim that r was alive at inc.
+// heardAlive applies the claim that r was alive at inc.
 func (c *Core) heardAlive(r *row, inc uint32, via Source) {
 	before := r.fact
 	switch weigh(before.claim(), Claim{inc, Alive}) {
@@ -21,7 +21,7 @@ func (c *Core) heardAlive(r *row, inc uint32, via Source) {
 		r.rumour = max(r.rumour, inc)
 	case take:
 		if r.phase == phaseHeldBack {
-			r.rumour = max(r.rumour, inc) // the engine has given it up: only it can take it back
+			r.rumour = max(r.rumour, inc) // memberlist declared it dead, so only memberlist can revive it
 			return
 		}
 		if before.state == Suspect {
@@ -40,7 +40,7 @@ func (c *Core) heardAlive(r *row, inc uint32, via Source) {
 	}
 }
 
-// overturn brings back a member that was gone here but that the engine never gave up.
+// overturn revives a member that was gone here but that memberlist never declared dead.
 func (c *Core) overturn(r *row, inc uint32, via Source, why reason.Reason) {
 	f := *r.fact
 	f.inc, f.forcedOut = inc, false

@@ -7,36 +7,37 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// EntryKind says what kind of happening a journal [Entry] is about.
+// EntryKind is the type of a journal [Entry].
 type EntryKind uint8
 
 // The kinds of journal entry.
 const (
-	EntryJoined      EntryKind = iota + 1 // the engine holds it alive again or for the first time
-	EntryUpdated                          // its address or tags changed
-	EntryAccused                          // one accuser's first accusation at that incarnation
-	EntryRefuted                          // it raised its incarnation
-	EntryLapsed                           // a suspicion was dropped
-	EntryFailed                           // it failed
-	EntryLeft                             // it left
-	EntryForcedOut                        // an operator forced it out
-	EntryRemoved                          // it was forgotten or pruned
-	EntryCondition                        // this node's own condition changed
-	EntryConflict                         // two nodes use its name
-	EntryTestified                        // a witness got no answer from it though its controls answered
-	EntryAbstained                        // this node got no answer from it, nor from its controls
-	EntryAnswered                         // it answered this node, which looked as a witness
-	EntryVerdict                          // it failed by a quorum of witnesses
-	EntryOverturned                       // it proved itself alive after a verdict
-	EntryHeld                             // the engine's word that it failed is held back
-	EntryHeard                            // packets of it still arrive at By; without By, one had arrived shortly before it was accused
-	EntryHealed                           // this node reached it again, and members came back because of it
-	EntryProbation                        // it is back for the engine, but failed too often to count as back at once
-	EntryStalled                          // it is accused, but stalled before, so a verdict waits longer
-	EntryUnreliable                       // it failed though it refutes, for many accuse it and it answers too little
-	EntryAccepted                         // its host accepted a connection from By and the process did not reply: it is stalled
-	EntryUnreachable                      // the witnesses and this node get no answer from it; the verdict waits for its timeout
-	EntryReachable                        // it was unreachable, and has answered or refuted
+	EntryJoined     EntryKind = iota + 1 // memberlist considers it alive, again or for the first time
+	EntryUpdated                         // its address or tags changed
+	EntryAccused                         // one accuser's first accusation at that incarnation
+	EntryRefuted                         // it raised its incarnation
+	EntryLapsed                          // a suspicion was dropped
+	EntryFailed                          // it failed
+	EntryLeft                            // it left
+	EntryForcedOut                       // an operator forced it out
+	EntryRemoved                         // it was forgotten or pruned
+	EntryCondition                       // this node's own condition changed
+	EntryConflict                        // two nodes use its name
+	EntryTestified                       // a witness got no answer from it though its controls answered
+	EntryAbstained                       // this node got no answer from it, nor from its controls
+	EntryAnswered                        // it answered this node's probe
+	EntryVerdict                         // it failed by a quorum of witnesses
+	EntryOverturned                      // it proved itself alive after a verdict
+	EntryHeld                            // a failure reported by memberlist is held back
+	// By still receives its packets; without By, one arrived just before the accusation
+	EntryHeard
+	EntryHealed      // this node reached it again, and members came back because of it
+	EntryProbation   // memberlist considers it alive, but it failed too often to be trusted yet
+	EntryStalled     // it is accused, but stalled before, so a verdict waits longer
+	EntryUnreliable  // it failed despite refuting: many accuse it and it answers few pings
+	EntryAccepted    // its host accepted a connection from By and the process did not reply: it is stalled
+	EntryUnreachable // the witnesses and this node get no answer from it; the verdict waits for its timeout
+	EntryReachable   // it was unreachable, and has answered or refuted
 )
 
 var entryNames = []string{"", "joined", "updated", "accused", "refuted", "lapsed", "failed", "left", "forced-out",
@@ -54,14 +55,14 @@ func (k *EntryKind) UnmarshalText(text []byte) error {
 	return unmarshalName(entryNames, "entry kind", text, k)
 }
 
-// Source is the way by which a piece of knowledge reached the core.
+// Source says how a piece of information reached the core.
 type Source uint8
 
 // The sources.
 const (
 	SourceInbound  Source = iota + 1 // a message that arrived
 	SourceOutbound                   // a message that this node sent: its own or relayed
-	SourceEngine                     // the engine's own decision
+	SourceEngine                     // memberlist's own decision
 	SourceOperator                   // an operator's order
 	SourceMemory                     // another node's record
 	SourceRule                       // a rule of this package: retention, lapse, condition
@@ -86,20 +87,20 @@ type Entry struct {
 	Subject     string // the member it is about
 	Kind        EntryKind
 	Incarnation uint32 // the one known or claimed then; 0 = not known
-	By          string // who said it; empty for the engine and for rules
+	By          string // the reporting node; empty for memberlist and for rules
 	Via         Source
 	Note        string // one plain sentence for people; may be empty
-	Refused     bool   // of a verdict: it waited for Verdicts.Restart alone, for the member's machine refuses packets for it
+	Refused     bool   // for a verdict: the member's host refused packets, so only Verdicts.Restart applied
 }
 
-// changes are what subscribers hear of the entries that tell of a change.
+// changes maps journal entry kinds to the changes that subscribers receive.
 var changes = map[EntryKind]ChangeKind{
 	EntryJoined: ChangeJoined, EntryOverturned: ChangeJoined, EntryUpdated: ChangeUpdated, EntryRefuted: ChangeRefuted, EntryLapsed: ChangeLapsed,
 	EntryFailed: ChangeFailed, EntryVerdict: ChangeFailed, EntryUnreliable: ChangeFailed, EntryLeft: ChangeLeft, EntryForcedOut: ChangeLeft,
 	EntryRemoved: ChangeRemoved, EntryConflict: ChangeConflict,
 }
 
-// turn moves r on to another state, as of now, and tells of it.
+// turn moves r to another state as of now, and reports that.
 func (c *Core) turn(r *row, p phase, inc uint32, kind EntryKind, via Source, why reason.Reason, by ...string) {
 	before, f := r.fact.state, *r.fact
 	f.inc, f.since, f.forcedOut = inc, c.now, kind == EntryForcedOut
@@ -107,7 +108,7 @@ func (c *Core) turn(r *row, p phase, inc uint32, kind EntryKind, via Source, why
 	c.report(r.fact, before, kind, via, why, by...)
 }
 
-// report tells subscribers and the journal what has happened to a member, and who said it.
+// report sends a member's change to subscribers and the journal. by lists the nodes that reported it.
 func (c *Core) report(f *fact, before State, kind EntryKind, via Source, why reason.Reason, by ...string) {
 	who := ""
 	if len(by) == 1 && !(kind == EntryFailed && via == SourceEngine) { // accusers and witnesses have entries of their own

@@ -6,20 +6,22 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// Members are judged one by one, as probes reach them, and a node that is cut off probes ever more slowly: with fifty members it would
-// take minutes to miss the last. So when hardly anybody answers any more, the owner asks all of them at once, and tells who is silent with
-// [RollCall]. Nobody else hears of it: it is more likely that this node is cut off than that most others are down.
+// Members are normally judged one at a time, as probes reach them, and an isolated node probes more and more slowly.
+// With fifty members, it would take minutes to notice that the last one is unreachable. So when few members answer, the
+// owner probes all of them at once and reports the silent ones with [RollCall]. The result is not gossiped, because
+// this node is more likely to be cut off than most others are to be down.
 
-// RollCall says which members do not answer this node, of which fewer than half of those that it holds are reachable, and which of those that
-// it has told so before answer again. Who is silent still is told again when somebody has answered this node after nobody had: their silence counts from then.
-// Members that are not held, and those that nobody missed, are ignored.
+// RollCall reports the result of probing all members, which the owner does when fewer than half of them are reachable.
+// Silent lists members that did not answer, and Answering those that were reported silent before and now answer. When
+// the first member answers after total silence, the owner reports the remaining silent members again, which restarts
+// their timers. Silent members that are not held, and answering members that were not missed, are ignored.
 type RollCall struct {
 	Silent, Answering []string
 }
 
 func (in RollCall) input(c *Core) { c.rollCall(in) }
 
-// rollCall takes who is silent and who is back.
+// rollCall records which members are silent and which answer again.
 func (c *Core) rollCall(in RollCall) {
 	for _, name := range in.Answering {
 		if r := c.table.get(name); r != nil && r.missedAt != 0 {
@@ -41,7 +43,8 @@ func (c *Core) rollCall(in RollCall) {
 			c.touch(r)
 		}
 	}
-	// Newcomers that die are no loss of a cluster; but not all die in the same moment, so what went silent together had been there.
+	// Newcomers that die do not count as a loss. But they do not all die at once, so members that fall silent together
+	// count as stable.
 	others := c.census().others
 	together := others > 1 && len(silent) >= others
 	for _, r := range silent {
@@ -57,7 +60,7 @@ func (c *Core) rollCall(in RollCall) {
 func (c *Core) fallSilent(r *row) {
 	r.missedAt = max(c.now, 1)
 	if r.fact.state == Alive {
-		c.evidence(r, r.fact.inc).witness = witnessing{at: c.now} // the roll call was a look
+		c.evidence(r, r.fact.inc).witness = witnessing{at: c.now} // the roll call counts as a probe
 		c.write(EntryAccused, r.fact, r.fact.inc, c.cfg.Self, SourceRule, reason.SilentLikeMost)
 		c.suspect(r, phaseAccused, r.fact.inc, c.cfg.Self, reason.SilentLikeMost)
 	}
@@ -65,13 +68,13 @@ func (c *Core) fallSilent(r *row) {
 	c.touch(r)
 }
 
-// answersAgain takes back what followed from r's silence alone.
+// answersAgain reverts the effects of r's silence in a roll call.
 func (c *Core) answersAgain(r *row) {
 	r.missedAt = 0
 	switch {
 	case r.fact.state.gone() && r.phase.engineHolds():
 		c.overturn(r, r.fact.inc, SourceRule, reason.AnswersAgain)
-	case r.phase == phaseHeldBack: // it could not refute to a node that heard nobody, so its time for that begins now
+	case r.phase == phaseHeldBack: // its refutation could not reach an isolated node, so its time to refute starts now
 		r.lost, r.hold.since, r.suspicion.own = false, c.now, lastLook{found: foundAnswering, at: c.now}
 		c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
 		c.touch(r)
@@ -84,7 +87,7 @@ func (c *Core) answersAgain(r *row) {
 	}
 }
 
-// longestSuspicion is how long the engine lets a suspicion stand in a cluster of this size when nobody joins in.
+// longestSuspicion is memberlist's timeout for an unconfirmed suspicion in a cluster of this size.
 func (c *Core) longestSuspicion() time.Duration {
 	longest := grown(c.cfg.LongestSuspicion, c.table.members())
 	if c.cfg.SuspicionLapse > 0 {

@@ -6,15 +6,15 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// touch lets settle draw the conclusions from what was recorded about r.
+// touch queues r for settle.
 func (c *Core) touch(r *row) {
 	if n := len(c.touched); n == 0 || c.touched[n-1] != r {
 		c.touched = append(c.touched, r)
 	}
 }
 
-// settle decides: inputs only record what is known. It concludes for one member after the other, those about whom something was
-// recorded first, then those for whom time alone has made something due. That sets the member's alarm after now, so it ends.
+// settle makes all decisions; inputs only record facts. It handles one member at a time: first those with new input,
+// then those whose timer has expired. Handling a member sets its timer to after now, so the loop terminates.
 func (c *Core) settle() (concluded bool) {
 	for ; ; concluded = true {
 		switch {
@@ -33,7 +33,7 @@ func (c *Core) settle() (concluded bool) {
 	}
 }
 
-// conclude does what follows for r from what was recorded, or from the time when something is due; the latter stands below.
+// conclude acts on new input about r, or on its expired timer. The cases after !due handle the timer.
 func (c *Core) conclude(r *row) {
 	c.table.detach(r)
 	switch due := r.due <= c.now; {
@@ -50,7 +50,7 @@ func (c *Core) conclude(r *row) {
 		c.supersede()
 	case r.phase == phaseProbation:
 		c.turn(r, phaseAlive, r.fact.inc, EntryJoined, SourceRule, reason.Passed{Took: r.trial.takes})
-	case r.phase.engineHolds(): // it should have given the member up long ago: a refutation was not seen here
+	case r.phase.engineHolds(): // memberlist should have declared it dead long ago, so this node missed a refutation
 		c.overturn(r, r.fact.inc, SourceRule, reason.Unconfirmed{After: c.cfg.SuspicionLapse})
 	case r.phase == phaseUnknown:
 		c.table.remove(r)
@@ -63,7 +63,7 @@ func (c *Core) conclude(r *row) {
 	c.table.share(r)
 }
 
-// deadline returns when time alone changes something about r.
+// deadline returns when r's timer should next expire.
 func (c *Core) deadline(r *row) time.Duration {
 	f := r.fact
 	switch {
@@ -77,7 +77,8 @@ func (c *Core) deadline(r *row) time.Duration {
 		return c.reviewAt(r)
 	case r.phase == phaseAccused && c.cfg.SuspicionLapse > 0:
 		return r.suspicion.since + c.cfg.SuspicionLapse
-	case r.phase == phaseProbation && r.missedAt == 0: // one that is silent is asked for on
+	// a silent member stays on probation while the roll call probes it
+	case r.phase == phaseProbation && r.missedAt == 0:
 		return r.trial.clean + r.trial.takes
 	case f.state.gone() && r.phase.engineHolds() && r.missedAt == 0:
 		return f.since + c.cfg.SuspicionLapse

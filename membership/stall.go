@@ -37,7 +37,7 @@ type acceptance struct {
 func (c *Core) addAccepted(r, from *row, after time.Duration, via Source) {
 	s, v := r.suspicion, c.cfg.Verdicts
 	first := s.accepted.from == ""
-	after = max(0, min(after, c.now-s.since+v.Patience)) // no member can vouch for the future
+	after = max(0, min(after, c.now-s.since+v.Patience)) // a peer cannot report a time far in the future
 	if !first && after < s.accepted.after+v.ProbeInterval || from != c.self && !c.spend(from) {
 		return
 	}
@@ -45,7 +45,7 @@ func (c *Core) addAccepted(r, from *row, after time.Duration, via Source) {
 	if first {
 		c.write(EntryAccepted, r.fact, s.inc, from.fact.name, via, reason.Accepted{From: from.fact.name, Wait: c.longestStall(r)})
 	}
-	if len(s.testimonies) == 0 { // the first one will carry it
+	if len(s.testimonies) == 0 { // the first testimony will carry it
 		c.touch(r)
 		return
 	}

@@ -17,9 +17,11 @@ import (
 // If several members crash at once or packets are lost, a node may still miss the quorum. It then asks for it.
 
 const (
-	// askedAtATime is how many members a node asks for the testimonies that it lacks. One of them may have crashed as well, and a packet be lost.
+	// askedAtATime is how many members a node asks for missing testimonies. One of them may have crashed too, or a
+	// packet may be lost.
 	askedAtATime = 2
-	// inquiriesAtOnce is about how many suspects a node asks others about in each recheckEvery at most: each inquiry costs O(n), and no more would be sent.
+	// inquiriesAtOnce is roughly the maximum number of suspects that a node asks about per recheckEvery. Each request
+	// costs O(n), and the owner would not send more.
 	inquiriesAtOnce = 32
 )
 
@@ -49,13 +51,13 @@ type signs struct {
 	accepted acceptance
 }
 
-// learnt notes what is to be told about r.
+// learnt records that there is evidence about r to share.
 func (c *Core) learnt(r *row, what untold) {
 	r.suspicion.untold = max(r.suspicion.untold, what)
 	c.touch(r)
 }
 
-// tell passes on what is untold.
+// tell sends the evidence about r that has not been shared yet.
 func (c *Core) tell(r *row) {
 	s, what := r.suspicion, r.suspicion.untold
 	s.untold = nothing
@@ -119,7 +121,7 @@ func (c *Core) neighbors(r *row) []Target {
 	return c.targets([]*row{next, previous}, 2)
 }
 
-// testimony is all that is known here about r, as others are told.
+// testimony returns a message with all of this node's evidence about r.
 func (c *Core) testimony(r *row, to []Target) Testify {
 	s := r.suspicion
 	f := Findings{Subject: r.fact.name, Incarnation: s.inc, Witnesses: make([]string, len(s.testimonies)),
@@ -131,14 +133,14 @@ func (c *Core) testimony(r *row, to []Target) Testify {
 	return Testify{Findings: f, To: to}
 }
 
-// relays says whether testimonies about r at inc are still passed on though the verdict is
-// known here: until the engine has noticed itself, others may lack one.
+// relays reports whether testimonies about r at inc are still forwarded after this node's verdict. Other nodes may need
+// them until memberlist detects the failure itself.
 func (r *row) relays(inc uint32) bool {
 	return r.phase == phaseConvicted && r.suspicion.inc == inc
 }
 
-// askForQuorum asks other members what they know about r if a quorum is overdue. When there are
-// many suspects chance decides whose turn it is, so that those of whom nobody knows more hold up no others.
+// askForQuorum asks other members for their evidence about r if a quorum is overdue. With many suspects, it asks about
+// a random sample, so that suspects without further evidence do not starve the others.
 func (c *Core) askForQuorum(r *row) {
 	s, suspects := r.suspicion, uint64(c.table.counts[Suspect])
 	if suspects > inquiriesAtOnce && mix(r.hash+uint64(c.now))%suspects >= inquiriesAtOnce {
@@ -156,7 +158,7 @@ func (c *Core) askForQuorum(r *row) {
 	c.effects = append(c.effects, ask)
 }
 
-// answerAsker tells a member that lacks a quorum against r what is known here, if that is one.
+// answerAsker sends this node's evidence against r to a member that asked for it, if that evidence is a quorum.
 func (c *Core) answerAsker(r *row, in Findings) {
 	asker, s := c.witness(r, in.Asker), r.suspicion
 	if asker == nil || r == c.self || s == nil || s.inc != in.Incarnation || r.phase != phaseConvicted && c.confirmed(r) == nil {

@@ -7,25 +7,26 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// What witnesses found travels with all that is known about the accusation, as [Findings], and everybody adds to it and passes it on.
+// Testimonies travel with all other evidence about the accusation, as [Findings]. Each node adds to them and forwards
+// them.
 //
-// A member that crashed sends nothing; one that is merely slow to read probes, gossips and answers all the same. So there is no hurry to
-// judge a suspect of which packets arrive somewhere after it was accused: the patience with it is the engine's own, in which it has time to
-// refute. And one that is alive sends a probe every interval, so somebody has heard of it until just before it falls silent: how long
-// the silence is when it is accused tells a crash, which was long ago, from a pause, which has just begun. Nobody hears all, so those that
-// heard of it in time say so.
+// A crashed member sends nothing, but a slow one still probes, gossips and answers. So if any node receives a suspect's
+// packets after the accusation, the verdict waits for memberlist's own timeout, which gives the suspect time to refute.
+// A running member also sends a probe in every interval. The length of its silence at the time of the accusation
+// therefore distinguishes an earlier crash from a pause that has just begun. No node receives all packets, so the nodes
+// that received a recent one report it.
 
 const (
-	// A witness may testify maxPerWitness times in a witnessWindow, what is known already or outdated not counted; when half
-	// of a thousand nodes vanish at once, each of the others is a witness about 8 times.
+	// A witness may testify maxPerWitness times per witnessWindow, not counting duplicate or outdated testimonies. If
+	// half of a thousand nodes vanish at once, each survivor is a witness about 8 times.
 	maxPerWitness = 64
 	witnessWindow = 10 * time.Second
 
-	// heardEnough is by how much later a packet must have arrived than the last one known of, to be worth a message.
+	// heardEnough is how much later than the last known packet another must have arrived to be worth a message.
 	heardEnough = 200 * time.Millisecond
 )
 
-// testified takes what another node knows of the accusation of a member.
+// testified merges another node's findings about an accusation.
 func (c *Core) testified(in Testified) {
 	r := c.table.get(in.Subject)
 	if c.cfg.Verdicts == nil || r == nil {
@@ -37,7 +38,8 @@ func (c *Core) testified(in Testified) {
 		c.accusedItself(r, in.Findings)
 	case r.relays(in.Incarnation):
 		c.takeTestimonies(r, in.Findings)
-	case r.fact.state.held() && (outcome == agree || outcome == take): // echoes of what was refuted cost the witness nothing
+	// echoes of a refuted accusation do not count against the witness's rate limit
+	case r.fact.state.held() && (outcome == agree || outcome == take):
 		c.takeTestimonies(r, in.Findings)
 		if s := r.suspicion; s != nil && s.inc == in.Incarnation {
 			c.backdate(r, in.Age)
@@ -49,7 +51,7 @@ func (c *Core) testified(in Testified) {
 	}
 }
 
-// accusedItself takes testimonies about this node. Whoever says so, the engine must refute it before it is believed.
+// accusedItself handles testimonies against this node. memberlist must refute them before they lead to a verdict.
 func (c *Core) accusedItself(r *row, in Findings) {
 	for _, name := range in.Witnesses {
 		if w := c.witness(r, name); w != nil && in.Incarnation >= r.fact.inc && c.addTestimony(r, in.Incarnation, testimony{witness: name}, reason.AccusedItself) {
@@ -58,7 +60,7 @@ func (c *Core) accusedItself(r *row, in Findings) {
 	}
 }
 
-// witness is the member of that name if it may say something about r; else nil.
+// witness returns the named member if it may give evidence about r, or nil.
 func (c *Core) witness(r *row, name string) *row {
 	if w := c.table.get(name); w != nil && w != r && w != c.self && w.fact.state.held() {
 		return w
@@ -71,7 +73,7 @@ func (c *Core) takeTestimonies(r *row, in Findings) {
 	for i, name := range in.Witnesses {
 		refused := i < len(in.Refused) && in.Refused[i]
 		if s := r.suspicion; s != nil && s.inc == in.Incarnation {
-			if t := s.by(name); t != nil { // as most are
+			if t := s.by(name); t != nil { // the common case: already known
 				if refused && !t.refused {
 					t.refused = true
 					c.learnt(r, news)
@@ -124,7 +126,7 @@ func (s *suspicion) by(witness string) *testimony {
 	return nil
 }
 
-// spend takes one from what the witness may say in this window.
+// spend charges one message to the witness's rate limit, and returns false if the limit is reached.
 func (c *Core) spend(w *row) bool {
 	if c.now-w.past.said.from >= witnessWindow {
 		w.past.said = speech{from: c.now}
@@ -138,15 +140,14 @@ func (c *Core) spend(w *row) bool {
 	return true
 }
 
-// speech is how often a member has said something as a witness in a witnessWindow.
+// speech counts a witness's messages in the current witnessWindow.
 type speech struct {
 	from  time.Duration
 	times int
 }
 
-// backdate counts the patience with r from the accusation itself and not from when the news came
-// here, so that all nodes come to a verdict at the same time. Since anybody may say so, only half of the
-// patience can be taken for over.
+// backdate starts r's timeout at the original accusation instead of at its arrival here, so that all nodes reach a
+// verdict at the same time. The age is an unverified claim, so it can remove at most half of Verdicts.Patience.
 func (c *Core) backdate(r *row, age time.Duration) {
 	s := r.suspicion
 	if since := max(c.now-max(age, 0), s.first-c.cfg.Verdicts.Patience/2); since < s.since {
@@ -155,7 +156,7 @@ func (c *Core) backdate(r *row, age time.Duration) {
 	}
 }
 
-// takeSigns takes where packets of the suspect arrive, and when one had arrived before it was accused.
+// takeSigns merges the signs of life: accepted connections, hearers, and the last packet before the accusation.
 func (c *Core) takeSigns(r *row, in Findings) {
 	if from := c.witness(r, in.AcceptedFrom); from != nil {
 		c.addAccepted(r, from, in.AcceptedAfter, SourceInbound)
@@ -173,7 +174,7 @@ func (c *Core) takeSigns(r *row, in Findings) {
 	}
 }
 
-// heardFrom takes that a packet of the suspect arrived at this node.
+// heardFrom records that this node received a packet from the suspect.
 func (c *Core) heardFrom(in Heard) {
 	r := c.table.get(in.Subject)
 	if c.cfg.Verdicts == nil || c.self == nil || r == nil || r == c.self || r.fact.state != Suspect || r.missedAt != 0 {
@@ -196,15 +197,15 @@ func (c *Core) addHearer(r, by *row, via Source) {
 	if by == c.self {
 		c.prompt(r)
 	}
-	if len(s.testimonies) == 0 { // the first one will carry it
+	if len(s.testimonies) == 0 { // the first testimony will carry it
 		c.touch(r)
 		return
 	}
 	c.learnt(r, news)
 }
 
-// lastHeard takes that a packet of r had arrived somewhere at a time before the accusation. Anybody may say so; it is no more than
-// Silence that a verdict then waits. It matters only if that is longer than the wait without it.
+// lastHeard records that some node received a packet from r at a time before the accusation. The claim is unverified,
+// but it can delay a verdict only up to Silence. It is ignored unless it lengthens the wait.
 func (c *Core) lastHeard(r *row, at time.Duration, via Source) {
 	s := r.suspicion
 	if at < s.heardOf+heardEnough || c.silenceWait(at-s.since) <= c.silenceWait(neverHeard) {
@@ -215,7 +216,7 @@ func (c *Core) lastHeard(r *row, at time.Duration, via Source) {
 	c.learnt(r, news)
 }
 
-// before is how long before the accusation a packet arrived anywhere; negative when nobody says so.
+// before returns the time from the last known packet to the accusation, or a negative value if none is known.
 func (s *suspicion) before() time.Duration {
 	if s.heardOf == neverHeard {
 		return -1
@@ -223,8 +224,8 @@ func (s *suspicion) before() time.Duration {
 	return max(s.since-s.heardOf, 0)
 }
 
-// isHeard says whether packets of the accused still arrive at a member that is not accused itself: one that reads
-// late gets what was sent before a crash.
+// isHeard reports whether an unaccused member still receives the suspect's packets. Accused hearers do not count,
+// because a slow node may still be reading packets that were sent before a crash.
 func (c *Core) isHeard(s *suspicion) bool {
 	return slices.ContainsFunc(s.hearers, func(name string) bool {
 		m := c.table.get(name)

@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// State is what a node holds about a member. The order of the values is the order in
-// which one overrides another at the same incarnation.
+// State is a member's state in a node's view. At the same incarnation, a higher value overrides a lower one.
 type State uint8
 
 // The states. The zero State means that the member is not known.
 const (
 	Alive   State = iota + 1 // it runs and answers
-	Suspect                  // somebody got no answer from it; not decided yet
-	Failed                   // it stopped without saying so
+	Suspect                  // a node got no answer from it; not decided yet
+	Failed                   // it stopped without leaving
 	Left                     // it left gracefully, or an operator forced it out
 )
 
@@ -40,14 +39,13 @@ func ParseState(name string) (State, error) {
 	return s, err
 }
 
-// held reports whether the member counts in here; whether it does for the engine, phase.engineHolds says.
+// held reports whether the member is alive or suspect here. For memberlist's view, see phase.engineHolds.
 func (s State) held() bool { return s == Alive || s == Suspect }
 
 // gone reports whether the member has failed or left.
 func (s State) gone() bool { return s == Failed || s == Left }
 
-// Member is a node as another node knows it. It is a value: Tags belongs to whoever
-// holds the Member, since every accessor of this package returns clones.
+// Member describes a node in another node's view. The caller owns Tags, because every accessor returns a clone.
 type Member struct {
 	Name        string
 	Addr        netip.AddrPort
@@ -57,7 +55,7 @@ type Member struct {
 	Since       time.Time // when it entered State, by this node's clock
 	FirstSeen   time.Time // when this node first heard of it, by its own clock
 	ForcedOut   bool      // it is left because an operator forced it out
-	Probation   bool      // it is failed though it runs: it had failed too soon after coming back, or answers too little
+	Probation   bool      // it runs, but is shown as failed because it flaps or answers few probes
 	Local       bool      // it is this node itself
 	// Unreachable marks a suspect that neither the witnesses nor this node get an answer from. It comes seconds before
 	// the state Failed, and ends without a trace if the member answers again.
@@ -70,15 +68,15 @@ func (m Member) Clone() Member {
 	return m
 }
 
-// Condition is how a node itself is doing, as far as it can tell from where it stands.
+// Condition is a node's assessment of its own health and connectivity.
 type Condition uint8
 
 // The conditions, from good to bad. When several hold, the worst one is reported.
 const (
 	Connected Condition = iota + 1 // nothing is wrong
-	Degraded                       // the node's own health is poor: its findings come late
+	Degraded                       // the node itself is slow, so it detects failures late
 	Minority                       // fewer than half of the last stable view are reachable
-	Isolated                       // nobody is reachable though the last stable view had others
+	Isolated                       // no member is reachable, although the last stable view had others
 )
 
 var conditionNames = []string{"", "connected", "degraded", "minority", "isolated"}
@@ -103,7 +101,7 @@ const (
 	ChangeUpdated                         // its address or its tags changed
 	ChangeSuspected                       // the first accusation that counts
 	ChangeRefuted                         // a suspect proved itself alive by a higher incarnation
-	ChangeFailed                          // it is held failed now
+	ChangeFailed                          // it is now considered failed
 	ChangeLeft                            // it left, or an operator forced it out
 	ChangeRemoved                         // forgotten: its retention is over, or an operator pruned it
 	ChangeCondition                       // this node's own condition changed
@@ -133,7 +131,7 @@ type Change struct {
 	At     time.Time
 	Member Member   // after the change; for ChangeRemoved as last known; for ChangeCondition this node
 	Before State    // the member's state before; 0 when it was not known
-	By     []string // who said it: accusers for suspected and failed (at most 16), the operator's node for forced out
+	By     []string // accusers or witnesses (at most 16) if suspected or failed; the operator's node if forced out
 	Reason string   // one plain sentence for people, without a full stop
 	// Cause and CauseArgs say for programs why a member failed or is alive again; Reason may be reworded in any release.
 	//
@@ -149,5 +147,5 @@ type Change struct {
 	CauseArgs map[string]string
 
 	Condition       Condition // for ChangeCondition: this node's new condition; otherwise 0
-	ConditionBefore Condition // for ChangeCondition: the one that it had until then; otherwise 0
+	ConditionBefore Condition // for ChangeCondition: the previous condition; otherwise 0
 }

@@ -7,11 +7,10 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// recheckEvery is how often an open suspicion is looked at anew, because who may be a
-// witness changes as members fail.
+// recheckEvery is how often an open suspicion is reviewed, because the witnesses change as members fail.
 const recheckEvery = 500 * time.Millisecond
 
-// follow does what new evidence against a suspect calls for, or the time when something is due.
+// follow acts on new evidence against a suspect, or on its expired timer.
 func (c *Core) follow(r *row, due bool) {
 	s, v, opened := r.suspicion, c.cfg.Verdicts, r.suspicion.next == 0
 	switch {
@@ -36,7 +35,7 @@ func (c *Core) follow(r *row, due bool) {
 	if c.self == nil {
 		return
 	}
-	s.refused = s.refused || c.refused(s) // from now on, whoever of them fails next
+	s.refused = s.refused || c.refused(s) // stays set even if those witnesses fail later
 	c.tell(r)
 	c.lookAsWitness(r)
 	c.fetchRefutation(r)
@@ -48,9 +47,9 @@ func (c *Core) follow(r *row, due bool) {
 	}
 }
 
-// judge passes the verdict on r when its time has come and the evidence is there. Whatever the
-// witnesses say, there is no verdict on a member that answers this node's own probe: the last look, so
-// timed that it costs no time. Only a failure that the engine reported may come through all the same: see release.
+// judge reaches a verdict on r once the timeout has expired and the evidence is complete. Whatever the witnesses
+// report, there is no verdict on a member that answers this node's final probe, which is timed to end with the timeout.
+// Only a failure reported by memberlist can bypass this rule: see release.
 func (c *Core) judge(r *row) {
 	s, held, ripe := r.suspicion, r.phase == phaseHeldBack, c.verdictAt(r)
 	if c.now < ripe-c.lookTakes(r) || len(s.testimonies) < 2 && !held && !s.own.checked {
@@ -59,7 +58,7 @@ func (c *Core) judge(r *row) {
 	if !held && !s.refused && !c.isHeard(s) && !c.panel(r, s.inc).majority { // no probe could lead to a verdict
 		return
 	}
-	// When others hear it, it is late, and if this node is as well it sees no answer at all.
+	// If others hear the suspect, it is slow. If this node is slow too, it sees no ack at all, so it needs controls.
 	others := func(hearer string) bool { return hearer != c.cfg.Self }
 	c.lookLast(r, held && !s.own.checked && !s.agreed || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
 	if c.now < ripe {
@@ -80,16 +79,17 @@ func (c *Core) judge(r *row) {
 	}
 }
 
-// verdictAt is when the time for a verdict on a suspect has come.
+// verdictAt returns the earliest time for a verdict on a suspect.
 func (c *Core) verdictAt(r *row) time.Duration {
 	if r.phase == phaseHeldBack {
-		return max(r.hold.until, min(r.suspicion.since, r.hold.since)+c.patience(r)) // evidence may add time, accusations not
+		// evidence can extend the wait, but new accusations cannot
+		return max(r.hold.until, min(r.suspicion.since, r.hold.since)+c.patience(r))
 	}
 	return r.suspicion.since + c.patience(r)
 }
 
-// lookTakes is how long a last look at r takes: next to nothing when its machine refuses the pings. Then it begins when the verdict is due, so that
-// it finds a process that has started again until then.
+// lookTakes is the duration of a final probe of r. It is zero if r's host refuses pings. The probe then starts when the
+// verdict is due, so it finds a process that has restarted in the meantime.
 func (c *Core) lookTakes(r *row) time.Duration {
 	if s := r.suspicion; s != nil && s.refused {
 		return 0
@@ -133,7 +133,7 @@ func (c *Core) silenceWait(lastPacket time.Duration) time.Duration {
 
 func (c *Core) heldCount() int { return c.table.counts[Alive] + c.table.counts[Suspect] }
 
-// reviewAt returns when time alone may change something about a suspect.
+// reviewAt returns when a suspect's timer should next expire.
 func (c *Core) reviewAt(r *row) time.Duration {
 	due, ripe := max(r.suspicion.next, c.now+1), c.verdictAt(r)
 	times := []time.Duration{ripe - c.lookTakes(r), ripe}
@@ -148,19 +148,20 @@ func (c *Core) reviewAt(r *row) time.Duration {
 	return due
 }
 
-// Silence never tells a process that crashed from one that pauses, or a network that is cut: that is what patience is for. But when the
-// member's machine is up and its process is not, the machine refuses what is sent to it, which it does not while the process merely pauses.
-// So a witness that gets no answer listens for that, and a quorum that was refused leaves nothing to wait for but this node's own look:
-// neither who heard of the member just before nor who still reads packets that it sent can mean that it runs.
+// Silence cannot distinguish a crash from a pause or a partition, which is why a verdict has a timeout. But a host
+// whose process is gone refuses packets, and a host whose process is paused does not. A witness that gets no answer
+// therefore listens for refusals. Once a quorum has been refused, the verdict needs only Verdicts.Restart and this
+// node's own probe: packets that the member sent earlier no longer suggest that it is running.
 
-// ProcessGone ends the reason of a verdict that came so. It says what was seen: mostly the process has crashed, but a firewall that
-// rejects gossip looks the same.
+// ProcessGone ends the reason of a verdict based on refused packets. It states only the observation: the process has
+// usually crashed, but a firewall that rejects gossip looks the same.
 const ProcessGone = reason.ProcessGone
 
 // ProcessStalled ends the reason of a failure whose member's host accepted a TCP connection while it was suspect.
 const ProcessStalled = reason.ProcessStalled
 
-// convict makes r failed on the word of the witnesses: convicted, or failed if the engine has given it up.
+// convict marks r failed on the witnesses' evidence. p is phaseConvicted, or phaseFailed if memberlist has already
+// declared r dead.
 func (c *Core) convict(r *row, p phase, witnesses []testimony) {
 	s, last, names := r.suspicion, r.suspicion.since, make([]string, len(witnesses))
 	for i, w := range witnesses {
@@ -173,16 +174,16 @@ func (c *Core) convict(r *row, p phase, witnesses []testimony) {
 	c.totals.tally.Verdicts++
 }
 
-// Tally counts what has come of accusations since the start.
+// Tally counts the outcomes of accusations since startup.
 type Tally struct {
 	Testimonies uint64 // this node's own
-	Abstentions uint64 // looks at which this node's controls were silent too
+	Abstentions uint64 // probes in which this node's controls were silent too
 	Verdicts    uint64
 	Overturned  uint64 // verdicts after which the member proved itself alive
-	HeldBack    uint64 // failures reported by the engine that nobody had confirmed
-	Spared      uint64 // those of them that never reached subscribers
-	Probations  uint64 // members that came back, or answered too little, and had to prove themselves first
-	Unreliable  uint64 // those of them that answered too little
+	HeldBack    uint64 // failures reported by memberlist that were held back
+	Spared      uint64 // held-back failures that never reached subscribers
+	Probations  uint64 // probations for flapping or for answering few probes
+	Unreliable  uint64 // probations for answering few probes
 }
 
 // Tally returns the counts so far. They stay 0 without Config.Verdicts.

@@ -62,8 +62,8 @@ type View struct {
 // hold the same members in the same states.
 func (v *View) Version() uint64 { return v.version }
 
-// Changes returns how many changes ([Changed] and [Core.CountChange]) had been told when the view was taken: the view shows what came of
-// them, and of no later one. So whoever counts them can go on from a view without a gap and without hearing anything twice.
+// Changes returns how many changes ([Changed] and [Core.CountChange]) had been published when the view was taken. The
+// view reflects exactly those, so a subscriber that counts changes can continue from it without gaps or duplicates.
 func (v *View) Changes() uint64 { return v.changes }
 
 // At returns when the view was taken.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// What speaks against a member, or for it.
+// Reasons that describe evidence for or against a member.
 const (
 	OwnProbeUnanswered Plain = "it did not answer this node's probe"
 	AccusedAnew        Plain = "accused again at a higher incarnation"
@@ -40,7 +40,7 @@ func (r Testified) String() string {
 	return s
 }
 
-// Abstained is a look of this node that proves nothing.
+// Abstained is a probe by this node that was inconclusive, because too few controls answered.
 type Abstained struct{ Controls, Answering int }
 
 func (r Abstained) String() string {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// How a member comes and goes.
+// Reasons for joins, leaves and removals.
 const (
 	Started            Plain = "this node started"
 	Joined             Plain = "it joined the cluster"

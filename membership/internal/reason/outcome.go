@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// How a member turns out to be alive.
+// Reasons why a member is considered alive again.
 const (
 	AnswersAgain     Plain = "it responds to this node again"
 	RefutedUnaccused Plain = "it raised its incarnation while it was not suspect here"
@@ -42,7 +42,7 @@ func (r Verdict) String() string {
 	return s
 }
 
-// GivenUp is a failure on the engine's word.
+// GivenUp is a failure that memberlist declared without a quorum.
 type GivenUp struct {
 	Accusers []string
 	After    time.Duration
@@ -60,7 +60,7 @@ func (r GivenUp) String() string {
 	return s
 }
 
-// Unheard is a failure in the eyes of a node that most others do not answer.
+// Unheard is a failure declared by a node that gets no answer from most members.
 type Unheard struct{ For time.Duration }
 
 func (r Unheard) String() string {
@@ -86,14 +86,14 @@ func (r Refuted) String() string {
 	return fmt.Sprintf("it refuted the accusation with incarnation %d", r.Incarnation)
 }
 
-// Lapsed is a suspicion of which nothing came.
+// Lapsed is a suspicion that expired without being confirmed or refuted.
 type Lapsed struct{ After time.Duration }
 
 func (r Lapsed) String() string {
 	return fmt.Sprintf("the suspicion was neither confirmed nor refuted for %v", r.After)
 }
 
-// Unconfirmed is a verdict that the engine never followed.
+// Unconfirmed is a verdict that memberlist never confirmed.
 type Unconfirmed struct{ After time.Duration }
 
 func (r Unconfirmed) String() string {

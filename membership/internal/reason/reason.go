@@ -1,9 +1,9 @@
-// Package reason has the words for what the core of package membership finds. The core hands over facts, a type for each kind
-// of finding, and no rule depends on how they are worded. Events, the log, the journal, "heartbeat why" and the simulator's
-// traces all show these sentences.
+// Package reason turns the findings of package membership into text. The core passes facts, with one type per kind of
+// finding, so no rule depends on the wording. Events, the log, the journal, "heartbeat why" and the simulator's traces
+// all show these sentences.
 //
-// "It" is the member concerned, "this node" the one that speaks. A reason is never changed, nor are the names in it, so it may be
-// kept and shared.
+// In a sentence, "it" is the member concerned and "this node" is the reporting node. A reason and its slices are
+// immutable, so it may be kept and shared.
 package reason
 
 import (
@@ -17,15 +17,15 @@ type Reason interface {
 	String() string
 }
 
-// Plain is a reason that has no facts beside its kind, or that the core's owner has worded.
+// Plain is a fixed sentence, or one that the core's owner supplied.
 type Plain string
 
 func (p Plain) String() string { return string(p) }
 
-// None is for a journal entry whose kind says all.
+// None is for a journal entry whose kind needs no explanation.
 const None Plain = ""
 
-// briefly writes names as people do, and no more than three of many.
+// briefly is like List, but shortens more than four names to three and a count.
 func briefly(names []string) string {
 	if n := len(names); n > 4 {
 		return fmt.Sprintf("%s and %d others", strings.Join(names[:3], ", "), n-3)
