@@ -10,14 +10,14 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// question is what a caller wants to know of the voters.
+// question is a List request that waits for the voters' responses.
 type question struct {
 	number  uint64
 	told    map[string]lead.Standing
-	answers []lead.Answer // of the voter that leads the others, or of the one that knows most
-	rank    int           // of who gave them
+	answers []lead.Answer // from the Raft leader, or else from the first voter that responded
+	rank    int           // of the answers' source: 1 for a voter, 2 for the Raft leader
 	until   time.Duration
-	more    chan struct{} // has room for one
+	more    chan struct{} // capacity 1
 }
 
 func (q *question) hear(from string, l *lead.Letter) {
@@ -38,7 +38,7 @@ func (q *question) hear(from string, l *lead.Letter) {
 	}
 }
 
-// dropQuestions forgets those whose callers are gone, and returns when to do so again.
+// dropQuestions removes expired requests, and returns when the next one expires.
 func (k *Manager) dropQuestions(now time.Duration) time.Duration {
 	k.asked = slices.DeleteFunc(k.asked, func(q *question) bool { return now >= q.until })
 	next := forever
@@ -48,12 +48,12 @@ func (k *Manager) dropQuestions(now time.Duration) time.Duration {
 	return next
 }
 
-// List is what the voters say of leads.
+// List is the voters' report on all leads.
 type List struct {
 	Voters  *lead.Voters // nil: there are none
 	Told    map[string]lead.Standing
 	Answers []lead.Answer
-	Decided bool // the answers are those of the voter that leads the others, not of one that may be behind
+	Decided bool // the answers come from the Raft leader, not from a follower that may lag
 }
 
 // Repair says how to recover a voter that has lost its state. Adding it again takes a majority that still has theirs.
@@ -119,7 +119,8 @@ func (k *Manager) List(ctx context.Context) List {
 	}
 }
 
-// Move asks the holder of a lead to give it to another node, to the one named if to is not empty, and waits until somebody else has it or ctx ends.
+// Move asks the leader to hand over, to the node named by to if that is not empty. It waits until there is a new leader
+// or ctx ends.
 func (k *Manager) Move(ctx context.Context, name, to string) (lead.Answer, error) {
 	if ctx.Err() != nil {
 		return lead.Answer{}, context.Cause(ctx)
@@ -176,7 +177,7 @@ func (k *Manager) find(ctx context.Context, name string) (lead.Answer, bool) {
 // arranging is a call of Arrange.
 type arranging struct {
 	*lead.Arrangement
-	done chan struct{} // closed at its end
+	done chan struct{} // closed when it ends
 }
 
 func (k *Manager) tickArranges(now time.Duration) time.Duration {
@@ -198,7 +199,7 @@ func (k *Manager) tickArranges(now time.Duration) time.Duration {
 	return next
 }
 
-// Arrange makes the members that a wish names the voters, and waits for that until ctx ends.
+// Arrange bootstraps or reconfigures the voters, and waits until that is done or ctx ends.
 func (k *Manager) Arrange(ctx context.Context, wish lead.Reconfiguration) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

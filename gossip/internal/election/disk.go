@@ -10,23 +10,23 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// Disk is where a voter keeps what it has promised. It is a File, but in simulations, whose machines have no disks.
+// Disk stores a voter's Raft state. It is a File except in simulations.
 type Disk interface {
-	// Written says whether a voter has used it.
+	// Written reports whether a voter has used it.
 	Written() bool
-	// Open returns what was saved last; nil when nothing was. Until Close nobody else may use it.
+	// Open returns the last saved state, or nil if there is none. The caller has exclusive use until Close.
 	Open() (saved []byte, err error)
-	// Save returns once the state would outlive a power cut.
+	// Save returns once the state would survive a power loss.
 	Save(state []byte) error
 	// Close may be called again, and before Open.
 	Close() error
-	// Remove forgets all.
+	// Remove deletes the state.
 	Remove() error
 	// String names it in messages.
 	String() string
 }
 
-// File returns the disk that is a file of this machine.
+// File returns a Disk that is backed by the file at path.
 func File(path string) Disk { return &file{path: path} }
 
 type file struct {

@@ -8,10 +8,11 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// giving is a lead that is being given back: it is repeated until a voter answers, for one lost packet would cost a lease.
+// giving is a release in progress. It is repeated until a voter responds, because a lost packet would delay failover by
+// a whole lease.
 type giving struct {
 	claim      lead.Claim
-	term       uint64 // under which it was held; 0: not known
+	term       uint64 // the fencing token of the lease; 0 if unknown
 	next, last time.Duration
 	sent       bool
 	done       chan struct{} // closed when the voters have agreed
@@ -25,9 +26,10 @@ func (k *Manager) give(now time.Duration, c lead.Claim, term uint64) <-chan stru
 	return g.done
 }
 
-// answered says whether the lead is not this attempt's any more.
+// answered reports whether a confirms that this attempt no longer holds the lead, and if so closes done.
 func (g giving) answered(a lead.Answer) bool {
-	if a.Row.Number == g.claim.Number || a.Row.Term == 0 || a.Row.Term < g.term { // the last: of a voter that is behind
+	// a lower term comes from a lagging voter
+	if a.Row.Number == g.claim.Number || a.Row.Term == 0 || a.Row.Term < g.term {
 		return false
 	}
 	close(g.done)
@@ -39,7 +41,7 @@ func (k *Manager) tickGivings(now time.Duration) time.Duration {
 	left := k.givings[:0]
 	for _, g := range k.givings {
 		if now >= g.last {
-			continue // it has run out by itself
+			continue // the lease has expired anyway
 		}
 		if now >= g.next {
 			k.toVoters(lead.Letter{Claims: []lead.Claim{g.claim}, Retry: g.sent})
@@ -52,7 +54,8 @@ func (k *Manager) tickGivings(now time.Duration) time.Duration {
 	return next
 }
 
-// Release gives a lead back, in favour of to unless that is empty, and waits until the voters have agreed or ctx ends. number is that of the attempt.
+// Release releases a lead, in favor of to unless that is empty, and waits until the voters confirm or ctx ends. number
+// identifies the attempt.
 func (k *Manager) Release(ctx context.Context, name string, number uint64, to string) error {
 	return k.ReleaseAs(ctx, name, number, to, lead.Released)
 }
@@ -68,7 +71,7 @@ func (k *Manager) ReleaseAs(ctx context.Context, name string, number uint64, to 
 			last = ending{held: w.held, asked: w.asked}
 			c = w.lease.Give(to)
 			w.held = lead.Held{}
-			w.lease.Rest(now + k.leaseOf(w)/4) // others go first
+			w.lease.Rest(now + k.leaseOf(w)/4) // let other candidates go first
 		}
 	}
 	c.End = end

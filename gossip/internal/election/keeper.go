@@ -1,5 +1,6 @@
-// Package election does a node's part in who leads: it runs the node's voter if it has one, holds and wants leads for the node's callers, and carries letters between
-// them and the other members. The rules are those of package lead.
+// Package election is a node's part in leader election. It runs the node's Raft voter, if there is one, acquires and
+// renews leads for local callers, and exchanges their messages with other members. A lead is a named lease, and its
+// holder is the leader. The rules and their invariants are in package lead.
 package election
 
 import (
@@ -16,21 +17,21 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// Node is what a Manager needs of the node that it belongs to.
+// Node is the interface that a Manager needs from its node.
 type Node interface {
-	// Go runs f until it ends or the node does. It says whether it could.
+	// Go runs f in a goroutine that stops with the node. It returns false if the node has already stopped.
 	Go(f func(context.Context)) bool
-	// Up are the names of the members that are up, the node itself as well.
+	// Up returns the names of the live members, including this node.
 	Up() []string
-	// SendLetter sends a member a letter. It may be lost.
+	// SendLetter sends a message to a member. It may be lost.
 	SendLetter(to string, letter []byte)
-	// PostNotice replaces what the node has on its board under the key; nil takes it down.
+	// PostNotice sets an entry of the node's gossiped state. A nil notice removes it.
 	PostNotice(key string, notice []byte) error
-	// Notices calls f with each notice about leads and who wrote it, if any has changed since the last call.
+	// Notices calls f with each gossiped election entry and its owner, if any has changed since the last call.
 	Notices(f func(owner string, notice []byte)) (changed bool)
 }
 
-// Config says who the node is. Clock, Random and Wall are the machine's unless a test gives its own.
+// Config holds the node's name and the Manager's dependencies. Tests substitute their own Clock and Random.
 type Config struct {
 	Name   string
 	Clock  clock.Clock
@@ -39,30 +40,30 @@ type Config struct {
 	Unseen func() []string // optional; see lead.Arrangement
 }
 
-// Manager is safe for concurrent use.
+// Manager runs leader election on one node. It is safe for concurrent use.
 type Manager struct {
 	cfg    Config
 	node   Node
 	wall   func() time.Time
-	worker *wait.Worker // takes the steps
+	worker *wait.Worker // calls step
 	heard  msgqueue.Box[*lead.Letter]
 
 	// mu is held while the voter's file is opened, closed or removed, but not during saves: see saver.
 	mu       sync.Mutex
-	bench    bench            // guarded by mu, as all below: this node's voter
+	bench    bench            // this node's voter; guarded by mu, like all fields below
 	voters   lead.Directory   // which group this node follows
-	wants    []*Want          // by callers of this node
-	taken    uint64           // how often they got one
-	givings  []giving         // leads that were given back, and whose voters have not answered yet
+	wants    []*Want          // this node's candidacies
+	taken    uint64           // how often this node has acquired a lead
+	givings  []giving         // releases that the voters have not confirmed yet
 	writings []*writing       // calls of Write, oldest first
 	levels   map[string]uint8 // of the voters' releases, as gossiped
 	endings  []ending         // oldest first
-	asked    []*question      // what callers want to know of the voters
+	asked    []*question      // calls of List
 	arranges []*arranging     // calls of Arrange
-	out      []lead.Out       // to be sent once mu is not held
+	out      []lead.Out       // messages to send after mu is released
 }
 
-// New returns the keeper of a node, which can be a voter after Open.
+// New returns the Manager of a node. The node can be a voter only after Open.
 func New(node Node, cfg Config) *Manager {
 	k := &Manager{cfg: cfg, node: node, wall: time.Now, levels: map[string]uint8{}}
 	k.worker = wait.NewWorker(node.Go, func(context.Context) (time.Duration, bool) { return k.step() }, k.close)
@@ -70,8 +71,8 @@ func New(node Node, cfg Config) *Manager {
 	return k
 }
 
-// Open lets the node be a voter, which keeps on the disk what it has promised, and goes on with the one that it was before it was started again. After an error the node has
-// no voice; the error says what to do.
+// Open lets the node be a voter that stores its Raft state on disk, and resumes the voter that is already stored there,
+// if any. After an error the node cannot vote; the error says what to do.
 func (k *Manager) Open(disk Disk) error {
 	k.mu.Lock()
 	k.bench.disk = disk
@@ -92,12 +93,12 @@ func (k *Manager) Open(disk Disk) error {
 	return nil
 }
 
-// Clock is that by which the node counts leases.
+// Clock returns the clock that measures leases.
 func (k *Manager) Clock() clock.Clock { return k.cfg.Clock }
 
 func (k *Manager) now() time.Duration { return k.cfg.Clock.Now() }
 
-// Hear takes a letter. It waits for nothing.
+// Hear queues an incoming message. It does not block.
 func (k *Manager) Hear(from string, letter []byte) {
 	l, err := lead.DecodeLetter(letter)
 	if err != nil {
@@ -108,11 +109,11 @@ func (k *Manager) Hear(from string, letter []byte) {
 	k.worker.WakeUp()
 }
 
-// Noticed is to be called when boards have changed. Even an idle node reads them: if the voters lose their state, its
-// memory may be the only record of their leases.
+// Noticed must be called when the gossiped state changes. Even an idle node reads it: if the voters lose their state,
+// this node may have the only record of their leases.
 func (k *Manager) Noticed() { k.worker.WakeUp() }
 
-// close ends what callers wait for, and the voter.
+// close stops the voter and fails all waiting candidacies and writes.
 func (k *Manager) close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -126,7 +127,7 @@ func (k *Manager) close() {
 	k.wants, k.writings = nil, nil
 }
 
-// step does what is due, and returns when to do so again, and whether there is nothing to do until somebody comes.
+// step does all work that is due. It returns the time until the next step, and whether the manager is idle.
 func (k *Manager) step() (pause time.Duration, idle bool) {
 	letters := k.heard.Take()
 	k.mu.Lock()
@@ -147,10 +148,10 @@ func (k *Manager) step() (pause time.Duration, idle bool) {
 	return min(max(next-now, time.Millisecond), time.Hour), idle
 }
 
-// forever is when to do something that nobody waits for.
+// forever is the due time when nothing is scheduled.
 const forever = time.Duration(1<<63 - 1)
 
-// send hands letters to the node, and those to the node itself to its own goroutine. It says whether there were such.
+// send sends messages, and queues those addressed to this node locally. It reports whether it queued any.
 func (k *Manager) send(out []lead.Out) (own bool) {
 	for _, o := range out {
 		o.Letter.Level = lead.Level
@@ -168,7 +169,7 @@ func (k *Manager) send(out []lead.Out) (own bool) {
 	return own
 }
 
-// read takes one letter.
+// read handles one message.
 func (k *Manager) read(now time.Duration, from string, l *lead.Letter) {
 	k.bench.read(now, from, l)
 	for _, a := range l.Answers {
@@ -192,7 +193,7 @@ func (k *Manager) read(now time.Duration, from string, l *lead.Letter) {
 	}
 }
 
-// readBoards takes what members tell of voters.
+// readBoards reads the voter configurations from the gossiped state.
 func (k *Manager) readBoards() {
 	var all []*lead.Voters
 	levels := map[string]uint8{}
@@ -242,7 +243,7 @@ func (k *Manager) toVoters(l lead.Letter) {
 	}
 }
 
-// ReadHolding returns the lead and the term that a notice tells of, if it is one of a holder.
+// ReadHolding returns the lead and fencing token of a gossiped entry, if the entry announces a leader.
 func ReadHolding(notice []byte) (name string, term uint64, ok bool) {
 	n, err := lead.DecodeNotice(notice)
 	if err != nil || n.Holding == nil {

@@ -10,17 +10,17 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// bench is where the node's voter sits, if it has one. All of it is guarded by the keeper's lock.
+// bench hosts the node's voter, if it has one. All fields are guarded by Manager.mu.
 type bench struct {
 	keeper  *Manager
 	disk    Disk // nil: the node cannot be a voter
 	voter   *lead.Voter
 	nextRun time.Duration // the next tick
-	rests   bool          // the others go on without the voter, which is on its disk should they need it
-	trouble error         // why there is no voter though there should be one
+	rests   bool          // the voter was removed, but stays on disk in case the others need it
+	trouble error         // why the voter is not running although it should be
 	retryAt time.Duration
-	lost    bool         // the trouble is that the voter does not know what it has promised: it must not vote again, and a new one may take its place
-	posted  *lead.Voters // what the node's board tells
+	lost    bool         // the Raft state is lost: this voter must not vote again, but a new one may replace it
+	posted  *lead.Voters // the configuration in the node's gossiped state
 
 	saver   saver
 	leaving bool // the voter was removed, and rests once its state is saved
@@ -31,21 +31,21 @@ const reopenAfter = 500 * time.Millisecond
 
 func (b *bench) taken() bool { return b.voter != nil || b.trouble != nil }
 
-// open reads the voter from its disk. Without one there it makes a new voter, if that is wanted.
+// open reads the voter from disk. If there is none and anew is set, it creates one.
 func (b *bench) open(now time.Duration, anew bool) error {
 	b.rests = false
 	saved, err := b.disk.Open()
 	if err != nil {
 		return b.fail(now, err)
 	}
-	var others error // the state is that of another member
+	var others error // set if the state belongs to another member
 	if saved != nil {
 		if b.voter, err = lead.OpenVoter(now, saved); err == nil {
 			others = b.checkOwner()
 		}
 	}
 	if saved == nil || others != nil {
-		if !anew { // somebody has moved the file away, or brought one
+		if !anew { // the file was removed, or copied from another host
 			b.close()
 			b.trouble = nil
 			return others
@@ -60,8 +60,8 @@ func (b *bench) open(now time.Duration, anew bool) error {
 	return nil
 }
 
-// checkOwner refuses a voter of another name: the machine was renamed, and the others look for its voter under the old name, or its disk is a copy, and the voter has one vote
-// already.
+// checkOwner rejects a voter with another name. Either the host was renamed, and the others address its voter by the
+// old name, or the disk is a copy, and the voter would vote twice.
 func (b *bench) checkOwner() error {
 	owner, self := b.voter.Owner(), b.keeper.cfg.Name
 	if owner == "" || owner == self {
@@ -71,7 +71,7 @@ func (b *bench) checkOwner() error {
 		b.disk, owner, self, owner, votersCommand(b.voter.Standing().Members, owner, self), withoutMajority)
 }
 
-// votersCommand is what makes these members the voters, one in place of another.
+// votersCommand returns the command that makes these members the voters, with other in place of old.
 func votersCommand(members []lead.Member, old, other string) string {
 	var names []string
 	for _, m := range members {
@@ -92,12 +92,12 @@ func (b *bench) fail(now time.Duration, err error) error {
 func (b *bench) close() {
 	b.saver.discard()
 	if b.disk != nil {
-		_ = b.disk.Close() // what was promised is on it already
+		_ = b.disk.Close() // everything that was acknowledged is already synced
 	}
 	b.voter, b.leaving = nil, false
 }
 
-// forget ends the voter for good: it has no voice any more.
+// forget stops the voter and deletes its state.
 func (b *bench) forget() {
 	b.close()
 	b.rests, b.trouble, b.lost = false, nil, false
@@ -116,10 +116,11 @@ func (b *bench) unpost() {
 
 const votersKey = "lead voters"
 
-// errSetBack: the others have heard more of the voter than it has on its disk.
+// errSetBack means that the voter has acknowledged more than its disk contains.
 var errSetBack = errors.New("its Raft state is older than the other voters expect, for example after restoring a backup")
 
-// guard runs f with the voter. When raft finds its promises broken it panics, and what it holds cannot be relied on: the voter ends, not the node.
+// guard runs f if there is a voter. Raft panics when it detects a broken invariant, and its state is then unreliable,
+// so guard stops the voter and lets the node continue.
 func (b *bench) guard(now time.Duration, f func() error) {
 	if b.voter == nil {
 		return
@@ -139,7 +140,7 @@ func (b *bench) guard(now time.Duration, f func() error) {
 	}
 }
 
-// step ticks the voter and has it save and send, and returns when to do so again.
+// step ticks the voter, saves its state and sends its messages. It returns when to call it again.
 func (b *bench) step(now time.Duration) time.Duration {
 	if b.voter == nil {
 		if b.trouble == nil || b.lost {
@@ -184,7 +185,7 @@ func (b *bench) step(now time.Duration) time.Duration {
 	return b.nextRun
 }
 
-// post tells all members who the voters are, once this voter knows of a change.
+// post gossips the voters when their configuration has changed.
 func (b *bench) post(s lead.Standing) {
 	voters := s.Voters()
 	if len(s.Members) == 0 || s.Joint || !voters.Newer(b.posted) {
@@ -199,7 +200,7 @@ func (b *bench) post(s lead.Standing) {
 	}
 }
 
-// compare ends the voter if the others go on without it. Unless their group is another one it can be opened again.
+// compare stops the voter if the current configuration excludes it. Its state is kept unless the group has changed.
 func (b *bench) compare() {
 	if b.voter == nil {
 		return
@@ -219,7 +220,7 @@ func (b *bench) compare() {
 	b.unpost()
 }
 
-// read takes what a letter says to the voter.
+// read handles the parts of a message that are addressed to the voter.
 func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 	if len(l.Raft) > 0 {
 		if b.rests {
@@ -251,7 +252,7 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 		b.voter.Beware(l.Known)
 	}
 	if l.Summon {
-		b.summon(now) // also one that rests, for what it has promised may be what is to be forgotten
+		b.summon(now) // also opens a resting voter, whose state may be the one to discard
 	}
 	if l.Forget != 0 && b.voter != nil && b.voter.Standing().Group == l.Forget {
 		b.keeper.cfg.Logger.Warn().Str("by", from).Msg("discarding this node's Raft state: the voters are being bootstrapped again")

@@ -12,25 +12,25 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// State is what has become of a lead that somebody wants.
+// State is the state of a candidacy.
 type State uint8
 
 // The states of a Want.
 const (
-	Waiting State = iota + 1 // somebody else has the lead, or nobody can get it
-	Got                      // it is this node's from now on
-	Renewed                  // it still is
-	Asked                    // another node is to take it: stop, and give it back
-	Lost                     // it is somebody else's, or has run out
+	Waiting State = iota + 1 // another node is the leader, or no node can be
+	Got                      // this node has acquired the lead
+	Renewed                  // this node has renewed it
+	Asked                    // a handover was requested: stop the work and release the lead
+	Lost                     // the lease has expired, or another node has it
 )
 
-// Event is one thing that has become of a lead.
+// Event is a change in a candidacy.
 type Event struct {
 	State  State
 	Held   lead.Held
-	Holder string // who has it, as far as this node knows
+	Holder string // the leader, as far as this node knows
 	Reason string // for people
-	To     string // with Asked: who is to have it first
+	To     string // with Asked: the preferred successor
 
 	Cause    lead.Cause // with Waiting
 	Previous string     // with Got and Renewed: the leader before, if the voters know it
@@ -40,18 +40,19 @@ type Event struct {
 	Fencing  bool       // the caller has yet to call Fenced
 }
 
-// Options say how somebody wants a lead.
+// Options configure a candidacy.
 type Options struct {
-	Wait   time.Duration // lets others go first for so long
+	Wait   time.Duration // extra delay before it acquires a free lead
 	Apart  string        // a node that holds another lead of this group waits one lease longer
 	Terms  lead.Terms
 	Fence  bool      // the node does not count as the leader until the caller has called Fenced
-	Resume lead.Held // what the caller had from an earlier process of this node
-	// Caller ends when the caller does not want the lead any more, if he cannot say so by End at once: from then on another Want may begin. Nil: never.
+	Resume lead.Held // the lease that the caller held through an earlier process of this node
+	// Caller, if not nil, is canceled when the caller gives up. A new Want for the lead may then replace this one, even
+	// before End is called.
 	Caller context.Context
 }
 
-// Want is a lead that a caller waits for or holds.
+// Want is a candidacy: a lead that a caller waits for or holds.
 type Want struct {
 	keeper *Manager
 	opts   Options
@@ -60,8 +61,8 @@ type Want struct {
 	told   time.Duration // when a voter answered last
 
 	events []Event       // what the caller has not read yet; renewals replace each other
-	more   chan struct{} // has room for one
-	held   lead.Held     // as the last event told
+	more   chan struct{} // capacity 1
+	held   lead.Held     // as of the last event
 	holder string
 	reason string
 	last   lead.Answer // the latest from a voter
@@ -73,13 +74,13 @@ type Want struct {
 	acquired  time.Duration // when the current attempt got the lead
 }
 
-// ErrEnded: the node has ended, or the caller has.
+// ErrEnded means that the node has stopped or the candidacy has ended.
 var ErrEnded = errors.New("leader election has stopped on this node")
 
-// ErrWanted: a node holds a lead once.
+// ErrWanted means that the node already has a candidate for the lead. It can have only one.
 var ErrWanted = errors.New("this node already has a candidate for the lead; heartbeat leads shows the leader and the candidates")
 
-// Want begins to ask for a lead, unless ctx has ended. End must be called.
+// Want starts a candidacy for a lead, unless ctx has ended. The caller must call End.
 func (k *Manager) Want(ctx context.Context, name string, opts Options) (*Want, error) {
 	if err := errors.Join(lead.CheckName(name), opts.Terms.Check()); err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func (k *Manager) Want(ctx context.Context, name string, opts Options) (*Want, e
 	return w, nil
 }
 
-// Next returns what has become of the lead since the last call, and waits for it. When the node ends it fails with ErrEnded.
+// Next waits for the next event. It returns ErrEnded once the node has stopped or End was called.
 func (w *Want) Next(ctx context.Context) (Event, error) {
 	for {
 		w.keeper.mu.Lock()
@@ -164,15 +165,15 @@ func (k *Manager) Fenced(name string, number uint64) error {
 	return fmt.Errorf("this node does not hold %.80q under that number: %w", name, ErrStaleToken)
 }
 
-// Stats are what a node does for leads.
+// Stats describe a node's part in leader election.
 type Stats struct {
 	Voter, Led bool                     // it is a voter, and reaches a majority of them
-	Taken      uint64                   // times when it got a lead
-	Left       map[string]time.Duration // of each lead that it holds
+	Taken      uint64                   // how often it has acquired a lead
+	Left       map[string]time.Duration // remaining time of each lease that it holds
 	Leads      []lead.Answer            // on the Raft leader: all leads
 }
 
-// Stats returns what the node does now.
+// Stats returns the current statistics.
 func (k *Manager) Stats() Stats {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -193,7 +194,7 @@ func (k *Manager) Stats() Stats {
 	return s
 }
 
-// End stops asking. A lead that is held is not given back, for the work may still be under way: it runs out.
+// End ends the candidacy. It does not release a held lead, because the work may still be running; the lease expires.
 func (w *Want) End() {
 	w.keeper.mu.Lock()
 	defer w.keeper.mu.Unlock()
@@ -232,7 +233,7 @@ func (w *Want) tell(ev Event) {
 	w.signal()
 }
 
-// tickWants asks the voters for all leads that are due, in one letter, and returns when the next are.
+// tickWants sends all claims that are due, in as few messages as possible, and returns when the next ones are due.
 func (k *Manager) tickWants(now time.Duration) time.Duration {
 	next := forever
 	claims := map[bool][]lead.Claim{} // by Extended: earlier releases cannot read a letter with such a claim
@@ -244,7 +245,7 @@ func (k *Manager) tickWants(now time.Duration) time.Duration {
 		}
 	}
 	for _, w := range k.wants {
-		if due[w.opts.Terms.Lease] { // equal leases together, which is one entry for the voters instead of many
+		if due[w.opts.Terms.Lease] { // renew equal leases together, in one log entry
 			w.lease.Hurry(now)
 		}
 		if w.lease.Next() > now {
@@ -298,7 +299,7 @@ func (w *Want) holding(state State, held lead.Held) Event {
 	}
 }
 
-// look tells the caller what has changed.
+// look queues an event if the candidacy's state has changed.
 func (w *Want) look(now time.Duration) {
 	k, held := w.keeper, w.lease.Held(now)
 	switch {
@@ -344,7 +345,7 @@ func (w *Want) announce(held lead.Held) {
 	}
 }
 
-// whyNot says why a lead is awaited; nothing while that is not clear yet.
+// whyNot returns why the candidate is waiting, or empty values if that is not known yet.
 func (k *Manager) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
 	old, silent := k.oldVoters(), now-w.told > k.leaseOf(w)/2+time.Second // it asks at least every quarter
 	switch {
@@ -378,17 +379,17 @@ func (k *Manager) whyNot(w *Want, now time.Duration) (lead.Cause, string) {
 	return "", ""
 }
 
-// NoVoters is why nobody can have a lead before there are voters.
+// NoVoters is the reason why a candidate waits before the voters are bootstrapped.
 const NoVoters = "there are no voters yet"
 
-// answered takes what a voter says of a lead.
+// answered handles a voter's response about a lead.
 func (k *Manager) answered(now time.Duration, a lead.Answer) {
 	for _, w := range k.wants {
 		if w.lease.Lead != a.Lead {
 			continue
 		}
 		w.told, w.last, w.holder = now, a, ""
-		// Without a renewal he may have died long ago, and the voters have only started.
+		// Without a renewal, the holder may have died long before the voters started.
 		if a.Row.Number != 0 && a.Renewed && (a.Cause == "" || a.Cause == lead.IsHeld) {
 			w.holder = a.Row.Node
 		}
@@ -405,7 +406,7 @@ func (k *Manager) answered(now time.Duration, a lead.Answer) {
 	k.givings = slices.DeleteFunc(k.givings, func(g giving) bool { return g.claim.Lead == a.Lead && g.answered(a) })
 }
 
-// yield asks whoever holds a lead here to stop.
+// yield asks the local holder of a lead to hand over.
 func (k *Manager) yield(y lead.Yield) {
 	for _, w := range k.wants {
 		if w.lease.Lead == y.Lead && w.held.Number != 0 {

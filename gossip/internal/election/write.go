@@ -46,7 +46,7 @@ type writing struct {
 	write       lead.Write
 	began, next time.Duration
 	sent        bool
-	done        chan lead.Answer // has room for one
+	done        chan lead.Answer // capacity 1
 }
 
 const writeEvery = 100 * time.Millisecond
@@ -149,7 +149,7 @@ func (w *writing) finish(a lead.Answer) {
 	w.next = forever
 }
 
-// written takes the result of a write.
+// written handles the result of a write.
 func (k *Manager) written(now time.Duration, a lead.Answer) {
 	for _, w := range k.writings {
 		switch {

@@ -45,7 +45,7 @@ const (
 	leftWarnings, warnEvery = 10, 300 * time.Millisecond
 )
 
-// Gossiped takes all configurations that gossip shows now.
+// Gossiped sets the configurations that gossip currently shows.
 func (d *Directory) Gossiped(all []*Voters) {
 	d.shown = slices.SortedFunc(slices.Values(all), func(a, b *Voters) int {
 		return cmp.Compare(oneIf(b.Newer(a)), oneIf(a.Newer(b)))
@@ -61,7 +61,7 @@ func oneIf(b bool) int {
 	return 0
 }
 
-// Follow takes a configuration that this node knows at first hand.
+// Follow adopts a configuration that this node knows firsthand.
 func (d *Directory) Follow(v *Voters) {
 	if d.Current == nil || v.Group != d.Current.Group || v.Newer(d.Current) {
 		if d.Current != nil && v.Group != d.Current.Group {
@@ -159,7 +159,7 @@ func (d *Directory) asked() (names []string) {
 	return slices.Compact(names)
 }
 
-// Hear takes a response.
+// Hear handles a response.
 func (d *Directory) Hear(from string, l *Letter) {
 	if d.question == 0 || l.Reply != d.question || l.Standing == nil || !slices.Contains(d.asked(), from) {
 		return

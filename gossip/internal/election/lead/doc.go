@@ -1,24 +1,28 @@
-// Package lead decides which one of many nodes has a lead: something of which there may be one only. A few members, the voters, agree on a table of who has what
-// (etcd's raft does that) and a holder counts for itself how long its lease lasts.
+// Package lead implements the rules of leader election. A lead is a named lease that at most one node holds at a time.
+// A few members, the voters, replicate a table of leases with etcd's Raft library. Each holder measures the remaining
+// time of its lease on its own clock.
 //
-//   - table.go is what the voters agree on, without a clock.
+//   - table.go is the replicated state machine. It uses no clock.
 //   - record.go adds job runs and the eligible set to it, and seal.go keeps earlier releases away from them.
 //   - schedule.go refuses runs that are too early or too old.
-//   - voter.go keeps it with the others, store.go on disk. pace.go sets Raft's tick.
-//   - grant.go decides who gets a lead and when, and list.go reports on that.
-//   - forward.go and slowdisk.go keep one bad link or disk from stalling it.
-//   - holder.go is the side of whoever wants or has a lead. fence.go tracks the leaders that must be fenced.
-//   - arrange.go founds the voters and changes them. directory.go chooses among several groups of voters.
+//   - voter.go replicates the table, and store.go persists it. pace.go sets Raft's tick.
+//   - grant.go decides which candidate gets a lead and when, and list.go reports on that.
+//   - forward.go and slowdisk.go keep one bad link or disk from stalling renewals.
+//   - holder.go is the candidate's and leader's side. fence.go tracks the leaders that must be fenced.
+//   - reconfigure.go bootstraps and reconfigures the voters. directory.go chooses among several groups of voters.
 //
-// Nothing here reads a clock or sends anything: whoever drives it passes the time of package clock and carries letters. Two nodes hold one lead at the same time only if
-// one of these rules is broken, which tests take out one after the other:
+// The package reads no clock and sends nothing: the caller passes the time from package clock and delivers the
+// messages. In identifiers, a letter is a message, a notice is a gossiped entry, and a lead's term is its fencing
+// token.
 //
-//   - A holder counts from when it asked, not from when it was answered.
-//   - It takes 99 % of a lease, and the others let 102 % pass, for clocks do not run alike.
-//   - A voter that joins lets a lease pass before it gives away a lead of which it has heard nothing.
-//     In a new group, that is the longest lease of any other group that a node has reported.
-//   - Each attempt to get a lead has a number of its own, so that a late answer to an earlier one means nothing.
-//   - Who takes a lead names the renewal that it saw run out; if there was another one since, it gets nothing.
+// Mutual exclusion rests on these invariants. The tests remove each in turn to show that it is needed.
+//
+//   - A holder counts its lease from when it sent the request, not from when it got the response.
+//   - The holder uses 99% of a lease and the voters wait for 102%, to allow for clock drift.
+//   - A new voter waits a full lease before it grants a lead that it has no row for. In a new group, it waits for the
+//     longest lease of any other group that a node has reported.
+//   - Each attempt to acquire a lead has its own number, so a late response to an earlier attempt is ignored.
+//   - A grant names the renewal that was seen to expire, and fails if there has been a later one.
 //   - A renewal with a shorter lease does not shorten the wait for an earlier grant.
-//   - What a voter has promised is on disk before anybody hears of it.
+//   - A voter's state is on disk before it sends any message that depends on it.
 package lead

@@ -39,7 +39,7 @@ func (r Row) due() []string {
 	return append(nodes, r.Previous)
 }
 
-// inherit tells a new row whom its holder follows and has to fence.
+// inherit sets a new row's previous leader and the nodes that its holder must fence.
 func (t *Table) inherit(lead string, row *Row) {
 	old := t.Rows[lead]
 	var backlog []string
@@ -68,7 +68,7 @@ func (t *Table) inherit(lead string, row *Row) {
 	}
 }
 
-// Fenced notes that the holder has fenced all its predecessors, and has the voters told at once.
+// Fenced records that the holder has fenced all its predecessors, and renews at once to report that to the voters.
 func (l *Lease) Fenced(now time.Duration) {
 	if l.Fencing() {
 		l.fenced = l.number

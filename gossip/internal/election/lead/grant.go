@@ -10,13 +10,13 @@ import (
 // This file is the Raft leader's policy: when to propose a grant, and to whom. Only left bears on mutual exclusion.
 
 const (
-	maxWaiting    = 64                 // nodes that wait for one lead and are remembered
+	maxWaiting    = 64                 // candidates remembered per lead
 	maxTableBytes = MaxLetter - 16<<10 // above this no lead is added, so that a snapshot still fits into a message
 )
 
-// turn says who may have a lead first that was given back.
+// turn gives some candidates first claim on a released lead.
 type turn struct {
-	to, by string // that one; if nobody is named, any but who had it
+	to, by string // to has first claim; if it is empty, any node except by, the last holder
 	until  time.Duration
 }
 
@@ -26,11 +26,11 @@ func (t turn) of(node string) bool { return node == t.to || t.to == "" && node !
 type waiter struct {
 	claim Claim
 	at    time.Duration
-	since time.Duration // since when it has waited for this leader without a break
+	since time.Duration // since when it has waited continuously behind this leader
 }
 
-// left is how long until a lead can be taken by somebody who lets others go first for wait: what is left since this
-// voter itself saw the last renewal.
+// left returns the time until a candidate with the extra delay wait may acquire the lead. It counts from when this
+// voter itself applied the last renewal.
 func (v *Voter) left(now time.Duration, lead string, wait time.Duration) time.Duration {
 	return max(0, v.opens(lead, 0)+wait-now)
 }
@@ -86,8 +86,7 @@ func (v *Voter) favorHolders(now time.Duration) {
 	}
 }
 
-// Ask takes the claims of a node. Only the voter that leads the others acts on them; it answers at once where there is
-// nothing to decide.
+// Ask handles a node's claims. Only the Raft leader acts on them. It responds at once to those that need no log entry.
 func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers []Answer) {
 	if v.observe(now); !v.leads() {
 		return nil
@@ -124,11 +123,13 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 			}
 			if c.Free || c.Stamp > row.Stamp && c.Term == row.Term && c.Seen >= row.Stamp {
 				propose = append(propose, c)
-			} else { // it is told again; a node that hears nobody would keep the lead from all others if each claim renewed it
+				// only respond: if every claim renewed the lease, a holder that receives nothing would block the lead
+				// forever
+			} else {
 				answers = append(answers, v.answer(now, c.Lead))
 			}
 		case c.Free:
-			answers = append(answers, v.answer(now, c.Lead)) // it was given back already
+			answers = append(answers, v.answer(now, c.Lead)) // already released
 		default:
 			v.remember(now, c)
 			if cause, left := v.obstacle(now, c); cause != "" {
@@ -149,7 +150,7 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 		}
 	}
 	if len(propose) > 0 {
-		_ = v.node.Propose(pack.Encode(propose)) // dropped while nobody leads for sure: the node asks again
+		_ = v.node.Propose(pack.Encode(propose)) // dropped if Raft leadership is in doubt; the candidate retries
 	}
 	return answers
 }
@@ -179,8 +180,8 @@ func (v *Voter) prepareWrite(now time.Duration, c *Claim) Answer {
 	return a
 }
 
-// runOut gives back the lead that ran out longest ago when the table is full: its holder has died, and nobody has taken
-// it.
+// runOut makes room in a full table by releasing the expired lead with the oldest term. Its holder has died, and no
+// candidate has acquired it.
 func (v *Voter) runOut(now time.Duration) []Claim {
 	var oldest Claim
 	for name, row := range v.table.Rows {
@@ -270,7 +271,7 @@ func (v *Voter) waiters(now time.Duration, lead string) []string {
 	return sortedKeys(v.waiting[lead])
 }
 
-// remember notes who waits, so that he can be told when the lead is free, and listed.
+// remember records a waiting candidate, so that it can be listed and notified when the lead is free.
 func (v *Voter) remember(now time.Duration, c Claim) {
 	if v.waiting[c.Lead] == nil {
 		if len(v.waiting) >= MaxLeads {
@@ -335,7 +336,8 @@ func (v *Voter) applyClaim(now time.Duration, c Claim, replayed bool) (out []Out
 			continue
 		}
 		out = append(out, v.respond(now, node, a)...)
-		if now >= v.turns[c.Lead].until && node != c.Node { // who wants it again at once would be faster than all who wait
+		// otherwise the releasing node could reacquire it before the other candidates
+		if now >= v.turns[c.Lead].until && node != c.Node {
 			v.turns[c.Lead] = turn{by: c.Node, until: now + v.table.lease(a.Row.Lease)/4}
 		}
 	}

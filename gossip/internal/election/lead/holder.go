@@ -5,42 +5,43 @@ import (
 	"time"
 )
 
-// Lease is the side of a node that wants a lead or has it: what it believes, and when it asks. It never compares its clock with another's.
+// Lease is the state of a candidate or leader: whether it holds the lead, and when to send its next claim. It never
+// compares its clock with another node's.
 type Lease struct {
 	Lead, Node string
-	Wait       time.Duration // lets others take a free lead first for so long
+	Wait       time.Duration // extra delay before it acquires a free lead
 	Random     func() uint64
 	Terms      Terms
 	Fence      bool // the holder fences its predecessors, and then calls Fenced
 
-	number     uint64 // this attempt's; a new one after each loss
+	number     uint64 // identifies this attempt; changes after each loss
 	fenced     uint64 // the last attempt for which Fenced was called
 	term       uint64
 	stamp      int64
 	until      time.Duration
 	next       time.Duration // when to ask again
-	rest       time.Duration // until when others go first
-	heard      time.Duration // when a voter answered last; 0: none has
-	length     time.Duration // as the voters told; 0: they have not
-	deaf       bool          // the last claim let others go first because no voter had answered
+	rest       time.Duration // no claims are sent before this time
+	heard      time.Duration // when a voter last responded; 0: never
+	length     time.Duration // the lease length that the voters reported; 0: unknown
+	deaf       bool          // the last claim added a delay because no voter had responded
 	unanswered int           // claims since the last answer
 }
 
 // Retrying reports whether the latest claim follows one that got no answer.
 func (l *Lease) Retrying() bool { return l.unanswered > 1 }
 
-// Held is a lead that its holder has.
+// Held describes a lease that this node holds.
 type Held struct {
 	Number, Term uint64
-	Stamp        int64         // when this renewal was asked for
-	Until        time.Duration // when it ends if no other comes
+	Stamp        int64         // when this renewal was requested
+	Until        time.Duration // when it expires unless it is renewed
 	Lease        time.Duration
 }
 
-// Holds says whether the node has the lead at that moment.
+// Holds reports whether the node holds the lead at now.
 func (l *Lease) Holds(now time.Duration) bool { return l.term > 0 && now < l.until }
 
-// Held is what the node has; its zero value when it has nothing.
+// Held returns the current lease, or the zero value if the node does not hold the lead.
 func (l *Lease) Held(now time.Duration) Held {
 	if !l.Holds(now) {
 		return Held{}
@@ -48,14 +49,14 @@ func (l *Lease) Held(now time.Duration) Held {
 	return Held{l.number, l.term, l.stamp, l.until, l.length}
 }
 
-// Resume goes on from what an earlier process of this node's had, on the same run of the machine.
+// Resume continues a lease that an earlier process of this node held since the host last booted.
 func (l *Lease) Resume(now time.Duration, h Held) {
 	if h.Number != 0 && h.Term != 0 && now < h.Until && h.Until <= now+MaxLease {
 		l.number, l.term, l.stamp, l.until, l.next, l.length = h.Number, h.Term, h.Stamp, h.Until, now, h.Lease
 	}
 }
 
-// Next is when Tick has something to do.
+// Next returns when to call Tick.
 func (l *Lease) Next() time.Duration {
 	if l.term > 0 {
 		return min(l.next, l.until)
@@ -63,14 +64,14 @@ func (l *Lease) Next() time.Duration {
 	return l.next
 }
 
-// Hurry has a lease that is held renewed now, together with others of its node.
+// Hurry makes a held lease due for renewal now, so that it can be batched with the node's other leases.
 func (l *Lease) Hurry(now time.Duration) {
 	if l.Holds(now) {
 		l.next = now
 	}
 }
 
-// Rest has a lead that was given back asked for again no sooner than then.
+// Rest delays the next claim for a released lead until the given time.
 func (l *Lease) Rest(until time.Duration) { l.rest, l.next = until, until }
 
 // Tick returns the claims that are due.
@@ -87,7 +88,7 @@ func (l *Lease) Tick(now time.Duration) (claims []Claim) {
 	l.next = now + l.lease()/20
 	l.unanswered++
 	wait := l.Wait
-	if l.deaf = !l.hears(now); l.deaf { // it would have the lead without knowing it, so others go first
+	if l.deaf = !l.hears(now); l.deaf { // it might get the lead without learning of it, so other candidates go first
 		wait = min(wait+l.lease(), MaxLease)
 	}
 	return append(claims, Claim{
@@ -96,14 +97,15 @@ func (l *Lease) Tick(now time.Duration) (claims []Claim) {
 	})
 }
 
-// hears says whether a voter has answered lately. One that is there answers each quarter of a lease.
+// hears reports whether a voter has responded recently. A reachable one responds every quarter of a lease.
 func (l *Lease) hears(now time.Duration) bool { return l.heard > 0 && now-l.heard < l.lease()/2 }
 
 func (l *Lease) lease() time.Duration {
 	return cmp.Or(l.length, l.Terms.Lease, DefaultLease)
 }
 
-// Give ends the lease here and now, in favour of to if somebody is to have it first. Call it when the work has ended; the claim is to be sent until it was answered.
+// Give ends the lease locally at once, and returns the claim that releases it, in favor of to if that is not empty.
+// Call it after the work has stopped, and resend the claim until a voter responds.
 func (l *Lease) Give(to string) Claim {
 	c := Claim{Lead: l.Lead, Node: l.Node, Number: l.number, Stamp: int64(l.until), Free: true, To: to, End: Expired}
 	l.drop(0)
@@ -115,7 +117,7 @@ func (l *Lease) drop(next time.Duration) {
 	l.term, l.stamp, l.until, l.next = 0, 0, 0, next
 }
 
-// Told takes an answer of any voter.
+// Told handles a response from any voter.
 func (l *Lease) Told(now time.Duration, a Answer) {
 	if a.Lease < MinOwnLease || a.Lease > MaxLease {
 		return
@@ -123,15 +125,15 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 	l.heard, l.unanswered = now, 0
 	if l.number == 0 || a.Row.Number != l.number {
 		if l.term > 0 && a.Row.Term > l.term {
-			l.drop(now) // somebody else has it
+			l.drop(now) // another node is the leader
 		}
 		if l.term == 0 {
 			l.length = cmp.Or(l.Terms.Lease, a.Lease)
 			if l.deaf {
-				l.next = l.rest // it need not let others go first any more
+				l.next = l.rest // the extra delay no longer applies
 				return
 			}
-			// A little chance keeps those who wait from asking in the same moment.
+			// Jitter keeps the candidates from asking at the same moment.
 			l.next = max(l.rest, now+min(max(a.Left, 0), l.length/4)+time.Duration(l.Random()%uint64(l.length/200)))
 		}
 		return

@@ -12,22 +12,23 @@ import (
 // MaxLetter bounds a Letter, in bytes.
 const MaxLetter = 128 << 10
 
-// Letter is what nodes tell each other about leads. Most of it is empty in each. What a later version adds comes behind.
+// Letter is the message of leader election. Each one sets only a few fields. It is encoded as an array, so new fields
+// must be added at the end.
 type Letter struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool     `codec:",toarray"`
-	Group   uint64   // of the voters that it is about; 0: of none
-	Raft    []byte   // one of raft's own messages, from one voter to another
-	Claims  []Claim  // to each voter: the one that leads them decides
-	Answers []Answer // to a claimant, or one that has asked for the list
+	Group   uint64   // the group of voters that it concerns; 0: none
+	Raft    []byte   // a Raft message between voters
+	Claims  []Claim  // sent to every voter; the Raft leader decides
+	Answers []Answer // responses to Claims or List
 
-	Ask      uint64    // asks for a Standing, and gives the question a number
+	Ask      uint64    // a request ID; asks for a Standing
 	List     bool      // asks for all leads as well
-	Summon   bool      // asks the node to become ready to be a voter
-	Forget   uint64    // asks it to leave that group, which is gone for good
-	Found    *Founding // asks it to found a group with others
-	Want     []Member  // asks it to change the voters to these, if it leads them
-	Reply    uint64    // the number of the question that Standing answers
+	Summon   bool      // asks the node to prepare to be a voter
+	Forget   uint64    // asks it to discard its state of that group, which is permanently lost
+	Found    *Founding // asks it to bootstrap a group with the other members
+	Want     []Member  // asks the Raft leader to reconfigure the voters to these
+	Reply    uint64    // the request ID that Standing answers
 	Standing *Standing
 	Yield    *Yield
 
@@ -46,16 +47,16 @@ type Letter struct {
 	heartbeat bool // not encoded
 }
 
-// Answer is what a voter knows of a lead.
+// Answer is a voter's report on one lead.
 type Answer struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
 	Lead    string
 	Row     Row
-	Left    time.Duration // until it can be taken
+	Left    time.Duration // until it can be acquired
 	Lease   time.Duration // of Row, in a list or if the answer goes to its node; otherwise the table's
-	Waiting []string      // who wants it, MaxListed at most; only in a list
-	Renewed bool          // the voter itself has seen a renewal; else the row may be of long ago
+	Waiting []string      // up to MaxListed candidates; only in a list
+	Renewed bool          // this voter has seen a renewal; otherwise the row may be stale
 
 	Cause     Cause    // why the claimant waits; in a list, why nobody leads
 	Old       []string // the voters that keep a feature from being used
@@ -64,18 +65,18 @@ type Answer struct {
 	Result    *Result  // of a write
 }
 
-// Founding is a new group of voters.
+// Founding describes a group of voters to bootstrap.
 type Founding struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool   `codec:",toarray"`
-	Group   uint64 // later ones are greater
+	Group   uint64 // a group that replaces another has a higher number
 	Lease   time.Duration
 	Members []Member
 	Earlier time.Duration // see Table
 	Origin  Origin
 }
 
-// Standing is what a node says of itself as a voter.
+// Standing is a node's report on its own voter.
 type Standing struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool   `codec:",toarray"`
@@ -84,10 +85,10 @@ type Standing struct {
 	Members []Member
 	Changed uint64 // grows with each change of Members
 	Joint   bool   // a change is under way
-	Led     bool   // it knows who leads the voters
-	Leads   bool   // it does so itself
+	Led     bool   // it knows a Raft leader
+	Leads   bool   // it is the Raft leader
 	Lease   time.Duration
-	Trouble string // why it cannot be a voter, for people
+	Trouble string // why it cannot be a voter, as text for operators
 	Earlier time.Duration
 	Level   uint8
 	Sealed  bool
@@ -96,15 +97,15 @@ type Standing struct {
 	Holding time.Duration // the longest time left of a lease that the node holds, whoever granted it
 }
 
-// Yield asks a holder to give a lead to somebody else.
+// Yield asks a leader to hand over.
 type Yield struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
 	Lead    string
-	To      string // empty: to anybody
+	To      string // empty: to any candidate
 }
 
-// Encode returns the letter as it travels.
+// Encode returns the message's wire format.
 func (l *Letter) Encode() []byte {
 	extended := slices.ContainsFunc(l.Claims, Claim.Extended) ||
 		l.Forward != nil && slices.ContainsFunc(l.Forward.Claims, Claim.Extended)
@@ -114,7 +115,7 @@ func (l *Letter) Encode() []byte {
 	return pack.Encode(l)
 }
 
-// DecodeLetter reads what Encode has returned. Whatever b is, the memory taken is proportional to its length.
+// DecodeLetter is the inverse of Encode. For any input, it allocates memory proportional to len(b).
 func DecodeLetter(b []byte) (*Letter, error) {
 	if len(b) > MaxLetter {
 		return nil, fmt.Errorf("a leader election message has %d bytes, at most %d are allowed", len(b), MaxLetter)
@@ -163,7 +164,7 @@ func sanitize(claims []Claim) error {
 		if err := claims[i].validate(); err != nil {
 			return err
 		}
-		claims[i].Take, claims[i].SeenTerm, claims[i].Next = false, 0, 0 // the voter decides that
+		claims[i].Take, claims[i].SeenTerm, claims[i].Next = false, 0, 0 // only the Raft leader sets these
 	}
 	return nil
 }

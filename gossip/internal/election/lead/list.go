@@ -32,7 +32,7 @@ const (
 // silence is how long a voter or a Raft leader may be missing before that is reported.
 const silence = 5 * time.Second
 
-// List is all that the voter knows of leads, sorted by name, with who waits for them if it leads the others.
+// List returns all leads that the voter knows, sorted by name. On the Raft leader it includes their candidates.
 func (v *Voter) List(now time.Duration) []Answer {
 	names := slices.Concat(slices.Collect(maps.Keys(v.table.Rows)), sortedKeys(v.table.Records), sortedKeys(v.waiting))
 	slices.Sort(names)

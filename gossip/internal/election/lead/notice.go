@@ -6,7 +6,7 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 )
 
-// Notice is what a node writes on its board about leads, so that all know whom to ask.
+// Notice is an entry in a node's gossiped state. It announces the voters or a leader.
 type Notice struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool     `codec:",toarray"`
@@ -17,7 +17,7 @@ type Notice struct {
 	Level   uint8 // with Voters: of the writer's release
 }
 
-// Voters are the members of a group as one of them knows it.
+// Voters is the configuration of a group, as one of its members knows it.
 type Voters struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
@@ -50,7 +50,7 @@ func (s Standing) Voters() *Voters {
 	}
 }
 
-// Newer says whether v is what became of other.
+// Newer reports whether v supersedes other.
 func (v *Voters) Newer(other *Voters) bool {
 	switch {
 	case other == nil:
@@ -69,7 +69,7 @@ func (v *Voters) Newer(other *Voters) bool {
 	return v.Origin.Replaces > other.Origin.Replaces // earlier releases omit it
 }
 
-// Holding says that a node has a lead. Nobody decides by it: that is for the voters.
+// Holding announces that a node is a leader. It is informational: only the voters decide.
 type Holding struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
@@ -77,10 +77,10 @@ type Holding struct {
 	Term    uint64
 }
 
-// Encode returns the notice as it stands on a board.
+// Encode returns the body of the gossiped entry.
 func (n *Notice) Encode() []byte { return pack.Encode(n) }
 
-// DecodeNotice reads what Encode has returned.
+// DecodeNotice is the inverse of Encode.
 func DecodeNotice(b []byte) (*Notice, error) {
 	var n Notice
 	if err := pack.Decode(b, &n); err != nil {

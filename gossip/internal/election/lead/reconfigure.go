@@ -14,7 +14,8 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 )
 
-// Found makes this voter one of a new group. All of its members do so alike; who misses it is taken in by the others. A voter that belongs to a group stays there.
+// Found bootstraps this voter as a member of a new group. All members start from the same snapshot, and one that misses
+// the request gets it from the others. A voter that already belongs to a group ignores the request.
 func (v *Voter) Found(now time.Duration, f Founding) error {
 	if v.group != 0 || !slices.ContainsFunc(f.Members, func(m Member) bool { return m.ID == v.id }) {
 		return nil
@@ -37,9 +38,9 @@ func (v *Voter) Found(now time.Duration, f Founding) error {
 // respondsWithin is how recently a voter must have responded to count as live for a change.
 const respondsWithin = 2 * time.Second
 
-// Change brings the voters one step nearer to those wanted, if this one leads them and no other change is under way:
-// one comes, one goes. It is to be called until Standing says that all is as wanted. It takes no step after which the
-// live voters are not a majority, because they could not undo it.
+// Change moves the configuration one step toward want, adding at most one voter and removing at most one. It acts only
+// on the Raft leader, and only if no other change is in progress. Call it until Standing shows the wanted
+// configuration. It takes no step after which the live voters are not a majority, because they could not undo it.
 func (v *Voter) Change(want []Member) {
 	if !v.leads() || len(v.conf.GetVotersOutgoing()) > 0 {
 		return
@@ -70,7 +71,7 @@ func (v *Voter) Change(want []Member) {
 		c.Context = pack.Encode([]Member{want[i]})
 	}
 	if err := v.node.ProposeConfChange(&c); errors.Is(err, raft.ErrProposalDropped) {
-		return // it is asked for again
+		return // the caller retries
 	}
 }
 
@@ -92,7 +93,7 @@ func (v *Voter) nextStep(want []Member) (old uint64, add int) {
 	return old, slices.IndexFunc(want, func(m Member) bool { return !slices.Contains(current, m.ID) })
 }
 
-// HearCandidate takes the response of a member that Change is about to add.
+// HearCandidate records a response from a member that Change is about to add.
 func (v *Voter) HearCandidate(now time.Duration, from string, l *Letter) {
 	if l.Reply == v.id && l.Standing != nil && slices.Contains(v.candidates, Member{Name: from, ID: l.Standing.ID}) {
 		v.heardAt[l.Standing.ID] = now
@@ -114,17 +115,17 @@ func (v *Voter) liveMajority(ids []uint64) bool {
 	return live > len(ids)/2
 }
 
-// Reconfiguration is which members are to be the voters.
+// Reconfiguration is a request to make the named members the voters.
 type Reconfiguration struct {
 	Names []string
-	New   bool          // found a group
+	New   bool          // bootstrap a new group
 	Lease time.Duration // of a new group
 	Gone  []string      // voters of an earlier group that will never come back
 
 	Previous time.Duration // the longest lease of earlier groups, if the operator knows it
 }
 
-// Check says what is wrong with a wish, whatever the cluster is like.
+// Check validates the request, independently of the cluster's state.
 func (w *Reconfiguration) Check() error {
 	if n := len(w.Names); n != 1 && n != 3 && n != 5 {
 		return fmt.Errorf("%d voters: use 1, 3 or 5, because an even number tolerates no more failures than one voter fewer", n)
@@ -143,21 +144,21 @@ func (w *Reconfiguration) Check() error {
 	return nil
 }
 
-// Arrangement carries out a Reconfiguration: it asks members what they are, and has them found a group or change it. Whoever drives it sends what Tick returns and hands it what is
-// answered, until Done.
+// Arrangement carries out a Reconfiguration: it queries the members, then has them bootstrap or reconfigure a group.
+// The caller sends the messages from Tick and passes the responses to Hear until Done.
 type Arrangement struct {
 	// Unseen are the members that this node has not seen since it restarted. It has forgotten whether they are voters.
 	Unseen []string
 
 	wish     Reconfiguration
-	members  []string           // those that are up
+	members  []string           // the live members
 	known    map[uint64]*Voters // by group, as this node and the members remember: its voters may not respond any more
 	holding  time.Duration      // the longest that a member has reported
 	began    time.Duration
 	next     time.Duration
-	question uint64 // the first; each round has the next one
+	question uint64 // the first request ID; each round uses the next
 	round    uint64
-	rounds   map[string]uint64 // in which a member was asked for what it has told
+	rounds   map[string]uint64 // the round of each member's latest response
 	told     map[string]Standing
 	founding *Founding
 	done     bool
@@ -166,11 +167,12 @@ type Arrangement struct {
 
 const (
 	arrangeEvery    = 300 * time.Millisecond
-	arrangeListen   = 2 * time.Second // for who has not been asked to be a voter, but may know of a group
+	arrangeListen   = 2 * time.Second // how long to wait for other members, which may know of a group
 	arrangePatience = 15 * time.Second
 )
 
-// Arrange begins to carry out a wish that Check has passed. members are those that are up, known the newest voters that boards tell of, if any; question is a random number.
+// Arrange starts a reconfiguration that has passed Check. members are the live members, known is the newest gossiped
+// configuration, if any, and question is a random request ID.
 func Arrange(now time.Duration, wish Reconfiguration, members []string, known *Voters, question uint64) *Arrangement {
 	a := &Arrangement{
 		wish: wish, members: members, began: now, next: now, question: question | 1,
@@ -194,10 +196,10 @@ func (a *Arrangement) fail(format string, args ...any) {
 	}
 }
 
-// Done says whether the arrangement has ended, and how.
+// Done reports whether the arrangement has ended, and its error.
 func (a *Arrangement) Done() (bool, error) { return a.done, a.err }
 
-// Hear takes what a member has answered, unless it has answered a later question already.
+// Hear records a member's response, unless the member has already responded to a later request.
 func (a *Arrangement) Hear(from string, l *Letter) {
 	if round := l.Reply - a.question; round <= a.round && round >= a.rounds[from] && l.Standing != nil {
 		a.rounds[from], a.told[from] = round, *l.Standing
@@ -221,7 +223,7 @@ func (a *Arrangement) Founded() *Voters {
 	return &Voters{Group: f.Group, Changed: 1, Lease: f.Lease, Members: f.Members, Longest: f.Earlier, Origin: f.Origin}
 }
 
-// Tick returns what is to be asked now.
+// Tick returns the requests that are due.
 func (a *Arrangement) Tick(now time.Duration, wall time.Time) (out []Out) {
 	if a.done || now < a.next {
 		return nil
@@ -242,7 +244,7 @@ func (a *Arrangement) Tick(now time.Duration, wall time.Time) (out []Out) {
 	return out
 }
 
-// ask asks members for their standing. Those that are to be voters get ready for it.
+// ask requests the members' standing, and tells the future voters to prepare.
 func (a *Arrangement) ask(members []string) (out []Out) {
 	for _, name := range members {
 		out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: slices.Contains(a.wish.Names, name)}})
@@ -268,7 +270,7 @@ func (a *Arrangement) awaited() string {
 	return strings.Join(missing, "; ")
 }
 
-// ready says whether all named members have answered and can be voters.
+// ready reports whether all named members have responded and can be voters.
 func (a *Arrangement) ready() bool {
 	for _, name := range a.wish.Names {
 		if s, ok := a.told[name]; !ok || s.ID == 0 {
@@ -302,7 +304,7 @@ func (a *Arrangement) found(now time.Duration, wall time.Time) (out []Out) {
 	var founders []Member
 	for _, name := range a.wish.Names {
 		s := a.told[name]
-		if s.Group != 0 { // what is left of a group whose majority is gone for good
+		if s.Group != 0 { // a remnant of a group whose majority is permanently lost
 			if len(s.Members) > 0 {
 				a.learn(s.Voters())
 			}
@@ -335,14 +337,15 @@ func (a *Arrangement) successor(wall time.Time, founders []Member) *Founding {
 	return f
 }
 
-// groupNumber orders groups whose founders knew nothing of each other, as when a machine with voters of its own joins a cluster: the one that was founded among more members
-// goes on, then the older one. A group that is founded in place of others gets a greater number than theirs.
+// groupNumber orders groups that were bootstrapped independently, as when a host with its own voters joins a cluster.
+// The group from the larger cluster wins, then the older one. A group that replaces others gets a higher number than
+// theirs: see successor.
 func groupNumber(founded time.Time, members int) uint64 {
 	const times = 1 << 43 // milliseconds since 1970, for 278 years
 	return uint64(members)*times + times - 1 - uint64(min(max(founded.UnixMilli(), 1), times-1))
 }
 
-// groups are those of which anybody has told.
+// groups returns all groups that any member has reported.
 func (a *Arrangement) groups() (all []Standing) {
 	for _, group := range slices.Sorted(maps.Keys(a.known)) {
 		v := a.known[group]
@@ -356,14 +359,15 @@ func (a *Arrangement) groups() (all []Standing) {
 	return all
 }
 
-// refuse ends the arrangement if that group may still decide something: two groups give one lead to two.
+// refuse fails the arrangement if that group may still grant leases, because two groups could cause a split brain.
 func (a *Arrangement) refuse(s Standing) bool {
 	names, answer := make([]string, 0, len(s.Members)), 0
 	var silent []string
 	for _, m := range s.Members {
 		names = append(names, m.Name)
 		switch told, ok := a.told[m.Name]; {
-		case ok && told.ID == m.ID && (told.Group == s.Group || told.Group == 0): // 0: it belongs to the first that speaks to it
+		// 0: it joins the first group that contacts it
+		case ok && told.ID == m.ID && (told.Group == s.Group || told.Group == 0):
 			answer++
 		case ok: // its disk was lost, or it is another group's
 		case !slices.Contains(a.wish.Gone, m.Name):
@@ -381,7 +385,7 @@ func (a *Arrangement) refuse(s Standing) bool {
 	return a.done
 }
 
-// follow tells the founders of their group until one of them leads the others.
+// follow sends the new group to its members until one of them is the Raft leader.
 func (a *Arrangement) follow() (out []Out) {
 	for _, m := range a.founding.Members {
 		s := a.told[m.Name]
@@ -416,7 +420,7 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 		s, answered := a.told[m.Name]
 		return answered && s.ID == m.ID && len(s.Members) == 0
 	}) {
-		return out // a newcomer has not got the table yet: until then it is one more that may not fail
+		return out // a new voter has no table yet, and until then it lowers fault tolerance
 	}
 	var want []Member
 	var silent []string
@@ -457,10 +461,10 @@ func hasID(members []Member, id uint64) bool {
 	return slices.ContainsFunc(members, func(m Member) bool { return m.ID == id })
 }
 
-// gone is how the command line says that voters will not come back.
+// gone returns the flags that declare voters permanently lost.
 func gone(names []string) string { return "--gone " + strings.Join(names, " --gone ") }
 
-// withoutMajority ends a change that nobody can decide on.
+// withoutMajority fails a reconfiguration for which there is no quorum.
 func (a *Arrangement) withoutMajority() {
 	var present Standing
 	for _, s := range a.groups() {

@@ -132,7 +132,7 @@ func (w *Write) Check() error {
 	return nil
 }
 
-// Outcome is what became of a write.
+// Outcome is the result of a write.
 type Outcome uint8
 
 // The outcomes. Their numbers are part of the protocol.

@@ -38,10 +38,10 @@ const (
 	storeHalf   = 1 << 20
 )
 
-// ErrNotStore: the file is of a later version.
+// ErrNotStore means that a later release wrote the file.
 var ErrNotStore = errors.New("a later release wrote it; upgrade this agent, or remove the file and run heartbeat lead voters again")
 
-// ErrDamaged: nobody knows any more what the voter has promised.
+// ErrDamaged means that the voter's Raft state is lost.
 var ErrDamaged = errors.New("both copies of the Raft state are damaged; run heartbeat lead voters to add this voter again, " +
 	"with --new and --gone if no majority of the voters has its state")
 

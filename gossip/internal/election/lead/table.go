@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// The bounds of what voters keep.
+// Limits of the voters' table.
 const (
 	MaxLeads  = 256
 	MaxName   = 64 // bytes of a lead's name
-	MaxClaims = 64 // in one letter
+	MaxClaims = 64 // in one message
 )
 
-// DefaultLease is how long a holder may go on without the voters if nobody has said otherwise; MinLease and MaxLease are its bounds.
+// DefaultLease is how long a leader may act without a renewal, unless configured otherwise. MinLease and MaxLease bound
+// the configured value.
 const (
 	DefaultLease = 10 * time.Second
 	MinLease     = 3 * time.Second
@@ -42,7 +43,7 @@ const (
 	Unfenced                 // the work never started, because the previous leader could not be fenced
 )
 
-// CheckName says whether a lead can have that name: it stands in paths, in the environment of programs and in DNS.
+// CheckName validates the name of a lead, which is used in paths, environment variables and DNS.
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxName {
 		return fmt.Errorf("the name of a lead has 1 to %d letters, digits, '-' or '_', not %d", MaxName, len(name))
@@ -55,13 +56,14 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Row is what the voters have agreed on about one lead. A holder counts its lease from Stamp, so any row, however old, says the truth about its end or less.
+// Row is the replicated state of one lead. The holder counts its lease from Stamp, so a stale row can only understate
+// the time that it has left.
 type Row struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
 	Node    string
-	Number  uint64 // of the holder's attempt; 0: it was given back
-	Term    uint64 // grows with each holder
+	Number  uint64 // of the holder's attempt; 0: released
+	Term    uint64 // the fencing token; grows with each holder
 	Stamp   int64  // the holder's own clock when it asked for this renewal
 
 	Lease     time.Duration // of this renewal; 0: the table's
@@ -76,7 +78,7 @@ type Row struct {
 	Backlog Names // the leaders before Previous that nobody has fenced; see fence.go
 }
 
-// Claim is one wish of a node about a lead.
+// Claim is a node's request to acquire, renew or release a lead, or to write its record.
 type Claim struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
@@ -85,14 +87,14 @@ type Claim struct {
 	Number  uint64
 	Term    uint64 // 0: the node does not know that it has the lead
 	Stamp   int64
-	Wait    time.Duration // lets others take a free lead first for so long
-	Free    bool          // give it back
-	To      string        // to whom, if somebody is to have it first
+	Wait    time.Duration // extra delay before the node acquires a free lead
+	Free    bool          // release the lead
+	To      string        // the preferred successor, if any
 
-	// The rest is the voter's that leads: the row that it saw run out, and what follows.
+	// The Raft leader fills in the next fields: the row that it saw expire, and the new term.
 	Take     bool
 	SeenTerm uint64
-	Seen     int64  // what a holder sends here is the last renewal that it has heard of
+	Seen     int64  // a holder sends the last renewal that it knows of here
 	Next     uint64 // the term if it succeeds
 	Wall     int64  // the time of day, in Unix milliseconds
 
@@ -140,15 +142,15 @@ func (c *Claim) validate() error {
 	return c.Terms.Check()
 }
 
-// Table is what the voters agree on.
+// Table is the state that the voters replicate.
 type Table struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
 	Lease   time.Duration
-	Members []Member // the voters; those on their way in and out as well
+	Members []Member // the voters, including those being added or removed
 	Changed uint64   // the index of the last change of Members
 	Rows    map[string]Row
-	Earlier time.Duration // the longest lease of the groups before this one: somebody may still hold a lead by it
+	Earlier time.Duration // the longest lease of earlier groups, which a node may still hold
 
 	Longest time.Duration // the longest per-lead lease that this group has granted
 	Records map[string]Record
@@ -170,7 +172,7 @@ func (t *Table) lease(own time.Duration) time.Duration { return cmp.Or(own, t.Le
 // span is how long after the row's last renewal its holder may act.
 func (t *Table) span(row Row) time.Duration { return t.lease(row.Lease) + row.Extra }
 
-// Member is a voter: a name, and the number of its store, so that one whose disk was lost is another.
+// Member identifies a voter by its name and the ID of its store, so a node that lost its disk is a different voter.
 type Member struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
@@ -178,13 +180,14 @@ type Member struct {
 	ID      uint64
 }
 
-// Apply does what a claim asks for if the lease is still the one of which it speaks. All voters apply the same claims in the same order, so no clock is looked at.
+// Apply applies a claim if the row is still the one that the claim refers to. All voters apply the same claims in the
+// same order, so it must not read a clock.
 func (t *Table) Apply(c Claim) bool {
 	row, known := t.Rows[c.Lead]
 	mine := row.Number == c.Number && c.Number != 0
 	switch {
 	case mine && c.Free && c.SeenTerm != 0 && row.Stamp != c.Seen:
-		return false // a voter has seen it run out, but it was renewed since
+		return false // a voter saw it expire, but it has been renewed since
 	case mine && c.Free:
 		row.Number, row.End = 0, c.End
 	case mine && c.Stamp > row.Stamp:
@@ -217,8 +220,8 @@ func (t *Table) Apply(c Claim) bool {
 	return true
 }
 
-// makeRoom forgets the lead that was given back longest ago when the table is full. A term is at least the time of day, so it grows all the same when that lead is taken again.
-// Records are not affected.
+// makeRoom drops the released lead with the oldest term if the table is full. A term is at least the Unix time of its
+// grant, so it still grows if that lead is acquired again. Records are not affected.
 func (t *Table) makeRoom() bool {
 	if len(t.Rows) < MaxLeads {
 		return true
@@ -242,6 +245,6 @@ func (t *Table) name(id uint64) string {
 	return ""
 }
 
-// own is how much of a lease its holder uses, others what the others let pass.
+// own is the part of a lease that its holder uses, and others is how long the voters wait for it.
 func own(lease time.Duration) time.Duration    { return lease - lease/100 }
 func others(lease time.Duration) time.Duration { return lease + lease/50 }

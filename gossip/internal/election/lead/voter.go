@@ -18,9 +18,9 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 )
 
-// Voter keeps the table with others. Tick is to be called every Pace, and Work after everything that may have changed
-// something. Some methods panic when raft finds that its promises were broken: whoever drives a voter ends it then, and
-// may open it again from its disk. It is not safe for concurrent use.
+// Voter is one Raft replica of the table. Call Tick every Pace, and Work after anything that may have changed its
+// state. Some methods panic if Raft detects a broken invariant. The caller must then discard the voter, and may reopen
+// it from disk. It is not safe for concurrent use.
 type Voter struct {
 	id    uint64
 	group uint64 // 0: it belongs to none yet
@@ -30,8 +30,8 @@ type Voter struct {
 	node    *raft.RawNode
 	log     *raft.MemoryStorage
 	applied uint64
-	unsaved bool // what raft does not know of has changed
-	moved   bool // the members have changed: a newcomer refuses a snapshot that does not name it
+	unsaved bool // state outside Raft's log has changed
+	moved   bool // the members changed: a new voter rejects a snapshot without it
 
 	started time.Duration
 	foreign time.Duration            // the longest lease of another group that it has heard of since
@@ -39,7 +39,7 @@ type Voter struct {
 	renewed map[string]bool          // leads that changed while it ran
 	waiting map[string]map[string]waiter
 	turns   map[string]turn
-	callers map[uint64]string // voters that have spoken to this one and are not in its table yet, with their names
+	callers map[uint64]string // names of voters that contacted this one but are not in its table
 
 	routes map[route]time.Duration // when each was last used
 	disk   diskWatch
@@ -63,13 +63,13 @@ type Voter struct {
 
 const keep = 24 // entries beyond the last snapshot
 
-// kept is what a voter has on disk.
+// kept is a voter's state on disk.
 type kept struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
 	_struct bool `codec:",toarray"`
 	ID      uint64
 	Group   uint64
-	Raft    []byte // a message of raft's type for storage
+	Raft    []byte // a Raft message, used as a container for the log
 }
 
 // NewVoter returns a voter that belongs to no group yet. id is a random number.
@@ -127,10 +127,10 @@ func (v *Voter) start() (err error) {
 func (v *Voter) fresh() bool { return len(v.conf.GetVoters()) == 0 }
 func (v *Voter) leads() bool { return v.node.BasicStatus().RaftState == raft.StateLeader }
 
-// Owner is the member that others know as this voter; empty when it belongs to no group yet.
+// Owner returns the name of the member that this voter belongs to, or "" if it is in no group yet.
 func (v *Voter) Owner() string { return v.table.name(v.id) }
 
-// Standing is what the voter tells of itself.
+// Standing returns the voter's report on itself.
 func (v *Voter) Standing() Standing {
 	status := v.node.BasicStatus()
 	return Standing{
@@ -159,13 +159,14 @@ func (v *Voter) Tick() {
 	v.node.Tick()
 }
 
-// fromOthers are raft's messages that come from other voters; the rest are a voter's own.
+// fromOthers are the Raft message types that other voters may send. The rest are local.
 var fromOthers = []pb.MessageType{
 	pb.MsgApp, pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgSnap, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgPreVote, pb.MsgPreVoteResp,
 	pb.MsgTimeoutNow,
 }
 
-// Hear takes a message of raft from another voter. A voter without a group belongs to that of the first one that speaks to it, for good: it must not vote in two.
+// Hear handles a Raft message from another voter. A voter without a group permanently joins the group of the first
+// sender, because it must never vote in two.
 func (v *Voter) Hear(from string, l *Letter) error {
 	m, group := &pb.Message{}, l.Group
 	if err := proto.Unmarshal(l.Raft, m); err != nil {
@@ -183,9 +184,9 @@ func (v *Voter) Hear(from string, l *Letter) error {
 	if l.Sealed {
 		v.seal()
 	}
-	if v.table.name(m.GetFrom()) == "" { // it may have been taken in while this one was away, and need its vote
+	if v.table.name(m.GetFrom()) == "" { // it may have been added while this voter was down, and need its vote
 		if len(v.callers) >= 2*MaxVoters {
-			clear(v.callers) // they speak again
+			clear(v.callers) // they will retry
 		}
 		v.callers[m.GetFrom()] = from
 	} else {
@@ -194,11 +195,11 @@ func (v *Voter) Hear(from string, l *Letter) error {
 	if m.GetType() == pb.MsgTimeoutNow && v.disk.ticks < v.disk.slowUntil {
 		return nil // this disk is no better
 	}
-	_ = v.node.Step(m) // refusals are part of raft: the sender asks again
+	_ = v.node.Step(m) // rejections are normal in Raft, and the sender retries
 	return nil
 }
 
-// Out is a letter to a member.
+// Out is an outgoing message.
 type Out struct {
 	To     string
 	Letter Letter
@@ -208,8 +209,9 @@ type Out struct {
 // is at most what its receiver has acknowledged. If they waited, a slow disk would cause elections at a fast pace.
 func (o Out) Immediate() bool { return o.Letter.heartbeat }
 
-// Work saves, sends and applies, in this order: what a voter promises must be on disk before anybody hears of it. When save fails, nothing is sent, and the voter must
-// not be used any more. If save only queues the state, the caller must hold back all later output until it is written.
+// Work saves, sends and applies, in that order, because a voter's state must be on disk before any message depends on
+// it. If save fails, nothing is sent and the voter must not be used again. If save only queues the state, the caller
+// must hold back all later output until it is written.
 func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err error) {
 	v.observe(now)
 	out, v.out = v.out, nil
@@ -250,7 +252,7 @@ func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err
 		}
 		v.node.Advance(rd)
 		for _, m := range rd.Messages {
-			if m.GetType() == pb.MsgSnap { // or a lost one would stop all entries for that voter
+			if m.GetType() == pb.MsgSnap { // otherwise a lost snapshot would stop replication to that voter
 				v.node.ReportSnapshot(m.GetTo(), raft.SnapshotFinish)
 			}
 		}
@@ -277,7 +279,7 @@ func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
 		if v.observe(now); v.leads() {
 			v.favorHolders(now)
 		}
-		return nil // of a voter that begins to lead
+		return nil // the empty entry of a new Raft leader
 	}
 	var claims []Claim
 	must(pack.Decode(e.GetData(), &claims))
@@ -287,7 +289,7 @@ func (v *Voter) apply(now time.Duration, e *pb.Entry) (out []Out) {
 	return out
 }
 
-// rename keeps the names of the members: newcomers come with the change that takes them in.
+// rename updates the table's members after a configuration change, which carries the names of the new voters.
 func (v *Voter) rename(newcomers []byte, index uint64) {
 	all := slices.Clone(v.table.Members)
 	if len(newcomers) > 0 {
@@ -309,14 +311,15 @@ func (v *Voter) rename(newcomers []byte, index uint64) {
 	v.changedAt = v.now
 }
 
-// restore takes a whole table. What differs from the rows before has changed now, as far as this voter can know.
+// restore replaces the table from a snapshot. Rows that differ count as changed now, because the voter cannot know when
+// they changed.
 func (v *Voter) restore(now time.Duration, s *pb.Snapshot) error {
 	var table Table
 	if err := pack.Decode(s.GetData(), &table); err != nil {
 		return err
 	}
 	if v.fresh() {
-		v.started = now // leads of which no row speaks may be held until now
+		v.started = now // leads without a row may have been granted until now
 	}
 	for lead, row := range table.Rows {
 		if v.table.Rows[lead] != row {
@@ -338,7 +341,7 @@ func (v *Voter) compact() {
 	}
 }
 
-// encode returns all that a voter must remember: raft's own message for storage has room for just that.
+// encode returns the voter's persistent state. A Raft message has fields for the hard state, snapshot and log.
 func (v *Voter) encode() []byte {
 	hard, _, _ := v.log.InitialState()
 	snap, _ := v.log.Snapshot()
@@ -361,7 +364,7 @@ func (v *Voter) encode() []byte {
 	return state
 }
 
-// must ends a voter whose promises cannot be kept.
+// must panics on an error after which the voter cannot continue safely.
 func must(err error) {
 	if err != nil {
 		panic(err)
