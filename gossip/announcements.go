@@ -7,16 +7,18 @@ import (
 	"heartbeat/gossip/internal/announcements"
 )
 
-// Announcement is a text that a member tells all others: they see it once among their events, and whoever comes later reads the present one.
+// Announcement is a text that a member publishes to the cluster. Watchers get it once as an event, and members that
+// join later can read its current value.
 type Announcement struct {
-	// Node is the member that announces, and Key its own name for the announcement, which replaces the earlier one of that name.
+	// Node is the announcing member. Key names the announcement on that node; a new one replaces the last with that
+	// key.
 	Node, Key string
 	Text      string
 	// At is when it was announced, by the clock of Node, to the second.
 	At time.Time
 }
 
-// Bounds of announcements.
+// Limits of announcements.
 const (
 	MaxAnnouncements    = announcements.Most    // of one member
 	MaxAnnouncementKey  = announcements.MaxKey  // bytes
@@ -31,8 +33,9 @@ func (n *Node) tellAnnouncement(a announcements.Announcement) {
 	n.tellWatchers(Event{Announcement: new(Announcement(a))})
 }
 
-// Announce tells all members a text, within a second or so; an empty one takes down what was announced under the key. What this node has announced outlives its
-// restart when it recalls its board or joins members that know it. The error says which bound is exceeded.
+// Announce publishes a text to all members, normally within a second. An empty text withdraws the announcement with
+// that key. Announcements survive a restart if the node restores its board or joins members that know them. An error
+// says which limit was exceeded.
 func (n *Node) Announce(key, text string) error {
 	body, err := announcements.Encode(announcements.Announcement{Key: key, Text: text, At: time.Now()})
 	if err != nil {
@@ -54,7 +57,7 @@ func (n *Node) Announce(key, text string) error {
 	return n.Post(announcements.KeyPrefix+key, SlotAnnouncement, body)
 }
 
-// Announcements returns what members announce now, the newest last.
+// Announcements returns the current announcements of all members, oldest first.
 func (n *Node) Announcements() []Announcement {
 	var all []Announcement
 	for _, a := range n.announced().List() {

@@ -7,22 +7,22 @@ import (
 	"heartbeat/membership"
 )
 
-// PeerDigest is what a member that this node holds said of its own view last.
+// PeerDigest is the latest view digest that a member reported.
 type PeerDigest struct {
 	Name string
-	// At is when it answered last, Asked whether that was asked for just now. The zero At: it has not answered yet.
+	// At is when the member last responded, or zero if it never has. Asked reports whether this call pinged it.
 	At    time.Time
 	Asked bool
-	// Silent: it was asked just now and did not answer.
+	// Silent reports that this call pinged the member and got no response.
 	Silent bool
-	// Told: its answer held a digest. Plain memberlist has none, nor a node with sync.digest off.
+	// Told reports whether the response had a digest. Plain memberlist and nodes with sync.digest off send none.
 	Told   bool
 	Digest membership.Digest
 }
 
-// AskDigests returns what the other members that this node holds, alive or suspect, say of their views, sorted by name, and this node's own digest
-// of the same moment. Failed members are not asked. It pings all of them, or 512 at random of more; what others said last stands with its time. It fails with
-// ErrNoDigest when sync.digest is off, and when ctx ends or the node is closed.
+// AskDigests returns this node's view digest and those of all other alive or suspect members, sorted by name. It pings
+// all of them, or a random 512 if there are more; for the rest it returns the last known digest and its time. It
+// returns ErrNoDigest if sync.digest is off, and an error if ctx ends or the node is closed.
 func (n *Node) AskDigests(ctx context.Context) (own membership.Digest, peers []PeerDigest, err error) {
 	if n.detector.Digests() == nil {
 		return own, nil, ErrNoDigest
@@ -34,7 +34,7 @@ func (n *Node) AskDigests(ctx context.Context) (own membership.Digest, peers []P
 	defer end()
 	now, said, err := n.detector.Digests().Ask(ctx)
 	switch {
-	case n.detector.Context().Err() != nil: // not all had the time to answer
+	case n.detector.Context().Err() != nil: // some members had no time to respond
 		return own, nil, ErrClosed
 	case err != nil:
 		return own, nil, err

@@ -11,11 +11,11 @@ import (
 	"heartbeat/gossip/internal/boards/board"
 )
 
-// SlotKind says what a slot is about. Kinds from SlotCustom on are for programs that embed a node; those between SlotAnnouncement and it belong to later releases.
-// All are kept and passed on.
+// SlotKind is the type of a [Slot]. Kinds from SlotCustom up are for embedders, and those between SlotAnnouncement and
+// SlotCustom are reserved for later releases. Nodes store and forward all kinds.
 type SlotKind uint8
 
-// The kinds of slots. A node writes the one of kind SlotAbout itself, when it posts its first.
+// The kinds of slots. A node writes its SlotAbout entry itself, with the first entry that it posts.
 const (
 	SlotAbout SlotKind = iota + 1
 	SlotService
@@ -26,23 +26,23 @@ const (
 	SlotCustom SlotKind = 128
 )
 
-// MaxSlotBody is how many bytes a slot may hold.
+// MaxSlotBody is the maximum size of a slot's body, in bytes.
 const MaxSlotBody = board.MaxBody
 
-// Slot is a piece of what a member tells of itself on its board.
+// Slot is one entry of a member's gossiped state, which is called its board.
 type Slot struct {
 	Number  int    // 0 to 63
-	Version uint32 // grows with each change of the member's board; 0 for one of this node that has still to be sent
+	Version uint32 // grows with each change of the board; 0 for a local entry that has not been sent yet
 	Kind    SlotKind
 	Body    []byte // must not be changed
-	// Old: an earlier run of the member has written it, and the present one has not said all yet.
+	// Old marks an entry from an earlier run of the member, shown until the current run has posted its own.
 	Old bool
 }
 
-// Boards are those of all members as one node knows them: immutable, safe to keep and to share between goroutines.
+// Boards is a snapshot of all members' gossiped state. It is immutable, so goroutines may keep and share it.
 type Boards boards.Snapshot
 
-// All yields one member after the other that has something on its board, sorted by name, with its slots by number.
+// All yields each member that has entries, sorted by name, with its entries sorted by number.
 func (b *Boards) All() iter.Seq2[string, []Slot] {
 	return func(yield func(string, []Slot) bool) {
 		for owner, shown := range (*boards.Snapshot)(b).All() {
@@ -53,7 +53,7 @@ func (b *Boards) All() iter.Seq2[string, []Slot] {
 	}
 }
 
-// Of returns the slots of a member by number; none when it has nothing on its board, or the node does not know it.
+// Of returns a member's entries sorted by number. The result is empty if the member has none or is unknown.
 func (b *Boards) Of(owner string) []Slot { return toSlots((*boards.Snapshot)(b).Of(owner)) }
 
 func toSlots(shown []board.Shown) []Slot {
@@ -67,11 +67,12 @@ func toSlots(shown []board.Shown) []Slot {
 	return slots
 }
 
-// Post writes something on this node's board for all members to read. key is this node's own name for it; what was posted with it before is replaced. Members
-// have it within a second or so. After 16 changes in quick succession, the latest value of each key is sent every two
-// seconds.
+// Post sets an entry in this node's gossiped state. key is a local name for the entry; posting it again replaces the
+// entry. Members normally have it within a second. After 16 changes in quick succession, the latest value of each key
+// is sent every two seconds.
 //
-// The body has 1 to MaxSlotBody bytes and is copied; whoever is in the cluster can read it. Post fails when 63 keys are in use, and with ErrLeft or ErrClosed.
+// The body has 1 to MaxSlotBody bytes and is copied. Every member can read it. Post fails if 63 keys are in use, and
+// with ErrLeft or ErrClosed.
 func (n *Node) Post(key string, kind SlotKind, body []byte) error {
 	switch {
 	case kind <= SlotAbout:
@@ -82,7 +83,7 @@ func (n *Node) Post(key string, kind SlotKind, body []byte) error {
 	return n.write(key, func() error { return n.ownServices.PostOther(key, uint8(kind), slices.Clone(body)) })
 }
 
-// Clear takes down what was posted with the key, if anything was. It fails with ErrLeft or ErrClosed.
+// Clear removes the entry with that key, if there is one. It fails with ErrLeft or ErrClosed.
 func (n *Node) Clear(key string) error {
 	return n.write(key, func() error { n.boards.Clear(key); return nil })
 }
@@ -100,16 +101,17 @@ func (n *Node) write(key string, change func() error) error {
 	return nil
 }
 
-// Boards returns what all members have on their boards, as this node knows them now: the same as before while nothing changes.
+// Boards returns this node's snapshot of all members' gossiped state. It returns the same pointer until that changes.
 func (n *Node) Boards() *Boards { return (*Boards)(n.boards.Snapshot()) }
 
-// SaveBoard returns what this node has on its own board, for RecallBoard after a restart; nil while this run has written nothing, so that what was saved before
-// still holds.
+// SaveBoard returns this node's own gossiped state, for RecallBoard after a restart. It returns nil if this run has
+// written nothing, in which case the previously saved state is still valid.
 func (n *Node) SaveBoard() []byte { return n.boards.Save() }
 
-// RecallBoard takes what SaveBoard has returned in an earlier process of this node. Call it before Post. Boards then shows it, marked as old, until this process
-// has posted its own, for 5 s at most: so a service can go on from the state that it had. Without it the node has its earlier board from the member that it joins through.
-// Its announcements stay posted, whatever other members remember, so save the board after each Announce.
+// RecallBoard restores the state that SaveBoard returned in an earlier run of this node. Call it before Post. Boards
+// shows the restored entries as Old until this run posts its own, for at most 5 s, so that a service can resume from
+// its last state. Without it, the node gets its earlier entries from the member that it joins through. Restored
+// announcements stay posted regardless of what other members remember, so save the board after each Announce.
 func (n *Node) RecallBoard(saved []byte) error {
 	earlier, err := board.DecodeSaved(saved)
 	if err != nil {
@@ -122,9 +124,10 @@ func (n *Node) RecallBoard(saved []byte) error {
 	return err
 }
 
-// AwaitBoard waits until every member that is up has what this node has posted so far: who stops a service after that gets no new requests from them. When ctx ends first
-// it returns the names of those that have not said so, sorted, with an error. Older versions of this program, which have no boards, never do; members that
-// are plain memberlists are not asked. It fails with ErrLeft and ErrClosed as well.
+// AwaitBoard waits until every live member has all that this node has posted so far. Use it after a drain, before
+// stopping the service. If ctx ends first, it returns an error and the sorted names of the members that have not
+// confirmed. Releases without gossiped state never confirm, and plain memberlist nodes are not asked. It also fails
+// with ErrLeft or ErrClosed.
 func (n *Node) AwaitBoard(ctx context.Context) (silent []string, err error) {
 	ctx, end, err := n.detector.During(ctx)
 	if err != nil {

@@ -11,12 +11,11 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-// Config is everything that a Node is started with. Begin with a profile
-// (LAN, WAN, Local), change what you must, and let Validate tell what does not
-// fit. A Config is a value: Start copies it, later changes have no effect.
+// Config configures a Node. Start from a profile ([LAN], [WAN] or [Local]), change the fields that you need, and check
+// the result with Validate. Start copies the Config, so later changes have no effect.
 //
-// Bounds, defaults and the names under which the agent's file, environment,
-// flags and the simulator know a field are in the table that Settings returns.
+// [Settings] lists each field's bounds, its default, and its name in the agent's file, environment and flags and in the
+// simulator.
 type Config struct {
 	// Name is node.name: 1 to 128 bytes without spaces, slashes and control characters. The node's name, unique in the
 	// cluster. If two hosts use the same name, the later one is rejected. "." and ".." are not valid names. Default: the
@@ -51,7 +50,7 @@ type Config struct {
 	// addresses out of the member table; if too narrow, it rejects real members.
 	AllowedNetworks []netip.Prefix
 
-	// Profile tells which profile the fields below came from.
+	// Profile names the profile that supplied the defaults.
 	Profile string
 
 	// ProbeInterval is probe.interval: 10ms to 1h. Time between probes sent by this node. Probes alternate between the
@@ -229,9 +228,8 @@ type Config struct {
 	// member. A larger journal can explain older failures, and uses more memory.
 	JournalSize int
 
-	// Keyring turns on encryption (AES-GCM) of all packets and streams. Nil:
-	// everything is readable, and forged messages are believed, by anyone who
-	// reaches the port.
+	// Keyring enables AES-GCM encryption of all packets and streams. If it is nil, anyone on the network can read the
+	// traffic, and anyone who reaches the port can forge messages.
 	Keyring *Keyring
 	// AcceptPlain is encryption.accept_plain. Accept unencrypted messages while migrating to encryption. Migrate a running
 	// cluster in three rolling restarts: add a keyring with this setting and encryption.send_plain, then remove
@@ -242,8 +240,9 @@ type Config struct {
 	// encryption.accept_plain. Anyone on the network can read this node's messages while this is true.
 	SendPlain bool
 
-	// Version and API are told to the other members once this node posts something: the version of its program (empty: that of this module), and where
-	// they may ask its HTTP API (empty: nowhere; without a host: at the node's own address). At most 64 bytes each.
+	// Version and API are gossiped once this node posts an entry. Version is the program's version, by default this
+	// module's. API is the address of the node's HTTP API, if any; without a host, it means the node's own address.
+	// Each has at most 64 bytes.
 	Version, API string
 
 	// ServiceNetworks is services.networks: networks such as 10.88.0.0/16. Networks in which service instances may be
@@ -252,32 +251,31 @@ type Config struct {
 	// must mean the same container on every node.
 	ServiceNetworks []netip.Prefix
 
-	// Logger gets this node's lines and the engine's. The zero value is
-	// silent.
+	// Logger receives the logs of this node and of memberlist. The zero value is silent.
 	Logger zerolog.Logger
-	// Resolver looks names of seeds up. Nil: net.DefaultResolver.
+	// Resolver resolves the names of seeds. The default is net.DefaultResolver.
 	Resolver Resolver
 	// Transport replaces the UDP and TCP sockets, for the simulator and for
 	// tests; Bind and Port are then not opened.
 	Transport memberlist.Transport
-	// Engine may change any memberlist setting after this Config has been
-	// applied, as a last resort for what has no field here. Nil: no change.
+	// Engine, if not nil, can change any memberlist setting after this Config has been applied. It is a last resort for
+	// settings that have no field here.
 	Engine func(*memberlist.Config)
-	// Clock is by which leases of leads are counted: the time since any moment, never less than before. Nil: the function Clock. The machine's clock goes on in
-	// a bubble of testing/synctest, so a test there gives the bubble's time: func() time.Duration { return time.Since(began) }.
+	// Clock is the monotonic clock that measures leases. The default is [Clock]. That clock ignores the fake time of
+	// testing/synctest, so a test in a bubble should pass func() time.Duration { return time.Since(began) }.
 	Clock func() time.Duration
 }
 
-// LAN is the profile for one site: round trips below 100 ms. The figures are
-// memberlist's DefaultLANConfig but for compression (off) and ProbeTimeout.
+// LAN returns the profile for one site, with round trips below 100 ms. It matches memberlist's DefaultLANConfig except
+// for compression (off) and ProbeTimeout.
 func LAN() Config { return defaults("lan") }
 
-// WAN is the profile for nodes on several sites: slower probes and longer
-// timeouts (memberlist's DefaultWANConfig but for compression and ProbeTimeout).
+// WAN returns the profile for several sites, with slower probes and longer timeouts. It matches memberlist's
+// DefaultWANConfig except for compression and ProbeTimeout.
 func WAN() Config { return defaults("wan") }
 
-// Local is the profile for processes on one machine, as in tests and demos
-// (memberlist's DefaultLocalConfig but for compression).
+// Local returns the profile for processes on one host, as in tests and demos. It matches memberlist's
+// DefaultLocalConfig except for compression.
 func Local() Config { return defaults("local") }
 
 func defaults(profile string) Config {

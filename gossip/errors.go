@@ -8,24 +8,24 @@ import (
 )
 
 var (
-	// ErrClosed: the node is closed; nothing more can be done with it.
+	// ErrClosed means that the node is closed and can no longer be used.
 	ErrClosed = swim.ErrClosed
-	// ErrLeft: the node has left its cluster; it can only be closed and started anew.
+	// ErrLeft means that the node has left its cluster. Close it and start a new one.
 	ErrLeft = swim.ErrLeft
-	// ErrNoSuchMember: no member of that name is known here.
+	// ErrNoSuchMember means that this node knows no member with that name.
 	ErrNoSuchMember = errors.New("no such member")
-	// ErrNotFailed: only failed (or left) members can be forced out.
+	// ErrNotFailed means that the member cannot be forced out, because it has not failed.
 	ErrNotFailed = errors.New("only failed members can be forced out")
-	// ErrNameConflict: another node of the cluster already has this node's name.
+	// ErrNameConflict means that another node in the cluster already has this node's name.
 	ErrNameConflict = errors.New("another node already uses this name")
-	// ErrNoSuchKey: the key is not installed.
+	// ErrNoSuchKey means that the key is not installed.
 	ErrNoSuchKey = keyring.ErrNone
-	// ErrPrimaryKey: the primary key cannot be removed; use another one first.
+	// ErrPrimaryKey means that the key cannot be removed until another one is made primary.
 	ErrPrimaryKey = keyring.ErrPrimary
-	// ErrKeyringFull: the keyring holds as many keys as it may; remove one first.
+	// ErrKeyringFull means that a key must be removed before another can be installed.
 	ErrKeyringFull = keyring.ErrFull
-	// ErrNoDigest: the node neither tells nor compares digests.
+	// ErrNoDigest means that sync.digest is off.
 	ErrNoDigest = errors.New("digests are turned off")
-	// ErrNoKeyring: the node runs without encryption.
+	// ErrNoKeyring means that the node runs without encryption.
 	ErrNoKeyring = errors.New("encryption is not enabled")
 )

@@ -9,24 +9,21 @@ import (
 	"heartbeat/membership"
 )
 
-// Event is one entry of the node's event log: a change of its view, or the
-// notice that a watcher has lost some.
+// Event is an entry in the node's event log, or a notice that a watcher has missed events.
 type Event struct {
 	// ID counts the events of this node since its start, from 1 and without
 	// gaps. It is not comparable between two nodes or two runs of one node
 	// (see Node.Epoch).
 	ID uint64
-	// Lost is not zero in a notice only: the watcher was too slow and this
-	// many events before ID were dropped for it. Change is then empty.
+	// Lost, if not zero, marks a notice: the watcher was too slow and missed this many events before ID. Change is then
+	// empty.
 	Lost uint64
-	// Change is what happened to a member or to this node. Its Member is a copy.
-	// When Service or Announcement is set it has the time and nothing else.
+	// Change is a change of a member or of this node. Its Member is a copy. If Service or Announcement is set, only its
+	// time is valid.
 	Change membership.Change
-	// Service is what became of an instance of a service, a copy; nil when Change
-	// is about a member.
+	// Service is a copy of the change of a service instance; nil for other events.
 	Service *ServiceChange
-	// Announcement is what a member tells all others; nil for any other event. It must
-	// not be changed.
+	// Announcement is a member's announcement; nil for other events. It must not be modified.
 	Announcement *Announcement
 	// Detail is set for events of opt-in kinds (see Watcher.Include). They repeat the ID of the event before them.
 	Detail *EventDetail
@@ -49,21 +46,20 @@ const (
 	EventAll = "all"
 )
 
-// AboutMembers tells whether Change is what the event is about.
+// AboutMembers reports whether the event is a membership change, described by Change.
 func (e Event) AboutMembers() bool {
 	return e.Service == nil && e.Announcement == nil && e.Detail == nil
 }
 
-// ServiceChange is what became of one instance of a service, as this node sees
-// it. There is none when only a reason or a time is another.
+// ServiceChange is a change of one service instance in this node's view. A new reason or time alone is not a change.
 type ServiceChange struct {
-	// Instance is the instance afterwards, or as it was last when it is Gone.
+	// Instance is the instance after the change, or its last value if it is Gone.
 	Instance Instance
-	// Before is the state that it had; 0 when it is new.
+	// Before is the previous state; 0 for a new instance.
 	Before ServiceState
-	// Served says whether it got traffic before.
+	// Served reports whether it got traffic before the change.
 	Served bool
-	// Gone: its node does not tell of it any more, or was forgotten.
+	// Gone reports that its node no longer publishes it, or that the node was removed.
 	Gone bool
 }
 

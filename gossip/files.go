@@ -7,9 +7,8 @@ import (
 	"heartbeat/gossip/internal/base/boltcheck"
 )
 
-// WriteFileAtomic replaces a file in one step: after a crash or on a full disk
-// the old content is whole or the new one is. Readers never see a part. Behind a
-// symbolic link the file is replaced and the link stays. It syncs the file and its directory.
+// WriteFileAtomic replaces a file atomically, and syncs the file and its directory. Readers see either the old or the
+// new content, even after a crash or on a full disk. If path is a symbolic link, its target is replaced.
 func WriteFileAtomic(path string, data []byte, mode fs.FileMode) error {
 	return atomicfile.Write(path, data, mode)
 }

@@ -16,11 +16,11 @@ type Info struct {
 	Name      string
 	Cluster   string
 	Profile   string
-	Detector  string // who decides that a member failed, one of Detectors
+	Detector  string // the failure detector, one of Detectors
 	Bind      string // the address the sockets listen on, with port
 	Advertise string // the address the others use, with port
-	// AddressProblem says in one sentence what keeps the others from reaching this node at
-	// Advertise, and what to do about it; empty while nothing is known to.
+	// AddressProblem explains in one sentence why other members cannot reach this node at Advertise, and what to do. It
+	// is empty if no problem is known.
 	AddressProblem string
 	Epoch          string // names this run of the node; see Node.Epoch
 	Started        time.Time
@@ -32,16 +32,16 @@ type Info struct {
 	Unreachable int // suspect members with Member.Unreachable
 	Encrypted   bool
 	Left        bool // the node has left its cluster and only waits for Close
-	// PendingBroadcasts are messages of our own that wait to be gossiped.
+	// PendingBroadcasts is the number of heartbeat's own messages that wait to be gossiped.
 	PendingBroadcasts int
 	ViewVersion       uint64
-	// Digest is that of the node's view, nil with sync.digest off. LastAgreed and LastDiffered are when a
-	// peer told one that is the same, or another; zero when none has.
+	// Digest is the digest of the node's view; nil if sync.digest is off. LastAgreed and LastDiffered are when a peer
+	// last reported an equal or a different digest; zero if none has.
 	Digest                   *membership.Digest
 	LastAgreed, LastDiffered time.Time
 }
 
-// Info summarises the node.
+// Info returns a summary of the node.
 func (n *Node) Info() Info {
 	view := n.View()
 	counts := make(map[membership.State]int, 4)
@@ -86,80 +86,78 @@ func (n *Node) Info() Info {
 
 // Stats are counters since the node's start.
 type Stats struct {
-	Transport transport.Stats // zero with a Transport of the caller's
-	// Tap counts what was read off passing packets.
+	Transport transport.Stats // zero if the caller supplied Config.Transport
+	// Tap counts the memberlist messages that the node has inspected.
 	Tap wire.Stats
 	// SentBytes counts the UDP payload sent by message type: ping, indirect_ping, ack, nack, suspect, alive, dead,
 	// testimony, state, unicast, other and framing.
 	SentBytes map[string]uint64
-	// DroppedInputs are accusations and refutations that were not looked at
-	// because too many were waiting.
+	// DroppedInputs counts accusations and refutations that were dropped because the queue was full.
 	DroppedInputs uint64
-	// UserPackets are packets sent that hold our own messages alone, because the engine had left them no room.
+	// UserPackets counts extra packets sent for heartbeat's own messages, because memberlist's had no room for them.
 	UserPackets uint64
-	// DirectPackets are accusations and testimonies that were sent directly to a witness or another member, beside gossip, and goodbyes
-	// repeated to accusers.
+	// DirectPackets counts accusations and testimonies sent directly to a member in addition to gossip, and leave
+	// messages repeated to accusers.
 	DirectPackets uint64
 	// IgnoredMembers are names that did not fit into the table.
 	IgnoredMembers uint64
-	// Verdicts counts what came of accusations; all 0 with DetectorMemberlist.
+	// Verdicts counts the outcomes of accusations; all 0 with DetectorMemberlist.
 	Verdicts membership.Tally
-	// Heard counts what was said about members, whoever decides.
+	// Heard counts the evidence received about members, with either detector.
 	Heard membership.Counts
-	// Digest counts what came of comparing digests; all 0 without sync.digest.
+	// Digest counts digest comparisons and their results; all 0 without sync.digest.
 	Digest DigestCounts
-	// Boards counts what became of boards; all 0 while nobody posts anything.
+	// Boards describes the gossiped state; all 0 until a member posts an entry.
 	Boards BoardStats
 	// Heal counts attempts to find failed members and seeds again.
 	Heal HealStats
 	// Events is the ID of the newest event.
 	Events uint64
-	// ServiceChanges counts changes of instances, by service: those of the first
-	// 200 that have any, and ServicesBeyond for all others.
+	// ServiceChanges counts changes of instances by service. Services after the first 200 are counted under
+	// ServicesBeyond.
 	ServiceChanges map[string]uint64
 }
 
-// DigestCounts count what came of comparing digests.
+// DigestCounts count digest comparisons and the state exchanges that follow.
 type DigestCounts struct {
 	Comparisons uint64 // acks whose digest was compared with this node's
 	Mismatches  uint64 // those that differed
-	Syncs       uint64 // exchanges of state begun here, for a difference or as the safety net
-	SyncsFailed uint64 // those of them that failed, mostly because the peer had too many at once
-	SyncBytes   uint64 // sent and received by them
+	Syncs       uint64 // state exchanges started here, after a mismatch or periodically
+	SyncsFailed uint64 // those that failed, usually because the peer was busy
+	SyncBytes   uint64 // bytes sent and received in those exchanges
 	LastDiffer  time.Time
 	LastAgree   time.Time
 }
 
-// BoardStats tell of the boards that this node has, and count what became of what was told.
+// BoardStats describe the gossiped state on this node and count its updates.
 type BoardStats struct {
-	// Slots are those in use now on the boards of all members, by SlotKind; the first are of kinds that this version does not know.
+	// Slots counts the current entries of all members, by SlotKind. Index 0 counts all other kinds.
 	Slots [SlotAnnouncement + 1]int
-	// Bytes is what all boards take in memory, roughly; at most Config.MaxBoardBytes.
+	// Bytes is the approximate memory use of all boards; at most Config.MaxBoardBytes.
 	Bytes int
-	// Written are changes of this node's slots, Received those of others.
+	// Written counts changes of this node's entries, and Received those of other members.
 	Written, Received uint64
-	// Repairs are exchanges with a member whose boards differed that have brought something, RepairsVain those that have not.
+	// Repairs counts anti-entropy exchanges that brought new entries, and RepairsVain those that did not.
 	Repairs, RepairsVain uint64
-	// Refused are boards and slots that were not taken.
+	// Refused counts rejected boards and entries.
 	Refused BoardRefusals
 }
 
-// BoardRefusals say why boards or slots were not taken.
+// BoardRefusals count rejected boards and entries by cause.
 type BoardRefusals struct {
 	Clock   uint64 // the owner's clock is years ahead
 	Full    uint64 // there was no room in Config.MaxBoardBytes
 	Unknown uint64 // no member has the owner's name
-	Busy    uint64 // too much waited to be looked at
+	Busy    uint64 // the receive queue was full
 }
 
-// HealStats counts what this node did to find members again that it holds
-// failed, and its seeds.
+// HealStats counts this node's attempts to reconnect to failed members and seeds.
 type HealStats struct {
-	// Attempts are addresses that were asked whether somebody is there.
+	// Attempts counts the addresses that were probed.
 	Attempts uint64
-	// Reached are those that answered and exchanged state with this node.
+	// Reached counts those that responded and exchanged state with this node.
 	Reached uint64
-	// Heals are the times when members came back after that.
+	// Heals counts how often members returned as a result.
 	Heals uint64
 }
 

@@ -17,7 +17,7 @@ import (
 // maxDials bounds the seeds that are tried at the same time.
 const maxDials = 16
 
-// SeedError says why one seed could not be joined through.
+// SeedError says why joining through one seed failed.
 type SeedError struct {
 	Seed string // as given
 	Addr string // the resolved address that was tried; empty when resolving failed
@@ -34,23 +34,22 @@ func (e *SeedError) Error() string {
 // Unwrap returns the cause.
 func (e *SeedError) Unwrap() error { return e.Err }
 
-// JoinResult says what became of each seed.
+// JoinResult reports the outcome for each seed.
 type JoinResult struct {
 	Joined []string     // addresses that answered, in the order of the answers
 	Failed []*SeedError // one for each seed or address that did not; those still being tried are in neither
 }
 
-// Join makes this node a member of the cluster that the seeds belong to. All
-// are resolved and tried in parallel; one answer is enough. A seed that is this
-// node itself is passed over, and when there is no other the node is the first
-// of its cluster, which is no error. When none answered, the error joins one
-// *SeedError each. Canceling ctx returns early; exchanges under way then end on
-// their own within StreamTimeout.
+// Join joins the cluster that the seeds belong to. It resolves and tries all seeds in parallel, and succeeds if one
+// responds. It skips a seed that is this node itself; if there is no other, the node starts a new cluster and Join
+// succeeds. If no seed responds, the error joins one *SeedError per failure. Canceling ctx makes Join return early, and
+// exchanges in progress end within Config.StreamTimeout.
 //
-// A seed without a port means this node's own port and, when nobody is joined so, DefaultPort where nothing but this node listens at its own.
+// A seed without a port is tried at this node's own port. If that joins no member, it is tried at DefaultPort on hosts
+// where no other node listens at the first port.
 //
-// After a success the seeds are remembered, but for those that can never be one: the node returns to them when
-// members are failed (see Config.HealInterval). A seed that has too much to do is asked again, quietly.
+// After a success, the node remembers the valid seeds and contacts them again while members are failed (see
+// Config.HealInterval). An overloaded seed is retried without an error.
 func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 	if err := n.detector.Begin(); err != nil {
 		return JoinResult{}, err
@@ -264,12 +263,11 @@ const (
 	maxShunWait     = 5 * time.Minute
 )
 
-// JoinUntil calls Join again and again until a seed answered or ctx ends. The
-// wait doubles from half a second up to half a minute, and each is drawn from
-// [wait/2, wait], so that nodes started together do not ask together. After
-// ErrNameConflict it is two seconds at most: a node that was started again at
-// another address has to wait only until its old self is held failed. While nobody but other programs answers, such as Serf, it grows up to five
-// minutes: each attempt is an error in their logs. report, when not nil, is told of each failed attempt and of the wait that follows.
+// JoinUntil calls Join until it succeeds or ctx ends. The backoff doubles from 0.5 s to 30 s, and each wait is drawn
+// from its upper half, so that nodes that start together do not retry together. After ErrNameConflict it is at most 2
+// s, because a node that restarted at another address only has to wait until its old process is declared failed. While
+// only other programs such as Serf respond, it grows to 5 min, because each attempt logs an error there. If report is
+// not nil, it is called with each failed attempt and the wait that follows.
 func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attempt int, wait time.Duration, err error)) (JoinResult, error) {
 	for attempt := 1; ; attempt++ {
 		result, err := n.Join(ctx, seeds)

@@ -11,7 +11,7 @@ import (
 // All methods are safe for concurrent use.
 type Keyring struct{ ring *keyring.Ring }
 
-// KeyInfo tells about an installed key without showing it.
+// KeyInfo describes an installed key without revealing it.
 type KeyInfo struct {
 	// ID is the key's fingerprint: the first 8 bytes of its SHA-256 in hex.
 	ID string
@@ -41,8 +41,8 @@ func NewKeyring(primary string, others ...string) (*Keyring, error) {
 // Later changes are written back to it.
 func LoadKeyring(path string) (*Keyring, error) { return wrapKeyring(keyring.Load(path)) }
 
-// CreateKeyring writes a new keyring file with one key, which must not exist
-// yet (else the error is fs.ErrExist), and returns it.
+// CreateKeyring creates a keyring file with one key and returns the keyring. It fails with fs.ErrExist if the file
+// exists.
 func CreateKeyring(path, primary string) (*Keyring, error) {
 	return wrapKeyring(keyring.Create(path, primary))
 }
@@ -54,7 +54,7 @@ func wrapKeyring(ring *keyring.Ring, err error) (*Keyring, error) {
 	return &Keyring{ring}, nil
 }
 
-// List tells about the installed keys, the primary one first.
+// List describes the installed keys, the primary one first.
 func (k *Keyring) List() []KeyInfo {
 	var infos []KeyInfo
 	for _, info := range k.ring.List() {

@@ -10,13 +10,14 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// LeadHolder is a member that says that it has a lead.
+// LeadHolder is a member that has announced that it holds a lead. Term is its fencing token.
 type LeadHolder struct {
 	Lead, Node string
 	Term       uint64
 }
 
-// LeadHolders returns who has which lead by what members tell, sorted by lead and then by term, the newest first. It may be a moment old: to show, not to decide by.
+// LeadHolders returns the leaders according to gossip, sorted by lead and then by term, newest first. The result may be
+// stale: use it for display, never for mutual exclusion.
 func (n *Node) LeadHolders() []LeadHolder {
 	var holders []LeadHolder
 	for owner, slots := range n.Boards().All() {
@@ -33,8 +34,9 @@ func (n *Node) LeadHolders() []LeadHolder {
 	return holders
 }
 
-// OpenVoter lets this node be one of the voters that decide about leads. What it promises is kept in the file, whose folder must exist and which no other process may use; a
-// node that was a voter goes on as one. Call it after RecallBoard, if at all. After an error the node has no voice; the error says what to do.
+// OpenVoter lets this node be a Raft voter for leader election, with its state in file. The directory must exist, and
+// no other process may use the file. A node that was a voter resumes that role. If you call RecallBoard, call it first.
+// After an error the node cannot vote; the error says what to do.
 func (n *Node) OpenVoter(file string) error { return n.election().Open(election.File(file)) }
 
 func (n *Node) election() *election.Manager { return n.Component(election.Name).(*election.Manager) }

@@ -181,8 +181,8 @@ func (n *Node) Watch(from uint64) *Watcher {
 // comparable.
 func (n *Node) Epoch() string { return n.epoch }
 
-// Journal returns what the node has noted about a member, oldest first; the
-// empty name returns all of it. The length is bounded per member and in all.
+// Journal returns the node's journal entries about a member, oldest first, or all entries if name is empty. The journal
+// is bounded per member and in total.
 func (n *Node) Journal(name string) (entries []membership.Entry) {
 	n.detector.Read(func(c *membership.Core) { entries = c.Journal(name) })
 	return entries

@@ -25,10 +25,9 @@ func timeoutOf(ctx context.Context) time.Duration {
 	return defaultOpTimeout
 }
 
-// Leave tells the others that this node leaves, so that they hold it left and
-// not failed, and waits until the news was handed on (at most until ctx's
-// deadline, or 10 s). Afterwards the node still answers, but can only be
-// closed. Leaving twice is no error.
+// Leave announces that this node leaves, so that the other members mark it left instead of failed. It waits until the
+// message has been sent, until ctx's deadline or for 10 s if there is none. Afterward the node still responds to
+// probes, but can only be closed. Leaving twice is not an error.
 func (n *Node) Leave(ctx context.Context) error {
 	n.turn.Lock()
 	defer n.turn.Unlock()
@@ -109,10 +108,9 @@ func (n *Node) confide(ctx context.Context, addrs []string) bool {
 	return slices.ContainsFunc(n.tryTargets(ctx, targets), func(t *SeedError) bool { return t.Err == nil })
 }
 
-// UpdateTags sets and removes tags of this node and tells the others. It
-// returns the tags as they are afterwards. When they would not fit nothing
-// changes; when the news could not be handed on in time the tags have changed
-// here, and the others learn them by the next exchange of state.
+// UpdateTags sets and removes tags of this node, gossips the change, and returns the resulting tags. If they exceed the
+// size limit, nothing changes. If the change cannot be sent in time, it returns an error, but the tags have changed
+// locally and other members learn them at the next state exchange.
 func (n *Node) UpdateTags(ctx context.Context, set map[string]string, remove []string) (map[string]string, error) {
 	n.turn.Lock()
 	defer n.turn.Unlock()
@@ -139,11 +137,9 @@ func (n *Node) UpdateTags(ctx context.Context, set map[string]string, remove []s
 	return maps.Clone(tags), nil
 }
 
-// ForceLeave turns a failed member into one that has left, here and by gossip
-// everywhere, so that nobody waits for it any more. With prune it is removed
-// from the views altogether; that also goes for one that has left. It fails
-// with ErrNoSuchMember, or with ErrNotFailed for a member that is alive,
-// suspect or on probation: such a one runs.
+// ForceLeave marks a failed member as left throughout the cluster, so that no node waits for it any longer. With prune,
+// it removes a failed or left member from all views. It fails with ErrNoSuchMember, or with ErrNotFailed if the member
+// is alive, suspect or on probation, or has already left and prune is not set.
 func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -170,10 +166,9 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 	return n.detector.ForceOut(m, prune)
 }
 
-// Close stops the node without telling the others, who will hold it failed
-// unless Leave was called before. It ends all goroutines of the node and its
-// engine, closes the sockets and lets watchers read what is left. Closing twice
-// is no error.
+// Close stops the node without notifying the other members, which declare it failed unless Leave was called first. It
+// stops all goroutines, including memberlist's, and closes the sockets. Watchers can still read the remaining events.
+// Closing twice is not an error.
 func (n *Node) Close() error {
 	var err error
 	n.closed.Do(func() { err = n.shutdown() })

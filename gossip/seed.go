@@ -9,7 +9,7 @@ import (
 	"heartbeat/gossip/internal/seeds"
 )
 
-// Resolver looks names of seeds up. *net.Resolver is one.
+// Resolver resolves the names of seeds. *net.Resolver implements it.
 type Resolver interface {
 	// LookupNetIP returns the addresses of a host; network is "ip".
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
@@ -22,27 +22,29 @@ type Resolver interface {
 type Seed struct {
 	// Host is a name or an IP address; with SRV the name of a service.
 	Host string
-	// Port is 0 with SRV: the records tell it.
+	// Port is 0 with SRV, because the records supply it.
 	Port int
-	// SRV tells that Host has SRV records.
+	// SRV reports whether Host is resolved through SRV records.
 	SRV bool
 	// File is the path of a file: seed. Host is then empty, and Port is the default for its entries.
 	File string
 }
 
-// ParseSeed reads a seed: "host", "host:port", an IPv4 or IPv6 address with or
-// without port, the latter in brackets when a port follows; without a port it
-// is defaultPort. A name that begins like a service ("_heartbeat._udp.example.com") or comes
-// after "srv:" is one, whose SRV records tell hosts and ports. "file:PATH" names a file of seeds, separated by
-// white space or commas, with comments after #. Each attempt to join reads it again.
+// ParseSeed parses a seed in one of these forms:
+//
+//   - A host name or an IP address, with an optional port that defaults to defaultPort. An IPv6 address needs brackets
+//     if a port follows.
+//   - A service name such as "_heartbeat._udp.example.com", or any name after "srv:". Its SRV records supply the hosts
+//     and ports.
+//   - "file:PATH", a file of seeds separated by white space or commas, with comments after #. Each attempt to join
+//     reads it again.
 func ParseSeed(seed string, defaultPort int) (Seed, error) {
 	s, err := seeds.Parse(seed, defaultPort)
 	return Seed(s), err
 }
 
-// SetSeeds replaces the seeds that this node returns to when members are
-// failed, at most 64. Join adds to them those it was given, once it has succeeded, so only a
-// program whose seeds change needs this.
+// SetSeeds replaces the seeds, at most 64, that this node contacts while members are failed. A successful Join adds its
+// seeds to them, so only a program whose seeds change needs this.
 func (n *Node) SetSeeds(seeds []string) { n.detector.SetSeeds(seeds) }
 
 // resolve looks a seed up, within StreamTimeout. What it returns is of the

@@ -12,15 +12,14 @@ import (
 	"heartbeat/gossip/internal/services/service"
 )
 
-// ServiceState is how an instance of a service is doing.
+// ServiceState is the health of a service instance.
 type ServiceState uint8
 
-// The states. The last two are what others say of an instance that nobody
-// watches any more; no node tells them of its own.
+// The states. Other nodes derive the last two when the instance's node is unreachable; a node never publishes them.
 const (
 	ServiceStarting  ServiceState = iota + 1 // no check has decided yet: no traffic
 	ServicePassing                           // it gets traffic
-	ServiceWarning                           // it gets traffic, and somebody should look
+	ServiceWarning                           // it gets traffic, but needs attention
 	ServiceFailing                           // its checks fail: no traffic
 	ServiceDraining                          // an operator took it out: no new traffic
 	ServiceLost                              // its node is gone: no traffic
@@ -50,7 +49,7 @@ func (s *ServiceState) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Service is what a node tells of its own instance of a service.
+// Service is a service instance as its node publishes it.
 type Service struct {
 	// Name has 1 to 63 letters, digits, - and _, with a letter or a digit first.
 	Name string
@@ -63,7 +62,7 @@ type Service struct {
 	Host string
 	// Protocol is "tcp" or "udp". Empty means TCP, which is how an Instance reports it.
 	Protocol string
-	// Port is where the instance listens; 0: nowhere, as with a cron job.
+	// Port is the instance's port; 0 if it has none, like a cron job.
 	Port uint16
 	// Weight is its share of the traffic among the instances that serve. An omitted weight counts as 1.
 	Weight uint8
@@ -72,16 +71,16 @@ type Service struct {
 	// Tags are at most 64, with 4096 bytes in all, and the instance must compress to 847 bytes. A tag from a list is
 	// a key with an empty value.
 	Tags map[string]string
-	// State is one of ServiceStarting to ServiceDraining for one's own.
+	// State must be between ServiceStarting and ServiceDraining in a call to PostService.
 	State ServiceState
-	// Since is when State began, by the clock of the instance's node, to the
-	// second. PostService takes the zero Time for when it was first told.
+	// Since is when State began, by the clock of the instance's node, to the second. If it is zero, PostService uses
+	// the time at which the state was first posted.
 	Since time.Time
-	// Reason says why, in a few words for people. Up to 120 bytes of it travel.
+	// Reason briefly explains the state. Up to 120 bytes of it are gossiped.
 	Reason string
-	// Until is when a drain ends or a beat is due, to the second; zero: never.
+	// Until is when a drain ends or a TTL check expires, to the second; zero means never.
 	Until time.Time
-	// NoneIsNone keeps failing instances off the list even when no other is left.
+	// NoneIsNone disables fail-open: failing instances get no traffic even if no healthy one is left.
 	NoneIsNone bool
 }
 
@@ -126,10 +125,9 @@ func (n *Node) UndrainServices() error {
 	return n.write("node drain", func() error { return n.ownServices.SetDrain(nil) })
 }
 
-// EndServices takes all of this node's services off all lists, and waits until the
-// members that are up know or ctx ends. It is for a node that is about to leave for
-// good: after a mere Leave its services get traffic as long as they accept
-// connections, for the node may be back at once. PostService fails from then on.
+// EndServices withdraws all of this node's services, and waits until all live members know or ctx ends. Call it before
+// a node leaves permanently. After Leave alone, its services get traffic as long as they accept connections, because
+// the node may be restarting. PostService fails afterward.
 func (n *Node) EndServices(ctx context.Context) error {
 	n.servicesEnded.Store(true)
 	had, err := n.ownServices.ClearAll()
@@ -139,7 +137,7 @@ func (n *Node) EndServices(ctx context.Context) error {
 	return err
 }
 
-// Validate says for which field PostService would refuse the service; nil: for none.
+// Validate returns the error that PostService would return for an invalid field, or nil.
 func (s Service) Validate() error {
 	_, err := s.body()
 	return err

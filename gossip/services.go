@@ -12,27 +12,25 @@ import (
 
 // Instance is one instance of a service, as the asked node sees it.
 type Instance struct {
-	// Service is what the instance's node tells, with ID and, unless it has a Host, Addr filled in. State, Since
-	// and Reason are as the asked node sees them.
+	// Service is the published instance, with ID and, unless it has a Host, Addr filled in. State, Since and Reason
+	// reflect the view of the queried node.
 	Service
 	// Node is the member on which it runs.
 	Node string
-	// Serving says whether it is to get traffic.
+	// Serving reports whether it should get traffic.
 	Serving bool
-	// FailOpen: it serves only because no instance of the service is well.
+	// FailOpen reports that it gets traffic only because the service has no healthy instance.
 	FailOpen bool
 }
 
-// ServicesBeyond is the name under which the changes of all services are counted that are beyond the first 200.
+// ServicesBeyond is the key in Stats.ServiceChanges for all services after the first 200.
 const ServicesBeyond = services.Beyond
 
-// Services are the instances of all services as one node saw them at one
-// moment. They never change, and are safe to keep and to share.
+// Services is a snapshot of all service instances in one node's view. It is immutable and safe to keep and share.
 type Services struct{ seen *services.Seen }
 
-// Changes returns how many events the node had told when the list was made, as
-// View.Changes does: who watches from the next one on misses no change of it,
-// and hears none twice.
+// Changes returns how many events the node had published when the snapshot was taken, like View.Changes. Watch from the
+// next ID to follow the snapshot without gaps or duplicates.
 func (s *Services) Changes() uint64 { return s.seen.Changes }
 
 // Names yields the names of the services in sort order.
@@ -54,22 +52,22 @@ func (s *Services) All() iter.Seq2[string, []Instance] {
 // no such service. The slice is the caller's.
 func (s *Services) Of(name string) []Instance { return toInstances(s.seen.Of(name)) }
 
-// For returns what Of does, in the order in which they are to be taken for a
-// key: equal keys get the same first instance at every node, each instance is
-// first for as many keys as its weight says, and when one goes only its own
-// keys move. Those that serve come before the others.
+// For returns the same instances as Of, in order of preference for a key, with serving instances first. A key has the
+// same first choice on every node. Each instance is first for a share of the keys proportional to its weight, and
+// removing it moves only its own keys.
 func (s *Services) For(name, key string) []Instance {
 	instances := slices.Clone(s.seen.Of(name))
 	service.Order(instances, key)
 	return toInstances(instances)
 }
 
-// FrozenSince is when the node lost sight of most members, so that it asks the
-// instances itself instead of believing that they are gone; zero: it has not.
+// FrozenSince returns when the node lost contact with most members, or zero if it has not. From then on, it probes the
+// instances directly instead of assuming that they are gone.
 func (s *Services) FrozenSince() time.Time { return s.seen.Frozen }
 
-// Incomplete says that the node had joined others just then, and may not have had all that they tell: who passes the list on to a balancer waits for the next one, which
-// takes a second or less after a restart, and five where nobody tells of services.
+// Incomplete reports that the node had just joined and may not have had all members' services yet. Wait for a complete
+// snapshot before you update a load balancer. That takes up to a second after a restart, and five seconds if no member
+// publishes services.
 func (s *Services) Incomplete() bool { return s.seen.Incomplete }
 
 // Services returns a snapshot of all services as this node sees them. Calls normally return the same pointer until a

@@ -18,11 +18,13 @@ func (c *Config) sessions() sessions.Config {
 	return sessions.Config{Limits: limits, Grace: c.SessionGrace}
 }
 
-// SaveSessions returns the sessions that clients have at this node, for RestoreSessions after an orderly restart; nil when there has never been one. It is worth saving when all
-// have ended, too: other members may not know yet. It leaves out pending releases: prefer OpenSessionStore.
+// SaveSessions returns this node's sessions, for RestoreSessions after a clean restart, or nil if it never had any.
+// Save the result even if all sessions have ended, because other members may not know that yet. It omits pending
+// releases, so prefer OpenSessionStore.
 func (n *Node) SaveSessions() []byte { return n.sessions().Save() }
 
-// RestoreSessions takes what SaveSessions has returned in an earlier process of this node. Without it the node has its sessions back from the members that keep copies.
+// RestoreSessions restores the sessions that SaveSessions returned in an earlier run of this node. Without it, the node
+// recovers its sessions from their replicas.
 func (n *Node) RestoreSessions(saved []byte) error { return n.sessions().Restore(saved) }
 
 // Session is a client's presence at one node.
