@@ -2,23 +2,24 @@ package membership
 
 import "time"
 
-// phase is where a member stands: what subscribers see of it, and whether the engine holds it.
+// phase combines the state that subscribers see with whether memberlist considers the member alive.
 type phase uint8
 
 const (
-	phaseUnknown   phase = iota // no member: its name was pruned, or is only about to join
+	phaseUnknown   phase = iota // not a member: pruned, or about to join
 	phaseAlive                  // shown as alive
-	phaseAccused                // shown as suspect: somebody got no answer from it
-	phaseHeldBack               // shown as suspect: the engine has given it up, and this node is not sure of that yet
-	phaseConvicted              // shown as failed: a quorum of witnesses found it silent; the engine will notice later
-	phaseUnheard                // shown as failed: like most others it does not answer this node; the engine will notice later
-	phaseProbation              // shown as failed: it runs, and must prove itself
-	phaseFailed                 // the engine has given it up, too
-	phaseForcedOut              // shown as left: an operator forced it out before the engine has given it up
-	phaseLeft                   // likewise left, and given up
+	phaseAccused                // shown as suspect: a node got no answer from it
+	phaseHeldBack               // shown as suspect: memberlist declared it dead, but this node is not sure yet
+	phaseConvicted              // shown as failed: a quorum found it silent; memberlist will notice later
+	// shown as failed: silent in a roll call, like most others; memberlist will notice later
+	phaseUnheard
+	phaseProbation // shown as failed: it runs, but is on probation
+	phaseFailed    // shown as failed, and dead in memberlist
+	phaseForcedOut // shown as left: forced out before memberlist declared it dead
+	phaseLeft      // shown as left, and gone in memberlist
 )
 
-// phases says for each phase what is shown, and whether the engine holds the member.
+// phases gives each phase's visible state, and whether memberlist considers the member alive.
 var phases = [...]struct {
 	state  State
 	engine bool
@@ -30,17 +31,17 @@ var phases = [...]struct {
 
 func (p phase) state() State { return phases[p].state }
 
-// engineHolds says whether the engine counts the member in.
+// engineHolds reports whether memberlist considers the member alive or suspect.
 func (p phase) engineHolds() bool { return phases[p].engine }
 
-// counts says whether the member is one of those that make up the cluster, as digests tell it: one on probation runs.
+// counts reports whether the member is included in the digest. A member on probation is, because it runs.
 func (p phase) counts() bool { return p.state().held() || p == phaseProbation }
 
 // row is one name in the table. A simulation has millions, so it holds only what every member needs.
 type row struct {
 	fact  *fact         // shared with views
 	hash  uint64        // of the name
-	due   time.Duration // when time alone changes something about it
+	due   time.Duration // when its timer expires
 	print uint64        // what it contributes to the digest while it counts
 	*trouble
 
@@ -59,24 +60,24 @@ type trouble struct {
 	past      past
 	missedAt  time.Duration // since when it answers no roll call, while it is suspect or failed only for that; 0 = it does
 	outSince  time.Duration // the first accusation, while it is failed by a verdict; else 0
-	rumour    uint32        // highest incarnation at which others held it alive since it was gone; 0 = none
+	rumour    uint32        // highest incarnation at which others saw it alive since it was gone; 0 = none
 	pruning   bool          // an operator pruned it; it is removed when memberlist has given it up
 }
 
-// hold is a failure that the engine reported, and that is held back from subscribers.
+// hold is a failure that memberlist reported and that is hidden from subscribers.
 type hold struct {
 	since, until time.Duration
-	inc          uint32 // at which the engine gave it up
+	inc          uint32 // at which memberlist declared it dead
 }
 
 // trial is a probation.
 type trial struct {
-	takes  time.Duration // for how long nobody must accuse the member before it counts as back
-	clean  time.Duration // when that while began
-	blamer string        // who accused it last
+	takes  time.Duration // how long the member must go unaccused to pass
+	clean  time.Duration // when that period began
+	blamer string        // its latest accuser
 }
 
-// become is the only way from one phase to another, and by which a fact about a name changes. What belongs to the phase that ends is cleared here.
+// become is the only function that changes a member's phase or fact. It clears the state of the phase that ends.
 func (c *Core) become(r *row, p phase, f fact) {
 	c.table.detach(r)
 	before, wasUnreachable := r.fact.state, r.fact.unreachable()

@@ -7,45 +7,44 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// A member that came back from a silence may pause again: a verdict on it waits for twice as long as it had been silent. That is for pauses.
+// A member that recovered from a silence may pause again, so its next verdict waits twice as long as that silence.
 //
-// A member whose packets are lost half of the time, or for twenty seconds of every forty, fails rightly and comes back rightly,
-// again and again. Whoever moves work away from failed members does that each time. So one that fails again
-// soon after it had come back is on probation when it comes back once more: the engine holds it alive and probes it, subscribers see
-// it failed, until nobody has accused it for a while. A probe in the cluster that it leaves
-// unanswered, directly and through others, begins the while anew.
+// A member that loses half of its packets, or all of them for twenty seconds in every forty, correctly fails and
+// returns again and again, and applications move work each time. So a member that fails soon after returning is put on
+// probation at its next return. memberlist considers it alive and probes it, but subscribers see it as failed until it
+// has gone unaccused for a while. An accusation restarts that period.
 //
-// Three kinds of return are never put off: the first, since most faults happen once, and one that was cut off alone is well when it is back;
-// that of a new process, whose past is not its own; and that of many at once, who were cut off and not faulty.
+// Three kinds of return are never delayed: the first, because most faults happen once; that of a new process, which
+// does not inherit the old one's history; and that of many members at once, which indicates a network fault.
 
 const (
 	// stallHalfLife is the time in which the memory of a member's silence halves.
 	stallHalfLife = 10 * time.Minute
-	// flapsWithin is how many probations after its return a member must fail again to have come back too soon.
+	// flapsWithin is the time after a return, in probation periods, within which another failure counts as a flap.
 	flapsWithin = 10
-	// togetherWithin is how far apart members are first accused that are cut off at the same moment. One on probation is
-	// accused by many; the engine gives it up half a minute later at most.
+	// togetherWithin is the maximum spread of the first accusations of members that were cut off at the same moment. A
+	// member on probation is accused by many, and memberlist declares it dead within half a minute.
 	togetherWithin = 30 * time.Second
-	// maxDoublings bounds how long a probation gets: to twice the setting, when the member has passed one only to fail again soon.
+	// maxDoublings caps a probation at twice the setting, for a member that passed one and soon failed again.
 	maxDoublings = 1
-	// outageFrom is the silence from which on a member that came back is not met with patience, which is for pauses, when it falls silent
-	// soon again, but with a probation.
+	// outageFrom is the shortest silence that counts as an outage instead of a pause. If the member soon falls silent
+	// again, it gets probation instead of a longer timeout.
 	outageFrom = 10 * time.Second
 )
 
-// past is how a member behaved before, for which it is judged later, or not believed at once when it comes back.
+// past is a member's history, which can lengthen its timeout or put it on probation.
 type past struct {
 	hostUp   bool          // its host accepted a connection during the latest suspicion
 	outage   bool          // its host was silent during the stall
-	stall    time.Duration // the longest silence from which it came back, as of stallAt; it fades
+	stall    time.Duration // the longest silence from which it recovered, as of stallAt; it decays
 	stallAt  time.Duration
 	back     time.Duration // when it last came back after it had failed; 0 = never
 	fellAt   time.Duration // when it was first accused before it last failed; 0 = never
 	flaps    int           // how often in a row it has failed soon after it had come back
-	blames   []blame       // who accused it lately, the latest last; at most maxBlames
-	patient  patience      // this node's patient looks at it
-	said     speech        // what it said as a witness
-	conflict time.Duration // no conflict about its name is reported before
+	blames   []blame       // its recent accusers, latest last; at most maxBlames
+	patient  patience      // this node's extended probes of it
+	said     speech        // its rate limit as a witness
+	conflict time.Duration // no conflict over its name is reported before this time
 }
 
 // another reports whether this is another process than the one known so far.
@@ -61,8 +60,8 @@ func (r *row) meet(life uint32) {
 	}
 }
 
-// keepPast keeps r's past in step with a change of its state. It was accused then, or is gone since now. Of members that are cut off
-// together some are met with more patience than others, so what counts of a failure is when it was first accused.
+// keepPast updates r's history after a state change. accused is the time of the first accusation, or now if there was
+// none. Members that are cut off together have different timeouts, so a failure is dated by its first accusation.
 func (c *Core) keepPast(r *row, before State, accused time.Duration) {
 	p := &r.past
 	if r.fact.state.gone() {
@@ -85,7 +84,8 @@ func (c *Core) cameBackLately(r *row) bool {
 	return r.past.back != 0 && c.now-r.past.back < flapsWithin*c.cfg.Verdicts.Probation
 }
 
-// manyFell says whether so many members failed at about that time, or are suspect, that it was the network and not they.
+// manyFell reports whether so many members failed around that time (or, with orSuspect, are suspect) that the network
+// is the likely cause.
 func (c *Core) manyFell(at time.Duration, orSuspect bool) bool {
 	members, fell := 0, 0
 	for _, r := range c.table.rows {
@@ -97,24 +97,25 @@ func (c *Core) manyFell(at time.Duration, orSuspect bool) bool {
 			fell++
 		}
 	}
-	return members < 3 || fell > max(1, members/10) // of two nobody knows whose fault it is
+	return members < 3 || fell > max(1, members/10) // with two members, either could be at fault
 }
 
-// stalled remembers that r was silent since the given time and is back now. One that was away
-// for longer than patience can be was really gone.
+// stalled records that r recovered from a silence that began at since. A silence longer than PatienceMax was a real
+// failure and is ignored.
 func (c *Core) stalled(r *row, since time.Duration) {
 	if silence := c.now - since; silence <= c.cfg.Verdicts.PatienceMax && silence > c.stallOf(r) {
 		r.past.stall, r.past.stallAt, r.past.outage = silence, c.now, !r.past.hostUp
 	}
 }
 
-// stallOf is what is left of the memory of r's longest silence.
+// stallOf returns r's longest silence after decay.
 func (c *Core) stallOf(r *row) time.Duration {
 	return time.Duration(float64(r.past.stall) * math.Exp2(-float64(c.now-r.past.stallAt)/float64(stallHalfLife)))
 }
 
-// allowance is the patience that r gets for its longest silence, twice as long (twice the patience would be shorter than the next pause);
-// 0 when there was none, or when it would be on probation if it came back from this one.
+// allowance is the timeout that r has earned by its longest silence: twice that silence, because doubling the normal
+// timeout would not cover the next pause. It is 0 if there was no silence, or if r would go on probation after this
+// one.
 func (c *Core) allowance(r *row) time.Duration {
 	stall := c.stallOf(r)
 	if stall >= outageFrom && c.cameBackLately(r) && !c.manyFell(c.now, true) {
@@ -132,8 +133,8 @@ func (c *Core) outageAllowance(r *row) time.Duration {
 	return min(c.allowance(r), c.engineTimeout())
 }
 
-// spared remembers the silence of r, which refutes now, if it would have got a verdict had it been granted no more time than others.
-// Without a quorum it was not silent: this node may have missed an earlier refutation.
+// spared records the silence of r, which has just refuted, if the normal timeout would have led to a verdict. Without a
+// quorum r may not have been silent: this node may have missed an earlier refutation.
 func (c *Core) spared(r *row) {
 	v, s := c.cfg.Verdicts, r.suspicion
 	if v != nil && c.now-s.since > v.Patience && c.patience(r) > v.Patience && (r.phase == phaseHeldBack || c.confirmed(r) != nil) {
@@ -149,8 +150,8 @@ func (c *Core) overturned(r *row) {
 	}
 }
 
-// tries puts a member that the engine holds alive again on probation, or leaves it there, and says whether it did. f is what
-// it would become.
+// tries puts or keeps a member on probation when memberlist considers it alive again, and reports whether it did. f is
+// the member's new fact.
 func (c *Core) tries(r *row, f fact) bool {
 	flaps := r.past.flaps
 	if r.phase != phaseProbation {
@@ -166,8 +167,8 @@ func (c *Core) tries(r *row, f fact) bool {
 	return true
 }
 
-// accusedOnTrial begins the while anew in which nobody must accuse r. That takes another accuser each time, a
-// member that is alive here, so that one deaf or slow node, which accuses everybody, does not keep a healthy member out.
+// accusedOnTrial restarts r's probation period. The accuser must be alive and differ from the previous one, so that one
+// deaf or slow node, which accuses everyone, cannot keep a healthy member out.
 func (c *Core) accusedOnTrial(r *row, inc uint32, accuser string) {
 	w := c.table.get(accuser)
 	if r.phase == phaseProbation && inc >= r.fact.inc && accuser != r.trial.blamer && w != nil && w.fact.state == Alive {

@@ -14,7 +14,7 @@ import (
 type table struct {
 	rows   []*row
 	byName map[string]*row // the same rows
-	alarms []*row          // those for which time alone changes something, by byAlarm
+	alarms []*row          // the rows with a timer, sorted by byAlarm
 	counts [Left + 1]int   // by state; counts[0] are pruned names, which are not members
 	digest Digest
 
@@ -73,7 +73,7 @@ func (t *table) remove(r *row) {
 	delete(t.byName, r.fact.name)
 }
 
-// oldest returns, of the rows that are meant, that of whom the same has been known for longest; nil when there is none. It costs O(n).
+// oldest returns the matching row that has been in its state longest, or nil. It costs O(n).
 func (t *table) oldest(meant func(*row) bool) (oldest *row) {
 	for _, r := range t.rows {
 		if meant(r) && (oldest == nil || r.fact.since < oldest.fact.since) {
@@ -92,10 +92,10 @@ func (t *table) tally(r *row, by int) {
 	}
 }
 
-// never is when time alone changes something about a row for which it does not.
+// never is the due time of a row without a timer.
 const never = math.MaxInt64
 
-// arm sets when time alone changes something about r, or never, instead of what was set before.
+// arm replaces r's timer. A due time of never cancels it.
 func (t *table) arm(r *row, due time.Duration) {
 	if i, armed := slices.BinarySearchFunc(t.alarms, r, byAlarm); armed {
 		t.alarms = slices.Delete(t.alarms, i, i+1)
@@ -106,7 +106,7 @@ func (t *table) arm(r *row, due time.Duration) {
 	}
 }
 
-// byAlarm puts the row first that is due first; equal times in the order of the names, so that nothing depends on what was armed before.
+// byAlarm orders rows by due time and then by name, so that the order does not depend on when timers were set.
 func byAlarm(a, b *row) int {
 	return cmp.Or(cmp.Compare(a.due, b.due), strings.Compare(a.fact.name, b.fact.name))
 }

@@ -8,38 +8,39 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// A member that receives a fifth of what is sent to it hears of every accusation sooner or later, for gossip comes many
-// times, and refutes it: it stays in the list, and whoever sends it work waits in vain. What gives it away is that it
-// is accused again and again, each time by another. So is one that answers late, and one that others cannot reach for
-// their own faults; so whoever notices that looks for itself, patiently: many pings, and late answers count. If most of
-// them stay unanswered all the same, though those to others are answered in time, the member is held failed, on
-// probation: until nobody has accused it for a while. Nobody else's word is enough.
+// A member that receives only a fifth of its packets still learns of every accusation, because gossip is repeated, and
+// refutes it. It stays alive, and requests to it time out. The symptom is repeated accusations by different members. A
+// slow member has the same symptom, and so does one whose accusers are at fault. So a node that sees the symptom runs
+// its own extended ("patient") probe: many pings, with late acks counted. If most go unanswered while control probes
+// are answered in time, the member is marked failed and put on probation. Other nodes' reports alone are never enough.
 //
-// The two differ in when answers come, not only in how many: who hardly hears answers in time or not at all, while what waits for a
-// member that reads late may outgrow its socket's buffer, so that the rest of the pings are lost there.
+// The timing of acks matters as well as their number. A member with packet loss answers in time or not at all. A slow
+// member answers late, and may also lose pings when its socket buffer overflows.
 
 const (
-	// blameWindow is how far back accusers are counted, in probe intervals: everybody is probed about once in each.
+	// blameWindow is how long accusers are counted, in probe intervals. Each member is probed about once per interval.
 	blameWindow = 120
 	// maxBlames bounds how many accusers of one member are remembered.
 	maxBlames = 16
-	// enoughBlamers is how many different members must have accused one lately before it is looked at patiently; in a
-	// small cluster most of the others, but leastBlamers.
+	// enoughBlamers is how many different recent accusers trigger an extended probe. In a small cluster, half of the
+	// members are enough, but no fewer than leastBlamers.
 	enoughBlamers = 6
 	leastBlamers  = 3
-	// patientEvery is how many probe intervals lie at least between two patient looks at a member, twice as many each time that it
-	// answered, up to maxPatientDoublings times: one that is always late is not asked by all for ever.
+	// patientEvery is the minimum number of probe intervals between extended probes of a member. It doubles each time
+	// the member answers, up to maxPatientDoublings times, so that a permanently slow member is not probed constantly.
 	patientEvery        = 10
 	maxPatientDoublings = 6
-	// maxPatient is how many members are looked at patiently at a time, and patientTakes what that takes at most.
+	// maxPatient limits the extended probes in progress, and patientTakes the duration of each.
 	maxPatient   = 16
 	patientTakes = 3 * time.Minute
-	// A member that answers no more than one in tooFewAnswers pings is held failed; one that answers more than one in
-	// manyAnswers is well, or late, and one most of whose answers come late is late. A single answer that is late may have been relayed by another
-	// member, and may be all that a late reader's buffer has left over: like the rest it is chance, and soon looked at again.
+	// A member that answers at most one in tooFewAnswers pings is marked failed. One that answers more than one in
+	// manyAnswers is healthy or slow, and one whose acks are mostly late is slow. A single late ack may have been
+	// relayed, or be all that survived in a slow member's buffer. Like any other result, it is inconclusive, and the
+	// probe is soon repeated.
 	tooFewAnswers = 4
 	manyAnswers   = 2
-	// fewestPings are those from whose silence something follows: eight are sent to one that does not answer, but the owner may not have counted all.
+	// fewestPings is the minimum number of pings for a conclusion. A silent member gets eight, but the owner may not
+	// count them all.
 	fewestPings = 6
 )
 
@@ -49,30 +50,32 @@ type blame struct {
 	at      time.Duration
 }
 
-// patience is this node's patient looks at a member.
+// patience is the state of this node's extended probes of a member.
 type patience struct {
 	at       time.Duration // when the latest began, or was over; 0 = never
 	underWay bool
-	answered int              // how often in a row it answered
-	before   *PatientlyProbed // the first look, which found it answering too little, while a second one is under way: by chance one in twelve does where a quarter of all packets is lost
+	answered int // how often in a row it answered
+	// before is the failed first probe, while a second one is in progress. Under 25% packet loss, one probe in twelve
+	// fails by chance.
+	before *PatientlyProbed
 }
 
-// PatientProbe asks the owner to ping the subject many times, to wait for late answers as well, and to report how many came with
-// [PatientlyProbed]; and, unless the first answers tell enough, to ping the controls, each once, for an answer in time. At most 16 are under way at a time; one whose outcome
-// does not come within three minutes is given up.
+// PatientProbe asks the owner to ping the subject many times, wait for late acks too, and report the counts with
+// [PatientlyProbed]. Unless the first acks are conclusive, the owner also pings each control once, with the normal
+// timeout. At most 16 are in progress at a time, and one without a result after three minutes is abandoned.
 type PatientProbe struct {
 	Subject  Target
 	Controls []Target // at most Verdicts.Controls
 }
 
-// PatientlyProbed is the outcome of a [PatientProbe]. One that nobody waits for any more is ignored.
+// PatientlyProbed is the result of a [PatientProbe]. It is ignored if the core no longer waits for it.
 type PatientlyProbed struct {
 	Subject string
 	Pings   int
 	Answers int // in time or late
 	Late    int // of the answers
 
-	ControlsAsked    int // 0 when the answers told enough before
+	ControlsAsked    int // 0 if the subject's acks were conclusive
 	ControlsAnswered int // in time
 }
 
@@ -87,14 +90,14 @@ func (c *Core) blamed(r *row, accuser string) {
 	p := &r.past
 	p.blames = slices.DeleteFunc(p.blames, func(b blame) bool { return b.accuser == accuser || !c.lately(b) })
 	if len(p.blames) == 0 {
-		p.patient.answered = 0 // it was well in between
+		p.patient.answered = 0 // it was healthy in between
 	}
 	p.blames = append(p.blames[max(0, len(p.blames)-maxBlames+1):], blame{accuser, c.now})
 }
 
 func (c *Core) lately(b blame) bool { return c.now-b.at <= blameWindow*c.cfg.Verdicts.ProbeInterval }
 
-// blamers are the members that have accused r lately and are not accused themselves; nil when they are too few to mean anything.
+// blamers returns r's recent accusers that are not accused themselves, or nil if they are too few.
 func (c *Core) blamers(r *row) (names []string) {
 	for _, b := range r.past.blames {
 		if m := c.table.get(b.accuser); m != nil && m.fact.state == Alive && c.lately(b) {
@@ -107,8 +110,8 @@ func (c *Core) blamers(r *row) (names []string) {
 	return names
 }
 
-// doubters are the blamers of r if this node may hold it failed though it refutes. When many members are accused by many, or fail now, it is the network
-// and not they.
+// doubters returns r's blamers if this node may mark r failed despite its refutations. It returns nil if many members
+// are widely accused or failing, which indicates a network fault.
 func (c *Core) doubters(r *row) []string {
 	names := c.blamers(r)
 	if names == nil || c.self == nil || c.self.fact.state != Alive || c.condition != Connected || r.phase != phaseAlive && r.phase != phaseAccused {
@@ -126,7 +129,7 @@ func (c *Core) doubters(r *row) []string {
 	return names
 }
 
-// doubtful begins to look patiently at r, which has refuted once more, if many have accused it lately.
+// doubtful starts an extended probe of r, which has just refuted, if many members have recently accused it.
 func (c *Core) doubtful(r *row) {
 	p := &r.past.patient
 	if len(r.past.blames) < leastBlamers || p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
@@ -152,7 +155,7 @@ func (c *Core) lookPatiently(r *row) {
 	c.effects = append(c.effects, PatientProbe{Target{r.fact.name, r.fact.addr}, c.controls(r, r.fact.inc)})
 }
 
-// patientlyProbed takes the outcome of a patient look.
+// patientlyProbed handles the result of an extended probe.
 func (c *Core) patientlyProbed(in PatientlyProbed) {
 	r := c.table.get(in.Subject)
 	if r == nil || !r.past.patient.underWay {
@@ -181,7 +184,7 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 	}
 }
 
-// doubt holds r failed, on probation.
+// doubt marks r failed and puts it on probation.
 func (c *Core) doubt(r *row, doubters []string, in PatientlyProbed) {
 	v := c.cfg.Verdicts
 	r.trial = trial{takes: v.Probation << maxDoublings, clean: c.now}
