@@ -5,14 +5,14 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// MemberAbout is what a member tells of its own program.
+// MemberAbout describes the program that a member runs.
 type MemberAbout struct {
 	// Version is the program's; empty when the member does not say.
 	Version string `json:"version"`
-	// Features are what others may rely on that older versions lack; never null.
+	// Features are the member's capabilities that older releases lack; never null.
 	Features []string `json:"features"`
-	// API is where other machines may ask the member's HTTP API, without a host at the
-	// member's own address; absent when they may not.
+	// API is the address of the member's HTTP API for other hosts. Without a host, it means the member's own address.
+	// It is absent if the API is local only.
 	API string `json:"api,omitempty"`
 }
 

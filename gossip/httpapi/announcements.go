@@ -30,13 +30,13 @@ func (s *Server) collectAnnouncements(m *scrape) {
 	}
 }
 
-// AnnouncingNode is what a Node also has when its members can announce something.
+// AnnouncingNode is an optional extension of Node for announcements.
 type AnnouncingNode interface {
 	Announce(key, text string) error
 	Announcements() []gossip.Announcement
 }
 
-// Announcement is a text that a member tells all others.
+// Announcement is a text that a member publishes to the cluster.
 type Announcement struct {
 	Node string    `json:"node"`
 	Key  string    `json:"key"`
@@ -44,14 +44,14 @@ type Announcement struct {
 	At   time.Time `json:"at"` // by the clock of Node
 }
 
-// Announcements answers GET and POST /v1/announcements.
+// Announcements is the response to GET and POST /v1/announcements.
 type Announcements struct {
 	// Announcements are those of all members, the newest last.
 	Announcements []Announcement `json:"announcements"`
 }
 
-// AnnouncementRequest is the body of POST /v1/announcements. An empty text takes down
-// what the node has announced under the key.
+// AnnouncementRequest is the body of POST /v1/announcements. An empty text withdraws the node's announcement with that
+// key.
 type AnnouncementRequest struct {
 	Key  string `json:"key"`
 	Text string `json:"text"`
@@ -114,15 +114,14 @@ func toAnnouncementEvent(id string, at time.Time, a gossip.Announcement) Event {
 	return Event{ID: id, Kind: EventAnnouncement, At: at.UTC(), Announcement: &out, Reason: a.Node + " announces " + a.Key + ": " + a.Text}
 }
 
-// Announcements lists what all members announce, the newest last.
+// Announcements lists the announcements of all members, oldest first.
 func (c *Client) Announcements(ctx context.Context) ([]Announcement, error) {
 	var out Announcements
 	err := c.call(ctx, c.timeout, http.MethodGet, "/v1/announcements", nil, nil, &out)
 	return out.Announcements, err
 }
 
-// Announce tells all members a text of the node under a key; an empty text takes it
-// down.
+// Announce publishes a text under a key. An empty text withdraws it.
 func (c *Client) Announce(ctx context.Context, key, text string) error {
 	return c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/announcements", nil, AnnouncementRequest{Key: key, Text: text}, &Announcements{})
 }

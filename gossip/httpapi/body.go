@@ -20,9 +20,8 @@ import (
 // readBody is ReadBody for the node's API.
 func readBody(r *http.Request, out any) error { return ReadBody(r, out, "docs/reference/api.md") }
 
-// ReadBody decodes the body, one JSON object without unknown fields, into out;
-// docs is the page that explains the fields. Its errors are problems and show
-// nothing of what was sent: it may be a key.
+// ReadBody decodes the request body, a single JSON object without unknown fields, into out. docs names the page that
+// describes the fields. Its errors are problems for the client, and never quote the body, which may contain a key.
 func ReadBody(r *http.Request, out any, docs string) error {
 	text, err := usertext.Read(r.Body, maxBody)
 	var dec *json.Decoder
@@ -66,7 +65,7 @@ func ReadBody(r *http.Request, out any, docs string) error {
 	return badRequest(detail, "see "+docs)
 }
 
-// TakeTime lets a request wait for others up to a minute.
+// TakeTime extends a request's deadlines so that its handler can wait up to a minute for other nodes.
 func TakeTime(w http.ResponseWriter) error {
 	rc := http.NewResponseController(w)
 	deadline := time.Now().Add(maxSlowRequest + writeTimeout)

@@ -37,10 +37,10 @@ type ClientConfig struct {
 	Token string
 	// TLS, when not nil, makes host:port mean https.
 	TLS *tls.Config
-	// Name is what answers there, for messages; empty means "the agent".
+	// Name names the server in error messages. The default is "the agent".
 	Name string
-	// Timeout bounds one call that is no stream; zero means 10 seconds. Join
-	// and Leave, which wait for other nodes, have at least 65 seconds.
+	// Timeout bounds each call other than a stream. The default is 10 seconds. Calls that wait for other nodes, such as
+	// Join and Leave, get at least 65 seconds.
 	Timeout time.Duration
 	// Socket is the path of a Unix socket that each connection tries before Address. Empty: none.
 	Socket string
@@ -155,16 +155,14 @@ func parseAddress(address string, secure bool) (base, socket string, err error) 
 	return u.Scheme + "://" + u.Host, "", nil
 }
 
-// Call makes one request of an API with routes of its own (see Service), and
-// decodes its answer into out; in, unless nil, is its body. A timeout of 0 is
-// the client's.
+// Call sends a request to a custom API (see Service), with in as its body unless in is nil, and decodes the response
+// into out. A timeout of 0 means the client's.
 func (c *Client) Call(ctx context.Context, timeout time.Duration, method, path string, in, out any) error {
 	return c.call(ctx, cmp.Or(timeout, c.timeout), method, path, nil, in, out)
 }
 
-// Get hands out an agent's answer to a GET as it comes, whatever its status, for
-// programs that pass it on. The path is escaped already. The caller closes the
-// body; until then only ctx bounds the time that it takes.
+// Get returns the agent's raw response to a GET, whatever its status, for use by proxies. path must already be escaped.
+// The caller must close the body, and only ctx bounds the time to read it.
 func (c *Client) Get(ctx context.Context, path string, query url.Values, header http.Header) (*http.Response, error) {
 	resp, err := c.send(ctx, http.MethodGet, path, query, nil, header)
 	if err != nil {
@@ -306,27 +304,23 @@ func (c *Client) transportError(ctx context.Context, err error) error {
 	return fmt.Errorf("%s is %w at %s: %w", c.name, ErrNotReachable, c.address, err)
 }
 
-// ErrNotReachable: the agent could not be connected to, or the connection
-// broke before its answer was whole.
+// ErrNotReachable means that the connection to the agent failed, or broke before the response was complete.
 var ErrNotReachable = errors.New("not reachable")
 
-// ErrNotAuthorised is what an APIError is when the agent wants another token
-// or refuses the way it was called.
+// ErrNotAuthorised matches an APIError with status 401 or 403.
 var ErrNotAuthorised = errors.New("not authorised")
 
-// ErrNoSuchMember is what an APIError is when it knows no member of that name.
+// ErrNoSuchMember matches an APIError for an unknown member.
 var ErrNoSuchMember = errors.New("no such member")
 
-// ErrNoSuchService is what an APIError is when nobody tells of a service of that
-// name.
+// ErrNoSuchService matches an APIError for an unknown service.
 var ErrNoSuchService = errors.New("no such service")
 
-// APIError is the agent's answer that it did not do what was asked.
+// APIError is an error response from the agent.
 type APIError struct {
 	// Status is the HTTP status code.
 	Status int
-	// Type is one of the Problem constants; empty when something else than an
-	// agent answered.
+	// Type is one of the Problem constants; empty if the response did not come from an agent.
 	Type string
 	// Title, Detail and Hint are for people: what it is, what exactly went
 	// wrong, what to do next. Detail and Hint may be empty.
@@ -335,7 +329,7 @@ type APIError struct {
 	Failed []SeedFailure
 }
 
-// Error is the detail, or the title without one; the hint is apart.
+// Error returns Detail, or Title if there is none. It omits Hint.
 func (e *APIError) Error() string {
 	if e.Detail == "" {
 		return e.Title

@@ -12,7 +12,7 @@ import (
 // Filter selects members; the zero value selects all. Conditions of different
 // kinds must all hold.
 type Filter struct {
-	// States lets only these through: alive, suspect, failed, left.
+	// States selects members in these states: alive, suspect, failed, left.
 	States []string
 	// Name is a pattern: * stands for any characters, ? for one.
 	Name string
@@ -34,8 +34,8 @@ func (f Filter) query() url.Values {
 	return q
 }
 
-// Matcher returns what tells whether the filter lets a member through, for those that come from elsewhere than Client.Members. It is safe for concurrent use. An error
-// names a state or a pattern that cannot be read.
+// Matcher returns a function that applies the filter locally, for members that did not come from Client.Members. The
+// function is safe for concurrent use. An error names an invalid state or pattern.
 func (f Filter) Matcher() (func(Member) bool, error) {
 	filter, err := readFilter(f.query())
 	if err != nil {
@@ -47,14 +47,13 @@ func (f Filter) Matcher() (func(Member) bool, error) {
 	}, nil
 }
 
-// Members returns the members that the filter lets through, sorted by name.
+// Members returns the members that match the filter, sorted by name.
 func (c *Client) Members(ctx context.Context, filter Filter) (*Members, error) {
 	var out Members
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/members", filter.query(), nil, &out))
 }
 
-// Member returns one member; an unknown one is an error that is
-// ErrNoSuchMember.
+// Member returns one member. If it is unknown, the error matches ErrNoSuchMember.
 func (c *Client) Member(ctx context.Context, name string) (*MemberAnswer, error) {
 	var out MemberAnswer
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/members/"+pathSegment(name), nil, nil, &out))
@@ -76,21 +75,20 @@ func (c *Client) Journal(ctx context.Context, member string) (*Journal, error) {
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/journal", q, nil, &out))
 }
 
-// History returns what became of all members in that time until now, or as far back
-// as the agent remembers: an hour at most.
+// History returns the state changes of all members during the last period, as far back as the agent has them, which is
+// at most an hour.
 func (c *Client) History(ctx context.Context, last time.Duration) (*History, error) {
 	var out History
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/history", url.Values{"for": {last.String()}}, nil, &out))
 }
 
-// Why returns why the node holds a member in its state; a name that it does not
-// even remember is an error that is ErrNoSuchMember.
+// Why explains a member's state. If neither the view nor the journal has the name, the error matches ErrNoSuchMember.
 func (c *Client) Why(ctx context.Context, name string) (*Why, error) {
 	var out Why
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/why/"+pathSegment(name), nil, nil, &out))
 }
 
-// Partitions asks all members, through the node, which view they hold.
+// Partitions has the node ask all members for their view digests, and groups them by view.
 func (c *Client) Partitions(ctx context.Context) (*Partitions, error) {
 	var out Partitions
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/partitions", nil, nil, &out))
@@ -103,13 +101,13 @@ func (c *Client) Join(ctx context.Context, seeds []string) (*JoinAnswer, error) 
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/join", nil, JoinRequest{Seeds: seeds}, &out))
 }
 
-// Leave makes the node leave gracefully; the agent ends afterwards.
+// Leave makes the node leave gracefully. The agent then exits.
 func (c *Client) Leave(ctx context.Context) error {
 	var out LeaveAnswer
 	return c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/leave", nil, struct{}{}, &out)
 }
 
-// Reload makes the agent read its configuration anew and tells what has changed.
+// Reload makes the agent reload its configuration, and returns what changed.
 func (c *Client) Reload(ctx context.Context) (*ReloadAnswer, error) {
 	var out ReloadAnswer
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/reload", nil, struct{}{}, &out))
@@ -174,8 +172,7 @@ func (c *Client) Health(ctx context.Context) error {
 	return c.call(ctx, c.timeout, http.MethodGet, "/healthz", nil, nil, &out)
 }
 
-// Ready tells whether the node has joined and takes part; not being ready is
-// an answer, no error.
+// Ready reports whether the node has joined its cluster. Not being ready is not an error.
 func (c *Client) Ready(ctx context.Context) (*Readiness, error) {
 	var out Readiness
 	return answer(&out, c.check(ctx, "/readyz", &out))

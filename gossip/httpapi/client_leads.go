@@ -5,20 +5,21 @@ import (
 	"net/http"
 )
 
-// Leads returns who leads what, as the node knows it, and who votes on it.
+// Leads returns the leads, their leaders and the voters, as the node knows them.
 func (c *Client) Leads(ctx context.Context) (*LeadsAnswer, error) {
 	var out LeadsAnswer
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/leads", nil, nil, &out))
 }
 
-// NameVoters says which members decide who leads.
+// NameVoters bootstraps or reconfigures the Raft voters.
 func (c *Client) NameVoters(ctx context.Context, req VotersRequest) (*LeadsAnswer, error) {
 	var out LeadsAnswer
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/leads/voters", nil, req, &out))
 }
 
-// HoldLead asks for a lead and keeps it for as long as ctx lives. It calls handle with what becomes of it, in order, one at a time, until ctx ends, handle fails, or the
-// connection breaks, and returns the cause as Events does. From then on nobody renews the lead, but others get it only once it has run out or ReleaseLead has given it back.
+// HoldLead campaigns for a lead and renews it until ctx ends. It calls handle with each event, in order, until ctx
+// ends, handle fails or the connection breaks, and returns the cause as Events does. Renewals then stop, but another
+// node can acquire the lead only after the lease expires or ReleaseLead releases it.
 func (c *Client) HoldLead(ctx context.Context, name string, req HoldRequest, handle func(LeadEvent) error) error {
 	return c.stream(ctx, streamRequest{path: leadPath(name, "hold"), body: req}, decoded(c, handle))
 }
@@ -28,12 +29,14 @@ func (c *Client) ConfirmFence(ctx context.Context, name string, req FencedReques
 	return c.call(ctx, c.timeout, http.MethodPost, leadPath(name, "fenced"), nil, req, &struct{}{})
 }
 
-// ReleaseLead gives a lead back, once the work under it has ended. Until it returns nil the voters may not know, and others wait until the lead has run out.
+// ReleaseLead releases a lead. Call it after the work has stopped. Unless it returns nil, the voters may not know of
+// the release, and other candidates wait for the lease to expire.
 func (c *Client) ReleaseLead(ctx context.Context, name string, req ReleaseRequest) error {
 	return c.call(ctx, c.timeout, http.MethodPost, leadPath(name, "release"), nil, req, &struct{}{})
 }
 
-// MoveLead asks the holder to let another node take a lead: to, or any that waits when to is empty. It returns who has it then.
+// MoveLead asks the leader to hand over to the node to, or to any candidate if to is empty. It returns the lead with
+// its new leader.
 func (c *Client) MoveLead(ctx context.Context, name, to string) (*Lead, error) {
 	var out Lead
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, leadPath(name, "move"), nil, MoveRequest{To: to}, &out))
@@ -77,14 +80,14 @@ func (c *Client) writeRecord(ctx context.Context, name, what string, req, out an
 	return c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, leadPath(name, what), nil, req, out)
 }
 
-// HoldsLead tells whether the agent's node has a lead.
+// HoldsLead reports whether the agent's node is the leader of a lead.
 func (c *Client) HoldsLead(ctx context.Context, name string) (bool, error) {
 	var out LeadCheckAnswer
 	err := c.check(ctx, "/lead/"+pathSegment(name), &out)
 	return out.Held, err
 }
 
-// ServesHere tells how the agent's own instance of a service is doing.
+// ServesHere returns the health of the agent's own instance of a service.
 func (c *Client) ServesHere(ctx context.Context, name string) (*ServiceCheckAnswer, error) {
 	var out ServiceCheckAnswer
 	return answer(&out, c.check(ctx, "/check/"+pathSegment(name), &out))

@@ -5,15 +5,13 @@ import (
 	"net/http"
 )
 
-// ServiceOptions select and sort the instances of a service; the zero value is all of
-// them by node.
+// ServiceOptions select and sort the instances of a service. The zero value selects all, sorted by node.
 type ServiceOptions struct {
-	// Serving lets only those through that are to get traffic.
+	// Serving selects only instances that should get traffic.
 	Serving bool
 	// Tags are patterns of values by key; an instance needs all of them.
 	Tags map[string]string
-	// For sorts by a key: the first instance is the same for equal keys, at whichever
-	// node one asks, as long as it serves.
+	// For sorts by preference for a key. A key has the same first instance on every node, as long as that one serves.
 	For string
 	// Prefer names a tag such as "zone". While an instance that shares the agent's value of it is serving, instances
 	// with other values are left out.
@@ -26,8 +24,7 @@ func (c *Client) Services(ctx context.Context) (*ServicesAnswer, error) {
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/services", nil, nil, &out))
 }
 
-// Service returns the instances of one service; an unknown one is an error that is
-// ErrNoSuchService.
+// Service returns the instances of one service. If it is unknown, the error matches ErrNoSuchService.
 func (c *Client) Service(ctx context.Context, name string, opts ServiceOptions) (*ServiceAnswer, error) {
 	q := Filter{Tags: opts.Tags}.query()
 	if opts.Serving {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// OpenSession opens a session at the agent's node, or gives an open one new terms.
+// OpenSession opens a session on the agent's node, or updates an open one.
 func (c *Client) OpenSession(ctx context.Context, s SessionRequest) (*Session, error) {
 	var out Session
 	return answer(&out, c.call(ctx, c.timeout, http.MethodPost, "/v1/sessions", nil, s, &out))
@@ -54,8 +54,9 @@ func (c *Client) FindSession(ctx context.Context, id string) (*Session, error) {
 	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, sessionPath(id, "owner"), nil, nil, &out))
 }
 
-// SessionEvents calls handle with what becomes of sessions, in order, one at a time: those of the agent's node, and those of dead nodes of which it keeps copies. It begins
-// after the event of the id since, or with the next one when that is empty, and goes on after a broken connection for as long as ctx lives. The first connection must succeed.
+// SessionEvents calls handle with each session event, in order: those of the agent's node, and those of failed nodes
+// for which it is a replica. It starts after the event ID since, or with the next event if that is empty. It reconnects
+// until ctx ends, but the first connection must succeed.
 func (c *Client) SessionEvents(ctx context.Context, since string, handle func(SessionEvent) error) error {
 	return c.follow(ctx, streamRequest{path: "/v1/sessions/events", position: since}, FollowOptions{}, decoded(c, handle))
 }

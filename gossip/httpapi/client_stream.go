@@ -21,14 +21,14 @@ var ErrStreamEnded = errors.New("the agent ended the stream")
 // EventOptions selects what Events reads. The zero value reads all events from
 // now on.
 type EventOptions struct {
-	// Since is the Event.ID after which to resume; what is gone by then is
-	// told by an EventLost or EventReset notice. It may also be a time: a duration before now, or RFC 3339.
+	// Since is the Event.ID after which to resume. An EventLost or EventReset notice reports events that are no longer
+	// available. Since may also be a duration before now, or an RFC 3339 time.
 	Since string
 	// Backlog starts with up to that many of the newest events; not together
 	// with Since.
 	Backlog int
-	// States and Name let only events of such members through, as in Filter.
-	// Notices and changes of the node's own condition always pass.
+	// States and Name select events by member, as in Filter. Notices and changes of the node's own condition always
+	// pass.
 	States []string
 	Name   string
 	// Reconnect resumes after a broken connection, for as long as the context

@@ -17,11 +17,11 @@ import (
 	"heartbeat/membership"
 )
 
-// TargetGroup is one target as Prometheus's http_sd_configs read them.
+// TargetGroup is a target in the format of Prometheus's http_sd_configs.
 type TargetGroup struct {
 	// Targets are host:port, here always one.
 	Targets []string `json:"targets"`
-	// Labels begin with __meta_heartbeat_: relabelling keeps what is wanted.
+	// Labels begin with __meta_heartbeat_. Use relabeling to keep the ones that you need.
 	Labels map[string]string `json:"labels"`
 }
 

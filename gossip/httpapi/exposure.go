@@ -18,8 +18,7 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-// MinTokenLength is how many bytes a token has at least: what can be guessed
-// protects nothing.
+// MinTokenLength is the minimum length of a token in bytes, so that it cannot be guessed.
 const MinTokenLength = 16
 
 // maxTokenLength bounds a token by what fits into a header.
@@ -28,13 +27,12 @@ const maxTokenLength = 1024
 // unixPrefix marks the address of a unix socket.
 const unixPrefix = "unix:"
 
-// Listen opens the API's listener: host:port, [v6]:port, or unix:/path. A unix
-// socket gets mode 0600; a socket file that a dead process left behind is
-// replaced, one that somebody answers on is an error that is
-// syscall.EADDRINUSE. Closing the listener removes the socket file.
+// Listen opens the API's listener at host:port, [v6]:port or unix:/path. A Unix socket gets mode 0600. A stale socket
+// file is replaced, and one that is in use is an error that wraps syscall.EADDRINUSE. Closing the listener removes the
+// socket file.
 //
-// On Linux unix:@name is a socket without a file (an abstract one). Every user
-// in the network namespace can connect to it, as on a loopback address.
+// On Linux, unix:@name is an abstract socket, which has no file. As with a loopback address, every user in the network
+// namespace can connect to it.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
 	path, isUnix := strings.CutPrefix(address, unixPrefix)
 	if !isUnix {
@@ -110,10 +108,9 @@ func clearStaleSocket(ctx context.Context, path string) error {
 	return fmt.Errorf("cannot determine whether another agent uses it: %w", err)
 }
 
-// CheckExposure refuses an address that other machines could reach while
-// nothing asks them who they are: neither a token nor client certificates
-// (mutual TLS). Loopback addresses and unix sockets are the operating system's
-// to protect. A name counts by all addresses that it resolves to.
+// CheckExposure rejects an address that other hosts can reach, unless a token or client certificates (mutual TLS)
+// protect it. Loopback addresses and Unix sockets are always accepted. A host name is local only if all its addresses
+// are.
 func CheckExposure(address string, hasToken, hasMTLS bool) error {
 	if hasToken || hasMTLS || strings.HasPrefix(address, unixPrefix) {
 		return nil
@@ -190,8 +187,8 @@ func checkToken(token string) error {
 	return nil
 }
 
-// LoadTLS reads the API's certificate and private key (PEM). With a clientCA
-// clients must show a certificate that comes from it (mutual TLS).
+// LoadTLS reads the API's certificate and private key from PEM files. If clientCA is set, clients must present a
+// certificate that it issued (mutual TLS).
 func LoadTLS(cert, key, clientCA string) (*tls.Config, error) {
 	pair, err := usertext.ReadKeyPair(cert, key)
 	if err != nil {

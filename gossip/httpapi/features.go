@@ -8,15 +8,15 @@ import (
 
 // Names in a FeatureList.
 const (
-	// FeatureBeat: streams of events take the parameter beat.
+	// FeatureBeat means that event streams accept the parameter beat.
 	FeatureBeat = "beat"
-	// FeatureHistory: the node remembers what became of the members.
+	// FeatureHistory means that the node records the history of member states.
 	FeatureHistory = "history"
-	// FeaturePartitions: the node can tell who holds which view.
+	// FeaturePartitions means that the node can compare the members' views.
 	FeaturePartitions = "partitions"
-	// FeatureServices: the node tells who serves.
+	// FeatureServices means that the node has service discovery.
 	FeatureServices = "services"
-	// FeatureVitals: streams of events take the parameter vitals.
+	// FeatureVitals means that event streams accept the parameter vitals.
 	FeatureVitals = "vitals"
 
 	FeatureAnnouncements = "announcements"

@@ -9,16 +9,14 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-// History answers GET /v1/history: what became of all members, as the answering
-// node saw it.
+// History is the response to GET /v1/history: the state changes of all members, as the node saw them.
 type History struct {
 	Node      string `json:"node"`
 	Condition string `json:"condition"`
-	// EventID is the newest event that the history has. What happens afterwards is
-	// read by EventOptions.Since.
+	// EventID is the newest event that the history reflects. Pass it as EventOptions.Since to follow later changes.
 	EventID string    `json:"event_id"`
 	At      time.Time `json:"at"`
-	// Since is from when on nothing is missing.
+	// Since is the time from which the history is complete.
 	Since time.Time `json:"since"`
 	// Conditions are those of the answering node itself, oldest first.
 	Conditions []StateAt `json:"conditions"`
@@ -26,12 +24,10 @@ type History struct {
 	Members map[string][]StateAt `json:"members"`
 }
 
-// StateAt tells since when a state, or a condition, was the current one. In JSON it
-// is a list of the two.
+// StateAt is a state or condition and the time at which it began. In JSON it is a list of two elements.
 type StateAt struct {
 	At time.Time
-	// State may also be "unknown": the member was not on the list any more, or
-	// nobody was there to see it.
+	// State is "unknown" while the member was not in the view, or the node was not running.
 	State string
 }
 
@@ -43,11 +39,10 @@ func (s *StateAt) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, &[2]any{&s.At, &s.State})
 }
 
-// HistorySource remembers what became of the members of a node.
+// HistorySource records the state changes of a node's members.
 type HistorySource interface {
-	// History returns what happened after since, or as far back as it remembers,
-	// and the number of the newest event that it has taken in. Node, Condition,
-	// EventID and At are left to the server. It must not block.
+	// History returns the changes after since, as far back as it has them, and the number of the newest event that they
+	// reflect. The server fills in Node, Condition, EventID and At. It must not block.
 	History(since time.Time) (answer History, newest uint64)
 }
 

@@ -2,30 +2,31 @@ package httpapi
 
 import "time"
 
-// LeadsAnswer answers GET /v1/leads.
+// LeadsAnswer is the response to GET /v1/leads.
 type LeadsAnswer struct {
-	// Node is the name of the answering node: this is what it knows.
+	// Node is the name of the responding node.
 	Node string `json:"node"`
 	// Leads are sorted by name.
 	Leads []Lead `json:"leads"`
-	// Voters decide who leads; empty when nobody has named any yet.
+	// Voters are the Raft voters; empty until they are bootstrapped.
 	Voters []Voter `json:"voters"`
-	// LeaseMS is how long a holder may go on without a majority of the voters.
+	// LeaseMS is the default lease: how long a leader may act without a renewal from a majority of the voters.
 	LeaseMS float64 `json:"lease_ms"`
 	// PreviousLeaseMS is the lease of earlier voters that new ones wait out. It is 0 after their first grant.
 	PreviousLeaseMS float64 `json:"previous_lease_ms,omitempty"`
 }
 
-// Lead is something of which there is one, and who has it.
+// Lead is a named lease that at most one node holds at a time.
 type Lead struct {
 	Name string `json:"name"`
-	// Holder is the node that has it; empty when nobody does, or nobody can tell.
+	// Holder is the leader; empty if there is none or it is unknown.
 	Holder string `json:"holder"`
-	// Term grows with each holder, also when all voters have lost their disks: whoever is written to can refuse an older one.
+	// Term is the fencing token. It grows with each leader, even if all voters have lost their disks, so a resource can
+	// reject writes under an older one.
 	Term uint64 `json:"term"`
-	// Since is when the holder took it, by the clock of the voter that tells; null without a holder.
+	// Since is when the leader acquired the lead, by a voter's clock; null without a leader.
 	Since *time.Time `json:"since"`
-	// Waiting are the nodes that would take it: the first 16 by name.
+	// Waiting are the other candidates: the first 16 by name.
 	Waiting []string `json:"waiting"`
 	// LeaseMS is the lease of the current or last leader.
 	LeaseMS float64 `json:"lease_ms"`
@@ -52,14 +53,14 @@ const (
 	LeadCauseFull        = "full"       // the voters are at their limit of leads
 )
 
-// Voter is a member that has a voice in who leads.
+// Voter is a member of the Raft group that grants leads.
 type Voter struct {
 	Name string `json:"name"`
-	// Answers says whether it has answered the node of late.
+	// Answers reports whether it responded to the node.
 	Answers bool `json:"answers"`
-	// Leads: it counts the voices at present.
+	// Leads reports whether it is the Raft leader.
 	Leads bool `json:"leads"`
-	// Reason says what is the matter with one that has no voice, and what to do.
+	// Reason explains why it cannot vote, and what to do.
 	Reason string `json:"reason,omitempty"`
 }
 
@@ -67,25 +68,27 @@ type Voter struct {
 type VotersRequest struct {
 	// Names are 1, 3 or 5 members.
 	Names []string `json:"names"`
-	// New founds the voters: once, or again when more than half of them are gone for good.
+	// New bootstraps the voters: initially, or again after a majority of them is permanently lost.
 	New bool `json:"new,omitempty"`
-	// Gone are voters of an earlier group that will never come back. A new group is refused as long as others that do not answer may still decide.
+	// Gone are voters of an earlier group that are permanently lost. A bootstrap is refused while any other earlier
+	// voter does not respond, because its group may still grant leases.
 	Gone []string `json:"gone,omitempty"`
-	// Lease is how long a holder may go on without a majority, 3s to 10m; empty: 10s. Only together with New.
+	// Lease is the default lease, 3s to 10m; empty means 10s. Only with New.
 	Lease string `json:"lease,omitempty"`
 	// PreviousLease is the longest lease that earlier voters granted, 1s to 10m. The new voters wait out this or the
 	// longest that a member remembers. With Gone, if no member remembers any, the default is 10m. Only with New.
 	PreviousLease string `json:"previous_lease,omitempty"`
 }
 
-// HoldRequest is the body of POST /v1/leads/{name}/hold, whose answer is a stream of LeadEvent that lasts for as long as the lead is wanted. When the connection
-// ends, nobody renews the lead, and it runs out.
+// HoldRequest is the body of POST /v1/leads/{name}/hold. The response is a stream of LeadEvent that lasts as long as
+// the candidacy. When the connection ends, renewals stop and the lease expires.
 type HoldRequest struct {
-	// Wait lets others go first for that long.
+	// Wait is an extra delay before this candidate acquires a free lead.
 	Wait string `json:"wait,omitempty"`
 	// Apart is a group of leads; a node that has one of them waits one lease longer for another.
 	Apart string `json:"apart,omitempty"`
-	// Number, Term, Stamp and Until are those of the last LeadEvent of somebody who holds the lead and comes back, perhaps to an agent that was started again.
+	// Number, Term, Stamp and Until resume a held lease after a reconnect, even if the agent has restarted. Copy them
+	// from the last LeadEvent.
 	Number string `json:"number,omitempty"`
 	Term   uint64 `json:"term,omitempty"`
 	Stamp  int64  `json:"stamp,omitempty"`
@@ -107,37 +110,38 @@ type HoldRequest struct {
 	Fence bool `json:"fence,omitempty"`
 }
 
-// What a LeadEvent tells; also the name of the event in the stream.
+// The states of a LeadEvent, which are also the event names in the stream.
 const (
-	LeadWaiting = "waiting" // somebody else has the lead, or nobody can get it: Holder and Reason say so
-	LeadHeld    = "held"    // it is the client's from now on, until Until
-	LeadRenewed = "renewed" // it still is, until a later Until
-	LeadAsked   = "asked"   // somebody wants another node to take it: stop, and release it
-	LeadLost    = "lost"    // it is somebody else's or has run out: stop at once
+	LeadWaiting = "waiting" // another node is the leader, or none can be: see Holder and Reason
+	LeadHeld    = "held"    // the client is the leader until Until
+	LeadRenewed = "renewed" // the lease was extended to a later Until
+	LeadAsked   = "asked"   // a handover was requested: stop the work and release the lead
+	LeadLost    = "lost"    // the lease has expired, or another node has it: stop at once
 )
 
-// LeadEvent is what becomes of a lead that a client waits for or holds.
+// LeadEvent is a change in a client's candidacy or lease.
 type LeadEvent struct {
 	// State is one of LeadWaiting to LeadLost.
 	State string `json:"state"`
 	Name  string `json:"name"`
-	// Holder is who has it, as far as the node knows.
+	// Holder is the leader, as far as the node knows.
 	Holder string `json:"holder,omitempty"`
 	Term   uint64 `json:"term,omitempty"`
 	// Number names this attempt to hold it, for HoldRequest and ReleaseRequest.
 	Number string `json:"number,omitempty"`
-	// Stamp is when this renewal was asked for, and Until when the lead ends if no other one comes: in ns, by the clock of the agent's machine (gossip.Clock). A client on
-	// that machine stops by Until and not by LeftMS, which was right when the event was sent.
+	// Stamp is when this renewal was requested, and Until is when the lease expires without another. Both are
+	// nanoseconds on the clock of the agent's host (gossip.Clock). A client on that host should use Until instead of
+	// LeftMS, which was only accurate when the event was sent.
 	Stamp int64 `json:"stamp,omitempty"`
 	Until int64 `json:"until,omitempty"`
-	// Clock names the run of the machine whose clock that is (gossip.ClockID).
+	// Clock identifies the boot from which that clock counts (gossip.ClockID).
 	Clock  string  `json:"clock,omitempty"`
 	LeftMS float64 `json:"left_ms,omitempty"`
 	// LeaseMS is the length of a lease.
 	LeaseMS float64 `json:"lease_ms,omitempty"`
 	// Reason says in a few words why, for people.
 	Reason string `json:"reason,omitempty"`
-	// To is the node that is to have the lead, with LeadAsked, if somebody has named one: ReleaseRequest takes it.
+	// To is the requested successor, if any, with LeadAsked. Pass it in ReleaseRequest.
 	To string `json:"to,omitempty"`
 	// Cause is one of LeadCauseNoVoters to LeadCauseFull, with LeadWaiting.
 	Cause string `json:"cause,omitempty"`
@@ -166,11 +170,12 @@ type FencedRequest struct {
 	Number string `json:"number"`
 }
 
-// ReleaseRequest is the body of POST /v1/leads/{name}/release: the work has ended, and others may begin theirs. It is answered once the voters have agreed.
+// ReleaseRequest is the body of POST /v1/leads/{name}/release. It states that the work has stopped, so the next leader
+// may start. The response is sent after the voters have committed the release.
 type ReleaseRequest struct {
 	// Number is that of the last LeadEvent.
 	Number string `json:"number"`
-	// To is a node that is to have the lead first; empty: whoever comes.
+	// To is the preferred successor; empty means any candidate.
 	To string `json:"to,omitempty"`
 	// Unfenced means that the previous leader could not be fenced. The next leader inherits Previous and Released.
 	Unfenced bool `json:"unfenced,omitempty"`
@@ -180,11 +185,11 @@ type ReleaseRequest struct {
 
 // MoveRequest is the body of POST /v1/leads/{name}/move, which may be left out.
 type MoveRequest struct {
-	// To is the node that is to take the lead; empty: whichever waits for it.
+	// To is the next leader; empty means any candidate.
 	To string `json:"to,omitempty"`
 }
 
-// LeadCheckAnswer answers GET /lead/{name}, with 200 when the node holds the lead and has no predecessor left to
+// LeadCheckAnswer is the response to GET /lead/{name}, with 200 when the node holds the lead and has no predecessor left to
 // fence, and 503 when not.
 type LeadCheckAnswer struct {
 	Name string `json:"name"`

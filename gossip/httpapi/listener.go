@@ -18,37 +18,34 @@ import (
 	"heartbeat/gossip/internal/base/acceptlog"
 )
 
-// Route is one line of an API.
+// Route is a method and path with its handler.
 type Route struct {
 	Method, Path string
-	// Handle answers a request or says why it cannot: see NewProblem.
+	// Handle writes the response or returns an error: see NewProblem.
 	Handle func(w http.ResponseWriter, r *http.Request) error
 }
 
 // handler is what Route.Handle is.
 type handler = func(w http.ResponseWriter, r *http.Request) error
 
-// ServiceConfig is what a Service is made of.
+// ServiceConfig configures a Service.
 type ServiceConfig struct {
-	// Name is what answers, TokenFile where its token stands, and Docs the page
-	// with its routes: for the messages to people.
+	// Name, TokenFile and Docs appear in error messages: the server's name, where to find its token, and the page that
+	// documents its routes.
 	Name, TokenFile, Docs string
 	// Routes are the API, each with one method; a GET also answers HEAD.
 	Routes []Route
-	// Streams are the paths whose answer to GET goes on, so that they have no
-	// HEAD.
+	// Streams are the paths whose GET response is a stream. They do not support HEAD.
 	Streams []string
-	// Open are the paths that are answered without a token; one that ends in a slash
-	// stands for all below it.
+	// Open are the paths that need no token. A path that ends in a slash includes everything below it.
 	Open []string
 	// Token, Hosts, TLS and Logger are those of ServerConfig.
 	Token  string
 	Hosts  []string
 	TLS    *tls.Config
 	Logger zerolog.Logger
-	// Stopping is called as soon as Serve is to end, so that handlers that take
-	// long end as well; Answered after each answer, with the pattern of its
-	// route or "none". Neither may block; nil: nothing.
+	// Stopping is called when Serve begins to shut down, so that slow handlers can stop. Answered is called after each
+	// response, with the route's pattern or "none". Both are optional and must not block.
 	Stopping func()
 	Answered func(route string, status int)
 
@@ -57,9 +54,8 @@ type ServiceConfig struct {
 	evicted func()
 }
 
-// Service is an HTTP API with the manners of a node's: who may ask, bounds,
-// errors as problems, an orderly end. The routes are its user's. It is made by
-// NewService and serves once, on one or more listeners.
+// Service serves custom routes with the same authentication, limits, error format and graceful shutdown as a node's
+// API. Create it with NewService. It can be run once, on one or more listeners.
 type Service struct {
 	cfg     ServiceConfig
 	log     zerolog.Logger
@@ -72,7 +68,7 @@ type Service struct {
 	addrs []net.Addr // of the listeners
 }
 
-// NewService fails for a token that is too short.
+// NewService returns a Service. It fails if the token is too short.
 func NewService(cfg ServiceConfig) (*Service, error) {
 	if cfg.Stopping == nil {
 		cfg.Stopping = func() {}
@@ -171,16 +167,13 @@ func asHandler(h handler) http.Handler {
 	})
 }
 
-// ServeHTTP answers one request, for programs that have a server of their own. It
-// guards the answers as Serve does, but who can reach that server, and how long a
-// request may take, is then their business.
+// ServeHTTP handles one request, for programs with their own HTTP server. It checks access as Serve does, but the
+// caller is responsible for the listener's exposure and for timeouts.
 func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }
 
-// Serve answers on the listener until ctx ends, and closes it. Streams are
-// then ended at once, other requests get a few seconds; when Serve returns no
-// goroutine of the server is left. It refuses a listener that others can reach
-// when neither a token nor client certificates are asked for (CheckExposure).
-// Ending by ctx is no error.
+// Serve serves on the listener until ctx ends, then closes it and returns nil. Streams end at once, and other requests
+// get a few seconds. No goroutine of the server remains when it returns. It rejects a listener that other hosts can
+// reach unless a token or client certificates are required (see CheckExposure).
 func (s *Service) Serve(ctx context.Context, ln net.Listener) error {
 	return s.serve(ctx, ln, s.handler)
 }

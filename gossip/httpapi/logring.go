@@ -13,15 +13,13 @@ import (
 // bounds the ring's memory.
 const maxLogLine = 16 << 10
 
-// LogRing keeps the newest log lines for subscribers. Give it to zerolog as a
-// writer beside the one for people:
+// LogRing keeps the newest log lines for subscribers. Add it to zerolog as a second writer:
 //
 //	ring := httpapi.NewLogRing(1024)
 //	log := zerolog.New(zerolog.MultiLevelWriter(os.Stderr, ring))
 //
-// Readers are only cursors into it, so a slow one never holds the logger up
-// and costs nothing; what it misses is counted for it. A LogRing is safe for
-// concurrent use.
+// Readers are cursors into the ring, so a slow one never blocks the logger or uses extra memory. It is told how many
+// lines it missed. A LogRing is safe for concurrent use.
 type LogRing struct{ lines *eventlog.Log[logLine] }
 
 type logLine struct {

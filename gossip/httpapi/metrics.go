@@ -15,10 +15,9 @@ import (
 	"heartbeat/membership"
 )
 
-// ProcessMetrics registers what is global to a process: the Go runtime, the
-// operating system's view of the process, and the engine's own metrics
-// (memberlist_*). A process calls it once, before it starts its node; with
-// several nodes in one process the engine's metrics are theirs together.
+// ProcessMetrics registers the process-wide metrics: those of the Go runtime, the operating system and memberlist
+// (memberlist_*). Call it once, before starting a node. With several nodes in one process, memberlist's metrics cover
+// them all.
 func ProcessMetrics(reg prometheus.Registerer) error {
 	for _, c := range []prometheus.Collector{
 		collectors.NewGoCollector(),

@@ -14,22 +14,19 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-// OwnServices are the services of the agent that answers, which clients may add to
-// and take traffic from. All methods may be called at the same time. An error that
-// NewProblem has made is answered as it says.
+// OwnServices manages the services of the local agent, which clients may register and drain. Its methods must be safe
+// for concurrent use. An error from NewProblem determines the HTTP response.
 type OwnServices interface {
 	// Register adds a service, or changes one that was registered before.
 	Register(ctx context.Context, s ServiceRegistration) error
-	// Remove takes a registered service away.
+	// Remove deregisters a service.
 	Remove(ctx context.Context, name string) error
-	// Beat is a sign of life of a service, which it makes where there is none. The next
-	// one must come within every; 0: as told before. Tags replace the earlier ones
-	// unless they are nil.
+	// Beat passes a service's TTL check, and creates the service if needed. every is the TTL; 0 keeps the previous one.
+	// tags replace the earlier tags unless they are nil.
 	Beat(ctx context.Context, name string, every time.Duration, tags map[string]string) error
-	// Drain takes the traffic from a service, or from all of the node when name is
-	// empty.
+	// Drain stops new traffic to a service, or to all of the node's services if name is empty.
 	Drain(ctx context.Context, name string, d Drain) (DrainAnswer, error)
-	// Undrain ends that, and returns the names of those that were drained.
+	// Undrain ends a drain, and returns the names of the services that were drained.
 	Undrain(ctx context.Context, name string) ([]string, error)
 }
 
@@ -44,12 +41,11 @@ type TTLChecks interface {
 // Drain says how a service is drained.
 type Drain struct {
 	For     time.Duration // after which it ends by itself; 0: never
-	Wait    bool          // until all members that are up know
+	Wait    bool          // wait until all live members know
 	Message string        // why, for people
 }
 
-// ServiceRegistration is the body of POST /v1/services. What is left out has the
-// default of a service's file.
+// ServiceRegistration is the body of POST /v1/services. Omitted fields have the same defaults as in a service file.
 type ServiceRegistration struct {
 	Name    string            `json:"name"`
 	Address string            `json:"address,omitempty"`
@@ -127,11 +123,11 @@ type DrainRequest struct {
 	Message string `json:"message,omitempty"`
 }
 
-// DrainAnswer tells what was drained, and who knows.
+// DrainAnswer lists the drained services and the members that have not acknowledged the drain.
 type DrainAnswer struct {
 	Services []string   `json:"services"`
 	Until    *time.Time `json:"until,omitempty"`
-	// Silent are the members that did not say in time that they know.
+	// Silent are the members that did not acknowledge in time.
 	Silent   []string `json:"silent"`
 	WaitedMS float64  `json:"waited_ms"`
 	// Unreachable are the failed members, which were not waited for.
@@ -148,18 +144,19 @@ type ServiceNames struct {
 	Services []string `json:"services"`
 }
 
-// NoSuchService is an error that is answered with 404.
+// NoSuchService returns an error with status 404.
 func NoSuchService(name string) error {
 	return newProblem(http.StatusNotFound, ProblemNoSuchService, fmt.Sprintf("this node has no service %.80q", name), "send the request to the agent that runs it; `heartbeat services` lists the nodes")
 }
 
-// ServiceFromFile is an error that is answered with 409: the API changes no files.
+// ServiceFromFile returns an error with status 409, for a service that is defined in a file, which the API never
+// changes.
 func ServiceFromFile(name string) error {
 	return newProblem(http.StatusConflict, ProblemServiceFile, fmt.Sprintf("service %.80q is defined in a file in services.dir", name),
 		"edit the file and run `heartbeat reload`")
 }
 
-// DrainConflict is an error that is answered with 409: an instance is not in the drain state that was requested.
+// DrainConflict returns an error with status 409, for an instance that is not in the requested drain state.
 func DrainConflict(detail, hint string) error {
 	return newProblem(http.StatusConflict, ProblemDrainConflict, detail, hint)
 }
@@ -284,13 +281,12 @@ func (c *Client) RegisterService(ctx context.Context, s ServiceRegistration) err
 	return c.changeServices(ctx, "", "", s, &ServiceNames{})
 }
 
-// RemoveService takes away a service that was registered or has beaten.
+// RemoveService removes a service that RegisterService or Beat created.
 func (c *Client) RemoveService(ctx context.Context, name string) error {
 	return c.changeServices(ctx, name, "remove", struct{}{}, &ServiceNames{})
 }
 
-// Beat tells that a service lives, and that the next such sign comes within every; 0:
-// as told before.
+// Beat passes a service's TTL check. every is the TTL; 0 keeps the previous one.
 func (c *Client) Beat(ctx context.Context, name string, every time.Duration, tags map[string]string) error {
 	return c.changeServices(ctx, name, "beat", BeatRequest{Every: durationText(every), Tags: tags}, &ServiceNames{})
 }
@@ -306,8 +302,7 @@ func (c *Client) ClearTTL(ctx context.Context, id string) error {
 	return c.changeServices(ctx, id, "beat", BeatRequest{Clear: true}, &ServiceNames{})
 }
 
-// Drain takes the traffic from a service of the agent's node; from all when name is
-// empty.
+// Drain stops new traffic to a service of the agent's node, or to all of them if name is empty.
 func (c *Client) Drain(ctx context.Context, name string, d Drain) (*DrainAnswer, error) {
 	var out DrainAnswer
 	return answer(&out, c.changeServices(ctx, name, "drain", DrainRequest{For: durationText(d.For), Wait: d.Wait, Message: d.Message}, &out))

@@ -94,8 +94,8 @@ func newProblem(status int, kind, detail, hint string) *problem {
 	return &problem{Problem{Type: kind, Title: titles[kind], Status: status, Detail: detail, Hint: hint}}
 }
 
-// NewProblem is an error of a handler that is answered with this status and
-// type; title says what the type is, detail and hint are for this occurrence.
+// NewProblem returns a handler error that is sent with this status and problem type. title describes the type; detail
+// and hint describe this occurrence.
 func NewProblem(status int, kind, title, detail, hint string) error {
 	return &problem{Problem{Type: kind, Title: title, Status: status, Detail: detail, Hint: hint}}
 }
@@ -164,7 +164,7 @@ func writeProblem(w http.ResponseWriter, p *problem) {
 	writeAs(w, p.Status, typeProblem, p.Problem)
 }
 
-// WriteJSON answers with 200 and a body, which must be possible to encode.
+// WriteJSON sends body as JSON with status 200. body must be encodable.
 func WriteJSON(w http.ResponseWriter, body any) { writeAs(w, http.StatusOK, typeJSON, body) }
 
 func writeAs(w http.ResponseWriter, status int, mediaType string, body any) {

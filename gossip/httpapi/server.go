@@ -35,39 +35,35 @@ type Node interface {
 
 var _ Node = (*gossip.Node)(nil)
 
-// ServerConfig is what a Server is made of.
+// ServerConfig configures a Server.
 type ServerConfig struct {
 	// Node is the node that the API is about.
 	Node Node
 	// Version is the agent's, for people.
 	Version string
-	// Ready tells whether the node has joined and takes part, and otherwise
-	// why not, in a few words that everybody may read. It must not block.
+	// Ready reports whether the node has joined its cluster, and otherwise gives a short reason, which is public. It
+	// must not block.
 	Ready func() (bool, string)
-	// WhyNotReady tells more about that, for those who may ask everything, in one
-	// line; empty: there is nothing more to tell. It must not block. Nil: nothing.
+	// WhyNotReady optionally returns a one-line detailed reason for authorized callers, or "". It must not block.
 	WhyNotReady func() string
-	// OnLeave is called once the node has left by the API and the answer is on
-	// its way; the agent is then to end. It must not block. Nil: nothing.
+	// OnLeave, if not nil, is called when the node has left through the API and the response is being sent. The agent
+	// should then exit. It must not block.
 	OnLeave func()
-	// Reload reads the agent's configuration anew; its lists may be nil. An error
-	// says why it is refused, and then nothing has changed. Nil: the agent has no
-	// configuration that could be read.
+	// Reload reloads the agent's configuration; the lists in its result may be nil. After an error, nothing has
+	// changed. It is nil if the agent has no configuration to reload.
 	Reload func(ctx context.Context) (ReloadAnswer, error)
-	// Logs are the agent's log lines; nil: there is no such stream.
+	// Logs supplies the agent's log lines. If it is nil, there is no log stream.
 	Logs LogSource
-	// History remembers what became of the members; nil: nobody does.
+	// History supplies the members' state changes. If it is nil, there is no history.
 	History HistorySource
 	// Events has the events that have left the node's buffer, including those of earlier runs. Nil: they are lost.
 	Events EventStore
-	// OwnServices are the services of this node; nil: there are none to change.
+	// OwnServices manages this node's services. If it is nil, clients cannot change them.
 	OwnServices OwnServices
 	// Persist returns nil once the node's state is on disk. An announcement or a leave is acknowledged only after
 	// that. Nil: nothing is persisted.
 	Persist func(ctx context.Context) error
-	// Token is asked for with every request but /healthz, /readyz,
-	// /check/NAME and /lead/NAME;
-	// empty: none is.
+	// Token, unless empty, is required for every request except /healthz, /readyz, /check/NAME and /lead/NAME.
 	Token string
 	// Grants give roles to callers. Without any, every caller that has the Token is an admin. With some, the Token is
 	// one way to be an admin, and root and the server's own user are admins on a Unix socket, whose mode becomes 0666.
@@ -75,7 +71,7 @@ type ServerConfig struct {
 	// Hosts are further names in Host headers that a loopback listener answers
 	// to, as a proxy in front of it may send.
 	Hosts []string
-	// TLS, when not nil, is spoken on TCP listeners.
+	// TLS, if not nil, is used on TCP listeners.
 	TLS *tls.Config
 	// Registry is where the API's and the node's metrics are registered and
 	// what /metrics shows. Nil makes a new one.
@@ -84,7 +80,7 @@ type ServerConfig struct {
 	Logger zerolog.Logger
 }
 
-// Server answers a node's HTTP API. It is made by New and serves once.
+// Server serves a node's HTTP API. Create it with New. It can be run once.
 type Server struct {
 	*Service
 	cfg     ServerConfig

@@ -59,8 +59,7 @@ func (s *Server) collectServices(m *scrape) {
 	}
 }
 
-// ServiceNode is what a Node also has when it knows who serves; others answer as if
-// there were no services.
+// ServiceNode is an optional extension of Node for service discovery. Without it, the server reports no services.
 type ServiceNode interface {
 	Services() *gossip.Services
 }

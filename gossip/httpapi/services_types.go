@@ -2,24 +2,23 @@ package httpapi
 
 import "time"
 
-// ServicesView is how each answer about services begins.
+// ServicesView has the fields that all responses about services share.
 type ServicesView struct {
 	// Node is the name of the answering node: this is its view, no other's.
 	Node string `json:"node"`
 	// Condition is that of Members.
 	Condition string    `json:"condition"`
 	At        time.Time `json:"at"`
-	// EventID is the newest event that the list has. What happens afterwards is read
-	// by EventOptions.Since.
+	// EventID is the newest event that the list reflects. Pass it as EventOptions.Since to follow later changes.
 	EventID string `json:"event_id"`
-	// FrozenSince is when the node lost sight of most members, so that it keeps to the
-	// list all instances to which it can connect; null while it has not.
+	// FrozenSince is when the node lost contact with most members, or null. From then on, it keeps listing every
+	// instance that it can connect to.
 	FrozenSince *time.Time `json:"frozen_since"`
-	// Incomplete: the node has joined others just now, and may not know all that they tell.
+	// Incomplete means that the node has just joined and may not have all members' services yet.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// ServicesAnswer answers GET /v1/services.
+// ServicesAnswer is the response to GET /v1/services.
 type ServicesAnswer struct {
 	ServicesView
 	// Services are sorted by name.
@@ -34,19 +33,19 @@ type ServiceSummary struct {
 	Serving int `json:"serving"`
 	// Warning counts the serving instances whose state is warning.
 	Warning int `json:"warning,omitempty"`
-	// FailOpen: those that serve do so only because no instance is well.
+	// FailOpen means that unhealthy instances get traffic because none is healthy.
 	FailOpen bool `json:"fail_open,omitempty"`
-	// On are the nodes of those that serve, sorted, each once.
+	// On are the nodes with a serving instance, sorted and without duplicates.
 	On []string `json:"on"`
 	// NotServing are the others, by node.
 	NotServing []ServiceInstance `json:"not_serving"`
 }
 
-// ServiceAnswer answers GET /v1/services/{name}.
+// ServiceAnswer is the response to GET /v1/services/{name}.
 type ServiceAnswer struct {
 	ServicesView
 	Name string `json:"name"`
-	// Instances are sorted by node, or as the key wants that was given.
+	// Instances are sorted by node, or by preference for the requested key.
 	Instances []ServiceInstance `json:"instances"`
 }
 
@@ -61,15 +60,15 @@ type ServiceInstance struct {
 	Protocol string `json:"protocol,omitempty"`
 	// Addr is host:port ([v6]:port); empty for a service without a port.
 	Addr string `json:"addr"`
-	// State is starting, passing, warning, failing or draining, as its node says; lost or
-	// unwatched when that is gone.
+	// State is starting, passing, warning, failing or draining, as its node reports. It is lost or unwatched if that
+	// node is unreachable.
 	State string `json:"state"`
-	// Since is when the state began: by the clock of the instance's node, or of the
-	// answering one if it says so itself.
+	// Since is when the state began, by the clock of the instance's node, or of the responding node if that derived the
+	// state.
 	Since time.Time `json:"since"`
 	// Serving says whether it is to get traffic.
 	Serving bool `json:"serving"`
-	// FailOpen: it does only because no instance of the service is well.
+	// FailOpen means that it gets traffic only because the service has no healthy instance.
 	FailOpen bool `json:"fail_open,omitempty"`
 	// Weight is its share of the traffic, 0 to 255.
 	Weight int `json:"weight"`
@@ -77,11 +76,11 @@ type ServiceInstance struct {
 	Tags map[string]string `json:"tags"`
 	// Reason says in a few words why it is in its state.
 	Reason string `json:"reason,omitempty"`
-	// Until is when a drain ends or a beat is due.
+	// Until is when a drain ends or a TTL check expires.
 	Until *time.Time `json:"until,omitempty"`
 }
 
-// ServiceEvent is what became of an instance: it afterwards, or as it was last.
+// ServiceEvent is a change of an instance. It has the new value, or the last one if the instance is gone.
 type ServiceEvent struct {
 	// Name is the service's.
 	Name string `json:"name"`
@@ -94,10 +93,10 @@ type ServiceEvent struct {
 	Gone bool `json:"gone,omitempty"`
 }
 
-// ServiceCheckAnswer answers GET /check/{name}, with 200 when Serving and 503 when not.
+// ServiceCheckAnswer is the response to GET /check/{name}, with 200 when Serving and 503 when not.
 type ServiceCheckAnswer struct {
 	Name string `json:"name"`
-	// Serving says whether the node's own instance is well.
+	// Serving reports whether the node's own instance is healthy.
 	Serving bool `json:"serving"`
 	// State is that of the instance; unknown when the node has none.
 	State string `json:"state"`

@@ -4,34 +4,35 @@ import "time"
 
 // SessionRequest is the body of POST /v1/sessions.
 type SessionRequest struct {
-	// ID names the session in the whole cluster: a client that comes back elsewhere has the same.
+	// ID identifies the session across the cluster. A client keeps it when it reconnects to another node.
 	ID string `json:"id"`
-	// TTLMS is how long it lives without a beat: 1 s to 30 days.
+	// TTLMS is how long the session lasts without a keepalive: 1 s to 30 days.
 	TTLMS int64 `json:"ttl_ms"`
-	// IdleMS is after how long without an active beat it is idle; 0: never.
+	// IdleMS is how long without activity makes the session idle; 0 means never.
 	IdleMS int64 `json:"idle_ms,omitempty"`
 	// Note is for whoever releases what the session held; at most 256 bytes.
 	Note string `json:"note,omitempty"`
 }
 
-// Session is one of a client at a node.
+// Session is a client's session on a node.
 type Session struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
-	// Epoch is higher each time the client comes to another node, or again after its session has ended: the time in milliseconds since 1970.
+	// Epoch grows each time the client moves to another node or reopens an ended session. It is a Unix time in
+	// milliseconds.
 	Epoch uint64 `json:"epoch"`
 	Note  string `json:"note,omitempty"`
 	// Opened is by the clock of Node.
 	Opened time.Time `json:"opened"`
 	TTLMS  int64     `json:"ttl_ms"`
-	// The rest only Node itself knows. LeftMS is until when it expires without a beat.
+	// LeftMS is the time until the session expires without a keepalive. Only Node knows this and the following fields.
 	LeftMS int64 `json:"left_ms,omitempty"`
 	// IdleSince is when the client last did something; null while it is active.
 	IdleSince *time.Time `json:"idle_since,omitempty"`
 	LastBeat  *time.Time `json:"last_beat,omitempty"`
 }
 
-// SessionsAnswer answers GET /v1/sessions: those at the answering node, sorted by id.
+// SessionsAnswer is the response to GET /v1/sessions: those at the answering node, sorted by id.
 type SessionsAnswer struct {
 	Node     string    `json:"node"`
 	Sessions []Session `json:"sessions"`
@@ -46,37 +47,38 @@ type SessionBeats struct {
 	Active []string `json:"active,omitempty"`
 }
 
-// SessionsUnknown answers it.
+// SessionsUnknown is the response to POST /v1/sessions/beat and /v1/sessions/close.
 type SessionsUnknown struct {
 	// Unknown are sessions that are not open at this node: open them again.
 	Unknown []string `json:"unknown"`
 }
 
-// What a SessionEvent tells.
+// The kinds of SessionEvent.
 const (
 	SessionOpened  = "opened"
 	SessionIdle    = "idle"
 	SessionActive  = "active"
-	SessionExpired = "expired" // no beat came in time
+	SessionExpired = "expired" // no keepalive came in time
 	SessionClosed  = "closed"
 	SessionLost    = "lost"  // its node is gone
 	SessionMoved   = "moved" // the client has opened it at another node
 )
 
-// SessionEvent is what has become of a session.
+// SessionEvent is a change of a session.
 type SessionEvent struct {
-	// EventID is where to go on from: the since of the next stream.
+	// EventID is the position from which to resume the stream.
 	EventID string    `json:"event_id"`
 	Kind    string    `json:"kind"`
 	At      time.Time `json:"at"`
-	// Yours: it has ended, and whoever reads the events of this node is to release what it held.
+	// Yours means that the session has ended, and the reader of this node's events must release its resources.
 	Yours bool   `json:"yours,omitempty"`
 	ID    string `json:"id,omitempty"`
 	// Node is where the session was.
 	Node  string `json:"node,omitempty"`
 	Epoch uint64 `json:"epoch,omitempty"`
 	Note  string `json:"note,omitempty"`
-	// Lost, with the kind events_lost: so many events before the next one are gone, because the reader was too slow or the agent was started again (0).
+	// Lost is the number of missed events in an events_lost notice. It is 0 if they were lost in a restart of the
+	// agent.
 	Lost uint64 `json:"lost,omitempty"`
 }
 
@@ -88,7 +90,7 @@ type SessionBatch struct {
 	Sessions []SessionRequest `json:"sessions"`
 }
 
-// SessionEpochs is its response.
+// SessionEpochs is the response to POST /v1/sessions/open.
 type SessionEpochs struct {
 	Node string `json:"node"`
 	// Epochs are in the order of the request.
@@ -144,7 +146,7 @@ type ReleaseClaim struct {
 	WaitMS  int64 `json:"wait_ms,omitempty"`  // for a release to become due; up to 10 s
 }
 
-// ClaimedReleases is its response.
+// ClaimedReleases is the response to POST /v1/sessions/releases/claim.
 type ClaimedReleases struct {
 	Releases []PendingRelease `json:"releases"`
 }
@@ -171,7 +173,7 @@ type ReleaseOutcome struct {
 	LeaseMS int64        `json:"lease_ms,omitempty"`
 }
 
-// ReleasesUnknown is its response.
+// ReleasesUnknown is the response to POST /v1/sessions/releases/ack.
 type ReleasesUnknown struct {
 	// Unknown releases are not pending on this node: they were acknowledged, discarded or dropped before.
 	Unknown []ReleaseKey `json:"unknown"`
@@ -183,7 +185,7 @@ type ReleaseSelection struct {
 	All bool     `json:"all,omitempty"`
 }
 
-// ReleasesChanged is their response.
+// ReleasesChanged is the response to a ReleaseSelection.
 type ReleasesChanged struct {
 	Count   int      `json:"count"`
 	Unknown []string `json:"unknown"` // IDs without a pending release

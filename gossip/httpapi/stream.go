@@ -25,7 +25,7 @@ type eventSource interface {
 	Next(ctx context.Context) (gossip.Event, error)
 }
 
-// LogSource hands out the agent's log lines. LogRing is one.
+// LogSource supplies the agent's log lines. LogRing implements it.
 type LogSource interface {
 	// Subscribe returns a reader of the lines of that level and above, from
 	// now on. It needs no closing.
@@ -34,9 +34,8 @@ type LogSource interface {
 
 // LogReader reads lines in order, by one goroutine at a time.
 type LogReader interface {
-	// Next waits for the next line, a JSON object without a line's end, which
-	// is not changed afterwards. lost is how many lines before it are missing
-	// because the reader was too slow.
+	// Next waits for the next line, an immutable JSON object without a trailing newline. lost is how many earlier lines
+	// the reader missed because it was too slow.
 	Next(ctx context.Context) (line []byte, lost uint64, err error)
 }
 

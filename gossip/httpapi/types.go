@@ -7,9 +7,8 @@ import (
 	"heartbeat/gossip"
 )
 
-// The types of this file are what travels as JSON. They are apart from the
-// types of packages gossip and membership, so that those can change without
-// breaking clients.
+// This file defines the JSON types. They are separate from the types of packages gossip and membership, so that those
+// can change without breaking clients.
 
 // Member is a node as the answering node knows it.
 type Member struct {
@@ -29,8 +28,7 @@ type Member struct {
 	FirstSeen time.Time `json:"first_seen"`
 	// ForcedOut tells that an operator removed the member by force-leave.
 	ForcedOut bool `json:"forced_out"`
-	// Probation tells that the member is failed though it runs: it failed too
-	// soon after coming back before, or answers hardly anything.
+	// Probation means that the member runs but is shown as failed, because it flaps or answers few probes.
 	Probation bool `json:"probation,omitempty"`
 	// Unreachable marks a suspect that neither the witnesses nor the answering node get an answer from.
 	Unreachable bool `json:"unreachable,omitempty"`
@@ -44,30 +42,28 @@ type Member struct {
 	RTTMS *float64 `json:"rtt_ms,omitempty"`
 }
 
-// Members answers GET /v1/members.
+// Members is the response to GET /v1/members.
 type Members struct {
 	// Node is the name of the answering node: this is its view, no other's.
 	Node string `json:"node"`
-	// Condition is the answering node's own: connected, degraded, minority or
-	// isolated. In the last two the view says little about the members that
-	// it holds failed.
+	// Condition is the responding node's own: connected, degraded, minority or isolated. In the last two, members that
+	// it lists as failed may well be running.
 	Condition string `json:"condition"`
 	// AddressProblem is that of Info.
 	AddressProblem string `json:"address_problem,omitempty"`
 	// ViewVersion grows with each change of the view of this run.
 	ViewVersion uint64 `json:"view_version"`
-	// EventID is the newest event that the view has. What happens afterwards is
-	// read by EventOptions.Since.
+	// EventID is the newest event that the view reflects. Pass it as EventOptions.Since to follow later changes.
 	EventID string `json:"event_id"`
 	// At is when the view was taken.
 	At time.Time `json:"at"`
 	// Total counts all members of the view, before the filter.
 	Total int `json:"total"`
-	// Members are those that the filter lets through, sorted by name.
+	// Members are those that match the filter, sorted by name.
 	Members []Member `json:"members"`
 }
 
-// MemberAnswer answers GET /v1/members/{name}; the fields outside Member are
+// MemberAnswer is the response to GET /v1/members/{name}; the fields outside Member are
 // those of Members.
 type MemberAnswer struct {
 	Node        string    `json:"node"`
@@ -76,8 +72,7 @@ type MemberAnswer struct {
 	EventID     string    `json:"event_id"`
 	At          time.Time `json:"at"`
 	Member      Member    `json:"member"`
-	// About is absent while the member has told nothing of itself: older versions do not,
-	// nor who has nothing to tell of, such as services.
+	// About is absent until the member gossips some state, such as a service. Older releases never send it.
 	About *MemberAbout `json:"about,omitempty"`
 }
 
@@ -89,23 +84,22 @@ type Counts struct {
 	Left    int `json:"left"`
 }
 
-// Info answers GET /v1/info.
+// Info is the response to GET /v1/info.
 type Info struct {
 	Name string `json:"name"`
 	// Cluster is empty when the cluster has no name.
 	Cluster string `json:"cluster"`
 	// Profile is lan, wan, local or empty.
 	Profile string `json:"profile"`
-	// Detector is who decides that a member failed: memberlist (the engine
-	// alone) or verdicts (witnesses).
+	// Detector is the failure detector: memberlist (memberlist alone) or verdicts (witnesses).
 	Detector string `json:"detector"`
 	// Version is the agent's.
 	Version string `json:"version"`
 	// Bind is where the gossip sockets listen, Advertise what others use.
 	Bind      string `json:"bind"`
 	Advertise string `json:"advertise"`
-	// AddressProblem says what keeps the others from reaching the node there, and
-	// what to do about it; absent while nothing is known to.
+	// AddressProblem explains why other members cannot reach the node at Advertise, and what to do. It is absent if no
+	// problem is known.
 	AddressProblem string `json:"address_problem,omitempty"`
 	// Epoch names this run of the node; event ids begin with it.
 	Epoch    string    `json:"epoch"`
@@ -118,7 +112,7 @@ type Info struct {
 	// Ready and ReadyReason are what /readyz says.
 	Ready       bool   `json:"ready"`
 	ReadyReason string `json:"ready_reason"`
-	// Left: the node has left its cluster and is about to end.
+	// Left means that the node has left its cluster and is about to exit.
 	Left bool `json:"left"`
 	// Encrypted tells whether gossip is encrypted.
 	Encrypted bool   `json:"encrypted"`
@@ -126,54 +120,51 @@ type Info struct {
 	// PendingBroadcasts are messages that wait to be gossiped.
 	PendingBroadcasts int    `json:"pending_broadcasts"`
 	ViewVersion       uint64 `json:"view_version"`
-	// Features are what this agent can do beyond the first version of the API
-	// or, with its settings, other agents cannot: see the Feature constants.
-	// Agents that are older than the list have none.
+	// Features lists the agent's optional capabilities, which depend on its release and settings: see the Feature
+	// constants. Releases before this field report none.
 	Features FeatureList `json:"features"`
 	// Digest sums up the node's view; absent with sync.digest off.
 	Digest *Digest `json:"digest,omitempty"`
 }
 
-// Digest sums up the members that a node holds, alive or suspect.
+// Digest is a checksum of the live members in a node's view.
 type Digest struct {
 	// Sum is 16 hexadecimal digits, the same at nodes that hold the same names,
 	// addresses and tags.
 	Sum string `json:"sum"`
-	// Held is how many members the node holds, itself included.
+	// Held is the number of members in the digest, including the node.
 	Held int `json:"held"`
-	// LastAgreed and LastDiffered are when a peer that the node probed told the
-	// same digest, or another one; absent when none has.
+	// LastAgreed and LastDiffered are when a probed peer last reported an equal or a different digest; absent if none
+	// has.
 	LastAgreed   *time.Time `json:"last_agreed,omitempty"`
 	LastDiffered *time.Time `json:"last_differed,omitempty"`
 }
 
-// Partitions answers GET /v1/partitions: who holds which view, as the members
-// say themselves. Members that are failed are not asked: while a partition
-// lasts, its other side is among them.
+// Partitions is the response to GET /v1/partitions. It groups the members by the view digest that each reports. Failed
+// members are not asked, and during a partition they include the other side.
 type Partitions struct {
 	Node      string    `json:"node"`
 	Condition string    `json:"condition"`
 	At        time.Time `json:"at"`
-	// Agree: all that told a digest told the same, and this node has it too. It
-	// is false when there are other members and none told one.
+	// Agree is true if all reported digests equal this node's. It is false if there are other members and none reported
+	// one.
 	Agree bool `json:"agree"`
-	// Groups are the views that there are, this node's first, then the largest.
+	// Groups has one entry per distinct view: this node's first, then by size, largest first.
 	Groups []PartitionGroup `json:"groups"`
 	// Silent are members that did not answer, NoDigest those whose answers hold
 	// no digest (plain memberlist, or sync.digest off).
 	Silent   []string `json:"silent"`
 	NoDigest []string `json:"no_digest"`
-	// Failed are members that are not asked because this node holds them failed.
-	// Those of them that run hold another view.
+	// Failed are the members that were not asked because they are failed in this view. Any that run have another view.
 	Failed []string `json:"failed"`
-	// NotAsked counts members beyond the 512 that are asked at a time; they are
-	// in their group by what they told last, if that was in the last minute.
+	// NotAsked counts the members beyond the 512 that one request asks. They are grouped by their last digest, if that
+	// is less than a minute old.
 	NotAsked int `json:"not_asked"`
-	// Unknown are those of them that have told nothing lately.
+	// Unknown counts those of them without a recent digest.
 	Unknown int `json:"unknown"`
 }
 
-// PartitionGroup are the nodes that hold the same members.
+// PartitionGroup is a set of nodes with the same view.
 type PartitionGroup struct {
 	Sum  string `json:"sum"`
 	Held int    `json:"held"`
@@ -198,13 +189,12 @@ type Event struct {
 	Member *Member `json:"member,omitempty"`
 	// Before is the member's state before the change; empty when it was new.
 	Before string `json:"before,omitempty"`
-	// By names the members on whose word the change rests: accusers or
-	// witnesses.
+	// By names the accusers or witnesses whose reports caused the change.
 	By []string `json:"by,omitempty"`
-	// Reason says it in words.
+	// Reason explains the change in one sentence.
 	Reason string `json:"reason,omitempty"`
 	// Cause and CauseArgs say for programs why a member failed or is alive again: see membership.Change.
-	Cause string `json:"cause,omitempty"`
+	Cause     string            `json:"cause,omitempty"`
 	CauseArgs map[string]string `json:"cause_args,omitempty"`
 	// Condition is the node's own condition after the change; always there
 	// when it is what changed.
@@ -212,9 +202,9 @@ type Event struct {
 	// ConditionBefore is the one before, when the node's own condition is what
 	// changed. It is not in Before, where clients expect the state of a member.
 	ConditionBefore string `json:"condition_before,omitempty"`
-	// Service is what became of an instance of a service (EventService only).
+	// Service is the change of a service instance (EventService only).
 	Service *ServiceEvent `json:"service,omitempty"`
-	// Announcement is what a member tells all others (EventAnnouncement only).
+	// Announcement is a member's announcement (EventAnnouncement only).
 	Announcement *Announcement `json:"announcement,omitempty"`
 	// Lost is how many events before this one are gone (EventLost only).
 	Lost uint64 `json:"lost,omitempty"`
@@ -253,45 +243,42 @@ const EventAnnouncement = "announcement"
 // EventVitals is the kind of Vitals among the events.
 const EventVitals = "vitals"
 
-// Vitals are how the node itself does and how far the members are from it. Only
-// streams that were asked for them have them (the parameter vitals); they have no
-// id, for they are no change of the view.
+// Vitals report the node's own health and its round-trip times to the members. A stream includes them only with the
+// parameter vitals. They have no ID, because they are not changes of the view.
 type Vitals struct {
 	// Kind is EventVitals.
 	Kind string `json:"kind"`
-	// At is when the node looked.
+	// At is when the values were sampled.
 	At time.Time `json:"at"`
 	// Condition and HealthScore are those of Info.
 	Condition   string `json:"condition"`
 	HealthScore int    `json:"health_score"`
-	// RTTMS has by name the round trips, in milliseconds, that differ noticeably
-	// from what the stream told before; nil when there is none any longer. One
-	// event has at most 1000, the next has the others.
+	// RTTMS has the round-trip times in milliseconds, by member, that have changed noticeably since the stream last
+	// sent them. A nil value means that there is no longer a measurement. An event has at most 1000; the rest follow in
+	// the next.
 	RTTMS map[string]*float64 `json:"rtt_ms"`
 }
 
 // JournalEntry is one line of the history of a member.
 type JournalEntry struct {
 	At time.Time `json:"at"`
-	// Member is whom it is about.
+	// Member is the member that the entry is about.
 	Member string `json:"member"`
-	// Kind is joined, updated, accused, refuted, lapsed, failed, left,
-	// forced-out, removed, condition, conflict, testified, abstained, answered,
-	// verdict, overturned, held-back or healed.
+	// Kind is the name of a membership.EntryKind, such as joined, accused, testified or verdict.
 	Kind string `json:"kind"`
 	// Incarnation is the one known or claimed then; 0 when not known.
 	Incarnation uint32 `json:"incarnation"`
-	// By is the member who said it; empty for the engine and for rules.
+	// By is the reporting member; empty for memberlist and for rules.
 	By string `json:"by"`
 	// Via is how the node learned it: inbound, outbound, engine, operator,
 	// memory or rule.
 	Via string `json:"via"`
-	// Note says it in words; may be empty.
+	// Note explains the entry in one sentence; may be empty.
 	Note    string `json:"note"`
 	refused bool   // for the story: as in membership.Entry
 }
 
-// Journal answers GET /v1/journal: the history that the node still holds,
+// Journal is the response to GET /v1/journal: the history that the node still holds,
 // oldest first.
 type Journal struct {
 	Node      string         `json:"node"`
@@ -305,7 +292,7 @@ type JoinRequest struct {
 	Seeds []string `json:"seeds"`
 }
 
-// JoinAnswer answers POST /v1/join when at least one seed answered.
+// JoinAnswer is the response to POST /v1/join when at least one seed answered.
 type JoinAnswer struct {
 	// Joined are the addresses that answered.
 	Joined []string `json:"joined"`
@@ -322,17 +309,16 @@ type SeedFailure struct {
 	Error string `json:"error"`
 }
 
-// LeaveAnswer answers POST /v1/leave: the node has left and is about to end.
+// LeaveAnswer is the response to POST /v1/leave: the node has left and is about to end.
 type LeaveAnswer struct {
 	Left bool `json:"left"`
 }
 
-// ReloadAnswer answers POST /v1/reload: what of the configuration, read anew, is
-// another than before.
+// ReloadAnswer is the response to POST /v1/reload. It lists the settings that changed.
 type ReloadAnswer struct {
-	// TakenOver are settings that are in effect now.
+	// TakenOver are the settings that were applied.
 	TakenOver []string `json:"taken_over"`
-	// NeedARestart are settings that count from the agent's next start on.
+	// NeedARestart are the settings that take effect at the agent's next start.
 	NeedARestart []string `json:"need_a_restart"`
 }
 
@@ -344,7 +330,7 @@ type ForceLeaveRequest struct {
 	Prune bool `json:"prune"`
 }
 
-// ForceLeaveAnswer answers POST /v1/force-leave.
+// ForceLeaveAnswer is the response to POST /v1/force-leave.
 type ForceLeaveAnswer struct {
 	Name   string `json:"name"`
 	Pruned bool   `json:"pruned"`
@@ -356,7 +342,7 @@ type TagsRequest struct {
 	Remove []string          `json:"remove,omitempty"`
 }
 
-// Tags answers GET and PATCH /v1/tags.
+// Tags is the response to GET and PATCH /v1/tags.
 type Tags struct {
 	Tags map[string]string `json:"tags"`
 }
@@ -371,7 +357,7 @@ type KeyRequest struct {
 	ID string `json:"id,omitempty"`
 }
 
-// Key tells about an installed key; the key itself is never shown.
+// Key describes an installed key without revealing it.
 type Key struct {
 	// ID is the fingerprint.
 	ID string `json:"id"`
@@ -381,7 +367,7 @@ type Key struct {
 	Primary bool `json:"primary"`
 }
 
-// Keys answers GET and POST /v1/keys.
+// Keys is the response to GET and POST /v1/keys.
 type Keys struct {
 	// ID is the key that an action was about; absent in the answer to GET.
 	ID string `json:"id,omitempty"`
@@ -398,12 +384,12 @@ type LogLine struct {
 	Lost uint64 `json:"lost,omitempty"`
 }
 
-// Health answers GET /healthz: the process runs and answers.
+// Health is the response to GET /healthz: the process runs and answers.
 type Health struct {
 	Status string `json:"status"`
 }
 
-// Readiness answers GET /readyz.
+// Readiness is the response to GET /readyz.
 type Readiness struct {
 	Ready bool `json:"ready"`
 	// Reason says why not; empty when ready.
@@ -412,7 +398,7 @@ type Readiness struct {
 	Condition string `json:"condition"`
 }
 
-// Problem is an error as it travels (RFC 9457).
+// Problem is the body of an error response (RFC 9457).
 type Problem struct {
 	// Type is one of the Problem constants.
 	Type   string `json:"type"`

@@ -2,23 +2,21 @@ package httpapi
 
 import "time"
 
-// Why answers GET /v1/why/{name}: why the answering node holds a member in its
-// state, as far back as its journal reaches. All times are by its own clock.
+// Why is the response to GET /v1/why/{name}. It explains a member's state from the responding node's journal. All times
+// are by that node's clock.
 type Why struct {
 	// Node, Condition and At are those of Members.
 	Node      string    `json:"node"`
 	Condition string    `json:"condition"`
 	At        time.Time `json:"at"`
-	// Name is the member in question, Member what is known of it; absent when
-	// it is only in the journal any more.
+	// Name is the member's name. Member is absent if only the journal still has it.
 	Name   string  `json:"name"`
 	Member *Member `json:"member,omitempty"`
-	// Detector is who decides at the answering node that a member failed:
-	// memberlist or verdicts.
+	// Detector is the responding node's failure detector: memberlist or verdicts.
 	Detector string `json:"detector"`
 	// JournalSince is when the journal about the member begins.
 	JournalSince time.Time `json:"journal_since"`
-	// Story tells the rest in words, a sentence or two an element.
+	// Story is the explanation as text, with one or two sentences per element.
 	Story []string `json:"story"`
 	// Case is the latest accusation and what came of it; absent when the
 	// journal has none.
@@ -33,30 +31,28 @@ type Why struct {
 // Case is one accusation of a member and what came of it.
 type Case struct {
 	Incarnation uint32 `json:"incarnation"`
-	// Began is the first accusation or testimony. Ended is when the member was
-	// held failed or alive again; absent while nothing is decided.
+	// Began is the time of the first accusation or testimony. Ended is when the member was declared failed or alive
+	// again; absent while the case is open.
 	Began time.Time  `json:"began"`
 	Ended *time.Time `json:"ended,omitempty"`
-	// TookMS is from the one to the other.
+	// TookMS is the time from Began to Ended.
 	TookMS *float64 `json:"took_ms,omitempty"`
-	// Outcome is the kind of the entry that ended it: verdict (a quorum of
-	// witnesses), failed (the engine alone), refuted, lapsed, joined, left ...
+	// Outcome is the kind of the journal entry that ended the case, such as verdict (a quorum of witnesses), failed
+	// (memberlist alone), refuted, lapsed, joined or left.
 	Outcome string `json:"outcome,omitempty"`
-	// Accusers and Testimonies are those who spoke against it, each once.
-	// Abstentions and Answers are looks of the answering node itself.
+	// Accusers and Testimonies have one statement per node. Abstentions and Answers are the results of the responding
+	// node's own probes.
 	Accusers    []Statement `json:"accusers"`
 	Testimonies []Statement `json:"testimonies"`
 	Abstentions []Statement `json:"abstentions"`
 	Answers     []Statement `json:"answers"`
-	// Hearers are the nodes at which packets of it arrived after the
-	// accusation: it may only be slow, and a verdict waits longer.
+	// Hearers are the nodes that received the member's packets after the accusation. It may only be slow, so a verdict
+	// waits longer.
 	Hearers []Statement `json:"hearers"`
-	// HeardBefore is when the answering node noted that a packet of it had
-	// arrived somewhere shortly before the accusation, the last time; how
-	// shortly is in the note of that entry. A verdict waits until its silence is
-	// longer.
+	// HeardBefore is when the responding node last learned of a packet that the member sent shortly before the
+	// accusation. The journal entry's note says how shortly. A verdict waits until the silence is long enough.
 	HeardBefore *time.Time `json:"heard_before,omitempty"`
-	// HeldBack is when the engine's word that it failed was held back.
+	// HeldBack is when a failure reported by memberlist was held back.
 	HeldBack *time.Time `json:"held_back,omitempty"`
 }
 
@@ -70,22 +66,17 @@ type Statement struct {
 	Late bool `json:"late"`
 }
 
-// Rules say who judges a member and by what.
+// Rules give the witnesses, quorum and timeout that apply to a member.
 type Rules struct {
-	// Witnesses are those who look at it, the surest first, as the answering
-	// node sees the members now; empty when the engine alone decides, or when
-	// the member's incarnation is not known.
+	// Witnesses are the members that would probe it, in rank order, in the responding node's current view. The list is
+	// empty if memberlist alone decides or the member's incarnation is unknown.
 	Witnesses []string `json:"witnesses"`
-	// Quorum is how many of them must get no answer; 0: the engine alone
-	// decides.
+	// Quorum is how many witnesses must get no answer; 0 if memberlist alone decides.
 	Quorum int `json:"quorum"`
-	// PatienceMS is how long after the first accusation a verdict waits at
-	// least.
+	// PatienceMS is the minimum time from the first accusation to a verdict.
 	PatienceMS float64 `json:"patience_ms"`
-	// StallMS is the silence from which the member came back before, which makes
-	// the patience longer; absent when there was none that does.
+	// StallMS is the length of an earlier silence that extends PatienceMS; absent if there is none.
 	StallMS float64 `json:"stall_ms,omitempty"`
-	// Majority tells that the answering node may pass a verdict: it is not on
-	// the smaller side of a split.
+	// Majority reports whether the responding node may reach a verdict: it is not on the smaller side of a partition.
 	Majority bool `json:"majority"`
 }
