@@ -53,11 +53,12 @@ func interfaceNames() string {
 	return strings.Join(names, ", ")
 }
 
-// FinalAdvertiseAddr returns the address and port under which other nodes reach this one. A given ip is used as it is,
-// with the given port or, if that is 0, the bound one. Without ip both are those bound to; the port given is ignored then,
-// because the engine passes its default port even when another one is bound. Bound to a wildcard, it is an address of this
-// machine: a private one (that of the default route first, those of container bridges last), else a global one, else
-// loopback. It never is the wildcard itself. It stays the same until Follow finds another.
+// FinalAdvertiseAddr returns the address and port at which other nodes reach this one. If ip is set, it is used as
+// given, with port or, if that is 0, the bound port. Otherwise the result is the bound address and port, and port is
+// ignored, because memberlist passes its default port even if another is bound.
+//
+// If the transport is bound to a wildcard, it selects an address of this host: a private one (the default route's
+// first, container bridges last), else a global one, else loopback. The result changes only when Follow finds another.
 func (t *Transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	if ip == "" {
 		addr, err := t.ownAddr()

@@ -1,44 +1,43 @@
-// Package transport carries the packets and streams of a node over UDP and TCP. [Transport] is a
-// memberlist.NodeAwareTransport; the engine above it never opens a socket itself.
+// Package transport carries a node's packets and streams over UDP and TCP, with bounded memory. [Transport] implements
+// memberlist.NodeAwareTransport, so memberlist never opens a socket itself.
 //
-// # The way of a packet in
+// # Inbound packets
 //
-// One goroutine reads up to 16 packets a system call (recvmmsg), copies each into a buffer of its own size, because
-// the engine keeps slices of it for as long as it likes, and passes it on in this order:
+// One goroutine reads up to 16 packets per system call (recvmmsg). It copies each into its own buffer, because
+// memberlist may retain slices of it, and passes it through these stages:
 //
-//  1. the label: a packet of another cluster is dropped before the engine would log a line for it;
-//  2. the guard: a compressed packet is expanded here, to at most 64 KiB, so that a bomb never reaches the engine;
-//  3. the tap, see [Transport.SetInbound];
-//  4. the queue behind PacketCh: at most 1024 packets and 8 MiB. A full queue drops the packet that has just come.
+//  1. The label check drops packets from other clusters before memberlist would log them.
+//  2. The guard decompresses the packet, to at most 64 KiB, so that no compression bomb reaches memberlist.
+//  3. The tap inspects it: see [Transport.SetInbound].
+//  4. The queue behind PacketCh holds at most 1024 packets and 8 MiB. When it is full, the new packet is dropped.
 //
-// That goroutine never waits for anybody, so the kernel's buffer is always being emptied.
+// That goroutine never blocks on a consumer, so it keeps draining the kernel's buffer.
 //
-// # The way of a packet out
+// # Outbound packets
 //
-// The address is looked up in a bounded cache, parsed on a miss, and the packet is written. What the network or this
-// machine does to it on its way is a lost packet, never an error: see [Transport.WriteTo].
+// The address is looked up in a bounded cache and parsed on a miss. A failure in the network or on this host counts as
+// a lost packet, not an error: see [Transport.WriteTo].
 //
-// # The way of a stream in
+// # Inbound streams
 //
-//  1. Admission. At most MaxStreams inbound streams are open. When all places are taken a newcomer gets the place of
-//     the longest waiting stream of the address that holds the most, so nobody can lock the others out by holding
-//     connections; see gate.
-//  2. The head. A goroutine waits at most 5 s for the first bytes: label, message type, and what the message claims
-//     to hold. A foreign label, a claim over MaxMembers or MaxUserState, or an unknown type is answered with an
-//     error in words, which a joining memberlist prints, and the stream is closed. Members may claim as much user
-//     state as memberlist allows, unless MaxUserState is set.
-//  3. The queue for memory. Each stream needs as much of a fixed budget as the engine will allocate for it, 96 KiB
-//     at least; there is one budget of 8 MiB for small streams, joins and pings, and one of 7 MiB for large ones. So at
-//     most 85 small streams are decoded at once, fewer than the 128 push/pulls beyond which the engine turns peers
-//     away: a thousand nodes that join through one seed wait here for some milliseconds instead of being refused.
-//  4. The engine. The stream it gets from StreamCh ends after the bytes its head announced, or where a member claims a
-//     field of more than 4 KiB; it stalls for at most 3 s, and is
-//     cut off at a deadline that no SetDeadline can move. Compressed streams are expanded on the way, 20 KiB of memory
-//     each, so the engine's own expansion of up to 40 MiB in one piece is never used.
+//  1. Admission. At most MaxStreams inbound streams are open. At the limit, a new stream replaces the longest-waiting
+//     stream of the address that has the most, so one peer cannot lock out the others. See gate.
+//  2. Header. A goroutine waits at most 5 s for the label, the message type and the announced size. A foreign label, a
+//     size over MaxMembers or MaxUserState, or an unknown type gets an error message, which a joining memberlist
+//     prints, and the stream is closed. Members may send as much user state as memberlist allows, unless MaxUserState
+//     is set.
+//  3. Memory. Each stream reserves what memberlist will allocate for it, at least 96 KiB, from a fixed budget: 8 MiB
+//     for small streams such as joins and pings, and 7 MiB for large ones. At most 85 small streams are therefore
+//     decoded at once, below memberlist's limit of 128 push/pulls. A thousand nodes that join through one seed wait
+//     here briefly instead of being rejected.
+//  4. memberlist. A stream from StreamCh ends after the announced number of bytes, or at a member field of more than 4
+//     KiB. It may stall for at most 3 s, and has a final deadline that SetDeadline cannot extend. Compressed streams
+//     are decompressed incrementally, in 20 KiB of memory each, which avoids memberlist's own allocation of up to 40
+//     MiB.
 //
-// Streams dialled from here pass the same guard on the way back: a peer's answer may not claim more than its
-// question. They are not queued, because this node decides itself how many it has.
+// Responses on outbound streams pass the same guard and size limits. They do not wait for the memory budget, because
+// this node controls how many it opens.
 //
-// What an authenticated but hostile member can still do is bounded by the same limits. Without encryption anybody who reaches the
-// port is such a member.
+// The same limits apply to an authenticated but hostile member. Without encryption, anyone who reaches the port can act
+// as a member.
 package transport

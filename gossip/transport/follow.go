@@ -18,15 +18,16 @@ type home struct {
 	iface string
 }
 
-// ErrAddressGone is in the chain of Follow's error when no interface has the advertised address any more and none other takes its place.
+// ErrAddressGone is wrapped by Follow's error if no interface has the advertised address and none can replace it.
 var ErrAddressGone = errors.New("the advertised address is no longer on any interface of this machine")
 
-// Follow looks at the addresses of this machine again, for one may come late or change, and returns the one to advertise from now on, as
-// FinalAdvertiseAddr does without an ip. It keeps to the address that there was, for the others have to learn of each change, but for loopback and
-// container bridges, when there is one that other machines can reach. When the address has gone, another one of the same interface takes its
-// place, or else that of the default route. With Config.Bind an interface the transport listens on its new address from then on.
+// Follow rereads this host's addresses, which may appear late or change, and returns the one to advertise from now on.
+// It keeps the current address if possible, because every change must be gossiped. The exception is a loopback or
+// container bridge address, which it replaces with one that other hosts can reach. If the address is gone, it selects
+// another on the same interface, or else the default route's. If Config.Bind names an interface, the transport then
+// listens on the new address.
 //
-// After an error all is as it was. Follow is cheap while nothing has changed.
+// After an error, nothing has changed. Follow is cheap if the addresses are unchanged.
 func (t *Transport) Follow() (netip.Addr, error) {
 	if _, err := t.ownAddr(); err != nil { // there must be one to follow
 		return netip.Addr{}, err

@@ -5,12 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// Peer is the class of whom a packet or stream comes from or goes to. It indexes [Stats].Peers.
+// Peer classifies the other end of a packet or stream. It indexes [Stats].Peers.
 type Peer uint8
 
 // The classes.
 const (
-	PeerUnknown Peer = iota // nobody that the node holds a member: a seed, a newcomer, a member given up, or a stranger
+	PeerUnknown Peer = iota // not a live member: a seed, a joining node, a dead member or a stranger
 	PeerMember              // a member
 	PeerSelf                // the node itself
 	NumPeers                // how many classes there are
@@ -26,8 +26,8 @@ func (p Peer) String() string {
 	return "unknown"
 }
 
-// SetClassify sets what tells the class of an address. Without it all are unknown. The port is 0 where only the host tells anything:
-// a stream that a peer has opened comes from any port. It is called for every packet, from many goroutines, so it must be quick.
+// SetClassify sets the function that classifies addresses. Without it, all are PeerUnknown. The port is 0 for inbound
+// streams, whose source port is arbitrary. classify is called concurrently for every packet, so it must be fast.
 func (t *Transport) SetClassify(classify func(netip.AddrPort) Peer) { t.classify.Store(&classify) }
 
 func (t *Transport) peerOf(addr netip.AddrPort) Peer {
@@ -56,8 +56,8 @@ func (c *traffic) load() Traffic {
 	}
 }
 
-// Traffic is what was carried. Bytes are payload, without IP, UDP and TCP headers. Packets in are those that reached the
-// queue; packets out those that the kernel took.
+// Traffic counts packets, streams and payload bytes, without IP, UDP and TCP headers. Inbound packets count when they
+// reach the queue, and outbound packets when the kernel accepts them.
 type Traffic struct {
 	PacketsIn, PacketBytesIn   uint64
 	PacketsOut, PacketBytesOut uint64

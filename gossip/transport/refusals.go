@@ -30,13 +30,13 @@ func (r *refusals) note(addr netip.AddrPort, now time.Time) {
 	}
 }
 
-// SetRefused sets what is told each address whose machine answers a packet of this transport by saying that nobody listens at its port: see
-// [Transport.Refused]. It must neither block nor send, and may run on several goroutines at a time.
+// SetRefused sets a function that is called with each address that refuses a packet: see [Transport.Refused]. It must
+// not block or send, and may be called concurrently.
 func (t *Transport) SetRefused(told func(netip.AddrPort)) { t.refusals.told.Store(&told) }
 
-// Refused says whether the machine at the address has answered a packet of this transport, at that time or since, that nobody listens at its port.
-// Only Linux tells. false means nothing: somebody listens, the machine is off, or the answer was lost, is filtered, or was held back, for a
-// machine gives few of them a second. Safe for concurrent use.
+// Refused reports whether the host at addr has answered a packet with ICMP port unreachable at or after since. It works
+// only on Linux. A false result proves nothing: the port may be open, the host may be off, or the ICMP message may have
+// been lost, filtered or rate limited. It is safe for concurrent use.
 func (t *Transport) Refused(addr netip.AddrPort, since time.Time) bool {
 	t.refusals.mu.Lock()
 	defer t.refusals.mu.Unlock()

@@ -7,19 +7,19 @@ type Drop uint8
 
 // The reasons. Those named Packet count packets, those named Stream inbound streams.
 const (
-	PacketQueueFull    Drop = iota // the engine did not keep up: more than 1024 packets or 8 MiB were waiting
+	PacketQueueFull    Drop = iota // memberlist fell behind: more than 1024 packets or 8 MiB were waiting
 	PacketForeignLabel             // the packet carried another label than Config.Label, or none
 	PacketMalformed                // truncated, wrong checksum, or compressed data that cannot be expanded
-	PacketTooLarge                 // it would expand to more than 64 KiB, or nests what no peer nests
+	PacketTooLarge                 // it would expand to more than 64 KiB, or has invalid nesting
 	PacketByTap                    // the tap returned nil
 	PacketReceiveError             // the socket reported an error instead of a packet
 	PacketSendLost                 // the kernel refused to send for a transient or local reason
-	StreamFull                     // all MaxStreams places were taken
-	StreamDisplaced                // it waited, and a newcomer from an address with fewer streams got its place
+	StreamFull                     // MaxStreams streams were already open
+	StreamDisplaced                // it was evicted for a stream from an address with fewer streams
 	StreamForeignLabel             // the stream carried another label than Config.Label, or none
-	StreamRefused                  // its head claimed more than the limits allow, or made no sense
-	StreamNoHead                   // it ended or stayed silent before saying what it wants
-	StreamNoTurn                   // its time ended while it waited for memory or for the engine
+	StreamRefused                  // its header was invalid or exceeded the limits
+	StreamNoHead                   // it ended or timed out before its header
+	StreamNoTurn                   // it timed out while waiting for memory or for memberlist
 	StreamAcceptError              // accept failed, for want of file descriptors for example
 	NumDrops                       // how many reasons there are
 )
@@ -39,7 +39,7 @@ func (d Drop) String() string {
 	return "unknown"
 }
 
-// Stats is a snapshot of what a Transport has carried since New: all of it, and by class of peer.
+// Stats is a snapshot of a Transport's counters since New, in total and by class of peer.
 type Stats struct {
 	Traffic
 	Peers       [NumPeers]Traffic
@@ -52,8 +52,8 @@ type counters struct {
 	drops [NumDrops]atomic.Uint64
 }
 
-// Stats returns the counters. Each is read atomically, all of them together are not: a packet that arrives meanwhile may be in one
-// and not yet in another. It is cheap enough for every scrape and safe for concurrent use.
+// Stats returns the counters. Each is read atomically, but the snapshot as a whole is not. It is cheap enough for every
+// scrape and safe for concurrent use.
 func (t *Transport) Stats() Stats {
 	s := Stats{StreamsOpen: t.gate.len()}
 	for i := range s.Peers {

@@ -23,10 +23,11 @@ const (
 	drainBytes   = 1 << 20
 )
 
-// StreamCh returns the channel of inbound streams. Who receives one must close it.
+// StreamCh returns the channel of inbound streams. The receiver must close each stream.
 func (t *Transport) StreamCh() <-chan net.Conn { return t.streams }
 
-// SetAccepted sets what sees each inbound stream of this cluster before the engine and returns the one to deliver. It must not block.
+// SetAccepted sets a function that sees each inbound stream of this cluster before memberlist, and returns the stream
+// to deliver. It must not block.
 func (t *Transport) SetAccepted(accepted func(net.Conn) net.Conn) { t.accepted.Store(&accepted) }
 
 // accept lets streams in until the listener is closed.
@@ -178,9 +179,9 @@ func (t *Transport) learnReply(s *stream) {
 	}
 }
 
-// DialTimeout opens a stream to "host:port" within timeout, which must be positive. It is aborted at Shutdown, which also closes
-// the stream. What the peer answers is held to the same limits as inbound streams. The error is the *net.OpError of
-// the dial, or a plain one after Shutdown.
+// DialTimeout opens a stream to "host:port" within timeout, which must be positive. Shutdown aborts the dial and closes
+// the stream. The peer's response has the same limits as an inbound stream. A failed dial returns its *net.OpError, or
+// a plain error after Shutdown.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	if timeout <= 0 {
 		return nil, fmt.Errorf("dialing %s: the deadline has passed: %w", addr, os.ErrDeadlineExceeded)
@@ -203,7 +204,7 @@ func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return s, nil
 }
 
-// DialAddressTimeout is DialTimeout; the name of the node is of no use to it.
+// DialAddressTimeout is like DialTimeout. It ignores the node name.
 func (t *Transport) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	return t.DialTimeout(addr.Addr, timeout)
 }

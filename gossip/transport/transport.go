@@ -15,28 +15,29 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// Config says what New opens and which bounds hold. The zero value of a field means its default.
+// Config sets a Transport's address and limits. Zero fields take their defaults.
 type Config struct {
 	// Bind is the address to listen on: an IP, "0.0.0.0" (every IPv4 address, the default), "::" (every IPv6 and IPv4
 	// address), or the name of an interface, of which the first suitable address is taken.
 	Bind string
 	// Port is for UDP and TCP alike; 0 picks one that is free for both.
 	Port int
-	// MaxStreams bounds the inbound streams open at once, decoded or waiting; default 1024. A place costs about 10 KiB.
-	// Too few turn peers away when many join together.
+	// MaxStreams bounds the open inbound streams, including those that wait; default 1024. Each costs about 10 KiB. Too
+	// low a limit rejects peers when many join at once.
 	MaxStreams int
 	// MaxStreamBytes bounds what is read from one stream, before expansion; default 64 MiB. The limits below are usually
 	// reached first.
 	MaxStreamBytes int64
-	// StreamTimeout is the longest life of an inbound stream, waiting included, and the time a write may take on a
-	// stream whose user has set no deadline; default 30 s. It should be at least memberlist's TCPTimeout.
+	// StreamTimeout is the maximum lifetime of an inbound stream, including waiting, and the write timeout of a stream
+	// without a deadline; default 30 s. It should be at least memberlist's TCPTimeout.
 	StreamTimeout time.Duration
 	// MaxMembers bounds the members that a peer may announce in one push/pull; default 16384.
 	MaxMembers int
-	// MaxUserState bounds in bytes the user state of a push/pull, and a user message sent over a stream; the default is 4 MiB for
-	// strangers and, as other programs over memberlist have states of that size, memberlist's own 20 MiB for members and for
-	// nodes that this one dials. The memory for decoding is 8 MiB for small streams and 192*MaxMembers+MaxUserState bytes, by default 7 MiB,
-	// for large ones; one that needs more is decoded with no other large one beside it.
+	// MaxUserState bounds, in bytes, the user state of a push/pull and a user message on a stream. The default is 4 MiB
+	// for unknown peers. For members and for nodes that this one dials, it is memberlist's own limit of 20 MiB, because
+	// other memberlist programs send that much. The memory budget for decoding is 8 MiB for small streams and
+	// 192*MaxMembers+MaxUserState bytes, by default 7 MiB, for large ones. A stream that needs more is the only large
+	// one decoded at that time.
 	MaxUserState int
 	// Label is the cluster label; it must be the same as memberlist.Config.Label. Streams and packets with another label,
 	// or with one when this is empty, are turned away here.
@@ -129,8 +130,8 @@ var _ memberlist.NodeAwareTransport = (*Transport)(nil)
 // errDown is what everything returns after Shutdown.
 var errDown = errors.New("the transport has been shut down")
 
-// New opens the sockets and starts to receive. When it fails nothing stays open. The error names the address and port;
-// errors.Is(err, syscall.EADDRINUSE) tells that another process has it.
+// New opens the sockets and starts receiving. After an error, nothing stays open. The error names the address and port,
+// and wraps syscall.EADDRINUSE if they are in use.
 func New(cfg Config) (*Transport, error) {
 	anyState := cfg.MaxUserState == 0
 	cfg.setDefaults()
@@ -271,9 +272,9 @@ func drain(open map[*stream]struct{}) {
 	}
 }
 
-// Shutdown stops listening, aborts dials, gives the engine a moment (300 ms) to finish the answers that it is giving, closes every stream of either direction and waits for the transport's
-// goroutines. It may be called more than once; each call returns when all is done. PacketCh and StreamCh stay
-// open, for their reader may be about to receive from them, and deliver nothing more than what they hold.
+// Shutdown stops listening, aborts dials, gives memberlist 300 ms to finish its responses, closes all streams and waits
+// for the transport's goroutines. It may be called more than once, and each call waits for completion. PacketCh and
+// StreamCh are not closed, because memberlist may still receive from them, but they get no new values.
 func (t *Transport) Shutdown() error {
 	t.mu.Lock()
 	first := !t.down

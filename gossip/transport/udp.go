@@ -112,14 +112,15 @@ func (r *receiver) handle(data []byte, from netip.AddrPort, now time.Time) {
 	}
 }
 
-// SetInbound sets what sees each packet of this cluster before the engine and returns the packet to deliver, or nil to
-// drop it. It runs on the goroutine that receives, and on two at a time while Follow changes the sockets: it must not block. It may keep the packet.
+// SetInbound sets a function that sees each packet of this cluster before memberlist, and returns the packet to
+// deliver, or nil to drop it. It runs on the receiving goroutine, or on two while Follow replaces the sockets, so it
+// must not block. It may retain the packet.
 func (t *Transport) SetInbound(tap func(*memberlist.Packet) *memberlist.Packet) {
 	t.inbound.Store(&tap)
 }
 
-// Inject queues a packet for the engine as if it had arrived, past all checks. It does not block: the packet is dropped
-// and counted when the queue is full.
+// Inject queues a packet for memberlist as if it had arrived, bypassing all checks. It does not block: if the queue is
+// full, the packet is dropped and counted.
 func (t *Transport) Inject(p *memberlist.Packet) {
 	select {
 	case t.packets <- p:
@@ -164,14 +165,14 @@ func (q *queueMeter) add(size int) {
 	q.bytes += uint64(size)
 }
 
-// WriteTo sends a packet to "ip:port" (or "host:port", which is resolved first) and returns the time right after.
+// WriteTo sends a packet to "ip:port", or to "host:port" after resolving it, and returns the time just after sending.
 //
-// It returns an error only for what the caller did wrong: an address that cannot be parsed, a packet too large for UDP, a
-// transport that is shut down. Everything else is a lost packet, counted as PacketSendLost. The failure detector must
-// learn of a peer's fate from the peer's silence: of a *net.OpError for a UDP write the engine concludes that the
-// peer has failed, without waiting for an ack, though the fault is this machine's (full buffers, a firewall rule, an ICMP
-// message about an earlier packet); on any other error it skips the probe, so that a peer behind a missing or blackholed
-// route (ENETUNREACH, EINVAL) would be held alive for ever. So what is returned is never a *net.OpError.
+// It returns an error only for the caller's mistakes: an invalid address, a packet too large for UDP, or a transport
+// that is shut down. Any other failure is a lost packet, counted as PacketSendLost, because the failure detector must
+// judge a peer only by its silence. Given a *net.OpError, memberlist would count the probe as failed without waiting
+// for an ack, although the fault is local (full buffers, a firewall rule, an ICMP message about an earlier packet).
+// Given any other error, it would skip the probe, so a peer behind a missing or blackholed route (ENETUNREACH, EINVAL)
+// would stay alive forever. WriteTo therefore never returns a *net.OpError.
 func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := t.resolve(addr)
 	if err != nil {
@@ -216,7 +217,7 @@ func (t *Transport) send(b []byte, to netip.AddrPort) error {
 // isRefused says whether an error of the UDP socket tells of a closed port. It is then always about an earlier packet.
 func isRefused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 
-// WriteToAddress is WriteTo; the name of the node is of no use to it.
+// WriteToAddress is like WriteTo. It ignores the node name.
 func (t *Transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
 	return t.WriteTo(b, addr.Addr)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Engine starts memberlist over a transport, quick enough for tests. change, which may be nil, adapts the settings. It is shut
-// down at the end of the test.
+// Engine starts memberlist on a transport, with short intervals for tests, and shuts it down when the test ends.
+// change, if not nil, adjusts the settings.
 func Engine(t testing.TB, name string, tr memberlist.NodeAwareTransport, change func(*memberlist.Config)) *memberlist.Memberlist {
 	t.Helper()
 	c := memberlist.DefaultLANConfig()

@@ -1,5 +1,5 @@
-// Package transporttest is the contract of a memberlist.NodeAwareTransport as heartbeat relies on it. Every
-// transport passes it: memberlist's own, that of gossip/transport, and the in-memory one of the simulator.
+// Package transporttest tests the behavior that heartbeat requires of a memberlist.NodeAwareTransport. memberlist's own
+// transport, gossip/transport and the simulator's in-memory transport all pass it.
 package transporttest
 
 import (
@@ -25,8 +25,8 @@ const patience = time.Minute
 // Pair makes two transports that reach each other. The suite shuts both down.
 type Pair func(t *testing.T) (a, b memberlist.NodeAwareTransport)
 
-// Run checks the contract, with at most 20 streams at once, each rule in a subtest with a fresh pair. It needs no real time to pass, only goroutines that run,
-// so a transport may be tested inside a synctest bubble: call Run from there.
+// Run tests the contract, with each rule in a subtest on a fresh pair, and at most 20 streams at once. It does not
+// depend on real time, so it can be called inside a synctest bubble.
 func Run(t *testing.T, pair Pair) {
 	for _, c := range []struct {
 		name string
