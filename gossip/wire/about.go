@@ -10,12 +10,13 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 )
 
-// About is what a member tells of itself in slot 0 of its board. Readers skip what a later version adds.
+// About is a member's description of itself, in slot 0 of its gossiped state. Readers skip unknown fields.
 type About struct {
-	Version  string   `codec:"v,omitempty"`     // of its program, as people write it; at most MaxAboutText bytes
-	Features []string `codec:"f,omitempty"`     // what it can do that others may rely on; at most MaxAboutItems names of at most MaxAboutText bytes
-	Keys     []string `codec:"k,omitempty"`     // IDs of the keys that it has, the one it sends with first; at most MaxAboutItems
-	API      string   `codec:"a,omitempty"`     // where others may ask its API; at most MaxAboutText bytes; empty when they may not
+	Version string `codec:"v,omitempty"` // of its program; at most MaxAboutText bytes
+	// Features are its capabilities: at most MaxAboutItems names of at most MaxAboutText bytes.
+	Features []string `codec:"f,omitempty"`
+	Keys     []string `codec:"k,omitempty"`     // IDs of its keys, the primary first; at most MaxAboutItems
+	API      string   `codec:"a,omitempty"`     // its API's address, if public; at most MaxAboutText bytes
 	Links    []byte   `codec:"links,omitempty"` // its pauses and loss: see package gossip/internal/links
 }
 

@@ -2,8 +2,8 @@ package wire
 
 import "encoding/binary"
 
-// EncodeAck returns the engine's ack of the probe seqNo, without payload. A node that closes completes the probes it
-// has still under way by handing itself their acks, put into a packet by Wrap; Peek gives their numbers.
+// EncodeAck returns a memberlist ack for the probe seqNo, without a payload. A closing node completes its outstanding
+// probes by injecting their acks: Peek supplies the numbers, and Wrap makes the packets.
 func EncodeAck(seqNo uint32) []byte {
 	ack := []byte{byte(Ack), 0x82, 0xa5, 'S', 'e', 'q', 'N', 'o', mpUint32}
 	ack = binary.BigEndian.AppendUint32(ack, seqNo)
@@ -13,8 +13,8 @@ func EncodeAck(seqNo uint32) []byte {
 // maxCompound is how many messages a compound message holds: one byte counts them.
 const maxCompound = 255
 
-// EncodeUsers returns the engine's compound message of messages as user messages, of at most the first 255. A single one is not
-// wrapped. None may have more than 65534 bytes.
+// EncodeUsers returns a memberlist compound message with up to the first 255 messages as user messages. A single
+// message is not wrapped. Each may have at most 65534 bytes.
 func EncodeUsers(messages [][]byte) []byte {
 	framed := make([][]byte, min(len(messages), maxCompound))
 	for i := range framed {

@@ -5,31 +5,31 @@ import (
 	"fmt"
 )
 
-// AskBoards asks a member for the boards that it has otherwise than the sender, who gets Boards.
+// AskBoards is an anti-entropy request for the boards whose checksums differ from the sender's. The response is Boards.
 type AskBoards struct {
-	From string // who asks, 1 to MaxName bytes
+	From string // the sender, 1 to MaxName bytes
 	Want Wanted
-	Have BoardSums // of those that From has
+	Have BoardSums // checksums of the sender's boards
 }
 
-// Wanted is which boards an AskBoards is about.
+// Wanted selects the boards that an AskBoards requests.
 type Wanted uint8
 
 const (
-	// WantDiffering: those of members that are up.
+	// WantDiffering requests the differing boards of live members.
 	WantDiffering Wanted = iota
-	// WantAll: those of members that are gone, too.
+	// WantAll includes members that have failed or left.
 	WantAll
-	// WantListed: those that Have lists.
+	// WantListed requests only the boards that Have lists.
 	WantListed
 )
 
-// BoardSums are sums of boards by the hash of the owner's name, in the form that travels.
+// BoardSums is an encoded list of board checksums, keyed by the hash of the owner's name.
 type BoardSums []byte
 
 const boardSumSize = 8 + 4
 
-// Add returns the sums with one more.
+// Add appends a checksum and returns the result.
 func (s BoardSums) Add(owner uint64, sum uint32) BoardSums {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(s, owner), sum)
 }
@@ -53,8 +53,8 @@ func (a *AskBoards) validate() error {
 	return checkNames("the requester's name", 1, a.From)
 }
 
-// BoardsSum sums up all boards that a node has of members that are up. It travels beside pings and their answers: the payload of an ack has no room for it, since
-// older versions take none that is longer than theirs.
+// BoardsSum is a checksum of a node's boards of all live members. It is piggybacked on pings and acks as a separate
+// message, because older releases reject a longer ack payload.
 type BoardsSum struct {
 	From uint32 // the lower half of the hash of the sender's name
 	Sum  uint32

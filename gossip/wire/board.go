@@ -19,18 +19,18 @@ const (
 	MaxBoardBody = 900
 )
 
-// Boards tells slots of boards: one that was written just now, by gossip, or whole boards to somebody who lacks them.
+// Boards carries gossiped state: newly written slots in gossip, or whole boards in response to AskBoards.
 type Boards struct {
 	Boards []Board
-	// From is who answers an AskBoards; empty in gossip.
+	// From is the responder to an AskBoards; empty in gossip.
 	From string
-	// Lacks are hashes of the names that the asker has a board of and From has none.
+	// Lacks are the name hashes of boards that the requester has and From does not.
 	Lacks []uint64
 	// Yours is the sum of the asker's own board as From has it; 0 when it has none.
 	Yours uint32
 }
 
-// Board is what is told of a member's board.
+// Board is all or part of one member's gossiped state.
 type Board struct {
 	Owner string      // 1 to MaxName bytes
 	Run   uint64      // of the owner's process; see package gossip/internal/boards/board

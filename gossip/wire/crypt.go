@@ -102,9 +102,9 @@ func (o *opener) open(dst, sealed, label []byte, keys [][]byte) ([]byte, error) 
 	return nil, errNoKey
 }
 
-// Wrap makes a packet of one of the engine's messages, as the engine would send it to a peer with the same label and
-// primary key: encrypted unless key is empty, labelled unless label is empty, without checksum. It fails for a label
-// of more than 255 bytes and for a key that is not of 16, 24 or 32 bytes.
+// Wrap turns a memberlist message into a packet, as memberlist would: encrypted unless key is empty, labeled unless
+// label is empty, and without a checksum. It fails if the label exceeds 255 bytes or the key is not 16, 24 or 32 bytes
+// long.
 func Wrap(message []byte, label string, key []byte) ([]byte, error) {
 	if len(label) > maxLabel {
 		return nil, fmt.Errorf("wrap a message: the label has %d bytes, the limit is %d", len(label), maxLabel)
@@ -120,7 +120,7 @@ func Wrap(message []byte, label string, key []byte) ([]byte, error) {
 	return aead.Seal(append(packet, plainVersion), nil, message, []byte(label)), nil
 }
 
-// WrapStream is Wrap for the beginning of a stream, which says beforehand how much of it is encrypted.
+// WrapStream is like Wrap for the start of a stream, where the encrypted part has a length prefix.
 func WrapStream(message []byte, label string, key []byte) ([]byte, error) {
 	if len(key) == 0 || len(label) > maxLabel {
 		return Wrap(message, label, nil)

@@ -6,9 +6,9 @@ import (
 	"fmt"
 )
 
-// Cut returns the packet without those messages that keep refuses: what is left of it as [Wrap] would send it with that key, nil when
-// nothing is left, and of what was cut the content of the user messages. It fails when it cannot read the whole packet. The packet is one that this
-// node has made, so it is not counted.
+// Cut removes the messages for which keep returns false from a packet. It returns the rest, wrapped with key as by
+// [Wrap], or nil if nothing remains, and the contents of the removed user messages. It fails unless it can read the
+// whole packet. It is meant for outbound packets, and does not update Stats.
 func (p *Peeker) Cut(packet, key []byte, keep func(Seen) bool) (rest []byte, users [][]byte, err error) {
 	var kept [][]byte
 	w := walk{p: p, raw: func(s Seen, message []byte) {

@@ -2,8 +2,8 @@ package wire
 
 import "encoding/binary"
 
-// Digest is what a node says of its view in the payload of each ack: equal digests mean that two nodes hold the same
-// members (see membership.Digest).
+// Digest is the checksum of a node's view, sent in the payload of each ack. Equal digests mean that two nodes have the
+// same live members (see membership.Digest).
 type Digest struct {
 	Sum  uint64
 	Held uint32 // how many members the node holds; at most MaxHeld
@@ -25,8 +25,8 @@ func (d Digest) Encode() []byte {
 	return binary.AppendUvarint(b, uint64(d.Held))
 }
 
-// DecodeDigest reads the payload of an ack. It is false for one that is not ours, as that of plain memberlist (none), of
-// another version, or malformed. It allocates nothing.
+// DecodeDigest decodes the payload of an ack without allocating. It returns false if the payload is empty, malformed,
+// or from another program or version.
 func DecodeDigest(payload []byte) (Digest, bool) {
 	if len(payload) < minDigest || payload[0] != digestVersion {
 		return Digest{}, false

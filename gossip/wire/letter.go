@@ -3,7 +3,8 @@ package wire
 // MaxLetter bounds a Letter, in bytes.
 const MaxLetter = 128<<10 + 512
 
-// What letters are about. Their numbers are part of the protocol.
+// Topics of unicast messages. Their numbers are part of the protocol. A new capability declares its topic in its own
+// package instead.
 const (
 	AboutLeads    = 1 // see package gossip/internal/election/lead
 	AboutSessions = 2 // see package gossip/internal/sessions/session
@@ -13,7 +14,8 @@ const (
 	AboutKeys     = 9 // see package gossip/internal/rotation
 )
 
-// Letter carries what one member has to tell another alone. Nodes of versions that do not know it, or what it is about, ignore it.
+// Letter is a unicast message to one component of a member. About is its topic. A node ignores unknown topics, and
+// releases without this message type ignore it entirely.
 type Letter struct {
 	About uint8
 	From  string // 1 to MaxName bytes

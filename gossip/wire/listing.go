@@ -9,15 +9,14 @@ import (
 	"net/netip"
 )
 
-// AskForMembers is what somebody sends over a stream to get the list of members of whoever is there, and to tell nothing: an exchange of state
-// by one that holds nobody.
+// AskForMembers is a push/pull request with an empty member list. It gets a peer's members without adding any.
 const AskForMembers = "\x06\x83\xa5Nodes\x00\xacUserStateLen\x00\xa4Join\xc2"
 
-// MaxListing is how many bytes of the answer to AskForMembers are of use. It is enough for 30,000 members.
+// MaxListing is how many bytes of a response to AskForMembers to read. It is enough for 30,000 members.
 const MaxListing = 8 << 20
 
-// ListsOurs says whether the answer to AskForMembers lists a node of ours that runs. What is behind the list may be missing. An encrypted
-// answer, which only those understand who have the key, lists nobody.
+// ListsOurs reports whether a response to AskForMembers lists a live heartbeat node. The response may be truncated
+// after the list. An encrypted response counts as an empty list.
 func ListsOurs(answer []byte) (bool, error) {
 	c, kind, err := expandStream(answer)
 	if err != nil {

@@ -32,8 +32,8 @@ const (
 )
 
 const (
-	// MaxBroadcast bounds a message that travels by itself, in bytes. (A broadcast must fit into a packet to be sent
-	// at all, which is less by the engine's defaults.)
+	// MaxBroadcast bounds a standalone message, in bytes. A broadcast must also fit into a packet, which is smaller by
+	// default.
 	MaxBroadcast = 2048
 	// MaxStateSync bounds a StateSync, in bytes.
 	MaxStateSync = 1 << 20
@@ -42,16 +42,16 @@ const (
 )
 
 var (
-	// ErrUnknown: the bytes are not ours, or of a version or type that this node does not know. Ignore them.
+	// ErrUnknown means that the bytes are not a heartbeat message of a known version and type. Callers ignore them.
 	ErrUnknown = errors.New("unknown heartbeat message type")
-	// ErrTooLarge: the message or the tags exceed their limit.
+	// ErrTooLarge means that the message or the tags exceed their limit.
 	ErrTooLarge = errors.New("too large")
-	// ErrInvalid: the bytes cannot be decoded, or a field is out of its bounds.
+	// ErrInvalid means that the bytes cannot be decoded, or a field is out of bounds.
 	ErrInvalid = errors.New("invalid")
 )
 
-// Message is one of ours: *ForcedOut, *StateSync, *Testimony, *Merged, *Boards,
-// *AskBoards, *BoardsSum or *Letter. Most travel as an array of their fields, so a new field goes last.
+// Message is a heartbeat message: *ForcedOut, *StateSync, *Testimony, *Merged, *Boards, *AskBoards, *BoardsSum or
+// *Letter. Most are encoded as an array of their fields, so a new field goes last.
 type Message interface {
 	kind() byte
 	// limit is how many bytes the encoded message may have.
@@ -65,8 +65,8 @@ type ForcedOut struct {
 	Incarnation uint32 `codec:"i"` // of the subject, when it was forced out
 	Prune       bool   `codec:"p"` // forget the member altogether
 	By          string `codec:"b"` // the node where it was ordered, at most MaxName bytes
-	ID          uint64 `codec:"d"` // tells this order from others
-	At          int64  `codec:"a"` // when it was ordered by the clock of By: milliseconds since 1970 in UTC, to be shown only
+	ID          uint64 `codec:"d"` // identifies the order
+	At          int64  `codec:"a"` // Unix milliseconds by the clock of By; for display only
 }
 
 func (*ForcedOut) kind() byte { return typeForcedOut }
@@ -76,14 +76,14 @@ func (f *ForcedOut) validate() error {
 	return cmp.Or(checkNames("the subject", 1, f.Subject), checkNames("the name of the node that forced the leave", 0, f.By))
 }
 
-// Merged says that two clusters have become one, because a node of the other one was found where a failed member was sought. Nodes of versions
-// that do not know it ignore it.
+// Merged announces that two clusters have merged, because a node of the other cluster was found at a failed member's
+// address. Older releases ignore it.
 type Merged struct {
 	Sought string `codec:"s"` // the failed member, 1 to MaxName bytes
 	Found  string `codec:"f"` // the node at its address, 1 to MaxName bytes
 	Size   uint32 `codec:"n"` // how many members its cluster had
-	By     string `codec:"b"` // who sought, at most MaxName bytes
-	ID     uint64 `codec:"d"` // tells this message from others
+	By     string `codec:"b"` // the node that found it, at most MaxName bytes
+	ID     uint64 `codec:"d"` // identifies the message
 }
 
 func (*Merged) kind() byte { return typeMerged }
@@ -142,8 +142,8 @@ func checkNames(what string, least int, names ...string) error {
 	return nil
 }
 
-// Decode returns the message that b holds; it shares no memory with b. The errors are ErrUnknown, ErrTooLarge and
-// ErrInvalid. Whatever b is, the memory taken is proportional to its length.
+// Decode decodes a message, which shares no memory with b. The errors are ErrUnknown, ErrTooLarge and ErrInvalid. For
+// any input, it allocates memory proportional to len(b).
 func Decode(b []byte) (Message, error) {
 	if len(b) < headerSize || b[0] != magic || b[1] != version {
 		return nil, ErrUnknown

@@ -2,8 +2,9 @@ package wire
 
 import "bytes"
 
-// Opening finds out from the bytes of a stream by which somebody begins an exchange of state whether that one understands our messages. Write it
-// what is read from the stream, of which it keeps the beginning. Its zero value is ready; it is not safe for concurrent use.
+// Opening inspects an inbound push/pull to determine whether the peer understands heartbeat's messages. Write the
+// stream's bytes to it; it retains only the beginning. The zero value is ready to use. It is not safe for concurrent
+// use.
 type Opening struct {
 	head []byte // the first maxOpening bytes at most
 	tail []byte // the last ones, for what a read has cut in two
@@ -37,8 +38,9 @@ func (o *Opening) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// FromAgent says whether a node of ours has begun the exchange. It tells a StateSync; only a newcomer, which does not know whom it
-// asks, tells none, and it is the only member that it knows. What is encrypted cannot be read here, and counts as ours: it was made with the key.
+// FromAgent reports whether a heartbeat node started the exchange. Such a node sends a StateSync, unless it is joining,
+// in which case it lists only itself and its metadata identifies it. An encrypted stream cannot be read here, and
+// counts as heartbeat's because the peer needs the cluster's key.
 func (o *Opening) FromAgent() bool {
 	c := cursor{b: o.head}
 	kind := c.first()

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 )
 
-// Kind is the type of one of the engine's messages; its value is the engine's type byte.
+// Kind is the type byte of a memberlist message.
 type Kind uint8
 
 // The kinds that a Peeker shows.
@@ -50,9 +50,9 @@ const (
 )
 
 const (
-	// MaxName is how long the name of a node may be, in bytes. The engine itself knows no limit.
+	// MaxName is the maximum length of a node name, in bytes. memberlist itself has no limit.
 	MaxName = 512
-	// MaxMeta is how much metadata the engine lets a node have, in bytes.
+	// MaxMeta is memberlist's limit on a node's metadata, in bytes.
 	MaxMeta = 512
 
 	maxLabel = 255
@@ -62,13 +62,13 @@ const (
 	maxExpanded = 64 << 10
 )
 
-// Seen is one message of the engine, as it passed. All of it is the visitor's to keep.
+// Seen is a decoded memberlist message. The visitor may retain all of it.
 type Seen struct {
 	Kind Kind
 	// SeqNo of a Ping or IndirectPing, and of the Ack or Nack that answers it. These kinds have no other field but Digest.
 	SeqNo uint32
-	// Digest in the payload of an Ack, if Told. Foreign: the payload is another program's, such as Serf's. All three only while ReadDigests
-	// is on, and for the answers to pings made by EncodePing.
+	// Digest is the payload of an Ack, if Told is set. Foreign marks another program's payload, such as Serf's. All
+	// three are set only for acks to EncodePing, or while ReadDigests is on.
 	Digest  Digest
 	Told    bool
 	Foreign bool
@@ -76,19 +76,20 @@ type Seen struct {
 	Checkup *Checkup
 	// Carried is the message in an Ack made by EncodeCarried.
 	Carried []byte
-	// Node is whom a Suspect, Alive or Dead is about.
+	// Node is the subject of a Suspect, Alive or Dead.
 	Node string
-	// From is who says it, for Suspect and Dead. A Dead about a node from itself means that it leaves.
+	// From is the originator of a Suspect or Dead. A Dead from the node itself means that it is leaving.
 	From string
 	// Incarnation of Node, for Suspect, Alive and Dead.
 	Incarnation uint32
-	// Addr of an Alive, as it was sent: IPv4 that is mapped into IPv6 stays so, for it is another address to the engine,
-	// and port 0 stands for the port that the receiver is bound to. It is not valid if the sender sent none or nonsense.
+	// Addr is the address in an Alive, exactly as sent. An IPv4-mapped IPv6 address is not unmapped, because memberlist
+	// treats it as a different address. Port 0 means the receiver's own port. Addr is invalid if the field was missing
+	// or malformed.
 	Addr netip.AddrPort
 	// Meta of an Alive, at most MaxMeta bytes.
 	Meta []byte
-	// Versions of an Alive: the lowest, highest and current one of the engine's protocol, and the same of the delegate's.
-	// All are 0 if the sender sent fewer; a protocol of 0 does not exist.
+	// Versions are the minimum, maximum and current protocol versions in an Alive, followed by the same for the
+	// delegate. All are 0 if the sender sent fewer; 0 is not a valid protocol version.
 	Versions [6]uint8
 }
 
@@ -99,7 +100,7 @@ type Stats struct {
 	Messages   map[Kind]uint64
 }
 
-// Peeker reads the engine's messages off its packets. Safe for concurrent use.
+// Peeker decodes the messages in memberlist's packets. It is safe for concurrent use.
 type Peeker struct {
 	label      []byte
 	keys       func() [][]byte
@@ -113,10 +114,10 @@ type Peeker struct {
 	messages   [kindEnd]atomic.Uint64
 }
 
-// NewPeeker returns a Peeker for packets that carry label (none if it is empty). keys returns the installed keys, the
-// primary one first, and none without encryption; it is called for each packet, so that a rotation takes effect at
-// once. It may be nil. With keys a packet in plain text is refused, as the engine does under GossipVerifyIncoming:
-// else who has no key could make the tap see accusations. See [AcceptPlain].
+// NewPeeker returns a Peeker for packets with the given label, which may be empty. keys, if not nil, returns the
+// installed keys, the primary first. It is called for each packet, so a rotation takes effect at once. If there are
+// keys, plaintext packets are rejected, as with memberlist's GossipVerifyIncoming; otherwise anyone could forge
+// accusations. See [AcceptPlain].
 func NewPeeker(label string, keys func() [][]byte, options ...PeekerOption) *Peeker {
 	p := &Peeker{
 		label:    []byte(label),
@@ -133,8 +134,8 @@ func NewPeeker(label string, keys func() [][]byte, options ...PeekerOption) *Pee
 // PeekerOption changes what NewPeeker returns.
 type PeekerOption func(*Peeker)
 
-// AcceptPlain lets a Peeker with keys read packets in plain text, too, as the engine does without GossipVerifyIncoming:
-// what no key opens is taken for plain.
+// AcceptPlain makes a Peeker treat a packet that no key decrypts as plaintext, as memberlist does without
+// GossipVerifyIncoming.
 func AcceptPlain() PeekerOption { return func(p *Peeker) { p.plainToo = true } }
 
 // ExpandUpTo lets a Peeker read compressed packets that expand to that many bytes, if that is more than the default of
@@ -143,9 +144,9 @@ func ExpandUpTo(size int) PeekerOption {
 	return func(p *Peeker) { p.expandTo = max(size, maxExpanded) }
 }
 
-// ReadDigests says whether digests are to be read off all acks, which are every other packet; at first they are not.
+// ReadDigests sets whether digests are decoded from all acks, which are half of all packets. It is off by default.
 //
-// Deprecated: ask by EncodePing, whose answers are always read.
+// Deprecated: use EncodePing, whose acks are always decoded.
 func (p *Peeker) ReadDigests(on bool) { p.digests.Store(on) }
 
 // Stats returns the counts so far.
@@ -163,7 +164,7 @@ func (p *Peeker) Stats() Stats {
 	return s
 }
 
-// ErrUnsafe is in the chain of an error of Peek when the engine, given that packet, could crash or ask for gigabytes.
+// ErrUnsafe is wrapped by an error of Peek if the packet could make memberlist crash or allocate gigabytes.
 var ErrUnsafe = errors.New("it must not reach memberlist")
 
 var (
@@ -177,11 +178,11 @@ var (
 	errAlgorithm = errors.New("its compression is unknown")
 )
 
-// Peek calls visit, before it returns, for each message in a packet as it came from or goes to the network, in the
-// packet's order. It neither keeps nor changes packet.
+// Peek calls visit for each message in a packet, in order, before it returns. The packet is in its network form. Peek
+// neither retains nor modifies it.
 //
-// An error says why the packet, or some message of it, could not be read; all others have been visited then. The
-// engine's own judgement is not affected: hand the packet on as it is, unless the error is [ErrUnsafe].
+// An error says why the packet or one of its messages could not be read; all other messages have been visited. Pass the
+// packet on to memberlist unchanged, unless the error is [ErrUnsafe].
 func (p *Peeker) Peek(packet []byte, visit func(Seen)) error {
 	return p.PeekAndCount(packet, visit, nil)
 }

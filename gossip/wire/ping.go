@@ -5,14 +5,14 @@ import (
 	"net/netip"
 )
 
-// OwnPings is where the numbers of those pings begin that this program asks for itself, and not the engine, which counts its own from 1.
+// OwnPings is the first sequence number of heartbeat's own pings. memberlist numbers its pings from 1.
 const OwnPings = 1 << 31
 
-// EncodePing returns the engine's ping for whoever is at the address that it is sent to. The answer comes to where the ping came from, and
-// is an ack of seqNo; the name is this node's, at most MaxName bytes.
+// EncodePing returns a memberlist ping that any node at the destination answers. The ack for seqNo goes to the packet's
+// source address. name is the sender's, at most MaxName bytes.
 func EncodePing(seqNo uint32, name string) []byte { return EncodePingTo(seqNo, "", name) }
 
-// EncodePingTo is EncodePing for the node of that name alone, at most MaxName bytes: another one at its address does not answer.
+// EncodePingTo is like EncodePing, but only the named node answers. node has at most MaxName bytes.
 func EncodePingTo(seqNo uint32, node, name string) []byte {
 	b := append(make([]byte, 0, 48+len(node)+len(name)), byte(Ping), 0x83)
 	b = binary.BigEndian.AppendUint32(append(appendRaw(b, "SeqNo"), mpUint32), seqNo)
@@ -20,8 +20,8 @@ func EncodePingTo(seqNo uint32, node, name string) []byte {
 	return appendRaw(appendRaw(b, "SourceNode"), name)
 }
 
-// EncodeIndirectPing returns the engine's request to ping the node of that name, at most MaxName bytes, at addr. The answer comes to where the request came
-// from: an ack of seqNo if the node answers, and else a nack.
+// EncodeIndirectPing returns a memberlist request to ping the named node at addr. The response goes to the request's
+// source address: an ack for seqNo if the node answers, and otherwise a nack. name has at most MaxName bytes.
 func EncodeIndirectPing(seqNo uint32, name string, addr netip.AddrPort) []byte {
 	b := append(make([]byte, 0, 80+len(name)), byte(IndirectPing), 0x85)
 	b = binary.BigEndian.AppendUint32(append(appendRaw(b, "SeqNo"), mpUint32), seqNo)

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// The states of a Record. Members that are alive or suspect are exchanged by the engine itself.
+// The states of a Record. memberlist itself exchanges alive and suspect members.
 const (
 	StateFailed uint8 = 3
 	StateLeft   uint8 = 4
@@ -16,7 +16,7 @@ const (
 // MaxAgeMillis bounds Record.AgeMillis: 100 years, which a time.Duration can hold.
 const MaxAgeMillis = 100 * 365 * 24 * 3600 * 1000
 
-// StateSync is the user state of a push/pull: members that the engine forgets, but nobody here may.
+// StateSync is the user state of a push/pull. It lists failed and left members, which memberlist soon forgets.
 type StateSync struct {
 	Records []Record // at most MaxRecords
 }
@@ -28,8 +28,8 @@ type Record struct {
 	Incarnation uint32
 	State       uint8  // StateFailed or StateLeft
 	Meta        []byte // at most MaxMeta bytes; none is decoded as nil
-	// AgeMillis is for how long it has been in its state, in milliseconds, 0 to MaxAgeMillis. A duration survives
-	// clocks that disagree, a point in time does not.
+	// AgeMillis is how long the member has been in its state, 0 to MaxAgeMillis. Unlike a timestamp, an age needs no
+	// synchronized clocks.
 	AgeMillis int64
 	ForcedOut bool // by an operator
 	Pruned    bool // by an operator, and to be shown no more
@@ -55,8 +55,8 @@ func (r *Record) Validate() error {
 // recordOverhead is more than a record takes beyond its name and metadata.
 const recordOverhead = 80
 
-// Fit returns those of records, in their order, that one StateSync can carry: it leaves out what Validate refuses,
-// and all that comes after the limits are reached.
+// Fit returns the records, in order, that one StateSync can carry. It omits invalid records and those beyond the
+// limits.
 func Fit(records []Record) []Record {
 	var fit []Record
 	size := headerSize + recordOverhead

@@ -22,8 +22,8 @@ const (
 // lifeBytes is what the life of a process takes behind the tags: a msgpack uint 32.
 const lifeBytes = 5
 
-// EncodeMeta returns the metadata that carries tags and a number that another process of the same name does not
-// have, unless it is 0 or the tags leave no room for it. It fails as [EncodeTags] does.
+// EncodeMeta returns node metadata with the tags and life, a number that distinguishes processes with the same name. It
+// omits life if that is 0 or the tags leave no room. It fails as [EncodeTags] does.
 func EncodeMeta(tags map[string]string, life uint32) ([]byte, error) {
 	meta, err := EncodeTags(tags)
 	if err == nil && life != 0 && len(meta)+lifeBytes <= MaxMeta {
@@ -45,8 +45,8 @@ func DecodeMeta(meta []byte) (tags map[string]string, life uint32, err error) {
 	return tags, 0, err
 }
 
-// IsOurs says whether a node's metadata or a message comes from a node of ours, of whatever version, and not from another program that gossips by
-// memberlist.
+// IsOurs reports whether node metadata or a message comes from any release of heartbeat, as opposed to another
+// memberlist program.
 func IsOurs(b []byte) bool { return len(b) >= 2 && b[0] == magic }
 
 // EncodeTags returns the metadata that carries tags. Equal tags give equal bytes. It fails with ErrInvalid for

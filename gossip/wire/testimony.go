@@ -10,24 +10,31 @@ import (
 // MaxWitnesses bounds the witnesses of a Testimony.
 const MaxWitnesses = 16
 
-// Testimony says that the subject did not answer the witnesses, though their control probes were answered. It carries
-// all testimonies that the sender knows of, so that no node lacks one for having missed a packet.
+// Testimony reports that the subject did not answer the witnesses, although their control probes succeeded. It carries
+// all testimonies that the sender knows, so one message makes up for lost ones.
 //
-// Each node sends several copies of each, so its body is an array and not a map: what a later version adds comes behind
-// these fields, and readers of today skip it.
+// It is sent often, so its body is a compact array. New fields go last, and older readers skip them.
 type Testimony struct {
-	Subject     string   // 1 to MaxName bytes
-	Incarnation uint32   // of the subject
-	Age         uint16   // how long ago the subject was first accused, in hundredths of a second; what is longer is cut off
-	Witnesses   []string // at most MaxWitnesses, of 1 to MaxName bytes each, none of them the subject; none only when Before is known or for an Asker
-	Hearers     []string // where packets of the subject still arrive; at most MaxWitnesses names of 1 to MaxName bytes; older versions neither send nor read it
-	Before      uint16   // how long before the accusation a packet of the subject arrived anywhere, in hundredths of a second and one more; 0 = not known
-	Asked       uint16   // Deprecated: older versions send it, and nobody needs it.
-	Refused     uint16   // a bit for each witness, the lowest for the first: the subject's machine refused what it sent
-	Asker       string   // the sender, if it lacks witnesses and wants to hear of those that others know; mostly empty, at most MaxName bytes; older versions neither send nor read it
-	// Accepted, unless 0, says that the first of Hearers received no packet, but that the subject's host accepted its TCP
-	// connection: that long after the accusation, in tenths of a second plus one. Older versions see an ordinary hearer,
-	// so they too wait as long as memberlist would.
+	Subject     string // 1 to MaxName bytes
+	Incarnation uint32 // of the subject
+	Age         uint16 // time since the first accusation, in hundredths of a second; saturates
+	// Witnesses are at most MaxWitnesses names of 1 to MaxName bytes, other than the subject. The list may be empty
+	// only if Before or Asker is set.
+	Witnesses []string
+	// Hearers still receive the subject's packets: at most MaxWitnesses names of 1 to MaxName bytes. Older releases
+	// neither send nor read the field.
+	Hearers []string
+	// Before is the time from the subject's last packet at any node to the accusation, in hundredths of a second plus
+	// one; 0 if unknown.
+	Before  uint16
+	Asked   uint16 // Deprecated: older versions send it, and nobody needs it.
+	Refused uint16 // one bit per witness, lowest first: the subject's host refused its packet
+	// Asker is the sender's name if it lacks a quorum and requests other nodes' testimonies; at most MaxName bytes.
+	// Older releases neither send nor read the field.
+	Asker string
+	// Accepted, unless 0, means that the first of Hearers received no packet, but that the subject's host accepted its
+	// TCP connection. The value is the time since the accusation, in tenths of a second plus one. Older releases see an
+	// ordinary hearer, so they too wait as long as memberlist would.
 	Accepted uint16
 }
 
@@ -48,14 +55,14 @@ func (t *Testimony) validate() error {
 		checkNames("a hearer", 1, t.Hearers...), checkNames("a witness", 1, t.Witnesses...))
 }
 
-// EncodeSuspect returns the engine's accusation of node by from. A node hands it to its own engine, put into a packet by
-// Wrap, to make it refute a testimony about itself. Names may have up to MaxName bytes.
+// EncodeSuspect returns a memberlist message in which from accuses node. A node wraps it with Wrap and injects it into
+// its own memberlist, to refute a testimony against itself. Names have at most MaxName bytes.
 func EncodeSuspect(node, from string, incarnation uint32) []byte {
 	return encodeClaim(Suspect, node, from, incarnation)
 }
 
-// EncodeDead returns the engine's message that from holds node dead. A node hands it to its own engine to make it give a
-// member up. Names may have up to MaxName bytes.
+// EncodeDead returns a memberlist message in which from declares node dead. A node injects it into its own memberlist
+// to make that drop a member. Names have at most MaxName bytes.
 func EncodeDead(node, from string, incarnation uint32) []byte {
 	return encodeClaim(Dead, node, from, incarnation)
 }
