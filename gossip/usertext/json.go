@@ -9,9 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// JSONFault says where a text that a JSON decoder has refused with err stops
-// being JSON, as in "line 3: ']' is not possible there"; empty when err is about
-// something else. Letters and digits, which may be part of a secret, are not shown.
+// JSONFault locates the syntax error err in text, as in "line 3: unexpected ']'". It returns "" for other errors. It
+// never quotes ASCII letters or digits, which may be part of a secret.
 func JSONFault(text []byte, err error) string {
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
 		return fmt.Sprintf("line %d: unexpected end of input", 1+bytes.Count(bytes.TrimSpace(text), []byte("\n")))

@@ -2,8 +2,7 @@ package usertext
 
 import "github.com/xrash/smetrics"
 
-// Nearest returns the candidate closest to what was typed, or nothing when none is
-// close.
+// Nearest returns the candidate closest to typed, or "" if none is close.
 func Nearest(typed string, candidates []string) string {
 	best, bestDist := "", len(typed)/3+2
 	for _, c := range candidates {

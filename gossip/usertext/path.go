@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// Path returns the path that somebody means who writes ~/data in a place where no
-// shell replaces the ~, or whose file of variables ends its lines in CRLF or has
-// its values in quotes. A file that is really called like that is left alone. The
-// error tells that there is no home directory.
+// Path cleans up a path that no shell has expanded. It removes surrounding white space and quotes, and expands a
+// leading ~ or $HOME. If a file with the literal name exists, the path is returned unchanged. It fails only if there is
+// no home directory.
 func Path(path string) (string, error) {
 	if _, err := os.Lstat(path); err == nil {
 		return path, nil
@@ -30,8 +29,7 @@ func Path(path string) (string, error) {
 	return path, nil
 }
 
-// Unquote takes away quotation marks around a value, which a shell would have
-// taken away.
+// Unquote removes matching quotation marks around a value, as a shell would.
 func Unquote(value string) string {
 	if n := len(value); n > 1 && (value[0] == '"' || value[0] == '\'') && value[n-1] == value[0] {
 		return value[1 : n-1]

@@ -10,8 +10,7 @@ import (
 // twentieth of it.
 const maxPEM = 4 << 20
 
-// ReadPEM reads a file of keys or certificates, whose remarks between them may be
-// in any encoding.
+// ReadPEM reads a file of keys or certificates. Comments between the blocks may be in any encoding.
 func ReadPEM(path string) ([]byte, error) {
 	f, err := open(path)
 	if err != nil {

@@ -1,11 +1,8 @@
-// Package usertext reads what people and tools write: files however an editor
-// or a shell has saved them, and values however they are spelled. The agent's
-// configuration, scenarios, keyrings, tokens and the bodies of requests are all
-// read through it, and programs that keep a node's settings in files of their
-// own can take the same files by it.
+// Package usertext reads text that people and tools write: files in any common encoding and line ending, and values in
+// any common spelling. The agent's configuration, scenarios, keyrings, tokens and request bodies are all read through
+// it. Embedders can use it to accept the same files.
 //
-// What can only mean one thing is read. What could mean two is an error that
-// names the value and how to write it.
+// Unambiguous input is accepted. Ambiguous input is an error that names the value and says how to write it.
 package usertext
 
 import (
@@ -24,10 +21,9 @@ import (
 )
 
 var (
-	// ErrTooLarge tells that a text is larger than its reader allows.
+	// ErrTooLarge means that a text exceeds the reader's limit.
 	ErrTooLarge = errors.New("it is too large")
-	// ErrNotUTF8 tells that a text is in none of the encodings that can be told
-	// from each other.
+	// ErrNotUTF8 means that a text is not in UTF-8, UTF-16 or UTF-32.
 	ErrNotUTF8 = errors.New("it is not UTF-8 text")
 )
 
@@ -44,7 +40,7 @@ func open(path string) (*os.File, error) {
 	return os.Open(path)
 }
 
-// ReadFile is Read for a file, which Path finds. Its errors name the file.
+// ReadFile is like Read for the file at path, which it expands with Path. Its errors name the file.
 func ReadFile(path string, limit int) ([]byte, error) {
 	f, err := open(path)
 	if err != nil {
@@ -59,13 +55,11 @@ func ReadFile(path string, limit int) ([]byte, error) {
 	return text, err
 }
 
-// Read reads a text to its end and returns it as UTF-8 whose lines end in "\n",
-// without byte-order marks. The text may be in UTF-8, UTF-16 or UTF-32, with a
-// mark or without, and have the line ends of any system.
+// Read reads all of r and returns it as UTF-8 with "\n" line endings and no byte-order marks. The input may be UTF-8,
+// UTF-16 or UTF-32, with or without a mark, and with any line endings.
 //
-// Beyond limit bytes of UTF-8 the error is ErrTooLarge, and little more is read.
-// A text in an older code page is ErrNotUTF8. Errors show nothing of the text,
-// which may be a secret.
+// If the result would exceed limit bytes, Read stops and returns ErrTooLarge. Text in a legacy code page gives
+// ErrNotUTF8. Errors never quote the text, which may be a secret.
 func Read(r io.Reader, limit int) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(NewReader(r), int64(limit)+1))
 	if err != nil {
@@ -91,10 +85,8 @@ func Decode(data []byte) ([]byte, error) {
 	return Read(bytes.NewReader(data), 2*len(data)) // two bytes of UTF-16 are at most three of UTF-8
 }
 
-// NewReader returns a reader of the text in r as UTF-8 whose lines end in "\n",
-// without the byte-order mark at its beginning, for texts of any length. Unlike
-// Read it does not check what is in UTF-8 already. It waits for the first bytes
-// of r.
+// NewReader is the streaming form of Read, for input of any length. It removes only a leading byte-order mark, and does
+// not validate UTF-8 input. It blocks until the first bytes of r arrive.
 func NewReader(r io.Reader) io.Reader {
 	in := bufio.NewReader(r)
 	head, _ := in.Peek(4) // an error comes again when the text is read

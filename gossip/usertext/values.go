@@ -128,8 +128,7 @@ func Bool(text string) (bool, error) {
 	return false, fmt.Errorf("%q is neither true nor false", text)
 }
 
-// Choice returns the one of some words that the text is, whatever its letter
-// case; false when it is none.
+// Choice returns the word that equals text, ignoring case, or false if there is none.
 func Choice(text string, words []string) (string, bool) {
 	text = strings.TrimSpace(text)
 	for _, word := range words {

@@ -1,6 +1,6 @@
-// Package setting lets a program write each of its settings down once, in a
-// table: where it is kept, what values it takes, its defaults and what it does.
-// Files, environment variables, flags, checks and documentation follow from that.
+// Package setting lets a program declare each setting once, in a table: its field, allowed values, defaults and
+// description. The handling of files, environment variables and flags, validation and documentation derive from that
+// table.
 package setting
 
 import (
@@ -13,40 +13,38 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-// Of is one setting of a configuration C, with all that there is to say about it.
+// Of declares one setting of a configuration type C.
 type Of[C any] struct {
 	// Key is the dotted name, such as "probe.interval".
 	Key string
 	// Kind says what values look like: "duration", "int", "bool", "string",
 	// "choice", "path", "tags", "networks" or "list".
 	Kind string
-	// Bounds says which values are allowed. That of a duration or an int is read
-	// by Check, "10ms to 1h", and that of a choice by Set, "lan, wan or local"; all
-	// others are for people. Empty: any.
+	// Bounds gives the allowed values; empty allows any. Check enforces it for a duration or an int ("10ms to 1h"), and
+	// Set for a choice ("lan, wan or local"). For other kinds it is only documentation.
 	Bounds string
-	// Default is the value unless another is given, written as people do. WAN and
-	// Local are those of these profiles, empty where they do not differ.
+	// Default is the default value, as a user would write it. WAN and Local override it for those profiles unless they
+	// are empty.
 	Default, WAN, Local string
-	// Text says what the setting does and what each direction costs. Its first
-	// sentence makes sense alone. Line ends in it mean nothing.
+	// Text describes the setting and its trade-off. Its first sentence must stand alone. Line breaks are ignored.
 	Text string
-	// Deprecated says what to use instead; empty when there is nothing better.
+	// Deprecated says what to use instead; empty if the setting is not deprecated.
 	Deprecated string
-	// Reload tells that a running agent can take over a new value.
+	// Reload reports whether a running agent can apply a new value.
 	Reload bool
 
 	// Field points to the value in a configuration: a *time.Duration, *int, *bool,
 	// *string or a Value.
 	Field func(*C) any
-	// Fits says what is wrong with a value that is within Bounds; nil: nothing.
+	// Fits optionally validates a value that is within Bounds.
 	Fits func(*C) error
 }
 
-// Value is a field that is read and shown in its own way.
+// Value is a field with its own parsing and formatting.
 type Value interface {
 	// String returns the value as text that Set reads back.
 	String() string
-	// Set changes the value, or says why the text is none.
+	// Set parses text and stores the value.
 	Set(text string) error
 }
 
@@ -68,7 +66,7 @@ func (s Of[C]) Get(c *C) string {
 	}
 }
 
-// Set changes the value in c to what text says. After an error c is as it was.
+// Set parses text and stores the value in c. After an error, c is unchanged.
 func (s Of[C]) Set(c *C, text string) error {
 	switch v := s.Field(c).(type) {
 	case *time.Duration:
@@ -106,12 +104,12 @@ func (s Of[C]) word(text string) (string, error) {
 	return known, nil
 }
 
-// Choices are the words that a choice can be.
+// Choices returns the allowed values of a setting of kind "choice".
 func (s Of[C]) Choices() []string {
 	return strings.Split(strings.Replace(s.Bounds, " or ", ", ", 1), ", ")
 }
 
-// Check says what is wrong with the value in c; nil when it fits.
+// Check validates the value in c.
 func (s Of[C]) Check(c *C) error {
 	var err error
 	switch v := s.Field(c).(type) {
@@ -139,7 +137,7 @@ func within[T int | time.Duration](v T, bounds string, read func(string) (T, err
 	return nil
 }
 
-// Reset gives the setting in c its default of a profile: lan, wan or local.
+// Reset sets the value in c to its default in a profile: lan, wan or local.
 func (s Of[C]) Reset(c *C, profile string) {
 	text := s.Default
 	switch {
@@ -156,8 +154,8 @@ func (s Of[C]) Reset(c *C, profile string) {
 	}
 }
 
-// Help is the first sentence of the text, as a part of a line: it begins with a
-// small letter, unless with a word such as TCP, and has no full stop.
+// Help returns the first sentence of Text without its period, and with a lowercase first letter unless it begins with
+// an acronym.
 func (s Of[C]) Help() string {
 	first, _, _ := strings.Cut(strings.Join(strings.Fields(s.Text), " "), ". ")
 	letters := []rune(strings.TrimSuffix(first, "."))

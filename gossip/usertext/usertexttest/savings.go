@@ -1,6 +1,5 @@
-// Package usertexttest gives tests the same text as editors, shells and other
-// systems save it. It is for the tests of this module, and may change with any
-// release.
+// Package usertexttest produces a text in the encodings and line endings that editors and shells use. It is for this
+// module's tests, and may change in any release.
 package usertexttest
 
 import (
@@ -11,8 +10,7 @@ import (
 
 const mark = "\ufeff"
 
-// Savings returns a text whose lines end in "\n" in all the forms that package
-// usertext reads as one, by their names.
+// Savings returns text, whose lines end in "\n", in every form that package usertext accepts, keyed by the form's name.
 func Savings(text string) map[string]string {
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	half := strings.Index(text, "\n") + 1

@@ -1,4 +1,5 @@
-// Package words writes lists and counts as people do. It knows nothing else, so that everybody may use it.
+// Package words formats lists and counts in English. It depends on no other package of this module, so any may import
+// it.
 package words
 
 import (

@@ -1,7 +1,5 @@
-// Package yamltext reads YAML files as people and tools write them: everything
-// of YAML 1.2 with the core schema, however the file was saved. It returns a tree
-// with the text of each value, so that its reader, who knows what is wanted in
-// each place, says what the text means: no version is 1.1 here that was typed 1.10.
+// Package yamltext parses YAML 1.2 with the core schema, in any encoding that package usertext accepts. It returns a
+// tree that keeps each scalar's text, so the caller decides its type: a version written as 1.10 does not become 1.1.
 package yamltext
 
 import (
@@ -17,7 +15,7 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-// Error is what makes a file unreadable.
+// Error is a syntax error in a YAML file.
 type Error struct {
 	// Line and Column count from 1; 0 when it is about the file as a whole.
 	Line, Column int
@@ -36,9 +34,9 @@ func (e *Error) Error() string {
 // unless it is 1.1.
 var version = regexp.MustCompile(`\A((?:[ \t]*(?:#.*)?\n)*)%(YAML[ \t]+1\.[0-9]+)`)
 
-// Parse reads the one document of a file. It is nil when there is nothing in it,
-// be it for comments. In the tree there are mappings, sequences and scalars only:
-// an alias is what it stands for, at its own place. Its error is an *Error.
+// Parse parses the single document in data. It returns nil if there are only comments or white space. The tree has only
+// mappings, sequences and scalars: each alias is replaced by its value, at the alias's position. Errors have the type
+// *Error.
 func Parse(data []byte) (root *yaml.Node, err error) {
 	text, err := usertext.Decode(data)
 	if err != nil {
@@ -83,8 +81,7 @@ func IsNull(n *yaml.Node) bool {
 	return n == nil || n.Kind == 0 || n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null"
 }
 
-// Text returns the text of a scalar as it is written. A block of text has lost the
-// end of its last line, which people seldom mean.
+// Text returns a scalar's text as written. A block scalar loses its trailing newlines, which are rarely intended.
 func Text(n *yaml.Node) string {
 	if n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
 		return strings.TrimRight(n.Value, "\n")
@@ -178,7 +175,7 @@ func splitKeys(n *yaml.Node) {
 	}
 }
 
-// KindOf names what a node is, for messages that say what should stand there instead.
+// KindOf describes a node's kind, for error messages.
 func KindOf(node *yaml.Node) string {
 	switch {
 	case IsNull(node):

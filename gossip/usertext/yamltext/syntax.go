@@ -59,8 +59,8 @@ func hint(line string) string {
 	return ""
 }
 
-// OddSpace says that a line holds a space that looks like a plain one and is none
-// to YAML; empty when it does not.
+// OddSpace returns an error message if the line has a character that looks like a space but is not one in YAML, and
+// otherwise "".
 func OddSpace(line string) string {
 	if strings.ContainsAny(line, "\u00a0\u2007\u202f\u3000\u200b\u2028") {
 		return "the line contains a no-break or invisible space, which is common in text copied from a web page: replace it with a plain space"
