@@ -13,9 +13,8 @@ import (
 // DefaultPort is the UDP and TCP port of a node unless another is set.
 const DefaultPort = 7946
 
-// Setting describes one field of Config to everything that sets it by name:
-// the agent's file (probe: {interval: 1s}), environment
-// (HEARTBEAT_PROBE_INTERVAL), flags (--set probe.interval=1s) and scenarios.
+// Setting describes a field of Config under its external name, as used in the agent's file (probe: {interval: 1s}), the
+// environment (HEARTBEAT_PROBE_INTERVAL), flags (--set probe.interval=1s) and scenarios.
 type Setting struct {
 	// Key is the dotted name, such as "probe.interval".
 	Key string
@@ -26,10 +25,9 @@ type Setting struct {
 	Help string
 	// Bounds is the allowed range in words, empty when there is none.
 	Bounds string
-	// Text says what the setting does and what each direction costs.
+	// Text describes the setting and its trade-off.
 	Text string
-	// Deprecated says what to do instead of using the setting, which still does
-	// what Text says; empty for all that are no worse than another.
+	// Deprecated says what to do instead of using the setting, which still works; empty if it is not deprecated.
 	Deprecated string
 
 	get   func(*Config) string
@@ -53,10 +51,9 @@ var settings = func() []Setting {
 	return list
 }()
 
-// Set changes the setting key to the value given as text. It fails for an
-// unknown key (and names the nearest one) and for a value that cannot be read;
-// whether the value fits is Validate's to say. A verdict.patience above that of the
-// profile raises verdict.silence to at least the same.
+// Set parses value and assigns it to the setting key. It fails for an unknown key, naming the nearest one, and for a
+// value that it cannot parse. Validate checks the bounds. A verdict.patience above the profile's raises verdict.silence
+// to at least the same value.
 func (c *Config) Set(key, value string) error {
 	s, err := lookupSetting(key)
 	if err != nil {

@@ -22,8 +22,7 @@ const maxNameLen = 128
 // minHealInterval is the least heal.interval but 0.
 const minHealInterval = 10 * time.Millisecond
 
-// Validate reports everything that is wrong with the configuration at once,
-// one line each; nil when nothing is.
+// Validate returns all errors in the configuration, one per line, or nil.
 func (c Config) Validate() error {
 	var errs []error
 	for _, s := range settings {
@@ -61,8 +60,7 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Warnings reports settings that fit and yet have not quite the effect that they
-// say; nil when there are none.
+// Warnings reports valid settings that do not have their full effect, or returns nil.
 func (c Config) Warnings() error {
 	if c.PacketSize > packet.Largest {
 		return fmt.Errorf("gossip.packet_size: %d is reduced to %d, because memberlist loses pings in larger packets", c.PacketSize, packet.Largest)

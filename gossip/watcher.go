@@ -36,10 +36,8 @@ func (w *Watcher) OptInCursor() uint64 { return w.optIn.Passed() }
 // SeekOptIn sets the position that OptInCursor returns.
 func (w *Watcher) SeekOptIn(cursor uint64) { w.optIn.MoveTo(cursor + 1) }
 
-// Next returns the next event and waits for it when there is none yet. When
-// the watcher has fallen behind the log's bound (Config.EventBuffer) it first
-// gets one notice with Event.Lost set. Next fails with ctx's error, or with
-// ErrClosed once the node is closed and all events were handed out.
+// Next waits for the next event. A watcher that has fallen more than Config.EventBuffer events behind first gets a
+// notice with Event.Lost set. Next returns ctx's error, or ErrClosed once the node is closed and all events were read.
 func (w *Watcher) Next(ctx context.Context) (Event, error) {
 	for {
 		// Peek at the numbered log first: every opt-in event that precedes the result is then visible below.
