@@ -1,5 +1,4 @@
-// Command heartbeat runs a node of a cluster and asks running ones what they
-// know. See docs/reference/cli.md.
+// Command heartbeat runs a cluster node, and queries and controls running nodes. See docs/reference/cli.md.
 package main
 
 import (

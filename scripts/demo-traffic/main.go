@@ -1,8 +1,9 @@
 //go:build unix
 
-// Demo-traffic shows that no request fails while servers go. It runs web servers with their agents and a balancer, with the configuration of docs/traffic.md, all on
-// addresses of this machine's loopback, and sends 50 requests a second. Then machines die and servers are drained; or, with -story agent, it is the agent beside the
-// balancer that is in trouble. It exits with 1 when requests fail later than they may, or when a server that runs gets none.
+// Demo-traffic shows that requests keep succeeding while servers are removed. It runs web servers with their agents and
+// a load balancer on loopback addresses, configured as in docs/traffic.md, and sends 50 requests per second. It then
+// kills and drains servers or, with -story agent, disrupts the balancer's own agent. It exits 1 if requests fail for
+// longer than allowed, or if a running server gets none.
 package main
 
 import (

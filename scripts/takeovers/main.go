@@ -1,10 +1,11 @@
 //go:build linux
 
-// Takeovers measures how a floating address moves when the machine that has it is in trouble: how often two machines have it at the same time, and for how long nobody
-// answers at it. A machine is a network namespace with an agent, `lead run`, and a server that says its name; or with keepalived instead of the first two.
+// Takeovers measures the failover of a virtual IP: how often two hosts have the address at once, and how long it is
+// unreachable. Each host is a network namespace with a server that responds with its name, and either an agent with
+// `lead run`, or keepalived.
 //
-// By default it compares failover times with keepalived's in one run (compare.go). With -with, it puts one of the two
-// through more kinds of faults (faults.go).
+// By default it compares the failover times of both in one run (compare.go). With -with, it tests one of them under
+// more kinds of faults (faults.go).
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Package announcements tells what members announce: each text once to who watches the node, and again after a restart of its member.
+// Package announcements delivers members' announcements to the node's watchers: each text once, and again after its
+// member restarts.
 package announcements
 
 import (

@@ -1,5 +1,6 @@
-// Package boards keeps what a node has of all boards: it takes what others tell, gossips what its own node posts, and repairs what gossip has missed. Package board
-// decides what is newer; here are the clock, the network and the goroutine, which comes with the first slot that is posted here or told by others.
+// Package boards replicates the gossiped state of all members. It merges incoming entries, gossips this node's own, and
+// repairs missed updates by anti-entropy. Package board has the merge rules; this package adds the clock, the network
+// and a goroutine, which starts with the first local or remote entry.
 package boards
 
 import (

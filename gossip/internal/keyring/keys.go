@@ -1,4 +1,4 @@
-// Package keyring holds the AES keys of a node, in its engine's keyring and in a file.
+// Package keyring keeps a node's AES keys, both in memberlist's keyring and in a file.
 package keyring
 
 import (

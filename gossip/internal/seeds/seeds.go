@@ -1,4 +1,4 @@
-// Package seeds reads seeds, by which nodes find their cluster, and looks them up.
+// Package seeds parses and resolves seeds, the addresses through which a node joins its cluster.
 package seeds
 
 import (

@@ -1,5 +1,5 @@
-// Package services keeps a node's list of who serves: which instance gets traffic follows from package service; here are the clock, the connections to instances for
-// which nobody can vouch, and the goroutine.
+// Package services maintains a node's catalog of service instances. Package service decides which instances get
+// traffic; this package adds the clock, the goroutine, and direct probes of instances whose agent is unreachable.
 package services
 
 import (

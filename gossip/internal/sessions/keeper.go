@@ -1,5 +1,5 @@
-// Package sessions does a node's part for the sessions of clients: it keeps those that were opened here, copies of others' for their owners, and tells what becomes of both.
-// The rules are those of package session.
+// Package sessions manages client sessions on a node. It owns the sessions that were opened here, stores replicas of
+// other nodes' sessions, and publishes events for both. The rules are in package session.
 package sessions
 
 import (

@@ -1,6 +1,5 @@
-// Package agent is the daemon: a gossip.Node with its HTTP API, its log, its
-// memory of the cluster across restarts, and its manners towards the service
-// manager.
+// Package agent is the daemon: a gossip.Node with its HTTP API, its log, the state that it persists across restarts,
+// and its integration with the service manager.
 package agent
 
 import (

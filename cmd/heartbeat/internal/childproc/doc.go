@@ -1,2 +1,3 @@
-// Package childproc says how this program starts others, so that they end with it: more of itself, and what its users want to be run.
+// Package childproc starts child processes that exit with their parent: further copies of this program, and users'
+// commands.
 package childproc

@@ -1,7 +1,6 @@
-// Package cli is the heartbeat command: it reads the command line, carries out
-// one verb and renders the answer. Every verb that asks a running agent goes
-// through its HTTP API (package httpapi); the package keeps no state of its
-// own and never ends the process.
+// Package cli implements the heartbeat command: it parses the command line, runs one command and prints the result.
+// Commands reach a running agent through its HTTP API (package httpapi). The package has no state of its own and never
+// exits the process.
 package cli
 
 import (

@@ -1,15 +1,11 @@
-// Package config turns what people write into the settings of the agent:
-// defaults, then a YAML file, then environment variables, then flags, each over
-// the one before. The profile is settled first, whatever its source, since the
-// defaults depend on it.
+// Package config loads the agent's settings from defaults, a YAML file, environment variables and flags, each
+// overriding the one before. The profile is resolved first, whatever its source, because the defaults depend on it.
 //
-// One table (Table) says all about each setting. The keys of the file, the names
-// of the variables, the flags, the annotated sample and the reference page all
-// follow from it.
+// One table (Table) declares every setting. The file's keys, the variable names, the flags, the annotated sample and
+// the reference page all derive from it.
 //
-// Secrets are no settings: keys and tokens are only ever named by the path of
-// the file that holds them, since flags and variables can be read by others on
-// the same machine.
+// Secrets are never settings. Keys and tokens are given only as file paths, because other users of the host can read
+// flags and variables.
 package config
 
 import (

@@ -1,8 +1,8 @@
 // Package consul serves the discovery part of Consul's HTTP API, and converts Consul's service definitions.
 //
 // It has no service state. A read renders the node's current snapshot, and a write calls the agent's own services,
-// which save the change before they return. What Consul's model has beyond ours travels in tags (tags.go). Roles,
-// limits and the audit log are those of httpapi. All that is remembered is when each response last changed (index.go).
+// which save the change before they return. Consul fields that heartbeat lacks are stored in tags (tags.go). Roles,
+// limits and the audit log are those of httpapi. The package records only when each response last changed (index.go).
 package consul
 
 import (

@@ -1,6 +1,5 @@
-// Package daemonlog writes the log of a process that must go on whatever
-// becomes of its log: nobody reads it for a while, its reader ends, its disk is
-// full.
+// Package daemonlog writes a daemon's log so that the daemon keeps running if the log's reader stalls or exits, or its
+// disk is full.
 package daemonlog
 
 import (

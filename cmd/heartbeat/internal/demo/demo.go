@@ -1,5 +1,4 @@
-// Package demo shows a small cluster at work: real agent processes on this
-// machine, of which one is killed, started again and asked to leave.
+// Package demo runs a small cluster of real agent processes on this host. It kills one, restarts it and makes it leave.
 package demo
 
 import (

@@ -1,4 +1,5 @@
-// Package eventhook does something about the events of a node: it holds failures back until they have lasted, and runs a program of the user's for each event.
+// Package eventhook runs a user's program for each event of a node. It can delay failure events until the failure has
+// lasted for a while.
 package eventhook
 
 import (

@@ -1,7 +1,7 @@
-// Package leadrun is `heartbeat lead run`: a program that runs on one machine at a time.
+// Package leadrun implements `heartbeat lead run`, which runs a program on one host at a time.
 //
-// StateMachine decides what follows from what happened, without a clock, a process or a connection. Run carries it out. Package keeper sees to it that the program ends in time,
-// whatever becomes of this process.
+// StateMachine makes the decisions, without a clock, process or connection, and Run executes them. Package supervisor
+// stops the program before the lease ends, even if this process is paused or killed.
 package leadrun
 
 import (

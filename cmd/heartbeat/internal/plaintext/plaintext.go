@@ -1,6 +1,5 @@
-// Package plaintext keeps what others have written (names and tags of members,
-// log lines, files) mere text on a terminal: it moves no cursor, changes no colour
-// and fakes no line.
+// Package plaintext escapes untrusted text, such as member names, tags, log lines and files, for a terminal. The result
+// cannot move the cursor, change colors or fake a line.
 package plaintext
 
 import (

@@ -1,5 +1,5 @@
-// Package services looks after the services of this node: it knows them from files
-// and from the API, runs their checks, and tells the other members how they are.
+// Package services manages this node's services. It loads them from files and the API, runs their health checks, and
+// publishes their state to the cluster.
 package services
 
 import (

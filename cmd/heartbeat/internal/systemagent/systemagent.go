@@ -1,8 +1,8 @@
-// Package systemagent tells the installed agent from other processes that answer in its place.
+// Package systemagent distinguishes the installed agent from other processes that listen at its address.
 //
 // While the unit is stopped, any local user can listen on the agent's TCP port. A client that runs commands or writes
-// files on the agent's word therefore asks the kernel who is at the other end of each local connection, before it sends
-// anything.
+// files based on the agent's responses therefore asks the kernel who owns the other end of each local connection,
+// before it sends anything.
 package systemagent
 
 import (

@@ -1,7 +1,6 @@
-// Package ui serves the live page of a cluster from the process of
-// `heartbeat ui`, and that of a simulated one. Agents refuse web pages, so this server stands between them
-// and the one page that it knows: it lets in who has its token, and passes on
-// the few questions that the page asks, and the few changes if they are allowed.
+// Package ui serves the live web page of a real cluster, for `heartbeat ui`, or of a simulated one. Agents reject
+// requests from browsers, so this server is a proxy for its own page. It requires its token, and forwards only the
+// reads that the page needs and, if they are enabled, a few changes.
 package ui
 
 import (

@@ -1,5 +1,4 @@
-// Package acceptlog tells in the log that a listener cannot accept connections,
-// and what to do about it.
+// Package acceptlog logs that a listener cannot accept connections, with advice on what to do.
 package acceptlog
 
 import (

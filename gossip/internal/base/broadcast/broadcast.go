@@ -1,4 +1,4 @@
-// Package broadcast holds messages of ours until the engine has room for them in what it gossips.
+// Package broadcast queues heartbeat's own messages until memberlist has room for them in its gossip packets.
 package broadcast
 
 import "github.com/hashicorp/memberlist"

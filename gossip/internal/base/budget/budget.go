@@ -1,5 +1,6 @@
-// Package budget bounds what a node sends to single members, beside gossip. It is a handful of packets for a crash; so that the loss of half a cluster does not
-// become a storm, a node sends no more than Burst at once and Rate a second for one purpose, and leaves the rest to gossip.
+// Package budget rate limits the packets that a node sends directly to members, in addition to gossip. A single crash
+// needs only a few, but the loss of half a cluster could cause a storm. For each purpose, a node therefore sends at
+// most Burst packets at once and Rate per second, and leaves the rest to gossip.
 package budget
 
 import "time"

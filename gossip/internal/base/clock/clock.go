@@ -1,4 +1,5 @@
-// Package clock reads the clock by which leases are counted: one that all programs of a machine share, that nobody sets, and that goes on while the machine sleeps.
+// Package clock reads the clock that measures leases. All processes on a host share it, it cannot be set, and it
+// advances while the host is suspended.
 package clock
 
 import "time"

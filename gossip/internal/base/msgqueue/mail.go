@@ -1,4 +1,5 @@
-// Package msgqueue holds letters of other members until somebody has time for them: the engine, which brings them, must not wait.
+// Package msgqueue queues messages from other members for a worker, because memberlist's goroutine, which delivers
+// them, must not block.
 package msgqueue
 
 import "sync"

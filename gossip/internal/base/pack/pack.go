@@ -1,4 +1,5 @@
-// Package pack encodes what nodes tell each other and keep on disk: msgpack, in which structs are arrays, so that what a later version adds comes behind.
+// Package pack is the msgpack encoding of messages and stored state. Most structs are encoded as arrays, so new fields
+// must be added at the end.
 package pack
 
 import (

@@ -1,4 +1,4 @@
-// Package packet knows what fits into a packet that the engine takes.
+// Package packet computes how much fits into a memberlist packet.
 package packet
 
 // What the engine adds: a compound message's header; the length field of each message in it, and the type of a

@@ -1,4 +1,4 @@
-// Package random picks at random.
+// Package random selects random elements of a slice.
 package random
 
 import (

@@ -1,4 +1,4 @@
-// Package wait waits for whoever may be told to stop.
+// Package wait provides sleeps that a context can cancel, and a worker whose goroutine starts on first use.
 package wait
 
 import (

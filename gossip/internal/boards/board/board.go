@@ -1,5 +1,5 @@
-// Package board holds what members tell of themselves: each has a board with numbered slots that it alone writes and all others read. It decides what is
-// newer, and knows no clock, no network and no lock.
+// Package board is the data model of gossiped state. Each member has a board of numbered slots, which only it writes
+// and all members read. The package decides which version of a slot is newer. It has no clock, network or lock.
 package board
 
 import (

@@ -1,5 +1,5 @@
-// Package service is what a node tells of its services, and who serves as another node sees it: the body of a slot, and the rules that join it
-// with what is known of the member. There is no I/O, no clock and no goroutine here.
+// Package service has the rules of service discovery: the encoding of a node's instances in its gossiped state, and how
+// another node combines them with its membership view to decide which get traffic. It has no I/O, clock or goroutine.
 package service
 
 import (

@@ -1,17 +1,19 @@
-// Package session keeps the sessions of clients: those of a node's own, and copies of others' so that somebody is told when a node dies with its clients.
+// Package session has the rules of client sessions. A node owns its clients' sessions and replicates them, so that
+// another node can release them if it fails. In identifiers, a page is a shard and a keeper is a replica.
 //
-//   - table.go has the sessions of this node, which alone decides when one ends.
+//   - table.go has this node's sessions. Only the owner decides when one ends.
 //   - queue.go has the releases that this node must deliver. They stay in their shard until they are acknowledged.
 //   - shard.go versions both, so that replicas and the disk get only what has changed.
-//   - page.go says who keeps copies: an id falls into one of 16,384 pages, and each page has two keepers, whoever the owner is.
-//   - copies.go is what a keeper has of others.
-//   - recall.go returns it to an owner that has restarted.
-//   - dispute.go settles who has a client that two owners have told of.
-//   - loss.go says what is lost with an owner, and who is to release it.
-//   - catchup.go asks what others have told lost while this node was cut off.
-//   - revoke.go tells an owner that returns which of its sessions were released.
-//   - persist.go turns changes into batches for the disk, and back. codec.go encodes them.
-//   - told.go brings changes to keepers until they have them.
+//   - page.go places replicas: an ID hashes to one of 16,384 shards, and each shard has two replicas, whatever its
+//     owner.
+//   - replicator.go sends changes to the replicas until they acknowledge them.
+//   - copies.go is a replica's store of other nodes' sessions.
+//   - recall.go restores them to an owner that has restarted.
+//   - dispute.go resolves a session that two owners claim.
+//   - loss.go decides which sessions are lost with an owner, and which node releases them.
+//   - catchup.go asks which sessions other nodes declared lost while this node was cut off.
+//   - revoke.go tells a returning owner which of its sessions were released.
+//   - persist.go converts changes to batches for the disk, and back. codec.go encodes them.
 //
-// Nothing here reads a clock or sends anything: package sessions does both.
+// The package reads no clock and sends nothing; package sessions does both.
 package session

@@ -1,8 +1,9 @@
 // Package supervisor runs a program that must not outlive a lease.
 //
-// Two processes see to it. The one that holds the lead starts this program again as a keeper, and the keeper starts the user's. When the holder dies, the keeper ends all that
-// the program has started; when the keeper dies, the holder does. The keeper counts the time itself, so it also ends the program when the holder is stopped or says nothing.
-// When both die at once, the kernel kills the program's process group (tripwire) and a shell kills its cgroup.
+// It uses two processes. The lease holder starts a second copy of this binary as the supervisor ("keeper" in
+// identifiers), which starts the user's program. If either dies, the other kills the program and its descendants. The
+// supervisor has its own timer, so it also stops the program if the holder is paused or hangs. If both die at once, the
+// kernel kills the program's process group (see tripwire) and a shell kills its cgroup.
 package supervisor
 
 import "time"

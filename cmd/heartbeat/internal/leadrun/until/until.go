@@ -1,6 +1,6 @@
-// Package until tells programs that run under a lead when its lease ends, and lets them report state in the kernel
-// that would outlive them. Both go through memory that `lead run` shares: there is nothing to read too late, to clean
-// up, or to wait for, whoever is stopped or killed.
+// Package until gives programs that run under a lead the end of its lease, and lets them report kernel state that would
+// outlive them. Both use memory shared with `lead run`, so a paused or killed process leaves no stale messages, needs
+// no cleanup and blocks no other process.
 package until
 
 // Variable is the environment variable that tells a program where Open finds the memory.

@@ -1,6 +1,5 @@
-// Package health makes the state of a check out of what its runs have found:
-// thresholds for both directions, and patience with what comes and goes. It has no
-// clock and no I/O: whoever runs the checks tells it what happened when.
+// Package health derives a check's state from its results, with thresholds in both directions and flap damping. It has
+// no clock and does no I/O: the caller passes each result with its time.
 package health
 
 import (
