@@ -40,7 +40,8 @@ const (
 	EventLink = links.EventLink
 	// EventPause reports that a member's process was paused. Its fields are began and duration_ms.
 	EventPause = links.EventPause
-	// EventUnreachable reports a change of [membership.Member.Unreachable]. Its field state is unreachable or reachable.
+	// EventUnreachable reports a change of [membership.Member.Unreachable]. Its field state is unreachable or
+	// reachable.
 	EventUnreachable = "unreachable"
 	// EventAll selects every opt-in kind, including those of later releases.
 	EventAll = "all"

@@ -23,5 +23,6 @@ func CreateFileAtomic(path string, data []byte, mode fs.FileMode) error {
 func SyncDir(path string) error { return atomicfile.SyncDir(path) }
 
 // CheckBoltFile validates the pages of a bbolt database that is not open for writing. bbolt itself can hang or exhaust
-// memory on a damaged file. The error is a *fs.PathError if the file cannot be read, and otherwise describes the damage.
+// memory on a damaged file. The error is a *fs.PathError if the file cannot be read, and otherwise describes the
+// damage.
 func CheckBoltFile(path string) error { return boltcheck.File(path) }

@@ -41,8 +41,8 @@ func (n *Node) OpenVoter(file string) error { return n.election().Open(election.
 
 func (n *Node) election() *election.Manager { return n.Component(election.Name).(*election.Manager) }
 
-// BootstrapVoters creates the Raft group for leader election and waits until it is ready. Call it once per cluster, with
-// 1, 3 or 5 members that have called OpenVoter. A zero lease selects the default of 10 s.
+// BootstrapVoters creates the Raft group for leader election and waits until it is ready. Call it once per cluster,
+// with 1, 3 or 5 members that have called OpenVoter. A zero lease selects the default of 10 s.
 func (n *Node) BootstrapVoters(ctx context.Context, lease time.Duration, names ...string) error {
 	return n.arrange(ctx, lead.Reconfiguration{Names: names, New: true, Lease: lease})
 }

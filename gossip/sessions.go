@@ -110,7 +110,8 @@ func (n *Node) CloseSession(id string) error {
 	return nil
 }
 
-// FindSession looks a session up across the cluster. ErrNoSuchSession means that no replica reported it within a second.
+// FindSession looks a session up across the cluster. ErrNoSuchSession means that no replica reported it within a
+// second.
 func (n *Node) FindSession(ctx context.Context, id string) (Session, error) {
 	ctx, end, err := n.detector.During(ctx)
 	if err != nil {

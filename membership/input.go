@@ -206,8 +206,8 @@ type Testify struct {
 	Quietly  bool     // send only to the members in To
 }
 
-// Summon asks the owner to send this node's accusation of the subject directly to its witnesses, or to the subject so that it refutes. The owner may
-// leave it out: that costs time.
+// Summon asks the owner to send this node's accusation of the subject directly to its witnesses, or to the subject so
+// that it refutes. The owner may leave it out: that costs time.
 type Summon struct {
 	Subject     string
 	Incarnation uint32

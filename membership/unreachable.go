@@ -7,8 +7,8 @@ import (
 )
 
 // A frozen host and a dead one look the same until the freeze ends, so no single signal can be both fast and tolerant.
-// A suspect is unreachable as soon as a quorum of witnesses and this node's own probe agree. That is cheap to act on and
-// is taken back when the member answers. The verdict waits for the timeout as well.
+// A suspect is unreachable as soon as a quorum of witnesses and this node's own probe agree. That is cheap to act on
+// and is taken back when the member answers. The verdict waits for the timeout as well.
 
 // Check asks the owner to ping the subject briefly, without controls, and to report the outcome with [Checked]. It is
 // requested at most once for each suspicion.
@@ -65,14 +65,15 @@ func (c *Core) judgeReachability(r *row) {
 	}
 }
 
-// fullQuorum reports whether as many witnesses have testified as a large cluster needs, whether or not this node may judge.
+// fullQuorum reports whether as many witnesses have testified as a large cluster needs, whether or not this node may
+// judge.
 func (c *Core) fullQuorum(s *suspicion) bool {
 	return len(s.testimonies) >= max(c.cfg.Verdicts.Quorum, 3)
 }
 
-// expireWithoutMajority ends memberlist's suspicion after its shortest timeout if there was a quorum, but this node lacks
-// the majority that a verdict needs. The witnesses stand in for memberlist's confirmations, which nodes hardly gossip
-// once there is a quorum.
+// expireWithoutMajority ends memberlist's suspicion after its shortest timeout if there was a quorum, but this node
+// lacks the majority that a verdict needs. The witnesses stand in for memberlist's confirmations, which nodes hardly
+// gossip once there is a quorum.
 func (c *Core) expireWithoutMajority(r *row) {
 	if s := r.suspicion; c.now >= c.expiryAt(r) {
 		if s.expired = true; c.confirmed(r) == nil {

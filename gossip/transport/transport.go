@@ -25,8 +25,8 @@ type Config struct {
 	// MaxStreams bounds the open inbound streams, including those that wait; default 1024. Each costs about 10 KiB. Too
 	// low a limit rejects peers when many join at once.
 	MaxStreams int
-	// MaxStreamBytes bounds what is read from one stream, before expansion; default 64 MiB. The limits below are usually
-	// reached first.
+	// MaxStreamBytes bounds what is read from one stream, before expansion; default 64 MiB. The limits below are
+	// usually reached first.
 	MaxStreamBytes int64
 	// StreamTimeout is the maximum lifetime of an inbound stream, including waiting, and the write timeout of a stream
 	// without a deadline; default 30 s. It should be at least memberlist's TCPTimeout.
@@ -39,8 +39,8 @@ type Config struct {
 	// 192*MaxMembers+MaxUserState bytes, by default 7 MiB, for large ones. A stream that needs more is the only large
 	// one decoded at that time.
 	MaxUserState int
-	// Label is the cluster label; it must be the same as memberlist.Config.Label. Streams and packets with another label,
-	// or with one when this is empty, are turned away here.
+	// Label is the cluster label; it must be the same as memberlist.Config.Label. Streams and packets with another
+	// label, or with one when this is empty, are turned away here.
 	Label string
 	// Logger gets at most one line a second for each reason that the network can cause.
 	Logger zerolog.Logger

@@ -65,7 +65,8 @@ const (
 // Seen is a decoded memberlist message. The visitor may retain all of it.
 type Seen struct {
 	Kind Kind
-	// SeqNo of a Ping or IndirectPing, and of the Ack or Nack that answers it. These kinds have no other field but Digest.
+	// SeqNo of a Ping or IndirectPing, and of the Ack or Nack that answers it. These kinds have no other field but
+	// Digest.
 	SeqNo uint32
 	// Digest is the payload of an Ack, if Told is set. Foreign marks another program's payload, such as Serf's. All
 	// three are set only for acks to EncodePing, or while ReadDigests is on.
