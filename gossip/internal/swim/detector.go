@@ -195,7 +195,8 @@ const maxIdle = time.Hour
 func (d *Detector) run() {
 	timer := time.NewTimer(maxIdle)
 	defer timer.Stop()
-	// The core's deadline changes with nearly every packet, so the timer is only moved earlier. An early Tick is harmless.
+	// The core's deadline changes with nearly every packet, so the timer is only moved earlier. An early Tick is
+	// harmless.
 	armed := time.Now().Add(maxIdle)
 	for {
 		if due := time.Now().Add(d.Drain()); due.Before(armed) {
@@ -309,7 +310,8 @@ func (d *Detector) Stop() {
 // Memberlist returns the memberlist of a started detector. Leave and Shutdown must go through the detector.
 func (d *Detector) Memberlist() *memberlist.Memberlist { return d.list }
 
-// finishProbes ends the probes in progress by feeding memberlist the acks that they wait for. memberlist must still run.
+// finishProbes ends the probes in progress by feeding memberlist the acks that they wait for. memberlist must still
+// run.
 func (d *Detector) finishProbes() {
 	ended := make(chan struct{})
 	go func() {

@@ -11,14 +11,14 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// Log is a logger for the engine, until Close: what the engine has begun goes on for a moment after its shutdown, and writes.
+// Log is memberlist's logger. It needs Close, because memberlist's goroutines keep logging briefly after its shutdown.
 type Log struct {
 	*log.Logger
 	bridge *logBridge // nil when nothing is passed on
 }
 
-// NewLog returns one whose lines go to our logger, by the level
-// that they name, but for those that end with the expected error. A silent logger costs the engine nothing but the call.
+// NewLog returns a Log that forwards memberlist's lines to a zerolog logger at their own level, except those that end
+// with the expected error. If that logger is disabled, lines are discarded without parsing.
 func NewLog(to zerolog.Logger, expected error) *Log {
 	if to.GetLevel() == zerolog.Disabled {
 		return &Log{Logger: log.New(io.Discard, "", 0)}
@@ -36,8 +36,7 @@ func (l *Log) Close() {
 	}
 }
 
-// engineLines bounds how many lines of the engine are passed on each second:
-// it writes one for every bad packet, and anyone can send those.
+// engineLines limits the memberlist lines forwarded per second. It logs every bad packet, and anyone can send those.
 const engineLines = 50
 
 // logBridge turns memberlist's lines, such as
@@ -111,8 +110,7 @@ var engineLevels = []struct {
 	{"Err: ", zerolog.ErrorLevel},
 }
 
-// engineLevel reads the level off a line and returns the rest without the
-// engine's name. A line without a level counts as info.
+// engineLevel returns a line's level, by default info, and its text without the "memberlist:" prefix.
 func engineLevel(line []byte) (zerolog.Level, string) {
 	line = bytes.TrimSpace(line)
 	level := zerolog.InfoLevel

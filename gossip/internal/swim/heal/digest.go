@@ -17,29 +17,30 @@ import (
 // Anti-entropy repairs what gossip has lost. Each ack carries a digest of the sender's view, and a node exchanges state
 // with a member whose digest stays different. digest_policy.go decides when, without I/O.
 
-// DigestNode is what is done by way of the node whose view it is. Once that is being closed none of it begins, and what is under way ends soon.
+// DigestNode is what a Comparer needs from the detector. Once that is closing, no call starts work, and calls in
+// progress end soon.
 type DigestNode interface {
-	// Others are the members that are up, alive or suspect, but for the node itself.
+	// Others returns the alive and suspect members, without this node.
 	Others() []membership.Member
-	// Ask pings whoever has the addresses, by packets that carry nothing else, and tells who answers within that time.
+	// Ask pings the addresses with packets that carry no gossip, and calls tell for each answer that arrives in time.
 	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
-	// Exchange exchanges state with whoever has the address. The view has what it brought in when it returns.
+	// Exchange exchanges state with the node at addr. The view has the result when it returns.
 	Exchange(addr netip.AddrPort) error
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
+	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
 	Go(f func(context.Context)) bool
 }
 
-// DigestConfig is what a Comparer goes by.
+// DigestConfig configures a Comparer.
 type DigestConfig struct {
 	GossipInterval time.Duration
 	ProbeInterval  time.Duration
 	ProbeTimeout   time.Duration
-	SyncInterval   time.Duration // after which state is exchanged without a reason; 0 for never
+	SyncInterval   time.Duration // the period of unconditional exchanges; 0 for never
 	MaxMembers     int
 }
 
-// times derives the times of the policy. Gossip reaches everybody within 10 rounds in a cluster of
-// 1000 (t99.99 of Serf, which gossips as this engine does: 1.84 s for 100 and 2.15 s for 1000 nodes at 200 ms).
+// times derives the policy's timeouts. Gossip reaches all of 1000 members within about 10 rounds: for Serf, which also
+// uses memberlist, the 99.99th percentile at 200 ms per round is 1.84 s with 100 nodes and 2.15 s with 1000.
 func (c DigestConfig) times() times {
 	return times{
 		quiet:    10 * c.GossipInterval,
@@ -52,8 +53,8 @@ func (c DigestConfig) times() times {
 	}
 }
 
-// Comparer tells the digest of a node's view and compares it with those of others. Its methods are safe for concurrent use, and on a nil one, that of a
-// node without digests, those that take something do nothing.
+// Comparer publishes the digest of a node's view and compares it with its peers'. It is safe for concurrent use. A node
+// without digests has a nil Comparer, on which the methods that record an event do nothing.
 type Comparer struct {
 	node DigestNode
 	cfg  DigestConfig
@@ -63,19 +64,19 @@ type Comparer struct {
 	mu     sync.Mutex      // nothing is called under it
 	policy *policy         // guarded by mu, but for its cfg
 	counts Counts          // guarded by mu
-	said   map[string]Said // guarded by mu: what members said last, by name; no more than cfg.MaxMembers
+	said   map[string]Said // guarded by mu; each member's last digest; at most cfg.MaxMembers
 
 	exchange atomic.Pointer[meter] // the exchange under way
 }
 
-// ownDigest is a digest of this node as it is told to others. It never changes.
+// ownDigest is this node's published digest. It is immutable.
 type ownDigest struct {
 	membership.Digest
-	since   time.Time // when it came to be
+	since   time.Time // when the view last changed
 	payload []byte
 }
 
-// Counts count what came of comparing, as gossip.DigestCounts says.
+// Counts are the counters behind gossip.DigestCounts.
 type Counts struct {
 	Comparisons uint64
 	Mismatches  uint64
@@ -86,19 +87,19 @@ type Counts struct {
 	LastAgree   time.Time
 }
 
-// NewComparer returns the comparer of a node that started then and has an empty view.
+// NewComparer returns the Comparer of a node with an empty view.
 func NewComparer(node DigestNode, cfg DigestConfig, started time.Time) *Comparer {
 	c := &Comparer{
 		node: node, cfg: cfg, asks: make(chan struct{}, maxAsks), said: make(map[string]Said),
 		policy: newPolicy(cfg.times(), started, rand.Float64),
 	}
-	// Nodes that start together must not fall back to the net together.
+	// Nodes that start together must not run their periodic exchanges together.
 	c.policy.exchanged = started.Add(-rand.N(max(cfg.SyncInterval/2, 1)))
 	c.Publish(membership.Digest{}, started)
 	return c
 }
 
-// Publish makes the digest the one that others are told.
+// Publish sets the digest that this node reports to its peers.
 func (c *Comparer) Publish(own membership.Digest, now time.Time) {
 	if last := c.own.Load(); last != nil && last.Digest == own {
 		return
@@ -107,7 +108,7 @@ func (c *Comparer) Publish(own membership.Digest, now time.Time) {
 	c.own.Store(&ownDigest{Digest: own, since: now, payload: wire.Digest{Sum: own.Sum, Held: held}.Encode()})
 }
 
-// Payload is what an answer to a ping tells of this node's digest; it must not be changed.
+// Payload returns this node's digest for an ack. The caller must not modify it.
 func (c *Comparer) Payload() []byte {
 	if c == nil {
 		return nil
@@ -115,13 +116,13 @@ func (c *Comparer) Payload() []byte {
 	return c.own.Load().payload
 }
 
-// Compare takes what a member's answer to a ping tells.
+// Compare handles the payload of a member's ack.
 func (c *Comparer) Compare(name string, addr netip.AddrPort, payload []byte) {
 	theirs, told := wire.DecodeDigest(payload)
 	c.Hear(name, addr, theirs, told)
 }
 
-// Hear is Compare for a digest that was read already, if the answer told one.
+// Hear is like Compare for a decoded payload. told reports whether it had a digest.
 func (c *Comparer) Hear(name string, addr netip.AddrPort, theirs wire.Digest, told bool) {
 	if c == nil {
 		return
@@ -136,7 +137,7 @@ func decoded(d wire.Digest) membership.Digest {
 	return membership.Digest{Sum: d.Sum, Held: int(d.Held)}
 }
 
-// judge compares a peer's digest with this node's and does what the policy makes of it.
+// judge compares a peer's digest with this node's, and carries out the policy's decision.
 func (c *Comparer) judge(name string, addr netip.AddrPort, peer membership.Digest) {
 	now, own := time.Now(), c.own.Load()
 	c.mu.Lock()
@@ -158,7 +159,8 @@ func (c *Comparer) judge(name string, addr netip.AddrPort, peer membership.Diges
 	}
 }
 
-// begin starts an exchange that the policy has granted. If it cannot, the policy stays as it is, for none will begin again.
+// begin starts an exchange that the policy has allowed. If the node is stopping, the policy is not told, because no
+// further exchange will start.
 func (c *Comparer) begin(name string, addr netip.AddrPort, theirs uint64) {
 	c.node.Go(func(context.Context) {
 		before := c.own.Load().Digest
@@ -172,13 +174,13 @@ func (c *Comparer) begin(name string, addr netip.AddrPort, theirs uint64) {
 		c.counts.Syncs++
 		c.counts.SyncBytes += m.bytes.Load()
 		if err != nil {
-			c.counts.SyncsFailed++ // no more than a metric: the next comparison brings another chance
+			c.counts.SyncsFailed++ // only counted: the next comparison retries
 		}
 		c.policy.done(time.Now(), name, theirs, before, after, err != nil)
 	})
 }
 
-// Exchanged notes a full exchange of state, whoever began it.
+// Exchanged records a full state exchange, started by either side.
 func (c *Comparer) Exchanged() {
 	if c == nil {
 		return
@@ -188,7 +190,7 @@ func (c *Comparer) Exchanged() {
 	c.policy.exchange(time.Now())
 }
 
-// Forget forgets what a member said that is gone.
+// Forget drops the digest of a member that is gone.
 func (c *Comparer) Forget(name string) {
 	if c == nil {
 		return
@@ -198,7 +200,7 @@ func (c *Comparer) Forget(name string) {
 	delete(c.said, name)
 }
 
-// Run begins the exchanges that need no comparison, until ctx ends.
+// Run starts the periodic exchanges until ctx ends.
 func (c *Comparer) Run(ctx context.Context) {
 	every := 2 * c.cfg.ProbeInterval
 	for rest := time.Duration(0); wait.For(ctx, max(rest, every/2)+rand.N(every)); {
@@ -253,7 +255,7 @@ func (c *Comparer) Own() (own membership.Digest, ok bool) {
 	return c.own.Load().Digest, true
 }
 
-// Counts returns what came of comparing.
+// Counts returns the counters.
 func (c *Comparer) Counts() Counts {
 	if c == nil {
 		return Counts{}

@@ -15,7 +15,7 @@ import (
 	"heartbeat/membership"
 )
 
-// Said is what a member said of its own view last, as gossip.PeerDigest says.
+// Said is a member's last reported digest: see gossip.PeerDigest.
 type Said struct {
 	Name   string
 	At     time.Time
@@ -25,14 +25,14 @@ type Said struct {
 	Digest membership.Digest
 }
 
-// Bounds of asking: a node of a thousand members sends a few hundred pings, spread out.
+// Limits of Ask. In a cluster of a thousand, a node sends a few hundred pings, paced.
 const (
-	maxAsked = 512 // members asked at a time; of more, a random sample
-	askers   = 64  // pings under way: should nobody answer, with the WAN's timeout it still ends within a minute, when the API gives up
+	maxAsked = 512 // members per call; a random sample if there are more
+	askers   = 64  // concurrent pings: with WAN timeouts and no answers, Ask still ends within the API's minute
 	maxAsks  = 4   // calls of Ask at a time; further ones wait
 )
 
-// note takes what a member said.
+// note records a member's digest.
 func (c *Comparer) note(name string, payload wire.Digest, told bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,8 +41,8 @@ func (c *Comparer) note(name string, payload wire.Digest, told bool) {
 	}
 }
 
-// Ask returns what the other members that the node holds, alive or suspect, say of their views, sorted by name, and the node's own digest
-// of the same moment. It pings all of them, or maxAsked at random of more; what others said last stands with its time. It fails when ctx ends.
+// Ask returns this node's digest and those of the other alive or suspect members, sorted by name. It pings all of them,
+// or a random maxAsked; for the rest it returns the last known digest and its time. It fails if ctx ends.
 func (c *Comparer) Ask(ctx context.Context) (own membership.Digest, said []Said, err error) {
 	select {
 	case c.asks <- struct{}{}:
@@ -87,10 +87,11 @@ func (c *Comparer) askAll(ctx context.Context, members []membership.Member) {
 	all.Wait()
 }
 
-// patience is how many probe timeouts an answer may take at the second time; the first ping may have been lost.
+// patience is the timeout of the second ping, in probe timeouts. The first ping may have been lost.
 const patience = 2
 
-// residents returns who lives at each address. One that was started again under another name answers there, and not the one that it was before.
+// residents returns the current member at each address. After a restart under a new name, the new member answers there,
+// and its ack must not count for the old one.
 func residents(members []membership.Member) map[netip.AddrPort]membership.Member {
 	lives := make(map[netip.AddrPort]membership.Member, len(members))
 	for _, m := range members {
@@ -102,7 +103,7 @@ func residents(members []membership.Member) map[netip.AddrPort]membership.Member
 	return lives
 }
 
-// ask pings the member once and returns the digest that it told, if it did.
+// ask pings the member once, and returns its digest if the ack had one.
 func (c *Comparer) ask(m membership.Member, within time.Duration) (told *membership.Digest, answered bool) {
 	c.node.Ask([]netip.AddrPort{m.Addr}, within, func(answer peers.Answer) {
 		answered = true
@@ -128,13 +129,13 @@ func (c *Comparer) askAnother(ctx context.Context) {
 		return
 	}
 	if peer, ok := c.anyBut(differing); ok {
-		if told, _ := c.ask(peer, c.cfg.ProbeTimeout); told != nil { // else it is lost; the next probe may bring a digest
+		if told, _ := c.ask(peer, c.cfg.ProbeTimeout); told != nil { // otherwise wait for a later probe's digest
 			c.judge(peer.Name, peer.Addr, *told)
 		}
 	}
 }
 
-// answers puts together what the members said, by name. The first of them were asked at began.
+// answers returns the members' last digests, sorted by name. The first asked of them were pinged at began.
 func (c *Comparer) answers(members []membership.Member, asked int, began time.Time) []Said {
 	c.mu.Lock()
 	defer c.mu.Unlock()

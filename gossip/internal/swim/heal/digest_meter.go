@@ -5,14 +5,14 @@ import (
 	"sync/atomic"
 )
 
-// meter counts the bytes of one exchange of state. Of the engine's streams, those dialled to the exchange's address while it runs are
-// counted; a probe over TCP to the same member at that moment is taken in, which is a few bytes.
+// meter counts the bytes of one state exchange. It counts every stream that memberlist dials to that address meanwhile,
+// so it may include the few bytes of a TCP probe.
 type meter struct {
 	addr  string
 	bytes atomic.Uint64
 }
 
-// Metered returns a connection to the address, or one that counts when it belongs to the exchange under way.
+// Metered wraps conn to count its bytes if it belongs to the exchange in progress, and otherwise returns it unchanged.
 func (c *Comparer) Metered(conn net.Conn, addr string) net.Conn {
 	if c == nil {
 		return conn

@@ -7,35 +7,36 @@ import (
 	"heartbeat/membership"
 )
 
-// policy decides when two views that differ are worth a full exchange of state. It has no clock, no network and no lock: its
-// owner gives it the time and what was compared.
+// policy decides when differing views justify a full state exchange. It has no clock, network or lock: its owner passes
+// the time and the digests.
 //
-// Most differences pass by themselves: gossip is on its way. An exchange costs the whole table twice, so it is begun only
+// Most differences are transient, because gossip is on its way. An exchange sends the whole table twice, so one starts
+// only in these cases:
 //
-//   - when a view that has been quiet differs from those of two peers, or from one that holds many more: this node has missed something.
-//     The engine probes one peer a second, and a probe may be lost, so after the first difference another peer is asked soon;
-//   - when a peer answers that holds nobody but itself: it is there, has nobody to begin an exchange with, and may know no address
-//     at which to find anybody;
-//   - while the view still grows, from a peer that holds more, when gossip will not close the gap soon: in a
-//     cluster that starts all at once the news queue up for most of a minute, and what is known here changes all the time. Peers are asked
-//     between probes then, for who has all of it is soon everybody else;
-//   - when nothing has agreed with this node for long, however busy the view is.
+//   - This node's view has been quiet, and differs from those of two peers or from a much larger one: it has missed an
+//     update. memberlist probes one peer per second, and a probe may be lost, so a second peer is asked soon after the
+//     first difference.
+//   - A peer knows only itself. It has no member to start an exchange with, and may have no seed either.
+//   - The view is still growing, a peer's is larger, and gossip will not close the gap soon. When a whole cluster
+//     starts at once, updates queue for most of a minute and the view changes constantly. Peers are then also asked
+//     between probes, which spreads the complete view quickly.
+//   - No peer has agreed with this node for a long time, even if the view is busy.
 //
-// At most one exchange runs at a time, and one a second or so. What an exchange did not change is not tried again soon:
-// some differences cannot be repaired (two nodes of one name, networks that one of them does not allow), and some
-// are made up. News of others let it be tried anew, and come all the time in a busy cluster: so the more exchanges in a row
-// have changed nothing, the longer the next waits, whoever it is with.
+// At most one exchange runs at a time, about once per second. One that changed nothing is not repeated soon, because
+// some differences cannot be repaired (two nodes with one name, a network that only one side allows) and some are
+// forged. Any change of the view allows a retry, and a busy cluster changes constantly, so consecutive useless
+// exchanges also back off across all peers.
 type policy struct {
 	cfg  times
 	draw func() float64 // from [0, 1)
 
 	own       membership.Digest // as of the last comparison
-	differing []string          // peers that differed lately, and since own changed and two in a row agreed; at most 2
+	differing []string          // up to 2 peers that recently differed; cleared if own changes or two peers agree
 	first     time.Time         // when the first of them did
 	agreed    int               // how many have agreed since the last difference
 	apart     time.Time         // the first difference since the last agreement, or the last exchange after it; zero = agreed
 	asked     time.Time         // when another peer was last to be asked
-	exchanged time.Time         // the last full exchange with anybody, begun by whomever
+	exchanged time.Time         // the last full exchange, started by either side
 	compared  time.Time         // the last comparison
 	growth
 	exchanges
@@ -46,31 +47,31 @@ type growth struct {
 	rated     time.Time // when rate was taken
 	ratedHeld int
 	rate      float64   // members a second by which the view grew lately
-	grew      time.Time // when it last grew as fast as by a tenth in a spacing; first, the node's start
+	grew      time.Time // when it last grew by a tenth within one spacing; initially the node's start
 }
 
 // exchanges are those that this node begins.
 type exchanges struct {
 	running bool
-	mends   bool      // the one that runs is for a difference
-	next    time.Time // none begins before
+	mends   bool      // the running one was caused by a difference
+	next    time.Time // the earliest start of the next
 	futile  []futility
-	vain    int // those for a difference in a row that changed nothing here
+	vain    int // consecutive exchanges for a difference that changed nothing here
 }
 
-// times are the times of a policy.
+// times are the timeouts of a policy.
 type times struct {
-	quiet    time.Duration // the view has changed no more for so long: gossip about the change has reached everybody
-	second   time.Duration // another peer is asked so long after a comparison that calls for it; the least time between two such questions
+	quiet    time.Duration // after this long without a change, gossip has reached all members
+	second   time.Duration // the delay before a second peer is asked, and the minimum time between such requests
 	spacing  time.Duration // least time between two exchanges
-	horizon  time.Duration // gossip that closes a gap sooner is let do it
-	patience time.Duration // without any agreement for so long, a busy view is exchanged too
-	net      time.Duration // an exchange without any reason, stretched by the number of members; 0 = none
-	blind    time.Duration // the same while there is nobody to compare with: none that tells its digest, or UDP is blocked
+	horizon  time.Duration // a gap that gossip closes within this time needs no exchange
+	patience time.Duration // after this long without an agreement, even a busy view is exchanged
+	net      time.Duration // the period of unconditional exchanges, scaled by cluster size; 0 = none
+	blind    time.Duration // the same while no digests arrive: peers send none, or UDP is blocked
 }
 
-// futility is an exchange that changed nothing here. It is not repeated with that peer nor, unless it failed altogether, with
-// others that have the peer's digest.
+// futility records an exchange that changed nothing here. It is not repeated with that peer nor, unless it failed, with
+// other peers that have the same digest.
 type futility struct {
 	peer   string
 	sum    uint64
@@ -87,26 +88,26 @@ func (f *futility) covers(peer string, sum uint64) bool {
 const (
 	maxFutile     = 16
 	maxFutileWait = 2 * time.Minute
-	futileMemory  = 5 * time.Minute // after which it begins anew
+	futileMemory  = 5 * time.Minute // after which the backoff resets
 )
 
-// After vainFree exchanges that changed nothing, for two nodes may have missed the same, the wait between two of them doubles up to
-// maxVainWait, which is as much as plain memberlist's.
+// The first vainFree useless exchanges have no backoff, because two nodes may have missed the same update. The wait
+// then doubles up to maxVainWait, which is plain memberlist's push/pull interval.
 const (
 	vainFree    = 3
 	maxVainWait = 30 * time.Second
 )
 
-// netMembers is the number of members up to which the net is not stretched. Beyond it is stretched in proportion, so that what it
-// costs a node does not grow with the cluster.
+// netMembers is the cluster size above which the period of unconditional exchanges grows in proportion, so that their
+// cost per node stays constant.
 const netMembers = 32
 
 func newPolicy(cfg times, now time.Time, draw func() float64) *policy {
 	return &policy{cfg: cfg, draw: draw, growth: growth{grew: now}, exchanged: now, compared: now}
 }
 
-// compare takes one comparison, of this node's digest, which has not changed since the given time, with a peer's. It returns
-// whether an exchange with the peer is to begin now; done must then be called.
+// compare compares a peer's digest with this node's, which last changed at changed. It reports whether to start an
+// exchange with the peer now, in which case the caller must call done.
 func (p *policy) compare(now time.Time, own membership.Digest, changed time.Time, peer string, theirs membership.Digest) bool {
 	p.compared = now
 	if own != p.own {
@@ -119,7 +120,7 @@ func (p *policy) compare(now time.Time, own membership.Digest, changed time.Time
 	p.measure(now, own.Held)
 	if own == theirs {
 		p.apart = time.Time{}
-		if p.agreed++; p.agreed > 1 { // a single one may have missed the same
+		if p.agreed++; p.agreed > 1 { // a single peer may have missed the same update
 			p.differing = nil
 		}
 		return false
@@ -132,11 +133,14 @@ func (p *policy) compare(now time.Time, own membership.Digest, changed time.Time
 	return true
 }
 
-// ask says, after compare began no exchange, whether another peer is to be asked cfg.second later. It is so in two cases: the difference
-// with this one is new on a quiet view, and a second one would begin an exchange; that at most once a spacing, and never while views agree
-// or for a difference that no exchange repairs. Or the view grew lately, and two have not agreed yet: in a cluster that
-// starts all at once most of the time goes by until a node happens to probe one that has what it lacks. Not so when exchanges have
-// changed nothing, again and again.
+// ask reports, after compare started no exchange, whether to ask another peer after cfg.second. There are two cases.
+//
+// The first is a new difference on a quiet view, where a second one would start an exchange. This happens at most once
+// per spacing, and never for a difference that exchanges cannot repair.
+//
+// The second is a view that grew recently and that two peers have not confirmed yet. When a whole cluster starts at
+// once, a node would otherwise spend most of the time waiting to probe a peer that has the missing members. This stops
+// after repeated useless exchanges.
 func (p *policy) ask(now, changed time.Time, peer string, theirs membership.Digest) bool {
 	switch since := now.Sub(p.asked); {
 	case p.running:
@@ -152,8 +156,8 @@ func (p *policy) ask(now, changed time.Time, peer string, theirs membership.Dige
 	return true
 }
 
-// inDoubt says whether there is still a reason to ask somebody, and, unless many join, whom not to: the peer that alone differs from this
-// node's digest.
+// inDoubt reports whether there is still a reason to ask another peer. Unless many members are joining, it also returns
+// the peer to avoid: the one whose digest differed.
 func (p *policy) inDoubt(now time.Time, own membership.Digest) (but string, ok bool) {
 	switch {
 	case p.running:
@@ -166,7 +170,7 @@ func (p *policy) inDoubt(now time.Time, own membership.Digest) (but string, ok b
 	return p.differing[0], true
 }
 
-// joining says whether the view grew much lately: many join, or a split has ended.
+// joining reports whether the view grew quickly of late, because many members joined or a partition healed.
 func (p *policy) joining(now time.Time) bool { return now.Sub(p.grew) < p.cfg.patience }
 
 // differ notes a difference with the peer.
@@ -186,7 +190,7 @@ func (p *policy) differ(now time.Time, peer string) {
 	}
 }
 
-// measure keeps how fast the view grows.
+// measure updates the growth rate of the view.
 func (p *policy) measure(now time.Time, held int) {
 	since := now.Sub(p.rated)
 	if since < p.cfg.spacing/4 {
@@ -212,7 +216,7 @@ func (p *policy) worthIt(now time.Time, own membership.Digest, changed time.Time
 	return now.Sub(p.apart) >= p.cfg.patience
 }
 
-// done takes the end of an exchange with the peer, whose digest was theirs: whether it failed, and this node's digest from before and after.
+// done records the end of an exchange with a peer whose digest was theirs. before and after are this node's digests.
 func (p *policy) done(now time.Time, peer string, theirs uint64, before, after membership.Digest, failed bool) {
 	p.running = false
 	p.differing = nil
@@ -222,7 +226,7 @@ func (p *policy) done(now time.Time, peer string, theirs uint64, before, after m
 	if before.Sum != after.Sum || now.Sub(p.next) > futileMemory {
 		p.vain = 0
 	}
-	if p.mends && !failed && before.Sum == after.Sum { // one that fails tells nothing of the difference
+	if p.mends && !failed && before.Sum == after.Sum { // a failed exchange says nothing about the difference
 		p.vain = min(p.vain+1, 16)
 	}
 	spacing := max(p.cfg.spacing, min(p.cfg.spacing<<max(p.vain-vainFree, 0), maxVainWait))
@@ -257,10 +261,10 @@ func (p *policy) noteFutile(now time.Time, f futility) {
 	p.futile = append(p.futile, f)
 }
 
-// exchange notes a full exchange of state that somebody else has begun.
+// exchange records a full state exchange that the policy did not start.
 func (p *policy) exchange(now time.Time) { p.exchanged = now }
 
-// rest is for how long nothing can become due, whatever happens meanwhile.
+// rest returns the minimum time until an exchange can become due.
 func (p *policy) rest(now time.Time) time.Duration {
 	rest := p.cfg.blind - now.Sub(p.compared)
 	if p.cfg.net > 0 {
@@ -269,7 +273,7 @@ func (p *policy) rest(now time.Time) time.Duration {
 	return rest
 }
 
-// due says whether an exchange without a reason is to begin now, with anybody; done must then be called.
+// due reports whether to start a periodic exchange now, in which case the caller must call done.
 func (p *policy) due(now time.Time, held int) bool {
 	since, stretched := now.Sub(p.exchanged), func(d time.Duration) time.Duration { return d / netMembers * time.Duration(max(held, netMembers)) }
 	blind := now.Sub(p.compared) >= p.cfg.blind && since >= stretched(p.cfg.blind)

@@ -1,6 +1,9 @@
-// Package heal brings a cluster together again that was split, or whose members came back where nobody looks for them: it tries failed members and
-// seeds again at a rate of the cluster as a whole, and tells members that they are held failed. Whom to try and when is in plan.go, without I/O;
-// what speaks for trying at once in signs.go; whoever else is met at an address in strangers.go and merged.go.
+// Package heal repairs partitions and lost gossip. A Healer retries failed members and seeds, at a rate that is
+// constant for the whole cluster, and tells members that they are considered failed so that they refute. A Comparer
+// runs anti-entropy (digest.go).
+//
+// plan.go decides what to retry and when, without I/O. signs.go detects the end of a partition. strangers.go and
+// merged.go handle other programs and clusters at a failed member's address.
 package heal
 
 import (
@@ -21,49 +24,50 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what healing does by way of its node. Once the node is being closed none of it begins, and what is under way ends soon.
+// Node is what a Healer needs from the detector. Once that is closing, no call starts work, and calls in progress end
+// soon.
 type Node interface {
-	// View says who is up, and Held how many members the engine holds, this node included.
+	// View returns the members, and Held how many memberlist considers live, including this node.
 	View() *membership.View
 	Held() int
-	// Ask pings whoever has the addresses, by packets that carry nothing else, and tells who answers within that time.
+	// Ask pings the addresses with packets that carry no gossip, and calls tell for each answer that arrives in time.
 	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
-	// Dial opens a stream to whoever has the address.
+	// Dial opens a stream to addr.
 	Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, error)
-	// Exchange exchanges state with whoever has the address. peers.RefusalOf tells why it failed.
+	// Exchange exchanges state with the node at addr. peers.RefusalOf classifies its error.
 	Exchange(addr netip.AddrPort) error
-	// Accuse tells the member, and nobody else, that this node suspects it at that incarnation.
+	// Accuse sends a suspect message about the member to that member only.
 	Accuse(name string, addr netip.AddrPort, incarnation uint32)
-	// Spread tells all members a message of our own, and this node's core what it says. The id tells it from others.
+	// Spread gossips a heartbeat message and queues the matching input for the core. id identifies the message.
 	Spread(id uint64, message []byte, says membership.Input)
-	// Tell tells the node's core.
+	// Tell queues an input for the core.
 	Tell(membership.Input)
 	// Left says whether the node has left its cluster.
 	Left() bool
 	Addresses
 }
 
-// Addresses is what a node knows of addresses, without asking there.
+// Addresses is what a node knows about addresses without contacting them.
 type Addresses interface {
-	// IsSelf returns what recognises this node's own.
+	// IsSelf returns a test for this node's own addresses.
 	IsSelf() func(netip.AddrPort) bool
-	// Allowed says whether members may be there.
+	// Allowed reports whether members may have that address.
 	Allowed(netip.Addr) bool
-	// PlainAt says whether a member is or was there, and plain memberlists only.
+	// PlainAt reports whether the address has, or had, only plain memberlist members.
 	PlainAt(netip.AddrPort) bool
-	// Vouch notes that a node of ours runs there, though the member may be gone.
+	// Vouch records that a heartbeat node runs at the address, even if its member is gone.
 	Vouch(netip.AddrPort)
-	// Literal returns the address of a seed that is one; false for a name.
+	// Literal returns the address of a seed that needs no lookup.
 	Literal(seed string) (netip.AddrPort, bool)
 	// Resolve looks a seed up.
 	Resolve(ctx context.Context, seed string) ([]netip.AddrPort, error)
 }
 
-// Config is what a Healer goes by.
+// Config configures a Healer.
 type Config struct {
 	Name     string        // of this node
-	Interval time.Duration // in which the cluster makes one attempt; 0 for no healing
-	// Apart: the cluster has a name or a key, so that no other one's nodes and programs are understood.
+	Interval time.Duration // mean time between the whole cluster's attempts; 0 disables healing
+	// Apart means that the cluster has a name or a key, which keeps out other clusters and programs.
 	Apart bool
 	// ByName: Node.Ask pings the failed member by name, and nothing else shows that it is back.
 	ByName         bool
@@ -74,16 +78,16 @@ type Config struct {
 	Logger         zerolog.Logger
 }
 
-// Stats counts what was done. Attempts are addresses that were asked whether somebody is there, Reached those of them that answered and
-// exchanged state, Heals the times when members came back after that.
+// Stats count the addresses that were probed (Attempts), those that responded and exchanged state (Reached), and how
+// often members returned as a result (Heals).
 type Stats struct{ Attempts, Reached, Heals uint64 }
 
-// Healer tries failed members and seeds again. Its methods are safe for concurrent use, but for Run, which is called once.
+// Healer retries failed members and seeds. It is safe for concurrent use, but Run must be called only once.
 type Healer struct {
 	node Node
 	cfg  Config
 	log  zerolog.Logger
-	plan *plan // Run's alone
+	plan *plan // used only by Run
 
 	attempts, reached, heals atomic.Uint64
 
@@ -93,14 +97,14 @@ type Healer struct {
 	mu    sync.Mutex
 	seeds []string // guarded by mu; as they were given
 	signs signs    // guarded by mu
-	// sought are the addresses of failed members that are asked just now, with who has told us his list of members there.
+	// sought has the failed members' addresses that are being tried, and the node found at each.
 	sought map[netip.AddrPort]*encounter // guarded by mu
 }
 
 // MaxSeeds bounds how many seeds are remembered; the newest stay.
 const MaxSeeds = 64
 
-// SettleRounds is how many gossip rounds news of an exchange get to spread before it is looked what came of it.
+// SettleRounds is how many gossip rounds the updates from an exchange get to spread before its result is evaluated.
 const SettleRounds = 5
 
 // New returns the healer of a node. It does nothing before Run.
@@ -142,7 +146,7 @@ func (h *Healer) Seeds() []string {
 	return slices.Clone(h.seeds)
 }
 
-// Failed takes that a member has failed, which ends the long pauses of a cluster that is whole. It waits for nothing.
+// Failed records that a member has failed, which ends the long pauses of a healthy cluster. It does not block.
 func (h *Healer) Failed() {
 	select {
 	case h.failure <- struct{}{}:
@@ -191,15 +195,14 @@ func (h *Healer) takeTurn(ctx context.Context) {
 // jitter returns a time from [0, d).
 func jitter(d time.Duration) time.Duration { return rand.N(max(d, 1)) }
 
-// surroundings is a situation with what it was made of.
+// surroundings is a situation and the view that it was derived from.
 type surroundings struct {
 	situation
 	view *membership.View
 	at   map[netip.AddrPort]bool // addresses of members that are held
 }
 
-// look looks at the view. A failed member whose address belongs to a member
-// that is held has been replaced: nothing can be found there.
+// look derives the situation from the view. It skips a failed member whose address now belongs to a live one.
 func (h *Healer) look() surroundings {
 	s := surroundings{view: h.node.View(), at: make(map[netip.AddrPort]bool)}
 	for m := range s.view.All() {
@@ -226,9 +229,9 @@ func held(m membership.Member) bool {
 	return m.State == membership.Alive || m.State == membership.Suspect
 }
 
-// tryable reports whether a failed member may be tried at that address. It may come from another node's memory, and nobody
-// has checked it as the address of a member that joins is: it must not make this node send to a network that is
-// not allowed, to a whole network or, by an address that stands for any, to itself.
+// tryable reports whether a failed member may be tried at addr. The address may come from another node's record, which
+// is not validated as a join is. It must not make this node send to a forbidden network, to a broadcast or multicast
+// address, or to itself through a wildcard.
 func (h *Healer) tryable(addr netip.AddrPort) bool {
 	ip := addr.Addr()
 	return addr.Port() != 0 && !ip.IsUnspecified() && !ip.IsMulticast() && ip != broadcast && h.node.Allowed(ip)
@@ -249,15 +252,15 @@ func (h *Healer) try(ctx context.Context, t Target, s surroundings) (reached boo
 		h.log.Debug().Err(err).Str("seed", t.seed).Msg("healing: cannot resolve the seed; retrying")
 		return false, nil
 	}
-	// What belongs to members that are held is left out, and strangers who are left alone.
+	// Skip the addresses of live members and of this node, and those of strangers in backoff.
 	isSelf := h.node.IsSelf()
 	addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return s.at[a] || isSelf(a) || h.plan.leftAlone(time.Now(), a) })
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
 	return h.reach(addrs[:min(len(addrs), maxSeedAddrs)], t.stream)
 }
 
-// TryMember tries a failed member, at whose address somebody else may be met, and tells all members of that. It says whether state was exchanged, and
-// where somebody is who cannot be a member of this cluster.
+// TryMember tries a failed member, and notifies the cluster if it finds another cluster's node at that address. Its
+// results are those of reach.
 func (h *Healer) TryMember(t Target) (reached bool, strangers []netip.AddrPort) {
 	before, met := h.node.View(), h.seek(t.Addr)
 	reached, strangers = h.reach([]netip.AddrPort{t.Addr}, t.stream)
@@ -267,8 +270,8 @@ func (h *Healer) TryMember(t Target) (reached bool, strangers []netip.AddrPort) 
 	return reached, strangers
 }
 
-// reach asks one address after the other whether somebody is there and
-// exchanges state with the first that is. It says whether there was one, and where somebody is who cannot be a member of this cluster.
+// reach probes the addresses in turn, and exchanges state with the first that responds. It reports whether that
+// succeeded, and returns the addresses of strangers, which cannot be members of this cluster.
 func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, strangers []netip.AddrPort) {
 	for _, addr := range addrs {
 		h.attempts.Add(1)
@@ -281,7 +284,7 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 			continue
 		case peers.Silent, peers.Somebody:
 			if ours, err := h.belongs(addr); !ours {
-				if err == nil || who == peers.Silent { // one that is overloaded answers packets nevertheless
+				if err == nil || who == peers.Silent { // an overloaded member would still answer packets
 					strangers = append(strangers, addr)
 				}
 				h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: cannot confirm that the responding node belongs to this cluster")
@@ -292,7 +295,7 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 			switch peers.RefusalOf(err) {
 			case peers.AnotherCluster, peers.AnotherProgram:
 				strangers = append(strangers, addr)
-			case peers.WithoutAnswer: // one that is overloaded answers packets nevertheless
+			case peers.WithoutAnswer: // an overloaded member would still answer packets
 				if who == peers.Silent {
 					strangers = append(strangers, addr)
 				}
@@ -306,7 +309,7 @@ func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, stran
 	return false, strangers
 }
 
-// shun leaves strangers alone for a while.
+// shun backs off from the addresses of strangers.
 func (h *Healer) shun(strangers []netip.AddrPort, held int) {
 	for _, addr := range strangers {
 		if h.plan.shun(time.Now(), addr, held) {
@@ -315,9 +318,9 @@ func (h *Healer) shun(strangers []netip.AddrPort, held int) {
 	}
 }
 
-// ask asks by one packet, or by opening a stream, with the patience of a
-// probe: a dial of the engine's may hang for long. Whoever has the address now
-// is welcome, so the packet names nobody.
+// ask probes an address with one packet, after opening a stream if stream is set. It uses the probe timeout, because
+// memberlist's own dial can hang for long. Unless Config.ByName is set, the ping names no node, so that any node at the
+// address answers.
 func (h *Healer) ask(addr netip.AddrPort, stream bool) (who peers.Who) {
 	if stream && !h.cfg.ByName {
 		conn, err := h.node.Dial(addr, h.cfg.ProbeTimeout)
@@ -331,13 +334,12 @@ func (h *Healer) ask(addr netip.AddrPort, stream bool) (who peers.Who) {
 	return who
 }
 
-// follow comes after a sign that members which are failed here can be reached
-// again: one of them or a seed answered, or others hold them alive. What
-// separated them from this node is over, so all of them are told that they are
-// held failed, and then tried, unless the news have brought them back already.
+// follow runs after a sign that failed members are reachable again: one of them or a seed responded, or other nodes
+// consider them alive. The partition has probably ended, so it accuses all failed members directly, and then tries
+// those that gossip has not brought back.
 //
-// Being told matters because the engine takes a failed member back only when it
-// refutes, and it cannot refute what it does not know of.
+// The accusation is needed because memberlist revives a failed member only when it refutes, and it cannot refute a
+// failure that it does not know of.
 func (h *Healer) follow(ctx context.Context, t Target, before surroundings) {
 	settle, others := SettleRounds*h.cfg.GossipInterval, 0
 	burst, failed := h.plan.reached(time.Now()), h.plan.open(time.Now(), before.failed)
@@ -371,8 +373,8 @@ func (h *Healer) follow(ctx context.Context, t Target, before surroundings) {
 	}
 }
 
-// tryAll tries those of the batch that are still failed, all at the same time,
-// and returns how many they were and at which addresses strangers are.
+// tryAll concurrently tries the members of the batch that are still failed. It returns their number and the addresses
+// of strangers.
 func (h *Healer) tryAll(batch []Target) (tried int, strangers []netip.AddrPort) {
 	view := h.node.View()
 	var wg sync.WaitGroup
@@ -404,7 +406,7 @@ func compare(before, now *membership.View) (back, met int) {
 	return back, met
 }
 
-// tellHealed writes to the log and to the journal what came of a success.
+// tellHealed writes the result of a successful attempt to the log and the journal.
 func (h *Healer) tellHealed(t Target, failed, others, back, met int) {
 	whom, subject := fmt.Sprintf("reached %s after %v", t.Name, time.Since(t.Since).Round(time.Second)), t.Name
 	for m := range h.node.View().All() {

@@ -11,17 +11,17 @@ import (
 	"heartbeat/membership"
 )
 
-// Two clusters without a name, or with the same one, cannot be told apart. When an address passes from one to the other, healing finds a node of the
-// other one where a member has failed, and both become one. Whoever operates them must hear of it on either side, so everybody is told. Of a seed that
-// leads to others nobody is: it was given for that.
+// Two clusters with the same name, or with none, cannot be distinguished. If an address passes from one to the other,
+// healing finds the other cluster's node at a failed member's address, and the clusters merge. Operators on both sides
+// need to know, so the merge is gossiped. A merge through a seed is not reported, because that is a seed's purpose.
 
-// encounter is who was met at an address where a failed member was sought.
+// encounter is the node that was found at a failed member's address.
 type encounter struct {
-	found   string   // empty for nobody
-	members []string // held alive there before the two exchanged their lists, the one who was found among them
+	found   string   // its name; empty if there was none
+	members []string // its live members before the exchange, including itself
 }
 
-// seek notes who tells this node his list of members at that address, until the function that it returns is called for the outcome.
+// seek records which node sends its member list from addr, until the returned function is called for the result.
 func (h *Healer) seek(addr netip.AddrPort) (met func() (found string, members []string)) {
 	e := &encounter{}
 	h.mu.Lock()
@@ -38,8 +38,8 @@ func (h *Healer) seek(addr netip.AddrPort) (met func() (found string, members []
 	}
 }
 
-// Met takes the members that somebody holds, with their addresses, who exchanges state with this node: he may be at an address where a failed member is
-// sought. It waits for nothing.
+// Met receives the live members of a peer that exchanges state with this node, which may be at an address that is being
+// tried. It does not block.
 func (h *Healer) Met(members iter.Seq2[string, netip.AddrPort]) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,8 +60,8 @@ func (h *Healer) Met(members iter.Seq2[string, netip.AddrPort]) {
 	}
 }
 
-// tellMerged tells all members that somebody else was found where a member was sought, unless one of those with him was known before: then he is
-// of this cluster, and only new.
+// tellMerged gossips that another cluster's node was found at a failed member's address. It does nothing if any of that
+// node's members was already known, because the node is then only a new member of this cluster.
 func (h *Healer) tellMerged(sought, found string, members []string, before *membership.View) {
 	if slices.ContainsFunc(members, func(name string) bool { _, known := before.Member(name); return known }) {
 		return
@@ -72,7 +72,7 @@ func (h *Healer) tellMerged(sought, found string, members []string, before *memb
 	}
 }
 
-// Merged is what the message means to a node's subscribers.
+// Merged converts the message to an input for the core.
 func Merged(m *wire.Merged) membership.Merged {
 	reason := fmt.Sprintf("%s looked for the failed member %s and found %s at its address, ", m.By, m.Sought, m.Found)
 	if m.Size > 1 {

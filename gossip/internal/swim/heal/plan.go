@@ -11,53 +11,49 @@ import (
 const (
 	// idleShare is how much rarer seeds are checked while no member is failed.
 	idleShare = 30
-	// seedShare: one attempt in so many goes to a seed while members are failed, however many those are.
-	// When all of them have come back at new addresses the seeds are the only way.
+	// seedShare sends one attempt in this many to a seed while members are failed, however many those are. If they all
+	// return at new addresses, only the seeds lead to them.
 	seedShare = 4
-	// streamShare: one attempt in so many at a member asks by a stream first and not by a packet, for
-	// UDP may be what is blocked. It is the second one, for only a stream tells a stranger who discards this cluster's packets.
+	// streamShare makes one attempt in this many start with a stream, in case UDP is blocked. The second attempt is the
+	// first of these, because only a stream reveals a stranger that drops this cluster's packets.
 	streamShare = 8
 	// burstWidth bounds how many members are tried at the same time after a success.
 	burstWidth = 4
-	// burstRest is how many intervals lie at least between two bursts of a node, so that members which
-	// come and go do not cost one each time.
+	// burstRest is the minimum number of intervals between a node's bursts, so that a flapping member does not cause
+	// one each time.
 	burstRest = 30
-	// longestRest bounds how long a seed is left alone, which else overflows with long intervals and many members.
+	// longestRest caps a backoff, which could otherwise overflow with long intervals and many members.
 	longestRest = 365 * 24 * time.Hour
-	// longestShun bounds how much longer than at first the pauses get in which a stranger is left alone: 2^5 times, a quarter of an hour
-	// between two questions of the cluster as a whole with heal.interval at one second.
+	// longestShun caps the backoff for a stranger at 2^5 times the initial one. With a heal.interval of one second, the
+	// whole cluster then tries it about every 15 minutes.
 	longestShun = 5
 )
 
-// plan decides when this node tries to reach members again that it holds
-// failed, and whom. It does no I/O and knows no clock; it is not safe for
-// concurrent use.
+// plan decides which failed member or seed to retry, and when. It has no I/O or clock, and is not safe for concurrent
+// use.
 //
-// The rate is one of the cluster, not of the node: every node turns a coin in
-// each interval and tries somebody with probability 1/n, where n is the number
-// of members that it holds. So those who can see each other make one attempt in
-// an interval together, as a Poisson process, whatever n is and however many
-// members are failed. A node takes them in turns, each turn in random order, so
-// that no one of F failed members waits longer than F attempts for its next.
-// While none is failed, one coin stands for several intervals: see span.
+// The rate applies to the cluster, not the node. In each interval, a node makes an attempt with probability 1/n, where
+// n is its number of live members. The connected nodes together therefore make one attempt per interval, as a Poisson
+// process, regardless of n and of how many members are failed. A node tries the failed members in rounds, each in
+// random order, so none is starved. While no member is failed, one draw covers several intervals: see span.
 type plan struct {
 	every time.Duration
 	rng   *rand.Rand
 
-	tried map[string]uint64    // attempts at each failed member; only of those that were failed at the last look
-	mute  map[string]time.Time // seeds that answered and had nothing to tell, and until when they are left alone
-	burst time.Time            // no burst before
+	tried map[string]uint64    // attempts per member that is currently failed
+	mute  map[string]time.Time // seeds that brought no members, and the end of their backoff
+	burst time.Time            // the earliest time for the next burst
 
-	shunned map[netip.AddrPort]shun // where somebody answers who cannot be a member of this cluster
+	shunned map[netip.AddrPort]shun // addresses of nodes that cannot be members of this cluster
 }
 
-// shun is for how long a stranger is left alone.
+// shun is the backoff for a stranger's address.
 type shun struct {
 	from, until time.Time
 	times       int
 }
 
-// Target is a failed member or, with nothing but seed, a seed.
+// Target is a failed member, or a seed if only that field is set.
 type Target struct {
 	Name        string
 	Addr        netip.AddrPort
@@ -71,7 +67,7 @@ type Target struct {
 type situation struct {
 	held   int      // members held alive or suspect, this node included
 	failed []Target // sorted by name
-	seeds  []string // whose members are not held as far as can be told without asking
+	seeds  []string // those not known to be live members, without a lookup
 }
 
 func newPlan(every time.Duration, rng *rand.Rand) *plan {
@@ -83,8 +79,8 @@ func (p *plan) pause() time.Duration {
 	return p.every/2 + time.Duration(p.rng.Int64N(int64(p.every)))
 }
 
-// span is for how many intervals at once a node turns its coin. While nobody is failed nothing is urgent, and waking up is most of what
-// an idle node costs.
+// span returns how many intervals one draw covers. Nothing is urgent while no member is failed, and wakeups are most of
+// an idle node's cost.
 func span(held int, anyFailed bool) int {
 	if anyFailed {
 		return 1
@@ -92,10 +88,10 @@ func span(held int, anyFailed bool) int {
 	return min(max(held, 1), idleShare)
 }
 
-// turn turns the coin of so many intervals for a node that holds that many members.
+// turn draws whether a node with held live members makes an attempt in that many intervals.
 func (p *plan) turn(held, intervals int) bool { return p.rng.IntN(max(held, 1)) < intervals }
 
-// pick returns whom to try at a turn; false for nobody.
+// pick returns the target of an attempt, or false if there is none.
 func (p *plan) pick(now time.Time, s situation) (Target, bool) {
 	open := p.open(now, s.failed)
 	p.forget(open)
@@ -126,8 +122,8 @@ func (p *plan) pickSeed(now time.Time, seeds []string) (string, bool) {
 	return open[p.rng.IntN(len(open))], true
 }
 
-// pickMember picks at random one of those that were tried the least. One that has just failed gets its turn with the next round: else members that come
-// and go could keep another one waiting for ever.
+// pickMember picks a random member among those with the fewest attempts. A newly failed one joins the next round,
+// because flapping members could otherwise starve the rest.
 func (p *plan) pickMember(failed []Target) Target {
 	low, found := ^uint64(0), false
 	for _, t := range failed {
@@ -172,8 +168,8 @@ func (p *plan) forget(failed []Target) {
 	p.tried = tried
 }
 
-// reached notes that somebody has answered, and tells whether the others shall
-// be tried at once: not again soon after the last time.
+// reached records a successful attempt, and reports whether to try all other failed members in a burst. Bursts are rate
+// limited.
 func (p *plan) reached(now time.Time) bool {
 	if now.Before(p.burst) {
 		return false
@@ -182,9 +178,8 @@ func (p *plan) reached(now time.Time) bool {
 	return true
 }
 
-// leaveAlone notes that a seed answered and had nothing to tell: it may be an
-// address in front of members that are held already. Of all nodes together one
-// asks it in idleShare intervals.
+// leaveAlone backs off from a seed that responded but brought no members, as a load balancer in front of known members
+// would. The whole cluster then tries it once per idleShare intervals.
 func (p *plan) leaveAlone(now time.Time, seed string, held int) {
 	for s, until := range p.mute {
 		if now.After(until) {
@@ -195,8 +190,8 @@ func (p *plan) leaveAlone(now time.Time, seed string, held int) {
 	p.mute[seed] = now.Add(time.Duration(min(rest, float64(longestRest))))
 }
 
-// shun notes that somebody answers at the address who cannot be a member of this cluster as things are: another program, or another cluster.
-// Each time it is left alone for twice as long; of all nodes together one asks it in idleShare intervals at first. It says whether that is news.
+// shun backs off from an address that has another program or cluster. The whole cluster first tries it once per
+// idleShare intervals, and the backoff doubles each time. It reports whether the stranger is new.
 func (p *plan) shun(now time.Time, addr netip.AddrPort, held int) (isNew bool) {
 	maps.DeleteFunc(p.shunned, func(_ netip.AddrPort, s shun) bool { return now.Sub(s.until) > s.until.Sub(s.from) })
 	s := p.shunned[addr]
@@ -205,12 +200,12 @@ func (p *plan) shun(now time.Time, addr netip.AddrPort, held int) (isNew bool) {
 	return s.times == 0
 }
 
-// leftAlone says whether the address is one of a stranger who is left alone now.
+// leftAlone reports whether the address is in backoff.
 func (p *plan) leftAlone(now time.Time, addr netip.AddrPort) bool {
 	return now.Before(p.shunned[addr].until)
 }
 
-// open returns those of the failed members at whose addresses somebody may be asked.
+// open returns the failed members whose addresses are not in backoff.
 func (p *plan) open(now time.Time, failed []Target) []Target {
 	return slices.DeleteFunc(slices.Clone(failed), func(t Target) bool { return p.leftAlone(now, t.Addr) })
 }

@@ -10,17 +10,17 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 )
 
-// signs are what has been noticed of a partition's end.
+// signs are the evidence that a partition has ended.
 type signs struct {
-	// disputed are members that are gone here, though somebody seems to hold them alive. The node knows
-	// them all, so its table bounds them.
+	// disputed are members that are gone here but alive on another node. All are in the member table, which bounds the
+	// map.
 	disputed map[string]bool
-	// Failed members came back; from and to is when they had failed.
+	// from and to span the failure times of the members that have returned.
 	from, to time.Time
 }
 
-// concern reports whether the signs speak for trying that member: others hold
-// it alive, or it failed together with one that has come back.
+// concern reports whether the signs justify trying the member: another node considers it alive, or it failed together
+// with one that has returned.
 func (s signs) concern(t Target, slack time.Duration) bool {
 	if s.disputed[t.Name] {
 		return true
@@ -28,9 +28,8 @@ func (s signs) concern(t Target, slack time.Duration) bool {
 	return !s.from.IsZero() && !t.Since.Before(s.from.Add(-slack)) && !t.Since.After(s.to.Add(slack))
 }
 
-// Disputed notes that somebody holds a member alive that is gone here, at no
-// higher incarnation: the engine ignores that, and the member may not know
-// that it is held failed. It waits for nothing.
+// Disputed records that another node considers a member alive that is gone here, at no higher incarnation. memberlist
+// ignores that, and the member may not know that it is considered failed. It does not block.
 func (h *Healer) Disputed(name string) {
 	h.notice(func(s *signs) bool {
 		known := s.disputed[name]
@@ -42,7 +41,7 @@ func (h *Healer) Disputed(name string) {
 	})
 }
 
-// Returned notes that a member came back that was held failed since then. It waits for nothing.
+// Returned records the return of a member that failed at the given time. It does not block.
 func (h *Healer) Returned(failed time.Time) {
 	h.notice(func(s *signs) bool {
 		if s.from.IsZero() || failed.Before(s.from) {
@@ -72,9 +71,8 @@ func (h *Healer) notice(note func(*signs) (isNew bool)) {
 // failedTogether is how many probe intervals may lie between two failures that have one cause.
 const failedTogether = 30
 
-// heed waits for what is coming back by itself after the signs, and tries what
-// is not. Most of a partition comes back by the news of whoever noticed its end first;
-// what is left are members about whom this node has missed the news.
+// heed gives members time to return through gossip after a sign, and then tries the rest. Most of a partition returns
+// through the gossip of the first node that noticed its end, but this node may have missed some updates.
 func (h *Healer) heed(ctx context.Context) {
 	settle := SettleRounds * h.cfg.GossipInterval
 	if !wait.For(ctx, settle+jitter(settle)) {
@@ -93,7 +91,8 @@ func (h *Healer) heed(ctx context.Context) {
 	}
 }
 
-// accuseAll asks at the addresses of failed members, and accuses those where somebody answers who may be the member. If it runs it refutes that.
+// accuseAll pings the failed members' addresses, and sends an accusation wherever the responder may be the member. A
+// running member refutes it.
 func (h *Healer) accuseAll(failed []Target, within time.Duration) {
 	addrs := make([]netip.AddrPort, len(failed))
 	for i, t := range failed {

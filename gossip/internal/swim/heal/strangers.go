@@ -9,11 +9,12 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// Other programs that gossip by memberlist, such as Alertmanager, exchange state with anybody, and both clusters would be one from then on. So before healing does so at an address
-// where a member has failed or a seed was, it makes sure that this is not all that is there.
+// Other memberlist programs, such as Alertmanager, exchange state with any peer, which would merge the two clusters. So
+// before healing exchanges state at a failed member's or seed's address, it checks that the responder belongs here.
 
-// belongs says whether whoever answers at the address may be of this cluster: it knows a node of ours, or a plain memberlist was a
-// member there. Within a name or a key nobody has to be asked, for others do not get that far.
+// belongs reports whether the node at addr may be part of this cluster: it lists a heartbeat node, or a plain
+// memberlist member had that address. A cluster name or key makes the check unnecessary, because others get no
+// response.
 func (h *Healer) belongs(addr netip.AddrPort) (bool, error) {
 	if h.cfg.Apart || h.cfg.ByName || h.node.PlainAt(addr) {
 		return true, nil
@@ -25,7 +26,7 @@ func (h *Healer) belongs(addr netip.AddrPort) (bool, error) {
 	return wire.ListsOurs(answer)
 }
 
-// askForMembers returns the beginning of what somebody answers to wire.AskForMembers.
+// askForMembers returns the beginning of the response to wire.AskForMembers.
 func (h *Healer) askForMembers(addr netip.AddrPort) ([]byte, error) {
 	conn, err := h.node.Dial(addr, h.cfg.ProbeTimeout)
 	if err != nil {
@@ -39,7 +40,7 @@ func (h *Healer) askForMembers(addr netip.AddrPort) ([]byte, error) {
 		return nil, err
 	}
 	answer, err := io.ReadAll(io.LimitReader(conn, wire.MaxListing))
-	if len(answer) > 0 { // an error behind it does not matter
+	if len(answer) > 0 { // a later error does not matter
 		return answer, nil
 	}
 	return nil, err

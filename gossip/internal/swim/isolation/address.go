@@ -8,14 +8,15 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 )
 
-// A node that tells a wrong address, or sits behind NAT or a firewall, reaches everybody and is reached by nobody: the others hold it failed, while all looks well
-// to itself. What it can notice is that nobody pings it. Then it asks members to ping it at its own address, as SWIM asks them to ping others. They tell
-// whether it answered them, so it does not take a partition or a quiet minute for a wrong address.
+// A node with a wrong advertised address, or behind NAT or a firewall, can reach the others but cannot be reached. They
+// declare it failed, while its own view looks healthy. Its only symptom is that it gets no pings. It then asks members
+// to ping it at its advertised address, with SWIM's indirect probe. Their acks or nacks distinguish a wrong address
+// from a partition or a quiet period.
 
 const (
-	// quietRounds is for how many probe intervals nobody must have pinged this node. On average somebody does in each.
+	// quietRounds is how many probe intervals without a ping trigger the test. On average a node gets one per interval.
 	quietRounds = 5
-	// askedToPing is how many members are asked at a time, and pingRounds how often one after the other.
+	// askedToPing is how many members are asked at a time, and pingRounds how many times.
 	askedToPing = 3
 	pingRounds  = 3
 )
@@ -25,7 +26,8 @@ func (c *Contact) Reached(within time.Duration) bool {
 	return c.pinged.Load() != 0 && c.unpinged() < min(within, c.probeInterval)
 }
 
-// Unreached says whether the others cannot reach this node at its address. When they do not say, it is what it was before.
+// Unreached reports whether other members cannot reach this node at its address. If they do not respond, it returns
+// before.
 func (c *Contact) Unreached(before bool) bool {
 	if c.unpinged() < quietRounds*c.probeInterval || len(c.node.Others()) == 0 {
 		return false
@@ -43,13 +45,15 @@ func (c *Contact) Unreached(before bool) bool {
 	return true
 }
 
-// askForPings asks some members to ping this node at its address. It says whether one got an answer, and whether one tried and got none.
+// askForPings asks some members to ping this node at its address. It reports whether any got an ack, and whether any
+// tried and got none.
 func (c *Contact) askForPings() (reached, tried bool) {
 	var addrs []netip.AddrPort
 	for _, m := range random.Some(c.node.Others(), askedToPing) {
 		addrs = append(addrs, m.Addr)
 	}
-	c.node.AskForPings(addrs, 3*c.probeTimeout, func(a peers.Answer) { // a member says no after one
+	// a member sends its nack after one probe timeout
+	c.node.AskForPings(addrs, 3*c.probeTimeout, func(a peers.Answer) {
 		reached = reached || a.Who != peers.Nobody
 		tried = tried || a.Who == peers.Nobody
 	})

@@ -1,5 +1,5 @@
-// Package isolation finds out when a node is cut off from its cluster: that the others do not answer it (roll.go), and that they do not reach it at the address that it
-// tells them (address.go).
+// Package isolation detects that a node is cut off from its cluster: the other members do not answer it (roll.go), or
+// cannot reach it at its advertised address (address.go).
 package isolation
 
 import (
@@ -13,39 +13,41 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what is done by way of the node. Once that is being closed none of it begins, and what is under way ends soon.
+// Node is what a Contact needs from the detector. Once that is closing, no call starts work, and calls in progress end
+// soon.
 type Node interface {
-	// Others are the members that are up, alive or suspect, but for the node itself.
+	// Others returns the alive and suspect members, without this node.
 	Others() []membership.Member
-	// Holds says whether the engine holds the member still.
+	// Holds reports whether memberlist lists the member as alive or suspect.
 	Holds(name string) bool
-	// Answers says whether the member answers one of a few pings, however late, within patience. It says so as well when nobody can tell,
-	// because this process stood still meanwhile or the node is being closed.
+	// Answers reports whether the member answers one of a few pings within patience. It also returns true if the result
+	// is unknown, because this process was paused or the node is closing.
 	Answers(m membership.Member, patience time.Duration) bool
-	// AskForPings asks the members there to ping this node at its address, and tells who did: Nobody stands for one that got no answer.
+	// AskForPings asks the members to ping this node at its address, and calls tell with each result. peers.Nobody
+	// means that the member got no ack.
 	AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer))
-	// Tell tells the node's core.
+	// Tell queues an input for the core.
 	Tell(membership.Input)
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
+	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
 	Go(f func(context.Context)) bool
 	// Left says whether the node has left its cluster.
 	Left() bool
 }
 
-// Contact knows when others answered and pinged a node last. Its methods are safe for concurrent use; none but Unreached waits.
+// Contact tracks when a node last got an ack and a ping. It is safe for concurrent use, and only Unreached blocks.
 type Contact struct {
 	node          Node
 	probeInterval time.Duration
 	probeTimeout  time.Duration
 	noRollCall    bool
-	began         time.Time // what moments are counted from: time.Since reads one clock, time.Now two
+	began         time.Time // the base of the times below: time.Since reads one clock, time.Now two
 
 	answered atomic.Int64 // the time since began
 	pinged   atomic.Int64 // likewise
-	calling  atomic.Bool  // a roll is being called, or who was silent is asked
-	doubted  atomic.Int64 // when one was called for silent controls: the time since began, 0 for never
+	calling  atomic.Bool  // a roll call, or the polling that follows it, is in progress
+	doubted  atomic.Int64 // the last roll call for silent controls, as time since began; 0 for never
 
-	again chan struct{} // has room for one: somebody answered after nobody had for a while
+	again chan struct{} // capacity 1; signals the first answer after a silence
 }
 
 // New returns the contact of a node that starts now.
@@ -66,29 +68,30 @@ func (c *Contact) Answered() {
 	}
 }
 
-// Pinged notes that a ping arrived. During a roll call the first one after a lull has a few members asked at once: a node that is frozen
-// again and again may send no other ping in the moment for which it is awake.
+// Pinged records an inbound ping. During a roll call, the first ping after a silence makes the node probe a few members
+// at once, because a repeatedly frozen host may not send another ping while it is briefly awake.
 func (c *Contact) Pinged() {
 	if c.endsLull(&c.pinged) && c.calling.Load() {
 		c.node.Go(func(ctx context.Context) { c.ask(ctx, random.Some(c.node.Others(), 3), c.probeTimeout) })
 	}
 }
 
-// lullIntervals is more probe intervals than lie between the answers of a node that reaches a single member, whom the ring has it probe in every second one.
+// lullIntervals exceeds the gap between acks, in probe intervals, on a node that reaches only one member. The ring
+// probes that member in every second interval.
 const lullIntervals = 3
 
-// endsLull sets a moment to now, and says whether more time has passed since the last one than probing or late reading explain.
+// endsLull sets last to now, and reports whether the gap was longer than the probe schedule or a slow node explains.
 func (c *Contact) endsLull(last *atomic.Int64) bool {
 	now := time.Since(c.began)
 	return now-time.Duration(last.Swap(int64(now))) >= max(c.patience(), lullIntervals*c.probeInterval)
 }
 
-// unanswered is for how long nobody has answered.
+// unanswered is the time since the last ack.
 func (c *Contact) unanswered() time.Duration {
 	return time.Since(c.began) - time.Duration(c.answered.Load())
 }
 
-// unpinged is for how long nobody has pinged this node.
+// unpinged is the time since the last inbound ping.
 func (c *Contact) unpinged() time.Duration {
 	return time.Since(c.began) - time.Duration(c.pinged.Load())
 }

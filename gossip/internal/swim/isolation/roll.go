@@ -12,22 +12,25 @@ import (
 	"heartbeat/membership"
 )
 
-// A node that is cut off would take minutes to notice: it probes one member after the other, and more slowly with each that does not answer. So when a
-// ping goes out and nobody has answered for a while, or most controls of a look were silent, the node asks three members; if most of them are silent, many; and if fewer than half of those that it holds are
-// reachable, all. Who is silent then is told to the core, and to nobody else, and asked until it answers or is given up.
+// An isolated node would take minutes to notice its isolation, because it probes one member at a time and slows down
+// with each failure. So it starts a roll call if it sends a ping after a period without acks, or if most controls of a
+// probe were silent. It probes three members; if most are silent, a larger sample; and if fewer than half of its
+// members seem reachable, all. It reports the silent members to the core only, and polls them until they answer or are
+// declared failed.
 
 const (
 	// rollCallSample is how many members are asked to tell whether most answer.
 	rollCallSample = 64
 	// rollCallers are the members that are asked at the same time: a thousand silent ones are known within ten seconds.
 	rollCallers = 512
-	// rollCallPatience is how late answers may come at least: a node that reads late is not cut off.
+	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
 	rollCallPatience = 3 * time.Second
-	// doubtEvery is how many probe intervals pass at least between roll calls for silent controls: those of a node that reads late are silent all the time.
+	// doubtEvery is the minimum number of probe intervals between roll calls for silent controls, because a slow node's
+	// controls always seem silent.
 	doubtEvery = 30
 )
 
-// PingSent begins a roll call if the last ping was answered by nobody. It runs when another one goes out.
+// PingSent is called for each outbound ping. It starts a roll call if no ack has arrived recently.
 func (c *Contact) PingSent() {
 	if c.missesAnswers() {
 		c.beginRollCall()
@@ -36,8 +39,8 @@ func (c *Contact) PingSent() {
 
 func (c *Contact) missesAnswers() bool { return c.unanswered() >= c.probeInterval*3/2 }
 
-// Doubt begins a roll call because most controls of a look were silent. Who is cut off together with a few others pings these again and again
-// while it looks at suspects, and never misses answers.
+// Doubt starts a roll call because most controls of a probe were silent. A node that is cut off with a few others keeps
+// getting their acks while it probes suspects, so PingSent would never start one.
 func (c *Contact) Doubt() {
 	now, before := time.Since(c.began), c.doubted.Load()
 	if (before == 0 || now-time.Duration(before) >= doubtEvery*c.probeInterval) && c.doubted.CompareAndSwap(before, int64(now)) {
@@ -51,7 +54,7 @@ func (c *Contact) beginRollCall() {
 		return
 	}
 	select {
-	case <-c.again: // that was before
+	case <-c.again: // discard a stale signal
 	default:
 	}
 	if !c.node.Go(func(ctx context.Context) {
@@ -64,7 +67,8 @@ func (c *Contact) beginRollCall() {
 	}
 }
 
-// callRoll returns the members beside those known to be silent that do not answer, if fewer than half of all are reachable; else none.
+// callRoll returns the silent members other than those in known, if fewer than half of all members are reachable.
+// Otherwise it returns nil.
 func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (silent []membership.Member) {
 	others := c.node.Others()
 	missing := len(known)
@@ -91,8 +95,8 @@ func contains(members []membership.Member, m membership.Member) bool {
 	return slices.ContainsFunc(members, func(other membership.Member) bool { return other.Name == m.Name })
 }
 
-// awaitAnswers tells the core who is silent, and asks some of them in each probe interval, and all when answers come again, until all have answered or
-// are given up.
+// awaitAnswers reports the silent members to the core. It then probes a few of them in each interval, and all of them
+// once one answers, until all have answered or are declared failed.
 func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) {
 	c.tellSilent(silent)
 	for round := 1; ; round++ {
@@ -110,11 +114,11 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 		}
 		if few := random.Some(silent, 3); again || len(c.ask(ctx, few, patience)) < len(few) {
 			still := c.ask(ctx, silent, c.patience())
-			if ctx.Err() != nil { // nobody was waited for
+			if ctx.Err() != nil { // the probes were canceled
 				return
 			}
 			call := membership.RollCall{Answering: names(slices.DeleteFunc(silent, func(m membership.Member) bool { return contains(still, m) }))}
-			if again { // a node that is frozen again and again has no more than a moment, too short to ask all
+			if again { // a repeatedly frozen host is awake too briefly to probe all members
 				call.Silent = names(still)
 			}
 			c.node.Tell(call)
@@ -128,8 +132,8 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 	}
 }
 
-// stillHeld are those of the members that the engine holds, or the view: while a failure is held back the core must hear that the member answers, and
-// must not hear of its silence as news, which would begin it anew.
+// stillHeld returns the members that are still live in memberlist or in the view. While a failure is held back, the
+// core must learn if the member answers, and must not get its silence as a new report, which would restart the timer.
 func (c *Contact) stillHeld(members []membership.Member) []membership.Member {
 	incarnations := make(map[string]uint32)
 	for _, m := range c.node.Others() {
@@ -164,8 +168,8 @@ func names(members []membership.Member) (names []string) {
 	return names
 }
 
-// ask pings the members, some at a time, and returns those that have not answered, however late, after patience. It returns none when the node is being
-// closed, or stood still itself meanwhile.
+// ask probes the members with bounded concurrency, and returns those that do not answer within patience. It returns
+// none if the node is closing or was paused meanwhile.
 func (c *Contact) ask(ctx context.Context, members []membership.Member, patience time.Duration) (silent []membership.Member) {
 	var (
 		mu    sync.Mutex

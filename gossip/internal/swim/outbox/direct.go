@@ -9,10 +9,10 @@ import (
 	"heartbeat/membership"
 )
 
-// Testify sends testimonies as the core wants it.
+// Testify sends testimonies as the core requests.
 func (o *Outbox) Testify(t membership.Testify) {
 	from := &o.atOnce
-	switch { // what is left out is asked again; and who asks, which anybody may, cannot use up what is to be known at once
+	switch { // separate budgets, so that requests from peers cannot starve urgent messages; dropped ones are repeated
 	case t.Asker != "":
 		from = &o.questions
 	case t.Quietly && len(t.To) == 1: // an answer
@@ -29,7 +29,7 @@ func (o *Outbox) Testify(t membership.Testify) {
 	}
 }
 
-// Summon has members look at a suspect.
+// Summon sends this node's accusation directly to a suspect's witnesses, or to the suspect itself.
 func (o *Outbox) Summon(s membership.Summon) {
 	message := wire.EncodeSuspect(s.Subject, o.cfg.Name, s.Incarnation)
 	if len(s.To) != 1 || s.To[0].Name != s.Subject {
@@ -39,13 +39,13 @@ func (o *Outbox) Summon(s membership.Summon) {
 	}
 }
 
-// Tell sends one of the engine's messages to each of the members, budget.Burst at most.
+// Tell sends a memberlist message to each of the members, of which there may be at most budget.Burst.
 func (o *Outbox) Tell(to []membership.Target, message []byte) {
 	o.sendDirectly(new(budget.Budget), message, to)
 }
 
-// sendDirectly sends one of the engine's messages to each of the members, in a packet of its own and beside gossip, if the budget allows
-// that. It waits for nothing.
+// sendDirectly sends a memberlist message to each of the members in its own packet, if the budget allows. It does not
+// block.
 func (o *Outbox) sendDirectly(from *budget.Budget, message []byte, to []membership.Target) bool {
 	if len(to) == 0 || !from.Take(len(to), time.Now()) {
 		return false

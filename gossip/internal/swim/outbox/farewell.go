@@ -9,11 +9,11 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// A member that leaves says so by gossip, which lasts for a second or two. Whoever hears no packets just then goes on to probe it, and would hold it
-// failed for minutes, while all others hold it left. It says itself what it misses: it accuses the member. So those who know
-// that it left tell the accuser, by the very message with which the member said goodbye: engines of all versions take it.
+// A leave is gossiped for only a second or two. A node that misses it keeps probing the member, and would consider it
+// failed for minutes while all others know that it left. Its accusation reveals that it missed the leave. So nodes that
+// know of the leave send the accuser the original leave message, which every version of memberlist accepts.
 
-// bounded is a budget for whoever asks. Its zero value is ready.
+// bounded is a budget that is safe for concurrent use. Its zero value is ready.
 type bounded struct {
 	mu     sync.Mutex
 	budget budget.Budget // guarded by mu
@@ -26,7 +26,7 @@ func (b *bounded) affords(packets int) bool {
 	return b.budget.Take(packets, time.Now())
 }
 
-// Remind tells the accuser of a member that it has left, if it has. It waits for nothing: the caller reads packets.
+// Remind tells an accuser that the subject has left, if it has. It does not block, because the tap calls it.
 func (o *Outbox) Remind(accuser, subject string, incarnation uint32) {
 	to, known := o.cfg.PeerTable.AddressOf(accuser)
 	if !known || accuser == o.cfg.Name {

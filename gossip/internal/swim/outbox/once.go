@@ -13,7 +13,7 @@ type once struct {
 	next int                 // guarded by mu
 }
 
-// knows says whether a message with that ID went this way before.
+// knows reports whether a message with that ID was seen before.
 func (o *once) knows(id uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package outbox is what a node sends by itself beside what its engine does, and how much of it: messages of ours that are gossiped (share.go), and what goes directly to
-// a few members because it is to be known at once (direct.go), because they have missed it (farewell.go) or because another program relies on it (passon.go).
+// Package outbox sends, and rate limits, a node's messages other than memberlist's own. It gossips heartbeat's messages
+// (share.go). It also sends messages directly to a few members: urgent evidence (direct.go), a leave that they missed
+// (farewell.go), and other programs' gossip (passon.go).
 package outbox
 
 import (
@@ -16,26 +17,27 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what is done by way of the node. Once that is being closed none of it begins, and what is under way ends soon.
+// Node is what an Outbox needs from the detector. Once that is closing, no call starts work, and calls in progress end
+// soon.
 type Node interface {
 	View() *membership.View
-	// Understands says whether a node of ours is at the address, and Plain whether it is a member that is a plain memberlist.
+	// Understands reports whether a heartbeat node is at the address, and Plain whether a plain memberlist member is.
 	Understands(netip.AddrPort) bool
 	Plain(netip.AddrPort) bool
-	// Send sends one of the engine's messages in a packet of its own. It says whether it could; the packet may still be lost.
+	// Send sends a memberlist message in its own packet, and reports whether it could. The packet may still be lost.
 	Send(to netip.AddrPort, message []byte) bool
-	// SendAsEngine is Send for a message that counts as the engine's own.
+	// SendAsEngine is like Send, but the packet passes through the tap as memberlist's own do.
 	SendAsEngine(to membership.Target, message []byte) bool
-	// Offer tells the node's core what the network would tell again. It says whether there was room.
+	// Offer queues a droppable input for the core, and reports whether there was room.
 	Offer(membership.Input) bool
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
+	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
 	Go(f func(context.Context)) bool
 }
 
-// Config is what an Outbox goes by.
+// Config configures an Outbox.
 type Config struct {
 	Name, Cluster   string
-	Encrypted       bool // packets to others are
+	Encrypted       bool // outbound packets are encrypted
 	CarryInAcks     bool // see swim.Config
 	PacketSize      int
 	RetransmitMult  int
@@ -58,24 +60,24 @@ type noState struct{ empty *broadcast.Queue }
 func (s noState) News() *broadcast.Queue { return s.empty }
 func (noState) Sum(int) []byte           { return nil }
 
-// Outbox is that of one node. Its methods are safe for concurrent use, but for Testify and Summon.
+// Outbox sends one node's messages. Its methods other than Testify and Summon are safe for concurrent use.
 type Outbox struct {
 	node        Node
 	cfg         Config
-	orders      *broadcast.Queue // messages that everybody hands on once
+	orders      *broadcast.Queue // messages that every node relays once
 	relayed     once
 	testimonies *broadcast.Queue
 	gossiping   atomic.Bool // see gossipAlone
-	share       share       // of all in what is sent
+	share       share       // the queues' share of outbound packets
 
 	// For Testify and Summon.
-	atOnce    budget.Budget // for what the core wants to be known at once
-	questions budget.Budget // for asking for testimonies
-	answers   budget.Budget // for those who ask
+	atOnce    budget.Budget // for urgent evidence
+	questions budget.Budget // for requests for testimonies
+	answers   budget.Budget // for responses to those requests
 
-	sent      atomic.Uint64 // directly
-	reminders bounded       // that a member has left
-	passing   bounded       // of what other programs gossip
+	sent      atomic.Uint64 // packets sent directly
+	reminders bounded       // for repeated leave messages
+	passing   bounded       // for other programs' gossip
 	passed    once
 }
 
@@ -94,27 +96,26 @@ func New(node Node, cfg Config) *Outbox {
 	}
 }
 
-// packetSize is that within what the engine can fill.
+// packetSize is the configured size, capped at what memberlist can fill.
 func (o *Outbox) packetSize() int { return min(o.cfg.PacketSize, packet.Largest) }
 
-// Spread tells the core what a message says, and hands the message on, unless it went this way before. One that finds no room here stays unknown, so
-// that its next copy is taken. The bytes are copied.
+// Spread queues a message's input for the core and relays the message, unless it was seen before. If the inbox is full,
+// the message is not marked as seen, so its next copy is accepted. The bytes are copied.
 func (o *Outbox) Spread(id uint64, message []byte, says membership.Input) {
 	if !o.relayed.knows(id) && o.node.Offer(says) {
 		o.Relay(id, message)
 	}
 }
 
-// Relay queues the message unless one with that ID went this way before. The
-// bytes are copied.
+// Relay queues the message for gossip unless its ID was seen before. The bytes are copied.
 func (o *Outbox) Relay(id uint64, message []byte) {
 	if o.relayed.firstTime(id) {
 		o.orders.Put("", slices.Clone(message))
 	}
 }
 
-// Orders is how many messages wait that everybody hands on.
+// Orders returns how many relayed messages wait to be gossiped.
 func (o *Outbox) Orders() int { return o.orders.Len() }
 
-// Sent counts the packets with messages of ours alone, and those that went directly to members.
+// Sent counts the extra gossip packets for heartbeat's messages, and the packets sent directly to members.
 func (o *Outbox) Sent() (alone, directly uint64) { return o.share.extra.Load(), o.sent.Load() }

@@ -11,14 +11,14 @@ import (
 	"heartbeat/membership"
 )
 
-// A program that gossips by memberlist itself sends each of its messages to a few members picked at random, and relies on them to hand it on. What ends
-// here is lost to it: with five agents among three Alertmanagers, half of the silences were missing on the others until their next exchange of state. So a node hands on
-// what is not for it, once, to as many plain members as get a round of gossip.
+// Another memberlist program sends each message to a few random members and relies on them to relay it. Dropping those
+// messages breaks it: with five agents among three Alertmanagers, half of the silences were missing until the next
+// state exchange. So a node relays each foreign message once, to as many plain members as a gossip round reaches.
 
 var messageSeed = maphash.MakeSeed()
 
-// PassOn hands on a message of another program. The bytes are the caller's again when it returns. What may be sent is looked at before anything else is done for a
-// message: anyone can send those.
+// PassOn relays another program's message, and does not retain it. It checks the limits before it does any other work,
+// because anyone can send such messages.
 func (o *Outbox) PassOn(message []byte) {
 	receivers := min(o.cfg.PeerTable.PlainMembers(), o.cfg.GossipNodes)
 	if receivers == 0 || len(message)+packet.MaxFrame > o.cfg.PacketSize || !o.passed.firstTime(maphash.Bytes(messageSeed, message)) ||
@@ -26,14 +26,14 @@ func (o *Outbox) PassOn(message []byte) {
 		return
 	}
 	copied := wire.EncodeUsers([][]byte{message})
-	o.node.Go(func(context.Context) { // the engine hands out messages one by one
+	o.node.Go(func(context.Context) { // memberlist delivers messages one at a time, so this must not block
 		for _, addr := range o.plainMembers() {
 			o.node.Send(addr, copied) // a packet may be lost anyway
 		}
 	})
 }
 
-// plainMembers picks as many members at random that are plain memberlists as get a round of gossip.
+// plainMembers picks up to GossipNodes random plain memberlist members.
 func (o *Outbox) plainMembers() []netip.AddrPort {
 	var plain []netip.AddrPort
 	for m := range o.node.View().All() {

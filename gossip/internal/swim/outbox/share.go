@@ -10,23 +10,23 @@ import (
 	"heartbeat/membership"
 )
 
-// share gives our own messages, orders and testimonies, their part of what the node sends. The engine fills its packets with
-// its own broadcasts first and offers what room is left: while it has much to say, as when a thousand nodes join, that is
-// next to nothing for as long as it lasts. What is missing to a quarter of each packet is owed, and when a whole
-// packet is owed, one of ours alone goes to one member. So nothing is taken from the engine, and while nothing of
-// ours waits or the engine leaves room no packet is added; else one to four of the engine's at most.
+// share guarantees heartbeat's messages a part of the node's gossip. memberlist fills packets with its own broadcasts
+// first and offers only the remaining room, which is almost none while it is busy, as when a thousand nodes join. The
+// shortfall from a quarter of each packet accumulates as a debt. When the debt reaches a whole packet, the node sends
+// one extra packet of heartbeat's messages to one member. memberlist thus loses no room, and there is at most one extra
+// packet per four of its own, and none while it leaves enough room or nothing is queued.
 type share struct {
 	owed    atomic.Int64 // bytes, less than two packets
 	turn    atomic.Uint32
-	sending atomic.Bool   // a packet of ours is being made
-	extra   atomic.Uint64 // packets sent so
+	sending atomic.Bool   // an extra packet is being built
+	extra   atomic.Uint64 // extra packets sent
 }
 
-// shareOf is the part of each packet that is ours: one in so many.
+// shareOf reserves 1/shareOf of each packet for heartbeat's messages.
 const shareOf = 4
 
-// take hands out our messages for a packet with that much room. Orders and testimonies go first in turn, so that neither
-// waits for the end of the other.
+// take returns queued messages that fit into room. Orders and testimonies alternate in going first, so that neither
+// starves the other.
 func (o *Outbox) take(overhead, room int) [][]byte {
 	first, second := o.orders, o.testimonies
 	if o.share.turn.Add(1)%2 == 0 {
@@ -34,7 +34,8 @@ func (o *Outbox) take(overhead, room int) [][]byte {
 	}
 	messages := first.Take(overhead, room)
 	messages = append(messages, second.Take(overhead, room-packet.Size(messages, overhead))...)
-	return append(messages, o.cfg.State.News().Take(overhead, room-packet.Size(messages, overhead))...) // a verdict never waits for a check
+	// Gossiped state goes last, so that it never delays a verdict.
+	return append(messages, o.cfg.State.News().Take(overhead, room-packet.Size(messages, overhead))...)
 }
 
 // Waiting is how many messages of ours wait to be gossiped.
@@ -42,7 +43,7 @@ func (o *Outbox) Waiting() int {
 	return o.orders.Len() + o.testimonies.Len() + o.cfg.State.News().Len()
 }
 
-// Broadcasts hands out our messages for the room that the engine has left in a packet.
+// Broadcasts returns heartbeat's messages for the room that memberlist has left in a packet.
 func (o *Outbox) Broadcasts(overhead, room int) [][]byte {
 	var messages [][]byte
 	if o.Waiting() == 0 {
@@ -50,7 +51,7 @@ func (o *Outbox) Broadcasts(overhead, room int) [][]byte {
 	} else {
 		messages = o.take(overhead, room)
 		missing := o.packetSize()/shareOf - packet.Size(messages, overhead)
-		// Room for our share that was not used was not needed, unless no message is that small.
+		// Unused room adds no debt, unless no queued message was small enough for it.
 		if missing > 0 && (len(messages) == 0 || room < o.packetSize()/shareOf) {
 			o.owe(missing)
 		}
@@ -69,8 +70,8 @@ func (o *Outbox) wholeRoom() int {
 	return packet.Room(o.packetSize(), o.cfg.Cluster, o.cfg.Encrypted)
 }
 
-// owe notes what our share lacked in a packet, and has it sent when that is a packet full. It runs in the
-// engine's calls, so it waits for nothing.
+// owe adds to the debt, and sends an extra packet when that reaches a packet's size. memberlist's goroutines call it,
+// so it does not block.
 func (o *Outbox) owe(missing int) {
 	if o.share.owed.Add(int64(missing)) < int64(o.packetSize()) || o.share.sending.Swap(true) {
 		return
@@ -97,7 +98,7 @@ func (o *Outbox) sendOwn() {
 	}
 }
 
-// Redirect calls send with a member picked at random that understands our messages. It waits for nothing.
+// Redirect calls send with a random live heartbeat member. It does not block.
 func (o *Outbox) Redirect(send func(membership.Target)) {
 	o.node.Go(func(context.Context) {
 		if to, ok := o.someAgent(); ok {

@@ -11,15 +11,15 @@ import (
 	"heartbeat/membership"
 )
 
-// newTestimonies returns the queue of testimonies that wait to be gossiped, one message for each subject: the
-// newest, which has all that older ones had. So it is no longer than the table. It sends each message a little less often than the engine
-// sends its own, for the last of them has all; but in a small cluster not so few times that a node may miss all.
+// newTestimonies returns the gossip queue for testimonies. It keeps only the newest message per subject, which includes
+// all older ones, so the member table bounds it. Messages get slightly fewer transmissions than memberlist's own,
+// because each supersedes the last, but enough that a node in a small cluster does not miss them all.
 func newTestimonies(retransmitMult int, nodes func() int) *broadcast.Queue {
 	return broadcast.New(max(3*retransmitMult/4, 3), func() int { return max(nodes(), 99) }, math.MaxInt)
 }
 
-// encodeTestimony returns the message with the testimonies, the newest of them if not all fit into half a packet. Hearers get what room
-// witnesses leave, which is an eighth of a packet at least: a quorum of witnesses must not lack one, and one hearer is enough.
+// encodeTestimony encodes the testimonies, keeping the newest if they exceed about half a packet. Hearers get the
+// remaining room, at least an eighth of a packet: a quorum needs every witness, but one hearer is enough.
 func encodeTestimony(t membership.Testify, packetSize int) []byte {
 	if t.AcceptedFrom != "" {
 		t.Hearers = append([]string{t.AcceptedFrom}, t.Hearers...)
@@ -65,7 +65,7 @@ func bits(set []bool) (b uint16) {
 	return b
 }
 
-// HearTestimony takes a message of testimonies. The core takes only those about members, by members, and relays what it takes.
+// HearTestimony passes a testimony message to the core, which accepts and relays only those by and about members.
 func (o *Outbox) HearTestimony(msg *wire.Testimony) {
 	f := membership.Findings{Subject: msg.Subject, Incarnation: msg.Incarnation, Witnesses: msg.Witnesses, Refused: make([]bool, len(msg.Witnesses)),
 		Age: time.Duration(msg.Age) * ageUnit, Hearers: msg.Hearers, Before: time.Duration(int(msg.Before)-1) * ageUnit, Asker: msg.Asker}
@@ -76,7 +76,7 @@ func (o *Outbox) HearTestimony(msg *wire.Testimony) {
 		f.AcceptedFrom, f.AcceptedAfter, f.Hearers = msg.Hearers[0], time.Duration(msg.Accepted-1)*acceptedUnit, msg.Hearers[1:]
 	}
 	o.node.Offer(membership.Testified{Findings: f})
-	if len(msg.Witnesses) > 0 { // all accuse the subject, and who is told passes it on
+	if len(msg.Witnesses) > 0 { // all witnesses accuse the subject, and the one that is reminded gossips the leave
 		o.Remind(msg.Witnesses[rand.IntN(len(msg.Witnesses))], msg.Subject, msg.Incarnation)
 	}
 }

@@ -2,11 +2,11 @@ package peers
 
 import "sync"
 
-// The engine's score of this node's own health rises with each probe that fails, whoever is to blame: when several members die at once, and while a
-// partition lasts, it is as high as can be, and comes down by one with each probe that is answered. So a higher score is told to the core, which calls this node
-// degraded for it, only when it has outlasted that.
+// memberlist's health score rises with every failed probe, whichever side is at fault. It reaches its maximum when
+// several members die at once or during a partition, and drops by one with each ack. The core calls this node degraded
+// for a high score, so an increase is reported only once it has outlasted that recovery.
 
-// Health is the score as the core was told it. Its zero value is ready.
+// Health is the score as reported to the core. Its zero value is ready.
 type Health struct {
 	mu     sync.Mutex
 	told   int // guarded by mu
@@ -14,8 +14,8 @@ type Health struct {
 	least  int // guarded by mu; the lowest of those scores
 }
 
-// Note takes the score at which a probe was answered, and returns the one that counts and whether it is another than before. Scores are less than worst, so
-// that many answers take a healthy node back to 0.
+// Note records the score at an answered probe, and returns the score to report and whether it changed. Scores are below
+// worst, so that many acks bring a healthy node back to 0.
 func (h *Health) Note(score, worst int) (counts int, changed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -8,31 +8,31 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// An exchange of state carries this node's memory of failed and left members, as the engine's user state. A plain memberlist's program would
-// take that for its own: Alertmanager notes an error each time. The engine does not say with whom it exchanges when it
-// asks for the memory (LocalState of its delegate), but it sets the stream's deadline right before and writes to the stream right after. So while
-// one that leads to somebody who understands nothing of it is between the two, nobody is told anything. That takes
-// a moment; whoever misses the memory by it gets it with the next exchange.
+// A state exchange carries this node's records of failed and left members as memberlist's user state. Another
+// memberlist program would parse that as its own: Alertmanager logs an error each time. memberlist does not name the
+// peer when it calls LocalState, but it sets the stream's deadline just before and writes just after. So while any
+// stream to a foreign peer is between those two calls, LocalState returns nothing. The window is short, and an agent
+// that misses the records gets them in the next exchange.
 
-// Hush says when a node keeps its memory to itself. Its zero value is ready.
+// Hush tracks when a node must withhold its user state. Its zero value is ready.
 type Hush struct{ streams atomic.Int32 }
 
-// Now says whether it does just now.
+// Now reports whether the user state must be withheld now.
 func (h *Hush) Now() bool { return h.streams.Load() > 0 }
 
-// Dialled returns the stream to somebody who is told nothing.
+// Dialled wraps an outbound stream to a peer that must not get the user state.
 func (h *Hush) Dialled(conn net.Conn) net.Conn {
 	return &discreet{Conn: conn, hush: h, isAgent: func() bool { return false }, heard: func([]byte) {}}
 }
 
-// Accepted returns the stream that somebody has opened, who gives himself away by what he says.
+// Accepted wraps an inbound stream, whose first bytes show whether the peer is a heartbeat node.
 func (h *Hush) Accepted(conn net.Conn) net.Conn {
 	var opening wire.Opening
 	return &discreet{Conn: conn, hush: h, isAgent: opening.FromAgent, heard: func(p []byte) { _, _ = opening.Write(p) }}
 }
 
-// discreet is a stream between whose deadline and next use this node keeps its memory to itself, unless the peer is a node of this package.
-// Like the engine's use of it, it is not safe for concurrent use.
+// discreet is a stream that withholds the user state between SetDeadline and its next use, unless the peer is a
+// heartbeat node. It is not safe for concurrent use, which memberlist does not need.
 type discreet struct {
 	net.Conn
 	hush    *Hush

@@ -25,10 +25,10 @@ type listened struct {
 	taken bool      // another member has its address now
 }
 
-// reportEvery bounds how often one suspect is reported: evidence may have begun anew in between.
+// reportEvery limits how often one suspect is reported. Repeats are needed because the core's evidence may restart.
 const reportEvery = 100 * time.Millisecond
 
-// Note takes the member's new state.
+// Note records the member's new state.
 func (l *Listener) Note(m membership.Member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,8 +49,8 @@ func (l *Listener) Note(m membership.Member) {
 	}
 }
 
-// Take notes that a member of that name is at the address: what comes from there is no packet of others any more. A
-// process that was started again under another name says so in its first packets, before anybody holds it.
+// Take records that the named member is at addr, so packets from there no longer count for other suspects. A process
+// that restarted under a new name announces that in its first packets, before it is a member.
 func (l *Listener) Take(name string, addr netip.AddrPort) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,8 +59,8 @@ func (l *Listener) Take(name string, addr netip.AddrPort) {
 	}
 }
 
-// Heard takes that a packet from the address arrived, and returns the suspect whose it is and the address, or "" when it
-// is nobody's, may be somebody else's or was reported just now.
+// Heard records a packet, and returns the suspect that sent it and the address. The name is empty if the sender is no
+// suspect, is ambiguous, or was reported within reportEvery.
 func (l *Listener) Heard(from net.Addr, at time.Time) (string, netip.AddrPort) {
 	udp, ok := from.(*net.UDPAddr)
 	if !ok {

@@ -13,7 +13,7 @@ import (
 	"heartbeat/membership"
 )
 
-// CheckPeer says why no table should hold such a member; nil when one may.
+// CheckPeer returns why a member must not be admitted, or nil.
 func CheckPeer(m *memberlist.Node) error {
 	switch {
 	case len(m.Meta) > memberlist.MetaMaxSize:
@@ -32,9 +32,8 @@ func Usable(addr netip.AddrPort) bool {
 	return addr.IsValid() && addr.Port() != 0 && !addr.Addr().Unmap().IsUnspecified()
 }
 
-// CheckName is more lenient than what a node demands of its own name, for plain memberlist nodes
-// choose their names by other rules, but lets nothing in that would garble a
-// terminal.
+// CheckName validates a peer's name. It is more lenient than the rule for a node's own name, because plain memberlist
+// nodes follow other rules, but it rejects anything that would garble a terminal.
 func CheckName(name string) error {
 	switch {
 	case name == "" || len(name) > membership.MaxNameBytes:
@@ -47,9 +46,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// SpeaksOurs tells whether the member's versions fit with those of every node of
-// today. The engine looks at the versions of its whole table in each exchange
-// of state and refuses all of them for a single one that does not fit.
+// SpeaksOurs reports whether the member's protocol versions are compatible with all current nodes. memberlist checks
+// its whole table in each state exchange, and one incompatible member makes every exchange fail.
 func SpeaksOurs(versions [6]uint8) bool {
 	pMin, pMax, pCur, dMin, dCur := versions[0], versions[1], versions[2], versions[3], versions[5]
 	protocol := pMin != 0 && pMin <= memberlist.ProtocolVersionMin && pMax >= memberlist.ProtocolVersionMax &&
@@ -62,13 +60,13 @@ func versionsOf(m *memberlist.Node) [6]uint8 {
 	return [6]uint8{m.PMin, m.PMax, m.PCur, m.DMin, m.DMax, m.DCur}
 }
 
-// AddrOf is the member's address as the engine compares it: to it IPv4 that is mapped into IPv6 is another address.
+// AddrOf returns the member's address as memberlist compares it, for which an IPv4-mapped IPv6 address is distinct.
 func AddrOf(m *memberlist.Node) netip.AddrPort {
 	ip, _ := netip.AddrFromSlice(m.Addr)
 	return netip.AddrPortFrom(ip, m.Port)
 }
 
-// PeerAddr is the member's address for everybody else.
+// PeerAddr returns the member's address with IPv4 unmapped, for all other uses.
 func PeerAddr(m *memberlist.Node) netip.AddrPort {
 	addr := AddrOf(m)
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())

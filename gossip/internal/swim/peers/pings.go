@@ -10,50 +10,51 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// Pings is the table of the pings that wait for an answer. Those below wire.OwnPings are the engine's: its own probes, and what this node has it send. It
-// says neither which was answered nor that an answer came after it had given up, so the tap notes what passes. The others are questions that the node
-// sends itself (questions.go). The zero value is ready, and safe for concurrent use.
+// Pings tracks the pings that wait for an ack. Sequence numbers below wire.OwnPings are memberlist's: its own probes
+// and those that this node asks it to send. memberlist reports neither which ping was answered nor late acks, so the
+// tap records them. Higher numbers are the node's own pings (questions.go). The zero value is ready, and safe for
+// concurrent use.
 type Pings struct {
-	active atomic.Int32 // watches that are not forgotten; while 0 nobody has to know whom a ping is for
+	active atomic.Int32 // open watches; while it is 0, the targets of pings need not be tracked
 
 	mu      sync.Mutex
-	open    map[uint32]ping     // guarded by mu; by number; of the engine's at most MaxPings
+	open    map[uint32]ping     // guarded by mu; by sequence number; at most MaxPings of memberlist's
 	asking  int                 // guarded by mu; how many of them are questions
 	asked   uint32              // guarded by mu; questions so far
 	swept   uint32              // guarded by mu; the ping at which old ones were forgotten last
 	watches map[string][]*Watch // guarded by mu; by the member
 }
 
-// ping is one that was not acked yet, neither directly nor through others.
+// ping is a ping without a direct or indirect ack so far.
 type ping struct {
 	at       time.Time
 	watches  []*Watch
-	question // zero for one of the engine's
+	question // zero for memberlist's pings
 }
 
-// MaxPings is more than wait at once, unless nearly everybody is silent: the probe loop's (one at a time), those relayed for others, and this node's looks, which are 16 patient ones of 8
-// pings, up to 128 last ones of 3 that wait for late answers, and 512 members of a roll call.
+// MaxPings exceeds the number of outstanding pings unless nearly all members are silent. They are memberlist's probe
+// (one at a time), relayed pings, 16 extended probes of 8 pings, up to 128 final probes of 3 that wait for late acks,
+// and 512 members of a roll call.
 const MaxPings = 2048
 
-// lateAnswers tell that a member is late; another member may have relayed a single one.
+// lateAnswers is how many late acks show that a member is slow. A single one may have been relayed.
 const lateAnswers = 2
 
-// Watch is one look at a member: the pings of it that are sent from its beginning until noMore, whoever sent them, and
-// their answers.
+// Watch counts the pings to one member from its start until NoMore, whatever sent them, and their acks.
 type Watch struct {
 	name   string
 	least  int
 	inTime time.Duration // after which an answer is late
-	Enough chan struct{} // closed when all reaches least, or late answers tell that the member is late
+	Enough chan struct{} // closed when all reaches least, or late acks show that the member is slow
 
-	over, forgotten bool // guarded by Pings.mu; noMore, forget was called
+	over, forgotten bool // guarded by Pings.mu; NoMore or Forget was called
 	told            bool // guarded by Pings.mu; Enough is closed
 	sent            int  // guarded by Pings.mu
 	all             int  // guarded by Pings.mu; answers
 	late            int  // guarded by Pings.mu; of all
 }
 
-// Watch begins to count the answers of a member, until forget is called once.
+// Watch starts counting a member's acks. The caller must call Forget once.
 func (t *Pings) Watch(name string, enough int, inTime time.Duration) *Watch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -66,7 +67,7 @@ func (t *Pings) Watch(name string, enough int, inTime time.Duration) *Watch {
 	return w
 }
 
-// Watches returns how many are not forgotten.
+// Watches returns the number of open watches.
 func (t *Pings) Watches() int { return int(t.active.Load()) }
 
 // Forget ends a watch.
@@ -95,9 +96,9 @@ func (t *Pings) Counts(w *Watch) (sent, all, late int) {
 	return w.sent, w.all, w.late
 }
 
-// Sent takes that a ping of the engine's is on its way.
+// Sent records an outbound memberlist ping.
 func (t *Pings) Sent(seqNo uint32) {
-	if seqNo >= wire.OwnPings { // the engine has counted that far; its answer is taken for one to a question
+	if seqNo >= wire.OwnPings { // memberlist's counter has reached the range of questions
 		return
 	}
 	t.mu.Lock()
@@ -105,7 +106,7 @@ func (t *Pings) Sent(seqNo uint32) {
 	if t.open == nil {
 		t.open = make(map[uint32]ping)
 	}
-	if len(t.open)-t.asking >= MaxPings && seqNo-t.swept > MaxPings/4 { // all but a few are over: nobody answered
+	if len(t.open)-t.asking >= MaxPings && seqNo-t.swept > MaxPings/4 { // nearly all of them have timed out
 		t.swept = seqNo
 		maps.DeleteFunc(t.open, func(old uint32, p ping) bool { return old < wire.OwnPings && seqNo-old > MaxPings/2 && !p.watched() })
 	}
@@ -114,12 +115,12 @@ func (t *Pings) Sent(seqNo uint32) {
 	}
 }
 
-// watched says whether somebody still counts the answer, however late.
+// watched reports whether an open watch still counts the ack.
 func (p ping) watched() bool {
 	return slices.ContainsFunc(p.watches, func(w *Watch) bool { return !w.forgotten })
 }
 
-// Addressed takes for whom a ping is that was sent just now, and reports whether that member is being watched.
+// Addressed records the target of a ping that was just sent, and reports whether that member is being watched.
 func (t *Pings) Addressed(seqNo uint32, name string) (watched bool) {
 	if t.Watches() == 0 {
 		return false
@@ -140,8 +141,8 @@ func (t *Pings) Addressed(seqNo uint32, name string) (watched bool) {
 	return len(t.watches[name]) > 0
 }
 
-// Acked takes that a ping of the engine's was answered, and says whether it waited for that. What is answered is forgotten: else many that are answered at once would push
-// out one that still waits, and Close would wait with it.
+// Acked records the ack of a memberlist ping, and reports whether it was outstanding. Answered pings are removed,
+// because they could otherwise evict one that still waits, and Close would have to wait for it.
 func (t *Pings) Acked(seqNo uint32) (waited bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -160,7 +161,7 @@ func (t *Pings) Acked(seqNo uint32) (waited bool) {
 	return waited
 }
 
-// Open returns the engine's pings that were sent no longer ago than that and not acked.
+// Open returns memberlist's unanswered pings that are at most longest old.
 func (t *Pings) Open(longest time.Duration) (seqNos []uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -117,15 +117,15 @@ func (b *PeerTable) PlainMembers() int {
 	return b.plain
 }
 
-// At returns who is at the address, and whether somebody vouches for it.
+// At returns the members at the address, and whether it is vouched for.
 func (b *PeerTable) At(addr netip.AddrPort) (there Residents, vouched bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.atLocked(addr), b.vouchedFor(addr)
 }
 
-// vouches are addresses at which a heartbeat node is believed to run although memberlist has given its member up. Anyone
-// can send the messages that cause this, so there are about maxVouched at most. The zero value is ready.
+// vouches are addresses at which a heartbeat node is believed to run although memberlist has given its member up.
+// Anyone can send the messages that cause this, so there are about maxVouched at most. The zero value is ready.
 type vouches struct {
 	mu      sync.RWMutex
 	vouched map[netip.AddrPort]time.Time // guarded by mu; until when
@@ -142,8 +142,8 @@ func (p *vouches) vouchedFor(addr netip.AddrPort) bool {
 // maxVouched is more than come back at once when a large partition ends.
 const maxVouched = 16384
 
-// Vouch notes that a node of this package runs at the address. It forgets now and then what is over, and all when that leaves too many: who is real is
-// vouched for again.
+// Vouch records that a heartbeat node runs at the address. It periodically drops expired entries, and all entries if
+// too many remain. Real nodes are then vouched for again.
 func (p *vouches) Vouch(addr netip.AddrPort, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,35 +1,36 @@
-// Package peers holds what a node keeps about the traffic of its engine, memberlist, which tells little of it: who waits for which answer, and why
-// somebody refused an exchange of state. Nothing here sends, and nothing waits.
+// Package peers tracks what memberlist does not expose: a mirror of its member table with incarnations, the pings that
+// wait for an ack, and why a state exchange failed. Nothing here sends or blocks.
 package peers
 
 import "heartbeat/gossip/wire"
 
-// Who says who has answered a question.
+// Who classifies the responder to a question, which is one of the node's own pings.
 type Who uint8
 
-// Who may answer. One that is known better is greater.
+// The kinds of responder. A more specific one is greater.
 const (
 	Nobody   Who = iota // none came in time
-	Silent              // somebody who accepts streams, but does not answer packets
-	Somebody            // a node of ours or a plain memberlist
-	Agent               // a node of ours
-	Stranger            // a program of another kind that speaks the engine's protocol, such as Serf
+	Silent              // it accepts streams, but does not answer packets
+	Somebody            // a heartbeat or plain memberlist node
+	Agent               // a heartbeat node
+	Stranger            // another memberlist program, such as Serf
 )
 
-// Answer is one to a question.
+// Answer is the response to a question.
 type Answer struct {
 	To     int // the index of the question
 	Who    Who
 	Digest wire.Digest // of its view, if it is an Agent
 }
 
-// question is a ping of this node's own, or one that it has asked another member for.
+// question is a direct or indirect ping that the node sends itself, without memberlist.
 type question struct {
 	index   int
 	answers chan<- Answer // has room
 }
 
-// BeginQuestions numbers that many, one after the other from the number that it returns. EndQuestions is to be called with the same.
+// BeginQuestions reserves count consecutive sequence numbers and returns the first. The caller must pass the same range
+// to EndQuestions.
 func (t *Pings) BeginQuestions(count int) (first uint32, answers <-chan Answer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -64,7 +65,7 @@ func (t *Pings) takeQuestionLocked(seqNo uint32) (q question, ok bool) {
 	return q, true
 }
 
-// Answered takes the answer to a question: an ack, or the nack of a member that was asked to ping somebody and got no answer.
+// Answered records the response to a question: an ack, or the nack of a relay that got no answer.
 func (t *Pings) Answered(s wire.Seen) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

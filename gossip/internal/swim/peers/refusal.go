@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// Refusal says why an exchange of state failed, and so whether more can come of asking again.
+// Refusal classifies a failed state exchange, which determines whether a retry can help.
 type Refusal uint8
 
 // The refusals.
 const (
-	NotNow         Refusal = iota // it may go better next time
-	NobodyThere                   // its machine says that nothing listens at the port
-	WithoutAnswer                 // it accepted the stream and closed it: it may be overloaded, or not want this node
-	AnotherCluster                // until somebody changes the settings of one side
-	AnotherProgram                // as long as that program runs there
+	NotNow         Refusal = iota // a retry may succeed
+	NobodyThere                   // the host refused the connection
+	WithoutAnswer                 // it closed the stream: it may be overloaded, or reject this node
+	AnotherCluster                // it fails until one side's settings change
+	AnotherProgram                // it fails as long as that program runs there
 )
 
-// explanation is an error of the engine's, which returns most of them as text only, in words that tell what to do.
+// explanation translates a memberlist error, which is usually only text, into advice.
 type explanation struct {
 	sign, words string
 	why         Refusal
@@ -38,7 +38,7 @@ var explanations = []*explanation{
 	{"connection reset", "it closed the connection without an answer: it is overloaded, or does not accept this node's cluster name, key or network", WithoutAnswer},
 }
 
-// Explain puts an error of an exchange of state into words that tell what to do; nil for one that has none.
+// Explain translates an error of a state exchange into advice. It returns nil for an unknown error.
 func Explain(err error) error {
 	text := err.Error()
 	for _, e := range explanations {
@@ -49,7 +49,7 @@ func Explain(err error) error {
 	return nil
 }
 
-// RefusalOf returns why an exchange of state was refused, whose error Explain has made.
+// RefusalOf classifies an error that Explain returned.
 func RefusalOf(err error) Refusal {
 	if e, ok := errors.AsType[*explanation](err); ok {
 		return e.why

@@ -5,16 +5,15 @@ import (
 	"time"
 )
 
-// rumour is what passed about a member in its present life. Together with the
-// engine's bare "it is gone" it tells why. What the engine ignores must not
-// count here: messages about an earlier life, which echo for seconds, and those
-// of another node with the same name.
+// rumour is the gossip seen about a member since it last joined. It explains why memberlist reports the member gone.
+// Messages that memberlist ignores must not count: those about an earlier run, which echo for seconds, and those from
+// another node with the same name.
 type rumour struct {
 	aliveAt   uint32 // highest incarnation at which it said that it is alive
 	suspectAt uint32 // incarnation of the newest suspicion, when suspected
 	deadAt    uint32 // incarnation of the newest dead message, when dead or left
 	endedAt   uint32 // highest incarnation of the life that ended, while gone
-	toldAt    uint32 // incarnation at which the core was told last that it is alive; 0 = it is to be told
+	toldAt    uint32 // incarnation of the last alive message passed to the core; 0 = pass the next
 	quorumAt  uint32 // incarnation at which a quorum found it unreachable; 0 = none
 	suspected bool
 	dead      bool // somebody declared it failed
@@ -28,10 +27,9 @@ type rumour struct {
 // handoffTime bounds how long a message waits in memberlist's queue on an overloaded node.
 const handoffTime = 10 * time.Second
 
-// Alive notes an alive message that the engine takes by itself, and says whether
-// it may be the member's own: not when the engine holds the name at another
-// address, or has no room for it. When the engine finds room after all, it
-// gossips the message.
+// Alive records an alive message that memberlist would accept, and reports whether it may be the member's own. It is
+// not if memberlist has the name at another address, or has no room for it. If memberlist finds room after all, it
+// gossips the message, and the tap sees it again.
 func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -57,8 +55,8 @@ func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) 
 	return true
 }
 
-// Untold says whether the core has yet to hear that the member is alive at that incarnation, and notes that it does now. Gossip repeats each
-// alive message dozens of times, and the echoes would crowd accusations out of the core's inbox.
+// Untold reports whether the core has yet to learn that the member is alive at that incarnation, and marks it as told.
+// Gossip repeats each alive message dozens of times, and the echoes would crowd accusations out of the inbox.
 func (b *PeerTable) Untold(name string, incarnation uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -71,8 +69,8 @@ func (b *PeerTable) Untold(name string, incarnation uint32) bool {
 	return untold
 }
 
-// Retell makes the member's next alive message untold: the last one found no room, or the engine's word has been queued behind it, which names no
-// incarnation and may have the core begin anew.
+// Retell makes the member's next alive message go to the core again. Either the inbox was full, or a memberlist event
+// was queued after the last one, which has no incarnation and may reset the core's.
 func (b *PeerTable) Retell(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -90,7 +88,7 @@ func (b *PeerTable) Suspect(name string, incarnation uint32) {
 	}
 }
 
-// Accused says whether a suspicion of the member stands that it has not refuted.
+// Accused reports whether the member has an unrefuted suspicion.
 func (b *PeerTable) Accused(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -141,15 +139,13 @@ func (b *PeerTable) Dead(name string, incarnation uint32, leaves bool) bool {
 	return true
 }
 
-// concerns reports whether a message of that incarnation is about the present
-// life; the engine ignores others.
+// concerns reports whether a message at that incarnation is about the member's current run. memberlist ignores others.
 func (e *entry) concerns(incarnation uint32) bool {
 	return incarnation >= e.aliveAt && (e.since == 0 || incarnation > e.endedAt)
 }
 
-// Disputed reports whether the member is gone here though somebody says that it
-// is alive, at an incarnation that does not override that it is gone; 0 when it
-// is not known.
+// Disputed reports whether the member is gone here, and an alive claim at that incarnation is too low to revive it.
+// incarnation is 0 if it is unknown.
 func (b *PeerTable) Disputed(name string, incarnation uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -157,9 +153,9 @@ func (b *PeerTable) Disputed(name string, incarnation uint32) bool {
 	return e != nil && e.endedAt > 0 && incarnation <= e.endedAt
 }
 
-// Farewell returns the incarnation at which a member has left, if an accusation at that incarnation is about the life that ended so,
-// and if nobody was reminded in the time between. A later life may begin at the same incarnation, but only when the engines have forgotten
-// the earlier one, which they remember for the given time at least.
+// Farewell returns the incarnation at which a member left, if an accusation at the given incarnation refers to that run
+// and no accuser was reminded within between. A later run can reuse the incarnation, but only after memberlist has
+// forgotten the earlier one, which takes at least remembered.
 func (b *PeerTable) Farewell(name string, incarnation uint32, now time.Time, remembered, between time.Duration) (uint32, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -9,18 +9,18 @@ import (
 	"heartbeat/membership"
 )
 
-// PeerTable is what this node knows of its peers beside what the engine tells. It mirrors which names the engine may hold in its table, so that the
-// table can be bounded: memberlist itself takes every alive message. places.go has the lookups by address.
+// PeerTable holds what this node knows about its peers beyond memberlist's events. It mirrors the names in memberlist's
+// table in order to bound it, because memberlist accepts every alive message. places.go has the lookups by address.
 type PeerTable struct {
 	limit  int
-	linger func(held int) time.Duration // how long the engine may still hold a member that is gone
+	linger func(held int) time.Duration // how long memberlist may keep a member that is gone
 
 	mu      sync.Mutex
 	entries map[string]*entry // guarded by mu
 	held    int               // guarded by mu; entries that are not gone
 	swept   time.Time         // guarded by mu; when a full table was last searched for room
 	denied  uint64            // guarded by mu
-	reborn  uint64            // guarded by mu; how often another process of a member was noted
+	reborn  uint64            // guarded by mu; counts changes of any member's life
 	byAddr  []*entry          // guarded by mu; the other members that are held, sorted by address
 	plain   int               // guarded by mu; those of them that are plain memberlists and not in doubt
 	vouches                   // has a lock of its own, which is taken last
@@ -64,7 +64,8 @@ type departure struct {
 	remindedAt time.Time // when an accuser was last told of the leave
 }
 
-// NewPeerTable returns an empty book for a table of that many members. linger tells how long the engine may still hold one that is gone, when it holds so many.
+// NewPeerTable returns an empty table for up to limit members. linger returns how long memberlist may keep a member
+// that is gone, given the number of live ones.
 func NewPeerTable(limit int, linger func(held int) time.Duration) *PeerTable {
 	return &PeerTable{limit: limit, linger: linger, entries: make(map[string]*entry)}
 }
@@ -73,9 +74,8 @@ func NewPeerTable(limit int, linger func(held int) time.Duration) *PeerTable {
 // can send alive messages of new names.
 const sweepEvery = time.Second
 
-// Admit says whether the engine may take in a member of that name, and keeps
-// room for it: an alive message of incarnation 0 gets into the engine's table
-// without an event.
+// Admit reports whether memberlist may add the named member, and reserves room for it, because an alive message at
+// incarnation 0 enters memberlist's table without an event.
 func (b *PeerTable) Admit(name string, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,13 +109,12 @@ func (b *PeerTable) sweepLocked(now time.Time) {
 	}
 }
 
-// Joined notes that the engine holds the member from now on. It returns since
-// when it was failed; zero when it was not.
+// Joined records that memberlist now considers the member alive. It returns when the member had failed, or zero.
 func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[name]
-	if e == nil { // let in by the engine without asking
+	if e == nil { // memberlist added it without calling NotifyAlive
 		e = &entry{since: stampOf(time.Now())}
 		b.entries[name] = e
 	}
@@ -123,8 +122,7 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 		b.held++
 	}
 	b.unlistLocked(e)
-	// The tap is ahead of the engine. What it has seen of this life already
-	// must stay, but only an alive message tells that it is of this life.
+	// The tap is ahead of memberlist. Keep what it has seen of this run, which only an alive message identifies.
 	if e.aliveAt <= e.endedAt || e.addr != addr {
 		e.rumour = rumour{}
 	}
@@ -135,7 +133,7 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 	return failed
 }
 
-// Settle notes what kind of program has joined, another one than this node, and that the address is its own from now on.
+// Settle records whether a newly joined peer is a heartbeat node, and indexes it by its address.
 func (b *PeerTable) Settle(name string, agent bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -146,7 +144,7 @@ func (b *PeerTable) Settle(name string, agent bool) {
 	}
 }
 
-// Live notes which process of the member runs.
+// Live records which process of the member is running.
 func (b *PeerTable) Live(name string, life uint32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -173,7 +171,7 @@ func (b *PeerTable) AcceptsWatch(name string) bool {
 	return e != nil && e.watch
 }
 
-// Reborn returns how often another process of a member was noted: while that stays the same, so does what Lives returns of members that are known.
+// Reborn counts changes of any member's process. While it is unchanged, so is the result of Lives for known members.
 func (b *PeerTable) Reborn() uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -193,7 +191,7 @@ func (b *PeerTable) Lives(names []string) map[string]uint32 {
 	return lives
 }
 
-// AgentAt says whether a member that is held, or was, and is a node of this package has that address.
+// AgentAt reports whether a current or former heartbeat member has that address.
 func (b *PeerTable) AgentAt(addr netip.AddrPort) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -224,7 +222,7 @@ func (b *PeerTable) Incarnation(name string) uint32 {
 	return 0
 }
 
-// PlainAt says whether a member that is held, or was, has that address, and only plain memberlists have had it.
+// PlainAt reports whether the address has, or had, only plain memberlist members.
 func (b *PeerTable) PlainAt(addr netip.AddrPort) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -240,12 +238,11 @@ func (b *PeerTable) PlainAt(addr netip.AddrPort) bool {
 	return plain
 }
 
-// Gone notes that the engine gave the member up. It returns why, failed or
-// left, and at which incarnation (0 when that is not known).
+// Gone records that memberlist has removed the member. It returns whether the member failed or left, and the
+// incarnation, or 0 if that is unknown.
 //
-// Without any rumour it is left: the engine then got it from a full exchange of
-// state, in which only a graceful leave counts as final (memberlist turns a
-// failure heard that way into a suspicion).
+// If the tap saw no gossip, the member left. memberlist then learned of it in a state exchange, where only a leave is
+// final: it turns a failure into a suspicion.
 func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, incarnation uint32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -287,7 +284,8 @@ func (b *PeerTable) Answered(name string, rtt time.Duration) {
 	}
 }
 
-// RTT returns the round-trip time of the last probe that the member answered; false when there was none since it joined.
+// RTT returns the round-trip time of the last probe that the member answered; false when there was none since it
+// joined.
 func (b *PeerTable) RTT(name string) (time.Duration, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -298,14 +296,14 @@ func (b *PeerTable) RTT(name string) (time.Duration, bool) {
 	return e.rtt, true
 }
 
-// Size returns how many names the engine may hold.
+// Size returns how many names may be in memberlist's table.
 func (b *PeerTable) Size() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.entries)
 }
 
-// Holds says whether the engine holds the member.
+// Holds reports whether memberlist lists the member as alive or suspect.
 func (b *PeerTable) Holds(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -313,7 +311,7 @@ func (b *PeerTable) Holds(name string) bool {
 	return e != nil && e.since == 0
 }
 
-// Held returns how many members the engine holds, this node included.
+// Held returns how many members memberlist lists as alive or suspect, including this node.
 func (b *PeerTable) Held() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,17 +10,19 @@ import (
 	"heartbeat/membership"
 )
 
-// The pings of one look at the subject, spread over half of probe.timeout: a single one is lost too easily. Controls get one.
+// The number of pings to the subject in one probe, spread over half of probe.timeout, because a single ping is lost too
+// easily. Each control gets one.
 const (
 	pingsAsWitness = 2
 	pingsAtLast    = 3
 )
 
-// earlyReport is the part of probe.timeout, in tenths, after which a look reports what it has found so far: the last ping was sent
-// a fifteenth of it ago at least.
+// earlyReport is when a probe reports its interim result, in tenths of probe.timeout. By then the last ping is at least
+// a fifteenth of the timeout old.
 const earlyReport = 4
 
-// Look probes the subject and the controls at the same time and reports the outcome. The core bounds how many looks are under way.
+// Look probes the subject and the controls at the same time, and reports the result to the core, which limits
+// concurrent probes.
 func (e *Prober) Look(ctx context.Context, p membership.Probe) {
 	outcome, ok := e.LookAt(ctx, p, func(early membership.Probed) { e.node.Tell(early) })
 	if !ok {
@@ -29,10 +31,10 @@ func (e *Prober) Look(ctx context.Context, p membership.Probe) {
 	e.node.Tell(outcome)
 }
 
-// LookAt returns the outcome of a look after probe.timeout and p.Wait or, when the subject answers, at once; false when
-// the node is being closed. If the subject has not answered early on, it tells so, and sooner when the subject's machine refuses the pings.
-// While most controls are silent too, it waits for them up to longestLook, and then gives the subject a little longer
-// than they took: the network, the controls or this node may be slow.
+// LookAt runs a probe. It returns as soon as the subject answers, or after probe.timeout plus p.Wait, and returns false
+// if the node is closing. If the subject has not answered early on, it calls tellEarly, sooner if the subject's host
+// refuses the pings. While most controls are silent too, it waits for them for up to longestLook, and then gives the
+// subject slightly longer than they took, because the network, the controls or this node may be slow.
 func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(membership.Probed)) (membership.Probed, bool) {
 	pings := pingsAsWitness
 	if p.Last {
@@ -129,7 +131,7 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 			if outcome.Deaf() && !alone && !outcome.Refused {
 				pingAgain()
 			}
-			paused := took > due+e.cfg.ProbeTimeout // this process was; answers may wait in its socket
+			paused := took > due+e.cfg.ProbeTimeout // this process was paused; acks may be waiting in its socket
 			if waiting = paused || outcome.Deaf() && !outcome.Refused && took < e.longestLook(); waiting {
 				extend(e.cfg.ProbeTimeout)
 			}
@@ -142,7 +144,7 @@ func (e *Prober) LookAt(ctx context.Context, p membership.Probe, tellEarly func(
 	}
 	outcome.Refused = outcome.Refused || e.cfg.Tap.RefusedBy(p.Subject.Addr, began)
 	select {
-	case outcome.Answered = <-subject: // it came while this process stood still, like the end of the look
+	case outcome.Answered = <-subject: // the ack arrived while this process was paused, together with the timeout
 	default:
 	}
 	return outcome, true
@@ -265,12 +267,13 @@ func soFar(outcome membership.Probed) membership.Probed {
 	return outcome
 }
 
-// ping has the engine ping a member, and sends whether it was answered to the channel, which must have room.
+// ping has memberlist ping a member, and sends the result to answered, which must have room.
 func (e *Prober) ping(t membership.Target, answered chan<- bool) {
 	e.node.GoProbe(func(context.Context) { answered <- e.node.MemberlistPing(t) == nil })
 }
 
-// pingPatiently is ping after a delay, for an answer that may be as late as it likes, until over is closed: the engine waits no longer than probe.timeout.
+// pingPatiently is like ping after a delay, but accepts an ack until over is closed. memberlist itself waits only for
+// probe.timeout.
 func (e *Prober) pingPatiently(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
 	e.node.GoProbe(func(ctx context.Context) {
 		if !wait.Unless(ctx, over, delay) {

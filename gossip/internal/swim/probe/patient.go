@@ -9,28 +9,30 @@ import (
 	"heartbeat/membership"
 )
 
-// PatientPings are the pings of one patient look, half a probe interval apart. The first of them must be enough to tell one that is late:
-// the others wait until their answers would have come. All members look at one that is late, and what they send waits in its buffer.
+// PatientPings is the number of pings in an extended probe, half a probe interval apart. The FirstPings must suffice to
+// recognize a slow member, so the rest wait until their late acks would have arrived. All nodes probe a slow member,
+// and their pings queue in its buffer.
 const (
 	PatientPings = 8
 	FirstPings   = 3
 )
 
-// The members notice at about the same moment that one of them is accused by many. So that they do not all look at it
-// together, each waits for a random time, as long as makes them lookApart apart on average.
+// All nodes notice at about the same time that a member is widely accused. Each waits for a random delay, so that their
+// extended probes are lookApart apart on average.
 const (
 	lookApart    = 50 * time.Millisecond
 	maxLookDelay = 50 * time.Second
 )
 
-// LookPatiently pings the subject many times and reports how many of the pings, and of the engine's own meanwhile, were
-// answered, which it knows verdict.silence after the last one or, when enough of them were or most of them late, at once. The engine waits for no
-// answer as long as that: the tap counts them. Controls get one ping each, beside those that follow the first ones.
+// LookPatiently runs an extended probe. It pings the subject many times, and reports how many of those pings and of
+// memberlist's own were answered. It waits for verdict.silence after the last ping, unless enough acks, or mostly late
+// ones, have already arrived. memberlist does not wait that long, so the tap counts the acks. Each control gets one
+// ping, alongside those after the FirstPings.
 func (e *Prober) LookPatiently(ctx context.Context, p membership.PatientProbe) {
 	if !wait.For(ctx, rand.N(min(time.Duration(max(e.cfg.PeerTable.Held(), 1))*lookApart, maxLookDelay))) {
 		return
 	}
-	const enough = PatientPings/2 + 1 // of all: the core needs to know no more
+	const enough = PatientPings/2 + 1 // a majority is all that the core needs
 	w := e.cfg.Tap.Pings.Watch(p.Subject.Name, enough, e.cfg.ProbeTimeout)
 	defer e.cfg.Tap.Pings.Forget(w)
 	done, controls, asked := make(chan bool, PatientPings), make(chan bool, len(p.Controls)), 0

@@ -12,20 +12,21 @@ import (
 	"heartbeat/membership"
 )
 
-// The engine chooses by itself whom it probes. What follows is such a probe of a member that this node chooses, by the same ways and with the same patience.
+// memberlist chooses its own probe targets. This file probes a member that the node chooses, with the same direct,
+// indirect and TCP pings and the same timeouts.
 
 // Inquiry is a probe under way.
 type Inquiry struct {
 	probes  *Prober
 	member  membership.Member
 	began   time.Time
-	wait    time.Duration       // for the member's own answer, before others are asked
-	first   uint32              // its question is the member's own ping, those behind it are for whoever pings it in turn
+	wait    time.Duration       // for the direct ack, before indirect probes
+	first   uint32              // the number of the direct ping; the indirect ones follow it
 	answers <-chan peers.Answer // to them
 }
 
-// Probe pings the member and says whether it answered within probe.timeout, or as long as its round trips take, which is sooner known to be in vain when its machine refuses the ping. If it did not,
-// the node insists by itself.
+// Probe pings the member and reports whether it answered within probe.timeout, or longer if its round trips are. It
+// returns early if the member's host refuses the ping. After a timeout, Insist continues in the background.
 func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool) {
 	q := e.Inquire(m)
 	timer := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals) // first for a refusal, then for the end
@@ -43,7 +44,7 @@ func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool)
 				}
 				return false
 			}
-			if e.cfg.Tap.RefusedBy(m.Addr, q.began) { // and is accused for it
+			if e.cfg.Tap.RefusedBy(m.Addr, q.began) { // the refusal itself leads to an accusation
 				q.end()
 				return false
 			}
@@ -55,8 +56,8 @@ func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool)
 	}
 }
 
-// Inquire pings the member. The caller calls end, or Insist does. An answer tells that this node is not cut off; when there is none the engine, whose turn is
-// next, finds out.
+// Inquire pings the member. The caller must call end or Insist. An ack shows that this node is not cut off; without
+// one, memberlist's next probe finds out.
 func (e *Prober) Inquire(m membership.Member) Inquiry {
 	q := Inquiry{probes: e, member: m, began: time.Now(), wait: e.timeout(m.Name)}
 	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)
@@ -67,7 +68,7 @@ func (e *Prober) Inquire(m membership.Member) Inquiry {
 
 func (q Inquiry) end() { q.probes.cfg.Tap.Pings.EndQuestions(q.first, 1+q.probes.cfg.IndirectProbes) }
 
-// take notes an answer, and says whether the member has given a sign of life.
+// take records a response, and reports whether it is an ack.
 func (q Inquiry) take(a peers.Answer) bool {
 	if a.Who == peers.Nobody {
 		return false
@@ -80,8 +81,8 @@ func (q Inquiry) take(a peers.Answer) bool {
 	return true
 }
 
-// Insist asks others to ping the member, and itself by a stream, and accuses it when no way brings an answer. One of the others must have said that it got none
-// either: else it may be this node that is cut off, which the engine's own probes take care of.
+// Insist probes the member indirectly and by TCP, and accuses it if neither brings an ack. It also requires a nack from
+// a relay. Without one this node may be cut off, which memberlist's own probes handle.
 func (q Inquiry) Insist(ctx context.Context) {
 	defer q.end()
 	e := q.probes
@@ -89,7 +90,7 @@ func (q Inquiry) Insist(ctx context.Context) {
 	for i, m := range random.Some(others, e.cfg.IndirectProbes) {
 		e.node.Send(m.Addr, wire.EncodeIndirectPing(wire.OwnPings|(q.first+1+uint32(i)), q.member.Name, q.member.Addr))
 	}
-	// An ack counts as long as it does to the engine, and a node that is slow itself waits longer.
+	// Wait as long as memberlist would, which is longer on an unhealthy node.
 	patience := max(e.cfg.ProbeInterval, q.wait+e.cfg.ProbeTimeout*3/2) * time.Duration(1+e.node.Health())
 	end := time.NewTimer(time.Until(q.began.Add(patience)))
 	defer end.Stop()

@@ -1,5 +1,6 @@
-// Package probe is how a node finds out for itself whether a member answers: as a witness of an accusation (look.go), with much patience (patient.go), and when it is the
-// member's turn to be probed (probe.go). It decides nothing: what was found is told to the core.
+// Package probe sends a node's own probes: as a witness and before a verdict (look.go), extended probes of unreliable
+// members (patient.go), and routine probes in ring order (probe.go, ring.go). It reports the results to the core, which
+// makes the decisions.
 package probe
 
 import (
@@ -16,31 +17,33 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what is done by way of the node. Once that is being closed none of it begins, and what is under way ends soon.
+// Node is what a Prober needs from the detector. Once that is closing, no call starts work, and calls in progress end
+// soon.
 type Node interface {
 	View() *membership.View
-	// Others are the members that are up, alive or suspect, but for the node itself.
+	// Others returns the alive and suspect members, without this node.
 	Others() []membership.Member
 	// Left says whether the node has left its cluster.
 	Left() bool
-	// MemberlistPing has the engine ping the member, which takes probe.timeout at most, and says why there was no answer.
+	// MemberlistPing has memberlist ping the member, and returns an error if there is no ack within probe.timeout.
 	MemberlistPing(membership.Target) error
-	// Health is the engine's score of the node's own health: 0 is best.
+	// Health returns memberlist's score of this node's health; 0 is best.
 	Health() int
-	// Send sends one of the engine's messages in a packet of its own.
+	// Send sends a memberlist message in its own packet.
 	Send(to netip.AddrPort, message []byte) bool
 	// Dial opens a stream to the address.
 	Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, error)
-	// Tell tells the node's core.
+	// Tell queues an input for the core.
 	Tell(membership.Input)
-	// Heard takes what came with the answer to a ping.
+	// Heard handles the payload of an ack.
 	Heard(m membership.Member, a peers.Answer)
-	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. GoProbe does so for what needs the engine until it ends.
+	// Go runs f in a goroutine that Close cancels and awaits. GoProbe does the same for work that needs memberlist
+	// until it ends.
 	Go(f func(context.Context)) bool
 	GoProbe(f func(context.Context)) bool
 }
 
-// Config is what an Prober goes by.
+// Config configures a Prober.
 type Config struct {
 	Name             string // of the node
 	ProbeInterval    time.Duration
@@ -55,7 +58,7 @@ type Config struct {
 	Contact          *isolation.Contact
 }
 
-// Prober looks at members for one node. Its methods are safe for concurrent use.
+// Prober probes members for one node. It is safe for concurrent use.
 type Prober struct {
 	node Node
 	cfg  Config
@@ -64,13 +67,13 @@ type Prober struct {
 	verifying sync.Map // by name, the members whose refusal is being verified
 }
 
-// New returns the eye of a node.
+// New returns the Prober of a node.
 func New(node Node, cfg Config) *Prober {
 	return &Prober{node: node, cfg: cfg, Refusals: make(chan netip.AddrPort, maxRefusals)}
 }
 
-// Ask pings whoever has the addresses, all at the same time, and tells who answers within that time. The engine's own Ping would take news along, which are not for
-// everybody, and use up how often they are sent.
+// Ask pings all addresses at once, and calls tell for each answer that arrives in time. memberlist's own Ping would
+// piggyback gossip, which strangers must not get, and use up its retransmissions.
 func (e *Prober) Ask(ctx context.Context, addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
 	e.ask(ctx, addrs, func(_ int, seqNo uint32) []byte { return wire.EncodePing(seqNo, e.cfg.Name) }, within, tell)
 }
@@ -89,7 +92,7 @@ func (e *Prober) AskByName(ctx context.Context, members []membership.Target, wit
 	})
 }
 
-// AskForPings asks the members there to ping this node at its address, and tells who did.
+// AskForPings asks the members to ping this node at its address, and calls tell with each result.
 func (e *Prober) AskForPings(ctx context.Context, members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
 	e.ask(ctx, members, func(_ int, seqNo uint32) []byte { return wire.EncodeIndirectPing(seqNo, e.cfg.Name, e.cfg.Address()) }, within, tell)
 }
@@ -114,7 +117,7 @@ func (e *Prober) ask(ctx context.Context, addrs []netip.AddrPort, question func(
 	}
 }
 
-// patientTries is how many pings a member gets that may take its time to answer, should some be lost.
+// patientTries is how many pings Answers sends, in case some are lost.
 const patientTries = 3
 
 // Answers reports whether the member answers one of a few pings or a TCP ping within patience. It also returns true if

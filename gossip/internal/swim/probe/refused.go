@@ -10,16 +10,17 @@ import (
 	"heartbeat/membership"
 )
 
-// A process that crashed on a machine that is up gives itself away: the machine answers each packet to its port that nobody listens there. The engine, which asks its transport for
-// packets only, does not hear that, and would accuse the member when a probe interval is over, like one that is silent. This node does so at once.
+// If a process crashes on a running host, the host answers each packet with ICMP port unreachable. memberlist does not
+// see that, and would accuse the member only at the end of the probe interval, like a silent one. This node accuses it
+// at once.
 
-// heedRefusals is the part of probe.timeout after which a look asks for such an answer first: a tenth.
+// heedRefusals divides probe.timeout to give the time at which a probe first checks for a refusal.
 const heedRefusals = 10
 
-// maxRefusals is how many refusals wait to be looked into: with more the engine accuses.
+// maxRefusals bounds the queue of refusals. Further ones are left to memberlist's probes.
 const maxRefusals = 64
 
-// HearRefusal takes that a member's machine refuses packets. Anybody can forge that, so it waits until the node looks into it.
+// HearRefusal queues a refusal from a member's host. Refusals can be forged, so each is verified later.
 func (e *Prober) HearRefusal(at netip.AddrPort) {
 	select {
 	case e.Refusals <- at:
@@ -27,7 +28,7 @@ func (e *Prober) HearRefusal(at netip.AddrPort) {
 	}
 }
 
-// AccuseAt accuses who was alive at the address, whose machine refuses packets. Who runs nevertheless refutes that.
+// AccuseAt verifies a refusal and accuses the live members at that address. One that is running refutes.
 func (e *Prober) AccuseAt(at netip.AddrPort) {
 	for m := range e.node.View().All() {
 		if m.Addr == at && !m.Local && m.State == membership.Alive {
@@ -57,7 +58,7 @@ func (e *Prober) verifyRefusal(m membership.Member) {
 	})
 }
 
-// accuse accuses a member as the engine does when a probe was in vain.
+// accuse accuses a member as memberlist does after a failed probe.
 func (e *Prober) accuse(m membership.Member) {
 	if e.node.Left() {
 		return

@@ -16,10 +16,10 @@ import (
 
 // RingNode is what a Ring needs from the detector.
 type RingNode interface {
-	// View says who is alive.
+	// View returns the members.
 	View() *membership.View
-	// Probe pings the member and says whether it answered within probe.timeout, or nobody would. If not, the node goes on to look for a sign of life by
-	// itself, and accuses the member when there is none.
+	// Probe pings the member and reports whether it answered within probe.timeout; it also returns true while this node
+	// is slow. After a timeout, the node probes indirectly, and accuses the member if that fails too.
 	Probe(m membership.Member) (answered bool)
 	// Left says whether the node has left its cluster.
 	Left() bool
@@ -27,19 +27,19 @@ type RingNode interface {
 	Go(f func(context.Context)) bool
 }
 
-// mostInTurn is how many members are probed in one turn, should they be silent: neighbours in the ring may have failed together. With half of all members gone,
-// one run of them in 16 is longer, and those behind it are reached in the next turn.
+// mostInTurn is how many silent members are probed in one turn, because ring neighbors may have failed together. With
+// half of all members down, one run in 16 is longer, and the next turn reaches the rest.
 const mostInTurn = 4
 
-// Ring shares a node's turns to probe between the ring and the engine. Its methods are safe for concurrent use, but for Run, which is called once; on a nil one,
-// that of a node without a ring, Yield and Pinged do nothing.
+// Ring alternates a node's probes between the ring and memberlist. It is safe for concurrent use, but Run must be
+// called only once. A node without a ring has a nil Ring, on which Yield and Pinged do nothing.
 type Ring struct {
 	node     RingNode
 	name     string
 	interval time.Duration // between two turns
 	began    time.Time     // the ring's first turn
 
-	// The successor as of a version of the view, for Run alone: it changes rarely.
+	// The successor, cached for a version of the view. Only Run uses these.
 	next    membership.Member
 	known   bool
 	version uint64
@@ -51,8 +51,9 @@ type Ring struct {
 	backingOff atomic.Bool   // there is no connection to the successor
 }
 
-// NewRing returns the ring of a node of that name, which probes somebody once in each interval. The engine starts now and wakes the process in each round
-// of gossip; where rounds divide the interval, as in every profile, the turns fall on those moments, for waking up is most of what an idle node costs.
+// NewRing returns the ring of the named node, which sends one probe per interval. memberlist starts now and wakes the
+// process in each gossip round. If rounds divide the interval, as in every profile, the ring's turns coincide with
+// them, because wakeups are most of an idle node's cost.
 func NewRing(node RingNode, name string, interval, round time.Duration) *Ring {
 	r := &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
 	r.changed = make(chan struct{}, 1)
@@ -99,15 +100,15 @@ func (r *Ring) probePredecessor() {
 	}
 }
 
-// Yield waits until it is the engine's turn again. The engine calls it after a probe that was answered, and probes nobody until it returns. After one that was not
-// the engine goes on in the next interval.
+// Yield waits for memberlist's next turn. memberlist calls it after an answered probe, and sends no probe until it
+// returns. After an unanswered one, memberlist continues in the next interval.
 func (r *Ring) Yield(ctx context.Context) {
 	if r != nil {
 		wait.For(ctx, r.until(r.began.Add(r.interval)))
 	}
 }
 
-// until is the time until the next of the moments that are two intervals apart, of which one is given.
+// until returns the time until the next multiple of two intervals, counted from one.
 func (r *Ring) until(one time.Time) time.Duration {
 	period := 2 * r.interval
 	since := time.Since(one)

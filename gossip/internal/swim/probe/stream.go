@@ -14,7 +14,7 @@ import (
 	"heartbeat/membership"
 )
 
-// AnswersStream says whether the member answers a ping by a stream until then: packets may be all that is blocked.
+// AnswersStream reports whether the member answers a TCP ping before until. It may if only UDP is blocked.
 func (e *Prober) AnswersStream(ctx context.Context, m membership.Member, until time.Time) bool {
 	conn, err := e.node.Dial(m.Addr, time.Until(until))
 	return err == nil && e.pingStream(ctx, conn, m.Name, until) == nil
@@ -38,7 +38,7 @@ func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, unt
 	return err
 }
 
-// pingTCP pings the member by TCP after the delay, unless over is closed by then. Only an answer is sent to the channel.
+// pingTCP pings the member by TCP after the delay, unless over is closed by then. It sends to answered only on success.
 func (e *Prober) pingTCP(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
 	if e.cfg.DisableTCPProbes {
 		return

@@ -8,8 +8,8 @@ import (
 	"heartbeat/membership"
 )
 
-// Successor returns whom the node of that name probes in its turns: of the others who are alive to it, the one whose place follows its own, but for some that it
-// has probed already. false when there is none. Who is suspect is passed over, and so does not hide whoever stands behind.
+// Successor returns the live member that follows the named node in the ring, skipping those in but, or false if there
+// is none. Suspects are skipped too, so they do not hide the members behind them.
 func Successor(name string, members iter.Seq[membership.Member], but ...string) (next membership.Member, ok bool) {
 	return closest(name, members, but, func(self, other uint64) uint64 { return other - self })
 }
@@ -34,12 +34,12 @@ func closest(
 	return next, ok
 }
 
-// place is where the member of that name stands in the ring. All nodes must agree on it, whatever their version.
+// place returns a member's position in the ring. All releases must compute the same value.
 func place(name string) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(name)) // never fails
 	sum := h.Sum64()
-	// FNV leaves names that differ at their end close together: n11 to n19, which often are one rack, would be neighbours.
+	// FNV clusters names that differ only at the end: n11 to n19, often one rack, would be neighbors.
 	sum ^= sum >> 33
 	sum *= 0xff51afd7ed558ccd
 	return sum ^ sum>>33

@@ -11,19 +11,20 @@ import (
 	"heartbeat/membership"
 )
 
-// Audience is who listens at an address, who need not be whom this node means. Programs that gossip by memberlist as well, such as Serf, Consul and
-// Alertmanager, understand the engine's packets, and without a cluster name or a key nothing tells theirs from ours. One that starts
-// where a member has failed would take our members into its own cluster. So what the engine puts into a packet
-// depends on who is known to be there.
+// Audience classifies the process at an address, which may not be the intended member. Other memberlist programs, such
+// as Serf, Consul and Alertmanager, understand memberlist's packets, and without a cluster name or key they cannot tell
+// them from their own. One that starts at a failed member's address would add this cluster's members to its own. So the
+// tap filters each packet by its audience.
 type Audience uint8
 
 const (
-	Strangers    Audience = iota // get pings and their answers, and what concerns the addressed alone: a member that is held failed and runs has to refute it
-	PlainMembers                 // plain memberlists that are members get the engine's news, and not our own messages, of which they understand nothing
-	Agents                       // nodes of this package get everything
+	// Strangers get pings, acks and accusations of the addressee, which a running member must be able to refute.
+	Strangers    Audience = iota
+	PlainMembers          // plain memberlist members get memberlist's gossip, but not heartbeat's messages
+	Agents                // heartbeat nodes get everything
 )
 
-// AudienceOf says who is at an address.
+// AudienceOf classifies an address.
 func (t *Tap) AudienceOf(addr netip.AddrPort) Audience {
 	switch there, vouched := t.cfg.PeerTable.At(peers.PlainAddr(addr)); {
 	case there.Agents > 0, vouched && there.Plain == 0: // a plain member is vouched for too when it accuses this node
@@ -34,10 +35,10 @@ func (t *Tap) AudienceOf(addr netip.AddrPort) Audience {
 	return Strangers
 }
 
-// Vouch notes that a node of this package runs at the address, whose member may be gone here.
+// Vouch records that a heartbeat node runs at the address, even if its member is gone here.
 func (t *Tap) Vouch(addr netip.AddrPort) { t.cfg.PeerTable.Vouch(addr, time.Now().Add(t.cfg.VouchFor)) }
 
-// mayHear says whether a message is for the audience, when it is addressed to the member of that name.
+// mayHear reports whether the audience may get a message in a packet to the named member.
 func (a Audience) mayHear(s wire.Seen, addressed string) bool {
 	switch s.Kind {
 	case wire.User:
@@ -76,7 +77,7 @@ func (t *Tap) newOutgoing() any {
 	return o
 }
 
-// outboundTo looks at a packet to somebody, and returns what of it may be sent there; nil for nothing.
+// outboundTo inspects an outbound packet, and returns the part that its recipient may get, or nil.
 func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	there := Strangers
 	addr, err := netip.ParseAddrPort(to.Addr)
@@ -102,8 +103,9 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	return b
 }
 
-// fitFor returns what may be sent of a packet of the engine's; nil for nothing. Messages that are sent only a few times
-// and that no other node would repeat go to another agent instead: ours, and this node's refutation.
+// fitFor filters a memberlist packet for its audience, and returns nil if nothing remains. Removed messages that have
+// few transmissions and that no other node would repeat go to another agent instead: heartbeat's own, and this node's
+// refutation.
 func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 	ownAlive := func(s wire.Seen) bool { return s.Kind == wire.Alive && s.Node == t.cfg.Name }
 	refutationCut := false
@@ -112,7 +114,7 @@ func (t *Tap) fitFor(a Audience, to memberlist.Address, packet []byte) []byte {
 		refutationCut = refutationCut || !keep && ownAlive(s)
 		return keep
 	})
-	if err != nil { // as good as lost: nobody can say what is in it
+	if err != nil { // an unreadable packet cannot be filtered, so it counts as lost
 		t.cfg.Logger.Debug().Err(err).Str("to", to.Addr).Msg("dropped a packet that its recipient may not understand")
 		return nil
 	}

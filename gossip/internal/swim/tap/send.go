@@ -11,7 +11,8 @@ import (
 	"heartbeat/membership"
 )
 
-// Send sends one of the engine's messages in a packet of its own, past the engine and this tap. It says whether it could; the packet may still be lost.
+// Send sends a memberlist message in its own packet, bypassing memberlist and the tap. It reports whether it could; the
+// packet may still be lost.
 func (t *Tap) Send(to netip.AddrPort, message []byte) bool {
 	if t.cfg.ReplyAddress {
 		message = wire.WithReplyAddress(message, t.cfg.Name, t.node.Address())
@@ -24,7 +25,7 @@ func (t *Tap) Send(to netip.AddrPort, message []byte) bool {
 	return t.write(func() (time.Time, error) { return t.inner.WriteTo(buf, to.String()) })
 }
 
-// SendAsEngine is Send for a message that counts as the engine's own: the tap reads it, and sends what is for the member.
+// SendAsEngine is like Send, but the tap reads and filters the packet as it does memberlist's own.
 func (t *Tap) SendAsEngine(to membership.Target, message []byte) bool {
 	buf, err := wire.Wrap(message, t.cfg.Cluster, t.sendKey())
 	return err == nil && t.carry(to, buf)
@@ -55,7 +56,7 @@ func (t *Tap) write(send func() (time.Time, error)) bool {
 	return true
 }
 
-// TellEngine hands the node's own engine a message as if it had arrived.
+// TellEngine injects a message into this node's memberlist as if it had arrived.
 func (t *Tap) TellEngine(message []byte) {
 	var key []byte
 	if !t.cfg.AcceptPlain {
@@ -63,21 +64,20 @@ func (t *Tap) TellEngine(message []byte) {
 	}
 	buf, err := wire.Wrap(message, t.cfg.Cluster, key)
 	if err != nil {
-		return // as unlikely as a packet that is lost; what made it necessary happens again
+		return // counts as a lost packet; its cause will recur
 	}
 	t.Inject(&memberlist.Packet{Buf: buf, From: &net.UDPAddr{}, Timestamp: time.Now()})
 }
 
-// FinishProbes lets the engine's probes end at once by handing it the acks
-// that they wait for. The engine's shutdown neither ends nor awaits them, and a
-// probe may run for ProbeInterval*AwarenessMax.
+// FinishProbes ends memberlist's outstanding probes by injecting their acks. memberlist's shutdown neither cancels nor
+// awaits them, and a probe may run for ProbeInterval*AwarenessMax.
 func (t *Tap) FinishProbes(longest time.Duration) {
 	for _, seqNo := range t.Pings.Open(longest) {
 		t.TellEngine(wire.EncodeAck(seqNo))
 	}
 }
 
-// WrapStream returns one of the engine's messages as it begins a stream.
+// WrapStream frames a memberlist message as the start of a stream.
 func (t *Tap) WrapStream(message []byte) ([]byte, error) {
 	return wire.WrapStream(message, t.cfg.Cluster, t.sendKey())
 }

@@ -1,5 +1,6 @@
-// Package tap sits between a node's engine, memberlist, and its transport. It reads what the engine does not tell: who accuses whom, and at which incarnation. What
-// comes in it changes in nothing; of what goes out, everybody gets what is for him (audience.go). And it sends what the node itself has to say in the engine's words (send.go).
+// Package tap sits between memberlist and its transport. It reads what memberlist does not expose: which node accuses
+// which, and at which incarnation. It never modifies an inbound packet, and filters outbound ones by recipient
+// (audience.go). It also sends the node's own messages in memberlist's format (send.go).
 package tap
 
 import (
@@ -19,23 +20,23 @@ import (
 	"heartbeat/membership"
 )
 
-// Node is what is done by way of the node. The tap calls it while packets pass, so none of it waits.
+// Node is what a Tap needs from the detector. The tap calls it for passing packets, so no method may block.
 type Node interface {
-	// Offer tells the node's core what the network would tell again. It says whether there was room.
+	// Offer queues a droppable input for the core, and reports whether there was room.
 	Offer(membership.Input) bool
 	// Address is where the others reach this node.
 	Address() netip.AddrPort
-	// HearsOthers says whether this node may say what it hears: not while it reads late itself.
+	// HearsOthers reports whether a packet counts as a sign of life here, which it does not while this node is slow.
 	HearsOthers() bool
-	// Disputed takes that somebody holds a member alive that is gone here.
+	// Disputed records that another node considers a member alive that is gone here.
 	Disputed(name string)
 	// Remind tells the accuser of a member that it has left, if it has.
 	Remind(accuser, subject string, incarnation uint32)
-	// RefusedAt takes that the machine of a member refuses packets.
+	// RefusedAt records that a member's host refuses packets.
 	RefusedAt(netip.AddrPort)
 	// PingedBy takes a ping that another heartbeat node sent itself, rather than its memberlist.
 	PingedBy(netip.AddrPort)
-	// Checkup takes a request of `heartbeat doctor`, which the engine does not see.
+	// Checkup handles a request of `heartbeat doctor`, which memberlist does not see.
 	Checkup(from netip.AddrPort, seqNo uint32, request wire.Checkup)
 	// Carried takes a message that arrived in an ack. from is not valid if the transport does not know it.
 	Carried(from netip.AddrPort, message []byte)
@@ -47,7 +48,7 @@ type Node interface {
 	Metered(conn net.Conn, addr string) net.Conn
 }
 
-// Config is what a Tap goes by.
+// Config configures a Tap.
 type Config struct {
 	Name, Cluster          string
 	Port                   uint16                // of an alive message that names none
@@ -55,40 +56,39 @@ type Config struct {
 	Keys                   func() [][]byte       // the primary one first; nil without encryption
 	AcceptPlain, SendPlain bool                  // while the cluster moves to encryption
 	Verdicts               bool                  // witnesses decide who has failed, so every sign of life counts
-	HidePort               bool                  // the engine's pings name no port to answer at
-	VouchFor               time.Duration         // how long it is believed that a node of ours runs where a member is gone
+	HidePort               bool                  // memberlist's pings name no reply port
+	VouchFor               time.Duration         // how long a call of Vouch lasts
 	ProbeTimeout           time.Duration
 	ProbeInterval          time.Duration
 	RetransmitMult         int
 	SuspicionTimeout       time.Duration      // memberlist's shortest, with up to ten members
 	PeerTable              *peers.PeerTable   // of the node's peers
-	Contact                *isolation.Contact // with them
+	Contact                *isolation.Contact // tracks the last ack and ping
 	Logger                 zerolog.Logger
 	PacketSize             int // memberlist's UDPBufferSize
 
 	CarryInAcks, AdmitAny, ReplyAddress, SendMayBlock bool // see swim.Config
 }
 
-// Tap is that of one node. Its methods are safe for concurrent use.
+// Tap inspects one node's packets. It is safe for concurrent use.
 //
-// Outbound packets show what the engine itself has accepted, for it gossips on
-// every suspicion, refutation and death that it believes; inbound ones show
-// the same one gossip round earlier, and who said it.
+// Outbound packets show what memberlist has accepted, because it gossips every suspicion, refutation and death that it
+// believes. Inbound packets show the same one gossip round earlier, and their origin.
 type Tap struct {
 	Suspects peers.Listener
 	Pings    peers.Pings // that wait for an answer
 	Sent     wire.Traffic
-	Hush     peers.Hush // over the node's memory of failed and left members
+	Hush     peers.Hush // withholds the user state from other programs
 
 	node   Node
 	cfg    Config
 	peeker *wire.Peeker
 	// Bound once: a function value made for each packet would be an allocation for each packet.
 	seenIn       func(wire.Seen)
-	seenUnheeded func(wire.Seen)               // seenIn for a packet whose alive messages the engine does not take
+	seenUnheeded func(wire.Seen)               // seenIn for a packet whose alive messages memberlist rejects
 	inner        memberlist.Transport          // to the others
 	carrier      memberlist.NodeAwareTransport // what Wrap has returned
-	Inject       func(*memberlist.Packet)      // hands the engine a packet as if it had arrived; drops it rather than wait
+	Inject       func(*memberlist.Packet)      // queues a packet for memberlist as if it had arrived; never blocks
 	relay        sync.WaitGroup                // the goroutine of a transport without hooks
 	stop         chan struct{}
 
@@ -101,10 +101,10 @@ type Tap struct {
 	reading sync.Mutex // held by Inbound: two goroutines may bring packets while the sockets change
 	// Of the packet that Inbound looks at.
 	from       net.Addr // guarded by reading
-	byStranger bool     // guarded by reading; it answers a question of this node's own, and nothing says that the sender is of this cluster
+	byStranger bool     // guarded by reading; it answers this node's own ping, but may be from another cluster
 }
 
-// New returns the tap of a node, which begins with Wrap.
+// New returns the Tap of a node. Call Wrap next.
 func New(node Node, cfg Config) *Tap {
 	options := []wire.PeekerOption{wire.ExpandUpTo(cfg.PacketSize)}
 	if cfg.AcceptPlain {
@@ -124,10 +124,9 @@ func New(node Node, cfg Config) *Tap {
 // Stats counts what was read.
 func (t *Tap) Stats() wire.Stats { return t.peeker.Stats() }
 
-// Inbound looks at a packet that has arrived and returns it for the engine, or nil to drop it.
+// Inbound inspects an inbound packet and returns it for memberlist, or nil to drop it.
 func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
-	// A packet that the tap cannot read is the engine's to judge, but for
-	// those that it may not survive.
+	// An unreadable packet is passed on, unless it could crash memberlist.
 	visit, source := t.seenIn, t.sourceOf(p)
 	if !t.heeds(source) {
 		visit = t.seenUnheeded
@@ -136,7 +135,8 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 	defer t.reading.Unlock()
 	t.from, t.byStranger = source, false
 	err := t.peeker.Peek(p.Buf, visit)
-	if errors.Is(err, wire.ErrUnsafe) || t.byStranger { // the news beside the answer would make his cluster's members ours
+	// a stranger's piggybacked gossip would add its members to this cluster
+	if errors.Is(err, wire.ErrUnsafe) || t.byStranger {
 		return nil
 	}
 	if from, ok := source.(*net.UDPAddr); ok && err == nil {
@@ -161,20 +161,21 @@ func (t *Tap) sourceOf(p *memberlist.Packet) net.Addr {
 	return p.From
 }
 
-// Taken says whether another member, or this node, is where the suspect is or was: a packet from there is no sign of it.
+// Taken reports whether another member, or this node, has the suspect's address, so that a packet from there is no sign
+// of life.
 func (t *Tap) Taken(addr netip.AddrPort, suspect string) bool {
 	return addr == peers.PlainAddr(t.node.Address()) || t.cfg.PeerTable.HasOther(suspect, addr)
 }
 
-// heeds says whether the engine takes alive messages from the sender of a packet, whomever they are about.
+// heeds reports whether memberlist accepts alive messages from that source address.
 func (t *Tap) heeds(from net.Addr) bool {
 	udp, ok := from.(*net.UDPAddr)
 	return !ok || t.cfg.Allowed(udp.AddrPort().Addr().Unmap())
 }
 
-// engineTakes says whether the engine takes such an alive message, as far as the message itself tells: it must pass
-// what aliveNode of memberlist and the node's delegate look at before anything changes. The peeker shows none with more meta
-// data than is possible, and versions of 0 when some are missing.
+// engineTakes reports whether memberlist would accept an alive message, judging by the message alone. It repeats the
+// checks that memberlist's aliveNode and the delegate make before any change. The peeker has already rejected oversized
+// metadata, and reports missing versions as 0.
 func (t *Tap) engineTakes(s wire.Seen) bool {
 	admitted := t.cfg.AdmitAny || peers.SpeaksOurs(s.Versions) && peers.CheckName(s.Node) == nil
 	return admitted && peers.Usable(s.Addr) && t.cfg.Allowed(s.Addr.Addr().Unmap())
@@ -199,7 +200,8 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		t.accusedBySender(s, source)
 		leaves := s.From == s.Node
 		if known := book.Dead(s.Node, s.Incarnation, leaves); known && leaves {
-			// The engine tells the core itself when it still holds the member; when it gave the member up as failed before, only this record turns failed into left.
+			// memberlist reports the leave if it still considers the member alive. If it has already declared it dead,
+			// only this record changes failed to left.
 			t.node.Offer(membership.Record{Name: s.Node, Incarnation: s.Incarnation, State: membership.Left, By: s.Node})
 		}
 		if !leaves && inbound {
@@ -232,7 +234,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		}
 	case wire.Ping:
 		if from, ok := t.doctorAt(s, inbound); ok {
-			t.byStranger = true // the engine's ack would use up transmissions of its gossip
+			t.byStranger = true // memberlist's ack would use up retransmissions of its gossip
 			t.node.Checkup(from, s.SeqNo, *s.Checkup)
 		} else if inbound {
 			t.cfg.Contact.Pinged()
@@ -257,7 +259,7 @@ func (t *Tap) doctorAt(s wire.Seen, inbound bool) (netip.AddrPort, bool) {
 }
 
 func (t *Tap) seeAlive(s wire.Seen) {
-	if s.Addr.Port() == 0 { // the engine reads it so
+	if s.Addr.Port() == 0 { // as memberlist does
 		s.Addr = netip.AddrPortFrom(s.Addr.Addr(), t.cfg.Port)
 	}
 	if !t.engineTakes(s) {
@@ -282,8 +284,8 @@ func (t *Tap) seeAlive(s wire.Seen) {
 	}
 }
 
-// accusedBySender takes an accusation. Who accuses this node knows it, so a node of this package runs where the packet comes from. It may be held failed
-// here, and shall hear of the refutation all the same.
+// accusedBySender vouches for the sender of an accusation of this node, which evidently knows this cluster. The sender
+// may be failed here, but must still get the refutation.
 func (t *Tap) accusedBySender(s wire.Seen, source membership.Source) {
 	if source != membership.SourceInbound || s.Node != t.cfg.Name {
 		return

@@ -10,31 +10,32 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 )
 
-// hooked is a transport that shows and takes inbound packets without a
-// goroutine in between, as gossip/transport and the simulator's fabric do.
+// hooked is a transport that can show and inject inbound packets without an extra goroutine, as gossip/transport and
+// the simulator's fabric can.
 type hooked interface {
-	// SetInbound sets what sees each inbound packet; it returns the packet
-	// for the engine, or nil to drop it. To be called before packets flow.
+	// SetInbound sets a function that sees each inbound packet, and returns it for memberlist or nil to drop it. Call
+	// it before packets arrive.
 	SetInbound(func(*memberlist.Packet) *memberlist.Packet)
-	// Inject queues a packet for the engine as if it had arrived.
+	// Inject queues a packet for memberlist as if it had arrived.
 	Inject(*memberlist.Packet)
 }
 
 // listening is a transport that shows inbound streams, as gossip/transport does.
 type listening interface {
-	// SetAccepted sets what sees each inbound stream; it returns the one for the engine. To be called before streams come in.
+	// SetAccepted sets a function that sees each inbound stream, and returns the one for memberlist. Call it before
+	// streams arrive.
 	SetAccepted(func(net.Conn) net.Conn)
 }
 
-// refusing is a transport that tells when a machine answers packets with the word that nobody listens there.
+// refusing is a transport that reports ICMP port unreachable messages.
 type refusing interface {
-	// SetRefused sets what is told the address. To be called before packets flow.
+	// SetRefused sets a function that gets each refusing address. Call it before packets are sent.
 	SetRefused(func(netip.AddrPort))
 }
 
-// remembering is a transport that knows which machines have told so. Without it crashes are judged by silence alone.
+// remembering is a transport that records refusals. Without it, crashes are detected by silence alone.
 type remembering interface {
-	// Refused says whether the machine at the address has answered so to a packet from here, at that time or since.
+	// Refused reports whether the host at addr has refused a packet from this node at or after since.
 	Refused(addr netip.AddrPort, since time.Time) bool
 }
 
@@ -44,7 +45,7 @@ func (t *Tap) RefusedBy(addr netip.AddrPort, since time.Time) bool {
 	return ok && r.Refused(addr, since)
 }
 
-// Wrap returns the transport to give to the engine.
+// Wrap returns the transport to give to memberlist.
 func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 	w := &tapped{Transport: inner, tap: t}
 	w.aware, _ = inner.(memberlist.NodeAwareTransport)
@@ -94,14 +95,15 @@ func (t *Tap) Close() {
 	t.relay.Wait()
 }
 
-// hearRefusal takes that a machine refuses packets. Others may run there than a member, and anybody can forge the answer, so only what a member's machine says counts.
+// hearRefusal forwards a refusal only if a member has that address. Other programs may run there, and refusals can be
+// forged.
 func (t *Tap) hearRefusal(at netip.AddrPort) {
 	if there, _ := t.cfg.PeerTable.At(at); there.All > 0 {
 		t.node.RefusedAt(at)
 	}
 }
 
-// tapped is the transport as the engine sees it.
+// tapped is the transport as memberlist sees it.
 type tapped struct {
 	memberlist.Transport
 	aware   memberlist.NodeAwareTransport // the same transport, when it takes names; else nil
@@ -155,10 +157,10 @@ func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Durati
 	if to, err := netip.ParseAddrPort(addr.Addr); err == nil && w.tap.cfg.PeerTable.AgentAt(to) {
 		return conn, nil
 	}
-	return w.tap.Hush.Dialled(conn), nil // a seed may be anybody, and a newcomer has no memory
+	return w.tap.Hush.Dialled(conn), nil // a seed may be any program, and a joining node has no records yet
 }
 
-// answering is a connection to a member that may be all that it answers by, when packets are dropped.
+// answering is an outbound stream whose first bytes count as an answer, because UDP may be blocked.
 type answering struct {
 	net.Conn
 	tap   *Tap
