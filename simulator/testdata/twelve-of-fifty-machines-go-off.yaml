@@ -9,4 +9,4 @@ timeline:
 duration: 50s
 expect:
   - {false_alarms: {max: 0}}
-  - {detected: {by: all-live, p50: 5s}}  # of the slowest the first ping decides, which comes by chance
+  - {detected: {by: all-live, p50: 7s}}  # verdict.silence is 6.2 s
