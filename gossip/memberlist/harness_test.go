@@ -149,7 +149,7 @@ func (c *cluster) start(name string, host int, seed *program) *program {
 	}
 	c.t.Cleanup(func() { _ = p.Shutdown() })
 	if seed != nil {
-		if _, err := p.Join([]string{seed.host.Addr()}); err != nil {
+		if _, err := p.Join([]string{seed.conf.Name + "/" + seed.host.Addr()}); err != nil {
 			c.t.Fatal(err)
 		}
 	}
