@@ -248,6 +248,11 @@ compare: simulator ## heartbeat beside memberlist: the table in reports/compare/
 search: simulator ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
 	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
+.PHONY: compare-memberlist
+compare-memberlist: RUNS ?= 3:100,12:100,100:10
+compare-memberlist: ## compare gossip/memberlist with upstream in virtual time (RUNS="3:100,12:100,100:10", as nodes:seeds)
+	GOGC=800 $(GO) test -C gossip/memberlist -run "TestCompare|TestIdleCPU" -timeout 0 -compare $(RUNS)
+
 .PHONY: ui-bars
 ui-bars: build ## measure the web UI's responsiveness and memory growth while 1000 members change for a minute (Chromium)
 	HEARTBEAT_BIN=$(CURDIR)/$(BIN) $(GO) test -count=1 -v -run '^TestPageOfAThousand$$' ./$(INTERNAL)/e2e/ -page-bars

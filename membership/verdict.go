@@ -124,11 +124,11 @@ func (c *Core) patience(r *row) time.Duration {
 // that evidence to the contrary needs to reach every node.
 func (c *Core) silenceWait(lastPacket time.Duration) time.Duration {
 	v := c.cfg.Verdicts
-	silence := v.Silence
+	least, silence := v.Patience, v.Silence
 	if v.SilenceGrows {
-		silence += c.engineTimeout() - v.EngineTimeout
+		least, silence = max(least, c.engineTimeout()), silence+c.engineTimeout()-v.EngineTimeout
 	}
-	return max(v.Patience, silence+max(lastPacket, -2*v.ProbeInterval))
+	return max(least, silence+max(lastPacket, -2*v.ProbeInterval))
 }
 
 func (c *Core) heldCount() int { return c.table.counts[Alive] + c.table.counts[Suspect] }

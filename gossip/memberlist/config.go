@@ -87,9 +87,8 @@ func detectorConfig(conf *Config, opts Options, tr Transport, d delegates) swim.
 	dc := swim.Config{
 		Config: &c, CarryInAcks: true, AdmitAny: true, VerifyNames: true, ReplyAddress: true, SendMayBlock: !nonblocking,
 		Verdicts: &membership.Verdicts{
-			// The core counts up to two intervals before the accusation as silence, so a silent host gets at least
-			// upstream's suspicion timeout after it.
-			Silence: cmp.Or(opts.HostTimeout, suspicion+2*interval), SilenceGrows: opts.HostTimeout == 0,
+			// Upstream's timeout begins after a missed probe, nearly two intervals after the host's last packet.
+			Silence: cmp.Or(opts.HostTimeout, suspicion+interval*7/4), SilenceGrows: opts.HostTimeout == 0,
 			Patience: interval * 6 / 5, Restart: interval / 2, PatienceMax: 60 * interval, Probation: -1,
 			ProbeInterval: interval, ProbeTimeout: c.ProbeTimeout, EngineTimeout: suspicion,
 		},

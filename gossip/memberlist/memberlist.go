@@ -25,9 +25,9 @@ type Memberlist struct {
 
 // Options are the settings that upstream's Config lacks. The zero value is what Create uses.
 type Options struct {
-	// HostTimeout is how long a host must be silent before it fails. The default of 0 is upstream's suspicion timeout
-	// plus two probe intervals. A shorter one detects a power loss sooner, and tolerates shorter freezes. Values below
-	// about three probe intervals have no further effect.
+	// HostTimeout is how long a host must be silent before it fails. The default of 0 gives it at least upstream's
+	// suspicion timeout after a missed probe. A shorter one detects a power loss sooner, and tolerates shorter freezes.
+	// Values below about three probe intervals have no further effect.
 	HostTimeout time.Duration
 	// OnUnreachable is called with true when several members and this one get no answer from a member, which is seconds
 	// before NotifyLeave. It is called with false if the member answers again instead. Calls are serialized with those

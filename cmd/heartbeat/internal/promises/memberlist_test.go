@@ -1,0 +1,107 @@
+package promises
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+// shell runs a script in a module outside the checkout and returns its output.
+func shell(t *testing.T, dir, script string, env ...string) string {
+	t.Helper()
+	cmd := exec.Command("sh", "-e")
+	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)
+	cmd.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -modcacherw", "GOSUMDB=off"}, env)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return string(out)
+}
+
+// TestMemberlistGuide runs the example of docs/memberlist.md by the commands there, from a Git server.
+func TestMemberlistGuide(t *testing.T) {
+	testtier.System(t)
+	root, checkout, dir := repository(t), t.TempDir(), t.TempDir()
+	testtier.Need(t, exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() == nil, "git and a clone of the repository")
+	blocks := map[string][]string{}
+	for _, m := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(string(read(t, filepath.Join(root, "docs", "memberlist.md"))), -1) {
+		blocks[m[1]] = append(blocks[m[1]], m[2])
+	}
+	if len(blocks["go"]) != 1 || len(blocks["sh"]) != 2 {
+		t.Fatalf("the guide has %d programs and %d scripts, want 1 and 2", len(blocks["go"]), len(blocks["sh"]))
+	}
+	copyTracked(t, root, checkout)
+	env := append(gitServer(t, checkout), "GOPRIVATE=git.example.test")
+	write(t, filepath.Join(dir, "split_test.go"), []byte(blocks["go"][0]))
+	out := shell(t, dir, blocks["sh"][0], env...)
+	for _, want := range []string{"TestUpstream: 3 of 6 members after 10m0s", "TestHeartbeat: 6 of 6 members"} {
+		if !strings.Contains(out, want) || !strings.Contains(blocks["text"][0], want) {
+			t.Errorf("the output or the guide lacks %q:\n%s", want, out)
+		}
+	}
+	t.Run("replay", func(t *testing.T) {
+		healed := regexp.MustCompile(`TestHeartbeat: .*`)
+		results := healed.FindAllString(shell(t, dir, strings.Repeat(blocks["sh"][1], 3), env...), -1)
+		if len(results) != 3 || len(slices.Compact(slices.Clone(results))) != 1 {
+			t.Errorf("three runs of one seed gave %q", results)
+		}
+	})
+}
+
+// TestMemberlistImporter builds a small program on both supported versions of memberlist, the older one beside modules
+// that do not resolve with the newer.
+func TestMemberlistImporter(t *testing.T) {
+	testtier.System(t)
+	const program = `package main
+
+import (
+	"fmt"
+
+	%q
+)
+
+func main() {
+	conf := memberlist.DefaultLANConfig()
+	conf.BindAddr, conf.BindPort = "127.0.0.1", 0
+	m, err := memberlist.Create(conf)
+	if err != nil {
+		panic(err)
+	}
+	n, err := m.Join([]string{m.LocalNode().Address()})
+	fmt.Println("joined", n, err, len(m.Members()), m.Leave(0), m.Shutdown())
+}
+`
+	for version, others := range map[string][]string{
+		"v0.6.0": {"github.com/hashicorp/raft@v1.7.3", "github.com/hashicorp/consul/api@v1.34.5"},
+		"v0.7.0": {"github.com/hashicorp/memberlist@v0.7.0"},
+	} {
+		t.Run(version, func(t *testing.T) {
+			dir := t.TempDir()
+			write(t, filepath.Join(dir, "ours", "main.go"), fmt.Appendf(nil, program, "heartbeat/gossip/memberlist"))
+			write(t, filepath.Join(dir, "theirs", "main.go"), fmt.Appendf(nil, program, "github.com/hashicorp/memberlist"))
+			edit, imports := "go mod edit -replace heartbeat="+repository(t), "package others\nimport _ \"heartbeat/gossip\"\n"
+			for _, other := range others {
+				path, _, _ := strings.Cut(other, "@")
+				edit, imports = edit+" -require "+other, imports+fmt.Sprintf("import _ %q\n", path)
+			}
+			write(t, filepath.Join(dir, "others", "others.go"), []byte(imports))
+			out := shell(t, dir, "go mod init example.org/small\n"+edit+
+				"\ngo mod tidy\ngo build -ldflags=-s -o bin/ ./...\nbin/ours\ngo list -m github.com/hashicorp/memberlist")
+			if !strings.Contains(out, "joined 1 <nil> 1 <nil> <nil>") || !strings.HasSuffix(out, "memberlist "+version+"\n") {
+				t.Errorf("got:\n%s", out)
+			}
+			growth := len(read(t, filepath.Join(dir, "bin", "ours"))) - len(read(t, filepath.Join(dir, "bin", "theirs")))
+			if t.Logf("the stripped program grows by %d bytes", growth); growth > 1_650_000 {
+				t.Error("that is more than 1.65 MB; find the new dependency with go build -ldflags=-dumpdep")
+			}
+		})
+	}
+}
