@@ -26,14 +26,10 @@ type suspicion struct {
 	heardOf  time.Duration
 	hearers  []string // at most maxHearers members that still receive its packets, in order of arrival
 	accepted acceptance
-	untold   untold
-	relayed  quorumKind // the best quorum that this node has passed on
-	gossiped signs      // the signs of life that it has passed on
+	shared   sharing
 	witness  witnessing
 	own      lastLook
-	check    finding // this node's [Check]
-	expired  bool    // see expireWithoutMajority
-	agreed   bool    // a quorum and this node's own probe found it silent, and it has not answered since
+	reach    reachability
 }
 
 // testimony is a witness's finding that the subject did not answer.
@@ -90,7 +86,7 @@ func (c *Core) accused(in Accused) {
 		c.suspect(r, phaseAccused, in.Incarnation, in.Accuser, why)
 		// an inbound message could falsely name this node as the accuser
 		if in.Accuser == c.cfg.Self && in.Source == SourceOutbound {
-			r.suspicion.untold = ownAccusation
+			r.suspicion.shared.untold = ownAccusation
 		}
 	}
 }

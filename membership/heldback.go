@@ -68,7 +68,7 @@ func (c *Core) release(r *row) {
 	}
 	if s.own.found == foundSilent || s.own.found == foundNobody {
 		s.own.found = notLooked
-		c.lookLast(r, !s.own.checked && !s.agreed)
+		c.lookLast(r, !s.own.checked && !s.reach.agreed)
 	} else if s.own.found != lookingNow {
 		s.own.found, r.hold.until = notLooked, c.now+v.Patience // this node then probes again
 	}

@@ -191,7 +191,7 @@ func (c *Core) probed(in Probed) {
 // answered records that the suspect answered a probe of this node.
 func (c *Core) answered(r *row) {
 	s := r.suspicion
-	s.own, s.check = lastLook{found: foundAnswering, at: c.now, wait: s.own.wait}, foundAnswering
+	s.own, s.reach.check = lastLook{found: foundAnswering, at: c.now, wait: s.own.wait}, foundAnswering
 	c.write(EntryAnswered, r.fact, s.inc, c.self.fact.name, SourceRule, reason.Answered)
 	c.prompt(r)
 }

@@ -25,6 +25,13 @@ const (
 	inquiriesAtOnce = 32
 )
 
+// sharing is what this node has passed on about a suspicion.
+type sharing struct {
+	untold   untold
+	relayed  quorumKind // the best quorum
+	gossiped signs      // the signs of life
+}
+
 // untold is what this Step has learned about a suspicion that others may not know.
 type untold uint8
 
@@ -53,14 +60,14 @@ type signs struct {
 
 // learnt records that there is evidence about r to share.
 func (c *Core) learnt(r *row, what untold) {
-	r.suspicion.untold = max(r.suspicion.untold, what)
+	r.suspicion.shared.untold = max(r.suspicion.shared.untold, what)
 	c.touch(r)
 }
 
 // tell sends the evidence about r that has not been shared yet.
 func (c *Core) tell(r *row) {
-	s, what := r.suspicion, r.suspicion.untold
-	s.untold = nothing
+	s, what := r.suspicion, r.suspicion.shared.untold
+	s.shared.untold = nothing
 	var to []Target
 	if what >= ownTestimony && r.fact.state == Suspect {
 		to = c.targets(c.panel(r, s.inc).witnesses, maxWitnesses)
@@ -76,8 +83,8 @@ func (c *Core) tell(r *row) {
 	if s.heardOf != neverHeard {
 		now.heardOf = s.heardOf
 	}
-	if s.relayed < quorum && (c.fullQuorum(s) || len(s.testimonies) >= 2 && c.confirmed(r) != nil) {
-		s.relayed, s.gossiped = quorum, now
+	if s.shared.relayed < quorum && (c.fullQuorum(s) || len(s.testimonies) >= 2 && c.confirmed(r) != nil) {
+		s.shared.relayed, s.shared.gossiped = quorum, now
 		for _, t := range append(c.neighbors(r), c.helpers(r, s.inc, c.now, 1)...) {
 			if !slices.Contains(to, t) {
 				to = append(to, t)
@@ -90,8 +97,8 @@ func (c *Core) tell(r *row) {
 		c.effects = append(c.effects, direct)
 	}
 	// The wire format needs a witness or the time of a last packet.
-	if what != nothing && now != s.gossiped && !s.refused && (len(s.testimonies) > 0 || s.heardOf != neverHeard) {
-		s.gossiped = now
+	if what != nothing && now != s.shared.gossiped && !s.refused && (len(s.testimonies) > 0 || s.heardOf != neverHeard) {
+		s.shared.gossiped = now
 		gossip := c.testimony(r, nil)
 		if gossip.Witnesses = nil; gossip.Before < 0 {
 			gossip.Witnesses = []string{s.testimonies[0].witness}

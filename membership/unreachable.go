@@ -10,6 +10,13 @@ import (
 // A suspect is unreachable as soon as a quorum of witnesses and this node's own probe agree. That is cheap to act on
 // and is taken back when the member answers. The verdict waits for the timeout as well.
 
+// reachability is the state of a suspicion's early signal.
+type reachability struct {
+	check   finding // this node's [Check]
+	agreed  bool    // a quorum and this node's own probe found the subject silent, and it has not answered since
+	expired bool    // see expireWithoutMajority
+}
+
 // Check asks the owner to ping the subject briefly, without controls, and to report the outcome with [Checked]. It is
 // requested at most once for each suspicion.
 type Check struct {
@@ -36,10 +43,10 @@ func (Reachability) effect() {}
 
 func (in Checked) input(c *Core) {
 	r := c.table.get(in.Subject)
-	if r == nil || r.suspicion == nil || r.suspicion.inc != in.Incarnation || r.suspicion.check != lookingNow {
+	if r == nil || r.suspicion == nil || r.suspicion.inc != in.Incarnation || r.suspicion.reach.check != lookingNow {
 		return
 	}
-	if r.suspicion.check = foundSilent; in.Answered {
+	if r.suspicion.reach.check = foundSilent; in.Answered {
 		c.answered(r)
 	}
 	c.touch(r)
@@ -48,19 +55,20 @@ func (in Checked) input(c *Core) {
 // judgeReachability sets or clears a suspect's unreachable flag.
 func (c *Core) judgeReachability(r *row) {
 	s := r.suspicion
-	silent := s.agreed && s.own.found != foundAnswering || s.own.checked || s.own.found == foundSilent || s.check == foundSilent
-	if s.agreed = s.agreed && silent; !s.agreed && (silent || s.check == notLooked) {
+	silent := s.reach.agreed && s.own.found != foundAnswering ||
+		s.own.checked || s.own.found == foundSilent || s.reach.check == foundSilent
+	if s.reach.agreed = s.reach.agreed && silent; !s.reach.agreed && (silent || s.reach.check == notLooked) {
 		switch witnesses := c.confirmed(r); {
 		case witnesses == nil && !(s.own.checked && c.heldCount() == 2): // of two nodes, this is the only witness
 		case silent:
-			s.agreed = true
+			s.reach.agreed = true
 		default:
-			s.check = lookingNow
+			s.reach.check = lookingNow
 			c.effects = append(c.effects, Check{Target{r.fact.name, r.fact.addr}, s.inc})
 		}
 	}
-	if f := *r.fact; f.unreachable() != s.agreed {
-		f.marked = s.agreed
+	if f := *r.fact; f.unreachable() != s.reach.agreed {
+		f.marked = s.reach.agreed
 		c.become(r, r.phase, f)
 	}
 }
@@ -76,7 +84,7 @@ func (c *Core) fullQuorum(s *suspicion) bool {
 // gossip once there is a quorum.
 func (c *Core) expireWithoutMajority(r *row) {
 	if s := r.suspicion; c.now >= c.expiryAt(r) {
-		if s.expired = true; c.confirmed(r) == nil {
+		if s.reach.expired = true; c.confirmed(r) == nil {
 			c.effects = append(c.effects, GiveUp{Subject: r.fact.name, Incarnation: s.inc})
 		}
 	}
@@ -85,8 +93,8 @@ func (c *Core) expireWithoutMajority(r *row) {
 // expiryAt is when expireWithoutMajority is due, or never.
 func (c *Core) expiryAt(r *row) time.Duration {
 	s := r.suspicion
-	if c.cfg.Verdicts == nil || s.expired || r.phase != phaseAccused ||
-		!s.agreed && (!c.fullQuorum(s) || s.own.found == foundAnswering) {
+	if c.cfg.Verdicts == nil || s.reach.expired || r.phase != phaseAccused ||
+		!s.reach.agreed && (!c.fullQuorum(s) || s.own.found == foundAnswering) {
 		return never
 	}
 	return s.since + c.engineTimeout()

@@ -60,7 +60,7 @@ func (c *Core) judge(r *row) {
 	}
 	// If others hear the suspect, it is slow. If this node is slow too, it sees no ack at all, so it needs controls.
 	others := func(hearer string) bool { return hearer != c.cfg.Self }
-	c.lookLast(r, held && !s.own.checked && !s.agreed || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
+	c.lookLast(r, held && !s.own.checked && !s.reach.agreed || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
 	if c.now < ripe {
 		return
 	}
