@@ -41,7 +41,7 @@ func main() {
 	}
 	replayer := flag.String("simulator", "bin/"+simulator.ReplayerName, "`executable` for exact replay; without it, runs are statistical")
 	nodes := flag.String("nodes", "3,10,30,100", "cluster `sizes`")
-	more := flag.Int("more", 1, "run this many `times` the default seeds: 20 up to 10 nodes, 6 up to 30, and 2 above")
+	more := flag.Int("more", 1, "run this many `times` the default seeds: 15 up to 10 nodes, 5 up to 30, and 2 above")
 	only := flag.String("only", "", "run only the situations whose name matches this `regexp`, and draw no plots")
 	out := flag.String("out", "reports/compare", "`directory` for results, scenarios and table.md")
 	images := flag.String("images", "docs/images", "`directory` for the plots")
@@ -99,9 +99,9 @@ func check(err error) {
 func (c *comparison) seeds(nodes int) int {
 	switch {
 	case nodes <= 10:
-		return 20 * c.more
+		return 15 * c.more
 	case nodes <= 30:
-		return 6 * c.more
+		return 5 * c.more
 	}
 	return 2 * c.more
 }
@@ -122,6 +122,9 @@ func (c *comparison) result(s situation, nodes int, arm string) *result.Result {
 	}
 	preset, err := simulator.ParseArm(arm)
 	check(err)
+	if arm != "heartbeat" {
+		preset.Set = append(preset.Set, "cluster.warmup=10s") // memberlist only needs its joins to die down
+	}
 	source := s.scenario(nodes, c.seeds(nodes))
 	saved, _ := os.ReadFile(file) // a missing or truncated result is measured again
 	r, err := result.Read(bytes.NewReader(saved))
@@ -188,7 +191,7 @@ func (c *comparison) plots() map[string]string {
 	}
 	var freezes []panel
 	for _, nodes := range c.sizes {
-		if nodes < 10 && len(c.sizes) > 1 {
+		if c.seeds(nodes) < 5 || nodes < 10 { // a share needs several runs
 			continue
 		}
 		p := panel{title: fmt.Sprintf("%d nodes, %d runs per point", nodes, c.seeds(nodes)), xLabel: "length of the freeze, seconds"}

@@ -38,7 +38,7 @@ func (p *page) links(r *result.Result) {
 	text := fmt.Sprintf("Seed %d at %s s, when the longest network fault or the run ends. Rows send and columns receive. "+
 		"× is cut, U and T are cut for UDP or TCP, L is lossy, S is slow, and – is a stopped node. Nodes report a link only "+
 		"after their routine probes have met the fault, and only with evidence that the peer is running. A complete "+
-		"partition therefore shows as failed members, not here.", r.Runs[i].Seed, figure(l.At))
+		"partition therefore shows as failed members, and not as reported links.", r.Runs[i].Seed, figure(l.At))
 	const title = "%s to %s: %s"
 	parts := []part{{Text: text}, {Matrix: matrixOf("True faults", l.Nodes, l.True, linkCells, title)}}
 	if strings.Trim(strings.Join(l.Reported, ""), ".-") != "" {

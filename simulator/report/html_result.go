@@ -125,7 +125,7 @@ func (p *page) detection(r *result.Result) {
 
 func (p *page) verdicts(r *result.Result) {
 	rows, late := classRows(r.Runs)
-	t := &grid{Caption: "Verdicts of all runs, by class and observer state", Head: []string{"", "all", "healthy", "paused or slow", "cut off"}}
+	t := &grid{Caption: "Verdicts of all runs, by class and observer state", Head: []string{"", "all", "healthy", "paused", "cut off"}}
 	for _, c := range rows {
 		line := row(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
 		if c.False && c.Sum() > 0 {

@@ -115,8 +115,14 @@ func (a *asks) keepOnly(targets []service.Target, watches func(hash uint64) bool
 	a.of = next
 }
 
-// due returns the targets to probe now, each with a copy of its state. The caller reports each result to heard.
-func (a *asks) due(now time.Time, members int) map[*tries]tries {
+// dueProbe is a target with a copy of its state.
+type dueProbe struct {
+	live  *tries
+	state tries
+}
+
+// due returns the targets to probe now. The caller reports each result to heard.
+func (a *asks) due(now time.Time, members int) (due []dueProbe) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var waiting [lanes][]*tries
@@ -137,7 +143,6 @@ func (a *asks) due(now time.Time, members int) map[*tries]tries {
 			waiting[rotation] = append(waiting[rotation], t)
 		}
 	}
-	due := make(map[*tries]tries)
 	for lane, all := range waiting {
 		a.spent[lane] = max(0, a.spent[lane]-askRate[lane]*now.Sub(a.counted).Seconds())
 		slices.SortFunc(all, func(a, b *tries) int { return a.last.Compare(b.last) })
@@ -145,7 +150,7 @@ func (a *asks) due(now time.Time, members int) map[*tries]tries {
 			t.running, t.urgent, t.last = true, false, now
 			a.spent[lane]++
 			a.running++
-			due[t] = *t
+			due = append(due, dueProbe{t, *t})
 		}
 	}
 	a.counted = now
@@ -234,7 +239,8 @@ func (a *asks) retryTimeouts() {
 
 // ask starts the probes that are due and sends the hints.
 func (k *Catalog) ask(now time.Time) {
-	for t, target := range k.asks.due(now, k.node.Known()) {
+	for _, due := range k.asks.due(now, k.node.Known()) {
+		t, target := due.live, due.state
 		k.node.Go(func(ctx context.Context) { // it refuses only when the node stops
 			if !target.Trusted && !target.Gone {
 				defer time.AfterFunc(askPrompt, func() {
