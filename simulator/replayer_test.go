@@ -30,7 +30,7 @@ func TestExactReplay(t *testing.T) {
 	replayer := filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)
 	sources := map[string]string{}
 	for _, b := range scenario.Builtins() {
-		if *replayRandom > 0 || strings.Contains(" halves takeover-cut-off lost-sessions unwell ", " "+b.Name+" ") {
+		if *replayRandom > 0 || strings.Contains(" halves takeover-cut-off lost-sessions lost-zone ", " "+b.Name+" ") {
 			sources[b.Name] = string(b.Data)
 		}
 	}
@@ -45,6 +45,9 @@ func TestExactReplay(t *testing.T) {
 				e, err := simulator.Parse(name, []byte(source), append(set, "seeds="+seeds)...)
 				if err != nil {
 					t.Fatal(err)
+				}
+				if len(e.Scenario.Cluster.Services) > 0 {
+					t.Skip("runs with services are statistical")
 				}
 				opts.Replayer = replayer
 				res, err := simulator.Run(t.Context(), e, opts)

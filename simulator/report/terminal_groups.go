@@ -71,7 +71,7 @@ func againNote(r *result.Result) string {
 	}
 	if r.Engine == virtualEngine {
 		return "These runs are statistical: the same seeds produce the same faults, but times and counts vary. " +
-			"Exact replay needs heartbeat-simulator, which make build provides, and fewer than 2000 nodes."
+			"Exact replay needs heartbeat-simulator, which make build provides, fewer than 2000 nodes and no services."
 	}
 	return "The same seeds produce the same faults, but results vary between runs with real processes and clocks."
 }
