@@ -233,7 +233,7 @@ func TestAdvertisesWhatUpstreamDoes(t *testing.T) {
 			continue
 		}
 		got, want := m.LocalNode(), theirs.LocalNode()
-		if !bytes.Equal(got.Addr, want.Addr) || int(got.Port) != conf.BindPort || conf.BindPort == 0 {
+		if !slices.Equal(got.Addr, want.Addr) || int(got.Port) != conf.BindPort || conf.BindPort == 0 {
 			t.Errorf("%q: got %#v port %d, want %#v port %d", tc, got.Addr, got.Port, want.Addr, conf.BindPort)
 		}
 		if err := errors.Join(m.Shutdown(), m.Shutdown(), theirs.Shutdown()); err != nil {

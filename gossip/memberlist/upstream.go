@@ -8,14 +8,15 @@ import (
 
 // These types are upstream's, so values pass freely between the two packages.
 type (
-	Address                 = upstream.Address
-	AliveDelegate           = upstream.AliveDelegate
-	Broadcast               = upstream.Broadcast
-	ChannelEventDelegate    = upstream.ChannelEventDelegate
-	Config                  = upstream.Config
-	ConflictDelegate        = upstream.ConflictDelegate
-	Delegate                = upstream.Delegate
-	EventDelegate           = upstream.EventDelegate
+	Address              = upstream.Address
+	AliveDelegate        = upstream.AliveDelegate
+	Broadcast            = upstream.Broadcast
+	ChannelEventDelegate = upstream.ChannelEventDelegate
+	Config               = upstream.Config
+	ConflictDelegate     = upstream.ConflictDelegate
+	Delegate             = upstream.Delegate
+	EventDelegate        = upstream.EventDelegate
+	//lint:ignore SA1019 programs that use the name must keep compiling
 	IngestionAwareTransport = upstream.IngestionAwareTransport
 	Keyring                 = upstream.Keyring
 	MergeDelegate           = upstream.MergeDelegate

@@ -60,7 +60,6 @@ func (n *node) takePart(ctx context.Context, g *gossip.Node) {
 			if before != nil {
 				_ = before.Close() // it may still be saying goodbye, and has the disk
 			}
-			//lint:ignore SA1019 the public API has no use for this call
 			if err := g.Leading().Open(&n.disk); err != nil && n.current() == g {
 				n.play.fail(fmt.Errorf("%s: %w", n.name(), err))
 			}

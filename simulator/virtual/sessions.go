@@ -61,7 +61,6 @@ func (n *node) release(ctx context.Context, g *gossip.Node) {
 	}
 	n.play.running.Go(func() {
 		for next := uint64(1); ; {
-			//lint:ignore SA1019 the public API has no use for this call
 			ev, err := g.Sessions().Next(ctx, next)
 			if err != nil || ctx.Err() != nil {
 				return

@@ -69,7 +69,6 @@ func (a *agent) bootstrapVoters(ctx context.Context, names []string) {
 	}
 }
 
-//lint:ignore SA1019 the public API has no use for this call
 func (a *agent) hasVoters(ctx context.Context) bool { return a.node.Leading().List(ctx).Voters != nil }
 
 func (a *agent) notAlive(names []string) []string {

@@ -15,7 +15,6 @@ const sessionsFile = "sessions.db"
 func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader) *saver {
 	file.metrics = nil // the store has its own
 	f := newStoreFile(file, old, owner)
-	//lint:ignore SA1019 the public API has no use for this call
 	db, sessions := f.stateFile, a.node.Sessions()
 	db.name = sessionsFile
 	if a.dir != nil {
@@ -51,7 +50,6 @@ func (a *agent) migrateSessions(f *storeFile) {
 		if now := time.Now(); at.After(now) { // or it would outrank every later commit
 			at = now
 		}
-		//lint:ignore SA1019 the public API has no use for this call
 		return a.node.Sessions().Migrate(state, at)
 	})
 	if !f.isThere() {
