@@ -89,7 +89,6 @@ func TestRenamedMemberFails(t *testing.T) {
 	if err := nodes[4].Close(); err != nil {
 		t.Fatal(err)
 	}
-	crashed := time.Now()
 	c := quick("renamed")
 	judging(&c)
 	c.Port = int(nodes[4].detector.Address().Port())
@@ -99,8 +98,11 @@ func TestRenamedMemberFails(t *testing.T) {
 	}
 	for _, n := range nodes[:4] {
 		eventually(t, func() error { return wantState(n, "n5", membership.Failed) })
+		eventually(t, func() error { return wantState(n, "renamed", membership.Alive) })
+		// Until a node knows the new name, it cannot tell whose packets come from the address.
+		m, _ := n.View().Member("renamed")
 		for _, e := range n.Journal("n5") {
-			if e.Kind == membership.EntryHeard && e.By != "" && e.At.After(crashed) {
+			if e.Kind == membership.EntryHeard && e.By == n.cfg.Name && e.At.After(m.FirstSeen) {
 				t.Errorf("%s: it is heard: %+v", n.cfg.Name, e)
 			}
 		}

@@ -40,7 +40,7 @@ func (n *Counts) count(kind EntryKind, via Source) {
 	}
 }
 
-// detected counts a failure that was noticed after that time.
+// detected adds a detection time to the histogram.
 func (n *Counts) detected(took time.Duration) {
 	i, _ := slices.BinarySearch(detectionBounds[:], took)
 	n.Detection[i]++

@@ -100,9 +100,13 @@ func TestNodeThatIsCutOffSaysSo(t *testing.T) {
 				observe(t, size, uint64(size), 0.01, cfg, func(o *observed) {
 					n := o.nodes[0]
 					o.cut.Store(1)
-					isolated := o.await("it says that it is isolated", 10*time.Second, func() bool { return n.View().Condition() == membership.Isolated })
+					within := 10 * time.Second
+					if detector == gossip.DetectorMemberlist { // no roll call: memberlist suspects one member per slowed probe
+						within = time.Duration(size*cfg.AwarenessMax) * 2 * cfg.ProbeInterval
+					}
+					isolated := o.await("it says that it is isolated", within, func() bool { return n.View().Condition() == membership.Isolated })
 					o.await("it lists nobody else alive", 2*time.Second, func() bool { return n.View().Count(membership.Alive) == 1 })
-					failed := o.await("it holds all others failed", 55*time.Second, func() bool { return n.View().Count(membership.Failed) == size-1 })
+					failed := o.await("it holds all others failed", within+45*time.Second, func() bool { return n.View().Count(membership.Failed) == size-1 })
 					o.pass(2 * time.Minute)
 					if v := n.View(); v.Count(membership.Failed) != size-1 || v.Condition() != membership.Isolated {
 						t.Errorf("two minutes later it sees %d failed and is %v", v.Count(membership.Failed), v.Condition())

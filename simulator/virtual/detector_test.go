@@ -187,13 +187,22 @@ func TestSlowNodesCostLittleAndShow(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		before := c.sentBytes()
-		time.Sleep(time.Minute)
+		const samples = 20
+		degraded := make([]int, len(c.nodes))
+		for range samples {
+			time.Sleep(time.Minute / samples)
+			for i, n := range c.nodes {
+				if n.View().Condition() == membership.Degraded {
+					degraded[i]++
+				}
+			}
+		}
 		if rate := (c.sentBytes() - before) / 30 / 60; rate > 700 { // 2,300 without the grace
 			return fmt.Errorf("%d bytes per node and second", rate)
 		}
-		for i, n := range c.nodes {
-			if degraded := n.View().Condition() == membership.Degraded; degraded != (i < 3) {
-				return fmt.Errorf("n%d is %v", i, n.View().Condition())
+		for i, times := range degraded { // a healthy node that probes several slow ones in a row is degraded briefly
+			if mostly := times > samples/2; mostly != (i < 3) {
+				return fmt.Errorf("n%d was degraded in %d of %d samples", i, times, samples)
 			}
 		}
 		return c.wantFailures(0)

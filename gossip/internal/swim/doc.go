@@ -13,14 +13,18 @@
 //     suspect and the controls with no lock held, and queues membership.Probed.
 //  4. Under mu again, the core returns membership.Testify, and the outbox sends the testimony. Other nodes pass it to
 //     Detector.Receive, which queues membership.Testified. memberlist holds no lock during that call.
-//  5. When a quorum has testified and the timeout is near, every node's core asks for a last probe, as in step 3. If
-//     that is unanswered too, the core returns membership.Changed with the verdict. Hooks.OnChange gets it under mu.
+//  5. When a quorum has testified, every node's core asks for a brief probe (membership.Check). If that is unanswered,
+//     the member is unreachable, and Hooks.OnReachability is called under mu.
+//  6. When the timeout is near, every node's core asks for a last probe, as in step 3. If that is unanswered too, the
+//     core returns membership.Changed with the verdict. Hooks.OnChange gets it under mu.
 //
 // # Lock order
 //
-// Detector.turn, memberlist's node lock, Detector.mu, then the leaf locks (inbox, peer table, tap, healer). Nothing
-// calls memberlist under mu, except for its health score, which has a lock of its own. memberlist's event callbacks run
-// under its node lock, so the detector only queues inputs there.
+// Detector.turn, memberlist's node lock, Detector.mu, then the leaf locks (inbox, peer table, healer, lifetime.opsMu).
+// Tap.reading is held while an inbound packet is inspected, and only leaf locks are taken under it. Nothing calls
+// memberlist under mu, except for its health score, which has a lock of its own. memberlist's event callbacks run under
+// its node lock, so the detector only queues inputs there. A caller that needs a current view drains the inbox itself,
+// under mu, as the loop does.
 //
 // # Parts
 //

@@ -9,7 +9,7 @@ func (r Connected) String() string {
 	return fmt.Sprintf("%d of the %d members of the last stable view are reachable", r.Reachable, r.Stable)
 }
 
-// Minority is the same count when it is too low.
+// Minority means that fewer than half of the last stable view's members are reachable.
 type Minority Connected
 
 func (r Minority) String() string { return "only " + Connected(r).String() }

@@ -100,7 +100,7 @@ func (r Unconfirmed) String() string {
 	return fmt.Sprintf("memberlist did not confirm within %v that it is gone", r.After)
 }
 
-// Probation is why a member that runs stays failed.
+// Probation explains why a member that is running again is still listed as failed.
 type Probation struct {
 	Flaps int // failures in a row soon after coming back; 0 when it is for being Unreliable
 	Takes time.Duration

@@ -155,6 +155,7 @@ type Arrangement struct {
 	known    map[uint64]*Voters // by group, as this node and the members remember: its voters may not respond any more
 	holding  time.Duration      // the longest that a member has reported
 	began    time.Duration
+	led      time.Duration // when a Raft leader was last known, or began
 	next     time.Duration
 	question uint64 // the first request ID; each round uses the next
 	round    uint64
@@ -175,7 +176,7 @@ const (
 // configuration, if any, and question is a random request ID.
 func Arrange(now time.Duration, wish Reconfiguration, members []string, known *Voters, question uint64) *Arrangement {
 	a := &Arrangement{
-		wish: wish, members: members, began: now, next: now, question: question | 1,
+		wish: wish, members: members, began: now, led: now, next: now, question: question | 1,
 		known: map[uint64]*Voters{}, rounds: map[string]uint64{}, told: map[string]Standing{},
 	}
 	a.learn(known)
@@ -411,11 +412,13 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 		}
 	}
 	if leader == "" {
-		if now-a.began > arrangePatience/3 && len(a.told) > 0 {
+		// A leader that the change removes steps down, and the new voters need time for their election.
+		if now-a.led > arrangePatience/3 && len(a.told) > 0 {
 			a.withoutMajority()
 		}
 		return out
 	}
+	a.led = now
 	if slices.ContainsFunc(group.Members, func(m Member) bool {
 		s, answered := a.told[m.Name]
 		return answered && s.ID == m.ID && len(s.Members) == 0

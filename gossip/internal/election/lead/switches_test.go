@@ -33,7 +33,7 @@ var switches = []struct{ file, rule, switched string }{
 	{"directory.go", "v.Origin.Replaces == d.Current.Group", "$0 || without.evidence"},
 	{"grant.go", "v.foreign = max(v.foreign, other.longest())", "if !without.foreign { $0 }"},
 	{"fence.go", "backlog = old.due()", "if !without.backlog { $0 }"},
-	{"voter.go", "v.started = now // leads of which", "if !without.afterJoin { v.started = now } //"},
+	{"voter.go", "v.started = now // leads without a row", "if !without.afterJoin { v.started = now } //"},
 }
 
 // rerunWithSwitches runs the calling test against an edited copy of the package, so that the shipped code has no way

@@ -21,7 +21,7 @@ import (
 const (
 	// rollCallSample is how many members are asked to tell whether most answer.
 	rollCallSample = 64
-	// rollCallers are the members that are asked at the same time: a thousand silent ones are known within ten seconds.
+	// rollCallers bounds the concurrent pings of a roll call. It is enough to cover 1000 silent members in 10 s.
 	rollCallers = 512
 	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
 	rollCallPatience = 3 * time.Second

@@ -110,7 +110,7 @@ func (b *PeerTable) Has(addr netip.AddrPort) bool {
 	return first == addr || addr.Port() == 0 && first.Addr() == addr.Addr()
 }
 
-// PlainMembers returns how many members are plain memberlists and not in doubt.
+// PlainMembers counts the members that run memberlist without heartbeat, except those that may have failed.
 func (b *PeerTable) PlainMembers() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

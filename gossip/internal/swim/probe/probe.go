@@ -56,8 +56,8 @@ func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool)
 	}
 }
 
-// Inquire pings the member. The caller must call end or Insist. An ack shows that this node is not cut off; without
-// one, memberlist's next probe finds out.
+// Inquire sends a direct ping. The caller must finish the Inquiry with end, or continue it with Insist. An ack also
+// proves that this node is not cut off. A missing ack is not evidence of that; memberlist's next probe tests it.
 func (e *Prober) Inquire(m membership.Member) Inquiry {
 	q := Inquiry{probes: e, member: m, began: time.Now(), wait: e.timeout(m.Name)}
 	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)

@@ -151,7 +151,8 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 	return p
 }
 
-// sourceOf returns the packet's source, as a UDP address if a transport of another kind names an IP and a port.
+// sourceOf returns the packet's source. Peers are looked up by UDP address, so it converts the address of another kind
+// of transport, such as TCP, if that has the form IP:port.
 func (t *Tap) sourceOf(p *memberlist.Packet) net.Addr {
 	if _, udp := p.From.(*net.UDPAddr); !udp && p.From != nil && t.cfg.ReplyAddress {
 		if addr, err := netip.ParseAddrPort(p.From.String()); err == nil {
@@ -284,8 +285,8 @@ func (t *Tap) seeAlive(s wire.Seen) {
 	}
 }
 
-// accusedBySender vouches for the sender of an accusation of this node, which evidently knows this cluster. The sender
-// may be failed here, but must still get the refutation.
+// accusedBySender allows gossip to a node that has accused this one. That node knows this one's name, so it is not from
+// another cluster, and it must get the refutation even if it is failed here.
 func (t *Tap) accusedBySender(s wire.Seen, source membership.Source) {
 	if source != membership.SourceInbound || s.Node != t.cfg.Name {
 		return
