@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -29,6 +30,7 @@ type Node struct {
 	list   *memberlist.Memberlist
 	hooks  Hooks
 	peeker *wire.Peeker
+	closed atomic.Bool // memberlist's suspicion timers outlive its Shutdown, but a process that has exited sees nothing
 
 	mu    sync.Mutex
 	peers map[string]peer // the members that memberlist lists; guarded by mu
@@ -78,7 +80,10 @@ func (n *Node) Members() int { return n.list.NumMembers() }
 func (n *Node) Leave(timeout time.Duration) error { return n.list.Leave(timeout) }
 
 // Close stops memberlist.
-func (n *Node) Close() error { return n.list.Shutdown() }
+func (n *Node) Close() error {
+	n.closed.Store(true)
+	return n.list.Shutdown()
+}
 
 // Sent reads a packet that the node has sent. memberlist has no callback for suspicions and refutations, but it gossips
 // each one that it accepts, so they show here within a gossip interval.
@@ -109,10 +114,15 @@ func (n *Node) gossiped(name string, now peer) {
 func (n *Node) probeFailed(subject string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.hooks.ProbeFailed(subject, n.peers[subject].incarnation)
+	if !n.closed.Load() {
+		n.hooks.ProbeFailed(subject, n.peers[subject].incarnation)
+	}
 }
 
 func (n *Node) report(kind membership.ChangeKind, name string, incarnation uint32, reason string) {
+	if n.closed.Load() {
+		return
+	}
 	n.hooks.Changed(membership.Change{Kind: kind, Member: membership.Member{Name: name, Incarnation: incarnation}, Reason: reason})
 }
 
