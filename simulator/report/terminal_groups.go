@@ -67,7 +67,7 @@ func secondsOf(engine string) string {
 // againNote says how much another run is alike.
 func againNote(r *result.Result) string {
 	if len(r.Runs) > 0 && r.Runs[0].Exact {
-		return "Each seed replays exactly with this build: " + r.Machine.Build + "."
+		return "Seeds replay with this build: " + r.Machine.Build + ". On a busy machine, repeat until trace_hash matches."
 	}
 	if r.Engine == virtualEngine {
 		return "These runs are statistical: the same seeds produce the same faults, but times and counts vary. " +

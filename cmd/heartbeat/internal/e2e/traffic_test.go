@@ -105,7 +105,6 @@ func TestTrafficFollowsServers(t *testing.T) {
 	testtier.System(t)
 	n1 := newAgent(t, "n1")
 	seed := "CLUSTER_SEEDS=" + n1.start().Advertise
-	began := time.Now()
 	others := make([]*served, 3)
 	for i := range others {
 		others[i] = serve(t, fmt.Sprint("n", i+2), seed)
@@ -133,6 +132,7 @@ func TestTrafficFollowsServers(t *testing.T) {
 		wait(t.Context(), 2*time.Second) // for its new board
 	}
 	stop()
+	rejoined := time.Now()
 
 	others[2].signal(syscall.SIGKILL)
 	_ = others[2].server.Close()
@@ -141,7 +141,7 @@ func TestTrafficFollowsServers(t *testing.T) {
 	eventually(t, n1.sends("n2 n3"))
 	t.Logf("the dead machine had no traffic %v after the verdict", time.Since(verdict).Round(time.Millisecond))
 
-	wait(t.Context(), 35*time.Second-time.Since(began)) // so that all count as members that are there to stay
+	wait(t.Context(), 31*time.Second-time.Since(rejoined)) // so that all count as members that are there to stay
 	for _, a := range []*agent{others[0].agent, others[1].agent, old} {
 		a.signal(syscall.SIGKILL)
 	}
