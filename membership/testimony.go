@@ -32,9 +32,6 @@ func (c *Core) testified(in Testified) {
 	if c.cfg.Verdicts == nil || r == nil {
 		return
 	}
-	for _, witness := range in.Witnesses { // after a quorum, hardly any further accusation is gossiped
-		c.accusedOnTrial(r, in.Incarnation, witness)
-	}
 	outcome := weigh(r.fact.claim(), Claim{in.Incarnation, Suspect})
 	switch {
 	case r.fact.local:
