@@ -131,7 +131,8 @@ func (f *File) WriteAs(data []byte, mode fs.FileMode, setOwner func(*os.File) er
 		return named(f.Path, err)
 	}
 	_, err = out.Write(data)
-	if err = errors.Join(err, setOwner(out), out.Chmod(mode), out.Sync(), out.Close()); err == nil {
+	// The mode comes first: root without CAP_FOWNER cannot change that of a file that it has given away.
+	if err = errors.Join(err, out.Chmod(mode), setOwner(out), out.Sync(), out.Close()); err == nil {
 		err = tmp.RenameTo(f)
 	}
 	if err != nil {
