@@ -133,7 +133,8 @@ type Change struct {
 	Before State    // the member's state before; 0 when it was not known
 	By     []string // accusers or witnesses (at most 16) if suspected or failed; the operator's node if forced out
 	Reason string   // one plain sentence for people, without a full stop
-	// Cause and CauseArgs say for programs why a member failed or is alive again; Reason may be reworded in any release.
+	// Cause and CauseArgs say for programs why a member failed or is alive again; Reason may be reworded in any
+	// release.
 	//
 	//	quorum             witnesses confirmed the failure; "evidence" is silent, refused or stalled
 	//	suspicion_timeout  memberlist declared it without a quorum; "evidence" is silent or stalled

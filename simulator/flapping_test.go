@@ -145,7 +145,8 @@ func TestWhoFailsAgainStaysFailed(t *testing.T) {
 	testtier.System(t)
 	for _, set := range []string{"", "verdict.probation=0s"} {
 		s := steadinessAboutOne(t, set, "flap: {down: 20s, up: 20s}, link: {from: all, to: n1, cut: true}", 70*time.Second)
-		// Only memberlist's random probes reach a member on probation. If all miss it for 10 s, it returns for one cycle.
+		// Only memberlist's random probes reach a member on probation. If all miss it for 10 s, it returns for one
+		// cycle.
 		if stays := s.held > 0.95 && s.most <= 5; stays != (set == "") || s.healthy > 0 {
 			t.Errorf("%q: held failed for %.1f%% of the time from a minute on, with at most %d changes; %d verdicts on healthy members", set, 100*s.held, s.most, s.healthy)
 		}

@@ -35,8 +35,8 @@ type Options struct {
 	// With it seeds run in processes of their own, in virtual time and Jobs at a
 	// time; without it, or in real time, one after the other in this one.
 	Child []string
-	// Replayer is the path of heartbeat-simulator (see FindReplayer). It takes the place of Child, and repeats each seed
-	// exactly. Without it, or with 2000 nodes or more, runs are statistical.
+	// Replayer is the path of heartbeat-simulator (see FindReplayer). It takes the place of Child, and repeats each
+	// seed exactly. Without it, or with 2000 nodes or more, runs are statistical.
 	Replayer string
 	// Jobs is how many children run at a time; 0 means one a core.
 	Jobs int

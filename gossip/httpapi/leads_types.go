@@ -189,8 +189,8 @@ type MoveRequest struct {
 	To string `json:"to,omitempty"`
 }
 
-// LeadCheckAnswer is the response to GET /lead/{name}, with 200 when the node holds the lead and has no predecessor left to
-// fence, and 503 when not.
+// LeadCheckAnswer is the response to GET /lead/{name}, with 200 when the node holds the lead and has no predecessor
+// left to fence, and 503 when not.
 type LeadCheckAnswer struct {
 	Name string `json:"name"`
 	Held bool   `json:"held"`

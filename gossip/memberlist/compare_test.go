@@ -18,7 +18,8 @@ var compare = flag.String("compare", "", "print the comparison with upstream for
 // never is the result of a trial that has not ended after five minutes.
 const never = 300
 
-// A trial does something to the victim of a running cluster. It returns seconds, bytes per node and second, or 1 for yes.
+// A trial does something to the victim of a running cluster. It returns seconds, bytes per node and second, or 1 for
+// yes.
 type trial struct {
 	name string
 	unit string // "s", "B/s", or "" for a count of runs

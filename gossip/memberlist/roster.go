@@ -142,7 +142,8 @@ func (r *roster) run() {
 	}
 }
 
-// dequeue takes the member off the queue. If it no longer answers, dequeue returns the address that has claimed its name.
+// dequeue takes the member off the queue. If it no longer answers, dequeue returns the address that has claimed its
+// name.
 func (r *roster) dequeue(name string) (claim netip.AddrPort) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

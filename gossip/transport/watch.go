@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// A watch is a TCP connection that carries nothing after its first bytes. The kernel closes it when the process at either
-// end dies, which the other end notices at once.
+// A watch is a TCP connection that carries nothing after its first bytes. The kernel closes it when the process at
+// either end dies, which the other end notices at once.
 
 const (
 	// msgWatch begins a watch. memberlist does not use this type.

@@ -165,7 +165,8 @@ func (s *sessionHistory) faultAt(release event, ended time.Duration) string {
 	case slices.ContainsFunc(s.restarts, func(x exchange) bool { return x.sent < ended && ended < x.answered }):
 		return fmt.Sprintf("was released as lost although only an agent was down, for less than %v", restartTime)
 	}
-	// Epochs are times, and nodes raise theirs above any that they know. They order connections only while clocks agree.
+	// Epochs are times, and nodes raise theirs above any that they know. They order connections only while clocks
+	// agree.
 	if slices.ContainsFunc(s.skews, func(k skew) bool { return k.from <= release.At && ended-max(k.by, 0)-time.Minute <= k.to }) {
 		return ""
 	}

@@ -9,8 +9,8 @@ import (
 // SetWatchEnded sets a function that is called when the peer ends a stream that it opened with [Endpoint.Watch].
 func (e *Endpoint) SetWatchEnded(ended func()) { e.watchEnded.Store(&ended) }
 
-// Watch holds an idle stream to addr until it ends or ctx does, as gossip/transport does. The peer's node never sees the
-// stream. It returns an error only if it cannot connect within the timeout.
+// Watch holds an idle stream to addr until it ends or ctx does, as gossip/transport does. The peer's node never sees
+// the stream. It returns an error only if it cannot connect within the timeout.
 func (e *Endpoint) Watch(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error {
 	c, err := e.dial(addr, timeout, true)
 	if err != nil {

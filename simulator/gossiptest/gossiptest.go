@@ -28,7 +28,8 @@ const (
 
 // Run calls f with a new network. The seed fixes the network's delays and losses, and a failure prints it.
 //
-// When f and its cleanups have returned, Run powers off all hosts. Goroutines that remain after that do not fail the test.
+// When f and its cleanups have returned, Run powers off all hosts. Goroutines that remain after that do not fail the
+// test.
 func Run(t *testing.T, seed uint64, f func(t *testing.T, n *Network)) {
 	t.Helper()
 	finished := false

@@ -30,8 +30,8 @@ type Seen struct {
 	Incomplete bool
 }
 
-// Catalog keeps the list of who serves. Where no member tells of a service there is no goroutine for it, and what it takes otherwise ends when nobody has to be
-// asked and nothing changes. Its methods are safe for concurrent use.
+// Catalog keeps the list of who serves. Where no member tells of a service there is no goroutine for it, and what it
+// takes otherwise ends when nobody has to be asked and nothing changes. Its methods are safe for concurrent use.
 type Catalog struct {
 	node    component.Host
 	kind    uint8 // of slots about services

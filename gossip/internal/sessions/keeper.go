@@ -42,8 +42,8 @@ type Peers struct {
 	CutOff  bool                 // the node reaches only a minority
 }
 
-// Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of session.Placement, copies of others'.
-// It is safe for concurrent use.
+// Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of
+// session.Placement, copies of others'. It is safe for concurrent use.
 type Manager struct {
 	listing sync.Mutex // see IDsAfter; taken before mu
 
@@ -513,8 +513,8 @@ func sooner(a, b time.Time) time.Time {
 // look takes who is up now.
 func (k *Manager) look() {
 	peers := k.node.Peers()
-	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is shutting
-	// down, nobody takes them over.
+	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is
+	// shutting down, nobody takes them over.
 	left := !slices.Contains(peers.Up, k.self)
 	if peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff || left; peers.CutOff || len(peers.Up) < 2 {
 		k.accompanied = time.Time{}

@@ -20,8 +20,8 @@ import (
 	"heartbeat/membership"
 )
 
-// ownAddress is the address that this node advertises. memberlist reads it once, at its creation, but a host may get its
-// address late or change it. Two things allow a change:
+// ownAddress is the address that this node advertises. memberlist reads it once, at its creation, but a host may get
+// its address late or change it. Two things allow a change:
 //
 //   - memberlist's pings name no reply port (tap.Config.HidePort), so the receiver replies to the packet's source.
 //   - memberlist announces this node from one entry of its table, which it passes to the delegates under its lock.

@@ -1,5 +1,5 @@
-// Command overlay writes the edits of Go's runtime that make virtual time replay exactly, and prints the file to pass to
-// -overlay:
+// Command overlay writes the edits of Go's runtime that make virtual time replay exactly, and prints the file to pass
+// to -overlay:
 //
 //	overlay=$(go run heartbeat/simulator/cmd/overlay DIR)
 //	HEARTBEAT_REPLAY_SEED=7 GOMAXPROCS=1 GOGC=off go test -overlay "$overlay" -count=1 .
@@ -24,8 +24,8 @@ import (
 	"heartbeat/simulator/internal/replay"
 )
 
-// edit replaces text that occurs once in a file of the standard library. It stays on its line, so stack traces match the
-// installed source.
+// edit replaces text that occurs once in a file of the standard library. It stays on its line, so stack traces match
+// the installed source.
 type edit struct{ file, old, new string }
 
 // state is the generator of all bubbles. The runtime clears this seed at startup and does not use it again.

@@ -32,7 +32,8 @@ func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader
 		if final {
 			db.err = sessions.CloseStore(context.Background()) // saveLast bounds the wait
 		} else {
-			// An idle store does not notice that its file was removed or truncated. It reports a failed commit by itself.
+			// An idle store does not notice that its file was removed or truncated. It reports a failed commit by
+			// itself.
 			noWait, cancel := context.WithCancel(context.Background())
 			cancel()
 			_ = sessions.Sync(noWait)

@@ -42,7 +42,8 @@ const (
 	askMost  = time.Second
 )
 
-// StateMachine is one run. Its methods are called one after the other, with the time of gossip.Clock, and each calls Effects as it needs to.
+// StateMachine is one run. Its methods are called one after the other, with the time of gossip.Clock, and each calls
+// Effects as it needs to.
 type StateMachine struct {
 	rules Rules
 	hands Effects

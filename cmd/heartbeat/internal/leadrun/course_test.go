@@ -172,7 +172,8 @@ func TestCourse(t *testing.T) {
 	}
 }
 
-// checked are Effects that hold the one promise: what runs belongs to the lease that is held, and nothing is given back while it runs.
+// checked are Effects that hold the one promise: what runs belongs to the lease that is held, and nothing is given back
+// while it runs.
 type checked struct {
 	t       *testing.T
 	notes   // the log, for when it fails

@@ -37,7 +37,8 @@ type Settings struct {
 type Event struct {
 	At            time.Time
 	Member, State string
-	// Cause and Args are those of membership.Change. Reason is read only for records of 0.3.0 and earlier, which lack them.
+	// Cause and Args are those of membership.Change. Reason is read only for records of 0.3.0 and earlier, which lack
+	// them.
 	Cause, Reason string
 	Args          map[string]string
 	Condition     string

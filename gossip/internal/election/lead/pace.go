@@ -6,7 +6,8 @@ const (
 	// TickEvery is the longest time between two ticks. An election starts after 10 to 20 ticks without a Raft leader.
 	TickEvery = 100 * time.Millisecond
 	fastTick  = 15 * time.Millisecond
-	// paceLasts is how long a short lease keeps the ticks fast after its last change, so that a failover does not slow them.
+	// paceLasts is how long a short lease keeps the ticks fast after its last change, so that a failover does not slow
+	// them.
 	paceLasts = time.Minute
 )
 

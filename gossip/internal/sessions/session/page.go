@@ -32,8 +32,8 @@ func mix(x, salt uint64) uint64 {
 	return x ^ x>>31
 }
 
-// Placement are the members that keep copies of others' sessions: two for each page, given who is up. Its methods do not change it.
-// The zero value has none and takes no room: most nodes never see a session.
+// Placement are the members that keep copies of others' sessions: two for each page, given who is up. Its methods do
+// not change it. The zero value has none and takes no room: most nodes never see a session.
 type Placement struct {
 	lots *[Groups]ranking
 	up   map[string]*member

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// A slow process answers every probe too late, so it would be accused and refute every few seconds, and each round costs
-// gossip on every node. Its kernel still accepts connections at once. So when a member or this node is known to be
-// slow, a probe whose TCP connection was accepted waits longer for the reply. A silent or refusing host gets no grace.
+// A slow process answers every probe too late, so it would be accused and refute every few seconds, and each round
+// costs gossip on every node. Its kernel still accepts connections at once. So when a member or this node is known to
+// be slow, a probe whose TCP connection was accepted waits longer for the reply. A silent or refusing host gets no
+// grace.
 
 // slowMemory is for how many probe intervals a refutation marks a member as possibly slow.
 const slowMemory = 300
