@@ -37,7 +37,7 @@ type Settings struct {
 type Event struct {
 	At            time.Time
 	Member, State string
-	// Cause and Args are those of membership.Change. Reason is read only for records of 0.3.0 and earlier, which lack
+	// Cause and Args are those of membership.Change. Reason is read only for records up to d3755a3, which lack
 	// them.
 	Cause, Reason string
 	Args          map[string]string

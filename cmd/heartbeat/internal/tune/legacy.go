@@ -2,7 +2,7 @@ package tune
 
 import "strings"
 
-// withCause derives the cause of an event that 0.3.0 or an earlier release stored. The texts are those releases' own.
+// withCause derives the cause of an event that d3755a3 or an earlier release stored, in its own words.
 func withCause(ev Event) Event {
 	if ev.Cause != "" {
 		return ev
