@@ -57,16 +57,31 @@ func checksumDerived(findings []Finding) (sum uint64) {
 	return sum
 }
 
-// toReported takes findings in the order of severity, and replaces those that do not fit by a count.
+// toReported takes sorted findings. The codes share the room, and the problems that do not fit are counted by code.
 func toReported(findings []Finding) (out []reported) {
 	room := maxReportBytes / 2
+	findings = inTurns(findings)
 	for i, f := range findings {
 		r := reported{f.Code, f.Severity, clipArgs(f.Args)}
 		if room -= len(pack.Encode(r)); room < 0 {
-			count := map[string]string{"count": strconv.Itoa(len(findings) - i)}
-			return append(out, reported{"more_problems", f.Severity, count})
+			return append(out, countByCode(findings[i:])...)
 		}
 		out = append(out, r)
+	}
+	return out
+}
+
+// countByCode stays within the other half of a report, because codes are constants of the program.
+func countByCode(findings []Finding) (out []reported) {
+	counts := make(map[string]int)
+	for _, f := range findings {
+		counts[f.Code]++
+	}
+	for _, f := range findings {
+		if count := counts[f.Code]; count > 0 {
+			args := map[string]string{"code": clip(f.Code), "count": strconv.Itoa(count)}
+			out, counts[f.Code] = append(out, reported{"more_problems", f.Severity, args}), 0
+		}
 	}
 	return out
 }

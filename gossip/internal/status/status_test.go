@@ -202,7 +202,7 @@ func TestLongListsAreCountedNotDropped(t *testing.T) {
 			}
 		}
 		s := c.survey()
-		if last := s.Findings[len(s.Findings)-1]; len(s.Findings) != maxFindings+1 || last.Code != "more_problems" {
+		if last := s.Findings[len(s.Findings)-1]; len(s.Findings) != 1 || last.Args["similar"] != "19999" {
 			t.Errorf("%d findings, the last is %+v", len(s.Findings), last)
 		}
 		if s.Reporting != 20 {

@@ -120,10 +120,11 @@ func (s *Survey) merge(self string, p progress) {
 		add(f)
 	}
 	s.Reporting, s.Sessions, s.Pending = 1+len(p.reports), p.facts.Sessions, p.facts.Pending
+	omitted := make(tally)
 	for _, member := range slices.Sorted(maps.Keys(p.reports)) {
 		report := p.reports[member]
 		s.Sessions, s.Pending = s.Sessions+max(report.Sessions, 0), s.Pending+max(report.Pending, 0)
-		for _, problem := range report.Problems {
+		for _, problem := range omitted.add(report.Problems) {
 			add(problem.finding(member))
 		}
 	}
@@ -150,12 +151,15 @@ func (s *Survey) merge(self string, p progress) {
 	}
 	s.Findings = withoutMirrored(s.Findings)
 	slices.SortFunc(s.Findings, compare)
+	s.Findings = fold(s.Findings, omitted, self)
 	if more := len(s.Findings) - maxFindings; more > 0 {
-		rest := reported{"more_problems", s.Findings[maxFindings].Severity, map[string]string{"count": strconv.Itoa(more)}}
-		s.Findings = append(s.Findings[:maxFindings], rest.finding(self))
-	}
-	for i := range s.Findings {
-		s.Findings[i].describe(self)
+		all := inTurns(s.Findings)
+		worst := slices.MinFunc(all[maxFindings:], compare).Severity
+		rest := reported{"more_problems", worst, map[string]string{"count": strconv.Itoa(more)}}.finding(self)
+		rest.describe(self)
+		s.Findings = all[:maxFindings]
+		Sort(s.Findings)
+		s.Findings = append(s.Findings, rest)
 	}
 }
 
