@@ -534,7 +534,7 @@ func (k *Manager) look() {
 		k.tellAt = sooner(k.tellAt, time.Now())
 	}
 	if !peers.CutOff {
-		k.copies.Drop(k.keepers)
+		k.copies.Displace(time.Now(), k.keepers)
 	}
 }
 

@@ -41,10 +41,15 @@ type owner struct {
 	// moved has, by releaseOf, the sessions that were opened elsewhere since the owner's last sign of life. An owner
 	// that lives either ends them itself or still has their clients.
 	moved map[uint64]bool
+
+	// surplus has the marked shards; see surplus.go. A displaced one has the time at which it is deleted.
+	surplus map[int]time.Time
 }
 
 func newOwner(run uint64) *owner {
-	return &owner{run: run, pages: map[int]Copy{}, before: map[int]Copy{}, resent: map[int]Copy{}}
+	return &owner{
+		run: run, pages: map[int]Copy{}, before: map[int]Copy{}, resent: map[int]Copy{}, surplus: map[int]time.Time{},
+	}
 }
 
 const (
@@ -98,8 +103,7 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 		pages = o.resent
 	}
 	if l.Whole {
-		c.changing(from, pages)
-		clear(pages)
+		o.markAll(pages)
 	}
 	take := func(d *Delta) {
 		old, known := pages[d.Page]
@@ -108,7 +112,11 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 			return
 		}
 		answer.Taken = append(answer.Taken, Taken{Page: d.Page, Version: d.Version})
-		if known && old.Version >= d.Version {
+		_, marked := o.surplus[d.Page]
+		delete(o.surplus, d.Page)
+		if marked && d.From == 0 {
+			old = Copy{}
+		} else if known && old.Version >= d.Version {
 			return
 		}
 		c.compare(from, old, d.Copy)
@@ -121,13 +129,7 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 		take(&Delta{Copy: page})
 	}
 	_ = eachRecord(l.Deltas, func(r *record) { take(&r.Delta) }) // what is invalid is not confirmed
-	if l.Check {
-		var sum uint64
-		for number, page := range pages {
-			sum ^= sumOf(number, page.Version)
-		}
-		answer.Differ = l.Count != len(pages) || l.Sum != sum
-	}
+	answer.Differ = l.Check && !c.matches(from, o, pages, l)
 	return answer
 }
 
@@ -147,6 +149,9 @@ func (c *Copies) others(owner, id string) (all []Found) {
 		}
 		sum := hash(id, 0)
 		page := int(sum >> 50)
+		if !o.surplus[page].IsZero() { // it gets no updates
+			continue
+		}
 		for _, copies := range []map[int]Copy{o.resent, o.pages, o.before} {
 			if i := indexOf(copies[page].Sessions, id, uint32(sum)); i >= 0 {
 				all = append(all, Found{Owner: name, Session: copies[page].Sessions[i]})
@@ -231,6 +236,7 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 		}
 		o.adopted = false
 	}
+	c.dropDisplaced(now, name, o)
 }
 
 func (o *owner) up() { o.gone, o.looked, o.dead, o.overdue = time.Time{}, false, false, false }
@@ -246,6 +252,7 @@ func (c *Copies) restarted(name string, o *owner) {
 		o.before[number] = both(page, o.before[number])
 	}
 	clear(o.pages)
+	clear(o.surplus)
 	o.recall = recall{}
 }
 
@@ -288,28 +295,5 @@ func (c *Copies) Down(name string, since time.Time, known bool) (look bool) {
 func (c *Copies) Dead(name string) {
 	if o := c.owners[name]; o != nil && !o.gone.IsZero() {
 		o.dead = true
-	}
-}
-
-// Drop forgets pages that are no longer this node's to keep.
-func (c *Copies) Drop(keepers *Placement) {
-	if c.learned != nil {
-		for name := range keepers.up {
-			c.learned.up[name] = true
-		}
-	}
-	for name, o := range c.owners {
-		if !keepers.Up(name) || o.loss != nil {
-			continue
-		}
-		for page := range o.pages {
-			if !slices.Contains(keepers.Of(page, name), c.self) {
-				delete(o.pages, page)
-				c.changed(name, page)
-			}
-		}
-		if len(o.pages)+len(o.before) == 0 {
-			delete(c.owners, name)
-		}
 	}
 }

@@ -7,7 +7,7 @@
 //   - page.go places replicas: an ID hashes to one of 16,384 shards, and each shard has two replicas, whatever its
 //     owner.
 //   - replicator.go sends changes to the replicas until they acknowledge them.
-//   - copies.go is a replica's store of other nodes' sessions.
+//   - copies.go is a replica's store of other nodes' sessions. surplus.go decides when it may delete one.
 //   - recall.go restores them to an owner that has restarted.
 //   - dispute.go resolves a session that two owners claim.
 //   - loss.go decides which sessions are lost with an owner, and which node releases them.

@@ -15,7 +15,7 @@ type Letter struct {
 
 	// From an owner to a keeper.
 	Copies []Copy
-	Whole  bool // the keeper is to forget all other pages of the owner
+	Whole  bool // all shards follow, so the replica marks those it has as surplus
 	Check  bool // Count and Sum are to be compared with what the keeper has
 	Count  int
 	Sum    uint64

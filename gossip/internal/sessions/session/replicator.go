@@ -22,7 +22,7 @@ type Replicator struct {
 type toldKeeper struct {
 	waits map[int]time.Time // pages that it has not confirmed, and when to send them again
 	has   map[int]uint64    // versions that it has confirmed
-	whole bool              // it is to forget everything else first
+	whole bool              // the next message starts a full resynchronization
 	tries int               // since it has answered: older versions never do
 
 	heard  bool      // it has answered lately
@@ -180,7 +180,7 @@ func (t *Replicator) tell(now time.Time, table *Table, name string, k *toldKeepe
 	pause := min(tellAgain<<min(k.tries, 8), mostPause)
 	k.tries++
 	budget := roundLetters * bulkRoom
-	if !k.heard || k.whole { // the letter that clears the keeper's pages must not overtake others
+	if !k.heard || k.whole { // no message may overtake the one that starts a resynchronization
 		budget = bulkFrom - letterRoom
 	}
 	var sent int
