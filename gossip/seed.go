@@ -22,7 +22,7 @@ type Resolver interface {
 type Seed struct {
 	// Host is a name or an IP address; with SRV the name of a service.
 	Host string
-	// Port is 0 with SRV, because the records supply it.
+	// Port is 0 with SRV if the records supply it.
 	Port int
 	// SRV reports whether Host is resolved through SRV records.
 	SRV bool
@@ -36,6 +36,8 @@ type Seed struct {
 //     if a port follows.
 //   - A service name such as "_heartbeat._udp.example.com", or any name after "srv:". Its SRV records supply the hosts
 //     and ports.
+//   - "dns+HOST:PORT", "dnssrv+NAME" or "dnssrvnoa+NAME", as in Grafana's products. A port after NAME replaces those
+//     of its SRV records.
 //   - "file:PATH", a file of seeds separated by white space or commas, with comments after #. Each attempt to join
 //     reads it again.
 func ParseSeed(seed string, defaultPort int) (Seed, error) {

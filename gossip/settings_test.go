@@ -365,7 +365,7 @@ func FuzzParseSeed(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		seed, err := ParseSeed(text, DefaultPort)
-		if err == nil && (seed.Host == "" || !seed.SRV && (seed.Port < 1 || seed.Port > 65535) || seed.SRV && seed.Port != 0) {
+		if err == nil && (seed.Host == "" || !seed.SRV && (seed.Port < 1 || seed.Port > 65535) || seed.SRV && seed.Port != 0 && !strings.Contains(text, "+")) {
 			t.Errorf("%q became %+v", text, seed)
 		}
 	})

@@ -2,6 +2,7 @@
 package seeds
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,9 @@ func Parse(seed string, defaultPort int) (Seed, error) {
 		path, err := usertext.Path(path)
 		return Seed{File: path, Port: defaultPort}, err
 	}
+	if kind, name, ok := strings.Cut(seed, "+"); ok {
+		return parseLookup(kind, name, defaultPort)
+	}
 	name, marked := strings.CutPrefix(seed, srvPrefix)
 	if !marked && !strings.HasPrefix(seed, "_") {
 		host, port, err := splitHostPort(seed, defaultPort)
@@ -51,6 +55,21 @@ func Parse(seed string, defaultPort int) (Seed, error) {
 		return Seed{}, fmt.Errorf("%q is not an SRV name such as _heartbeat._udp.example.com: omit the port, which the records provide", seed)
 	}
 	return Seed{Host: name, SRV: true}, nil
+}
+
+// parseLookup reads KIND+NAME, as Mimir, Loki, Tempo and Thanos write it. No host name contains a plus sign.
+func parseLookup(kind, name string, defaultPort int) (Seed, error) {
+	if !strings.Contains(name, "+") {
+		switch strings.ToLower(kind) {
+		case "dns":
+			host, port, err := splitHostPort(name, defaultPort)
+			return Seed{Host: host, Port: port}, err
+		case "dnssrv", "dnssrvnoa": // the second leaves the targets to be resolved when they are dialed
+			host, port, err := splitHostPort(name, 0)
+			return Seed{Host: host, Port: port, SRV: true}, err
+		}
+	}
+	return Seed{}, fmt.Errorf("%q has an unknown kind of lookup: use dns+, dnssrv+ or dnssrvnoa+ once", kind+"+"+name)
 }
 
 func splitHostPort(seed string, defaultPort int) (host string, port int, err error) {
@@ -100,10 +119,10 @@ func Resolve(ctx context.Context, by Resolver, s Seed, own netip.Addr) ([]netip.
 	var addrs []netip.AddrPort
 	var errs []error
 	for _, r := range random.Some(records, Most) {
-		if r.Port == 0 || r.Target == "." { // "not available here" (RFC 2782)
+		if r.Port == 0 && s.Port == 0 || r.Target == "." { // "not available here" (RFC 2782)
 			continue
 		}
-		found, err := resolveHost(ctx, by, own, r.Target, r.Port)
+		found, err := resolveHost(ctx, by, own, r.Target, cmp.Or(uint16(s.Port), r.Port))
 		if err != nil {
 			errs = append(errs, err)
 		}
