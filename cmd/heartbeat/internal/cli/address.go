@@ -6,7 +6,7 @@ func (a *app) addressCmd() *cli.Command {
 	return &cli.Command{
 		Name:      "address",
 		Usage:     "hold virtual IPs while this host is the leader",
-		ArgsUsage: "ADDRESS/BITS...",
+		ArgsUsage: "ADDRESS[/BITS]...",
 		Description: "Run it under a lead with a lease of at least 3s:\n" +
 			"  heartbeat lead run vip -- heartbeat address 10.0.0.9/24 --dev eth0\n" +
 			"All addresses move together, and a host gives them up when one of the interfaces\n" +

@@ -108,7 +108,7 @@ func leadOptions(c *cli.Context) (leadrun.Options, error) {
 	o := leadrun.Options{
 		Command: command,
 		Env:     []string{"HEARTBEAT_ADDRESS=" + strings.Join(addresses(c), ",")},
-		Service: c.String("service"), Interfaces: c.StringSlice("track-interface"),
+		Service: c.String("service"), FailOpen: c.Bool("fail-open"), Interfaces: c.StringSlice("track-interface"),
 		OnGain: c.String("on-gain"), OnLoss: c.String("on-loss"),
 		Rules: leadrun.Rules{
 			Name: c.Args().First(), Asked: gossip.Clock(), Wait: c.Duration("wait"), Apart: c.String("apart"),
@@ -143,6 +143,8 @@ func leadOptions(c *cli.Context) (leadrun.Options, error) {
 		return o, usagef("--preempt needs a --priority above 0, because it only replaces a leader of lower priority")
 	case c.IsSet("run") && (o.Run == "" || len(o.Run) > 128): // empty when a script's variable is unset
 		return o, usagef("--run needs an ID of 1 to 128 bytes, not %d", len(o.Run))
+	case o.FailOpen && o.Service == "":
+		return o, usagef("--fail-open needs --service")
 	case o.Overdue > 0 && !job:
 		return o, usagef("--overdue is for scheduled jobs: add --keep or --run")
 	case job && !c.IsSet("tries"):

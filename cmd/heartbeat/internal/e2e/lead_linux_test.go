@@ -33,10 +33,10 @@ const virtualIPs = `echo addresses: $(ip -o address show scope global | awk '{pr
 
 func TestVirtualIPsFollowCarrier(t *testing.T) {
 	testtier.System(t)
-	const all = "addresses: eth0 10.0.0.9/24 eth0 fd00::9/64 eth1 10.1.0.9/24"
+	const all = "addresses: eth0 10.0.0.9/24 eth0 fd00::9/64 eth1 10.1.0.9/32"
 	leaderHost(t).steps(
 		`ip link add eth1 type veth peer name switch1; ip link set eth1 up`, "",
-		`heartbeat lead run vip -- heartbeat address 10.0.0.9/24 fd00::9/64 10.1.0.9/24 --dev eth0 --dev=eth0 --dev eth1 2>log &`, "",
+		`heartbeat lead run vip -- heartbeat address 10.0.0.9/24 fd00::9/64 10.1.0.9 --dev eth0 --dev=eth0 --dev eth1 2>log &`, "",
 		`cat log`, "warning: not a candidate for vip: interface eth1 has no carrier",
 		`ip link set switch1 up`, "",
 		virtualIPs, all,

@@ -57,6 +57,14 @@ func (r *run) serviceProblem() (problem string, known bool) {
 		return "cannot be checked: " + err.Error(), false
 	case answer.Serving:
 		return "", true
+	case r.FailOpen && answer.State == gossip.ServiceFailing.String():
+		rival, err := r.healthyRival()
+		if err != nil {
+			return "is failing", false
+		} else if rival == "" {
+			return "", true
+		}
+		return "is failing here and healthy on " + rival, true
 	}
 	return "is " + answer.State, answer.State != gossip.ServiceStarting.String() && answer.State != "unknown"
 }

@@ -22,6 +22,8 @@ type Options struct {
 	// Service must be healthy at this node, unless it is empty, and Interfaces must have carrier.
 	Service    string
 	Interfaces []string
+	// FailOpen waives a failing Service while no other candidate has a healthy one.
+	FailOpen bool
 	// OnGain and OnLoss are shell commands, or empty.
 	OnGain, OnLoss string
 	// Childless says that Command starts no other process.

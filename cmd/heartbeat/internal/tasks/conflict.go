@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"fmt"
-	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/safepath"
+	"heartbeat/cmd/heartbeat/internal/virtualip"
 	"heartbeat/gossip/usertext/yamltext"
 )
 
@@ -54,7 +54,7 @@ func (k *kind) resources(body *yaml.Node) (uses []string) {
 		}
 	}
 	for i, text := range addresses {
-		prefix, err := netip.ParsePrefix(text)
+		prefix, err := virtualip.ParseAddress(text)
 		if err != nil {
 			continue
 		}

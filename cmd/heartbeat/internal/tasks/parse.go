@@ -3,7 +3,6 @@ package tasks
 import (
 	"cmp"
 	"maps"
-	"net/netip"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/virtualip"
 	"heartbeat/gossip"
 	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/usertext/yamltext"
@@ -269,8 +269,8 @@ func (p *parser) source(t *Task, node *yaml.Node) {
 func (p *parser) addresses(t *Task, address, dev *yaml.Node) {
 	addresses, devs := p.list("address", address), p.list("dev", dev)
 	for _, text := range addresses {
-		if _, err := netip.ParsePrefix(text); err != nil {
-			p.Wrong(address, "address: %q is not an address with a prefix length, such as 10.0.0.9/24", text)
+		if _, err := virtualip.ParseAddress(text); err != nil {
+			p.Wrong(address, "address: %w", err)
 		}
 	}
 	if len(addresses) == 0 || len(devs) != 1 && len(devs) != len(addresses) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -38,13 +39,29 @@ type Spec struct {
 	Interface string
 }
 
+// ParseAddress reads an address with an optional prefix length. The default is /32 or /128, as in keepalived and ip(8).
+func ParseAddress(text string) (netip.Prefix, error) {
+	if ip, err := netip.ParseAddr(text); err == nil && ip.Zone() == "" {
+		return netip.PrefixFrom(ip, ip.BitLen()), nil
+	}
+	prefix, err := netip.ParsePrefix(text)
+	if err != nil {
+		hint := ""
+		if strings.ContainsAny(text, " %") { // keepalived's "10.0.0.9 dev eth0", or a zone
+			hint = "; give the interface separately, with dev"
+		}
+		return prefix, fmt.Errorf("%.80q is not an address such as 10.0.0.9, 10.0.0.9/24 or fd00::9/64%s", text, hint)
+	}
+	return prefix, nil
+}
+
 // Parse pairs addresses with interfaces: one interface for all, or one for each.
 func Parse(addresses, interfaces []string) ([]Spec, error) {
 	var specs []Spec
 	for _, text := range addresses {
-		prefix, err := netip.ParsePrefix(text)
+		prefix, err := ParseAddress(text)
 		if err != nil {
-			return nil, fmt.Errorf("%q is not an address with a prefix length, such as 10.0.0.9/24 or fd00::9/64", text)
+			return nil, err
 		}
 		switch ip := prefix.Addr(); {
 		case ip.IsUnspecified() || ip.IsMulticast() || ip.Is4In6() || prefix.Bits() == 0:
