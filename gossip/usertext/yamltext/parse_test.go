@@ -71,6 +71,7 @@ func TestParseSaysWhereAndWhy(t *testing.T) {
 		"a:\n\tb: 1\n":                 "line 2, column 1: it is not valid YAML: the line begins with a tab: indent it with spaces",
 		"```yaml\na: 1\n```\n":         "line 1, column 1: it is not valid YAML: remove the line with ```: it is a Markdown code fence, not YAML",
 		"a:\u00a01\nb: 2\n":            "line 1, column 1: it is not valid YAML: the line contains a no-break or invisible space, which is common in text copied from a web page: replace it with a plain space",
+		"a: */5 * * * *\n":             `line 1, column 9: it is not valid YAML: a value that begins with * must be quoted, as in "*/5 * * * *" or "@daily"`,
 		"a: @x\n":                      "line 1, column 4: it is not valid YAML: a value that begins with @ must be quoted",
 		"a: [x\nb: 1\n":                "line 1, column 4: it is not valid YAML: did not find expected ',' or ']'",
 		"a: 1\nb: \"Z\xfcrich\"\n":     "it is not UTF-8 text (line 2): it may be in an older code page, save it as UTF-8",

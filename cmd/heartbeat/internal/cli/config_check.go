@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -23,7 +24,8 @@ func (a *app) configCheckCmd() *cli.Command {
 		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "FILE",
 		Description: "Runs the agent's own validation of the settings, keyring, tokens, certificates, listen\n" +
 			"addresses and service definitions, and the runner's validation of the tasks. Run it on the\n" +
-			"host that will use the files; the agent may be running. HEARTBEAT_* variables are ignored.",
+			"host that will use the files; the agent may be running. HEARTBEAT_* variables are ignored.\n" +
+			"Prints the next three runs of each job.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "user", Usage: "read the agent's files as this `USER`",
 				DefaultText: agentUser + " if root checks a file in " + systemConfigDir},
@@ -90,7 +92,18 @@ func (a *app) checkTasks(ctx context.Context, dir string) (string, error) {
 	if len(unchecked) > 0 {
 		a.note("only the syntax of %s was checked: run this as root to check tasks of other users", listed(unchecked))
 	}
-	return fmt.Sprintf("%s is valid: %s\n", clean(dir), plural(len(declared.Tasks), "task")), err
+	return fmt.Sprintf("%s is valid: %s\n", clean(dir), plural(len(declared.Tasks), "task")) + nextRuns(declared), err
+}
+
+// nextRuns shows what each job's schedule means.
+func nextRuns(declared tasks.Declarations) (text string) {
+	for _, job := range declared.Upcoming(time.Now(), 3) {
+		text += "next runs of " + job.Job + ":\n"
+		for _, run := range job.Runs {
+			text += run.Format("  Mon 2006-01-02 15:04:05 MST\n")
+		}
+	}
+	return text
 }
 
 func (a *app) checkAgent(file string) error {

@@ -2,37 +2,23 @@ package tasks
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"time"
 
-	cron "github.com/netresearch/go-cron"
+	"heartbeat/cmd/heartbeat/internal/cron"
 )
 
 // schedule is a cron expression in a time zone.
 type schedule struct {
-	spec *cron.SpecSchedule
+	spec cron.Schedule
 	zone *time.Location
 }
 
-// DowOrDom is crontab's rule: a day matches if either of two restricted day fields does.
-var cronParser = cron.MustNewParser(cron.SecondOptional | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
-	cron.Descriptor | cron.DowOrDom)
-
 // parseSchedule uses the host's time zone if timezone is empty.
-func parseSchedule(expression, timezone string) (schedule, error) {
-	s := schedule{zone: time.Local}
-	if strings.Contains(expression, "TZ=") {
-		return s, errors.New("give the time zone with the key timezone")
-	}
-	parsed, err := cronParser.Parse(strings.ToLower(strings.TrimSpace(expression)))
-	if err != nil {
-		return s, fmt.Errorf(`%q is not a cron expression such as "0 2 * * *": %w`, expression, err)
-	}
-	var ok bool
-	if s.spec, ok = parsed.(*cron.SpecSchedule); !ok {
-		return s, fmt.Errorf(`%q does not give all hosts the same times: use an expression such as "*/5 * * * *"`, expression)
+func parseSchedule(expression, timezone string) (s schedule, err error) {
+	s.zone = time.Local
+	if s.spec, err = cron.Parse(expression); err != nil {
+		return s, err
 	}
 	if timezone != "" {
 		if s.zone, err = time.LoadLocation(timezone); err != nil {
@@ -45,26 +31,29 @@ func parseSchedule(expression, timezone string) (schedule, error) {
 	return s, nil
 }
 
-// next returns the first scheduled time after t. As in cron, a job with fixed hours does not run again in the hour that
-// the end of daylight saving time repeats.
-func (s schedule) next(t time.Time) time.Time {
-	const everyHour = 1<<24 - 1
-	t = s.spec.Next(t.In(s.zone))
-	for !t.IsZero() && s.spec.Hour&everyHour != everyHour && repeated(t) {
-		t = s.spec.Next(t)
-	}
-	return t
+// next returns the first scheduled time after t.
+func (s schedule) next(t time.Time) time.Time { return s.spec.Next(t.In(s.zone)) }
+
+// Upcoming is a job's next runs, in its time zone.
+type Upcoming struct {
+	Job  string
+	Runs []time.Time
 }
 
-// repeated reports whether the clock has shown t's time of day before, because it was set back.
-func repeated(t time.Time) bool {
-	start, _ := t.ZoneBounds()
-	if start.IsZero() {
-		return false
+// Upcoming returns the first n runs after now of each job.
+func (d Declarations) Upcoming(now time.Time, n int) (jobs []Upcoming) {
+	for _, t := range d.Tasks {
+		s, err := parseSchedule(t.cron, t.timezone)
+		if err != nil { // not a job
+			continue
+		}
+		u := Upcoming{Job: t.name}
+		for at := s.next(now); !at.IsZero() && len(u.Runs) < n; at = s.next(at) {
+			u.Runs = append(u.Runs, at)
+		}
+		jobs = append(jobs, u)
 	}
-	_, before := start.Add(-time.Second).Zone()
-	_, after := t.Zone()
-	return t.Sub(start) < time.Duration(before-after)*time.Second
+	return jobs
 }
 
 // latest returns the last scheduled time from due to now, or zero if that is more than maxLate ago.
