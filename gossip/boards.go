@@ -22,6 +22,7 @@ const (
 	SlotLead
 	SlotLinks
 	SlotAnnouncement
+	slotTasks
 
 	SlotCustom SlotKind = 128
 )

@@ -8,6 +8,7 @@ import (
 
 	"heartbeat/gossip/internal/election"
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/membership"
 )
 
 // LeadHolder is a member that has announced that it holds a lead. Term is its fencing token.
@@ -32,6 +33,23 @@ func (n *Node) LeadHolders() []LeadHolder {
 	}
 	slices.SortFunc(holders, func(a, b LeadHolder) int { return cmp.Or(cmp.Compare(a.Lead, b.Lead), cmp.Compare(b.Term, a.Term)) })
 	return holders
+}
+
+// leaders maps each lead to its newest announced holder, unless that member has failed or left.
+func (n *Node) leaders() map[string]string {
+	leaders, view := map[string]string{}, n.View()
+	for _, h := range slices.Backward(n.LeadHolders()) {
+		if m, _ := view.Member(h.Node); m.State == membership.Alive || m.State == membership.Suspect {
+			leaders[h.Lead] = h.Node
+		}
+	}
+	return leaders
+}
+
+// HandOverLeads prepares the node to stop: it acquires no more leads, and asks its leaders to hand over wherever
+// another candidate can take over. It returns the leads that were not released before ctx ended.
+func (n *Node) HandOverLeads(ctx context.Context) (unreleased []string) {
+	return n.election().HandOver(ctx)
 }
 
 // OpenVoter lets this node be a Raft voter for leader election, with its state in file. The directory must exist, and

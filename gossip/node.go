@@ -24,6 +24,7 @@ import (
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/internal/swim"
+	"heartbeat/gossip/internal/tasks"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -117,11 +118,13 @@ func (n *Node) buildComponents() {
 		GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, Nodes: h.Known, Logger: cfg.Logger,
 	})
 	n.ownServices = services.NewPublisher(n.boards, cfg.Name, uint8(SlotService))
+	declared := tasks.New(h, tasks.Config{Kind: uint8(slotTasks), Leaders: n.leaders})
 	n.components = []component.Component{
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
-		election.Component(h, uint8(SlotLead), cfg.Clock, n.unseen),
+		election.Component(h, uint8(SlotLead), cfg.Clock, n.unseen, declared.All),
+		declared.Component(),
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, cfg.rotation(n.unseen)),

@@ -82,6 +82,9 @@ type Service struct {
 	Until time.Time
 	// NoneIsNone disables fail-open: failing instances get no traffic even if no healthy one is left.
 	NoneIsNone bool
+	// MinHealthy is how many healthy instances the service needs in the whole cluster; the highest value of any instance
+	// counts. With 0, it needs half of the most that were healthy at one time. Fewer for a minute are a problem.
+	MinHealthy uint16
 }
 
 // MaxServices is the number of instances that one node may have.
@@ -169,6 +172,7 @@ func (s Service) body() (service.Body, error) {
 		Name: s.Name, Addr: s.Addr, Host: strings.TrimSuffix(s.Host, "."), Port: s.Port, UDP: strings.EqualFold(s.Protocol, "udp"),
 		Weight: s.Weight, ZeroWeight: s.ZeroWeight, Tags: maps.Clone(s.Tags), NoneIsNone: s.NoneIsNone,
 		State: service.State(s.State), Since: s.Since, Reason: service.CleanReason(s.Reason), Until: s.Until,
+		MinHealthy: s.MinHealthy,
 	}
 	if s.ID != s.Name {
 		b.ID = s.ID

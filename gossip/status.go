@@ -1,7 +1,10 @@
 package gossip
 
 import (
+	"slices"
+
 	"heartbeat/gossip/internal/status"
+	"heartbeat/gossip/internal/tasks"
 	"heartbeat/membership"
 )
 
@@ -14,6 +17,11 @@ func (n *Node) ReportProblems(source func() []Problem) {
 // statusFacts adds the problems of failure detection to those of the components.
 func (n *Node) statusFacts() status.Facts {
 	facts := status.Facts{Problems: n.Problems()}
+	// A runner's TTL check says less than its report. It counts only for runners that send no report.
+	declared := n.Component(tasks.Name).(*tasks.Registry)
+	facts.Problems = slices.DeleteFunc(facts.Problems, func(p Problem) bool {
+		return p.Code == "task_failed" && p.Args["service"] != "" && declared.RunnerOn(p.Args["member"])
+	})
 	add := func(code string, args map[string]string) {
 		facts.Problems = append(facts.Problems, Problem{Code: code, Args: args})
 	}
@@ -39,6 +47,9 @@ func (n *Node) statusFacts() status.Facts {
 	}
 	if n.cfg.Keyring == nil || n.cfg.SendPlain || n.cfg.AcceptPlain {
 		add("unencrypted", nil)
+	}
+	if n.cfg.Keyring != nil && len(n.cfg.Keyring.List()) > 1 {
+		add("rotation_unfinished", nil)
 	}
 	if digest, ok := n.detector.Digests().Own(); ok {
 		facts.Digest = digest.Sum

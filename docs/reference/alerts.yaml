@@ -1,5 +1,5 @@
-# Prometheus alerting rules for heartbeat. They expect one job per cluster, which
-# scrapes all of its agents:
+# Prometheus alerting rules for heartbeat. They expect one job per cluster, of
+# any name, which scrapes all of its agents:
 #
 #   rule_files: [alerts.yaml]
 #   scrape_configs:
@@ -11,6 +11,21 @@
 groups:
   - name: heartbeat
     rules:
+      # The jobs that scrape agents. A job stays listed while its agents are down.
+      - record: job:heartbeat:seen
+        expr: >-
+          group by (job) (heartbeat_build_info or up{job="heartbeat"}
+          or (up and on (job) last_over_time(job:heartbeat:seen[1d])))
+
+      # Also fires for an hour after the job's last target has disappeared.
+      - alert: HeartbeatAllAgentsDown
+        expr: last_over_time(job:heartbeat:seen[1h]) unless on (job) up == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No agent of {{ $labels.job }} responds, so no other alert can fire'
+          description: 'Run `systemctl status heartbeat` on the hosts. If the agents are running, check api.read_address and the firewall.'
+
       # Uses the median over all agents, because a single agent may be partitioned.
       - alert: HeartbeatMembersFailed
         expr: floor(quantile by (job) (0.5, heartbeat_members{state="failed"})) >= 1
@@ -54,7 +69,7 @@ groups:
 
       # The agent may still be healthy. If it is down, HeartbeatMembersFailed fires too.
       - alert: HeartbeatAgentNotScraped
-        expr: up{job="heartbeat"} == 0
+        expr: up == 0 and on (job) job:heartbeat:seen and on (job) up == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -96,6 +111,33 @@ groups:
           summary: 'Service {{ $labels.subject }} has no healthy instance, and unhealthy ones get traffic'
           description: 'Run `heartbeat services {{ $labels.subject }}`. If the instances work, their health check is broken.'
 
+      # The agents have already waited for a minute.
+      - alert: HeartbeatServiceDegraded
+        expr: >-
+          count by (job, subject) (heartbeat_problem{code="service_degraded"})
+          >= on (job) group_left count by (job) (heartbeat_problems{severity="critical"}) / 2
+        labels: {severity: warning}
+        annotations:
+          summary: 'Service {{ $labels.subject }} has too few healthy instances'
+          description: 'Run `heartbeat services {{ $labels.subject }}` to see why.'
+
+      - alert: HeartbeatServiceUnknown
+        expr: max by (job, subject) (heartbeat_problem{code="service_unknown"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A template names the service {{ $labels.subject }}, which does not exist'
+          description: 'Run `heartbeat status` to see the template and the nearest known name.'
+
+      # Five minutes allow for changing the hosts one after the other.
+      - alert: HeartbeatTaskConflict
+        expr: max by (job, subject) (heartbeat_problem{code="task_conflict"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Hosts declare {{ $labels.subject }} differently'
+          description: 'Run `heartbeat status` to see the declarations.'
+
       - alert: HeartbeatCheckFailing
         expr: max by (job, code, subject) (heartbeat_problem{code=~"check_failing|task_failed"})
         for: 1m
@@ -105,12 +147,28 @@ groups:
           description: 'Run `heartbeat status` to see the host and the reason.'
 
       - alert: HeartbeatNoLeader
-        expr: max by (job, subject) (heartbeat_problem{code=~"lead_no_leader|lead_no_eligible_host"})
+        expr: max by (job, subject) (heartbeat_problem{code=~"lead_no_leader|lead_no_eligible_host|lead_failing|lead_flapping"})
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Lead {{ $labels.subject }} has no leader'
-          description: 'Run `heartbeat leads` to see why.'
+          summary: 'Lead {{ $labels.subject }} has no working leader'
+          description: 'Run `heartbeat status` to see why.'
+
+      - alert: HeartbeatNoFailover
+        expr: max by (job, code, subject) (heartbeat_problem{code=~"lead_no_standby|single_voter"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'One host can stop {{ or $labels.subject "all leads" }} of {{ $labels.job }}'
+          description: 'There is only one eligible host, or only one voter. `heartbeat status` shows which.'
+
+      - alert: HeartbeatRotationUnfinished
+        expr: max by (job) (heartbeat_problem{code="rotation_unfinished"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A key rotation of {{ $labels.job }} is not finished, so the old key is still accepted'
+          description: 'Run `heartbeat keys rotate` to finish it.'
 
       - alert: HeartbeatNoQuorum
         expr: max by (job) (heartbeat_problem{code=~"voter_no_quorum|no_voters"})
@@ -181,7 +239,8 @@ groups:
           max by (job, code) (heartbeat_problem{severity=~"critical|warning",
           code!~"member_failed|partitioned|address_unreachable|service_down|service_fail_open|check_failing|task_failed",
           code!~"lead_no_leader|lead_no_eligible_host|no_voters|voter_no_quorum|voter_failed|voter_unreachable|voter_state_lost",
-          code!~"link_broken|link_degraded|state_lost",
+          code!~"link_broken|link_degraded|state_lost|service_degraded|service_unknown|task_conflict",
+          code!~"lead_failing|lead_flapping|lead_no_standby",
           code!~"job_failed|job_interrupted|job_overdue|release_backlog|releases_dropped|state_unsaved|session_store_failing"})
         for: 5m
         labels: {severity: warning}

@@ -1660,6 +1660,30 @@ paths:
       tags:
       - membership
       x-role: admin
+  /v1/tasks:
+    post:
+      description: The report is valid for 30 s. A node takes 1024 tasks, and gossips about 14 kB of them, failing
+        ones first. All members can read the texts.
+      operationId: postTasks
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/TaskReport'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                type: object
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Tell the cluster about a program's declared tasks
+      tags:
+      - tasks
+      x-role: app
   /v1/undrain:
     post:
       operationId: postUndrain
@@ -2531,10 +2555,19 @@ components:
         holder:
           description: The leader; empty if there is none or no majority of the voters responds.
           type: string
+        hosts:
+          description: The hosts that have declared the lead, as a task or with `lead run`.
+          items:
+            $ref: '#/components/schemas/TaskHost'
+          type: array
         lease_ms:
           description: Lease duration.
           format: double
           type: number
+        missed:
+          description: The scheduled time whose run has not started, if a declared job is overdue.
+          format: date-time
+          type: string
         name:
           description: The lead's name.
           type: string
@@ -2549,6 +2582,9 @@ components:
           - $ref: '#/components/schemas/LeadRun'
           description: The last run if the lead is a scheduled job; otherwise null.
           nullable: true
+        schedule:
+          description: The schedule of a declared job.
+          type: string
         since:
           description: When it became leader; null if `holder` is empty.
           format: date-time
@@ -2684,6 +2720,11 @@ components:
         overdue:
           description: The next run should have started by now.
           type: boolean
+        overdue_ms:
+          description: The time from this run's start within which the next should start, as this run was given
+            it.
+          format: double
+          type: number
         started:
           description: On the Raft leader's clock.
           format: date-time
@@ -3474,6 +3515,9 @@ components:
         done:
           description: The work is complete, so the missing leader is not reported as a problem.
           type: boolean
+        failed:
+          description: The work has failed, so the failover counts toward `lead_flapping`. Needs the feature `tasks`.
+          type: boolean
         number:
           description: From the hold stream.
           type: string
@@ -3539,6 +3583,46 @@ components:
       required:
       - taken_over
       - need_a_restart
+      type: object
+    ReportedTask:
+      properties:
+        addresses:
+          description: Of a virtual IP, without prefix lengths. The first 4 are compared with other hosts.
+          items:
+            type: string
+          type: array
+        blocked:
+          description: Why the task waits, in up to 160 bytes. That alone is no problem.
+          type: string
+        due:
+          description: The job's earliest scheduled time for which the program knows of no run.
+          format: date-time
+          type: string
+        failure:
+          description: Why its work fails, in up to 160 bytes.
+          type: string
+        grace:
+          description: How long after `due` the job is overdue, unless a run has started.
+          type: string
+        kind:
+          description: One of `virtual IP`, `leader`, `job`, `template`, `hook`, `releaser`, and `runner` for the
+            task runner itself.
+          type: string
+        name:
+          description: The task's name, which is also that of its lead, if it has one.
+          type: string
+        own_limit:
+          description: The job is overdue by the limit of its last run, if it has had one, and not by `due`.
+          type: boolean
+        schedule:
+          description: Of a job. Hosts compare it as text.
+          type: string
+        unknown_service:
+          description: A service that the task names and that does not exist.
+          type: string
+      required:
+      - name
+      - kind
       type: object
     RotateRequest:
       properties:
@@ -3891,6 +3975,9 @@ components:
         id:
           description: Identifies the instance on this node. The default is the name.
           type: string
+        min_healthy:
+          description: How many healthy instances the service needs in the whole cluster; 0 selects the default.
+          type: integer
         name:
           description: 1 to 63 letters, digits, dashes and underscores.
           type: string
@@ -3943,6 +4030,10 @@ components:
         total:
           description: Number of instances.
           type: integer
+        unhealthy:
+          allOf:
+          - $ref: '#/components/schemas/UnhealthyInstances'
+          description: The other instances; absent if there are none.
       required:
       - name
       - total
@@ -4321,6 +4412,11 @@ components:
         summary:
           description: One line for people.
           type: string
+        tasks:
+          description: The declared leads, virtual IPs, jobs and templates, sorted by name.
+          items:
+            $ref: '#/components/schemas/TaskStatus'
+          type: array
         voters:
           description: As in GET /v1/leads.
           items:
@@ -4338,6 +4434,7 @@ components:
       - services
       - leads
       - voters
+      - tasks
       - sessions
       - pending_releases
       type: object
@@ -4425,6 +4522,88 @@ components:
       required:
       - targets
       - labels
+      type: object
+    TaskHost:
+      properties:
+        node:
+          description: The member's name.
+          type: string
+        reason:
+          description: Why it is not a candidate, or cannot do the work. Absent if it can.
+          type: string
+      required:
+      - node
+      type: object
+    TaskReport:
+      example:
+        source: mailer
+        tasks:
+        - blocked: the queue is paused
+          kind: leader
+          name: mailer
+      properties:
+        source:
+          description: Identifies the program, in up to 256 bytes. A report replaces the previous one of its source.
+          type: string
+        stopped:
+          description: The program is exiting on request.
+          type: boolean
+        tasks:
+          description: All tasks of the source. An empty list withdraws them.
+          items:
+            $ref: '#/components/schemas/ReportedTask'
+          type: array
+      required:
+      - source
+      - tasks
+      type: object
+    TaskStatus:
+      properties:
+        hosts:
+          description: The hosts that have declared it.
+          items:
+            $ref: '#/components/schemas/TaskHost'
+          type: array
+        kind:
+          description: One of `virtual IP`, `leader`, `job` and `template`.
+          type: string
+        name:
+          description: The task's name.
+          type: string
+        served:
+          description: The lead has a working leader, the job is not overdue and its last run has not failed, or
+            the template is current on every host that runs it.
+          type: boolean
+      required:
+      - name
+      - kind
+      - served
+      - hosts
+      type: object
+    UnhealthyInstance:
+      properties:
+        node:
+          description: The instance's node.
+          type: string
+        reason:
+          description: Why it is in that state.
+          type: string
+        state:
+          description: As in GET /v1/services/{name}.
+          type: string
+      required:
+      - node
+      - state
+      type: object
+    UnhealthyInstances:
+      properties:
+        instances:
+          description: The first 8, by node.
+          items:
+            $ref: '#/components/schemas/UnhealthyInstance'
+          type: array
+      required:
+      - instances
       type: object
     Vitals:
       properties:

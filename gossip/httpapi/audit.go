@@ -12,9 +12,9 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// isAudited reports whether a route's requests are logged: all changes but keepalives and the traffic of sessions.
+// isAudited reports whether a route's requests are logged: all changes but keepalives, task reports and sessions.
 func isAudited(rt Route, need Role) bool {
-	routine := strings.HasSuffix(rt.Path, "/beat") || strings.HasPrefix(rt.Path, "/v1/sessions")
+	routine := strings.HasSuffix(rt.Path, "/beat") || strings.HasPrefix(rt.Path, "/v1/sessions") || rt.Path == "/v1/tasks"
 	return rt.Method != http.MethodGet && (need == RoleAdmin || !routine)
 }
 

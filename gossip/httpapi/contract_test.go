@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/internal/base/task"
+	"heartbeat/gossip/internal/tasks"
 )
 
 // contract is what a component must show on a real node. Metrics are lines of /metrics.
@@ -44,6 +46,13 @@ var contracts = map[string]contract{
 			return nil
 		},
 		metric: `heartbeat_problem{code="custom",severity="warning",subject=""} 1`,
+	},
+	FeatureTasks: {
+		use: func(_ *testing.T, n *gossip.Node) error {
+			failing := tasks.Local{Task: task.Task{Name: "page", Kind: "hook", Failure: "it fails"}}
+			return n.Component(FeatureTasks).(*tasks.Registry).Set("test", tasks.Report{Tasks: []tasks.Local{failing}})
+		},
+		problem: "task_failed", metric: `heartbeat_problem{code="task_failed",severity="warning",subject="n1"} 1`,
 	},
 	FeatureLinks: {
 		use: func(*testing.T, *gossip.Node) error { return nil }, metric: `heartbeat_link_problems{state="broken"} 0`,

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/membership"
@@ -171,6 +172,11 @@ func (s *Server) postLeave(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), maxSlowRequest)
 	defer cancel()
+	if k, err := s.leading(); err == nil {
+		handing, cancel := context.WithTimeout(ctx, 10*time.Second)
+		k.HandOver(handing) // a lead that is not released expires
+		cancel()
+	}
 	s.endServices(ctx)
 	err := s.cfg.Node.Leave(ctx)
 	if s.cfg.Node.Info().Left && s.cfg.OnLeave != nil {

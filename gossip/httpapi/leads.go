@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"heartbeat/gossip/internal/base/clock"
+	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/election"
 	"heartbeat/gossip/internal/election/lead"
 )
@@ -104,6 +106,7 @@ func (s *Server) leadsAnswer(ctx context.Context, k *election.Manager) LeadsAnsw
 	list := k.List(ctx)
 	out := LeadsAnswer{Node: s.cfg.Node.View().Self().Name, Leads: []Lead{}, Voters: []Voter{}}
 	if list.Voters == nil {
+		out.Leads = s.withDeclared(out.Leads, list)
 		return out
 	}
 	out.LeaseMS = millis(list.Voters.Lease)
@@ -121,7 +124,43 @@ func (s *Server) leadsAnswer(ctx context.Context, k *election.Manager) LeadsAnsw
 		}
 		out.Leads = append(out.Leads, l)
 	}
+	out.Leads = s.withDeclared(out.Leads, list)
 	return out
+}
+
+// withDeclared adds what hosts have declared to leads, which correspond to list.Answers.
+func (s *Server) withDeclared(leads []Lead, list election.List) []Lead {
+	for _, d := range s.declared() {
+		t := d.Task()
+		a := lead.Answer{Lead: t.Name}
+		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == t.Name })
+		switch {
+		case !t.IsLead() || i < 0 && !d.Any(func(h task.Host) bool { return !h.Stopped }):
+			continue
+		case i < 0:
+			i, leads = len(leads), append(leads, toLead(a, list.Decided))
+		default:
+			a = list.Answers[i]
+		}
+		l := &leads[i]
+		l.Hosts, l.Schedule = toTaskHosts(d), t.Schedule
+		switch {
+		case list.Voters == nil:
+			l.Cause, l.Reason = LeadCauseNoVoters, election.NoVoters
+		case !list.Decided:
+		case t.Kind == task.Job:
+			missed, overdue := election.Overdue(cmp.Or(a.Record, new(lead.Record)).Run, d)
+			if l.Missed = timeOrNil(missed); l.Run != nil {
+				l.Run.Overdue = overdue
+			}
+		case l.Holder == "":
+			if l.Reason = election.Explain(a, d); l.Reason != "" {
+				l.Cause = cmp.Or(l.Cause, LeadCauseNoCandidate)
+			}
+		}
+	}
+	slices.SortFunc(leads, func(a, b Lead) int { return strings.Compare(a.Name, b.Name) })
+	return leads
 }
 
 func toVoter(m lead.Member, list election.List) Voter {
@@ -337,6 +376,9 @@ func (s *Server) postRelease(w http.ResponseWriter, r *http.Request) error {
 		end = lead.Completed
 	}
 	return s.askVoters(w, r, func(ctx context.Context, k *election.Manager) (any, error) {
+		if req.Failed {
+			return struct{}{}, k.ReleaseFailed(ctx, r.PathValue("name"), number, req.To, end)
+		}
 		return struct{}{}, k.ReleaseAs(ctx, r.PathValue("name"), number, req.To, end)
 	})
 }

@@ -39,6 +39,8 @@ type LeadRun struct {
 	ExitCode *int       `json:"exit_code"`
 	// Overdue is true if the next run should have started by now.
 	Overdue bool `json:"overdue"`
+	// OverdueMS is the time from this run's start within which the next should start, as this run was given it.
+	OverdueMS float64 `json:"overdue_ms,omitempty"`
 	// StartedBy is the API client that started the run, named as in the audit log. It is empty if that is unknown.
 	StartedBy string `json:"started_by,omitempty"`
 }
@@ -120,6 +122,7 @@ func toLeadRun(r lead.Run) *LeadRun {
 	out := &LeadRun{
 		ID: r.ID, Node: r.Node, Term: r.Term, Attempt: r.Attempt, State: runStates[r.State], StartedBy: r.Caller,
 		Confirmed: r.Confirmed || r.State == lead.Succeeded || r.State == lead.Failed, Overdue: r.IsOverdue(time.Now()),
+		OverdueMS: millis(r.Overdue),
 	}
 	if r.Term != 0 {
 		out.Started = new(time.UnixMilli(r.Started).UTC())

@@ -39,6 +39,11 @@ type Lead struct {
 	Eligible []string `json:"eligible"`
 	// Position is what the leader stored with the eligible set, if anything.
 	Position string `json:"position,omitempty"`
+	// Hosts have declared the lead. Candidates that use the API or the library directly are not among them.
+	Hosts []TaskHost `json:"hosts,omitempty"`
+	// Schedule is set for a declared job. Missed is its scheduled time whose run has not started, if it is overdue.
+	Schedule string     `json:"schedule,omitempty"`
+	Missed   *time.Time `json:"missed,omitempty"`
 }
 
 // Why a candidate waits, or a lead has no leader.
@@ -181,6 +186,8 @@ type ReleaseRequest struct {
 	Unfenced bool `json:"unfenced,omitempty"`
 	// Done means that the work is complete, so the missing leader is not reported as a problem.
 	Done bool `json:"done,omitempty"`
+	// Failed means that the work has failed, so the failover counts toward flapping. It needs FeatureTasks.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // MoveRequest is the body of POST /v1/leads/{name}/move, which may be left out.

@@ -15,6 +15,7 @@ var allowed = map[string]string{
 	"/v1/keys": "GET, HEAD, POST", "/v1/events": "GET", "/v1/logs": "GET",
 	"/v1/services": "GET, HEAD, POST", "/v1/services/{name}": "GET, HEAD", "/check/{name}": "GET, HEAD", "/v1/services/{name}/remove": "POST", "/v1/services/{name}/beat": "POST",
 	"/v1/services/{name}/drain": "POST", "/v1/services/{name}/undrain": "POST", "/v1/drain": "POST", "/v1/undrain": "POST", "/v1/announcements": "GET, HEAD, POST", "/v1/discovery/prometheus": "GET, HEAD",
+	"/v1/tasks":               "POST",
 	"/v1/leads/{name}/fenced": "POST",
 	"/v1/leads":               "GET, HEAD", "/v1/leads/voters": "POST", "/v1/leads/{name}/hold": "POST", "/v1/leads/{name}/release": "POST", "/v1/leads/{name}/move": "POST", "/lead/{name}": "GET, HEAD",
 	"/v1/leads/{name}/run/start": "POST", "/v1/leads/{name}/run/confirm": "POST", "/v1/leads/{name}/run/finish": "POST",
@@ -37,7 +38,7 @@ func TestMethods(t *testing.T) {
 			t.Errorf("%s %s is not in the table of this test", rt.Method, rt.Path)
 		}
 	}
-	needFields := []string{"/release", "/fenced", "/confirm", "/finish", "/eligible", "/override"}
+	needFields := []string{"/release", "/fenced", "/confirm", "/finish", "/eligible", "/override", "/tasks"}
 	bodies := map[string]string{}
 	for _, m := range mutations {
 		bodies[m.method+" "+m.path] = m.body

@@ -61,6 +61,8 @@ type ServiceRegistration struct {
 	ID          string `json:"id,omitempty"`
 	Protocol    string `json:"protocol,omitempty"`
 	RemoveAfter string `json:"remove_after,omitempty"`
+	// MinHealthy is how many healthy instances the service needs in the whole cluster; 0 selects the default.
+	MinHealthy int `json:"min_healthy,omitempty"`
 }
 
 // registrationBody is a ServiceRegistration whose tags may also be a list.

@@ -14,6 +14,7 @@ func (s *Server) capabilities() []capability {
 		s.servicesAPI(),
 		s.announcementsAPI(),
 		s.leadsAPI(),
+		s.tasksAPI(),
 		s.sessionsAPI(),
 		s.keysAPI(),
 		s.statusAPI(),

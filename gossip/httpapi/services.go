@@ -248,15 +248,15 @@ func toServiceEvent(id string, at time.Time, c gossip.ServiceChange) Event {
 	reason := fmt.Sprintf("%s on %s is %s", name, out.Node, out.State)
 	if c.Gone {
 		out.Serving = false
-		reason = fmt.Sprintf("%s is no longer on %s", name, out.Node)
+		reason = fmt.Sprintf("%s was removed from %s", name, out.Node)
 	}
 	switch {
 	case out.Serving && out.FailOpen:
 		reason += ", and gets traffic because no instance is healthy (fail-open)"
 	case out.Serving && !out.Served:
 		reason += ", and gets traffic"
-	case out.Served && !out.Serving:
-		reason += ", and gets none"
+	case out.Served && !out.Serving && !c.Gone:
+		reason += ", and gets no traffic"
 	}
 	if out.Reason != "" && !c.Gone {
 		reason += ": " + out.Reason

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -36,6 +37,8 @@ type Status struct {
 	Services  []ServiceStatus `json:"services"`
 	Leads     []Lead          `json:"leads"`
 	Voters    []Voter         `json:"voters"`
+	// Tasks are the declared leads, virtual IPs, jobs and templates.
+	Tasks []TaskStatus `json:"tasks"`
 	// Sessions and PendingReleases are totals over the reporting members.
 	Sessions        int `json:"sessions"`
 	PendingReleases int `json:"pending_releases"`
@@ -64,6 +67,20 @@ type ServiceStatus struct {
 	Healthy  int    `json:"healthy"`
 	Draining int    `json:"draining"`
 	FailOpen bool   `json:"fail_open,omitempty"`
+	// Unhealthy lists the first 8 instances that are neither healthy nor draining.
+	Unhealthy *UnhealthyInstances `json:"unhealthy,omitempty"`
+}
+
+// UnhealthyInstances is behind a pointer to keep ServiceStatus comparable.
+type UnhealthyInstances struct {
+	Instances []UnhealthyInstance `json:"instances"`
+}
+
+// UnhealthyInstance says why an instance is not healthy.
+type UnhealthyInstance struct {
+	Node   string `json:"node"`
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
 }
 
 // Status returns the problems of the whole cluster. The agent waits a few seconds for members that do not respond.
@@ -137,11 +154,17 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 		Node: info.Name, Cluster: info.Cluster, At: s.now().UTC(), Problems: []StatusProblem{},
 		Members: toCounts(info.Members), Reporting: survey.Reporting, Services: s.serviceStatuses(),
 		Leads: leads.Leads, Voters: leads.Voters, Sessions: survey.Sessions, PendingReleases: survey.Pending,
+		Tasks: s.taskStatuses(leads.Leads),
 	}
 	findings := survey.Findings
 	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.
 	if len(leads.Voters) > 0 && !slices.ContainsFunc(leads.Voters, func(v Voter) bool { return v.Leads }) {
-		findings = append(slices.Clone(findings), status.Describe(gossip.Problem{Code: "leads_unknown"}, info.Name))
+		var names []string
+		for _, l := range leads.Leads {
+			names = append(names, l.Name)
+		}
+		unknown := gossip.Problem{Code: "leads_unknown", Args: map[string]string{"leads": strings.Join(names, ", ")}}
+		findings = append(slices.Clone(findings), status.Describe(unknown, info.Name))
 		for i, f := range findings {
 			findings[i] = f.WithoutRaftLeader(info.Name)
 		}
@@ -198,6 +221,8 @@ func (s *Server) serviceStatuses() []ServiceStatus {
 				one.Healthy++
 			} else if i.State == gossip.ServiceDraining {
 				one.Draining++
+			} else if one.Unhealthy = cmp.Or(one.Unhealthy, new(UnhealthyInstances)); len(one.Unhealthy.Instances) < 8 {
+				one.Unhealthy.Instances = append(one.Unhealthy.Instances, UnhealthyInstance{i.Node, i.State.String(), i.Reason})
 			}
 		}
 		out = append(out, one)

@@ -99,7 +99,7 @@ func TestStories(t *testing.T) {
 			60.52 refuted 4 n7 inbound it refuted the accusation with incarnation 4
 			60.6 heard 3 - inbound its last packet arrived at another node 100ms before the accusation`, "alive", nil},
 		{"failed for the second time and back", verdict + `
-			80 probation 5 - rule it came back, but has failed once soon after coming back: it stays failed here until nobody has accused it for 30s`,
+			80 probation 5 - rule it is flapping: it failed once shortly after recovering, so it is listed as failed until no member has suspected it for 30s`,
 			"failed", func(w *Why) { w.Member.Probation = true }},
 		{"failed though it refutes, for it answers too few probes", `
 			60 accused 3 n2 inbound n2 got no answer from it
@@ -107,7 +107,7 @@ func TestStories(t *testing.T) {
 			70 accused 4 n3 inbound n3 got no answer from it
 			71 refuted 5 n7 inbound it refuted the accusation with incarnation 5
 			77 unreliable 5 - rule n2, n3, n4, n5, n6 and n8 accused it in the last 2m0s, and it refuted that, but it answered only 2 of 8 pings from this node, including late answers
-			77 probation 5 - rule it answers too few probes: it stays failed here until nobody has accused it for 1m0s`,
+			77 probation 5 - rule it answers too few probes, so it is listed as failed until no member has suspected it for 1m0s`,
 			"failed", func(w *Why) { w.Member.Probation = true }},
 		{"failed by a verdict, seen by a node in the minority", verdict, "failed", func(w *Why) { w.Condition = "minority" }},
 		{"failed by the engine", failed, "failed", func(w *Why) { w.Detector = "memberlist" }},

@@ -27,6 +27,7 @@ tests:
       - {series: 'heartbeat_members{job="heartbeat", instance="n2", state="failed"}', values: '0+0x4 1+0x20'}
       - {series: 'heartbeat_members{job="heartbeat", instance="n3", state="failed"}', values: '0+0x4 stale'}
       - {series: 'up{job="heartbeat", instance="n3"}', values: '1+0x4 0+0x20'}
+      - {series: 'up{job="heartbeat", instance="n1"}', values: '1+0x24'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m}
       - expr: 'ALERTS{alertstate="firing"}'
@@ -90,6 +91,42 @@ tests:
         exp_samples:
           - {labels: '{alertname="HeartbeatFalseAlarms"}', value: 1}
           - {labels: '{alertname="HeartbeatTableFull"}', value: 1}
+
+  - name: every agent is dead for days, and the job has another name
+    interval: 1m
+    input_series:
+      - {series: 'heartbeat_build_info{job="shop", instance="n1"}', values: '1+0x4 stale'}
+      - {series: 'up{job="shop", instance="n1"}', values: '1+0x4 0+0x1600'}
+      - {series: 'up{job="node", instance="n1"}', values: '0+0x1604'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 4m}
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples: &down [{labels: '{alertname="HeartbeatAllAgentsDown", job="shop"}', value: 1}]
+      - {expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 26h, exp_samples: *down}
+
+  - name: declared and not happening
+    interval: 1m
+    input_series:
+      - {series: 'heartbeat_problems{job="shop", instance="n1", severity="critical"}', values: '0+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="service_degraded", severity="warning", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="service_unknown", severity="critical", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="task_conflict", severity="warning", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="lead_failing", severity="critical", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="lead_flapping", severity="critical", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="lead_no_standby", severity="warning", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="single_voter", severity="advice", subject="x"}', values: '1+0x20'}
+      - {series: 'heartbeat_problem{job="shop", instance="n1", code="rotation_unfinished", severity="advice", subject="x"}', values: '1+0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="HeartbeatServiceDegraded"}', value: 1}
+          - {labels: '{alertname="HeartbeatServiceUnknown"}', value: 1}
+          - {labels: '{alertname="HeartbeatTaskConflict"}', value: 1}
+          - {labels: '{alertname="HeartbeatNoLeader"}', value: 1}
+          - {labels: '{alertname="HeartbeatNoFailover"}', value: 2}
+          - {labels: '{alertname="HeartbeatRotationUnfinished"}', value: 1}
 
   - name: every kind of problem
     interval: 1m

@@ -84,6 +84,8 @@ routes:
     only to its members. An old token gives 409 `lead-stale-token`.
   POST /v1/leads/{name}/override: Replace the eligible set of a lead that has no leader. This can lose acknowledged writes.
   POST /v1/leads/{name}/forget: Delete the runs and the eligible set of a lead that has no leader.
+  POST /v1/tasks: Tell the cluster about a program's declared tasks. The report is valid for 30 s. A node takes 1024
+    tasks, and gossips about 14 kB of them, failing ones first. All members can read the texts.
   GET /lead/{name}: Check whether this node is the leader. The status is 200 if it is and has no predecessor left to
     fence, and 503 otherwise.
   GET /v1/sessions: List this node's sessions. Without `limit`, the response has all of them. A session that stays
@@ -290,6 +292,7 @@ fields:
     name: 1 to 63 letters, digits, dashes and underscores.
     id: Identifies the instance on this node. The default is the name.
     protocol: Either `tcp` (the default) or `udp`.
+    min_healthy: How many healthy instances the service needs in the whole cluster; 0 selects the default.
     remove_after: Deregister the instance after it has failed or waited for its first beat for this duration. The default is never.
     address: An IP address or a host name. The default is the node's address.
     port: The service's port. The default is none.
@@ -474,7 +477,41 @@ fields:
     run: The last run if the lead is a scheduled job; otherwise null.
     eligible: The only nodes that may lead; empty if the lead has no eligible set.
     position: The text that the leader stored with the eligible set; absent if there is none.
+    hosts: The hosts that have declared the lead, as a task or with `lead run`.
+    schedule: The schedule of a declared job.
+    missed: The scheduled time whose run has not started, if a declared job is overdue.
+  TaskReport:
+    source: Identifies the program, in up to 256 bytes. A report replaces the previous one of its source.
+    tasks: All tasks of the source. An empty list withdraws them.
+    stopped: The program is exiting on request.
+  ReportedTask:
+    name: The task's name, which is also that of its lead, if it has one.
+    kind: One of `virtual IP`, `leader`, `job`, `template`, `hook`, `releaser`, and `runner` for the task runner itself.
+    addresses: Of a virtual IP, without prefix lengths. The first 4 are compared with other hosts.
+    schedule: Of a job. Hosts compare it as text.
+    due: The job's earliest scheduled time for which the program knows of no run.
+    grace: How long after `due` the job is overdue, unless a run has started.
+    own_limit: The job is overdue by the limit of its last run, if it has had one, and not by `due`.
+    blocked: Why the task waits, in up to 160 bytes. That alone is no problem.
+    failure: Why its work fails, in up to 160 bytes.
+    unknown_service: A service that the task names and that does not exist.
+  TaskStatus:
+    name: The task's name.
+    kind: One of `virtual IP`, `leader`, `job` and `template`.
+    served: The lead has a working leader, the job is not overdue and its last run has not failed, or the template is
+      current on every host that runs it.
+    hosts: The hosts that have declared it.
+  TaskHost:
+    node: The member's name.
+    reason: Why it is not a candidate, or cannot do the work. Absent if it can.
+  UnhealthyInstances:
+    instances: The first 8, by node.
+  UnhealthyInstance:
+    node: The instance's node.
+    state: As in GET /v1/services/{name}.
+    reason: Why it is in that state.
   LeadRun:
+    overdue_ms: The time from this run's start within which the next should start, as this run was given it.
     started_by: The API client that started the run, named as in the audit log; absent if that is unknown.
     id: The run's name; empty if it has none. For an earlier named run, only `id` and `state` are known.
     node: The node that ran it.
@@ -523,6 +560,7 @@ fields:
     services: All services, sorted by name.
     leads: As in GET /v1/leads.
     voters: As in GET /v1/leads.
+    tasks: The declared leads, virtual IPs, jobs and templates, sorted by name.
     sessions: Open sessions on the reporting members.
     pending_releases: Ended sessions that no releaser has acknowledged, on the reporting members.
   Links:
@@ -591,6 +629,7 @@ fields:
     total: Number of instances.
     healthy: Instances that are healthy and get traffic.
     draining: Instances that are drained.
+    unhealthy: The other instances; absent if there are none.
   Voter:
     name: The member's name.
     answers: It responded to this query.
@@ -642,6 +681,7 @@ fields:
     number: From the hold stream.
   ReleaseRequest:
     number: From the hold stream.
+    failed: The work has failed, so the failover counts toward `lead_flapping`. Needs the feature `tasks`.
     unfenced: The previous leader could not be fenced. The next leader inherits `previous` and `released`.
     done: The work is complete, so the missing leader is not reported as a problem.
     to: The requested successor.
@@ -759,6 +799,7 @@ examples:
   HoldRequest: {"wait": "5s", "apart": "primaries"}
   ReleaseRequest: {"number": "9f3c1a", "to": "n2"}
   MoveRequest: {"to": "n2"}
+  TaskReport: {"source": "mailer", "tasks": [{"name": "mailer", "kind": "leader", "blocked": "the queue is paused"}]}
   StartRunRequest: {"term": 1798201796, "run": "2026-12-25"}
   ConfirmRunRequest: {"term": 1798201796}
   FinishRunRequest: {"term": 1798201796, "exit_code": 1}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/clock"
+	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
@@ -16,8 +17,11 @@ import (
 const Name = "leads"
 
 // Component adds leader election to a node. now is the lease clock; nil selects the machine's.
-func Component(h component.Host, kind uint8, now func() time.Duration, unseen func() []string) component.Component {
+func Component(h component.Host, kind uint8, now func() time.Duration, unseen func() []string,
+	declared func() []task.Declared,
+) component.Component {
 	cfg := Config{Name: h.Name(), Clock: clock.Or(now), Random: rand.Uint64, Logger: h.Logger(), Unseen: unseen}
+	cfg.Declared = declared
 	k := New(&hostNode{Host: h, kind: kind}, cfg)
 	o := &observer{node: hostNode{Host: h, kind: kind}, last: map[string]tenure{}}
 	observing := wait.NewWorker(h.Go, o.step, nil)

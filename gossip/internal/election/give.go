@@ -62,6 +62,15 @@ func (k *Manager) Release(ctx context.Context, name string, number uint64, to st
 
 // ReleaseAs is Release with a statement about the work.
 func (k *Manager) ReleaseAs(ctx context.Context, name string, number uint64, to string, end lead.End) error {
+	return k.release(ctx, name, number, to, end, false)
+}
+
+// ReleaseFailed is ReleaseAs for work that has failed. The failover counts toward flapping.
+func (k *Manager) ReleaseFailed(ctx context.Context, name string, number uint64, to string, end lead.End) error {
+	return k.release(ctx, name, number, to, end, true)
+}
+
+func (k *Manager) release(ctx context.Context, name string, number uint64, to string, end lead.End, failed bool) error {
 	k.mu.Lock()
 	now := k.now()
 	c := lead.Claim{Lead: name, Node: k.cfg.Name, Number: number, Free: true, To: to}
@@ -74,7 +83,7 @@ func (k *Manager) ReleaseAs(ctx context.Context, name string, number uint64, to 
 			w.lease.Rest(now + k.leaseOf(w)/4) // let other candidates go first
 		}
 	}
-	c.End = end
+	c.End, c.Failed = end, failed
 	var term uint64
 	if last.held.Number == number {
 		cause := causeReleased

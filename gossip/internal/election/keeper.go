@@ -13,6 +13,7 @@ import (
 
 	"heartbeat/gossip/internal/base/clock"
 	"heartbeat/gossip/internal/base/msgqueue"
+	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/election/lead"
 )
@@ -38,6 +39,8 @@ type Config struct {
 	Random func() uint64
 	Logger zerolog.Logger
 	Unseen func() []string // optional; see lead.Arrangement
+	// Declared, if not nil, returns the tasks of all members. It must not call the Manager.
+	Declared func() []task.Declared
 }
 
 // Manager runs leader election on one node. It is safe for concurrent use.
@@ -61,6 +64,7 @@ type Manager struct {
 	asked    []*question      // calls of List
 	arranges []*arranging     // calls of Arrange
 	out      []lead.Out       // messages to send after mu is released
+	stopping bool             // HandOver was called
 }
 
 // New returns the Manager of a node. The node can be a voter only after Open.

@@ -7,17 +7,21 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/election/lead"
 )
 
 var _ = component.DeclareProblems(map[string]component.ProblemType{
-	"no_voters": {Severity: component.Critical, PerNode: true,
+	"no_voters": {Severity: component.Critical, PerNode: true, Causes: []string{"voters_pending"},
 		Message: "candidates on $nodes cannot become leader: no voters are configured", Command: "heartbeat leads"},
+	"voters_pending": {Severity: component.Warning, PerNode: true,
+		Message: "leader election begins when the voters $voters have all joined; still missing: $missing",
+		Command: "heartbeat members"},
 	"voter_no_quorum": {Severity: component.Critical, PerNode: true,
 		Message: "no majority of the voters is reachable from $nodes", Command: "heartbeat leads"},
 	"leads_unknown": {Severity: component.Unknown, PerNode: true,
-		Message: "leads and jobs are not checked, because $nodes reaches no Raft leader", Command: "heartbeat leads"},
+		Message: "leads and jobs are not checked, because $nodes reaches no Raft leader: $leads", Command: "heartbeat leads"},
 	"voter_failed": {Severity: component.Warning, Subject: "voter", PerNode: true,
 		Message: "voting has stopped on $nodes: $error", Command: component.ReadLog, RunOn: "$node"},
 	"voter_unreachable": {Severity: component.Warning, Subject: "voter",
@@ -34,12 +38,22 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 	"job_interrupted": {Severity: component.Warning, Subject: "lead",
 		Message: "job $lead was interrupted on $host", Command: "heartbeat leads"},
 	"job_overdue": {Severity: component.Warning, Subject: "lead",
-		Message: "job $lead is overdue; it last started at $last_start", Command: "heartbeat leads"},
+		Message: "job $lead is overdue: $reason", Command: "heartbeat leads"},
+	"lead_flapping": {Severity: component.Critical, Subject: "lead", Causes: []string{"lead_failing"},
+		Message: "lead $lead keeps changing hands: $count failovers within 5 minutes",
+		Command: "heartbeat events --since 10m --kind lead"},
+	"lead_no_standby": {Severity: component.Warning, Subject: "lead",
+		Message: "lead $lead cannot fail over: only $eligible is in its eligible set; bring a replica up to date",
+		Command: "heartbeat leads"},
+	"single_voter": {Severity: component.Advice,
+		Message: "$voter is the only voter, so all leads stop when it does", Command: "heartbeat leads"},
 })
 
 const (
 	stalledDisk  = 5 * time.Second
 	stalledFence = 30 * time.Second
+	// noStandby allows for the restart of a replica.
+	noStandby = time.Minute
 )
 
 func problem(code string, args ...string) component.Problem {
@@ -55,6 +69,16 @@ func problem(code string, args ...string) component.Problem {
 
 // problems reports what this node can see without asking. The Raft leader reports on all leads and voters.
 func (k *Manager) problems() (problems []component.Problem) {
+	declared := map[string]task.Declared{}
+	wanted := false
+	if k.cfg.Declared != nil {
+		for _, d := range k.cfg.Declared() {
+			if d.Task().IsLead() {
+				declared[d.Task().Name] = d
+				wanted = wanted || d.Any(func(h task.Host) bool { return h.Node == k.cfg.Name && !h.Stopped && !h.New })
+			}
+		}
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.readBoards()
@@ -68,7 +92,7 @@ func (k *Manager) problems() (problems []component.Problem) {
 	case k.lostState():
 		command := votersCommand(k.voters.Current.Members, "", "")
 		problems = append(problems, problem("voter_state_lost", "voter", k.cfg.Name, "command", command))
-	case k.voters.Current == nil && len(k.wants) > 0:
+	case k.voters.Current == nil && (len(k.wants) > 0 || wanted):
 		problems = append(problems, problem("no_voters"))
 	}
 	for _, w := range k.wants {
@@ -86,33 +110,113 @@ func (k *Manager) problems() (problems []component.Problem) {
 	for _, name := range b.voter.Silent(now) {
 		problems = append(problems, problem("voter_unreachable", "voter", name))
 	}
+	if up := k.node.Up(); len(b.voter.Standing().Members) == 1 && len(up) >= 3 {
+		problems = append(problems, problem("single_voter", "voter", k.cfg.Name, "command", k.moreVoters(up, declared)))
+	}
 	for _, a := range b.voter.List(now) {
-		switch {
-		case a.Cause == "" || !b.voter.Settled(now, a.Lead):
-		case a.Cause == lead.NotEligible:
-			problems = append(problems, problem("lead_no_eligible_host", "lead", a.Lead, "eligible", strings.Join(eligible(a), ",")))
-		default:
-			problems = append(problems, problem("lead_no_leader", "lead", a.Lead, "reason", Vacancy(a)))
-		}
-		if a.Record != nil {
-			problems = append(problems, jobProblems(a.Lead, a.Record.Run)...)
+		problems = append(problems, k.leadProblems(now, a, declared[a.Lead])...)
+		delete(declared, a.Lead)
+	}
+	for name, d := range declared { // these have never had a candidate
+		if d.Active() || !b.voter.Forgotten(name) {
+			problems = append(problems, k.leadProblems(now, lead.Answer{Lead: name}, d)...)
 		}
 	}
 	return problems
 }
 
-func jobProblems(name string, run lead.Run) (problems []component.Problem) {
+// moreVoters suggests this voter and two more members, preferably hosts that have declared leads.
+func (k *Manager) moreVoters(up []string, declared map[string]task.Declared) string {
+	rank := map[string]int{}
+	for _, d := range declared {
+		for _, h := range d.Hosts {
+			rank[h.Node] = -1
+		}
+	}
+	rank[k.cfg.Name] = -2
+	slices.SortStableFunc(up, func(a, b string) int { return rank[a] - rank[b] })
+	return votersCommand([]lead.Member{{Name: up[0]}, {Name: up[1]}, {Name: up[2]}}, "", "")
+}
+
+// leadProblems runs on the Raft leader. It reports at most one reason why the lead is not served.
+func (k *Manager) leadProblems(now time.Duration, a lead.Answer, d task.Declared) (problems []component.Problem) {
+	voter := k.bench.voter
+	add := func(code string, args ...string) {
+		problems = append(problems, problem(code, append(args, "lead", a.Lead)...))
+	}
+	var run lead.Run
+	if a.Record != nil {
+		run = a.Record.Run
+	}
+	problems = jobProblems(a.Lead, run, d)
+	if d.Any(func(h task.Host) bool { return h.Kind == task.Job }) {
+		return problems // it needs a leader only for a run, and a missed run is reported
+	}
+	held, set := a.Row.Number != 0 && a.Left > 0, eligible(a)
+	vacant := !held && (a.Cause != "" || d.Active()) && voter.Settled(now, a.Lead)
+	switch failovers := voter.Flapping(now, a.Lead); {
+	case vacant && a.Cause == lead.NotEligible:
+		add("lead_no_eligible_host", "eligible", strings.Join(set, ","))
+	case d.Failing(): // package tasks reports that
+	case failovers > 0 && run.Term == 0:
+		add("lead_flapping", "count", strconv.Itoa(failovers))
+	case vacant:
+		add("lead_no_leader", "reason", Explain(a, d))
+	case held && len(set) == 1 && voter.EligibleFor(now, a.Lead) > noStandby && len(k.node.Up()) > 1:
+		add("lead_no_standby", "eligible", set[0])
+	}
+	return problems
+}
+
+func jobProblems(name string, run lead.Run, d task.Declared) (problems []component.Problem) {
 	switch run.State {
 	case lead.Failed:
 		problems = append(problems, problem("job_failed", "lead", name, "node", run.Node, "exit_code", strconv.Itoa(run.ExitCode)))
 	case lead.Interrupted, lead.Canceled:
 		problems = append(problems, problem("job_interrupted", "lead", name, "node", run.Node))
 	}
-	if run.IsOverdue(time.Now()) {
-		started := time.UnixMilli(run.Started).UTC().Format(time.RFC3339)
-		problems = append(problems, problem("job_overdue", "lead", name, "last_start", started))
+	missed, overdue := Overdue(run, d)
+	if !overdue {
+		return problems
 	}
-	return problems
+	started := "never"
+	if run.Term != 0 {
+		started = time.UnixMilli(run.Started).UTC().Format(time.RFC3339)
+	}
+	reason := "it last started at " + started
+	if !missed.IsZero() {
+		reason = "the run of " + missed.UTC().Format(time.RFC3339) + " has not started"
+	}
+	if run.State == lead.Running {
+		reason += "; the previous run is still going on " + run.Node
+	} else if why := d.Reasons(); why != "" {
+		reason += "; " + why
+	}
+	return append(problems, problem("job_overdue", "lead", name, "last_start", started, "reason", reason))
+}
+
+// Overdue judges a job by its last run and its declarations. missed is zero unless a schedule names the missing run.
+func Overdue(run lead.Run, d task.Declared) (missed time.Time, overdue bool) {
+	var started time.Time
+	if run.Term != 0 {
+		started = time.UnixMilli(run.Started)
+	}
+	missed = d.Missed(started, time.Now())
+	return missed, !missed.IsZero() || !d.Scheduled() && run.IsOverdue(time.Now())
+}
+
+// Explain is Vacancy with what the lead's hosts report.
+func Explain(a lead.Answer, d task.Declared) string {
+	switch why := d.Reasons(); {
+	case a.Cause != "" && a.Cause != lead.NoCandidate:
+	case why != "" && d.Active():
+		return "there is no candidate: " + why
+	case why != "" && a.Cause != "":
+		return Vacancy(a) + "; " + why
+	case a.Cause == "" && d.Active():
+		return "no host that declares it has asked the voters for it; see `heartbeat tasks` on " + d.Hosts[0].Node
+	}
+	return Vacancy(a)
 }
 
 // lostState reports whether the other voters count on a Raft state that this node does not have.

@@ -245,6 +245,9 @@ func (k *Manager) tickWants(now time.Duration) time.Duration {
 		}
 	}
 	for _, w := range k.wants {
+		if k.stopping && w.held.Number == 0 {
+			continue
+		}
 		if due[w.opts.Terms.Lease] { // renew equal leases together, in one log entry
 			w.lease.Hurry(now)
 		}

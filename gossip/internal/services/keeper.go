@@ -28,6 +28,8 @@ type Seen struct {
 	Changes uint64    // how many events the node had told
 	// Incomplete: the node had joined others just then, and may not have had all that they tell.
 	Incomplete bool
+
+	shortages map[string]shortage // by service
 }
 
 // Catalog keeps the list of who serves. Where no member tells of a service there is no goroutine for it, and what it
@@ -117,6 +119,7 @@ func (k *Catalog) Now() *Seen {
 	case next.Frozen.IsZero():
 		next.Frozen = time.Now()
 	}
+	next.shortages = updateShortages(before.shortages, next.List, now)
 	k.asks.keepOnly(next.Ask, k.residents.watches)
 	if changes := service.Changes(before.List, next.List); len(changes) > 0 {
 		k.countLocked(changes)

@@ -2,6 +2,8 @@ package services
 
 import (
 	"slices"
+	"strconv"
+	"time"
 
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/services/service"
@@ -14,13 +16,16 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 	"service_fail_open": {Severity: component.Critical, Subject: "service", Derived: true,
 		Message: "service $service has no healthy instance and fails open: unhealthy instances get traffic",
 		Command: "heartbeat services $service"},
+	"service_degraded": {Severity: component.Warning, Subject: "service", Derived: true,
+		Message: "service $service has $healthy of $total instances healthy, and needs $needed",
+		Command: "heartbeat services $service"},
 	"service_drained": {Severity: component.Advice, Subject: "service", Derived: true,
 		Message: "the only instance of service $service is drained",
 		Command: "heartbeat undrain $service", RunOn: "$member"},
 	"check_failing": {Severity: component.Warning, Subject: "service", Derived: true,
 		Message: "check $service is failing on $members: $reason", Command: "heartbeat services $service"},
-	"task_failed": {Severity: component.Warning, Subject: "member", Derived: true,
-		Message: "a task is failing on $member: $reason", Command: "heartbeat tasks", RunOn: "$member"},
+	"task_failed": {Severity: component.Warning, Subject: "member", Derived: true, PerNode: true,
+		Message: "a task is failing on $members: $reason", Command: "heartbeat tasks", RunOn: "$member"},
 })
 
 // taskService is the TTL check through which each host's task runner reports.
@@ -29,7 +34,13 @@ const taskService = "heartbeat-tasks"
 func (k *Catalog) problems() (found []component.Problem) {
 	seen := k.Now()
 	for _, name := range seen.Names {
-		found = append(found, problemsOf(name, seen.Of(name))...)
+		own := problemsOf(name, seen.Of(name))
+		if s := seen.shortages[name]; len(own) == 0 && name != taskService && s.lasting(time.Now()) {
+			own = append(own, component.Problem{Code: "service_degraded", Args: map[string]string{
+				"service": name, "healthy": strconv.Itoa(s.healthy), "total": strconv.Itoa(s.total), "needed": strconv.Itoa(s.needed),
+			}})
+		}
+		found = append(found, own...)
 	}
 	return found
 }
@@ -48,7 +59,9 @@ func problemsOf(name string, instances []service.Instance) (found []component.Pr
 			continue
 		}
 		if name == taskService {
-			found = problem("task_failed", map[string]string{"member": i.Member.Name, "reason": i.Reason()})
+			found = problem("task_failed", map[string]string{
+				"member": i.Member.Name, "members": i.Member.Name, "reason": i.Reason(),
+			})
 		}
 		failing, reason = append(failing, i.Member.Name), i.Reason()
 	}

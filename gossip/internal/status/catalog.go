@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/component"
-	"heartbeat/gossip/usertext/words"
 )
 
 // These problems belong to no capability: failure detection, the survey itself and the agent report them.
@@ -47,6 +47,9 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "$file could not be restored on $nodes, which lost its $lost; " +
 			"create them again if needed, then $acknowledge",
 		Command: component.ReadLog, RunOn: "$node"},
+	"rotation_unfinished": {Severity: component.Advice, PerNode: true,
+		Message: "an old or unused gossip key is still accepted on $nodes; unless a key rotation is running, finish it",
+		Command: "heartbeat keys rotate", RunOn: "$node"},
 	"api_open": {Severity: component.Advice, PerNode: true,
 		Message: "every local user has full access to the API on $nodes; set api.roles",
 		Command: "heartbeat config sample"},
@@ -125,6 +128,10 @@ func (f *Finding) describe(self string) {
 			return self
 		case name == "node":
 			return f.Nodes[0]
+		case name == "members" && f.Args[name] == "": // 0.3.0 reports task_failed with only one
+			return f.Args["member"]
+		case name == "reason" && f.Args[name] == "" && f.Args["last_start"] != "": // and job_overdue without a reason
+			return "it last started at " + f.Args["last_start"]
 		case name == "host":
 			return f.Args["node"]
 		}
@@ -147,13 +154,7 @@ func (f *Finding) describe(self string) {
 	}
 }
 
-func someOf(names []string) string {
-	const shown = 4
-	if len(names) > shown+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return words.List(names)
-}
+func someOf(names []string) string { return task.SomeOf(names) }
 
 var (
 	plainWord = regexp.MustCompile(`^[\w.:@%+/-]+$`)

@@ -110,9 +110,9 @@ func (r Probation) String() string {
 	cause := "it answers too few probes"
 	if r.Flaps > 0 {
 		times := cmp.Or(map[int]string{1: "once", 2: "twice"}[r.Flaps], fmt.Sprintf("%d times", r.Flaps))
-		cause = fmt.Sprintf("it came back, but has failed %s soon after coming back", times)
+		cause = fmt.Sprintf("it is flapping: it failed %s shortly after recovering", times)
 	}
-	return fmt.Sprintf("%s: it stays failed here until nobody has accused it for %v", cause, r.Takes)
+	return fmt.Sprintf("%s, so it is listed as failed until no member has suspected it for %v", cause, r.Takes)
 }
 
 // Passed is the end of a probation.

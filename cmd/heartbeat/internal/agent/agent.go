@@ -285,6 +285,7 @@ func (a *agent) end(cause error) error {
 	a.failed.Store(cause != nil)
 	leftByAPI := a.node.Info().Left
 	if !leftByAPI {
+		a.handOver()
 		a.leave()
 	}
 	a.stopJoin()
@@ -296,6 +297,18 @@ func (a *agent) end(cause error) error {
 	}
 	a.log.Info().Msg("the agent has stopped")
 	return cause
+}
+
+// handOverTime leaves the rest of the unit's TimeoutStopSec for leaving the cluster.
+const handOverTime = 10 * time.Second
+
+// handOver spares the clients of this node's leads the wait for their leases to expire.
+func (a *agent) handOver() {
+	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
+	defer cancel()
+	if held := a.node.HandOverLeads(ctx); len(held) > 0 {
+		a.log.Warn().Strs("leads", held).Msg("these leads were not handed over in time; their leases will expire instead")
+	}
 }
 
 func (a *agent) leave() {

@@ -7,9 +7,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/membership"
 )
 
@@ -36,11 +38,26 @@ func (a *agent) bootstrapVoters(ctx context.Context, names []string) {
 		return
 	}
 	manual := "heartbeat lead voters " + strings.Join(names, " ") + " --new"
+	var waiting atomic.Pointer[gossip.Problem]
+	defer waiting.Store(nil)
+	a.node.ReportProblems(func() []gossip.Problem {
+		if p := waiting.Load(); p != nil {
+			return []gossip.Problem{*p}
+		}
+		return nil
+	})
 	tick := time.NewTicker(bootstrapPoll)
 	defer tick.Stop()
 	for remind := time.Now().Add(bootstrapReminder); ; {
 		_, err := os.Lstat(a.dir.file(BootstrapPermit))
 		permitted, missing := err == nil, a.notAlive(names)
+		if permitted && len(missing) > 0 {
+			waiting.Store(&gossip.Problem{Code: "voters_pending", Args: map[string]string{
+				"voters": words.List(names), "missing": words.List(missing),
+			}})
+		} else {
+			waiting.Store(nil)
+		}
 		switch {
 		case a.hasVoters(ctx):
 			if permitted {

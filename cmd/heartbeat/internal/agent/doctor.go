@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
 	"strings"
+	"syscall"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
@@ -31,7 +33,10 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	_, err := Check(s)
 	if err != nil {
 		first.Result, first.Message = gossip.FindingProblem, strings.ReplaceAll(err.Error(), "\n", "; ")
-		first.Fix = "correct that; if this user may not read the agent's files, run the doctor as root"
+		first.Fix = "correct that"
+		if os.Geteuid() > 0 && strings.Contains(first.Message, syscall.EACCES.Error()) {
+			first.Fix = "run `sudo heartbeat doctor`; do not change the permissions of the keyring or of tokens"
+		}
 	}
 	findings := []gossip.Finding{first, fileLimit(ctx, cfg.MaxStreams+reservedFiles, api)}
 	skip := func(why, fix string) ([]gossip.Finding, error) {

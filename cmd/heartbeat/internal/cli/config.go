@@ -19,9 +19,10 @@ func (a *app) configCmd() *cli.Command {
 			a.fromConsulCommand(),
 			{
 				Name: "show", Usage: "show the value and source of every setting, for an agent with these flags",
-				Flags: settingFlags(),
+				Description: "If no flag or variable gives a setting, it reads " + systemConfigFile + ".",
+				Flags:       settingFlags(),
 				Action: func(c *cli.Context) error {
-					settings, err := resolve(c)
+					settings, _, err := installedSettings(c)
 					if err != nil {
 						return err
 					}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,11 +22,11 @@ import (
 
 func (a *app) configCheckCmd() *cli.Command {
 	return &cli.Command{
-		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "FILE",
+		Name: "check", Usage: "validate a configuration and the files that it names, without starting an agent", ArgsUsage: "[FILE]",
 		Description: "Runs the agent's own validation of the settings, keyring, tokens, certificates, listen\n" +
 			"addresses and service definitions, and the runner's validation of the tasks. Run it on the\n" +
 			"host that will use the files; the agent may be running. HEARTBEAT_* variables are ignored.\n" +
-			"Prints the next three runs of each job.",
+			"Prints the next three runs of each job. FILE defaults to " + systemConfigFile + ".",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "user", Usage: "read the agent's files as this `USER`",
 				DefaultText: agentUser + " if root checks a file in " + systemConfigDir},
@@ -37,7 +38,7 @@ func (a *app) configCheckCmd() *cli.Command {
 }
 
 func (a *app) checkConfig(c *cli.Context) error {
-	file := c.Args().First()
+	file := cmp.Or(c.Args().First(), systemConfigFile)
 	dir, _ := filepath.Abs(filepath.Dir(file)) // on error, it is not the system's directory
 	user := account.Self()
 	if c.IsSet("user") {
@@ -62,7 +63,7 @@ func (a *app) checkConfig(c *cli.Context) error {
 	} else {
 		agentErr = a.checkAgent(file)
 	}
-	verdict, tasksErr := a.checkTasks(c.Context, taskDir)
+	verdict, tasksErr := a.checkTasks(c, file, taskDir)
 	if err := config.Join(agentErr, tasksErr); err != nil {
 		return badConfig(err)
 	}
@@ -70,7 +71,7 @@ func (a *app) checkConfig(c *cli.Context) error {
 }
 
 // checkTasks returns what to print if the tasks are valid.
-func (a *app) checkTasks(ctx context.Context, dir string) (string, error) {
+func (a *app) checkTasks(c *cli.Context, file, dir string) (string, error) {
 	if dir == "" {
 		return "", nil
 	}
@@ -78,7 +79,8 @@ func (a *app) checkTasks(ctx context.Context, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	declared, unchecked, err := o.Check(ctx)
+	declared, unchecked, err := o.Check(c.Context)
+	a.noteUnknownServices(c, file, declared)
 	for _, name := range declared.Ignored {
 		a.note("%s is ignored: task files end in .yaml, .yml or .json", clean(name))
 	}

@@ -53,7 +53,7 @@ func (a *app) doctor(c *cli.Context) error {
 	if c.IsSet("bundle") && c.String("bundle") == "" {
 		return usagef("--bundle needs a file name")
 	}
-	settings, file, err := doctorSettings(c)
+	settings, file, err := installedSettings(c)
 	if err != nil {
 		return err
 	}
@@ -114,8 +114,8 @@ func (a *app) doctor(c *cli.Context) error {
 	return nil
 }
 
-// doctorSettings falls back to the installed agent's file, unless the command line describes another agent.
-func doctorSettings(c *cli.Context) (s *config.Settings, file string, err error) {
+// installedSettings falls back to the installed agent's file, unless the command line describes another agent.
+func installedSettings(c *cli.Context) (s *config.Settings, file string, err error) {
 	if s, err = resolve(c); err != nil || c.String("config") != "" {
 		return s, c.String("config"), err
 	}

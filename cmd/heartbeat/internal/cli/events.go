@@ -69,10 +69,10 @@ func (a *app) eventsCmd() *cli.Command {
 func serviceLine(s *httpapi.ServiceEvent) string {
 	what := fmt.Sprintf("%s on %s is %s", clean(s.Name), clean(s.Node), clean(s.State))
 	if s.Gone {
-		what = fmt.Sprintf("%s is no longer on %s", clean(s.Name), clean(s.Node))
+		what = fmt.Sprintf("%s was removed from %s", clean(s.Name), clean(s.Node))
 	}
-	if s.Serving != s.Served {
-		what += map[bool]string{true: ", and gets traffic", false: ", and gets none"}[s.Serving]
+	if s.Serving != s.Served && !s.Gone {
+		what += map[bool]string{true: ", and gets traffic", false: ", and gets no traffic"}[s.Serving]
 	}
 	if s.Reason != "" && !s.Gone {
 		what += gutter + "(" + clean(s.Reason) + ")"

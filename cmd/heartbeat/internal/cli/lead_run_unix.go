@@ -37,6 +37,9 @@ func (a *app) leadRun(c *cli.Context) error {
 	for _, spec := range addresses {
 		o.Interfaces, o.Childless = append(o.Interfaces, spec.Interface), true
 	}
+	if addresses != nil {
+		o.Program = "the virtual IP " + listed(tasks.Addresses(o.Command))
+	}
 	if addresses != nil && o.Lease != 0 && o.Lease < virtualip.MinLease {
 		return usagef("a virtual IP needs a --lease of at least %v, because the kernel counts address lifetimes in seconds", virtualip.MinLease)
 	}
@@ -83,9 +86,21 @@ func (a *app) leadRun(c *cli.Context) error {
 			o.Stdin = nil // the command is a group of its own, which the terminal would stop when it reads
 		}
 		ctx := c.Context
-		if due, err := time.Parse(time.RFC3339, o.Run); err == nil && a.task.reports != nil {
+		due, err := time.Parse(time.RFC3339, o.Run)
+		if o.Early = err == nil && time.Until(due) > time.Second; err == nil && a.task.byRunner {
 			ctx, o.Starting = tasks.WhileDue(ctx, due)
 			defer o.Starting()
+		}
+		o.CountsFailures, o.Report = info.Features.Has(httpapi.FeatureTasks), a.reportCandidate
+		switch job := o.Keep > 0 || o.Run != ""; {
+		case job && a.task.byRunner:
+			o.MinRun = tasks.MinRun
+		case !job && o.CountsFailures:
+			declared := httpapi.ReportedTask{Name: o.Name, Kind: tasks.KindLeader}
+			if addresses != nil {
+				declared.Kind, declared.Addresses = tasks.KindVirtualIP, tasks.Addresses(o.Command)
+			}
+			defer a.task.declare(api, "lead run "+o.Name, declared)()
 		}
 		outcome := leadrun.Run(ctx, o)
 		switch {
@@ -101,6 +116,14 @@ func (a *app) leadRun(c *cli.Context) error {
 		}
 		return nil
 	})(c)
+}
+
+func (a *app) reportCandidate(s leadrun.State) {
+	r := tasks.Report{Problem: s.Failure, Failure: s.Failure, Blocked: s.Blocked, Unknown: s.Unknown}
+	if s.Unknown != "" {
+		r.Problem = s.Blocked
+	}
+	a.task.send(r)
 }
 
 func leadOptions(c *cli.Context) (leadrun.Options, error) {

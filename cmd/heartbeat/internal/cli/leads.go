@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,8 +35,11 @@ func (a *app) leadsCmd() *cli.Command {
 				a.note("there are no leads yet: `heartbeat lead run NAME -- COMMAND` creates one")
 			}
 			for _, l := range all.Leads {
-				if l.Reason != "" {
+				if l.Reason != "" && l.Cause != httpapi.LeadCauseNoVoters {
 					a.note("%s has no leader: %s", clean(l.Name), clean(l.Reason))
+				}
+				if why := unableHosts(l); why != "" && !strings.Contains(l.Reason, why) {
+					a.note("%s: %s", clean(l.Name), clean(why))
 				}
 			}
 			for _, v := range all.Voters {
@@ -51,7 +55,7 @@ func (a *app) leadsCmd() *cli.Command {
 func (a *app) leadsTable(all *httpapi.LeadsAnswer) *table {
 	columns := []string{"LEAD", "HOLDER", "TERM", "SINCE", "VOTERS", "WAITING"}
 	sets := slices.ContainsFunc(all.Leads, func(l httpapi.Lead) bool { return len(l.Eligible) > 0 })
-	jobs := slices.ContainsFunc(all.Leads, func(l httpapi.Lead) bool { return l.Run != nil })
+	jobs := slices.ContainsFunc(all.Leads, func(l httpapi.Lead) bool { return l.Run != nil || l.Schedule != "" })
 	if sets {
 		columns = append(columns, "ELIGIBLE")
 	}
@@ -85,11 +89,37 @@ func (a *app) leadsTable(all *httpapi.LeadsAnswer) *table {
 			row = append(row, plain(clean(strings.Join(l.Eligible, ", "))))
 		}
 		if jobs {
-			row = append(row, plain(clean(a.lastRun(l.Run))))
+			row = append(row, plain(clean(cmp.Or(a.lastRun(l.Run), firstRun(l)))))
 		}
 		t.add(row...)
 	}
 	return t
+}
+
+// unableHosts says why hosts that have declared the lead are not candidates, or fail as leaders.
+func unableHosts(l httpapi.Lead) string {
+	var reasons []string
+	nodes := map[string][]string{}
+	for _, h := range l.Hosts {
+		if h.Reason != "" && nodes[h.Reason] == nil {
+			reasons = append(reasons, h.Reason)
+		}
+		nodes[h.Reason] = append(nodes[h.Reason], h.Node)
+	}
+	for i, reason := range reasons {
+		reasons[i] = "on " + listed(nodes[reason]) + ", " + reason
+	}
+	return strings.Join(reasons, "; ")
+}
+
+func firstRun(l httpapi.Lead) string {
+	switch {
+	case l.Missed != nil:
+		return "none; the run of " + l.Missed.Format(time.RFC3339) + " is overdue"
+	case l.Schedule != "":
+		return "none yet"
+	}
+	return ""
 }
 
 func (a *app) lastRun(r *httpapi.LeadRun) string {
@@ -120,6 +150,11 @@ func (a *app) lastRun(r *httpapi.LeadRun) string {
 
 // noVoters says what makes voters: a line that can be copied, with the members that are up. A node that is still looking for its cluster shall make none.
 func (a *app) noVoters(c *cli.Context, api *httpapi.Client) string {
+	if s, err := api.Status(c.Context); err == nil {
+		if i := slices.IndexFunc(s.Problems, func(p httpapi.StatusProblem) bool { return p.Code == "voters_pending" }); i >= 0 {
+			return "there are no voters yet: " + clean(s.Problems[i].Message)
+		}
+	}
 	names := []string{"NAME"}
 	if view, err := api.Members(c.Context, httpapi.Filter{States: []string{"alive"}}); err == nil && len(view.Members) > 0 {
 		if ready, err := api.Ready(c.Context); err == nil && !ready.Ready && len(view.Members) == 1 {
@@ -144,6 +179,10 @@ func (a *app) noVoters(c *cli.Context, api *httpapi.Client) string {
 	line += " --new"
 	if c.IsSet(flagAddress) {
 		line += " --" + flagAddress + " " + quoted(api.Address())
+	}
+	if len(names) < 3 {
+		return "there are no voters yet. High availability needs three, so join more hosts first. " +
+			"If all leads may stop with one host, as in a test, run: " + line
 	}
 	return "there are no voters yet. Bootstrap them once for the whole cluster: " + line
 }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +17,8 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/plaintext"
 	"heartbeat/cmd/heartbeat/internal/render"
+	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 )
@@ -53,7 +57,11 @@ func (a *app) renderCmd() *cli.Command {
 			if c.Bool("once") {
 				return a.ask(func(c *cli.Context, api *httpapi.Client) error { _, err := r.write(c.Context, api); return err })(c)
 			}
-			return a.call(func(c *cli.Context, api *httpapi.Client) error { return stopped(c.Context, r.keep(c.Context, api)) })(c)
+			return a.call(func(c *cli.Context, api *httpapi.Client) error {
+				declared := httpapi.ReportedTask{Name: filepath.Base(r.file.Path), Kind: tasks.KindTemplate}
+				defer a.task.declare(api, "render "+r.file.Path, declared)()
+				return stopped(c.Context, r.keep(c.Context, api))
+			})(c)
 		},
 	}
 }
@@ -64,8 +72,9 @@ type rendering struct {
 	template *render.Template
 	file     render.File
 	settle   time.Duration
-	source   string   // the template's path
-	warned   []string // the warnings of the last rendering
+	source   string       // the template's path
+	warned   []string     // the warnings of the last rendering
+	state    tasks.Report // for the cluster, if the last rendering lacked a service or the agent was not ready
 }
 
 func (a *app) readRendering(c *cli.Context) (*rendering, error) {
@@ -132,6 +141,7 @@ const maxTemplate = 1 << 20
 
 // write brings the file up to date and returns the newest event that it has.
 func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event string, err error) {
+	r.state = tasks.Report{Blocked: "the agent is not ready"}
 	ready, err := api.Ready(ctx)
 	if err != nil {
 		return "", err
@@ -147,7 +157,13 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 		return "", &failure{code: exitFailed, err: errors.New("the agent has just joined and may not know all instances yet, so the file is unchanged")}
 	}
 	result, err := r.template.Render(templateSource(ctx, api, all))
-	if err != nil {
+	r.state = lackedServices(result, all)
+	if len(result.Unknown) > 0 {
+		result.Warnings = append(result.Warnings, r.state.Blocked)
+	}
+	if err != nil && len(result.Unknown) > 0 {
+		return all.EventID, fmt.Errorf("%w (%s)", err, r.state.Blocked)
+	} else if err != nil {
 		return all.EventID, err
 	}
 	for _, warning := range result.Warnings {
@@ -158,12 +174,31 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 	r.warned = result.Warnings
 	done, err := r.file.Replace(ctx, result.Content)
 	if err != nil { // as text, or explain would blame the agent's socket for a file's permissions
+		r.state = tasks.Report{Failure: "the file cannot be written, or its check or reload command fails"}
 		return all.EventID, errors.New(plaintext.CleanLines(err.Error()))
 	}
 	if done {
 		err = r.app.print(stamp(r.app.now()) + "  " + r.file.Path + " is new\n")
 	}
 	return all.EventID, cmp.Or(err, result.Missing)
+}
+
+// lackedServices describes a rendering for the cluster. A service without a healthy instance is a problem already, so
+// it is no failure of the template.
+func lackedServices(result render.Result, all *httpapi.ServicesAnswer) tasks.Report {
+	var names []string
+	for _, s := range all.Services {
+		names = append(names, s.Name)
+	}
+	switch {
+	case len(result.Unknown) > 0:
+		name := result.Unknown[0]
+		text := "service " + name + " does not exist" + gossip.Nearest(name, names)
+		return tasks.Report{Problem: text, Blocked: text, Unknown: name}
+	case len(result.Down) > 0:
+		return tasks.Report{Blocked: "no instance of " + listed(result.Down) + " is serving"}
+	}
+	return tasks.Report{}
 }
 
 func templateSource(ctx context.Context, api *httpapi.Client, all *httpapi.ServicesAnswer) render.Source {
@@ -232,7 +267,11 @@ func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
 		if text != "" && text != told && ctx.Err() == nil {
 			r.app.note("%s", plaintext.CleanLines(text))
 		}
-		r.app.task.report(text)
+		state := r.state
+		if state.Problem = cmp.Or(state.Problem, text); text != "" && state.Blocked == "" && broken == nil {
+			state.Failure = cmp.Or(state.Failure, "the template cannot be rendered")
+		}
+		r.app.task.send(state)
 		told, broken = text, nil
 		select {
 		case broken = <-changes:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -85,7 +86,11 @@ func (a *app) oneService(ctx context.Context, api *httpapi.Client, name string, 
 	}
 	a.noteFrozen(ctx, api, one.ServicesView)
 	if !well {
-		return &failure{code: exitFailed, err: fmt.Errorf("no healthy instance of %s gets traffic", name), hint: "the WHY column shows the reasons"}
+		err := fmt.Errorf("%s has no healthy instance, so none gets traffic", name)
+		if slices.ContainsFunc(one.Instances, func(i httpapi.ServiceInstance) bool { return i.FailOpen }) {
+			err = fmt.Errorf("%s has no healthy instance, so unhealthy ones get traffic (fail-open)", name)
+		}
+		return &failure{code: exitFailed, err: err, hint: "the WHY column shows the reasons"}
 	}
 	return nil
 }

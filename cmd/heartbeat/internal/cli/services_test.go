@@ -48,7 +48,7 @@ func TestServicesVerb(t *testing.T) {
 	}{
 		{"services-web.txt", "services web", web, 0, ""},
 		{"services-web-names.txt", "services web -o names", web, 0, ""},
-		{"services-broken.txt", "services web", broken, 1, "no healthy instance of web"},
+		{"services-broken.txt", "services web", broken, 1, "web has no healthy instance, so unhealthy ones get traffic"},
 		{"services-cutoff.txt", "services web", cutOff, 0, "lost contact with most members 60s ago"},
 		{"", "services weeb", nil, 5, `did you mean "web"?`},
 		{"", "services --serving", nil, 2, "need a service name"},

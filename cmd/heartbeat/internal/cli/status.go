@@ -3,11 +3,13 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"charm.land/lipgloss/v2"
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/tasks"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -97,7 +99,7 @@ func writeLabeled(b *strings.Builder, term *terminal, label, text string) {
 func statusRows(s *httpapi.Status) [][2]string {
 	members := fmt.Sprintf("%d alive", s.Members.Alive) + countIfAny(s.Members.Suspect, "suspect") +
 		countIfAny(s.Members.Failed, "failed") + countIfAny(s.Members.Left, "left")
-	var impaired, healthy, leads, jobs, voters []string
+	var impaired, healthy, leads, jobs, templates, voters []string
 	for _, service := range s.Services {
 		text := fmt.Sprintf("%s %d/%d healthy", service.Name, service.Healthy, service.Total)
 		if service.Draining > 0 {
@@ -111,14 +113,22 @@ func statusRows(s *httpapi.Status) [][2]string {
 	}
 	for _, l := range s.Leads {
 		switch {
-		case l.Run != nil && l.Run.Overdue:
+		case l.Missed != nil || l.Run != nil && l.Run.Overdue:
 			jobs = append(jobs, l.Name+" overdue")
 		case l.Run != nil:
 			jobs = append(jobs, fmt.Sprintf("%s %s on %s", l.Name, l.Run.State, l.Run.Node))
+		case l.Schedule != "":
+			jobs = append(jobs, l.Name+" has not run yet")
 		case l.Holder == "":
 			leads = append(leads, l.Name+" has no leader")
 		default:
 			leads = append(leads, l.Name+" on "+l.Holder)
+		}
+	}
+	for _, t := range s.Tasks {
+		if t.Kind == tasks.KindTemplate {
+			current := slices.DeleteFunc(slices.Clone(t.Hosts), func(h httpapi.TaskHost) bool { return h.Reason != "" })
+			templates = append(templates, fmt.Sprintf("%s %d/%d current", t.Name, len(current), len(t.Hosts)))
 		}
 	}
 	for _, v := range s.Voters {
@@ -134,7 +144,8 @@ func statusRows(s *httpapi.Status) [][2]string {
 	}
 	return [][2]string{
 		{"members", members}, {"services", someItems(append(impaired, healthy...))},
-		{"leads", someItems(leads)}, {"jobs", someItems(jobs)}, {"voters", someItems(voters)}, {"sessions", sessions},
+		{"leads", someItems(leads)}, {"jobs", someItems(jobs)}, {"templates", someItems(templates)},
+		{"voters", someItems(voters)}, {"sessions", sessions},
 	}
 }
 

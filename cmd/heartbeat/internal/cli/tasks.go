@@ -46,6 +46,14 @@ func (a *app) tasksCmd() *cli.Command {
 				Flags:       []cli.Flag{control()},
 				Action:      func(c *cli.Context) error { return a.changeTasks(c, tasks.RestartCommand, c.Args().First()) },
 			},
+			{
+				Name: "start", Usage: "run a job now on this host, and wait for its end", ArgsUsage: "NAME",
+				Description: "The voters record the run, so a success clears a failed or overdue job. It waits for a run on\n" +
+					"another host to end, and does not replace the next scheduled run. The exit code is 1 if the\n" +
+					"job fails. Its output goes to the runner's log.",
+				Flags:  []cli.Flag{control()},
+				Action: a.startJob,
+			},
 			a.taskExecCmd(),
 		},
 	}
@@ -149,6 +157,18 @@ func (a *app) taskTable(list []tasks.Status) string {
 			plain(strconv.Itoa(s.Restarts)), plain(clean(detail)))
 	}
 	return t.String()
+}
+
+func (a *app) startJob(c *cli.Context) error {
+	name := c.Args().First()
+	var result tasks.RunResult
+	if err := callControl(c, tasks.StartCommand, name, &result, startRunner); err != nil {
+		return err
+	}
+	if result.Error != "" {
+		return errors.New("job " + clean(name) + " failed: " + clean(result.Error))
+	}
+	return a.print("job " + clean(name) + " succeeded\n")
 }
 
 func (a *app) changeTasks(c *cli.Context, command, name string) error {

@@ -2,25 +2,42 @@ package cli
 
 import (
 	"fmt"
-	"io"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/gossip/httpapi"
 )
 
 // taskMode is how a command runs for the task runner. The zero value is an ordinary invocation.
 type taskMode struct {
-	checkOnly bool      // stop before the first request to the agent
-	reports   io.Writer // see tasks.OpenReports
+	checkOnly bool // stop before the first request to the agent
+	byRunner  bool
+	reports   func(tasks.Report) // nil: nobody listens
 }
 
-// report tells the runner that the command's work has failed, or with "" that it has succeeded.
-func (m taskMode) report(problem string) {
+func (m taskMode) send(r tasks.Report) {
 	if m.reports != nil {
-		_, _ = fmt.Fprintf(m.reports, "%.500s\n", strings.Join(strings.Fields(problem), " ")) // fails only if the runner is gone
+		m.reports(r)
 	}
+}
+
+// report says that a hook's program has failed, or with "" that it has succeeded.
+func (m taskMode) report(problem string) {
+	r := tasks.Report{Problem: problem}
+	if problem != "" {
+		r.Failure = "its command failed for the last event"
+	}
+	m.send(r)
+}
+
+// declare makes a long-running command known to the cluster, unless the runner does that.
+func (m *taskMode) declare(api *httpapi.Client, source string, t httpapi.ReportedTask) (stop func()) {
+	if m.byRunner {
+		return func() {}
+	}
+	m.reports, stop = tasks.Declare(api, fmt.Sprintf("%.200s", source), t)
+	return stop
 }
 
 func (a *app) taskExecCmd() *cli.Command {
@@ -30,7 +47,7 @@ func (a *app) taskExecCmd() *cli.Command {
 		Action: func(c *cli.Context) error {
 			inner := newApp(a.stdin, a.stdout.Writer, a.stderr)
 			if inner.task.checkOnly = c.Bool("check"); !inner.task.checkOnly {
-				inner.task.reports = tasks.OpenReports()
+				inner.task.byRunner, inner.task.reports = true, tasks.OpenReports()
 			}
 			return inner.run(c.Context, c.Args().Slice())
 		},

@@ -10,6 +10,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -23,6 +24,9 @@ func explainDenied(err error) error {
 	}
 	self := userName(os.Geteuid())
 	info, statErr := os.Stat(denied.Path)
+	if self != agentUser && isAgents(denied.Path) {
+		return fmt.Errorf("%w: %s may not read the installed agent's files, and should not: run this command with sudo", err, self)
+	}
 	if errors.Is(statErr, fs.ErrPermission) {
 		return fmt.Errorf("%w: this process runs as %s, which cannot access %s: grant access, or move the file",
 			err, self, closedFolder(denied.Path))
@@ -35,6 +39,22 @@ func explainDenied(err error) error {
 			err, denied.Path, userName(owner), self, self, denied.Path)
 	}
 	return err
+}
+
+// agentUser is the user of the packaged unit.
+const agentUser = "heartbeat"
+
+// isAgents reports whether a path belongs to the installed agent. Opening it to another user would expose secrets, or
+// lock the agent out.
+func isAgents(path string) bool {
+	if strings.HasPrefix(path, "/etc/heartbeat/") || strings.HasPrefix(path, "/var/lib/heartbeat/") {
+		return true
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		info, err = os.Stat(closedFolder(path))
+	}
+	return err == nil && userName(int(info.Sys().(*syscall.Stat_t).Uid)) == agentUser
 }
 
 // closedFolder is the folder on the way to a file that this process may not

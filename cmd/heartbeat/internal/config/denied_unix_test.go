@@ -65,3 +65,13 @@ func TestDeniedFilesNameTheirOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestTheInstalledKeyringIsNeverOpenedUp(t *testing.T) {
+	if userName(os.Geteuid()) == agentUser {
+		t.Skip("the agent's own user is told to fix the owner")
+	}
+	got := explainDenied(&os.PathError{Op: "open", Path: "/var/lib/heartbeat/keyring.json", Err: syscall.EACCES}).Error()
+	if !strings.Contains(got, "sudo") || strings.Contains(got, "chown") || strings.Contains(got, "grant") {
+		t.Error(got)
+	}
+}

@@ -29,6 +29,19 @@ func (p Priority) Mark(out io.Writer, text string) string {
 	return b.String()
 }
 
+// Relay returns a child process's line with a label before it. If out is the journal, the line keeps its priority: the
+// one that it states as sd-daemon(3) describes, or else that of its level.
+func Relay(out io.Writer, label, line string) string {
+	p := priorityOf([]byte(line))
+	if strings.HasPrefix(line, "note: ") || strings.HasPrefix(line, "heartbeat: ") { // of our own commands
+		p = Warning
+	}
+	if len(line) >= 3 && line[0] == '<' && line[1] >= '0' && line[1] <= '7' && line[2] == '>' && isJournal(out) {
+		p, line = max(Priority(line[:3]), Error), line[3:] // journald broadcasts the highest to all terminals
+	}
+	return p.Mark(out, label+line+"\n")
+}
+
 // priorityOf reads the level of a zerolog line, which is always its first field. A line of plain text is a warning if
 // it has that word as a label.
 func priorityOf(line []byte) Priority {

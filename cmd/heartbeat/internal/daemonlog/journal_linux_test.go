@@ -65,3 +65,23 @@ func TestJournalGetsPriorities(t *testing.T) {
 		})
 	}
 }
+
+func TestARelayedLineKeepsItsPriority(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	t.Setenv("JOURNAL_STREAM", streamID(file))
+	for line, want := range map[string]string{
+		"starting db":       "vip: starting db\n",
+		"warning: lost vip": "<4>vip: warning: lost vip\n",
+		"note: no agent":    "<4>vip: note: no agent\n",
+		"<4>slow query":     "<4>vip: slow query\n",
+		"<0>wake everybody": "<3>vip: wake everybody\n",
+	} {
+		if got := Relay(file, "vip: ", line); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

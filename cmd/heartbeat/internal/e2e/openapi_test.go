@@ -93,6 +93,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	post("/v1/leads/db/eligible", token+`, "nodes": ["n1", "n2"]}`)
 	post("/v1/leads/other/override", `{"nodes": ["n1"]}`)
 	post("/v1/leads/other/forget", `{}`)
+	post("/v1/tasks", `{"source": "test", "tasks": [{"name": "list", "kind": "template", "blocked": "it waits"}]}`)
 	get("/lead/db")
 	get(lists...)
 	get("/v1/services/web", "/check/web", "/v1/sessions/a/owner", "/v1/discovery/prometheus?port=9100")

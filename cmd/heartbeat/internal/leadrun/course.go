@@ -56,7 +56,7 @@ type StateMachine struct {
 	dying    bool // what runs belongs to a lease that was lost
 	confirm  bool // the agent waits to hear that none is left
 	leaving  leaving
-	unmet    map[string]bool         // requirements, such as a healthy service
+	unmet    map[string]Requirement  // requirements, such as a healthy service
 	owed     *httpapi.ReleaseRequest // of a lease that ran out here, but perhaps not for the agent
 	next     string                  // the node that is to have the lead when others are asked; empty: any
 	notified *Lease                  // the term for which the gain was notified, and the loss not yet
@@ -71,6 +71,9 @@ type StateMachine struct {
 
 	tries   int
 	restart backoff
+	crashes int    // failures in a row, without a recovery between them
+	crash   string // the last one
+	faulty  bool   // the lead is released because something has failed, not on request
 
 	releasing bool
 	releaseAt time.Duration
@@ -85,14 +88,19 @@ type StateMachine struct {
 type Requirement struct {
 	Name    string // such as "interface eth0"
 	Problem string // such as "has no carrier"; empty: it is met
+	Unknown string // the name of a service that does not exist
+	Planned bool   // an operator has caused the problem
 }
 
 // Begin starts a course.
 func Begin(now time.Duration, rules Rules, hands Effects, requirements ...Requirement) *StateMachine {
-	c := &StateMachine{rules: rules, hands: hands, askAt: now, unmet: map[string]bool{}}
+	c := &StateMachine{rules: rules, hands: hands, askAt: now, unmet: map[string]Requirement{}}
 	c.schedule = schedule{attempt: 1, giveUp: rules.Asked + rules.startWithin()}
 	if rules.scheduled() && rules.OldAgent {
 		c.withoutRecords(errors.New("the agent is too old for job records; upgrade it"))
+	}
+	if rules.Early { // a lead that is granted while this candidate withdraws would be left without a leader
+		c.require(tooEarly)
 	}
 	for _, r := range requirements {
 		c.require(r)
@@ -160,7 +168,7 @@ func (c *StateMachine) holds(now time.Duration, ev httpapi.LeadEvent) {
 		c.lose() // the program under the old term must have ended before
 	}
 	if c.lease == nil {
-		next.Before = c.previous(ev)
+		next.Before, c.faulty = c.previous(ev), false
 		c.restart.due, c.said, c.reason, c.former, c.schedule.holder = now, "", "", "", ""
 		c.say("acquired %s with fencing token %d", c.rules.Name, next.Term)
 	} else {
@@ -257,8 +265,8 @@ func (c *StateMachine) Ended(now time.Duration, r supervisor.Result) {
 		c.say("did not start %s: the lease is about to expire", name)
 	case r.Problem != "":
 		c.failed(now, name, r)
-	case stopped && c.lease != nil:
-		c.say("stopped %s %.1fs before the end of the lease", name, (c.lease.Until - now).Seconds())
+	case stopped && c.lease != nil && c.leaving == staying:
+		c.say("warning: stopped %s, because the lease was not renewed in time", name)
 	case stopped:
 		c.say("stopped %s", name)
 	case r.Code != 0:
@@ -277,12 +285,16 @@ func (c *StateMachine) Ended(now time.Duration, r supervisor.Result) {
 
 // failed decides whether what has failed is started again.
 func (c *StateMachine) failed(now time.Duration, name string, r supervisor.Result) {
-	c.tries++
+	if c.tries++; now-c.restart.began >= recovered {
+		c.crashes = 0
+	}
+	c.crashes, c.crash = c.crashes+1, failure(name, r).Error()
 	if c.rules.Tries == 0 || c.tries < c.rules.Tries {
 		c.restart.failed(now)
 		c.say("warning: %s; restarting it in %v", failure(name, r), c.restart.pause)
 		return
 	}
+	c.faulty = true
 	c.say("warning: %s; releasing %s", failure(name, r), c.rules.Name)
 	if r.Problem != "" {
 		c.end(Outcome{Code: r.Code, Err: failure(name, r)})
@@ -328,13 +340,16 @@ func (c *StateMachine) Require(now time.Duration, r Requirement) {
 func (c *StateMachine) require(r Requirement) {
 	switch {
 	case r.Problem != "" && c.leaving != ending:
-		c.unmet[r.Name], c.leaving = true, unwell
+		c.faulty = c.faulty || c.lease != nil && c.leaving == staying && !r.Planned
+		c.unmet[r.Name], c.leaving = r, unwell
 		c.say("warning: not a candidate for %s: %s %s", c.rules.Name, r.Name, r.Problem)
-	case r.Problem == "" && c.unmet[r.Name]:
+	case r.Problem == "" && c.lacks(r.Name):
 		delete(c.unmet, r.Name)
 		c.say("%s has recovered", r.Name)
 	}
 }
+
+func (c *StateMachine) lacks(requirement string) bool { return c.unmet[requirement].Problem != "" }
 
 // Tick does what is due.
 func (c *StateMachine) Tick(now time.Duration) { c.settle(now) }
@@ -416,6 +431,7 @@ func (c *StateMachine) release() httpapi.ReleaseRequest {
 	if !c.rules.OldAgent {
 		req.Unfenced = len(c.unfenced) > 0
 		req.Done = c.rules.scheduled() || c.leaving == ending && *c.outcome == Outcome{}
+		req.Failed = c.faulty && c.rules.CountsFailures && !req.Done
 	}
 	return req
 }
@@ -485,7 +501,7 @@ func (c *StateMachine) Next(now time.Duration) time.Duration {
 	}
 	s := &c.schedule
 	for _, t := range []time.Duration{
-		c.askAt, c.restart.due, c.standby.due, c.releaseAt, c.lingers, s.keepUntil, s.giveUp, s.retryAt, s.pollAt, s.abandonAt,
+		c.askAt, c.restart.due, c.restart.began + recovered, c.standby.due, c.releaseAt, c.lingers, s.keepUntil, s.giveUp, s.retryAt, s.pollAt, s.abandonAt,
 	} {
 		at(t)
 	}

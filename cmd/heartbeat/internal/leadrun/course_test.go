@@ -62,7 +62,7 @@ func TestCourse(t *testing.T) {
 	tick := func(at time.Duration) step { return func(c *StateMachine) { c.Tick(at) } }
 	broke := func(at time.Duration) step { return func(c *StateMachine) { c.Broke(at, errors.New("gone"), false) } }
 	require := func(at time.Duration, name, problem string) step {
-		return func(c *StateMachine) { c.Require(at, Requirement{name, problem}) }
+		return func(c *StateMachine) { c.Require(at, Requirement{Name: name, Problem: problem}) }
 	}
 	standbyEnded := func(at time.Duration, code int) step {
 		return func(c *StateMachine) { c.StandbyEnded(at, supervisor.Result{Code: code}) }
@@ -249,7 +249,7 @@ func TestCourseInAnyOrder(t *testing.T) {
 			case 8:
 				c.Released(now, fmt.Sprint("n", term), []error{nil, errors.New("late")}[r.IntN(2)])
 			case 9:
-				c.Require(now, Requirement{"pg", []string{"", "fails"}[r.IntN(2)]})
+				c.Require(now, Requirement{Name: "pg", Problem: []string{"", "fails"}[r.IntN(2)]})
 			case 10:
 				if h.standby {
 					h.standby = false
@@ -276,5 +276,37 @@ func TestCourseInAnyOrder(t *testing.T) {
 				break
 			}
 		}
+	}
+}
+
+func TestOnlyFaultsCountTowardFlapping(t *testing.T) {
+	for name, tc := range map[string]struct {
+		step   func(*StateMachine)
+		failed bool
+	}{
+		"the program fails": {func(c *StateMachine) { c.Ended(s, supervisor.Result{Code: 1}) }, true},
+		"the service fails": {func(c *StateMachine) { c.Require(s, Requirement{Name: "web", Problem: "is failing"}) }, true},
+		"a drain":           {func(c *StateMachine) { c.Require(s, Requirement{Name: "web", Problem: "is draining", Planned: true}) }, false},
+		"a move":            {func(c *StateMachine) { c.Told(s, httpapi.LeadEvent{State: httpapi.LeadAsked}) }, false},
+		"a stop":            {func(c *StateMachine) { c.Quit(s, errors.New("enough")) }, false},
+	} {
+		c := Begin(0, Rules{Tries: 1, CountsFailures: true}, new(notes))
+		c.Told(0, held(httpapi.LeadHeld, 7, 10*s))
+		if tc.step(c); c.release().Failed != tc.failed {
+			t.Errorf("%s: %+v", name, c.release())
+		}
+	}
+}
+
+func TestAProgramThatRestartsInPlaceIsFailing(t *testing.T) {
+	c := Begin(0, Rules{Program: "db"}, new(notes))
+	c.Told(0, held(httpapi.LeadHeld, 7, time.Hour))
+	c.Ended(s, supervisor.Result{Code: 1})
+	once := c.State(s)
+	c.Tick(2 * s)
+	c.Ended(3*s, supervisor.Result{Code: 1})
+	c.Tick(5 * s)
+	if twice, later := c.State(6*s), c.State(35*s); once.Failure != "" || twice.Failure != "db exited with code 1" || later.Failure != "" {
+		t.Errorf("after one failure %+v, after two %+v, and later %+v", once, twice, later)
 	}
 }

@@ -3,6 +3,7 @@
 package leadrun
 
 import (
+	"strings"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/virtualip"
@@ -33,20 +34,27 @@ func (r *run) watchRequirements() (all []Requirement) {
 	return all
 }
 
-// watch polls one requirement. A probe that does not know changes nothing.
+// watch polls one requirement. A probe that does not know can only reword a problem.
 func (r *run) watch(name string, every time.Duration, probe func() (problem string, known bool)) Requirement {
+	requirement := func(problem string) Requirement {
+		q := Requirement{Name: name, Problem: problem, Planned: problem == "is "+gossip.ServiceDraining.String()}
+		if strings.HasPrefix(problem, notDefined) || problem == definedElsewhere {
+			q.Unknown = r.Service
+		}
+		return q
+	}
 	first, _ := probe()
 	go func() {
 		tick := time.NewTicker(every)
 		defer tick.Stop()
 		for last := first; r.calls.Err() == nil; <-tick.C {
-			if problem, known := probe(); known && (problem == "") != (last == "") {
+			if problem, known := probe(); problem != last && (known || last != "" && problem != "") {
 				last = problem
-				_ = r.later(r.calls, func(now time.Duration) { r.course.Require(now, Requirement{name, problem}) })
+				_ = r.later(r.calls, func(now time.Duration) { r.course.Require(now, requirement(problem)) })
 			}
 		}
 	}()
-	return Requirement{name, first}
+	return requirement(first)
 }
 
 // serviceProblem asks how the service is doing. An agent that has just been started, or does not answer, does not know.
@@ -57,6 +65,8 @@ func (r *run) serviceProblem() (problem string, known bool) {
 		return "cannot be checked: " + err.Error(), false
 	case answer.Serving:
 		return "", true
+	case answer.State == StateUnknown:
+		return NotDefined(r.calls, r.Agent, r.Service), false
 	case r.FailOpen && answer.State == gossip.ServiceFailing.String():
 		rival, err := r.healthyRival()
 		if err != nil {
@@ -66,5 +76,5 @@ func (r *run) serviceProblem() (problem string, known bool) {
 		}
 		return "is failing here and healthy on " + rival, true
 	}
-	return "is " + answer.State, answer.State != gossip.ServiceStarting.String() && answer.State != "unknown"
+	return "is " + answer.State, answer.State != gossip.ServiceStarting.String()
 }

@@ -25,11 +25,15 @@ type Rules struct {
 	// Keep or Run make the program a scheduled job. They and Overdue are as in httpapi.StartRunRequest.
 	Keep, Overdue time.Duration
 	Run           string
+	// Early says that Run is a time that has not come on this host's clock.
+	Early bool
 	// DefaultLease is the cluster's, or 0 if that is unknown.
 	DefaultLease time.Duration
 
 	// OldAgent says that the agent lacks httpapi.FeatureLeadRecords.
 	OldAgent bool
+	// CountsFailures says that the agent has httpapi.FeatureTasks.
+	CountsFailures bool
 	// Program is what runs, for messages.
 	Program string
 	// Fence must succeed before the program, and Standby runs while the program does not. Each is a shell command, or

@@ -30,6 +30,10 @@ type Options struct {
 	Childless bool
 	// Starting, unless nil, is called before Command or the fence is started.
 	Starting func()
+	// MinRun is how long a job that has just started is safe from the end of Run's context.
+	MinRun time.Duration
+	// Report, unless nil, is called when the State changes. It must not block.
+	Report func(State)
 
 	Command []string
 	Env     []string // beside that of this process
@@ -57,11 +61,17 @@ func Run(ctx context.Context, o Options) Outcome {
 	requirements := r.watchRequirements()
 	r.course = Begin(gossip.Clock(), o.Rules, r, requirements...)
 	quit := ctx.Done()
+	var spared <-chan time.Time
+	var reported State
 	for {
 		if outcome := r.course.Outcome(); outcome != nil {
 			return *outcome
 		}
 		now := gossip.Clock()
+		if state := r.course.State(now); state != reported && o.Report != nil {
+			reported = state
+			o.Report(state)
+		}
 		timer := time.NewTimer(r.course.Next(now) - now)
 		select {
 		case input := <-r.inputs:
@@ -72,6 +82,12 @@ func Run(ctx context.Context, o Options) Outcome {
 			r.course.Tick(gossip.Clock())
 		case <-quit:
 			quit = nil
+			if left := r.course.restart.began + o.MinRun - gossip.Clock(); r.course.job == running && left > 0 {
+				spared = time.After(left)
+				break
+			}
+			r.course.Quit(gossip.Clock(), context.Cause(ctx))
+		case <-spared:
 			r.course.Quit(gossip.Clock(), context.Cause(ctx))
 		}
 		timer.Stop()

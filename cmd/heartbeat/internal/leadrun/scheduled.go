@@ -78,6 +78,8 @@ func (r Rules) failoverWithin() time.Duration { return r.Wait + 2*cmp.Or(r.Lease
 // lead from the hosts that have a run to start.
 const scheduledTime = "the scheduled time"
 
+var tooEarly = Requirement{Name: scheduledTime, Problem: "has not come on the voters' clocks", Planned: true}
+
 func (r Rules) mayFollow(attempt int) bool { return r.Tries == 0 || attempt < r.Tries }
 
 // mayStart reports whether the record allows the program to be started under the current lease.
@@ -101,7 +103,7 @@ func (c *StateMachine) attendSchedule(now time.Duration) {
 		c.end(Outcome{})
 	case now >= s.giveUp:
 		why := c.reason
-		if s.problem != nil && (leads || c.unmet[scheduledTime]) {
+		if s.problem != nil && (leads || c.lacks(scheduledTime)) {
 			why = s.problem.Error()
 		}
 		c.end(Outcome{Err: fmt.Errorf("could not start %s within %v%s; the job did not run on this host",
@@ -192,8 +194,8 @@ func (c *StateMachine) Recorded(now time.Duration, answer *httpapi.RunAnswer, er
 	}
 	switch {
 	case refused.Type == httpapi.ProblemLeadRunEarly:
-		if !c.unmet[scheduledTime] {
-			c.require(Requirement{Name: scheduledTime, Problem: "has not come on the voters' clocks"})
+		if !c.lacks(scheduledTime) {
+			c.require(tooEarly)
 		}
 	case !settled: // it is repeated
 	case op == finishing:

@@ -46,7 +46,10 @@ var placeholder = Instance{
 	Weight:   1, ID: "none", Protocol: "tcp",
 }
 
-const orEmpty = "or-empty"
+const (
+	orEmpty  = "or-empty"
+	optional = "optional" // like orEmpty, and the service need not exist
+)
 
 func (e *execution) functions() template.FuncMap {
 	return template.FuncMap{
@@ -71,8 +74,8 @@ func (e *execution) instances(service string, onlyServing bool, options []string
 	for _, option := range options {
 		if tag, ok := strings.CutPrefix(option, "prefer="); ok && tag != "" {
 			l.preferTag = tag
-		} else if option != orEmpty {
-			return nil, fmt.Errorf(`unknown option %q; use %q or "prefer=TAG"`, option, orEmpty)
+		} else if option != orEmpty && option != optional {
+			return nil, fmt.Errorf(`unknown option %q; use %q, %q or "prefer=TAG"`, option, orEmpty, optional)
 		}
 	}
 	all, ok := e.data.instances[l]
@@ -93,6 +96,12 @@ func (e *execution) instances(service string, onlyServing bool, options []string
 			endpoint: e.endpoint(i.Node, i.Addr, i.State, i.Tags), Weight: i.Weight, Serving: i.Serving,
 			ID: cmp.Or(i.ID, service), Protocol: cmp.Or(i.Protocol, "tcp"),
 		})
+	}
+	if slices.Contains(options, optional) {
+		return found, nil
+	}
+	if len(all) == 0 && !slices.Contains(e.data.source.Services, service) {
+		e.unknown[service] = true
 	}
 	if len(found) == 0 && !slices.Contains(options, orEmpty) {
 		e.empty[service] = true

@@ -30,6 +30,9 @@ type Result struct {
 	Warnings []string
 	// Missing names the services for which Content has a placeholder. It is nil if there are none.
 	Missing error
+	// Unknown are the services that the template names and that do not exist, and Down the others that have no
+	// instance to use. Both are sorted, and are also set if Render fails because of them.
+	Unknown, Down []string
 }
 
 // Template is a parsed template.
@@ -59,11 +62,13 @@ func (t *Template) Render(source Source) (Result, error) {
 		return Result{}, err
 	}
 	result := Result{Content: content}
+	result.Unknown = slices.Sorted(maps.Keys(e.unknown))
 	if empty := slices.Sorted(maps.Keys(e.empty)); len(empty) > 0 {
+		result.Down = slices.DeleteFunc(slices.Clone(empty), func(name string) bool { return e.unknown[name] })
 		problem := fmt.Sprintf("no instance of %s is serving", strings.Join(empty, " or "))
 		hint := fmt.Sprintf("to handle this in the template, write {{serving %q %q}}", empty[0], orEmpty)
 		if !data.hasOtherContent() {
-			return Result{}, errors.New(problem + ", so the file is unchanged; " + hint)
+			return Result{Unknown: result.Unknown, Down: result.Down}, errors.New(problem + ", so the file is unchanged; " + hint)
 		}
 		result.Missing = fmt.Errorf("%s, so the file has the unreachable placeholder %s; %s", problem, placeholder.Addr, hint)
 	}
@@ -109,12 +114,16 @@ type execution struct {
 	data     *snapshot
 	verbatim bool              // do not sanitize; the output is only compared
 	empty    map[string]bool   // services that got the placeholder
+	unknown  map[string]bool   // services that do not exist
 	altered  map[string]string // the origin of each text that was sanitized
 	warnings map[string]bool
 }
 
 func newExecution(data *snapshot) *execution {
-	return &execution{data: data, empty: map[string]bool{}, altered: map[string]string{}, warnings: map[string]bool{}}
+	return &execution{
+		data: data, empty: map[string]bool{}, unknown: map[string]bool{}, altered: map[string]string{},
+		warnings: map[string]bool{},
+	}
 }
 
 func (e *execution) run(t *Template) ([]byte, error) {

@@ -95,3 +95,21 @@ func TestQuoteRoundTrips(t *testing.T) {
 		}
 	})
 }
+
+func TestUnknownServices(t *testing.T) {
+	for text, want := range map[string]string{
+		`{{serving "wbe" "or-empty"}}`:         "[wbe] []",
+		`{{serving "wbe"}}`:                    "[wbe] []",
+		`{{serving "canary" "optional"}}`:      "[] []",
+		`{{serving "admin" "or-empty"}}`:       "[] []",
+		`{{serving "admin"}}{{serving "web"}}`: "[] [admin]",
+	} {
+		parsed, err := Parse("t", text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if result, _ := parsed.Render(source); fmt.Sprint(result.Unknown, result.Down) != want {
+			t.Errorf("%s: unknown %v and down %v, want %s", text, result.Unknown, result.Down, want)
+		}
+	}
+}

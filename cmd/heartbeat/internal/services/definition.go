@@ -34,6 +34,8 @@ type Definition struct {
 	None string `json:"none"`
 	// RemoveAfter is how long the instance may fail before it is removed; 0: forever.
 	RemoveAfter time.Duration `json:"remove_after,omitempty"`
+	// MinHealthy is as in gossip.Service.
+	MinHealthy int `json:"min_healthy,omitempty"`
 }
 
 // maxChecks bounds what one service may cost its machine.
@@ -50,6 +52,7 @@ var fields = []setting.Of[Definition]{
 	{Key: "weight", Kind: "int", Bounds: "0 to 255", Default: "100", Field: func(d *Definition) any { return &d.Weight }},
 	{Key: "pass", Kind: "int", Bounds: "1 to 64", Default: "2", Field: func(d *Definition) any { return &d.Pass }},
 	{Key: "fail", Kind: "int", Bounds: "1 to 64", Default: "3", Field: func(d *Definition) any { return &d.Fail }},
+	{Key: "min_healthy", Kind: "int", Bounds: "0 to 65535", Default: "0", Field: func(d *Definition) any { return &d.MinHealthy }},
 	{Key: "none", Kind: "choice", Bounds: "all or empty", Default: "all", Field: func(d *Definition) any { return &d.None }},
 }
 
@@ -84,7 +87,7 @@ func (d *Definition) service() gossip.Service {
 	return gossip.Service{
 		Name: d.Name, Addr: d.Address, Port: uint16(d.Port), Weight: uint8(d.Weight), Tags: d.Tags,
 		ID: d.ID, Host: d.Host, Protocol: d.Protocol, ZeroWeight: d.Weight == 0,
-		State: gossip.ServiceStarting, NoneIsNone: d.None == "empty",
+		State: gossip.ServiceStarting, NoneIsNone: d.None == "empty", MinHealthy: uint16(d.MinHealthy),
 	}
 }
 

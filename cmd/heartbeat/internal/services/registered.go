@@ -88,7 +88,7 @@ func (s *Services) define(r httpapi.ServiceRegistration) (Definition, error) {
 	d := newDefinition()
 	given := map[string]string{
 		"name": r.Name, "id": r.ID, "address": r.Address, "port": strconv.Itoa(r.Port), "protocol": r.Protocol,
-		"none": r.None, "remove_after": r.RemoveAfter,
+		"none": r.None, "remove_after": r.RemoveAfter, "min_healthy": strconv.Itoa(r.MinHealthy),
 	}
 	if r.Weight != nil {
 		given["weight"] = strconv.Itoa(*r.Weight)

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"heartbeat/gossip/httpapi"
 )
 
-// HealthService is the service whose TTL check shows the whole cluster whether this host's tasks work. It also fails
-// when the runner has died.
+// HealthService is the service whose TTL check says whether this host's tasks work. It also fails when the runner has
+// died. Agents of 0.3.0 know nothing else about tasks.
 const HealthService = "heartbeat-tasks"
+
+const invalidDeclarations = "some task declarations are invalid"
 
 const (
 	healthTTL     = time.Minute
@@ -28,11 +31,13 @@ type health struct {
 
 func healthOf(l Listing) health {
 	var reasons []string
-	if failing := l.Failing(); len(failing) > 0 {
+	// The cluster judges a job by the voters' record, which also has the runs on other hosts.
+	others := Listing{Tasks: slices.DeleteFunc(slices.Clone(l.Tasks), func(s Status) bool { return s.Kind == job.name })}
+	if failing := others.Failing(); len(failing) > 0 {
 		reasons = append(reasons, "failing tasks: "+strings.Join(failing, ", "))
 	}
 	if len(l.Problems) > 0 {
-		reasons = append(reasons, "some task declarations are invalid")
+		reasons = append(reasons, invalidDeclarations)
 	}
 	reason := strings.Join(reasons, "; ")
 	if len(reason) > 100 { // task names are ASCII

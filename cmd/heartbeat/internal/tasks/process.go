@@ -30,8 +30,8 @@ type Options struct {
 }
 
 // A task's process is `heartbeat tasks exec [--check] -- COMMAND...`. With --check, the command exits after it has
-// validated its arguments. Without, it writes a line to reportFD whenever its work fails, and an empty line when its
-// work succeeds, because some commands retry forever and never exit.
+// validated its arguments. Without, it writes a Report to reportFD whenever the state of its work changes, because some
+// commands wait or retry forever and never exit.
 const reportFD = 3
 
 const (
@@ -140,6 +140,7 @@ func (o *Options) run(ctx context.Context, t *Task, due time.Time, output, repor
 		return err
 	}
 	defer reports.Close()
+	cmd.Env = append(cmd.Env, formatVariable+"=json")
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = out, out, []*os.File{reports}
 	return cmd.Run(ctx)
 }

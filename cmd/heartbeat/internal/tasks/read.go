@@ -39,6 +39,9 @@ func (o *Options) read() (Declarations, error) {
 	var problems []config.Problem
 	var valid []*Task
 	var claims []claim
+	var broken []brokenFile
+	var files []string
+	byFile := map[string][]claim{}
 	for _, entry := range entries {
 		path := filepath.Join(o.Dir, entry.Name())
 		if entry.IsDir() || strings.HasPrefix(entry.Name(), ".") {
@@ -51,13 +54,17 @@ func (o *Options) read() (Declarations, error) {
 		data, err := readTrusted(path)
 		if err != nil {
 			problems = append(problems, config.Problem{Err: fmt.Errorf("cannot read a task file: %w", err)})
+			broken = append(broken, brokenFile{path: path})
 			continue
 		}
 		tasks, claimed, wrong := parse(path, data, o.Flags)
+		if files, byFile[path] = append(files, path), claimed; len(wrong) > 0 {
+			broken = append(broken, brokenFile{path, string(data)})
+		}
 		valid, claims, problems = append(valid, tasks...), append(claims, claimed...), append(problems, wrong...)
 	}
 	conflicting, wrong := conflicts(claims)
-	problems = append(problems, wrong...)
+	problems = slices.Concat(problems, wrong, shadowed(broken, files, byFile, conflicting))
 	jobs := 0
 	for _, t := range slices.DeleteFunc(slices.Clone(valid), func(t *Task) bool { return conflicting[t.name] }) {
 		if len(d.Tasks) == maxTasks {

@@ -31,6 +31,7 @@ const (
 	ListCommand    = "list"    // returns a Listing
 	ReloadCommand  = "reload"  // returns Changes
 	RestartCommand = "restart" // takes a task's name, and returns Changes
+	StartCommand   = "start"   // takes a job's name, and returns RunResult
 )
 
 // Listing is the state of a runner.
@@ -106,9 +107,11 @@ func Run(ctx context.Context, o *Options, d Daemon) error {
 			ListCommand:    func(context.Context, string) (any, error) { return r.list(), nil },
 			ReloadCommand:  func(ctx context.Context, _ string) (any, error) { return r.reload(ctx) },
 			RestartCommand: func(ctx context.Context, name string) (any, error) { return r.restart(ctx, name) },
+			StartCommand:   r.startJob,
 		})
 	})
 	work.Go(func() { r.reportHealth(ctx, d.Agent) })
+	work.Go(func() { r.declare(ctx, d.Agent) })
 	if address := os.Getenv("NOTIFY_SOCKET"); address != "" {
 		if err := control.Notify(address, "READY=1"); err != nil {
 			r.log.Warn().Err(err).Msg("cannot notify the service manager")
@@ -196,12 +199,21 @@ func (r *runner) apply(ctx context.Context, declared Declarations, since time.Ti
 	return c
 }
 
+func (r *runner) find(name string) (*supervisor, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s := r.tasks[name]; s != nil {
+		return s, nil
+	}
+	return nil, fmt.Errorf("there is no task %q%s", name, gossip.Nearest(name, slices.Sorted(maps.Keys(r.tasks))))
+}
+
 func (r *runner) restart(ctx context.Context, name string) (Changes, error) {
 	r.changing.Lock()
 	defer r.changing.Unlock()
-	s := r.tasks[name]
-	if s == nil {
-		return Changes{}, fmt.Errorf("there is no task %q%s", name, gossip.Nearest(name, slices.Sorted(maps.Keys(r.tasks))))
+	s, err := r.find(name)
+	if err != nil {
+		return Changes{}, err
 	}
 	r.log.Info().Str("task", name).Msg("restarting the task on request")
 	r.stop([]string{name})
@@ -215,7 +227,9 @@ func (r *runner) restart(ctx context.Context, name string) (Changes, error) {
 // start replaces a stopped supervisor, if there is one. A job then continues where that one was, so that a run between
 // the two is not skipped.
 func (r *runner) start(ctx context.Context, t *Task, since time.Time) {
+	var h history
 	if old := r.tasks[t.name]; old != nil && t.kind == job && old.task.cron == t.cron && old.task.timezone == t.timezone {
+		old.update(func(before *history) { h.due = before.due })
 		if since = wallClock().Add(-catchUp); old.handled.After(since) {
 			since = old.handled
 		}
@@ -223,7 +237,7 @@ func (r *runner) start(ctx context.Context, t *Task, since time.Time) {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &supervisor{
 		task: t, opts: r.opts, log: r.log.With().Str("task", t.name).Logger(), output: r.output,
-		cancel: cancel, done: make(chan struct{}), handled: since,
+		ctx: ctx, cancel: cancel, done: make(chan struct{}), handled: since, h: h,
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"heartbeat/cmd/heartbeat/internal/daemonlog"
 )
 
 // The states of a task.
 const (
 	Running   = "running"   // its process is up; it may be a standby for its lead
 	Scheduled = "scheduled" // a job between runs
+	Waiting   = "waiting"   // it is no candidate for its lead, because a requirement is not met
 	Warning   = "warning"   // it has just failed, for the first time
 	Failing   = "failing"
 )
@@ -29,9 +32,9 @@ const (
 	maxStable = 30 * time.Minute
 	// failingAfter is how long a reported problem must last, so that an agent's restart does not count.
 	failingAfter = 10 * time.Second
-	// minRun is how long a run of a job is safe from a reload or stop. One that is interrupted just after the voters
-	// have recorded it would be lost without having done anything.
-	minRun = 3 * time.Second
+	// MinRun is how long a run of a job is safe from a reload or stop. One that is interrupted just after the voters
+	// have recorded it would be lost without having done anything. The job's process enforces it.
+	MinRun = 3 * time.Second
 )
 
 // Status is the state of one task.
@@ -57,6 +60,21 @@ type history struct {
 	reported string        // by the current process
 	since    time.Time
 	tail     [2]string // the last lines of output; lead run adds a line after its command's error
+	report   Report    // the latest of the current process
+	cause    string    // failure without any output
+
+	// Only jobs have these.
+	due       time.Time // the earliest scheduled time for which no run is known
+	failed    time.Time // the time of the run that failure is about
+	consulted bool      // the voters' record has been read
+	unknown   string    // says that the job's service does not exist
+}
+
+func (h *history) note(r Report, now time.Time) {
+	if h.reported == "" {
+		h.since = now
+	}
+	h.reported, h.report = r.Problem, r
 }
 
 // exited records an exit, and returns the backoff. A stable run is twice as long as the last one, so that a command
@@ -77,6 +95,8 @@ func (h *history) state(isJob bool, now time.Time) (state, problem string) {
 	switch unstable := h.exits > 0 && (!up || now.Sub(h.started) < h.stable); {
 	case isJob && up && !h.nextRun.IsZero() && now.Sub(h.nextRun) > failingAfter:
 		return Failing, "the previous run was still going at the next scheduled time"
+	case h.unknown != "":
+		return Failing, h.unknown
 	case isJob && h.failure != "", unstable && h.exits > 1:
 		return Failing, h.failure
 	case h.reported != "" && now.Sub(h.since) >= failingAfter:
@@ -85,6 +105,8 @@ func (h *history) state(isJob bool, now time.Time) (state, problem string) {
 		return Warning, h.failure
 	case h.reported != "":
 		return Warning, h.reported
+	case h.report.Blocked != "":
+		return Waiting, h.report.Blocked
 	case isJob && !up:
 		return Scheduled, ""
 	}
@@ -97,10 +119,13 @@ type supervisor struct {
 	opts   *Options
 	log    zerolog.Logger
 	output io.Writer
+	ctx    context.Context // ends when the task must stop
 	cancel context.CancelFunc
 	done   chan struct{}
 	// handled is the time up to which a job's runs need no attention. Others may read it once done is closed.
 	handled time.Time
+
+	running sync.Mutex // held during a run of a job
 
 	mu sync.Mutex
 	h  history
@@ -126,6 +151,8 @@ func (s *supervisor) supervise(ctx context.Context) {
 	defer close(s.done)
 	if s.task.kind == job {
 		s.runOnSchedule(ctx)
+		s.running.Lock() // a run that an operator has started must end too
+		defer s.running.Unlock()
 	} else {
 		s.keepRunning(ctx)
 	}
@@ -133,7 +160,7 @@ func (s *supervisor) supervise(ctx context.Context) {
 
 func (s *supervisor) keepRunning(ctx context.Context) {
 	for {
-		err := cmp.Or(s.runOnce(ctx, time.Time{}), errors.New("the command exited with code 0, but must keep running"))
+		err := cmp.Or(s.runOnce(ctx, s.task, time.Time{}), errors.New("the command exited with code 0, but must keep running"))
 		if ctx.Err() != nil {
 			return
 		}
@@ -155,7 +182,12 @@ func (s *supervisor) runOnSchedule(ctx context.Context) {
 	}
 	times := timetable{plan: plan, now: wallClock, done: s.handled}
 	defer func() { s.handled = times.done }()
-	waiting := func(next time.Time) { s.update(func(h *history) { h.nextRun = next }) }
+	waiting := func(next time.Time) {
+		s.update(func(h *history) {
+			h.nextRun = next
+			h.expect(next)
+		})
+	}
 	skipped := func(due time.Time) {
 		s.log.Warn().Time("scheduled", due).Msg("skipping a run: the host was asleep, or its clock was set forward")
 	}
@@ -166,36 +198,19 @@ func (s *supervisor) runOnSchedule(ctx context.Context) {
 		}
 		waiting(plan.next(wallClock()))
 		began := time.Now()
-		run, cancel := atLeast(ctx, minRun)
-		err := s.runOnce(run, due)
-		stopped := run.Err() != nil
-		if cancel(); stopped {
+		s.running.Lock()
+		err := s.runOnce(ctx, s.task, due)
+		if ctx.Err() != nil {
 			// It may not have begun, so a successor offers it again.
-			if err != nil {
-				s.log.Warn().Time("scheduled", due).Msg("a run of the job was interrupted")
-			}
+			s.running.Unlock()
 			return
 		}
 		s.finishRun(due, err)
+		s.running.Unlock()
 		if times.finished(due, time.Since(began)) {
 			s.log.Warn().Time("scheduled", plan.next(due)).Msg("skipping a run on this host: the previous one was still going")
 		}
 	}
-}
-
-// atLeast returns a context that ends with ctx, but not within d from now.
-func atLeast(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	go func() {
-		if sleep(later, d) {
-			select {
-			case <-ctx.Done():
-				cancel()
-			case <-later.Done():
-			}
-		}
-	}()
-	return later, cancel
 }
 
 func (s *supervisor) finishRun(due time.Time, err error) {
@@ -204,15 +219,24 @@ func (s *supervisor) finishRun(due time.Time, err error) {
 		failure = fmt.Sprintf("the run of %s failed: %v", due.Format(time.DateTime), err)
 		s.log.Error().Err(err).Time("scheduled", due).Msg("the job has failed")
 	}
-	s.update(func(h *history) { h.started, h.failure = time.Time{}, failure })
+	s.update(func(h *history) {
+		h.started, h.failure, h.failed = time.Time{}, failure, due
+		if err == nil && !h.due.After(due) {
+			h.due = h.nextRun
+		}
+	})
 }
 
 // runOnce runs one process. Its error includes the last lines of output, which usually say why.
-func (s *supervisor) runOnce(ctx context.Context, due time.Time) error {
+func (s *supervisor) runOnce(ctx context.Context, t *Task, due time.Time) error {
 	s.update(func(h *history) { h.started, h.tail = time.Now(), [2]string{} })
-	err := s.opts.run(ctx, s.task, due, s.print, s.report)
+	err := s.opts.run(ctx, t, due, s.print, s.report)
 	s.update(func(h *history) {
-		if h.reported = ""; err != nil && h.tail[1] != "" {
+		h.note(Report{}, time.Now())
+		if h.cause = "exit status 0"; err != nil {
+			h.cause = err.Error()
+		}
+		if err != nil && h.tail[1] != "" {
 			err = fmt.Errorf("%w (%s)", err, strings.TrimPrefix(fmt.Sprintf("%.200s; %.200s", h.tail[0], h.tail[1]), "; "))
 		}
 	})
@@ -224,14 +248,16 @@ func (s *supervisor) print(line string) {
 	if line != "" {
 		s.update(func(h *history) { h.tail = [2]string{h.tail[1], line} })
 	}
-	_, _ = fmt.Fprintf(s.output, "%s: %s\n", s.task.name, line) // there is nowhere to report a broken log
+	_, _ = io.WriteString(s.output, daemonlog.Relay(s.output, s.task.name+": ", line)) // there is nowhere to report a broken log
 }
 
-func (s *supervisor) report(problem string) {
+func (s *supervisor) report(line string) {
+	r, news := parseReport(line), false
 	s.update(func(h *history) {
-		if h.reported == "" {
-			h.since = time.Now()
-		}
-		h.reported = problem
+		news = r.Problem != "" && h.reported == ""
+		h.note(r, time.Now())
 	})
+	if news {
+		s.log.Warn().Str("problem", r.Problem).Msg("the task has a problem")
+	}
 }

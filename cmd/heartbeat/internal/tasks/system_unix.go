@@ -3,13 +3,12 @@
 package tasks
 
 import (
-	"io"
 	"os"
 	"syscall"
 )
 
 // OpenReports is called by a task's process. The programs that it starts do not inherit the pipe.
-func OpenReports() io.Writer {
+func OpenReports() func(Report) {
 	syscall.CloseOnExec(reportFD)
-	return os.NewFile(reportFD, "reports")
+	return reportTo(os.NewFile(reportFD, "reports"))
 }

@@ -3,4 +3,4 @@ package tasks
 import "io"
 
 // OpenReports is called by a task's process.
-func OpenReports() io.Writer { return io.Discard }
+func OpenReports() func(Report) { return reportTo(io.Discard) }

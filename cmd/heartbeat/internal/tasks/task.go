@@ -79,6 +79,8 @@ type Task struct {
 	place string // file, line and column
 	// source is the path of its template file, if it has one.
 	source string
+	// runPrefix begins the ID of a job's run.
+	runPrefix string
 	spec
 }
 
@@ -130,9 +132,8 @@ const overdueMargin = 10 * time.Minute
 
 // runFlags name a run by its scheduled time, so that hosts agree on it whatever their clocks show.
 func (t *Task) runFlags(due time.Time) []string {
-	flags := []string{"--run=" + due.UTC().Format(time.RFC3339)}
-	declared := slices.ContainsFunc(t.flags, func(flag string) bool { return strings.HasPrefix(flag, "--overdue=") })
-	if s, err := parseSchedule(t.cron, t.timezone); err == nil && !declared {
+	flags := []string{"--run=" + t.runPrefix + due.UTC().Format(time.RFC3339)}
+	if s, err := parseSchedule(t.cron, t.timezone); err == nil && t.flag("overdue") == "" {
 		flags = append(flags, "--overdue="+(s.next(due).Sub(due)+overdueMargin).String())
 	}
 	return flags

@@ -296,7 +296,12 @@ func (v *Voter) remember(now time.Duration, c Claim) {
 // applyClaim applies a committed claim. The Raft leader answers its sender, and tells the candidates of a free lead.
 func (v *Voter) applyClaim(now time.Duration, c Claim, replayed bool) (out []Out) {
 	if c.Write != nil {
+		size := len(v.table.Records[c.Lead].Eligible)
 		result := v.table.Write(c)
+		if h := v.history[c.Lead]; size != len(v.table.Records[c.Lead].Eligible) {
+			h.eligible = now
+			v.remind(c.Lead, h)
+		}
 		if !v.leads() {
 			return nil
 		}
@@ -304,7 +309,10 @@ func (v *Voter) applyClaim(now time.Duration, c Claim, replayed bool) (out []Out
 		a.Result = &result
 		return v.respond(now, c.Node, a)
 	}
-	if v.table.Apply(c) {
+	if before := v.table.Rows[c.Lead]; v.table.Apply(c) {
+		if !replayed {
+			v.note(now, c, before)
+		}
 		v.changed[c.Lead], v.renewed[c.Lead] = now, !replayed
 		if len(v.changed) > 2*MaxLeads {
 			forgotten := func(lead string) bool { _, known := v.table.Rows[lead]; return !known }

@@ -257,8 +257,10 @@ func (a *Arrangement) awaited() string {
 	var missing []string
 	for _, name := range a.wish.Names {
 		switch s, answered := a.told[name]; {
+		case !answered && !slices.Contains(a.members, name):
+			missing = append(missing, fmt.Sprintf("%.80s is not a live member; start its agent, or name another member", name))
 		case !answered:
-			missing = append(missing, fmt.Sprintf("%.80s does not respond (is it running a version with leader election?)", name))
+			missing = append(missing, fmt.Sprintf("%.80s is alive but does not respond; check its load, its links and its release", name))
 		case s.Trouble != "":
 			missing = append(missing, fmt.Sprintf("%.80s cannot be a voter: %.200s", name, s.Trouble))
 		case !s.Led:

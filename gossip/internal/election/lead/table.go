@@ -104,6 +104,7 @@ type Claim struct {
 	Write *Write
 
 	Fencing bool // see Row
+	Failed  bool // with Free: the work has failed; see history.go
 }
 
 // Terms are a candidate's conditions for a lead. All but the zero value need a sealed group.

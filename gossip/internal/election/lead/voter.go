@@ -39,6 +39,7 @@ type Voter struct {
 	renewed map[string]bool          // leads that changed while it ran
 	waiting map[string]map[string]waiter
 	turns   map[string]turn
+	history map[string]history
 	callers map[uint64]string // names of voters that contacted this one but are not in its table
 
 	routes map[route]time.Duration // when each was last used
@@ -112,6 +113,7 @@ func empty(now time.Duration) *Voter {
 		waiting: map[string]map[string]waiter{}, turns: map[string]turn{}, callers: map[uint64]string{},
 		routes: map[route]time.Duration{}, disk: diskWatch{heard: map[uint64]int64{}},
 		levels: map[uint64]uint8{}, heardAt: map[uint64]time.Duration{}, clocks: map[string]reading{}, now: now,
+		history: map[string]history{},
 	}
 }
 

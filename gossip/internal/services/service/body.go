@@ -80,8 +80,9 @@ type Body struct {
 	ID         string // empty: Name
 	Host       string // a host name instead of Addr
 	UDP        bool
-	ZeroWeight bool // the weight is an explicit 0, not an omitted one
-	Served     bool // the instance got traffic until Since
+	ZeroWeight bool   // the weight is an explicit 0, not an omitted one
+	MinHealthy uint16 // how many healthy instances the service needs; 0: the default
+	Served     bool   // the instance got traffic until Since
 }
 
 // Key identifies the instance on its node.
@@ -107,6 +108,7 @@ type body struct {
 	UDP        bool              `codec:"d,omitempty"`
 	ZeroWeight bool              `codec:"0,omitempty"`
 	Served     bool              `codec:"v,omitempty"`
+	MinHealthy uint16            `codec:"m,omitempty"`
 }
 
 // msgpack has tighter decode limits than messages have, because a body is small and flat.
@@ -132,7 +134,7 @@ func Encode(b Body) ([]byte, error) {
 func (b *Body) definition() body {
 	return body{
 		Name: b.Name, ID: b.ID, Addr: b.Addr.AsSlice(), Host: b.Host, Port: b.Port, UDP: b.UDP,
-		Weight: b.Weight, ZeroWeight: b.ZeroWeight, Tags: b.Tags, NoneIsNone: b.NoneIsNone,
+		Weight: b.Weight, ZeroWeight: b.ZeroWeight, Tags: b.Tags, NoneIsNone: b.NoneIsNone, MinHealthy: b.MinHealthy,
 	}
 }
 
@@ -169,7 +171,7 @@ func Decode(b []byte) (Body, error) {
 func (in *body) read() (Body, error) {
 	out := Body{
 		ID: in.ID, Host: in.Host, UDP: in.UDP, ZeroWeight: in.ZeroWeight, Served: in.Served,
-		Name: in.Name, Port: in.Port, Weight: in.Weight, State: State(in.State),
+		Name: in.Name, Port: in.Port, Weight: in.Weight, State: State(in.State), MinHealthy: in.MinHealthy,
 		Since: moment(in.Since), Reason: clip(in.Reason, MaxReason), Until: moment(in.Until), NoneIsNone: in.NoneIsNone,
 	}
 	if len(in.Tags) > 0 {

@@ -72,6 +72,7 @@ type Instance struct {
 	served    time.Time // see lastServed
 	doubted   time.Time // since when its member is not alive
 	lost      time.Time // since when it is lost while its member is gone
+	seenLost  time.Time // when this node saw it become lost; zero if it did not see that
 	hostDown  bool      // probes outweigh the state of its member: see alarm
 	abandoned bool      // only its own agent can bring it back
 	takenBy   string    // the member that has its address now
@@ -254,6 +255,11 @@ func (l *List) judge(i, before *Instance, f *Facts) {
 		i.State = Lost
 	}
 	i.Serving = (i.State.Serves() || i.State == Unwatched) && !i.ZeroWeight
+	if i.State == Lost && before != nil {
+		if i.seenLost = before.seenLost; before.State != Lost {
+			i.seenLost = f.Now
+		}
+	}
 	if i.State != Lost || !gone(m) {
 		i.lost = time.Time{}
 	} else if !i.abandoned {
@@ -272,7 +278,10 @@ func (i *Instance) Address() netip.Addr {
 
 // Since is when the state began that this node sees: by its own clock if it is about the member, else by the member's.
 func (i *Instance) Since() time.Time {
-	if i.State >= Lost && gone(i.Member) {
+	switch {
+	case i.State == Lost && !i.seenLost.IsZero():
+		return i.seenLost
+	case i.State >= Lost && gone(i.Member):
 		return i.Member.Since
 	}
 	return i.Body.Since

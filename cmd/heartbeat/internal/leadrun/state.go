@@ -1,0 +1,56 @@
+package leadrun
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+// State says why this host does not do the lead's work. It is the zero value for a working leader or a candidate.
+type State struct {
+	Blocked string // an unmet requirement
+	Unknown string // the required service, if it does not exist
+	Failure string // the program or the fence keeps failing
+}
+
+// recovered is how long a program must run before its earlier failures no longer count.
+const recovered = 30 * time.Second
+
+// State returns the current state.
+func (c *StateMachine) State(now time.Duration) (s State) {
+	for _, name := range slices.Sorted(maps.Keys(c.unmet)) {
+		if r := c.unmet[name]; s.Blocked == "" || r.Unknown != "" {
+			s.Blocked, s.Unknown = r.Name+" "+r.Problem, r.Unknown
+		}
+	}
+	if c.crashes > 1 && c.lease != nil && (c.job != running || now-c.restart.began < recovered) {
+		s.Failure = c.crash
+	}
+	return s
+}
+
+// StateUnknown is the state of a service that the agent's node does not have.
+const StateUnknown = "unknown"
+
+const (
+	notDefined       = "is not defined"
+	definedElsewhere = "is defined only on other hosts"
+)
+
+// NotDefined completes a sentence about such a service, with the nearest name that the cluster knows.
+func NotDefined(ctx context.Context, api *httpapi.Client, service string) string {
+	var names []string
+	if all, err := api.Services(ctx); err == nil {
+		for _, s := range all.Services {
+			names = append(names, s.Name)
+		}
+	}
+	if slices.Contains(names, service) {
+		return definedElsewhere
+	}
+	return notDefined + gossip.Nearest(service, names)
+}
