@@ -6,7 +6,6 @@ import (
 	"time"
 
 	gometrics "github.com/hashicorp/go-metrics"
-	gometricsprom "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
@@ -27,9 +26,7 @@ func ProcessMetrics(reg prometheus.Registerer) error {
 			return fmt.Errorf("cannot register the metrics of the process: %w", err)
 		}
 	}
-	// Nothing expires: a gauge of the engine is set when it changes, and that
-	// may be long ago. There are few and their labels are fixed.
-	sink, err := gometricsprom.NewPrometheusSinkFrom(gometricsprom.PrometheusOpts{Registerer: reg, Name: "memberlist_sink"})
+	sink, err := newMemberlistSink(reg)
 	if err != nil {
 		return fmt.Errorf("cannot register memberlist's metrics: %w", err)
 	}
