@@ -64,6 +64,9 @@ func (a *answer) lookUp(labels []string) (exists bool) {
 			return true
 		}
 	}
+	if strings.HasPrefix(labels[len(labels)-1], "_") { // as in Consul, these names may omit "service"
+		return a.service(labels)
+	}
 	kind, labels := labels[len(labels)-1], labels[:len(labels)-1]
 	switch kind {
 	case serviceLabel:

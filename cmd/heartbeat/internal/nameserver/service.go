@@ -26,7 +26,7 @@ func (a *answer) service(labels []string) (exists bool) {
 		return exists
 	}
 	switch a.q.Qtype {
-	case dns.TypeA, dns.TypeAAAA:
+	case dns.TypeA, dns.TypeAAAA, dns.TypeCNAME:
 		if slices.ContainsFunc(instances, func(i gossip.Instance) bool { return i.Serving && i.Host == "" }) {
 			a.addServing(instances)
 		} else if !strings.HasPrefix(labels[0], "_") { // a cached CNAME would hide the SRV records of that name
@@ -80,7 +80,9 @@ func (z *zone) instancesOf(name string) (found []gossip.Instance) {
 // "primary.db" would select an instance with primary=false.
 func tagNames(i gossip.Instance) (names []string) {
 	for key, value := range i.Tags {
-		if key, value = strings.ToLower(key), strings.ToLower(value); value == "" {
+		if strings.HasPrefix(key, "consul.") && value != "" { // a field of a registration, such as the check ID "http"
+			names = append(names, strings.ToLower(value+"."+key))
+		} else if key, value = strings.ToLower(key), strings.ToLower(value); value == "" {
 			names = append(names, key)
 		} else {
 			names = append(names, value, value+"."+key)
