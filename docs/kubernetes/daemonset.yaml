@@ -55,6 +55,7 @@ spec:
       labels:
         app.kubernetes.io/name: heartbeat-node
     spec:
+      tolerations: [{operator: Exists}] # also on the control plane and on other tainted nodes
       hostNetwork: true
       dnsPolicy: ClusterFirstWithHostNet
       automountServiceAccountToken: false

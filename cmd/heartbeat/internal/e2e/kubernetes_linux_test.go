@@ -56,6 +56,12 @@ func TestManifestsDecodeStrictly(t *testing.T) {
 	}
 }
 
+func TestDaemonSetToleratesEveryTaint(t *testing.T) {
+	if !bytes.Contains(readManifest(t, "DaemonSet"), []byte("\n      tolerations: [{operator: Exists}]")) {
+		t.Error("the pods do not run on tainted nodes")
+	}
+}
+
 // kubeObject has the fields of the manifests that kubelet acts on.
 type kubeObject struct {
 	Kind     string
