@@ -53,7 +53,7 @@ func (s *ServiceState) UnmarshalText(text []byte) error {
 type Service struct {
 	// Name has 1 to 63 letters, digits, - and _, with a letter or a digit first.
 	Name string
-	// ID identifies the instance on its node, and defaults to Name. It has up to 128 letters, digits, and -_.: with a
+	// ID identifies the instance on its node, and defaults to Name. It has up to 128 letters, digits, and -_.:/ with a
 	// letter or a digit first.
 	ID string
 	// Addr is where the instance listens; the zero Addr is the member's own.
@@ -85,6 +85,8 @@ type Service struct {
 	// MinHealthy is how many healthy instances the service needs in the whole cluster; the highest value of any instance
 	// counts. With 0, it needs half of the most that were healthy at one time. Fewer for a minute are a problem.
 	MinHealthy uint16
+	// CheckType names the kind of its main health check in one word, such as "http" or "ttl". It is optional.
+	CheckType string
 }
 
 // MaxServices is the number of instances that one node may have.
@@ -170,7 +172,7 @@ func ValidateServices(all []Service) error {
 func (s Service) body() (service.Body, error) {
 	b := service.Body{
 		Name: s.Name, Addr: s.Addr, Host: strings.TrimSuffix(s.Host, "."), Port: s.Port, UDP: strings.EqualFold(s.Protocol, "udp"),
-		Weight: s.Weight, ZeroWeight: s.ZeroWeight, Tags: maps.Clone(s.Tags), NoneIsNone: s.NoneIsNone,
+		Weight: s.Weight, ZeroWeight: s.ZeroWeight, Tags: maps.Clone(s.Tags), NoneIsNone: s.NoneIsNone, CheckType: s.CheckType,
 		State: service.State(s.State), Since: s.Since, Reason: service.CleanReason(s.Reason), Until: s.Until,
 		MinHealthy: s.MinHealthy,
 	}
@@ -183,7 +185,8 @@ func (s Service) body() (service.Body, error) {
 	if !b.UDP && s.Protocol != "" && !strings.EqualFold(s.Protocol, "tcp") {
 		return b, fmt.Errorf("service %.80s: protocol %.32q is neither tcp nor udp", s.Name, s.Protocol)
 	}
-	return b, b.Validate()
+	err := b.Validate()
+	return b, err
 }
 
 // ClearService removes this node's instance with the given ID, which defaults to the service's name. It is no error if

@@ -11,7 +11,7 @@ func TestPostServiceSaysWhatDoesNotFit(t *testing.T) {
 	n := start(t, quick("n1"))
 	for want, s := range map[string]Service{
 		"not a valid service":  {Name: "a b", State: ServicePassing},
-		"not a valid instance": {Name: "web", ID: "a/b", State: ServicePassing},
+		"not a valid instance": {Name: "web", ID: "a@b", State: ServicePassing},
 		"not a host name":      {Name: "web", Host: "10.0.0.256", State: ServicePassing},
 		"neither tcp nor udp":  {Name: "web", Protocol: "sctp", State: ServicePassing},
 		"its state is lost":    {Name: "web", State: ServiceLost},

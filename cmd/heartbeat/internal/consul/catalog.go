@@ -33,11 +33,13 @@ type (
 		Meta                             map[string]string
 		Weights                          weights
 		EnableTagOverride                bool
+		TaggedAddresses                  map[string]taggedAddress `json:",omitempty"`
 	}
 	weights     struct{ Passing, Warning int }
 	healthCheck struct {
 		Node, CheckID, Name, Status, Notes, Output, ServiceID, ServiceName string
 		ServiceTags                                                        []string
+		Type                                                               string
 	}
 	instance struct {
 		Node    node
@@ -72,7 +74,7 @@ func toService(s gossip.Service, datacenter string) service {
 		out.Address = s.Addr.String()
 	}
 	out.Tags, out.Meta = splitTags(s.Tags)
-	out.Weights = weights{int(s.Weight), warningWeight(s)}
+	out.Weights, out.TaggedAddresses = weights{int(s.Weight), warningWeight(s)}, taggedAddresses(s)
 	return out
 }
 
@@ -80,15 +82,15 @@ func toService(s gossip.Service, datacenter string) service {
 // instances that still serve while their agent is down.
 func toCheck(i gossip.Instance, tags []string) healthCheck {
 	c := healthCheck{
-		Node: i.Node, CheckID: checkID(i.Service), Name: "Service '" + i.Name + "' check", Status: critical,
+		Node: i.Node, CheckID: checkID(i.Service), Name: defaultCheckName(i.Name), Status: critical, Type: i.CheckType,
 		Output: i.State.String(), ServiceID: i.ID, ServiceName: i.Name, ServiceTags: tags,
 	}
 	if i.Reason != "" {
 		c.Output += ": " + i.Reason
 	}
 	switch {
-	case i.State == gossip.ServiceDraining: // clients recognize maintenance by this ID or this name
-		c.CheckID, c.Name, c.Notes = "_service_maintenance:"+i.ID, "Service Maintenance Mode", i.Reason
+	case i.State == gossip.ServiceDraining:
+		c.maintenance(i.Reason)
 	case i.FailOpen:
 		c.Status, c.Output = passing, "gets traffic because no instance is healthy (fail-open); "+c.Output
 	case i.Serving && i.State == gossip.ServiceWarning:
@@ -99,6 +101,25 @@ func toCheck(i gossip.Instance, tags []string) healthCheck {
 		c.Output = "its weight is 0; " + c.Output
 	}
 	return c
+}
+
+func defaultCheckName(service string) string { return "Service '" + service + "' check" }
+
+// maintenance sets the ID and the name by which clients recognize it.
+func (c *healthCheck) maintenance(reason string) {
+	c.CheckID, c.Name, c.Type = "_service_maintenance:"+c.ServiceID, "Service Maintenance Mode", "maintenance"
+	c.Status, c.Notes = critical, reason
+}
+
+// signal is a response that clients also use to learn that an instance was registered anew, and then read the details
+// elsewhere. Its index moves when those change, although the body does not show them.
+type signal struct {
+	body    any
+	details []any
+}
+
+func (s *signal) cover(i instance) {
+	s.details = append(s.details, i.Node.Node, i.Node.Address, i.Service)
 }
 
 // instances returns those that match the query, sorted by service, node and ID.
@@ -171,14 +192,16 @@ func catalogNode(s snapshot, q *query) any {
 
 func catalogServices(s snapshot, q *query) any {
 	tags := map[string][]string{}
+	out := signal{body: tags}
 	for _, i := range s.instances(q) {
+		out.cover(i)
 		tags[i.Service.Service] = append(tags[i.Service.Service], i.Service.Tags...)
 	}
 	for name, all := range tags {
 		slices.Sort(all)
 		tags[name] = append([]string{}, slices.Compact(all)...)
 	}
-	return tags
+	return out
 }
 
 func catalogService(s snapshot, q *query) any {
@@ -190,6 +213,7 @@ func catalogService(s snapshot, q *query) any {
 		ServiceTags                            []string
 		ServiceWeights                         weights
 		ServiceEnableTagOverride               bool
+		ServiceTaggedAddresses                 map[string]taggedAddress `json:",omitempty"`
 	}
 	rows := []row{}
 	for _, i := range s.instances(q) {
@@ -198,6 +222,7 @@ func catalogService(s snapshot, q *query) any {
 			ID: n.ID, Node: n.Node, Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: n.TaggedAddresses,
 			NodeMeta: n.Meta, ServiceID: svc.ID, ServiceName: svc.Service, ServiceAddress: svc.Address,
 			ServicePort: svc.Port, ServiceTags: svc.Tags, ServiceMeta: svc.Meta, ServiceWeights: svc.Weights,
+			ServiceTaggedAddresses: svc.TaggedAddresses,
 		})
 	}
 	return rows
@@ -208,13 +233,16 @@ func healthService(s snapshot, q *query) any {
 }
 
 func healthChecks(s snapshot, q *query) any {
+	var out signal
 	checks, state := []healthCheck{}, cmp.Or(q.state, "any")
 	for _, i := range s.instances(q) {
 		if state == "any" || state == i.Checks[0].Status {
 			checks = append(checks, i.Checks[0])
+			out.cover(i)
 		}
 	}
-	return checks
+	out.body = checks
+	return out
 }
 
 func (a *API) agentSelf(w http.ResponseWriter, _ *http.Request) error {

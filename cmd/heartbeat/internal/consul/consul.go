@@ -62,7 +62,7 @@ func (a *API) Routes() []httpapi.AdapterRoute {
 		return route(http.MethodGet, path, httpapi.RoleRead, false, handle)
 	}
 	change := func(path string, handle handler) httpapi.AdapterRoute {
-		return route(http.MethodPut, "agent/service/"+path, httpapi.RoleApp, true, handle)
+		return route(http.MethodPut, "agent/"+path, httpapi.RoleApp, true, handle)
 	}
 	ttl := func(path string, handle handler) httpapi.AdapterRoute { // as frequent as beats, so not audited either
 		return route(http.MethodPut, "agent/check/"+path+"/{id...}", httpapi.RoleApp, false, handle)
@@ -70,6 +70,7 @@ func (a *API) Routes() []httpapi.AdapterRoute {
 	return []httpapi.AdapterRoute{
 		get("agent/self", a.agentSelf),
 		get("agent/services", a.agentServices),
+		get("agent/checks", a.agentChecks),
 		get("status/leader", a.statusLeader),
 		get("catalog/datacenters", a.datacenters),
 		get("catalog/nodes", a.blocking(catalogNodes)),
@@ -80,9 +81,13 @@ func (a *API) Routes() []httpapi.AdapterRoute {
 		get("health/checks/{service}", a.blocking(healthChecks)),
 		get("health/state/{state}", a.blocking(healthChecks)),
 		get("kv/{key...}", a.blocking(nil)),
-		change("register", a.register),
-		change("deregister/{id}", a.deregister),
-		change("maintenance/{id}", a.maintenance),
+		change("service/register", a.register),
+		change("service/deregister/{id}", a.deregister),
+		change("service/maintenance/{id}", a.maintenance),
+		change("service/deregister/{id}/{rest...}", a.deregister),
+		change("service/maintenance/{id}/{rest...}", a.maintenance),
+		change("check/register", a.registerCheck),
+		change("check/deregister/{id...}", a.deregisterCheck),
 		ttl("pass", a.setCheck(passing)),
 		ttl("warn", a.setCheck(warning)),
 		ttl("fail", a.setCheck(critical)),

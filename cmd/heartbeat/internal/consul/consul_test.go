@@ -270,7 +270,7 @@ func TestRefusals(t *testing.T) {
 		{"GET agent/connect/ca/roots", 501, "Connect"},
 		{"GET health/connect/web", 501, "Connect"},
 		{"GET query/web/execute", 501, "prepared queries"},
-		{"PUT agent/check/register", 501, "this route"},
+		{"PUT catalog/register", 501, "this route"},
 		{"GET members", 501, "this route"},
 		{"POST agent/service/register", 405, "use PUT"},
 		{"GET catalog/services?filter=a==b", 400, "filter"},

@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +14,11 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
-const maxFileSize = 1 << 20
+const (
+	maxFileSize = 1 << 20
+	// maxDefinitions bounds the services of a conversion, and the top-level checks of a file.
+	maxDefinitions = 4096
+)
 
 // Conversion is the result of Convert. Its messages quote keys from the files, which may contain any character.
 type Conversion struct {
@@ -25,7 +30,7 @@ type Conversion struct {
 	Omitted []string
 }
 
-// Convert reads Consul's JSON configuration files, or bodies of registrations. A service is converted with all its
+// Convert reads Consul's configuration files in JSON or HCL, or bodies of registrations. A service is converted with all its
 // checks or not at all, because without one it would get traffic while it is unhealthy. That includes the top-level
 // checks that name it.
 func Convert(paths []string) (Conversion, error) {
@@ -82,6 +87,9 @@ func (c *converter) read(path string) error {
 			c.Notes = append(c.Notes, fmt.Sprintf("%s: ignored the agent settings %s", path, strings.Join(rest, ", ")))
 		}
 	}
+	if len(c.services)+len(list) > maxDefinitions || len(checks) > maxDefinitions {
+		return fmt.Errorf("%s: there are more than %d services or checks; convert the files of one host", path, maxDefinitions)
+	}
 	for _, o := range list {
 		c.services = append(c.services, fileService{o, path})
 	}
@@ -115,12 +123,16 @@ func (c *converter) reportLostChecks() {
 }
 
 func readFile(path string) (*object, error) {
-	if strings.EqualFold(filepath.Ext(path), ".hcl") {
-		return nil, fmt.Errorf("%s: HCL is not supported; write the definitions as JSON", path)
-	}
 	text, err := usertext.ReadFile(path, maxFileSize)
 	if err != nil {
 		return nil, err
+	}
+	// No HCL file begins as JSON does, and HashiCorp's library also reads JSON from a file named .hcl.
+	start := bytes.TrimSpace(text)
+	if !strings.EqualFold(filepath.Ext(path), ".json") && (len(start) == 0 || start[0] != '{' && start[0] != '[') {
+		if text, err = hclToJSON(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
 	}
 	root, err := parseObject(text)
 	if err != nil {
@@ -151,6 +163,11 @@ func (c *converter) add(path string, o *object) {
 	c.Services = append(c.Services, data)
 	if d.ttlStatus != "" && d.ttlStatus != critical {
 		d.ignored = append(d.ignored, "the initial status of its TTL check")
+	}
+	if slices.ContainsFunc(d.Checks, func(c check) bool {
+		return c.origin.Name != "" || c.TTL == "" && !strings.HasPrefix(c.origin.ID, "service:")
+	}) {
+		d.ignored = append(d.ignored, "the names of its checks, and their IDs but for that of a TTL check")
 	}
 	if len(d.ignored) > 0 {
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: ignored %s", about, strings.Join(d.ignored, ", ")))

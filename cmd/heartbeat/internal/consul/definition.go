@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	agentcheck "heartbeat/cmd/heartbeat/internal/services/check"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -35,10 +36,15 @@ type definition struct {
 
 // check adds the keys that only a file may have.
 type check struct {
-	Run    []string `json:"run,omitempty"`
-	Strict *bool    `json:"strict,omitempty"`
+	Run             []string `json:"run,omitempty"`
+	Strict          *bool    `json:"strict,omitempty"`
+	FollowRedirects bool     `json:"follow_redirects,omitempty"`
 	httpapi.ServiceCheck
 	Body string `json:"body,omitempty"`
+	Pass int    `json:"pass,omitempty"`
+	Fail int    `json:"fail,omitempty"`
+
+	origin agentcheck.Origin
 }
 
 func (d *definition) id() string { return cmp.Or(d.ID, d.Name) }
@@ -68,6 +74,7 @@ func readDefinition(o *object, topLevel map[string][]*object) (*definition, erro
 		o.failf("%w", err)
 		return d, *o.err
 	}
+	readTaggedAddresses(o, d.Tags)
 	d.readWeights(o)
 	var checks []*object
 	for _, c := range o.objects("check", "checks") {
@@ -79,23 +86,30 @@ func readDefinition(o *object, topLevel map[string][]*object) (*definition, erro
 	for _, c := range topLevel[d.id()] { // copied, because a second definition of the ID may read them again
 		checks = append(checks, &object{path: c.path, fields: maps.Clone(c.fields), err: o.err})
 	}
-	var removeAfter time.Duration
+	var soonest time.Duration
 	for i, c := range checks {
-		id := "service:" + d.id()
+		id := defaultCheckID(d.id(), i, embedded)
 		if i >= embedded {
-			id = cmp.Or(c.text("name"), id)
-		} else if embedded > 1 {
-			id += ":" + strconv.Itoa(i+1)
+			id = cmp.Or(c.peek("name"), "service:"+d.id())
 		}
 		d.readCheck(c, id)
-		if after := c.duration("deregister_critical_service_after"); after > 0 {
-			removeAfter = min(after, cmp.Or(removeAfter, after))
-			d.RemoveAfter = max(removeAfter, minRemoveAfter).String()
+		if after := d.Checks[i].origin.RemoveAfter; after > 0 {
+			soonest = min(after, cmp.Or(soonest, after))
+			d.RemoveAfter = soonest.String()
 		}
 		d.ignored = append(d.ignored, c.rest()...)
 	}
-	if len(checks) > 1 && (d.Pass > 1 || d.Fail > 1 || d.RemoveAfter != "") {
-		d.differ("pass, fail and remove_after apply to all its checks, whereas Consul has them for each check")
+	// The instance has the highest thresholds, for releases without those of a check. A check repeats only a fail above 1.
+	for i := range d.Checks {
+		if d.Checks[i].Pass == d.Pass {
+			d.Checks[i].Pass = 0
+		}
+		if d.Fail == 1 {
+			d.Checks[i].Fail = 0
+		}
+	}
+	if len(checks) > 1 && d.RemoveAfter != "" {
+		d.differ("remove_after applies to all its checks, whereas Consul has it for each check")
 	}
 	d.ignored = append(d.ignored, o.rest()...)
 	return d, *o.err
@@ -162,10 +176,14 @@ func (d *definition) readCheck(o *object, defaultID string) {
 	refuse(o, "script checks without args", "script")
 	c := check{Run: get[[]string](o, "a list of strings", "args", "script_args")}
 	c.HTTP, c.TCP, c.GRPC = o.text("http"), withHost(o.text("tcp")), withHost(o.text("grpc"))
-	place := strings.TrimSuffix(o.path, ".")
+	c.origin = agentcheck.Origin{
+		ID: cmp.Or(o.text("check_id", "id"), defaultID), Name: o.text("name"),
+		RemoveAfter: removeAfter(o.duration("deregister_critical_service_after")),
+	}
+	place := cmp.Or(strings.TrimSuffix(o.path, "."), "check")
 	if ttl := o.duration("ttl"); ttl > 0 {
 		c.TTL = ttl.String()
-		if d.ttlID = cmp.Or(o.text("check_id", "id"), defaultID); d.ttlID != "service:"+d.id() {
+		if d.ttlID = c.origin.ID; d.ttlID != "service:"+d.id() {
 			d.Tags[checkIDTag] = d.ttlID
 		}
 		if d.ttlStatus = o.text("status"); d.ttlStatus != "" && !isStatus(d.ttlStatus) {
@@ -174,11 +192,8 @@ func (d *definition) readCheck(o *object, defaultID string) {
 	} else if c.HTTP == "" && c.TCP == "" && c.GRPC == "" && c.Run == nil {
 		o.failf("%s: expected one of http, tcp, grpc, args and ttl", place)
 	} else {
-		d.Pass = max(d.Pass, o.number("success_before_passing"))
-		d.Fail = max(d.Fail, o.number("failures_before_critical"))
-		if d.Fail > 1 && c.Run == nil {
-			d.differ("a refused connection fails a check at once, whereas Consul waits for failures_before_critical")
-		}
+		c.Pass, c.Fail = max(1, o.number("success_before_passing")), max(1, o.number("failures_before_critical"))
+		d.Pass, d.Fail = max(d.Pass, c.Pass), max(d.Fail, c.Fail)
 		every, timeout := o.duration("interval"), networkTimeout
 		if every == 0 {
 			o.failf("%sinterval is missing", o.path)
@@ -195,16 +210,17 @@ func (d *definition) readCheck(o *object, defaultID string) {
 	}
 	if c.HTTP != "" {
 		c.Method, c.Body = strings.ToUpper(strings.TrimSpace(o.text("method"))), o.text("body")
-		if !o.flag("disable_redirects") {
-			d.differ("HTTP checks pass only on 2xx, whereas Consul follows redirects and takes 429 for a warning")
+		if c.FollowRedirects = !o.flag("disable_redirects"); c.FollowRedirects {
+			d.differ("HTTP redirects are followed only to the check's host, this host and services.networks")
 		}
+		d.differ("status 429 fails an HTTP check, whereas Consul takes it for a warning")
 		headers := map[string]string{}
 		for name, values := range get[map[string][]string](o, "an object of lists of strings", "header") {
 			headers[name], c.Headers = strings.Join(values, ", "), &headers
 		}
 	}
 	c.TLS = c.GRPC != "" && o.flag("grpc_use_tls")
-	if skip := o.flag("tls_skip_verify"); c.usesTLS() {
+	if skip := o.flag("tls_skip_verify"); c.usesTLS() || c.FollowRedirects {
 		c.TLSVerify, c.TLSServerName = !skip, o.text("tls_server_name")
 	}
 	d.Checks = append(d.Checks, c)

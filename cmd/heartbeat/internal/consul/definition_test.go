@@ -71,7 +71,7 @@ func TestConvert(t *testing.T) {
 	if err := messages.check(0, "settings datacenter", "enable_tag_override", ".token", "shortened", "redirects", "!s3cr3t"); err != nil {
 		t.Error(err)
 	}
-	if err := messages.check(0, "a refused connection fails a check at once"); err != nil {
+	if err := messages.check(0, "!refused connection", "429"); err != nil {
 		t.Error(err)
 	}
 	messages.body = strings.Join(c.Omitted, "\n")
@@ -97,7 +97,7 @@ func TestConvert(t *testing.T) {
 	}
 
 	for path, want := range map[string]string{
-		write("a.hcl", "service {}"):                    "HCL is not supported",
+		write("a.hcl", "service {"):                     "{ is not closed",
 		write("comma.json", "{\n\"service\": {},\n}"):   "line 3",
 		write("none.json", `{"server":true}`):           "no service definition",
 		write("two.json", `{"service":1,"service":{}}`): "twice",

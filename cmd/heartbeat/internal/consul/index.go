@@ -105,13 +105,18 @@ func (a *API) refresh(e *entry, q *query, needBody bool) (version, *[]byte) {
 	if body := e.body.Value(); e.snapshot == weak.Make(services) && (body != nil || !needBody) {
 		return e.version, body
 	}
-	body := new([]byte)
-	if q.render != nil {
-		// The types of this package can always be encoded.
-		*body, _ = json.Marshal(q.render(snapshot{services, a.cfg.Node.View(), a.cfg.Datacenter}, q))
+	body, hash := new([]byte), sha256.New()
+	if q.render != nil { // the types of this package can always be encoded
+		response := q.render(snapshot{services, a.cfg.Node.View(), a.cfg.Datacenter}, q)
+		if s, ok := response.(signal); ok {
+			response = s.body
+			_ = json.NewEncoder(hash).Encode(s.details)
+		}
+		*body, _ = json.Marshal(response)
 	}
+	hash.Write(*body)
 	e.snapshot, e.body = weak.Make(services), weak.Make(body)
-	if sum := sha256.Sum256(*body); sum != e.sum {
+	if sum := [sha256.Size]byte(hash.Sum(nil)); sum != e.sum {
 		e.sum, e.index = sum, max(e.index+1, uint64(time.Now().UnixMicro()))
 		if e.changed == nil {
 			e.first = e.index

@@ -27,7 +27,7 @@ type field struct {
 	value json.RawMessage
 }
 
-var errNotObject = errors.New("expected a JSON object")
+var errNotObject = errors.New("expected an object")
 
 func normalize(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "")) }
 
@@ -100,6 +100,10 @@ func get[T any](o *object, want string, keys ...string) (value T) {
 	found := false
 	for _, key := range keys {
 		if f, ok := o.take(key); ok && !found {
+			var blocks []json.RawMessage // HCL's JSON form puts a block into a list
+			if json.Unmarshal(f.value, &blocks) == nil && len(blocks) == 1 && blocks[0][0] == '{' {
+				f.value = blocks[0]
+			}
 			if found = true; json.Unmarshal(f.value, &value) != nil {
 				o.failf("%s%s: expected %s", o.path, f.key, want)
 			}
@@ -109,6 +113,12 @@ func get[T any](o *object, want string, keys ...string) (value T) {
 }
 
 func (o *object) text(keys ...string) string { return get[string](o, "a string", keys...) }
+
+// peek returns a string field without taking it.
+func (o *object) peek(key string) (text string) {
+	_ = json.Unmarshal(o.fields[normalize(key)].value, &text) // whoever takes it reports another type
+	return text
+}
 
 func (o *object) number(key string) int { return get[int](o, "a whole number without quotes", key) }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/services"
+	agentcheck "heartbeat/cmd/heartbeat/internal/services/check"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 )
@@ -46,49 +47,70 @@ func (a *API) register(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	d, err := readDefinition(o, nil)
-	subject := fmt.Sprintf("%.128s", d.id())
-	if len(d.ignored) > 0 {
-		subject += "; ignored fields: " + strings.Join(d.ignored, ", ")
-	}
-	a.cfg.Server.AuditSubject(w, subject)
+	a.cfg.Server.AuditSubject(w, withIgnored(fmt.Sprintf("%.128s", d.id()), d.ignored))
 	if err == nil {
 		err = httpapi.TakeTime(w)
 	}
-	var registration httpapi.ServiceRegistration
+	var defined services.Definition
 	if err == nil {
-		registration, err = a.registration(r.Context(), d)
+		defined, err = a.cfg.Own.Define(d.ServiceRegistration)
+	}
+	if err == nil {
+		defined.Checks, err = a.defineChecks(r.Context(), d)
 	}
 	if err != nil {
 		return failure(http.StatusBadRequest, "invalid service: %v", err)
 	}
-	if err := a.cfg.Own.Register(r.Context(), registration); err != nil || d.ttlStatus == "" {
+	params := r.URL.Query()
+	replaceAll := params.Has("replace-existing-checks") && params.Get("replace-existing-checks") != "false"
+	err = a.cfg.Own.Replace(r.Context(), defined, func(next, current *services.Definition) {
+		for _, c := range current.Checks { // a client that registers again does not repeat the checks that it added
+			if c.Consul.Separate && !replaceAll && !slices.Contains(checkIDs(next), c.Consul.ID) {
+				next.Checks = append(next.Checks, c)
+			}
+		}
+		next.Tags = d.Tags // which is not nil
+		summarize(next, agentcheck.Check{})
+	})
+	if err != nil || d.ttlStatus == "" {
 		return err
 	}
 	return a.setStatus(r.Context(), d.id(), d.ttlStatus, "")
 }
 
-// registration applies the rules for checks that arrive through an API.
-func (a *API) registration(ctx context.Context, d *definition) (httpapi.ServiceRegistration, error) {
+func withIgnored(subject string, fields []string) string {
+	if len(fields) == 0 {
+		return subject
+	}
+	return subject + "; ignored fields: " + strings.Join(fields, ", ")
+}
+
+// defineChecks applies the rules for checks that arrive through an API.
+func (a *API) defineChecks(ctx context.Context, d *definition) (all []agentcheck.Check, err error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	r := d.ServiceRegistration
 	for _, c := range d.Checks {
 		switch {
 		case c.Run != nil:
-			return r, errors.New("heartbeat does not support script checks through an API; use a file in services.dir")
+			return nil, errors.New("heartbeat does not support script checks through an API; use a file in services.dir")
 		case c.Body != "":
-			return r, errors.New("heartbeat does not support a check with a body through an API; use a file in services.dir")
+			return nil, errors.New("heartbeat does not support a check with a body through an API; use a file in services.dir")
 		case c.TTL != "":
 			if slices.ContainsFunc(a.ownersOf(d.ttlID), func(owner string) bool { return owner != d.id() }) {
-				return r, fmt.Errorf("another instance has the check ID %.128q; give each check its own", d.ttlID)
+				return nil, fmt.Errorf("another instance has the check ID %.128q; give each check its own", d.ttlID)
 			}
 		}
 		if err := a.pin(ctx, &c); err != nil {
-			return r, err
+			return nil, err
 		}
-		r.Checks = append(r.Checks, c.ServiceCheck)
+		defined, err := a.cfg.Own.DefineCheck(c.ServiceCheck,
+			agentcheck.Check{FollowRedirects: c.FollowRedirects, Pass: c.Pass, Fail: c.Fail, Consul: c.origin})
+		if err != nil {
+			return nil, fmt.Errorf("check %.128q: %w", c.origin.ID, err)
+		}
+		all = append(all, defined)
 	}
-	return r, nil
+	return all, nil
 }
 
 // pin replaces the host name in a check's target with the address of this host that it resolves to. A registered check
@@ -146,8 +168,16 @@ func (a *API) localAddress(ctx context.Context, name string) (netip.Addr, error)
 	return addrs[max(0, slices.IndexFunc(addrs, func(ip netip.Addr) bool { return ip.Unmap().Is4() }))].Unmap(), nil
 }
 
+// instanceID reads the rest of the path, because clients do not escape the slashes of an ID.
+func instanceID(r *http.Request) string {
+	if strings.HasSuffix(r.Pattern, "{rest...}") {
+		return r.PathValue("id") + "/" + r.PathValue("rest")
+	}
+	return r.PathValue("id")
+}
+
 func (a *API) deregister(_ http.ResponseWriter, r *http.Request) error {
-	id := r.PathValue("id")
+	id := instanceID(r)
 	err := a.cfg.Own.Remove(r.Context(), id)
 	if _, isName := errors.AsType[services.NotAnIDError](err); isName {
 		return failure(http.StatusNotFound, "this node has no instance with the ID %q; give an ID, not a name", id)
@@ -162,7 +192,7 @@ func (a *API) maintenance(w http.ResponseWriter, r *http.Request) error {
 		return failure(http.StatusBadRequest, "add enable=true or enable=false")
 	}
 	a.cfg.Server.AuditSubject(w, fmt.Sprint("enable=", enable))
-	return a.cfg.Own.SetDrain(r.Context(), r.PathValue("id"), enable, params.Get("reason"))
+	return a.cfg.Own.SetDrain(r.Context(), instanceID(r), enable, params.Get("reason"))
 }
 
 func (a *API) setCheck(status string) func(http.ResponseWriter, *http.Request) error {

@@ -46,12 +46,16 @@ func (h *consulHost) crash() {
 }
 
 func (h *consulHost) request(method, path, body string) (*http.Response, error) {
+	return h.requestAs(consulToken, method, path, body)
+}
+
+func (h *consulHost) requestAs(token, method, path, body string) (*http.Response, error) {
 	req, err := http.NewRequest(method, "http://"+h.consul+"/v1/"+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	req.Close = true
-	req.Header.Set("X-Consul-Token", consulToken)
+	req.Header.Set("X-Consul-Token", token)
 	resp, err := (&http.Client{Timeout: time.Minute}).Do(req)
 	if err != nil {
 		return nil, err

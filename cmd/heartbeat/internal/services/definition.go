@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -69,6 +70,9 @@ var checkFields = []setting.Of[check.Check]{
 	{Key: "tls_server_name", Kind: "string", Field: func(c *check.Check) any { return &c.TLSServerName }},
 	{Key: "tls_ca", Kind: "string", Field: func(c *check.Check) any { return &c.TLSCA }},
 	{Key: "strict", Kind: "bool", Field: func(c *check.Check) any { return &c.Strict }},
+	{Key: "follow_redirects", Kind: "bool", Field: func(c *check.Check) any { return &c.FollowRedirects }},
+	{Key: "pass", Kind: "int", Bounds: "1 to 64", Field: func(c *check.Check) any { return &c.Pass }},
+	{Key: "fail", Kind: "int", Bounds: "1 to 64", Field: func(c *check.Check) any { return &c.Fail }},
 	{Key: "every", Kind: "duration", Bounds: "100ms to 24h", Field: func(c *check.Check) any { return &c.Every }},
 	{Key: "timeout", Kind: "duration", Bounds: "10ms to 1h", Field: func(c *check.Check) any { return &c.Timeout }},
 }
@@ -84,11 +88,20 @@ func newDefinition() Definition {
 
 // service is what others are told of the service when nothing is known of its state.
 func (d *Definition) service() gossip.Service {
-	return gossip.Service{
+	s := gossip.Service{
 		Name: d.Name, Addr: d.Address, Port: uint16(d.Port), Weight: uint8(d.Weight), Tags: d.Tags,
 		ID: d.ID, Host: d.Host, Protocol: d.Protocol, ZeroWeight: d.Weight == 0,
 		State: gossip.ServiceStarting, NoneIsNone: d.None == "empty", MinHealthy: uint16(d.MinHealthy),
 	}
+	if len(d.Checks) > 0 {
+		s.CheckType = d.Checks[d.MainCheck()].Type()
+	}
+	return s
+}
+
+// MainCheck is the index of the check that stands for all on other nodes: the TTL check, or else the first.
+func (d *Definition) MainCheck() int {
+	return max(0, slices.IndexFunc(d.Checks, func(c check.Check) bool { return c.TTL > 0 }))
 }
 
 func (d *Definition) id() string { return cmp.Or(d.ID, d.Name) }
@@ -115,6 +128,11 @@ func (d *Definition) finish() error {
 	}
 	if len(d.Tags) == 0 {
 		d.Tags = nil
+	}
+	if len(d.Checks) == 0 {
+		d.Checks = nil
+	} else if len(d.Checks) > maxChecks {
+		return fmt.Errorf("%d checks exceed the limit of %d", len(d.Checks), maxChecks)
 	}
 	for _, c := range d.Checks {
 		if c.TTL != 0 && c.TTL != d.ttl() {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/services/check"
 	"heartbeat/gossip/httpapi"
@@ -18,6 +19,8 @@ type Kept struct {
 	Services map[string]KeptService `json:"services"`
 	// Extended holds the registrations that versions without instance IDs would misread, where those do not see them.
 	Extended map[string]KeptService `json:"extended,omitempty"`
+	// Slashed likewise holds those with a / in their ID. In 0.3.0 one of them would make every reload fail.
+	Slashed map[string]KeptService `json:"slashed,omitempty"`
 	// Drain is the node drain. Each instance has a copy for versions that do not know this field.
 	Drain *Drain `json:"drain,omitempty"`
 }
@@ -44,6 +47,7 @@ func (s *Services) Restore(k Kept) {
 	s.drain, s.kept = k.Drain, map[string]KeptService{}
 	maps.Copy(s.kept, k.Services)
 	maps.Copy(s.kept, k.Extended)
+	maps.Copy(s.kept, k.Slashed)
 	for id, old := range s.kept {
 		if k.Boot != s.opts.Boot || old.Was.Starting {
 			old.Was = standing{}
@@ -67,6 +71,7 @@ func (s *Services) Snapshot() (k Kept, changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k = Kept{Boot: s.opts.Boot, Drain: s.drain, Services: map[string]KeptService{}, Extended: map[string]KeptService{}}
+	k.Slashed = map[string]KeptService{}
 	maps.Copy(k.Services, s.kept) // of services whose files cannot be read at present
 	for id, svc := range s.own {
 		one := KeptService{Was: svc.well, Beat: svc.beat, Drain: svc.drain}
@@ -76,9 +81,12 @@ func (s *Services) Snapshot() (k Kept, changed bool) {
 		if svc.registered {
 			one.Registered = &svc.Definition
 		}
-		if svc.registered && svc.extended() {
+		switch {
+		case svc.registered && strings.Contains(id, "/"):
+			k.Slashed[id] = one
+		case svc.registered && svc.extended():
 			k.Extended[id] = one
-		} else {
+		default:
 			k.Services[id] = one
 		}
 	}

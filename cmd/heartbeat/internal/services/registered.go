@@ -24,20 +24,30 @@ var _ httpapi.OwnServices = (*Services)(nil)
 
 // Register implements httpapi.OwnServices.
 func (s *Services) Register(ctx context.Context, r httpapi.ServiceRegistration) error {
-	d, err := s.define(r)
+	d, err := s.Define(r)
 	if err != nil {
-		return httpapi.BadRequest(err.Error(), "see docs/services.md for the fields of a service")
+		return invalid(err)
 	}
-	if err := s.register(d); err != nil {
+	return s.Replace(ctx, d, func(_, _ *Definition) {})
+}
+
+// Replace registers a result of Define. merge may first change it, given the current definition, which is zero if there
+// is none. merge must not call s.
+func (s *Services) Replace(ctx context.Context, d Definition, merge func(next, current *Definition)) error {
+	if err := s.register(d, merge); err != nil {
 		return err
 	}
 	return s.flush(ctx)
 }
 
-func (s *Services) register(d Definition) error {
+func (s *Services) register(d Definition, merge func(next, current *Definition)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.own[d.id()]
+	merge(&d, &cmp.Or(old, new(service)).Definition)
+	if err := d.finish(); err != nil {
+		return invalid(err)
+	}
 	next := s.prepare(d, true)
 	next.graceFrom = time.Now()
 	if err := s.admit(next); err != nil {
@@ -83,8 +93,8 @@ func (s *Services) admit(next *service) (err error) {
 	return nil
 }
 
-// define reads a registration by the rules of a service's file.
-func (s *Services) define(r httpapi.ServiceRegistration) (Definition, error) {
+// Define reads a registration by the rules of a service's file.
+func (s *Services) Define(r httpapi.ServiceRegistration) (Definition, error) {
 	d := newDefinition()
 	given := map[string]string{
 		"name": r.Name, "id": r.ID, "address": r.Address, "port": strconv.Itoa(r.Port), "protocol": r.Protocol,
@@ -107,23 +117,7 @@ func (s *Services) define(r httpapi.ServiceRegistration) (Definition, error) {
 		return d, fmt.Errorf("%d checks exceed the limit of %d", len(r.Checks), maxChecks)
 	}
 	for i, rc := range r.Checks {
-		c := check.Check{TLS: rc.TLS, TLSVerify: rc.TLSVerify, TLSServerName: rc.TLSServerName}
-		if rc.Headers != nil {
-			c.Headers = maps.Clone(*rc.Headers)
-		}
-		if rc.Status != nil {
-			c.Status = slices.Clone(*rc.Status)
-		}
-		err := assign(checkFields, &c, map[string]string{
-			"http": rc.HTTP, "tcp": rc.TCP, "grpc": rc.GRPC, "ttl": rc.TTL,
-			"method": rc.Method, "every": rc.Every, "timeout": rc.Timeout,
-		})
-		if err == nil {
-			err = c.Complete()
-		}
-		if err == nil {
-			err = s.staysHere(c.Host())
-		}
+		c, err := s.DefineCheck(rc, check.Check{})
 		if err != nil {
 			return d, fmt.Errorf("check %d: %w", i+1, err)
 		}
@@ -131,6 +125,28 @@ func (s *Services) define(r httpapi.ServiceRegistration) (Definition, error) {
 	}
 	err := d.finish()
 	return d, err
+}
+
+// DefineCheck adds the fields of a registered check to c, and validates the result.
+func (s *Services) DefineCheck(rc httpapi.ServiceCheck, c check.Check) (check.Check, error) {
+	c.TLS, c.TLSVerify, c.TLSServerName = rc.TLS, rc.TLSVerify, rc.TLSServerName
+	if rc.Headers != nil {
+		c.Headers = maps.Clone(*rc.Headers)
+	}
+	if rc.Status != nil {
+		c.Status = slices.Clone(*rc.Status)
+	}
+	err := assign(checkFields, &c, map[string]string{
+		"http": rc.HTTP, "tcp": rc.TCP, "grpc": rc.GRPC, "ttl": rc.TTL,
+		"method": rc.Method, "every": rc.Every, "timeout": rc.Timeout,
+	})
+	if err == nil {
+		err = c.Complete()
+	}
+	if err == nil {
+		err = s.staysHere(c.Host())
+	}
+	return c, err
 }
 
 // assign sets the fields that are given; an empty text is none.

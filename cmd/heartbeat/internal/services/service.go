@@ -157,6 +157,9 @@ const longBeat = 10 * time.Minute
 // post is what the others are to know. A drain, if given, replaces the health state.
 func (s *service) post(drain *Drain) gossip.Service {
 	p := s.service()
+	if s.beat != nil { // which a beat may have added
+		p.CheckType = "ttl"
+	}
 	p.State, p.Since, p.Reason = states[s.well.Grade], s.well.Since, s.well.Reason
 	switch {
 	case drain != nil:

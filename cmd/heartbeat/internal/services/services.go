@@ -71,7 +71,10 @@ type Options struct {
 func New(node Node, saver Saver, log zerolog.Logger, opts Options) *Services {
 	s := &Services{
 		node: node, saver: saver, log: log, opts: opts, own: map[string]*service{},
-		look: func(ctx context.Context, c check.Check) health.Outcome { return c.Look(ctx) },
+	}
+	s.look = func(ctx context.Context, c check.Check) health.Outcome {
+		c.MayReach = s.MayCheck
+		return c.Look(ctx)
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.began = time.Now()
@@ -155,7 +158,8 @@ func (s *Services) prepare(d Definition, registered bool) *service {
 		if at := slices.IndexFunc(running, same); at >= 0 {
 			next.checks = append(next.checks, running[at])
 		} else if c.Every > 0 {
-			next.checks = append(next.checks, &watched{Check: c, label: label, state: health.New(label, d.Pass, d.Fail)})
+			state := health.New(label, cmp.Or(c.Pass, d.Pass), cmp.Or(c.Fail, d.Fail))
+			next.checks = append(next.checks, &watched{Check: c, label: label, state: state})
 		}
 	}
 	return next

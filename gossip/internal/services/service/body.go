@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ const (
 	MaxBody   = 900 // bytes of all of it, so that it fits into one packet
 
 	maxID         = 128
+	maxCheckType  = 16
 	maxTagBytes   = 4096 // of all keys and values, before compression
 	maxSingleTags = 32   // releases without pages reject more
 )
@@ -83,6 +85,7 @@ type Body struct {
 	ZeroWeight bool   // the weight is an explicit 0, not an omitted one
 	MinHealthy uint16 // how many healthy instances the service needs; 0: the default
 	Served     bool   // the instance got traffic until Since
+	CheckType  string // of its main health check, if known
 }
 
 // Key identifies the instance on its node.
@@ -109,6 +112,8 @@ type body struct {
 	ZeroWeight bool              `codec:"0,omitempty"`
 	Served     bool              `codec:"v,omitempty"`
 	MinHealthy uint16            `codec:"m,omitempty"`
+	CheckType  string            `codec:"k,omitempty"`
+	FullID     string            `codec:"j,omitempty"` // replaces ID, which is then an alias
 }
 
 // msgpack has tighter decode limits than messages have, because a body is small and flat.
@@ -132,13 +137,19 @@ func Encode(b Body) ([]byte, error) {
 
 // definition is the part of the instance that does not change with its state.
 func (b *Body) definition() body {
-	return body{
+	out := body{
 		Name: b.Name, ID: b.ID, Addr: b.Addr.AsSlice(), Host: b.Host, Port: b.Port, UDP: b.UDP,
 		Weight: b.Weight, ZeroWeight: b.ZeroWeight, Tags: b.Tags, NoneIsNone: b.NoneIsNone, MinHealthy: b.MinHealthy,
+		CheckType: b.CheckType,
 	}
+	if strings.Contains(b.ID, "/") { // 0.3.0 would drop the instance, so it gets an ID that it accepts
+		out.FullID = b.ID
+		out.ID = fmt.Sprintf("%.119s.%08x", strings.ReplaceAll(b.ID, "/", ":"), crc32.ChecksumIEEE([]byte(b.ID)))
+	}
+	return out
 }
 
-// Validate checks all fields, and that the instance fits into one entry in every state.
+// Validate checks all fields, and that the instance fits into one entry in every state. It drops CheckType if necessary.
 func (b *Body) Validate() error {
 	if err := b.check(); err != nil {
 		return err
@@ -146,7 +157,12 @@ func (b *Body) Validate() error {
 	if len(pack.Encode(b.definition())) < MaxBody*3/4 { // fits even if it does not compress
 		return nil
 	}
-	if packed, fits := packDefinitions([]Body{*b}); !fits {
+	packed, fits := packDefinitions([]Body{*b})
+	if !fits && b.CheckType != "" { // the instance was valid in releases without this field
+		b.CheckType = ""
+		return b.Validate()
+	}
+	if !fits {
 		return fmt.Errorf("service %s takes %d bytes after compression, and the limit is %d: use fewer or shorter tags",
 			b.Key(), len(packed), definitionRoom(1))
 	}
@@ -170,8 +186,9 @@ func Decode(b []byte) (Body, error) {
 
 func (in *body) read() (Body, error) {
 	out := Body{
-		ID: in.ID, Host: in.Host, UDP: in.UDP, ZeroWeight: in.ZeroWeight, Served: in.Served,
+		ID: cmp.Or(in.FullID, in.ID), Host: in.Host, UDP: in.UDP, ZeroWeight: in.ZeroWeight, Served: in.Served,
 		Name: in.Name, Port: in.Port, Weight: in.Weight, State: State(in.State), MinHealthy: in.MinHealthy,
+		CheckType: in.CheckType,
 		Since: moment(in.Since), Reason: clip(in.Reason, MaxReason), Until: moment(in.Until), NoneIsNone: in.NoneIsNone,
 	}
 	if len(in.Tags) > 0 {
@@ -212,6 +229,8 @@ func (b *Body) check() error {
 		return fmt.Errorf("service %s: the zone of address %.64q is not valid on other hosts", b.Name, b.Addr)
 	case len(b.Tags) > MaxTags:
 		return fmt.Errorf("service %s: it has %d tags, and the limit is %d", b.Name, len(b.Tags), MaxTags)
+	case b.CheckType != "" && !isWord(b.CheckType, maxCheckType, "-_"):
+		return fmt.Errorf("service %s: its check type is not a word of up to %d bytes", b.Name, maxCheckType)
 	case !utf8.ValidString(b.Reason):
 		return fmt.Errorf("service %s: its reason is not UTF-8 text", b.Name)
 	}
@@ -231,10 +250,10 @@ func (b *Body) check() error {
 
 // CheckID validates the ID of an instance.
 func CheckID(id string) error {
-	if isWord(id, maxID, "-_.:") {
+	if isWord(id, maxID, "-_.:/") {
 		return nil
 	}
-	return fmt.Errorf("%.80q is not a valid instance ID: use 1 to %d letters, digits and -_.: with a letter or a digit first",
+	return fmt.Errorf("%.80q is not a valid instance ID: use 1 to %d letters, digits and -_.:/ with a letter or a digit first",
 		id, maxID)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"syscall"
 	"time"
 
@@ -28,6 +29,10 @@ type Check struct {
 	Headers map[string]string `json:"headers,omitempty"`
 	Status  []int             `json:"status,omitempty"` // empty: 2xx
 
+	FollowRedirects bool `json:"follow_redirects,omitempty"`
+	// MayReach is set for a run, and says where a redirect may lead besides the check's own host.
+	MayReach func(netip.Addr) bool `json:"-"`
+
 	TLS           bool   `json:"tls,omitempty"`
 	TLSVerify     bool   `json:"tls_verify,omitempty"`
 	TLSServerName string `json:"tls_server_name,omitempty"`
@@ -35,6 +40,28 @@ type Check struct {
 
 	Every   time.Duration `json:"every"`   // 0 for a check that is not scheduled
 	Timeout time.Duration `json:"timeout"` // at most Every
+
+	// Pass and Fail replace the instance's thresholds unless they are 0. Fail also counts refused connections.
+	Pass int `json:"pass,omitempty"`
+	Fail int `json:"fail,omitempty"`
+
+	Consul Origin `json:"consul,omitzero"`
+}
+
+// Origin is what Consul's API knows about a check that was registered through it. It does not affect a run.
+type Origin struct {
+	ID          string        `json:"id,omitempty"`
+	Name        string        `json:"name,omitempty"`
+	RemoveAfter time.Duration `json:"remove_after,omitempty"`
+	Separate    bool          `json:"separate,omitempty"` // it was added after the instance
+}
+
+// Type is the kind of the check, in Consul's words.
+func (c Check) Type() string {
+	if len(c.Run) > 0 {
+		return "script"
+	}
+	return c.Name()
 }
 
 // Name labels the check in reasons and metrics: its kind, or the name of its program.
@@ -55,7 +82,7 @@ func networkTraits(name, host, options string, secure bool) traits {
 	if secure {
 		options += " tls_verify tls_server_name tls_ca"
 	}
-	return traits{name: name, host: host, options: "every timeout " + options, every: 2 * time.Second, timeout: time.Second}
+	return traits{name: name, host: host, options: "every timeout pass fail " + options, every: 2 * time.Second, timeout: time.Second}
 }
 
 type tcpCheck struct{ *Check }
@@ -79,7 +106,7 @@ func (c Check) unreached(ctx context.Context, err error) health.Outcome {
 	var errno syscall.Errno
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return health.Outcome{Grade: health.Failing, Certain: true, Text: "connection refused"}
+		return health.Outcome{Grade: health.Failing, Certain: c.Fail == 0, Text: "connection refused"}
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
 		return failed("no response within %v", c.Timeout)
 	case errors.As(err, &errno):

@@ -35,7 +35,8 @@ func (c httpCheck) describe() traits {
 	if err != nil {
 		u = new(url.URL) // probe reports it
 	}
-	return networkTraits("http", u.Hostname(), "method body headers status", u.Scheme == "https")
+	return networkTraits("http", u.Hostname(), "method body headers status follow_redirects",
+		u.Scheme == "https" || c.FollowRedirects)
 }
 
 func (c httpCheck) probe(ctx context.Context) health.Outcome {
@@ -109,7 +110,7 @@ func (c Check) request(ctx context.Context, method, target, body string) (*http.
 }
 
 // exchange uses a new connection, because an open one may keep working after the server has stopped accepting others.
-// It uses no proxy and follows no redirect: either could lead to another service.
+// It uses no proxy, and by default follows no redirect: either could lead to another service.
 func (c Check) exchange(req *http.Request, protocols *http.Protocols, judge func(*http.Response) health.Outcome) health.Outcome {
 	cfg, err := c.tlsConfig()
 	if err != nil {
@@ -122,14 +123,14 @@ func (c Check) exchange(req *http.Request, protocols *http.Protocols, judge func
 			TLSClientConfig: cfg, Protocols: protocols,
 			// The transport lets a dial or handshake outlive its request, which leaks connections to a hung server.
 			DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
-				conn, err := new(net.Dialer).DialContext(ctx, network, address)
+				conn, err := c.dialer(address).DialContext(ctx, network, address)
 				if err == nil {
 					context.AfterFunc(ctx, func() { _ = conn.Close() })
 				}
 				return conn, err
 			},
 		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: c.redirect,
 	}
 	resp, err := client.Do(req)
 	if err != nil {

@@ -55,6 +55,7 @@ func (c *Check) Complete() error {
 		{"every", c.Every != 0}, {"timeout", c.Timeout != 0}, {"strict", c.Strict}, {"method", c.Method != ""},
 		{"body", c.Body != ""}, {"headers", len(c.Headers) > 0}, {"status", len(c.Status) > 0}, {"tls", c.TLS},
 		{"tls_verify", c.TLSVerify}, {"tls_server_name", c.TLSServerName != ""}, {"tls_ca", c.TLSCA != ""},
+		{"follow_redirects", c.FollowRedirects}, {"pass", c.Pass != 0}, {"fail", c.Fail != 0},
 	} {
 		switch {
 		case !option.set || slices.Contains(accepted, option.key):
@@ -63,6 +64,9 @@ func (c *Check) Complete() error {
 		default:
 			return fmt.Errorf("%s does not apply to this %s check; remove it", option.key, t.name)
 		}
+	}
+	if min(c.Pass, c.Fail) < 0 || max(c.Pass, c.Fail) > 64 {
+		return errors.New("a check's pass and fail must be 1 to 64")
 	}
 	if c.Every == 0 {
 		c.Every = max(t.every, c.Timeout)

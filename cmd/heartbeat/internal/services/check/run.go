@@ -27,7 +27,7 @@ type runCheck struct{ *Check }
 
 func (c runCheck) describe() traits {
 	name := plaintext.Clean(strings.ToValidUTF8(filepath.Base(c.Run[0]), "\ufffd"))
-	return traits{name: name, options: "every timeout strict", every: 10 * time.Second, timeout: 5 * time.Second}
+	return traits{name: name, options: "every timeout pass fail strict", every: 10 * time.Second, timeout: 5 * time.Second}
 }
 
 func (c runCheck) probe(ctx context.Context) health.Outcome {
