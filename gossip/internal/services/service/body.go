@@ -189,7 +189,7 @@ func (in *body) read() (Body, error) {
 		ID: cmp.Or(in.FullID, in.ID), Host: in.Host, UDP: in.UDP, ZeroWeight: in.ZeroWeight, Served: in.Served,
 		Name: in.Name, Port: in.Port, Weight: in.Weight, State: State(in.State), MinHealthy: in.MinHealthy,
 		CheckType: in.CheckType,
-		Since: moment(in.Since), Reason: clip(in.Reason, MaxReason), Until: moment(in.Until), NoneIsNone: in.NoneIsNone,
+		Since:     moment(in.Since), Reason: clip(in.Reason, MaxReason), Until: moment(in.Until), NoneIsNone: in.NoneIsNone,
 	}
 	if len(in.Tags) > 0 {
 		out.Tags = in.Tags
