@@ -130,7 +130,9 @@ func readFile(path string) (*object, error) {
 	// No HCL file begins as JSON does, and HashiCorp's library also reads JSON from a file named .hcl.
 	start := bytes.TrimSpace(text)
 	if !strings.EqualFold(filepath.Ext(path), ".json") && (len(start) == 0 || start[0] != '{' && start[0] != '[') {
-		if text, err = hclToJSON(text); err != nil {
+		if text, err = hclToJSON(text); err != nil && !strings.EqualFold(filepath.Ext(path), ".hcl") {
+			return nil, fmt.Errorf("%s: not valid JSON, and %w", path, err)
+		} else if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
