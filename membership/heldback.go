@@ -13,8 +13,8 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	if !r.fact.state.held() || c.self == nil {
 		return false
 	}
-	stalled := r.suspicion != nil && r.suspicion.accepted.from != ""
-	if c.heldCount() <= 2 && r.missedAt == 0 && !stalled { // no witnesses, and no reason to doubt it
+	lives := r.suspicion != nil && (r.suspicion.accepted.from != "" || r.suspicion.own.found == foundAnswering)
+	if c.heldCount() <= 2 && r.missedAt == 0 && !lives { // no witnesses, and no reason to doubt it
 		return false
 	}
 	why := reason.HeldForQuorum

@@ -72,6 +72,8 @@ var situations = []situation{
 	slow,
 	{name: "mass-power-loss", title: "10% of the hosts lose power (the next 30 s)", minNodes: 10,
 		body: timeline("30s", "at: 0s, kill: {nodes: 10%, machine: true}"), measures: []measure{timeTo("failed"), bytesSent}},
+	{name: "while-split", title: "A split in half (its first minute)",
+		body: timeline("60s", "at: 0s, for: 60s, partition: {shape: halves}"), measures: []measure{bytesSent}},
 	{name: "split", title: "A split in half for 1 min, and the next 30 s",
 		body: timeline("90s", "at: 0s, for: 60s, partition: {shape: halves}"), measures: []measure{falsePositives, bytesSent, healing}},
 	idle,

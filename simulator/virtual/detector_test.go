@@ -232,3 +232,16 @@ func TestHangAfterARefutationIsNotMuchLater(t *testing.T) {
 		t.Errorf("verdicts took %v, want a median of at most 9 s", took)
 	}
 }
+
+// memberlist's refutations travel by UDP, so it declares a member failed that has just answered over TCP.
+func TestTwoNodesWithOnlyTCPKeepEachOther(t *testing.T) {
+	for seed := range uint64(10) {
+		onLANCluster(t, 2, seed, 35*time.Second, func(c *lanCluster) error {
+			c.net.SetLinks(func(_, _ int, proto fabric.Proto) fabric.Link {
+				return fabric.Link{Delay: 2 * time.Millisecond, Loss: 0.005, Cut: proto == fabric.UDP}
+			})
+			time.Sleep(2 * time.Minute)
+			return c.wantFailures(0)
+		})
+	}
+}
