@@ -3,8 +3,9 @@
 GO      ?= go
 BIN     := bin/heartbeat
 export HB_IMAGE ?= heartbeat:local
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-LDFLAGS  = -s -w -X heartbeat/$(INTERNAL)/cli.version=$(VERSION)
+VERSION ?= $(shell scripts/package/source.sh version)
+COMMIT  := $(shell scripts/package/source.sh commit)
+LDFLAGS  = -s -w -X heartbeat/$(INTERNAL)/cli.version=$(VERSION) -X heartbeat/$(INTERNAL)/cli.commit=$(COMMIT)
 # Leaves the generator of manual pages out, which is the command line library's and is not used.
 TAGS    := urfave_cli_no_docs
 COMPOSE ?= $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
@@ -21,10 +22,10 @@ help:
 
 ##@ Everyday
 
-GO_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -ldflags '$(LDFLAGS)'
+GO_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags $(TAGS) -ldflags '$(LDFLAGS)'
 
 .PHONY: build
-build: agent simulator ## build bin/heartbeat, and bin/heartbeat-simulator for exact replay
+build: agent simulator licenses ## build bin/heartbeat, and bin/heartbeat-simulator for exact replay
 
 .PHONY: agent
 agent: ## build only the static binary bin/heartbeat
@@ -33,13 +34,17 @@ agent: ## build only the static binary bin/heartbeat
 # $(call SIMULATOR_BUILD,DIR,ENVIRONMENT) builds the simulator on an edited Go runtime, which must never run an agent.
 # If the edits do not fit this Go version, there is no such executable and `heartbeat simulate` works without it.
 SIMULATOR_BUILD = if overlay=$$(CGO_ENABLED=0 $(GO) run -trimpath ./simulator/cmd/overlay -go $(GO) bin/overlay); then \
-	$(2) CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) -overlay "$$overlay" -ldflags '-s -w -X main.version=$(VERSION)' \
-	-o $(1)/heartbeat-simulator ./simulator/cmd/heartbeat-simulator; \
+	$(2) CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags $(TAGS) -overlay "$$overlay" \
+	-ldflags '-s -w -X main.version=$(VERSION)+$(COMMIT)' -o $(1)/heartbeat-simulator ./simulator/cmd/heartbeat-simulator; \
 	else rm -f $(1)/heartbeat-simulator; echo "not building heartbeat-simulator: simulations will be statistical" >&2; fi
 
 .PHONY: simulator
 simulator:
 	$(call SIMULATOR_BUILD,$(patsubst %/,%,$(dir $(BIN))))
+
+.PHONY: licenses
+licenses:
+	GO=$(GO) scripts/package/licenses.sh $(dir $(BIN))THIRD_PARTY_LICENSES
 
 # Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
 TEST_ENV = GO=$(GO) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
@@ -89,6 +94,7 @@ package: build ## build .deb, .rpm and .tar.gz packages for amd64 and arm64, wit
 .PHONY: image
 image: ## build the container image from a static binary
 	GOOS=linux $(GO_BUILD) -o bin/image/heartbeat ./cmd/heartbeat
+	GO=$(GO) scripts/package/licenses.sh bin/image/THIRD_PARTY_LICENSES
 	mkdir -p bin/image/empty
 	docker build --quiet -t $(HB_IMAGE) .
 

@@ -7,25 +7,25 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 umask 022
+export LC_ALL=C TZ=UTC
 
 out=$1 version=${2#v} native=$3
 shift 3
 
 # The same sources make the same packages.
-export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(scripts/package/source.sh time)}
 
-# A package's version must sort as time goes on: candidates before their release
-# (1.2~rc1), commits after it (1.2+5.g3c4d5e6), and counted where there is none.
-case $version in
-[0-9]*.*) PACKAGE_VERSION=$(sed -E 's/-([0-9]+)-g([0-9a-f]+)/+\1.g\2/; s/-dirty$/+dirty/; s/-/~/g' <<<"$version") ;;
-*) PACKAGE_VERSION=0.0+$(git rev-list --count HEAD).g${version//-/.} ;;
-esac
+# A package's version must sort as time goes on: candidates before their release (1.2~rc1), and the commits that
+# git describe counts after it (1.2+5.g3c4d5e6).
+PACKAGE_VERSION=$(sed -E 's/-([0-9]+)-g([0-9a-f]+)/+\1.g\2/; s/-dirty$/+dirty/; s/-/~/g' <<<"$version")
 export PACKAGE_VERSION
 
 rm -rf "$out"
 mkdir -p "$out"
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
+export LICENSES=$tree/licenses
+scripts/package/licenses.sh "$LICENSES"
 for pair in "$@"; do
 	arch=${pair%%=*} program=${pair#*=}
 	for prefix in /usr /usr/local; do

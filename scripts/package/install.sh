@@ -8,6 +8,7 @@
 #
 #   PREFIX    where it is used from: /usr/local, or a folder in your own home
 #   DESTDIR   a folder to put before every path, for who makes packages
+#   LICENSES  the license texts, if they are not beside PROGRAM
 set -euo pipefail
 umask 022
 cd "$(dirname "$0")/../.."
@@ -91,6 +92,11 @@ if [ "$action" = install ]; then
 elif [ -d "$dest$doc" ]; then
 	guides | (cd "$dest$doc" && xargs rm -f)
 fi
+licenses=${LICENSES:-$(dirname "$program")/THIRD_PARTY_LICENSES}
+if [ "$action" = uninstall ] || [ -n "${LICENSES:-}" ] || [ -e "$licenses" ]; then # `make agent` writes none
+	put 644 "$doc/THIRD_PARTY_LICENSES" cat "$licenses"
+fi
+put 644 "$doc/CHANGELOG.md" sed 's,](docs/,](,g' CHANGELOG.md
 # The .deb must contain every path of the earlier package: see nfpm.yaml.
 for page in alerts.yaml configuration.md heartbeat.yaml; do
 	put 644 "$doc/$page" cat "docs/reference/$page"

@@ -178,7 +178,7 @@ func (a *app) runners(ctx context.Context) (simulator.Options, error) {
 		return simulator.Options{}, usagef("cannot find the heartbeat executable to start the runs: %w", err)
 	}
 	opts := simulator.Options{Child: []string{self, simulateName, childName}, Version: currentBuild().Version}
-	if opts.Replayer, err = simulator.FindReplayer(ctx, self, opts.Version); err != nil {
+	if opts.Replayer, err = simulator.FindReplayer(ctx, self, currentBuild().id()); err != nil {
 		log := a.notices()
 		log.Warn().Msgf("runs will be statistical, because %v: build and install both with make", err)
 	}

@@ -8,8 +8,10 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Set by the linker in a release:
-// -ldflags "-X heartbeat/cmd/heartbeat/internal/cli.version=v1.2.3 -X heartbeat/internal/cli.commit=abc".
+// release is the only source of the version number. scripts/package/source.sh reads this line.
+const release = "0.4.0"
+
+// The Makefile sets these through the linker. version replaces release, as for a vendor's own build.
 var version, commit string
 
 // build says what this binary was made of.
@@ -24,9 +26,8 @@ type build struct {
 // currentBuild takes what the linker was not told from what the Go tool has
 // noted.
 func currentBuild() build {
-	b := build{Version: version, Commit: commit, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+	b := build{Version: cmp.Or(version, release), Commit: commit, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		b.Version = cmp.Or(b.Version, info.Main.Version)
 		dirty := ""
 		for _, s := range info.Settings {
 			switch {
@@ -40,10 +41,12 @@ func currentBuild() build {
 			b.Commit += dirty
 		}
 	}
-	b.Version = cmp.Or(b.Version, "(devel)")
 	b.Commit = cmp.Or(b.Commit, "unknown")
 	return b
 }
+
+// id tells two builds of one version apart. The Makefile gives heartbeat-simulator the same text.
+func (b build) id() string { return b.Version + "+" + b.Commit }
 
 func (a *app) versionCmd() *cli.Command {
 	return &cli.Command{
