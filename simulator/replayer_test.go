@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +30,7 @@ func TestExactReplay(t *testing.T) {
 	replayer := filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)
 	sources := map[string]string{}
 	for _, b := range scenario.Builtins() {
-		if *replayRandom > 0 || strings.Contains(" halves takeover-cut-off lost-sessions lost-zone ", " "+b.Name+" ") {
+		if *replayRandom > 0 || strings.Contains(" halves takeover-cut-off lost-sessions unwell ", " "+b.Name+" ") {
 			sources[b.Name] = string(b.Data)
 		}
 	}
@@ -46,9 +45,6 @@ func TestExactReplay(t *testing.T) {
 				e, err := simulator.Parse(name, []byte(source), append(set, "seeds="+seeds)...)
 				if err != nil {
 					t.Fatal(err)
-				}
-				if len(e.Scenario.Cluster.Services) > 0 {
-					t.Skip("runs with services are statistical")
 				}
 				opts.Replayer = replayer
 				res, err := simulator.Run(t.Context(), e, opts)
@@ -65,20 +61,17 @@ func TestExactReplay(t *testing.T) {
 			}
 			first := hashes("1-2", simulator.Options{Jobs: 2})
 			again, traced := hashes("1", simulator.Options{Jobs: 1}), hashes("1", simulator.Options{TraceDir: t.TempDir()})
-			// Known limit: on a busy machine some repeats take another path. On the stock runtime, all do.
-			seen := []string{first[0], again[0], traced[0]}
-			repeats := func() bool { return len(slices.Compact(slices.Sorted(slices.Values(seen)))) < len(seen) }
-			for len(seen) < 6 && !repeats() {
-				seen = append(seen, hashes("1", simulator.Options{Jobs: 1})...)
-			}
-			if slices.Contains(seen, first[1]) || !repeats() {
-				t.Errorf("seed 1 gave %v, and seed 2 gave %s", seen, first[1])
+			if first[0] == first[1] || again[0] != first[0] || traced[0] != first[0] {
+				t.Errorf("seeds 1 and 2 gave %v; seed 1 again %v, and with a trace %v", first, again, traced)
 			}
 		})
 	}
 	for name, source := range sources {
 		check(name, source)
 	}
+	// Many timers fall due together, and collections reuse addresses.
+	check("crowded", "{version: 1, name: crowded, cluster: {nodes: 60, join: {converged: true}}, duration: 15s, "+
+		"timeline: [{at: 1s, for: 10s, partition: {shape: halves}}]}")
 	check("upstream", sources["halves"], "detector=upstream", "encryption=true")
 }
 

@@ -62,9 +62,7 @@ func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passe
 		run.Links = oracle.JudgeLinks(rec.plan, rec.links)
 	}
 	if !on.RealTime() {
-		run.TraceHash = fmt.Sprintf("%x", rec.hash.Sum(nil)[:8])
-		// Some repeats of a run with services and a partition diverge. The cause is not known.
-		run.Exact = replay.Active(j.Seed) && len(e.Scenario.Cluster.Services) == 0
+		run.TraceHash, run.Exact = fmt.Sprintf("%x", rec.hash.Sum(nil)[:8]), replay.Active(j.Seed)
 	}
 	return run, err
 }

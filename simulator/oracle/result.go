@@ -6,8 +6,8 @@ package oracle
 type RunResult struct {
 	Seed  uint64 `json:"seed"`
 	Nodes int    `json:"nodes"`
-	// TraceHash identifies everything that the run recorded. If Exact is true, the run used the replay runtime, on
-	// which the same build, scenario and seed give the same hash in most repeats. Only virtual time has it.
+	// TraceHash identifies everything that the run recorded. If Exact is true, the same build, scenario and seed
+	// give the same hash on the same architecture. Only virtual time has it.
 	TraceHash string `json:"trace_hash,omitempty"`
 	Exact     bool   `json:"exact,omitempty"`
 	// End is when the run ended.

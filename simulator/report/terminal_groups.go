@@ -67,11 +67,11 @@ func secondsOf(engine string) string {
 // againNote says how much another run is alike.
 func againNote(r *result.Result) string {
 	if len(r.Runs) > 0 && r.Runs[0].Exact {
-		return "Seeds replay with this build: " + r.Machine.Build + ". On a busy machine, repeat until trace_hash matches."
+		return "Each seed replays exactly with this build: " + r.Machine.Build + "."
 	}
 	if r.Engine == virtualEngine {
 		return "These runs are statistical: the same seeds produce the same faults, but times and counts vary. " +
-			"Exact replay needs heartbeat-simulator, which make build provides, fewer than 2000 nodes and no services."
+			"Exact replay needs heartbeat-simulator, which make build provides, and fewer than 2000 nodes."
 	}
 	return "The same seeds produce the same faults, but results vary between runs with real processes and clocks."
 }

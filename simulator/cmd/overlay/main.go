@@ -45,6 +45,12 @@ var edits = []edit{
 	// The choice among ready channels, and among timers that are due together.
 	{"runtime/select.go", "j := cheaprandn(uint32(norder + 1))", "j := randn(uint32(norder + 1))"},
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"},
+	// A select arms its timers in the order of polling. The order of locking follows heap addresses.
+	{"runtime/select.go", "\t\t\tblockTimerChan(c)\n", "\n"},
+	{"runtime/select.go", "\t// wait for someone to wake us up\n",
+		"\tfor _, i := range pollorder { if c := scases[i].c; c.timer != nil { blockTimerChan(c) } }\n"},
+	// The scavenger wakes by real time. It would shift the point at which a full run queue spills.
+	{"runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "func (s *scavengerState) wake() { return\n"},
 	// Neither a time slice nor a slow system call lets another goroutine run.
 	{"runtime/proc.go", "pd.schedwhen+forcePreemptNS <= now {", "pd.schedwhen+forcePreemptNS<<20 <= now {"},
 	{"runtime/proc.go", "; !sysretake && int64(pd.syscalltick)", "; thread.gp.bubble != nil || !sysretake && int64(pd.syscalltick)"},

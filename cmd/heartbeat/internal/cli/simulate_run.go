@@ -25,7 +25,7 @@ const fewRuns = 5
 func (a *app) simulateRunCmd() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
-		Description: "With heartbeat-simulator installed next to heartbeat, a seed usually replays in\n" +
+		Description: "With heartbeat-simulator installed next to heartbeat, a seed replays exactly in\n" +
 			"virtual time. Otherwise it fixes the faults and the network, but not goroutine\n" +
 			"scheduling. After Ctrl-C, the report covers the finished runs.\n" +
 			"The netns and compose engines run in real time, one seed at a time, so five\n" +
