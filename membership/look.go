@@ -80,7 +80,8 @@ func (c *Core) begin(r *row, last, controlled bool, wait time.Duration) bool {
 		return false
 	}
 	c.looking = append(c.looking, l)
-	connect := !r.suspicion.refused && (r.suspicion.accepted.from == "" || c.needsRenewal(r))
+	// Of two nodes, one silent probe decides, so it must try TCP even if an earlier connection got no reply in time.
+	connect := !r.suspicion.refused && (r.suspicion.accepted.from == "" || c.needsRenewal(r) || c.heldCount() == 2)
 	probe := Probe{Subject: Target{r.fact.name, r.fact.addr}, Incarnation: l.inc, Last: last, Wait: wait, Connect: connect}
 	if controlled || !r.suspicion.refused { // a node that is cut off has missed the refutation and finds everybody silent
 		probe.Controls, probe.AnyControl = c.controls(r, l.inc), !controlled

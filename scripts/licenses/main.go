@@ -83,12 +83,16 @@ func linked(goCommand string, packages []string) ([]module, error) {
 			Module *struct {
 				Path, Version, Dir string
 				Main               bool
+				Replace            *struct{ Path, Version string }
 			}
 		}
 		if err := list.Decode(&p); err != nil {
 			return nil, err
 		}
 		if m := p.Module; m != nil && !m.Main {
+			if m.Replace != nil {
+				m.Path, m.Version = m.Replace.Path, m.Replace.Version
+			}
 			name := m.Path + " " + m.Version
 			byName[name] = module{name, m.Dir, append(byName[name].dirs, p.Dir)}
 		}

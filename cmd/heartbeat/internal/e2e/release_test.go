@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"debug/buildinfo"
 	"os"
 	"os/exec"
@@ -67,7 +68,7 @@ func TestPackagesAreReproducibleAndHaveLicenses(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range info.Deps {
-			if !strings.Contains(string(text), "\n"+m.Path+" "+m.Version+": ") {
+			if m = cmp.Or(m.Replace, m); !strings.Contains(string(text), "\n"+m.Path+" "+m.Version+": ") {
 				t.Errorf("%s has no license for %s %s", prefix, m.Path, m.Version)
 			}
 		}
