@@ -55,11 +55,16 @@ var opening = [][]plannedRound{{
 	{faults: []string{"freeze"}, aim: anyHost, lasting: true},
 	{faults: []string{"clock-at-boot"}, aim: anyHost, lasting: true},
 	{faults: []string{"restore-disk"}, aim: anyHost},
+}, {
+	{faults: []string{"wrong-name"}},
+}, {
+	{faults: []string{quietRound}},
 }}
 
 // alone are the faults that overlap no other. shutdown-all needs hosts that can stop cleanly. A restored voter may
 // cause two leaders if a second fault keeps the other voters from correcting it; guarantees.md lists that exception.
-var alone = []string{"shutdown-all", "restore-disk"}
+// Faults of configuration need every host to reload.
+var alone = []string{"shutdown-all", "restore-disk", "wrong-name", "exits-at-once", "check-never-passes", quietRound}
 
 // schedule deals the opening and then a shuffled deck, so every kind of fault occurs before a deck repeats any.
 type schedule struct {

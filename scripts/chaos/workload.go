@@ -21,6 +21,7 @@ func allWorkloads() []*workload {
 		postgresWorkload(),
 		leaksWorkload(),
 		trafficWorkload(),
+		statusWorkload(),
 	}
 }
 

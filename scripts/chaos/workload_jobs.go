@@ -63,7 +63,7 @@ func jobsWorkload() *workload {
 		},
 		gather: func(c *cluster, victim *host) {
 			longRuns++
-			j := newJob("long", longRuns, "--run", fmt.Sprint(longRuns))
+			j := newJob(longJob, longRuns, "--run", fmt.Sprint(longRuns))
 			j.takes = 4*time.Second + 3*jobLease() // longer than it takes to move the other leads
 			record(event{Kind: kindJobDue, Key: j.run, Value: j.code})
 			go j.invoke(victim)
@@ -87,8 +87,24 @@ type job struct {
 	code      uint64
 }
 
+const (
+	namedJob = "named"
+	longJob  = "long"
+)
+
+// jobsSucceed is set during a quiet round, because a failed run is a problem that status must report.
+var jobsSucceed atomic.Bool
+
+// exitCodes remembers each run's code, so that a repeated invocation has the same command.
+var exitCodes sync.Map
+
 func newJob(lead string, n int, flags ...string) job {
-	return job{lead, fmt.Sprint(lead, "-", n), flags, time.Duration(n%9) * 100 * time.Millisecond, []uint64{3, 0, 0, 0, 0}[n%5]}
+	run, code := fmt.Sprint(lead, "-", n), uint64(0)
+	if n%5 == 0 && !jobsSucceed.Load() {
+		code = 3
+	}
+	first, _ := exitCodes.LoadOrStore(run, code)
+	return job{lead, run, flags, time.Duration(n%9) * 100 * time.Millisecond, first.(uint64)}
 }
 
 func (j job) invoke(h *host) {
@@ -127,7 +143,7 @@ func (j job) invokeOn(hosts []*host, done func(*host)) {
 // After each run, one host asks for an earlier run again.
 func invokeNamedJobs(hosts []*host, reader *historyReader) {
 	busy, unnamed := make([]atomic.Bool, len(hosts)), false
-	named := func(n int) job { return newJob("named", n, "--run", fmt.Sprint(n)) }
+	named := func(n int) job { return newJob(namedJob, n, "--run", fmt.Sprint(n), "--overdue", "45s") }
 	for n := 1; ; time.Sleep(jobEvery) {
 		idle := slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h.gone.Load() || busy[h.index].Swap(true) })
 		if len(idle) == 0 {

@@ -16,7 +16,22 @@ const (
 	kindTaskDue   = "task-due"   // that time has come. Value is 1 if a host with a fast clock has executed the run already
 )
 
-const taskEvery = 4 * time.Second
+const (
+	taskEvery   = 4 * time.Second
+	declaredJob = "declared"
+	runnerUnit  = "tasks"
+)
+
+// needRunner starts the host's task runner unless another workload has. Declare tasks before any workload starts.
+func (h *host) needRunner() {
+	h.mu.Lock()
+	installed := h.units[runnerUnit] != nil
+	h.mu.Unlock()
+	if !installed {
+		h.install(runnerUnit, time.Second, h.program, "tasks", "run",
+			"--dir", filepath.Join(h.dir, "tasks"), "--control", filepath.Join(h.dir, "tasks.sock"))
+	}
+}
 
 // taskScript finds the scheduled time in the command line of `lead run`, which is the parent of its supervisor.
 const taskScript = `read -r _ _ _ run _ </proc/$PPID/stat
@@ -27,17 +42,21 @@ printf '\036{"kind":"` + kindTaskStart + `","host":"%s","key":"%s"}\n' "$1" "$du
 func tasksWorkload() *workload {
 	return &workload{
 		name: "tasks",
-		start: func(c *cluster) {
-			c.needVoters()
+		configure: func(c *cluster) {
 			for _, h := range c.hosts {
-				declaration, err := json.Marshal(map[string]any{"jobs": map[string]any{"declared": map[string]any{
+				declaration, err := json.Marshal(map[string]any{"jobs": map[string]any{declaredJob: map[string]any{
 					"schedule": fmt.Sprintf("*/%d * * * * *", taskEvery/time.Second),
 					"command":  []string{"sh", "-c", taskScript, "task", h.name, historyFile().Name()},
 					"env":      map[string]string{"HEARTBEAT_ADDRESS": h.api.Address()},
 				}}})
 				must(err)
-				dir := filepath.Dir(h.writeConfig("tasks/job.json", string(declaration)))
-				h.install("tasks", time.Second, h.program, "tasks", "run", "--dir", dir, "--control", filepath.Join(h.dir, "tasks.sock"))
+				h.writeConfig("tasks/job.json", string(declaration))
+			}
+		},
+		start: func(c *cluster) {
+			c.needVoters()
+			for _, h := range c.hosts {
+				h.needRunner()
 			}
 			go recordDueTasks(c.history)
 		},

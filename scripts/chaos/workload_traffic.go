@@ -51,7 +51,8 @@ func trafficWorkload() *workload {
 		configure: func(c *cluster) {
 			for _, h := range c.hosts {
 				path := h.writeConfig("services/web.yaml", "{name: web, port: 8080, checks: [{http: 'http://127.0.0.1:8080/'}]}")
-				h.settings = append(h.settings, "services.dir="+filepath.Dir(path), "dns.address=127.0.0.1:8600")
+				h.useServices(path)
+				h.settings = append(h.settings, "dns.address=127.0.0.1:8600")
 			}
 		},
 		start: startTraffic,
