@@ -169,7 +169,7 @@ func TestAlertsOnRealFaults(t *testing.T) {
 		"HeartbeatReleaseBacklog",
 		"HeartbeatServiceDown", "HeartbeatServiceFailOpen", "HeartbeatStateUnsaved", "HeartbeatVoterRedundancyLost",
 	})
-	if headline := browsertest.Eval[string](b.Page, "$('headline').innerText"); !strings.Contains(headline, " problems") {
+	if headline := browsertest.Eval[string](b.Page, "$('headline').innerText"); !strings.Contains(headline, " critical problems and ") {
 		t.Errorf("the headline is %q", headline)
 	}
 	text, _, _ := heartbeat(t, nil, "status", "--address", n1.api)
@@ -222,7 +222,12 @@ func TestPageShowsFailoversAndDrains(t *testing.T) {
 	b.says("work-facts", "3 of 3 voters are voting · sessions: 2 open, 0 pending release")
 
 	c.webDown.Store(true)
-	b.says("headline", "Service web has no healthy instance and fails open")
+	b.says("headline", "1 critical problem")
+	eventually(t, b.lists(`#headline`, "className", "t-failed"))
+	eventually(t, func() error {
+		row, _ := browsertest.Read[string](b.Page, "document.querySelector('tr[data-service=web]').innerText")
+		return errors.Join(contains(row, "n1, n2 and n3: failing"), contains(row, "503"))
+	})
 	c.webDown.Store(false)
 	b.says("headline", "All 3 members are up")
 	eventually(t, n1.shows("web 3/3 healthy", "status"))

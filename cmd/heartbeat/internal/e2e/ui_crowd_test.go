@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"testing"
@@ -77,4 +78,34 @@ func TestPageOfAThousand(t *testing.T) {
 	}
 	b.shoot("thousand")
 	b.Quiet()
+}
+
+// Members with long names in every state, in a small cluster and a large one.
+func TestPageOfFewAndMany(t *testing.T) {
+	testtier.System(t)
+	t.Parallel() // it mostly waits
+	for _, size := range []int{3, 300} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			a := newAgent(t, "frontend-eu-central-1a-0001", "LOG_LEVEL=error")
+			c := newCrowd(t, a, a.start().Advertise, size-1)
+			a.succeed("beat", "nightly-warehouse-export", "--every", "1h", "--fail", "--message", "the disk is full")
+			_, address := showPage(t, []*agent{a})
+			b := openPage(t, address, address)
+			b.says("headline", "1 critical problem")
+			for range size / 20 {
+				c.change()
+			}
+			// The state lasts only until the verdict, so the page is told of it directly.
+			b.Run(`Object.assign(members.get('member-0001').m, {state: 'suspect', unreachable: true}); draw()`)
+			eventually(t, func() error {
+				text, _ := browsertest.Read[string](b.Page, "$('because').innerText + $('rows').innerText")
+				return errors.Join(contains(text, "member-0001 is unreachable"), contains(text, "unreachable "))
+			})
+			if twice := browsertest.Eval[bool](b.Page, "$('now').checkVisibility()"); twice != (size > 36) {
+				t.Errorf("the grid of members is visible: %v", twice)
+			}
+			looksRight(b, fmt.Sprint("members-", size))
+			b.Quiet()
+		})
+	}
 }

@@ -126,6 +126,15 @@ const faint = `(() => {
 // crowded is by how much neighbours among the times above the bands overlap.
 const crowded = `Math.max(0, ...[...document.querySelectorAll('#axis span')].map((e, i, all) => i && all[i - 1].getBoundingClientRect().right - e.getBoundingClientRect().left))`
 
+// misaligned is how far the two tables' time axes are apart, and cutOff lists the names that are not shown in full.
+const (
+	misaligned = `(() => {
+		const [a, b] = ['axis', 'work-axis'].map(id => $(id).getBoundingClientRect());
+		return b.width && Math.abs(a.left - b.left) + Math.abs(a.right - b.right);
+	})()`
+	cutOff = `[...document.querySelectorAll(':is(#work, #list) td:nth-child(-n+2)')].filter(e => e.scrollWidth > e.clientWidth).map(e => e.innerText)`
+)
+
 // looksRight checks, in both schemes and at three widths, what a program can see, and keeps pictures for people.
 func looksRight(b *browser, name string) {
 	b.t.Helper()
@@ -139,6 +148,12 @@ func looksRight(b *browser, name string) {
 			}
 			if over := browsertest.Eval[float64](b.Page, crowded); over > 0 {
 				b.t.Errorf("%s, %d pixels: the times above the bands overlap by %v", scheme, width, over)
+			}
+			if apart := browsertest.Eval[float64](b.Page, misaligned); apart > 1 {
+				b.t.Errorf("%s, %d pixels: the timelines are %v apart", scheme, width, apart)
+			}
+			if cut := browsertest.Eval[[]string](b.Page, cutOff); len(cut) > 0 {
+				b.t.Errorf("%s, %d pixels: cut off: %q", scheme, width, cut)
 			}
 			if bad := browsertest.Eval[[]string](b.Page, faint); len(bad) > 0 {
 				b.t.Errorf("%s, %d pixels: contrast too low: %q", scheme, width, bad)

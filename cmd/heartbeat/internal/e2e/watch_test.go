@@ -42,7 +42,7 @@ func TestPageShowsASimulation(t *testing.T) {
 	b.says("headline", "4 of 5 members are up")
 	b.says("views", "No response from n3.")
 	b.says("truth", over)
-	if text := browsertest.Eval[string](b.Page, "(truth.members.n2 = 'frozen', draw(), document.querySelector('.cells .disputed').innerText)"); text != "n2\nreally frozen" {
+	if text := browsertest.Eval[string](b.Page, "(truth.members.n2 = 'frozen', draw(), document.querySelector('#rows .disputed .tags').innerText)"); text != "really frozen" {
 		t.Errorf("what the node gets wrong is marked by %q", text)
 	}
 	b.Run("pick('n3')")

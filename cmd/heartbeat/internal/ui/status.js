@@ -5,7 +5,6 @@ const activity = new Map(); // events about services, leads and announcements, b
 const MAX_ACTIVITY = 5000, PROBLEMS_PER_CODE = 3, WORK_ROWS = 12;
 // A simulation is not asked: the requests would be traffic that the scenario does not have.
 const hasStatus = () => can('status') && simulated === false;
-const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
 
 // Each request makes the agent ask every member, so a large cluster and a hidden tab are asked less often.
 async function pollStatus() {
@@ -53,10 +52,13 @@ function statusHeadline() {
   if (reportFailed) return 'The cluster’s status is unknown';
   if (!report) return 'Checking the cluster…';
   if (report.ok) return '';
-  const [worst, ...rest] = report.problems.filter(p => p.severity !== 'advice');
-  const first = worst.message.split(/[:;] /)[0];
-  return capital(rest.length || first.length > 70 ? report.summary : first);
+  const parts = [['critical', 'critical problem'], ['warning', 'warning']].filter(([s]) => counted(s)).map(([s, noun]) => counted(s) + ' ' + noun + (counted(s) > 1 ? 's' : ''));
+  return parts.join(' and ') || 'The status is incomplete';
 }
+const counted = severity => (report?.problems || []).filter(p => p.severity === severity).length;
+const statusColor = () => (counted('critical') ? 't-failed' : reportFailed || report?.ok === false ? 't-suspect' : '');
+// One line for each distinct reason, as in "n1 and n2: HTTP 503".
+const byReason = (list, reason) => [...Map.groupBy(list.filter(reason), reason)].map(([text, l]) => names([...new Set(l.map(h => short(h.node)))]) + ': ' + text);
 
 function problems() {
   const box = $('problems'), items = [];
@@ -98,7 +100,9 @@ function serviceRow(s, events) {
     if (count) spans.push(...(going.length ? going : [[now() - 1, Infinity, cls, title]]).map(([a, b, , t]) => [a, b, cls === 'suspect' && !s.healthy ? 'failed' : cls, t]));
   }
   const mark = s.healthy === s.total ? 'alive' : s.healthy + s.draining === s.total && (s.healthy || s.total === 1) ? 'left' : s.healthy ? 'suspect' : 'failed';
-  const detail = [s.draining && s.draining + ' draining', s.fail_open && 'fails open'].filter(Boolean).join(', ');
+  const unhealthy = s.unhealthy?.instances || [], more = s.total - s.healthy - s.draining - unhealthy.length;
+  const detail = [[s.draining && s.draining + ' draining', s.fail_open && 'fails open'].filter(Boolean).join(', '),
+    ...byReason(unhealthy, i => i.state + (i.reason ? ' (' + i.reason + ')' : '')), unhealthy.length && more > 0 && more + ' more'];
   return {kind: 'service', name: s.name, mark, state: s.healthy + '/' + s.total + ' healthy', detail, spans: [[0, Infinity, 'alive', ''], ...spans], marks: []};
 }
 const vacantSince = new Map(); // by lead, as far as this page saw it: a leader that is killed reports no end
@@ -108,15 +112,22 @@ function leadRow(l, events) {
   if (events.length ? events[0].fields.cause !== 'first' && !l.run : l.holder) spans.unshift([0, events.length ? when(events[0]) : Infinity, 'alive', '']);
   if (l.holder) vacantSince.delete(l.name); else if (!vacantSince.has(l.name)) vacantSince.set(l.name, ms(report.at));
   if (!l.holder && spans.length) spans.at(-1)[1] = vacantSince.get(l.name);
-  if (!l.holder && !l.run && l.reason) spans.push([vacantSince.get(l.name), Infinity, 'failed', l.reason]);
+  if (!l.holder && !l.run && !l.schedule && l.reason) spans.push([vacantSince.get(l.name), Infinity, 'failed', l.reason]);
   const bad = report.problems.some(p => p.args?.lead === l.name), row = {name: l.name, spans: spans.filter(s => s[2]), marks};
+  const hosts = byReason(l.hosts || [], h => h.reason), overdue = l.missed || l.run?.overdue;
+  if (!l.run && l.schedule) return {...row, kind: 'job', mark: bad ? 'failed' : 'left', state: overdue ? 'overdue' : 'not run yet', detail: [l.schedule, ...hosts]};
   if (!l.run) {
-    const detail = l.holder ? l.waiting.length ? 'standby: ' + names(l.waiting.map(short)) : 'no standby' : l.reason || '';
-    return {...row, kind: 'lead', mark: l.holder ? 'alive' : bad ? 'failed' : 'left', state: l.holder ? 'on ' + short(l.holder) : 'no leader', detail};
+    const critical = report.problems.some(p => p.args?.lead === l.name && p.severity === 'critical');
+    const first = l.holder ? l.waiting.length ? 'standby: ' + names(l.waiting.map(short)) : 'no standby' : hosts.length && l.cause === 'no_candidate' ? '' : l.reason;
+    return {...row, kind: 'lead', mark: critical ? 'failed' : bad ? 'suspect' : l.holder ? 'alive' : 'left', state: l.holder ? 'on ' + short(l.holder) : 'no leader', detail: [first, ...hosts]};
   }
   const at = l.run.ended || l.run.started;
   const detail = ['on ' + short(l.run.node), l.run.exit_code && 'exit code ' + l.run.exit_code, at && since(ms(at))].filter(Boolean).join(', ');
-  return {...row, kind: 'job', mark: bad ? 'failed' : 'alive', state: l.run.overdue ? 'overdue' : l.run.state, detail};
+  return {...row, kind: 'job', mark: bad ? 'failed' : 'alive', state: overdue ? 'overdue' : l.run.state, detail: [detail, ...hosts]};
+}
+function templateRow(t) { // no event records a template's past
+  const current = t.hosts.filter(h => !h.reason).length, mark = t.served ? 'alive' : current ? 'suspect' : 'failed';
+  return {kind: 'template', name: t.name, mark, state: current + '/' + t.hosts.length + ' current', detail: byReason(t.hosts, h => h.reason), spans: [], marks: []};
 }
 function drawWorkRow(row) {
   const r = el('tr'), name = el('td'), state = el('td'), cell = el('td'), band = el('span', 'band');
@@ -134,7 +145,9 @@ function drawWorkRow(row) {
     i.style.left = percent(t - from); i.title = plain(clock(t) + ' ' + title);
     if (room > label.length * 7 + 10) i.append(el('span', '', label));
   });
-  cell.append(band); r.append(name, state, cell, el('td', 'tags soft', row.detail));
+  const details = el('td', 'tags soft');
+  details.append(...row.detail.filter(Boolean).slice(0, 5).map(text => el('span', '', text.replaceAll('`', ''))));
+  cell.append(band); r.append(name, state, cell, details);
   return r;
 }
 function work() {
@@ -142,6 +155,7 @@ function work() {
   const all = !report ? [] : [
     ...report.leads.map(l => leadRow(l, events.get('lead ' + l.name) || [])),
     ...report.services.map(s => serviceRow(s, events.get('service ' + s.name) || [])),
+    ...(report.tasks || []).filter(t => t.kind === 'template').map(templateRow),
   ];
   const voting = report?.voters.filter(v => v.answers && !v.reason).length, facts = [];
   if (report?.voters.length) facts.push(voting + ' of ' + report.voters.length + ' voters are voting');
@@ -149,7 +163,7 @@ function work() {
   $('work').hidden = !all.length && !facts.length; $('work-table').hidden = !all.length;
   put($('work-facts'), facts.join(' · '));
   const shown = allWork || all.length <= WORK_ROWS ? all : all.toSorted((a, b) => rank[a.mark] - rank[b.mark]).slice(0, WORK_ROWS);
-  $('work').style.setProperty('--name', Math.min(26, Math.max(9, ...shown.map(row => row.name.length + row.kind.length))) + 'ch');
+  $('body').style.setProperty('--work-name', Math.min(16, Math.max(9, ...shown.map(row => row.name.length + row.kind.length))) + 'ch');
   $('work-rows').replaceChildren(...shown.map(drawWorkRow));
   $('more-work').hidden = shown.length === all.length; put($('more-work'), 'Show all ' + all.length);
   axis($('work-axis'));
