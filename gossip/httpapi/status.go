@@ -142,7 +142,11 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	leads := LeadsAnswer{Leads: []Lead{}, Voters: []Voter{}}
 	var asking sync.WaitGroup
 	if k, err := s.leading(); err == nil {
-		asking.Go(func() { leads = s.leadsAnswer(ctx, k) })
+		asking.Go(func() {
+			if leads = s.leadsAnswer(ctx, k); lacksRaftLeader(leads) { // one lost packet must not page anybody
+				leads = s.leadsAnswer(ctx, k)
+			}
+		})
 	}
 	survey, err := reporter.Survey(ctx)
 	asking.Wait()
@@ -158,7 +162,7 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	}
 	findings := survey.Findings
 	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.
-	if len(leads.Voters) > 0 && !slices.ContainsFunc(leads.Voters, func(v Voter) bool { return v.Leads }) {
+	if lacksRaftLeader(leads) {
 		var names []string
 		for _, l := range leads.Leads {
 			names = append(names, l.Name)
@@ -179,6 +183,10 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	out.OK, out.Summary = summarize(findings)
 	WriteJSON(w, out)
 	return nil
+}
+
+func lacksRaftLeader(leads LeadsAnswer) bool {
+	return len(leads.Voters) > 0 && !slices.ContainsFunc(leads.Voters, func(v Voter) bool { return v.Leads })
 }
 
 func summarize(findings []status.Finding) (ok bool, summary string) {

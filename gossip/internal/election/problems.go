@@ -52,6 +52,8 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 const (
 	stalledDisk  = 5 * time.Second
 	stalledFence = 30 * time.Second
+	// unrenewed keeps the failover of an ordinary lease from being a problem. Renewals are due after a third of one.
+	unrenewed = 15 * time.Second
 	// noStandby allows for the restart of a replica.
 	noStandby = time.Minute
 )
@@ -160,8 +162,11 @@ func (k *Manager) leadProblems(now time.Duration, a lead.Answer, d task.Declared
 	case d.Failing(): // package tasks reports that
 	case failovers > 0 && run.Term == 0:
 		add("lead_flapping", "count", strconv.Itoa(failovers))
+	case vacant && a.Cause == lead.Expiring && run.Term != 0 && !d.Active(): // a job's candidates see its result and leave
 	case vacant:
 		add("lead_no_leader", "reason", Explain(a, d))
+	case held && run.Term == 0 && a.Lease-a.Left > max(a.Lease*2/5, unrenewed):
+		add("lead_no_leader", "reason", a.Row.Node+" has stopped renewing its lease, which has to expire first")
 	case held && len(set) == 1 && voter.EligibleFor(now, a.Lead) > noStandby && len(k.node.Up()) > 1:
 		add("lead_no_standby", "eligible", set[0])
 	}

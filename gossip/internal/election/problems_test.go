@@ -114,3 +114,17 @@ func TestHandOverKeepsALeadWithoutASuccessor(t *testing.T) {
 		next(t, other, Got, time.Second)
 	})
 }
+
+func TestADeadLeadersLongLeaseIsAProblem(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		w := c.campaign("n4", lead.Terms{Lease: 2 * time.Minute})
+		next(t, w, Got, 5*time.Minute)
+		for range 20 {
+			time.Sleep(7 * time.Second)
+			c.wantCodes()
+		}
+		w.End()
+		time.Sleep(time.Minute)
+		c.wantCodes("lead_no_leader")
+	})
+}

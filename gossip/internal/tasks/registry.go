@@ -35,6 +35,8 @@ const (
 	TTL = 30 * time.Second
 	// startTime is how long a task counts as new.
 	startTime = 10 * time.Second
+	// catchUp is how long a runner that has just started gets to make up a run.
+	catchUp = 15 * time.Second
 	// keepStopped is how long a stopped runner's tasks are remembered, so that a run that it misses is noticed.
 	keepStopped = 24 * time.Hour
 )
@@ -132,7 +134,7 @@ func (r *Registry) Set(source string, report Report) error {
 }
 
 func (t Local) missed(now time.Time) int64 {
-	if !t.Due.IsZero() && now.Sub(t.Due) > t.Grace {
+	if !t.Due.IsZero() && now.Sub(t.Due) > t.Grace && now.Sub(t.since) > catchUp {
 		return max(t.Missed, t.Due.Unix())
 	}
 	return t.Missed

@@ -177,3 +177,14 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestARunThatIsBeingMadeUpIsNotMissed(t *testing.T) {
+	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
+		set("r", false, runner, jobDue(-4*time.Minute, "daily"))
+		atOnce := h.tasks()["job"].Missed
+		time.Sleep(20 * time.Second)
+		if later := h.tasks()["job"].Missed; atOnce != 0 || later == 0 {
+			t.Errorf("missed at once: %d, and later: %d", atOnce, later)
+		}
+	})
+}

@@ -38,7 +38,7 @@ func (a *app) leadRun(c *cli.Context) error {
 		o.Interfaces, o.Childless = append(o.Interfaces, spec.Interface), true
 	}
 	if addresses != nil {
-		o.Program = "the virtual IP " + listed(tasks.Addresses(o.Command))
+		o.Program, o.MinLeft = "the virtual IP "+listed(tasks.Addresses(o.Command)), virtualip.MinLeft
 	}
 	if addresses != nil && o.Lease != 0 && o.Lease < virtualip.MinLease {
 		return usagef("a virtual IP needs a --lease of at least %v, because the kernel counts address lifetimes in seconds", virtualip.MinLease)

@@ -40,7 +40,7 @@ func startPrometheus(t *testing.T, targets []string) *realPrometheus {
 	})
 	list, _ := json.Marshal(targets)
 	config := fmt.Sprintf(`{global: {scrape_interval: 2s, evaluation_interval: 1s}, rule_files: [alerts.yaml],
- scrape_configs: [{job_name: heartbeat, static_configs: [{targets: %s}]}]}`, list)
+ scrape_configs: [{job_name: shop, static_configs: [{targets: %s}]}]}`, list)
 	dir := t.TempDir()
 	for name, text := range map[string]string{"alerts.yaml": shortened, "prometheus.yml": config} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -138,7 +138,7 @@ func (p *realPrometheus) checkDashboard() {
 	if err != nil || len(dashboard.Panels) == 0 {
 		p.t.Fatalf("the dashboard has no panels: %v", err)
 	}
-	variables := strings.NewReplacer("$job", "heartbeat", "$__rate_interval", "1m")
+	variables := strings.NewReplacer("$job", "shop", "$__rate_interval", "1m")
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
 			series, err := p.over(p.began, variables.Replace(target.Expr))

@@ -73,6 +73,7 @@ type StateMachine struct {
 	restart backoff
 	crashes int    // failures in a row, without a recovery between them
 	crash   string // the last one
+	slow    bool   // the last renewal came too late for the program to work
 	faulty  bool   // the lead is released because something has failed, not on request
 
 	releasing bool
@@ -183,6 +184,7 @@ func (c *StateMachine) holds(now time.Duration, ev httpapi.LeadEvent) {
 			c.say("renewed the lease of %s", c.rules.Name)
 		}
 	}
+	c.slow = now >= c.rules.lastStart(next) || next.Until-now < c.rules.MinLeft
 	c.lease, c.warned, c.confirm = &next, false, ev.Fencing
 	if c.job != idle && !c.dying {
 		c.hands.Renew(next)

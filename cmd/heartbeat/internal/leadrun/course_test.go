@@ -310,3 +310,13 @@ func TestAProgramThatRestartsInPlaceIsFailing(t *testing.T) {
 		t.Errorf("after one failure %+v, after two %+v, and later %+v", once, twice, later)
 	}
 }
+
+func TestSlowRenewalsAreAFailure(t *testing.T) {
+	c := Begin(0, Rules{MinLeft: 2 * s}, new(notes))
+	c.Told(9*s, held(httpapi.LeadHeld, 7, 10*s))
+	slow := c.State(9 * s)
+	c.Told(9*s, held(httpapi.LeadRenewed, 7, 18*s))
+	if fast := c.State(9 * s); slow.Failure == "" || fast.Failure != "" {
+		t.Errorf("after a slow renewal %+v, and after a fast one %+v", slow, fast)
+	}
+}

@@ -25,6 +25,8 @@ type Rules struct {
 	// Keep or Run make the program a scheduled job. They and Overdue are as in httpapi.StartRunRequest.
 	Keep, Overdue time.Duration
 	Run           string
+	// MinLeft is how much of a lease the program needs to do its work, if that is more than it needs to be started.
+	MinLeft time.Duration
 	// Early says that Run is a time that has not come on this host's clock.
 	Early bool
 	// DefaultLease is the cluster's, or 0 if that is unknown.

@@ -14,7 +14,7 @@ import (
 type State struct {
 	Blocked string // an unmet requirement
 	Unknown string // the required service, if it does not exist
-	Failure string // the program or the fence keeps failing
+	Failure string // the program or the fence keeps failing, or the lease is renewed too late for it
 }
 
 // recovered is how long a program must run before its earlier failures no longer count.
@@ -29,6 +29,8 @@ func (c *StateMachine) State(now time.Duration) (s State) {
 	}
 	if c.crashes > 1 && c.lease != nil && (c.job != running || now-c.restart.began < recovered) {
 		s.Failure = c.crash
+	} else if c.slow && c.lease != nil {
+		s.Failure = "renewals take too long for the lease; check the voters' disks and links, or raise the lease"
 	}
 	return s
 }

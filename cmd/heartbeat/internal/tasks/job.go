@@ -91,7 +91,7 @@ func (s *supervisor) runNow() (RunResult, error) {
 		return RunResult{}, errors.New("the task is being stopped")
 	}
 	s.log.Info().Msg("running the job on request")
-	now := wallClock().Truncate(time.Second)
+	now := wallClock().Truncate(time.Microsecond) // no other request has the same ID
 	manual := *s.task
 	manual.runPrefix = manualPrefix
 	err := s.runOnce(s.ctx, &manual, now)

@@ -64,6 +64,9 @@ const (
 	reportEvery = 5 * time.Second
 	// declareAfter keeps short-lived commands out of the gossiped state.
 	declareAfter = 2 * time.Second
+	// servedAgain is how long a process must run before the cluster no longer hears of its earlier exits. This host
+	// remembers them for longer, so the next exit is reported at once.
+	servedAgain = 90 * time.Second
 	// retryRefused is the pause after an agent has refused a report, because it is too old or the role does not allow it.
 	retryRefused = 10 * time.Minute
 )
@@ -118,7 +121,7 @@ func (h *history) describe(t httpapi.ReportedTask, now time.Time) httpapi.Report
 	case state != Failing:
 	case h.reported != "" && (h.report.Unknown != "" || h.exits < 2):
 		t.Failure, t.UnknownService = h.report.Failure, h.report.Unknown
-	default:
+	case h.started.IsZero() || now.Sub(h.started) < servedAgain:
 		t.Failure = "it keeps exiting (" + h.cause + ")"
 	}
 	t.Blocked, t.Failure = fmt.Sprintf("%.160s", t.Blocked), fmt.Sprintf("%.160s", t.Failure)

@@ -132,7 +132,7 @@ const overdueMargin = 10 * time.Minute
 
 // runFlags name a run by its scheduled time, so that hosts agree on it whatever their clocks show.
 func (t *Task) runFlags(due time.Time) []string {
-	flags := []string{"--run=" + t.runPrefix + due.UTC().Format(time.RFC3339)}
+	flags := []string{"--run=" + t.runPrefix + due.UTC().Format(time.RFC3339Nano)}
 	if s, err := parseSchedule(t.cron, t.timezone); err == nil && t.flag("overdue") == "" {
 		flags = append(flags, "--overdue="+(s.next(due).Sub(due)+overdueMargin).String())
 	}

@@ -85,3 +85,6 @@ func Parse(addresses, interfaces []string) ([]Spec, error) {
 	}
 	return specs, nil
 }
+
+// MinLeft is how much of a lease must be left for an address to get the shortest lifetime.
+const MinLeft = time.Second + lateness + slack
