@@ -30,15 +30,15 @@ func TestGuaranteesNameExistingTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(string(page), -1)
-	if len(rows) < 3 {
-		t.Fatal("docs/guarantees.md has no table")
+	guarantees := strings.Split(string(page), "\n\n**")[1:]
+	if len(guarantees) < 10 {
+		t.Fatal("docs/guarantees.md has too few paragraphs in bold")
 	}
 	reference := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
-	for _, row := range rows[2:] {
-		names := reference.FindAllString(row, -1)
+	for _, guarantee := range guarantees {
+		names := reference.FindAllString(guarantee, -1)
 		if len(names) == 0 {
-			t.Errorf("this row names no test: %s", row)
+			t.Errorf("this guarantee names no test: %s", guarantee)
 		}
 		for _, name := range names {
 			if !exists[name] {

@@ -56,7 +56,7 @@ func TestManual(t *testing.T) {
 			}
 			steps := manualSteps(t, page)
 			if needsCluster { // start the README's agents, and list them
-				steps = append(manualSteps(t, "README.md")[:2], steps...)
+				steps = append(manualSteps(t, "README.md")[1:3], steps...)
 			}
 			sh := newReaderShell(t)
 			for _, step := range steps {
