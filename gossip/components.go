@@ -18,7 +18,9 @@ type Problem = component.Problem
 // Features lists the node's capabilities by name.
 func (n *Node) Features() (names []string) {
 	for _, c := range n.components {
-		names = append(names, c.Name)
+		if c.Name != "" {
+			names = append(names, c.Name)
+		}
 	}
 	return names
 }

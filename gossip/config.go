@@ -23,24 +23,38 @@ type Config struct {
 	Name string
 	// Cluster is cluster.name: at most 255 bytes. Name of the cluster; nodes with a different name are rejected. This
 	// prevents accidental merges, for example of staging and production on one network. It is not a security measure: use
-	// encryption for that. A non-empty name adds its length plus 2 bytes to each packet and stream. Changing it requires
-	// restarting all nodes.
+	// encryption for that. A non-empty name adds its length plus 2 bytes to each packet and stream. To change it without a
+	// split, use cluster.accept_name.
 	Cluster string
+	// AcceptName is cluster.accept_name: at most 255 bytes. A second cluster name to accept while the cluster is renamed.
+	// Rename it in three rolling restarts: set this to the new name; then set cluster.name to the new name and this to the
+	// old one; then remove this. If the old name is empty, set cluster.accept_unnamed in the second step instead.
+	AcceptName string
+	// AcceptUnnamed is cluster.accept_unnamed. Also accept nodes without a cluster name while the cluster is given one.
+	// See cluster.accept_name. Any unnamed cluster with the same key can merge with this one while this is true.
+	AcceptUnnamed bool
 	// Tags is node.tags: 512 bytes in total, encoded. Key=value pairs that all members see. Use them for a role or a zone;
 	// keys and values are text. Keep them small: they are sent with the node's membership messages, and each change is
 	// gossiped to the whole cluster.
 	Tags map[string]string
+	// Ephemeral is node.ephemeral. Declare that this node is expected to vanish, like a spot instance. Its failure is
+	// still an event, but no problem in status. It does not block a key rotation, and is forgotten 5 minutes after it has
+	// failed or left. Members see it as the tag heartbeat.ephemeral=true.
+	Ephemeral bool
 
 	// Bind is network.bind. Address or interface to listen on. It applies to UDP and TCP: an IPv4 or IPv6 address,
-	// 0.0.0.0, "::" (which includes IPv4), or an interface name, whose first suitable address is used.
+	// 0.0.0.0, "::" (which includes IPv4), or an interface name, whose first suitable address is used. If it is not set,
+	// the node listens on all IPv4 and IPv6 addresses.
 	Bind string
+	// IPv4Only keeps a Bind of 0.0.0.0 from including IPv6. The agent sets it if network.bind is given.
+	IPv4Only bool
 	// Port is network.port: 0 to 65535. UDP and TCP port for gossip; 0 picks a free port. Both protocols must be open
 	// between all members. A free port is useful in tests.
 	Port int
 	// Advertise is network.advertise. IP address advertised to other members, if it differs from the bind address. Set it
-	// behind NAT or in a container. If empty, the node advertises the bind address, or a private address of the host when
-	// bound to a wildcard. A node bound to a wildcard or an interface follows changes of the host's address: it leaves and
-	// rejoins at the new one.
+	// behind NAT or in a container. If empty, the node advertises the bind address. Bound to a wildcard, it advertises the
+	// address of its last run, or the one on the route to its seeds, or a private address of the host. It follows changes
+	// of the host's address: it leaves and rejoins at the new one.
 	Advertise string
 	// AdvertisePort is network.advertise_port: 0 to 65535. Port advertised to other members; 0 means the bound port. Use
 	// it with network.advertise.
@@ -177,9 +191,9 @@ type Config struct {
 	SyncInterval time.Duration
 	// HealInterval is heal.interval: 0s to 1h. Mean time between the cluster's attempts to reconnect to failed members and
 	// seeds; 0 disables healing. Each of n connected nodes tries with probability 1/n per interval, so this is the mean
-	// time to notice that a partition has ended. All failed members are then tried at once. An unsuccessful attempt costs
-	// one packet at any cluster size. With 0, a split cluster stays split until you join the sides. Other values must be
-	// at least 10ms.
+	// time to notice that a partition has ended. The members that failed last are tried first. An unsuccessful attempt
+	// costs one or two packets at any cluster size. With 0, a split cluster stays split until you join the sides. Other
+	// values must be at least 10ms.
 	HealInterval time.Duration
 	// StreamTimeout is network.stream_timeout: 100ms to 10m. Timeout for a TCP dial and for a whole exchange. A shorter
 	// timeout gives up on dead peers sooner; a longer one suits slow links and large clusters.

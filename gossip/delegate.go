@@ -49,13 +49,25 @@ func (d delegate) MergeRemoteState(buf []byte, _ bool)                        { 
 func (d delegate) AckPayload() []byte                                         { return d.n.detector.DigestPayload() }
 func (d delegate) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {}
 
-// NotifyMerge refuses to join a cluster in which another node has this node's name.
+// NotifyMerge refuses to join a cluster in which another node has this node's name, and notes whom the node has met.
 func (d delegate) NotifyMerge(others []*memberlist.Node) error {
-	own := d.n.detector.Address()
+	n, own := d.n, d.n.detector.Address()
+	var live []string
+	self := false
 	for _, p := range others {
-		if addr, up := swim.UpAt(p); up && p.Name == d.n.cfg.Name && addr != own {
+		switch addr, up := swim.UpAt(p); {
+		case !up:
+		case p.Name != n.cfg.Name:
+			live = append(live, p.Name)
+		case addr != own && identify(p).Life != n.life: // otherwise it is this process, which has moved
 			return fmt.Errorf("%w: %q is the node at %s; give this node (%s) another name", ErrNameConflict, p.Name, addr, own)
+		default:
+			self = true
 		}
 	}
+	if self && live == nil {
+		n.metSelf.Add(1)
+	}
+	n.joining.Met(live, n.operatorJoins.Load() > 0)
 	return nil
 }

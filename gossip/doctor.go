@@ -8,6 +8,7 @@ import (
 	"net/netip"
 
 	"heartbeat/gossip/internal/doctor"
+	"heartbeat/gossip/internal/seeds"
 	"heartbeat/gossip/transport"
 )
 
@@ -30,11 +31,12 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 		return nil, fmt.Errorf("invalid configuration:\n%w", err)
 	}
 	// A transport on a free port chooses the addresses exactly as the node's would.
-	t, err := transport.New(transport.Config{Bind: cfg.Bind})
+	t, err := transport.New(transport.Config{Bind: cfg.Bind, DualStack: cfg.dualStack()})
 	if err != nil {
 		return nil, err
 	}
 	port := cmp.Or(cfg.Port, t.Port())
+	cfg.followRoute(ctx, t, seeds)
 	bound, _, boundErr := t.FinalAdvertiseAddr("", 0)
 	ip, _, err := t.FinalAdvertiseAddr(cfg.Advertise, 0)
 	if err := cmp.Or(err, boundErr, t.Shutdown()); err != nil {
@@ -43,6 +45,9 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	bind, err := netip.ParseAddr(cfg.Bind)
 	if err != nil { // the name of an interface
 		bind, _ = netip.AddrFromSlice(bound)
+	}
+	if t.DualStack() {
+		bind = netip.IPv6Unspecified()
 	}
 	advertise, _ := netip.AddrFromSlice(ip)
 	host := doctor.Host{
@@ -67,4 +72,32 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	}
 	findings := doctor.Run(ctx, host)
 	return findings, ctx.Err()
+}
+
+// followRoute makes the transport select the address that a new node would advertise to these seeds.
+func (c Config) followRoute(ctx context.Context, t *transport.Transport, given []string) {
+	ip, _, err := t.FinalAdvertiseAddr("", 0)
+	if err != nil || c.Advertise != "" {
+		return
+	}
+	current, _ := netip.AddrFromSlice(ip)
+	ctx, cancel := context.WithTimeout(ctx, c.ProbeInterval)
+	defer cancel()
+	var others, own []netip.AddrPort
+	local := hostAddrs()
+	for _, text := range given {
+		seed, err := seeds.Parse(text, DefaultPort)
+		if err != nil {
+			continue // a check reports it
+		}
+		addrs, _ := seeds.Resolve(ctx, cmp.Or[Resolver](c.Resolver, net.DefaultResolver), seed, netip.Addr{})
+		for _, addr := range addrs {
+			if local[addr.Addr()] {
+				own = append(own, addr)
+			} else {
+				others = append(others, addr)
+			}
+		}
+	}
+	t.Prefer(routeTo(t, current, others, own))
 }

@@ -89,7 +89,7 @@ func (n *Node) unseen() (names []string) {
 	for _, m := range last.members {
 		known, ok := view.Member(m.Name)
 		gone := known.State == membership.Failed || known.State == membership.Left && !known.ForcedOut
-		if !ok && absent[m.Name] || gone && known.Since.Before(n.detector.Started()) {
+		if !ok && absent[m.Name] || gone && !known.Ephemeral() && known.Since.Before(n.detector.Started()) {
 			names = append(names, m.Name)
 		}
 	}
@@ -127,6 +127,9 @@ func (n *Node) absent() (absent []membership.Record) {
 	for _, m := range last.members {
 		known, ok := view.Member(m.Name)
 		sameCluster = sameCluster || ok && !known.Local
+		if m.Ephemeral() {
+			continue
+		}
 		// Incarnations start again with the cluster, so the record has none.
 		r := membership.Record{Name: m.Name, Addr: m.Addr, State: membership.Failed, By: n.cfg.Name}
 		since, retention := last.asOf, n.cfg.ForgetFailed

@@ -22,9 +22,11 @@ type Info struct {
 	// AddressProblem explains in one sentence why other members cannot reach this node at Advertise, and what to do. It
 	// is empty if no problem is known.
 	AddressProblem string
-	Epoch          string // names this run of the node; see Node.Epoch
-	Started        time.Time
-	Condition      membership.Condition
+	// Refusal explains why the cluster that this node has joined does not list it as a member. It is empty if it does.
+	Refusal   string
+	Epoch     string // names this run of the node; see Node.Epoch
+	Started   time.Time
+	Condition membership.Condition
 	// HealthScore is memberlist's awareness of its own health: 0 is best,
 	// Config.AwarenessMax-1 worst (Lifeguard's local health multiplier).
 	HealthScore int
@@ -51,6 +53,9 @@ func (n *Node) Info() Info {
 	bind := "(given transport)"
 	if n.sockets != nil {
 		bind = net.JoinHostPort(n.cfg.Bind, strconv.Itoa(n.cfg.Port))
+		if n.sockets.DualStack() {
+			bind = net.JoinHostPort("::", strconv.Itoa(n.cfg.Port))
+		}
 	}
 	info := Info{
 		Name:              n.cfg.Name,
@@ -69,6 +74,9 @@ func (n *Node) Info() Info {
 		AddressProblem:    n.detector.AddressProblem(),
 		PendingBroadcasts: n.detector.PendingOrders(),
 		ViewVersion:       view.Version(),
+	}
+	if refusal := n.refusal.Load(); refusal != nil {
+		info.Refusal = (*refusal).Error()
 	}
 	if counts[membership.Suspect] > 0 {
 		for m := range view.All() {
@@ -145,7 +153,7 @@ type BoardStats struct {
 
 // BoardRefusals count rejected boards and entries by cause.
 type BoardRefusals struct {
-	Clock   uint64 // the owner's clock is years ahead
+	Clock   uint64 // the owner's run is dated after the year 2100
 	Full    uint64 // there was no room in Config.MaxBoardBytes
 	Unknown uint64 // no member has the owner's name
 	Busy    uint64 // the receive queue was full

@@ -11,7 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim"
+	"heartbeat/membership"
 )
 
 // maxDials bounds the seeds that are tried at the same time.
@@ -42,8 +44,10 @@ type JoinResult struct {
 
 // Join joins the cluster that the seeds belong to. It resolves and tries all seeds in parallel, and succeeds if one
 // responds. It skips a seed that is this node itself; if there is no other, the node starts a new cluster and Join
-// succeeds. If no seed responds, the error joins one *SeedError per failure. Canceling ctx makes Join return early, and
-// exchanges in progress end within Config.StreamTimeout.
+// succeeds. A seed that leads back to this node, as a load balancer may, is retried for up to 5 s before the node
+// concludes that. If no seed responds, the error joins one *SeedError per failure. If the cluster does not accept the
+// node, it is ErrNotAdmitted. Canceling ctx makes Join return early, and exchanges in progress end within
+// Config.StreamTimeout.
 //
 // A seed without a port is tried at this node's own port. If that joins no member, it is tried at DefaultPort on hosts
 // where no other node listens at the first port.
@@ -51,23 +55,31 @@ type JoinResult struct {
 // After a success, the node remembers the valid seeds and contacts them again while members are failed (see
 // Config.HealInterval). An overloaded seed is retried without an error.
 func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
+	if n.detector.Held() > 1 {
+		n.operatorJoins.Add(1)
+		defer n.operatorJoins.Add(-1)
+	}
+	return n.join(ctx, seeds, savedMembers{})
+}
+
+func (n *Node) join(ctx context.Context, seeds []string, saved savedMembers) (JoinResult, error) {
 	if err := n.detector.Begin(); err != nil {
 		return JoinResult{}, err
 	}
 	defer n.detector.End()
-	if len(seeds) == 0 {
+	if len(seeds)+len(saved.addrs) == 0 {
 		return JoinResult{}, errors.New("no seed is given")
 	}
 	_ = n.detector.FollowHost() // the network may have come up since; Info.AddressProblem reports a failure
-	result, self := n.joinThrough(ctx, seeds, n.defaultPort())
-	if len(result.Joined) == 0 && n.defaultPort() != DefaultPort {
-		result = n.joinAtDefaultPort(ctx, seeds, result)
-	}
-	if len(result.Joined) > 0 && n.detector.Held() == 1 { // an address in front of this node, such as that of a service, has led back to it
-		result.Joined, self = nil, true
-	}
+	newcomer := n.detector.Held() == 1 || n.refusal.Load() != nil
+	result, self := n.findCluster(ctx, seeds, saved)
 	if err := ctx.Err(); err != nil && len(result.Joined) == 0 {
 		return result, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
+	}
+	if len(result.Joined) > 0 && newcomer && n.sockets != nil {
+		if err := n.confirmJoin(ctx, result.Joined); err != nil {
+			return JoinResult{Failed: result.Failed}, err
+		}
 	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
 		n.detector.AddSeeds(slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { _, err := ParseSeed(seed, DefaultPort); return err != nil }))
@@ -80,17 +92,93 @@ func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 	return result, errors.Join(errs...)
 }
 
-// joinThrough tries all seeds, and says whether one was this node.
-func (n *Node) joinThrough(ctx context.Context, seeds []string, defaultPort int) (result JoinResult, self bool) {
-	targets, result, self := n.resolveSeeds(ctx, seeds, defaultPort)
-	for _, r := range n.tryTargets(ctx, targets) {
+// confirmJoin finds out whether the cluster lists this node and reaches it.
+func (n *Node) confirmJoin(ctx context.Context, joined []string) error {
+	if err := n.checkAdmission(ctx, joined); err != nil {
+		return err
+	}
+	n.addressSettled.Store(true)
+	for _, addr := range joined {
+		n.detector.Met(netip.MustParseAddrPort(addr)) // resolveSeeds has formatted it
+	}
+	if n.detector.AddressMayBeWrong() {
+		swim.TestAddress(n.detector)
+	}
+	return nil
+}
+
+const (
+	// maxLoopTime is for how long a seed must lead only to this node before that is the first of a new cluster.
+	maxLoopTime = 5 * time.Second
+	loopTries   = 20
+)
+
+var errNoMember = errors.New("it responds, but has no live member that this node accepts: it is leaving, or " +
+	"this node's network.allowed excludes its members")
+
+// findCluster tries the seeds, and says whether one is this node. It repeats that while an address in front of all
+// members leads back to this node.
+func (n *Node) findCluster(ctx context.Context, seeds []string, saved savedMembers) (result JoinResult, self bool) {
+	limit := min(maxLoopTime, 5*n.cfg.ProbeInterval)
+	var loops []string // addresses that have led to this node
+	for try, began := 1, time.Now(); ; try++ {
+		metSelf := n.metSelf.Load()
+		result, self = n.joinThrough(ctx, seeds, saved, n.defaultPort())
+		if len(result.Joined) == 0 && n.defaultPort() != DefaultPort {
+			result = n.joinAtDefaultPort(ctx, seeds, result)
+		}
+		if len(result.Joined) > 0 && n.detector.Held() > 1 {
+			return result, self
+		}
+		for _, addr := range result.Joined {
+			if n.metSelf.Load() == metSelf {
+				result.Failed = append(result.Failed, &SeedError{Seed: addr, Addr: addr, Err: errNoMember})
+			} else {
+				loops = append(loops, addr)
+			}
+		}
+		result.Joined = nil
+		// A balancer closes the connection if its choice is down. These errors show that other nodes are behind it.
+		other := func(f *SeedError) bool {
+			return slices.Contains(loops, f.Addr) && (swim.Foreign(f.Err) || errors.Is(f.Err, ErrNameConflict) || f.Err == errNoMember)
+		}
+		if loops == nil || slices.ContainsFunc(result.Failed, other) {
+			return result, self
+		}
+		result.Failed = slices.DeleteFunc(result.Failed, func(f *SeedError) bool { return slices.Contains(loops, f.Addr) })
+		if try >= loopTries/4 && time.Since(began) >= limit || !wait.For(ctx, limit/loopTries) || n.detector.Context().Err() != nil {
+			return result, true
+		}
+	}
+}
+
+// joinThrough tries all seeds and saved members once, and says whether a seed was this node.
+func (n *Node) joinThrough(ctx context.Context, seeds []string, saved savedMembers, defaultPort int) (JoinResult, bool) {
+	targets, result, own := n.resolveSeeds(ctx, seeds, defaultPort)
+	n.faceSeeds(targets, own)
+	unverified, isSelf := make(map[string]bool), n.selfCheck()
+	for _, addr := range saved.addrs {
+		text := addr.String()
+		if !isSelf(addr) && !slices.ContainsFunc(targets, func(t *SeedError) bool { return t.Addr == text }) {
+			targets, unverified[text] = append(targets, &SeedError{Seed: text, Addr: text}), true
+		}
+	}
+	exchange := func(ctx context.Context, addr string) error {
+		if unverified[addr] {
+			if err := n.checkSaved(netip.MustParseAddrPort(addr), saved.names); err != nil {
+				return err
+			}
+		}
+		return n.joinPatiently(ctx, addr)
+	}
+	for _, r := range n.tryTargets(ctx, targets, exchange) {
 		if r.Err == nil {
 			result.Joined = append(result.Joined, r.Addr)
 		} else {
 			result.Failed = append(result.Failed, r)
 		}
 	}
-	return result, self
+	return result, len(own) > 0 || len(targets)+len(result.Failed) == 0
 }
 
 // joinAtDefaultPort tries those seeds again that name no port, after nobody was joined at this node's own one: not where somebody listens at that, who
@@ -101,7 +189,7 @@ func (n *Node) joinAtDefaultPort(ctx context.Context, seeds []string, first Join
 		return err != nil || s.SRV || s.Port != 0 ||
 			slices.ContainsFunc(first.Failed, func(f *SeedError) bool { return f.Seed == seed && !swim.NobodyThere(f.Err) })
 	})
-	second, _ := n.joinThrough(ctx, seeds, DefaultPort)
+	second, _ := n.joinThrough(ctx, seeds, savedMembers{}, DefaultPort)
 	if len(second.Joined) > 0 {
 		n.ownPort.Store(false)
 	} else if len(first.Failed) == 0 { // a node that is its own seed, the first of its cluster
@@ -111,9 +199,8 @@ func (n *Node) joinAtDefaultPort(ctx context.Context, seeds []string, first Join
 	return second
 }
 
-// resolveSeeds turns seeds into addresses, each once, without this node's own.
-// It says whether a seed was this node.
-func (n *Node) resolveSeeds(ctx context.Context, seeds []string, defaultPort int) (targets []*SeedError, result JoinResult, self bool) {
+// resolveSeeds turns seeds into addresses, each once, and returns this node's own separately.
+func (n *Node) resolveSeeds(ctx context.Context, seeds []string, defaultPort int) (targets []*SeedError, result JoinResult, own []netip.AddrPort) {
 	type answer struct {
 		addrs []netip.AddrPort
 		err   error
@@ -138,14 +225,14 @@ func (n *Node) resolveSeeds(ctx context.Context, seeds []string, defaultPort int
 			switch {
 			case seen[addr]:
 			case isSelf(addr):
-				self = true
+				own = append(own, addr)
 			default:
 				targets = append(targets, &SeedError{Seed: seeds[i], Addr: addr.String()})
 			}
 			seen[addr] = true
 		}
 	}
-	return targets, result, self
+	return targets, result, own
 }
 
 // tryTargets exchanges state with all addresses and returns the outcomes that
@@ -154,7 +241,7 @@ func (n *Node) resolveSeeds(ctx context.Context, seeds []string, defaultPort int
 // one that was started again and has only to wait until its old self is held failed. Of one
 // seed with many addresses no more are begun after one has answered: they are
 // of one cluster, and each exchange costs the whole list.
-func (n *Node) tryTargets(ctx context.Context, targets []*SeedError) []*SeedError {
+func (n *Node) tryTargets(ctx context.Context, targets []*SeedError, exchange func(context.Context, string) error) []*SeedError {
 	outcomes := make(chan *SeedError, len(targets))
 	slots := make(chan struct{}, maxDials)
 	var answered sync.Map // by seed
@@ -169,7 +256,7 @@ func (n *Node) tryTargets(ctx context.Context, targets []*SeedError) []*SeedErro
 					outcomes <- nil
 					return
 				}
-				if t.Err = n.joinPatiently(ctx, t.Addr); t.Err == nil {
+				if t.Err = exchange(ctx, t.Addr); t.Err == nil {
 					answered.Store(t.Seed, true)
 				}
 			case <-ctx.Done():
@@ -210,7 +297,7 @@ const (
 // much to do, it is asked again after a while, four times at most, and nobody is
 // told.
 func (n *Node) joinPatiently(ctx context.Context, addr string) error {
-	wait := crowdedWait
+	pause := crowdedWait
 	for try := 1; ; try++ {
 		n.boards.Joining()
 		err := n.detector.Join(addr)
@@ -224,13 +311,13 @@ func (n *Node) joinPatiently(ctx context.Context, addr string) error {
 			return joinError(err)
 		}
 		select {
-		case <-time.After(wait/2 + rand.N(wait)):
+		case <-time.After(pause/2 + rand.N(pause)):
 		case <-ctx.Done():
 			return joinError(err)
 		case <-n.detector.Context().Done():
 			return joinError(err)
 		}
-		wait *= 2
+		pause *= 2
 	}
 }
 
@@ -269,8 +356,32 @@ const (
 // only other programs such as Serf respond, it grows to 5 min, because each attempt logs an error there. If report is
 // not nil, it is called with each failed attempt and the wait that follows.
 func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attempt int, wait time.Duration, err error)) (JoinResult, error) {
+	return n.Rejoin(ctx, seeds, nil, report)
+}
+
+// savedMembers are the members of an earlier run.
+type savedMembers struct {
+	addrs []netip.AddrPort
+	names map[string]bool
+}
+
+// maxSavedTried bounds the saved addresses that an attempt tries.
+const maxSavedTried = 32
+
+// Rejoin is JoinUntil that also tries the addresses of the first 32 of the members of an earlier run. An address may
+// have passed to another cluster, so it is used only if one of these members is there. In a SeedError, its Seed is the
+// address.
+func (n *Node) Rejoin(ctx context.Context, seeds []string, members []membership.Member,
+	report func(attempt int, wait time.Duration, err error),
+) (JoinResult, error) {
+	saved := savedMembers{names: make(map[string]bool)}
+	for _, m := range members {
+		if saved.names[m.Name] = true; len(saved.addrs) < maxSavedTried && m.Addr.IsValid() {
+			saved.addrs = append(saved.addrs, m.Addr)
+		}
+	}
 	for attempt := 1; ; attempt++ {
-		result, err := n.Join(ctx, seeds)
+		result, err := n.join(ctx, seeds, saved)
 		if err == nil || errors.Is(err, ErrClosed) || errors.Is(err, ErrLeft) || ctx.Err() != nil {
 			return result, err
 		}

@@ -14,10 +14,12 @@ import (
 	"heartbeat/gossip/internal/announcements"
 	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/gossip/internal/base/packet"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/doctor"
 	"heartbeat/gossip/internal/election"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/rotation"
 	"heartbeat/gossip/internal/services"
@@ -50,6 +52,13 @@ type Node struct {
 	lastServices  atomic.Pointer[Services]
 	summary       atomic.Pointer[[]byte]  // for wire.About.Links
 	expected      atomic.Pointer[lastRun] // nil without Expect
+	sharing       *wait.Worker            // runs shareWithAll
+
+	joining        *joining.Watcher
+	addressSettled atomic.Bool           // seeds no longer decide which address is advertised
+	metSelf        atomic.Uint64         // counts state exchanges with this node itself
+	operatorJoins  atomic.Int32          // calls of Join in progress that began with other members in the view
+	refusal        atomic.Pointer[error] // nil unless the cluster does not admit this node
 
 	turn    sync.Mutex // serializes UpdateTags and Leave
 	tags    atomic.Pointer[localTags]
@@ -81,18 +90,20 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		events: eventlog.New[Event](cfg.EventBuffer),
 		optIn:  eventlog.New[Event](cfg.EventBuffer),
 	}
-	meta, err := wire.EncodeMeta(cfg.Tags, n.life)
+	meta, err := wire.EncodeMeta(cfg.ownTags(), n.life)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the tags: %w", err)
 	}
-	n.tags.Store(&localTags{tags: cfg.Tags, meta: meta})
+	n.tags.Store(&localTags{tags: cfg.ownTags(), meta: meta})
 	if err := n.openSockets(); err != nil {
 		return nil, err
 	}
 	if n.detector, err = swim.New(n.detectorConfig()); err == nil {
+		n.sharing = wait.NewWorker(n.detector.Go, n.shareWithAll, nil)
 		n.buildComponents()
 		err = n.detector.Start(swim.Hooks{
 			Identify: identify, OnChange: n.memberChanged, OnReachability: n.reachabilityChanged, OnProbe: n.probed,
+			TestAddress: swim.TestAddress, OnAddressProblem: n.joining.AddressProblemChanged,
 			State: n.boards, Seeds: seedResolver{n}, OnCheckup: doctor.NewResponder(n.detector, n.detector.Allowed).Respond,
 		})
 	}
@@ -119,6 +130,10 @@ func (n *Node) buildComponents() {
 	})
 	n.ownServices = services.NewPublisher(n.boards, cfg.Name, uint8(SlotService))
 	declared := tasks.New(h, tasks.Config{Kind: uint8(slotTasks), Leaders: n.leaders})
+	watcher := joining.Component(h, n.detector, joining.Config{
+		ProbeInterval: cfg.ProbeInterval, MaxMembers: cfg.MaxMembers, Renaming: cfg.renaming(),
+	})
+	n.joining = watcher.API.(*joining.Watcher)
 	n.components = []component.Component{
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
@@ -131,6 +146,7 @@ func (n *Node) buildComponents() {
 		links.Component(h, links.Config{
 			ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
 		}),
+		watcher,
 	}
 	n.boards.OnChange(n.stateChanged)
 }
@@ -148,11 +164,13 @@ func (n *Node) openSockets() error {
 	}
 	tr, err := transport.New(transport.Config{
 		Bind:          n.cfg.Bind,
+		DualStack:     n.cfg.dualStack(),
 		Port:          n.cfg.Port,
 		MaxStreams:    n.cfg.MaxStreams,
 		StreamTimeout: 2 * n.cfg.StreamTimeout,
 		MaxMembers:    n.cfg.MaxMembers,
 		Label:         n.cfg.Cluster,
+		Alias:         n.cfg.alias(),
 		Logger:        n.cfg.Logger,
 	})
 	if err != nil {

@@ -105,7 +105,7 @@ func (n *Node) confide(ctx context.Context, addrs []string) bool {
 	for i, addr := range addrs {
 		targets[i] = &SeedError{Seed: addr, Addr: addr}
 	}
-	return slices.ContainsFunc(n.tryTargets(ctx, targets), func(t *SeedError) bool { return t.Err == nil })
+	return slices.ContainsFunc(n.tryTargets(ctx, targets, n.joinPatiently), func(t *SeedError) bool { return t.Err == nil })
 }
 
 // UpdateTags sets and removes tags of this node, gossips the change, and returns the resulting tags. If they exceed the
@@ -163,7 +163,14 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 	default:
 		return fmt.Errorf("%w, and %q is %s", ErrNotFailed, name, m.State)
 	}
-	return n.detector.ForceOut(m, prune)
+	// A record does not affect a member that memberlist still holds.
+	if n.detector.PendingOrders() < maxGossipedOrders || n.detector.Holds(name) {
+		return n.detector.ForceOut(m, prune)
+	}
+	n.detector.Tell(membership.ForcedOut{Subject: name, Incarnation: m.Incarnation, Prune: prune, By: n.cfg.Name})
+	n.detector.Drain()
+	n.sharing.WakeUp()
+	return nil
 }
 
 // Close stops the node without notifying the other members, which declare it failed unless Leave was called first. It

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"sync"
@@ -49,8 +50,8 @@ func ParseSeed(seed string, defaultPort int) (Seed, error) {
 // seeds to them, so only a program whose seeds change needs this.
 func (n *Node) SetSeeds(seeds []string) { n.detector.SetSeeds(seeds) }
 
-// resolve looks a seed up, within StreamTimeout. What it returns is of the
-// family that this node can send to.
+// resolve looks a seed up, within StreamTimeout. It prefers the family of the advertised address, and returns only
+// addresses that this node can send to.
 func (n *Node) resolve(ctx context.Context, seed string, defaultPort int) ([]netip.AddrPort, error) {
 	s, err := seeds.Parse(seed, defaultPort)
 	if err != nil {
@@ -66,7 +67,11 @@ func (n *Node) resolve(ctx context.Context, seed string, defaultPort int) ([]net
 	if n.sockets != nil && n.cfg.Bind != "::" {
 		own = n.detector.Address().Addr()
 	}
-	return seeds.Resolve(ctx, resolver, s, own)
+	addrs, err := seeds.Resolve(ctx, resolver, s, own)
+	if errors.Is(err, seeds.ErrOtherFamily) && len(addrs) == 0 && n.sockets.DualStack() {
+		return seeds.Resolve(ctx, resolver, s, netip.Addr{})
+	}
+	return addrs, err
 }
 
 // seedResolver implements swim.Seeds.

@@ -120,17 +120,33 @@ var table = []setting.Of[Config]{
 		Text: `Key=value pairs that all members see. Use them for a role or a zone; keys and values are text. Keep
 			them small: they are sent with the node's membership messages, and each change is gossiped to the whole
 			cluster.`},
+	{Key: "node.ephemeral", Kind: "bool", Default: "false",
+		Field: func(c *Config) any { return &c.Ephemeral },
+		Text: `Declare that this node is expected to vanish, like a spot instance. Its failure is still an event, but
+			no problem in status. It does not block a key rotation, and is forgotten 5 minutes after it has failed or
+			left. Members see it as the tag heartbeat.ephemeral=true.`},
 	{Key: "cluster.name", Kind: "string", Bounds: "at most 255 bytes",
 		Field: func(c *Config) any { return &c.Cluster },
 		Fits:  func(c *Config) error { return checkCluster(c.Cluster) },
 		Text: `Name of the cluster; nodes with a different name are rejected. This prevents accidental merges, for
 			example of staging and production on one network. It is not a security measure: use encryption for that. A
-			non-empty name adds its length plus 2 bytes to each packet and stream. Changing it requires restarting all
-			nodes.`},
+			non-empty name adds its length plus 2 bytes to each packet and stream. To change it without a split, use
+			cluster.accept_name.`},
+	{Key: "cluster.accept_name", Kind: "string", Bounds: "at most 255 bytes",
+		Field: func(c *Config) any { return &c.AcceptName },
+		Fits:  func(c *Config) error { return checkCluster(c.AcceptName) },
+		Text: `A second cluster name to accept while the cluster is renamed. Rename it in three rolling restarts: set
+			this to the new name; then set cluster.name to the new name and this to the old one; then remove this. If
+			the old name is empty, set cluster.accept_unnamed in the second step instead.`},
+	{Key: "cluster.accept_unnamed", Kind: "bool", Default: "false",
+		Field: func(c *Config) any { return &c.AcceptUnnamed },
+		Text: `Also accept nodes without a cluster name while the cluster is given one. See cluster.accept_name. Any
+			unnamed cluster with the same key can merge with this one while this is true.`},
 	{Key: "network.bind", Kind: "string", Default: "0.0.0.0", Local: "127.0.0.1",
 		Field: func(c *Config) any { return address{&c.Bind, "network.port"} },
 		Text: `Address or interface to listen on. It applies to UDP and TCP: an IPv4 or IPv6 address, 0.0.0.0, "::"
-			(which includes IPv4), or an interface name, whose first suitable address is used.`},
+			(which includes IPv4), or an interface name, whose first suitable address is used. If it is not set, the
+			node listens on all IPv4 and IPv6 addresses.`},
 	{Key: "network.port", Kind: "int", Bounds: "0 to 65535", Default: "7946",
 		Field: func(c *Config) any { return &c.Port },
 		Text: `UDP and TCP port for gossip; 0 picks a free port. Both protocols must be open between all members. A
@@ -139,9 +155,9 @@ var table = []setting.Of[Config]{
 		Field: func(c *Config) any { return address{&c.Advertise, "network.advertise_port"} },
 		Fits:  func(c *Config) error { return checkAdvertise(c.Advertise) },
 		Text: `IP address advertised to other members, if it differs from the bind address. Set it behind NAT or in a
-			container. If empty, the node advertises the bind address, or a private address of the host when bound to
-			a wildcard. A node bound to a wildcard or an interface follows changes of the host's address: it leaves
-			and rejoins at the new one.`},
+			container. If empty, the node advertises the bind address. Bound to a wildcard, it advertises the address
+			of its last run, or the one on the route to its seeds, or a private address of the host. It follows
+			changes of the host's address: it leaves and rejoins at the new one.`},
 	{Key: "network.advertise_port", Kind: "int", Bounds: "0 to 65535", Default: "0",
 		Field: func(c *Config) any { return &c.AdvertisePort },
 		Text:  `Port advertised to other members; 0 means the bound port. Use it with network.advertise.`},
@@ -303,8 +319,8 @@ var table = []setting.Of[Config]{
 		Field: func(c *Config) any { return &c.HealInterval },
 		Text: `Mean time between the cluster's attempts to reconnect to failed members and seeds; 0 disables healing.
 			Each of n connected nodes tries with probability 1/n per interval, so this is the mean time to notice that
-			a partition has ended. All failed members are then tried at once. An unsuccessful attempt costs one packet
-			at any cluster size. With 0, a split cluster stays split until you join the sides. Other values must be at
+			a partition has ended. The members that failed last are tried first. An unsuccessful attempt costs one or
+			two packets at any cluster size. With 0, a split cluster stays split until you join the sides. Other values must be at
 			least 10ms.`},
 
 	{Key: "members.reclaim_after", Kind: "duration", Bounds: "0s to 24h", Default: "0s",

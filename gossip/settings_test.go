@@ -78,6 +78,7 @@ func TestEveryFieldHasASetting(t *testing.T) {
 	notByName := map[string]string{
 		"Profile":   "chosen as a whole",
 		"Keyring":   "a file of its own",
+		"IPv4Only":  "whether network.bind is given",
 		"Logger":    "not a value",
 		"Resolver":  "not a value",
 		"Transport": "not a value",

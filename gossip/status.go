@@ -27,7 +27,7 @@ func (n *Node) statusFacts() status.Facts {
 	}
 	view := n.View()
 	for m := range view.All() {
-		if m.State == membership.Failed {
+		if m.State == membership.Failed && !m.Ephemeral() {
 			add("member_failed", map[string]string{"member": m.Name})
 		}
 	}

@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // maxNameLen bounds node names, in bytes.
@@ -32,6 +34,12 @@ func (c Config) Validate() error {
 		if err := s.check(&c); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", s.Key, err))
 		}
+	}
+	if err := checkTags(c.ownTags()); err != nil && checkTags(c.Tags) == nil {
+		errs = append(errs, fmt.Errorf("node.ephemeral: its tag does not fit beside node.tags: %w", err))
+	}
+	if err := c.checkRenaming(); err != nil {
+		errs = append(errs, err)
 	}
 	if c.Bind == "" && c.Transport == nil {
 		errs = append(errs, errors.New("network.bind: an address or an interface's name is needed"))
@@ -66,6 +74,17 @@ func (c Config) Warnings() error {
 		return fmt.Errorf("gossip.packet_size: %d is reduced to %d, because memberlist loses pings in larger packets", c.PacketSize, packet.Largest)
 	}
 	return nil
+}
+
+// ownTags returns a copy of Tags, with the tags that settings add.
+func (c Config) ownTags() map[string]string {
+	if !c.Ephemeral {
+		return maps.Clone(c.Tags)
+	}
+	tags := map[string]string{}
+	maps.Copy(tags, c.Tags)
+	tags[membership.TagEphemeral] = "true"
+	return tags
 }
 
 // packetSize is PacketSize within what the engine can fill.

@@ -15,6 +15,9 @@ import "heartbeat/membership/internal/reason"
 // silent: after a [RollCall], or while a failure reported by memberlist is held back. So a node that is cut off reports
 // that within seconds, instead of reporting that everyone else has failed.
 //
+// Ephemeral members are expected to vanish. A node that reaches at least half of the other, permanent members is not in
+// the minority, and a permanent node that has lost only ephemeral members is not isolated.
+//
 // A node whose stable view contains no other member is connected: a cluster of one is valid.
 
 // census counts the members by which this node's condition is judged.
@@ -23,6 +26,8 @@ type census struct {
 	stable       int // members of the last stable view
 	stableOthers int
 	reachable    int // of the last stable view: alive, suspect or on probation, and not lost
+
+	permanent, permanentReachable int // the same without ephemeral members
 }
 
 func (c *Core) census() (n census) {
@@ -34,11 +39,18 @@ func (c *Core) census() (n census) {
 			continue
 		}
 		n.stable++
-		if r != c.self {
+		permanent, reachable := !ephemeral(r.fact.tags), r.phase.counts() && !r.lost
+		if r != c.self && (permanent || c.self != nil && ephemeral(c.self.fact.tags)) {
 			n.stableOthers++
 		}
-		if r.phase.counts() && !r.lost {
+		if reachable {
 			n.reachable++
+		}
+		if permanent {
+			n.permanent++
+		}
+		if permanent && reachable {
+			n.permanentReachable++
 		}
 	}
 	return n
@@ -74,7 +86,7 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 	switch n := c.census(); {
 	case n.others == 0 && n.stableOthers > 0:
 		return Isolated, reason.Isolated{Others: n.stableOthers}
-	case 2*n.reachable < n.stable:
+	case 2*n.reachable < n.stable && (n.permanent == 0 || 2*n.permanentReachable < n.permanent):
 		return Minority, reason.Minority{Reachable: n.reachable, Stable: n.stable}
 	case c.health >= c.cfg.DegradedScore:
 		return Degraded, reason.Degraded{Score: c.health}
@@ -95,7 +107,7 @@ func (c *Core) supersede() {
 	}
 	oldest := c.table.oldest(func(r *row) bool {
 		age := c.now - r.fact.since
-		return r.phase == phaseFailed && r.stable && !r.fact.local && age >= supersededAfter*c.cfg.StableAfter && age < c.retention(Failed)
+		return r.phase == phaseFailed && r.stable && !r.fact.local && age >= supersededAfter*c.cfg.StableAfter && age < c.retention(Failed, r.fact.tags)
 	})
 	if oldest != nil {
 		oldest.stable = false

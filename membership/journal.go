@@ -50,6 +50,14 @@ func (j *journal) add(s slot) {
 	j.about[s.subject] = append(j.about[s.subject], j.all.PushBack(&s))
 }
 
+// drop removes all entries about a subject.
+func (j *journal) drop(subject string) {
+	for _, e := range j.about[subject] {
+		j.all.Remove(e)
+	}
+	delete(j.about, subject)
+}
+
 // entries returns copies, oldest first: of all entries when the subject is empty.
 func (j *journal) entries(subject string, epoch time.Time) []Entry {
 	var entries []Entry

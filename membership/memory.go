@@ -9,7 +9,8 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// maxPruned bounds the pruned names that are remembered; the oldest go first.
+// maxPruned bounds the pruned names that are remembered; the oldest go first. A large table remembers as many as it
+// accepts records, so that pruning all of them at once leaves none to be restored.
 const maxPruned = 1024
 
 // fresh returns the maximum age at which a record with that retention is sent and accepted.
@@ -23,7 +24,7 @@ func (c *Core) Records(now time.Time) []Record {
 	for _, r := range c.table.rows {
 		f := r.fact
 		age := max(0, at-f.since)
-		if f.state.held() || f.local || age >= fresh(c.retention(f.state)) {
+		if f.state.held() || f.local || age >= fresh(c.retention(f.state, f.tags)) {
 			continue
 		}
 		records = append(records, Record{
@@ -52,7 +53,7 @@ func (c *Core) record(in Record) {
 		c.totals.ignored++
 		return
 	}
-	if in.Name == c.cfg.Self || in.Age >= fresh(c.retention(state)) {
+	if in.Name == c.cfg.Self || in.Age >= fresh(c.retention(state, in.Tags)) {
 		return
 	}
 	since := c.now - in.Age
@@ -168,7 +169,7 @@ func (c *Core) prune(name string, inc uint32, at time.Duration, by string, via S
 	case r.fact.state != 0 && !covers(inc, at, r.fact.inc, r.fact.since):
 		return
 	}
-	if (r == nil || r.fact.state != 0) && c.table.counts[0] >= maxPruned {
+	if (r == nil || r.fact.state != 0) && c.table.counts[0] >= max(maxPruned, c.cfg.MaxMembers/2) {
 		c.table.remove(c.table.oldest(func(r *row) bool { return r.fact.state == 0 }))
 		i, r = c.table.find(name)
 	}
@@ -193,4 +194,7 @@ func (c *Core) forget(r *row, why reason.Reason) {
 	c.table.remove(r)
 	c.version++
 	c.report(f, f.state, EntryRemoved, SourceRule, why)
+	if ephemeral(f.tags) { // or their entries would evict those about the members that stay
+		c.journal.drop(f.name)
+	}
 }

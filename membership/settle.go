@@ -56,7 +56,7 @@ func (c *Core) conclude(r *row) {
 		c.table.remove(r)
 		return
 	default:
-		c.forget(r, reason.Forgotten{State: r.fact.state, For: c.retention(r.fact.state)})
+		c.forget(r, reason.Forgotten{State: r.fact.state, For: c.retention(r.fact.state, r.fact.tags)})
 		return
 	}
 	c.table.arm(r, c.deadline(r))
@@ -83,18 +83,22 @@ func (c *Core) deadline(r *row) time.Duration {
 	case f.state.gone() && r.phase.engineHolds() && r.missedAt == 0:
 		return f.since + c.cfg.SuspicionLapse
 	case !r.phase.engineHolds() && !f.local:
-		return f.since + c.retention(f.state)
+		return f.since + c.retention(f.state, f.tags)
 	}
 	return never
 }
 
 // retention returns how long a member in that state, or a pruned name (0), is remembered.
-func (c *Core) retention(s State) time.Duration {
+func (c *Core) retention(s State, tags map[string]string) time.Duration {
+	retention := max(c.cfg.FailedRetention, c.cfg.LeftRetention)
 	switch s {
 	case Failed:
-		return c.cfg.FailedRetention
+		retention = c.cfg.FailedRetention
 	case Left:
-		return c.cfg.LeftRetention
+		retention = c.cfg.LeftRetention
 	}
-	return max(c.cfg.FailedRetention, c.cfg.LeftRetention)
+	if ephemeral(tags) {
+		return min(retention, EphemeralRetention)
+	}
+	return retention
 }

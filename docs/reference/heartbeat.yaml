@@ -36,14 +36,32 @@ node:
   # Allowed: 512 bytes in total, encoded. [reload]
   #tags: {}
 
+  # Declare that this node is expected to vanish, like a spot instance. Its
+  # failure is still an event, but no problem in status. It does not block a key
+  # rotation, and is forgotten 5 minutes after it has failed or left. Members
+  # see it as the tag heartbeat.ephemeral=true.
+  #ephemeral: false
+
 cluster:
   # Name of the cluster; nodes with a different name are rejected. This prevents
   # accidental merges, for example of staging and production on one network. It
   # is not a security measure: use encryption for that. A non-empty name adds
-  # its length plus 2 bytes to each packet and stream. Changing it requires
-  # restarting all nodes.
+  # its length plus 2 bytes to each packet and stream. To change it without a
+  # split, use cluster.accept_name.
   # Allowed: at most 255 bytes.
   #name: ""
+
+  # A second cluster name to accept while the cluster is renamed. Rename it in
+  # three rolling restarts: set this to the new name; then set cluster.name to
+  # the new name and this to the old one; then remove this. If the old name is
+  # empty, set cluster.accept_unnamed in the second step instead.
+  # Allowed: at most 255 bytes.
+  #accept_name: ""
+
+  # Also accept nodes without a cluster name while the cluster is given one. See
+  # cluster.accept_name. Any unnamed cluster with the same key can merge with
+  # this one while this is true.
+  #accept_unnamed: false
 
   # Addresses to join the cluster through. Any running members work; two or
   # three on different hosts are enough. The agent retries with backoff until
@@ -61,7 +79,8 @@ cluster:
 network:
   # Address or interface to listen on. It applies to UDP and TCP: an IPv4 or
   # IPv6 address, 0.0.0.0, "::" (which includes IPv4), or an interface name,
-  # whose first suitable address is used.
+  # whose first suitable address is used. If it is not set, the node listens on
+  # all IPv4 and IPv6 addresses.
   #bind: 0.0.0.0
 
   # UDP and TCP port for gossip; 0 picks a free port. Both protocols must be
@@ -71,9 +90,9 @@ network:
 
   # IP address advertised to other members, if it differs from the bind address.
   # Set it behind NAT or in a container. If empty, the node advertises the bind
-  # address, or a private address of the host when bound to a wildcard. A node
-  # bound to a wildcard or an interface follows changes of the host's address:
-  # it leaves and rejoins at the new one.
+  # address. Bound to a wildcard, it advertises the address of its last run, or
+  # the one on the route to its seeds, or a private address of the host. It
+  # follows changes of the host's address: it leaves and rejoins at the new one.
   #advertise: ""
 
   # Port advertised to other members; 0 means the bound port. Use it with
@@ -250,9 +269,9 @@ heal:
   # Mean time between the cluster's attempts to reconnect to failed members and
   # seeds; 0 disables healing. Each of n connected nodes tries with probability
   # 1/n per interval, so this is the mean time to notice that a partition has
-  # ended. All failed members are then tried at once. An unsuccessful attempt
-  # costs one packet at any cluster size. With 0, a split cluster stays split
-  # until you join the sides. Other values must be at least 10ms.
+  # ended. The members that failed last are tried first. An unsuccessful attempt
+  # costs one or two packets at any cluster size. With 0, a split cluster stays
+  # split until you join the sides. Other values must be at least 10ms.
   # Allowed: 0s to 1h.
   #interval: 1s
 

@@ -98,13 +98,15 @@ func (t *Transport) ownAddr() (netip.Addr, error) {
 	if t.home.at.addr.IsValid() {
 		return t.home.at.addr, nil
 	}
-	list, err := addrsFor(bound)
+	list, err := t.candidates(bound)
 	if err != nil {
 		return netip.Addr{}, err
 	}
 	best := choose(list)
 	if !best.addr.IsValid() { // the network is down; Follow finds what comes
-		best.addr = loopback(bound)
+		if best.addr = loopback(bound); t.widened {
+			best.addr = loopback(netip.IPv4Unspecified())
+		}
 	}
 	t.home.moveIn(best)
 	return best.addr, nil

@@ -41,7 +41,7 @@ func (t *Transport) Follow() (netip.Addr, error) {
 	if t.home.at.forAll() && t.home.atHome() && hasAddr(t.home.at.addr) {
 		return t.home.at.addr, nil
 	}
-	list, err := addrsFor(bound)
+	list, err := t.candidates(bound)
 	if err != nil {
 		return netip.Addr{}, err
 	}

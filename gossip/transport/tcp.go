@@ -92,7 +92,7 @@ func (t *Transport) serve(s *stream) error {
 	case err != nil:
 		t.count.drops[StreamNoHead].Add(1) // no line: health checks and port scans do this all day
 		return err
-	case h.label != t.cfg.Label:
+	case h.label != t.cfg.Label && !t.cfg.Alias.is(h.label):
 		t.quiet.drop(StreamForeignLabel).Stringer("from", s.RemoteAddr()).Str("label", h.label).
 			Msg("rejected a stream: it belongs to another cluster")
 		return s.turnAway(foreignAnswer(h.label))
@@ -106,8 +106,11 @@ func (t *Transport) serve(s *stream) error {
 	defer timeout.Stop()
 	turn, streams := s.pass.turn, chan<- net.Conn(nil)
 	conn := net.Conn(s)
+	if h.label != t.cfg.Label {
+		conn = t.cfg.Alias.stream(s, h, t.cfg.Label)
+	}
 	if accepted := t.accepted.Load(); accepted != nil {
-		conn = (*accepted)(s)
+		conn = (*accepted)(conn)
 	}
 	for {
 		select {

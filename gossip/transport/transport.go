@@ -20,6 +20,9 @@ type Config struct {
 	// Bind is the address to listen on: an IP, "0.0.0.0" (every IPv4 address, the default), "::" (every IPv6 and IPv4
 	// address), or the name of an interface, of which the first suitable address is taken.
 	Bind string
+	// DualStack makes "0.0.0.0" include IPv6 if the host has it. Unlike with "::", an IPv6 address is then advertised
+	// only if there is no suitable IPv4 address.
+	DualStack bool
 	// Port is for UDP and TCP alike; 0 picks one that is free for both.
 	Port int
 	// MaxStreams bounds the open inbound streams, including those that wait; default 1024. Each costs about 10 KiB. Too
@@ -42,6 +45,8 @@ type Config struct {
 	// Label is the cluster label; it must be the same as memberlist.Config.Label. Streams and packets with another
 	// label, or with one when this is empty, are turned away here.
 	Label string
+	// Alias, if not nil, is a second label to accept.
+	Alias *Alias
 	// Logger gets at most one line a second for each reason that the network can cause.
 	Logger zerolog.Logger
 }
@@ -93,16 +98,17 @@ func (c *Config) validate() error {
 // Transport sends and receives over one UDP socket and one TCP listener on the same port. All methods are safe for
 // concurrent use.
 type Transport struct {
-	cfg    Config
-	port   int
-	socks  atomic.Pointer[sockets]
-	home   home
-	limits limits // of what strangers may claim
-	known  limits // the same for members, and for nodes that this one dials
-	gate   *gate
-	count  counters
-	reply  atomic.Int64 // bytes in the answers to push/pulls, see learnReply
-	quiet  quiet
+	cfg     Config
+	port    int
+	socks   atomic.Pointer[sockets]
+	home    home
+	widened bool   // it is bound to "::" because of Config.DualStack
+	limits  limits // of what strangers may claim
+	known   limits // the same for members, and for nodes that this one dials
+	gate    *gate
+	count   counters
+	reply   atomic.Int64 // bytes in the answers to push/pulls, see learnReply
+	quiet   quiet
 	// refusals synchronize themselves.
 	refusals refusals
 	watches  watches
@@ -142,9 +148,15 @@ func New(cfg Config) (*Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	socks, err := openSockets(ip, cfg.Port, cfg.Logger)
-	if err != nil {
-		return nil, err
+	var socks *sockets
+	if cfg.DualStack && ip == netip.IPv4Unspecified() {
+		socks, _ = openSockets(netip.IPv6Unspecified(), cfg.Port, cfg.Logger) // IPv4 alone reports any other cause
+	}
+	widened := socks != nil
+	if !widened {
+		if socks, err = openSockets(ip, cfg.Port, cfg.Logger); err != nil {
+			return nil, err
+		}
 	}
 
 	lim := newLimits(&cfg)
@@ -154,6 +166,7 @@ func New(cfg Config) (*Transport, error) {
 	}
 	t := &Transport{
 		cfg:      cfg,
+		widened:  widened,
 		port:     socks.tcp.Addr().(*net.TCPAddr).Port,
 		limits:   lim,
 		known:    known,

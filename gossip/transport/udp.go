@@ -89,7 +89,7 @@ func (r *receiver) handle(data []byte, from netip.AddrPort, now time.Time) {
 		t.quiet.drop(PacketQueueFull).Stringer("from", from).Msg("dropped a packet: the node cannot keep up")
 		return
 	}
-	buf, why, err := r.guard.admit(data)
+	buf, why, err := r.guard.admit(t.cfg.Alias.relabel(data, t.cfg.Label))
 	if err != nil {
 		t.quiet.drop(why).Stringer("from", from).Err(err).Msg("dropped a packet")
 		return

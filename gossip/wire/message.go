@@ -76,15 +76,22 @@ func (f *ForcedOut) validate() error {
 	return cmp.Or(checkNames("the subject", 1, f.Subject), checkNames("the name of the node that forced the leave", 0, f.By))
 }
 
-// Merged announces that two clusters have merged, because a node of the other cluster was found at a failed member's
-// address. Older releases ignore it.
+// Merged announces that two clusters have merged. The first release ignores it.
 type Merged struct {
-	Sought string `codec:"s"` // the failed member, 1 to MaxName bytes
-	Found  string `codec:"f"` // the node at its address, 1 to MaxName bytes
+	Sought string `codec:"s"` // the failed member; with Via, a member of one cluster; 1 to MaxName bytes
+	Found  string `codec:"f"` // the node at its address; with Via, a member of the other; 1 to MaxName bytes
 	Size   uint32 `codec:"n"` // how many members its cluster had
 	By     string `codec:"b"` // the node that found it, at most MaxName bytes
 	ID     uint64 `codec:"d"` // identifies the message
+	// Via is how the clusters met. It is empty if one's node was found at the address of the other's failed member.
+	Via string `codec:"v,omitempty"`
 }
+
+// The values of Merged.Via.
+const (
+	ViaSeed    = "seed"
+	ViaCommand = "command"
+)
 
 func (*Merged) kind() byte { return typeMerged }
 func (*Merged) limit() int { return MaxBroadcast }

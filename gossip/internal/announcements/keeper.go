@@ -14,6 +14,7 @@ import (
 
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/membership"
 )
 
 // Name is the component's feature name.
@@ -89,7 +90,7 @@ func (k *Announcer) Tell() {
 			continue
 		}
 		told[a.Key] = a
-		if seen || !a.At.Before(k.node.Started().Truncate(time.Second)) {
+		if seen || k.isNews(a) {
 			k.publish(a)
 		}
 	}
@@ -156,4 +157,17 @@ func (k *Announcer) renew(ctx context.Context, a Announcement, body []byte) {
 		log := k.node.Logger()
 		log.Warn().Err(err).Str("key", a.Key).Msg("an announcement from the previous run could not be restored")
 	}
+}
+
+// acquainted is how long after meeting a member this node has all of its earlier announcements.
+const acquainted = 10 * time.Second
+
+// isNews reports whether an announcement was made while this node ran. Only for a member that it has just met does
+// that depend on the member's clock.
+func (k *Announcer) isNews(a Announcement) bool {
+	if !a.At.Before(k.node.Started().Truncate(time.Second)) {
+		return true
+	}
+	m, known := k.node.View().Member(a.Node)
+	return known && !m.Local && m.State == membership.Alive && time.Since(m.Since) > acquainted
 }

@@ -59,7 +59,7 @@ type Replicator struct {
 	told   toldSum
 	worker *wait.Worker
 	counts counts
-	// When this node last asked others to take it in, or for all boards, and when it first got these, in nanoseconds since 1970; 0: it has not.
+	// When this node last asked others to take it in, or for all boards, and when it first got these, as stamps; 0: it has not.
 	asked, answered atomic.Int64
 
 	heardMu    sync.Mutex     // held for moments by the engine's callbacks
@@ -380,7 +380,7 @@ func (k *Replicator) hearLocked(s *look, msg wire.Message) {
 		if msg.From == "" {
 			return
 		}
-		k.answered.CompareAndSwap(0, s.now.UnixNano())
+		k.answered.CompareAndSwap(0, stamp(s.now))
 		switch {
 		case k.counts.taken.Load() > before:
 			k.counts.repaired.Add(1)

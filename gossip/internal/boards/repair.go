@@ -16,8 +16,8 @@ import (
 // toldSum is the sum that this node tells, and how often. The engine's goroutines read it.
 type toldSum struct {
 	sum  atomic.Uint32 // 0: there are no boards, so nothing is told
-	last atomic.Int64  // when it was told last, in nanoseconds since 1970
-	// Others may need it from one moment to another, in nanoseconds since 1970.
+	last atomic.Int64  // when it was told last, as a stamp
+	// Others may need it from one moment to another, as a stamp.
 	from, until atomic.Int64
 }
 
@@ -31,13 +31,13 @@ const (
 
 // need has the sum told in each of so many probe intervals from then on.
 func (t *toldSum) need(from time.Time, intervals int, probeInterval time.Duration) {
-	t.from.Store(from.UnixNano())
-	t.until.Store(max(t.until.Load(), from.Add(time.Duration(intervals)*probeInterval).UnixNano()))
+	t.from.Store(stamp(from))
+	t.until.Store(max(t.until.Load(), stamp(from.Add(time.Duration(intervals)*probeInterval))))
 }
 
 // due says whether the sum is to be told now, and takes that it is.
 func (t *toldSum) due(now time.Time, probeInterval time.Duration) bool {
-	last, at := t.last.Load(), now.UnixNano()
+	last, at := t.last.Load(), stamp(now)
 	pace := sumRest * probeInterval
 	switch {
 	case at < t.from.Load():
@@ -104,7 +104,7 @@ func (k *Replicator) AskForAll(seed netip.AddrPort) {
 }
 
 // Joining takes that others are asked to take this node in: it knows them before their boards.
-func (k *Replicator) Joining() { k.asked.Store(time.Now().UnixNano()) }
+func (k *Replicator) Joining() { k.asked.Store(stamp(time.Now())) }
 
 const (
 	// answerParts is within which time the parts of the first answer have come: more boards than fit into a message take several.
@@ -117,9 +117,9 @@ const (
 func (k *Replicator) Incomplete() bool {
 	asked, answered := k.asked.Load(), k.answered.Load()
 	if answered != 0 {
-		return time.Since(time.Unix(0, answered)) < answerParts
+		return since(answered) < answerParts
 	}
-	return asked != 0 && time.Since(time.Unix(0, asked)) < unanswered
+	return asked != 0 && since(asked) < unanswered
 }
 
 // answerLocked answers a question for boards.
@@ -187,3 +187,13 @@ const (
 	boardFrame  = 24
 	slotFrame   = 16
 )
+
+// epoch has a monotonic reading. The offset keeps stamps positive in virtual time, which begins before it.
+var epoch = time.Now()
+
+const stampOffset = 100 * 365 * 24 * time.Hour
+
+// stamp is a time for an atomic variable, where 0 means never. It does not follow a step of the wall clock.
+func stamp(t time.Time) int64 { return int64(t.Sub(epoch) + stampOffset) }
+
+func since(at int64) time.Duration { return time.Duration(stamp(time.Now()) - at) }

@@ -67,9 +67,9 @@ type Host interface {
 	Emit(Event)
 }
 
-// Component describes a capability to the node. Only Name is required.
+// Component describes a capability to the node. All fields are optional.
 type Component struct {
-	Name string // also the feature name in the HTTP API
+	Name string // also the feature name in the HTTP API; empty if it has none
 	API  any    // what the capability's routes call
 
 	Topic     uint8 // selects the messages for OnMessage; unique, and part of the wire protocol

@@ -148,11 +148,16 @@ func (m *Manager) handle(from string, request message) message {
 	for member := range m.host.View().All() {
 		if isLive(member) {
 			reply.Live++
-		} else if !member.ForcedOut && len(reply.Down) < maxDown {
+		} else if !goneForGood(member) && len(reply.Down) < maxDown {
 			reply.Down = append(reply.Down, member.Name)
 		}
 	}
 	return reply
+}
+
+// goneForGood reports whether a member is not expected back, so that it needs no new key.
+func goneForGood(m membership.Member) bool {
+	return m.ForcedOut || m.Ephemeral() && !isLive(m) && !m.Probation
 }
 
 func isLive(m membership.Member) bool {

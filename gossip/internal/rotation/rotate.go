@@ -46,7 +46,7 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 	}
 	defer m.rotating.Unlock()
 	var key []byte
-	for range maxSteps {
+	for round := range maxSteps {
 		known, missing, err := m.survey(ctx, changeTimeout)
 		if err != nil {
 			return result, err
@@ -63,6 +63,9 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 			} else {
 				result.Blocked = append(result.Blocked, member)
 			}
+		}
+		if result.Blocked != nil && step != Install && round < maxSteps/2 && m.onlyEphemeral(result.Blocked) {
+			continue // the next survey outlasts the verdict on a member that has just vanished
 		}
 		if result.Blocked != nil && step != Install {
 			// The missing members may not have finished the step before this one.
@@ -107,6 +110,14 @@ const (
 	changeTimeout = 5 * time.Second
 	listTimeout   = 2 * time.Second
 )
+
+func (m *Manager) onlyEphemeral(blocking []Member) bool {
+	view := m.host.View()
+	return !slices.ContainsFunc(blocking, func(b Member) bool {
+		member, _ := view.Member(b.Name)
+		return !member.Ephemeral()
+	})
+}
 
 func byName(a, b Member) int { return strings.Compare(a.Name, b.Name) }
 
@@ -154,7 +165,7 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 	missingBefore := m.cfg.Missing() // before the view, which gains them when the wait ends
 	var names []string
 	for member := range m.host.View().All() {
-		if !member.ForcedOut {
+		if !goneForGood(member) {
 			names = append(names, member.Name)
 		}
 	}
@@ -181,7 +192,7 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 		}
 	}
 	for member := range view.All() {
-		if known[member.Name] != nil || member.ForcedOut {
+		if known[member.Name] != nil || goneForGood(member) {
 			continue
 		}
 		problem := "does not respond; it may be starting, or too old to rotate keys"

@@ -134,6 +134,9 @@ func Resolve(ctx context.Context, by Resolver, s Seed, own netip.Addr) ([]netip.
 	return random.Some(addrs, Most), nil
 }
 
+// ErrOtherFamily is wrapped by the error for a name that has only IPv4 or only IPv6 addresses, unlike the node.
+var ErrOtherFamily = errors.New("no address of the family of this node's own")
+
 var errNoRecords = errors.New("no SRV record gives an address")
 
 // resolveHost returns the addresses of a host.
@@ -150,7 +153,7 @@ func resolveHost(ctx context.Context, by Resolver, own netip.Addr, host string, 
 	}
 	if own.IsValid() {
 		if ips = sameFamily(ips, own); len(ips) == 0 {
-			return nil, fmt.Errorf("the name %q has no address of the family of this node's own (%v)", host, own)
+			return nil, fmt.Errorf("the name %q has %w (%v)", host, ErrOtherFamily, own)
 		}
 	}
 	ips = random.Some(ips, Most)

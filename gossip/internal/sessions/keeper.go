@@ -45,6 +45,9 @@ type Peers struct {
 // Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of
 // session.Placement, copies of others'. It is safe for concurrent use.
 type Manager struct {
+	// FormerCluster, if set before OpenStore, reports whether the cluster had that name.
+	FormerCluster func(name string) bool
+
 	listing sync.Mutex // see IDsAfter; taken before mu
 
 	self   string

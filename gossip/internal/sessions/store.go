@@ -119,7 +119,11 @@ func (k *Manager) OpenStore(path, cluster string) error {
 
 func (s *store) readHeader(data []byte) error {
 	var h header
-	switch err := pack.Decode(data, &h); {
+	err := pack.Decode(data, &h)
+	if former := s.keeper.FormerCluster; err == nil && former != nil && former(h.Cluster) {
+		h.Cluster = s.last.Cluster
+	}
+	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %v", journal.ErrDamaged, err)
 	case h.Format != storeFormat:

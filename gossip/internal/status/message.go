@@ -29,6 +29,7 @@ type message struct {
 	HasState bool       `codec:"e,omitempty"` // the sender knows some gossiped state
 	Sessions int        `codec:"s,omitempty"`
 	Pending  int        `codec:"q,omitempty"`
+	Wall     int64      `codec:"w,omitempty"` // the sender's clock, in Unix milliseconds
 }
 
 // reported has a severity for receivers that do not know the code.

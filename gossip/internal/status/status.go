@@ -121,6 +121,7 @@ func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool)
 	report := message{
 		Report: true, Derived: checksumDerived(all), Digest: facts.Digest, Sessions: facts.Sessions, Pending: facts.Pending,
 	}
+	report.Wall = time.Now().UnixMilli()
 	for _, entries := range r.host.Slots().All() {
 		report.HasState = report.HasState || len(entries) > 0
 	}

@@ -128,6 +128,9 @@ func (s *Survey) merge(self string, p progress) {
 			add(problem.finding(member))
 		}
 	}
+	for _, f := range skewed(self, time.Now(), p.reports) {
+		add(f)
+	}
 	if len(p.silent) > 0 {
 		add(classify(component.Problem{Code: "no_report"}, p.silent...))
 	}

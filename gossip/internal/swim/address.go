@@ -159,35 +159,31 @@ const (
 
 // watchAddress follows the host's address, and tests whether the other members can reach it.
 func (d *Detector) watchAddress() {
-	unreached, looked := false, time.Time{}
+	var looked time.Time
 	tick := time.NewTicker(addressEvery) // in step with the gossip of every profile, so that the process wakes once for both
 	defer tick.Stop()
 	for {
+		due := false
 		select {
 		case <-tick.C:
+		case <-d.reach.doubt:
+			due = true
 		case <-d.ctx.Done():
 			return
 		}
-		if d.own.problem.Load() == nil && d.contact.Reached(addressEvery) && time.Since(looked) < reachedAddressEvery {
+		if due = due || d.own.problem.Load() != nil; !due && d.contact.Reached(addressEvery) && time.Since(looked) < reachedAddressEvery {
 			continue
 		}
 		looked = time.Now()
-		problem := d.FollowHost()
-		if problem == nil {
-			if unreached = d.contact.Unreached(unreached); unreached {
-				problem = d.errUnreached()
-			}
-		}
-		if d.Left() {
+		switch err := d.FollowHost(); {
+		case d.Left():
 			return
+		case err != nil:
+			d.noteAddressProblem(err)
+		case d.hooks.TestAddress != nil && (due || d.contact.Unreached(false)):
+			d.hooks.TestAddress(d)
 		}
-		d.noteAddressProblem(problem)
 	}
-}
-
-func (d *Detector) errUnreached() error {
-	return fmt.Errorf("other members cannot reach this node at %v and will declare it failed: set network.advertise to an address that they can reach, "+
-		"or allow UDP and TCP to this one", d.Address())
 }
 
 // noteAddressProblem stores the problem, and logs when it changes.
@@ -203,6 +199,11 @@ func (d *Detector) noteAddressProblem(problem error) {
 		d.cfg.Log.Info().Stringer("addr", d.Address()).Msg("this node's address is reachable again")
 	case text != nil && (before == nil || *before != *text):
 		d.cfg.Log.Warn().Msg(*text)
+	default:
+		return
+	}
+	if d.hooks.OnAddressProblem != nil {
+		d.hooks.OnAddressProblem()
 	}
 }
 

@@ -70,6 +70,10 @@ type Hooks struct {
 	OnReachability func(membership.Reachability)
 	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
 	OnProbe func(member string, rtt time.Duration, answered bool)
+	// TestAddress is the function of that name. Without it, the advertised address is never tested.
+	TestAddress func(*Detector)
+	// OnAddressProblem is called when Detector.AddressProblem changes. It must not block.
+	OnAddressProblem func()
 	// OnCheckup gets a request of `heartbeat doctor`. It must not block.
 	OnCheckup func(from netip.AddrPort, seqNo uint32, request wire.Checkup)
 	// State is gossiped in the room that the detector's messages leave.

@@ -62,6 +62,9 @@ func (o delegate) NotifyJoin(m *memberlist.Node) {
 	}
 	if m.Name != d.cfg.Name {
 		d.table.Settle(m.Name, id.Agent)
+		if peers.PeerAddr(m) == d.Address() {
+			d.reach.request()
+		}
 	}
 	d.table.Live(m.Name, id.Life)
 	d.table.SetAcceptsWatch(m.Name, id.Watch)
@@ -127,7 +130,13 @@ func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 			return err
 		}
 	}
+	// The first node of a cluster has had no seed to show it the way.
+	first := d.Held() == 1 && !d.Joining() && d.AddressMayBeWrong()
 	for _, p := range others {
+		if addr, up := UpAt(p); up && first && p.Name != d.cfg.Name && peers.Usable(addr) && d.Allowed(addr.Addr()) {
+			d.Met(addr)
+			d.reach.request()
+		}
 		if addr, up := UpAt(p); up && d.table.Disputed(p.Name, 0) {
 			d.healer.Disputed(p.Name)
 			if d.hooks.Identify(p).Agent {

@@ -32,6 +32,8 @@ type Detector struct {
 	listLog *Log
 	running atomic.Bool // list is set; memberlist calls its delegates before that
 	own     ownAddress
+	reach   reachability
+	merge   lastMerge
 
 	inbox   *inbox
 	table   *peers.PeerTable
@@ -60,6 +62,7 @@ type Detector struct {
 // first callback arrives.
 func New(cfg Config) (*Detector, error) {
 	d := &Detector{cfg: cfg, started: time.Now(), inbox: newInbox()}
+	d.reach.doubt = make(chan struct{}, 1)
 	d.table = peers.NewPeerTable(cfg.MaxMembers, cfg.deadRetention)
 	var err error
 	d.core, err = membership.New(membership.Config{

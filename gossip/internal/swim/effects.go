@@ -14,11 +14,16 @@ func (d *Detector) apply(effect membership.Effect) {
 		if d.hooks.OnChange != nil {
 			d.hooks.OnChange(e.Change)
 		}
-		if e.Change.Kind == membership.ChangeFailed {
+		m := e.Change.Member
+		switch kind := e.Change.Kind; {
+		case kind == membership.ChangeRemoved:
+			d.table.Forget(m.Name, e.Change.At)
+		case kind == membership.ChangeFailed && m.Ephemeral():
 			d.healer.Failed()
+		case kind == membership.ChangeFailed, kind == membership.ChangeLeft && !m.Ephemeral() && !m.ForcedOut:
+			d.healer.Departed(m.Since, kind == membership.ChangeLeft)
 		}
 		d.ring.Load().ViewChanged()
-		m := e.Change.Member
 		d.doubt(m)
 		if d.cfg.Verdicts != nil {
 			d.tap.Suspects.Note(m)

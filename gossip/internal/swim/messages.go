@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -32,7 +31,7 @@ func (d *Detector) Receive(b []byte) wire.Message {
 		d.outbox.HearTestimony(msg)
 	case *wire.Merged:
 		if peers.CheckName(msg.Sought) == nil && peers.CheckName(msg.Found) == nil && peers.CheckName(msg.By) == nil {
-			d.outbox.Spread(msg.ID, b, heal.Merged(msg))
+			d.hearMerged(msg, b)
 		}
 	default:
 		return msg

@@ -112,3 +112,8 @@ func NobodyThere(err error) bool { return peers.RefusalOf(err) == peers.NobodyTh
 
 // AnotherProgram reports whether a state exchange failed because a program such as Serf listens at the address.
 func AnotherProgram(err error) bool { return peers.RefusalOf(err) == peers.AnotherProgram }
+
+// Foreign reports whether a state exchange failed because another cluster or program listens at the address.
+func Foreign(err error) bool {
+	return peers.RefusalOf(err) == peers.AnotherCluster || AnotherProgram(err)
+}

@@ -24,9 +24,6 @@ func (d *Detector) PingedBy(addr netip.AddrPort)                { d.ring.Load().
 func (d *Detector) Redirect(send func(membership.Target))       { d.outbox.Redirect(send) }
 func (d *Detector) Metered(conn net.Conn, addr string) net.Conn { return d.digests.Metered(conn, addr) }
 
-func (d *Detector) Spread(id uint64, message []byte, in membership.Input) {
-	d.outbox.Spread(id, message, in)
-}
 func (d *Detector) Remind(accuser, subject string, inc uint32) {
 	d.outbox.Remind(accuser, subject, inc)
 }
@@ -63,7 +60,7 @@ func (d *Detector) Probe(m membership.Member) bool {
 }
 
 func (d *Detector) AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
-	d.prober.AskForPings(d.ctx, members, within, tell)
+	d.prober.AskForPings(d.ctx, members, d.Address(), within, tell)
 }
 
 func (d *Detector) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {

@@ -25,6 +25,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
+	"heartbeat/membership"
 )
 
 // Options are what an agent is run with.
@@ -112,7 +113,7 @@ type agent struct {
 	// that there is none to ask; accompanied, that another member was alive at
 	// the last look.
 	joined, accompanied atomic.Bool
-	known               []string // addresses of members of the last run
+	known               []membership.Member // of the last run
 	// failed says that an error stops the agent, so its next run rejoins.
 	failed atomic.Bool
 	// refusals are why the last attempt to join failed; nil before one has.
@@ -129,7 +130,7 @@ type agent struct {
 func (a *agent) start(ctx context.Context) error {
 	s := a.settings
 	cfg := s.Gossip
-	cfg.Logger = a.log
+	cfg.Logger, cfg.IPv4Only = a.log, s.Origin("network.bind") != "default"
 	var err error
 	if cfg.Keyring, err = loadKeyring(s); err != nil {
 		return err
@@ -153,7 +154,7 @@ func (a *agent) start(ctx context.Context) error {
 		listeners.close()
 		return explainStart(s, err)
 	}
-	a.recall(cfg.Name, cfg.Cluster)
+	a.recall(cfg)
 	if listeners.any() {
 		if a.api, err = newAPI(a, listeners, secrets); err != nil {
 			listeners.close()

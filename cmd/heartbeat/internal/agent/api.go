@@ -169,6 +169,8 @@ func (p *api) logAddresses(line *zerolog.Event) {
 // ready tells whether the node takes part in its cluster.
 func (a *agent) ready() (bool, string) {
 	switch {
+	case a.node.Info().Refusal != "":
+		return false, "joining: this node is not a member"
 	case !a.takenIn():
 		return false, "joining: no seed has accepted this node yet"
 	case a.node.Info().AddressProblem != "":
@@ -177,7 +179,9 @@ func (a *agent) ready() (bool, string) {
 	return true, ""
 }
 
-func (a *agent) takenIn() bool { return a.joined.Load() || a.accompanied.Load() }
+func (a *agent) takenIn() bool {
+	return (a.joined.Load() || a.accompanied.Load()) && a.node.Info().Refusal == ""
+}
 
 // synchronized reports whether the node has joined its cluster and received the services of the other members.
 func (a *agent) synchronized() bool { return a.takenIn() && !a.node.Services().Incomplete() }
@@ -185,6 +189,9 @@ func (a *agent) synchronized() bool { return a.takenIn() && !a.node.Services().I
 // whyNotReady is what the log says of the node's address or of the last attempt
 // to join, in one line.
 func (a *agent) whyNotReady() string {
+	if refusal := a.node.Info().Refusal; refusal != "" {
+		return refusal
+	}
 	if a.takenIn() {
 		return a.node.Info().AddressProblem
 	}

@@ -131,6 +131,9 @@ func newHistory(file stateFile, cluster string) *history {
 func (h *history) load() {
 	h.file.load(func(data []byte) error {
 		p, err := decodePast(data)
+		if l := h.file.lineage; err == nil && l != nil && l.owns(l.self.Node, p.Cluster) {
+			p.Cluster = h.past.Cluster
+		}
 		if err == nil && p.Cluster != h.past.Cluster {
 			err = fmt.Errorf("it belongs to cluster %q", p.Cluster)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/membership"
 )
 
 // join begins to look for the cluster through the seeds and through members of
@@ -17,9 +18,9 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 	a.stopJoin()
 	ctx, a.stopJoin = context.WithCancel(ctx)
 	a.refusals.Store(nil)
-	var known []string
+	var known []membership.Member
 	if !a.joined.Load() { // afterwards they are in the view
-		known = slices.DeleteFunc(slices.Clone(a.known), func(addr string) bool { return slices.Contains(seeds, addr) })
+		known = a.known
 	}
 	if len(seeds)+len(known) == 0 {
 		a.joined.Store(true)
@@ -32,12 +33,12 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 }
 
 // joinUntil calls settled once its first attempt is over.
-func (a *agent) joinUntil(ctx context.Context, seeds, known []string, settled func()) {
+func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membership.Member, settled func()) {
 	defer settled()
 	a.log.Info().Strs("seeds", seeds).Int("known_members", len(known)).Msg("joining the cluster")
-	result, err := a.node.JoinUntil(ctx, slices.Concat(seeds, known), func(attempt int, wait time.Duration, err error) {
+	result, err := a.node.Rejoin(ctx, seeds, known, func(attempt int, wait time.Duration, err error) {
 		settled()
-		failed := describeFailures(err, known)
+		failed := describeFailures(err, seeds, len(known))
 		a.refusals.Store(&failed)
 		a.log.Warn().Int("attempt", attempt).Stringer("next_try_in", wait.Round(time.Millisecond)).Strs("failed", failed).
 			Msg("no seed has accepted this node")
@@ -57,7 +58,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds, known []string, settled fu
 		return
 	}
 	line := a.log.Info().Strs("through", result.Joined)
-	if failures := describeFailed(result.Failed, known); len(failures) > 0 {
+	if failures := describeFailed(result.Failed, seeds, len(known)); len(failures) > 0 {
 		line = line.Strs("failed", failures)
 	}
 	line.Msg("joined the cluster")
@@ -65,7 +66,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds, known []string, settled fu
 
 // describeFailures says for each seed why it failed; the members of the last
 // run are only counted.
-func describeFailures(err error, known []string) []string {
+func describeFailures(err error, seeds []string, known int) []string {
 	list, ok := errors.AsType[interface {
 		error
 		Unwrap() []error
@@ -82,21 +83,21 @@ func describeFailures(err error, known []string) []string {
 		}
 		texts = append(texts, oneLine(e))
 	}
-	return append(texts, describeFailed(failed, known)...)
+	return append(texts, describeFailed(failed, seeds, known)...)
 }
 
-func describeFailed(failed []*gossip.SeedError, known []string) []string {
+func describeFailed(failed []*gossip.SeedError, seeds []string, known int) []string {
 	var texts []string
 	var ofLastRun []*gossip.SeedError
 	for _, e := range failed {
-		if slices.Contains(known, e.Seed) {
+		if known > 0 && !slices.Contains(seeds, e.Seed) {
 			ofLastRun = append(ofLastRun, e)
 			continue
 		}
 		texts = append(texts, oneLine(e))
 	}
 	if len(ofLastRun) > 0 {
-		texts = append(texts, fmt.Sprintf("%d of %d members of the last run, such as %s", len(ofLastRun), len(known), oneLine(ofLastRun[0])))
+		texts = append(texts, fmt.Sprintf("%d of %d members of the last run, such as %s", len(ofLastRun), known, oneLine(ofLastRun[0])))
 	}
 	return texts
 }

@@ -40,7 +40,7 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		switch {
 		case err != nil:
 			return err
-		case s.Cluster != k.cluster:
+		case s.Cluster != k.cluster && (k.lineage == nil || !k.lineage.accepted(s.Cluster)):
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		}
 		for i, m := range slices.Concat(s.Members, s.Departed) {
@@ -77,20 +77,15 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	return k.stateFile.save(k.last.encode())
 }
 
-// maxRejoin bounds how many addresses of the snapshot are tried together.
-const maxRejoin = 32
-
-// rejoinAddrs picks addresses of the last run at random, those of members that
-// were alive first.
-func (k *keeper) rejoinAddrs() []string {
+// rejoinThrough returns the members of the last run in random order, those that were alive first.
+func (k *keeper) rejoinThrough() (members []membership.Member) {
 	candidates := slices.DeleteFunc(slices.Clone(k.earlier), func(m knownMember) bool { return m.Departed })
 	rand.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 	slices.SortStableFunc(candidates, func(a, b knownMember) int { return wasDown(a) - wasDown(b) })
-	var addrs []string
-	for _, m := range candidates[:min(len(candidates), maxRejoin)] {
-		addrs = append(addrs, m.Addr.String())
+	for _, m := range candidates {
+		members = append(members, m.member())
 	}
-	return addrs
+	return members
 }
 
 func wasDown(m knownMember) int {

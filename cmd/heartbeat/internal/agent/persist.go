@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -14,16 +15,16 @@ import (
 
 // savers are those of all files in the data directory, except the voter's.
 type savers struct {
-	members, history, services *saver
-	stores                     []*saver       // of Node.Stores
-	events                     *eventRecorder // nil without an event history
-	metrics                    *saveMetrics
-	losses                     losses
-	stop                       context.CancelFunc
+	members, history, services, identity *saver
+	stores                               []*saver       // of Node.Stores
+	events                               *eventRecorder // nil without an event history
+	metrics                              *saveMetrics
+	losses                               losses
+	stop                                 context.CancelFunc
 }
 
 func (s *savers) all() []*saver {
-	return append([]*saver{s.members, s.history, s.services}, s.stores...)
+	return append([]*saver{s.members, s.history, s.services, s.identity}, s.stores...)
 }
 
 // start runs the savers until stop, which comes after the API has answered its last request.
@@ -50,7 +51,8 @@ func (s *savers) flush(ctx context.Context) error {
 }
 
 // recall reads what the last run has left in the data directory.
-func (a *agent) recall(self, cluster string) {
+func (a *agent) recall(cfg gossip.Config) {
+	self, cluster := cfg.Name, cfg.Cluster
 	a.savers.metrics = newSaveMetrics()
 	a.node.ReportProblems(a.savers.metrics.problems)
 	file := stateFile{dir: a.dir, replace: a.opts.replaceFile, log: a.log, metrics: a.savers.metrics}
@@ -59,14 +61,20 @@ func (a *agent) recall(self, cluster string) {
 	if file.replace == nil {
 		file.replace = gossip.WriteFileAtomic
 	}
+	names := loadLineage(file, a.node, cfg)
+	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node.View()) })
+	file.lineage = names
 	a.history = newHistory(file, cluster)
 	a.history.load()
 	members := newKeeper(file, cluster)
 	var accounted <-chan struct{}
 	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
 		accounted = a.node.Expect(earlier, members.asOf)
+		if names.last.Place == "" && members.owner.Node == self { // an upgrade must not change a member's address
+			a.node.KeepAddress(netip.Addr{})
+		}
 	}
-	a.known = members.rejoinAddrs()
+	a.known = members.rejoinThrough()
 	a.savers.members = newSaver(&members.stateFile, func(final bool) bool {
 		select {
 		case <-accounted:
@@ -119,7 +127,7 @@ func (a *agent) saveLast() (lost error) {
 		}
 	}()
 	for _, s := range a.savers.all() {
-		cache, limit := s == a.savers.members || s == a.savers.history, stateSaveTime
+		cache, limit := s == a.savers.members || s == a.savers.history || s == a.savers.identity, stateSaveTime
 		if cache {
 			limit = cacheSaveTime
 		}

@@ -29,9 +29,10 @@ func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 		storeHeader
 		services.Kept
 	}
+	renamed := false // the file has former names, which an earlier release would not accept
 	a.savers.services = newSaver(&file, func(bool) bool {
 		kept, changed := a.services.Snapshot()
-		return !changed || file.save(seal(servicesKind, servicesVersion, saved{self, kept}))
+		return !changed && !renamed || file.save(seal(servicesKind, servicesVersion, saved{self, kept}))
 	})
 	a.services = services.New(serviceNode{a.node}, a.savers.services, a.log, services.Options{
 		Boot: boot(), Networks: a.settings.Gossip.ServiceNetworks,
@@ -42,9 +43,10 @@ func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 		if err := unseal(servicesKind, servicesVersion, data, &last); err != nil {
 			return err
 		}
-		if last.storeHeader != self {
+		if !file.belongsTo(self, last.storeHeader) {
 			return fmt.Errorf("the file belongs to node %q in cluster %q", last.Node, last.Cluster)
 		}
+		renamed = last.storeHeader != self
 		a.services.Restore(last.Kept)
 		return nil
 	})

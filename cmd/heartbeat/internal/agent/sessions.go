@@ -19,6 +19,10 @@ func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader
 	db.name = sessionsFile
 	if a.dir != nil {
 		path := a.dir.file(sessionsFile)
+		// Not under a former node name: the replicas release those sessions, as for any member that has left.
+		a.node.AcceptSessionsOf(func(cluster string) bool {
+			return file.belongsTo(owner, storeHeader{Node: owner.Node, Cluster: cluster})
+		})
 		if err := a.node.OpenSessionStore(path); err != nil {
 			db.setAside(path, err)
 			if err := a.node.OpenSessionStore(path); err != nil {

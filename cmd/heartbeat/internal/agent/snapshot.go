@@ -32,12 +32,16 @@ type knownMember struct {
 	// Since is when a member failed or left, in Unix seconds.
 	Since     int64 `json:"since,omitempty"`
 	ForcedOut bool  `json:"forced_out,omitempty"`
+	Ephemeral bool  `json:"ephemeral,omitempty"`
 
 	Departed bool `json:"-"`
 }
 
 func (m knownMember) member() membership.Member {
 	member := membership.Member{Name: m.Name, Addr: m.Addr, State: membership.Alive, ForcedOut: m.ForcedOut}
+	if m.Ephemeral {
+		member.Tags = map[string]string{membership.TagEphemeral: "true"}
+	}
 	for _, gone := range []membership.State{membership.Failed, membership.Left} {
 		if m.State == gone.String() && m.Since > 0 {
 			member.State, member.Since = gone, time.Unix(m.Since, 0)
@@ -90,6 +94,7 @@ func snapshotOf(view *membership.View, cluster string, earlier []knownMember) sn
 				continue
 			}
 			known := knownMember{Name: m.Name, Addr: m.Addr, State: m.State.String(), ForcedOut: m.ForcedOut}
+			known.Ephemeral = m.Ephemeral()
 			if m.State == membership.Failed || m.State == membership.Left {
 				known.Since = m.Since.Unix()
 			}

@@ -185,7 +185,7 @@ func TestEarlierMembersStayUntilJoined(t *testing.T) {
 
 	k = testKeeper(t, dir, &logLines{})
 	k.load("self", false, time.Time{})
-	if got := len(k.rejoinAddrs()); got != 2 {
+	if got := len(k.rejoinThrough()); got != 2 {
 		t.Fatalf("%d addresses to rejoin through, want 2", got)
 	}
 	k.save(testView(t), false)
@@ -211,28 +211,24 @@ func TestAGracefulLeaveIsRemembered(t *testing.T) {
 		k.dir.close()
 		k = testKeeper(t, dir, &logLines{})
 		k.load("self", rejoin, time.Time{})
-		if got := len(k.rejoinAddrs()) > 0; got != rejoin {
+		if got := len(k.rejoinThrough()) > 0; got != rejoin {
 			t.Errorf("leave.rejoin %v: rejoins: %v", rejoin, got)
 		}
 	}
 }
 
-func TestRejoinPrefersTheLivingAndIsBounded(t *testing.T) {
+func TestRejoinPrefersTheLiving(t *testing.T) {
 	k := &keeper{}
-	for i := range 3 * maxRejoin {
-		state := "failed"
+	for i := range 60 {
+		m := knownMember{Name: fmt.Sprint(i), State: "failed", Since: 1}
 		if i%6 == 0 {
-			state = "alive"
+			m.State = "alive"
 		}
-		k.earlier = append(k.earlier, knownMember{Name: fmt.Sprint(i), Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, byte(i)}), 1), State: state})
+		k.earlier = append(k.earlier, m)
 	}
-	got := k.rejoinAddrs()
-	if len(got) != maxRejoin {
-		t.Fatalf("%d addresses, want %d", len(got), maxRejoin)
-	}
-	for i := 0; i < 3*maxRejoin; i += 6 {
-		if want := fmt.Sprintf("127.0.0.%d:1", i); !strings.Contains(strings.Join(got, " ")+" ", want+" ") {
-			t.Errorf("%s was alive and is not tried", want)
+	for i, m := range k.rejoinThrough() {
+		if alive := m.State == membership.Alive; alive != (i < 10) {
+			t.Errorf("member %d in the order is %s", i, m.State)
 		}
 	}
 }
@@ -254,7 +250,7 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 				}
 				k.load("self", false, time.Time{})
 			}
-			if len(k.rejoinAddrs()) != 0 {
+			if len(k.rejoinThrough()) != 0 {
 				t.Error("its members are used")
 			}
 			aside, err := filepath.Glob(path + ".corrupt-*")

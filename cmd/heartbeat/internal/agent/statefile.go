@@ -35,7 +35,8 @@ type stateFile struct {
 	log     zerolog.Logger
 	metrics *saveMetrics
 	losses  *losses
-	limit   int // bytes; 0: maxKeptBytes
+	lineage *lineage // nil: only state under the current names is restored
+	limit   int      // bytes; 0: maxKeptBytes
 
 	// For people, in the plural: what the file has, and what an agent does without it.
 	content, ofLastRun, without string
@@ -44,6 +45,11 @@ type stateFile struct {
 
 	err error             // why the last attempt to save failed; it was logged
 	sum [sha256.Size]byte // of what was saved last
+}
+
+// belongsTo reports whether state that was saved under the names was is that of the agent self.
+func (f *stateFile) belongsTo(self, was storeHeader) bool {
+	return was.Node == self.Node && was.Cluster == self.Cluster || f.lineage != nil && f.lineage.owns(was.Node, was.Cluster)
 }
 
 func (f *stateFile) maxBytes() int { return cmp.Or(f.limit, maxKeptBytes) }

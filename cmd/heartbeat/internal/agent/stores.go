@@ -74,7 +74,7 @@ func (f *storeFile) decode(data []byte) (state []byte, at time.Time, err error) 
 	if err := unseal(f.name, storeVersion, data, &fields, &head); err != nil {
 		return nil, at, err
 	}
-	if head.Node != f.owner.Node || head.Cluster != f.owner.Cluster {
+	if !f.belongsTo(f.owner, head) {
 		return nil, at, fmt.Errorf("it belongs to node %q in cluster %q", head.Node, head.Cluster)
 	}
 	state = []byte(fields[f.name])

@@ -32,3 +32,10 @@ func openFileLimit() uint64 {
 	}
 	return uint64(limit.Cur)
 }
+
+// inode returns the number of a file, or 0 if it cannot be read.
+func inode(path string) uint64 {
+	var stat unix.Stat_t
+	_ = unix.Stat(path, &stat)
+	return stat.Ino
+}

@@ -49,16 +49,22 @@ type Refusal string
 // The reasons to refuse a board.
 const (
 	Taken    Refusal = ""
-	TooNew   Refusal = "clock" // its run began in a future that no wrong clock explains
+	TooNew   Refusal = "clock" // its run is so high that no clock explains it
 	TooLarge Refusal = "full"
 )
 
-// maxAhead is how far the clock of a member may be ahead of this node's: a run further in the future could hardly be followed by another one.
-const maxAhead = 10 * 365 * 24 * time.Hour
+// A run counts seconds in 32 bits, and its owner must be able to follow it with a higher one. So a writer caps its
+// clock at latestClock, in 2090, and a reader refuses runs from 2100 on. Neither depends on the clocks agreeing.
+const latestClock, latestRun = 3786825600, 4102444800
+
+// tooNew moves the limit slowly with the clock, so that the owner can follow even a forged run at the limit.
+func tooNew(run uint64, now time.Time) bool { return run>>32 > latestRun+runSeconds(now)/32 }
+
+func runSeconds(now time.Time) uint64 { return uint64(min(max(now.Unix(), 0), latestClock)) }
 
 // Take merges what is told of a member's board, and returns which slots are new here.
 func (s *Store) Take(m Member, told Board, now time.Time) (fresh []Slot, refused Refusal) {
-	if int64(told.Run>>32) > now.Add(maxAhead).Unix() {
+	if tooNew(told.Run, now) {
 		return nil, TooNew
 	}
 	was := s.boards[m.Name]

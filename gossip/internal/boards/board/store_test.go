@@ -89,7 +89,7 @@ func TestStoreForgetsWithTheTable(t *testing.T) {
 func TestBoardsThatLie(t *testing.T) {
 	s := NewStore("self", 100_000)
 	m := Member{Name: "n", Up: true}
-	late := noon.Add(maxAhead + time.Hour)
+	late := time.Unix(1<<32-1, 0)
 	if _, refused := s.Take(m, Board{Run: runAt(late, 1), Slots: []Slot{about(1)}}, noon); refused != TooNew {
 		t.Errorf("a board of %v is %q", late, refused)
 	}
@@ -226,6 +226,20 @@ func TestBadNewsBypassesTheLimitAndNothingStarves(t *testing.T) {
 	for began := now; tick(up) != "up"; {
 		if now.Sub(began) > pace {
 			t.Fatal("good news starves")
+		}
+	}
+}
+
+func TestBoardsNeedNoCommonClock(t *testing.T) {
+	clocks := []time.Time{time.Unix(-5, 0), time.Unix(30, 0), noon, noon.AddDate(40, 0, 0), noon.AddDate(200, 0, 0)}
+	for _, owner := range clocks {
+		w := NewWriter(1)
+		w.Begin([]byte("about"), owner)
+		written, _ := w.Write(owner.Add(time.Second))
+		for _, reader := range clocks {
+			if fresh, refused := NewStore("self", 1000).Take(Member{Name: "n", Up: true}, written, reader); len(fresh) != 1 {
+				t.Errorf("written at %v and read at %v: refused as %q", owner, reader, refused)
+			}
 		}
 	}
 }

@@ -265,7 +265,7 @@ func (w *Writer) write(numbers []uint8) (written []Slot) {
 
 // nextRun is above all runs of this node's name that were heard of, should the clock have been set back.
 func (w *Writer) nextRun(now time.Time) uint64 {
-	seconds := max(uint64(now.Unix()), max(w.above, w.board.Run)>>32+1)
+	seconds := max(runSeconds(now), max(w.above, w.board.Run)>>32+1)
 	return seconds<<32 | uint64(w.life)
 }
 

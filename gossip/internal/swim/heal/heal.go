@@ -2,8 +2,8 @@
 // constant for the whole cluster, and tells members that they are considered failed so that they refute. A Comparer
 // runs anti-entropy (digest.go).
 //
-// plan.go decides what to retry and when, without I/O. signs.go detects the end of a partition. strangers.go and
-// merged.go handle other programs and clusters at a failed member's address.
+// plan.go and recent.go decide what to retry and when, without I/O. seeds.go tries the seeds. signs.go detects the end
+// of a partition. strangers.go and merged.go handle other programs and clusters at a failed member's address.
 package heal
 
 import (
@@ -21,6 +21,7 @@ import (
 
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -34,12 +35,14 @@ type Node interface {
 	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
 	// Dial opens a stream to addr.
 	Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, error)
+	// List returns the members of the node at addr without joining it. peers.RefusalOf classifies its error.
+	List(addr netip.AddrPort, dialTimeout time.Duration) ([]wire.Listed, error)
 	// Exchange exchanges state with the node at addr. peers.RefusalOf classifies its error.
 	Exchange(addr netip.AddrPort) error
 	// Accuse sends a suspect message about the member to that member only.
 	Accuse(name string, addr netip.AddrPort, incarnation uint32)
-	// Spread gossips a heartbeat message and queues the matching input for the core. id identifies the message.
-	Spread(id uint64, message []byte, says membership.Input)
+	// AnnounceMerge reports to all members that two clusters have merged.
+	AnnounceMerge(wire.Merged)
 	// Tell queues an input for the core.
 	Tell(membership.Input)
 	// Left says whether the node has left its cluster.
@@ -84,19 +87,23 @@ type Stats struct{ Attempts, Reached, Heals uint64 }
 
 // Healer retries failed members and seeds. It is safe for concurrent use, but Run must be called only once.
 type Healer struct {
-	node Node
-	cfg  Config
-	log  zerolog.Logger
-	plan *plan // used only by Run
+	node    Node
+	cfg     Config
+	log     zerolog.Logger
+	started time.Time
+
+	plan     *plan // used only by Run
+	searches int   // likewise; calls of search
 
 	attempts, reached, heals atomic.Uint64
 
 	wake    chan struct{} // holds a token when there are new signs
 	failure chan struct{} // holds a token when a member has failed
 
-	mu    sync.Mutex
-	seeds []string // guarded by mu; as they were given
-	signs signs    // guarded by mu
+	mu             sync.Mutex
+	seeds          []string  // guarded by mu; as they were given
+	signs          signs     // guarded by mu
+	left, departed time.Time // guarded by mu; when a permanent member last left, and last left or failed
 	// sought has the failed members' addresses that are being tried, and the node found at each.
 	sought map[netip.AddrPort]*encounter // guarded by mu
 }
@@ -109,10 +116,12 @@ const SettleRounds = 5
 
 // New returns the healer of a node. It does nothing before Run.
 func New(node Node, cfg Config) *Healer {
-	return &Healer{
+	h := &Healer{
 		node: node, cfg: cfg, log: cfg.Logger, wake: make(chan struct{}, 1), failure: make(chan struct{}, 1),
-		plan: newPlan(cfg.Interval, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))),
+		plan: newPlan(cfg.Interval, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))), started: time.Now(),
 	}
+	h.plan.together = failedTogether * cfg.ProbeInterval
+	return h
 }
 
 // Stats returns the counters.
@@ -164,9 +173,14 @@ func (h *Healer) Run(ctx context.Context) {
 			if h.plan.turn(h.node.Held(), intervals) {
 				h.takeTurn(ctx)
 			}
-			intervals = span(h.node.Held(), h.node.View().Count(membership.Failed) > 0)
+			searching, _ := h.urgency()
+			if searching {
+				h.search(ctx)
+			}
+			intervals = span(h.node.Held(), searching || h.node.View().Count(membership.Failed) > 0)
 			timer.Reset(time.Duration(intervals) * h.plan.pause())
 		case <-h.failure:
+			clear(h.plan.mute) // a seed may lead to the member that is gone
 			if intervals > 1 {
 				intervals = 1
 				timer.Reset(h.plan.pause())
@@ -185,10 +199,27 @@ func (h *Healer) takeTurn(ctx context.Context) {
 	if !ok {
 		return
 	}
-	reached, strangers := h.try(ctx, t, around)
+	if t.seed != "" {
+		h.trySeeds(ctx, []string{t.seed}, true, around)
+		return
+	}
+	targets := []Target{t}
+	if _, rest := splitRecent(h.plan.open(time.Now(), around.failed), h.plan.together); len(rest) > 0 {
+		attempts := 1
+		if c := around.view.Condition(); c == membership.Minority || c == membership.Isolated {
+			attempts = cutOffAttempts
+		}
+		for range attempts {
+			earlier := h.plan.pickEarlier(rest)
+			if !slices.ContainsFunc(targets, func(t Target) bool { return t.Addr == earlier.Addr }) {
+				targets = append(targets, earlier)
+			}
+		}
+	}
+	_, reached, strangers := h.tryAll(targets)
 	h.shun(strangers, around.held)
-	if reached {
-		h.follow(ctx, t, around)
+	if len(reached) > 0 {
+		h.follow(ctx, reached[0], around)
 	}
 }
 
@@ -214,7 +245,10 @@ func (h *Healer) look() surroundings {
 	isSelf := h.node.IsSelf()
 	for m := range s.view.All() {
 		if m.State == membership.Failed && !m.Probation && m.Addr.IsValid() && h.tryable(m.Addr) && !s.at[m.Addr] && !isSelf(m.Addr) {
-			s.failed = append(s.failed, Target{Name: m.Name, Addr: m.Addr, Incarnation: m.Incarnation, Since: m.Since})
+			s.failed = append(s.failed, Target{
+				Name: m.Name, Addr: m.Addr, Incarnation: m.Incarnation, Since: m.Since,
+				ephemeral: m.Ephemeral(), saved: m.Incarnation == 0 && m.Since.Before(h.started),
+			})
 		}
 	}
 	for _, seed := range h.Seeds() {
@@ -239,74 +273,46 @@ func (h *Healer) tryable(addr netip.AddrPort) bool {
 
 var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
-// maxSeedAddrs bounds how many addresses of one seed are tried at a turn.
-const maxSeedAddrs = 8
-
-// try tries a failed member or a seed, as reach does.
-func (h *Healer) try(ctx context.Context, t Target, s surroundings) (reached bool, strangers []netip.AddrPort) {
-	if t.seed == "" {
-		return h.TryMember(t)
-	}
-	addrs, err := h.node.Resolve(ctx, t.seed)
-	if err != nil && len(addrs) == 0 {
-		h.log.Debug().Err(err).Str("seed", t.seed).Msg("healing: cannot resolve the seed; retrying")
-		return false, nil
-	}
-	// Skip the addresses of live members and of this node, and those of strangers in backoff.
-	isSelf := h.node.IsSelf()
-	addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return s.at[a] || isSelf(a) || h.plan.leftAlone(time.Now(), a) })
-	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
-	return h.reach(addrs[:min(len(addrs), maxSeedAddrs)], t.stream)
-}
-
-// TryMember tries a failed member, and notifies the cluster if it finds another cluster's node at that address. Its
-// results are those of reach.
+// TryMember tries a failed member, and notifies the cluster if it finds another cluster's node at that address. It
+// reports whether it exchanged state, and returns the address if a stranger has it.
 func (h *Healer) TryMember(t Target) (reached bool, strangers []netip.AddrPort) {
+	h.attempts.Add(1)
 	before, met := h.node.View(), h.seek(t.Addr)
-	reached, strangers = h.reach([]netip.AddrPort{t.Addr}, t.stream)
+	who := h.ask(t.Addr, t.stream)
+	if t.saved && !h.cfg.ByName && who != peers.Nobody && who != peers.Stranger {
+		who = h.askSaved(t.Addr, who, before)
+	}
+	reached, stranger := h.exchange(t.Addr, who)
 	if found, members := met(); found != "" {
 		h.tellMerged(t.Name, found, members, before)
+	}
+	if stranger {
+		strangers = []netip.AddrPort{t.Addr}
 	}
 	return reached, strangers
 }
 
-// reach probes the addresses in turn, and exchanges state with the first that responds. It reports whether that
-// succeeded, and returns the addresses of strangers, which cannot be members of this cluster.
-func (h *Healer) reach(addrs []netip.AddrPort, stream bool) (reached bool, strangers []netip.AddrPort) {
-	for _, addr := range addrs {
-		h.attempts.Add(1)
-		who := h.ask(addr, stream)
-		switch who {
-		case peers.Nobody:
-			continue
-		case peers.Stranger:
-			strangers = append(strangers, addr)
-			continue
-		case peers.Silent, peers.Somebody:
-			if ours, err := h.belongs(addr); !ours {
-				if err == nil || who == peers.Silent { // an overloaded member would still answer packets
-					strangers = append(strangers, addr)
-				}
-				h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: cannot confirm that the responding node belongs to this cluster")
-				continue
-			}
+// exchange exchanges state with the responder at an address, unless there is none or it is a stranger, which cannot be
+// a member of this cluster.
+func (h *Healer) exchange(addr netip.AddrPort, who peers.Who) (reached, stranger bool) {
+	silent := who == peers.Silent // an overloaded member would still answer packets
+	switch who {
+	case peers.Nobody, peers.Stranger:
+		return false, who == peers.Stranger
+	case peers.Silent, peers.Somebody:
+		if ours, err := h.belongs(addr); !ours {
+			h.log.Debug().Err(err).Stringer("addr", addr).
+				Msg("healing: cannot confirm that the responding node belongs to this cluster")
+			return false, err == nil || silent
 		}
-		if err := h.node.Exchange(addr); err != nil {
-			switch peers.RefusalOf(err) {
-			case peers.AnotherCluster, peers.AnotherProgram:
-				strangers = append(strangers, addr)
-			case peers.WithoutAnswer: // an overloaded member would still answer packets
-				if who == peers.Silent {
-					strangers = append(strangers, addr)
-				}
-			}
-			h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: it answered, but the state exchange failed")
-			continue
-		}
-		h.reached.Add(1)
-		return true, strangers
 	}
-	return false, strangers
+	if err := h.node.Exchange(addr); err != nil {
+		h.log.Debug().Err(err).Stringer("addr", addr).Msg("healing: it answered, but the state exchange failed")
+		why := peers.RefusalOf(err)
+		return false, why == peers.AnotherCluster || why == peers.AnotherProgram || why == peers.WithoutAnswer && silent
+	}
+	h.reached.Add(1)
+	return true, false
 }
 
 // shun backs off from the addresses of strangers.
@@ -335,15 +341,23 @@ func (h *Healer) ask(addr netip.AddrPort, stream bool) (who peers.Who) {
 }
 
 // follow runs after a sign that failed members are reachable again: one of them or a seed responded, or other nodes
-// consider them alive. The partition has probably ended, so it accuses all failed members directly, and then tries
-// those that gossip has not brought back.
+// consider them alive. The partition has probably ended, so it accuses the members that failed at about the same time
+// directly, and then tries those that gossip has not brought back.
 //
 // The accusation is needed because memberlist revives a failed member only when it refutes, and it cannot refute a
 // failure that it does not know of.
 func (h *Healer) follow(ctx context.Context, t Target, before surroundings) {
 	settle, others := SettleRounds*h.cfg.GossipInterval, 0
 	burst, failed := h.plan.reached(time.Now()), h.plan.open(time.Now(), before.failed)
-	began := time.Now()
+	began, toTry := time.Now(), failed
+	if t != (Target{}) { // otherwise the signs have selected them
+		at := t.Since
+		if recent, _ := splitRecent(failed, h.plan.together); t.seed != "" && len(recent) > 0 {
+			at = recent[0].Since
+		}
+		failed = nearest(failed, at, h.plan.together, accusedBeside)
+		toTry = nearest(failed, at, h.plan.together, triedBeside)
+	}
 	if burst {
 		h.accuseAll(failed, settle)
 	}
@@ -351,8 +365,8 @@ func (h *Healer) follow(ctx context.Context, t Target, before surroundings) {
 		return
 	}
 	if burst {
-		for _, batch := range h.plan.batches(failed) {
-			tried, strangers := h.tryAll(batch)
+		for _, batch := range h.plan.batches(toTry) {
+			tried, _, strangers := h.tryAll(batch)
 			h.shun(strangers, before.held)
 			others += tried
 			if tried > 0 && !wait.For(ctx, h.cfg.GossipInterval/2+jitter(h.cfg.GossipInterval)) {
@@ -366,27 +380,32 @@ func (h *Healer) follow(ctx context.Context, t Target, before surroundings) {
 	back, met := compare(before.view, h.node.View())
 	switch {
 	case t.seed != "" && back+met == 0:
-		h.plan.leaveAlone(time.Now(), t.seed, before.held)
+		h.rest(t.seed, before.held)
 	case t != (Target{}) && back+met > 0:
 		h.heals.Add(1)
 		h.tellHealed(t, len(before.failed), others, back, met)
 	}
 }
 
-// tryAll concurrently tries the members of the batch that are still failed. It returns their number and the addresses
-// of strangers.
-func (h *Healer) tryAll(batch []Target) (tried int, strangers []netip.AddrPort) {
+// tryAll concurrently tries the members of the batch that are still failed. It returns their number, those that it
+// reached, and the addresses of strangers.
+func (h *Healer) tryAll(batch []Target) (tried int, reached []Target, strangers []netip.AddrPort) {
 	view := h.node.View()
 	var wg sync.WaitGroup
-	found := make([][]netip.AddrPort, len(batch))
+	ok, found := make([]bool, len(batch)), make([][]netip.AddrPort, len(batch))
 	for i, t := range batch {
-		if m, ok := view.Member(t.Name); ok && m.State == membership.Failed {
+		if m, known := view.Member(t.Name); known && m.State == membership.Failed {
 			tried++
-			wg.Go(func() { _, found[i] = h.TryMember(t) })
+			wg.Go(func() { ok[i], found[i] = h.TryMember(t) })
 		}
 	}
 	wg.Wait()
-	return tried, slices.Concat(found...)
+	for i, t := range batch {
+		if ok[i] {
+			reached = append(reached, t)
+		}
+	}
+	return tried, reached, slices.Concat(found...)
 }
 
 // compare counts the members that were failed before and are held now, and those
@@ -399,7 +418,7 @@ func compare(before, now *membership.View) (back, met int) {
 		switch was, known := before.Member(m.Name); {
 		case !known:
 			met++
-		case was.State == membership.Failed:
+		case !held(was):
 			back++
 		}
 	}

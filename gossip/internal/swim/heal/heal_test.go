@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -91,6 +92,15 @@ func (w *world) Dial(addr netip.AddrPort, _ time.Duration) (net.Conn, error) {
 	return here, there.Close()
 }
 
+func (w *world) List(addr netip.AddrPort, _ time.Duration) ([]wire.Listed, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.there[addr] == peers.Nobody {
+		return nil, errors.New("connection refused")
+	}
+	return []wire.Listed{{Name: w.names[addr], Addr: addr, Ours: true, Live: true}}, nil
+}
+
 func (w *world) Exchange(addr netip.AddrPort) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,8 +125,8 @@ func (w *world) Tell(in membership.Input) {
 	w.notes = append(w.notes, in.(membership.Healed))
 }
 
-func (*world) Spread(uint64, []byte, membership.Input) {}
-func (*world) Left() bool                              { return false }
+func (*world) AnnounceMerge(wire.Merged) {}
+func (*world) Left() bool                { return false }
 func (*world) IsSelf() func(netip.AddrPort) bool {
 	return func(a netip.AddrPort) bool { return a == self }
 }

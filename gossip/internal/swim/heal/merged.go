@@ -3,7 +3,6 @@ package heal
 import (
 	"fmt"
 	"iter"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 
@@ -13,7 +12,7 @@ import (
 
 // Two clusters with the same name, or with none, cannot be distinguished. If an address passes from one to the other,
 // healing finds the other cluster's node at a failed member's address, and the clusters merge. Operators on both sides
-// need to know, so the merge is gossiped. A merge through a seed is not reported, because that is a seed's purpose.
+// need to know, so the merge is gossiped. Package joining notices the other ways to merge.
 
 // encounter is the node that was found at a failed member's address.
 type encounter struct {
@@ -66,16 +65,20 @@ func (h *Healer) tellMerged(sought, found string, members []string, before *memb
 	if slices.ContainsFunc(members, func(name string) bool { _, known := before.Member(name); return known }) {
 		return
 	}
-	message := &wire.Merged{Sought: sought, Found: found, Size: uint32(len(members)), By: h.cfg.Name, ID: rand.Uint64()}
-	if buf, err := wire.Encode(message); err == nil {
-		h.node.Spread(message.ID, buf, Merged(message))
-	}
+	h.node.AnnounceMerge(wire.Merged{Sought: sought, Found: found, Size: uint32(len(members)), By: h.cfg.Name})
 }
 
 // Merged converts the message to an input for the core.
 func Merged(m *wire.Merged) membership.Merged {
 	reason := fmt.Sprintf("%s looked for the failed member %s and found %s at its address, ", m.By, m.Sought, m.Found)
-	if m.Size > 1 {
+	if m.Via != "" {
+		how := "through a seed or a saved address"
+		if m.Via == wire.ViaCommand {
+			how = "by a join command"
+		}
+		reason = fmt.Sprintf("the clusters of %s and of %s have merged, %s, as seen by %s; "+
+			"if that was not intended, give each its own cluster.name", m.Sought, m.Found, how, m.By)
+	} else if m.Size > 1 {
 		reason += fmt.Sprintf("of another cluster with %d members: the two clusters have merged; give each its own cluster.name to prevent this", m.Size)
 	} else {
 		reason += "which was alone and is a member now"

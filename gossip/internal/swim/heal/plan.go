@@ -11,6 +11,8 @@ import (
 const (
 	// idleShare is how much rarer seeds are checked while no member is failed.
 	idleShare = 30
+	// briefRest replaces idleShare as the backoff of a seed while members are missed.
+	briefRest = 4
 	// seedShare sends one attempt in this many to a seed while members are failed, however many those are. If they all
 	// return at new addresses, only the seeds lead to them.
 	seedShare = 4
@@ -34,11 +36,12 @@ const (
 //
 // The rate applies to the cluster, not the node. In each interval, a node makes an attempt with probability 1/n, where
 // n is its number of live members. The connected nodes together therefore make one attempt per interval, as a Poisson
-// process, regardless of n and of how many members are failed. A node tries the failed members in rounds, each in
-// random order, so none is starved. While no member is failed, one draw covers several intervals: see span.
+// process, regardless of n and of how many members are failed. A node tries the members that failed last in rounds,
+// each in random order; recent.go covers the others. While no member is failed, one draw covers several intervals.
 type plan struct {
-	every time.Duration
-	rng   *rand.Rand
+	every    time.Duration
+	together time.Duration // the longest time between two failures that have one cause
+	rng      *rand.Rand
 
 	tried map[string]uint64    // attempts per member that is currently failed
 	mute  map[string]time.Time // seeds that brought no members, and the end of their backoff
@@ -60,6 +63,8 @@ type Target struct {
 	Incarnation uint32    // at which it failed
 	Since       time.Time // when it failed
 	stream      bool      // ask by a stream first
+	ephemeral   bool
+	saved       bool // it is known only from a saved member list
 	seed        string
 }
 
@@ -93,14 +98,14 @@ func (p *plan) turn(held, intervals int) bool { return p.rng.IntN(max(held, 1)) 
 
 // pick returns the target of an attempt, or false if there is none.
 func (p *plan) pick(now time.Time, s situation) (Target, bool) {
-	open := p.open(now, s.failed)
+	open, _ := splitRecent(p.open(now, s.failed), p.together)
 	p.forget(open)
 	switch {
 	case len(s.failed) == 0 && p.rng.IntN(idleShare) != 0:
 		return Target{}, false
 	case len(s.failed) == 0 || p.rng.IntN(seedShare) == 0:
-		if seed, ok := p.pickSeed(now, s.seeds); ok {
-			return Target{seed: seed}, true
+		if seeds := p.openSeeds(now, s.seeds, 1); len(seeds) > 0 {
+			return Target{seed: seeds[0]}, true
 		}
 	}
 	if len(open) == 0 {
@@ -109,17 +114,11 @@ func (p *plan) pick(now time.Time, s situation) (Target, bool) {
 	return p.pickMember(open), true
 }
 
-func (p *plan) pickSeed(now time.Time, seeds []string) (string, bool) {
-	var open []string
-	for _, s := range seeds {
-		if !now.Before(p.mute[s]) {
-			open = append(open, s)
-		}
-	}
-	if len(open) == 0 {
-		return "", false
-	}
-	return open[p.rng.IntN(len(open))], true
+// openSeeds returns up to that many random seeds that are not in backoff.
+func (p *plan) openSeeds(now time.Time, seeds []string, most int) []string {
+	open := slices.DeleteFunc(slices.Clone(seeds), func(s string) bool { return now.Before(p.mute[s]) })
+	p.rng.Shuffle(len(open), func(i, j int) { open[i], open[j] = open[j], open[i] })
+	return open[:min(len(open), most)]
 }
 
 // pickMember picks a random member among those with the fewest attempts. A newly failed one joins the next round,
@@ -181,12 +180,17 @@ func (p *plan) reached(now time.Time) bool {
 // leaveAlone backs off from a seed that responded but brought no members, as a load balancer in front of known members
 // would. The whole cluster then tries it once per idleShare intervals.
 func (p *plan) leaveAlone(now time.Time, seed string, held int) {
+	p.muteFor(now, seed, idleShare, held)
+}
+
+// muteFor backs off from a seed so that the whole cluster tries it once in that many intervals.
+func (p *plan) muteFor(now time.Time, seed string, intervals, held int) {
 	for s, until := range p.mute {
 		if now.After(until) {
 			delete(p.mute, s)
 		}
 	}
-	rest := float64(idleShare) * float64(p.every) * float64(max(held, 1))
+	rest := float64(intervals) * float64(p.every) * float64(max(held, 1))
 	p.mute[seed] = now.Add(time.Duration(min(rest, float64(longestRest))))
 }
 

@@ -6,7 +6,9 @@ import (
 	"net/netip"
 	"time"
 
+	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // Other memberlist programs, such as Alertmanager, exchange state with any peer, which would merge the two clusters. So
@@ -24,6 +26,21 @@ func (h *Healer) belongs(addr netip.AddrPort) (bool, error) {
 		return false, fmt.Errorf("ask %v for its members: %w", addr, err)
 	}
 	return wire.ListsOurs(answer)
+}
+
+// askSaved checks the responder at an address from a saved member list, which may have been given away while the
+// cluster was down. It is a stranger unless it lists a live member that this node knows.
+func (h *Healer) askSaved(addr netip.AddrPort, who peers.Who, view *membership.View) peers.Who {
+	listed, err := h.node.List(addr, h.cfg.ProbeTimeout)
+	if err != nil && peers.RefusalOf(err) == peers.NotNow {
+		return peers.Nobody
+	}
+	for _, m := range listed {
+		if _, known := view.Member(m.Name); known && m.Live {
+			return who
+		}
+	}
+	return peers.Stranger
 }
 
 // askForMembers returns the beginning of the response to wire.AskForMembers.

@@ -107,6 +107,9 @@ func (o *Outbox) Spread(id uint64, message []byte, says membership.Input) {
 	}
 }
 
+// Knows reports whether a message with that ID was seen before.
+func (o *Outbox) Knows(id uint64) bool { return o.relayed.knows(id) }
+
 // Relay queues the message for gossip unless its ID was seen before. The bytes are copied.
 func (o *Outbox) Relay(id uint64, message []byte) {
 	if o.relayed.firstTime(id) {

@@ -2,7 +2,11 @@
 // wait for an ack, and why a state exchange failed. Nothing here sends or blocks.
 package peers
 
-import "heartbeat/gossip/wire"
+import (
+	"net/netip"
+
+	"heartbeat/gossip/wire"
+)
 
 // Who classifies the responder to a question, which is one of the node's own pings.
 type Who uint8
@@ -20,7 +24,8 @@ const (
 type Answer struct {
 	To     int // the index of the question
 	Who    Who
-	Digest wire.Digest // of its view, if it is an Agent
+	Digest wire.Digest    // of its view, if it is an Agent
+	SeenAs netip.AddrPort // the source of the question, if that was a wire.Checkup
 }
 
 // question is a direct or indirect ping that the node sends itself, without memberlist.
@@ -82,5 +87,9 @@ func (t *Pings) Answered(s wire.Seen) {
 	case s.Told:
 		who = Agent
 	}
-	asked.answers <- Answer{asked.index, who, s.Digest}
+	answer := Answer{To: asked.index, Who: who, Digest: s.Digest}
+	if s.Checkup != nil {
+		answer.SeenAs = s.Checkup.Addr
+	}
+	asked.answers <- answer
 }

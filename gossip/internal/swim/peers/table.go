@@ -15,15 +15,18 @@ type PeerTable struct {
 	limit  int
 	linger func(held int) time.Duration // how long memberlist may keep a member that is gone
 
-	mu      sync.Mutex
-	entries map[string]*entry // guarded by mu
-	held    int               // guarded by mu; entries that are not gone
-	swept   time.Time         // guarded by mu; when a full table was last searched for room
-	denied  uint64            // guarded by mu
-	reborn  uint64            // guarded by mu; counts changes of any member's life
-	byAddr  []*entry          // guarded by mu; the other members that are held, sorted by address
-	plain   int               // guarded by mu; those of them that are plain memberlists and not in doubt
-	vouches                   // has a lock of its own, which is taken last
+	mu         sync.Mutex
+	entries    map[string]*entry // guarded by mu
+	held       int               // guarded by mu; entries that are not gone
+	swept      time.Time         // guarded by mu; when a full table was last searched for room
+	denied     uint64            // guarded by mu
+	deniedName string            // guarded by mu; the last name that found no room
+	deniedAt   time.Time         // guarded by mu
+	forgotten  int               // guarded by mu; entries that wait for a sweep after Forget
+	reborn     uint64            // guarded by mu; counts changes of any member's life
+	byAddr     []*entry          // guarded by mu; the other members that are held, sorted by address
+	plain      int               // guarded by mu; those of them that are plain memberlists and not in doubt
+	vouches                      // has a lock of its own, which is taken last
 }
 
 // entry is a name that memberlist may hold. A simulation has millions, so the fields are ordered to leave no padding.
@@ -62,6 +65,7 @@ type departure struct {
 	failedAt   time.Time // zero after a leave
 	leftAt     time.Time // zero after a failure
 	remindedAt time.Time // when an accuser was last told of the leave
+	forgotten  bool      // the view no longer has the member
 }
 
 // NewPeerTable returns an empty table for up to limit members. linger returns how long memberlist may keep a member
@@ -85,11 +89,12 @@ func (b *PeerTable) Admit(name string, now time.Time) bool {
 		}
 		return true
 	}
-	if len(b.entries) >= b.limit {
+	if len(b.entries) >= b.limit || b.forgotten > 0 {
 		b.sweepLocked(now)
 	}
 	if len(b.entries) >= b.limit {
 		b.denied++
+		b.deniedName, b.deniedAt = name, now
 		return false
 	}
 	b.entries[name] = &entry{since: stampOf(now)}
@@ -101,12 +106,37 @@ func (b *PeerTable) sweepLocked(now time.Time) {
 		return
 	}
 	b.swept = now
-	linger := b.linger(b.held)
+	linger, full := b.linger(b.held), len(b.entries) >= b.limit
+	b.forgotten = 0
 	for name, e := range b.entries {
-		if e.since != 0 && e.since.age(now) > linger {
+		switch forgotten := e.gone != nil && e.gone.forgotten; {
+		case e.since != 0 && e.since.age(now) > linger && (full || forgotten):
 			delete(b.entries, name)
+		case forgotten:
+			b.forgotten++
 		}
 	}
+}
+
+// Forget drops a member that the view no longer has, once memberlist cannot have it either.
+func (b *PeerTable) Forget(name string, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch e := b.entries[name]; {
+	case e == nil || e.gone == nil:
+	case e.since.age(now) > b.linger(b.held):
+		delete(b.entries, name)
+	default:
+		e.gone.forgotten = true
+		b.forgotten++
+	}
+}
+
+// LastRefused returns the last name that found no room, and when; zero values if there was none.
+func (b *PeerTable) LastRefused() (name string, at time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.deniedName, b.deniedAt
 }
 
 // Joined records that memberlist now considers the member alive. It returns when the member had failed, or zero.

@@ -92,11 +92,6 @@ func (e *Prober) AskByName(ctx context.Context, members []membership.Target, wit
 	})
 }
 
-// AskForPings asks the members to ping this node at its address, and calls tell with each result.
-func (e *Prober) AskForPings(ctx context.Context, members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
-	e.ask(ctx, members, func(_ int, seqNo uint32) []byte { return wire.EncodeIndirectPing(seqNo, e.cfg.Name, e.cfg.Address()) }, within, tell)
-}
-
 func (e *Prober) ask(ctx context.Context, addrs []netip.AddrPort, question func(i int, seqNo uint32) []byte, within time.Duration, tell func(peers.Answer)) {
 	first, answers := e.cfg.Tap.Pings.BeginQuestions(len(addrs))
 	defer e.cfg.Tap.Pings.EndQuestions(first, len(addrs))

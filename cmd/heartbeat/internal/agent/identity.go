@@ -1,0 +1,133 @@
+package agent
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+)
+
+// Every saved file names the node and the cluster that it belongs to. If they differ from the agent's, either the host
+// or its cluster was renamed, and the state must be kept, or the directory is a copy, and must not advertise the
+// original's services. The identity file has the evidence to tell which.
+
+const (
+	identityKind    = "identity"
+	identityVersion = "1"
+	maxFormerNames  = 8
+)
+
+// identity is the content of that file.
+type identity struct {
+	// Place is a hash of the machine's ID and the directory's inode. A copied directory has another one, but a cloned
+	// disk may not.
+	Place string `json:"place"`
+	// Addr is the advertised address. A clone that runs beside its original has another one.
+	Addr netip.AddrPort `json:"addr,omitzero"`
+	// Member says that the node has had other members at Addr.
+	Member bool `json:"member,omitempty"`
+	// Names are the current names and then former ones, which files that have not changed since still have.
+	Names []storeHeader `json:"names"`
+}
+
+// lineage decides which saved state belongs to this agent, and keeps the identity file.
+type lineage struct {
+	file     stateFile
+	self     storeHeader
+	accepted func(cluster string) bool // a setting names it as another name of this cluster
+	last     identity                  // zero if no file was found, as after an earlier release
+	sameDir  bool                      // nothing shows that the directory is a copy
+	sameHost bool                      // it is the same directory, at the same address
+
+	mu  sync.Mutex
+	now identity // guarded by mu
+}
+
+// loadLineage also returns the node to the address of its last run.
+func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config) *lineage {
+	file.name, file.content = identityKind, "the node's names and address"
+	file.ofLastRun, file.without = "the names of the last run", "state that was saved under another name may be set aside"
+	l := &lineage{file: file, self: storeHeader{Node: cfg.Name, Cluster: cfg.Cluster}, accepted: cfg.AcceptsCluster}
+	l.now.Names = []storeHeader{l.self}
+	if file.dir != nil {
+		l.now.Place = placeOf(file.dir.path)
+	}
+	l.file.load(func(data []byte) error {
+		var last identity
+		err := unseal(identityKind, identityVersion, data, &last)
+		if err == nil {
+			l.last = last
+		}
+		return err
+	})
+	l.sameDir = l.last.Place == "" || l.last.Place == l.now.Place
+	if l.last.Member && l.last.Addr.IsValid() {
+		node.KeepAddress(l.last.Addr.Addr())
+	}
+	l.sameHost = l.last.Place != "" && l.sameDir && l.last.Addr == node.Self().Addr
+	if len(l.last.Names) > 0 && l.continues(l.last.Names[0]) {
+		for _, former := range l.last.Names {
+			l.adopt(former)
+		}
+	}
+	return l
+}
+
+func placeOf(dir string) string {
+	machine, _ := os.ReadFile("/etc/machine-id") // without one, the inode alone is the evidence
+	sum := sha256.Sum256(fmt.Appendf(nil, "heartbeat %s %d", strings.TrimSpace(string(machine)), inode(dir)))
+	return hex.EncodeToString(sum[:8])
+}
+
+// continues reports whether this agent is the one that had those names.
+func (l *lineage) continues(was storeHeader) bool {
+	node := was.Node == l.self.Node || l.sameDir && differsByDomain(was.Node, l.self.Node)
+	cluster := l.accepted(was.Cluster) || l.sameDir && was.Cluster == ""
+	return l.sameHost || node && cluster
+}
+
+// differsByDomain reports whether one name is the other with a domain, or in other letter case.
+func differsByDomain(a, b string) bool {
+	a, b = strings.ToLower(a)+".", strings.ToLower(b)+"."
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
+
+func (l *lineage) adopt(former storeHeader) {
+	if !slices.Contains(l.now.Names, former) && len(l.now.Names) <= maxFormerNames {
+		l.now.Names = append(l.now.Names, former)
+	}
+}
+
+// owns reports whether state that was saved under these names is this agent's.
+func (l *lineage) owns(node, cluster string) bool {
+	was := storeHeader{Node: node, Cluster: cluster}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if slices.Contains(l.now.Names, was) {
+		return true
+	}
+	// A file with names that the identity lacks was copied in, or written by an earlier release.
+	bare := lineage{self: l.self, accepted: l.accepted, sameDir: l.sameDir}
+	if !bare.continues(was) {
+		return false
+	}
+	l.adopt(was)
+	return true
+}
+
+func (l *lineage) save(view *membership.View) bool {
+	l.mu.Lock()
+	addr := view.Self().Addr
+	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr
+	l.now.Addr, l.now.Member = addr, wasMember || view.Count(membership.Alive) > 1
+	data, err := seal(identityKind, identityVersion, l.now)
+	l.mu.Unlock()
+	return l.file.save(data, err)
+}

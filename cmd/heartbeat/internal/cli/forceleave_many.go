@@ -1,0 +1,119 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/gossip/httpapi"
+	"heartbeat/membership"
+)
+
+// selectsMany reports whether force-leave was given anything but the name of one member.
+func selectsMany(c *cli.Context) bool {
+	return c.NArg() != 1 || strings.ContainsAny(c.Args().First(), "*?") ||
+		slices.ContainsFunc([]string{"state", "older-than", "dry-run"}, c.IsSet)
+}
+
+// departedStates returns the states that force-leave selects.
+func departedStates(c *cli.Context) ([]string, error) {
+	failed, left := membership.Failed.String(), membership.Left.String()
+	switch state := strings.ToLower(c.String("state")); {
+	case state == failed, state == "" && !c.Bool("prune") && !c.IsSet("state"):
+		return []string{failed}, nil
+	case !c.IsSet("state"):
+		return []string{failed, left}, nil
+	case state != left:
+		return nil, usagef("--state must be failed or left, not %q: only departed members can be forced out", state)
+	case !c.Bool("prune"):
+		return nil, usagef("--state left needs --prune, because these members have left already")
+	}
+	return []string{left}, nil
+}
+
+func checkSelection(c *cli.Context) error {
+	switch {
+	case c.NArg() == 0 && !c.IsSet("state") && !c.IsSet("older-than"):
+		return usagef("too few arguments: give a NAME, a pattern such as 'spot-*', --state or --older-than")
+	case slices.Contains(c.Args().Slice(), ""):
+		return usagef("an argument is empty; is a shell variable unset?")
+	case c.Duration("older-than") < 0:
+		return usagef("--older-than must not be negative")
+	}
+	_, err := departedStates(c)
+	return err
+}
+
+// selectDeparted returns the sorted names that the arguments and flags select. Ages are by the agent's clock.
+func selectDeparted(c *cli.Context, api *httpapi.Client) ([]string, error) {
+	states, err := departedStates(c)
+	if err != nil {
+		return nil, err
+	}
+	patterns := c.Args().Slice()
+	if len(patterns) == 0 {
+		patterns = []string{"*"}
+	}
+	selected := make(map[string]bool)
+	for _, pattern := range patterns {
+		view, err := api.Members(c.Context, httpapi.Filter{Name: pattern})
+		if err != nil {
+			return nil, err
+		}
+		members := view.Members
+		if i := slices.IndexFunc(members, func(m httpapi.Member) bool { return m.Name == pattern }); i >= 0 {
+			members = members[i : i+1] // a name may contain * or ?
+		} else if !strings.ContainsAny(pattern, "*?") {
+			return nil, noSuchMember(c.Context, api, pattern, fmt.Errorf("%w: %q", httpapi.ErrNoSuchMember, pattern))
+		}
+		for _, m := range members {
+			if slices.Contains(states, m.State) && !m.Probation && view.At.Sub(m.Since) >= c.Duration("older-than") {
+				selected[m.Name] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(selected)), nil
+}
+
+func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
+	names, err := selectDeparted(c, api)
+	if err != nil {
+		return err
+	}
+	outcome := "marked as left"
+	if c.Bool("prune") {
+		outcome = "removed from the member list"
+	}
+	if c.Bool("dry-run") {
+		var list strings.Builder
+		for _, name := range names {
+			list.WriteString(clean(name) + "\n")
+		}
+		a.note("dry run: %s would be %s", countMembers(len(names)), outcome)
+		return a.print(list.String())
+	}
+	done := 0
+	for _, name := range names {
+		err := api.ForceLeave(c.Context, name, c.Bool("prune"))
+		switch p, refused := errors.AsType[*httpapi.APIError](err); {
+		case err == nil:
+			done++
+		case refused && p.Type == httpapi.ProblemNotFailed, errors.Is(err, httpapi.ErrNoSuchMember):
+			a.note("skipped %s, which has changed meanwhile", clean(name))
+		default:
+			return fmt.Errorf("stopped after %d of %s; repeat the command: %w", done, countMembers(len(names)), err)
+		}
+	}
+	return a.print(countMembers(done) + " " + outcome + "\n")
+}
+
+func countMembers(n int) string {
+	if n == 1 {
+		return "1 member"
+	}
+	return fmt.Sprintf("%d members", n)
+}

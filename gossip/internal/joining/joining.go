@@ -1,0 +1,212 @@
+// Package joining reports what can go wrong around a join although every exchange succeeds: two clusters become one,
+// two members have one address, the member table is full, or a member advertises an address that nobody reaches.
+package joining
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+const topic = 14
+
+var _ = component.DeclareProblems(map[string]component.ProblemType{
+	"clusters_merged": {Severity: component.Warning, Derived: true,
+		Message: "at $at, $reason", Command: "heartbeat members"},
+	"clusters_joined": {Severity: component.Advice, Derived: true,
+		Message: "at $at, $reason", Command: "heartbeat members"},
+	"address_shared": {Severity: component.Critical, Subject: "address", Derived: true,
+		Message: "members $members have the same address $address; give each host its own",
+		Command: "heartbeat members"},
+	"address_reused": {Severity: component.Advice, Subject: "address", Derived: true,
+		Message: "$successor has the address $address of the failed member $member; if that still runs, give each host its own",
+		Command: "heartbeat why $member"},
+	"member_unreachable": {Severity: component.Critical, Subject: "member",
+		Message: "member $member is running, and reports: $reason", Command: "heartbeat doctor", RunOn: "$member"},
+	"members_full": {Severity: component.Warning, Subject: "limit",
+		Message: "the member list is full on $nodes, so $member was not admitted; raise members.max ($limit) on all nodes",
+		Command: "heartbeat members"},
+	"rename_unfinished": {Severity: component.Advice, PerNode: true,
+		Message: "a second cluster name is accepted on $nodes; once all members have the new name, remove $setting",
+		Command: "heartbeat config show", RunOn: "$node"},
+})
+
+// Detector is what the component needs beyond component.Host.
+type Detector interface {
+	AddressProblem() string
+	AnnounceMerge(wire.Merged)
+	LastMerge() (notice wire.Merged, reason string, at time.Time)
+	LastRefused() (name string, at time.Time)
+}
+
+// Config is what the component needs of the node's settings.
+type Config struct {
+	ProbeInterval time.Duration
+	MaxMembers    int
+	Renaming      string // the setting that accepts a second cluster name, if one is set
+}
+
+// Watcher is the component's API. It is safe for concurrent use.
+type Watcher struct {
+	host     component.Host
+	detector Detector
+	cfg      Config
+	notifier *wait.Worker
+
+	mu          sync.Mutex
+	unreachable map[string]notice // by member
+	met         meeting
+	confirming  int // goroutines of start
+}
+
+type notice struct {
+	reason string
+	at     time.Time
+}
+
+// message has one of its fields set.
+type message struct {
+	Unreachable string `codec:"u,omitempty"` // the sender's address problem
+	Merge       *claim `codec:"m,omitempty"`
+}
+
+const (
+	maxMessage = 1024
+	maxNotices = 256
+	// A notice is repeated after noticeEvery probe intervals to a few members, which keep it for noticeLasts.
+	noticeEvery, noticeLasts, noticeFanout = 5, 15, 3
+	// These say how long status shows an event.
+	mergeShown, refusalShown = time.Hour, 2 * time.Minute
+)
+
+// Component adds these reports to a node. It has no name, because it adds nothing to the HTTP API.
+func Component(h component.Host, d Detector, cfg Config) component.Component {
+	w := &Watcher{host: h, detector: d, cfg: cfg}
+	w.notifier = wait.NewWorker(h.Go, w.notify, nil)
+	return component.Component{API: w, Topic: topic, OnMessage: w.receive, Problems: w.problems}
+}
+
+// AddressProblemChanged starts the notices. A survey cannot ask an unreachable node, but that can still send.
+func (w *Watcher) AddressProblemChanged() { w.notifier.WakeUp() }
+
+func (w *Watcher) notify(context.Context) (pause time.Duration, idle bool) {
+	reason := w.detector.AddressProblem()
+	var live, failed []string
+	for m := range w.host.View().All() {
+		switch {
+		case m.Local || m.State == membership.Left:
+		case m.State == membership.Failed:
+			failed = append(failed, m.Name)
+		default:
+			live = append(live, m.Name)
+		}
+	}
+	if live == nil {
+		live = failed
+	}
+	for _, member := range random.Some(live, noticeFanout) { // an empty reason withdraws the notice
+		w.host.Unicast(member, topic, pack.Encode(message{Unreachable: reason}))
+	}
+	return noticeEvery * w.cfg.ProbeInterval, reason == ""
+}
+
+func (w *Watcher) receive(from string, body []byte) {
+	var m message
+	if len(body) > maxMessage || pack.Decode(body, &m) != nil {
+		return
+	}
+	if m.Merge != nil {
+		w.start(func(ctx context.Context) { w.confirm(ctx, *m.Merge) })
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if delete(w.unreachable, from); m.Unreachable == "" {
+		return
+	}
+	if w.unreachable == nil || len(w.unreachable) >= maxNotices { // senders repeat theirs
+		w.unreachable = make(map[string]notice)
+	}
+	w.unreachable[from] = notice{m.Unreachable, time.Now()}
+}
+
+func (w *Watcher) problems() []component.Problem {
+	view := w.host.View()
+	problems := sharedAddresses(view, settleProbes*w.cfg.ProbeInterval)
+	add := func(code string, args map[string]string) {
+		problems = append(problems, component.Problem{Code: code, Args: args})
+	}
+	if merge, reason, at := w.detector.LastMerge(); !at.IsZero() && time.Since(at) < mergeShown {
+		code := "clusters_merged"
+		if merge.Via == wire.ViaCommand || merge.Size <= 1 {
+			code = "clusters_joined"
+		}
+		add(code, map[string]string{"reason": reason, "at": at.UTC().Format(time.RFC3339)})
+	}
+	if name, at := w.detector.LastRefused(); name != "" && time.Since(at) < refusalShown {
+		if _, admitted := view.Member(name); !admitted {
+			add("members_full", map[string]string{"member": name, "limit": strconv.Itoa(w.cfg.MaxMembers)})
+		}
+	}
+	if w.cfg.Renaming != "" {
+		add("rename_unfinished", map[string]string{"setting": w.cfg.Renaming})
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, n := range w.unreachable {
+		m, known := view.Member(name)
+		if known && m.State != membership.Left && time.Since(n.at) < noticeLasts*w.cfg.ProbeInterval {
+			add("member_unreachable", map[string]string{"member": name, "reason": n.reason})
+		}
+	}
+	return problems
+}
+
+// settleProbes is how many probe intervals a member can seem alive after a successor has taken its address.
+const settleProbes = 15
+
+// sharedAddresses finds the members with one address. Two running hosts with one IP address take turns at failing, so
+// the sign is a member that was alive well after another appeared there. Otherwise it may have been replaced.
+func sharedAddresses(view *membership.View, settle time.Duration) (problems []component.Problem) {
+	at := make(map[netip.AddrPort][]membership.Member)
+	for m := range view.All() {
+		if m.State != membership.Left {
+			at[m.Addr] = append(at[m.Addr], m)
+		}
+	}
+	for addr, members := range at {
+		if len(members) < 2 {
+			continue
+		}
+		lastAlive := func(m membership.Member) time.Time {
+			if m.State == membership.Alive || m.Probation {
+				return view.At()
+			}
+			return m.Since
+		}
+		slices.SortStableFunc(members, func(a, b membership.Member) int { return lastAlive(b).Compare(lastAlive(a)) })
+		latest, other := members[0], members[1]
+		overlap := min(lastAlive(other).Sub(latest.FirstSeen), lastAlive(other).Sub(other.FirstSeen))
+		args := map[string]string{"address": addr.String()}
+		switch {
+		case view.At().Sub(lastAlive(latest)) > 4*settle: // both are gone
+		case overlap > settle && view.At().Sub(lastAlive(other)) < 40*settle:
+			args["members"] = min(latest.Name, other.Name) + " and " + max(latest.Name, other.Name)
+			problems = append(problems, component.Problem{Code: "address_shared", Args: args})
+		case other.State == membership.Failed && latest.State != membership.Failed && !other.Ephemeral():
+			args["member"], args["successor"] = other.Name, latest.Name
+			problems = append(problems, component.Problem{Code: "address_reused", Args: args})
+		}
+	}
+	return problems
+}

@@ -1,0 +1,52 @@
+package swim
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/swim/heal"
+	"heartbeat/gossip/wire"
+)
+
+// oneMerge is for how many probe intervals further notices are about the same merge, which several nodes may notice.
+const oneMerge = 10
+
+type lastMerge struct {
+	mu     sync.Mutex
+	notice wire.Merged
+	at     time.Time
+}
+
+// hearMerged relays a notice, and reports it unless the merge is known.
+func (d *Detector) hearMerged(notice *wire.Merged, message []byte) {
+	m := &d.merge
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if d.outbox.Knows(notice.ID) {
+		return
+	}
+	if time.Since(m.at) > oneMerge*d.cfg.ProbeInterval {
+		m.notice, m.at = *notice, time.Now()
+		d.inbox.Put(heal.Merged(notice))
+	}
+	d.outbox.Relay(notice.ID, message)
+}
+
+// AnnounceMerge reports to all members that two clusters have merged.
+func (d *Detector) AnnounceMerge(notice wire.Merged) {
+	notice.ID = rand.Uint64()
+	if message, err := wire.Encode(&notice); err == nil { // it fails only for names that no member can have
+		d.hearMerged(&notice, message)
+	}
+}
+
+// LastMerge returns the last notice of a merge, and when it arrived; zero values if there was none.
+func (d *Detector) LastMerge() (notice wire.Merged, reason string, at time.Time) {
+	d.merge.mu.Lock()
+	defer d.merge.mu.Unlock()
+	return d.merge.notice, heal.Merged(&d.merge.notice).Reason, d.merge.at
+}
+
+// LastRefused returns the last member for which the table had no room, and when.
+func (d *Detector) LastRefused() (name string, at time.Time) { return d.table.LastRefused() }
