@@ -48,6 +48,9 @@ func newCluster(workloads []*workload) *cluster {
 	must(os.WriteFile(sharedProgram, binary, 0o755))
 	lan, err := netns.NewLAN(*hostCount)
 	must(err)
+	if *useIPv6 {
+		must(lan.UseIPv6())
+	}
 	for i := range *hostCount {
 		c.hosts = append(c.hosts, newHost(lan, i, c.out))
 		record(event{Kind: kindHost, Host: c.hosts[i].name})
@@ -62,8 +65,11 @@ func newCluster(workloads []*workload) *cluster {
 	for _, h := range c.hosts {
 		_, err = gossip.CreateKeyring(h.keyring(), key)
 		must(err)
-		args := []string{h.program, "agent", "--name", h.name, "--bind", h.addr.String(), "--api", h.api.Address(),
+		args := []string{h.program, "agent", "--name", h.name, "--api", h.api.Address(),
 			"--keyring", h.keyring(), "--data-dir", filepath.Join(h.disk.dir, "heartbeat"), "--set", "leave.rejoin=true"}
+		if !*useIPv6 {
+			args = append(args, "--bind", h.addr.String())
+		}
 		for _, seed := range c.hosts[:3] {
 			args = append(args, "--join", seed.addr.String())
 		}

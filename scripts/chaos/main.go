@@ -27,6 +27,7 @@ var (
 	workloadNames = flag.String("workloads", "", "comma-separated `workloads` (default all but the opt-in ones)")
 	faultNames    = flag.String("faults", "", "comma-separated `faults` (default all)")
 	settings      = flag.String("set", "", "space-separated `KEY=VALUE` settings for every agent")
+	useIPv6       = flag.Bool("ipv6", false, "give the hosts only IPv6 addresses, and the agents no network.bind")
 	reports       = flag.String("out", "reports/chaos", "`directory` in which each run creates one for its logs")
 )
 
@@ -75,6 +76,9 @@ func selection() (workloads []*workload, faults []fault, err error) {
 	}
 	if *workloadNames == "" {
 		workloads = slices.DeleteFunc(workloads, func(w *workload) bool { return w.optIn })
+	}
+	if *useIPv6 && slices.ContainsFunc(workloads, func(w *workload) bool { return w.name == "postgres" }) {
+		return nil, nil, errors.New("the postgres workload follows docs/postgres.sh, which needs IPv4")
 	}
 	faults = slices.Concat(commonFaults, clockFaults())
 	if !slices.ContainsFunc(workloads, func(w *workload) bool { return w.optIn }) { // those give hosts fixed roles

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -181,7 +182,7 @@ func rollingDeploy(c *cluster, r *rand.Rand) (string, func()) {
 }
 
 func responds(h *host) bool {
-	resp, err := (&http.Client{Timeout: time.Second}).Get("http://" + h.addr.String() + ":8080/")
+	resp, err := (&http.Client{Timeout: time.Second}).Get("http://" + netip.AddrPortFrom(h.addr, 8080).String() + "/")
 	return err == nil && resp.Body.Close() == nil
 }
 

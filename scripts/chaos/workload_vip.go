@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/net/icmp"
 	"golang.org/x/net/ipv4"
+	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 )
 
@@ -46,7 +48,7 @@ func vipWorkload() *workload {
 			vip := c.hosts[0].lan.Address(199)
 			for _, h := range c.hosts {
 				h.install(vipUnit, time.Second, h.program, "lead", "run", "vip", "--tries", "1", "--lease", vipLease().String(),
-					"--", h.program, "address", vip.String()+"/24", "--dev", "eth0")
+					"--", h.program, "address", vip.String()+echoOf(vip).prefix, "--dev", "eth0")
 			}
 			startPings(c, vip)
 		},
@@ -89,6 +91,22 @@ func commandStarts(prefixes ...string) func(pid int) bool {
 	}
 }
 
+// echo describes a ping of one address family. The offsets are those in the reply's IP packet.
+type echo struct {
+	prefix, network        string
+	etherType              uint16
+	request                icmp.Type
+	protocol, reply        byte
+	protocolAt, source, at int
+}
+
+func echoOf(addr netip.Addr) echo {
+	if addr.Is4() {
+		return echo{"/24", "ip4:icmp", unix.ETH_P_IP, ipv4.ICMPTypeEcho, unix.IPPROTO_ICMP, byte(ipv4.ICMPTypeEchoReply), 9, 12, 20}
+	}
+	return echo{"/64", "ip6:58", unix.ETH_P_IPV6, ipv6.ICMPTypeEchoRequest, unix.IPPROTO_ICMPV6, byte(ipv6.ICMPTypeEchoReply), 6, 8, 40}
+}
+
 // startPings pings an address through the broadcast MAC address, and records whose MAC address each answer comes from.
 func startPings(c *cluster, vip netip.Addr) {
 	names := map[string]string{}
@@ -104,14 +122,15 @@ func startPings(c *cluster, vip netip.Addr) {
 	must(err)
 	must(netlink.NeighSet(&netlink.Neigh{LinkIndex: link.Attrs().Index, State: netlink.NUD_PERMANENT, IP: vip.AsSlice(),
 		HardwareAddr: net.HardwareAddr{255, 255, 255, 255, 255, 255}}))
-	out, err := net.DialIP("ip4:icmp", nil, &net.IPAddr{IP: vip.AsSlice()})
+	echo := echoOf(vip)
+	out, err := net.DialIP(echo.network, nil, &net.IPAddr{IP: vip.AsSlice()})
 	must(err)
-	ipInNetworkOrder := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_IP))
+	ipInNetworkOrder := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, echo.etherType))
 	in, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, int(ipInNetworkOrder))
 	must(err)
 	go func() {
 		for number := uint64(1); ; number++ {
-			ping := icmp.Message{Type: ipv4.ICMPTypeEcho, Body: &icmp.Echo{Data: binary.BigEndian.AppendUint64(nil, number)}}
+			ping := icmp.Message{Type: echo.request, Body: &icmp.Echo{Data: binary.BigEndian.AppendUint64(nil, number)}}
 			packet, err := ping.Marshal(nil)
 			must(err)
 			_, _ = out.Write(packet) // a lost ping shows as a missing answer
@@ -125,9 +144,9 @@ func startPings(c *cluster, vip netip.Addr) {
 				continue
 			}
 			must(err)
-			const size, protocol, source, icmpType, data = 36, 9, 12, 20, 28
-			if n == size && packet[protocol] == unix.IPPROTO_ICMP && packet[icmpType] == byte(ipv4.ICMPTypeEchoReply) &&
-				netip.AddrFrom4([4]byte(packet[source:])) == vip {
+			data := echo.at + 8
+			if n == data+8 && packet[echo.protocolAt] == echo.protocol && packet[echo.at] == echo.reply &&
+				bytes.HasPrefix(packet[echo.source:], vip.AsSlice()) {
 				mac := from.(*unix.SockaddrLinklayer).Addr
 				record(event{Kind: kindPong, Host: names[string(mac[:6])], Value: binary.BigEndian.Uint64(packet[data:])})
 			}

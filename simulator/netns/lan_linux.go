@@ -13,8 +13,9 @@ import (
 // LAN is the engine's network without its agents, for test harnesses that start their own processes. Hosts are
 // numbered from 0, and each has one interface, eth0. A LAN lasts until the process exits.
 type LAN struct {
-	net *network
-	hub *netlink.Handle
+	net  *network
+	hub  *netlink.Handle
+	ipv6 bool
 }
 
 // NewLAN connects the given number of hosts and the calling process to one bridge. The caller must be in an empty
@@ -42,7 +43,12 @@ func NewLAN(hosts int) (_ *LAN, err error) {
 }
 
 // Address returns a host's address.
-func (l *LAN) Address(host int) netip.Addr { return address(host) }
+func (l *LAN) Address(host int) netip.Addr {
+	if l.ipv6 {
+		return address6(host)
+	}
+	return address(host)
+}
 
 // Namespace returns the file descriptor of a host's network namespace.
 func (l *LAN) Namespace(host int) int { return l.net.nodes[host] }
@@ -72,7 +78,7 @@ func (l *LAN) ResetAddresses(host int) error {
 	}
 	addrs, err := links.AddrList(link, netlink.FAMILY_ALL)
 	for _, a := range addrs {
-		if a.IP.Equal(address(host).AsSlice()) {
+		if a.IP.Equal(l.Address(host).AsSlice()) || a.IP.IsLinkLocalUnicast() {
 			continue
 		}
 		if err := links.AddrDel(link, &a); err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) { // it may have expired
