@@ -71,7 +71,8 @@ cluster:
   # _heartbeat._udp.example.com, srv:heartbeat.internal. A seed without a port
   # uses network.port, and then 7946 if no other node listens there. A file:path
   # seed names a file of seeds, one per line, which is read again on every
-  # attempt.
+  # attempt. The spellings dns+host:port, dnssrv+name and dnssrvnoa+name of
+  # Grafana's products work too.
   # Allowed: host, host:port, [v6]:port, srv:name or file:path, at most 64.
   # [reload]
   #seeds: []

@@ -11,7 +11,7 @@ import (
 
 func (a *app) fromConsulCommand() *cli.Command {
 	return &cli.Command{
-		Name: "from-consul", Usage: "convert Consul's JSON service definitions to a service file", ArgsUsage: "FILE...",
+		Name: "from-consul", Usage: "convert Consul's service definitions, in JSON or HCL, to a service file", ArgsUsage: "FILE...",
 		Description: "Prints one file for services.dir, and names on stderr whatever it could not carry over.\n" +
 			"A service that needs an unsupported feature is left out, and the exit code is then 1.",
 		Action: func(c *cli.Context) error {

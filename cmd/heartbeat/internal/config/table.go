@@ -39,7 +39,8 @@ var table = bySection(slices.Concat(
 				Seeds also heal a split cluster whose members have changed address (heal.interval). A name that starts
 				with _ or srv: is looked up as SRV records: _heartbeat._udp.example.com, srv:heartbeat.internal. A
 				seed without a port uses network.port, and then 7946 if no other node listens there. A
-				file:path seed names a file of seeds, one per line, which is read again on every attempt.`},
+				file:path seed names a file of seeds, one per line, which is read again on every attempt. The
+				spellings dns+host:port, dnssrv+name and dnssrvnoa+name of Grafana's products work too.`},
 		{Key: "encryption.keyring", Kind: "path",
 			Field: func(s *Settings) any { return (*path)(&s.KeyringPath) },
 			Text: `File with the gossip encryption keys; empty disables encryption. Create it with "heartbeat keygen".
