@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"net/netip"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -125,14 +124,6 @@ func (f *fleet) problems() (found []string) {
 
 func noProbation(c *gossip.Config) { c.VerdictProbation = 0 } // repeated partitions are flapping
 
-func liveHeap() float64 {
-	runtime.GC()
-	runtime.GC() // empties the pools
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc + m.StackInuse)
-}
-
 func TestAutoscaling(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: simulates an hour")
@@ -170,15 +161,12 @@ func TestAutoscaling(t *testing.T) {
 			if partitions > 0 { // too noisy for a short run; see TestHealingIgnoresDeadNames
 				cost["seconds to heal"] = f.healingTime(partitions).Seconds()
 			}
-			// Only the permanent members have seen all of the churn.
-			for _, n := range f.nodes[permanent:] {
-				n.Close()
-			}
-			f.nodes = slices.Clone(f.nodes[:permanent])
-			held := liveHeap()
+			first := f.nodes[0] // it has seen all of the churn
 			f.close()
 			time.Sleep(time.Minute)
-			cost["bytes of memory per node"] = (held - liveHeap()) / permanent
+			total, byPackage := footprintOf(first)
+			cost["bytes of memory"] = float64(total)
+			t.Log("memory by package:", byPackage)
 		})
 		return cost
 	}
