@@ -37,6 +37,9 @@ type ping struct {
 // and 512 members of a roll call.
 const MaxPings = 2048
 
+// Pings to members that have vanished are never answered. They are looked for once in expireEvery pings.
+const expireEvery, expireAfter = 64, 2 * time.Minute
+
 // lateAnswers is how many late acks show that a member is slow. A single one may have been relayed.
 const lateAnswers = 2
 
@@ -109,6 +112,12 @@ func (t *Pings) Sent(seqNo uint32) {
 	if len(t.open)-t.asking >= MaxPings && seqNo-t.swept > MaxPings/4 { // nearly all of them have timed out
 		t.swept = seqNo
 		maps.DeleteFunc(t.open, func(old uint32, p ping) bool { return old < wire.OwnPings && seqNo-old > MaxPings/2 && !p.watched() })
+	}
+	if seqNo%expireEvery == 0 {
+		before := time.Now().Add(-expireAfter)
+		maps.DeleteFunc(t.open, func(old uint32, p ping) bool {
+			return old < wire.OwnPings && seqNo-old > expireEvery && p.at.Before(before) && !p.watched()
+		})
 	}
 	if len(t.open)-t.asking < MaxPings {
 		t.open[seqNo] = ping{at: time.Now()}
