@@ -47,7 +47,6 @@ func reference() string {
 		fmt.Fprintf(&b, "\n%s %s\n\n```text\n%s```\n", level, title, strings.TrimSuffix(text, connectionHelp))
 	}
 	section("##", "Overview", a.overview())
-	section("##", "Words", glossaryTopic)
 	section("##", "Exit codes", exitCodesTopic)
 	for _, c := range a.root.Commands {
 		if c.Hidden {
@@ -66,14 +65,14 @@ func visible(cmds []*cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(cmds), func(c *cli.Command) bool { return c.Hidden })
 }
 
-// TestGlossaryOfTheManual: docs/deciding.md explains the words as the program does.
+// TestGlossaryOfTheManual: docs/glossary.md explains the words as the program does.
 func TestGlossaryOfTheManual(t *testing.T) {
-	data, err := os.ReadFile("../../../../docs/deciding.md")
+	data, err := os.ReadFile("../../../../docs/glossary.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(data), "```text\n"+glossaryTopic+"```\n") {
-		t.Errorf("docs/deciding.md lacks the text of `heartbeat help words`:\n%s", glossaryTopic)
+		t.Errorf("docs/glossary.md lacks the text of `heartbeat help words`:\n%s", glossaryTopic)
 	}
 }
 

@@ -1,19 +1,72 @@
 package cli
 
-// glossaryTopic is `heartbeat help words`, a section of docs/reference/cli.md and a part of
-// docs/deciding.md. It has the words that the field uses and a newcomer cannot guess.
-const glossaryTopic = `seed         the address of any member, used to join the cluster
-accusation   a report that a member answered no probe, direct or indirect, or
-             that its host refused a packet
-refutation   an accused member's proof that it is alive: a higher incarnation
-incarnation  a counter that a member raises when it refutes an accusation
-witness      a member chosen to probe an accused member itself
-control      another member that a witness probes at the same time. If the
-             control is silent too, the witness's result does not count
-verdict      a node's decision that a member has failed: enough witnesses got
-             no answer from it while their controls answered
-probation    flap damping: a member that fails again soon after recovering
-             stays failed until nobody has accused it for a while
-engine       in journals and metrics, the memberlist library. In the simulator,
-             what runs a scenario: virtual time, namespaces or containers
+// glossaryTopic is `heartbeat help words` and docs/glossary.md.
+const glossaryTopic = `Membership
+  agent          the heartbeat process on a host; to the others it is a member
+  seed           the address of any member, used to join the cluster
+  view           one node's list of members, each alive, suspect, failed or left
+  accusation     a report that a member answered no probe, or that its host
+                 refused a packet; the member is suspect from then on
+  refutation     an accused member's proof that it lives: a higher incarnation
+  incarnation    a counter that a member raises when it refutes an accusation
+  witness        a member chosen to probe an accused member itself
+  control probe  a witness's probe of other members at the same time; if they
+                 are silent too, the witness's result does not count
+  testimony      a witness's report that only the accused member was silent
+  unreachable    the early signal: a quorum of witnesses and the node's own
+                 probe got no answer; it is taken back when the member answers
+  verdict        a node's decision that an unreachable member has failed
+  probation      flap damping: a member that fails again soon after recovering
+                 stays failed until nobody has accused it for a while
+  roll call      a probe of all members by a node that gets few answers
+  condition      a node's opinion of itself: connected, degraded (slow), in a
+                 minority, or isolated
+  healing        probing failed members and seeds to end a partition
+  frozen host    a host that stands still, kernel included, as in a VM snapshot
+  stalled        a paused process on a host that still accepts connections
+  journal        a node's record of the evidence behind its view
+  board, slot    a node's gossiped state, and one entry of it
+  announcement   a short text that a node publishes under a key
+
+Service discovery
+  instance       one address and port of a service
+  serving        listed for traffic by DNS, templates and the API
+  drain          stop new traffic to an instance or a node that keeps running
+  fail-open      list the instances that served last when none is healthy
+  beat           a TTL check of a service, or a keepalive of a session
+
+Leader election
+  lead           a named lease; its holder is the leader
+  candidate      a process that waits for a lead
+  voter          one of the 1, 3 or 5 nodes that grant leads, using Raft
+  term           the fencing token, which grows with every new leader
+  fence          a command that stops the previous leader's host from acting
+  eligible set   the nodes that may get a lead, such as in-sync replicas
+  job, run       a scheduled command, and one execution of it in the cluster
+  task           a job, virtual IP, leader, template, hook or releaser that is
+                 declared in a file and supervised by heartbeat-tasks
+
+Client sessions
+  session        a client's connection to one node, which is its owner
+  page           a shard of sessions, which has two replicas
+  release        the cleanup that is due when a session expires or its host dies
+  releaser       your program that performs releases and acknowledges them
+  grace          how long a failed host keeps its sessions
+  epoch          a number that grows when a client reconnects
+
+Monitoring
+  problem        a line of heartbeat status: critical, warning or advice
+
+Simulator
+  scenario       a file with a cluster, a timeline of faults and expectations
+  seed (of a run)
+                 the number that fixes a run's random choices
+  engine         what runs a scenario: virtual time, namespaces or containers;
+                 in journals and metrics, the memberlist library
+  arm            one configuration in a comparison
+  oracle         the judge that compares each view with what really happened
+  false positive a verdict about a member that runs and is reachable; also
+                 spelled false alarm
+  justified      a verdict about a running member that is cut off
+  brief outage   a justified verdict about an outage of at most 5 s
 `
