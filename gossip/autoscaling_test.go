@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	autoscalingFor    = flag.Duration("autoscaling", 0, "run TestAutoscaling with 50 members and 5,000 replacements in this time, such as 24h")
+	autoscalingFor    = flag.Duration("autoscaling", 0, "run TestAutoscaling with 50 members for this long; 24h has 5,000 replacements")
 	autoscalingEvents = flag.Int("autoscaling.events", 16, "events.buffer in TestAutoscaling; churn fills a buffer of any size")
 )
 
@@ -129,9 +129,9 @@ func TestAutoscaling(t *testing.T) {
 		t.Skip("slow: simulates an hour")
 	}
 	const permanent = 3
-	size, replacements, every, partitions := 10, 100, 17*time.Second, 0
+	size, replacements, every, partitions := 10, 100, 24*time.Hour/5000, 0
 	if *autoscalingFor > 0 {
-		size, replacements, every, partitions = 50, 5000, *autoscalingFor/5000, 20
+		size, replacements, partitions = 50, int(*autoscalingFor/every), 10
 	}
 	measure := func(replacements int) (cost map[string]float64) {
 		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
