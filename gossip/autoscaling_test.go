@@ -272,6 +272,9 @@ func TestEphemeralMembersVanishWithoutAProblem(t *testing.T) {
 		if found := f.problems(); found != nil {
 			t.Errorf("status: %q", found)
 		}
+		if got := f.nodes[0].Info().Vanished; got != 5 {
+			t.Errorf("%d members count as vanished, want 5", got)
+		}
 		time.Sleep(membership.EphemeralRetention)
 		if listed, journal := f.nodes[0].View().Len(), f.nodes[0].Journal("n3"); listed != 2 || len(journal) > 0 {
 			t.Errorf("%d members are listed, and the journal has %v", listed, journal)

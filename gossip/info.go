@@ -32,6 +32,7 @@ type Info struct {
 	HealthScore int
 	Members     map[membership.State]int
 	Unreachable int // suspect members with Member.Unreachable
+	Vanished    int // failed members that are ephemeral
 	Encrypted   bool
 	Left        bool // the node has left its cluster and only waits for Close
 	// PendingBroadcasts is the number of heartbeat's own messages that wait to be gossiped.
@@ -78,10 +79,13 @@ func (n *Node) Info() Info {
 	if refusal := n.refusal.Load(); refusal != nil {
 		info.Refusal = (*refusal).Error()
 	}
-	if counts[membership.Suspect] > 0 {
+	if counts[membership.Suspect]+counts[membership.Failed] > 0 {
 		for m := range view.All() {
 			if m.Unreachable {
 				info.Unreachable++
+			}
+			if m.State == membership.Failed && m.Ephemeral() {
+				info.Vanished++
 			}
 		}
 	}

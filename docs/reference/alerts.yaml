@@ -26,9 +26,11 @@ groups:
           summary: 'No agent of {{ $labels.job }} responds, so no other alert can fire'
           description: 'Run `systemctl status heartbeat` on the hosts. If the agents are running, check api.read_address and the firewall.'
 
-      # Uses the median over all agents, because a single agent may be partitioned.
+      # Uses the median over all agents, because a single agent may be partitioned. Ephemeral members do not count.
       - alert: HeartbeatMembersFailed
-        expr: floor(quantile by (job) (0.5, heartbeat_members{state="failed"})) >= 1
+        expr: >-
+          floor(quantile by (job) (0.5, (heartbeat_members{state="failed"} - ignoring (state) heartbeat_members_vanished)
+          or ignoring (state) heartbeat_members{state="failed"})) >= 1
         for: 1m
         labels: {severity: critical}
         annotations:

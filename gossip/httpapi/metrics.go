@@ -126,6 +126,7 @@ var (
 	descDirect      = describe("direct_packets_total", "Failure detector messages sent directly to a member in addition to gossip.")
 	descUserAlone   = describe("user_packets_total", "Packets sent only for heartbeat messages, because memberlist's packets were full.")
 	descSentBytes   = describe("gossip_sent_bytes_total", "Bytes of UDP payload sent, by message type.", "type")
+	descVanished    = describe("members_vanished", "Failed members that are ephemeral, and so were expected to vanish.")
 	descUnreachable = describe("members_unreachable", "Suspect members that neither the witnesses nor this node get an answer from.")
 	descTapPackets  = describe("tap_packets_total", "Packets inspected by the failure detector, by outcome.", "outcome")
 	descTapKinds    = describe("tap_messages_total", "Membership messages observed in packets, by kind.", "kind")
@@ -139,7 +140,7 @@ func (c *nodeCollector) Describe(ch chan<- *prometheus.Desc) {
 		descHealAttempts, descHealReached, descHeals,
 		descComparisons, descSyncs, descSyncBytes,
 		descPackets, descStreams, descBytes, descPeerPackets, descPeerStreams, descPeerBytes, descOpen, descDrops, descUserAlone, descDirect, descTapPackets, descTapKinds,
-		descSentBytes, descUnreachable,
+		descSentBytes, descUnreachable, descVanished,
 	} {
 		ch <- d
 	}
@@ -209,6 +210,7 @@ func (c *nodeCollector) Collect(ch chan<- prometheus.Metric) {
 		count(descSentBytes, bytes, kind)
 	}
 	gauge(descUnreachable, float64(info.Unreachable))
+	gauge(descVanished, float64(info.Vanished))
 	count(descUserAlone, stats.UserPackets)
 	count(descDirect, stats.DirectPackets)
 	digest := stats.Digest

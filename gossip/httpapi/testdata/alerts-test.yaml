@@ -39,6 +39,14 @@ tests:
           - {labels: '{alertname="HeartbeatMembersFailed"}', value: 1}
           - {labels: '{alertname="HeartbeatAgentNotScraped"}', value: 1}
 
+  - name: spot instances have vanished
+    interval: 1m
+    input_series:
+      - {series: 'heartbeat_members{job="heartbeat", instance="n1", state="failed"}', values: '4+0x20'}
+      - {series: 'heartbeat_members_vanished{job="heartbeat", instance="n1"}', values: '4+0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="HeartbeatMembersFailed"}', eval_time: 10m}
+
   - name: one of three holds another failed, and the others do not
     interval: 1m
     input_series:
