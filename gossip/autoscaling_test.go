@@ -81,11 +81,15 @@ func (f *fleet) powerOff(i int) {
 	f.nodes = slices.Delete(f.nodes, i, i+1)
 }
 
-// converge returns how long it takes until all members see each other.
+// converge returns how long it takes until all members list each other. A suspect counts: a node that misses a
+// refutation keeps the suspicion for up to 40 s, and that would dominate a mean.
 func (f *fleet) converge() time.Duration {
 	f.t.Helper()
 	took, ok := f.net.Await(5*time.Minute, func() bool {
-		return !slices.ContainsFunc(f.nodes, func(n *gossip.Node) bool { return n.View().Count(membership.Alive) != len(f.nodes) })
+		return !slices.ContainsFunc(f.nodes, func(n *gossip.Node) bool {
+			view := n.View()
+			return view.Count(membership.Alive)+view.Count(membership.Suspect) != len(f.nodes)
+		})
 	})
 	if !ok {
 		f.t.Fatalf("the members have not converged: %v", f.nodes[0].Info().Members)
