@@ -31,6 +31,7 @@ const (
 	kindHost     = "host"     // Host takes part in the run
 	kindGone     = "gone"     // Host never returns
 	kindKilled   = "killed"   // the agent on Host has just been killed
+	kindStopping = "stopping" // the agent on Host is about to stop for a clean shutdown
 	kindFault    = "fault"    // the fault Key is about to be injected
 	kindHealed   = "healed"   // no fault is in effect from now on; Text names the round
 	kindThaw     = "thaw"     // the frozen Host is about to wake

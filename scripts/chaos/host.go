@@ -220,6 +220,9 @@ func (h *host) shutDown() (powerOn func()) {
 	var restarts []func()
 	for _, stage := range [][]string{names, {agentUnit}} {
 		for _, name := range stage {
+			if name == agentUnit {
+				record(event{Kind: kindStopping, Host: h.name})
+			}
 			restarts = append(restarts, h.stop(name, unix.SIGTERM))
 		}
 		for _, name := range stage {

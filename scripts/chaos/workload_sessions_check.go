@@ -189,11 +189,23 @@ func deadHostsReleased(o outage) (required bool, err error) {
 	const oldest = time.Minute // longer than any client stays
 	recent := o.before[len(o.before.until(func(e event) bool { return e.At > o.faults[0].At-oldest })):]
 	missing, _ := readSessions(slices.Concat(recent, o.events)).unreleased()
-	missing = slices.DeleteFunc(missing, func(r *sessionRecord) bool { return !slices.Contains(o.down, r.host) })
+	missing = slices.DeleteFunc(missing, func(r *sessionRecord) bool {
+		return !slices.Contains(o.down, r.host) || r.opens[0].answered > aloneSince(o, r.host)
+	})
 	if len(missing) > 0 {
 		err = fmt.Errorf("%d sessions of %v were not released, such as %s", len(missing), o.down, sessionName(missing[0].id, missing[0].epoch))
 	}
 	return true, err
+}
+
+// aloneSince returns from when the round's shutdowns left a host with no replica for its new sessions. Only its own disk
+// has those, so they are released when it returns.
+func aloneSince(o outage, host string) time.Duration {
+	others := slices.DeleteFunc(o.before.of(kindStopping), func(e event) bool { return e.At < o.faults[0].At || e.Host == host })
+	if len(others) < len(o.hosts)-1 {
+		return forever
+	}
+	return others[len(others)-1].At - notYetDurable
 }
 
 func checkReleases(h history, f *findings) {

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,6 +53,28 @@ func TestSessionsChecker(t *testing.T) {
 		checkAllReleased(append(other, tt.events...), &f)
 		if got := strings.Join(f.violations, "\n"); !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%v: the violations are %q, want %q", tt.events, got, tt.want)
+		}
+	}
+}
+
+func TestSessionsOfTheLastHostNeedItsDisk(t *testing.T) {
+	stopping := func(host string, s time.Duration) event { return event{At: s * second, Kind: kindStopping, Host: host} }
+	fault := event{At: 10 * second, Kind: kindFault, Key: "shutdown-all"}
+	for _, tt := range []struct {
+		opened   time.Duration
+		stopped  history
+		violates bool
+	}{
+		{12, history{stopping("n1", 11), stopping("n2", 15)}, true},
+		{16, history{stopping("n1", 11), stopping("n2", 15)}, false},
+		{16, history{stopping("n1", 5), stopping("n2", 15)}, true},
+	} {
+		opened := event{At: tt.opened * second, Kind: kindOpened, Host: "n3", Key: "a", Value: 1, Text: fmt.Sprint(int64(tt.opened * second))}
+		before := append(history{fault, opened}, tt.stopped...)
+		slices.SortFunc(before, func(a, b event) int { return cmp.Compare(a.At, b.At) })
+		o := outage{hosts: []string{"n1", "n2", "n3"}, healthy: []string{"n1", "n2"}, down: []string{"n3"}, faults: history{fault}, before: before}
+		if required, err := deadHostsReleased(o); !required || (err != nil) != tt.violates {
+			t.Errorf("%+v: %v, %v", tt, required, err)
 		}
 	}
 }
