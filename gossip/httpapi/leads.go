@@ -135,8 +135,10 @@ func (s *Server) withDeclared(leads []Lead, list election.List) []Lead {
 		a := lead.Answer{Lead: t.Name}
 		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == t.Name })
 		switch {
-		case !t.IsLead() || i < 0 && !d.Any(func(h task.Host) bool { return !h.Stopped }):
+		case !t.IsLead():
 			continue
+		case i < 0 && (list.Decided || list.Voters == nil) && !d.Any(func(h task.Host) bool { return !h.Stopped }):
+			continue // it was forgotten, or never ran
 		case i < 0:
 			i, leads = len(leads), append(leads, toLead(a, list.Decided))
 		default:

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/status"
 )
@@ -143,7 +144,8 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	var asking sync.WaitGroup
 	if k, err := s.leading(); err == nil {
 		asking.Go(func() {
-			if leads = s.leadsAnswer(ctx, k); lacksRaftLeader(leads) { // one lost packet must not page anybody
+			// Neither a lost packet nor a routine Raft election must page anybody.
+			if leads = s.leadsAnswer(ctx, k); lacksRaftLeader(leads) && wait.For(ctx, time.Second) {
 				leads = s.leadsAnswer(ctx, k)
 			}
 		})

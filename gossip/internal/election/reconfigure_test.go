@@ -20,6 +20,7 @@ func TestReconfigurationKeepsALiveMajority(t *testing.T) {
 		{from: five, dead: "n4 n5", to: "n1 n4 n5", refusal: "without n4 and n5, no majority"},
 		{from: three, dead: "n3", to: "n1 n3 n4", cut: "n4", refusal: "not ready"},
 		{from: "n1", to: three, cut: "n2", refusal: "not ready"},
+		{from: three, dead: "n4", to: "n1 n2 n4", refusal: "n4 is not a live member"},
 		{from: five, dead: "n4 n5", to: "n1"},
 		{from: five, dead: "n1 n2", to: "n5"},
 		{from: five, dead: "n4 n5", to: "n1 n2 n4"},

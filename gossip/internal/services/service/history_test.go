@@ -95,3 +95,15 @@ func TestContainerAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestALostInstanceIsAsOldAsItsLoss(t *testing.T) {
+	var list *List
+	for minute, state := range []membership.State{membership.Alive, membership.Failed, membership.Failed} {
+		f := facts(membership.Connected, []place{{state: state, says: Passing, port: 80, answer: []Answer{Accepts, Accepts, Dead}[minute]}})
+		f.Now, f.Before = now.Add(time.Duration(minute)*time.Minute), list
+		list = Find(f)
+	}
+	if i := list.Of(list.Names[0])[0]; i.State != Lost || !i.Since().Equal(now.Add(2*time.Minute)) {
+		t.Errorf("it is %v since %v", i.State, i.Since().Sub(now))
+	}
+}
