@@ -34,7 +34,8 @@ type EventDetail = component.Event
 
 // Kinds for Watcher.Include.
 const (
-	// EventLead reports a leader change. Its fields are lead, term, state, cause and previous: see docs/lead.md.
+	// EventLead reports a leader change. Its fields are lead, term, state, cause and previous: see
+	// docs/reference/leads.md.
 	EventLead = election.EventKind
 	// EventLink reports that this node's link to a member broke or recovered. Its fields are state and direction.
 	EventLink = links.EventLink

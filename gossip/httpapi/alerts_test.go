@@ -104,10 +104,23 @@ func TestEveryAlertIsTried(t *testing.T) {
 }
 
 func TestDocsListEveryCode(t *testing.T) {
-	doc := readText(t, "../../docs/monitoring.md")
+	doc := readText(t, "../../docs/reference/problems.md")
 	for code, p := range component.ProblemTypes {
 		if !regexp.MustCompile("(?m)^\\|[^|]*`" + code + "`[^|]*\\| " + string(p.Severity) + " ").MatchString(doc) {
-			t.Errorf("docs/monitoring.md has no row for %s with severity %s", code, p.Severity)
+			t.Errorf("docs/reference/problems.md has no row for %s with severity %s", code, p.Severity)
+		}
+	}
+}
+
+func TestRunbookHasEveryAlert(t *testing.T) {
+	runbook := readText(t, "../../docs/runbook.md")
+	alerts := regexp.MustCompile(`- alert: Heartbeat(\w+)`).FindAllStringSubmatch(readText(t, "../../docs/reference/alerts.yaml"), -1)
+	if len(alerts) == 0 {
+		t.Fatal("alerts.yaml has no alert")
+	}
+	for _, alert := range alerts {
+		if !regexp.MustCompile("(?m)^\\|[^|]*`" + alert[1] + "`").MatchString(runbook) {
+			t.Errorf("docs/runbook.md has no entry for %s", alert[1])
 		}
 	}
 }

@@ -40,7 +40,8 @@ type ProblemType struct {
 // ReadLog is the Command for a problem whose details are in the agent's log.
 const ReadLog = "journalctl -u heartbeat -p warning"
 
-// ProblemTypes holds all declared codes. It is read-only after initialization. docs/monitoring.md lists the same codes.
+// ProblemTypes holds all declared codes. It is read-only after initialization.
+// docs/reference/problems.md lists the same codes.
 var ProblemTypes = map[string]ProblemType{}
 
 // DeclareProblems adds a package's codes to ProblemTypes, and panics if one is taken. Call it in a package-level

@@ -1,5 +1,5 @@
 // Package tune derives advice on timeouts from what a cluster recorded. It has no I/O and no clock. The rules are
-// stated in docs/diagnose.md.
+// stated in docs/reference/diagnosis.md.
 //
 // A failure counts as a false positive only with proof that the same process returned. Without proof it may have been
 // a crash, and a longer timeout would only have delayed its detection.
