@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"math"
 	"net/netip"
 	"sync"
@@ -50,7 +51,8 @@ type stamp time.Duration
 // epoch has a monotonic reading, which stamps keep.
 var epoch = time.Now()
 
-func stampOf(t time.Time) stamp { return stamp(t.Sub(epoch)) | 1 }
+// stampOf keeps differences exact, so that a replay does not depend on when the process began.
+func stampOf(t time.Time) stamp { return cmp.Or(stamp(t.Sub(epoch)), 1) }
 
 // age is the time since the stamp, or the longest duration for never.
 func (s stamp) age(now time.Time) time.Duration {
