@@ -46,7 +46,7 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 	}
 	defer m.rotating.Unlock()
 	var key []byte
-	for round := range maxSteps {
+	for round, waits := 0, 0; round < maxSteps+waits; round++ {
 		known, missing, err := m.survey(ctx, changeTimeout)
 		if err != nil {
 			return result, err
@@ -64,8 +64,9 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 				result.Blocked = append(result.Blocked, member)
 			}
 		}
-		if result.Blocked != nil && step != Install && round < maxSteps/2 && m.onlyEphemeral(result.Blocked) {
-			continue // the next survey outlasts the verdict on a member that has just vanished
+		if result.Blocked != nil && step != Install && waits < maxWaits && m.onlyEphemeral(result.Blocked) {
+			waits++
+			continue
 		}
 		if result.Blocked != nil && step != Install {
 			// The missing members may not have finished the step before this one.
@@ -107,6 +108,7 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 
 const (
 	maxSteps      = 10 // four are needed, and more if members join meanwhile
+	maxWaits      = 12 // surveys that await the verdict on ephemeral members, which is slow if most have vanished
 	changeTimeout = 5 * time.Second
 	listTimeout   = 2 * time.Second
 )

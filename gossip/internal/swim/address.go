@@ -180,7 +180,9 @@ func (d *Detector) watchAddress() {
 			return
 		case err != nil:
 			d.noteAddressProblem(err)
-		case d.hooks.TestAddress != nil && (due || d.contact.Unreached(false)):
+		case d.hooks.TestAddress == nil:
+			d.noteAddressProblem(nil)
+		case due || d.contact.Unreached(false):
 			d.hooks.TestAddress(d)
 		}
 	}

@@ -38,7 +38,7 @@ func departedStates(c *cli.Context) ([]string, error) {
 func checkSelection(c *cli.Context) error {
 	switch {
 	case c.NArg() == 0 && !c.IsSet("state") && !c.IsSet("older-than"):
-		return usagef("too few arguments: give a NAME, a pattern such as 'spot-*', --state or --older-than")
+		return usagef("too few arguments: give force-leave a NAME, a pattern such as 'spot-*', --state or --older-than")
 	case slices.Contains(c.Args().Slice(), ""):
 		return usagef("an argument is empty; is a shell variable unset?")
 	case c.Duration("older-than") < 0:

@@ -90,7 +90,7 @@ func TestUsageErrors(t *testing.T) {
 		"members --token-file " + empty:       `cannot read the token: ` + empty + ` is empty`,
 		"members --tls-cert x":                `--tls-cert and --tls-key must be used together`,
 		"members --tls-ca " + empty:           empty + ` contains no PEM certificate`,
-		"force-leave":                         `too few arguments: give a NAME, a pattern`,
+		"force-leave":                         `too few arguments: give force-leave a NAME, a pattern`,
 		"observers n3 n4":                     `too many arguments, starting at "n4": heartbeat observers NAME`,
 		"join":                                `too few arguments: heartbeat join SEED...`,
 		"tags set a":                          `tag "a" is not of the form key=value`,
