@@ -2283,7 +2283,9 @@ components:
           description: This candidate's lease, `1s` to `10m`. The default is the cluster's.
           type: string
         number:
-          description: From the last event, to resume.
+          description: From the last event, to resume. Without `term`, a new random number for the first attempt,
+            in hexadecimal. Release it when you stop waiting, so that a grant at that moment does not block the
+            others for a lease.
           type: string
         preempt:
           description: After waiting this long without a break, ask a leader of lower priority to hand over; `1s`

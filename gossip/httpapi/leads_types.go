@@ -93,7 +93,8 @@ type HoldRequest struct {
 	// Apart is a group of leads; a node that has one of them waits one lease longer for another.
 	Apart string `json:"apart,omitempty"`
 	// Number, Term, Stamp and Until resume a held lease after a reconnect, even if the agent has restarted. Copy them
-	// from the last LeadEvent.
+	// from the last LeadEvent. Without Term, Number is a new random number for the first attempt. A client that stops
+	// waiting can then release that number, so that a grant at that moment does not block the others for a lease.
 	Number string `json:"number,omitempty"`
 	Term   uint64 `json:"term,omitempty"`
 	Stamp  int64  `json:"stamp,omitempty"`

@@ -645,7 +645,8 @@ fields:
   HoldRequest:
     wait: Give other candidates a head start of this duration.
     apart: An anti-affinity group. A node that holds one of its leads waits one more lease before taking another.
-    number: From the last event, to resume.
+    number: From the last event, to resume. Without `term`, a new random number for the first attempt, in hexadecimal.
+      Release it when you stop waiting, so that a grant at that moment does not block the others for a lease.
     term: From the last event, to resume.
     stamp: From the last event, to resume.
     until: From the last event, to resume.

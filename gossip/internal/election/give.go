@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
@@ -24,6 +25,24 @@ func (k *Manager) give(now time.Duration, c lead.Claim, term uint64) <-chan stru
 	g := giving{claim: c, term: term, next: now, last: now + k.leaseLength(), done: make(chan struct{})}
 	k.givings = append(k.givings, g)
 	return g.done
+}
+
+// maxWithdrawn bounds Manager.withdrawn. An entry matters only until the claims in flight are committed.
+const maxWithdrawn = lead.MaxLeads
+
+// withdraw remembers the release of an attempt that was not known to hold the lead. Its last claim may be committed
+// after the voters have answered the release.
+func (k *Manager) withdraw(c lead.Claim) {
+	k.withdrawn = append(k.withdrawn[max(0, len(k.withdrawn)+1-maxWithdrawn):], c)
+}
+
+// refuse releases a lead that was granted to a withdrawn attempt.
+func (k *Manager) refuse(now time.Duration, a lead.Answer) {
+	i := slices.IndexFunc(k.withdrawn, func(c lead.Claim) bool { return c.Lead == a.Lead && c.Number == a.Row.Number })
+	if i >= 0 {
+		k.give(now, k.withdrawn[i], a.Row.Term)
+		k.withdrawn = slices.Delete(k.withdrawn, i, i+1)
+	}
 }
 
 // answered reports whether a confirms that this attempt no longer holds the lead, and if so closes done.
@@ -81,6 +100,8 @@ func (k *Manager) release(ctx context.Context, name string, number uint64, to st
 			c = w.lease.Give(to)
 			w.held = lead.Held{}
 			w.lease.Rest(now + k.leaseOf(w)/4) // let other candidates go first
+		} else if w.lease.Lead == name && w.held.Number == 0 && w.lease.Attempt() == number {
+			w.lease.Give("")
 		}
 	}
 	c.End, c.Failed = end, failed
@@ -94,6 +115,8 @@ func (k *Manager) release(ctx context.Context, name string, number uint64, to st
 		}
 		term = last.held.Term
 		k.ended(name, last.held, cause, last.asked)
+	} else {
+		k.withdraw(c)
 	}
 	done := k.give(now, c, term)
 	ctx, cancel := context.WithTimeout(ctx, k.leaseLength()) // the claim is not repeated after that

@@ -52,19 +52,20 @@ type Manager struct {
 	heard  msgqueue.Box[*lead.Letter]
 
 	// mu is held while the voter's file is opened, closed or removed, but not during saves: see saver.
-	mu       sync.Mutex
-	bench    bench            // this node's voter; guarded by mu, like all fields below
-	voters   lead.Directory   // which group this node follows
-	wants    []*Want          // this node's candidacies
-	taken    uint64           // how often this node has acquired a lead
-	givings  []giving         // releases that the voters have not confirmed yet
-	writings []*writing       // calls of Write, oldest first
-	levels   map[string]uint8 // of the voters' releases, as gossiped
-	endings  []ending         // oldest first
-	asked    []*question      // calls of List
-	arranges []*arranging     // calls of Arrange
-	out      []lead.Out       // messages to send after mu is released
-	stopping bool             // HandOver was called
+	mu        sync.Mutex
+	bench     bench            // this node's voter; guarded by mu, like all fields below
+	voters    lead.Directory   // which group this node follows
+	wants     []*Want          // this node's candidacies
+	taken     uint64           // how often this node has acquired a lead
+	givings   []giving         // releases that the voters have not confirmed yet
+	withdrawn []lead.Claim     // see withdraw
+	writings  []*writing       // calls of Write, oldest first
+	levels    map[string]uint8 // of the voters' releases, as gossiped
+	endings   []ending         // oldest first
+	asked     []*question      // calls of List
+	arranges  []*arranging     // calls of Arrange
+	out       []lead.Out       // messages to send after mu is released
+	stopping  bool             // HandOver was called
 }
 
 // New returns the Manager of a node. The node can be a voter only after Open.

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -110,6 +111,29 @@ func TestFreeLeadIsNotGrantedToADeafNode(t *testing.T) {
 		time.Sleep(time.Second)
 		if ev, err := c.campaign("n5", lead.Terms{}).Next(t.Context()); err != nil || ev.State != Got {
 			t.Errorf("the healthy node's first event is %+v, %v", ev, err)
+		}
+	})
+}
+
+// The moment at which the candidate stops waiting sweeps across its first claim, the commit and the grant.
+func TestGrantToAWithdrawnCandidatePassesOn(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		time.Sleep(time.Minute)
+		for i := range uint64(40) {
+			withdrawn := want(t, c.nodes["n4"], "db", Options{Resume: lead.Held{Number: 100 + i}})
+			time.Sleep(time.Duration(i) * time.Millisecond / 2)
+			withdrawn.End()
+			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+			_ = c.nodes["n4"].Release(ctx, "db", 100+i, "")
+			cancel()
+			time.Sleep(time.Second)
+			other := want(t, c.nodes["n5"], "db", Options{})
+			got := next(t, other, Got, time.Second)
+			other.End()
+			if err := c.nodes["n5"].Release(t.Context(), "db", got.Held.Number, ""); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
 		}
 	})
 }

@@ -407,6 +407,7 @@ func (k *Manager) answered(now time.Duration, a lead.Answer) {
 		}
 	}
 	k.givings = slices.DeleteFunc(k.givings, func(g giving) bool { return g.claim.Lead == a.Lead && g.answered(a) })
+	k.refuse(now, a)
 }
 
 // yield asks the local holder of a lead to hand over.

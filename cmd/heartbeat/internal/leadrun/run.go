@@ -6,7 +6,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
+	"strconv"
 	"sync"
 	"time"
 
@@ -58,6 +60,8 @@ func Run(ctx context.Context, o Options) Outcome {
 	hooks.Go(r.runHooks)
 	defer hooks.Wait()
 	defer close(r.hooks)
+	defer r.withdrawals.Wait()
+	defer r.withdraw()
 	requirements := r.watchRequirements()
 	r.course = Begin(gossip.Clock(), o.Rules, r, requirements...)
 	quit := ctx.Done()
@@ -109,6 +113,9 @@ type run struct {
 	clock   clockCheck
 	noted   bool              // that the program has no cgroup
 	alarm   *supervisor.Alarm // rings when the lease ends: the agent renews it as long as this process is there, if only stopped
+
+	attempt     string // the number of the stream's first attempt, until the course has seen it granted
+	withdrawals sync.WaitGroup
 }
 
 // later hands something to the course, from another goroutine.
@@ -127,6 +134,10 @@ func (r *run) Ask(req httpapi.HoldRequest) {
 	r.hang = cancel
 	r.stream++
 	this := r.stream
+	if r.attempt = ""; req.Number == "" && !r.OldAgent {
+		r.attempt = strconv.FormatUint(rand.Uint64()|1, 16)
+		req.Number = r.attempt
+	}
 	go func() {
 		defer cancel()
 		err := r.Agent.HoldLead(ctx, r.Name, req, func(ev httpapi.LeadEvent) error {
@@ -148,6 +159,22 @@ func (r *run) Ask(req httpapi.HoldRequest) {
 func (r *run) Hang() {
 	r.stream++
 	r.hang()
+	r.withdraw()
+}
+
+// withdraw ends the stream and releases an attempt under which nothing was started, because its grant may be on the way.
+func (r *run) withdraw() {
+	if r.attempt == "" {
+		return
+	}
+	r.hang()
+	req := httpapi.ReleaseRequest{Number: r.attempt, Unfenced: r.Fence != "", Done: r.scheduled()}
+	r.attempt = ""
+	r.withdrawals.Go(func() {
+		ctx, cancel := context.WithTimeout(r.calls, 500*time.Millisecond) // the agent goes on without this call
+		defer cancel()
+		_ = r.Agent.ReleaseLead(ctx, r.Name, req)
+	})
 }
 
 // told refuses times that are none of this machine's.
@@ -163,6 +190,9 @@ func (r *run) told(now time.Duration, ev httpapi.LeadEvent) {
 	}
 	if !usable {
 		return
+	}
+	if ev.State == httpapi.LeadHeld || ev.State == httpapi.LeadRenewed {
+		r.attempt = ""
 	}
 	if ev.Until > 0 {
 		if err := r.alarm.Set(time.Duration(ev.Until)); err != nil {

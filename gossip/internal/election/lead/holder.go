@@ -49,12 +49,19 @@ func (l *Lease) Held(now time.Duration) Held {
 	return Held{l.number, l.term, l.stamp, l.until, l.length}
 }
 
-// Resume continues a lease that an earlier process of this node held since the host last booted.
+// Resume continues a lease that an earlier process of this node held since the host last booted. Without a term, h
+// only gives the first attempt its number, which must be new.
 func (l *Lease) Resume(now time.Duration, h Held) {
+	if h.Term == 0 {
+		l.number = h.Number
+	}
 	if h.Number != 0 && h.Term != 0 && now < h.Until && h.Until <= now+MaxLease {
 		l.number, l.term, l.stamp, l.until, l.next, l.length = h.Number, h.Term, h.Stamp, h.Until, now, h.Lease
 	}
 }
+
+// Attempt returns the number of the current attempt, or 0 between attempts.
+func (l *Lease) Attempt() uint64 { return l.number }
 
 // Next returns when to call Tick.
 func (l *Lease) Next() time.Duration {
