@@ -95,6 +95,7 @@ func (a *app) leadRun(c *cli.Context) error {
 		switch job := o.Keep > 0 || o.Run != ""; {
 		case job && a.task.byRunner:
 			o.MinRun = tasks.MinRun
+			a.yieldIfDrained(ctx, api)
 		case !job && o.CountsFailures:
 			declared := httpapi.ReportedTask{Name: o.Name, Kind: tasks.KindLeader}
 			if addresses != nil {
@@ -116,6 +117,23 @@ func (a *app) leadRun(c *cli.Context) error {
 		}
 		return nil
 	})(c)
+}
+
+// drainedDelay is the head start that other hosts get for a run of a declared job.
+const drainedDelay = 5 * time.Second
+
+// yieldIfDrained delays a run on a drained host, which is about to be restarted. The run still starts there if no other
+// host takes it.
+func (a *app) yieldIfDrained(ctx context.Context, api *httpapi.Client) {
+	answer, err := api.ServesHere(ctx, tasks.HealthService) // a node drain covers it
+	if err != nil || answer.State != gossip.ServiceDraining.String() {
+		return
+	}
+	a.note("this host is drained; leaving the run to the others for %v", drainedDelay)
+	select {
+	case <-time.After(drainedDelay):
+	case <-ctx.Done():
+	}
 }
 
 func (a *app) reportCandidate(s leadrun.State) {
