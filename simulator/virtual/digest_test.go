@@ -159,7 +159,7 @@ func TestUpdateWithoutExchange(t *testing.T) {
 	}
 }
 
-// TestRepairTimes measures what docs/measurements.md says of missed updates:
+// TestRepairTimes measures how long a missed update stays missing:
 //
 //	REPAIR=100x20 go test ./simulator/virtual -run TestRepairTimes -v -timeout 60m
 func TestRepairTimes(t *testing.T) {
