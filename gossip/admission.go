@@ -11,7 +11,6 @@ import (
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
-	"heartbeat/membership"
 )
 
 // ErrNotAdmitted means that the cluster responds, but does not accept this node as a member.
@@ -21,42 +20,44 @@ var ErrNotAdmitted = errors.New("the cluster does not admit this node")
 // 1.2 s. One more is for a peer that learns of this node by gossip.
 const admissionTries, admissionWait = 6, 10 * time.Millisecond
 
+// admissionPeers bounds the members that are asked besides a seed, when those before them do not respond.
+const admissionPeers = 3
+
 // checkAdmission returns an error if the cluster's member list lacks this node after a join. memberlist sends its list
-// before it judges a newcomer, so an exchange succeeds in any case. A member that cannot be asked proves nothing.
+// before it judges a newcomer, so an exchange succeeds in any case. A member that cannot be asked proves nothing, so
+// only a list that has this node ends a refusal.
 func (n *Node) checkAdmission(ctx context.Context, joined []string) error {
-	others := n.detector.Others()
-	seeds := slices.DeleteFunc(slices.Clone(others), func(m membership.Member) bool {
-		return !slices.Contains(joined, m.Addr.String())
-	})
-	tries := admissionTries + 1
-	if len(seeds) > 0 {
-		others, tries = seeds, admissionTries
-	}
-	if len(others) == 0 {
-		return nil
-	}
-	var refusal error
-	peer, pause := random.Some(others, 1)[0], admissionWait
-	for try := 1; ; try++ {
-		listed, err := n.detector.List(peer.Addr, n.cfg.ProbeTimeout)
-		if err != nil || slices.ContainsFunc(listed, n.isListedSelf) {
-			break
+	seeds := random.Some(n.membersAt(joined), 1)
+	for i, peer := range slices.Concat(seeds, random.Some(n.detector.Others(), admissionPeers)) {
+		tries := admissionTries
+		if i >= len(seeds) {
+			tries++
 		}
-		if try == tries {
-			refusal = n.explainRefusal(peer.Name, listed)
-			break
+		for try, pause := 1, admissionWait; ; try, pause = try+1, 3*pause {
+			listed, err := n.detector.List(peer.Addr, n.cfg.ProbeTimeout)
+			if err != nil {
+				break
+			}
+			if slices.ContainsFunc(listed, n.isListedSelf) {
+				n.refusal.Store(nil)
+				return nil
+			}
+			if try == tries {
+				refusal := n.explainRefusal(peer.Name, listed)
+				if n.refusal.Swap(&refusal) == nil {
+					n.detector.Go(n.awaitAdmission)
+				}
+				return refusal
+			}
+			if !wait.For(ctx, pause) {
+				return fmt.Errorf("gave up joining: %w", context.Cause(ctx))
+			}
 		}
-		if !wait.For(ctx, pause) {
-			return fmt.Errorf("gave up joining: %w", context.Cause(ctx))
-		}
-		pause *= 3
 	}
-	if refusal == nil {
-		n.refusal.Store(nil)
-	} else if n.refusal.Swap(&refusal) == nil {
-		n.detector.Go(n.awaitAdmission)
+	if earlier := n.refusal.Load(); earlier != nil {
+		return *earlier
 	}
-	return refusal
+	return nil
 }
 
 func (n *Node) explainRefusal(peer string, listed []wire.Listed) error {

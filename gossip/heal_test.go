@@ -274,7 +274,9 @@ func TestBusySeedIsAskedAgainQuietly(t *testing.T) {
 	var asked atomic.Int32
 	busy := int32(crowdedTries - 1)
 	front := inFrontOf(t, seed, func() bool { return asked.Add(1) > busy })
-	n := start(t, quick("n1"))
+	c := quick("n1")
+	c.HealInterval = 0 // healing would sample the proxy too, and only Join's tries are to be counted
+	n := start(t, c)
 	res, err := n.Join(t.Context(), []string{front})
 	if err != nil || len(res.Joined) != 1 || len(res.Failed) != 0 || asked.Load() != busy+1 {
 		t.Errorf("got %+v, %v after %d tries, want success at try %d", res, err, asked.Load(), busy+1)

@@ -19,9 +19,12 @@ type Info struct {
 	Detector  string // the failure detector, one of Detectors
 	Bind      string // the address the sockets listen on, with port
 	Advertise string // the address the others use, with port
-	// AddressProblem explains in one sentence why other members cannot reach this node at Advertise, and what to do. It
-	// is empty if no problem is known.
+	// AddressProblem explains in one sentence why other members cannot reach this node at Advertise, or it cannot reach
+	// their address family, and what to do. It is empty if no problem is known.
 	AddressProblem string
+	// Confirming means that a seed has responded to a Join, which is still checking whether the cluster lists this node
+	// and reaches it. The view already has the cluster's members.
+	Confirming bool
 	// Refusal explains why the cluster that this node has joined does not list it as a member. It is empty if it does.
 	Refusal   string
 	Epoch     string // names this run of the node; see Node.Epoch
@@ -59,6 +62,7 @@ func (n *Node) Info() Info {
 		}
 	}
 	info := Info{
+		Confirming:        n.newcomer.Load() == confirming, // read before the results that end it
 		Name:              n.cfg.Name,
 		Cluster:           n.cfg.Cluster,
 		Profile:           n.cfg.Profile,

@@ -72,6 +72,10 @@ func (n *Node) join(ctx context.Context, seeds []string, saved savedMembers) (Jo
 	}
 	_ = n.detector.FollowHost() // the network may have come up since; Info.AddressProblem reports a failure
 	newcomer := n.detector.Held() == 1 || n.refusal.Load() != nil
+	if newcomer {
+		n.newcomer.Store(dialing)
+		defer n.newcomer.Store(0)
+	}
 	result, self := n.findCluster(ctx, seeds, saved)
 	if err := ctx.Err(); err != nil && len(result.Joined) == 0 {
 		return result, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
@@ -83,6 +87,9 @@ func (n *Node) join(ctx context.Context, seeds []string, saved savedMembers) (Jo
 	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
 		n.detector.AddSeeds(slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { _, err := ParseSeed(seed, DefaultPort); return err != nil }))
+		if len(result.Joined) > 0 && len(n.membersAt(result.Joined)) == 0 {
+			swim.JoinedThroughBalancer(n.detector)
+		}
 		return result, nil
 	}
 	errs := make([]error, len(result.Failed))
@@ -90,6 +97,19 @@ func (n *Node) join(ctx context.Context, seeds []string, saved savedMembers) (Jo
 		errs[i] = f
 	}
 	return result, errors.Join(errs...)
+}
+
+// The stages of a newcomer's join.
+const (
+	dialing = iota + 1
+	confirming
+)
+
+// membersAt returns the other live members that advertise one of the addresses.
+func (n *Node) membersAt(addrs []string) []membership.Member {
+	return slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool {
+		return !slices.Contains(addrs, m.Addr.String())
+	})
 }
 
 // confirmJoin finds out whether the cluster lists this node and reaches it.
@@ -101,7 +121,8 @@ func (n *Node) confirmJoin(ctx context.Context, joined []string) error {
 	for _, addr := range joined {
 		n.detector.Met(netip.MustParseAddrPort(addr)) // resolveSeeds has formatted it
 	}
-	if n.detector.AddressMayBeWrong() {
+	swim.NoteFamilies(n.detector)
+	if n.detector.AddressMayBeWrong() || !n.detector.Address().Addr().IsLoopback() { // a firewall may be in the way
 		swim.TestAddress(n.detector)
 	}
 	return nil
@@ -273,7 +294,9 @@ func (n *Node) tryTargets(ctx context.Context, targets []*SeedError, exchange fu
 			if t == nil {
 				continue
 			}
-			known = append(known, t)
+			if known = append(known, t); t.Err == nil {
+				n.newcomer.CompareAndSwap(dialing, confirming)
+			}
 			if enough == nil && (t.Err == nil || errors.Is(t.Err, ErrNameConflict)) {
 				enough = time.After(n.cfg.ProbeTimeout)
 			}

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"net"
 	"testing"
 	"time"
@@ -29,5 +30,33 @@ func TestAFrozenSeedDoesNotHoldUpARestart(t *testing.T) {
 	}
 	if took := time.Since(began); conflicts == 0 || took >= c.StreamTimeout {
 		t.Errorf("it was let in after %v and %d conflicts", took, conflicts)
+	}
+}
+
+// The newcomer's own table is full before it has its seed, so it has to ask other members whether they list it.
+func TestRefusalOutlastsMembersThatDoNotRespond(t *testing.T) {
+	nodes := cluster(t, 3, func(c *Config) { c.MaxMembers = 3 })
+	c := quick("late")
+	c.MaxMembers = 3
+	late := start(t, c)
+	joined := make(chan error, 1)
+	go func() {
+		_, err := late.Join(t.Context(), seedOf(nodes[0]))
+		joined <- err
+	}()
+	eventually(t, func() error {
+		if info := late.Info(); !info.Confirming {
+			return errors.New("the join is not being confirmed")
+		}
+		return nil
+	})
+	if err := <-joined; !errors.Is(err, ErrNotAdmitted) || late.Info().Confirming {
+		t.Fatalf("join: %v, %+v", err, late.Info())
+	}
+	for _, n := range nodes {
+		n.Close()
+	}
+	if err := late.checkAdmission(t.Context(), nil); !errors.Is(err, ErrNotAdmitted) || late.Info().Refusal == "" {
+		t.Errorf("the refusal ended although no member lists the node: %v", err)
 	}
 }

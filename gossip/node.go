@@ -59,6 +59,7 @@ type Node struct {
 	metSelf        atomic.Uint64         // counts state exchanges with this node itself
 	operatorJoins  atomic.Int32          // calls of Join in progress that began with other members in the view
 	refusal        atomic.Pointer[error] // nil unless the cluster does not admit this node
+	newcomer       atomic.Int32          // the stage of a newcomer's join in progress; 0 if there is none
 
 	turn    sync.Mutex // serializes UpdateTags and Leave
 	tags    atomic.Pointer[localTags]

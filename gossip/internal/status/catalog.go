@@ -24,7 +24,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "most members are unreachable from $nodes, so the rest of this view may be wrong",
 		Command: "heartbeat partitions"},
 	"address_unreachable": {Severity: component.Critical, PerNode: true,
-		Message: "other members cannot reach $nodes: $reason", Command: "heartbeat info", RunOn: "$node"},
+		Message: "gossip with $nodes does not work: $reason", Command: "heartbeat info", RunOn: "$node"},
 	"degraded": {Severity: component.Advice, PerNode: true,
 		Message: "failure detection is slow on $nodes, because of CPU starvation or packet loss",
 		Command: "heartbeat info", RunOn: "$node"},

@@ -182,7 +182,7 @@ func (d *Detector) watchAddress() {
 			d.noteAddressProblem(err)
 		case d.hooks.TestAddress == nil:
 			d.noteAddressProblem(nil)
-		case due || d.contact.Unreached(false):
+		case due || d.contact.Unreached(true):
 			d.hooks.TestAddress(d)
 		}
 	}

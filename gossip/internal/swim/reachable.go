@@ -10,6 +10,8 @@ import (
 
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/transport"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -29,6 +31,9 @@ type reachability struct {
 
 	testing sync.Mutex // held during a test
 	failure error      // guarded by testing; of the last test that had a result
+	closed  bool       // guarded by testing; failure says that the port is closed
+	arrived uint64     // guarded by testing; arrivals at the end of the last test
+	foreign []string   // guarded by testing; sorted names of the members that had the other address family at the join
 
 	mu       sync.Mutex
 	contacts []netip.AddrPort // guarded by mu; where peers were met, which may not be what they advertise
@@ -99,22 +104,109 @@ func TestAddress(d *Detector) {
 	r := &d.reach
 	r.testing.Lock()
 	defer r.testing.Unlock()
+	defer func() {
+		if r.arrived = arrivals(d); !d.Left() && d.ctx.Err() == nil {
+			d.noteAddressProblem(r.failure)
+		}
+	}()
+	if r.foreign != nil {
+		if r.failure = familyProblem(d); r.failure != nil {
+			return
+		}
+		r.foreign = nil
+	}
 	helpers := d.helpers()
 	reached, known := d.pingedAt(d.Address(), helpers)
+	if r.closed && (known || arrivals(d) != r.arrived) {
+		r.failure, r.closed = nil, false
+	}
 	own, others := d.Address(), d.Others()
 	twin := slices.IndexFunc(others, func(m membership.Member) bool { return m.Addr == own })
 	switch {
 	case reached, !known && len(others) == 0:
-		r.failure = nil
+		r.failure, r.closed = nil, false
 	case known:
 		r.failure = d.findBetterAddress(helpers)
 	case twin >= 0:
 		r.failure = errUnreached(own, others[twin].Name+" advertises the same address; give each host its own")
-	}
-	if !d.Left() && d.ctx.Err() == nil {
-		d.noteAddressProblem(r.failure)
+	case r.failure == nil && portClosed(d, helpers):
+		r.closed = true
+		r.failure = errUnreached(own, fmt.Sprintf("it connects to them, but nothing arrives from them; "+
+			"allow incoming UDP and TCP to port %d in this host's firewall and security group", d.cfg.Sockets.Port()))
 	}
 }
+
+// arrivals counts the inbound streams, and the packets from members.
+func arrivals(d *Detector) uint64 {
+	stats := d.cfg.Sockets.Stats()
+	return stats.StreamsIn + stats.Peers[transport.PeerMember].PacketsIn
+}
+
+// portClosed reports whether a firewall drops all inbound gossip, including the helpers' responses. That takes three
+// signs. Nothing has arrived since the last test, whereas TCP probes would if only UDP were blocked. A helper responds
+// by TCP, which it would not in a partition. And it lists this node as failed, or nothing has ever arrived.
+func portClosed(d *Detector, helpers []netip.AddrPort) bool {
+	before := d.reach.arrived
+	for _, helper := range helpers {
+		if arrivals(d) != before {
+			return false
+		}
+		listed, _ := d.List(helper, d.cfg.ProbeTimeout) // empty if the helper does not respond
+		if !slices.ContainsFunc(listed, func(m wire.Listed) bool { return m.Name == d.cfg.Name && (before == 0 || !m.Live) }) {
+			continue
+		}
+		_, known := d.pingedAt(d.Address(), helpers) // a partition may have just ended
+		return !known && arrivals(d) == before
+	}
+	return false
+}
+
+// NoteFamilies records which members of the cluster that this node has just joined use the other address family, for
+// TestAddress. Later members do not count, so that a newcomer cannot make a working node unready.
+func NoteFamilies(d *Detector) {
+	r := &d.reach
+	r.testing.Lock()
+	defer r.testing.Unlock()
+	for _, m := range d.Others() {
+		if m.Addr.Addr().Is4() != d.Address().Addr().Is4() {
+			r.foreign = append(r.foreign, m.Name)
+		}
+	}
+	slices.Sort(r.foreign)
+	r.foreign = slices.Compact(r.foreign)
+}
+
+// familyProblem returns an error if most members advertise an address family that this node cannot send to. Those
+// that it has declared failed since the join still count.
+func familyProblem(d *Detector) error {
+	own := d.Address().Addr()
+	var foreign []membership.Member
+	rest := 0
+	for m := range d.View().All() {
+		_, noted := slices.BinarySearch(d.reach.foreign, m.Name)
+		switch {
+		case m.Local || m.State == membership.Left:
+		case noted && m.Addr.Addr().Is4() != own.Is4():
+			foreign = append(foreign, m)
+		case m.State != membership.Failed:
+			rest++
+		}
+	}
+	routed := func(m membership.Member) bool { return d.cfg.Sockets.SourceToward(m.Addr).IsValid() }
+	if len(foreign) <= rest || slices.ContainsFunc(foreign[:min(len(foreign), maxHelpers)], routed) {
+		return nil
+	}
+	ours, theirs := "IPv6", "IPv4"
+	if own.Is4() {
+		ours, theirs = theirs, ours
+	}
+	return fmt.Errorf("this node has only %[1]s and cannot reach members that advertise %[2]s addresses, such as %[3]s "+
+		"at %[4]v: give it an %[2]s address and route that network.bind includes, or set network.advertise to an "+
+		"%[1]s address on those members", ours, theirs, foreign[0].Name, foreign[0].Addr)
+}
+
+// JoinedThroughBalancer makes healing search the seeds for a while, because they may lead to further members.
+func JoinedThroughBalancer(d *Detector) { d.healer.Balanced() }
 
 // findBetterAddress moves this node to an address that works, if no setting prevents that. Otherwise it returns what
 // the operator should do.

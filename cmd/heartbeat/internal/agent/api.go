@@ -174,13 +174,14 @@ func (a *agent) ready() (bool, string) {
 	case !a.takenIn():
 		return false, "joining: no seed has accepted this node yet"
 	case a.node.Info().AddressProblem != "":
-		return false, "other members cannot reach this node at its advertised address"
+		return false, "gossip with the other members does not work"
 	}
 	return true, ""
 }
 
 func (a *agent) takenIn() bool {
-	return (a.joined.Load() || a.accompanied.Load()) && a.node.Info().Refusal == ""
+	info := a.node.Info()
+	return (a.joined.Load() || a.accompanied.Load() && !info.Confirming) && info.Refusal == ""
 }
 
 // synchronized reports whether the node has joined its cluster and received the services of the other members.

@@ -402,3 +402,73 @@ func TestNodeThatIsNotAdmitted(t *testing.T) {
 		})
 	}
 }
+
+// neverReady polls the agent until done succeeds, and for at least that long.
+func (a *agent) neverReady(atLeast time.Duration, done func() error) {
+	a.t.Helper()
+	began := time.Now()
+	eventually(a.t, func() error {
+		if r, err := a.client.Ready(a.t.Context()); err == nil && r.Ready {
+			a.t.Fatalf("%s is ready after %v:\n%s", a.name, time.Since(began), a.output())
+		}
+		if time.Since(began) < atLeast {
+			return fmt.Errorf("watching %s for %v", a.name, atLeast)
+		}
+		return done()
+	})
+}
+
+func TestRefusedNodeIsNeverReady(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	l.balance(1) // the seed is then no member, and the check of admission takes longest
+	_, agents := l.launchAll(3, "MEMBERS_MAX=3")
+	late := l.host("10.9.0.4/24").launch("late", "CLUSTER_SEEDS=10.9.0.9", "MEMBERS_MAX=3")
+	late.neverReady(4*time.Second, late.says(1, "health --ready", "members.max"))
+	agents[1].crash()
+	agents[2].crash()
+	late.neverReady(5*time.Second, late.says(1, "health --ready", "members.max"))
+}
+
+func TestNodeWithAClosedPortIsNotReady(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	_, agents := l.launchAll(2)
+	h := l.host("10.9.0.3/24")
+	drop := func(what string) {
+		h.do("nft", "flush ruleset; add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
+			"add rule inet f in iifname eth0 "+what+" dport 7946 drop")
+	}
+	drop("th")
+	n3 := h.launch("n3", seed1)
+	closed := n3.says(1, "health --ready", "allow incoming UDP and TCP to port 7946")
+	n3.neverReady(4*time.Second, closed)
+
+	drop("udp") // TCP probes keep it a member
+	eventually(t, n3.says(0, "health --ready"))
+	eventually(t, agents[0].sees(3, 0, 0))
+
+	drop("th")
+	eventually(t, closed)
+	h.do("nft", "flush ruleset")
+	eventually(t, n3.says(0, "health --ready"))
+}
+
+func TestNodeWithoutTheClustersAddressFamily(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	n1 := l.host("10.9.0.1/24", "fd00:9::1/64").launch("n1")
+	n2 := l.host("10.9.0.2/24").launch("n2", seed1)
+	eventually(t, n1.sees(2, 0, 0))
+	h := l.host("fd00:9::3/64")
+	n3 := h.launch("n3", "CLUSTER_SEEDS=fd00:9::1")
+	n3.neverReady(4*time.Second, n3.says(1, "status", "has only IPv6", "advertise IPv4 addresses"))
+	atOnce(t, n1.says(0, "health --ready"))
+	atOnce(t, n2.says(0, "health --ready"))
+	n1.crash() // while they run, their pings delay n3's verdicts
+	n2.crash()
+	n3.neverReady(0, n3.sees(1, 2, 0))
+	n3.neverReady(2*time.Second, n3.says(1, "health --ready", "has only IPv6"))
+	h.do("ip", "address", "add", "10.9.0.3/24", "dev", "eth0")
+	eventually(t, n3.says(0, "health --ready"))
+}
