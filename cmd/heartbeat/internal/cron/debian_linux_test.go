@@ -141,7 +141,7 @@ func (d *cronDaemon) marked(word string) bool {
 	return slices.Contains(strings.Fields(string(marks)), word)
 }
 
-// await can end cron's sleeps with SIGHUP, on which it only reopens its log.
+// await can end cron's sleeps with SIGCHLD. Its handler of SIGHUP closes the log, and can deadlock if it is writing.
 func (d *cronDaemon) await(what string, wake bool, done func() bool) {
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -150,7 +150,7 @@ func (d *cronDaemon) await(what string, wake bool, done func() bool) {
 			d.t.Fatalf("cron did not %s", what)
 		}
 		if wake {
-			_ = d.cmd.Process.Signal(syscall.SIGHUP)
+			_ = d.cmd.Process.Signal(syscall.SIGCHLD)
 		}
 	}
 }
