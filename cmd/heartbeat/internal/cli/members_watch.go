@@ -163,6 +163,15 @@ func (a *app) appendMembers(ctx context.Context, api *httpapi.Client, filter htt
 			if passes == wasShown && (!passes || sameMember(before, m)) {
 				continue
 			}
+			if !passes { // the event may be older than the change that made the filter drop the member
+				all, err := api.Members(ctx, httpapi.Filter{})
+				if err != nil {
+					return err
+				}
+				if latest, known := membersByName(all)[m.Name]; known {
+					m = latest
+				}
+			}
 			if format == formatJSONL {
 				err = a.jsonLine(m)
 			} else {
