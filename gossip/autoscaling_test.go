@@ -13,6 +13,7 @@ import (
 	"heartbeat/gossip/internal/status"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/racefree"
 )
 
 var (
@@ -168,6 +169,9 @@ func TestAutoscaling(t *testing.T) {
 			first := f.nodes[0] // it has seen all of the churn
 			f.close()
 			time.Sleep(time.Minute)
+			if racefree.Detector { // the walk takes no locks
+				return
+			}
 			total, byPackage := footprintOf(first)
 			cost["bytes of memory"] = float64(total)
 			t.Log("memory by package:", byPackage)

@@ -63,10 +63,11 @@ type progress struct {
 
 func (r *Reporter) assess(received map[string]*message) progress {
 	var p progress
+	view := r.host.View() // first, so that a member that fails meanwhile is either silent or among the own problems
 	p.own, p.facts = r.local()
 	p.derived, p.reports = checksumDerived(p.own), make(map[string]*message)
 	incomplete := r.host.Incomplete()
-	for m := range r.host.View().All() {
+	for m := range view.All() {
 		live := m.State == membership.Alive || m.State == membership.Suspect
 		if m.Local || !live || !r.host.Understands(m.Addr) {
 			continue

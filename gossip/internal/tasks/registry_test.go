@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 type fakeHost struct {
 	component.Host
 	t       *testing.T
+	mu      sync.Mutex
 	entries map[string][]byte
 	posts   int
 }
@@ -28,6 +30,8 @@ func (h *fakeHost) Post(key string, _ uint8, body []byte) error {
 	if len(body) > board.MaxBody {
 		h.t.Errorf("an entry has %d bytes", len(body))
 	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	h.entries[key] = body
 	h.posts++
 	return nil
@@ -35,6 +39,8 @@ func (h *fakeHost) Post(key string, _ uint8, body []byte) error {
 
 func (h *fakeHost) tasks() map[string]task.Task {
 	synctest.Wait()
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	all := map[string]task.Task{}
 	for body := range maps.Values(h.entries) {
 		for _, t := range decode(body) {
