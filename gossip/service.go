@@ -82,8 +82,9 @@ type Service struct {
 	Until time.Time
 	// NoneIsNone disables fail-open: failing instances get no traffic even if no healthy one is left.
 	NoneIsNone bool
-	// MinHealthy is how many healthy instances the service needs in the whole cluster; the highest value of any instance
-	// counts. With 0, it needs half of the most that were healthy at one time. Fewer for a minute are a problem.
+	// MinHealthy is how many healthy instances the service needs in the whole cluster; the highest value of any
+	// instance counts. With 0, it needs half of the most that were healthy at one time. Fewer for a minute are a
+	// problem.
 	MinHealthy uint16
 	// CheckType names the kind of its main health check in one word, such as "http" or "ttl". It is optional.
 	CheckType string

@@ -198,8 +198,8 @@ func deadHostsReleased(o outage) (required bool, err error) {
 	return true, err
 }
 
-// aloneSince returns from when the round's shutdowns left a host with no replica for its new sessions. Only its own disk
-// has those, so they are released when it returns.
+// aloneSince returns from when the round's shutdowns left a host with no replica for its new sessions. Only its own
+// disk has those, so they are released when it returns.
 func aloneSince(o outage, host string) time.Duration {
 	others := slices.DeleteFunc(o.before.of(kindStopping), func(e event) bool { return e.At < o.faults[0].At || e.Host == host })
 	if len(others) < len(o.hosts)-1 {

@@ -59,7 +59,8 @@ type Replicator struct {
 	told   toldSum
 	worker *wait.Worker
 	counts counts
-	// When this node last asked others to take it in, or for all boards, and when it first got these, as stamps; 0: it has not.
+	// When this node last asked others to take it in, or for all boards, and when it first got these, as stamps; 0: it
+	// has not.
 	asked, answered atomic.Int64
 
 	heardMu    sync.Mutex     // held for moments by the engine's callbacks

@@ -22,7 +22,7 @@ const glossaryTopic = `Membership
   condition      a node's opinion of itself: connected, degraded (slow), in a
                  minority, or isolated
   healing        probing failed members and seeds to end a partition
-  frozen host    a host that stands still, kernel included, as in a VM snapshot
+  frozen host    a host that is suspended, kernel included, as in a VM snapshot
   stalled        a paused process on a host that still accepts connections
   journal        a node's record of the evidence behind its view
   board, slot    a node's gossiped state, and one entry of it

@@ -111,7 +111,7 @@ func (c *healthCheck) maintenance(reason string) {
 	c.Status, c.Notes = critical, reason
 }
 
-// signal is a response that clients also use to learn that an instance was registered anew, and then read the details
+// signal is a response that clients also use to learn that an instance was registered again, and then read the details
 // elsewhere. Its index moves when those change, although the body does not show them.
 type signal struct {
 	body    any

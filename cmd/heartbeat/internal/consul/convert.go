@@ -30,9 +30,9 @@ type Conversion struct {
 	Omitted []string
 }
 
-// Convert reads Consul's configuration files in JSON or HCL, or bodies of registrations. A service is converted with all its
-// checks or not at all, because without one it would get traffic while it is unhealthy. That includes the top-level
-// checks that name it.
+// Convert reads Consul's configuration files in JSON or HCL, or bodies of registrations. A service is converted with
+// all its checks or not at all, because without one it would get traffic while it is unhealthy. That includes the
+// top-level checks that name it.
 func Convert(paths []string) (Conversion, error) {
 	c := converter{checks: map[string][]*object{}, defined: map[string]bool{}, ids: map[string]string{},
 		ttlIDs: map[string]string{}}

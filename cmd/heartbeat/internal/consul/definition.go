@@ -99,7 +99,8 @@ func readDefinition(o *object, topLevel map[string][]*object) (*definition, erro
 		}
 		d.ignored = append(d.ignored, c.rest()...)
 	}
-	// The instance has the highest thresholds, for releases without those of a check. A check repeats only a fail above 1.
+	// The instance has the highest thresholds, for releases without those of a check. A check repeats only a fail above
+	// 1.
 	for i := range d.Checks {
 		if d.Checks[i].Pass == d.Pass {
 			d.Checks[i].Pass = 0

@@ -162,7 +162,8 @@ func (r *run) Hang() {
 	r.withdraw()
 }
 
-// withdraw ends the stream and releases an attempt under which nothing was started, because its grant may be on the way.
+// withdraw ends the stream and releases an attempt under which nothing was started, because its grant may be on the
+// way.
 func (r *run) withdraw() {
 	if r.attempt == "" {
 		return

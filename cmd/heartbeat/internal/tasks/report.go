@@ -67,7 +67,8 @@ const (
 	// servedAgain is how long a process must run before the cluster no longer hears of its earlier exits. This host
 	// remembers them for longer, so the next exit is reported at once.
 	servedAgain = 90 * time.Second
-	// retryRefused is the pause after an agent has refused a report, because it is too old or the role does not allow it.
+	// retryRefused is the pause after an agent has refused a report, because it is too old or the role does not allow
+	// it.
 	retryRefused = 10 * time.Minute
 )
 

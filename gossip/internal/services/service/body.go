@@ -149,7 +149,8 @@ func (b *Body) definition() body {
 	return out
 }
 
-// Validate checks all fields, and that the instance fits into one entry in every state. It drops CheckType if necessary.
+// Validate checks all fields, and that the instance fits into one entry in every state. It drops CheckType if
+// necessary.
 func (b *Body) Validate() error {
 	if err := b.check(); err != nil {
 		return err
