@@ -4,9 +4,11 @@
 package boards
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,6 +74,7 @@ type Replicator struct {
 	own       *board.Writer     // guarded by mu
 	shown     *Snapshot         // guarded by mu; nil when something has changed
 	listeners []func()          // guarded by mu
+	posted    bool              // guarded by mu; the node's own entries changed since the listeners were last called
 	awaiting  int               // guarded by mu; calls of Await
 	confirmed map[string]uint32 // guarded by mu; the sum of this node's board that a member had last; nil while nobody waits for that
 	writes    uint64            // guarded by mu; of this node's board
@@ -186,8 +189,13 @@ func (k *Replicator) Recall(saved board.Saved, carried uint8) error {
 
 func (k *Replicator) write(change func(*board.Writer) error) error {
 	k.mu.Lock()
+	before := k.own.Show()
 	err := change(k.own)
 	k.shown = nil
+	// Local readers see a post at once, even if the rate limit delays it and it is reverted before it is ever gossiped.
+	k.posted = k.posted || !slices.EqualFunc(before, k.own.Show(), func(a, b board.Shown) bool {
+		return a.Number == b.Number && a.Kind == b.Kind && a.Old == b.Old && bytes.Equal(a.Body, b.Body)
+	})
 	k.mu.Unlock()
 	k.worker.WakeUp()
 	return err
@@ -302,7 +310,8 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	if s.changed {
 		k.shown = nil
 	}
-	listeners := k.listeners
+	listeners, notify := k.listeners, s.changed || k.posted
+	k.posted = false
 	k.mu.Unlock()
 	k.told.sum.Store(sum)
 	settled := k.repair.Settled()
@@ -326,7 +335,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 		k.spread(news)
 	}
 	k.sendLetters(view, s.letters)
-	if s.changed {
+	if notify {
 		for _, f := range listeners {
 			f()
 		}

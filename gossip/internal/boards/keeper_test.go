@@ -1,14 +1,18 @@
 package boards
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -120,4 +124,30 @@ func TestWhatGossipMissesIsRepaired(t *testing.T) {
 			c.routines.Wait()
 		})
 	}
+}
+
+// The rate limit holds back most of these posts, and every second one reverts a post that was never gossiped.
+func TestListenersLearnOfEveryLocalPost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		c := newCluster(t, ctx, 2)
+		defer c.routines.Wait()
+		defer cancel()
+		writer := c.keepers[netip.MustParseAddrPort("10.0.0.0:7946")]
+		var seen atomic.Pointer[Snapshot]
+		writer.OnChange(func() { seen.Store(writer.Snapshot()) })
+		for i := range 100 {
+			body := []byte{byte(i % 2)}
+			if err := writer.Post("key", 2, body); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * batch)
+			synctest.Wait()
+			if s := seen.Load(); s == nil || !slices.ContainsFunc(s.Of("n0"), func(e board.Shown) bool {
+				return e.Kind == 2 && bytes.Equal(e.Body, body)
+			}) {
+				t.Fatalf("the listener has not seen post %d", i)
+			}
+		}
+	})
 }
