@@ -85,6 +85,9 @@ func (c *Core) CountChange() { c.totals.changes++ }
 // member stay until newer ones evict them.
 func (c *Core) Journal(name string) []Entry { return c.journal.entries(name, c.epoch) }
 
+// ClearJournal discards all journal entries.
+func (c *Core) ClearJournal() { c.journal = newJournal(c.journal.perMember, c.journal.total) }
+
 // JournalSince returns the entries about all members from that time on. Its cost grows only with their number.
 func (c *Core) JournalSince(from time.Time) []Entry { return c.journal.since(from, c.epoch) }
 

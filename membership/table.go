@@ -13,9 +13,8 @@ import (
 // Invariant: counts and digest are what counting the rows would give.
 type table struct {
 	rows   []*row
-	byName map[string]*row // the same rows
-	alarms []*row          // the rows with a timer, sorted by byAlarm
-	counts [Left + 1]int   // by state; counts[0] are pruned names, which are not members
+	alarms []*row        // the rows with a timer, sorted by byAlarm
+	counts [Left + 1]int // by state; counts[0] are pruned names, which are not members
 	digest Digest
 
 	untroubled trouble // see trouble
@@ -24,8 +23,11 @@ type table struct {
 // members returns the number of names that are members.
 func (t *table) members() int { return len(t.rows) - t.counts[0] }
 
-// get returns the row of a name, or nil. Almost every input asks for one.
-func (t *table) get(name string) *row { return t.detach(t.byName[name]) }
+// get returns the row of a name, or nil. An index by name would add a third to the table's size.
+func (t *table) get(name string) *row {
+	_, r := t.find(name)
+	return r
+}
 
 // detach gives a row its own trouble, so that it may be written. It passes nil through.
 func (t *table) detach(r *row) *row {
@@ -57,10 +59,6 @@ func (t *table) find(name string) (int, *row) {
 func (t *table) insert(i int, name string) *row {
 	r := &row{fact: &fact{name: name}, due: never, hash: hashName(name), trouble: new(trouble)}
 	t.rows = slices.Insert(t.rows, i, r)
-	if t.byName == nil {
-		t.byName = make(map[string]*row)
-	}
-	t.byName[name] = r
 	t.tally(r, +1)
 	return r
 }
@@ -70,7 +68,6 @@ func (t *table) remove(r *row) {
 	t.arm(r, never)
 	i, _ := t.find(r.fact.name)
 	t.rows = slices.Delete(t.rows, i, i+1)
-	delete(t.byName, r.fact.name)
 }
 
 // oldest returns the matching row that has been in its state longest, or nil. It costs O(n).

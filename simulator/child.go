@@ -77,7 +77,7 @@ func runtimeEnv(c scenario.Cluster) (env []string) {
 	case n < 500:
 		return append(env, "GOGC=400")
 	case c.Join.Converged:
-		return append(env, "GOGC=400", fmt.Sprint("GOMEMLIMIT=", 1<<30+1300*n*n))
+		return append(env, "GOGC=400", fmt.Sprint("GOMEMLIMIT=", 1<<30+620*n*n))
 	}
 	return append(env, "GOGC=75")
 }

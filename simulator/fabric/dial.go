@@ -133,7 +133,7 @@ func (e *Endpoint) knock(to netip.AddrPort, again bool) (answer, time.Duration) 
 		return unanswered, 0
 	}
 	there, ok := n.passage(e.host.node, dst.node, TCP)
-	if !ok || dst.ep != nil && len(dst.ep.streams)+len(dst.ep.accepts) >= streamBacklog {
+	if !ok || dst.ep != nil && dst.ep.streams.len()+len(dst.ep.accepts) >= streamBacklog {
 		return unanswered, 0
 	}
 	if dst.ep != nil {

@@ -43,8 +43,8 @@ type Endpoint struct {
 	inbound    atomic.Pointer[func(*memberlist.Packet) *memberlist.Packet]
 	refused    atomic.Pointer[func(netip.AddrPort)]
 	watchEnded atomic.Pointer[func()]
-	packets    chan *memberlist.Packet
-	streams    chan net.Conn
+	packets    *backlog[*memberlist.Packet]
+	streams    *backlog[net.Conn]
 	done       chan struct{} // closed by Shutdown and Kill
 
 	// The rest is guarded by net.mu.
@@ -86,14 +86,15 @@ type outgoing struct {
 
 // newEndpoint is called with the network's lock held.
 func newEndpoint(n *Network, h *host, addr netip.AddrPort) *Endpoint {
+	done := make(chan struct{})
 	e := &Endpoint{
 		net:      n,
 		host:     h,
 		addr:     addr,
 		from:     net.UDPAddrFromAddrPort(addr),
-		packets:  make(chan *memberlist.Packet, packetBacklog),
-		streams:  make(chan net.Conn, streamBacklog),
-		done:     make(chan struct{}),
+		packets:  newBacklog[*memberlist.Packet](packetBacklog, n.small, done),
+		streams:  newBacklog[net.Conn](streamBacklog, n.small, done),
+		done:     done,
 		stats:    new(Stats),
 		nextPort: firstEphemeral,
 	}
@@ -115,10 +116,10 @@ func (e *Endpoint) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) 
 }
 
 // PacketCh returns the channel of packets; it is never closed.
-func (e *Endpoint) PacketCh() <-chan *memberlist.Packet { return e.packets }
+func (e *Endpoint) PacketCh() <-chan *memberlist.Packet { return e.packets.out }
 
 // StreamCh returns the channel of accepted streams; it is never closed.
-func (e *Endpoint) StreamCh() <-chan net.Conn { return e.streams }
+func (e *Endpoint) StreamCh() <-chan net.Conn { return e.streams.out }
 
 // Stats returns the counters of this endpoint since it was opened.
 func (e *Endpoint) Stats() Stats {
@@ -344,12 +345,10 @@ func (e *Endpoint) offer(p *memberlist.Packet) Drop {
 			return DropHook
 		}
 	}
-	select {
-	case e.packets <- p:
-		return delivered
-	default:
+	if !e.packets.put(p) {
 		return DropBuffer
 	}
+	return delivered
 }
 
 // SetInbound sets a hook that sees each packet before the node does, in order.
@@ -369,9 +368,7 @@ func (e *Endpoint) Inject(p *memberlist.Packet) {
 		return
 	default:
 	}
-	select {
-	case e.packets <- p:
-	default:
+	if !e.packets.put(p) {
 		e.net.mu.Lock()
 		e.stats.Drops[DropBuffer]++
 		e.net.mu.Unlock()
@@ -407,15 +404,8 @@ func (e *Endpoint) close() {
 		c.abort()
 	}
 	e.accepts = nil
-	for {
-		select {
-		case <-e.packets:
-		case c := <-e.streams:
-			if c, ok := c.(*conn); ok {
-				c.abort()
-			}
-		default:
-			return
-		}
+	e.packets.drain()
+	for _, c := range e.streams.drain() {
+		c.(*conn).abort()
 	}
 }

@@ -46,6 +46,9 @@ type linkState struct {
 	free time.Duration // when a throttled link has sent all it was given
 }
 
+// linkPage holds the links to consecutive nodes. In a large cluster, a short run uses few of them.
+type linkPage [8]linkState
+
 // What a draw decides; each decision about a packet has its own number.
 const (
 	drawLoss = iota
@@ -107,10 +110,14 @@ func (l *Link) full(st *linkState, now time.Duration) bool {
 // link returns the link in force and its state.
 func (n *Network) link(from, to int, proto Proto) (Link, *linkState) {
 	src := n.node(from)
-	for len(src.out) <= to {
-		src.out = append(src.out, linkState{})
+	page := to / len(linkPage{})
+	for len(src.out) <= page {
+		src.out = append(src.out, nil)
 	}
-	st := &src.out[to]
+	if src.out[page] == nil {
+		src.out[page] = new(linkPage)
+	}
+	st := &src.out[page][to%len(linkPage{})]
 	if from == to {
 		return Link{}, st
 	}

@@ -79,6 +79,11 @@ type Config struct {
 	// listened at the destination. It is called in the sender's goroutine with
 	// no lock held, so calls may overlap. It must not keep or change payload.
 	Tap func(from, to int, proto Proto, payload []byte)
+
+	// SmallChannels saves about 70 kB per endpoint. The backlogs keep their
+	// limits, but most of their items wait outside PacketCh and StreamCh, and
+	// an endpoint that is not read must be shut down to end a goroutine.
+	SmallChannels bool
 }
 
 // Network connects endpoints. It is safe for concurrent use.
@@ -86,6 +91,7 @@ type Network struct {
 	tap   func(from, to int, proto Proto, payload []byte)
 	seed  uint64
 	start time.Time
+	small bool // Config.SmallChannels
 
 	mu     sync.Mutex
 	links  func(from, to int, proto Proto) Link // guarded by mu, as all below
@@ -106,7 +112,7 @@ type host struct {
 
 // node holds what survives a restart of a node: the sequences of its draws.
 type node struct {
-	out      []linkState // by index of the receiver
+	out      []*linkPage // by index of the receiver
 	stallSeq uint64
 }
 
@@ -116,6 +122,7 @@ func New(cfg Config) *Network {
 		tap:   cfg.Tap,
 		seed:  cfg.Seed,
 		start: time.Now(),
+		small: cfg.SmallChannels,
 		hosts: make(map[netip.AddrPort]*host),
 	}
 	n.SetLinks(cfg.Links)

@@ -1,7 +1,6 @@
 package fabric
 
 import (
-	"net"
 	"slices"
 	"syscall"
 	"time"
@@ -181,13 +180,12 @@ func (c *conn) accept() {
 		go c.serveWatch()
 		return
 	}
-	select {
-	case c.ep.streams <- net.Conn(c):
-		c.ep.stats.Accepts++
-		c.ep.conns = append(c.ep.conns, c)
-	default:
+	if !c.ep.streams.put(c) {
 		c.abort()
+		return
 	}
+	c.ep.stats.Accepts++
+	c.ep.conns = append(c.ep.conns, c)
 }
 
 // abort closes this end without a FIN and resets the other.

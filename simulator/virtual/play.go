@@ -50,7 +50,7 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 	}
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
 	p.converged = sc.Cluster.Join.Converged
-	network := fabric.Config{Seed: seed, Links: p.link}
+	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true}
 	if c := &sc.Cluster; c.Detector == scenario.Upstream {
 		p.upstream = new(upstream.Configure(cfg, c.Settings, c.Encryption))
 		p.converged, network.Tap = false, p.showPacket
@@ -205,6 +205,7 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 		}
 		for i, n := range p.nodes {
 			nodes[i].SetSeeds(n.seeds())
+			nodes[i].DiscardHistory() // it has only the joins that Converge made up
 		}
 	}
 	for i := 0; i < len(p.nodes); {

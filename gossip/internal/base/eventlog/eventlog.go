@@ -15,14 +15,15 @@ import (
 type Log[E any] struct {
 	mu     sync.Mutex
 	size   int           // most events held
-	ring   []E           // guarded by mu; grows to size, then ring[(id-1) % size] holds event id
+	ring   []E           // guarded by mu; grows to size, and is indexed by slot
+	first  uint64        // guarded by mu; ID of the first event since New or Discard
 	next   uint64        // guarded by mu; ID of the next event, starts at 1
 	wake   chan struct{} // guarded by mu; closed and replaced at each append; nil while nobody waits
 	closed bool          // guarded by mu
 }
 
 // New returns an empty log for that many events.
-func New[E any](size int) *Log[E] { return &Log[E]{size: size, next: 1} }
+func New[E any](size int) *Log[E] { return &Log[E]{size: size, first: 1, next: 1} }
 
 // Append gives the event the next ID and wakes the readers.
 func (l *Log[E]) Append(e E) {
@@ -40,6 +41,13 @@ func (l *Log[E]) Append(e E) {
 	l.wakeLocked()
 }
 
+// Discard frees all events. A reader that has not had them reports them as lost.
+func (l *Log[E]) Discard() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ring, l.first = nil, l.next
+}
+
 // Close lets readers come to the end.
 func (l *Log[E]) Close() {
 	l.mu.Lock()
@@ -55,7 +63,7 @@ func (l *Log[E]) wakeLocked() {
 	}
 }
 
-func (l *Log[E]) slot(id uint64) uint64 { return (id - 1) % uint64(l.size) }
+func (l *Log[E]) slot(id uint64) uint64 { return (id - l.first) % uint64(l.size) }
 
 // Last is the ID of the newest event, 0 when there is none.
 func (l *Log[E]) Last() uint64 {

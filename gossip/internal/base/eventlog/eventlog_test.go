@@ -75,3 +75,23 @@ func BenchmarkEventLog(b *testing.B) {
 		}
 	}
 }
+
+func TestDiscardKeepsTheNumbering(t *testing.T) {
+	for _, later := range []int{1, 4, 6} {
+		l := New[int](4)
+		for id := 1; id <= 3+later; id++ {
+			if l.Append(id); id == 3 {
+				l.Discard()
+			}
+		}
+		r, kept := l.Read(1), min(later, 4)
+		if read, _, _ := r.Poll(); read.Lost != uint64(3+later-kept) {
+			t.Errorf("%d later events: %d are lost", later, read.Lost)
+		}
+		for range kept {
+			if read, more, _ := r.Poll(); more != nil || read.ID != uint64(read.Event) {
+				t.Errorf("%d later events: got %+v", later, read)
+			}
+		}
+	}
+}

@@ -26,7 +26,7 @@ type Writer struct {
 	until  time.Time // so long it is shown
 	above  uint64    // the highest run heard of
 
-	offers, offered [MaxSlots][]string // of each slot as posted, and as written
+	offers, offered map[uint8][]string // of each slot as posted, and as written
 	flush           bool               // the waiting slots are exempt from the limit
 	first           time.Time          // of the first post
 	hurried         time.Time          // when the limit was last bypassed
@@ -62,7 +62,7 @@ var ErrNoSlot = errors.New("the gossiped state is full")
 
 // NewWriter returns the writer of a process of that life.
 func NewWriter(life uint32) *Writer {
-	return &Writer{life: life, keys: make(map[string]uint8), waiting: make(map[uint8]Slot)}
+	return &Writer{life: life, keys: make(map[string]uint8), waiting: make(map[uint8]Slot), offers: map[uint8][]string{}}
 }
 
 // Change sets the slot of a key, or empties it if Kind is 0.
@@ -160,7 +160,7 @@ func (w *Writer) Begin(about []byte, now time.Time) {
 func (w *Writer) Clear(key string, now time.Time) {
 	if number, known := w.keys[key]; known {
 		delete(w.keys, key)
-		w.offers[number] = nil
+		delete(w.offers, number)
 		w.put(Slot{Number: number}, now)
 	}
 }
@@ -258,7 +258,7 @@ func (w *Writer) write(numbers []uint8) (written []Slot) {
 		s.Version = w.version
 		written = append(written, s)
 	}
-	w.offered, w.flush = w.offers, false
+	w.offered, w.flush = maps.Clone(w.offers), false
 	w.board, _ = Merge(w.board, Board{Run: w.board.Run, Slots: written})
 	return written
 }

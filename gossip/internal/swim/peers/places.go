@@ -71,7 +71,7 @@ func (b *PeerTable) atLocked(addr netip.AddrPort) (there Residents) {
 func (b *PeerTable) Doubt(name string, doubted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.doubted != doubted && b.unlistLocked(e) {
+	if e := b.entries.get(name); e != nil && e.doubted != doubted && b.unlistLocked(e) {
 		e.doubted = doubted
 		b.listLocked(e)
 	}
@@ -82,7 +82,7 @@ func (b *PeerTable) HasOther(name string, addr netip.AddrPort) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	others := b.atLocked(addr).All
-	if e := b.entries[name]; b.indexLocked(e) >= 0 && PlainAddr(e.addr) == addr {
+	if e := b.entries.get(name); b.indexLocked(e) >= 0 && PlainAddr(e.addr) == addr {
 		others--
 	}
 	return others > 0
@@ -92,7 +92,7 @@ func (b *PeerTable) HasOther(name string, addr netip.AddrPort) bool {
 func (b *PeerTable) AddressOf(name string) (netip.AddrPort, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; b.indexLocked(e) >= 0 {
+	if e := b.entries.get(name); b.indexLocked(e) >= 0 {
 		return PlainAddr(e.addr), true
 	}
 	return netip.AddrPort{}, false

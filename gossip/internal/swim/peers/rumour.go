@@ -9,11 +9,9 @@ import (
 // Messages that memberlist ignores must not count: those about an earlier run, which echo for seconds, and those from
 // another node with the same name.
 type rumour struct {
-	aliveAt   uint32 // highest incarnation at which it said that it is alive
 	suspectAt uint32 // incarnation of the newest suspicion, when suspected
 	deadAt    uint32 // incarnation of the newest dead message, when dead or left
 	endedAt   uint32 // highest incarnation of the life that ended, while gone
-	toldAt    uint32 // incarnation of the last alive message passed to the core; 0 = pass the next
 	quorumAt  uint32 // incarnation at which a quorum found it unreachable; 0 = none
 	suspected bool
 	dead      bool // somebody declared it failed
@@ -33,24 +31,28 @@ const handoffTime = 10 * time.Second
 func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
+	e := b.entries.get(name)
 	switch {
 	case e == nil:
 		return len(b.entries) < b.limit
-	case e.since == 0 && addr != e.addr:
+	case e.held() && addr != e.addr:
 		return false
 	case addr == e.addr && incarnation <= e.aliveAt:
 		return true
 	}
 	e.aliveAt, e.addr = incarnation, addr
-	if e.suspectAt < incarnation {
-		if e.suspected {
-			e.refuted, e.refutedAt = stampOf(time.Now()), e.suspectAt
-		}
-		e.suspected, e.suspectAt = false, 0
+	t := e.trouble
+	if t == nil {
+		return true
 	}
-	if e.deadAt < incarnation {
-		e.dead, e.left, e.deadAt = false, false, 0
+	if t.suspectAt < incarnation {
+		if t.suspected {
+			t.refuted, t.refutedAt = stampOf(time.Now()), t.suspectAt
+		}
+		t.suspected, t.suspectAt = false, 0
+	}
+	if t.deadAt < incarnation {
+		t.dead, t.left, t.deadAt = false, false, 0
 	}
 	return true
 }
@@ -60,8 +62,8 @@ func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) 
 func (b *PeerTable) Untold(name string, incarnation uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	if e == nil || e.since != 0 {
+	e := b.entries.get(name)
+	if e == nil || !e.held() {
 		return true
 	}
 	untold := incarnation > e.toldAt
@@ -74,7 +76,7 @@ func (b *PeerTable) Untold(name string, incarnation uint32) bool {
 func (b *PeerTable) Retell(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil {
+	if e := b.entries.get(name); e != nil {
 		e.toldAt = 0
 	}
 }
@@ -83,8 +85,9 @@ func (b *PeerTable) Retell(name string) {
 func (b *PeerTable) Suspect(name string, incarnation uint32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.concerns(incarnation) {
-		e.suspected, e.suspectAt = true, max(e.suspectAt, incarnation)
+	if e := b.entries.get(name); e != nil && e.concerns(incarnation) {
+		t := e.edit()
+		t.suspected, t.suspectAt = true, max(t.suspectAt, incarnation)
 	}
 }
 
@@ -92,16 +95,16 @@ func (b *PeerTable) Suspect(name string, incarnation uint32) {
 func (b *PeerTable) Accused(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	return e != nil && e.suspected
+	e := b.entries.get(name)
+	return e != nil && e.troubles().suspected
 }
 
 // SetConfirmed notes the incarnation at which a quorum found the member unreachable; 0 clears it.
 func (b *PeerTable) SetConfirmed(name string, incarnation uint32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil {
-		e.quorumAt = incarnation
+	if e := b.entries.get(name); e != nil && e.troubles().quorumAt != incarnation {
+		e.edit().quorumAt = incarnation
 	}
 }
 
@@ -109,16 +112,16 @@ func (b *PeerTable) SetConfirmed(name string, incarnation uint32) {
 func (b *PeerTable) Confirmed(name string, incarnation uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	return e != nil && e.quorumAt != 0 && e.quorumAt == incarnation
+	e := b.entries.get(name)
+	return e != nil && incarnation != 0 && e.troubles().quorumAt == incarnation
 }
 
 // RefutedWithin reports whether the member has refuted a suspicion in that time.
 func (b *PeerTable) RefutedWithin(name string, d time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	return e != nil && e.refuted.age(time.Now()) < d
+	e := b.entries.get(name)
+	return e != nil && e.troubles().refuted.age(time.Now()) < d
 }
 
 // Dead notes a dead message, by which the member leaves or somebody else
@@ -126,22 +129,22 @@ func (b *PeerTable) RefutedWithin(name string, d time.Duration) bool {
 func (b *PeerTable) Dead(name string, incarnation uint32, leaves bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
+	e := b.entries.get(name)
 	if e == nil || !e.concerns(incarnation) {
 		return e != nil
 	}
-	switch {
-	case !e.dead && !e.left, incarnation > e.deadAt:
-		e.deadAt, e.dead, e.left = incarnation, !leaves, leaves
-	case incarnation == e.deadAt:
-		e.left = e.left || leaves
+	switch t := e.edit(); {
+	case !t.dead && !t.left, incarnation > t.deadAt:
+		t.deadAt, t.dead, t.left = incarnation, !leaves, leaves
+	case incarnation == t.deadAt:
+		t.left = t.left || leaves
 	}
 	return true
 }
 
 // concerns reports whether a message at that incarnation is about the member's current run. memberlist ignores others.
 func (e *entry) concerns(incarnation uint32) bool {
-	return incarnation >= e.aliveAt && (e.since == 0 || incarnation > e.endedAt)
+	return incarnation >= e.aliveAt && (e.held() || incarnation > e.troubles().endedAt)
 }
 
 // Disputed reports whether the member is gone here, and an alive claim at that incarnation is too low to revive it.
@@ -149,8 +152,8 @@ func (e *entry) concerns(incarnation uint32) bool {
 func (b *PeerTable) Disputed(name string, incarnation uint32) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	return e != nil && e.endedAt > 0 && incarnation <= e.endedAt
+	e := b.entries.get(name)
+	return e != nil && e.troubles().endedAt > 0 && incarnation <= e.troubles().endedAt
 }
 
 // Farewell returns the incarnation at which a member left, if an accusation at the given incarnation refers to that run
@@ -159,14 +162,18 @@ func (b *PeerTable) Disputed(name string, incarnation uint32) bool {
 func (b *PeerTable) Farewell(name string, incarnation uint32, now time.Time, remembered, between time.Duration) (uint32, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	if e == nil || e.gone == nil || now.Sub(e.gone.leftAt) >= remembered || now.Sub(e.gone.remindedAt) < between {
+	e := b.entries.get(name)
+	if e == nil {
 		return 0, false
 	}
-	left := max(e.endedAt, e.deadAt)
+	t := e.troubles()
+	if t.gone == nil || now.Sub(t.gone.leftAt) >= remembered || now.Sub(t.gone.remindedAt) < between {
+		return 0, false
+	}
+	left := max(t.endedAt, t.deadAt)
 	if left == 0 || incarnation > left {
 		return 0, false
 	}
-	e.gone.remindedAt = now
+	t.gone.remindedAt = now
 	return left, true
 }

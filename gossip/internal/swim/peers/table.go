@@ -1,9 +1,8 @@
 package peers
 
 import (
-	"cmp"
-	"math"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,63 +16,23 @@ type PeerTable struct {
 	linger func(held int) time.Duration // how long memberlist may keep a member that is gone
 
 	mu         sync.Mutex
-	entries    map[string]*entry // guarded by mu
-	held       int               // guarded by mu; entries that are not gone
-	swept      time.Time         // guarded by mu; when a full table was last searched for room
-	denied     uint64            // guarded by mu
-	deniedName string            // guarded by mu; the last name that found no room
-	deniedAt   time.Time         // guarded by mu
-	forgotten  int               // guarded by mu; entries that wait for a sweep after Forget
-	reborn     uint64            // guarded by mu; counts changes of any member's life
-	byAddr     []*entry          // guarded by mu; the other members that are held, sorted by address
-	plain      int               // guarded by mu; those of them that are plain memberlists and not in doubt
-	vouches                      // has a lock of its own, which is taken last
-}
-
-// entry is a name that memberlist may hold. A simulation has millions, so the fields are ordered to leave no padding.
-type entry struct {
-	addr  netip.AddrPort // as memberlist holds and compares it; while gone, where it last said that it is alive
-	since stamp          // when it was given up, or admitted without having joined; 0 while held
-	rtt   time.Duration  // of the last probe that it answered; 0 if there was none
-	gone  *departure     // nil while held
-	rumour
-
-	life    uint32 // of its process, as it said last; 0 if it did not
-	agent   bool   // it is a heartbeat node
-	plain   bool   // it is a plain memberlist; neither is set before it has joined, or for this node itself
-	watch   bool   // it accepts a connection that stays open
-	doubted bool   // it is failed here, though memberlist still holds it: another process may have its address
-}
-
-// stamp is a time in a third of the space of a time.Time. It is 0 for never.
-type stamp time.Duration
-
-// epoch has a monotonic reading, which stamps keep.
-var epoch = time.Now()
-
-// stampOf keeps differences exact, so that a replay does not depend on when the process began.
-func stampOf(t time.Time) stamp { return cmp.Or(stamp(t.Sub(epoch)), 1) }
-
-// age is the time since the stamp, or the longest duration for never.
-func (s stamp) age(now time.Time) time.Duration {
-	if s == 0 {
-		return math.MaxInt64
-	}
-	return time.Duration(stampOf(now) - s)
-}
-
-// departure is how a member was given up.
-type departure struct {
-	failedAt   time.Time // zero after a leave
-	leftAt     time.Time // zero after a failure
-	remindedAt time.Time // when an accuser was last told of the leave
-	forgotten  bool      // the view no longer has the member
+	entries    entries   // guarded by mu
+	held       int       // guarded by mu; entries that are not gone
+	swept      time.Time // guarded by mu; when a full table was last searched for room
+	denied     uint64    // guarded by mu
+	deniedName string    // guarded by mu; the last name that found no room
+	deniedAt   time.Time // guarded by mu
+	forgotten  int       // guarded by mu; entries that wait for a sweep after Forget
+	reborn     uint64    // guarded by mu; counts changes of any member's life
+	byAddr     []*entry  // guarded by mu; the other members that are held, sorted by address
+	plain      int       // guarded by mu; those of them that are plain memberlists and not in doubt
+	vouches              // has a lock of its own, which is taken last
 }
 
 // NewPeerTable returns an empty table for up to limit members. linger returns how long memberlist may keep a member
 // that is gone, given the number of live ones.
 func NewPeerTable(limit int, linger func(held int) time.Duration) *PeerTable {
-	return &PeerTable{limit: limit, linger: linger, entries: make(map[string]*entry)}
+	return &PeerTable{limit: limit, linger: linger}
 }
 
 // sweepEvery bounds how often a full table is searched for room, since anyone
@@ -85,9 +44,9 @@ const sweepEvery = time.Second
 func (b *PeerTable) Admit(name string, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e, known := b.entries[name]; known {
-		if e.since != 0 {
-			e.since = stampOf(now)
+	if e := b.entries.get(name); e != nil {
+		if !e.held() {
+			e.edit().since = stampOf(now)
 		}
 		return true
 	}
@@ -99,7 +58,7 @@ func (b *PeerTable) Admit(name string, now time.Time) bool {
 		b.deniedName, b.deniedAt = name, now
 		return false
 	}
-	b.entries[name] = &entry{since: stampOf(now)}
+	b.entries.add(name, now)
 	return true
 }
 
@@ -110,26 +69,27 @@ func (b *PeerTable) sweepLocked(now time.Time) {
 	b.swept = now
 	linger, full := b.linger(b.held), len(b.entries) >= b.limit
 	b.forgotten = 0
-	for name, e := range b.entries {
-		switch forgotten := e.gone != nil && e.gone.forgotten; {
-		case e.since != 0 && e.since.age(now) > linger && (full || forgotten):
-			delete(b.entries, name)
-		case forgotten:
+	b.entries = slices.DeleteFunc(b.entries, func(e *entry) bool {
+		t := e.troubles()
+		forgotten := t.gone != nil && t.gone.forgotten
+		expired := !e.held() && t.since.age(now) > linger && (full || forgotten)
+		if forgotten && !expired {
 			b.forgotten++
 		}
-	}
+		return expired
+	})
 }
 
 // Forget drops a member that the view no longer has, once memberlist cannot have it either.
 func (b *PeerTable) Forget(name string, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch e := b.entries[name]; {
-	case e == nil || e.gone == nil:
-	case e.since.age(now) > b.linger(b.held):
-		delete(b.entries, name)
+	switch e := b.entries.get(name); {
+	case e == nil || e.troubles().gone == nil:
+	case e.troubles().since.age(now) > b.linger(b.held):
+		b.entries.remove(name)
 	default:
-		e.gone.forgotten = true
+		e.edit().gone.forgotten = true
 		b.forgotten++
 	}
 }
@@ -145,23 +105,26 @@ func (b *PeerTable) LastRefused() (name string, at time.Time) {
 func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
+	e := b.entries.get(name)
 	if e == nil { // memberlist added it without calling NotifyAlive
-		e = &entry{since: stampOf(time.Now())}
-		b.entries[name] = e
+		e = b.entries.add(name, time.Now())
 	}
-	if e.since != 0 {
+	if !e.held() {
 		b.held++
 	}
 	b.unlistLocked(e)
 	// The tap is ahead of memberlist. Keep what it has seen of this run, which only an alive message identifies.
-	if e.aliveAt <= e.endedAt || e.addr != addr {
-		e.rumour = rumour{}
+	t := e.edit()
+	if e.aliveAt <= t.endedAt || e.addr != addr {
+		e.aliveAt, e.toldAt, t.rumour = 0, 0, rumour{}
 	}
-	if e.gone != nil {
-		failed = e.gone.failedAt
+	if t.gone != nil {
+		failed = t.gone.failedAt
 	}
-	e.addr, e.since, e.gone, e.rtt, e.endedAt = addr, 0, nil, 0, 0
+	e.addr, t.since, t.gone, e.rtt, t.endedAt = addr, 0, nil, 0, 0
+	if *t == (trouble{}) {
+		e.trouble = nil
+	}
 	return failed
 }
 
@@ -169,7 +132,7 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 func (b *PeerTable) Settle(name string, agent bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil {
+	if e := b.entries.get(name); e != nil {
 		b.unlistLocked(e)
 		e.agent, e.plain, e.doubted = agent, !agent, false
 		b.listLocked(e)
@@ -180,7 +143,7 @@ func (b *PeerTable) Settle(name string, agent bool) {
 func (b *PeerTable) Live(name string, life uint32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.life != life {
+	if e := b.entries.get(name); e != nil && e.life != life {
 		e.life = life
 		b.reborn++
 	}
@@ -190,7 +153,7 @@ func (b *PeerTable) Live(name string, life uint32) {
 func (b *PeerTable) SetAcceptsWatch(name string, accepts bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil {
+	if e := b.entries.get(name); e != nil {
 		e.watch = accepts
 	}
 }
@@ -199,7 +162,7 @@ func (b *PeerTable) SetAcceptsWatch(name string, accepts bool) {
 func (b *PeerTable) AcceptsWatch(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
+	e := b.entries.get(name)
 	return e != nil && e.watch
 }
 
@@ -216,7 +179,7 @@ func (b *PeerTable) Lives(names []string) map[string]uint32 {
 	defer b.mu.Unlock()
 	lives := make(map[string]uint32, len(names))
 	for _, name := range names {
-		if e := b.entries[name]; e != nil {
+		if e := b.entries.get(name); e != nil {
 			lives[name] = e.life
 		}
 	}
@@ -239,7 +202,7 @@ func (b *PeerTable) AgentAt(addr netip.AddrPort) bool {
 func (b *PeerTable) Moved(name string, addr netip.AddrPort) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil {
+	if e := b.entries.get(name); e != nil {
 		e.addr = addr
 	}
 }
@@ -248,7 +211,7 @@ func (b *PeerTable) Moved(name string, addr netip.AddrPort) {
 func (b *PeerTable) Incarnation(name string) uint32 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil {
+	if e := b.entries.get(name); e != nil {
 		return e.aliveAt
 	}
 	return 0
@@ -278,22 +241,24 @@ func (b *PeerTable) PlainAt(addr netip.AddrPort) bool {
 func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, incarnation uint32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
+	e := b.entries.get(name)
 	if e == nil {
 		return membership.Left, 0
 	}
-	if e.since == 0 {
+	if e.held() {
 		b.held--
 	}
-	e.since, e.rtt = stampOf(now), 0
+	t := e.edit()
+	t.since, e.rtt = stampOf(now), 0
 	b.unlistLocked(e)
-	was := e.rumour
-	e.rumour = rumour{endedAt: max(was.aliveAt, was.suspectAt, was.deadAt), quorumAt: was.quorumAt}
+	was := t.rumour
+	t.rumour = rumour{endedAt: max(e.aliveAt, was.suspectAt, was.deadAt), quorumAt: was.quorumAt}
+	e.aliveAt, e.toldAt = 0, 0
 	defer func() {
 		if why == membership.Failed {
-			e.gone = &departure{failedAt: now}
+			t.gone = &departure{failedAt: now}
 		} else {
-			e.gone = &departure{leftAt: now}
+			t.gone = &departure{leftAt: now}
 		}
 	}()
 	switch {
@@ -311,7 +276,7 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 func (b *PeerTable) Answered(name string, rtt time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if e := b.entries[name]; e != nil && e.since == 0 {
+	if e := b.entries.get(name); e != nil && e.held() {
 		e.rtt = rtt
 	}
 }
@@ -321,7 +286,7 @@ func (b *PeerTable) Answered(name string, rtt time.Duration) {
 func (b *PeerTable) RTT(name string) (time.Duration, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
+	e := b.entries.get(name)
 	if e == nil || e.rtt == 0 {
 		return 0, false
 	}
@@ -339,8 +304,8 @@ func (b *PeerTable) Size() int {
 func (b *PeerTable) Holds(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	e := b.entries[name]
-	return e != nil && e.since == 0
+	e := b.entries.get(name)
+	return e != nil && e.held()
 }
 
 // Held returns how many members memberlist lists as alive or suspect, including this node.

@@ -89,7 +89,7 @@ func TestBookTellsWhy(t *testing.T) {
 		{"refuted long ago", func(b *PeerTable) {
 			b.Suspect("a", 3)
 			b.Alive("a", 4, bookAddr)
-			b.entries["a"].refuted = stampOf(time.Now().Add(-handoffTime))
+			b.entries.get("a").edit().refuted = stampOf(time.Now().Add(-handoffTime))
 		}, membership.Left, 0},
 		{"refuted, then its own leave", func(b *PeerTable) {
 			b.Suspect("a", 3)
