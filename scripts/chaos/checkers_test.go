@@ -54,13 +54,14 @@ func TestPostgresChecker(t *testing.T) {
 	inserts := func(from, to time.Duration, row uint64) history {
 		return repeat(from, to, event{Kind: kindInsert, Host: "n1", Value: row})
 	}
-	set := func(nodes string) history { return repeat(2, 2, event{Kind: kindEligible, Text: nodes}) }
+	set := func(nodes string) history { return repeat(2, 2, event{Kind: kindEligible, Host: "n1", Text: nodes}) }
 	rows := func(text string) history { return repeat(10, 10, event{Kind: kindRows, Value: 3, Text: text}) }
 	before, after := inserts(1, 1, 7), inserts(4, 5, 8)
 	testChecker(t, postgresWorkload().judge, []checkerCase{
 		{"all rows", []history{before, set("n1 n2"), after, rows("7 8 9")}, ""},
 		{"lost row", []history{before, set("n1 n2"), after, rows("8")}, "rows are lost"},
 		{"no standby", []history{before, set("n1"), after, rows("7 8")}, "with an eligible standby"},
+		{"ineligible leader", []history{before, set("n2 n3"), after, rows("7 8")}, "n1 was the leader"},
 		{"not read back", []history{before, set("n1 n2"), after}, "read back"},
 	})
 }

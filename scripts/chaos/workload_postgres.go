@@ -27,7 +27,7 @@ var (
 
 const (
 	kindInsert   = "insert"   // the server on Host acknowledged the row Value
-	kindEligible = "eligible" // the eligible set of the database is Text
+	kindEligible = "eligible" // Host is the leader of the database, and its eligible set is Text
 	kindRows     = "rows"     // the primary on Host has the rows in Text
 )
 
@@ -45,7 +45,7 @@ func postgresWorkload() *workload {
 		without:   []string{"wipe-disk", "restore-disk", "lose-host"}, // losing the only eligible copy needs an operator
 		configure: d.configure, start: d.start, finish: d.readRows,
 		recovered: insertsResume, recoveryLimit: 2**lease + time.Minute,
-		check:   checkRows,
+		check:   func(h history, f *findings) { checkEligible(h, f); checkRows(h, f) },
 		targets: func(h history) []string { return slices.Repeat([]string{h.last(kindInsert, "").Host}, 2) },
 		faults: []fault{
 			{"reboot-primary", func(c *cluster, r *rand.Rand) (string, func()) {
@@ -66,7 +66,7 @@ func postgresWorkload() *workload {
 				time.Sleep(between(r, 7*time.Second, 10*time.Second)) // the primary continues alone
 				powerOn := powerOff(h)
 				reconnect()
-				time.Sleep(2 * *lease)
+				time.Sleep(4 * *lease) // long enough for a Raft election and a grant
 				return h.name + " loses its standbys, then power", powerOn
 			}},
 			{"move-and-back", func(c *cluster, r *rand.Rand) (string, func()) {
@@ -161,16 +161,22 @@ func (d *database) start(c *cluster) {
 		go d.insertForever(h)
 	}
 	go func() {
-		for range time.Tick(500 * time.Millisecond) {
-			if list, err := c.hosts[2].api.Leads(context.Background()); err == nil {
-				for _, l := range list.Leads {
-					if l.Name == "db" && l.Holder != "" {
-						record(event{Kind: kindEligible, Text: strings.Join(l.Eligible, " ")})
-					}
-				}
-			}
+		for range time.Tick(300 * time.Millisecond) {
+			go recordEligible(c.hosts[2]) // a request can hang on a lost voter for longer than a wrong leader lasts
 		}
 	}()
+}
+
+func recordEligible(h *host) {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	if list, err := h.api.Leads(ctx); err == nil {
+		for _, l := range list.Leads {
+			if l.Name == "db" && l.Holder != "" {
+				record(event{Kind: kindEligible, Host: l.Holder, Text: strings.Join(l.Eligible, " ")})
+			}
+		}
+	}
 }
 
 func (d *database) psql(ctx context.Context, h *host, args ...string) *exec.Cmd {
@@ -231,6 +237,16 @@ func insertsResume(_ []string, calm history) (time.Duration, error) {
 		return 0, errors.New("no INSERT was acknowledged with an eligible standby")
 	}
 	return inserts[0].At, nil
+}
+
+// checkEligible is needed beside checkRows because the script also refuses to promote a copy that is behind.
+func checkEligible(h history, f *findings) {
+	for _, e := range h.of(kindEligible) {
+		if set := strings.Fields(e.Text); len(set) > 0 && !slices.Contains(set, e.Host) {
+			f.violation("at %.1fs %s was the leader, but the eligible set was %v", (e.At - h[0].At).Seconds(), e.Host, set)
+			return
+		}
+	}
 }
 
 func checkRows(h history, f *findings) {
