@@ -108,8 +108,13 @@ func (f *fleet) healingTime(partitions int) (mean time.Duration) {
 		f.net.Partition(side...)
 		time.Sleep(time.Minute)
 		f.net.Heal()
-		mean += f.converge() / time.Duration(partitions)
-		time.Sleep(40 * time.Second)
+		healed := f.converge()
+		mean += healed / time.Duration(partitions)
+		cleared, _ := f.net.Await(40*time.Second, func() bool {
+			return !slices.ContainsFunc(f.nodes, func(n *gossip.Node) bool { return n.View().Count(membership.Suspect) > 0 })
+		})
+		f.t.Logf("no member is failed after %v, and none is suspect after %v", healed, healed+cleared)
+		time.Sleep(40*time.Second - cleared)
 	}
 	return mean
 }

@@ -1,7 +1,7 @@
-# The largest measured cluster. It needs up to 14 GB of memory: see docs/measurements.md.
+# The largest measured cluster. It needs up to 18 GB of memory: see docs/measurements.md.
 version: 1
-name: crash-3000
-cluster: {nodes: 3000, warmup: 2s, join: {converged: true}}
+name: crash-5000
+cluster: {nodes: 5000, warmup: 2s, join: {converged: true}}
 network: {latency: 1ms, jitter: 500us}
 timeline:
   - {at: 1s, kill: {node: n4}}
