@@ -63,7 +63,8 @@ func postgresWorkload() *workload {
 				h := d.primary(c, r)
 				standbys := slices.DeleteFunc(slices.Clone(d.hosts), func(other *host) bool { return other == h })
 				reconnect := impair([]*host{h}, standbys, cut)
-				time.Sleep(between(r, 7*time.Second, 10*time.Second)) // the primary continues alone
+				poll(30*time.Second, func() bool { return c.history.read().last(kindEligible, "").Text == h.name })
+				time.Sleep(between(r, time.Second, 3*time.Second)) // the primary continues alone
 				powerOn := powerOff(h)
 				reconnect()
 				time.Sleep(4 * *lease) // long enough for a Raft election and a grant
