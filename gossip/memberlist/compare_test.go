@@ -66,6 +66,7 @@ func stall(how func(*program)) func(*cluster, int, *rand.Rand) float64 {
 func takeOver(how func(*program)) func(*cluster, int, *rand.Rand) float64 {
 	return func(c *cluster, victim int, _ *rand.Rand) float64 {
 		other := c.start("other0", 1000, nil)
+		time.Sleep(2 * c.nodes[0].conf.PushPullInterval) // memberlist exchanges no state during its first interval
 		how(c.nodes[victim])
 		time.Sleep(5 * time.Second)
 		other = c.start("other1", victim, other)
@@ -154,6 +155,20 @@ func TestTargets(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// The kernel repeats a SYN for seconds, so an exchange that began before the verdict can connect to the stranger.
+func TestAPendingExchangeDoesNotReachAStranger(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(10) {
+		simulate(t, seed, ours, func(t *testing.T, c *cluster) {
+			c.configure = func(conf *memberlist.Config) { conf.PushPullInterval = time.Second }
+			c.form(4)
+			if strangerAfterPower.run(c, 3, nil) != 0 {
+				t.Error("the clusters have merged")
+			}
+		})
 	}
 }
 

@@ -137,6 +137,10 @@ func (d *Detector) buildParts() {
 			SyncInterval: c.SyncInterval, MaxMembers: c.MaxMembers,
 		}, d.started)
 	}
+	var disowned func(membership.Target) bool
+	if c.VerifyNames {
+		disowned = func(t membership.Target) bool { return d.prober.Disowned(d.ctx, t) }
+	}
 	d.tap = tap.New(d, tap.Config{
 		Name: c.Name, Cluster: c.Label, Port: uint16(c.BindPort), Allowed: d.Allowed, Keys: c.Keys,
 		AcceptPlain: acceptPlain, SendPlain: sendPlain, Verdicts: c.Verdicts != nil, HidePort: c.Sockets != nil,
@@ -144,7 +148,7 @@ func (d *Detector) buildParts() {
 		SuspicionTimeout: time.Duration(c.SuspicionMult) * c.ProbeInterval, RetransmitMult: c.RetransmitMult,
 		PeerTable: d.table, Contact: d.contact, Logger: c.Log,
 		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
-		PacketSize: c.UDPBufferSize,
+		PacketSize: c.UDPBufferSize, Disowned: disowned, StreamTimeout: c.TCPTimeout,
 	})
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,

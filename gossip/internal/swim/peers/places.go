@@ -77,6 +77,14 @@ func (b *PeerTable) Doubt(name string, doubted bool) {
 	}
 }
 
+// Trusts reports whether memberlist holds the member, and it is not in doubt.
+func (b *PeerTable) Trusts(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries.get(name)
+	return e != nil && e.held() && !e.doubted
+}
+
 // HasOther reports whether a member of another name is at the address.
 func (b *PeerTable) HasOther(name string, addr netip.AddrPort) bool {
 	b.mu.Lock()

@@ -20,6 +20,13 @@ func (e *Prober) AnswersStream(ctx context.Context, m membership.Member, until t
 	return err == nil && e.pingStream(ctx, conn, m.Name, until) == nil
 }
 
+// Disowned reports whether the process at the member's address rejects a TCP ping with the member's name. A paused
+// member does not: it only stays silent.
+func (e *Prober) Disowned(ctx context.Context, t membership.Target) bool {
+	conn, err := e.node.Dial(t.Addr, e.cfg.ProbeTimeout)
+	return err == nil && errors.Is(e.pingStream(ctx, conn, t.Name, time.Now().Add(e.cfg.ProbeTimeout)), io.EOF)
+}
+
 // pingStream sends memberlist's TCP ping, which no version logs as an error, awaits the reply and closes conn.
 func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, until time.Time) error {
 	defer conn.Close()

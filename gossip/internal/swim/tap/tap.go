@@ -68,6 +68,11 @@ type Config struct {
 	PacketSize             int // memberlist's UDPBufferSize
 
 	CarryInAcks, AdmitAny, ReplyAddress, SendMayBlock bool // see swim.Config
+
+	// Disowned, if not nil, reports whether a stranger has the member's address. It may block. It is asked before
+	// memberlist uses a stream that it has dialed with StreamTimeout, if the member was lost by the time it connected.
+	Disowned      func(membership.Target) bool
+	StreamTimeout time.Duration
 }
 
 // Tap inspects one node's packets. It is safe for concurrent use.

@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/membership"
 )
 
 // hooked is a transport that can show and inject inbound packets without an extra goroutine, as gossip/transport and
@@ -148,10 +150,18 @@ func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Durati
 	if w.aware != nil {
 		dial = func(timeout time.Duration) (net.Conn, error) { return w.aware.DialAddressTimeout(addr, timeout) }
 	}
-	grace := w.tap.Grace(addr.Name)
+	cfg, grace := &w.tap.cfg, w.tap.Grace(addr.Name)
+	at, held := cfg.PeerTable.AddressOf(addr.Name)
 	conn, err := w.tap.DialProbe(dial, grace, timeout)
 	if err != nil {
 		return nil, err
+	}
+	// The kernel repeats a SYN for seconds, and a state exchange with the next owner of the address would merge two
+	// clusters. memberlist's TCP pings, which have a shorter timeout, name the member themselves.
+	if cfg.Disowned != nil && held && timeout == cfg.StreamTimeout && !cfg.PeerTable.Trusts(addr.Name) &&
+		at.String() == addr.Addr && cfg.Disowned(membership.Target{Name: addr.Name, Addr: at}) {
+		_ = conn.Close()
+		return nil, fmt.Errorf("%s is unreachable, and another node has its address %s", addr.Name, addr.Addr)
 	}
 	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap, grace: grace}, addr.Addr)
 	if to, err := netip.ParseAddrPort(addr.Addr); err == nil && w.tap.cfg.PeerTable.AgentAt(to) {
