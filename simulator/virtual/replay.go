@@ -25,7 +25,7 @@ func (p *play) collectGarbage() (stop func()) {
 	if p.template.Compression {
 		perPacket = 100 << 10 // memberlist allocates new LZW tables for each
 	}
-	budget := 32<<20 + n<<20 + 1000*n*n // grows with the live heap
+	budget := 10<<20 + n*400<<10 + 1000*n*n // grows with the live heap; more would cost page faults and cache misses
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
