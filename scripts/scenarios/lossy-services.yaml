@@ -1,4 +1,4 @@
-# Every instance stays healthy, so each one that a node omits was withdrawn needlessly. Release 0.3.0 runs this file too.
+# Every instance stays healthy, so any that a node omits was withdrawn needlessly. 0.3.0 runs this file too.
 version: 1
 name: lossy-services
 cluster: {nodes: 30, warmup: 35s, services: {web: all}}
