@@ -47,7 +47,7 @@ func liveMemory() (heap, stacks uint64) {
 	return stats.HeapAlloc, stats.StackInuse
 }
 
-// The figure includes everything on the heap: memberlist's tables, and what each node needs whatever the cluster's size.
+// The figure includes the whole heap: memberlist's tables, and what a node needs in a cluster of any size.
 func TestMemoryPerPair(t *testing.T) {
 	testtier.System(t)
 	const nodes, limit = 500, 600
