@@ -7,7 +7,6 @@ import (
 	"io"
 	"log"
 	"math"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
@@ -163,12 +162,16 @@ func runOnSockets(t *testing.T, results *baseline) {
 	var bytes atomic.Uint64
 	var killed atomic.Pointer[time.Time]
 	var nodes []*memberlist.Memberlist
+	detected := make(chan time.Duration, baselineNodes)
 	for i := range baselineNodes {
 		c := memberlist.DefaultLANConfig()
 		c.Name, c.Logger = fmt.Sprint("n", i+1), log.New(io.Discard, "", 0)
 		c.Events = onLeave(func(n *memberlist.Node) {
 			if at := killed.Load(); at != nil && n.Name == "n4" && c.Name != "n4" {
-				results.add(0, time.Since(*at).Seconds())
+				select {
+				case detected <- time.Since(*at):
+				default: // a callback must not block
+				}
 			}
 		})
 		sockets, err := listenOnLoopback(c.Logger)
@@ -187,7 +190,6 @@ func runOnSockets(t *testing.T, results *baseline) {
 			t.Error(err)
 			return
 		}
-		time.Sleep(rand.N(100 * time.Millisecond))
 	}
 	time.Sleep(baselineSettle)
 	before := bytes.Load()
@@ -195,7 +197,16 @@ func runOnSockets(t *testing.T, results *baseline) {
 	results.add(bytes.Load() - before)
 	killed.Store(new(time.Now()))
 	_ = nodes[3].Shutdown() // without Leave, so it only closes its sockets
-	time.Sleep(baselineDetect)
+	deadline := time.After(baselineDetect)
+	for range baselineNodes - 1 {
+		select {
+		case took := <-detected:
+			results.add(0, took.Seconds())
+		case <-deadline:
+			t.Errorf("a survivor has not noticed the kill within %v", baselineDetect)
+			return
+		}
+	}
 }
 
 // listenOnLoopback retries because the UDP port with the number of a free TCP port may be in use.
