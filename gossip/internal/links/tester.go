@@ -155,7 +155,8 @@ func (m *Monitor) echo(ctx context.Context, member string, count int, timeout ti
 	return trips
 }
 
-// pingTCP tries a new connection every half second, because a lost SYN delays one by a second or more.
+// pingTCP tries at least four connections, at most half a second apart, because a lost SYN delays one by a second or
+// more.
 func (m *Monitor) pingTCP(ctx context.Context, member membership.Member, timeout time.Duration) bool {
 	works, deadline := make(chan struct{}, 1), time.Now().Add(timeout)
 	for time.Now().Before(deadline) && ctx.Err() == nil {
@@ -167,7 +168,7 @@ func (m *Monitor) pingTCP(ctx context.Context, member membership.Member, timeout
 				}
 			}
 		})
-		if !wait.Unless(ctx, works, min(grace, time.Until(deadline))) {
+		if !wait.Unless(ctx, works, min(grace, timeout/4, time.Until(deadline))) {
 			return ctx.Err() == nil
 		}
 	}

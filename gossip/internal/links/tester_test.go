@@ -3,6 +3,7 @@ package links
 import (
 	"context"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,6 +41,42 @@ func TestProbeKeepsTheOnsetOfAFault(t *testing.T) {
 			if len(m.probed) != 1 || m.probed[0].State != link.TCPBlocked || !m.probed[0].Since.Equal(onset) {
 				t.Fatalf("the probe found %+v, want TCP blocked since %v", m.probed, onset)
 			}
+		}
+	})
+}
+
+// resumingHost has a peer that answers no TCP ping until it resumes, and then loses some SYNs.
+type resumingHost struct {
+	udpOnlyHost
+	resumes  time.Time
+	lostSYNs *atomic.Int32
+}
+
+func (h resumingHost) PingTCP(context.Context, membership.Member, time.Duration) bool {
+	return !time.Now().Before(h.resumes) && h.lostSYNs.Add(-1) < 0
+}
+
+func TestLostSYNsAfterAPauseAreNotAFirewall(t *testing.T) {
+	for lost := range int32(4) {
+		synctest.Test(t, func(t *testing.T) {
+			host := resumingHost{udpOnlyHost{idleHost{view: viewOf(t, "peer")}}, time.Now().Add(tcpTimeout), new(atomic.Int32)}
+			host.lostSYNs.Store(lost)
+			m := Component(host, Config{ProbeInterval: time.Second, ProbeTimeout: time.Second, TCP: true}).API.(*Monitor)
+			if o, _ := m.test(t.Context(), membership.Member{Name: "peer"}, true); o.State != link.OK {
+				t.Errorf("with %d lost SYNs, the link is %v", lost, o.State)
+			}
+		})
+	}
+}
+
+func TestPausedTesterReportsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := Config{ProbeInterval: time.Second, ProbeTimeout: time.Second, TCP: true}
+		m := Component(udpOnlyHost{idleHost{view: viewOf(t, "peer")}}, cfg).API.(*Monitor)
+		m.pauses = newPauses(time.Now())
+		m.pauses.expect(time.Now().Add(tick)) // the timer does not fire during the test
+		if m.probe(t.Context()); len(m.probed) > 0 || len(m.Confirmed()) > 0 {
+			t.Errorf("the probe found %+v", m.probed)
 		}
 	})
 }
