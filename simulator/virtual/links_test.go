@@ -247,8 +247,16 @@ func TestLinksTellFaultsApart(t *testing.T) {
 
 // A crash or pause at any moment of a probe is not a link problem, and a healed link is reported as healthy again.
 func TestLinksWhileThingsChange(t *testing.T) {
-	for _, fault := range []string{"kill: {node: n5, machine: true}", "for: 2s, pause: {nodes: n5}", "for: 5s, pause: {nodes: n5}"} {
-		for _, after := range []time.Duration{30, 90, 400, 1500} {
+	for fault, moments := range map[string][]time.Duration{
+		"kill: {node: n5, machine: true}": {30, 90, 400, 1500},
+		"for: 2s, pause: {nodes: n5}":     {30, 90, 400, 1500},
+		"for: 4s, pause: {nodes: n5}":     {30, 90}, // ends with the first TCP test
+		// A simulated pause holds the traffic but not the timers. A node whose whole test falls into one has therefore
+		// measured an outage, whereas a process notices its pause and discards the test
+		// (TestPausedTesterReportsNothing). n5 starts its tests in the first 60 ms.
+		"for: 5s, pause: {nodes: n5}": {0, 90, 400, 1500},
+	} {
+		for _, after := range moments {
 			runLinks(t, 7, 1, "loss: 2%", fmt.Sprintf("at: %v, %s", after*time.Millisecond, fault), func(r linkRun) {
 				if links, err := r.links(0, true); err != nil || len(links.Problems) > 0 {
 					t.Errorf("%s after %d ms: %q, %v", fault, after, rows(links), err)
