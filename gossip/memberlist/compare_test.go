@@ -172,6 +172,28 @@ func TestAPendingExchangeDoesNotReachAStranger(t *testing.T) {
 	}
 }
 
+// The check for a stranger must not take a silent member for one.
+func TestAReliableMessageReachesAPausedMember(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(3) {
+		simulate(t, seed, ours, func(t *testing.T, c *cluster) {
+			c.form(4)
+			sender, paused := c.nodes[0], c.nodes[3]
+			node := paused.ours().LocalNode()
+			paused.host.Pause()
+			c.must(time.Minute, "the member fails", count(c.nodes[:1], 3))
+			sent := make(chan error, 1)
+			go func() { sent <- sender.SendReliable(node, []byte(payload)) }()
+			time.Sleep(2 * time.Second)
+			paused.host.Resume()
+			if err := <-sent; err != nil {
+				t.Fatal(err)
+			}
+			c.must(time.Second, "the message arrives", func() bool { return len(paused.recorded("own message")) == 1 })
+		})
+	}
+}
+
 func TestIdleBytes(t *testing.T) {
 	t.Parallel()
 	if got, base := idle.results(t, ours, 12, 1)[0], idle.results(t, plain, 12, 1)[0]; got > 1.2*base {
