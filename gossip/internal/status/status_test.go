@@ -100,6 +100,18 @@ func (c *cluster) survey() *Survey {
 	return s
 }
 
+// n2 is silent, and its verdict comes just after n1 has listed its own problems.
+func TestAMemberThatFailsDuringASurveyIsNotOverlooked(t *testing.T) {
+	n1, alone := newCluster(t, 2).nodes["n1"], newCluster(t, 1).nodes["n1"].view
+	n1.AddSource(func() []component.Problem {
+		n1.view = alone
+		return nil
+	})
+	if p := n1.assess(nil); !slices.Equal(p.unsettled, []string{"n2"}) {
+		t.Errorf("the survey has the problems %v and waits for %v, want it to wait for n2", p.own, p.unsettled)
+	}
+}
+
 func TestSurvey(t *testing.T) {
 	for name, tt := range map[string]struct {
 		arrange func(*cluster)

@@ -3,10 +3,13 @@ package cli
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,5 +64,31 @@ func TestWatchOnATerminal(t *testing.T) {
 	s.waitFor("code 0\r\nas before")
 	if err := s.ended(); err != nil {
 		t.Error(err)
+	}
+}
+
+// The member has failed by the time that the watch handles an earlier event about it.
+func TestWatchPrintsTheStateThatTheFilterDropped(t *testing.T) {
+	agent := quietAgent()
+	var failed atomic.Bool
+	alive := sampleView().Members[4]
+	agent["GET /v1/members"] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		view := sampleView()
+		if view.Members = []httpapi.Member{alive}; failed.Load() {
+			if view.Members[0].State = "failed"; r.URL.Query().Has("state") {
+				view.Members = nil
+			}
+		}
+		fakeAgent{"GET /v1/members": view}.ServeHTTP(w, r)
+	})
+	agent["GET /v1/events"] = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		failed.Store(true)
+		event, _ := json.Marshal(httpapi.Event{ID: "0badcafe-10", Kind: "updated", Member: &alive})
+		w.Header().Set("Content-Type", "text/event-stream")
+		fmt.Fprintf(w, "id: 0badcafe-10\ndata: %s\n\n", event)
+	})
+	got := heartbeat(t, "--address "+agent.start(t)+" members --watch --state alive")
+	if lines := strings.Split(strings.TrimSpace(got.stdout), "\n"); len(lines) != 3 || !strings.Contains(lines[2], "failed") {
+		t.Errorf("want a header, an alive member and its failure, got %+v", got)
 	}
 }

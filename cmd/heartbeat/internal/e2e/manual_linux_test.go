@@ -63,6 +63,8 @@ func TestManual(t *testing.T) {
 				sh.follow(step)
 			}
 			switch page {
+			case "README.md":
+				checkReadmeTasks(sh)
 			case "docs/lead.md":
 				runLeadCommands(sh)
 			case "docs/tasks.md":
@@ -90,6 +92,21 @@ func runLeadCommands(sh *readerShell) {
 	}
 	sh.follow(manualStep{"LC_ALL=C sort -u ran | grep -v read-only", "./nightly ./notify up ./serve ./worker"})
 	sh.follow(manualStep{"ip -brief address | sort", "eth0... 10.0.0.9/24 fd00::9/64 ... eth1... 192.0.2.9/24 ..."})
+}
+
+// checkReadmeTasks validates the README's declarations. Only the reader's directories are replaced.
+func checkReadmeTasks(sh *readerShell) {
+	page, err := os.ReadFile(filepath.Join(repository(sh.t), "README.md"))
+	block := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(page)
+	if block == nil {
+		sh.t.Fatalf("the README has no YAML block: %v", err)
+	}
+	tasks := strings.NewReplacer("/etc/shop", "$PWD/shop", "/etc/haproxy", "$PWD/shop").Replace(string(block[1]))
+	sh.follow(manualStep{command: `umask 022 && mkdir shop tasks && echo global >shop/haproxy.tmpl
+		cp /bin/true shop/reload && cp /bin/true shop/backup
+		echo "` + strings.ReplaceAll(tasks, `"`, `\"`) + `" >tasks/shop.yaml
+		heartbeat config check /dev/null --tasks tasks >checked 2>&1 || { cat checked; false; }`})
+	sh.follow(manualStep{"grep -o '3 tasks' checked", "3 tasks"})
 }
 
 // checkShopTasks validates the declarations of docs/tasks.md, with the template of docs/traffic.md. Only the reader's
