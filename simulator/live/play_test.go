@@ -83,8 +83,11 @@ timeline:
 	if h.Clock.Lag <= 0 || h.Clock.Skew <= 0 || h.Start.Agreed <= 0 || len(h.Start.Load) != 5 || h.Start.Load[0].PacketsOut == 0 {
 		t.Errorf("clock %+v, start %+v", h.Clock, h.Start)
 	}
-	if diff := cmp.Diff([]time.Duration{time.Second, 2 * time.Second, 3 * time.Second}, told[:3]); diff != "" {
-		t.Errorf("progress (-want +got):\n%s", diff)
+	// The sampler skips a second when the previous sample is late.
+	wholeSecond := func(at time.Duration) bool { return at > 0 && at < plan.End && at%time.Second == 0 }
+	if seconds := slices.Compact(slices.Clone(told)); len(seconds) != len(told) || len(told) < 3 || !slices.IsSorted(told) ||
+		slices.ContainsFunc(told, func(at time.Duration) bool { return !wholeSecond(at) }) {
+		t.Errorf("progress at %v, want at least three of the run's seconds, in order", told)
 	}
 
 	// n4 has seen n5 fail before it was killed itself.

@@ -6,7 +6,7 @@ import (
 )
 
 func TestMachineGoesForward(t *testing.T) {
-	before, began := Machine.Now(), time.Now()
+	began, before := time.Now(), Machine.Now() // the real interval must enclose the measured one
 	if before <= 0 {
 		t.Fatalf("the machine has run for %v", before)
 	}
