@@ -20,6 +20,7 @@ type list interface {
 	Join([]string) (int, error)
 	Members() []*memberlist.Node
 	NumMembers() int
+	LocalNode() *memberlist.Node
 	UpdateNode(time.Duration) error
 	SendBestEffort(*memberlist.Node, []byte) error
 	SendReliable(*memberlist.Node, []byte) error

@@ -121,7 +121,8 @@ func (m *Memberlist) NumMembers() (alive int) {
 	return m.roster.count()
 }
 
-// LocalNode returns a copy of this member. It may be called from a delegate.
+// LocalNode returns this member. It may be called from a delegate. As upstream's, the result is not a copy: UpdateNode
+// changes it, and metadata that the program assigns to it before Join reaches the other members.
 func (m *Memberlist) LocalNode() *Node {
 	if m.roster == nil {
 		return m.list.LocalNode()
@@ -133,7 +134,13 @@ func (m *Memberlist) LocalNode() *Node {
 func (m *Memberlist) Join(existing []string) (int, error) { return m.list.Join(existing) }
 
 // UpdateNode gossips this member's current metadata, and waits until that has been sent. A timeout of 0 means none.
-func (m *Memberlist) UpdateNode(timeout time.Duration) error { return m.list.UpdateNode(timeout) }
+func (m *Memberlist) UpdateNode(timeout time.Duration) error {
+	if m.roster != nil {
+		m.roster.countUpdates(1)
+		defer m.roster.countUpdates(-1)
+	}
+	return m.list.UpdateNode(timeout)
+}
 
 // Leave gossips that this member leaves, and waits until that has been sent. Call Shutdown afterward.
 func (m *Memberlist) Leave(timeout time.Duration) error {

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -280,4 +281,45 @@ func TestClosedPortOnRealSockets(t *testing.T) {
 	await("a message of 10 MiB arrives", func() bool { return len(nodes[1].recorded(fmt.Sprint("message ", len(large)))) > 0 })
 	_ = nodes[2].Shutdown()
 	await("the leave", count(nodes[:2], 2))
+}
+
+// Programs without a Delegate set their metadata through the result of LocalNode.
+func TestMetadataAssignedToLocalNode(t *testing.T) {
+	t.Parallel()
+	for _, a := range []arm{plain, ours} {
+		simulate(t, 1, a, func(t *testing.T, c *cluster) {
+			c.configure = func(conf *memberlist.Config) { conf.Delegate = nil }
+			c.form(2)
+			p := c.start("n2", 2, nil)
+			p.LocalNode().Meta = []byte(payload)
+			if _, err := p.Join([]string{address(0)}); err != nil {
+				t.Fatal(err)
+			}
+			c.must(time.Minute, fmt.Sprint(a, " lists the metadata on all nodes"), each(append(c.nodes, p), func(p *program) bool {
+				return slices.ContainsFunc(p.Members(), func(n *memberlist.Node) bool { return string(n.Meta) == payload })
+			}))
+		})
+	}
+}
+
+// This fails only under the race detector.
+func TestMembersMayBeReadDuringUpdateNode(t *testing.T) {
+	t.Parallel()
+	simulate(t, 1, ours, func(t *testing.T, c *cluster) {
+		p := c.start("n0", 0, nil)
+		var updating sync.WaitGroup
+		updating.Go(func() {
+			for range 100 {
+				if err := p.UpdateNode(0); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+		for range 100 {
+			if got := p.Members(); len(got) != 1 || string(got[0].Meta) != payload {
+				t.Errorf("members: %v", got)
+			}
+		}
+		updating.Wait()
+	})
 }

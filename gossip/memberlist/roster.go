@@ -30,6 +30,11 @@ type roster struct {
 	members map[string]*member // guarded by mu
 	shown   map[string]*Node   // guarded by mu; the program's list, whose nodes are immutable
 	pending []string           // guarded by mu; members whose change may not have been delivered
+
+	// own is this member's entry in upstream's table, through which programs set their metadata without a delegate.
+	// Upstream writes that field only in UpdateNode, so it may be read while updates is 0.
+	own     *Node // guarded by mu
+	updates int   // guarded by mu; calls of UpdateNode in progress
 }
 
 type member struct {
@@ -105,7 +110,11 @@ func (r *roster) reachabilityChanged(c membership.Reachability) {
 func (r *roster) reported(n *Node, listed bool) {
 	r.delivery.Lock()
 	defer r.delivery.Unlock()
-	r.update(n.Name, func(m *member) { m.node, m.listed = clone(n), listed })
+	r.update(n.Name, func(m *member) {
+		if m.node, m.listed = clone(n), listed; n.Name == r.self {
+			r.own = n
+		}
+	})
 	r.detector.Drain()
 	r.deliver(n.Name)
 }
@@ -213,7 +222,10 @@ func (r *roster) nodes() []*Node {
 	defer r.mu.Unlock()
 	nodes := make([]*Node, 0, len(r.shown))
 	for _, n := range r.shown {
-		nodes = append(nodes, clone(n))
+		if n = clone(n); n.Name == r.self && r.updates == 0 {
+			n.Meta = slices.Clone(r.own.Meta)
+		}
+		nodes = append(nodes, n)
 	}
 	return nodes
 }
@@ -228,10 +240,13 @@ func (r *roster) count() int {
 func (r *roster) local() *Node {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if m := r.members[r.self]; m != nil && m.node != nil {
-		return clone(m.node)
-	}
-	return nil
+	return r.own
+}
+
+func (r *roster) countUpdates(delta int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.updates += delta
 }
 
 func (r *roster) departure(name string) (Departure, bool) {
