@@ -29,6 +29,13 @@ func (o outage) String() string { return o.events[0].Text }
 
 func (o outage) majority() bool { return 2*len(o.healthy) > len(o.hosts) }
 
+// runsAreDue reports whether scheduled runs must start. With a wrong clock and an unhealthy host, half of the
+// responding voters' clocks can be wrong; guarantees.md lists that.
+func (o outage) runsAreDue() bool {
+	wrongClock := slices.ContainsFunc(o.faults, func(e event) bool { return strings.HasPrefix(e.Key, "clock-") })
+	return o.quorum && !(wrongClock && len(o.healthy) < len(o.hosts))
+}
+
 func (h history) outages() (all []outage) {
 	var o outage
 	var roster history

@@ -64,7 +64,7 @@ func tasksWorkload() *workload {
 		recoveryLimit: 3**lease + 20*time.Second,
 		progress: func(o outage) (bool, error) {
 			_, err := taskRuns(o.events)
-			return o.quorum, err
+			return o.runsAreDue(), err
 		},
 		progressLimit: 3**lease + 20*time.Second,
 		invariants:    checkTasks,

@@ -137,3 +137,17 @@ func TestGrantToAWithdrawnCandidatePassesOn(t *testing.T) {
 		}
 	})
 }
+
+// A run that starts early can be forgotten before its time, and would then run again.
+func TestTwoVotersThatDisagreeStartNoRunEarly(t *testing.T) {
+	for _, ahead := range []string{"n1", "n2"} {
+		withVoters(t, func(t *testing.T, c *cluster) {
+			c.kill("n3")
+			c.skew(ahead, 10*time.Minute)
+			time.Sleep(time.Minute)
+			r := newRunner(c)
+			r.run(at(time.Now()), true, nil)
+			r.run(at(time.Now().Add(10*time.Minute)), false, ErrRunTooEarly)
+		})
+	}
+}

@@ -92,12 +92,12 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 		return nil
 	}
 	var propose []Claim
-	timeOfDay := v.timeOfDay(now, wall)
+	earlier, timeOfDay := v.timeOfDay(now, wall)
 	for _, c := range claims {
 		row := v.table.Rows[c.Lead]
 		c.Wall = timeOfDay
 		if c.Write != nil {
-			if a := v.prepareWrite(now, &c); a.Result != nil {
+			if a := v.prepareWrite(now, earlier, &c); a.Result != nil {
 				answers = append(answers, a)
 			} else {
 				propose = append(propose, c)
@@ -156,9 +156,9 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 }
 
 // prepareWrite completes a write for the log, or answers it with a Result if it needs no entry.
-func (v *Voter) prepareWrite(now time.Duration, c *Claim) Answer {
+func (v *Voter) prepareWrite(now time.Duration, earlier int64, c *Claim) Answer {
 	a, op := v.answer(now, c.Lead), c.Write.Op
-	switch refusal := v.table.untimely(*c); {
+	switch refusal := v.table.untimely(*c, earlier); {
 	case op != Forget && len(v.old()) > 0:
 		a.Old, a.Result = v.old(), &Result{Number: c.Number, Outcome: Unsupported}
 	case refusal != nil:

@@ -35,14 +35,15 @@ func (r Record) times(wall int64) []int64 {
 	return slices.DeleteFunc(slices.Compact(times), func(due int64) bool { return isEarly(due, wall) })
 }
 
-// untimely returns the refusal of a write that would start a scheduled run at the wrong time, or nil.
-func (t *Table) untimely(c Claim) *Result {
+// untimely returns the refusal of a write that would start a scheduled run at the wrong time, or nil. The run
+// must be due by the earlier time of day, and not too old by the later one, c.Wall.
+func (t *Table) untimely(c Claim, earlier int64) *Result {
 	id, record := c.Write.Run.ID, t.Records[c.Lead]
 	due, scheduled := scheduledAt(id)
 	if _, covered := t.covering(c, record.Run); c.Write.Op != StartRun || !scheduled || covered {
 		return nil
 	}
-	if isEarly(due, c.Wall) {
+	if isEarly(due, earlier) {
 		return &Result{Number: c.Number, Outcome: TooEarly}
 	}
 	times := record.times(c.Wall)
@@ -74,9 +75,9 @@ func (v *Voter) HearClock(now time.Duration, from string, wall int64) {
 	}
 }
 
-// timeOfDay returns the median of the responding voters' clocks in Unix milliseconds, so that one wrong clock neither
-// blocks nor admits a run. Of two middle values it takes the later.
-func (v *Voter) timeOfDay(now time.Duration, own time.Time) int64 {
+// timeOfDay returns the two middle values of the responding voters' clocks in Unix milliseconds, which are the same for
+// an odd number. If they differ, either may be the wrong one, and trusting it could repeat a run.
+func (v *Voter) timeOfDay(now time.Duration, own time.Time) (earlier, later int64) {
 	all := []int64{own.UnixMilli()}
 	for name, r := range v.clocks {
 		if now-r.at > silence {
@@ -86,5 +87,5 @@ func (v *Voter) timeOfDay(now time.Duration, own time.Time) int64 {
 		all = append(all, r.wall+(now-r.at).Milliseconds())
 	}
 	slices.Sort(all)
-	return all[len(all)/2]
+	return all[(len(all)-1)/2], all[len(all)/2]
 }
