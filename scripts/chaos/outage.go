@@ -12,6 +12,7 @@ import (
 const (
 	kindHealthy = "healthy" // no fault affects Host, or its links to the other healthy hosts
 	kindDown    = "down"    // Host has no power
+	kindVoter   = "voter"   // Host is a Raft voter
 	kindOutage  = "outage"  // follows them. Text names the round, and Value is 1 if elections must work
 	kindHealing = "healing" // the outage is about to end
 )
@@ -19,6 +20,7 @@ const (
 // outage is a period in which faults are in effect and do not change.
 type outage struct {
 	hosts, healthy, down []string
+	voters               []string
 	quorum               bool    // a majority of the voters is healthy, and no link is slow
 	faults               history // the round's kindFault events
 	events               history // from its kindOutage event on
@@ -29,11 +31,23 @@ func (o outage) String() string { return o.events[0].Text }
 
 func (o outage) majority() bool { return 2*len(o.healthy) > len(o.hosts) }
 
-// runsAreDue reports whether scheduled runs must start. With a wrong clock and an unhealthy host, half of the
-// responding voters' clocks can be wrong; guarantees.md lists that.
+// runsAreDue reports whether scheduled runs must start. They need not while half of the voters that are sure to
+// respond have slow clocks; guarantees.md lists that.
 func (o outage) runsAreDue() bool {
-	wrongClock := slices.ContainsFunc(o.faults, func(e event) bool { return strings.HasPrefix(e.Key, "clock-") })
-	return o.quorum && !(wrongClock && len(o.healthy) < len(o.hosts))
+	slow := map[string]bool{}
+	for _, e := range o.before.of(kindClock) {
+		slow[e.Host] = strings.HasPrefix(e.Text, "-")
+	}
+	responding, behind := 0, 0
+	for _, name := range o.voters {
+		if slow[name] && !slices.Contains(o.down, name) {
+			behind++
+		}
+		if slices.Contains(o.healthy, name) || slow[name] && !slices.Contains(o.down, name) {
+			responding++
+		}
+	}
+	return o.quorum && (behind == 0 || 2*behind < responding)
 }
 
 func (h history) outages() (all []outage) {
@@ -51,6 +65,8 @@ func (h history) outages() (all []outage) {
 			o.healthy = append(o.healthy, e.Host)
 		case kindDown:
 			o.down = append(o.down, e.Host)
+		case kindVoter:
+			o.voters = append(o.voters, e.Host)
 		case kindOutage:
 			o.hosts, o.quorum, o.before = roster.hosts(), e.Value == 1, h[:i]
 			o.events = h[i:].until(func(e event) bool { return e.Kind == kindHealing })
@@ -71,6 +87,9 @@ func (c *cluster) recordOutage(round string) {
 		} else if down {
 			record(event{Kind: kindDown, Host: h.name})
 		}
+	}
+	for _, name := range c.voters.names {
+		record(event{Kind: kindVoter, Host: name})
 	}
 	healthy := largestConnected(candidates)
 	var names []string
