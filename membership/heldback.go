@@ -1,6 +1,10 @@
 package membership
 
-import "heartbeat/membership/internal/reason"
+import (
+	"time"
+
+	"heartbeat/membership/internal/reason"
+)
 
 // holdBack handles a failure reported by memberlist, and returns false if the caller should apply it unchanged. If
 // there is a quorum, this node's own probe found the member silent and the timeout has expired, the failure becomes a
@@ -32,7 +36,7 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	c.totals.tally.HeldBack++
 	s := c.evidence(r, inc)
 	s.own, s.witness.fresh = own, true
-	if s.own.found != lookingNow && !(s.own.checked && s.own.found == foundSilent) {
+	if s.own.found != lookingNow && !((s.own.checked || s.own.ahead) && s.own.found == foundSilent) {
 		s.own.found = notLooked
 	}
 	c.write(EntryHeld, r.fact, inc, "", SourceEngine, why)
@@ -46,13 +50,30 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 // it failed without a quorum. Such a report is more often caused by packet loss than by a failure.
 const silencesAlone = 3
 
+func (s *suspicion) missingSilences() int { return silencesAlone - s.own.silences - len(s.testimonies) }
+
+// probesAhead reports whether this node makes the probes that release needs before memberlist reports the failure.
+// Plain memberlist members do not testify, so among them there is often no quorum. With Verdicts.SilenceGrows the
+// timeout is already as long as memberlist's, and probes after the report would make this node the last to notice.
+func (c *Core) probesAhead(r *row) bool {
+	return c.cfg.Verdicts.SilenceGrows && r.phase == phaseAccused && !r.suspicion.refused && c.confirmed(r) == nil
+}
+
+// probeLead is how long before the end of r's timeout the final probes begin.
+func (c *Core) probeLead(r *row, ahead bool) time.Duration {
+	if !ahead {
+		return c.lookTakes(r)
+	}
+	return c.lookTakes(r) * time.Duration(max(1, silencesAlone-len(r.suspicion.testimonies)))
+}
+
 // release applies a held-back failure that no quorum has confirmed. It does so when silencesAlone probes have found the
 // member silent while their controls answered (one probe, if this node sees no majority), or after longestSuspicion
 // even if the member answers. Without controls, paused observers declared ten healthy members failed per run. One
 // silent probe of three pings is not enough under 10% loss.
 func (c *Core) release(r *row) {
 	s, v, p, since := r.suspicion, c.cfg.Verdicts, c.panel(r, r.suspicion.inc), r.hold.since
-	alone := s.own.silences+len(s.testimonies) >= silencesAlone || !p.majority
+	alone := s.missingSilences() <= 0 || !p.majority
 	if r.missedAt != 0 && p.quorum == 0 {
 		since = min(since, r.missedAt)
 	}

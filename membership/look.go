@@ -45,6 +45,8 @@ type lastLook struct {
 	// checked says that the member was silent in a probe whose controls answered, and has not answered since. Only
 	// witnesses get that far before memberlist gives up. It spares them the wait for slow controls afterwards.
 	checked bool
+	// ahead says that the probe was made for a failure that memberlist had yet to report: see probesAhead.
+	ahead bool
 }
 
 // finding is the state or result of a probe.

@@ -52,7 +52,8 @@ func (c *Core) follow(r *row, due bool) {
 // Only a failure reported by memberlist can bypass this rule: see release.
 func (c *Core) judge(r *row) {
 	s, held, ripe := r.suspicion, r.phase == phaseHeldBack, c.verdictAt(r)
-	if c.now < ripe-c.lookTakes(r) || len(s.testimonies) < 2 && !held && !s.own.checked {
+	ahead := c.probesAhead(r)
+	if c.now < ripe-c.probeLead(r, ahead) || len(s.testimonies) < 2 && !held && !s.own.checked {
 		return
 	}
 	if !held && !s.refused && !c.isHeard(s) && !c.panel(r, s.inc).majority { // no probe could lead to a verdict
@@ -60,7 +61,14 @@ func (c *Core) judge(r *row) {
 	}
 	// If others hear the suspect, it is slow. If this node is slow too, it sees no ack at all, so it needs controls.
 	others := func(hearer string) bool { return hearer != c.cfg.Self }
-	c.lookLast(r, held && !s.own.checked && !s.reach.agreed || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
+	if ahead && s.own.found != lookingNow {
+		if c.isSilent(r) && (!s.own.ahead || s.missingSilences() > 0) {
+			s.own.found = notLooked
+		}
+		s.own.ahead = true
+	}
+	unchecked := (held || s.own.ahead) && !s.own.checked && !s.reach.agreed
+	c.lookLast(r, unchecked || c.lateness(r) > 0 && slices.ContainsFunc(s.hearers, others))
 	if c.now < ripe {
 		return
 	}
@@ -136,7 +144,7 @@ func (c *Core) heldCount() int { return c.table.counts[Alive] + c.table.counts[S
 // reviewAt returns when a suspect's timer should next expire.
 func (c *Core) reviewAt(r *row) time.Duration {
 	due, ripe := max(r.suspicion.next, c.now+1), c.verdictAt(r)
-	times := []time.Duration{ripe - c.lookTakes(r), ripe}
+	times := []time.Duration{ripe - c.probeLead(r, c.probesAhead(r)), ripe}
 	if r.phase == phaseAccused {
 		times = append(times, r.suspicion.since+c.cfg.SuspicionLapse)
 	}
