@@ -1,7 +1,6 @@
 package memberlist
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log"
@@ -9,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/hashicorp/go-sockaddr"
-	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/transport"
+	"heartbeat/gossip/internal/base/logline"
+	"heartbeat/gossip/internal/base/transport"
 )
 
 const (
@@ -36,7 +35,7 @@ func listen(c *Config) (Transport, error) {
 	}
 	tr, err := transport.New(transport.Config{
 		Bind: bind, Port: c.BindPort, Label: c.Label, MaxUserState: maxUserState, StreamTimeout: 3 * c.TCPTimeout,
-		Logger: zerolog.New(warnings{loggerOf(c)}).Level(zerolog.WarnLevel),
+		Logger: warnings(loggerOf(c)),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("could not set up network transport: %w", err)
@@ -82,9 +81,8 @@ func shortest(ip net.IP) net.IP {
 }
 
 // warnings passes the transport's lines to the program's logger, with the prefix by which programs find the level.
-type warnings struct{ to *log.Logger }
-
-func (w warnings) Write(line []byte) (int, error) {
-	w.to.Printf("[WARN] memberlist: %s", bytes.TrimSpace(line))
-	return len(line), nil
+func warnings(to *log.Logger) logline.Logger {
+	return logline.Logger{Min: logline.Warn, Write: func(_ logline.Level, msg string, fields []logline.Field) {
+		to.Print("[WARN] memberlist: ", logline.Text(msg, fields))
+	}}
 }

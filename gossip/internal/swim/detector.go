@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/logline"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/outbox"
@@ -185,7 +186,7 @@ func (d *Detector) startMemberlist() (err error) {
 	}
 	if mc.UDPBufferSize <= math.MaxUint16 { // the protecting entry must fit into no packet
 		if err := peers.ProtectBroadcasts(d.list); err != nil {
-			d.cfg.Log.Warn().Err(err).Msg("memberlist may lose gossip messages")
+			d.cfg.Log.Log(logline.Warn, "memberlist may lose gossip messages", logline.Err(err))
 		}
 	}
 	d.running.Store(true)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"heartbeat/gossip/internal/base/logline"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -87,7 +88,8 @@ func (d *Detector) LocalState() []byte {
 	}
 	buf, err := wire.Encode(&wire.StateSync{Records: wire.Fit(out)})
 	if err != nil {
-		d.cfg.Log.Warn().Err(err).Msg("cannot encode the records of failed members; this state exchange omits them")
+		d.cfg.Log.Log(logline.Warn, "cannot encode the records of failed members; this state exchange omits them",
+			logline.Err(err))
 		return nil
 	}
 	return buf

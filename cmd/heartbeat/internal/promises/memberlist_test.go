@@ -99,8 +99,8 @@ func main() {
 				t.Errorf("got:\n%s", out)
 			}
 			growth := len(read(t, filepath.Join(dir, "bin", "ours"))) - len(read(t, filepath.Join(dir, "bin", "theirs")))
-			if t.Logf("the stripped program grows by %d bytes", growth); growth > 1_650_000 {
-				t.Error("that is more than 1.65 MB; find the new dependency with go build -ldflags=-dumpdep")
+			if t.Logf("the stripped program grows by %d bytes", growth); growth >= 1_500_000 {
+				t.Error("that is 1.5 MB or more; find the new dependency with go build -ldflags=-dumpdep")
 			}
 		})
 	}

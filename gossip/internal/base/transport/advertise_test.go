@@ -7,8 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/rs/zerolog"
 )
 
 func TestChoose(t *testing.T) {
@@ -44,7 +42,7 @@ func TestChoose(t *testing.T) {
 }
 
 func TestFinalAdvertiseAddr(t *testing.T) {
-	tr := open(t, Config{Bind: "127.0.0.5", Logger: zerolog.Nop()})
+	tr := open(t, Config{Bind: "127.0.0.5"})
 	for _, c := range []struct {
 		ip   string
 		port int
@@ -73,7 +71,7 @@ func TestWildcardIsNeverAdvertised(t *testing.T) {
 		if bind == "::" {
 			needIPv6(t)
 		}
-		tr, err := New(Config{Bind: bind, Logger: zerolog.Nop()})
+		tr, err := New(Config{Bind: bind})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +94,7 @@ func TestBindToInterface(t *testing.T) {
 		if iface.Flags&net.FlagLoopback == 0 {
 			continue
 		}
-		tr := open(t, Config{Bind: iface.Name, Logger: zerolog.Nop()})
+		tr := open(t, Config{Bind: iface.Name})
 		if ip, _, err := tr.FinalAdvertiseAddr("", 0); err != nil || !ip.IsLoopback() {
 			t.Errorf("bound to %s it advertises %v, error %v", iface.Name, ip, err)
 		}
@@ -108,7 +106,7 @@ func TestBindToInterface(t *testing.T) {
 }
 
 func TestNewErrors(t *testing.T) {
-	first := open(t, Config{Logger: zerolog.Nop()})
+	first := open(t, Config{})
 	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 3)})
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 
+	"heartbeat/gossip/internal/base/logline/zerologger"
 	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/simulator/testtier"
 )
@@ -106,7 +107,7 @@ func TestInterfaceDownAndUp(t *testing.T) {
 	testtier.System(t)
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
-		a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Logger: zerolog.Nop()})
+		a, b := open(t, Config{}), open(t, Config{})
 		arrives(t, a, b)
 		lo.setUp(false)
 		for range 3 {
@@ -146,7 +147,7 @@ func TestTheSocketsFollowTheInterface(t *testing.T) {
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
 		lo.readdress("", "10.0.0.5")
-		a, b := open(t, Config{Bind: "lo", Logger: zerolog.Nop()}), open(t, Config{Bind: "127.0.0.1", Logger: zerolog.Nop()})
+		a, b := open(t, Config{Bind: "lo"}), open(t, Config{Bind: "127.0.0.1"})
 		follow := func(want string) {
 			t.Helper()
 			addr, err := a.Follow()
@@ -177,11 +178,11 @@ func TestTheSocketsFollowTheInterface(t *testing.T) {
 		lo.readdress("10.0.0.6", "")
 		follow("127.0.0.1")
 
-		if _, err := open(t, Config{Bind: "127.0.0.2", Logger: zerolog.Nop()}).Follow(); err != nil {
+		if _, err := open(t, Config{Bind: "127.0.0.2"}).Follow(); err != nil {
 			t.Errorf("bound to an address that no list names: %v", err)
 		}
 		lo.readdress("", "10.0.0.7")
-		fixed := open(t, Config{Bind: "10.0.0.7", Logger: zerolog.Nop()})
+		fixed := open(t, Config{Bind: "10.0.0.7"})
 		for _, gone := range []bool{false, true, false} {
 			if _, err := fixed.Follow(); errors.Is(err, ErrAddressGone) != gone || !gone && err != nil {
 				t.Errorf("its only address is gone %v: %v", gone, err)
@@ -200,7 +201,7 @@ func TestFollowBeforeAnybodyAsksForTheAddress(t *testing.T) {
 	testtier.System(t)
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
-		if addr, err := open(t, Config{Bind: "0.0.0.0", Logger: zerolog.Nop()}).Follow(); err != nil || !addr.IsLoopback() {
+		if addr, err := open(t, Config{Bind: "0.0.0.0"}).Follow(); err != nil || !addr.IsLoopback() {
 			t.Errorf("it is at %v, %v", addr, err)
 		}
 	})
@@ -208,9 +209,9 @@ func TestFollowBeforeAnybodyAsksForTheAddress(t *testing.T) {
 
 // A closed port answers by ICMP. The error belongs to a packet of the past and must not hit a later one, nor end the receiving.
 func TestRefusedByICMP(t *testing.T) {
-	a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Logger: zerolog.Nop()})
+	a, b := open(t, Config{}), open(t, Config{})
 	began := time.Now()
-	closed := open(t, Config{Logger: zerolog.Nop()})
+	closed := open(t, Config{})
 	nobody := at(closed, "127.0.0.1")
 	if err := closed.Shutdown(); err != nil {
 		t.Fatal(err)
@@ -232,8 +233,8 @@ func TestRefusedByICMP(t *testing.T) {
 
 // While many packets go to closed ports, not one to a live peer is lost for the answers, nor does the receiving pause.
 func TestRefusalsCostNothing(t *testing.T) {
-	a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Logger: zerolog.Nop()})
-	closed := open(t, Config{Logger: zerolog.Nop()})
+	a, b := open(t, Config{}), open(t, Config{})
+	closed := open(t, Config{})
 	nobody := at(closed, "127.0.0.1")
 	if err := closed.Shutdown(); err != nil {
 		t.Fatal(err)
@@ -257,7 +258,7 @@ func TestRefusalsCostNothing(t *testing.T) {
 
 // The kernel has no room for what is sent: packets are lost and counted, and the next ones go.
 func TestSendBufferFull(t *testing.T) {
-	a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Logger: zerolog.Nop()})
+	a, b := open(t, Config{}), open(t, Config{})
 	if err := a.socks.Load().udp.SetWriteBuffer(1); err != nil { // the kernel makes it its smallest, some 4 KiB
 		t.Fatal(err)
 	}
@@ -273,7 +274,7 @@ func TestSendBufferFull(t *testing.T) {
 // The listener gets no descriptors for a while: it says so, counts it, and accepts again afterwards.
 func TestNoDescriptorsForAWhile(t *testing.T) {
 	var log bytes.Buffer
-	tr := open(t, Config{Logger: zerolog.New(&log)})
+	tr := open(t, Config{Logger: zerologger.New(zerolog.New(&log))})
 	client, err := net.Listen("tcp", "127.0.0.1:0") // so that the poller and its descriptors exist
 	if err != nil {
 		t.Fatal(err)
@@ -313,7 +314,7 @@ func TestNoDescriptorsForAWhile(t *testing.T) {
 
 // A dial that nobody answers ends with its timeout.
 func TestDialIsBounded(t *testing.T) {
-	tr := open(t, Config{Logger: zerolog.Nop()})
+	tr := open(t, Config{})
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -344,7 +345,7 @@ func TestDialIsBounded(t *testing.T) {
 
 // An answer that the engine is giving when the shutdown begins is given to its end; one that takes too long is cut.
 func TestShutdownLetsAnswersEnd(t *testing.T) {
-	a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Bind: "127.0.0.2", Logger: zerolog.Nop()})
+	a, b := open(t, Config{}), open(t, Config{Bind: "127.0.0.2"})
 	conn, err := a.DialTimeout(at(b, "127.0.0.2"), time.Second)
 	if err != nil {
 		t.Fatal(err)

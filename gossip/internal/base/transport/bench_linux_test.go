@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/transport/transporttest"
 )
@@ -20,7 +19,7 @@ var implementations = []struct {
 	open func(testing.TB) (memberlist.Transport, int)
 }{
 	{"ours", func(t testing.TB) (memberlist.Transport, int) {
-		tr := open(t, Config{Logger: zerolog.Nop()})
+		tr := open(t, Config{})
 		return tr, tr.Port()
 	}},
 	{"memberlist", func(t testing.TB) (memberlist.Transport, int) {

@@ -11,6 +11,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"heartbeat/gossip/internal/base/logline"
 )
 
 const (
@@ -212,7 +214,7 @@ func (s *stream) Read(p []byte) (int, error) {
 		members, bad := s.scan.feed(p[:n])
 		if bad != nil {
 			s.left = 0
-			s.t.quiet.drop(StreamRefused).Stringer("from", s.RemoteAddr()).Err(bad).Msg("closed a stream early")
+			s.t.quiet.drop(StreamRefused, "closed a stream early", logline.F("from", s.RemoteAddr()), logline.Err(bad))
 			return 0, fmt.Errorf("reading from %v: %w", s.RemoteAddr(), bad)
 		}
 		if s.scan.done() {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/transport/transporttest"
 )
@@ -59,7 +58,7 @@ func TestVictim(t *testing.T) {
 	if mode == "" {
 		t.Skip("only a process for TestMemoryStaysBoundedUnderAttack")
 	}
-	tr := open(t, Config{Logger: zerolog.Nop()})
+	tr := open(t, Config{})
 	transporttest.Engine(t, "victim", tr, secret(mode == "encrypted"))
 	fmt.Printf("port %d\n", tr.Port())
 	io.Copy(io.Discard, os.Stdin)
