@@ -23,7 +23,7 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 // what they expect. Commands, one to a line, or several as the input of `do`:
 //
 //	new self=n1 [stable=30s lapse=0s longest=30s failed=72h left=24h max=N journal=N total=N degraded=N]
-//	    [verdicts witnesses=N quorum=N controls=N patience=2s restart=0s most=1m probe=1s engine=4s]
+//	    [verdicts witnesses=N quorum=N controls=N patience=2s restart=0s most=1m probe=1s engine=4s grows]
 //	join|update NAME [inc=N addr=IP:PORT|none tags=(k=v, ...)]
 //	accuse NAME inc=N by=NAME [via=inbound|outbound]
 //	testify NAME inc=N by=NAME[,NAME...] [hearer=NAME] [age=D] [refused] [for=ASKER]
@@ -224,7 +224,7 @@ func (a *arguments) config() Config {
 	if a.flag("verdicts") {
 		cfg.Verdicts = &Verdicts{Witnesses: a.number("witnesses"), Quorum: a.number("quorum"),
 			Controls: a.number("controls"), Patience: a.duration("patience"), PatienceMax: a.duration("most"), Silence: a.duration("silence"), Restart: a.duration("restart"),
-			ProbeInterval: a.duration("probe"), EngineTimeout: a.duration("engine")}
+			ProbeInterval: a.duration("probe"), EngineTimeout: a.duration("engine"), SilenceGrows: a.flag("grows")}
 	}
 	return cfg
 }

@@ -158,6 +158,24 @@ func TestTargets(t *testing.T) {
 	}
 }
 
+// Of three nodes, one replaced and one plain member survive, so there is no quorum.
+func TestAPowerLossIsNoticedAsSoonAsByAPlainMember(t *testing.T) {
+	t.Parallel()
+	var lags []float64
+	for seed := range uint64(21) {
+		simulate(t, seed, half, func(_ *testing.T, c *cluster) {
+			c.form(3)
+			time.Sleep(time.Duration(seed) * 100 * time.Millisecond)
+			c.nodes[2].powerOff()
+			c.must(time.Minute, "the plain member notices", count(c.nodes[1:2], 2))
+			lags = append(lags, c.seconds(count(c.nodes[:1], 2)))
+		})
+	}
+	if slices.Sort(lags); lags[len(lags)/2] > 0.3 {
+		t.Errorf("the replaced member is later by %v seconds, want a median of at most 0.3", lags)
+	}
+}
+
 // The kernel repeats a SYN for seconds, so an exchange that began before the verdict can connect to the stranger.
 func TestAPendingExchangeDoesNotReachAStranger(t *testing.T) {
 	t.Parallel()

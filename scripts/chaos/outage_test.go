@@ -76,6 +76,32 @@ func TestProgressIsRequiredDuringFaults(t *testing.T) {
 	}
 }
 
+func TestOnlySlowVotersExcuseScheduledRuns(t *testing.T) {
+	for _, c := range []struct {
+		clocks string // in the order in which they are set
+		want   bool
+	}{
+		{"", true},
+		{"n2=3m", true},
+		{"n2=-3m", false},
+		{"n2=-3m n2=0s", true},
+		{"n1=-3m", true}, // it has no power
+		{"n4=-3m", true}, // it is no voter
+	} {
+		var h history
+		for setting := range strings.FieldsSeq(c.clocks) {
+			host, by, _ := strings.Cut(setting, "=")
+			h = append(h, event{Kind: kindClock, Host: host, Text: by})
+		}
+		for _, host := range []string{"n1", "n2", "n3"} {
+			h = append(h, event{Kind: kindVoter, Host: host})
+		}
+		if got := append(h, crashAt(20, 1)...).outages()[0].runsAreDue(); got != c.want {
+			t.Errorf("with the clocks %q: got %v, want %v", c.clocks, got, c.want)
+		}
+	}
+}
+
 func TestPassedDeadlineIsNeverExtended(t *testing.T) {
 	var h history
 	for at, passed := time.Duration(0), false; at < 40*second; at += 50 * time.Millisecond {
