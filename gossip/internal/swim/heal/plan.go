@@ -170,12 +170,14 @@ func (p *plan) forget(failed []Target) {
 // reached records a successful attempt, and reports whether to try all other failed members in a burst. Bursts are rate
 // limited.
 func (p *plan) reached(now time.Time) bool {
-	if now.Before(p.burst) {
+	if !p.mayBurst(now) {
 		return false
 	}
 	p.burst = now.Add(burstRest * p.every)
 	return true
 }
+
+func (p *plan) mayBurst(now time.Time) bool { return !now.Before(p.burst) }
 
 // leaveAlone backs off from a seed that responded but brought no members, as a load balancer in front of known members
 // would. The whole cluster then tries it once per idleShare intervals.

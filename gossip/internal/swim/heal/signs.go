@@ -72,23 +72,35 @@ func (h *Healer) notice(note func(*signs) (isNew bool)) {
 const failedTogether = 30
 
 // heed gives members time to return through gossip after a sign, and then tries the rest. Most of a partition returns
-// through the gossip of the first node that noticed its end, but this node may have missed some updates.
+// through the gossip of the first node that noticed its end, but this node may have missed some updates. One state
+// exchange usually supplies them all, so it comes before the burst.
 func (h *Healer) heed(ctx context.Context) {
 	settle := SettleRounds * h.cfg.GossipInterval
-	if !wait.For(ctx, settle+jitter(settle)) {
+	if !wait.For(ctx, settle+jitter(h.cfg.GossipInterval)) {
 		return
 	}
 	h.mu.Lock()
 	seen := h.signs
 	h.signs = signs{}
 	h.mu.Unlock()
+	around := h.concerned(seen)
+	if open := h.plan.open(time.Now(), around.failed); len(open) > 0 && h.plan.mayBurst(time.Now()) {
+		_, _, strangers := h.tryAll(h.plan.batches(open)[0][:1])
+		h.shun(strangers, around.held)
+		around = h.concerned(seen)
+	}
+	if len(around.failed) > 0 {
+		h.follow(ctx, Target{}, around)
+	}
+}
+
+// concerned returns the surroundings with only those failed members that the signs justify trying.
+func (h *Healer) concerned(seen signs) surroundings {
 	around := h.look()
 	around.failed = slices.DeleteFunc(around.failed, func(t Target) bool {
 		return !seen.concern(t, failedTogether*h.cfg.ProbeInterval)
 	})
-	if len(around.failed) > 0 {
-		h.follow(ctx, Target{}, around)
-	}
+	return around
 }
 
 // accuseAll pings the failed members' addresses, and sends an accusation wherever the responder may be the member. A
