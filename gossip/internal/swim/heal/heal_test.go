@@ -197,6 +197,44 @@ func TestDisputedMembersAreTriedAtOnce(t *testing.T) {
 	})
 }
 
+// informedWorld is a world in which every member's state lists all the others.
+type informedWorld struct{ *world }
+
+func (w informedWorld) Exchange(netip.AddrPort) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for addr, name := range w.names {
+		w.join(name, addr)
+	}
+	return nil
+}
+
+func TestOneExchangeSuppliesWhatGossipMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, addrOf(2), addrOf(3), addrOf(4))
+		for i := 2; i <= 4; i++ {
+			w.there[addrOf(i)], w.names[addrOf(i)] = peers.Agent, fmt.Sprint("n", i)
+		}
+		cfg := testConfig
+		cfg.Interval = time.Hour
+		h := New(informedWorld{w}, cfg)
+		h.Returned(time.Now())
+		began := time.Now()
+		var running sync.WaitGroup
+		running.Go(func() { w.run(h, 10*time.Second) })
+		for w.Held() < 4 && time.Since(began) < 2*time.Second {
+			time.Sleep(10 * time.Millisecond)
+		}
+		if w.Held() < 4 {
+			t.Errorf("%d of 4 members are back after 2 s", w.Held())
+		}
+		running.Wait()
+		if s := h.Stats(); s.Attempts != 1 || len(w.accused) != 0 {
+			t.Errorf("got %+v and the accusations %v, want one attempt and no burst", s, w.accused)
+		}
+	})
+}
+
 // A stranger is asked ever more rarely, and no state is exchanged with him.
 func TestStrangersAreNoMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
