@@ -29,14 +29,19 @@ func TestPatientLookAtOneThatAnswers(t *testing.T) {
 		n.detector.Tell(membership.Refuted{Subject: "n4", Incarnation: m.Incarnation + 1})
 		n.detector.Drain()
 	}
-	for _, by := range []string{"n1", "n2", "n3"} {
-		accuse(by)
-	}
+	// On a busy machine, the probe can end between two polls, or a real suspicion can prevent it.
+	var accused time.Time
 	eventually(t, func() error {
-		if looks() != 1 {
-			return fmt.Errorf("%d looks are under way", looks())
+		if looks() == 1 {
+			return nil
 		}
-		return nil
+		if time.Since(accused) > 5*time.Second {
+			accused = time.Now()
+			for _, by := range []string{"n1", "n2", "n3"} {
+				accuse(by)
+			}
+		}
+		return fmt.Errorf("%d looks are under way", looks())
 	})
 	eventually(t, func() error {
 		if looks() != 0 {

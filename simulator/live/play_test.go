@@ -73,12 +73,17 @@ timeline:
 		t.Errorf("the calls (-want +got):\n%s", diff)
 	}
 
-	last := time.Duration(0)
+	// The history orders actions by the time of their effect, so a slow kill can follow faults that were planned later.
+	last, pending := time.Duration(0), slices.Clone(plan.Actions)
 	for i, a := range h.Plan.Actions {
-		if planned := plan.Actions[i]; a.At < planned.At || a.At < last || a.Verb != planned.Verb || a.Node != planned.Node || a.Fault != planned.Fault {
-			t.Errorf("action %d is %v, planned %v", i, a, planned)
+		at := slices.IndexFunc(pending, func(p scenario.Action) bool { return a.Verb == p.Verb && a.Node == p.Node && a.Fault == p.Fault })
+		if at < 0 || a.At < pending[at].At || a.At < last {
+			t.Fatalf("action %d is %v; the plan has %v left", i, a, pending)
 		}
-		last = a.At
+		last, pending = a.At, slices.Delete(pending, at, at+1)
+	}
+	if len(pending) > 0 {
+		t.Errorf("the history lacks %v", pending)
 	}
 	if h.Clock.Lag <= 0 || h.Clock.Skew <= 0 || h.Start.Agreed <= 0 || len(h.Start.Load) != 5 || h.Start.Load[0].PacketsOut == 0 {
 		t.Errorf("clock %+v, start %+v", h.Clock, h.Start)
