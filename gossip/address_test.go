@@ -163,29 +163,35 @@ func TestAMovingNodeIsNoConflict(t *testing.T) {
 	c := slow("n1")
 	c.Engine = func(mc *memberlist.Config) { mc.Conflict = conflictTeller{mc.Conflict, conflicts} }
 	n := start(t, c)
-	claim := func(port uint16, life uint32) {
+	claim := func(incarnation, life uint32) (port uint16) {
 		t.Helper()
+		mute, err := net.ListenPacket("udp", "127.0.0.1:0") // a closed port would refuse gossip, and n2 would fail
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { mute.Close() })
+		port = uint16(mute.LocalAddr().(*net.UDPAddr).Port)
 		meta, err := wire.EncodeMeta(nil, life)
 		if err != nil {
 			t.Fatal(err)
 		}
 		arrive(t, n, engineMessage(t, wire.Alive, aliveBody{
-			Incarnation: uint32(port), Node: "n2", Addr: []byte{127, 0, 0, 1}, Port: port, Meta: meta, Vsn: []uint8{1, 5, 2, 0, 0, 0},
+			Incarnation: incarnation, Node: "n2", Addr: []byte{127, 0, 0, 1}, Port: port, Meta: meta, Vsn: []uint8{1, 5, 2, 0, 0, 0},
 		}))
+		return port
 	}
 	claim(1, 5)
 	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
 	for _, other := range []struct {
-		port     uint16
-		life     uint32
-		conflict bool
+		incarnation, life uint32
+		conflict          bool
 	}{{2, 5, false}, {3, 6, true}} {
-		claim(other.port, other.life)
-		if port := <-conflicts; port != other.port {
+		claimed := claim(other.incarnation, other.life)
+		if port := <-conflicts; port != claimed {
 			t.Fatalf("the engine tells of port %d", port)
 		}
 		if c, seen := lastChange(n, membership.ChangeConflict, "n2"); seen != other.conflict {
-			t.Errorf("life %d at port %d: a conflict is told: %v (%s)", other.life, other.port, seen, c.Reason)
+			t.Errorf("life %d at port %d: a conflict is told: %v (%s)", other.life, claimed, seen, c.Reason)
 		}
 	}
 }
