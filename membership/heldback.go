@@ -17,8 +17,9 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	if !r.fact.state.held() || c.self == nil {
 		return false
 	}
-	lives := r.suspicion != nil && (r.suspicion.accepted.from != "" || r.suspicion.own.found == foundAnswering)
-	if c.heldCount() <= 2 && r.missedAt == 0 && !lives { // no witnesses, and no reason to doubt it
+	// Of two nodes, there is no witness to wait for. The report still needs this node's own probe, because it may be
+	// the stale dead message of a third node that has just returned.
+	if s := r.suspicion; c.heldCount() <= 2 && r.missedAt == 0 && s != nil && s.own.checked && s.accepted.from == "" {
 		return false
 	}
 	why := reason.HeldForQuorum
