@@ -222,7 +222,7 @@ func TestEchoAfterTheEnginesWord(t *testing.T) {
 	for name, notify := range map[string]func(memberlist.EventDelegate, *memberlist.Node){
 		"joined": memberlist.EventDelegate.NotifyJoin, "updated": memberlist.EventDelegate.NotifyUpdate,
 	} {
-		n, s := believing(t), &memberlist.Node{Name: "s", Addr: net.IP{127, 0, 0, 1}, Port: 9}
+		n, s := start(t, credulous("n1")), &memberlist.Node{Name: "s", Addr: net.IP{127, 0, 0, 1}, Port: 9}
 		n.parts().Delegate.NotifyJoin(s)
 		echo := packetOf(t, n, aliveForm(t, "s", 5, func(*aliveBody) {}))
 		n.parts().Tap.Inbound(echo)

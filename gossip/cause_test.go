@@ -105,6 +105,13 @@ func slow(name string) Config {
 	return c
 }
 
+// credulous is a slow node that applies a dead message without probing the member first.
+func credulous(name string) Config {
+	c := slow(name)
+	c.Detector = DetectorMemberlist
+	return c
+}
+
 func TestCauseOfALoss(t *testing.T) {
 	for _, tc := range []struct {
 		name string
@@ -152,7 +159,7 @@ func TestCauseOfALoss(t *testing.T) {
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			n := start(t, slow("n1"))
+			n := start(t, credulous("n1"))
 			for _, step := range tc.steps {
 				messages, want := step(t)
 				arrive(t, n, messages...)
@@ -189,7 +196,7 @@ func TestEchoOfALeaveDoesNotHideACrash(t *testing.T) {
 
 // While a cluster moves to encryption plain messages count, also for the tap.
 func TestCauseOfALossWhilePlainMessagesAreAccepted(t *testing.T) {
-	c := slow("n1")
+	c := credulous("n1")
 	var err error
 	if c.Keyring, err = NewKeyring(newKey(t, 128)); err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 // Anybody who can send a packet can send orders to force a member out, faster than they are carried out. What finds no
 // room is counted, and is carried out when it comes again.
 func TestOrdersFromTheNetworkAreBounded(t *testing.T) {
-	n := start(t, slow("n1"))
+	n := start(t, credulous("n1"))
 	arrive(t, n, aliveAt(t, "s", 1))
 	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
 	arrive(t, n, deadAt(t, "s", "n2", 1))
