@@ -155,7 +155,8 @@ func (k *Manager) leadProblems(now time.Duration, a lead.Answer, d task.Declared
 		return problems // it needs a leader only for a run, and a missed run is reported
 	}
 	held, set := a.Row.Number != 0 && a.Left > 0, eligible(a)
-	vacant := !held && (a.Cause != "" || d.Active()) && voter.Settled(now, a.Lead)
+	settled := voter.Settled(now, a.Lead) || d.Active() && d.Stranded() && voter.LongFree(now, a.Lead)
+	vacant := !held && (a.Cause != "" || d.Active()) && settled
 	switch failovers := voter.Flapping(now, a.Lead); {
 	case vacant && a.Cause == lead.NotEligible:
 		add("lead_no_eligible_host", "eligible", strings.Join(set, ","))

@@ -96,6 +96,37 @@ func TestDeclaredLeadsThatNeverRan(t *testing.T) {
 	})
 }
 
+// A starved cluster can elect a Raft leader every few seconds, and each new one has yet to hear from the candidates.
+func TestARaftElectionHidesNoStrandedLead(t *testing.T) {
+	for blocked, want := range map[string]string{"its service is down": "lead_no_leader", "": ""} {
+		withVoters(t, func(t *testing.T, c *cluster) {
+			c.declare(task.Task{Name: "db", Kind: task.Leader, Blocked: blocked})
+			w := c.campaign("n4", lead.Terms{})
+			c.release(w, next(t, w, Got, time.Minute), lead.Released)
+			w.End()
+			time.Sleep(time.Minute)
+			c.wantCodes("lead_no_leader")
+			c.kill(c.raftLeader())
+			var got []string
+			for elected := false; !elected; time.Sleep(50 * time.Millisecond) {
+				for _, n := range c.nodes {
+					n.mu.Lock()
+					leads := n.bench.voter != nil && n.bench.voter.Standing().Leads
+					n.mu.Unlock()
+					if elected = elected || leads; leads {
+						for _, p := range n.problems() {
+							got = append(got, p.Code)
+						}
+					}
+				}
+			}
+			if !slices.Equal(got, strings.Fields(want)) {
+				t.Errorf("blocked by %q: the new Raft leader reports %v, want %q", blocked, got, want)
+			}
+		})
+	}
+}
+
 func TestHandOverKeepsALeadWithoutASuccessor(t *testing.T) {
 	withVoters(t, func(t *testing.T, c *cluster) {
 		w := c.campaign("n4", lead.Terms{})

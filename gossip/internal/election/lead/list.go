@@ -88,12 +88,20 @@ func (v *Voter) vacancy(now time.Duration, lead string) Cause {
 }
 
 // Settled reports whether a lead has been free for so long that a healthy candidate would have acquired it.
+// A new Raft leader starts that time anew, because it has yet to hear from the candidates.
 func (v *Voter) Settled(now time.Duration, lead string) bool {
+	return v.settled(now, lead, v.officeSince)
+}
+
+// LongFree is Settled for a lead that is known to have no candidate, so a Raft election does not start the time anew.
+func (v *Voter) LongFree(now time.Duration, lead string) bool { return v.settled(now, lead, 0) }
+
+func (v *Voter) settled(now time.Duration, lead string, listening time.Duration) bool {
 	lease, wait := v.table.lease(v.table.Rows[lead].Lease), time.Duration(0)
 	for _, w := range v.waiting[lead] {
 		lease, wait = max(lease, w.claim.Terms.Lease), max(wait, w.claim.Wait)
 	}
-	return now > max(v.opens(lead, lease)+wait, v.officeSince)+lease/2+time.Second
+	return now > max(v.opens(lead, lease)+wait, listening)+lease/2+time.Second
 }
 
 // Leaderless reports whether the voter has been without a Raft leader for longer than an election takes.
