@@ -88,12 +88,12 @@ func (v *Voter) vacancy(now time.Duration, lead string) Cause {
 }
 
 // Settled reports whether a lead has been free for so long that a healthy candidate would have acquired it.
-// A new Raft leader starts that time anew, because it has yet to hear from the candidates.
+// A new Raft leader restarts that timer, because it has yet to hear from the candidates.
 func (v *Voter) Settled(now time.Duration, lead string) bool {
 	return v.settled(now, lead, v.officeSince)
 }
 
-// LongFree is Settled for a lead that is known to have no candidate, so a Raft election does not start the time anew.
+// LongFree is Settled for a lead that is known to have no candidate, so a Raft election does not restart the timer.
 func (v *Voter) LongFree(now time.Duration, lead string) bool { return v.settled(now, lead, 0) }
 
 func (v *Voter) settled(now time.Duration, lead string, listening time.Duration) bool {
