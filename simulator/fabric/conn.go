@@ -78,6 +78,8 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, nil
 		case len(c.received) > 0:
 			return c.take(b), nil
+		case c.err == syscall.EPIPE: // closed by the proxy
+			return 0, io.EOF
 		case c.err != 0:
 			return 0, c.opError("read", os.NewSyscallError("read", c.err))
 		case c.eof:

@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -53,6 +54,17 @@ func (e *Endpoint) dial(to netip.AddrPort, timeout time.Duration, watch bool) (*
 	if timeout < 0 {
 		return nil, os.ErrDeadlineExceeded
 	}
+	if e.net.proxy <= 0 {
+		return e.handshake(to, timeout, watch, nil)
+	}
+	if err := e.pass(0, nil); err != nil {
+		return nil, err
+	}
+	return e.dialProxy(to, watch), nil
+}
+
+// handshake connects to an address. near is the stream that a proxy has already accepted, or nil.
+func (e *Endpoint) handshake(to netip.AddrPort, timeout time.Duration, watch bool, near *conn) (*conn, error) {
 	var expired <-chan time.Time
 	if timeout > 0 {
 		timer := time.NewTimer(timeout)
@@ -73,7 +85,7 @@ func (e *Endpoint) dial(to netip.AddrPort, timeout time.Duration, watch bool) (*
 			return nil, err
 		}
 		if ans == accepted {
-			c, off := e.connect(to, watch)
+			c, off := e.connect(to, watch, near)
 			switch {
 			case c != nil:
 				return c, nil
@@ -132,7 +144,14 @@ func (e *Endpoint) knock(to netip.AddrPort, again bool) (answer, time.Duration) 
 	if dst == nil || dst.gone {
 		return unanswered, 0
 	}
-	there, ok := n.passage(e.host.node, dst.node, TCP)
+	link, st := n.link(e.host.node, dst.node, TCP)
+	f := n.fate(e.host.node, dst.node, TCP, st)
+	if link.Cut && link.Reject {
+		if rtt, ok := n.reject(link, f, e.host.node, dst, TCP); ok {
+			return refused, rtt
+		}
+	}
+	there, ok := link.carry(f)
 	if !ok || dst.ep != nil && dst.ep.streams.len()+len(dst.ep.accepts) >= streamBacklog {
 		return unanswered, 0
 	}
@@ -155,17 +174,13 @@ func (e *Endpoint) knock(to netip.AddrPort, again bool) (answer, time.Duration) 
 // whether it arrives.
 func (n *Network) passage(from, to int, proto Proto) (time.Duration, bool) {
 	link, st := n.link(from, to, proto)
-	f := n.fate(from, to, proto, st)
-	if link.Cut || link.Loss > 0 && f.chance(drawLoss) < link.Loss {
-		return 0, false
-	}
-	return link.latency(f, drawDelay), true
+	return link.carry(n.fate(from, to, proto, st))
 }
 
 // connect makes both ends of a stream whose handshake is done. It returns nil
 // when nobody listens at the address any more, and whether that is because the
 // machine is off. The other end hears of the stream through its first segment.
-func (e *Endpoint) connect(to netip.AddrPort, watch bool) (c *conn, off bool) {
+func (e *Endpoint) connect(to netip.AddrPort, watch bool, near *conn) (c *conn, off bool) {
 	n := e.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -173,16 +188,24 @@ func (e *Endpoint) connect(to netip.AddrPort, watch bool) (c *conn, off bool) {
 	if dst.ep == nil || e.down {
 		return nil, dst.gone
 	}
-	local := netip.AddrPortFrom(e.addr.Addr(), e.nextPort)
+	if near == nil {
+		near = e.open(to)
+	}
+	far := newConn(dst.ep, to, near.local.AddrPort())
+	far.peer, far.watch = near, watch
+	near.peer, near.waiting = far, false
+	e.stats.Dials++
+	near.sending = slices.Insert(near.sending, 0, piece{kind: opening})
+	near.transmit()
+	return near, false
+}
+
+// open makes the dialing end of a stream.
+func (e *Endpoint) open(to netip.AddrPort) *conn {
+	c := newConn(e, netip.AddrPortFrom(e.addr.Addr(), e.nextPort), to)
 	if e.nextPort++; e.nextPort == 0 {
 		e.nextPort = firstEphemeral
 	}
-	near := newConn(e, local, to)
-	far := newConn(dst.ep, to, local)
-	near.peer, far.peer, far.watch = far, near, watch
-	e.stats.Dials++
-	e.conns = append(e.conns, near)
-	near.sending = append(near.sending, piece{kind: opening})
-	near.transmit()
-	return near, false
+	e.conns = append(e.conns, c)
+	return c
 }

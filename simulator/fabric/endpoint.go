@@ -196,6 +196,11 @@ func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte) {
 	switch {
 	case link.Cut:
 		e.stats.Drops[DropCut]++
+		if link.Reject {
+			if rtt, ok := n.reject(link, f, e.host.node, dst, UDP); ok {
+				n.refuse(dst, e, rtt)
+			}
+		}
 		return
 	case link.Loss > 0 && f.chance(drawLoss) < link.Loss:
 		e.stats.Drops[DropLoss]++
@@ -235,8 +240,8 @@ func (d *delivery) fire(n *Network) {
 	e := d.dst.ep
 	if e == nil {
 		n.nobody.Drops[DropClosed]++
-		if !d.dst.gone {
-			n.refuse(d.dst, d.src)
+		if after, ok := n.errorReply(d.dst, d.src.host.node, UDP, true); ok {
+			n.refuse(d.dst, d.src, after)
 		}
 		return
 	}
@@ -259,10 +264,9 @@ func (d *delivery) fire(n *Network) {
 	e.inHeld = append(e.inHeld, d)
 }
 
-// refuse answers a packet to a port at which nobody listens, as machines do that are up (ICMP port unreachable).
-func (n *Network) refuse(host *host, sender *Endpoint) {
-	after, ok := n.passage(host.node, sender.host.node, UDP)
-	if !ok || sender.refusals[host.addr] > n.now() { // one is on its way
+// refuse delivers an ICMP port unreachable error from the host to the sender after a delay.
+func (n *Network) refuse(host *host, sender *Endpoint, after time.Duration) {
+	if sender.refusals[host.addr] > n.now() { // one is on its way
 		return
 	}
 	if sender.refusals == nil {

@@ -13,6 +13,13 @@ type Link struct {
 	// Cut stops everything silently, in this direction only.
 	Cut bool
 
+	// Reject makes the receiving host answer what Cut stops with an ICMP error, within Linux's rate limit. Packets and
+	// dials are refused. Open streams stall, because TCP treats the error as transient.
+	Reject bool
+
+	// Reset makes Reject answer TCP segments with resets, which have no rate limit and also end open streams.
+	Reset bool
+
 	// Loss is the probability, 0 to 1, that a packet or a segment is lost. A
 	// lost segment is sent again, so a stream sees delay.
 	Loss float64
@@ -90,6 +97,14 @@ func (l *Link) latency(f fate, what uint64) time.Duration {
 		return l.Delay
 	}
 	return max(0, l.Delay+time.Duration((2*f.chance(what)-1)*float64(l.Jitter)))
+}
+
+// carry returns how long a lone packet takes, and whether it arrives.
+func (l *Link) carry(f fate) (time.Duration, bool) {
+	if l.Cut || l.Loss > 0 && f.chance(drawLoss) < l.Loss {
+		return 0, false
+	}
+	return l.latency(f, drawDelay), true
 }
 
 // depart books size bytes on a throttled link and returns when the last of

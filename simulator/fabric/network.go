@@ -19,8 +19,8 @@
 // # Packets
 //
 // A packet's fate is decided when it is sent. Sending never blocks. A lost or
-// cut packet gives the sender no error, and neither does an address at which
-// nobody listens. The receiver gets its own copy.
+// cut packet gives the sender no error. A closed port and a rejecting link
+// answer with an ICMP error: see [Endpoint.Refused]. The receiver gets its own copy.
 //
 // # Streams
 //
@@ -84,6 +84,10 @@ type Config struct {
 	// limits, but most of their items wait outside PacketCh and StreamCh, and
 	// an endpoint that is not read must be shut down to end a goroutine.
 	SmallChannels bool
+
+	// Proxy, if positive, routes every dial through a local proxy that accepts before it connects, as in a service
+	// mesh. It is the proxy's connect timeout.
+	Proxy time.Duration
 }
 
 // Network connects endpoints. It is safe for concurrent use.
@@ -91,7 +95,8 @@ type Network struct {
 	tap   func(from, to int, proto Proto, payload []byte)
 	seed  uint64
 	start time.Time
-	small bool // Config.SmallChannels
+	small bool          // Config.SmallChannels
+	proxy time.Duration // Config.Proxy
 
 	mu     sync.Mutex
 	links  func(from, to int, proto Proto) Link // guarded by mu, as all below
@@ -108,6 +113,8 @@ type host struct {
 	addr netip.AddrPort
 	ep   *Endpoint // nil when no process listens
 	gone bool      // the machine itself is off: nothing answers, not even a reset
+
+	icmp map[int]time.Duration // by peer: when the allowance of ICMP errors is full again
 }
 
 // node holds what survives a restart of a node: the sequences of its draws.
@@ -123,6 +130,7 @@ func New(cfg Config) *Network {
 		seed:  cfg.Seed,
 		start: time.Now(),
 		small: cfg.SmallChannels,
+		proxy: cfg.Proxy,
 		hosts: make(map[netip.AddrPort]*host),
 	}
 	n.SetLinks(cfg.Links)

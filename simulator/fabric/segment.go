@@ -58,6 +58,11 @@ func (c *conn) transmit() {
 			c.ep.stats.Retransmits++
 		}
 		lost := link.Loss > 0 && f.chance(drawLoss) < link.Loss
+		if link.Cut && link.Reject && link.Reset {
+			if rtt, ok := n.reject(link, f, from, c.peer.ep.host, TCP); ok {
+				n.schedule(now+rtt, (*resetting)(c))
+			}
+		}
 		if lost || link.Cut || c.peer.ep.host.gone {
 			c.retry(link.Delay)
 			return

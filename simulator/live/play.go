@@ -19,6 +19,14 @@ func Check(sc *scenario.Scenario) error {
 	if len(sc.Cluster.Leads.Candidates) > 0 {
 		return fmt.Errorf("the scenario %s has leads, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
+	if sc.Network.Proxy > 0 {
+		return fmt.Errorf("the scenario %s has a proxy, which only the virtual engine supports: run it without --engine", sc.Name)
+	}
+	for _, st := range sc.Timeline {
+		if l, p := st.Link, st.Partition; l != nil && (l.Reject || l.Reset) || p != nil && (p.Reject || p.Reset) {
+			return fmt.Errorf("the scenario %s has a rejecting link, which only the virtual engine supports", sc.Name)
+		}
+	}
 	for _, expected := range sc.Expect {
 		if l := expected.Load; l != nil && l.PacketsPerNodeSecond != nil && l.Only != scenario.UDP {
 			return fmt.Errorf("the scenario %s limits TCP packets, which are not counted on real agents: add only: udp to the load expectation", sc.Name)

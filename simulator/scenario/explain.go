@@ -102,6 +102,9 @@ func (s *Scenario) baseWords() string {
 	if n.Loss == 0 {
 		parts = slices.Insert(parts, 1, "lossless")
 	}
+	if n.Proxy > 0 {
+		parts = append(parts, "behind a proxy that accepts every connection and gives up after "+formatDuration(n.Proxy))
+	}
 	return strings.Join(parts, ", ")
 }
 
@@ -233,7 +236,25 @@ func people(t Targets, n int) string {
 	return fmt.Sprintf("%d of %d nodes, chosen at random,", t.Size(n), n)
 }
 
+// blockWords says what happens to the packets of a blocked link.
+func blockWords(reject, reset bool) string {
+	switch {
+	case reset:
+		return "rejected with TCP resets and ICMP errors"
+	case reject:
+		return "rejected with ICMP errors"
+	}
+	return "dropped"
+}
+
 func describePartition(p *Partition, n int) string {
+	if p.Reject || p.Reset {
+		return describeShape(p, n) + "; packets are " + blockWords(p.Reject, p.Reset)
+	}
+	return describeShape(p, n)
+}
+
+func describeShape(p *Partition, n int) string {
 	switch p.Shape {
 	case Halves:
 		return fmt.Sprintf("the network is partitioned into random halves of %d and %d nodes", n/2, n-n/2)
@@ -286,7 +307,7 @@ func describeLink(l *LinkFault, n int) string {
 		to = "all others"
 	}
 	from := strings.TrimSuffix(people(l.From, n), ",")
-	effect, cut := "all packets are dropped", l.Cut || l.Loss == 1
+	effect, cut := "all packets are "+blockWords(l.Reject, l.Reset), l.blocks() || l.Loss == 1
 	if !cut {
 		parts := harm(l.Loss, l.Duplicate, l.Reorder, l.Rate)
 		if l.Delay > 0 || l.Jitter > 0 {

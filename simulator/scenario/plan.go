@@ -158,6 +158,9 @@ func (f *Fault) String() string {
 		if len(f.Via) > 0 {
 			text += " via " + nodeSet(f.Via)
 		}
+		if f.Link.Reject {
+			text += " " + f.Link.String()
+		}
 		return text + only
 	case LinkWorse:
 		arrow := "->"

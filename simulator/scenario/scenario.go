@@ -114,6 +114,9 @@ type Network struct {
 	Reorder Fraction `yaml:"reorder"`
 	// Rate is the bandwidth of a link in each direction, such as 10mbit. Default: no limit.
 	Rate Rate `yaml:"rate"`
+	// Proxy puts a proxy on every host that accepts each outgoing TCP connection before it connects, as in a service
+	// mesh. The value is its connect timeout, such as 10s. Only the virtual engine has it. Default: no proxy.
+	Proxy time.Duration `yaml:"proxy"`
 }
 
 // Profile names the set of defaults that nodes start from.

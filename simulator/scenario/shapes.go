@@ -12,7 +12,7 @@ func everyone(int) bool { return true }
 func (r *resolver) partition(f *Fault, p *Partition, drawFor func(int) *rand.Rand) {
 	n := len(r.plan.Nodes)
 	order := drawFor(0).Perm(n)
-	f.Kind, f.Only, f.Link = PartitionFault, p.Only, Link{Cut: true}
+	f.Kind, f.Only, f.Link = PartitionFault, p.Only, Link{Cut: true, Reject: p.Reject || p.Reset, Reset: p.Reset}
 	switch p.Shape {
 	case Halves:
 		f.Parts = split(order, n/2)
@@ -116,7 +116,8 @@ func (r *resolver) link(f *Fault, l *LinkFault, drawFor func(int) *rand.Rand) {
 	n := len(r.plan.Nodes)
 	f.Kind, f.Only, f.Both = LinkWorse, l.Only, l.Both
 	f.Link = Link{
-		Cut: l.Cut || l.Loss == 1, Loss: float64(l.Loss), Delay: l.Delay, Jitter: l.Jitter,
+		Cut: l.blocks() || l.Loss == 1, Reject: l.Reject || l.Reset, Reset: l.Reset,
+		Loss: float64(l.Loss), Delay: l.Delay, Jitter: l.Jitter,
 		Duplicate: float64(l.Duplicate), Reorder: float64(l.Reorder), Rate: l.Rate,
 	}
 	f.From = r.pick(l.From, drawFor(0), everyone)

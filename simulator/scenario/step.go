@@ -49,8 +49,8 @@ type Flap struct {
 	Up time.Duration `yaml:"up,required"`
 }
 
-// Partition cuts the network into parts. Nodes in different parts do not reach each other; packets vanish
-// silently. What shapes leave open is drawn by the seed.
+// Partition cuts the network into parts. Nodes in different parts do not reach each other; packets are dropped
+// or rejected. What shapes leave open is drawn by the seed.
 type Partition struct {
 	// Shape selects how the network is partitioned. Default: bridge if via is set, otherwise groups if groups is set.
 	Shape Shape `yaml:"shape"`
@@ -63,6 +63,11 @@ type Partition struct {
 	Nodes Targets `yaml:"nodes,alias=node"`
 	// Only restricts the partition to one protocol: udp or tcp.
 	Only Protocol `yaml:"only"`
+	// Reject makes the receiving host answer with ICMP errors, like a firewall's reject rule, instead of dropping
+	// silently. Linux sends each peer six errors at once, and then one per second. Open connections stall.
+	Reject bool `yaml:"reject"`
+	// Reset is like reject, but answers TCP with resets, which have no rate limit and also end open connections.
+	Reset bool `yaml:"reset"`
 }
 
 // Shape names a way to cut a network, with Jepsen's words.
@@ -122,6 +127,11 @@ type LinkFault struct {
 	Only Protocol `yaml:"only"`
 	// Cut silently drops all traffic.
 	Cut bool `yaml:"cut"`
+	// Reject makes the receiving host answer with ICMP errors, like a firewall's reject rule, instead of dropping
+	// silently. Linux sends each peer six errors at once, and then one per second. Open connections stall.
+	Reject bool `yaml:"reject"`
+	// Reset is like reject, but answers TCP with resets, which have no rate limit and also end open connections.
+	Reset bool `yaml:"reset"`
 	// Loss is the share of packets lost, independently.
 	Loss Fraction `yaml:"loss"`
 	// Delay is added to the latency.
@@ -135,6 +145,9 @@ type LinkFault struct {
 	// Rate is the bandwidth of each link, such as 10mbit.
 	Rate Rate `yaml:"rate"`
 }
+
+// blocks reports whether the fault drops or rejects all traffic by a rule.
+func (l *LinkFault) blocks() bool { return l.Cut || l.Reject || l.Reset }
 
 // Pause freezes nodes.
 type Pause struct {

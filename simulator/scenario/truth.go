@@ -10,8 +10,10 @@ import (
 
 // Link is what happens to packets on the way from one node to another.
 type Link struct {
-	// Cut silently drops all traffic.
+	// Cut stops all traffic.
 	Cut bool
+	// Reject, with Cut, answers with ICMP errors. Reset, with Reject, answers TCP with resets instead.
+	Reject, Reset bool
 	// Loss is the share of packets lost, independently.
 	Loss float64
 	// Delay is how long a packet takes; Jitter varies it evenly by up to this much in either direction.
@@ -27,7 +29,10 @@ type Link struct {
 // add puts the effect of one more fault on top of l.
 func (l *Link) add(more Link) {
 	l.Loss = either(l.Loss, more.Loss)
-	l.Cut = l.Cut || more.Cut || l.Loss >= 1
+	silent := l.Cut && !l.Reject || more.Cut && !more.Reject || l.Loss >= 1 // a dropped packet cannot be rejected
+	l.Cut = l.Cut || more.Cut || silent
+	l.Reject = l.Cut && !silent
+	l.Reset = l.Reject && (l.Reset || more.Reset)
 	l.Delay += more.Delay
 	l.Jitter += more.Jitter
 	l.Duplicate = either(l.Duplicate, more.Duplicate)
@@ -48,7 +53,12 @@ func (l Link) String() string {
 			parts = append(parts, fmt.Sprintf("%s %v", name, value))
 		}
 	}
-	if l.Cut {
+	switch {
+	case l.Reset:
+		parts = append(parts, "reset")
+	case l.Reject:
+		parts = append(parts, "reject")
+	case l.Cut:
 		parts = append(parts, "cut")
 	}
 	add(l.Loss > 0, "loss", Fraction(l.Loss))

@@ -199,8 +199,12 @@ func (v *validator) link(path string, l *LinkFault) {
 	switch {
 	case l.Cut && worse:
 		v.report(join(path, "cut"), "cannot be combined with loss, delay or other effects, because it drops all packets")
-	case !l.Cut && !worse:
-		v.report(path, "has no effect: specify cut, loss, delay, jitter, duplicate, reorder or rate")
+	case l.Cut && (l.Reject || l.Reset):
+		v.report(join(path, "cut"), "cannot be combined with reject or reset: a link either drops or rejects")
+	case l.blocks() && worse:
+		v.report(path, "cannot combine reject or reset with loss, delay or other effects: use a second step")
+	case !l.blocks() && !worse:
+		v.report(path, "has no effect: specify cut, reject, reset, loss, delay, jitter, duplicate, reorder or rate")
 	}
 	v.delay(join(path, "delay"), l.Delay)
 	way := v.s.Network.Latency + l.Delay

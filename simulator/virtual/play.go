@@ -50,7 +50,7 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 	}
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
 	p.converged = sc.Cluster.Join.Converged
-	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true}
+	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
 	if c := &sc.Cluster; c.Detector == scenario.Upstream {
 		p.upstream = new(upstream.Configure(cfg, c.Settings, c.Encryption))
 		p.converged, network.Tap = false, p.showPacket
@@ -164,10 +164,12 @@ func (p *play) link(from, to int, proto fabric.Proto) fabric.Link {
 	}
 	p.truthMu.RLock()
 	l := p.truth.Link(from, to, protocol)
-	l.Cut = l.Cut || p.truth.MachineFrozen(from) || p.truth.MachineFrozen(to)
+	if p.truth.MachineFrozen(from) || p.truth.MachineFrozen(to) {
+		l.Cut, l.Reject = true, false
+	}
 	p.truthMu.RUnlock()
 	return fabric.Link{
-		Cut: l.Cut, Loss: l.Loss, Duplicate: l.Duplicate, Reorder: l.Reorder,
+		Cut: l.Cut, Reject: l.Reject, Reset: l.Reset, Loss: l.Loss, Duplicate: l.Duplicate, Reorder: l.Reorder,
 		Delay: l.Delay, Jitter: l.Jitter, Rate: int64(l.Rate) / 8,
 	}
 }
