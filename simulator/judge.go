@@ -3,6 +3,7 @@ package simulator
 import (
 	"encoding/binary"
 	"hash"
+	"slices"
 	"time"
 
 	"heartbeat/membership"
@@ -81,6 +82,10 @@ func (r *recorder) Observed(at time.Duration, observer int, c membership.Change)
 	subject, known := r.index[c.Member.Name]
 	if !known || c.Kind == membership.ChangeCondition {
 		return
+	}
+	// A suspicion that starts with a refusal is an accusation too, although no probe has timed out.
+	if c.Kind == membership.ChangeSuspected && slices.Equal(c.By, []string{scenario.NodeName(observer)}) && subject != observer {
+		r.note(r.judge.Accuse(oracle.Accusation{At: at, Accuser: observer, Subject: subject, Incarnation: c.Member.Incarnation}))
 	}
 	r.note(r.judge.Observe(oracle.Observation{
 		At: at, Observer: observer, Subject: subject, Kind: c.Kind, Incarnation: c.Member.Incarnation, Reason: c.Reason,

@@ -240,7 +240,7 @@ func (d *delivery) fire(n *Network) {
 	e := d.dst.ep
 	if e == nil {
 		n.nobody.Drops[DropClosed]++
-		if after, ok := n.errorReply(d.dst, d.src.host.node, UDP, true); ok {
+		if after, ok := n.errorReply(d.dst, d.src.host.node, UDP, false); ok {
 			n.refuse(d.dst, d.src, after)
 		}
 		return

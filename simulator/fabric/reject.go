@@ -24,8 +24,8 @@ func (n *Network) allowICMP(h *host, to int) bool {
 
 // errorReply sends an ICMP error or a reset from a host to a node. It returns the delay, and whether the reply arrives.
 // A rejecting link lets these replies pass, so that both ends of a link can reject.
-func (n *Network) errorReply(h *host, to int, proto Proto, icmp bool) (time.Duration, bool) {
-	if h.gone || icmp && !n.allowICMP(h, to) {
+func (n *Network) errorReply(h *host, to int, proto Proto, limited bool) (time.Duration, bool) {
+	if h.gone || limited && !n.allowICMP(h, to) {
 		return 0, false
 	}
 	link, st := n.link(h.node, to, proto)
