@@ -32,7 +32,7 @@ func TestVersionHasOneSource(t *testing.T) {
 		t.Fatalf("the version is %q", version)
 	}
 	wantIn(t, shell(t, ".", program+" version"), "heartbeat "+version+" (")
-	wantIn(t, shell(t, "../../../..", "grep -m1 '^## ' CHANGELOG.md"), "## "+version)
+	wantIn(t, shell(t, "../../../..", "grep -m1 '^## [0-9]' CHANGELOG.md"), "## "+version)
 }
 
 func TestSourceArchiveKnowsItsCommit(t *testing.T) {

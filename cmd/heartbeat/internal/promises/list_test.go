@@ -5,7 +5,8 @@
 //
 //	go test ./cmd/heartbeat/internal/promises -update
 //
-// appends new entries to "next". It never removes one: delete an unreleased entry by hand. At a release, rename "next".
+// appends new entries to "next". It never removes one: delete an unreleased entry by hand. At a release, rename "next"
+// to the version.
 //
 // testdata/old has files that released versions wrote or accepted. A new stored format needs a sample there.
 package promises

@@ -1,0 +1,37 @@
+//go:build unix
+
+package agent
+
+import (
+	"bytes"
+	"os"
+	"testing"
+)
+
+// A field that is no longer read is missing when the content is saved again.
+func TestSamplesOfRelease040(t *testing.T) {
+	for file, saveAgain := range map[string]func([]byte) ([]byte, error){
+		"identity": func(data []byte) ([]byte, error) {
+			var id identity
+			if err := unseal(identityKind, identityVersion, data, &id); err != nil {
+				return nil, err
+			}
+			return seal(identityKind, identityVersion, id)
+		},
+		"members.snapshot": func(data []byte) ([]byte, error) {
+			s, err := decodeSnapshot(data)
+			if err != nil {
+				return nil, err
+			}
+			return s.encode()
+		},
+	} {
+		data, err := os.ReadFile("../promises/testdata/old/0.4.0/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if again, err := saveAgain(data); err != nil || !bytes.Equal(again, data) {
+			t.Errorf("%s (%v) was:\n%s\nand is:\n%s", file, err, data, again)
+		}
+	}
+}
