@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"sync"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
@@ -115,22 +114,6 @@ func DecodeEntry(entry []byte) ([]Body, error) {
 		}
 	}
 	return bodies, nil
-}
-
-// compressors are pooled because each takes about 1 MB.
-var compressors = sync.Pool{New: func() any {
-	w, _ := flate.NewWriter(nil, flate.DefaultCompression) // fails only for an invalid level
-	return w
-}}
-
-func deflate(plain []byte) []byte {
-	var packed bytes.Buffer
-	w := compressors.Get().(*flate.Writer)
-	defer compressors.Put(w)
-	w.Reset(&packed)
-	_, _ = w.Write(plain) // a bytes.Buffer does not fail
-	_ = w.Close()
-	return packed.Bytes()
 }
 
 func inflate(packed []byte, v any) error {
