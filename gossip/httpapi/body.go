@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,7 +56,7 @@ func ReadBody(r *http.Request, out any, docs string) error {
 	case errors.Is(err, usertext.ErrNotUTF8):
 		return badRequest("the body is not UTF-8 text", "send UTF-8 JSON")
 	case errors.As(err, &wrongType) && wrongType.Field != "":
-		return badRequest("field "+wrongType.Field+" has the wrong type", "see "+docs)
+		return badRequest("field "+declaredPath(reflect.TypeOf(out), wrongType.Field)+" has the wrong type", "see "+docs)
 	case strings.HasPrefix(err.Error(), "json: unknown field"):
 		return badRequest("the body contains an unknown field", "see "+docs+" for the fields")
 	}
@@ -63,6 +65,28 @@ func ReadBody(r *http.Request, out any, docs string) error {
 		detail += " (" + fault + ")"
 	}
 	return badRequest(detail, "see "+docs)
+}
+
+// declaredPath reduces the path of a decoding error to the JSON names that t declares. Depending on the Go release, the
+// path also has embedded structs, list indexes or map keys, and a map key is a part of the body.
+func declaredPath(t reflect.Type, path string) string {
+	var names []string
+	for part := range strings.SplitSeq(path, ".") {
+		for slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map}, t.Kind()) {
+			t = t.Elem()
+		}
+		if t.Kind() != reflect.Struct {
+			break
+		}
+		for _, f := range reflect.VisibleFields(t) {
+			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			if name = cmp.Or(name, f.Name); f.IsExported() && !f.Anonymous && strings.EqualFold(name, part) {
+				names, t = append(names, name), f.Type
+				break
+			}
+		}
+	}
+	return strings.Join(names, ".")
 }
 
 // TakeTime extends a request's deadlines so that its handler can wait up to a minute for other nodes.

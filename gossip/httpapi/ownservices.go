@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"heartbeat/gossip/usertext"
@@ -82,11 +80,7 @@ func (b *registrationBody) UnmarshalJSON(data []byte) error {
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
-	err := dec.Decode(into)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		wrong.Field = strings.TrimPrefix(wrong.Field, "ServiceRegistration.")
-	}
-	return err
+	return dec.Decode(into)
 }
 
 // ServiceCheck is a health check of a registered instance. Exactly one of HTTP, TCP, GRPC and TTL is set.

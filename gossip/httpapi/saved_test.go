@@ -66,6 +66,8 @@ func TestBodiesThatAreNoJSONNameTheCause(t *testing.T) {
 		`{"remove":["\ud83d"]}`:                 "the body is not UTF-8 text",
 		"{\"set\":{\"team\":\"a\"},\n}":         "line 2: unexpected '}'",
 		`{"set":{"team":null}}`:                 "contains null where a value is required",
+		`{"SET":{"secret":1}}`:                  "field set has the wrong type",
+		`{"remove":["a",1]}`:                    "field remove has the wrong type",
 		`{"remove":[null]}`:                     "contains null where a value is required",
 		"{“set”:{}}":                            "unexpected '“'",
 		"{\"set\":{\"team\":\"a\"}":             "unexpected end of input",

@@ -319,7 +319,7 @@ func TestLogsStream(t *testing.T) {
 	ready := make(chan error, 1)
 	go func() {
 		ready <- h.client.Logs(t.Context(), "warn", func(l LogLine) error {
-			if got = append(got, fmt.Sprintf("%s %d", l.Line, l.Lost)); strings.Contains(string(l.Line), "last") {
+			if got = append(got, fmt.Sprintf("%s %d", string(l.Line), l.Lost)); strings.Contains(string(l.Line), "last") {
 				return errEnough
 			}
 			return nil
