@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )
@@ -179,17 +179,6 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// closedPort returns an address of this machine where nobody listens.
-func closedPort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // gossipPort returns an address that answers as an agent's gossip port does.
 func gossipPort(t *testing.T) string {
 	t.Helper()
@@ -206,7 +195,7 @@ func gossipPort(t *testing.T) string {
 // TestFailures: the agent's refusals and silences become the documented exit
 // codes, with what to do next.
 func TestFailures(t *testing.T) {
-	nobody := closedPort(t)
+	nobody := testport.Address(t)
 	refuse := func(kind, detail, hint string, status int) string {
 		p := httpapi.Problem{Type: kind, Title: "title", Detail: detail, Hint: hint, Status: status}
 		agent := sampleAgent()

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"heartbeat/cmd/heartbeat/internal/testport"
 )
 
 func TestCheckAddedLater(t *testing.T) {
@@ -122,7 +124,10 @@ func TestRedirectsAndThresholds(t *testing.T) {
 	f := start(t)
 	target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer target.Close()
-	app := httptest.NewServer(http.RedirectHandler(target.URL, http.StatusFound))
+	app := &httptest.Server{
+		Listener: testport.Listen(t), Config: &http.Server{Handler: http.RedirectHandler(target.URL, http.StatusFound)},
+	}
+	app.Start()
 	defer app.Close()
 	// By name, so that the redirect leads to another host.
 	url := fmt.Sprintf("http://localhost%s", app.URL[len("http://127.0.0.1"):])

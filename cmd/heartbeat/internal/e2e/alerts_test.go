@@ -20,6 +20,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/report/browsertest"
 	"heartbeat/simulator/testtier"
@@ -38,9 +39,9 @@ func startMonitoredCluster(t *testing.T) *monitoredCluster {
 	var seeds []string
 	for i := range 3 {
 		host := fmt.Sprint("127.64.38.", i+1)
-		port := freePort(t, host)
+		port := testport.Reserve(t, host)
 		seeds = append(seeds, fmt.Sprint(host, ":", port))
-		c.metrics = append(c.metrics, fmt.Sprint("127.64.38.9:", freePort(t, "127.64.38.9")))
+		c.metrics = append(c.metrics, fmt.Sprint("127.64.38.9:", testport.Reserve(t, "127.64.38.9")))
 		a := newAgent(t, fmt.Sprint("n", i+1), "CLUSTER_NAME=shop", "NETWORK_BIND="+host, fmt.Sprint("NETWORK_PORT=", port),
 			"API_READ_ADDRESS="+c.metrics[i], "LEAVE_REJOIN=true", "CLUSTER_SEEDS="+strings.Join(seeds[:i], ","))
 		a.start()

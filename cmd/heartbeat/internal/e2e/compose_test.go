@@ -80,18 +80,22 @@ func (p *project) leftovers() []string {
 	return all
 }
 
-// freePorts returns the first digits of five ports of which none is in use.
+// freePorts returns the first digits of five ports of which none is in use. They are below the ephemeral range, and
+// the test holds the port that ends in 0, so that no other test takes them.
 func freePorts(t *testing.T) string {
 	t.Helper()
 search:
-	for range 100 {
-		prefix := 2000 + rand.IntN(1000)
-		for i := 1; i <= 5; i++ {
+	for prefix := 2000; prefix < 3000; prefix++ {
+		for i := range 6 {
 			ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d%d", prefix, i))
 			if err != nil {
 				continue search
 			}
-			_ = ln.Close()
+			if i == 0 {
+				t.Cleanup(func() { _ = ln.Close() })
+			} else {
+				_ = ln.Close()
+			}
 		}
 		return fmt.Sprint(prefix)
 	}

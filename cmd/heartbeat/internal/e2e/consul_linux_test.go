@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/simulator/testtier"
 )
 
@@ -33,7 +34,7 @@ func newConsulHost(t *testing.T, name, ip string, env ...string) *consulHost {
 	if err := os.WriteFile(token, []byte(consulToken), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	port := freePort(t, ip)
+	port := testport.Reserve(t, ip)
 	h := &consulHost{ip: ip, consul: ip + ":18500", gossip: fmt.Sprint(ip, ":", port)}
 	h.agent = newAgent(t, name, append(env, "NETWORK_BIND="+ip, fmt.Sprint("NETWORK_PORT=", port),
 		"CONSUL_ADDRESS="+h.consul, "API_ROLES_APP=token:"+token, "SERVICES_DIR=")...)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
 )
@@ -18,7 +19,7 @@ func TestConsulFieldsBesideThePreviousRelease(t *testing.T) {
 	_, old := buildCommit(t, "d3755a3")
 	c := &mixedCluster{upgrading: startOld(t, old, 2), old: old}
 	n1, n2 := c.agents[0], c.agents[1]
-	consul := fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	consul := testport.Address(t)
 	n1.env = append(n1.env, "HEARTBEAT_CONSUL_ADDRESS="+consul)
 	put := func(path, body string) {
 		t.Helper()

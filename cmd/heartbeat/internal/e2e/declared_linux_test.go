@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
@@ -71,8 +72,8 @@ func TestDeclaredAndNotHappening(t *testing.T) {
 	var up, down atomic.Bool
 	seed := ""
 	for i, state := range []*atomic.Bool{&up, &down, &down} {
-		c.metrics = append(c.metrics, fmt.Sprint("127.64.39.9:", freePort(t, "127.64.39.9")))
-		a := newAgent(t, fmt.Sprint("n", i+1), "CLUSTER_NAME=shop", fmt.Sprint("NETWORK_PORT=", freePort(t, "127.0.0.1")),
+		c.metrics = append(c.metrics, fmt.Sprint("127.64.39.9:", testport.Reserve(t, "127.64.39.9")))
+		a := newAgent(t, fmt.Sprint("n", i+1), "CLUSTER_NAME=shop", fmt.Sprint("NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")),
 			"API_READ_ADDRESS="+c.metrics[i], "CLUSTER_SEEDS="+seed, "ENCRYPTION_KEYRING="+write(t, 0o600, string(keys)))
 		if advertised := a.start().Advertise; i == 0 {
 			seed = advertised

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 	"heartbeat/simulator/testtier"
 )
@@ -74,7 +75,7 @@ func TestDoctor(t *testing.T) {
 	host := func(t *testing.T, name string, env ...string) *agent {
 		return newAgent(t, name, append([]string{key, "CLUSTER_NAME=shop", seed}, env...)...)
 	}
-	port := freePort(t, "127.0.0.1")
+	port := testport.Reserve(t, "127.0.0.1")
 	plain := newAgent(t, "plain").start()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
@@ -145,7 +146,7 @@ func TestDoctor(t *testing.T) {
 func TestDoctorLeavesTheAddressOfACrashedAgentAlone(t *testing.T) {
 	first := newAgent(t, "n1")
 	seed := first.start()
-	a := newAgent(t, "n2", "CLUSTER_SEEDS="+seed.Advertise, fmt.Sprint("NETWORK_PORT=", freePort(t, "127.0.0.1")))
+	a := newAgent(t, "n2", "CLUSTER_SEEDS="+seed.Advertise, fmt.Sprint("NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")))
 	a.start()
 	eventually(t, a.sees(2, 0, 0))
 	a.crash()

@@ -12,12 +12,13 @@ import (
 
 	"github.com/miekg/dns"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/simulator/testtier"
 )
 
 // withServices starts an agent with a service file, and returns it with the addresses for gossip and DNS.
 func withServices(t *testing.T, name, services string, env ...string) (a *agent, seed, resolver string) {
-	resolver = fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	resolver = testport.Address(t)
 	dir := filepath.Dir(scratchFile(t, "services.yaml", services))
 	a = newAgent(t, name, append(env, "SERVICES_DIR="+dir, "DNS_ADDRESS="+resolver)...)
 	return a, a.start().Advertise, resolver
@@ -128,7 +129,7 @@ func TestUnboundWithStrictMinimization(t *testing.T) {
 	_, _, direct := withServices(t, "n1.rack.site", `{name: web, port: 81, tags: {color: blue, version: "2.4"}}`)
 	const srv = "1 25600 81 n1.rack.site.node.heartbeat."
 	eventually(t, resolves(direct, "SRV web.service", srv))
-	port, stub := freePort(t, "127.0.0.1"), strings.Replace(direct, ":", "@", 1)
+	port, stub := testport.Reserve(t, "127.0.0.1"), strings.Replace(direct, ":", "@", 1)
 	config := scratchFile(t, "test.conf", fmt.Sprintf(`include: %q
 server:
   interface: 127.0.0.1@%d

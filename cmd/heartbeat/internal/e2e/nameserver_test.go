@@ -22,6 +22,7 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/net/ipv4"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/simulator/testtier"
 )
 
@@ -88,7 +89,7 @@ func (a *agent) processorTime() time.Duration {
 // TestNameServerUnderLoad has the name server of an agent answer a thousand questions a second, and then a million that are broken.
 func TestNameServerUnderLoad(t *testing.T) {
 	testtier.System(t)
-	address := fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	address := testport.Address(t)
 	a := serve(t, "n1", "DNS_ADDRESS="+address, "LOG_LEVEL=warn").agent
 	a.start()
 	dialed, err := net.Dial("udp", address)

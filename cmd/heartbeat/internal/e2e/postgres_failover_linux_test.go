@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/simulator/testtier"
 )
 
@@ -38,7 +39,7 @@ func dbPair(t *testing.T) (primary, standby *dbHost) {
 			t.Fatal(err)
 		}
 	}
-	ports, hosts := []int{freePort(t, "127.0.0.1"), freePort(t, "127.0.0.1")}, []*dbHost{}
+	ports, hosts := []int{testport.Reserve(t, "127.0.0.1"), testport.Reserve(t, "127.0.0.1")}, []*dbHost{}
 	for i, a := range startCluster(t, 2) {
 		h := &dbHost{agent: a, data: filepath.Join(dir, a.name, "data"), as: as}
 		h.env = []string{

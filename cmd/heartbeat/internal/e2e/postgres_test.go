@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+
+	"heartbeat/cmd/heartbeat/internal/testport"
 )
 
 // databaseUser is whom PostgreSQL runs as, which is never root, and a folder of his.
@@ -47,6 +49,6 @@ func postgres(t *testing.T) (s *server, port int, isReady string) {
 	if out, err := initdb.CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
-	port = freePort(t, "127.64.2.2")
+	port = testport.Reserve(t, "127.64.2.2")
 	return &server{t: t, as: as, args: []string{filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-h", "127.64.2.2", "-p", strconv.Itoa(port)}}, port, filepath.Join(bin, "pg_isready")
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/simulator/testtier"
 )
 
@@ -47,7 +48,7 @@ func startPrometheus(t *testing.T, targets []string) *realPrometheus {
 			t.Fatal(err)
 		}
 	}
-	p := &realPrometheus{t: t, address: fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1")), began: time.Now()}
+	p := &realPrometheus{t: t, address: testport.Address(t), began: time.Now()}
 	var log syncBuffer
 	cmd := exec.CommandContext(t.Context(), binary, "--web.listen-address="+p.address,
 		"--config.file="+filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path="+filepath.Join(dir, "data"))

@@ -17,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
 )
@@ -82,7 +83,7 @@ func TestPrometheus(t *testing.T) {
 	t.Parallel() // it mostly waits
 	program, err := exec.LookPath("prometheus")
 	need(t, err == nil, "prometheus")
-	api := fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	api := testport.Address(t)
 	first := newAgent(t, "n1", "API_ADDRESS="+api)
 	client, err := httpapi.NewClient(httpapi.ClientConfig{Address: api})
 	if err != nil {
@@ -94,7 +95,7 @@ func TestPrometheus(t *testing.T) {
 	second.start()
 	eventually(t, first.sees(2, 0, 0))
 
-	listen := fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	listen := testport.Address(t)
 	config := pageFile(t, "traffic.md", "prometheus.yml", "127.0.0.1:7980", api, "refresh_interval: 15s", "refresh_interval: 1s")
 	p := &server{t: t, args: []string{program, "--config.file=" + config, "--storage.tsdb.path=" + t.TempDir(), "--web.listen-address=" + listen}}
 	p.start()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
@@ -315,7 +316,7 @@ func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
 	t.Parallel()
 	agents := encryptedCluster(t, 3)
 	n1 := agents[0]
-	resolver := fmt.Sprint("127.0.0.1:", freePort(t, "127.0.0.1"))
+	resolver := testport.Address(t)
 	n1.env = append(n1.env, "HEARTBEAT_CLUSTER_SEEDS=", "HEARTBEAT_DNS_ADDRESS="+resolver)
 	eventually(t, func() error {
 		if !n1.hasSnapshotOf(2) {

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
 )
@@ -60,17 +61,6 @@ func (s *server) kill() {
 	_ = s.cmd.Wait() // it was killed
 }
 
-// freePort is one of the address that nobody listens at.
-func freePort(t *testing.T, host string) int {
-	t.Helper()
-	ln, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().(*net.TCPAddr).Port
-}
-
 const nginxConfig = `daemon off;
 worker_processes 1;
 user root root;
@@ -96,7 +86,7 @@ func nginx(t *testing.T) (s *server, port int, unwell string) {
 		_, err = os.Stat(path)
 	}
 	need(t, err == nil, "nginx (Debian: nginx-light)")
-	dir, port := t.TempDir(), freePort(t, "127.64.2.1")
+	dir, port := t.TempDir(), testport.Reserve(t, "127.64.2.1")
 	config := filepath.Join(dir, "nginx.conf")
 	if err := os.WriteFile(config, fmt.Appendf(nil, nginxConfig, dir, port), 0o644); err != nil {
 		t.Fatal(err)
@@ -234,7 +224,7 @@ func TestRestartMovesNoTraffic(t *testing.T) {
 		t.Run(kept+" is kept", func(t *testing.T) {
 			t.Parallel()
 			name := "keeps-" + kept
-			owner := newAgent(t, name, "SERVICES_DIR="+dir, "CLUSTER_SEEDS="+seed.Advertise, fmt.Sprint("NETWORK_PORT=", freePort(t, "127.0.0.1")))
+			owner := newAgent(t, name, "SERVICES_DIR="+dir, "CLUSTER_SEEDS="+seed.Advertise, fmt.Sprint("NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")))
 			if kept == "nothing" {
 				owner.env = append(owner.env, "HEARTBEAT_DATA_DIR=")
 			}

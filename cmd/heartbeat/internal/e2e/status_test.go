@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
 )
@@ -119,7 +120,7 @@ func TestStatusShowsEveryNodesProblems(t *testing.T) {
 
 func TestStatusOfANodeThatHasNotJoined(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, "n1", fmt.Sprintf("CLUSTER_SEEDS=127.0.0.1:%d", freePort(t, "127.0.0.1")))
+	a := newAgent(t, "n1", fmt.Sprintf("CLUSTER_SEEDS=127.0.0.1:%d", testport.Reserve(t, "127.0.0.1")))
 	a.start()
 	if err := a.reports("not_ready")(); err != nil {
 		t.Error(err)

@@ -4,7 +4,6 @@ package promises
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/cli"
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 )
 
@@ -63,7 +63,7 @@ func startAgent(t *testing.T) *agent {
 	}
 	t.Cleanup(func() { peer.Close() })
 
-	a := &agent{home: t.TempDir(), dns: freeAddress(t)}
+	a := &agent{home: t.TempDir(), dns: testport.Address(t)}
 	a.socket = filepath.Join(a.home, "api.sock")
 	copySamples(t, a.home, peer.View().Self().Addr.String())
 	args := []string{"agent"}
@@ -75,22 +75,6 @@ func startAgent(t *testing.T) *agent {
 	}
 	a.background(t, args...)
 	return a
-}
-
-// freeAddress finds a port that is free for TCP and UDP. It is below the ephemeral range, so it stays free.
-func freeAddress(t *testing.T) string {
-	for port := 21000 + os.Getpid()%5000; port < 27000; port++ {
-		address := fmt.Sprint("127.0.0.1:", port)
-		if tcp, err := net.Listen("tcp", address); err == nil {
-			tcp.Close()
-			if udp, err := net.ListenPacket("udp", address); err == nil {
-				udp.Close()
-				return address
-			}
-		}
-	}
-	t.Fatal("no free port")
-	return ""
 }
 
 // background runs the program until the test ends. The result returns its output so far.

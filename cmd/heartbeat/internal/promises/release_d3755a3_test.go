@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 )
 
@@ -106,7 +107,7 @@ func TestOldSeedsFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer peer.Close()
-			file, closed, n := filepath.Join(t.TempDir(), "seeds"), freeAddress(t), -1
+			file, closed, n := filepath.Join(t.TempDir(), "seeds"), testport.Address(t), -1
 			write(t, file, []byte(entry.ReplaceAllStringFunc(sample, func(string) string {
 				if n++; n == i {
 					return peer.View().Self().Addr.String()

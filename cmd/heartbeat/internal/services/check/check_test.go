@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"heartbeat/cmd/heartbeat/internal/services/health"
+	"heartbeat/cmd/heartbeat/internal/testport"
 )
 
 func TestHTTP(t *testing.T) {
@@ -41,7 +42,7 @@ func TestHTTP(t *testing.T) {
 	defer server.Close()
 	secure := httptest.NewTLSServer(server.Config.Handler)
 	defer secure.Close()
-	silent, closed := listen(t), listen(t)
+	silent, closed := listen(t), testport.Listen(t)
 	_ = closed.Close()
 	for url, want := range map[string]health.Outcome{
 		server.URL + "/ok":                          {Text: "204"},
