@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,12 +23,33 @@ import (
 )
 
 const (
-	decimalPattern  = `([0-9]+\.?[0-9]*|\.[0-9]+)`
-	durationPattern = `\+?((` + decimalPattern + `(ns|us|µs|μs|ms|s|m|h))+|0)`
-	nodePattern     = `n[1-9][0-9]*(\.\.n[1-9][0-9]*)?`
-	percentPattern  = decimalPattern + `%`
-	seedPattern     = `^[0-9]+(-[0-9]+)?$`
+	decimalPattern = `([0-9]+\.?[0-9]*|\.[0-9]+)`
+	nodePattern    = `n[1-9][0-9]*(\.\.n[1-9][0-9]*)?`
+	percentPattern = decimalPattern + `%`
+	seedPattern    = `^[0-9]+(-[0-9]+)?$`
 )
+
+// durationPattern has the spellings of usertext.Duration. JSON Schema has no flag to ignore case.
+var durationPattern = `\s*(\+?(` + decimalPattern + `\s*(` + anyCase(
+	`(n|u|µ|μ|m)s|msec|(nano|micro|milli)?seconds?|s|secs?|mins?|minutes?|h|hrs?|hours?|d|days?`) + `|m)\s*)+|\+?0)\s*`
+
+func anyCase(pattern string) string {
+	return regexp.MustCompile(`[a-z]`).ReplaceAllStringFunc(pattern, func(letter string) string {
+		return "[" + letter + strings.ToUpper(letter) + "]"
+	})
+}
+
+func TestSchemaAndParserAgreeOnDurations(t *testing.T) {
+	pattern := regexp.MustCompile("^" + durationPattern + "$")
+	for _, text := range []string{
+		"0", "+1s", "1m30s", "40ms 10ms", "1.5 H", "2 Minutes", "0.1d", " 3 secs ", "5µs", "7 milliseconds", "1 hr 2 min",
+		"", "5", "-1s", "1M", "1 parsec", "s", "1s,2s",
+	} {
+		if _, err := parseDuration(text); pattern.MatchString(text) != (err == nil) {
+			t.Errorf("%q: the schema allows it: %v, and the parser says %v", text, pattern.MatchString(text), err)
+		}
+	}
+}
 
 type object = map[string]any
 
