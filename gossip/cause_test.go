@@ -172,26 +172,29 @@ func TestCauseOfALoss(t *testing.T) {
 // A leave is gossiped for seconds. What still passes of it after the member was
 // started again must not make a later crash look like a leave.
 func TestEchoOfALeaveDoesNotHideACrash(t *testing.T) {
-	c := quick("n1")
-	c.ProbeInterval = 500 * time.Millisecond
-	n := start(t, c)
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	arrive(t, n, deadAt(t, "s", "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Left) })
-	arrive(t, n, aliveAt(t, "s", 2))
-	// Nothing answers at its address, so the node finds the crash by itself.
-	eventually(t, func() error { return wantState(n, "s", membership.Suspect) })
-	arrive(t, n, deadAt(t, "s", "s", 1))
-	eventually(t, func() error {
-		if m, _ := n.View().Member("s"); m.State == membership.Alive || m.State == membership.Suspect {
-			return fmt.Errorf("it is still %v", m.State)
+	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+		c := quick("n1")
+		c.ProbeInterval = 500 * time.Millisecond
+		network.attach(&c)
+		n := start(t, c)
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		arrive(t, n, deadAt(t, "s", "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Left) })
+		arrive(t, n, aliveAt(t, "s", 2))
+		// Nothing answers at its address, so the node finds the crash by itself.
+		eventually(t, func() error { return wantState(n, "s", membership.Suspect) })
+		arrive(t, n, deadAt(t, "s", "s", 1))
+		eventually(t, func() error {
+			if m, _ := n.View().Member("s"); m.State == membership.Alive || m.State == membership.Suspect {
+				return fmt.Errorf("it is still %v", m.State)
+			}
+			return nil
+		})
+		if err := wantState(n, "s", membership.Failed); err != nil {
+			t.Error(err)
 		}
-		return nil
 	})
-	if err := wantState(n, "s", membership.Failed); err != nil {
-		t.Error(err)
-	}
 }
 
 // While a cluster moves to encryption plain messages count, also for the tap.

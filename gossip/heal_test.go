@@ -318,27 +318,32 @@ func TestSeedsAreRemembered(t *testing.T) {
 
 // Lies about where the others are leave a node alone that was given no seed: no address leads it back. Those who still hold it do.
 func TestLoneNodeWithoutAnAddressIsFetched(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	for _, n := range nodes[1:] {
-		name := n.Self().Name
-		arrive(t, nodes[0], deadAt(t, name, name, 50))
-		eventually(t, func() error { return wantState(nodes[0], name, membership.Left) })
-		arrive(t, nodes[0], aliveAt(t, name, 100)) // beyond what the member has refuted meanwhile
-		eventually(t, func() error {
-			if m, _ := nodes[0].View().Member(name); int(m.Addr.Port()) != silentAt.Port {
-				return fmt.Errorf("%s is held at %v", name, m.Addr)
-			}
-			return nil
-		})
-	}
-	for _, n := range nodes {
-		eventually(t, func() error {
-			for _, other := range nodes {
-				if m, _ := n.View().Member(other.Self().Name); m.State != membership.Alive || m.Addr != other.detector.Address() {
-					return fmt.Errorf("%s holds %s %v at %v", n.Self().Name, m.Name, m.State, m.Addr)
+	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+		nodes := cluster(t, 3, network.attach)
+		network.cut.Store(true)           // or a refutation could overtake the second lie
+		time.Sleep(20 * time.Millisecond) // packets in flight arrive
+		for _, n := range nodes[1:] {
+			name := n.Self().Name
+			arrive(t, nodes[0], deadAt(t, name, name, 50))
+			eventually(t, func() error { return wantState(nodes[0], name, membership.Left) })
+			arrive(t, nodes[0], aliveAt(t, name, 100))
+			eventually(t, func() error {
+				if m, _ := nodes[0].View().Member(name); int(m.Addr.Port()) != silentAt.Port {
+					return fmt.Errorf("%s is held at %v", name, m.Addr)
 				}
-			}
-			return nil
-		})
-	}
+				return nil
+			})
+		}
+		network.cut.Store(false)
+		for _, n := range nodes {
+			eventually(t, func() error {
+				for _, other := range nodes {
+					if m, _ := n.View().Member(other.Self().Name); m.State != membership.Alive || m.Addr != other.detector.Address() {
+						return fmt.Errorf("%s holds %s %v at %v", n.Self().Name, m.Name, m.State, m.Addr)
+					}
+				}
+				return nil
+			})
+		}
+	})
 }

@@ -17,46 +17,44 @@ import (
 
 // A member that many accuse, and that refutes and answers, is alive, however soon the look begins; Close does not wait for one.
 func TestPatientLookAtOneThatAnswers(t *testing.T) {
-	nodes := cluster(t, 4, func(c *Config) {
-		judging(c)
-		c.VerdictProbation = time.Minute
-	})
-	n := nodes[0]
-	looks := func() int { return n.parts().Tap.Pings.Watches() }
-	accuse := func(by string) {
-		m, _ := n.View().Member("n4")
-		n.detector.Tell(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: by, Source: membership.SourceInbound})
-		n.detector.Tell(membership.Refuted{Subject: "n4", Incarnation: m.Incarnation + 1})
-		n.detector.Drain()
-	}
-	// On a busy machine, the probe can end between two polls, or a real suspicion can prevent it.
-	var accused time.Time
-	eventually(t, func() error {
-		if looks() == 1 {
-			return nil
+	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+		nodes := cluster(t, 4, func(c *Config) {
+			judging(c)
+			network.attach(c)
+			c.VerdictProbation = time.Minute
+		})
+		n := nodes[0]
+		looks := func() int { return n.parts().Tap.Pings.Watches() }
+		accuse := func(by string) {
+			m, _ := n.View().Member("n4")
+			n.detector.Tell(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: by, Source: membership.SourceInbound})
+			n.detector.Tell(membership.Refuted{Subject: "n4", Incarnation: m.Incarnation + 1})
+			n.detector.Drain()
 		}
-		if time.Since(accused) > 5*time.Second {
-			accused = time.Now()
-			for _, by := range []string{"n1", "n2", "n3"} {
-				accuse(by)
+		for _, by := range []string{"n1", "n2", "n3"} {
+			accuse(by)
+		}
+		eventually(t, func() error {
+			if looks() == 1 {
+				return nil
+			}
+			return fmt.Errorf("%d looks are under way", looks())
+		})
+		eventually(t, func() error {
+			if looks() != 0 {
+				return fmt.Errorf("%d looks are under way", looks())
+			}
+			return nil
+		})
+		if m, _ := n.View().Member("n4"); m.State == membership.Failed || m.Probation {
+			t.Errorf("%+v", m)
+		}
+		for _, e := range n.Journal("n4") {
+			if e.Kind == membership.EntryUnreliable {
+				t.Errorf("%+v", e)
 			}
 		}
-		return fmt.Errorf("%d looks are under way", looks())
 	})
-	eventually(t, func() error {
-		if looks() != 0 {
-			return fmt.Errorf("%d looks are under way", looks())
-		}
-		return nil
-	})
-	if m, _ := n.View().Member("n4"); m.State == membership.Failed || m.Probation {
-		t.Errorf("%+v", m)
-	}
-	for _, e := range n.Journal("n4") {
-		if e.Kind == membership.EntryUnreliable {
-			t.Errorf("%+v", e)
-		}
-	}
 }
 
 // olderPings are those that were not answered and were sent longer ago than that.
