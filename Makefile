@@ -33,10 +33,10 @@ agent: ## build only the static binary bin/heartbeat
 
 # $(call SIMULATOR_BUILD,DIR,ENVIRONMENT) builds the simulator on an edited Go runtime, which must never run an agent.
 # If the edits do not fit this Go version, there is no such executable and `heartbeat simulate` works without it.
-SIMULATOR_BUILD = if overlay=$$(CGO_ENABLED=0 $(GO) run -trimpath ./simulator/cmd/overlay -go $(GO) bin/overlay); then \
-	$(2) CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags $(TAGS) -overlay "$$overlay" \
-	-ldflags '-s -w -X main.version=$(VERSION)+$(COMMIT)' -o $(1)/heartbeat-simulator ./simulator/cmd/heartbeat-simulator; \
-	else rm -f $(1)/heartbeat-simulator; echo "not building heartbeat-simulator: simulations will be statistical" >&2; fi
+SIMULATOR_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o bin/overlay/overlay ./simulator/cmd/overlay && { \
+	$(2) CGO_ENABLED=0 bin/overlay/overlay -go $(GO) bin/overlay build -trimpath -buildvcs=false -tags $(TAGS) \
+	-ldflags '-s -w -X main.version=$(VERSION)+$(COMMIT)' -o $(1)/heartbeat-simulator ./simulator/cmd/heartbeat-simulator || \
+	{ [ $$? = 3 ] && rm -f $(1)/heartbeat-simulator && echo "not building heartbeat-simulator: simulations will be statistical" >&2; }; }
 
 .PHONY: simulator
 simulator:
@@ -47,7 +47,9 @@ licenses:
 	GO=$(GO) scripts/package/licenses.sh $(dir $(BIN))THIRD_PARTY_LICENSES
 
 # Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
-TEST_ENV = GO=$(GO) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
+# Property tests have a fixed seed here; `make fuzz` tries new ones.
+RAPID_SEED ?= 1
+TEST_ENV = GO=$(GO) RAPID_SEED=$(RAPID_SEED) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
 
 .PHONY: check
 check: ## vet, short tests and lint, changed packages first; stops at the first failure
@@ -163,12 +165,17 @@ test-kernel: ## system tests of packages that use namespaces, nftables or mounts
 test-e2e: build ## end-to-end system tests: containers, packages, upgrades, third-party servers, the live page (root)
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' scripts/test.sh e2e $(TESTFLAGS)
 
+.PHONY: test-replay
+test-replay: build ## only the system tests of exact replay, which depends on the Go release
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -vet=off ./simulator \
+		-run '^(TestExactReplay|TestTheAgentHasTheStockRuntime)$$' $(TESTFLAGS)
+
 .PHONY: e2e
 e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/e2e/ $(TESTFLAGS)
 
 .PHONY: fuzz
-fuzz: ## run every fuzz target for FUZZTIME each
+fuzz: ## run every fuzz target for FUZZTIME each, and the property tests with a new seed
 	GO=$(GO) scripts/fuzz.sh $(FUZZTIME)
 
 ##@ Long checks of the guarantees
@@ -261,4 +268,4 @@ compare-memberlist: ## compare gossip/memberlist with upstream in virtual time (
 
 .PHONY: ui-bars
 ui-bars: build ## measure the web UI's responsiveness and memory growth while 1000 members change for a minute (Chromium)
-	HEARTBEAT_BIN=$(CURDIR)/$(BIN) $(GO) test -count=1 -v -run '^TestPageOfAThousand$$' ./$(INTERNAL)/e2e/ -page-bars
+	HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -v -run '^TestPageOfAThousand$$' ./$(INTERNAL)/e2e/ -page-bars

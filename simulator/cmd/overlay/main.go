@@ -1,8 +1,10 @@
-// Command overlay writes the edits of Go's runtime that make virtual time replay exactly, and prints the file to pass
-// to -overlay:
+// Command overlay writes the edits of Go's runtime that make virtual time replay exactly into DIR, and runs a go
+// command with them:
 //
-//	overlay=$(go run heartbeat/simulator/cmd/overlay DIR)
-//	HEARTBEAT_REPLAY_SEED=7 GOMAXPROCS=1 GOGC=off go test -overlay "$overlay" -count=1 .
+//	HEARTBEAT_REPLAY_SEED=7 GOMAXPROCS=1 GOGC=off go run heartbeat/simulator/cmd/overlay DIR test -count=1 .
+//
+// Without a go command, it prints the file to pass to -overlay. That form needs a toolchain outside the module cache.
+// The exit status is 3 if the edits do not fit this Go release.
 //
 // Code that ranges over a map with pointers as keys still depends on heap addresses, and does not replay.
 //
@@ -76,35 +78,72 @@ var edits = []edit{
 func main() {
 	goCommand := flag.String("go", "go", "the go `command` that will build with the overlay")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: overlay [-go COMMAND] DIR\nWrites DIR/overlay.json for go build -overlay, and prints its path.")
+		fmt.Fprintln(os.Stderr, "usage: overlay [-go COMMAND] DIR [build|test|run ARGUMENTS...]\n"+
+			"Writes DIR/overlay.json and runs the go command with it. Without a command, prints the file's path.")
 	}
-	if flag.Parse(); flag.NArg() != 1 {
+	if flag.Parse(); flag.NArg() == 0 {
 		flag.Usage()
 		os.Exit(2)
 	}
-	path, err := run(*goCommand, flag.Arg(0))
-	if err != nil {
+	if err := run(*goCommand, flag.Arg(0), flag.Args()[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "overlay:", err)
+		if errors.Is(err, errMismatch) {
+			os.Exit(3)
+		}
 		os.Exit(1)
 	}
-	fmt.Println(path)
 }
 
-func run(goCommand, dir string) (string, error) {
+func run(goCommand, dir string, args []string) error {
 	out, err := exec.Command(goCommand, "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION").Output()
 	var env struct{ GOROOT, GOMODCACHE, GOVERSION string }
 	if err = cmp.Or(err, json.Unmarshal(out, &env)); err != nil {
-		return "", fmt.Errorf("cannot run %s env: %w", goCommand, err)
+		return fmt.Errorf("cannot run %s env: %w", goCommand, err)
 	}
-	if env.GOMODCACHE != "" && strings.HasPrefix(env.GOROOT, env.GOMODCACHE+string(filepath.Separator)) {
-		return "", fmt.Errorf("%s was downloaded into the module cache, where Go allows no overlay: install it from "+
-			"https://go.dev/dl, or copy %s elsewhere and use its bin/go", env.GOVERSION, env.GOROOT)
+	root, environment := env.GOROOT, os.Environ()
+	if env.GOMODCACHE != "" && strings.HasPrefix(root, env.GOMODCACHE+string(filepath.Separator)) {
+		if len(args) == 0 {
+			return fmt.Errorf("%s was downloaded into the module cache, where Go allows no overlay: put the go "+
+				"command's arguments after the directory, as in `overlay %s test .`", env.GOVERSION, dir)
+		}
+		if root, err = linkToolchain(root, dir); err != nil {
+			return err
+		}
+		goCommand = filepath.Join(root, "bin", "go")
+		environment = append(environment, "GOROOT="+root, "GOTOOLCHAIN=local")
 	}
-	path, err := write(filepath.Join(env.GOROOT, "src"), dir)
+	path, err := write(filepath.Join(root, "src"), dir)
 	if errors.Is(err, errMismatch) {
-		err = fmt.Errorf("%s is not supported, use Go 1.26: %w", env.GOVERSION, err)
+		return fmt.Errorf("%s is not supported, use Go 1.26 or 1.27: %w", env.GOVERSION, err)
+	} else if err != nil {
+		return err
 	}
-	return path, err
+	if len(args) == 0 {
+		fmt.Println(path)
+		return nil
+	}
+	cmd := exec.Command(goCommand, append([]string{args[0], "-overlay", path}, args[1:]...)...)
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = environment, os.Stdin, os.Stdout, os.Stderr
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("go %s: %w", args[0], err)
+	}
+	return nil
+}
+
+// linkToolchain gives a downloaded toolchain a path in dir, because an overlay may not name files in the module cache.
+// The toolchain itself is not changed.
+func linkToolchain(root, dir string) (string, error) {
+	link, err := filepath.Abs(filepath.Join(dir, "_goroot")) // the underscore hides it from ./...
+	if err != nil {
+		return "", err
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return "", err
+	}
+	if err := os.Remove(link); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", err
+	}
+	return link, os.Symlink(root, link)
 }
 
 var errMismatch = errors.New("its runtime differs")
