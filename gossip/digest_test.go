@@ -48,21 +48,23 @@ func TestHostileDigests(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	for name, say := range map[string]func() []byte{
-		"random bytes": func() []byte {
-			b := make([]byte, rand.IntN(64))
+	for name, say := range map[string]func(*rand.Rand) []byte{
+		"random bytes": func(rng *rand.Rand) []byte {
+			b := make([]byte, rng.IntN(64))
 			for i := range b {
-				b[i] = byte(rand.Uint32())
+				b[i] = byte(rng.Uint32())
 			}
 			return b
 		},
-		"a huge count":          func() []byte { return wire.Digest{Sum: 1, Held: wire.MaxHeld}.Encode() },
-		"another one each time": func() []byte { return wire.Digest{Sum: rand.Uint64(), Held: rand.Uint32N(wire.MaxHeld)}.Encode() },
+		"a huge count": func(*rand.Rand) []byte { return wire.Digest{Sum: 1, Held: wire.MaxHeld}.Encode() },
+		"another one each time": func(rng *rand.Rand) []byte {
+			return wire.Digest{Sum: rng.Uint64(), Held: rng.Uint32N(wire.MaxHeld)}.Encode()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var acks atomic.Int32
 			n := start(t, quick("n1"))
-			payloadNode(t, "liar", func() []byte { acks.Add(1); return say() }, n)
+			payloadNode(t, "liar", func() []byte { return say(rand.New(rand.NewPCG(1, uint64(acks.Add(1))))) }, n)
 			began := time.Now()
 			eventually(t, func() error {
 				if got := acks.Load(); got < 20 {

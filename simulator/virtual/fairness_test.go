@@ -142,9 +142,10 @@ func (c *crowd) inject(i int, message []byte) {
 // floodOfMembership accuses members of the crowd from the given one on in each gossip interval. They refute that, so each
 // accusation is two broadcasts of the engine at every node, many more than fit into the packets.
 func (c *crowd) floodOfMembership(from int) {
+	rng := rand.New(rand.NewPCG(1, 1))
 	c.every(func(round int) {
 		for i := from; i < len(c.nodes); i++ {
-			at := rand.IntN(from)
+			at := rng.IntN(from)
 			if !c.dead[at] {
 				c.inject(at, wire.EncodeSuspect(c.nodes[i].Self().Name, "n2", uint32(10*(round+1))))
 			}
@@ -154,14 +155,15 @@ func (c *crowd) floodOfMembership(from int) {
 
 // floodOfOrders makes nodes relay orders to force out members that nobody knows, more than fit into the packets.
 func (c *crowd) floodOfOrders() {
+	rng := rand.New(rand.NewPCG(1, 1))
 	c.every(func(int) {
 		for range 40 {
-			order, err := wire.Encode(&wire.ForcedOut{Subject: "nobody", By: "n1", ID: rand.Uint64(), At: 1})
+			order, err := wire.Encode(&wire.ForcedOut{Subject: "nobody", By: "n1", ID: rng.Uint64(), At: 1})
 			if err != nil {
 				c.t.Error(err)
 				return
 			}
-			if at := rand.IntN(len(c.nodes)); !c.dead[at] {
+			if at := rng.IntN(len(c.nodes)); !c.dead[at] {
 				c.inject(at, append([]byte{byte(wire.User)}, order...))
 			}
 		}

@@ -384,8 +384,9 @@ func storeOn(t *testing.T, name, file string) (*Manager, error) {
 func TestDamagedStoreIsNeverTakenForWhole(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "db")
 	k, _ := storeOn(t, "n1", file)
+	rng := rand.New(rand.NewPCG(1, 1))
 	for range 3 {
-		openMany(t, &node{Manager: k}, many, time.Duration(1+rand.IntN(1e6))*time.Second)
+		openMany(t, &node{Manager: k}, many, time.Duration(1+rng.IntN(1e6))*time.Second)
 		if err := k.Sync(t.Context()); err != nil {
 			t.Fatal(err)
 		}
