@@ -13,11 +13,7 @@ import (
 	"heartbeat/gossip/internal/base/transport"
 )
 
-const (
-	anyIPv4 = "0.0.0.0"
-	// maxUserState is upstream's limit for push/pull state and for a reliable user message.
-	maxUserState = 20 << 20
-)
+const anyIPv4 = "0.0.0.0"
 
 // sockets is the transport of a program that supplies none. Unlike upstream's, it learns from the kernel when a peer's
 // process has died.
@@ -34,7 +30,7 @@ func listen(c *Config) (Transport, error) {
 		bind = c.BindAddr
 	}
 	tr, err := transport.New(transport.Config{
-		Bind: bind, Port: c.BindPort, Label: c.Label, MaxUserState: maxUserState, StreamTimeout: 3 * c.TCPTimeout,
+		Bind: bind, Port: c.BindPort, Label: c.Label, PlainStreams: true, StreamTimeout: 3 * c.TCPTimeout,
 		Logger: warnings(loggerOf(c)),
 	})
 	if err != nil {

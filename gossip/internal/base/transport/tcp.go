@@ -56,6 +56,10 @@ func (t *Transport) welcome(conn *net.TCPConn) {
 	from := conn.RemoteAddr()
 	s := t.newStream(conn, inbound)
 	s.count.streamsIn.Add(1)
+	if t.cfg.PlainStreams {
+		t.welcomePlain(s)
+		return
+	}
 	pass, err := t.gate.enter(from.(*net.TCPAddr).AddrPort().Addr(), time.Now(), func() {
 		t.quiet.drop(StreamDisplaced, "closed a waiting stream to make room for another address",
 			logline.F("from", from))
@@ -189,6 +193,17 @@ func (t *Transport) learnReply(s *stream) {
 // the stream. The peer's response has the same limits as an inbound stream. A failed dial returns its *net.OpError, or
 // a plain error after Shutdown.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	s, err := t.dial(addr, timeout)
+	if err != nil {
+		return nil, err
+	}
+	if t.cfg.PlainStreams {
+		return plainStream{s.Conn, s, s.Conn}, nil
+	}
+	return s, nil
+}
+
+func (t *Transport) dial(addr string, timeout time.Duration) (*stream, error) {
 	if timeout <= 0 {
 		return nil, fmt.Errorf("dialing %s: the deadline has passed: %w", addr, os.ErrDeadlineExceeded)
 	}

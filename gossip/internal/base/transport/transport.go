@@ -29,6 +29,10 @@ type Config struct {
 	Label          string
 	Alias          *Alias
 	Logger         logline.Logger
+
+	// PlainStreams leaves streams to memberlist's own limits. It is for programs that send data on them: a sender cannot
+	// tell that the receiver has shed its stream.
+	PlainStreams bool
 }
 
 func (c *Config) setDefaults() {

@@ -41,7 +41,7 @@ func (t *Transport) Watch(ctx context.Context, addr netip.AddrPort, timeout time
 	if err != nil {
 		return err
 	}
-	conn, err := t.DialTimeout(addr.String(), timeout)
+	conn, err := t.dial(addr.String(), timeout)
 	if err != nil {
 		return err
 	}
@@ -50,13 +50,15 @@ func (t *Transport) Watch(ctx context.Context, addr netip.AddrPort, timeout time
 	if _, err := conn.Write(head); err != nil {
 		return err
 	}
-	conn.(*stream).awaitEnd()
+	conn.awaitEnd()
 	return nil
 }
 
 // serveWatch holds an inbound watch. It takes no place at the gate; a newer watch displaces the oldest instead.
 func (t *Transport) serveWatch(s *stream) {
-	t.gate.leave(s.pass)
+	if s.pass != nil {
+		t.gate.leave(s.pass)
+	}
 	w := &t.watches
 	w.mu.Lock()
 	if w.inbound = append(w.inbound, s); len(w.inbound) > maxWatches {
