@@ -48,8 +48,6 @@ type Manager struct {
 	// FormerCluster, if set before OpenStore, reports whether the cluster had that name.
 	FormerCluster func(name string) bool
 
-	listing sync.Mutex // see IDsAfter; taken before mu
-
 	self   string
 	node   Node
 	logger zerolog.Logger

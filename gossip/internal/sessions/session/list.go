@@ -1,21 +1,17 @@
 package session
 
-import "slices"
+// idsDegree is the degree of the B-tree of IDs.
+const idsDegree = 32
 
-// IDsAfter returns the first IDs that sort after the given one, in order. Its memory depends on most, which must be
-// positive, and not on the size of the table.
+// IDsAfter returns the first IDs that sort after the given one, in order. Its cost depends on most, which must be
+// positive, and hardly on the size of the table.
 func (t *Table) IDsAfter(after string, most int) []string {
-	ids := make([]string, 0, min(2*most, len(t.byID)))
-	bound := "" // once it is set, there are enough IDs up to it
-	for id := range t.byID {
-		if id <= after || bound != "" && id > bound {
-			continue
+	ids := make([]string, 0, min(most, t.ids.Len()))
+	t.ids.AscendGreaterOrEqual(after, func(id string) bool {
+		if id != after {
+			ids = append(ids, id)
 		}
-		if ids = append(ids, id); len(ids) == 2*most {
-			slices.Sort(ids)
-			ids, bound = ids[:most], ids[most-1]
-		}
-	}
-	slices.Sort(ids)
-	return ids[:min(most, len(ids))]
+		return len(ids) < most
+	})
+	return ids
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/google/btree"
 )
 
 // Own is a session of this node.
@@ -53,6 +55,7 @@ type Table struct {
 	limits Limits
 	base   time.Time
 	byID   map[string]*entry
+	ids    *btree.BTreeG[string] // the keys of byID in order, for paging
 	idle   int
 	due    dueHeap
 	// revoked is the highest epoch that another node has released. New epochs are higher even if the clock is behind.
@@ -68,7 +71,10 @@ type Table struct {
 
 // NewTable returns an empty table.
 func NewTable(self string, limits Limits, now time.Time) *Table {
-	return &Table{self: self, limits: limits, base: now, byID: map[string]*entry{}, shards: map[int]*shard{}}
+	return &Table{
+		self: self, limits: limits, base: now,
+		byID: map[string]*entry{}, ids: btree.NewOrderedG[string](idsDegree), shards: map[int]*shard{},
+	}
 }
 
 // Len is how many sessions there are.
@@ -183,6 +189,7 @@ func (t *Table) add(now time.Time, s Session) *entry {
 	e.active = e.beat
 	e.due = e.next()
 	t.byID[s.ID] = e
+	t.ids.ReplaceOrInsert(s.ID)
 	heap.Push(&t.due, e)
 	sh := t.change(PageOf(s.ID))
 	e.version, sh.open = sh.version, append(sh.open, e)
@@ -246,6 +253,7 @@ func (t *Table) Close(id string, why Kind) (Change, bool) {
 func (t *Table) remove(e *entry) {
 	heap.Remove(&t.due, int(e.place))
 	delete(t.byID, e.ID)
+	t.ids.Delete(e.ID)
 	if e.idle {
 		t.idle--
 	}
