@@ -61,7 +61,7 @@ func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 	if len(files.Ignored) > 0 {
 		a.log.Info().Strs("files", files.Ignored).Msg("ignoring service files that do not end in .yaml, .yml or .json")
 	}
-	a.services.Load(files.Services, err == nil && files.Missing == "")
+	a.services.Load(files, err == nil && files.Missing == "")
 }
 
 // serviceNode implements services.Node.

@@ -39,8 +39,8 @@ type Definition struct {
 	MinHealthy int `json:"min_healthy,omitempty"`
 }
 
-// maxChecks bounds what one service may cost its machine.
-const maxChecks = 16
+// MaxChecks bounds what one service may cost its machine.
+const MaxChecks = 16
 
 // fields are what a definition has beside its tags and checks.
 var fields = []setting.Of[Definition]{
@@ -131,8 +131,8 @@ func (d *Definition) finish() error {
 	}
 	if len(d.Checks) == 0 {
 		d.Checks = nil
-	} else if len(d.Checks) > maxChecks {
-		return fmt.Errorf("%d checks exceed the limit of %d", len(d.Checks), maxChecks)
+	} else if len(d.Checks) > MaxChecks {
+		return fmt.Errorf("%d checks exceed the limit of %d", len(d.Checks), MaxChecks)
 	}
 	for _, c := range d.Checks {
 		if c.TTL != 0 && c.TTL != d.ttl() {

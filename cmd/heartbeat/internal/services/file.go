@@ -40,7 +40,8 @@ type Files struct {
 	// Notes point out valid definitions that are probably mistakes.
 	Notes []config.Problem
 
-	from map[string]string // file and line by instance ID
+	from   map[string]string // file and line by instance ID
+	inline []string          // the IDs of the instances that the configuration file defines
 }
 
 // Read reads the definitions in services.dir and in the configuration file itself, by the rules of ReadFiles.
@@ -53,7 +54,11 @@ func Read(s *config.Settings) (Files, error) {
 	if unsafe := guarded(s.Instances.File); unsafe != nil {
 		return files, config.Join(err, fmt.Errorf("%s: %w", config.InstancesKey, unsafe))
 	}
+	inDirectory := len(files.Services)
 	problems := files.add(parseTree(w, node))
+	for _, d := range files.Services[inDirectory:] {
+		files.inline = append(files.inline, d.id())
+	}
 	if problems = append(problems, files.limit()...); len(problems) > 0 {
 		err = config.Join(err, &config.Error{Problems: problems})
 	}
@@ -249,8 +254,8 @@ func (r *reader) checks(node *yaml.Node) []check.Check {
 		r.Wrong(node, "checks takes a list, each with a - before it, not %s", yamltext.KindOf(node))
 		return nil
 	}
-	if len(node.Content) > maxChecks {
-		r.Wrong(node, "%d checks exceed the limit of %d", len(node.Content), maxChecks)
+	if len(node.Content) > MaxChecks {
+		r.Wrong(node, "%d checks exceed the limit of %d", len(node.Content), MaxChecks)
 		return nil
 	}
 	var list []check.Check

@@ -94,7 +94,6 @@ func TestParseSaysWhereAndWhy(t *testing.T) {
 		"name: web\nchecks: [{http: 'http:/127.0.0.1?token=secret'}]": `f.yaml:2:17: http: "http:/127.0.0.1" is not a URL such as http://127.0.0.1:8080/healthz`,
 		"name: web\nchecks: [{tcp: '5432'}]":                          `f.yaml:2:16: tcp: "5432" is not host:port, such as 127.0.0.1:5432`,
 		"name: web\nchecks: [{run: pg_isready -q}]":                   `f.yaml:2:16: run takes the program and its arguments as a list, such as [pg_isready, -h, 127.0.0.1], not the text "pg_isready -q"; it is not run by a shell`,
-		"name: web\nchecks: [{tcp: 'x:1', every: 1s, timeout: 2s}]":   "f.yaml:2:10: timeout: 2s is longer than every (1s), so runs would overlap",
 		"name: web\nchecks: [{tcp: 'x:1', every: 10}]":                `f.yaml:2:30: every: "10" has no unit: write 10s for seconds or 10ms for milliseconds`,
 		"name: web\ntags: {a: " + strings.Repeat("x", 5000) + "}":     "f.yaml:1:1: service web has 5001 bytes of tags, and the limit is 4096: use fewer or shorter tags",
 		"name: web\n\tport: 80":                                       "f.yaml:2:1: it is not valid YAML: the line begins with a tab: indent it with spaces",

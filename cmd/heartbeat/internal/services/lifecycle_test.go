@@ -63,7 +63,7 @@ func TestLongIntervalDoesNotDelayTraffic(t *testing.T) {
 func TestPlannedRestartsAreNotFlapping(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start starter) {
 		s, _ := start(Kept{})
-		s.Load([]Definition{tcp("web", "a")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a")}}, true)
 		m.after(t, time.Minute, "web passing")
 		for range 8 {
 			wantError(t, errorOf(s.Drain(t.Context(), "web", httpapi.Drain{})), "")

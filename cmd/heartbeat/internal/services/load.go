@@ -10,10 +10,11 @@ import (
 
 // Load applies the definitions that the agent found at startup. If they are not complete, the saved state of the
 // missing instances is retained for a later Reload. Publish errors are logged and retried.
-func (s *Services) Load(list []Definition, complete bool) {
+func (s *Services) Load(files Files, complete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, _ = s.load(list, complete)
+	s.inline = files.inline
+	_, _ = s.load(files.Services, complete)
 }
 
 // Reload replaces the instances that files define, and reports whether any changed. It changes nothing if the
@@ -25,7 +26,7 @@ func (s *Services) Reload(files Files) (changed bool, err error) {
 	for id, svc := range s.own {
 		if svc.registered {
 			all[id] = svc.service()
-		} else if files.Missing != "" && files.from[id] == "" {
+		} else if files.Missing != "" && files.from[id] == "" && !slices.Contains(s.inline, id) {
 			return false, fmt.Errorf("services.dir %s does not exist: restore it, or create it empty to remove its services",
 				files.Missing)
 		}
@@ -46,6 +47,7 @@ func (s *Services) Reload(files Files) (changed bool, err error) {
 		s.kept = kept
 		return false, fmt.Errorf("cannot publish the service files: %w", err)
 	}
+	s.inline = files.inline
 	return changed, nil
 }
 

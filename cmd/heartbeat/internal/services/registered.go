@@ -113,8 +113,8 @@ func (s *Services) Define(r httpapi.ServiceRegistration) (Definition, error) {
 		return d, err
 	}
 	d.Tags = maps.Clone(r.Tags)
-	if len(r.Checks) > maxChecks {
-		return d, fmt.Errorf("%d checks exceed the limit of %d", len(r.Checks), maxChecks)
+	if len(r.Checks) > MaxChecks {
+		return d, fmt.Errorf("%d checks exceed the limit of %d", len(r.Checks), MaxChecks)
 	}
 	for i, rc := range r.Checks {
 		c, err := s.DefineCheck(rc, check.Check{})

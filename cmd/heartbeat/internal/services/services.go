@@ -44,9 +44,10 @@ type Services struct {
 	ctx    context.Context // of checks
 	cancel context.CancelFunc
 
-	mu   sync.Mutex
-	own  map[string]*service    // by ID
-	kept map[string]KeptService // by an earlier run, of services that are not there yet
+	mu     sync.Mutex
+	own    map[string]*service    // by ID
+	kept   map[string]KeptService // by an earlier run, of services that are not there yet
+	inline []string               // see Files.inline
 
 	drain, toldDrain *Drain // of the node: in effect, and as published
 

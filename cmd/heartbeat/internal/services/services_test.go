@@ -160,7 +160,7 @@ var (
 func TestLifeOfAService(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start func(Kept) (*Services, func() Kept)) {
 		s, _ := start(Kept{})
-		s.Load([]Definition{tcp("web", "a"), tcp("db", "b")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a"), tcp("db", "b")}}, true)
 		m.set("b", refused)
 		time.Sleep(firstLook)
 		expect(t, "while one has not decided", m.heard(), "")
@@ -185,7 +185,7 @@ func TestLifeOfAService(t *testing.T) {
 		expect(t, "another file", m.heard(), "db gone")
 		time.Sleep(4 * time.Second)
 		expect(t, "its check passes", m.heard(), "web passing")
-		s.Load([]Definition{changed, tcp("new", "d")}, true)
+		s.Load(Files{Services: []Definition{changed, tcp("new", "d")}}, true)
 		expect(t, "a new one", m.heard(), "new starting")
 	})
 }
@@ -193,7 +193,7 @@ func TestLifeOfAService(t *testing.T) {
 func TestDrain(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start func(Kept) (*Services, func() Kept)) {
 		s, stop := start(Kept{})
-		s.Load([]Definition{tcp("web", "a"), tcp("db", "b")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a"), tcp("db", "b")}}, true)
 		time.Sleep(10 * time.Second)
 		m.heard()
 		began := time.Now()
@@ -211,7 +211,7 @@ func TestDrain(t *testing.T) {
 
 		// It goes on after a restart, and ends by itself.
 		s, _ = start(stop())
-		s.Load([]Definition{tcp("web", "a"), tcp("db", "b")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a"), tcp("db", "b")}}, true)
 		expect(t, "restarted", m.heard(), "db passing; web draining: deploy\ufffd[2J until 1m10s")
 		time.Sleep(time.Minute)
 		expect(t, "over", m.heard(), "web failing: tcp: connection refused")
@@ -273,7 +273,7 @@ func TestRestartKeepsStates(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start func(Kept) (*Services, func() Kept)) {
 		s, stop := start(Kept{})
 		m.set("b", broken)
-		s.Load([]Definition{tcp("web", "a"), tcp("db", "b")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a"), tcp("db", "b")}}, true)
 		if err := s.Register(t.Context(), httpapi.ServiceRegistration{Name: "api", Port: 80, Checks: []httpapi.ServiceCheck{{TCP: "localhost:1"}}}); err != nil {
 			t.Fatal(err)
 		}
@@ -281,8 +281,8 @@ func TestRestartKeepsStates(t *testing.T) {
 		m.heard()
 		kept := stop()
 		s, stop = start(kept)
-		s.Load([]Definition{tcp("web", "a")}, false) // db's file has a fault for now
-		s.Load([]Definition{tcp("web", "a"), tcp("db", "b")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a")}}, false) // db's file has a fault for now
+		s.Load(Files{Services: []Definition{tcp("web", "a"), tcp("db", "b")}}, true)
 		expect(t, "restarted", m.heard(), "api passing; db failing: tcp: 503, 3 times; web passing")
 		time.Sleep(time.Minute)
 		expect(t, "the same is found", m.heard(), "")
@@ -291,7 +291,7 @@ func TestRestartKeepsStates(t *testing.T) {
 		s, _ = start(kept)
 		slow := tcp("slow", "a")
 		slow.Pass = 10
-		s.Load([]Definition{tcp("web", "a"), slow}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a"), slow}}, true)
 		time.Sleep(firstWords - time.Millisecond)
 		expect(t, "another start of the machine", m.heard(), "")
 		time.Sleep(time.Millisecond)
@@ -302,7 +302,7 @@ func TestRestartKeepsStates(t *testing.T) {
 func TestRegister(t *testing.T) {
 	run(t, func(t *testing.T, m *machine, start func(Kept) (*Services, func() Kept)) {
 		s, _ := start(Kept{})
-		s.Load([]Definition{tcp("web", "a")}, true)
+		s.Load(Files{Services: []Definition{tcp("web", "a")}}, true)
 		time.Sleep(firstWords)
 		weight := 0
 		for want, r := range map[string]httpapi.ServiceRegistration{
@@ -344,7 +344,7 @@ func TestSchedule(t *testing.T) {
 			d.Checks[0].Every, d.Checks[0].Timeout = time.Minute, time.Minute
 			list = append(list, d)
 		}
-		s.Load(list, true)
+		s.Load(Files{Services: list}, true)
 		time.Sleep(firstLook)
 		if n := len(m.seen(0)); n != 30 {
 			t.Errorf("%d of 30 checks have run at once", n)
@@ -357,7 +357,7 @@ func TestSchedule(t *testing.T) {
 		}
 
 		hangs := tcp("hangs", "h") // for longer than its timeout: the system cannot end it
-		s.Load([]Definition{hangs}, true)
+		s.Load(Files{Services: []Definition{hangs}}, true)
 		time.Sleep(time.Second)
 		m.heard()
 		m.seen(time.Hour)
@@ -386,7 +386,7 @@ func TestMetrics(t *testing.T) {
 		d.Checks = append(d.Checks, check.Check{TCP: "b", Every: time.Second, Timeout: time.Second})
 		m.set("b", broken)
 		m.slow["a"], m.slow["b"] = 250*time.Millisecond, time.Millisecond
-		s.Load([]Definition{d}, true)
+		s.Load(Files{Services: []Definition{d}}, true)
 		time.Sleep(2 * time.Second)
 		registry := prometheus.NewPedanticRegistry()
 		registry.MustRegister(s)

@@ -39,7 +39,7 @@ type Check struct {
 	TLSCA         string `json:"tls_ca,omitempty"`
 
 	Every   time.Duration `json:"every"`   // 0 for a check that is not scheduled
-	Timeout time.Duration `json:"timeout"` // at most Every
+	Timeout time.Duration `json:"timeout"` // a run that outlasts Every delays the next one
 
 	// Pass and Fail replace the instance's thresholds unless they are 0. Fail also counts refused connections.
 	Pass int `json:"pass,omitempty"`

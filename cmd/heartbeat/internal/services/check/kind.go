@@ -74,9 +74,6 @@ func (c *Check) Complete() error {
 	if c.Timeout == 0 {
 		c.Timeout = min(t.timeout, c.Every)
 	}
-	if c.Timeout > c.Every {
-		return fmt.Errorf("timeout: %v is longer than every (%v), so runs would overlap", c.Timeout, c.Every)
-	}
 	return c.validateRequest()
 }
 
