@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
+	"strings"
 	"time"
 
 	"heartbeat/gossip"
@@ -43,8 +45,24 @@ func (s *Server) ServeAdapter(ctx context.Context, ln net.Listener, a Adapter) e
 		} else {
 			r.Header.Del("Authorization")
 		}
+		a.escapeRest(r.URL)
 		handler.ServeHTTP(w, r)
 	}))
+}
+
+// escapeRest makes one segment of a final wildcard's value, such as a//b or a/../b, that the router would otherwise
+// refuse. Other products' clients do not escape the slashes of an ID.
+func (a Adapter) escapeRest(u *url.URL) {
+	if cleanPath(u.EscapedPath()) {
+		return
+	}
+	for _, rt := range a.Routes {
+		prefix, _, _ := strings.Cut(rt.Path, "{")
+		if rest, ok := strings.CutPrefix(u.Path, prefix); ok && strings.HasSuffix(rt.Path, "...}") {
+			u.RawPath = prefix + url.PathEscape(rest)
+			return
+		}
+	}
 }
 
 // AuditSubject adds to the audit line of a change what its path does not say. It must not contain a secret.

@@ -13,7 +13,8 @@ func (a *app) fromConsulCommand() *cli.Command {
 	return &cli.Command{
 		Name: "from-consul", Usage: "convert Consul's service definitions, in JSON or HCL, to a service file", ArgsUsage: "FILE...",
 		Description: "Prints one file for services.dir, and names on stderr whatever it could not carry over.\n" +
-			"A service that needs an unsupported feature is left out, and the exit code is then 1.",
+			"A service that needs an unsupported feature is left out, and the exit code is then 1.\n" +
+			"FILE may be a directory such as /etc/consul.d, which stands for its *.hcl and *.json files.",
 		Action: func(c *cli.Context) error {
 			result, err := consul.Convert(c.Args().Slice())
 			for _, note := range result.Notes {

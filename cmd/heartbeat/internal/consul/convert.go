@@ -6,18 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/services"
+	"heartbeat/gossip"
 	"heartbeat/gossip/usertext"
 )
 
 const (
 	maxFileSize = 1 << 20
-	// maxDefinitions bounds the services of a conversion, and the top-level checks of a file.
-	maxDefinitions = 4096
+	// maxChecks bounds the top-level checks of a file.
+	maxChecks = 4096
 )
 
 // Conversion is the result of Convert. Its messages quote keys from the files, which may contain any character.
@@ -32,8 +34,12 @@ type Conversion struct {
 
 // Convert reads Consul's configuration files in JSON or HCL, or bodies of registrations. A service is converted with
 // all its checks or not at all, because without one it would get traffic while it is unhealthy. That includes the
-// top-level checks that name it.
+// top-level checks that name it. A directory stands for its configuration files.
 func Convert(paths []string) (Conversion, error) {
+	paths, err := expand(paths)
+	if err != nil {
+		return Conversion{}, err
+	}
 	c := converter{checks: map[string][]*object{}, defined: map[string]bool{}, ids: map[string]string{},
 		ttlIDs: map[string]string{}}
 	for _, path := range paths { // all of them first, because a check may name a service of any file
@@ -53,6 +59,31 @@ func Convert(paths []string) (Conversion, error) {
 		return Conversion{}, err
 	}
 	return c.Conversion, nil
+}
+
+// expand replaces each directory with the files that Consul's -config-dir reads: *.hcl and *.json, by name.
+func expand(paths []string) (files []string, err error) {
+	isDir := func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.IsDir()
+	}
+	for _, path := range paths {
+		if !isDir(path) {
+			files = append(files, path)
+			continue
+		}
+		entries, err := os.ReadDir(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range entries {
+			file := filepath.Join(path, entry.Name())
+			if ext := strings.ToLower(filepath.Ext(file)); (ext == ".hcl" || ext == ".json") && !isDir(file) {
+				files = append(files, file)
+			}
+		}
+	}
+	return files, nil
 }
 
 type converter struct {
@@ -87,8 +118,11 @@ func (c *converter) read(path string) error {
 			c.Notes = append(c.Notes, fmt.Sprintf("%s: ignored the agent settings %s", path, strings.Join(rest, ", ")))
 		}
 	}
-	if len(c.services)+len(list) > maxDefinitions || len(checks) > maxDefinitions {
-		return fmt.Errorf("%s: there are more than %d services or checks; convert the files of one host", path, maxDefinitions)
+	if len(c.services)+len(list) > gossip.MaxServices {
+		return fmt.Errorf("%s: there are more than %d services; convert the files of one host", path, gossip.MaxServices)
+	}
+	if len(checks) > maxChecks {
+		return fmt.Errorf("%s: there are more than %d checks; convert the files of one host", path, maxChecks)
 	}
 	for _, o := range list {
 		c.services = append(c.services, fileService{o, path})
@@ -110,14 +144,14 @@ func (c *converter) reportLostChecks() {
 		reason := fmt.Sprintf("no file defines its service %.128q; convert both in one command", id)
 		if id == "" {
 			reason = "heartbeat has no checks outside a service; give it a service_id, or copy it into each service"
-			if len(c.ids) > 0 { // in Consul, a failing check of the node stops the traffic of all its services
-				reason += ". Converted without it: " + strings.Join(slices.Sorted(maps.Keys(c.ids)), ", ")
-			}
 		} else if c.defined[id] {
 			continue
 		}
 		for _, check := range c.checks[id] {
 			c.Omitted = append(c.Omitted, strings.TrimSuffix(check.path, ".")+": "+reason)
+		}
+		if id == "" && len(c.ids) > 0 { // in Consul, a failing check of the node stops the traffic of all its services
+			c.Omitted[len(c.Omitted)-1] += ". Converted without it: " + strings.Join(slices.Sorted(maps.Keys(c.ids)), ", ")
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/services"
 	agentcheck "heartbeat/cmd/heartbeat/internal/services/check"
 	"heartbeat/gossip/httpapi"
 )
@@ -19,7 +20,8 @@ const (
 	networkTimeout = 10 * time.Second
 	scriptTimeout  = 30 * time.Second
 	minRemoveAfter = time.Minute
-	maxWeight      = 255 // ours; Consul's is 65535
+	maxTimeout     = time.Hour // ours
+	maxWeight      = 255       // ours; Consul's is 65535
 )
 
 // definition is a Consul service definition in our terms. Its JSON form is that of a service file.
@@ -83,6 +85,10 @@ func readDefinition(o *object, topLevel map[string][]*object) (*definition, erro
 		}
 	}
 	embedded := len(checks)
+	if n := embedded + len(topLevel[d.id()]); n > services.MaxChecks { // before each definition of the ID copies them
+		o.failf("%d checks exceed the limit of %d", n, services.MaxChecks)
+		return d, *o.err
+	}
 	for _, c := range topLevel[d.id()] { // copied, because a second definition of the ID may read them again
 		checks = append(checks, &object{path: c.path, fields: maps.Clone(c.fields), err: o.err})
 	}
@@ -202,12 +208,11 @@ func (d *definition) readCheck(o *object, defaultID string) {
 		if c.Run != nil {
 			timeout, c.Strict = scriptTimeout, new(false) // exit code 1 is a warning in Consul too
 		}
-		// Our runs never overlap, so the interval bounds the timeout.
-		given := o.duration("timeout")
-		if given > every {
-			d.differ("%stimeout is shortened to the interval", o.path)
+		if timeout = cmp.Or(o.duration("timeout"), timeout); timeout > maxTimeout {
+			timeout = maxTimeout
+			d.differ("%stimeout is shortened to %v", o.path, maxTimeout)
 		}
-		c.Every, c.Timeout = every.String(), min(cmp.Or(given, timeout), every).String()
+		c.Every, c.Timeout = every.String(), timeout.String()
 	}
 	if c.HTTP != "" {
 		c.Method, c.Body = strings.ToUpper(strings.TrimSpace(o.text("method"))), o.text("body")

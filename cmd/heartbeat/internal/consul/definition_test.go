@@ -68,7 +68,7 @@ func TestConvert(t *testing.T) {
 		t.Fatal(err)
 	}
 	messages := response{body: strings.Join(c.Notes, "\n")}
-	if err := messages.check(0, "settings datacenter", "enable_tag_override", ".token", "shortened", "redirects", "!s3cr3t"); err != nil {
+	if err := messages.check(0, "settings datacenter", "enable_tag_override", ".token", "redirects", "!s3cr3t"); err != nil {
 		t.Error(err)
 	}
 	if err := messages.check(0, "!refused connection", "429"); err != nil {

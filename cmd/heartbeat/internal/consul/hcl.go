@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/hcl/ast"
@@ -134,11 +135,24 @@ func appendList(out []byte, items []ast.Node) []byte {
 	return append(out, ']')
 }
 
-// appendObject keeps a repeated attribute as a repeated key, which object then reports.
+// asBlocks returns the blocks that a value stands for: itself, or the items of a list of objects.
+func asBlocks(value ast.Node) (blocks []ast.Node, ok bool) {
+	blocks = []ast.Node{value}
+	if list, isList := value.(*ast.ListType); isList {
+		blocks = list.List
+	}
+	return blocks, !slices.ContainsFunc(blocks, func(n ast.Node) bool {
+		_, isObject := n.(*ast.ObjectType)
+		return !isObject
+	})
+}
+
+// appendObject joins repeated blocks. It keeps any other repeated attribute as a repeated key, which object reports.
 func appendObject(out []byte, items []*ast.ObjectItem) []byte {
 	type entry struct {
 		key    any
-		values []ast.Node
+		value  ast.Node
+		blocks []ast.Node
 	}
 	var entries []*entry
 	blocks := map[any]*entry{}
@@ -147,12 +161,13 @@ func appendObject(out []byte, items []*ast.ObjectItem) []byte {
 		if len(item.Keys) > 1 { // a "b" {} is a { b {} }
 			value = &ast.ObjectType{List: &ast.ObjectList{Items: []*ast.ObjectItem{{Keys: item.Keys[1:], Val: item.Val}}}}
 		}
-		_, isBlock := value.(*ast.ObjectType)
-		if isBlock && blocks[key] != nil {
-			blocks[key].values = append(blocks[key].values, value)
+		more, isBlock := asBlocks(value)
+		if e := blocks[key]; isBlock && e != nil {
+			e.blocks = append(e.blocks, more...)
+			e.value = &ast.ListType{List: e.blocks}
 			continue
 		}
-		if entries = append(entries, &entry{key, []ast.Node{value}}); isBlock {
+		if entries = append(entries, &entry{key, value, more}); isBlock {
 			blocks[key] = entries[len(entries)-1]
 		}
 	}
@@ -161,11 +176,7 @@ func appendObject(out []byte, items []*ast.ObjectItem) []byte {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		if out = append(appendJSON(out, e.key), ':'); len(e.values) == 1 {
-			out = appendValue(out, e.values[0])
-		} else {
-			out = appendList(out, e.values)
-		}
+		out = appendValue(append(appendJSON(out, e.key), ':'), e.value)
 	}
 	return append(out, '}')
 }

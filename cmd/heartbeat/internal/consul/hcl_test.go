@@ -90,11 +90,11 @@ func TestHCL(t *testing.T) {
 
 func TestHCLLimits(t *testing.T) {
 	for text, want := range map[string]string{
-		"a = " + strings.Repeat("[", 900_000):            "more than 32 levels",
-		strings.Repeat("a {", 300_000):                   "more than 32 levels",
-		strings.Repeat("a ", 400_000) + "{}":             "more than 32 levels",
-		strings.Repeat("service {}\n", maxDefinitions+1): "more than 4096 services",
-		strings.Repeat("#", maxFileSize+1):               usertext.ErrTooLarge.Error(),
+		"a = " + strings.Repeat("[", 900_000): "more than 32 levels",
+		strings.Repeat("a {", 300_000):        "more than 32 levels",
+		strings.Repeat("a ", 400_000) + "{}":  "more than 32 levels",
+		strings.Repeat("service {}\n", 513):   "more than 512 services",
+		strings.Repeat("#", maxFileSize+1):    usertext.ErrTooLarge.Error(),
 	} {
 		if got := convertText(t, "a.hcl", text); !strings.Contains(got, want) {
 			t.Errorf("%.20s: got %.300s, want %s", text, got, want)

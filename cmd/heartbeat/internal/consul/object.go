@@ -100,16 +100,25 @@ func get[T any](o *object, want string, keys ...string) (value T) {
 	found := false
 	for _, key := range keys {
 		if f, ok := o.take(key); ok && !found {
-			var blocks []json.RawMessage // HCL's JSON form puts a block into a list
-			if json.Unmarshal(f.value, &blocks) == nil && len(blocks) == 1 && blocks[0][0] == '{' {
-				f.value = blocks[0]
-			}
-			if found = true; json.Unmarshal(f.value, &value) != nil {
-				o.failf("%s%s: expected %s", o.path, f.key, want)
+			found = true
+			for _, block := range blocks(f.value) { // each adds to a map
+				if json.Unmarshal(block, &value) != nil {
+					o.failf("%s%s: expected %s", o.path, f.key, want)
+				}
 			}
 		}
 	}
 	return value
+}
+
+// blocks splits a list of objects, which is the JSON form of HCL's blocks. Any other value is returned whole.
+func blocks(value json.RawMessage) []json.RawMessage {
+	var list []json.RawMessage
+	notObject := func(item json.RawMessage) bool { return item[0] != '{' }
+	if json.Unmarshal(value, &list) != nil || slices.ContainsFunc(list, notObject) {
+		return []json.RawMessage{value}
+	}
+	return list
 }
 
 func (o *object) text(keys ...string) string { return get[string](o, "a string", keys...) }
