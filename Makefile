@@ -146,8 +146,9 @@ vet: ## go vet and gofmt
 	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted"; status=1; fi; exit $$status
 
 .PHONY: lint
-lint: ## staticcheck, from its own module file
+lint: ## staticcheck and deadcode, from their own module file
 	@$(TEST_ENV) $(GO) tool -modfile=tools.mod staticcheck ./...
+	@$(TEST_ENV) scripts/deadcode.sh
 
 .PHONY: race
 race: ## the package tests of `make test` with the race detector (needs a C compiler)
