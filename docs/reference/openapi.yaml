@@ -3606,6 +3606,9 @@ components:
         grace:
           description: How long after `due` the job is overdue, unless a run has started.
           type: string
+        host_zone:
+          description: The time zone of the host, if the schedule names none.
+          type: string
         kind:
           description: One of `virtual IP`, `leader`, `job`, `template`, `hook`, `releaser`, and `runner` for the
             task runner itself.
@@ -3616,8 +3619,11 @@ components:
         own_limit:
           description: The job is overdue by the limit of its last run, if it has had one, and not by `due`.
           type: boolean
+        run_times:
+          description: A year, a colon, and a hash of the times at which the schedule runs the job in that year.
+          type: string
         schedule:
-          description: Of a job. Hosts compare it as text.
+          description: Of a job. Hosts compare it as text, unless they have `run_times` for the same year.
           type: string
         unknown_service:
           description: A service that the task names and that does not exist.

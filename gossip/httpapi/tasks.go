@@ -33,8 +33,12 @@ type ReportedTask struct {
 	Kind string `json:"kind"`
 	// Addresses are those of a virtual IP, without prefix lengths.
 	Addresses []string `json:"addresses,omitempty"`
-	// Schedule is that of a job. Hosts compare it as text.
+	// Schedule is that of a job. Hosts compare it as text, unless they have RunTimes for the same year.
 	Schedule string `json:"schedule,omitempty"`
+	// RunTimes is a year, a colon, and a hash of the times at which the schedule runs the job in that year.
+	RunTimes string `json:"run_times,omitempty"`
+	// HostZone describes the host's time zone, if the schedule names none.
+	HostZone string `json:"host_zone,omitempty"`
 	// Due is the job's earliest scheduled time for which the program knows of no run.
 	Due *time.Time `json:"due,omitempty"`
 	// Grace is how long after Due the job is overdue, unless a run has started.
@@ -96,7 +100,7 @@ func (s *Server) postTasks(w http.ResponseWriter, r *http.Request) error {
 		}
 		report.Tasks = append(report.Tasks, tasks.Local{Due: *cmp.Or(t.Due, new(time.Time)), Grace: grace, Task: task.Task{
 			Name: t.Name, Kind: t.Kind, Addresses: t.Addresses, Schedule: t.Schedule, OwnLimit: t.OwnLimit,
-			Blocked: t.Blocked, Failure: t.Failure, Unknown: t.UnknownService,
+			Blocked: t.Blocked, Failure: t.Failure, Unknown: t.UnknownService, RunTimes: t.RunTimes, HostZone: t.HostZone,
 		}})
 	}
 	registry, err := componentOf[*tasks.Registry](s, FeatureTasks)

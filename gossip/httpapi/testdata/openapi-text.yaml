@@ -488,9 +488,11 @@ fields:
     name: The task's name, which is also that of its lead, if it has one.
     kind: One of `virtual IP`, `leader`, `job`, `template`, `hook`, `releaser`, and `runner` for the task runner itself.
     addresses: Of a virtual IP, without prefix lengths. The first 4 are compared with other hosts.
-    schedule: Of a job. Hosts compare it as text.
+    schedule: Of a job. Hosts compare it as text, unless they have `run_times` for the same year.
     due: The job's earliest scheduled time for which the program knows of no run.
     grace: How long after `due` the job is overdue, unless a run has started.
+    run_times: A year, a colon, and a hash of the times at which the schedule runs the job in that year.
+    host_zone: The time zone of the host, if the schedule names none.
     own_limit: The job is overdue by the limit of its last run, if it has had one, and not by `due`.
     blocked: Why the task waits, in up to 160 bytes. That alone is no problem.
     failure: Why its work fails, in up to 160 bytes.

@@ -24,6 +24,7 @@ func bounded(t task.Task) task.Task {
 	clip := func(text string, limit int) string { return strings.ToValidUTF8(text[:min(len(text), limit)], "") }
 	t.Name, t.Kind, t.Unknown = clip(t.Name, maxName), clip(t.Kind, 16), clip(t.Unknown, maxName)
 	t.Schedule, t.Blocked, t.Failure = clip(t.Schedule, 100), clip(t.Blocked, maxText), clip(t.Failure, maxText)
+	t.RunTimes, t.HostZone = clip(t.RunTimes, 24), clip(t.HostZone, 20)
 	t.Addresses = slices.Clone(t.Addresses[:min(len(t.Addresses), maxAddresses)])
 	for i, address := range t.Addresses {
 		t.Addresses[i] = clip(address, 45)

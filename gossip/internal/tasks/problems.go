@@ -26,7 +26,7 @@ func problems(all []task.Declared) (found []component.Problem) {
 	for _, d := range all {
 		found = append(found, failures(d)...)
 		if d.Task().IsLead() {
-			found = append(found, conflict(d.Task().Name, d, definition)...)
+			found = append(found, leadConflict(d)...)
 		}
 	}
 	return append(found, sharedAddresses(all)...)
@@ -66,6 +66,45 @@ func failures(d task.Declared) (found []component.Problem) {
 		}
 	}
 	return found
+}
+
+// leadConflict compares the hosts of a job by their run times. It falls back to the declarations' text if a host has
+// none for the same year, such as one with an older runner.
+func leadConflict(d task.Declared) []component.Problem {
+	running := slices.DeleteFunc(slices.Clone(d.Hosts), func(h task.Host) bool { return h.Stopped })
+	var timed task.Declared
+	for _, h := range running {
+		if h.RunTimes != "" && (timed.Hosts == nil || year(h) == year(timed.Hosts[0])) {
+			timed.Hosts = append(timed.Hosts, h)
+		}
+	}
+	if found := conflict(d.Task().Name, timed, byRunTimes()); found != nil || len(timed.Hosts) == len(running) {
+		return found
+	}
+	return conflict(d.Task().Name, d, definition)
+}
+
+func year(h task.Host) string {
+	year, _, _ := strings.Cut(h.RunTimes, ":")
+	return year
+}
+
+// byRunTimes returns a function that gives two hosts the same text exactly if they have the same run times.
+func byRunTimes() func(task.Host) string {
+	texts, taken := map[string]string{}, map[string]bool{}
+	return func(h task.Host) string {
+		if texts[h.RunTimes] == "" {
+			text := definition(h)
+			if h.HostZone != "" {
+				text += " in the host's time zone " + h.HostZone + " (the key timezone is not set)"
+			}
+			if taken[text] {
+				text += ", by the time zone rules of " + h.Node
+			}
+			texts[h.RunTimes], taken[text] = text, true
+		}
+		return texts[h.RunTimes]
+	}
 }
 
 // definition is what all hosts of a lead must agree on.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -81,6 +82,9 @@ func (a *app) checkTasks(c *cli.Context, file, dir string) (string, error) {
 	}
 	declared, unchecked, err := o.Check(c.Context)
 	a.noteUnknownServices(c, file, declared)
+	for _, warning := range slices.Concat(declared.Warnings(), declared.SchedulesWithSeconds()) {
+		a.note("%s", clean(warning))
+	}
 	for _, name := range declared.Ignored {
 		a.note("%s is ignored: task files end in .yaml, .yml or .json", clean(name))
 	}

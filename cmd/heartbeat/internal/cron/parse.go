@@ -58,6 +58,9 @@ func Parse(expression string) (Schedule, error) {
 	if len(words) == 1 && shortcuts[words[0]] != "" {
 		words = strings.Fields(shortcuts[words[0]])
 	}
+	if slices.ContainsFunc(words[:min(len(words), len(fields))], hasEmptyItem) {
+		return Schedule{}, fmt.Errorf("%.80q has a list with an empty item: write 1,3 without spaces or extra commas", expression)
+	}
 	if err := otherDialect(words); err != nil {
 		return Schedule{}, fmt.Errorf("%.80q %w", expression, err)
 	}
@@ -67,6 +70,12 @@ func Parse(expression string) (Schedule, error) {
 	}
 	return s, nil
 }
+
+// hasEmptyItem finds the trace of a space beside a comma, which shifts the fields.
+func hasEmptyItem(list string) bool { return slices.Contains(strings.Split(list, ","), "") }
+
+// HasSeconds reports whether a valid expression has six fields.
+func HasSeconds(expression string) bool { return len(strings.Fields(expression)) == len(fields) }
 
 func parseFields(words []string) (s Schedule, err error) {
 	if len(words) == 5 {
@@ -87,7 +96,7 @@ func parseFields(words []string) (s Schedule, err error) {
 
 // parse reads a list of ranges. Beyond cron, ? is *, 5/15 runs from 5 to the maximum, and a range may wrap around.
 func (f field) parse(list string) (values set, err error) {
-	for item := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+	for item := range strings.SplitSeq(list, ",") {
 		span, stepText, stepped := strings.Cut(item, "/")
 		first, last, step := f.min, f.max, uint64(1)
 		if span != "*" && span != "?" {
@@ -112,9 +121,6 @@ func (f field) parse(list string) (values set, err error) {
 		for n := first; n <= last; n += int(step) {
 			values |= 1 << (f.min + (n-f.min)%f.cycle)
 		}
-	}
-	if values == 0 {
-		return 0, errors.New("the list is empty")
 	}
 	return values, nil
 }

@@ -60,8 +60,8 @@ func TestConflictingTasksAreNotLoaded(t *testing.T) {
 	}
 }
 
-func TestEmptyValuesAreRefused(t *testing.T) {
-	for _, key := range []string{"fence", "eligible", "failed_for", "kind", "tries", "user", "dir", "timezone"} {
+func TestEmptyGuardsAreRefused(t *testing.T) {
+	for _, key := range []string{"fence", "eligible", "user"} {
 		for _, value := range []string{"", `""`, `" "`, "null", "~", "[]", "{}"} {
 			names, problems := load(t, fmt.Sprintf("jobs:\n  a:\n    command: [x]\n    schedule: '@daily'\n    %s: %s\n", key, value))
 			if names != "" || !strings.Contains(problems, "0.yaml:5:5: job a: "+key+" is empty") {
@@ -70,16 +70,14 @@ func TestEmptyValuesAreRefused(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		`hooks: {a: {command: [x], kind: [failed, ""]}}`,
-		`templates: {a: {file: /f, text: x, command: }}`,
-		`templates: {a: {file: /f, text: ""}}`,
+		`hooks: {a: {command: [x], failed_for: }}`,
 		`templates: {a: {file: /f, source: empty}}`,
 	} {
 		if names, problems := load(t, text); names != "" || !strings.Contains(problems, " empty") {
 			t.Errorf("%s: loaded %q with the problems %s", text, names, problems)
 		}
 	}
-	if names, problems := load(t, `hooks: {a: {command: [x, ""], env: }, b: {command: [x], env: {A: ""}}}`); names != "a b" {
+	if names, problems := load(t, `hooks: {a: {command: [x, ""], env: , kind: [failed, ""]}, b: {command: [x], env: {A: ""}}}`); names != "a b" {
 		t.Errorf("harmless empty values: %s", problems)
 	}
 }

@@ -80,6 +80,8 @@ func (r *runner) report(now time.Time) httpapi.TaskReport {
 	for _, s := range all {
 		s.update(func(h *history) {
 			t := h.describe(s.task.declaration(), now)
+			h.timing.update(s.task, now.UTC().Year())
+			t.RunTimes, t.HostZone = h.timing.runTimes, h.timing.hostZone
 			if !h.due.IsZero() {
 				t.Due = new(h.due)
 			}
@@ -147,6 +149,12 @@ func (r *runner) declare(ctx context.Context, agent func() (*httpapi.Client, err
 		}
 		report := r.report(time.Now())
 		report.Stopped = stopped
+		if err := api.ReportTasks(ctx, report); !isRefusal(err) {
+			return err
+		}
+		for i := range report.Tasks { // an agent of 0.4.0 refuses these fields
+			report.Tasks[i].RunTimes, report.Tasks[i].HostZone = "", ""
+		}
 		return api.ReportTasks(ctx, report)
 	}
 	var sent []httpapi.ReportedTask
@@ -169,5 +177,6 @@ func (r *runner) declare(ctx context.Context, agent func() (*httpapi.Client, err
 }
 
 func sameState(a, b httpapi.ReportedTask) bool {
-	return a.Name == b.Name && a.Schedule == b.Schedule && a.Blocked == b.Blocked && a.Failure == b.Failure
+	sameSchedule := a.Schedule == b.Schedule && a.RunTimes == b.RunTimes
+	return a.Name == b.Name && sameSchedule && a.Blocked == b.Blocked && a.Failure == b.Failure
 }

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -81,8 +82,8 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 			p.Wrong(key, "%s has no key %q%s", what, key.Value, cmp.Or(gossip.Nearest(field, keys), "; its keys are "+strings.Join(keys, ", ")))
 		} else if !isEmpty(value) {
 			given[field] = value
-		} else if field != "env" { // an unset variable must not drop a guard, or make the user root
-			p.Wrong(key, "%s: %s is empty; is a variable unset? Give a value, or remove the key", what, field)
+		} else if field != "env" {
+			p.empty(t, field, key, field+" is empty")
 		}
 	})
 	for _, key := range k.required {
@@ -119,6 +120,16 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 	return t
 }
 
+// empty refuses an empty guard or required key, and warns about any other.
+func (p *parser) empty(t *Task, key string, at *yaml.Node, fault string) {
+	const advice = "is a variable unset? Give a value, or remove it"
+	if key == "user" || slices.Contains(t.kind.guards, key) || slices.Contains(t.kind.required, key) {
+		p.Wrong(at, "%s: %s; %s", t, fault, advice)
+		return
+	}
+	t.warnings = append(t.warnings, fmt.Sprintf("%s: %s: %s, which is ignored; %s", p.Place(at), t, fault, advice))
+}
+
 // isEmpty reports whether a value is missing, blank or an empty list.
 func isEmpty(node *yaml.Node) bool {
 	return yamltext.IsNull(node) || len(node.Content) == 0 && strings.TrimSpace(node.Value) == ""
@@ -140,7 +151,8 @@ func (p *parser) flag(t *Task, key string, typ FlagType, node *yaml.Node) {
 	if typ == "list" {
 		for _, text := range p.list(key, node) {
 			if strings.TrimSpace(text) == "" {
-				p.Wrong(node, "%s has an empty entry; is a variable unset?", key)
+				p.empty(t, key, node, key+" has an empty entry")
+				continue
 			}
 			t.flags = append(t.flags, prefix+text)
 		}

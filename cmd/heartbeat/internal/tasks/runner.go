@@ -192,6 +192,9 @@ func (r *runner) apply(ctx context.Context, declared Declarations, since time.Ti
 	for _, t := range start {
 		r.start(ctx, t, since)
 	}
+	for _, warning := range declared.Warnings() {
+		r.log.Warn().Msg(warning)
+	}
 	if len(declared.Ignored) > 0 {
 		r.log.Info().Strs("files", declared.Ignored).Msg("ignoring files that do not end in .yaml, .yml or .json")
 	}

@@ -51,6 +51,8 @@ type Status struct {
 
 // history is what a task's state follows from.
 type history struct {
+	timing timing
+
 	started  time.Time // zero: no process
 	nextRun  time.Time
 	restarts int

@@ -34,6 +34,7 @@ type kind struct {
 	hidden        []string // flags that are not keys
 	keys          []string // keys that are not flags, beside commonKeys
 	required      []string
+	guards        []string // keys that must not be empty, because an unset variable would drop a protection
 }
 
 var commonKeys = []string{"user", "dir", "env"}
@@ -41,28 +42,30 @@ var commonKeys = []string{"user", "dir", "env"}
 var (
 	leadRun = []string{"lead", "run"}
 	// jobFlags make lead run a job.
-	jobFlags = []string{"keep", "run", "overdue"}
+	jobFlags   = []string{"keep", "run", "overdue"}
+	leadGuards = []string{"fence", "eligible", "service", "track_interface"}
 
 	virtualIP = &kind{
-		section: "virtual_ips", name: "virtual IP", command: leadRun, hidden: jobFlags,
+		section: "virtual_ips", name: "virtual IP", command: leadRun, guards: leadGuards, hidden: jobFlags,
 		keys: []string{"address", "dev"}, required: []string{"address", "dev"},
 	}
 	leader = &kind{
-		section: "leaders", name: "leader", command: leadRun, hidden: jobFlags,
+		section: "leaders", name: "leader", command: leadRun, guards: leadGuards, hidden: jobFlags,
 		keys: []string{"command"}, required: []string{"command"},
 	}
 	job = &kind{
-		section: "jobs", name: "job", command: leadRun, hidden: []string{"keep", "run"},
+		section: "jobs", name: "job", command: leadRun, guards: leadGuards, hidden: []string{"keep", "run"},
 		keys: []string{"command", "schedule", "timezone"}, required: []string{"command", "schedule"},
 	}
 	template = &kind{
 		section: "templates", name: "template", command: []string{"render"}, hidden: []string{"once"},
 		keys: []string{"command", "file", "source", "text"}, required: []string{"file"},
+		guards: []string{"validate", "check"},
 	}
 	hook = &kind{
 		section: "hooks", name: "hook", command: []string{"events"}, fixed: []string{"--reconnect", "--run"},
 		hidden: []string{"reconnect", "run", "format", "since", "last"},
-		keys:   []string{"command"}, required: []string{"command"},
+		keys:   []string{"command"}, required: []string{"command"}, guards: []string{"failed_for"},
 	}
 	releaser = &kind{
 		section: "releasers", name: "releaser", command: []string{"sessions", "watch"}, fixed: []string{"--release"},
@@ -81,6 +84,8 @@ type Task struct {
 	source string
 	// runPrefix begins the ID of a job's run.
 	runPrefix string
+	// warnings name the keys that were ignored.
+	warnings []string
 	spec
 }
 
