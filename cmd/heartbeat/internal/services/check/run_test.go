@@ -33,8 +33,12 @@ func TestRun(t *testing.T) {
 		"trap '' TERM PIPE; while :; do echo xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx; done 2>/dev/null": {Grade: health.Failing, Text: "output exceeds 64 kB"},
 		"sleep 9 & exit 0": {Text: "exit 0"}, // and keeps the output open
 	} {
+		timeout := time.Minute // only the case that is about the timeout may race with it
+		if strings.HasPrefix(want.Text, "timed out") {
+			timeout = 700 * time.Millisecond
+		}
 		begin := time.Now()
-		if diff := cmp.Diff(want, sh(script, 700*time.Millisecond).Look(t.Context())); diff != "" {
+		if diff := cmp.Diff(want, sh(script, timeout).Look(t.Context())); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", script, diff)
 		}
 		if took := time.Since(begin); took > 5*time.Second {
