@@ -259,7 +259,7 @@ compare: simulator ## heartbeat beside memberlist: the table in reports/compare/
 	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(FLAGS)
 
 .PHONY: search
-search: simulator ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class general"); saves them in reports/search/
+search: simulator ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class mixed -arm replacement"); shrinks them and saves them in reports/search/
 	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
 .PHONY: compare-memberlist

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"heartbeat/gossip/transport"
-	"heartbeat/gossip/wire"
 )
 
 // KeepAddress tells a node that its last run was a member of a cluster at that address, so that its seeds do not decide
@@ -14,7 +13,7 @@ import (
 // out not to reach it. Call it before Join.
 func (n *Node) KeepAddress(addr netip.Addr) {
 	if !addr.IsValid() || addr == n.detector.Address().Addr() || n.detector.MoveTo(addr, false) {
-		n.addressSettled.Store(true)
+		n.joins.AddressSettled.Store(true)
 	}
 }
 
@@ -47,7 +46,7 @@ func routeTo(t *transport.Transport, current netip.Addr, seeds, own []netip.Addr
 // faceSeeds moves a node that has not joined yet to the address on the way to its seeds. The default route may belong
 // to a NAT interface that has the same address on every host.
 func (n *Node) faceSeeds(targets []*SeedError, own []netip.AddrPort) {
-	if n.sockets == nil || n.cfg.Advertise != "" || n.addressSettled.Load() || n.detector.Held() > 1 {
+	if n.sockets == nil || n.cfg.Advertise != "" || n.joins.AddressSettled.Load() || n.detector.Held() > 1 {
 		return
 	}
 	var seeds []netip.AddrPort
@@ -62,8 +61,8 @@ func (n *Node) faceSeeds(targets []*SeedError, own []netip.AddrPort) {
 	// A node without saved state that is only restarting keeps the address at which the cluster lists it.
 	for _, seed := range seeds[:min(len(seeds), 3)] {
 		listed, err := n.detector.List(seed, n.cfg.ProbeTimeout)
-		if i := slices.IndexFunc(listed, n.isListedSelf); i >= 0 && len(listed) > 1 {
-			if n.KeepAddress(listed[i].Addr.Addr()); n.addressSettled.Load() {
+		if i := slices.IndexFunc(listed, n.joins.IsSelf); i >= 0 && len(listed) > 1 {
+			if n.KeepAddress(listed[i].Addr.Addr()); n.joins.AddressSettled.Load() {
 				return
 			}
 		}
@@ -73,5 +72,3 @@ func (n *Node) faceSeeds(targets []*SeedError, own []netip.AddrPort) {
 	}
 	n.detector.MoveTo(best, fromOwn)
 }
-
-func (n *Node) isListedSelf(m wire.Listed) bool { return m.Name == n.cfg.Name }

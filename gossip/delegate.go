@@ -66,8 +66,8 @@ func (d delegate) NotifyMerge(others []*memberlist.Node) error {
 		}
 	}
 	if self && live == nil {
-		n.metSelf.Add(1)
+		n.joins.MetSelf.Add(1)
 	}
-	n.joining.Met(live, n.operatorJoins.Load() > 0)
+	n.joining.Met(live, n.joins.ByOperator.Load() > 0)
 	return nil
 }

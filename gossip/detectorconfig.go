@@ -23,6 +23,11 @@ const (
 // Detectors lists the values of Config.Detector, the default first. The slice is the caller's.
 func Detectors() []string { return []string{DetectorVerdicts, DetectorMemberlist} }
 
+// plainMemberlist reports whether all additions to memberlist's protocol are off, as in the simulator's memberlist arm.
+func (c Config) plainMemberlist() bool {
+	return c.Detector == DetectorMemberlist && c.HealInterval == 0 && !c.SyncDigest
+}
+
 // verdicts returns the rules' settings, or nil if memberlist decides.
 func (c Config) verdicts() *membership.Verdicts {
 	if c.Detector != DetectorVerdicts {

@@ -62,7 +62,7 @@ func (n *Node) Info() Info {
 		}
 	}
 	info := Info{
-		Confirming:        n.newcomer.Load() == confirming, // read before the results that end it
+		Confirming:        n.joins.Confirming(), // read before the results that end it
 		Name:              n.cfg.Name,
 		Cluster:           n.cfg.Cluster,
 		Profile:           n.cfg.Profile,
@@ -80,8 +80,8 @@ func (n *Node) Info() Info {
 		PendingBroadcasts: n.detector.PendingOrders(),
 		ViewVersion:       view.Version(),
 	}
-	if refusal := n.refusal.Load(); refusal != nil {
-		info.Refusal = (*refusal).Error()
+	if refusal := n.joins.Refusal(); refusal != nil {
+		info.Refusal = refusal.Error()
 	}
 	if counts[membership.Suspect]+counts[membership.Failed] > 0 {
 		for m := range view.All() {

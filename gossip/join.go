@@ -12,12 +12,16 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/internal/swim"
 	"heartbeat/membership"
 )
 
 // maxDials bounds the seeds that are tried at the same time.
 const maxDials = 16
+
+// ErrNotAdmitted means that the cluster responds, but does not accept this node as a member.
+var ErrNotAdmitted = joining.ErrNotAdmitted
 
 // SeedError says why joining through one seed failed.
 type SeedError struct {
@@ -56,8 +60,8 @@ type JoinResult struct {
 // Config.HealInterval). An overloaded seed is retried without an error.
 func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 	if n.detector.Held() > 1 {
-		n.operatorJoins.Add(1)
-		defer n.operatorJoins.Add(-1)
+		n.joins.ByOperator.Add(1)
+		defer n.joins.ByOperator.Add(-1)
 	}
 	return n.join(ctx, seeds, savedMembers{})
 }
@@ -71,23 +75,22 @@ func (n *Node) join(ctx context.Context, seeds []string, saved savedMembers) (Jo
 		return JoinResult{}, errors.New("no seed is given")
 	}
 	_ = n.detector.FollowHost() // the network may have come up since; Info.AddressProblem reports a failure
-	newcomer := n.detector.Held() == 1 || n.refusal.Load() != nil
+	newcomer := n.joins.Begin()
 	if newcomer {
-		n.newcomer.Store(dialing)
-		defer n.newcomer.Store(0)
+		defer n.joins.End()
 	}
 	result, self := n.findCluster(ctx, seeds, saved)
 	if err := ctx.Err(); err != nil && len(result.Joined) == 0 {
 		return result, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
 	}
-	if len(result.Joined) > 0 && newcomer && n.sockets != nil {
+	if len(result.Joined) > 0 && newcomer {
 		if err := n.confirmJoin(ctx, result.Joined); err != nil {
 			return JoinResult{Failed: result.Failed}, err
 		}
 	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
 		n.detector.AddSeeds(slices.DeleteFunc(slices.Clone(seeds), func(seed string) bool { _, err := ParseSeed(seed, DefaultPort); return err != nil }))
-		if len(result.Joined) > 0 && len(n.membersAt(result.Joined)) == 0 {
+		if len(result.Joined) > 0 && len(n.joins.MembersAt(result.Joined)) == 0 {
 			swim.JoinedThroughBalancer(n.detector)
 		}
 		return result, nil
@@ -99,27 +102,17 @@ func (n *Node) join(ctx context.Context, seeds []string, saved savedMembers) (Jo
 	return result, errors.Join(errs...)
 }
 
-// The stages of a newcomer's join.
-const (
-	dialing = iota + 1
-	confirming
-)
-
-// membersAt returns the other live members that advertise one of the addresses.
-func (n *Node) membersAt(addrs []string) []membership.Member {
-	return slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool {
-		return !slices.Contains(addrs, m.Addr.String())
-	})
-}
-
 // confirmJoin finds out whether the cluster lists this node and reaches it.
 func (n *Node) confirmJoin(ctx context.Context, joined []string) error {
-	if err := n.checkAdmission(ctx, joined); err != nil {
+	if err := n.joins.Check(ctx, joined); err != nil {
 		return err
 	}
-	n.addressSettled.Store(true)
+	n.joins.AddressSettled.Store(true)
 	for _, addr := range joined {
 		n.detector.Met(netip.MustParseAddrPort(addr)) // resolveSeeds has formatted it
+	}
+	if n.sockets == nil { // swim.TestAddress reads the sockets' routes and counters
+		return nil
 	}
 	swim.NoteFamilies(n.detector)
 	if n.detector.AddressMayBeWrong() || !n.detector.Address().Addr().IsLoopback() { // a firewall may be in the way
@@ -143,7 +136,7 @@ func (n *Node) findCluster(ctx context.Context, seeds []string, saved savedMembe
 	limit := min(maxLoopTime, 5*n.cfg.ProbeInterval)
 	var loops []string // addresses that have led to this node
 	for try, began := 1, time.Now(); ; try++ {
-		metSelf := n.metSelf.Load()
+		metSelf := n.joins.MetSelf.Load()
 		result, self = n.joinThrough(ctx, seeds, saved, n.defaultPort())
 		if len(result.Joined) == 0 && n.defaultPort() != DefaultPort {
 			result = n.joinAtDefaultPort(ctx, seeds, result)
@@ -152,7 +145,7 @@ func (n *Node) findCluster(ctx context.Context, seeds []string, saved savedMembe
 			return result, self
 		}
 		for _, addr := range result.Joined {
-			if n.metSelf.Load() == metSelf {
+			if n.joins.MetSelf.Load() == metSelf {
 				result.Failed = append(result.Failed, &SeedError{Seed: addr, Addr: addr, Err: errNoMember})
 			} else {
 				loops = append(loops, addr)
@@ -186,7 +179,7 @@ func (n *Node) joinThrough(ctx context.Context, seeds []string, saved savedMembe
 	}
 	exchange := func(ctx context.Context, addr string) error {
 		if unverified[addr] {
-			if err := n.checkSaved(netip.MustParseAddrPort(addr), saved.names); err != nil {
+			if err := n.joins.CheckSaved(netip.MustParseAddrPort(addr), saved.names); err != nil {
 				return err
 			}
 		}
@@ -295,7 +288,7 @@ func (n *Node) tryTargets(ctx context.Context, targets []*SeedError, exchange fu
 				continue
 			}
 			if known = append(known, t); t.Err == nil {
-				n.newcomer.CompareAndSwap(dialing, confirming)
+				n.joins.Answered()
 			}
 			if enough == nil && (t.Err == nil || errors.Is(t.Err, ErrNameConflict)) {
 				enough = time.After(n.cfg.ProbeTimeout)

@@ -56,7 +56,7 @@ func TestRefusalOutlastsMembersThatDoNotRespond(t *testing.T) {
 	for _, n := range nodes {
 		n.Close()
 	}
-	if err := late.checkAdmission(t.Context(), nil); !errors.Is(err, ErrNotAdmitted) || late.Info().Refusal == "" {
+	if err := late.joins.Check(t.Context(), nil); !errors.Is(err, ErrNotAdmitted) || late.Info().Refusal == "" {
 		t.Errorf("the refusal ended although no member lists the node: %v", err)
 	}
 }

@@ -54,12 +54,8 @@ type Node struct {
 	expected      atomic.Pointer[lastRun] // nil without Expect
 	sharing       *wait.Worker            // runs shareWithAll
 
-	joining        *joining.Watcher
-	addressSettled atomic.Bool           // seeds no longer decide which address is advertised
-	metSelf        atomic.Uint64         // counts state exchanges with this node itself
-	operatorJoins  atomic.Int32          // calls of Join in progress that began with other members in the view
-	refusal        atomic.Pointer[error] // nil unless the cluster does not admit this node
-	newcomer       atomic.Int32          // the stage of a newcomer's join in progress; 0 if there is none
+	joining *joining.Watcher
+	joins   *joining.Attempts
 
 	turn    sync.Mutex // serializes UpdateTags and Leave
 	tags    atomic.Pointer[localTags]
@@ -135,6 +131,16 @@ func (n *Node) buildComponents() {
 		ProbeInterval: cfg.ProbeInterval, MaxMembers: cfg.MaxMembers, Renaming: cfg.renaming(),
 	})
 	n.joining = watcher.API.(*joining.Watcher)
+	n.joins = joining.NewAttempts(n.detector, joining.Limits{
+		Name: cfg.Name, MaxMembers: cfg.MaxMembers,
+		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, StreamTimeout: cfg.StreamTimeout,
+	})
+	monitor := links.Component(h, links.Config{
+		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
+	})
+	if cfg.plainMemberlist() { // it answers queries, but starts no link tests
+		monitor.Run, monitor.OnProbe = nil, nil
+	}
 	n.components = []component.Component{
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
@@ -144,9 +150,7 @@ func (n *Node) buildComponents() {
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, cfg.rotation(n.unseen)),
-		links.Component(h, links.Config{
-			ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
-		}),
+		monitor,
 		watcher,
 	}
 	n.boards.OnChange(n.stateChanged)

@@ -38,6 +38,7 @@ func (a Arm) of(e *Experiment) (*Experiment, error) {
 //   - memberlist-fast: the same, with a probe interval short enough to notice a dead host in about 3 s at 30 nodes.
 //   - swim: memberlist without what Lifeguard adds to the SWIM paper: no stretching of probes by nodes that are slow
 //     themselves, and a suspicion timeout that does not depend on how many accuse.
+//   - replacement: heartbeat/gossip/memberlist, the drop-in replacement, with memberlist's defaults.
 //   - verdicts: heartbeat without partition healing and digests.
 //   - heartbeat: everything as shipped, with verdicts.
 func Presets() []Arm {
@@ -46,6 +47,7 @@ func Presets() []Arm {
 		{Label: "memberlist", Set: []string{alone}},
 		{Label: "memberlist-fast", Set: []string{alone, "probe.interval=380ms", "probe.timeout=190ms"}},
 		{Label: "swim", Set: []string{alone, "probe.awareness_max=1", "suspicion.max_timeout_mult=1"}},
+		{Label: "replacement", Set: []string{"detector=" + scenario.Replacement}},
 		{Label: "verdicts", Set: engineAlone("detector=verdicts")},
 		{Label: "heartbeat", Set: []string{"detector=verdicts"}},
 	}

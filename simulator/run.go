@@ -102,7 +102,7 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 	res.Summary = oracle.Summarize(res.Runs)
 	res.Checks = oracle.Evaluate(e.Scenario.Expect, res.Runs)
 	for i, expected := range e.Scenario.Expect {
-		if e.Scenario.Cluster.Detector == scenario.Upstream && expected.NeedsHeartbeat() {
+		if scenario.IsLibrary(e.Scenario.Cluster.Detector) && expected.NeedsHeartbeat() {
 			res.Checks[i] = oracle.Outcome{Expected: expected.String(), Text: "Not measured: memberlist alone has no services, leads or sessions."}
 		} else if !res.Checks[i].Holds && res.Summary.BrokenOff == 0 && len(res.Runs) > 0 {
 			res.Checks[i].Vary = e.vary(&expected, res.Settings)

@@ -157,7 +157,7 @@ func TestParseArm(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
 		{"", "no label"},
 		{":loss=1%", "no label"},
-		{"lifeguard", "use a preset (memberlist, memberlist-fast, swim, verdicts, heartbeat)"},
+		{"lifeguard", "use a preset (memberlist, memberlist-fast, swim, replacement, verdicts, heartbeat)"},
 		{"missing.yaml", "read the scenario: open missing.yaml"},
 		{"fast:loss", "not of the form key=value"},
 		{"fast:loss=1%,,", "not of the form key=value"},

@@ -9,7 +9,7 @@ import (
 
 // comment is how a fault stands in the kernel beside its peers and its time to
 // live, which the set keeps itself: words for the eyes of whoever runs
-// `nft list ruleset`. At its longest it has 224 bytes, of the 246 that a set's
+// `nft list ruleset`. At its longest it has 241 bytes, of the 246 that a set's
 // user data leaves room for.
 func (f Fault) comment() string {
 	var b strings.Builder
@@ -24,6 +24,8 @@ func (f Fault) comment() string {
 	e := f.Effect
 	word(f.Only != "", "only", string(f.Only))
 	word(e.Cut, "cut", "1")
+	word(e.Reject, "reject", "1")
+	word(e.Reset, "reset", "1")
 	word(e.Loss > 0, "loss", share(e.Loss))
 	word(e.Duplicate > 0, "dup", share(e.Duplicate))
 	word(e.Delay > 0, "delay", span(e.Delay))
@@ -50,6 +52,10 @@ func parseComment(s string) (Fault, error) {
 			f.Only = Protocol(value)
 		case "cut":
 			e.Cut, err = strconv.ParseBool(value)
+		case "reject":
+			e.Reject, err = strconv.ParseBool(value)
+		case "reset":
+			e.Reset, err = strconv.ParseBool(value)
 		case "loss":
 			e.Loss, err = strconv.ParseFloat(value, 64)
 		case "dup":

@@ -104,6 +104,10 @@ type Fault struct {
 type Effect struct {
 	// Cut loses everything, silently.
 	Cut bool `json:"cut,omitempty"`
+	// Reject answers everything with ICMP port unreachable, within the kernel's rate limit.
+	Reject bool `json:"reject,omitempty"`
+	// Reset is like Reject, but answers TCP with resets. Resets from the peers pass, so that both ends can do this.
+	Reset bool `json:"reset,omitempty"`
 	// Loss is the share of packets lost, independently, from 0 to 1.
 	Loss float64 `json:"loss,omitempty"`
 	// Duplicate is the share of UDP packets, from 0 to 1, that the namespace

@@ -103,9 +103,38 @@ func (b *batch) addFaults(f family, faults []*standing) {
 		}
 	}
 	for _, s := range faults {
+		if s.family() == f && (s.Effect.Reject || s.Effect.Reset) {
+			b.addRejection(s)
+		}
+	}
+	for _, s := range faults {
 		if s.family() == f && s.Effect.shapes() {
 			b.addReceiving(s, "send packets to be held", []expr.Any{jump(chainHold)})
 		}
+	}
+}
+
+// addRejection adds the rules that answer a fault's peers with errors.
+func (b *batch) addRejection(s *standing) {
+	const portUnreachable4, portUnreachable6, tcpFlags, flagRST = 3, 4, 13, 0x04
+	for _, p := range []Protocol{UDP, TCP} {
+		if !s.concerns(p) {
+			continue
+		}
+		exprs := matchAddress(s.family(), s.set, true)
+		switch {
+		case p == TCP && s.Effect.Reset:
+			exprs = append(exprs,
+				&expr.Payload{DestRegister: regDraw, Base: expr.PayloadBaseTransportHeader, Offset: tcpFlags, Len: 1},
+				&expr.Bitwise{SourceRegister: regDraw, DestRegister: regDraw, Len: 1, Mask: []byte{flagRST}, Xor: []byte{0}},
+				&expr.Cmp{Op: expr.CmpOpEq, Register: regDraw, Data: []byte{0}},
+				&expr.Reject{Type: unix.NFT_REJECT_TCP_RST})
+		case s.family() == v6:
+			exprs = append(exprs, &expr.Reject{Type: unix.NFT_REJECT_ICMP_UNREACH, Code: portUnreachable6})
+		default:
+			exprs = append(exprs, &expr.Reject{Type: unix.NFT_REJECT_ICMP_UNREACH, Code: portUnreachable4})
+		}
+		b.addRule(s.family(), string(p), "reject packets", exprs...)
 	}
 }
 

@@ -107,7 +107,7 @@ func (e Effect) check() []error {
 		report("the rate is %d bits per second, but must not be negative", e.Rate)
 	}
 	if e == (Effect{}) {
-		report("no effect: specify cut, loss, duplicate, delay, jitter, reorder or rate")
+		report("no effect: specify cut, reject, reset, loss, duplicate, delay, jitter, reorder or rate")
 	}
 	return errs
 }

@@ -170,7 +170,7 @@ func (f *faults) wanted(t *scenario.Truth) []map[string]kernelfault.Fault {
 			}
 			udp, tcp := t.Link(from, to, scenario.UDP), t.Link(from, to, scenario.TCP)
 			if t.MachineSilent(from) || t.MachineSilent(to) { // its kernel is up, and must neither answer nor say goodbye
-				udp.Cut, tcp.Cut = true, true
+				udp, tcp = scenario.Link{Cut: true}, scenario.Link{Cut: true}
 			}
 			packets, streams := effectOf(udp), effectOf(tcp)
 			streams.Reorder = packets.Reorder // which is about packets alone
@@ -194,7 +194,7 @@ func (f *faults) wanted(t *scenario.Truth) []map[string]kernelfault.Fault {
 // duplicates are the sender's.
 func effectOf(l scenario.Link) kernelfault.Effect {
 	if l.Cut {
-		return kernelfault.Effect{Cut: true}
+		return kernelfault.Effect{Cut: !l.Reject, Reject: l.Reject && !l.Reset, Reset: l.Reset}
 	}
 	return kernelfault.Effect{Loss: l.Loss, Delay: l.Delay, Jitter: l.Jitter, Reorder: l.Reorder, Rate: int64(l.Rate)}
 }

@@ -22,10 +22,8 @@ func Check(sc *scenario.Scenario) error {
 	if sc.Network.Proxy > 0 {
 		return fmt.Errorf("the scenario %s has a proxy, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
-	for _, st := range sc.Timeline {
-		if l, p := st.Link, st.Partition; l != nil && (l.Reject || l.Reset) || p != nil && (p.Reject || p.Reset) {
-			return fmt.Errorf("the scenario %s has a rejecting link, which only the virtual engine supports", sc.Name)
-		}
+	if sc.Cluster.Detector == scenario.Replacement {
+		return fmt.Errorf("the detector %s is a Go package, which only the virtual engine runs: run it without --engine", scenario.Replacement)
 	}
 	for _, expected := range sc.Expect {
 		if l := expected.Load; l != nil && l.PacketsPerNodeSecond != nil && l.Only != scenario.UDP {

@@ -104,6 +104,8 @@ func nodesText(r *result.Result) string {
 		nodes += ", upstream memberlist alone"
 	case r.Scenario.Detector == scenario.Upstream:
 		nodes += ", heartbeat agents that leave detection to memberlist (not upstream memberlist alone)"
+	case r.Scenario.Detector == scenario.Replacement:
+		nodes += ", heartbeat's replacement for memberlist"
 	case r.Scenario.Detector != "":
 		nodes += ", detector " + r.Scenario.Detector
 	}

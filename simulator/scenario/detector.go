@@ -6,11 +6,17 @@ import "maps"
 // can run that. Such a cluster has no services, leads or sessions.
 const Upstream = "upstream"
 
+// Replacement is like Upstream, but runs heartbeat/gossip/memberlist, the drop-in replacement for memberlist.
+const Replacement = "replacement"
+
+// IsLibrary reports whether a detector is a memberlist package alone, without a heartbeat node around it.
+func IsLibrary(detector string) bool { return detector == Upstream || detector == Replacement }
+
 // AgentSettings returns the settings of real agents, including the detector. For Upstream, they come as close to
 // memberlist alone as an agent can.
 func (c *Cluster) AgentSettings() map[string]string {
 	settings := map[string]string{"detector": c.Detector}
-	if c.Detector == Upstream {
+	if IsLibrary(c.Detector) {
 		settings = map[string]string{
 			"detector": "memberlist", "heal.interval": "0", "sync.digest": "false", "gossip.compression": "true",
 			"sync.interval": map[Profile]string{LAN: "30s", WAN: "60s", Local: "15s"}[c.Profile],

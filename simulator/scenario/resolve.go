@@ -20,7 +20,7 @@ func (s *Scenario) Resolve(seed uint64) (*Plan, error) {
 	}
 	r := newResolver(s, seed)
 	r.run()
-	if p := r.plan; s.Cluster.Detector == Upstream {
+	if p := r.plan; IsLibrary(s.Cluster.Detector) {
 		p.Services, p.Voters, p.Candidates, p.Sessions = nil, nil, nil, Sessions{}
 	}
 	return r.plan, nil

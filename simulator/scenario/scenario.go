@@ -65,8 +65,8 @@ type Cluster struct {
 	Nodes int `yaml:"nodes,required"`
 	// Profile is the set of defaults that the nodes start from: lan, wan or local. Default: lan.
 	Profile Profile `yaml:"profile"`
-	// Detector is the failure detector: verdicts, memberlist (a heartbeat node that leaves the decision to memberlist)
-	// or upstream (memberlist alone). Default: verdicts.
+	// Detector is the failure detector: verdicts, memberlist (a heartbeat node that leaves the decision to memberlist),
+	// upstream (memberlist alone) or replacement (heartbeat's drop-in replacement for it). Default: verdicts.
 	Detector string `yaml:"detector"`
 	// Encryption encrypts gossip with a key that all nodes share.
 	Encryption bool `yaml:"encryption"`

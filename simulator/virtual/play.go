@@ -51,8 +51,9 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
 	p.converged = sc.Cluster.Join.Converged
 	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
-	if c := &sc.Cluster; c.Detector == scenario.Upstream {
+	if c := &sc.Cluster; scenario.IsLibrary(c.Detector) {
 		p.upstream = new(upstream.Configure(cfg, c.Settings, c.Encryption))
+		p.upstream.Replacement = c.Detector == scenario.Replacement
 		p.converged, network.Tap = false, p.showPacket
 	}
 	p.net = fabric.New(network)

@@ -1,5 +1,6 @@
-// Package joining reports what can go wrong around a join although every exchange succeeds: two clusters become one,
-// two members have one address, the member table is full, or a member advertises an address that nobody reaches.
+// Package joining holds the state of a node's joins, and reports what can go wrong although every exchange succeeds:
+// the cluster does not admit the node, two clusters become one, two members have one address, the member table is full,
+// or a member advertises an address that nobody reaches.
 package joining
 
 import (

@@ -18,7 +18,8 @@ import (
 // Timeout is how long a Peer waits for a reply or a handshake.
 const Timeout = 3 * time.Second
 
-// faults strike one node each, from n2 on. The observer is on the host of n1.
+// faults strike one node each, from n2 on. The observer is on the host of n1, whose agent would use up the ICMP errors
+// of a rejecting link, so only resets are checked.
 var faults = []struct{ step, udp, tcp string }{
 	{"for: 12s, link: {from: n1, to: %s, delay: 10ms}", "reply", "reply"},
 	{"kill: {nodes: %s}", "refused", "refused"},
@@ -31,6 +32,7 @@ var faults = []struct{ step, udp, tcp string }{
 	{"for: 12s, link: {from: %s, to: n1, cut: true}", "silent", "silent"},
 	{"for: 12s, link: {from: n1, to: %s, cut: true, only: udp}", "silent", "reply"},
 	{"for: 12s, link: {from: n1, to: %s, cut: true, only: tcp}", "reply", "silent"},
+	{"for: 12s, link: {from: n1, to: %s, both: true, reset: true, only: tcp}", "reply", "refused"},
 }
 
 // Settled is the time in the Scenario at which to call Check.

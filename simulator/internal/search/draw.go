@@ -20,28 +20,38 @@ const (
 	ShortOutage Class = "short-outage"
 	// Long is General for two minutes, in which slow nodes and loss have time to build up traffic.
 	Long Class = "long"
+	// Mixed has several lasting faults at once: partial and one-way cuts, rejection, loss and slow nodes.
+	Mixed Class = "mixed"
 	// All takes the others in turn.
 	All Class = "all"
 )
+
+// Classes are those that All takes in turn.
+var Classes = []Class{General, ShortOutage, Long, FrozenHost, Mixed}
 
 // Situation is a scenario drawn at random.
 type Situation struct {
 	Name  string
 	Class Class
 	YAML  string
+	// Arm is the preset that is compared with memberlist.
+	Arm string
 }
 
 // Draw returns the situation of that class and number. The same arguments always give the same situation.
 func Draw(class Class, number uint64) Situation {
 	if class == All {
-		class = []Class{General, ShortOutage, Long, FrozenHost}[number%4]
+		class = Classes[number%uint64(len(Classes))]
 	}
 	d := &drawing{Rand: rand.New(rand.NewPCG(number, 0)), seconds: 55}
-	if class == Long {
+	if class == Long || class == Mixed {
 		d.seconds = 120
 	}
 	d.nodes = d.scale(2, 64)
-	s := Situation{Name: fmt.Sprintf("%s-%d", class, number), Class: class}
+	if class == Mixed {
+		d.nodes = d.scale(4, 24)
+	}
+	s := Situation{Name: fmt.Sprintf("%s-%d", class, number), Class: class, Arm: "heartbeat"}
 	latency, loss := d.scale(1, 5), 0
 	if d.oneIn(4) {
 		latency = d.scale(20, 600)
@@ -57,6 +67,8 @@ func Draw(class Class, number uint64) Situation {
 		d.step("at: 5s, for: %dms, pause: {nodes: n1, machine: true}", d.scale(1000, 10000))
 	case ShortOutage:
 		d.step("at: 5s, for: %dms, partition: {groups: [n1..n%d]}", d.scale(1000, 5000), d.scale(1, d.nodes/2))
+	case Mixed:
+		d.lastingFaults()
 	default:
 		d.partition()
 	}
@@ -87,9 +99,12 @@ func (d *drawing) scale(lo, hi int) int {
 }
 
 // some draws that many nodes.
-func (d *drawing) some(count int) string {
+func (d *drawing) some(count int) string { return list(d.Perm(d.nodes)[:count]) }
+
+// list writes node indexes as a YAML list of names.
+func list(nodes []int) string {
 	var names []string
-	for _, i := range d.Perm(d.nodes)[:count] {
+	for _, i := range nodes {
 		names = append(names, fmt.Sprint("n", i+1))
 	}
 	return "[" + strings.Join(names, ", ") + "]"
@@ -124,6 +139,22 @@ func (d *drawing) disturbances() {
 func (d *drawing) partition() {
 	if d.oneIn(5) {
 		d.step("at: %ds, for: %ds, partition: {groups: [%s]}", 1+d.IntN(15), 10+d.IntN(20), d.some(1+d.IntN(d.nodes/2)))
+	}
+}
+
+// lastingFaults adds two to five faults, each between two groups of nodes, that last until the end.
+func (d *drawing) lastingFaults() {
+	for range 2 + d.IntN(4) {
+		at, order := 1+d.IntN(20), d.Perm(d.nodes)
+		first := d.scale(1, d.nodes/2)
+		from, to := list(order[:first]), list(order[first:first+d.scale(1, d.nodes-first-1)])
+		effects := []string{"cut: true", "cut: true", "reject: true", "reset: true", fmt.Sprintf("loss: %d%%", d.scale(5, 70))}
+		if kind := d.IntN(len(effects) + 1); kind < len(effects) {
+			d.step("at: %ds, for: %ds, link: {from: %s, to: %s, both: %t, %s}", at, d.seconds-at, from, to, !d.oneIn(3), effects[kind])
+		} else {
+			late := d.scale(300, 2500)
+			d.step("at: %ds, for: %ds, stall: {nodes: %s, late: %dms..%dms}", at, d.seconds-at, from, late/3, late)
+		}
 	}
 }
 

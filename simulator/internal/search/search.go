@@ -71,8 +71,8 @@ func (o Outcome) Save(dir string) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("# %v\n# heartbeat simulate compare %s.yaml --arm memberlist --arm heartbeat\n%sseeds: %s\n",
-		o, o.Name, o.YAML, confirmSeeds)
+	text := fmt.Sprintf("# %v\n# heartbeat simulate compare %s.yaml --arm memberlist --arm %s\n%sseeds: %s\n",
+		o, o.Name, o.Arm, o.YAML, confirmSeeds)
 	return os.WriteFile(filepath.Join(dir, o.Name+".yaml"), []byte(text), 0o666)
 }
 
@@ -82,7 +82,13 @@ func Try(ctx context.Context, s Situation, opts simulator.Options) (Outcome, err
 	if err != nil || !o.looksSlower() && !o.looksLessAccurate() {
 		return o, err
 	}
-	if o, err = compare(ctx, s, confirmSeeds, opts); err != nil {
+	return confirm(ctx, s, opts)
+}
+
+// confirm tests on fresh seeds whether heartbeat loses.
+func confirm(ctx context.Context, s Situation, opts simulator.Options) (Outcome, error) {
+	o, err := compare(ctx, s, confirmSeeds, opts)
+	if err != nil {
 		return o, err
 	}
 	o.Slower = o.looksSlower() && differ(o.Heartbeat.Detection, o.Memberlist.Detection)
@@ -112,7 +118,7 @@ func compare(ctx context.Context, s Situation, seeds string, opts simulator.Opti
 	if o.Memberlist, err = score(ctx, s, "memberlist", seeds, opts); err != nil {
 		return o, err
 	}
-	o.Heartbeat, err = score(ctx, s, "heartbeat", seeds, opts)
+	o.Heartbeat, err = score(ctx, s, s.Arm, seeds, opts)
 	return o, err
 }
 

@@ -9,7 +9,7 @@ import (
 
 func TestDrawsAreValidScenarios(t *testing.T) {
 	for number := range uint64(300) {
-		s := Draw([]Class{General, FrozenHost, ShortOutage, Long, All}[number%5], number)
+		s := Draw([]Class{General, FrozenHost, ShortOutage, Long, Mixed, All}[number%6], number)
 		if _, err := simulator.Parse(s.Name, []byte(s.YAML)); err != nil {
 			t.Fatalf("%v\n%s", err, s.YAML)
 		}
@@ -27,7 +27,7 @@ func TestFixedDrawsAreNoLoss(t *testing.T) {
 
 // Settings that only heartbeat reads plant a loss of each kind.
 func TestLossesAreConfirmedAndSaved(t *testing.T) {
-	s := Situation{Name: "planted", Class: FrozenHost, YAML: `version: 1
+	s := Situation{Name: "planted", Class: FrozenHost, Arm: "heartbeat", YAML: `version: 1
 name: planted
 cluster: {nodes: 3, settings: {verdict.restart: 30s, verdict.silence: 1ms, suspicion.mult: 10}}
 duration: 55s

@@ -1,6 +1,6 @@
 // Package upstream runs hashicorp/memberlist by itself, as the baseline of comparisons in virtual time. No code of
 // heartbeat is between memberlist and the network: a Node only listens to memberlist's callbacks and log, and reads
-// copies of the packets that it has sent.
+// copies of the packets that it has sent. The same harness runs heartbeat's replacement for memberlist.
 package upstream
 
 import (
@@ -32,7 +32,12 @@ var settings = map[string]func(*memberlist.Config, *gossip.Config){
 }
 
 // Config is what all nodes of a run share.
-type Config struct{ base memberlist.Config }
+type Config struct {
+	// Replacement runs heartbeat/gossip/memberlist in place of upstream.
+	Replacement bool
+
+	base memberlist.Config
+}
 
 // Configure returns memberlist's own defaults for c's profile, with c's values for the changed settings that memberlist
 // has too.
@@ -52,5 +57,5 @@ func Configure(c gossip.Config, changed map[string]string, encrypted bool) Confi
 	if encrypted {
 		m.SecretKey = make([]byte, 32)
 	}
-	return Config{*m}
+	return Config{base: *m}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	replacement "heartbeat/gossip/memberlist"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
@@ -27,13 +28,21 @@ type Node struct {
 	Traffic wire.Traffic
 
 	name   string
-	list   *memberlist.Memberlist
+	list   library
 	hooks  Hooks
 	peeker *wire.Peeker
 	closed atomic.Bool // memberlist's suspicion timers outlive its Shutdown, but a process that has exited sees nothing
 
 	mu    sync.Mutex
 	peers map[string]peer // the members that memberlist lists; guarded by mu
+}
+
+// library is the API that memberlist and its replacement share.
+type library interface {
+	Join(seeds []string) (int, error)
+	NumMembers() int
+	Leave(timeout time.Duration) error
+	Shutdown() error
 }
 
 type peer struct {
@@ -53,7 +62,12 @@ func Start(c Config, name string, endpoint *fabric.Endpoint, hooks Hooks) (*Node
 	cfg.Name, cfg.Transport, cfg.Events = name, endpoint, events{n}
 	fabric.OnFailedProbe(n.probeFailed)(&cfg)
 	var err error
-	if n.list, err = memberlist.Create(&cfg); err != nil {
+	if c.Replacement {
+		n.list, err = replacement.Create(&cfg)
+	} else {
+		n.list, err = memberlist.Create(&cfg)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("start memberlist: %w", err)
 	}
 	return n, nil

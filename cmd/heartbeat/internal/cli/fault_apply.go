@@ -27,6 +27,8 @@ func (a *app) faultApplyCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "from", Usage: "affect packets from this `ADDRESS` (repeatable or comma-separated)"},
 			&cli.BoolFlag{Name: "cut", Usage: "drop all packets"},
+			&cli.BoolFlag{Name: "reject", Usage: "answer all packets with ICMP errors, like a firewall's reject rule"},
+			&cli.BoolFlag{Name: "reset", Usage: "like --reject, but answer TCP with resets"},
 			&cli.StringFlag{Name: "loss", Usage: "drop this `SHARE` of packets, such as 20%"},
 			&cli.StringFlag{Name: "duplicate", Usage: "duplicate this `SHARE` of the UDP packets sent to the peers"},
 			&cli.DurationFlag{Name: "delay", Usage: "delay packets by this `DURATION`, such as 40ms"},
@@ -86,7 +88,10 @@ func readFaults(c *cli.Context) ([]kernelfault.Fault, error) {
 }
 
 func readEffect(c *cli.Context) (kernelfault.Effect, error) {
-	e := kernelfault.Effect{Cut: c.Bool("cut"), Delay: c.Duration("delay"), Jitter: c.Duration("jitter")}
+	e := kernelfault.Effect{
+		Cut: c.Bool("cut"), Reject: c.Bool("reject"), Reset: c.Bool("reset"),
+		Delay: c.Duration("delay"), Jitter: c.Duration("jitter"),
+	}
 	for name, share := range map[string]*float64{"loss": &e.Loss, "duplicate": &e.Duplicate, "reorder": &e.Reorder} {
 		if !c.IsSet(name) {
 			continue
@@ -105,7 +110,7 @@ func readEffect(c *cli.Context) (kernelfault.Effect, error) {
 		e.Rate = int64(v)
 	}
 	if e == (kernelfault.Effect{}) {
-		return e, usagef("no effect specified: use --cut, --loss, --duplicate, --delay, --reorder or --rate")
+		return e, usagef("no effect specified: use --cut, --reject, --reset, --loss, --duplicate, --delay, --reorder or --rate")
 	}
 	return e, nil
 }
@@ -212,6 +217,11 @@ func effectText(f kernelfault.Fault) string {
 	e := f.Effect
 	if e.Cut {
 		words = append(words, "cut")
+	}
+	if e.Reset {
+		words = append(words, "reset")
+	} else if e.Reject {
+		words = append(words, "reject")
 	}
 	share := func(name string, v float64) {
 		if v > 0 {

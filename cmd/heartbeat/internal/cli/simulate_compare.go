@@ -17,8 +17,8 @@ func (a *app) simulateCompareCmd() *cli.Command {
 		Description: "Each configuration is an arm, and the first --arm is the baseline. A single arm is\n" +
 			"compared with the unmodified scenario. The presets are memberlist (upstream memberlist\n" +
 			"alone, with its defaults), memberlist-fast (the same with a probe interval of 380ms),\n" +
-			"swim (memberlist without Lifeguard), verdicts (heartbeat without partition healing\n" +
-			"or digests) and heartbeat (all defaults). An arm\n" +
+			"swim (memberlist without Lifeguard), replacement (heartbeat/gossip/memberlist), verdicts\n" +
+			"(heartbeat without partition healing or digests) and heartbeat (all defaults). An arm\n" +
 			"can also be another scenario; if it has the same steps, each seed produces the same\n" +
 			"crashes. Use at least 20 seeds, because with few seeds only very large differences\n" +
 			"are statistically significant. The exit code is 0 if all runs finished.",

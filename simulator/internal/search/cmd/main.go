@@ -17,7 +17,8 @@ import (
 )
 
 func main() {
-	class := flag.String("class", string(search.All), "general, frozen-host, short-outage, long, or all of them in turn")
+	class := flag.String("class", string(search.All), "general, frozen-host, short-outage, long, mixed, or all of them in turn")
+	arm := flag.String("arm", "heartbeat", "what to compare with memberlist: heartbeat or replacement")
 	replayer := flag.String("simulator", "bin/"+simulator.ReplayerName, "executable for exact replay; without it, runs are statistical")
 	first := flag.Uint64("first", 1, "number of the first situation")
 	count := flag.Uint64("count", 300, "how many situations to draw")
@@ -37,7 +38,7 @@ func main() {
 	} else {
 		fmt.Fprintf(os.Stderr, "search: saved seeds will not replay exactly: %v\n", err)
 	}
-	losses, err := run(opts, search.Class(*class), *first, *count, max(*jobs, 1), *out)
+	losses, err := run(opts, *arm, search.Class(*class), *first, *count, max(*jobs, 1), *out)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "search:", err)
 		os.Exit(2)
@@ -46,32 +47,42 @@ func main() {
 }
 
 type trial struct {
-	outcome search.Outcome
-	err     error
+	outcome, smallest search.Outcome
+	err               error
 }
 
 // tryAll delivers count trials in the order in which they end.
-func tryAll(opts simulator.Options, class search.Class, first, count uint64, jobs int) <-chan trial {
+func tryAll(opts simulator.Options, arm string, class search.Class, first, count uint64, jobs int) <-chan trial {
 	trials := make(chan trial)
 	var begun atomic.Uint64
 	for range jobs {
 		go func() {
 			for i := begun.Add(1); i <= count; i = begun.Add(1) {
-				o, err := search.Try(context.Background(), search.Draw(class, first+i-1), opts)
-				trials <- trial{o, err}
+				s := search.Draw(class, first+i-1)
+				if s.Arm = arm; arm != "heartbeat" {
+					s.Name += "-" + arm
+				}
+				var t trial
+				if t.outcome, t.err = search.Try(context.Background(), s, opts); t.outcome.Lost() {
+					t.smallest, t.err = search.Shrink(context.Background(), t.outcome, opts)
+				}
+				trials <- t
 			}
 		}()
 	}
 	return trials
 }
 
-func run(opts simulator.Options, class search.Class, first, count uint64, jobs int, out string) (losses int, err error) {
-	if !slices.Contains([]search.Class{search.General, search.FrozenHost, search.ShortOutage, search.Long, search.All}, class) {
-		return 0, fmt.Errorf("unknown class %q: use general, frozen-host, short-outage, long or all", class)
+func run(opts simulator.Options, arm string, class search.Class, first, count uint64, jobs int, out string) (losses int, err error) {
+	if class != search.All && !slices.Contains(search.Classes, class) {
+		return 0, fmt.Errorf("unknown class %q: use general, frozen-host, short-outage, long, mixed or all", class)
+	}
+	if arm != "heartbeat" && arm != "replacement" {
+		return 0, fmt.Errorf("unknown arm %q: use heartbeat or replacement", arm)
 	}
 	var ratios []float64
 	var ours, theirs float64
-	trials := tryAll(opts, class, first, count, jobs)
+	trials := tryAll(opts, arm, class, first, count, jobs)
 	for range count {
 		trial := <-trials
 		if trial.err != nil {
@@ -86,7 +97,7 @@ func run(opts simulator.Options, class search.Class, first, count uint64, jobs i
 		theirs += stats.Mean(o.Memberlist.FalsePositives)
 		if o.Lost() {
 			losses++
-			if err := o.Save(out); err != nil {
+			if err := trial.smallest.Save(out); err != nil {
 				return losses, fmt.Errorf("cannot save %s: %w", o.Name, err)
 			}
 		}

@@ -1,4 +1,4 @@
-package gossip
+package joining
 
 import (
 	"context"
@@ -16,36 +16,36 @@ import (
 // ErrNotAdmitted means that the cluster responds, but does not accept this node as a member.
 var ErrNotAdmitted = errors.New("the cluster does not admit this node")
 
-// The first look at the member list may come before the peer has judged this node. The waits triple, and add up to
+// The first request for the member list may come before the peer has judged this node. The waits triple, and add up to
 // 1.2 s. One more is for a peer that learns of this node by gossip.
 const admissionTries, admissionWait = 6, 10 * time.Millisecond
 
 // admissionPeers bounds the members that are asked besides a seed, when those before them do not respond.
 const admissionPeers = 3
 
-// checkAdmission returns an error if the cluster's member list lacks this node after a join. memberlist sends its list
+// Check returns an error if the cluster's member list lacks this node after a join. memberlist sends its list
 // before it judges a newcomer, so an exchange succeeds in any case. A member that cannot be asked proves nothing, so
 // only a list that has this node ends a refusal.
-func (n *Node) checkAdmission(ctx context.Context, joined []string) error {
-	seeds := random.Some(n.membersAt(joined), 1)
-	for i, peer := range slices.Concat(seeds, random.Some(n.detector.Others(), admissionPeers)) {
+func (a *Attempts) Check(ctx context.Context, joined []string) error {
+	seeds := random.Some(a.MembersAt(joined), 1)
+	for i, peer := range slices.Concat(seeds, random.Some(a.detector.Others(), admissionPeers)) {
 		tries := admissionTries
 		if i >= len(seeds) {
 			tries++
 		}
 		for try, pause := 1, admissionWait; ; try, pause = try+1, 3*pause {
-			listed, err := n.detector.List(peer.Addr, n.cfg.ProbeTimeout)
+			listed, err := a.detector.List(peer.Addr, a.cfg.ProbeTimeout)
 			if err != nil {
 				break
 			}
-			if slices.ContainsFunc(listed, n.isListedSelf) {
-				n.refusal.Store(nil)
+			if slices.ContainsFunc(listed, a.IsSelf) {
+				a.refusal.Store(nil)
 				return nil
 			}
 			if try == tries {
-				refusal := n.explainRefusal(peer.Name, listed)
-				if n.refusal.Swap(&refusal) == nil {
-					n.detector.Go(n.awaitAdmission)
+				refusal := a.explainRefusal(peer.Name, listed)
+				if a.refusal.Swap(&refusal) == nil {
+					a.detector.Go(a.awaitAdmission)
 				}
 				return refusal
 			}
@@ -54,27 +54,24 @@ func (n *Node) checkAdmission(ctx context.Context, joined []string) error {
 			}
 		}
 	}
-	if earlier := n.refusal.Load(); earlier != nil {
-		return *earlier
-	}
-	return nil
+	return a.Refusal()
 }
 
-func (n *Node) explainRefusal(peer string, listed []wire.Listed) error {
-	if len(listed) >= n.cfg.MaxMembers {
+func (a *Attempts) explainRefusal(peer string, listed []wire.Listed) error {
+	if len(listed) >= a.cfg.MaxMembers {
 		return fmt.Errorf("%w: it has %d members, and members.max is %d; raise that on all nodes",
-			ErrNotAdmitted, len(listed), n.cfg.MaxMembers)
+			ErrNotAdmitted, len(listed), a.cfg.MaxMembers)
 	}
 	return fmt.Errorf("%w: %s lists %d members; there, either members.max is reached or network.allowed excludes %v",
-		ErrNotAdmitted, peer, len(listed), n.detector.Address().Addr())
+		ErrNotAdmitted, peer, len(listed), a.detector.Address().Addr())
 }
 
 // awaitAdmission notices when there is room. Anti-entropy keeps offering this node to the members that it knows.
-func (n *Node) awaitAdmission(ctx context.Context) {
-	for n.refusal.Load() != nil && wait.For(ctx, 5*n.cfg.ProbeInterval) {
-		for _, peer := range random.Some(n.detector.Others(), 1) {
-			if listed, _ := n.detector.List(peer.Addr, n.cfg.ProbeTimeout); slices.ContainsFunc(listed, n.isListedSelf) {
-				n.refusal.Store(nil)
+func (a *Attempts) awaitAdmission(ctx context.Context) {
+	for a.refusal.Load() != nil && wait.For(ctx, 5*a.cfg.ProbeInterval) {
+		for _, peer := range random.Some(a.detector.Others(), 1) {
+			if listed, _ := a.detector.List(peer.Addr, a.cfg.ProbeTimeout); slices.ContainsFunc(listed, a.IsSelf) {
+				a.refusal.Store(nil)
 			}
 		}
 	}
@@ -82,9 +79,9 @@ func (n *Node) awaitAdmission(ctx context.Context) {
 
 var errStranger = errors.New("a node that was no member in the last run has this address now; not joining it")
 
-// checkSaved returns an error unless a live member of the last run is at addr.
-func (n *Node) checkSaved(addr netip.AddrPort, names map[string]bool) error {
-	listed, err := n.detector.List(addr, n.cfg.StreamTimeout)
+// CheckSaved returns an error unless a live member of the last run is at addr.
+func (a *Attempts) CheckSaved(addr netip.AddrPort, names map[string]bool) error {
+	listed, err := a.detector.List(addr, a.cfg.StreamTimeout)
 	if err == nil && !slices.ContainsFunc(listed, func(m wire.Listed) bool { return m.Live && m.Addr == addr && names[m.Name] }) {
 		return errStranger
 	}

@@ -1,0 +1,35 @@
+package simulator
+
+import (
+	"testing"
+
+	"heartbeat/simulator/oracle"
+)
+
+func runOnce(t *testing.T, text string, set ...string) oracle.RunResult {
+	t.Helper()
+	e, err := Parse("test.yaml", []byte("version: 1\nname: test\n"+text), set...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return holds(t, e).Runs[0]
+}
+
+// These are the settings that real engines give agents for the memberlist arm.
+func TestAgentsAsMemberlistRunNoLinkTests(t *testing.T) {
+	const lossy = "cluster: {nodes: 6}\nnetwork: {latency: 1ms, loss: 10%}\nduration: 2m"
+	alone := runOnce(t, lossy, "detector=upstream").Load.UDP.PacketsOut
+	agents := runOnce(t, lossy, engineAlone("detector=memberlist")...).Load.UDP.PacketsOut
+	if agents > 2*alone {
+		t.Errorf("agents send %.1f packets per second, and memberlist alone %.1f", agents, alone)
+	}
+}
+
+// Upstream memberlist needs more than 4 s for a killed process, and the replacement uses the kernel's refusal.
+func TestReplacementIsAnArm(t *testing.T) {
+	runOnce(t, `cluster: {nodes: 5, detector: replacement, warmup: 35s}
+network: {latency: 1ms}
+timeline: [{at: 1s, kill: {node: n3}}]
+duration: 10s
+expect: [{detected: {max: 4s}}, {false_positives: {max: 0}}]`)
+}
