@@ -3,6 +3,7 @@ package simulator
 import (
 	"cmp"
 	"flag"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -32,6 +33,71 @@ func TestBuiltinScenariosHold(t *testing.T) {
 				t.Errorf("the name is %q, with %d expectations; it teaches %q", e.Scenario.Name, len(e.Scenario.Expect), b.Teaches)
 			}
 			holds(t, e)
+		})
+	}
+}
+
+// hasty is memberlist with no safeguard against false positives.
+const hasty = "detector=upstream,probe.indirect=0,suspicion.mult=1,suspicion.max_timeout_mult=1,gossip.interval=900ms," +
+	"gossip.nodes=1,gossip.retransmit_mult=1"
+
+// badArms has an arm for each built-in scenario with which it must fail.
+var badArms = map[string]string{
+	"bridge":             hasty,
+	"churn":              "probe.interval=1m",
+	"crash":              "probe.interval=1m",
+	"flapping-link":      hasty,
+	"flapping-node":      "memberlist",
+	"frozen-minority":    "swim",
+	"halves":             "memberlist",
+	"hard-of-hearing":    "memberlist",
+	"host-freeze":        "probe.interval=400ms,probe.timeout=200ms,verdict.silence=1s",
+	"idle":               "probe.interval=200ms,probe.timeout=100ms",
+	"late-readers":       "probe.interval=1m",
+	"lossy-lan":          "probe.interval=1m",
+	"lost-sessions":      "sessions.grace=1m",
+	"lost-zone":          "probe.interval=1m",
+	"majorities-ring":    hasty,
+	"mass-crash":         "probe.interval=1m",
+	"minority-isolated":  "memberlist",
+	"one-way-deaf":       hasty,
+	"one-way-mute":       "detector=upstream,suspicion.mult=64,probe.interval=5s",
+	"rolling-restart":    hasty,
+	"simultaneous-start": "detector=upstream,gossip.interval=1m,probe.interval=1m,sync.interval=5m",
+	"switch-restart":     "probe.interval=400ms,probe.timeout=200ms,verdict.silence=1s",
+	"takeover":           "cluster.leads.lease=1m",
+	"takeover-cut-off":   "loss=40%",
+	"takeover-frozen":    "loss=40%",
+	"three-faults":       hasty,
+	"udp-blocked":        "detector=upstream,probe.disable_tcp=true",
+	"unwell":             "probe.interval=1m",
+	"wan-latency":        "probe.interval=1m",
+}
+
+// A scenario that holds with any settings tests nothing.
+func TestBuiltinScenariosFailWithBadSettings(t *testing.T) {
+	testtier.System(t)
+	for _, b := range scenario.Builtins() {
+		t.Run(b.Name, func(t *testing.T) {
+			arm, err := ParseArm(badArms[b.Name])
+			if err != nil {
+				t.Fatalf("add an arm to badArms: %v", err)
+			}
+			for seed := range 5 {
+				e, err := Load(b.Name, append(arm.Set, fmt.Sprint("seeds=", seed+1)))
+				if err != nil {
+					t.Fatal(err)
+				}
+				res, err := Run(t.Context(), e, Options{Child: child(t)})
+				if err != nil || res.Summary.BrokenOff > 0 {
+					t.Fatalf("the run did not finish: %v", err)
+				}
+				if !res.Holds() {
+					t.Logf("it fails on seed %d", seed+1)
+					return
+				}
+			}
+			t.Errorf("it holds with %s", arm.Label)
 		})
 	}
 }

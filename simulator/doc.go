@@ -1,5 +1,5 @@
-// Package simulator runs scenarios: clusters of real nodes with faults over
-// time, a truth that is known, and a judge who counts what the nodes got wrong.
+// Package simulator runs fault scenarios on clusters of real nodes, and checks each node's view against what really
+// happened.
 //
 // A scenario (package scenario) is played once for each seed by an engine.
 // Package virtual is the engine that runs real gossip nodes over an in-memory

@@ -78,7 +78,8 @@ func (r *recorder) Acted(a scenario.Action) { r.trace.acted(a) }
 
 // Observed implements engine.Recorder.
 func (r *recorder) Observed(at time.Duration, observer int, c membership.Change) {
-	r.trace.observed(at, observer, c)
+	before := r.judge.FalsePositives()
+	defer func() { r.trace.observed(at, observer, c, r.judge.FalsePositives() > before) }()
 	subject, known := r.index[c.Member.Name]
 	if !known || c.Kind == membership.ChangeCondition {
 		return
@@ -89,6 +90,7 @@ func (r *recorder) Observed(at time.Duration, observer int, c membership.Change)
 	}
 	r.note(r.judge.Observe(oracle.Observation{
 		At: at, Observer: observer, Subject: subject, Kind: c.Kind, Incarnation: c.Member.Incarnation, Reason: c.Reason,
+		Cause: c.Cause, Evidence: c.CauseArgs["evidence"],
 	}))
 }
 

@@ -105,7 +105,7 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 		if scenario.IsLibrary(e.Scenario.Cluster.Detector) && expected.NeedsHeartbeat() {
 			res.Checks[i] = oracle.Outcome{Expected: expected.String(), Text: "Not measured: memberlist alone has no services, leads or sessions."}
 		} else if !res.Checks[i].Holds && res.Summary.BrokenOff == 0 && len(res.Runs) > 0 {
-			res.Checks[i].Vary = e.vary(&expected, res.Settings)
+			res.Checks[i].Vary = e.vary(&expected, res)
 		}
 	}
 	if ctx.Err() != nil {

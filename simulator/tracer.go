@@ -75,11 +75,12 @@ func concerned(f *scenario.Fault) []int {
 	return append(append(append(nodes, f.Via...), f.From...), f.To...)
 }
 
-func (t *tracer) observed(at time.Duration, observer int, c membership.Change) {
+func (t *tracer) observed(at time.Duration, observer int, c membership.Change, falsePositive bool) {
 	if t == nil {
 		return
 	}
 	l := trace.Line{Kind: c.Kind.String(), Observer: scenario.NodeName(observer), Subject: c.Member.Name, Incarnation: c.Member.Incarnation, By: c.By}
+	l.FalsePositive = falsePositive
 	switch c.Kind {
 	case membership.ChangeCondition, membership.ChangeConflict, membership.ChangeFailed, membership.ChangeMerged:
 		l.Text = c.Reason

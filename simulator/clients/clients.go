@@ -1,4 +1,4 @@
-// Package clients has what the engines share of clients that keep sessions at the nodes: they differ in how a node is reached.
+// Package clients simulates the clients that hold sessions on nodes, for all engines.
 package clients
 
 import (

@@ -1,9 +1,7 @@
-// Package compose is the engine that plays a scenario on the agents of a
-// docker-compose cluster. Beside each agent stands a fault agent (package
-// sidecar), which starts and kills it and does the faults; what the agents see
-// is read from their APIs. Both are reached over a control network with a
-// token, so that no container engine's socket is needed. docs/reference/compose.md
-// describes the topology.
+// Package compose runs scenarios on the agents of a docker-compose cluster. Beside each agent stands a fault agent
+// (package sidecar), which starts and kills it and does the faults; what the agents see is read from their APIs. Both
+// are reached over a control network with a token, so that no container engine's socket is needed.
+// docs/reference/compose.md describes the topology.
 package compose
 
 import (

@@ -1,6 +1,5 @@
-// Package engine says what an engine of the simulator is, and how it tells what
-// happens in a run. An engine plays a plan; what the outcome means is the
-// oracle's business, which it never hears of.
+// Package engine defines the interfaces through which an engine runs a scenario and reports its events. An engine plays
+// a plan; what the outcome means is the oracle's business, which it never hears of.
 package engine
 
 import (

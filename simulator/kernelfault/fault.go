@@ -1,8 +1,6 @@
-// Package kernelfault makes packets go wrong in a Linux network namespace: with
-// nftables, at the receiver, so that the sender notices nothing. Whatever it
-// does stands in one table of its own, and every fault has a time to live that
-// the kernel keeps: a fault ends on time even when the process that made it was
-// killed.
+// Package kernelfault drops, rejects and delays packets in a Linux network namespace, with nftables rules at the
+// receiver. Whatever it does stands in one table of its own, and every fault has a time to live that the kernel keeps:
+// a fault ends on time even when the process that made it was killed.
 //
 // # The table
 //

@@ -1,7 +1,5 @@
-// Package live plays a plan in real time against real agents: it starts them,
-// carries out the timeline, and reads from each agent's API what it saw. What
-// the agents run in is a Cluster: package netns and package compose have one
-// each.
+// Package live runs a scenario in real time: it starts real agents, injects the faults and collects the agents' events.
+// What the agents run in is a Cluster: package netns and package compose have one each.
 package live
 
 import (

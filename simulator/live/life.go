@@ -178,7 +178,7 @@ func (l *life) take(ev httpapi.Event) error {
 
 // toChange is the change that an agent's event tells of.
 func toChange(ev httpapi.Event, observer string) (membership.Change, error) {
-	c := membership.Change{At: ev.At, By: ev.By, Reason: ev.Reason}
+	c := membership.Change{At: ev.At, By: ev.By, Reason: ev.Reason, Cause: ev.Cause, CauseArgs: ev.CauseArgs}
 	errs := []error{c.Kind.UnmarshalText([]byte(ev.Kind))}
 	if ev.Condition != "" {
 		errs = append(errs, c.Condition.UnmarshalText([]byte(ev.Condition)))

@@ -1,6 +1,5 @@
-// Package netns is the engine that plays a scenario on this machine with real
-// agents: each in a network namespace of its own, with the kernel losing and
-// delaying their packets. It needs Linux and the rights to make namespaces.
+// Package netns runs scenarios on real agents, each in its own network namespace on this host. It needs Linux and the
+// rights to make namespaces.
 //
 // Nothing of it has a name on the machine. The namespaces are held by this
 // process's descriptors and by the agents alone, and the agents die with this

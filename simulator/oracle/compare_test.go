@@ -63,15 +63,15 @@ func TestCompareFindsWhatIsReal(t *testing.T) {
 	if !r.Real || r.Test != "permutation" || r.A != 13 || r.B != 8 || r.Change != -5 || *r.Interval.Low != -5 || *r.Interval.High != -5 {
 		t.Errorf("%+v", r)
 	}
-	if want := "detection_p99: 13 vs. 8 s; the difference is significant (p = 0.0001), from -5 to -5 within a seed."; r.Text != want {
+	if want := "detection_p99: 13 vs. 8 s; the difference is significant (p = 0.00012), from -5 to -5 within a seed."; r.Text != want {
 		t.Errorf("%s\nwant %s", r.Text, want)
 	}
-	// What is the same in all runs is no question, so it does not make the others weaker: five rows were tested.
+	// What is the same in all runs is no question, so it does not make the others weaker: six rows were tested.
 	if r := row(t, c, "spread_max"); r.Test != "none" || r.P != 1 || r.Real {
 		t.Errorf("%+v", r)
 	}
-	near(t, "adjusted p of five tests", row(t, c, "detection_p50").PAdjusted, 5.0/50_001, 1e-12)
-	if want := []string{"detection_p50", "detection_p99", "first_detection_p50", "full_detection_max", "settled_max"}; !slices.Equal(found(c), want) {
+	near(t, "adjusted p of six tests", row(t, c, "detection_p50").PAdjusted, 6.0/50_001, 1e-12)
+	if want := []string{"detection_p50", "detection_p99", "first_detection_p50", "full_detection_max", "settled_max", "process_detection_p50"}; !slices.Equal(found(c), want) {
 		t.Errorf("real are %v", found(c))
 	}
 }

@@ -13,6 +13,8 @@ import (
 // noticed (or until the end of the crash), counts once: in Times, Already or Undetected.
 type Crash struct {
 	Node string `json:"node"`
+	// Machine is true if the host died, and not only the process.
+	Machine bool `json:"machine,omitempty"`
 	// At and Until are the start and end times of the crash.
 	At    Number `json:"at_s"`
 	Until Number `json:"until_s"`
@@ -98,7 +100,10 @@ func (j *Judge) endCrash(at time.Duration, subject int) {
 	}
 	j.crashes[subject] = nil
 	slices.Sort(c.times)
-	out := Crash{Node: scenario.NodeName(subject), At: seconds(c.at), Until: seconds(at), Times: []Number{}}
+	out := Crash{
+		Node: scenario.NodeName(subject), Machine: j.result.Crashes[c.place].Machine,
+		At: seconds(c.at), Until: seconds(at), Times: []Number{},
+	}
 	for _, t := range c.times {
 		out.Times = append(out.Times, seconds(t))
 	}

@@ -1,4 +1,4 @@
-// Package oracle judges runs: it knows what was really the case, hears what every node believed, and counts.
+// Package oracle compares the nodes' views with what really happened, and computes the metrics of a run.
 //
 // A [Judge] is made for one run from its plan. It is told, in the order of time, every change of every node's
 // view, every accusation, and what the nodes sent. From the plan it derives, by the same [scenario.Truth] that the

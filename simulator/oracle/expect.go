@@ -23,8 +23,22 @@ type Outcome struct {
 	// Seeds lists the seeds of the runs that violate the expectation. It is empty if the expectation holds, or applies
 	// to all runs together.
 	Seeds []uint64 `json:"seeds,omitempty"`
-	// Vary names the setting that governs a failed expectation, with values to try, as the argument of sweep's --vary.
+	// Vary names a setting that may affect a failed expectation, with values to try, as the argument of sweep's --vary.
 	Vary string `json:"vary,omitempty"`
+	// Advice reports which other settings were tried after the expectation failed.
+	Advice *Advice `json:"advice,omitempty"`
+}
+
+// Advice is the result of running failing seeds again with other settings.
+type Advice struct {
+	// Seeds are the seeds that were run again.
+	Seeds []uint64 `json:"seeds"`
+	// Tried lists the overrides that did not help, as key=value.
+	Tried []string `json:"tried,omitempty"`
+	// Helps is an override with which the expectation holds on those seeds, and no other expectation starts to fail.
+	Helps string `json:"helps,omitempty"`
+	// Untried lists the overrides that were left out because the runs would have taken too long.
+	Untried []string `json:"untried,omitempty"`
 }
 
 // Evaluate holds the results of all runs of a scenario against its expectations, in their order. Counts and loads

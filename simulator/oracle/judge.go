@@ -141,7 +141,7 @@ func (j *Judge) apply(a scenario.Action) {
 		j.ran += a.At // its end; the beginning is taken off at the start
 		if a.Verb == scenario.Kill {
 			j.crashes[a.Node] = &openCrash{at: a.At, place: len(j.result.Crashes), decided: make([]bool, len(j.nodes))}
-			j.result.Crashes = append(j.result.Crashes, Crash{})
+			j.result.Crashes = append(j.result.Crashes, Crash{Machine: a.Machine})
 		}
 		if a.Machine {
 			j.clients.crash(a.At, a.Node)
@@ -231,7 +231,7 @@ func (j *Judge) Observe(o Observation) error {
 		return nil
 	}
 	if now == believe(membership.Failed) && j.views.get(o.Observer, o.Subject) != now && o.At >= 0 {
-		j.verdict(o.Observer, o.Subject, o.Reason)
+		j.verdict(o)
 	}
 	if o.Kind != membership.ChangeSuspected {
 		delete(j.unreachable, j.pairOf(o.Observer, o.Subject))
@@ -285,8 +285,9 @@ func (j *Judge) admit(what string, at time.Duration, observer, subject int) (ok 
 	return false, fmt.Errorf("record %s at %s: %s saw it, but was killed at %s", what, at, j.name(observer), o.stoppedAt)
 }
 
-// verdict counts that an observer comes to hold a subject failed, now and for that reason.
-func (j *Judge) verdict(observer, subject int, reason string) {
+// verdict counts that an observer comes to hold a subject failed, now.
+func (j *Judge) verdict(o Observation) {
+	observer, subject := o.Observer, o.Subject
 	suspected := j.views.suspectedSince(j.now, observer, subject)
 	f := j.judge(observer, subject, suspected)
 	j.result.Verdicts.add(f)
@@ -306,10 +307,14 @@ func (j *Judge) verdict(observer, subject int, reason string) {
 	if len(j.result.Examples) < maxExamples {
 		j.result.Examples = append(j.result.Examples, Example{
 			At: seconds(j.now), Suspected: seconds(suspected),
-			Observer: j.name(observer), Subject: j.name(subject), Class: f.class.String(), Reason: reason,
+			Observer: j.name(observer), Subject: j.name(subject), Class: f.class.String(),
+			Reason: o.Reason, Cause: o.Cause, Evidence: o.Evidence,
 		})
 	}
 }
+
+// FalsePositives returns the number of false positives so far.
+func (j *Judge) FalsePositives() int { return j.result.Verdicts.False() }
 
 // Accuse takes one accusation. It returns an error, and takes nothing, under the conditions of [Judge.Observe].
 func (j *Judge) Accuse(a Accusation) error {

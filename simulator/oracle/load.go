@@ -37,6 +37,12 @@ type Rates struct {
 	BytesIn    Number `json:"bytes_in"`
 }
 
+// WireBytes returns the bytes sent including IPv4, UDP and TCP headers. TCP's pure acknowledgements are not counted.
+func WireBytes(udp, tcp Rates) Number {
+	const udpHeaders, tcpHeaders = 20 + 8, 20 + 32 // with TCP timestamps, as Linux sends
+	return udp.BytesOut + udpHeaders*udp.PacketsOut + tcp.BytesOut + tcpHeaders*tcp.PacketsOut
+}
+
 // Peak is the upper end of a distribution, in bytes a second.
 type Peak struct {
 	// P99 is the 99th percentile, to within half a percent.

@@ -88,6 +88,19 @@ var timeMetrics = []timeMetric{
 	{"joined", func(r *RunResult) []float64 { return []float64{float64(r.Joined)} }},
 	{"converged", func(r *RunResult) []float64 { return []float64{float64(r.Convergence.First)} }},
 	{"settled", func(r *RunResult) []float64 { return []float64{float64(r.Convergence.Settled)} }},
+	{"process_detection", func(r *RunResult) []float64 { return r.ofCrashes(only(false, (*Crash).values)) }},
+	{"host_detection", func(r *RunResult) []float64 { return r.ofCrashes(only(true, (*Crash).values)) }},
+	{"host_unreachable", func(r *RunResult) []float64 { return r.ofCrashes(only(true, (*Crash).unreachableValues)) }},
+}
+
+// only restricts values to dead hosts, or to killed processes.
+func only(machine bool, values func(*Crash) []float64) func(*Crash) []float64 {
+	return func(c *Crash) []float64 {
+		if c.Machine != machine {
+			return nil
+		}
+		return values(c)
+	}
 }
 
 func single(value func(*Crash) Number) func(*Crash) []float64 {
@@ -142,6 +155,8 @@ var levelMetrics = []levelMetric{
 	loadLevel("peak_bytes_out_p99", "B/s", func(l *Load) Number { return l.PeakOut.P99 }),
 	loadLevel("peak_bytes_in_p99", "B/s", func(l *Load) Number { return l.PeakIn.P99 }),
 	{name: "cpu", unit: "s", value: func(r *RunResult) (float64, bool) { return float64(r.CPU), r.CPU > 0 }, perEngine: true},
+	simulated(loadLevel("packets_out", "packets/node/s", func(l *Load) Number { return l.UDP.PacketsOut + l.TCP.PacketsOut })),
+	simulated(loadLevel("wire_bytes_out", "B/node/s", func(l *Load) Number { return WireBytes(l.UDP, l.TCP) })),
 }
 
 // simulated limits a metric to virtual time: real nodes do not count the packets that a kernel makes of a TCP stream.
@@ -168,6 +183,8 @@ var timeLevels = slices.Concat(
 	percentiles("full_detection", 1),
 	percentiles("spread", 1),
 	percentiles("settled", 1),
+	percentiles("process_detection", 0.5),
+	percentiles("host_detection", 0.5),
 )
 
 // percentiles makes levels of a time metric. What never happened counts as the length of the run, which is the

@@ -21,6 +21,8 @@ type Observation struct {
 	Incarnation uint32
 	// Reason is the observer's own, such as who accused and who confirmed it. It stands with the examples of false alarms.
 	Reason string
+	// Cause and Evidence are those of a verdict's membership.Change.
+	Cause, Evidence string
 }
 
 // Accusation is a node's own finding that another did not answer: the suspect message that it starts, not one

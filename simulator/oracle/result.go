@@ -182,4 +182,7 @@ type Example struct {
 	Class     string `json:"class"`
 	// Reason is the observer's stated reason for the verdict.
 	Reason string `json:"reason,omitempty"`
+	// Cause and Evidence give the reason for programs, as the cause and its argument in a failed event do.
+	Cause    string `json:"cause,omitempty"`
+	Evidence string `json:"evidence,omitempty"`
 }

@@ -1,5 +1,5 @@
-// Package racefree gives tests the program without the race detector, with which it runs ten times as long. It is for tests that count or wait; races are
-// looked for where one node or one seed does.
+// Package racefree gives tests a build of heartbeat without the race detector, which slows it tenfold. It is for tests
+// that count or wait; races are looked for where one node or one seed does.
 package racefree
 
 import (

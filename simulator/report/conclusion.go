@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"charm.land/lipgloss/v2"
 
@@ -10,8 +11,7 @@ import (
 	"heartbeat/simulator/result"
 )
 
-// comparisonBanner says what a comparison comes to. Between settings,
-// differences are what is looked for; between engines, what must not be.
+// comparisonBanner says whether the other arms are better or worse than the first. Engines should not differ at all.
 func comparisonBanner(c *result.Comparison) *banner {
 	real := 0
 	for i := range c.Against {
@@ -21,15 +21,42 @@ func comparisonBanner(c *result.Comparison) *banner {
 			}
 		}
 	}
-	switch {
-	case len(enginesOf(c.Arms)) > 1:
+	if len(enginesOf(c.Arms)) > 1 {
 		return enginesBanner(c, real)
-	case real == 0 && tooFew(c):
-		return &banner{Kind: "warn", Word: "too few seeds", Text: "no difference can be significant with this few seeds"}
-	case real == 0:
-		return &banner{Kind: "warn", Word: "inconclusive", Text: "no significant difference between the arms"}
 	}
-	return &banner{Kind: "good", Word: many(real, "significant difference"), Text: fmt.Sprintf("between %s, after Holm's correction", many(len(c.Arms), "arm"))}
+	var sentences []string
+	kinds := map[string]bool{}
+	for i := range min(len(c.Against), len(c.Arms)-1) {
+		better, worse := false, false
+		for _, d := range differences(&c.Arms[0], &c.Arms[i+1], &c.Against[i]) {
+			better, worse = better || d.Kind == "good", worse || d.Kind == "bad"
+			kinds[d.Kind] = true
+		}
+		relation := "does not clearly differ from"
+		switch {
+		case better && worse:
+			relation = "is partly better and partly worse than"
+		case better:
+			relation = "is better than"
+		case worse:
+			relation = "is worse than"
+		}
+		sentences = append(sentences, armName(&c.Arms[i+1])+" "+relation+" "+armName(&c.Arms[0]))
+	}
+	b := &banner{Kind: "warn", Word: "inconclusive", Text: strings.Join(sentences, "; ")}
+	switch {
+	case c.Partial:
+		b.Word, b.Text = "partial", "interrupted; so far, "+b.Text
+	case kinds["good"] && kinds["bad"]:
+		b.Word = "trade-off"
+	case kinds["good"]:
+		b.Kind, b.Word = "good", "better"
+	case kinds["bad"]:
+		b.Kind, b.Word = "bad", "worse"
+	case tooFew(c):
+		b.Word, b.Text = "too few seeds", "no difference can be significant with this few seeds"
+	}
+	return b
 }
 
 // enginesBanner answers whether engines tell the same story.

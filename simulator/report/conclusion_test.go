@@ -53,7 +53,7 @@ func TestFewSeedsAreSaid(t *testing.T) {
 	a.Runs, b.Runs = a.Runs[:5], b.Runs[:5]
 	c.Against = []oracle.Comparison{oracle.Compare(a.Runs, b.Runs)}
 	var text bytes.Buffer
-	if err := TerminalComparison(&text, c, Options{}); err != nil {
+	if err := TerminalComparison(&text, c, Options{Details: true}); err != nil {
 		t.Fatal(err)
 	}
 	said := strings.Join(strings.Fields(text.String()), " ")

@@ -58,12 +58,29 @@ func findings(r *result.Result) (cards []card) {
 			return "median; last verdict " + full.Max.String()
 		}
 	})
-	timed("Crash: unreachable", "unreachable", slowest)
-	timed("Crash: failed", "detection", slowest)
+	host, separate := timeOf(s, "host_detection")
+	if !separate { // a result of release 0.4.0 or earlier
+		timed("Crash: failed", "detection", slowest)
+	}
+	timed("Killed process: failed", "process_detection", func(t oracle.TimeSummary) string {
+		if host.Values == 0 {
+			return strings.TrimPrefix(slowest(t)+"; a dead host (machine: true) takes longer", "; ")
+		}
+		return slowest(t)
+	})
+	timed("Dead host: unreachable", "host_unreachable", slowest)
+	timed("Dead host: failed", "host_detection", slowest)
 	counted("False positives", "false_alarms", true)
-	counted("Brief-outage verdicts", "brief_outage_verdicts", true)
+	counted("Brief-outage verdicts", "brief_outage_verdicts", false)
 	timed("Time to heal", "settled", slowest)
 	counted("Needless withdrawals", "needless_withdrawals", false)
+	if packets, ok := levelOf(s, "packets_out"); ok {
+		bytes, _ := levelOf(s, "wire_bytes_out")
+		cards = append(cards, card{Label: "Load per node", Value: figure(packets.Median.Value), Unit: "packets/s",
+			Note: figure(bytes.Median.Value) + " bytes/s with headers"})
+	} else if packets, ok := levelOf(s, "udp_packets_out"); ok {
+		cards = append(cards, card{Label: "Load per node", Value: figure(packets.Median.Value), Unit: "packets/s", Note: "UDP only"})
+	}
 	return cards
 }
 
@@ -79,10 +96,7 @@ func (s *sheet) findings(r *result.Result) {
 	t.write(s)
 }
 
-var (
-	seedsFlag  = regexp.MustCompile(` --seeds ('[^']*'|\S+)`)
-	engineFlag = regexp.MustCompile(` --engine \S+`)
-)
+var seedsFlag = regexp.MustCompile(` --seeds ('[^']*'|\S+)`)
 
 // failingSeed returns a seed that broke an expectation or was aborted.
 func failingSeed(r *result.Result) (uint64, bool) {
@@ -115,19 +129,24 @@ func repeatFailing(arms []result.Arm) string {
 	return ""
 }
 
-// advice returns the next steps after a failed expectation.
-func advice(r *result.Result, c oracle.Outcome) (steps []step) {
-	if len(c.Seeds) > 0 && r.Command != "" {
-		steps = append(steps, step{fmt.Sprintf("Repeat seed %d:", c.Seeds[0]), repeatCommand(r, c.Seeds[0])})
-	}
-	if key, _, ok := strings.Cut(c.Vary, "="); ok {
-		sweep := "heartbeat simulate sweep SCENARIO"
-		if rest, ok := strings.CutPrefix(r.Command, "heartbeat simulate run "); ok {
-			sweep = "heartbeat simulate sweep " + engineFlag.ReplaceAllString(rest, "")
+// advice says what other settings did for a failed expectation.
+func advice(r *result.Result, c oracle.Outcome) []step {
+	a := c.Advice
+	switch {
+	case a == nil:
+		return nil
+	case a.Helps != "":
+		next := step{Text: fmt.Sprintf("With %s it holds on %s.", a.Helps, seedList(a.Seeds))}
+		if r.Command != "" {
+			next.Text, next.Command = next.Text+" Check all seeds, and the cost:", r.Command+" --set "+a.Helps
 		}
-		steps = append(steps, step{"The setting " + key + " governs this. Try other values:", sweep + " --vary " + c.Vary})
+		return []step{next}
+	case len(a.Untried) > 0:
+		return []step{{Text: "No setting is known to help. These would take too long to try: " + strings.Join(a.Untried, ", ") + "."}}
+	case len(a.Tried) > 0:
+		return []step{{Text: fmt.Sprintf("None of these helped on %s: %s.", seedList(a.Seeds), strings.Join(a.Tried, ", "))}}
 	}
-	return steps
+	return nil
 }
 
 // step is a command with its purpose.

@@ -3,7 +3,6 @@ package report
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"heartbeat/simulator/oracle"
@@ -18,7 +17,8 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
 		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", first.Scenario.Description, aboutArms(c.Arms)
 		p.Seconds = armSeconds(c.Arms)
-		p.Banner = comparisonBanner(c)
+		p.Banner, p.Points = comparisonBanner(c), comparisonPoints(c)
+		p.armTable(c.Arms)
 		for i := range min(len(c.Against), len(c.Arms)-1) {
 			p.against(i, c.Arms[0].Label, c.Arms[i+1].Label, &c.Against[i])
 			if i < len(c.FinalViews) {
@@ -26,7 +26,6 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 			}
 		}
 		p.armDetection(c.Arms)
-		p.armTable(c.Arms)
 		p.Data.Heat = armHeat(c.Arms)
 		p.heat("Nodes declared failed over time: mean of each arm")
 		p.setup("Configuration of the first arm", first)
@@ -46,11 +45,9 @@ func (p *page) against(number int, a, b string, c *oracle.Comparison) {
 			same = append(same, fullName(r.Name)+" ("+figure(r.A)+")")
 			continue
 		}
-		line := row(fullName(r.Name), "not significant", figure(r.A), figure(r.B), signed(r.Change), changeInterval(r.Interval), pValue(&r))
-		line.Cells[1].Kind = "dim"
-		if r.Real {
-			line.Cells[1] = gridCell{Text: "significant", Kind: "good"}
-		}
+		word, kind := direction(&r)
+		line := row(fullName(r.Name), word, figure(r.A), figure(r.B), signed(r.Change), changeInterval(r.Interval), pValue(&r))
+		line.Cells[1].Kind = kind
 		t.Rows = append(t.Rows, line)
 	}
 	var parts []part
@@ -94,14 +91,15 @@ func (p *page) armDetection(arms []result.Arm) {
 // armTable puts the key figures of results beside each other.
 func (p *page) armTable(arms []result.Arm) {
 	t := &grid{Caption: keyFigureNote, Head: []string{"", "<"}}
-	for _, k := range keyFigures {
-		t.Head = append(t.Head, k.title)
+	shown := shownFigures(arms)
+	for _, k := range shown {
+		t.Head = append(t.Head, strings.ReplaceAll(k.title, "\n", " "))
 	}
 	for i := range arms {
 		r := arms[i].Result
 		line := row(arms[i].Label, armVerdict(r))
 		line.Cells[1].Kind = resultBanner(r).Kind
-		for _, k := range keyFigures {
+		for _, k := range shown {
 			line.Cells = append(line.Cells, gridCell{Text: k.text(&r.Summary)})
 		}
 		t.Rows = append(t.Rows, line)
@@ -138,20 +136,15 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(s.Points)
 		var varied []string
 		for _, v := range s.Parameters {
-			varied = append(varied, v.Key)
+			varied = append(varied, parameterName(v.Key))
 		}
-		p.Title, p.Description = first.Scenario.Name+" over "+strings.Join(varied, " and "), first.Scenario.Description
+		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), first.Scenario.Description
 		p.About = []string{sweepText(s)}
-		var parts []part
-		for i, k := range keyFigures {
-			if c, ok := sweepChart(s, k); ok {
-				figure := p.chart(fmt.Sprintf("figure-%d", i), c)
-				figure.Half = true
-				parts = append(parts, figure)
-			}
-		}
-		p.Sections = append(p.Sections, section{ID: "figures", Title: "Key figures", Parts: parts})
+		p.Banner, p.Points = sweepBanner(s), sweepPoints(s)
 		p.armTable(s.Points)
+		if c := tradeOff(s); len(c.Lines) > 0 {
+			p.Sections = append(p.Sections, section{ID: "trade-off", Title: "Trade-off", Parts: []part{p.chart("trade-off", c)}})
+		}
 		p.Data.Heat = armHeat(s.Points)
 		p.heat("Nodes declared failed over time: mean of each point")
 		p.setup("Configuration of the first point", first)
@@ -159,43 +152,44 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 	return p.write(w)
 }
 
-// sweepChart draws a key figure over the last parameter, with a line for each
-// combination of the others. Whiskers are 95 % intervals.
-func sweepChart(s *result.Sweep, k keyFigure) (c chart, ok bool) {
-	last := s.Parameters[len(s.Parameters)-1]
-	width := len(last.Values)
-	c = chart{Title: k.long, X: axis{Label: last.Key, Categories: last.Values}, Y: axis{Label: k.unit}}
-	for chunk := range slices.Chunk(s.Points, max(1, width)) {
-		line := series{Name: otherValues(s.Parameters, &chunk[0]), Points: []point{}}
-		for x := range chunk {
-			e, has := k.value(&chunk[x].Result.Summary)
-			if has {
-				p := point{oracle.Number(x), e.Value}
-				if e.Low > 0 || !e.High.Never() {
-					p = append(p, e.Low, e.High)
-				}
-				line.Points = append(line.Points, p)
+// tradeOff draws the figures that vary over the points of a sweep. Their units differ, so each is a share of its worst
+// finite value.
+func tradeOff(s *result.Sweep) chart {
+	c := chart{Title: "Each figure as a share of its worst value; lower is better", Y: axis{Label: "share of the worst value", Percent: true}}
+	var keys []string
+	for _, p := range s.Parameters {
+		keys = append(keys, p.Key)
+	}
+	c.X.Label = strings.Join(keys, ", ")
+	for _, p := range s.Points {
+		var values []string
+		for _, kv := range p.Set {
+			_, value, _ := strings.Cut(kv, "=")
+			values = append(values, value)
+		}
+		label := strings.Join(values, ", ")
+		if !p.Result.Holds() {
+			label += " ✗"
+		}
+		c.X.Categories = append(c.X.Categories, label)
+	}
+	for _, k := range varying(s.Points) {
+		var worst oracle.Number
+		line := series{Points: []point{}}
+		for x, p := range s.Points {
+			if e, ok := k.value(&p.Result.Summary); ok && !e.Value.Never() {
+				line.Points, worst = append(line.Points, point{oracle.Number(x), e.Value}), max(worst, e.Value)
 			}
 		}
-		if len(line.Points) > 0 {
+		if worst > 0 {
+			for _, p := range line.Points {
+				p[1] /= worst
+			}
+			line.Name = fmt.Sprintf("%s (100%% = %s%s)", k.long, figure(worst), k.unit)
 			c.Lines = append(c.Lines, line)
 		}
 	}
-	return c, len(c.Lines) > 0
-}
-
-// otherValues names a line by all parameters but the last.
-func otherValues(parameters []result.Parameter, p *result.Arm) string {
-	if len(parameters) == 1 {
-		return parameters[0].Key
-	}
-	var parts []string
-	for _, kv := range p.Set {
-		if key, _, _ := strings.Cut(kv, "="); slices.ContainsFunc(parameters[:len(parameters)-1], func(q result.Parameter) bool { return q.Key == key }) {
-			parts = append(parts, kv)
-		}
-	}
-	return strings.Join(parts, ", ")
+	return c
 }
 
 // HTMLLoadCurve writes a load curve as one self-contained page.
@@ -204,59 +198,27 @@ func HTMLLoadCurve(w io.Writer, c *result.LoadCurve) error {
 		Title: "Load per node in an idle cluster, by cluster size", About: []string{accuracyText(c)}, Data: data{Charts: map[string]chart{}},
 		Description: "Traffic that an idle node sends per second, compared with periodic heartbeats of the same detection time and accuracy.",
 	}
-	messages, bytes := loadCharts(c)
-	t := &grid{
-		Caption: "Per node per second", Head: []string{"nodes", "runs", "messages", "all-to-all", "central", "central, busiest", "lower bound L*/N", "UDP packets", "UDP bytes", "TCP packets", "TCP bytes", "peak B/s (p99)", "CPU s"},
-	}
+	p.Banner = loadBanner(c)
+	t := &grid{Caption: "Per node per second", Head: []string{
+		"nodes", "packets", "bytes with headers", "all-to-all packets", "central monitor's packets", "theoretical minimum",
+	}}
+	ours, all := series{Name: "measured", Points: []point{}}, series{Name: "all-to-all heartbeats", Reference: true, Points: []point{}}
+	nodes := axis{Label: "nodes", Log: true}
 	for _, q := range c.Points {
-		t.Rows = append(t.Rows, row(count(q.Nodes), count(q.Seeds), figure(q.MessagesPerNode), figure(q.AllToAll), figure(q.CentralPerNode), figure(q.CentralBusiest), figure(q.OptimalPerNode),
-			figure(q.UDP.PacketsOut), figure(q.UDP.BytesOut), figure(q.TCP.PacketsOut), figure(q.TCP.BytesOut), figure(q.PeakOut.P99), figure(q.CPU)))
+		t.Rows = append(t.Rows, row(count(q.Nodes), figure(q.MessagesPerNode), figure(oracle.WireBytes(q.UDP, q.TCP)),
+			figure(q.AllToAll), figure(q.CentralBusiest), figure(q.OptimalPerNode)))
+		ours.Points = append(ours.Points, point{oracle.Number(q.Nodes), q.MessagesPerNode})
+		all.Points = append(all.Points, point{oracle.Number(q.Nodes), q.AllToAll})
+		if len(c.Points) <= 12 {
+			nodes.Ticks = append(nodes.Ticks, float64(q.Nodes))
+		}
 	}
 	p.Sections = []section{
-		{ID: "messages", Title: "Messages", Parts: []part{p.chart("messages", messages)}},
-		{ID: "bytes", Title: "Bytes", Parts: []part{p.chart("bytes", bytes), {Text: "The baselines assume the mean UDP packet size measured at the same cluster size. Zero values are not shown on a logarithmic scale."}}},
-		{ID: "table", Title: "All figures", Parts: []part{{Table: t}}},
+		{ID: "messages", Title: "Load by cluster size", Parts: []part{p.chart("messages", chart{
+			Title: "Packets sent per node per second", X: nodes, Y: axis{Label: "packets per second", Log: true, Toggle: true},
+			Lines: []series{ours, all},
+		})}},
+		{ID: "table", Title: "Figures", Parts: []part{{Table: t}}},
 	}
 	return p.write(w)
-}
-
-// loadCharts draws messages and bytes over the size of the cluster.
-func loadCharts(c *result.LoadCurve) (messages, bytes chart) {
-	line := func(name string, reference bool, value func(*result.LoadPoint) oracle.Number) series {
-		s := series{Name: name, Reference: reference, Points: []point{}}
-		for i := range c.Points {
-			s.Points = append(s.Points, point{oracle.Number(c.Points[i].Nodes), value(&c.Points[i])})
-		}
-		return s
-	}
-	size := func(q *result.LoadPoint) oracle.Number {
-		if q.UDP.PacketsOut == 0 {
-			return 0
-		}
-		return q.UDP.BytesOut / q.UDP.PacketsOut
-	}
-	nodes := axis{Label: "nodes", Log: true}
-	if len(c.Points) <= 12 {
-		for i := range c.Points {
-			nodes.Ticks = append(nodes.Ticks, float64(c.Points[i].Nodes))
-		}
-	}
-	messages = chart{Title: "Messages sent per node per second", X: nodes, Y: axis{Label: "messages per second", Log: true, Toggle: true}, Lines: []series{
-		line("UDP and TCP, measured", false, func(q *result.LoadPoint) oracle.Number { return q.MessagesPerNode }),
-		line("UDP packets, measured", false, func(q *result.LoadPoint) oracle.Number { return q.UDP.PacketsOut }),
-		line("TCP packets, measured", false, func(q *result.LoadPoint) oracle.Number { return q.TCP.PacketsOut }),
-		line("all-to-all heartbeats", true, func(q *result.LoadPoint) oracle.Number { return q.AllToAll }),
-		line("central heartbeats, the busiest node", true, func(q *result.LoadPoint) oracle.Number { return q.CentralBusiest }),
-		line("central heartbeats, mean", true, func(q *result.LoadPoint) oracle.Number { return q.CentralPerNode }),
-		line("lower bound L*/N", true, func(q *result.LoadPoint) oracle.Number { return q.OptimalPerNode }),
-	}}
-	bytes = chart{Title: "Bytes sent per node per second", X: nodes, Y: axis{Label: "bytes per second", Log: true, Toggle: true}, Lines: []series{
-		line("UDP, measured", false, func(q *result.LoadPoint) oracle.Number { return q.UDP.BytesOut }),
-		line("TCP, measured", false, func(q *result.LoadPoint) oracle.Number { return q.TCP.BytesOut }),
-		line("peak second of a node (p99), measured", false, func(q *result.LoadPoint) oracle.Number { return q.PeakOut.P99 }),
-		line("all-to-all heartbeats", true, func(q *result.LoadPoint) oracle.Number { return q.AllToAll * size(q) }),
-		line("central heartbeats, the busiest node", true, func(q *result.LoadPoint) oracle.Number { return q.CentralBusiest * size(q) }),
-		line("lower bound L*/N", true, func(q *result.LoadPoint) oracle.Number { return q.OptimalPerNode * size(q) }),
-	}}
-	return messages, bytes
 }

@@ -22,11 +22,14 @@ func HTML(w io.Writer, r *result.Result) error {
 		Title: r.Scenario.Name, Description: r.Scenario.Description, Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
 		Data: data{Heat: heatOf(r.Runs), Charts: map[string]chart{}},
 	}
+	if seed, ok := failingSeed(r); ok {
+		p.Failing = repeatCommand(r, seed)
+	}
 	if len(r.Checks) > 0 {
 		p.Sections = append(p.Sections, section{ID: "expectations", Title: "Expectations", Parts: []part{{Checks: checksOf(r)}}})
 	}
 	if r.Summary.Runs > r.Summary.BrokenOff {
-		p.Cards = resultCards(r)
+		p.Cards = findings(r)
 		p.heat("Nodes declared failed over time")
 		p.declared(r)
 		p.links(r)
@@ -72,21 +75,6 @@ func checksOf(r *result.Result) []check {
 		list = append(list, k)
 	}
 	return list
-}
-
-// resultCards are the key figures.
-func resultCards(r *result.Result) []card {
-	cards, s := findings(r), &r.Summary
-	for _, l := range []struct{ label, name string }{{"UDP per node", "udp_bytes_out"}, {"TCP per node", "tcp_bytes_out"}} {
-		if v, ok := levelOf(s, l.name); ok {
-			c := card{Label: l.label, Value: figure(v.Median.Value), Unit: "B/s"}
-			if len(r.Runs) > 1 {
-				c.Note = fmt.Sprintf("%s to %s", figure(v.Least), figure(v.Most))
-			}
-			cards = append(cards, c)
-		}
-	}
-	return cards
 }
 
 // heat adds the heatmap, when there is one.

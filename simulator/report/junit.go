@@ -130,8 +130,11 @@ func checkCase(r *result.Result, o *oracle.Outcome) junitCase {
 		if r.Command != "" {
 			text += "\n" + r.Command
 		}
+		if len(o.Seeds) > 0 && r.Command != "" {
+			text += fmt.Sprintf("\nRepeat seed %d: %s", o.Seeds[0], repeatCommand(r, o.Seeds[0]))
+		}
 		for _, next := range advice(r, *o) {
-			text += "\n" + next.Text + " " + next.Command
+			text += "\n" + strings.TrimSpace(next.Text+" "+next.Command)
 		}
 		c.Failure = &junitMessage{Message: o.Text, Type: "expectation", Text: text}
 	case r.Partial:

@@ -54,10 +54,12 @@ func hash(script string) string {
 type page struct {
 	Title, Description string
 	Banner             *banner
-	About              []string
-	Cards              []card
-	Sections           []section
-	Command            string
+	// Points follow the banner and support it.
+	Points   []finding
+	About    []string
+	Cards    []card
+	Sections []section
+	Command  string
 	// Failing is the command that repeats a failing seed of a group of runs, if any.
 	Failing string
 	// AgainNote says how much another run by that command is alike.

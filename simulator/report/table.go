@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
 	"charm.land/lipgloss/v2"
@@ -102,6 +103,15 @@ func (t *table) write(s *sheet) {
 	}
 	widths := make([]int, len(head))
 	all := append([][]cell{head}, t.rows...)
+	if strings.Contains(strings.Join(t.header, ""), "\n") { // a header of two lines
+		above := make([]cell, len(head))
+		for i := range head {
+			if first, second, ok := strings.Cut(head[i].text, "\n"); ok {
+				above[i], head[i].text = cell{first, &styleDim}, second
+			}
+		}
+		all = slices.Insert(all, 0, above)
+	}
 	for _, row := range all {
 		for i := range row {
 			row[i].text = clean(row[i].text)

@@ -24,22 +24,29 @@ type Options struct {
 	// Width is how many cells the terminal has in a line; 0 when there is none. Text
 	// never takes more than 100.
 	Width int
-	// Explain returns the command that shows the story of a node in a seed's
-	// run. Nil when no trace was kept.
+	// Explain returns the command that explains the verdicts about a node in a seed's run. It is nil if no result is
+	// saved.
 	Explain func(seed uint64, node string) string
+	// Details adds all tables to the conclusion.
+	Details bool
 }
 
-// Terminal writes a summary of a result for people.
+// Terminal writes the conclusion of a result, its expectations and the next command.
 func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s := newSheet(opts)
 	s.oneRun = len(r.Runs) == 1
-	s.identity(r)
+	s.identity(r, opts.Details)
 	measured := r.Summary.Runs > r.Summary.BrokenOff
+	s.verdict(r)
+	s.checks(r, opts.Details)
 	if measured {
 		s.findings(r)
 	}
-	s.verdict(r)
-	s.checks(r)
+	s.brokenOff(r)
+	s.next(r, opts)
+	if !opts.Details {
+		return s.flush(w)
+	}
 	if measured {
 		s.declared(r)
 		s.detection(r)
@@ -51,7 +58,6 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 		s.growth(r)
 		s.alarms(r, opts)
 	}
-	s.brokenOff(r)
 	s.legend()
 	if r.Command != "" {
 		s.heading("Reproduce")
@@ -59,6 +65,38 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 		s.words(2, &styleDim, againNote(r))
 	}
 	return s.flush(w)
+}
+
+// next shows the first false positive of a failing seed, and the command that looks into it.
+func (s *sheet) next(r *result.Result, opts Options) {
+	seed, failed := failingSeed(r)
+	i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 && (!failed || run.Seed == seed) })
+	switch {
+	case i >= 0:
+		run := &r.Runs[i]
+		s.line()
+		s.words(0, nil, fmt.Sprintf("First false positive, in seed %d: %s.", run.Seed, exampleText(&run.Examples[0])))
+		if opts.Explain != nil {
+			s.line("Next: ", clean(opts.Explain(run.Seed, run.Examples[0].Subject)))
+		} else if r.Command != "" {
+			s.line("Next: ", clean(repeatCommand(r, run.Seed)), " --out why")
+			s.line("      heartbeat simulate explain why")
+		}
+	case failed && r.Command != "":
+		s.line("\nNext: ", clean(repeatCommand(r, seed)), " --details")
+	case !opts.Details:
+		s.more(opts)
+	}
+}
+
+// more says where the rest of a report is.
+func (s *sheet) more(opts Options) {
+	text := "Add --details for all tables, or --out DIR for an HTML report and for simulate explain."
+	if opts.Explain != nil { // the report is saved
+		text = "Add --details for all tables."
+	}
+	s.line()
+	s.words(0, &styleDim, text)
 }
 
 // flush writes what was collected.
@@ -70,7 +108,23 @@ func (s *sheet) flush(w io.Writer) error {
 }
 
 // identity says what was run.
-func (s *sheet) identity(r *result.Result) { s.identityOf(r, about(r)) }
+func (s *sheet) identity(r *result.Result, details bool) {
+	if details {
+		s.identityOf(r, about(r))
+		return
+	}
+	lines := []string{setupText(r), changedText(r), pauseText(r)}
+	s.identityOf(r, slices.DeleteFunc(lines, func(line string) bool { return line == "" }))
+}
+
+// setupText says in one line what was run.
+func setupText(r *result.Result) string {
+	text := r.Engine + " engine, " + nodesText(r) + "; " + runsText(r)
+	if r.Engine == virtualEngine && len(r.Runs) > 0 && !r.Runs[0].Exact {
+		text += " (statistical)"
+	}
+	return text
+}
 
 func (s *sheet) identityOf(r *result.Result, about []string) {
 	s.line(s.paint(styleTitle, clean(r.Scenario.Name)))
@@ -232,7 +286,7 @@ func (s *sheet) verdict(r *result.Result) {
 	s.line("\n", s.paint(style.Bold(true), clean(text)))
 }
 
-func (s *sheet) checks(r *result.Result) {
+func (s *sheet) checks(r *result.Result, details bool) {
 	for _, c := range checksOf(r) {
 		mark, style := "✓", styleGood
 		switch {
@@ -248,10 +302,14 @@ func (s *sheet) checks(r *result.Result) {
 		if c.Seeds != "" {
 			text += " (" + c.Seeds + ")"
 		}
-		s.words(4, &styleDim, text)
+		if !c.Holds || details {
+			s.words(4, &styleDim, text)
+		}
 		for _, next := range c.Steps {
 			s.words(4, nil, next.Text)
-			s.line("      ", clean(next.Command))
+			if next.Command != "" {
+				s.line("      ", clean(next.Command))
+			}
 		}
 	}
 }
@@ -259,7 +317,7 @@ func (s *sheet) checks(r *result.Result) {
 // detection is about crashes.
 func (s *sheet) detection(r *result.Result) {
 	t := newTable("", "median", intervals, "p99", intervals, "slowest", "times", "never")
-	for _, name := range []string{"unreachable", "first_detection", "detection", "full_detection", "spread"} {
+	for _, name := range []string{"process_detection", "host_detection", "unreachable", "first_detection", "detection", "full_detection", "spread"} {
 		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
 			t.add(nestedName(name), figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max),
 				count(d.Values), count(d.Never))

@@ -21,16 +21,23 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 		s.line("There is nothing to compare.")
 		return s.flush(w)
 	}
-	s.identityOf(c.Arms[0].Result, aboutArms(c.Arms))
-	b := comparisonBanner(c)
-	s.line("\n", s.paint(bannerStyle(b.Kind).Bold(true), strings.ToUpper(b.Word)+": "+b.Text))
-	s.heading("Arms")
-	s.arms(c.Arms)
+	about := aboutArms(c.Arms)
+	if !opts.Details {
+		about = about[:1]
+	}
+	s.identityOf(c.Arms[0].Result, about)
+	s.answer(comparisonBanner(c), comparisonPoints(c))
+	if tooFew(c) && !opts.Details && len(c.FinalViews) == 0 {
+		s.words(2, &styleWarn, fewNote(&c.Against[0]))
+	}
+	s.arms(c.Arms, opts)
 	for i, against := range c.Against {
 		if i+1 >= len(c.Arms) {
 			break
 		}
-		s.against(c.Arms[0].Label, c.Arms[i+1].Label, &against)
+		if opts.Details || len(c.FinalViews) > 0 {
+			s.against(c.Arms[0].Label, c.Arms[i+1].Label, &against)
+		}
 		if i < len(c.FinalViews) {
 			text, differences, style := finalViews(&c.FinalViews[i])
 			s.line("  ", s.paint(*style, text))
@@ -100,12 +107,8 @@ func finalViews(f *oracle.FinalViews) (text string, differences []string, style 
 }
 
 // arms shows what the runs of each arm came to.
-func (s *sheet) arms(arms []result.Arm) {
-	header := []string{"", "<"}
-	shown := slices.DeleteFunc(slices.Clone(keyFigures), func(k keyFigure) bool { // to fit the terminal
-		nonzero := func(a result.Arm) bool { e, _ := k.value(&a.Result.Summary); return e.Value != 0 }
-		return k.title == "suspicions" || (k.title == "missed" || k.title == "brief") && !slices.ContainsFunc(arms, nonzero)
-	})
+func (s *sheet) arms(arms []result.Arm, opts Options) {
+	header, shown := []string{"", "<"}, shownFigures(arms)
 	for _, k := range shown {
 		header = append(header, k.title)
 	}
@@ -125,6 +128,17 @@ func (s *sheet) arms(arms []result.Arm) {
 	for i := range arms {
 		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
 	}
+	for _, arm := range arms {
+		i := slices.IndexFunc(arm.Result.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 })
+		if i >= 0 && opts.Explain != nil {
+			s.line("\nNext: ", clean(opts.Explain(arm.Result.Runs[i].Seed, arm.Result.Runs[i].Examples[0].Subject)))
+			break
+		}
+	}
+	if !opts.Details {
+		s.more(opts)
+		return
+	}
 	if command := repeatFailing(arms); command != "" {
 		s.words(2, nil, "Repeat a failing seed:")
 		s.line("    ", clean(command))
@@ -138,57 +152,6 @@ func armVerdict(r *result.Result) string {
 	return strings.ToLower(word)
 }
 
-// keyFigure is one column of the tables that put results beside each other.
-type keyFigure struct {
-	title, long, unit string
-	// value is false when the runs have none.
-	value func(*oracle.Summary) (e oracle.Estimate, ok bool)
-}
-
-func (k keyFigure) text(s *oracle.Summary) string {
-	e, ok := k.value(s)
-	if !ok {
-		return "-"
-	}
-	return figure(e.Value)
-}
-
-const keyFigureNote = "unreach: seconds from a crash until each observer withdraws traffic (median); det: seconds from a crash to each observer's verdict; missed: times per run that an observer never detected a crash; false: false positives per run; brief: verdicts per run about brief outages; right: seconds until all views are correct (median); UDP, TCP: bytes sent per node per second"
-
-var keyFigures = []keyFigure{
-	{"unreach", "Unreachable, median", "seconds", timeFigure("unreachable", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
-	{"det p50", "Detection, median", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
-	{"det p99", "Detection, 99th percentile", "seconds", timeFigure("detection", func(t *oracle.TimeSummary) oracle.Estimate { return t.P99 })},
-	{"missed", "Crashes that an observer never detected, per run", "per run", countFigure("undetected")},
-	{"false", "False positives per run", "per run", countFigure("false_alarms")},
-	{"brief", "Brief-outage verdicts per run", "per run", countFigure("brief_outage_verdicts")},
-	{"suspicions", "Suspicions per run", "per run", countFigure("suspicions")},
-	{"right", "Convergence time, median", "seconds", timeFigure("settled", func(t *oracle.TimeSummary) oracle.Estimate { return t.P50 })},
-	{"UDP B/s", "Sent per node, UDP", "bytes per second", levelFigure("udp_bytes_out")},
-	{"TCP B/s", "Sent per node, TCP", "bytes per second", levelFigure("tcp_bytes_out")},
-}
-
-func timeFigure(name string, of func(*oracle.TimeSummary) oracle.Estimate) func(*oracle.Summary) (oracle.Estimate, bool) {
-	return func(s *oracle.Summary) (oracle.Estimate, bool) {
-		t, ok := timeOf(s, name)
-		return of(&t), ok && t.Values > 0
-	}
-}
-
-func countFigure(name string) func(*oracle.Summary) (oracle.Estimate, bool) {
-	return func(s *oracle.Summary) (oracle.Estimate, bool) {
-		c, ok := countOf(s, name)
-		return c.PerRun, ok && s.Runs > s.BrokenOff
-	}
-}
-
-func levelFigure(name string) func(*oracle.Summary) (oracle.Estimate, bool) {
-	return func(s *oracle.Summary) (oracle.Estimate, bool) {
-		l, ok := levelOf(s, name)
-		return l.Median, ok
-	}
-}
-
 // against shows how two arms differ, what is real first.
 func (s *sheet) against(a, b string, c *oracle.Comparison) {
 	s.heading(fmt.Sprintf("%s vs. %s", clean(b), clean(a)))
@@ -199,19 +162,14 @@ func (s *sheet) against(a, b string, c *oracle.Comparison) {
 	t := newTable("", "<", a, b, "change", intervals, "p")
 	var same []string
 	for _, row := range ranked(c.Rows) {
-		verdict := "not significant"
-		switch {
-		case row.Test == "none":
+		if row.Test == "none" {
 			same = append(same, fullName(row.Name)+" ("+figure(row.A)+")")
 			continue
-		case row.Real:
-			verdict = "significant"
 		}
-		t.add(fullName(row.Name), verdict, figure(row.A), figure(row.B), signed(row.Change), changeInterval(row.Interval), pValue(&row))
-		if row.Real {
-			t.last()[1].style = &styleGood
-		} else {
-			t.last()[1].style = &styleDim
+		word, kind := direction(&row)
+		t.add(fullName(row.Name), word, figure(row.A), figure(row.B), signed(row.Change), changeInterval(row.Interval), pValue(&row))
+		if t.last()[1].style = &styleDim; row.Real {
+			t.last()[1].style = new(bannerStyle(kind))
 		}
 	}
 	t.write(s)
@@ -269,7 +227,7 @@ func pValue(r *oracle.Row) string {
 	return strconv.FormatFloat(r.PAdjusted, 'g', 2, 64)
 }
 
-// TerminalSweep writes one line for each point of a sweep.
+// TerminalSweep says which values hold and what they cost.
 func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 	s := newSheet(opts)
 	if len(sw.Points) == 0 {
@@ -279,16 +237,32 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 	r := sw.Points[0].Result
 	s.line(s.paint(styleTitle, clean(r.Scenario.Name)))
 	s.words(2, &styleDim, sweepText(sw))
-	s.line()
-	s.arms(sw.Points)
+	if text := pauseText(r); text != "" {
+		s.words(2, &styleDim, text)
+	}
+	s.answer(sweepBanner(sw), sweepPoints(sw))
+	s.arms(sw.Points, opts)
+	for _, p := range sw.Points {
+		if opts.Details && len(p.Result.Checks) > 0 {
+			s.heading(clean(p.Label))
+			s.checks(p.Result, true)
+		}
+	}
 	return s.flush(w)
+}
+
+func parameterName(key string) string {
+	if key == "for" {
+		return "the fault's duration"
+	}
+	return key
 }
 
 // sweepText says what was varied.
 func sweepText(s *result.Sweep) string {
 	var varied []string
 	for _, p := range s.Parameters {
-		varied = append(varied, p.Key+" over "+strings.Join(p.Values, ", "))
+		varied = append(varied, parameterName(p.Key)+" over "+strings.Join(p.Values, ", "))
 	}
 	first := s.Points[0].Result
 	return fmt.Sprintf("%s engine; %s; %s per point", first.Engine, strings.Join(varied, "; "), many(len(first.Runs), "run"))
@@ -299,16 +273,25 @@ func sweepText(s *result.Sweep) string {
 func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 	s := newSheet(opts)
 	s.line(s.paint(styleTitle, "Load per node in an idle cluster, by cluster size"))
+	s.answer(loadBanner(c), nil)
+	t := newTable("nodes", "packets\nper s", "bytes per s,\nwith headers", "all-to-all\npackets per s")
+	for _, p := range c.Points {
+		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(oracle.WireBytes(p.UDP, p.TCP)), figure(p.AllToAll))
+	}
+	t.write(s)
 	s.words(2, &styleDim, accuracyText(c))
+	if !opts.Details {
+		return s.flush(w)
+	}
 	s.heading("Sent per node per second")
-	t := newTable("nodes", "runs", "UDP packets", "UDP bytes", "TCP packets", "TCP bytes", "peak B/s p99", "CPU s")
+	t = newTable("nodes", "runs", "UDP packets", "UDP payload", "TCP packets", "TCP payload", "peak bytes (p99)", "CPU s")
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), strconv.Itoa(p.Seeds), figure(p.UDP.PacketsOut), figure(p.UDP.BytesOut),
 			figure(p.TCP.PacketsOut), figure(p.TCP.BytesOut), figure(p.PeakOut.P99), figure(p.CPU))
 	}
 	t.write(s)
 	s.heading("Messages per node per second")
-	t = newTable("nodes", "measured", "all-to-all", "central", "central, busiest", "lower bound L*/N")
+	t = newTable("nodes", "measured", "all-to-all", "central", "central, busiest", "theoretical minimum")
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(p.AllToAll), figure(p.CentralPerNode), figure(p.CentralBusiest), figure(p.OptimalPerNode))
 	}

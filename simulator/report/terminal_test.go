@@ -39,7 +39,11 @@ func reports(t testing.TB, opts Options) map[string]func(io.Writer) error {
 }
 
 func TestTerminal(t *testing.T) {
-	for name, write := range reports(t, Options{Explain: explain}) {
+	all := reports(t, Options{Explain: explain})
+	for _, name := range []string{"mass-crash", "frozen-minority", "comparison", "hostile", "load"} {
+		all[name+"-details"] = reports(t, Options{Explain: explain, Details: true})[name]
+	}
+	for name, write := range all {
 		t.Run(name, func(t *testing.T) {
 			var b bytes.Buffer
 			if err := write(&b); err != nil {

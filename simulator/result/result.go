@@ -1,6 +1,5 @@
-// Package result is what running a scenario comes to: the runs, their summary
-// and whether the expectations hold, with all that is needed to repeat it. It
-// is what result.json holds, and knows neither engines nor reports.
+// Package result defines the JSON formats of simulation results, comparisons, sweeps and load curves. It is what
+// result.json holds, and knows neither engines nor reports.
 package result
 
 import (

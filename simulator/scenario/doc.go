@@ -1,5 +1,4 @@
-// Package scenario is the language in which an experiment on a cluster is written down: how many nodes start
-// over what network, which faults strike when, and what must hold.
+// Package scenario parses and validates scenario files, which describe a cluster, a network, faults and expectations.
 //
 // A scenario is a YAML file, read strictly by [Parse] or [Load]. Everything that is wrong with it is reported
 // at once, each error with its line. [Scenario.Resolve] turns it, for one seed, into a [Plan]: a list of

@@ -1,6 +1,8 @@
 package scenario
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -20,7 +22,7 @@ var shortNames = map[string]string{
 
 // Set overrides one value: a key of cluster or network with its place in the file (network.loss,
 // cluster.join.within), seeds, duration, one of the short names nodes, profile, detector, encryption, converged and loss,
-// or any setting of the nodes (probe.interval). The value is written as in a file.
+// any setting of the nodes (probe.interval), or the duration of a fault (for, timeline[1].for). The value is written as in a file.
 //
 // Set checks the value by itself. Whether it goes with the rest, such as fewer nodes with a timeline that
 // names n9, is for [Scenario.Validate] to say after the last override. After an error the scenario is unchanged.
@@ -38,6 +40,15 @@ func (s *Scenario) Set(key, value string) error {
 		changed.pos = positions{}
 	}
 	target, ok := lookup(reflect.ValueOf(&changed).Elem(), path)
+	step, err := s.stepToResize(key)
+	if err != nil {
+		return fmt.Errorf("%s: %w", origin, err)
+	}
+	if step >= 0 {
+		changed.Timeline = slices.Clone(s.Timeline)
+		path = join(element("timeline", step), "for")
+		target, ok = reflect.ValueOf(&changed.Timeline[step].For).Elem(), true
+	}
 	if !ok {
 		return s.setSetting(origin, key, value)
 	}
@@ -52,8 +63,56 @@ func (s *Scenario) Set(key, value string) error {
 	}
 	maps.DeleteFunc(changed.pos, func(place string, _ position) bool { return inside(place, path) })
 	changed.pos[path] = position{source: origin}
+	if step >= 0 {
+		changed.makeRoom(step, &s.Timeline[step])
+	}
 	*s = changed
 	return nil
+}
+
+// stepToResize returns the index of the step whose duration the key names, or -1 for other keys.
+func (s *Scenario) stepToResize(key string) (int, error) {
+	if key != "for" && !strings.HasPrefix(key, "timeline[") {
+		return -1, nil
+	}
+	var keys []string
+	last := -1
+	for i := range s.Timeline {
+		if s.Timeline[i].lasting() {
+			if last, keys = i, append(keys, join(element("timeline", i), "for")); key == keys[len(keys)-1] {
+				return i, nil
+			}
+		}
+	}
+	switch {
+	case len(keys) == 0:
+		return -1, errors.New("only a fault's duration can be changed in the timeline, and no fault here has one")
+	case key == "for" && len(keys) == 1:
+		return last, nil
+	}
+	return -1, fmt.Errorf("name the fault whose duration changes: %s", strings.Join(keys, " or "))
+}
+
+// makeRoom delays later steps and the end of the run by as much as a step has grown. An outage that counted as brief
+// still does, or a longer one would meet brief_outages by definition.
+func (s *Scenario) makeRoom(step int, old *Step) {
+	st := &s.Timeline[step]
+	longer := st.For - old.For
+	if longer <= 0 {
+		return
+	}
+	for i := range s.Timeline {
+		if later := &s.Timeline[i]; i != step && later.At >= old.end(s.Cluster.Nodes) {
+			later.At += longer
+		}
+	}
+	if s.Duration > 0 {
+		s.Duration += longer
+	}
+	brief := cmp.Or(s.BriefOutage, DefaultBriefOutage)
+	if outage := st.Partition != nil || st.Link != nil; outage && old.For <= brief {
+		s.BriefOutage = max(brief, st.For)
+	}
 }
 
 // lookup returns the field that a place such as network.loss names. Timelines and expectations are no places

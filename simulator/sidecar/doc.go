@@ -1,7 +1,5 @@
-// Package sidecar is the fault agent, which stands beside a heartbeat agent in
-// its network and process namespaces: it does faults to what the agent
-// receives, and kills, freezes and starts the agent itself. The package has the
-// server, the client, and the gate through which the agent starts.
+// Package sidecar is the fault agent, which shares a heartbeat agent's namespaces to inject network faults and to kill,
+// pause and start it. The package has the server, the client, and the gate through which the agent starts.
 //
 // The agent's command is run by the gate (Client.Pass), which asks the fault
 // agent first. So a killed agent, which the container engine brings back at

@@ -1,4 +1,4 @@
-// Package stats says how far a measured number can be trusted, and whether two of them really differ.
+// Package stats computes confidence intervals and significance tests.
 //
 // It holds intervals for counts, proportions and percentiles, tests of two samples against each other, and the
 // adjustment for asking many questions at once. Each function names its source. All of them are deterministic:

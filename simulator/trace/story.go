@@ -52,6 +52,7 @@ func (s *story) take(l Line) {
 	if len(s.group) > 0 {
 		first := s.group[0]
 		if first.Kind != l.Kind || first.Subject != l.Subject && l.Observer != s.node || l.T-first.T > window || !collectable(l.Kind) ||
+			first.FalsePositive != l.FalsePositive ||
 			l.Session != "" && (first.Subject != l.Subject || first.Observer != l.Observer || first.Text != l.Text) {
 			s.flush()
 		}
@@ -90,7 +91,10 @@ func (s *story) flush() {
 	if len(s.group) > 1 && clock(last.T) != when {
 		when += " to " + clock(last.T)
 	}
-	sentence := strings.Join(strings.Fields(s.sentence()), " ") // what was noted must not look like another line
+	sentence := oneLine(s.sentence())
+	if first.FalsePositive {
+		sentence = "FALSE POSITIVE: " + sentence
+	}
 	_, s.err = fmt.Fprintf(s.w, "%-24s %s\n", when, sentence)
 	s.group = s.group[:0]
 }
@@ -163,6 +167,8 @@ func verb(kind string) string {
 		return "extended the verdict timeout, because of an earlier stall, for"
 	case "accepted":
 		return "learned that the host accepts connections but the process is stalled:"
+	case "unreachable":
+		return "marked unreachable:"
 	case "heard":
 		return "learned of recent packets from"
 	}

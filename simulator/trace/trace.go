@@ -1,5 +1,4 @@
-// Package trace writes down what happened in one run, one JSON object a line,
-// and tells the story of one node from it.
+// Package trace records the events of a run as JSON lines, and explains verdicts and node timelines from them.
 package trace
 
 import (
@@ -40,6 +39,8 @@ type Line struct {
 	Text string `json:"text,omitempty"`
 	// Nodes are those that an action concerns; none means all.
 	Nodes []string `json:"nodes,omitempty"`
+	// FalsePositive marks a verdict about a node that was running and reachable.
+	FalsePositive bool `json:"false_positive,omitempty"`
 }
 
 // Kinds of lines that are not changes of a view.

@@ -1,7 +1,5 @@
-// Package virtual is the engine that plays a scenario in virtual time: real
-// gossip nodes over the in-memory network of package fabric, inside a bubble
-// of testing/synctest (see package bubble). It needs nothing from the machine
-// but time and memory.
+// Package virtual runs scenarios in virtual time, with real nodes on the in-memory network of package fabric. It needs
+// nothing from the machine but time and memory.
 package virtual
 
 import (

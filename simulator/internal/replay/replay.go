@@ -1,5 +1,6 @@
-// Package replay is the program's side of the runtime that simulator/cmd/overlay writes. On that runtime, a bubble of
-// virtual time is a function of its seed, provided that the process has one P and collects garbage only when told to.
+// Package replay controls the seeded Go runtime that simulator/cmd/overlay writes for exact replay. On that runtime, a
+// bubble of virtual time is a function of its seed, provided that the process has one P and collects garbage only when
+// told to.
 package replay
 
 import (

@@ -1,4 +1,4 @@
-// Package browsertest looks at pages in a real browser, for tests alone.
+// Package browsertest drives a real browser for tests of HTML pages.
 package browsertest
 
 import (

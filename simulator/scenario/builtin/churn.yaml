@@ -1,14 +1,16 @@
-# Constant membership churn, as under an autoscaler: every minute one node is killed and a stopped node restarts.
+# Constant membership churn, as under an autoscaler: every minute one node stops and a stopped node restarts. Killed
+# processes and dead hosts alternate.
 version: 1
 name: churn
-description: One of twelve nodes is killed and restarted 40 s later, four times, a minute apart.
+description: One of twelve nodes crashes and restarts 40 s later, four times, a minute apart.
 cluster: {nodes: 12, join: {seeds: 3}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5
 timeline:
-  - {at: 10s, every: 1m, times: 4, kill: {nodes: one}}
+  - {at: 10s, every: 2m, times: 2, kill: {nodes: one}}
+  - {at: 70s, every: 2m, times: 2, kill: {nodes: one, machine: true}}
   - {at: 50s, every: 1m, times: 4, start: {nodes: one}}
 expect:
   - {false_alarms: {max: 0}}
-  - {detected: {by: all-live, max: 40s}}
+  - {detected: {by: all-live, max: 20s}}
   - {converged: {within: 60s}}

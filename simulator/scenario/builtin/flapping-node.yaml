@@ -1,5 +1,5 @@
 # One node is repeatedly isolated and reconnected. With memberlist alone, it alternates between failed and alive, and
-# spreads its own accusations each time it returns. The limit is loose; compare the view changes instead.
+# spreads its own accusations each time it returns.
 version: 1
 name: flapping-node
 description: n1 of eight is isolated and reconnected every 20 s for three minutes.
@@ -9,4 +9,4 @@ seeds: 1-5
 timeline:
   - {at: 10s, for: 3m, flap: {down: 20s, up: 20s}, partition: {shape: isolate, node: n1}}
 expect:
-  - {false_alarms: {max: 60}}
+  - {false_alarms: {max: 2}}

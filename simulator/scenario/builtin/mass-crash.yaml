@@ -2,13 +2,14 @@
 # take longer than for one crash. The survivors must not declare each other failed.
 version: 1
 name: mass-crash
-description: Six of twenty nodes are killed at once.
+description: Of twenty nodes, three processes and three hosts die at once.
 cluster: {nodes: 20, join: {seeds: 3}}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5
 duration: 2m30s
 timeline:
-  - {at: 10s, kill: {nodes: {count: 6}}}
+  - {at: 10s, kill: {nodes: {count: 3}}}
+  - {at: 10s, kill: {nodes: {count: 3}, machine: true}}
 expect:
   - {false_alarms: {max: 0}}
-  - {detected: {by: all-live, max: 90s}}
+  - {detected: {by: all-live, max: 30s}}

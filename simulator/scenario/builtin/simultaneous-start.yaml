@@ -8,5 +8,5 @@ network: {latency: 1ms, jitter: 500us}
 seeds: 1-3
 duration: 30s
 expect:
-  - {joined: {within: 3m}}
+  - {joined: {within: 1m}}
   - {no_verdicts: true}

@@ -214,6 +214,9 @@ func (inv *invocation) unknownFlag(globals []cli.Flag, word string) error {
 	if c := inv.command(); c != nil && (c.Name == "events" || c.Name == "monitor") && (typed == "-f" || typed == "--follow") {
 		return usagef("%s has no flag %s: it always runs until Ctrl-C, so omit the flag", inv.name(), typed)
 	}
+	if key := strings.TrimLeft(typed, "-"); len(inv.path) > 0 && inv.path[0].Name == simulateName && isOverride(inv.command(), key) {
+		return usagef("%s has no flag %s: use --set %s=VALUE", inv.name(), typed, key)
+	}
 	if near := gossip.Nearest("--"+strings.TrimLeft(typed, "-"), names); near != "" {
 		return usagef("%s has no flag %s%s", inv.name(), typed, near)
 	}

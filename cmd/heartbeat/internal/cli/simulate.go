@@ -60,7 +60,13 @@ func seedsFlag() cli.Flag {
 }
 
 func overrideFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, duration, network.latency or any node setting (repeatable)"}
+	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, for (a fault's duration), network.latency or any node setting (repeatable)"}
+}
+
+// isOverride reports whether a command takes the key with --set.
+func isOverride(c *cli.Command, key string) bool {
+	short := []string{"nodes", "loss", "duration", "profile", "detector", "encryption", "for"}
+	return findFlag(c.Flags, "set") != nil && (slices.Contains(short, key) || strings.Contains(key, "."))
 }
 
 // runFlags say how to run and what to write.
@@ -74,6 +80,7 @@ func runFlags(files string) []cli.Flag {
 				}
 				return nil
 			}},
+		&cli.BoolFlag{Name: "details", Usage: "print all tables, not only the conclusion"},
 		&cli.BoolFlag{Name: "no-html", Usage: "do not write report.html"},
 	}
 }
@@ -156,7 +163,12 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 			return nil, usagef("cannot create the report directory: %w", err)
 		}
 	}
-	s.report.Color = a.stdout.colour
+	s.report.Color, s.report.Details = a.stdout.colour, c.Bool("details")
+	if s.out != "" {
+		s.report.Explain = func(seed uint64, _ string) string {
+			return fmt.Sprintf("heartbeat simulate explain %s --seed %d", quoted(s.out), seed)
+		}
+	}
 	if a.stdout.tty {
 		s.report.Width, _ = a.stdout.size()
 	}
@@ -203,7 +215,7 @@ func commandLine(c *cli.Context) string {
 	words = append(words, c.Args().Slice()...)
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
-		if !c.IsSet(name) || slices.Contains([]string{"out", "jobs", "no-html", "trace", "watch", "speed", "no-open"}, name) {
+		if !c.IsSet(name) || slices.Contains([]string{"out", "jobs", "details", "no-html", "trace", "watch", "speed", "no-open"}, name) {
 			continue
 		}
 		if _, ok := f.(*cli.StringSliceFlag); ok {

@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/gossip/usertext"
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
 	results "heartbeat/simulator/result"
@@ -21,100 +25,199 @@ import (
 
 func (a *app) simulateExplainCmd() *cli.Command {
 	return &cli.Command{
-		Name: "explain", Usage: "show one node's timeline from a trace", ArgsUsage: "DIR|TRACE",
-		Description: "DIR is the directory that `simulate run --out` wrote to. TRACE is one trace file in it.\n" +
-			"A seed that has no trace is run again from DIR's result.json.",
+		Name: "explain", Usage: "explain a wrong verdict, or show one node's timeline", ArgsUsage: "DIR|TRACE",
+		Description: "DIR is the directory that run, compare or sweep wrote to with --out. TRACE is one trace\n" +
+			"file in it. Without flags, it explains the first false positive or brief-outage verdict.\n" +
+			"A seed that has no trace is run again.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "node", Usage: "the `NODE` to explain, such as n7"},
-			&cli.Uint64Flag{Name: "seed", Usage: "use the run with this `SEED`; required if DIR has several traces"},
+			&cli.StringFlag{Name: "node", Usage: "explain this `NODE`, such as n7, and show its whole timeline"},
+			&cli.Uint64Flag{Name: "seed", Usage: "use the run with this `SEED`", DefaultText: "the first with a wrong verdict"},
+			&cli.StringFlag{Name: "arm", Usage: "use the arm or sweep point with this `LABEL`", DefaultText: "the first with a wrong verdict"},
 		},
-		Action: func(c *cli.Context) error {
-			if !c.IsSet("node") {
-				return usagef("--node is required: specify the node to explain, such as --node n7")
-			}
-			path, err := findTrace(c)
-			if err != nil {
-				return err
-			}
-			f, err := os.Open(path)
-			if errors.Is(err, os.ErrNotExist) {
-				f, err = a.replayTrace(c)
-				if err != nil {
-					return err
-				}
-				defer os.RemoveAll(filepath.Dir(f.Name()))
-			}
-			if err != nil {
-				return usagef("cannot read the trace: %w", err)
-			}
-			defer f.Close()
-			err = trace.Story(plaintext.Writer{Out: a.stdout}, f, c.String("node"))
-			if errors.Is(err, trace.ErrNothing) {
-				return &failure{code: exitNoMember, err: fmt.Errorf("%s: %w", path, err)}
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", path, err)
-			}
-			return nil
-		},
+		Action: a.simulateExplain,
 	}
 }
 
-// findTrace is the trace that the command line means.
-func findTrace(c *cli.Context) (string, error) {
-	path := c.Args().First()
+func (a *app) simulateExplain(c *cli.Context) error {
+	path, node := c.Args().First(), c.String("node")
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return "", usagef("cannot find the trace: %w", err)
-	case !info.IsDir() && c.IsSet("seed"):
-		return "", usagef("--seed requires a directory of traces, but %s is a file", path)
+		return usagef("cannot find the trace: %w", err)
+	case !info.IsDir() && (c.IsSet("seed") || c.IsSet("arm")):
+		return usagef("--seed and --arm require a directory, but %s is a file", path)
 	case !info.IsDir():
-		return path, nil
-	case c.IsSet("seed"):
-		return filepath.Join(path, simulator.TraceName(c.Uint64("seed"))), nil
+		return a.explainFile(c, path, node)
 	}
-	entries, err := os.ReadDir(path)
+	arms, err := savedArms(path)
+	if err != nil {
+		return err
+	}
+	if len(arms) == 0 {
+		if path, err = findTrace(c); err != nil {
+			return err
+		}
+		return a.explainFile(c, path, node)
+	}
+	arm, run, err := selectRun(c, arms)
+	if err != nil {
+		return err
+	}
+	if node = cmp.Or(node, wronglyFailed(run, "")); node == "" {
+		return a.print("There is no false positive or brief-outage verdict to explain. Use --node to see a node's timeline.\n")
+	}
+	title := fmt.Sprintf("Seed %d", run.Seed)
+	if arm.Label != "" {
+		title += " of " + arm.Label
+	}
+	if _, err := fmt.Fprintln(plaintext.Writer{Out: a.stdout}, title+":"); err != nil {
+		return err
+	}
+	path = filepath.Join(path, simulator.TraceName(run.Seed))
+	if _, err := os.Stat(path); err != nil || arm.Label != "" {
+		dir, err := os.MkdirTemp("", "heartbeat-explain-")
+		if err != nil {
+			return cannotRun(err)
+		}
+		defer os.RemoveAll(dir)
+		again, err := a.replay(c, arm.Result, run, dir)
+		if err != nil {
+			return err
+		}
+		path, node = filepath.Join(dir, simulator.TraceName(run.Seed)), cmp.Or(c.String("node"), wronglyFailed(again, ""))
+	}
+	return a.explainFile(c, path, node)
+}
+
+// explainFile summarizes a verdict about the node, and with --node adds the node's timeline.
+func (a *app) explainFile(c *cli.Context, path, node string) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return usagef("cannot read the trace: %w", err)
+	}
+	out := plaintext.Writer{Out: a.stdout}
+	verdict, err := trace.Summary(out, bytes.NewReader(data), node)
+	switch {
+	case err != nil && !errors.Is(err, trace.ErrNoVerdict):
+		return fmt.Errorf("%s: %w", path, err)
+	case !c.IsSet("node") && err != nil:
+		return a.print("This run has no false positive to explain. Use --node to see a node's timeline.\n")
+	case !c.IsSet("node"):
+		_, err = fmt.Fprintf(out, "\nAdd --node %s for its whole timeline.\n", verdict.Subject)
+		return err
+	case err == nil:
+		if err := a.print("\nTimeline:\n"); err != nil {
+			return err
+		}
+	}
+	err = trace.Story(out, bytes.NewReader(data), node)
+	if errors.Is(err, trace.ErrNothing) {
+		return &failure{code: exitNoMember, err: fmt.Errorf("%s: %w", path, err)}
+	}
+	return err
+}
+
+// savedArms reads the newest report in a directory. A single result is one arm without a label.
+func savedArms(dir string) ([]results.Arm, error) {
+	var newest os.FileInfo
+	for _, name := range []string{resultFile, "comparison.json", "sweep.json"} {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && (newest == nil || info.ModTime().After(newest.ModTime())) {
+			newest = info
+		}
+	}
+	if newest == nil {
+		return nil, nil
+	}
+	f, err := os.Open(filepath.Join(dir, newest.Name()))
+	if err != nil {
+		return nil, usagef("cannot read the report: %w", err)
+	}
+	defer f.Close()
+	var group struct{ Arms, Points []results.Arm }
+	if newest.Name() == resultFile {
+		group.Arms = make([]results.Arm, 1)
+		group.Arms[0].Result, err = results.Read(f)
+	} else {
+		err = json.NewDecoder(usertext.NewReader(f)).Decode(&group)
+	}
+	if err != nil {
+		return nil, usagef("%s: %w", f.Name(), err)
+	}
+	return slices.DeleteFunc(append(group.Arms, group.Points...), func(a results.Arm) bool { return a.Result == nil }), nil
+}
+
+// selectRun returns the first run that fits the flags and has a wrong verdict, or else the first that fits.
+func selectRun(c *cli.Context, arms []results.Arm) (first results.Arm, firstRun *oracle.RunResult, err error) {
+	var labels []string
+	for _, arm := range arms {
+		if labels = append(labels, arm.Label); c.IsSet("arm") && arm.Label != c.String("arm") {
+			continue
+		}
+		for i := range arm.Result.Runs {
+			switch run := &arm.Result.Runs[i]; {
+			case c.IsSet("seed") && run.Seed != c.Uint64("seed"):
+			case wronglyFailed(run, c.String("node")) != "":
+				return arm, run, nil
+			case firstRun == nil:
+				first, firstRun = arm, run
+			}
+		}
+	}
+	switch dir := c.Args().First(); {
+	case firstRun != nil:
+	case c.IsSet("arm") && !slices.Contains(labels, c.String("arm")):
+		err = usagef("%s has no arm %q: its arms are %q", dir, c.String("arm"), labels)
+	case c.IsSet("seed"):
+		err = usagef("%s has no trace of seed %d, which was not run: its seeds are %s", dir, c.Uint64("seed"), arms[0].Result.Seeds)
+	default:
+		err = usagef("%s has no finished run", dir)
+	}
+	return first, firstRun, err
+}
+
+// wronglyFailed returns the subject of a run's first false positive, or else of a brief-outage verdict, or "". If only
+// is not empty, other nodes do not count.
+func wronglyFailed(run *oracle.RunResult, only string) string {
+	for _, e := range run.Examples {
+		if only == "" || e.Subject == only {
+			return e.Subject
+		}
+	}
+	for _, row := range run.Declared {
+		for subject, mark := range []byte(row) {
+			if name := scenario.NodeName(subject); mark == 'b' && (only == "" || name == only) {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// findTrace selects a trace in a directory without a report.
+func findTrace(c *cli.Context) (string, error) {
+	dir := c.Args().First()
+	if c.IsSet("seed") {
+		return filepath.Join(dir, simulator.TraceName(c.Uint64("seed"))), nil
+	}
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return "", usagef("cannot list the traces: %w", err)
 	}
-	var found []string
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), simulator.TraceSuffix) {
-			found = append(found, e.Name())
-		}
-	}
-	switch len(found) {
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return !strings.HasSuffix(e.Name(), simulator.TraceSuffix) })
+	switch len(entries) {
 	case 0:
-		if _, err := os.Stat(filepath.Join(path, resultFile)); err == nil {
-			return "", usagef("no trace found in %s: select a run to replay, such as --seed 1", path)
-		}
-		return "", usagef("no trace found in %s: `heartbeat simulate run SCENARIO --out %[1]s --trace` writes one per run", path)
+		return "", usagef("no trace found in %s: `heartbeat simulate run SCENARIO --out %[1]s --trace` writes one per run", dir)
 	case 1:
-		return filepath.Join(path, found[0]), nil
+		return filepath.Join(dir, entries[0].Name()), nil
 	}
-	seed := strings.TrimSuffix(strings.TrimPrefix(found[0], "seed-"), simulator.TraceSuffix)
-	return "", usagef("found traces of %d runs in %s: select one by its seed, such as --seed %s", len(found), path, seed)
+	seed := strings.TrimSuffix(strings.TrimPrefix(entries[0].Name(), "seed-"), simulator.TraceSuffix)
+	return "", usagef("found traces of %d runs in %s: select one by its seed, such as --seed %s", len(entries), dir, seed)
 }
 
-// replayTrace runs the seed of the command line again, and opens its trace in a new temporary directory.
-func (a *app) replayTrace(c *cli.Context) (_ *os.File, err error) {
-	dir, seed := c.Args().First(), c.Uint64("seed")
-	saved, err := os.Open(filepath.Join(dir, resultFile))
-	if err != nil {
-		return nil, usagef("%s has no trace of seed %d, and no result to replay it from: %w", dir, seed, err)
-	}
-	defer saved.Close()
-	res, err := results.Read(saved)
-	if err != nil {
-		return nil, usagef("%s: %w", saved.Name(), err)
-	}
-	i := slices.IndexFunc(res.Runs, func(run oracle.RunResult) bool { return run.Seed == seed })
-	switch {
-	case i < 0:
-		return nil, usagef("%s has no trace of seed %d, which was not run: its seeds are %s", dir, seed, res.Seeds)
-	case res.Engine != virtual.Name:
-		return nil, usagef("%s has no trace of seed %d, and the %s engine cannot replay: run it again with --trace", dir, seed, res.Engine)
+// replay runs a seed again and writes its trace to dir.
+func (a *app) replay(c *cli.Context, res *results.Result, run *oracle.RunResult, dir string) (*oracle.RunResult, error) {
+	if res.Engine != virtual.Name {
+		return nil, usagef("%s has no trace of seed %d, and the %s engine cannot replay: run it again with --trace", c.Args().First(), run.Seed, res.Engine)
 	}
 	e, err := simulator.Parse(res.Scenario.Name, []byte(res.Scenario.Source), res.Scenario.Set...)
 	if err != nil {
@@ -124,15 +227,7 @@ func (a *app) replayTrace(c *cli.Context) (_ *os.File, err error) {
 	if err != nil {
 		return nil, err
 	}
-	opts.Seeds = scenario.Seeds{{First: seed, Last: seed}}
-	if opts.TraceDir, err = os.MkdirTemp("", "heartbeat-explain-"); err != nil {
-		return nil, cannotRun(err)
-	}
-	defer func() {
-		if err != nil {
-			_ = os.RemoveAll(opts.TraceDir)
-		}
-	}()
+	opts.Seeds, opts.TraceDir = scenario.Seeds{{First: run.Seed, Last: run.Seed}}, dir
 	again, err := simulator.Run(c.Context, e, opts)
 	if err != nil {
 		return nil, cannotRun(err)
@@ -140,10 +235,10 @@ func (a *app) replayTrace(c *cli.Context) (_ *os.File, err error) {
 	if again.Partial {
 		return nil, &failure{code: exitFailed, err: errors.New("the replay was interrupted")}
 	}
-	if again.Runs[0].TraceHash != res.Runs[i].TraceHash {
+	if again.Runs[0].TraceHash != run.TraceHash {
 		log := a.notices()
 		log.Warn().Msgf("this is a new run of seed %d, with the same faults but other details than the one in the report: "+
-			"only the same build of %s replays a seed exactly", seed, simulator.ReplayerName)
+			"only the same build of %s replays a seed exactly", run.Seed, simulator.ReplayerName)
 	}
-	return os.Open(filepath.Join(opts.TraceDir, simulator.TraceName(seed)))
+	return &again.Runs[0], nil
 }

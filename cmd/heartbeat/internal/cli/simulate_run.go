@@ -27,7 +27,8 @@ func (a *app) simulateRunCmd() *cli.Command {
 		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
 		Description: "With heartbeat-simulator installed next to heartbeat, a seed replays exactly in\n" +
 			"virtual time. Otherwise it fixes the faults and the network, but not goroutine\n" +
-			"scheduling. After Ctrl-C, the report covers the finished runs.\n" +
+			"scheduling. If an expectation fails, other settings are tried on the failing seeds.\n" +
+			"After Ctrl-C, the report covers the finished runs.\n" +
 			"The netns and compose engines run in real time, one seed at a time, so five\n" +
 			"seeds of three minutes take 15 minutes. Without --out, the compose engine writes to\n" +
 			"reports/NAME, where NAME is the scenario's name.",
@@ -81,10 +82,8 @@ func (a *app) simulateRun(c *cli.Context) error {
 	if s.out != "" && (c.Bool("trace") || seeds.Len() <= fewRuns) {
 		s.opts.TraceDir = s.out
 	}
-	if s.opts.TraceDir != "" || s.out != "" && s.opts.Replayer != "" && !on.RealTime() {
-		s.report.Explain = func(seed uint64, node string) string {
-			return fmt.Sprintf("heartbeat simulate explain %s --seed %d --node %s", quoted(s.out), seed, node)
-		}
+	if on.RealTime() && s.opts.TraceDir == "" {
+		s.report.Explain = nil // there is no trace, and no replay
 	}
 	run := simulator.Run
 	if c.Bool("watch") {
@@ -95,6 +94,11 @@ func (a *app) simulateRun(c *cli.Context) error {
 	res, err := run(c.Context, e, s.opts)
 	if err = s.finish(err); res == nil {
 		return cannotRun(err)
+	}
+	adjustable := slices.ContainsFunc(res.Checks, func(o oracle.Outcome) bool { return o.Vary != "" })
+	if err == nil && adjustable && !res.Partial && !on.RealTime() && !c.Bool("watch") {
+		fmt.Fprintln(a.stderr, "trying other settings on the failing seeds; Ctrl-C skips that")
+		err = simulator.Advise(c.Context, e, res, s.opts)
 	}
 	if len(res.Runs) == 0 && s.out != "" {
 		s.out = "" // the report of an earlier run tells more than one of nothing

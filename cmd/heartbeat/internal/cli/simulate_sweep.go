@@ -16,7 +16,7 @@ func (a *app) simulateSweepCmd() *cli.Command {
 			"which is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "vary",
-				Usage: "`KEY=VALUES` to vary, as a list (loss=0,1%,5%) or a range (nodes=10..50/10); use once or twice"},
+				Usage: "`KEY=VALUES` to vary, as a list (loss=0,1%,5%) or a range (nodes=10..50/10); the key for is a fault's duration; use once or twice"},
 			seedsFlag(), overrideFlag(),
 		}, runFlags("sweep.json and report.html")...),
 		Action: a.simulateSweep,

@@ -1,0 +1,44 @@
+package simulator
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAdviceFollowsTheReasonAndWasTried(t *testing.T) {
+	for _, tt := range []struct {
+		name, pause string
+		set         []string
+		helps       string
+	}{
+		{"frozen host", "for: 10s, pause: {node: n2, machine: true}", nil, "verdict.silence="},
+		{"paused process", "for: 10s, pause: {node: n2}", nil, "verdict.stall="},
+		{"bad setting", "for: 4s, pause: {node: n2, machine: true}", []string{"verdict.silence=1ms"}, "verdict.silence="},
+		{"nothing helps", "for: 33s, pause: {node: n2, machine: true}", nil, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			e, err := Parse("test.yaml", []byte(`version: 1
+name: test
+cluster: {nodes: 4, warmup: 35s}
+network: {latency: 1ms}
+seeds: 1-2
+duration: 35s
+timeline: [{at: 1s, `+tt.pause+`}]
+expect: [{false_positives: {max: 0}}]`), tt.set...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			res, err := Run(t.Context(), e, Options{T: t})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := Advise(t.Context(), e, res, Options{T: t}); err != nil {
+				t.Fatal(err)
+			}
+			a := res.Checks[0].Advice
+			if a == nil || !strings.HasPrefix(a.Helps, tt.helps) || tt.helps == "" && (a.Helps != "" || len(a.Tried) == 0) {
+				t.Errorf("advice %+v, want %q to help", a, tt.helps)
+			}
+		})
+	}
+}
