@@ -172,12 +172,30 @@ func sweepPoints(s *result.Sweep) (points []finding) {
 		}
 	}
 	holding := slices.DeleteFunc(slices.Clone(s.Points), func(p result.Arm) bool { return !p.Result.Holds() })
+	if best, ok := cheapestFast(holding); ok {
+		points = append(points, finding{"good", "Best:", best.Label + " sends the fewest packets among the values that hold " +
+			"and detect a dead host about as fast as any."})
+	}
 	for _, k := range varying(holding) {
 		least, most := k.extremes(holding)
 		points = append(points, finding{"", "Cost:", fmt.Sprintf("%s: %s with %s, but %s with %s.",
 			k.long, k.text(&least.Result.Summary), least.Label, k.text(&most.Result.Summary), most.Label)})
 	}
 	return points
+}
+
+// cheapestFast returns the point with the least load among those within a tenth of the fastest detection of a dead
+// host. There is none unless the points trade detection time against load.
+func cheapestFast(points []result.Arm) (best result.Arm, ok bool) {
+	detection, load := keyFigure{value: timeFigure("host_detection")}, keyFigure{value: levelFigure("packets_out")}
+	if !detection.varies(points) || !load.varies(points) {
+		return best, false
+	}
+	fastest, _ := detection.extremes(points)
+	best, _ = load.extremes(slices.DeleteFunc(slices.Clone(points), func(p result.Arm) bool {
+		return detection.of(p) > 1.1*detection.of(fastest)
+	}))
+	return best, true
 }
 
 // flatness is the ratio between the largest and the smallest load up to which it is called flat.

@@ -138,7 +138,9 @@ func advice(r *result.Result, c oracle.Outcome) []step {
 	case a.Helps != "":
 		next := step{Text: fmt.Sprintf("With %s it holds on %s.", a.Helps, seedList(a.Seeds))}
 		if r.Command != "" {
-			next.Text, next.Command = next.Text+" Check all seeds, and the cost:", r.Command+" --set "+a.Helps
+			key, _, _ := strings.Cut(a.Helps, "=")
+			command := regexp.MustCompile(` --set `+regexp.QuoteMeta(clean(key))+`=\S+`).ReplaceAllString(r.Command, "")
+			next.Text, next.Command = next.Text+" Check all seeds, and the cost:", command+" --set "+a.Helps
 		}
 		return []step{next}
 	case len(a.Untried) > 0:

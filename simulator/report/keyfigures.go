@@ -54,6 +54,15 @@ func (k keyFigure) extremes(arms []result.Arm) (least, most result.Arm) {
 	return slices.MinFunc(arms, order), slices.MaxFunc(arms, order)
 }
 
+// varies reports whether the figure differs by more than a fifth between the arms.
+func (k keyFigure) varies(arms []result.Arm) bool {
+	if len(arms) < 2 {
+		return false
+	}
+	least, most := k.extremes(arms)
+	return k.of(most) > 1.2*k.of(least)
+}
+
 // shownFigures returns the false positives, and the figures that are not zero for all arms.
 func shownFigures(arms []result.Arm) []keyFigure {
 	return append(keyFigures[:1:1], slices.DeleteFunc(slices.Clone(keyFigures[1:]), func(k keyFigure) bool {
@@ -61,15 +70,12 @@ func shownFigures(arms []result.Arm) []keyFigure {
 	})...)
 }
 
-// varying returns the figures that differ by more than a fifth between the arms. Bytes follow packets, and the time to
-// heal follows detection, so they count only if little else varies.
+// varying returns the figures that vary. Bytes follow packets, and the time to heal follows detection, so they count
+// only if little else varies.
 func varying(arms []result.Arm) (figures []keyFigure) {
 	var secondary []keyFigure
 	for _, k := range keyFigures {
-		if len(arms) < 2 {
-			break
-		}
-		if least, most := k.extremes(arms); k.of(most) <= 1.2*k.of(least) {
+		if !k.varies(arms) {
 			continue
 		}
 		if k.long == "time to heal" || k.long == "bytes per node and second" {

@@ -85,6 +85,10 @@ func (a *app) simulateExplain(c *cli.Context) error {
 			return err
 		}
 		path, node = filepath.Join(dir, simulator.TraceName(run.Seed)), cmp.Or(c.String("node"), wronglyFailed(again, ""))
+		if node == "" {
+			return &failure{code: exitFailed, err: fmt.Errorf("the wrong verdict of seed %d did not recur in %d replays: "+
+				"run the scenario with --trace and --out, and explain that directory", run.Seed, maxReplays)}
+		}
 	}
 	return a.explainFile(c, path, node)
 }
@@ -214,6 +218,9 @@ func findTrace(c *cli.Context) (string, error) {
 	return "", usagef("found traces of %d runs in %s: select one by its seed, such as --seed %s", len(entries), dir, seed)
 }
 
+// maxReplays bounds the attempts to get a wrong verdict again in statistical runs.
+const maxReplays = 8
+
 // replay runs a seed again and writes its trace to dir.
 func (a *app) replay(c *cli.Context, res *results.Result, run *oracle.RunResult, dir string) (*oracle.RunResult, error) {
 	if res.Engine != virtual.Name {
@@ -228,12 +235,18 @@ func (a *app) replay(c *cli.Context, res *results.Result, run *oracle.RunResult,
 		return nil, err
 	}
 	opts.Seeds, opts.TraceDir = scenario.Seeds{{First: run.Seed, Last: run.Seed}}, dir
-	again, err := simulator.Run(c.Context, e, opts)
-	if err != nil {
-		return nil, cannotRun(err)
-	}
-	if again.Partial {
-		return nil, &failure{code: exitFailed, err: errors.New("the replay was interrupted")}
+	var again *results.Result
+	for range maxReplays {
+		if again, err = simulator.Run(c.Context, e, opts); err != nil {
+			return nil, cannotRun(err)
+		}
+		if again.Partial {
+			return nil, &failure{code: exitFailed, err: errors.New("the replay was interrupted")}
+		}
+		node := c.String("node")
+		if again.Runs[0].Exact || wronglyFailed(run, node) == "" || wronglyFailed(&again.Runs[0], node) != "" {
+			break
+		}
 	}
 	if again.Runs[0].TraceHash != run.TraceHash {
 		log := a.notices()
