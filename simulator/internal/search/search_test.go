@@ -2,6 +2,7 @@ package search
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"heartbeat/simulator"
@@ -38,6 +39,11 @@ timeline:
 	o, err := Try(t.Context(), s, simulator.Options{T: t})
 	if err != nil || !o.Slower || !o.LessAccurate {
 		t.Fatalf("%v, error: %v", o, err)
+	}
+	// The crash alone is slower, so the pause can go.
+	o.LessAccurate = false
+	if o, err = Shrink(t.Context(), o, simulator.Options{T: t}); err != nil || strings.Contains(o.YAML, "pause") || !o.Slower {
+		t.Fatalf("%v, error: %v\n%s", o, err, o.YAML)
 	}
 	dir := t.TempDir()
 	if err := o.Save(dir); err != nil {
