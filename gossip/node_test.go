@@ -605,7 +605,7 @@ func TestCloseEndsAPingThatManyFollowed(t *testing.T) {
 	c := quick("n1")
 	c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
 	n := start(t, c)
-	n.detector.GoProbe(func(context.Context) { _, _ = n.parts().Memberlist.Ping("silent", silent) })
+	n.detector.Go(func(context.Context) { _, _ = n.parts().Memberlist.Ping("silent", silent) })
 	eventually(t, func() error { return waiting(n) })
 	for range 2 * peers.MaxPings {
 		if _, err := n.parts().Memberlist.Ping("n2", net.UDPAddrFromAddrPort(other.Self().Addr)); err != nil {

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,22 +30,19 @@ func TestVerdictOnAVanishedProcess(t *testing.T) {
 	}
 }
 
-// A look tells at once that the subject's machine refuses pings.
-func TestLookTellsOfRefusals(t *testing.T) {
+// A refusal ends a probe, however long it would wait for an answer.
+func TestProbeEndsAtARefusal(t *testing.T) {
 	nodes := cluster(t, 3, judging)
-	crashed := nodes[2].Self()
+	crashed := membership.Target{Name: "n3", Addr: nodes[2].Self().Addr}
 	if err := nodes[2].Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() error { // a machine gives few such answers a second
-		told := 0 // as soon as the answer can be there, and when any look tells what it has found so far
-		outcome, _ := nodes[0].parts().Prober.LookAt(t.Context(), membership.Probe{Subject: membership.Target{Name: "n3", Addr: crashed.Addr}}, func(so membership.Probed) {
-			if so.Refused && so.Early {
-				told++
-			}
-		})
-		if told != 2 || !outcome.Refused {
-			return fmt.Errorf("%d early reports say that n1 is refused, the outcome says %v", told, outcome.Refused)
+	eventually(t, func() error { // a host sends few refusals per second
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		result, ended := nodes[0].parts().Prober.ProbeSuspect(ctx, membership.Probe{Subject: crashed, Wait: time.Hour})
+		if !ended || !result.Refused || result.Answered {
+			return fmt.Errorf("the probe has ended: %v, with %+v", ended, result)
 		}
 		return nil
 	})

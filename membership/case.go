@@ -43,13 +43,13 @@ func (c *Core) Case(name string) (Case, bool) {
 	if c.cfg.Verdicts == nil {
 		return out, true
 	}
-	out.Patience = c.patience(r)
+	out.Patience = c.timeout(r)
 	if c.outageAllowance(r) > c.silenceWait(neverHeard) || r.suspicion != nil && r.past.hostUp && c.allowance(r) == c.longestStall(r) {
 		out.Stall = r.past.stall
 	}
 	p := c.panel(r, out.Incarnation)
-	out.Quorum, out.Majority = p.quorum, p.majority
-	if out.Incarnation != 0 && p.quorum > 0 {
+	out.Quorum, out.Majority = p.needs, p.standing == majority
+	if out.Incarnation != 0 && p.needs > 0 {
 		out.Witnesses = p.names()
 	}
 	return out, true

@@ -157,8 +157,7 @@ type Verdicts struct {
 	// long for late acks, up to EngineTimeout. Default 3 s, at most 10 years.
 	Silence time.Duration
 	// SilenceGrows adds to Silence what EngineTimeout gains in a cluster of more than ten members, and gives a silent
-	// host at least that timeout after the accusation, as memberlist does. Without a quorum, the probes that check
-	// memberlist's own verdict are then made during that time.
+	// host at least that timeout after the accusation, as memberlist does.
 	SilenceGrows bool
 
 	// Stall is how long a verdict waits, counted as Patience is, while the host of the accused accepts connections and

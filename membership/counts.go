@@ -46,3 +46,18 @@ func (n *Counts) detected(took time.Duration) {
 	n.Detection[i]++
 	n.DetectionSum += took
 }
+
+// Tally counts the outcomes of accusations since startup.
+type Tally struct {
+	Testimonies uint64 // this node's own
+	Abstentions uint64 // probes in which this node's controls were silent too
+	Verdicts    uint64
+	Overturned  uint64 // verdicts after which the member proved itself alive
+	HeldBack    uint64 // failures reported by memberlist that were held back
+	Spared      uint64 // held-back failures that never reached subscribers
+	Probations  uint64 // probations for flapping or for answering few probes
+	Unreliable  uint64 // probations for answering few probes
+}
+
+// Tally returns the counts so far. They stay 0 without Config.Verdicts.
+func (c *Core) Tally() Tally { return c.totals.tally }

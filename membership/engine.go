@@ -148,7 +148,7 @@ func (c *Core) gone(r *row, claim Claim) {
 	}
 	var why reason.GivenUp
 	if s := r.suspicion; s != nil {
-		why = reason.GivenUp{Accusers: s.accusers, After: c.now - s.since, Stalled: s.accepted.from != "" && !s.refused}
+		why = reason.GivenUp{Accusers: s.accusers, After: c.now - s.since, Stalled: s.stalled() && !s.refused}
 	}
 	c.turn(r, p, claim.Incarnation, kind, SourceEngine, why, why.Accusers...)
 }

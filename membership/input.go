@@ -136,7 +136,7 @@ type Probed struct {
 	ControlsAsked    int
 	ControlsAnswered int
 	Last             bool // of the Probe
-	Early            bool // an interim result: no answer yet, and the final result follows
+	Early            bool // an interim result, which is ignored unless Refused is set
 	Refused          bool // the subject's host refused a packet: the host is up, but the process is not
 }
 
@@ -149,6 +149,24 @@ type Heard struct {
 	Subject string
 	At      time.Time // zero = now
 }
+
+// Accepted says that the host of a suspect accepted this node's TCP connection, and that the process neither replied
+// nor closed it. It follows a [Probe] with Connect.
+type Accepted struct {
+	Subject     string
+	Incarnation uint32 // of the Probe
+}
+
+// Checked is the outcome of a [Check].
+type Checked struct {
+	Subject     string
+	Incarnation uint32 // of the Check
+	Answered    bool
+}
+
+// Routed reports that a member answers only through the relay Via, or directly again if Via is empty. It sets
+// [Member.Via], and is ignored unless the member is held.
+type Routed struct{ Subject, Via string }
 
 // Health reports this node's memberlist health score (GetHealthScore). 0 is healthy, and each point slows probing.
 type Health struct{ Score int }
@@ -171,96 +189,9 @@ func (in Conflict) input(c *Core)     { c.conflict(in) }
 func (in Testified) input(c *Core)    { c.testified(in) }
 func (in Probed) input(c *Core)       { c.probed(in) }
 func (in Heard) input(c *Core)        { c.heardFrom(in) }
+func (in Accepted) input(c *Core)     { c.accepted(in) }
+func (in Checked) input(c *Core)      { c.checked(in) }
+func (in Routed) input(c *Core)       { c.routed(in) }
 func (in Health) input(c *Core)       { c.health = in.Score }
 func (in Slow) input(c *Core)         { c.slow = in.Slow }
 func (Tick) input(*Core)              {}
-
-// Effect is an action or notification that the core's owner must carry out. Only types of this package implement it.
-type Effect interface{ effect() }
-
-// Changed asks the owner to tell subscribers about a change.
-type Changed struct{ Change }
-
-// Probe asks the owner to probe the subject and the controls directly and at the same time. The owner reports an early
-// [Probed] if the subject has not answered after a while, and a final one with the result. At most 16 probes that need
-// a majority of their controls and 64 others are in progress at a time, plus 64 of each kind with a Wait. A probe is
-// abandoned if its result does not arrive within Wait plus six probe intervals.
-type Probe struct {
-	Subject     Target
-	Incarnation uint32
-	Controls    []Target      // at most Verdicts.Controls, or this node if no other is left
-	AnyControl  bool          // the controls only rule out this node's own outage: Probed counts them as one
-	Last        bool          // the final probe before a verdict; Probed must repeat this value
-	Wait        time.Duration // for how long after Verdicts.ProbeTimeout an answer of the subject still counts
-	Connect     bool          // also open a TCP connection to the subject, and report [Accepted] if it gets no reply
-}
-
-// Listen asks the owner to report with [Heard] if it has recently received a packet from the subject.
-type Listen struct{ Subject Target }
-
-// Testify asks the owner to send findings to the members in To. Unless Quietly is set, it also gossips them, in place
-// of its earlier message about the subject.
-type Testify struct {
-	Findings          // the owner may retain it
-	To       []Target // at most 20; the owner may retain it
-	Quietly  bool     // send only to the members in To
-}
-
-// Summon asks the owner to send this node's accusation of the subject directly to its witnesses, or to the subject so
-// that it refutes. The owner may leave it out: that costs time.
-type Summon struct {
-	Subject     string
-	Incarnation uint32
-	To          []Target // at most 16; the owner may retain it
-}
-
-// Refute asks the owner to make memberlist refute an accusation of this node at that incarnation. It is needed because
-// testimonies do not pass through memberlist.
-type Refute struct {
-	Incarnation uint32
-	Witness     string // who testified
-}
-
-// GiveUp asks the owner to tell memberlist that the subject is dead. Either a node with its name has started at another
-// address after a verdict, or it has been unreachable for memberlist's suspicion timeout and no verdict is possible.
-type GiveUp struct {
-	Subject     string
-	Incarnation uint32
-}
-
-// Reconcile asks the owner to exchange state with the subject. The subject answers this node although it is accused or
-// reported failed, and no refutation has arrived: either gossip missed this node, or the subject does not know of the
-// accusation. It is requested at most once per subject in Verdicts.Patience, and the owner may skip it.
-type Reconcile struct {
-	Subject Target
-}
-
-func (Changed) effect()   {}
-func (GiveUp) effect()    {}
-func (Probe) effect()     {}
-func (Testify) effect()   {}
-func (Summon) effect()    {}
-func (Listen) effect()    {}
-func (Reconcile) effect() {}
-func (Refute) effect()    {}
-
-// Inquire asked the owner to ask members about the subject.
-//
-// Deprecated: no core asks for it.
-type Inquire struct {
-	Subject     string
-	Incarnation uint32
-	Accuser     string
-	To          []Target
-}
-
-// Inquired said that the members of an [Inquire] are being asked.
-//
-// Deprecated: it is ignored.
-type Inquired struct {
-	Subject     string
-	Incarnation uint32
-}
-
-func (Inquire) effect()      {}
-func (Inquired) input(*Core) {}

@@ -66,8 +66,8 @@ type trouble struct {
 
 // hold is a failure that memberlist reported and that is hidden from subscribers.
 type hold struct {
-	since, until time.Duration
-	inc          uint32 // at which memberlist declared it dead
+	since time.Duration
+	inc   uint32 // at which memberlist declared it dead
 }
 
 // trial is a probation.
@@ -99,6 +99,9 @@ func (c *Core) become(r *row, p phase, f fact) {
 	r.lost = r.lost && f.state == Suspect
 	if f.state != Suspect && p != phaseConvicted {
 		r.suspicion = nil
+	}
+	if !f.state.held() {
+		c.setRoute(f.name, "")
 	}
 	if p != phaseHeldBack {
 		r.hold = hold{}

@@ -42,6 +42,7 @@ type past struct {
 	fellAt   time.Duration // when it was first accused before it last failed; 0 = never
 	flaps    int           // how often in a row it has failed soon after it had come back
 	blames   []blame       // its recent accusers, latest last; at most maxBlames
+	doubts   []blame       // the witnesses that recently found it unreliable; at most maxBlames
 	patient  patience      // this node's extended probes of it
 	said     speech        // its rate limit as a witness
 	conflict time.Duration // no conflict over its name is reported before this time
@@ -53,7 +54,7 @@ func (r *row) another(life uint32) bool { return life != 0 && r.life != 0 && r.l
 // meet records the member's process, and forgets what an earlier one did.
 func (r *row) meet(life uint32) {
 	if p := &r.past; r.another(life) {
-		p.stall, p.back, p.flaps, p.blames, p.patient.answered = 0, 0, 0, nil, 0
+		p.stall, p.back, p.flaps, p.blames, p.doubts, p.patient.answered = 0, 0, 0, nil, nil, 0
 	}
 	if life != 0 {
 		r.life = life
@@ -65,7 +66,7 @@ func (r *row) meet(life uint32) {
 func (c *Core) keepPast(r *row, before State, accused time.Duration) {
 	p := &r.past
 	if r.fact.state.gone() {
-		p.blames = nil
+		p.blames, p.doubts = nil, nil
 	}
 	switch {
 	case before == Failed && r.fact.state == Alive:
@@ -137,7 +138,7 @@ func (c *Core) outageAllowance(r *row) time.Duration {
 // quorum r may not have been silent: this node may have missed an earlier refutation.
 func (c *Core) spared(r *row) {
 	v, s := c.cfg.Verdicts, r.suspicion
-	if v != nil && c.now-s.since > v.Patience && c.patience(r) > v.Patience && (r.phase == phaseHeldBack || c.confirmed(r) != nil) {
+	if v != nil && c.now-s.since > v.Patience && c.timeout(r) > v.Patience && (r.phase == phaseHeldBack || c.jury(r).quorum != nil) {
 		c.stalled(r, s.since)
 	}
 }

@@ -1,10 +1,6 @@
 package membership
 
-import (
-	"time"
-
-	"heartbeat/membership/internal/reason"
-)
+import "heartbeat/membership/internal/reason"
 
 // Members are normally judged one at a time, as probes reach them, and an isolated node probes more and more slowly.
 // With fifty members, it would take minutes to notice that the last one is unreachable. So when few members answer, the
@@ -60,7 +56,7 @@ func (c *Core) rollCall(in RollCall) {
 func (c *Core) fallSilent(r *row) {
 	r.missedAt = max(c.now, 1)
 	if r.fact.state == Alive {
-		c.evidence(r, r.fact.inc).witness = witnessing{at: c.now} // the roll call counts as a probe
+		c.evidence(r, r.fact.inc).own.probedAsWitness(c.now) // the roll call counts as a probe
 		c.write(EntryAccused, r.fact, r.fact.inc, c.cfg.Self, SourceRule, reason.SilentLikeMost)
 		c.suspect(r, phaseAccused, r.fact.inc, c.cfg.Self, reason.SilentLikeMost)
 	}
@@ -75,8 +71,9 @@ func (c *Core) answersAgain(r *row) {
 	case r.fact.state.gone() && r.phase.engineHolds():
 		c.overturn(r, r.fact.inc, SourceRule, reason.AnswersAgain)
 	case r.phase == phaseHeldBack: // its refutation could not reach an isolated node, so its time to refute starts now
-		r.lost, r.hold.since, r.suspicion.own = false, c.now, lastLook{found: foundAnswering, at: c.now}
-		c.effects = append(c.effects, Reconcile{Target{r.fact.name, r.fact.addr}})
+		r.lost, r.hold.since = false, c.now
+		r.suspicion.own.answered(c.now)
+		c.effects = append(c.effects, Reconcile{r.target()})
 		c.touch(r)
 	case r.phase == phaseAccused:
 		r.lost = false
@@ -85,13 +82,4 @@ func (c *Core) answersAgain(r *row) {
 			c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.AnswersAgain)
 		}
 	}
-}
-
-// longestSuspicion is memberlist's timeout for an unconfirmed suspicion in a cluster of this size.
-func (c *Core) longestSuspicion() time.Duration {
-	longest := grown(c.cfg.LongestSuspicion, c.table.members())
-	if c.cfg.SuspicionLapse > 0 {
-		longest = min(longest, c.cfg.SuspicionLapse)
-	}
-	return longest
 }

@@ -40,7 +40,7 @@ func (c *Core) conclude(r *row) {
 	case r.phase == phaseAccused, r.phase == phaseHeldBack:
 		c.follow(r, due)
 	case r.phase == phaseConvicted && !due:
-		c.tell(r)
+		c.spread(r, c.jury(r))
 	case r.phase == phaseAlive && !due:
 		c.doubtful(r)
 	case !due:
@@ -72,7 +72,7 @@ func (c *Core) deadline(r *row) time.Duration {
 		step := max(c.cfg.StableAfter/8, 1)
 		return (f.since + c.cfg.StableAfter + step - 1) / step * step
 	case r.phase == phaseAccused && r.missedAt != 0:
-		return max(min(r.missedAt+c.longestSuspicion(), c.expiryAt(r)), c.now+1)
+		return max(min(r.missedAt+c.longestSuspicion(), c.giveUpAt(r)), c.now+1)
 	case r.phase == phaseHeldBack, r.phase == phaseAccused && c.cfg.Verdicts != nil:
 		return c.reviewAt(r)
 	case r.phase == phaseAccused && c.cfg.SuspicionLapse > 0:

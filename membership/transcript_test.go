@@ -31,6 +31,8 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	checked NAME inc=N [answered]
 //	heard NAME [inc=N by=NAME]
 //	patient NAME answers=ANSWERS/PINGS [controls=ANSWERED/ASKED]
+//	doubt NAME by=WITNESS
+//	route NAME [via=NAME]
 //	refute|failed|left|accepted NAME [inc=N]
 //	force NAME [inc=N by=NAME] [prune]
 //	record NAME state=failed|left [inc=N age=D addr= tags= by=NAME] [forced] [pruned]
@@ -178,7 +180,7 @@ func formatPanel(c *Core, subject string, inc uint32) string {
 		}
 	}
 	return fmt.Sprintf("witnesses %v, plausible %v, %d others; quorum %d, majority %v\n",
-		witnesses, plausible, others, p.quorum, p.majority)
+		witnesses, plausible, others, p.needs, p.standing == majority)
 }
 
 // arguments are those of one command; every one must be used.
@@ -224,7 +226,8 @@ func (a *arguments) config() Config {
 	if a.flag("verdicts") {
 		cfg.Verdicts = &Verdicts{Witnesses: a.number("witnesses"), Quorum: a.number("quorum"),
 			Controls: a.number("controls"), Patience: a.duration("patience"), PatienceMax: a.duration("most"), Silence: a.duration("silence"), Restart: a.duration("restart"),
-			ProbeInterval: a.duration("probe"), EngineTimeout: a.duration("engine"), SilenceGrows: a.flag("grows")}
+			ProbeInterval: a.duration("probe"), EngineTimeout: a.duration("engine"), SilenceGrows: a.flag("grows"),
+			Probation: a.duration("probation"), Stall: a.duration("stall")}
 	}
 	return cfg
 }
@@ -352,6 +355,10 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 			a.t.Fatal(err)
 		}
 		return in
+	case "doubt":
+		return Doubt{Subject: a.name, Witness: a.text("by", ""), Pings: 16, Answers: 3}
+	case "route":
+		return Routed{Subject: a.name, Via: a.text("via", "")}
 	case "refute":
 		return Refuted{Subject: a.name, Incarnation: a.inc()}
 	case "failed":
@@ -434,6 +441,12 @@ func formatEffects(effects []Effect) string {
 		case PatientProbe:
 			fmt.Fprintf(&out, "look at %s at %v patiently, with %d controls\n", e.Subject.Name, e.Subject.Addr, len(e.Controls))
 			continue
+		case RouteChanged:
+			fmt.Fprintf(&out, "%s is reached via %q\n", e.Subject, e.Via)
+			continue
+		case Doubt:
+			fmt.Fprintf(&out, "tell all that %s answered %d of %d pings\n", e.Subject, e.Answers, e.Pings)
+			continue
 		case Check:
 			fmt.Fprintf(&out, "check %s inc=%d\n", e.Subject.Name, e.Incarnation)
 			continue
@@ -492,6 +505,9 @@ func formatView(v *View) string {
 		}
 		if m.Unreachable {
 			out.WriteString(" unreachable")
+		}
+		if m.Via != "" {
+			out.WriteString(" via=" + m.Via)
 		}
 		if m.Local {
 			out.WriteString(" local")

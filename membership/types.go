@@ -60,6 +60,9 @@ type Member struct {
 	// Unreachable marks a suspect that neither the witnesses nor this node get an answer from. It comes seconds before
 	// the state Failed, and ends without a trace if the member answers again.
 	Unreachable bool
+	// Via names a relay if the member answers through it, but not this node's direct pings. The member is alive, though
+	// this host may be unable to use it. Only a [View] sets the field.
+	Via string
 }
 
 // Clone returns a copy that shares nothing with m.

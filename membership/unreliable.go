@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"heartbeat/membership/internal/reason"
 )
 
 // A member that receives only a fifth of its packets still learns of every accusation, because gossip is repeated, and
 // refutes it. It stays alive, and requests to it time out. The symptom is repeated accusations by different members. A
-// slow member has the same symptom, and so does one whose accusers are at fault. So a node that sees the symptom runs
-// its own extended ("patient") probe: many pings, with late acks counted. If most go unanswered while control probes
-// are answered in time, the member is marked failed and put on probation. Other nodes' reports alone are never enough.
+// slow member has the same symptom, and so does one whose accusers are at fault. So a witness that sees the symptom
+// runs an extended ("patient") probe: many pings, with late acks counted. If most go unanswered while control probes
+// are answered in time, it tells all members. A quorum of such reports puts the member on probation in every view
+// (rule 11). These witnesses are those of incarnation 0, because the member keeps refuting.
 //
 // The timing of acks matters as well as their number. A member with packet loss answers in time or not at all. A slow
 // member answers late, and may also lose pings when its socket buffer overflows.
@@ -79,60 +78,74 @@ type PatientlyProbed struct {
 	ControlsAnswered int // in time
 }
 
+// Doubt reports that Witness found that Subject answers few pings. As an effect, it asks the owner to bring this node's
+// report to every member, where it is an input.
+type Doubt struct {
+	Subject, Witness string
+	Pings, Answers   int
+}
+
+func (Doubt) effect()                    {}
+func (in Doubt) input(c *Core)           { c.doubted(in) }
 func (PatientProbe) effect()             {}
 func (in PatientlyProbed) input(c *Core) { c.patientlyProbed(in) }
 
 // blamed notes that r was accused.
 func (c *Core) blamed(r *row, accuser string) {
-	if c.cfg.Verdicts == nil || c.cfg.Verdicts.Probation == 0 || r.fact.local || !r.fact.state.held() {
+	if !c.mayGoOnProbation(r) {
 		return
 	}
 	p := &r.past
-	p.blames = slices.DeleteFunc(p.blames, func(b blame) bool { return b.accuser == accuser || !c.lately(b) })
-	if len(p.blames) == 0 {
+	if p.blames = c.renew(p.blames, accuser); len(p.blames) == 1 {
 		p.patient.answered = 0 // it was healthy in between
 	}
-	p.blames = append(p.blames[max(0, len(p.blames)-maxBlames+1):], blame{accuser, c.now})
+}
+
+// renew puts the member at the end of a bounded list, and drops the entries that have expired.
+func (c *Core) renew(list []blame, member string) []blame {
+	list = slices.DeleteFunc(list, func(b blame) bool { return b.accuser == member || !c.lately(b) })
+	return append(list[max(0, len(list)-maxBlames+1):], blame{member, c.now})
 }
 
 func (c *Core) lately(b blame) bool { return c.now-b.at <= blameWindow*c.cfg.Verdicts.ProbeInterval }
 
-// blamers returns r's recent accusers that are not accused themselves, or nil if they are too few.
-func (c *Core) blamers(r *row) (names []string) {
-	for _, b := range r.past.blames {
-		if m := c.table.get(b.accuser); m != nil && m.fact.state == Alive && c.lately(b) {
+// recent returns the members of a list whose entry has not expired, and that are not accused themselves.
+func (c *Core) recent(list []blame) (names []string) {
+	for _, b := range list {
+		if m := c.unaccused(b.accuser); m != nil && c.lately(b) {
 			names = append(names, m.fact.name)
 		}
-	}
-	if len(names) < max(leastBlamers, min(enoughBlamers, c.heldCount()/2)) {
-		return nil
 	}
 	return names
 }
 
-// doubters returns r's blamers if this node may mark r failed despite its refutations. It returns nil if many members
-// are widely accused or failing, which indicates a network fault.
-func (c *Core) doubters(r *row) []string {
-	names := c.blamers(r)
-	if names == nil || c.self == nil || c.self.fact.state != Alive || c.condition != Connected || r.phase != phaseAlive && r.phase != phaseAccused {
-		return nil
+// blamers returns r's recent accusers, or nil if they are too few.
+func (c *Core) blamers(r *row) []string {
+	if names := c.recent(r.past.blames); len(names) >= max(leastBlamers, min(enoughBlamers, c.heldCount()/2)) {
+		return names
+	}
+	return nil
+}
+
+// mayDoubt reports whether this node may testify that r is unreliable. It may not if many members are widely accused or
+// failing, which indicates a network fault.
+func (c *Core) mayDoubt(r *row) bool {
+	if c.blamers(r) == nil || c.condition != Connected || !slices.Contains(c.panel(r, 0).witnesses, c.self) {
+		return false
 	}
 	many := 0
 	for _, m := range c.table.rows {
-		if len(m.past.blames) >= leastBlamers && c.blamers(m) != nil {
+		if c.blamers(m) != nil {
 			many++
 		}
 	}
-	if many > max(1, c.heldCount()/10) || c.manyFell(c.now, true) {
-		return nil
-	}
-	return names
+	return many <= max(1, c.heldCount()/10) && !c.manyFell(c.now, true)
 }
 
 // doubtful starts an extended probe of r, which has just refuted, if many members have recently accused it.
 func (c *Core) doubtful(r *row) {
 	p := &r.past.patient
-	if len(r.past.blames) < leastBlamers || p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
+	if len(r.past.blames) == 0 || p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
 		return
 	}
 	underWay := 0
@@ -145,14 +158,14 @@ func (c *Core) doubtful(r *row) {
 		return
 	}
 	p.at = c.now
-	if c.doubters(r) != nil {
-		c.lookPatiently(r)
+	if c.mayDoubt(r) {
+		c.probeExtended(r)
 	}
 }
 
-func (c *Core) lookPatiently(r *row) {
+func (c *Core) probeExtended(r *row) {
 	r.past.patient.underWay = true
-	c.effects = append(c.effects, PatientProbe{Target{r.fact.name, r.fact.addr}, c.controls(r, r.fact.inc)})
+	c.effects = append(c.effects, PatientProbe{r.target(), c.controls(r, r.fact.inc)})
 }
 
 // patientlyProbed handles the result of an extended probe.
@@ -174,24 +187,42 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 	case 2*in.ControlsAnswered <= in.ControlsAsked: // this node itself is late, or cut off
 		return
 	}
-	switch doubters := c.doubters(r); {
-	case doubters == nil:
+	switch {
+	case !c.mayDoubt(r):
 	case first.Pings == 0:
 		p.answered, p.before = 0, &in
-		c.lookPatiently(r)
+		c.probeExtended(r)
 	default:
-		c.doubt(r, doubters, in)
+		doubt := Doubt{Subject: r.fact.name, Witness: c.cfg.Self, Pings: in.Pings, Answers: in.Answers}
+		c.effects = append(c.effects, doubt)
+		c.addDoubt(r, c.self, doubt)
 	}
 }
 
-// doubt marks r failed and puts it on probation.
-func (c *Core) doubt(r *row, doubters []string, in PatientlyProbed) {
-	v := c.cfg.Verdicts
-	r.trial = trial{takes: v.Probation << maxDoublings, clean: c.now}
-	why := reason.Unreliable{Accusers: doubters, Within: blameWindow * v.ProbeInterval, Pings: in.Pings, Answers: in.Answers}
-	c.turn(r, phaseProbation, r.fact.inc, EntryUnreliable, SourceRule, why, doubters...)
-	r.past.flaps, r.past.patient.answered = max(r.past.flaps, maxDoublings+1), 0
-	c.totals.tally.Unreliable++
-	c.totals.tally.Probations++
-	c.write(EntryProbation, r.fact, r.fact.inc, "", SourceRule, reason.Probation{Takes: r.trial.takes})
+// doubted records another witness's report.
+func (c *Core) doubted(in Doubt) {
+	if r := c.table.get(in.Subject); r != nil && c.mayGoOnProbation(r) {
+		if w := c.witness(r, in.Witness); w != nil {
+			c.addDoubt(r, w, in)
+		}
+	}
+}
+
+func (c *Core) mayGoOnProbation(r *row) bool {
+	return c.cfg.Verdicts != nil && c.cfg.Verdicts.Probation > 0 && r != c.self && (r.phase == phaseAlive || r.phase == phaseAccused)
+}
+
+func (c *Core) addDoubt(r, witness *row, in Doubt) {
+	if c.mayGoOnProbation(r) && c.panel(r, 0).admits(witness) {
+		r.past.doubts = c.renew(r.past.doubts, witness.fact.name)
+		c.decideUnreliable(r, in)
+	}
+}
+
+// doubtingQuorum returns the witnesses that recently found r unreliable, or nil if they are no quorum.
+func (c *Core) doubtingQuorum(r *row) []string {
+	if names, p := c.recent(r.past.doubts), c.panel(r, 0); p.standing == majority && len(names) >= p.needs {
+		return names
+	}
+	return nil
 }

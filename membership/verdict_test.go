@@ -189,8 +189,8 @@ func (j *judge) allowed(k judgeKey, now time.Time, before []Member, stable map[s
 // expects is false for the outcome of a look that nobody waits for (any more).
 func expects(c *Core, in Input) bool {
 	p, ok := in.(Probed)
-	return !ok || slices.ContainsFunc(c.looking, func(l look) bool {
-		return l.subject == p.Subject && l.inc == p.Incarnation && l.last == p.Last
+	return !ok || slices.ContainsFunc(c.probing, func(l pendingProbe) bool {
+		return l.subject == p.Subject && l.inc == p.Incarnation && l.purpose != asCheck && (l.purpose == asFinal) == p.Last
 	})
 }
 
@@ -300,12 +300,20 @@ func TestEchoesCostWitnessesNothing(t *testing.T) {
 
 // However many members are accused by many, no more than maxPatient are looked at patiently at a time.
 func TestPatientLooksAreBounded(t *testing.T) {
-	core := newCore(t, Config{Self: "n0", Verdicts: &Verdicts{}})
+	core := newCore(t, Config{Self: "n0", Verdicts: &Verdicts{Witnesses: 16}})
 	now := joinAll(core, 250, epoch)
 	now = now.Add(time.Minute)
 	looks := 0
-	for i := range maxPatient + 4 {
-		name := fmt.Sprint("n", 100+i)
+	for i := 1; i < 10; i++ { // this node is a witness of about one member in sixteen, so these stand in for the rest
+		r := core.table.get(fmt.Sprint("n", i))
+		r.past.patient = patience{at: core.now, underWay: true}
+		looks++
+	}
+	for i := 10; i < 250; i++ {
+		name := fmt.Sprint("n", i)
+		if !slices.Contains(core.panel(core.table.get(name), 0).witnesses, core.self) {
+			continue
+		}
 		for by := range enoughBlamers {
 			core.Step(now, Accused{Subject: name, Incarnation: 1, Accuser: fmt.Sprint("n", 1+by), Source: SourceInbound})
 		}
@@ -399,15 +407,15 @@ func checkVerdictBounds(t *rapid.T, c *Core) {
 		}
 	}
 	for _, r := range c.table.rows {
-		if r.fact.unreachable() && (r.fact.state != Suspect || r.suspicion.own.found == foundAnswering && !r.suspicion.own.checked) {
+		if r.fact.unreachable() && (r.fact.state != Suspect || !r.suspicion.own.silent) {
 			t.Fatalf("%s is unreachable although it is %v, with evidence %+v", r.fact.name, r.fact.state, r.suspicion)
 		}
 	}
 	if !reflect.ValueOf(c.table.untroubled).IsZero() {
 		t.Fatalf("a shared row was written: %+v", c.table.untroubled)
 	}
-	if len(c.looking) > maxLooks+3*maxLastLooks {
-		t.Fatalf("%d looks under way", len(c.looking))
+	if len(c.probing) > maxControlled+4*maxProbes {
+		t.Fatalf("%d looks under way", len(c.probing))
 	}
 }
 
@@ -517,8 +525,8 @@ func TestTestimonyFloods(t *testing.T) {
 	if relayed > maxPerWitness {
 		t.Errorf("%d testimonies of one witness were relayed, bound %d", relayed, maxPerWitness)
 	}
-	if len(core.looking) > maxLooks+maxLastLooks {
-		t.Errorf("%d looks under way", len(core.looking))
+	if len(core.probing) > maxControlled+maxProbes {
+		t.Errorf("%d looks under way", len(core.probing))
 	}
 	if core.Ignored() == 0 {
 		t.Error("nothing was counted as ignored")

@@ -56,6 +56,13 @@ type View struct {
 	condition Condition
 	counts    [Left + 1]int
 	facts     []*fact
+	via       map[string]string
+}
+
+func (v *View) member(f *fact) Member {
+	m := f.member(v.epoch)
+	m.Via = v.via[f.name]
+	return m
 }
 
 // Version grows with every visible change: two views of one core with the same version
@@ -83,7 +90,7 @@ func (v *View) Len() int { return len(v.facts) }
 func (v *View) Members() []Member {
 	members := make([]Member, len(v.facts))
 	for i, f := range v.facts {
-		members[i] = f.member(v.epoch)
+		members[i] = v.member(f)
 	}
 	return members
 }
@@ -92,7 +99,7 @@ func (v *View) Members() []Member {
 func (v *View) All() iter.Seq[Member] {
 	return func(yield func(Member) bool) {
 		for _, f := range v.facts {
-			if !yield(f.member(v.epoch)) {
+			if !yield(v.member(f)) {
 				return
 			}
 		}
@@ -107,7 +114,7 @@ func (v *View) Member(name string) (Member, bool) {
 	if !ok {
 		return Member{}, false
 	}
-	return v.facts[i].member(v.epoch), true
+	return v.member(v.facts[i]), true
 }
 
 // Count returns how many members are in state s, in O(1).

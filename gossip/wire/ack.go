@@ -10,6 +10,12 @@ func EncodeAck(seqNo uint32) []byte {
 	return append(ack, 0xa7, 'P', 'a', 'y', 'l', 'o', 'a', 'd', mpNil)
 }
 
+// EncodeAckWith is EncodeAck with a payload of less than 64 KiB.
+func EncodeAckWith(seqNo uint32, payload string) []byte {
+	ack := EncodeAck(seqNo)
+	return appendRaw(ack[:len(ack)-1], payload)
+}
+
 // maxCompound is how many messages a compound message holds: one byte counts them.
 const maxCompound = 255
 

@@ -29,6 +29,7 @@ const (
 	typeAskBoards = 6
 	typeBoardsSum = 7
 	typeLetter    = 8
+	typeDoubt     = 9
 )
 
 const (
@@ -50,8 +51,8 @@ var (
 	ErrInvalid = errors.New("invalid")
 )
 
-// Message is a heartbeat message: *ForcedOut, *StateSync, *Testimony, *Merged, *Boards, *AskBoards, *BoardsSum or
-// *Letter. Most are encoded as an array of their fields, so a new field goes last.
+// Message is a heartbeat message: *ForcedOut, *StateSync, *Testimony, *Doubt, *Merged, *Boards, *AskBoards, *BoardsSum
+// or *Letter. Most are encoded as an array of their fields, so a new field goes last.
 type Message interface {
 	kind() byte
 	// limit is how many bytes the encoded message may have.
@@ -163,6 +164,8 @@ func Decode(b []byte) (Message, error) {
 		m = new(StateSync)
 	case typeTestimony:
 		m = new(Testimony)
+	case typeDoubt:
+		m = new(Doubt)
 	case typeMerged:
 		m = new(Merged)
 	case typeBoards:

@@ -31,6 +31,12 @@ func EncodeIndirectPing(seqNo uint32, name string, addr netip.AddrPort) []byte {
 	return append(appendRaw(b, "Nack"), mpTrue)
 }
 
+// WithoutNack changes a result of EncodeIndirectPing, so that the relay responds only if it gets an answer.
+func WithoutNack(request []byte) []byte {
+	request[len(request)-1] = mpFalse
+	return request
+}
+
 // appendRaw appends what the old specification of msgpack, which the engine speaks, calls raw, and the new one a string.
 func appendRaw(b []byte, s string) []byte {
 	if len(s) < 32 {

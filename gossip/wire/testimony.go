@@ -55,6 +55,19 @@ func (t *Testimony) validate() error {
 		checkNames("a hearer", 1, t.Hearers...), checkNames("a witness", 1, t.Witnesses...))
 }
 
+// Doubt reports that the subject refutes accusations, but answered few of a witness's pings. Every node relays it once.
+// 0.4.0 ignores it.
+type Doubt struct {
+	ID               uint64 // identifies the message
+	Subject, Witness string // 1 to MaxName bytes each
+	Pings, Answers   uint16
+}
+
+func (*Doubt) kind() byte { return typeDoubt }
+func (*Doubt) limit() int { return MaxBroadcast }
+
+func (d *Doubt) validate() error { return checkNames("a name", 1, d.Subject, d.Witness) }
+
 // EncodeSuspect returns a memberlist message in which from accuses node. A node wraps it with Wrap and injects it into
 // its own memberlist, to refute a testimony against itself. Names have at most MaxName bytes.
 func EncodeSuspect(node, from string, incarnation uint32) []byte {

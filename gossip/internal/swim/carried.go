@@ -30,7 +30,7 @@ func (d *Detector) Carried(from netip.AddrPort, message []byte) {
 	}
 	msg, _ := wire.Decode(message)
 	if testimony, ok := msg.(*wire.Testimony); ok {
-		d.outbox.HearTestimony(testimony)
+		d.hearTestimony(testimony)
 	}
 }
 

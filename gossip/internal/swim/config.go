@@ -68,6 +68,8 @@ type Hooks struct {
 	OnChange func(membership.Change)
 	// OnReachability gets every change of Member.Unreachable, under the same rules.
 	OnReachability func(membership.Reachability)
+	// OnRoute is called at every change of Member.Via, under the same rules.
+	OnRoute func()
 	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
 	OnProbe func(member string, rtt time.Duration, answered bool)
 	// TestAddress is the function of that name. Without it, the advertised address is never tested.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/internal/swim/tap"
 	"heartbeat/membership"
 )
 
@@ -163,13 +164,15 @@ func (o delegate) AckPayload() []byte {
 // gets its turns.
 func (o delegate) NotifyPingComplete(m *memberlist.Node, rtt time.Duration, payload []byte) {
 	d := o.d
+	defer d.ring.Load().Yield(d.ctx)
+	if d.noteHealth(); string(payload) == tap.RelayedPayload { // memberlist does not report relayed acks either
+		return
+	}
 	d.table.Answered(m.Name, rtt)
-	d.noteHealth()
 	d.digests.Compare(m.Name, peers.PeerAddr(m), payload)
 	if d.cfg.Ping != nil && d.ctx.Err() == nil { // Close invents acks
 		d.cfg.Ping.NotifyPingComplete(m, rtt, payload)
 	}
-	d.ring.Load().Yield(d.ctx)
 }
 
 // noteHealth reports a change of memberlist's health score to the core. It samples the score only after an answered

@@ -153,11 +153,11 @@ func (d *Detector) buildParts() {
 	})
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,
-		DisableTCPProbes: c.DisableTcpPings, Address: d.Address, Loopback: d.loopback,
+		DisableTCPProbes: c.DisableTcpPings, TestForProxy: !c.CarryInAcks, Address: d.Address, Loopback: d.loopback,
 		Tap: d.tap, PeerTable: d.table, Contact: d.contact,
 	}
 	if c.Verdicts != nil {
-		probing.Silence = c.Verdicts.Silence
+		probing.Silence, probing.Relays = c.Verdicts.Silence, c.IndirectChecks > 0
 	}
 	d.prober = probe.New(d, probing)
 }
@@ -292,7 +292,7 @@ func (d *Detector) Close() error {
 	d.cancel()
 	d.opsMu.Unlock()
 	d.turn.Lock()
-	d.finishProbes()
+	d.tap.FinishProbes(d.cfg.ProbeInterval * time.Duration(d.cfg.AwarenessMaxMultiplier))
 	err := d.list.Shutdown()
 	d.turn.Unlock()
 	d.listLog.Close()
@@ -317,25 +317,6 @@ func (d *Detector) Stop() {
 
 // Memberlist returns the memberlist of a started detector. Leave and Shutdown must go through the detector.
 func (d *Detector) Memberlist() *memberlist.Memberlist { return d.list }
-
-// finishProbes ends the probes in progress by feeding memberlist the acks that they wait for. memberlist must still
-// run.
-func (d *Detector) finishProbes() {
-	ended := make(chan struct{})
-	go func() {
-		d.probes.Wait()
-		close(ended)
-	}()
-	longest := d.cfg.ProbeInterval * time.Duration(d.cfg.AwarenessMaxMultiplier)
-	for {
-		d.tap.FinishProbes(longest)
-		select {
-		case <-ended:
-			return
-		case <-time.After(5 * time.Millisecond): // a ping may have just begun
-		}
-	}
-}
 
 // Parts exposes a detector's parts to tests that inject packets and inputs.
 type Parts struct {

@@ -24,6 +24,9 @@ func (d *Detector) apply(effect membership.Effect) {
 		case kind == membership.ChangeFailed, kind == membership.ChangeLeft && !m.Ephemeral() && !m.ForcedOut:
 			d.healer.Departed(m.Since, kind == membership.ChangeLeft)
 		}
+		if m.State == membership.Failed || m.State == membership.Left {
+			d.prober.Forget(m.Name)
+		}
 		d.ring.Load().ViewChanged()
 		d.doubt(m)
 		if d.cfg.Verdicts != nil {
@@ -40,9 +43,23 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Check:
 		d.Go(func(ctx context.Context) { d.prober.Check(ctx, e) })
 	case membership.Probe:
-		d.startProbe(func(ctx context.Context) { d.prober.Look(ctx, e) })
+		d.Go(func(ctx context.Context) {
+			if result, ok := d.prober.ProbeSuspect(ctx, e); ok {
+				d.Tell(result)
+			}
+		})
 	case membership.PatientProbe:
-		d.startProbe(func(ctx context.Context) { d.prober.LookPatiently(ctx, e) })
+		d.Go(func(ctx context.Context) {
+			if result, ok := d.prober.ProbeExtended(ctx, e); ok {
+				d.Tell(result)
+			}
+		})
+	case membership.Doubt:
+		d.gossipDoubt(e)
+	case membership.RouteChanged:
+		if d.hooks.OnRoute != nil {
+			d.hooks.OnRoute()
+		}
 	case membership.Listen:
 		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() && d.HearsOthers() {
 			d.inbox.Put(membership.Heard{Subject: e.Subject.Name, At: at})
@@ -50,6 +67,9 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Testify:
 		d.outbox.Testify(e)
 	case membership.Summon:
+		if relay, cut := d.table.AddressOf(d.prober.Via(e.Subject)); cut && e.To[0].Name == e.Subject {
+			e.To[0].Addr = relay // it has the refutation, or passes the accusation on
+		}
 		d.outbox.Summon(e)
 	case membership.Reconcile:
 		d.reconcile(e.Subject)
@@ -65,16 +85,10 @@ func (d *Detector) doubt(m membership.Member) {
 	d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation || m.Unreachable && d.cfg.VerifyNames)
 }
 
-func (d *Detector) startProbe(f func(context.Context)) {
-	if !d.Left() {
-		d.GoProbe(f)
-	}
-}
-
 // reconcile exchanges state with a member that answers although memberlist lists it as dead. One exchange runs at a
 // time; the core asks again for the others.
 func (d *Detector) reconcile(t membership.Target) {
-	if !d.reconciling.CompareAndSwap(false, true) {
+	if d.prober.Via(t.Name) != "" || !d.reconciling.CompareAndSwap(false, true) {
 		return
 	}
 	begun := d.Go(func(context.Context) {

@@ -19,10 +19,9 @@ type lifetime struct {
 	cancel context.CancelFunc
 	left   atomic.Bool
 
-	opsMu  sync.RWMutex   // Close holds it for writing while it cancels ctx
-	probes sync.WaitGroup // pings, which need memberlist until they end
-	ops    sync.WaitGroup // operations, which end when memberlist stops
-	loop   sync.WaitGroup // goroutines, which end with ctx
+	opsMu sync.RWMutex   // Close holds it for writing while it cancels ctx
+	ops   sync.WaitGroup // operations, which end when memberlist stops
+	loop  sync.WaitGroup // goroutines, which end with ctx
 }
 
 // Context is canceled when Close begins.
@@ -73,16 +72,5 @@ func (l *lifetime) Go(f func(context.Context)) bool {
 		return false
 	}
 	l.loop.Go(func() { f(l.ctx) })
-	return true
-}
-
-// GoProbe is Go for work that needs memberlist until it ends. It also runs after the node has left.
-func (l *lifetime) GoProbe(f func(context.Context)) bool {
-	l.opsMu.RLock()
-	defer l.opsMu.RUnlock()
-	if l.ctx.Err() != nil {
-		return false
-	}
-	l.probes.Go(func() { f(l.ctx) })
 	return true
 }

@@ -29,7 +29,13 @@ func (d *Detector) Receive(b []byte) wire.Message {
 			d.outbox.Spread(msg.ID, b, forcedOut(msg))
 		}
 	case *wire.Testimony:
-		d.outbox.HearTestimony(msg)
+		d.hearTestimony(msg)
+	case *wire.Doubt:
+		if d.table.Holds(msg.Subject) && d.table.Holds(msg.Witness) {
+			d.outbox.Spread(msg.ID, b, membership.Doubt{
+				Subject: msg.Subject, Witness: msg.Witness, Pings: int(msg.Pings), Answers: int(msg.Answers),
+			})
+		}
 	case *wire.Merged:
 		if peers.CheckName(msg.Sought) == nil && peers.CheckName(msg.Found) == nil && peers.CheckName(msg.By) == nil {
 			d.hearMerged(msg, b)
@@ -38,6 +44,25 @@ func (d *Detector) Receive(b []byte) wire.Message {
 		return msg
 	}
 	return nil
+}
+
+func (d *Detector) hearTestimony(msg *wire.Testimony) {
+	if hearers := msg.Hearers[min(len(msg.Hearers), int(min(msg.Accepted, 1))):]; len(hearers) > 0 && hearers[0] != d.cfg.Name {
+		d.prober.Offered(msg.Subject, hearers[0])
+	}
+	if asker, known := d.table.AddressOf(msg.Asker); known {
+		d.outbox.Correct(asker, msg.Subject, msg.Incarnation, 0)
+	}
+	d.outbox.HearTestimony(msg)
+}
+
+func (d *Detector) gossipDoubt(doubt membership.Doubt) {
+	msg := &wire.Doubt{
+		ID: rand.Uint64(), Subject: doubt.Subject, Witness: doubt.Witness, Pings: uint16(doubt.Pings), Answers: uint16(doubt.Answers),
+	}
+	if buf, err := wire.Encode(msg); err == nil { // names in the core are short enough
+		d.outbox.Relay(msg.ID, buf)
+	}
 }
 
 func forcedOut(order *wire.ForcedOut) membership.ForcedOut {

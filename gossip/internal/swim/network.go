@@ -117,3 +117,12 @@ func AnotherProgram(err error) bool { return peers.RefusalOf(err) == peers.Anoth
 func Foreign(err error) bool {
 	return peers.RefusalOf(err) == peers.AnotherCluster || AnotherProgram(err)
 }
+
+// RelaysTo returns the relay of a member that does not answer directly. With search it returns a few likely ones, and
+// otherwise none for any other member.
+func (d *Detector) RelaysTo(member string, search bool) []string {
+	return d.prober.RelaysTo(member, search)
+}
+
+// OfferRelay notes that a relay has brought a message from the member.
+func (d *Detector) OfferRelay(member, relay string) { d.prober.Offered(member, relay) }

@@ -24,16 +24,27 @@ func (d *Detector) PingedBy(addr netip.AddrPort)                { d.ring.Load().
 func (d *Detector) Redirect(send func(membership.Target))       { d.outbox.Redirect(send) }
 func (d *Detector) Metered(conn net.Conn, addr string) net.Conn { return d.digests.Metered(conn, addr) }
 
+func (d *Detector) ConnectionClosed(name string) bool         { return d.ring.Load().JustClosed(name) }
+func (d *Detector) Pinging(m membership.Target, seqNo uint32) { d.prober.Assist(m, seqNo) }
+func (d *Detector) Relayed(m membership.Target, relay string) { d.prober.AnsweredVia(m, relay) }
+
+func (d *Detector) Correct(to netip.AddrPort, member string, inc uint32, age time.Duration) {
+	d.outbox.Correct(to, member, inc, age)
+}
+
 func (d *Detector) Remind(accuser, subject string, inc uint32) {
 	d.outbox.Remind(accuser, subject, inc)
 }
 
-func (d *Detector) Heard(m membership.Member, a peers.Answer) {
+func (d *Detector) Heard(m membership.Target, a peers.Answer) {
 	d.digests.Hear(m.Name, m.Addr, a.Digest, a.Who == peers.Agent)
 }
 
 func (d *Detector) Probed(member string, rtt time.Duration, answered bool) {
 	d.noteSlowness()
+	if answered {
+		d.prober.AnsweredDirectly(member)
+	}
 	if d.hooks.OnProbe != nil {
 		d.hooks.OnProbe(member, rtt, answered)
 	}
@@ -43,11 +54,6 @@ func (d *Detector) Checkup(from netip.AddrPort, seqNo uint32, request wire.Check
 	if d.hooks.OnCheckup != nil && d.running.Load() {
 		d.hooks.OnCheckup(from, seqNo, request)
 	}
-}
-
-func (d *Detector) MemberlistPing(t membership.Target) error {
-	_, err := d.list.Ping(t.Name, net.UDPAddrFromAddrPort(t.Addr))
-	return err
 }
 
 func (d *Detector) Answers(m membership.Member, timeout time.Duration) bool {

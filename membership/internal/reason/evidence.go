@@ -15,8 +15,8 @@ const (
 	StillHeard         Plain = "that node still receives its packets"
 	Unreachable        Plain = "neither the witnesses nor this node get an answer from it"
 	Reachable          Plain = "it has answered this node or refuted the accusation"
-	HeldForQuorum      Plain = "memberlist reported it failed, but no quorum has confirmed that"
-	HeldForTime        Plain = "memberlist reported it failed, but its timeout has not expired"
+	HeldForQuorum      Plain = "its SWIM suspicion expired, but it stays suspect because no quorum has confirmed the failure"
+	HeldForTime        Plain = "its SWIM suspicion expired, but it stays suspect until the verdict timeout expires too"
 )
 
 // Accused is an accusation or a testimony of another node.

@@ -69,14 +69,14 @@ func (r Unheard) String() string {
 
 // Unreliable is the failure of a member that refutes, but hardly answers.
 type Unreliable struct {
-	Accusers       []string
-	Within         time.Duration
+	Witnesses      []string
+	Last           string // the witness whose counts these are
 	Pings, Answers int
 }
 
 func (r Unreliable) String() string {
-	return fmt.Sprintf("%s accused it in the last %v, and it refuted that, but it answered only %d of %d pings from this node, including late answers",
-		briefly(r.Accusers), r.Within, r.Answers, r.Pings)
+	return fmt.Sprintf("it refutes accusations, but %s found that it answers few pings (%d of %d from %s, including late answers)",
+		briefly(r.Witnesses), r.Answers, r.Pings, r.Last)
 }
 
 // Refuted is the member's own proof that it lives.

@@ -20,8 +20,8 @@ type Node interface {
 	Others() []membership.Member
 	// Holds reports whether memberlist lists the member as alive or suspect.
 	Holds(name string) bool
-	// Answers reports whether the member answers one of a few pings within patience. It also returns true if the result
-	// is unknown, because this process was paused or the node is closing.
+	// Answers reports whether the member answers on any path within patience, and calls AnsweredLate if it does
+	// later. It also returns true if the node is closing.
 	Answers(m membership.Member, patience time.Duration) bool
 	// AskForPings asks the members to ping this node at its address, and calls tell with each result. peers.Nobody
 	// means that the member got no ack.
@@ -47,6 +47,8 @@ type Contact struct {
 	calling  atomic.Bool  // a roll call, or the polling that follows it, is in progress
 	doubted  atomic.Int64 // the last roll call for silent controls, as time since began; 0 for never
 
+	late atomic.Pointer[lateAnswer] // the latest one; nil if there was none
+
 	again chan struct{} // capacity 1; signals the first answer after a silence
 }
 
@@ -66,6 +68,27 @@ func (c *Contact) Answered() {
 		default:
 		}
 	}
+}
+
+// lateAnswer is an answer to a roll call that came after its timeout.
+type lateAnswer struct {
+	at   time.Time
+	took time.Duration
+}
+
+// AnsweredLate notes such an answer. This node may be slow, so roll calls wait longer for a while.
+func (c *Contact) AnsweredLate(took time.Duration) {
+	if took > c.lateness() {
+		c.late.Store(&lateAnswer{time.Now(), took})
+	}
+}
+
+// lateness is how long recent answers have taken at most, or 0 if none was late.
+func (c *Contact) lateness() time.Duration {
+	if late := c.late.Load(); late != nil && time.Since(late.at) < doubtEvery*c.probeInterval {
+		return late.took
+	}
+	return 0
 }
 
 // Pinged records an inbound ping. During a roll call, the first ping after a silence makes the node probe a few members

@@ -99,7 +99,7 @@ func contains(members []membership.Member, m membership.Member) bool {
 // once one answers, until all have answered or are declared failed.
 func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) {
 	c.tellSilent(silent)
-	for round := 1; ; round++ {
+	for {
 		again := !wait.Unless(ctx, c.again, c.probeInterval)
 		if ctx.Err() != nil {
 			return
@@ -108,11 +108,7 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 		if len(silent) == 0 || c.node.Left() {
 			return
 		}
-		patience := c.probeTimeout
-		if round%4 == 0 { // this node may read late
-			patience = c.patience()
-		}
-		if few := random.Some(silent, 3); again || len(c.ask(ctx, few, patience)) < len(few) {
+		if few := random.Some(silent, 3); again || len(c.ask(ctx, few, c.probeTimeout)) < len(few) {
 			still := c.ask(ctx, silent, c.patience())
 			if ctx.Err() != nil { // the probes were canceled
 				return
@@ -180,7 +176,7 @@ func (c *Contact) ask(ctx context.Context, members []membership.Member, patience
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
-			if !c.node.Answers(m, patience) {
+			if !c.node.Answers(m, max(patience, c.lateness()*3/2)) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, m)

@@ -19,6 +19,7 @@ type cluster struct {
 	ctx      context.Context
 	members  int
 	routines sync.WaitGroup
+	contact  *Contact // learns of late answers
 
 	mu     sync.Mutex
 	silent map[string]bool       // guarded by mu
@@ -50,6 +51,9 @@ func (c *cluster) Answers(m membership.Member, patience time.Duration) bool {
 	c.asked++
 	answers, late := !c.silent[m.Name], c.late
 	c.mu.Unlock()
+	if answers && late > patience && c.contact != nil {
+		time.AfterFunc(late, func() { c.contact.AnsweredLate(late) })
+	}
 	if !answers || late > patience {
 		time.Sleep(patience)
 		return false
@@ -209,6 +213,7 @@ func TestRollCallOfALateReader(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c := &cluster{ctx: ctx, members: 100, late: 2 * time.Second}
 		contact := New(c, time.Second, 400*time.Millisecond)
+		c.contact = contact
 		contact.Doubt()
 		for range 10 {
 			time.Sleep(2 * time.Second)

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -26,18 +27,32 @@ func (b *bounded) affords(packets int) bool {
 	return b.budget.Take(packets, time.Now())
 }
 
+// Correct sends a member's refutation to a node that still accuses it at that incarnation, if the refutation has
+// reached that age. It does not block, because the tap calls it.
+func (o *Outbox) Correct(to netip.AddrPort, member string, incarnation uint32, age time.Duration) {
+	message := o.cfg.PeerTable.Refutation(member, incarnation, age)
+	if message != nil && (o.node.Understands(to) || o.node.Plain(to)) {
+		o.remind(to, message)
+	}
+}
+
 // Remind tells an accuser that the subject has left, if it has. It does not block, because the tap calls it.
 func (o *Outbox) Remind(accuser, subject string, incarnation uint32) {
 	to, known := o.cfg.PeerTable.AddressOf(accuser)
 	if !known || accuser == o.cfg.Name {
 		return
 	}
-	left, ok := o.cfg.PeerTable.Farewell(subject, incarnation, time.Now(), o.cfg.GossipToTheDead, o.cfg.GossipInterval)
-	if !ok || !o.reminders.affords(1) {
+	if left, ok := o.cfg.PeerTable.Farewell(subject, incarnation, time.Now(), o.cfg.GossipToTheDead, o.cfg.GossipInterval); ok {
+		o.remind(to, wire.EncodeDead(subject, subject, left))
+	}
+}
+
+func (o *Outbox) remind(to netip.AddrPort, message []byte) {
+	if !o.reminders.affords(1) {
 		return
 	}
 	o.node.Go(func(context.Context) {
-		if o.node.Send(to, wire.EncodeDead(subject, subject, left)) {
+		if o.node.Send(to, message) {
 			o.sent.Add(1)
 		}
 	})

@@ -1,6 +1,6 @@
 // Package outbox sends, and rate limits, a node's messages other than memberlist's own. It gossips heartbeat's messages
-// (share.go). It also sends messages directly to a few members: urgent evidence (direct.go), a leave that they missed
-// (farewell.go), and other programs' gossip (passon.go).
+// (share.go). It also sends messages directly to a few members: urgent evidence (direct.go), a leave or refutation that
+// they missed (farewell.go), and other programs' gossip (passon.go).
 package outbox
 
 import (
@@ -76,7 +76,7 @@ type Outbox struct {
 	answers   budget.Budget // for responses to those requests
 
 	sent      atomic.Uint64 // packets sent directly
-	reminders bounded       // for repeated leave messages
+	reminders bounded       // for repeated leave messages and refutations
 	passing   bounded       // for other programs' gossip
 	passed    once
 }

@@ -106,6 +106,16 @@ func (b *PeerTable) AddressOf(name string) (netip.AddrPort, bool) {
 	return netip.AddrPort{}, false
 }
 
+// NameAt returns the member at the address, or "" unless there is exactly one.
+func (b *PeerTable) NameAt(addr netip.AddrPort) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.atLocked(addr).All != 1 {
+		return ""
+	}
+	return b.byAddr[b.fromLocked(addr)].name
+}
+
 // Has reports whether a member is at the address; port 0 stands for any.
 func (b *PeerTable) Has(addr netip.AddrPort) bool {
 	b.mu.Lock()

@@ -31,25 +31,38 @@ type Answer struct {
 // question is a direct or indirect ping that the node sends itself, without memberlist.
 type question struct {
 	index   int
-	answers chan<- Answer // has room
+	answers chan<- Answer
 }
 
 // BeginQuestions reserves count consecutive sequence numbers and returns the first. The caller must pass the same range
 // to EndQuestions.
 func (t *Pings) BeginQuestions(count int) (first uint32, answers <-chan Answer) {
+	c := make(chan Answer, count)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	first = t.asked
+	for i := range count {
+		t.expectLocked(question{i, c})
+	}
+	return first, c
+}
+
+// Expect reserves one sequence number, whose response goes to answers if that has room. The caller must pass the number
+// to EndQuestions.
+func (t *Pings) Expect(index int, answers chan<- Answer) uint32 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.expectLocked(question{index, answers})
+	return t.asked - 1
+}
+
+func (t *Pings) expectLocked(q question) {
 	if t.open == nil {
 		t.open = make(map[uint32]ping)
 	}
-	c := make(chan Answer, count)
-	first = t.asked
-	for i := range count {
-		t.open[wire.OwnPings|t.asked] = ping{question: question{i, c}}
-		t.asked++
-	}
-	t.asking += count
-	return first, c
+	t.open[wire.OwnPings|t.asked] = ping{question: q}
+	t.asked++
+	t.asking++
 }
 
 // EndQuestions forgets those that were not answered.
@@ -91,5 +104,8 @@ func (t *Pings) Answered(s wire.Seen) {
 	if s.Checkup != nil {
 		answer.SeenAs = s.Checkup.Addr
 	}
-	asked.answers <- answer
+	select {
+	case asked.answers <- answer:
+	default:
+	}
 }

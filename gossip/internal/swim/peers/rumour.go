@@ -20,6 +20,8 @@ type rumour struct {
 	// The tap sees a refutation before memberlist does, whose suspicion timer can fire in between.
 	refutedAt uint32 // incarnation of that suspicion
 	refuted   stamp
+
+	latest *refutation // nil unless the member has refuted a suspicion
 }
 
 // handoffTime bounds how long a message waits in memberlist's queue on an overloaded node.

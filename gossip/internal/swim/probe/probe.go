@@ -2,133 +2,245 @@ package probe
 
 import (
 	"context"
-	"net"
+	"math"
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
-// memberlist chooses its own probe targets. This file probes a member that the node chooses, with the same direct,
-// indirect and TCP pings and the same timeouts.
+// plan holds the parameters of a probe. Its times count from the probe's start.
+type plan struct {
+	pings   int // direct ones
+	spacing time.Duration
 
-// Inquiry is a probe under way.
-type Inquiry struct {
-	probes  *Prober
-	member  membership.Member
-	began   time.Time
-	wait    time.Duration       // for the direct ack, before indirect probes
-	first   uint32              // the number of the direct ping; the indirect ones follow it
-	answers <-chan peers.Answer // to them
+	// The relay of a member that does not answer directly is asked at once. At relaysAt follow the other remembered
+	// relays, and further members until that many have been asked.
+	relaysAt time.Duration
+	relays   int
+
+	dialAt time.Duration
+	dials  int // attempts to connect, because the kernel would repeat a lost SYN too late
+
+	controls   []membership.Target
+	anyControl bool // one answer is enough, and so is any packet
+
+	routine    bool   // the first ping measures the link, and relays report their failure
+	accusation []byte // sent if the first ping is unanswered, so that a slow subject can refute
 }
 
-// Probe pings the member and reports whether it answered within probe.timeout, or longer if its round trips are. It
-// returns early if the member's host refuses the ping. After a timeout, Insist continues in the background.
-func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool) {
-	q := e.Inquire(m)
-	timer := time.NewTimer(e.cfg.ProbeTimeout / heedRefusals) // first for a refusal, then for the end
+// probe asks whether one member is alive: directly, through relays and by TCP (rule 2). An answer on any path counts,
+// however late, until the probe is closed. A probe acts only during await, and is not safe for concurrent use.
+type probe struct {
+	*Prober
+	plan
+	ctx     context.Context
+	cancel  context.CancelFunc
+	subject membership.Target
+	began   time.Time
+
+	deadline time.Duration
+	steps    []step // ordered by time
+	requests []request
+	acks     chan peers.Answer
+	streams  chan streamEvent
+
+	answered      bool
+	sent          int       // direct pings
+	direct, late  int       // their answers, and those of them that came after the probe timeout
+	asked         []string  // relays
+	via           string    // the first relay that reached the subject
+	nacked        bool      // a relay got no answer either
+	refusedAt     time.Time // when the subject's host was found to refuse packets
+	tcp           handshake
+	heardControls map[string]bool
+}
+
+type step struct {
+	at time.Duration
+	do func()
+}
+
+// request is a ping, or a relay's ping, that waits for its ack.
+type request struct {
+	seqNo          uint32
+	at             time.Time
+	relay, control string // empty for a direct ping, and for one of the subject
+}
+
+// never is the time of a step that is left out.
+const never = time.Duration(math.MaxInt64)
+
+// maxQueued is more responses than a probe gets between two calls of await.
+const maxQueued = 32
+
+// start schedules a probe. The caller must close it.
+func (e *Prober) start(ctx context.Context, subject membership.Target, pl plan) *probe {
+	p := &probe{Prober: e, plan: pl, subject: subject, began: time.Now(), acks: make(chan peers.Answer, maxQueued)}
+	p.ctx, p.cancel = context.WithCancel(ctx)
+	for i := range pl.pings {
+		p.at(time.Duration(i)*pl.spacing, p.ping)
+	}
+	if via := e.routes.via(subject.Name); via != "" && pl.relaysAt != never {
+		p.at(0, func() { p.askRelay(via) })
+		p.relaysAt = max(pl.relaysAt, e.cfg.ProbeTimeout/20) // it usually answers, which spares the others
+	}
+	p.at(p.relaysAt, func() { p.askRelays(pl.relays) })
+	for i := range pl.dials {
+		p.at(pl.dialAt+time.Duration(i)*e.cfg.ProbeTimeout/4, p.dial)
+	}
+	if pl.accusation != nil {
+		p.at(pl.spacing, func() { e.node.Send(subject.Addr, pl.accusation) })
+	}
+	p.scheduleControls()
+	return p
+}
+
+// close ends the probe, and remembers the path on which the subject answered.
+func (p *probe) close() {
+	p.cancel()
+	for _, r := range p.requests {
+		p.cfg.Tap.Pings.EndQuestions(r.seqNo, 1)
+	}
+	switch {
+	case p.direct > 0:
+		p.AnsweredDirectly(p.subject.Name)
+	case p.via != "":
+		p.AnsweredVia(p.subject, p.via)
+	}
+}
+
+func (p *probe) elapsed() time.Duration { return time.Since(p.began) }
+
+// at schedules a step behind all those that are not later.
+func (p *probe) at(when time.Duration, do func()) {
+	i := slices.IndexFunc(p.steps, func(s step) bool { return s.at > when })
+	if i < 0 {
+		i = len(p.steps)
+	}
+	p.steps = slices.Insert(p.steps, i, step{when, do})
+}
+
+// extend lets the probe run for at least that long from now.
+func (p *probe) extend(by time.Duration) { p.deadline = max(p.deadline, p.elapsed()+by) }
+
+// await runs the probe until done or the deadline, and returns done's result.
+func (p *probe) await(until time.Duration, done func() bool) bool {
+	p.deadline = max(p.deadline, until)
+	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	for heeded := false; ; heeded = true {
+	for !done() && p.ctx.Err() == nil {
+		now, next := p.elapsed(), p.deadline
+		if len(p.steps) > 0 {
+			next = min(next, p.steps[0].at)
+		}
+		switch {
+		case len(p.acks)+len(p.streams) > 0, now < next:
+		case len(p.steps) > 0 && p.steps[0].at == next:
+			due := p.steps[0]
+			p.steps = p.steps[1:]
+			due.do()
+			continue
+		default:
+			return false
+		}
+		timer.Reset(next - now)
 		select {
-		case a := <-q.answers:
-			q.take(a)
-			q.end()
-			return true
+		case a := <-p.acks:
+			p.take(a)
+		case event := <-p.streams:
+			p.takeStream(event)
 		case <-timer.C:
-			if heeded {
-				if !e.node.Go(q.Insist) {
-					q.end()
-				}
-				return false
-			}
-			if e.cfg.Tap.RefusedBy(m.Addr, q.began) { // the refusal itself leads to an accusation
-				q.end()
-				return false
-			}
-			timer.Reset(q.wait - e.cfg.ProbeTimeout/heedRefusals)
-		case <-ctx.Done():
-			q.end()
-			return true
+		case <-p.ctx.Done():
+		}
+		if p.elapsed() > max(now, next)+p.cfg.ProbeTimeout { // this process was paused: answers are lost or unread
+			p.ping()
+			p.extend(p.cfg.ProbeTimeout)
+		}
+	}
+	return done()
+}
+
+func (p *probe) isAnswered() bool { return p.answered }
+
+// expect registers a request, and returns its sequence number.
+func (p *probe) expect(r request) uint32 {
+	r.at, r.seqNo = time.Now(), p.cfg.Tap.Pings.Expect(len(p.requests), p.acks)
+	p.requests = append(p.requests, r)
+	return wire.OwnPings | r.seqNo
+}
+
+// ping bypasses memberlist, which would add its gossip and use up the retransmissions.
+func (p *probe) ping() {
+	seqNo := p.expect(request{})
+	if p.sent++; p.routine && p.sent == 1 {
+		p.cfg.Tap.TimePing(seqNo, p.subject.Name, p.subject.Addr)
+	}
+	p.node.Send(p.subject.Addr, wire.EncodePingTo(seqNo, p.subject.Name, p.cfg.Name))
+}
+
+func (p *probe) askRelays(count int) {
+	for _, relay := range p.chooseRelays(p.subject.Name, count) {
+		if !slices.Contains(p.asked, relay) {
+			p.askRelay(relay)
 		}
 	}
 }
 
-// Inquire sends a direct ping. The caller must finish the Inquiry with end, or continue it with Insist. An ack also
-// proves that this node is not cut off. A missing ack is not evidence of that; memberlist's next probe tests it.
-func (e *Prober) Inquire(m membership.Member) Inquiry {
-	q := Inquiry{probes: e, member: m, began: time.Now(), wait: e.timeout(m.Name)}
-	q.first, q.answers = e.cfg.Tap.Pings.BeginQuestions(1 + e.cfg.IndirectProbes)
-	e.cfg.Tap.TimePing(wire.OwnPings|q.first, m.Name, m.Addr)
-	e.node.Send(m.Addr, wire.EncodePingTo(wire.OwnPings|q.first, m.Name, e.cfg.Name))
-	return q
+func (p *probe) askRelay(relay string) {
+	if p.sendVia(request{relay: relay}, p.subject) {
+		p.asked = append(p.asked, relay)
+	}
 }
 
-func (q Inquiry) end() { q.probes.cfg.Tap.Pings.EndQuestions(q.first, 1+q.probes.cfg.IndirectProbes) }
-
-// take records a response, and reports whether it is an ack.
-func (q Inquiry) take(a peers.Answer) bool {
-	if a.Who == peers.Nobody {
+func (p *probe) sendVia(r request, target membership.Target) bool {
+	addr, held := p.cfg.PeerTable.AddressOf(r.relay)
+	if !held {
 		return false
 	}
-	q.probes.cfg.Contact.Answered()
-	if a.To == 0 {
-		q.probes.cfg.PeerTable.Answered(q.member.Name, time.Since(q.began))
-		q.probes.node.Heard(q.member, a)
+	message := wire.EncodeIndirectPing(p.expect(r), target.Name, target.Addr)
+	if !p.routine {
+		message = wire.WithoutNack(message)
 	}
-	return true
+	return p.node.Send(addr, message)
 }
 
-// Insist probes the member indirectly and by TCP, and accuses it if neither brings an ack. It also requires a nack from
-// a relay. Without one this node may be cut off, which memberlist's own probes handle.
-func (q Inquiry) Insist(ctx context.Context) {
-	defer q.end()
-	e := q.probes
-	others := slices.DeleteFunc(e.node.Others(), func(m membership.Member) bool { return m.State != membership.Alive || m.Name == q.member.Name })
-	for i, m := range random.Some(others, e.cfg.IndirectProbes) {
-		e.node.Send(m.Addr, wire.EncodeIndirectPing(wire.OwnPings|(q.first+1+uint32(i)), q.member.Name, q.member.Addr))
+// take records an ack or a nack.
+func (p *probe) take(a peers.Answer) {
+	r := p.requests[a.To]
+	if a.Who == peers.Nobody {
+		p.nacked = true
+		return
 	}
-	// Wait as long as memberlist would, which is longer on an unhealthy node.
-	patience := max(e.cfg.ProbeInterval, q.wait+e.cfg.ProbeTimeout*3/2) * time.Duration(1+e.node.Health())
-	end := time.NewTimer(time.Until(q.began.Add(patience)))
-	defer end.Stop()
-	stream := make(chan struct{}, 1)
-	if !e.cfg.DisableTCPProbes {
-		e.node.Go(func(ctx context.Context) {
-			grace := e.cfg.Tap.Grace(q.member.Name)
-			dial := func(timeout time.Duration) (net.Conn, error) { return e.node.Dial(q.member.Addr, timeout) }
-			conn, err := e.cfg.Tap.DialProbe(dial, grace, time.Until(q.began.Add(patience)))
-			if err != nil {
-				return
-			}
-			until := q.began.Add(patience + grace)
-			end.Reset(time.Until(until))
-			if e.pingStream(ctx, conn, q.member.Name, until) == nil {
-				stream <- struct{}{}
-			} else if grace > 0 { // a closed connection earns no grace
-				end.Reset(time.Until(q.began.Add(patience)))
-			}
-		})
-	}
-	for silentToo := len(others) < 2; ; { // of two or three nodes, this may be the only survivor
-		select {
-		case a := <-q.answers:
-			if q.take(a) {
-				return
-			}
-			silentToo = true
-		case <-stream:
-			e.cfg.Contact.Answered()
-			return
-		case <-end.C:
-			if m, ok := e.node.View().Member(q.member.Name); silentToo && ok && m.State == membership.Alive && m.Incarnation == q.member.Incarnation {
-				e.accuse(m)
-			}
-			return
-		case <-ctx.Done():
-			return
+	p.cfg.Contact.Answered()
+	switch rtt := time.Since(r.at); {
+	case r.control != "":
+		p.hearControl(r.control)
+	case r.relay != "":
+		if p.answered = true; p.via == "" {
+			p.via = r.relay
+		}
+	default:
+		if p.answered, p.direct = true, p.direct+1; rtt > p.cfg.ProbeTimeout {
+			p.late++
+		}
+		if p.routine {
+			p.cfg.PeerTable.Answered(p.subject.Name, rtt)
+			p.node.Heard(p.subject, a)
 		}
 	}
 }
+
+// timeout is how long to wait for the member's answer: probe.timeout, or longer if its round trips are.
+func (e *Prober) timeout(name string) time.Duration { return e.atLeast(e.cfg.ProbeTimeout, name) }
+
+// atLeast raises a wait to one and a half of the member's round trips, up to a probe interval.
+func (e *Prober) atLeast(wait time.Duration, name string) time.Duration {
+	rtt, _ := e.cfg.PeerTable.RTT(name)
+	return max(wait, min(rtt*3/2, e.cfg.ProbeInterval))
+}
+
+// longest is how long a probe waits for its controls and for a handshake.
+func (e *Prober) longest() time.Duration { return 3 * e.cfg.ProbeInterval }

@@ -1,6 +1,9 @@
-// Package probe sends a node's own probes: as a witness and before a verdict (look.go), extended probes of unreliable
-// members (patient.go), and routine probes in ring order (probe.go, ring.go). It reports the results to the core, which
-// makes the decisions.
+// Package probe sends a node's own probes, and reports the results to the core, which makes the decisions.
+//
+// There is one probe (probe.go), which tries a member directly, through relays (routes.go) and by TCP (stream.go), and
+// may have controls (controls.go). Its users differ only in their plan and in how long they wait: routine probes in
+// ring order (routine.go, ring.go), probes of a suspect (suspect.go), of a host that refuses packets (refused.go), and
+// of a member that answers few pings (extended.go). The rules that comments cite are those of package membership.
 package probe
 
 import (
@@ -25,22 +28,20 @@ type Node interface {
 	Others() []membership.Member
 	// Left says whether the node has left its cluster.
 	Left() bool
-	// MemberlistPing has memberlist ping the member, and returns an error if there is no ack within probe.timeout.
-	MemberlistPing(membership.Target) error
+	// ConnectionClosed reports whether the member has just closed the ring's connection with this node.
+	ConnectionClosed(name string) bool
 	// Health returns memberlist's score of this node's health; 0 is best.
 	Health() int
 	// Send sends a memberlist message in its own packet.
 	Send(to netip.AddrPort, message []byte) bool
 	// Dial opens a stream to the address.
 	Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, error)
-	// Tell queues an input for the core.
+	// Tell queues an input for the core. It does not block.
 	Tell(membership.Input)
 	// Heard handles the payload of an ack.
-	Heard(m membership.Member, a peers.Answer)
-	// Go runs f in a goroutine that Close cancels and awaits. GoProbe does the same for work that needs memberlist
-	// until it ends.
+	Heard(m membership.Target, a peers.Answer)
+	// Go runs f in a goroutine that Close cancels and awaits.
 	Go(f func(context.Context)) bool
-	GoProbe(f func(context.Context)) bool
 }
 
 // Config configures a Prober.
@@ -50,6 +51,8 @@ type Config struct {
 	ProbeTimeout     time.Duration
 	Silence          time.Duration // verdict.silence
 	IndirectProbes   int
+	TestForProxy     bool // an accepted connection is checked with package proxy
+	Relays           bool // remember the relays that worked
 	DisableTCPProbes bool
 	Address          func() netip.AddrPort // where the others reach the node
 	Loopback         func() netip.AddrPort // where it reaches itself
@@ -64,6 +67,7 @@ type Prober struct {
 	cfg  Config
 	// Refusals are addresses of members whose machines refuse packets, for AccuseAt.
 	Refusals  chan netip.AddrPort
+	routes    routes
 	verifying sync.Map // by name, the members whose refusal is being verified
 }
 
@@ -110,30 +114,4 @@ func (e *Prober) ask(ctx context.Context, addrs []netip.AddrPort, question func(
 			return
 		}
 	}
-}
-
-// patientTries is how many pings Answers sends, in case some are lost.
-const patientTries = 3
-
-// Answers reports whether the member answers one of a few pings or a TCP ping within patience. It also returns true if
-// this process was paused meanwhile, because the answers may be waiting in its socket.
-func (e *Prober) Answers(ctx context.Context, m membership.Member, patience time.Duration) bool {
-	began, t := time.Now(), membership.Target{Name: m.Name, Addr: m.Addr}
-	answered, over := make(chan bool, patientTries+1), make(chan struct{})
-	defer close(over)
-	for i := range time.Duration(patientTries) {
-		if delay := i * e.cfg.ProbeTimeout; delay < patience {
-			e.pingBare(delay, t, answered, over)
-		}
-	}
-	e.pingTCP(e.cfg.ProbeTimeout/4, t, answered, over)
-	timeout := time.NewTimer(patience)
-	defer timeout.Stop()
-	select {
-	case <-answered:
-	case <-ctx.Done():
-	case <-timeout.C:
-		return len(answered) > 0 || time.Since(began) > patience+e.cfg.ProbeInterval
-	}
-	return true
 }

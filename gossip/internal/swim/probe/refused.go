@@ -11,14 +11,42 @@ import (
 )
 
 // If a process crashes on a running host, the host answers each packet with ICMP port unreachable. memberlist does not
-// see that, and would accuse the member only at the end of the probe interval, like a silent one. This node accuses it
-// at once.
-
-// heedRefusals divides probe.timeout to give the time at which a probe first checks for a refusal.
-const heedRefusals = 10
+// see that, and would accuse the member only at the end of the probe interval, like a silent one. But a firewall can
+// send the same message, so a refusal speaks only for its path (rule 7). The other paths get a moment to answer.
 
 // maxRefusals bounds the queue of refusals. Further ones are left to memberlist's probes.
 const maxRefusals = 64
+
+// watchRefusals makes the probe look for a refusal a few times. A host sends only a few per second, so one from just
+// before the probe counts too.
+func (p *probe) watchRefusals() {
+	for _, divisor := range []time.Duration{25, 10, 4, 2, 1} {
+		p.at(p.cfg.ProbeTimeout/divisor, func() {
+			if p.refusedAt.IsZero() && p.cfg.Tap.RefusedBy(p.subject.Addr, p.began.Add(-p.cfg.ProbeTimeout)) {
+				p.noteRefusal()
+			}
+		})
+	}
+}
+
+func (p *probe) noteRefusal() {
+	p.refusedAt, p.steps = time.Now(), nil
+	if p.askRelays(p.relays); p.dials > 0 {
+		p.dial()
+	}
+	p.at(p.elapsed()+p.refusalWait(), func() {})
+}
+
+// refusalWait is how long the other paths get after a refusal. A relay needs two round trips.
+func (p *probe) refusalWait() time.Duration {
+	return 2 * p.atLeast(p.cfg.ProbeTimeout/8, p.subject.Name)
+}
+
+// refused reports whether the subject's host refuses packets, and no other path can still answer.
+func (p *probe) refused() bool {
+	pending := len(p.asked) > 0 || p.tcp.dialing > 0 || p.tcp.open
+	return !p.refusedAt.IsZero() && (!pending || time.Since(p.refusedAt) >= p.refusalWait())
+}
 
 // HearRefusal queues a refusal from a member's host. Refusals can be forged, so each is verified later.
 func (e *Prober) HearRefusal(at netip.AddrPort) {
@@ -37,11 +65,11 @@ func (e *Prober) AccuseAt(at netip.AddrPort) {
 	}
 }
 
-// verifyRefusal accuses the member unless it answers by TCP, as it does behind a firewall that rejects only UDP. A host
-// without the process refuses the connection too, so this costs a crash one round trip.
+// verifyRefusal accuses the member unless it answers by TCP or through a relay. A host without the process refuses the
+// connection too, which takes one round trip. Only a kernel closes the ring's connection, so after that the node does
+// not wait for relays.
 func (e *Prober) verifyRefusal(m membership.Member) {
-	if e.cfg.DisableTCPProbes {
-		e.accuse(m)
+	if e.routes.via(m.Name) != "" { // the path is known to be cut
 		return
 	}
 	if _, running := e.verifying.LoadOrStore(m.Name, true); running {
@@ -49,8 +77,14 @@ func (e *Prober) verifyRefusal(m membership.Member) {
 	}
 	e.node.Go(func(ctx context.Context) {
 		defer e.verifying.Delete(m.Name)
-		rtt, _ := e.cfg.PeerTable.RTT(m.Name)
-		if e.AnswersStream(ctx, m, time.Now().Add(max(e.cfg.ProbeTimeout/2, min(3*rtt, e.cfg.ProbeInterval)))) {
+		pl := plan{relays: 2 * e.cfg.IndirectProbes, dials: 1}
+		if e.node.ConnectionClosed(m.Name) {
+			pl.relays = 0
+		}
+		p := e.start(ctx, target(m), pl)
+		p.noteRefusal()
+		p.await(2*p.refusalWait(), func() bool { return p.answered || p.refused() })
+		if p.close(); p.answered {
 			wait.For(ctx, e.cfg.ProbeInterval) // every packet to it is refused
 		} else if ctx.Err() == nil {
 			e.accuse(m)
@@ -58,9 +92,10 @@ func (e *Prober) verifyRefusal(m membership.Member) {
 	})
 }
 
-// accuse accuses a member as memberlist does after a failed probe.
+// accuse accuses a member as memberlist does after a failed probe, unless its state has changed since it was read.
 func (e *Prober) accuse(m membership.Member) {
-	if e.node.Left() {
+	now, _ := e.node.View().Member(m.Name)
+	if e.node.Left() || now.State != membership.Alive || now.Incarnation != m.Incarnation {
 		return
 	}
 	e.cfg.Tap.TellEngine(wire.EncodeSuspect(m.Name, e.cfg.Name, m.Incarnation))

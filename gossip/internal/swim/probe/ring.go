@@ -47,8 +47,9 @@ type Ring struct {
 	previous atomic.Pointer[membership.Member] // the predecessor as of that version; nil until there is one
 	overdue  *time.Timer                       // fires when the predecessor has missed its turn
 
-	changed    chan struct{} // holds a token when the view has changed
-	backingOff atomic.Bool   // there is no connection to the successor
+	changed    chan struct{}              // holds a token when the view has changed
+	closed     [2]atomic.Pointer[closure] // with the predecessor and with the successor
+	backingOff atomic.Bool                // there is no connection to the successor
 }
 
 // NewRing returns the ring of the named node, which sends one probe per interval. memberlist starts now and wakes the

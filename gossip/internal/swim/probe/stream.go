@@ -5,11 +5,10 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
-	"sync/atomic"
+	"syscall"
 	"time"
 
-	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/base/proxy"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -45,52 +44,121 @@ func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, unt
 	return err
 }
 
-// pingTCP pings the member by TCP after the delay, unless over is closed by then. It sends to answered only on success.
-func (e *Prober) pingTCP(delay time.Duration, t membership.Target, answered chan<- bool, over <-chan struct{}) {
-	if e.cfg.DisableTCPProbes {
-		return
+// handshake is the state of a probe's TCP connection to its subject. A failed dial shows nothing, because TCP may be
+// blocked or the accept queue full. Neither does a connection that the peer closes, or that a proxy holds for a host
+// that it cannot reach (rule 7).
+type handshake struct {
+	dialing int
+	over    bool          // a dial has connected or was refused, so no further one is needed
+	open    bool          // the host has accepted a connection, and has neither replied nor closed it
+	replyBy time.Duration // after that, the process counts as stalled
+	stalled func()        // may be nil
+}
+
+// streamEvent is the progress of a TCP ping.
+type streamEvent struct {
+	kind    streamKind
+	took    time.Duration // of a successful dial
+	control string
+}
+
+type streamKind uint8
+
+const (
+	dialFailed streamKind = iota
+	dialRefused
+	streamOpened
+	streamClosed
+	streamAnswered
+	streamControl
+)
+
+// goStream runs f in the background, unless TCP probes are disabled.
+func (p *probe) goStream(f func(ctx context.Context, report func(streamEvent))) bool {
+	if p.streams == nil {
+		p.streams = make(chan streamEvent, maxQueued)
 	}
-	e.node.Go(func(ctx context.Context) {
-		m := membership.Member{Name: t.Name, Addr: t.Addr}
-		if wait.Unless(ctx, over, delay) && e.AnswersStream(ctx, m, time.Now().Add(e.longestLook())) &&
-			!e.cfg.Tap.Taken(t.Addr, t.Name) {
-			e.cfg.Contact.Answered()
-			answered <- true
-		}
+	streams := p.streams
+	return !p.cfg.DisableTCPProbes && p.node.Go(func(context.Context) {
+		f(p.ctx, func(event streamEvent) {
+			select {
+			case streams <- event:
+			case <-p.ctx.Done():
+			}
+		})
 	})
 }
 
-// handshake is a probe's attempt to connect to its subject.
-type handshake struct {
-	connected atomic.Bool
-	reported  chan struct{} // closed when the core has been told what came of the connection
+// dial pings the subject by TCP.
+func (p *probe) dial() {
+	started := !p.tcp.over && p.goStream(func(ctx context.Context, report func(streamEvent)) {
+		began := time.Now()
+		conn, err := p.node.Dial(p.subject.Addr, p.longest())
+		switch {
+		case errors.Is(err, syscall.ECONNREFUSED):
+			report(streamEvent{kind: dialRefused})
+			return
+		case err != nil:
+			report(streamEvent{kind: dialFailed})
+			return
+		case p.cfg.Tap.Taken(p.subject.Addr, p.subject.Name):
+			report(streamEvent{kind: dialRefused})
+		default:
+			report(streamEvent{kind: streamOpened, took: time.Since(began)})
+		}
+		if ctx.Err() != nil { // the peer would count an empty stream as a drop
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), p.cfg.ProbeTimeout/10)
+			defer cancel()
+		}
+		if p.pingStream(ctx, conn, p.subject.Name, time.Time{}) == nil {
+			report(streamEvent{kind: streamAnswered})
+		} else {
+			report(streamEvent{kind: streamClosed})
+		}
+	})
+	if started {
+		p.tcp.dialing++
+	}
 }
 
-// connect dials the subject after the delay, unless the probe is over or connected by then, and tells the core what
-// the connection shows. A failed dial shows nothing, because TCP may be blocked or the accept queue full. Neither does
-// a connection that the peer closes: a proxy in front of a dead container does that.
-func (e *Prober) connect(delay time.Duration, p membership.Probe, h *handshake, answered chan<- bool, over <-chan struct{}) {
-	e.node.Go(func(ctx context.Context) {
-		if !wait.Unless(ctx, over, delay) || h.connected.Load() {
-			return
+func (p *probe) takeStream(event streamEvent) {
+	h := &p.tcp
+	switch event.kind {
+	case dialFailed:
+		h.dialing--
+	case dialRefused:
+		h.dialing, h.over = h.dialing-1, true
+	case streamOpened:
+		if h.dialing--; !h.over {
+			h.over, h.open, h.replyBy = true, true, p.elapsed()+event.took+p.cfg.ProbeTimeout/2
+			if h.stalled != nil {
+				p.expectStall(event.took)
+			}
 		}
-		began := time.Now()
-		conn, err := e.node.Dial(p.Subject.Addr, e.longestLook())
-		if err != nil {
-			return
-		}
-		if h.connected.Swap(true) {
-			_ = e.pingStream(ctx, conn, p.Subject.Name, time.Now().Add(e.cfg.ProbeTimeout)) // an empty stream counts as a drop
-			return
-		}
-		defer close(h.reported)
-		switch err := e.pingStream(ctx, conn, p.Subject.Name, time.Now().Add(time.Since(began)+e.cfg.ProbeTimeout/2)); {
-		case e.cfg.Tap.Taken(p.Subject.Addr, p.Subject.Name):
-		case err == nil:
-			e.node.Tell(membership.Heard{Subject: p.Subject.Name})
-			answered <- true
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			e.node.Tell(membership.Accepted{Subject: p.Subject.Name, Incarnation: p.Incarnation})
+	case streamClosed:
+		h.open = false
+	case streamAnswered:
+		p.cfg.Contact.Answered()
+		p.answered, h.open = true, false
+	case streamControl:
+		p.cfg.Contact.Answered()
+		p.hearControl(event.control)
+	}
+}
+
+// expectStall reports a stall unless the connection has been answered or closed by replyBy.
+func (p *probe) expectStall(took time.Duration) {
+	if p.cfg.TestForProxy {
+		p.goStream(func(ctx context.Context, report func(streamEvent)) {
+			if proxy.Impersonates(ctx, p.node.Dial, p.subject.Addr, took, p.cfg.ProbeTimeout*2/5) {
+				report(streamEvent{kind: streamClosed})
+			}
+		})
+	}
+	p.at(p.tcp.replyBy, func() {
+		if p.tcp.open {
+			p.tcp.stalled()
 		}
 	})
 }

@@ -47,6 +47,7 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 		select {
 		case <-predecessorGone:
 			if m, ok := Predecessor(r.name, r.node.View().All()); ok {
+				r.closed[0].Store(&closure{m.Name, time.Now()})
 				r.node.Go(func(ctx context.Context) { r.probeSoon(ctx, m.Name) })
 			}
 		case <-r.changed:
@@ -84,6 +85,9 @@ func (r *Ring) hold(ctx context.Context, w Watcher, m membership.Member) {
 		if time.Since(began) > maxWatchBackoff*r.interval {
 			backoff = r.interval
 		}
+		if err == nil {
+			r.closed[1].Store(&closure{m.Name, time.Now()})
+		}
 		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
 			r.probeSoon(ctx, m.Name)
 		}
@@ -98,4 +102,20 @@ func (r *Ring) probeSoon(ctx context.Context, name string) {
 			r.node.Probe(m)
 		}
 	}
+}
+
+// closure is the end of a connection with a neighbor.
+type closure struct {
+	member string
+	at     time.Time
+}
+
+// JustClosed reports whether the connection with that neighbor ended within the last half interval.
+func (r *Ring) JustClosed(member string) bool {
+	for i := 0; r != nil && i < len(r.closed); i++ {
+		if c := r.closed[i].Load(); c != nil && c.member == member && time.Since(c.at) < r.interval/2 {
+			return true
+		}
+	}
+	return false
 }

@@ -71,8 +71,9 @@ func (t *Tap) newOutgoing() any {
 	o.visit = func(s wire.Seen) {
 		t.see(s, membership.SourceOutbound)
 		o.whole = o.whole && t.mayHear(o.there, s, o.to)
-		if s.Kind == wire.Ping && o.to != "" && !t.Pings.Addressed(s.SeqNo, o.to) {
+		if s.Kind == wire.Ping && o.to != "" {
 			t.TimePing(s.SeqNo, o.to, o.addr)
+			t.node.Pinging(membership.Target{Name: o.to, Addr: o.addr}, s.SeqNo)
 		}
 	}
 	return o

@@ -77,6 +77,16 @@ func (t *Tap) FinishProbes(longest time.Duration) {
 	}
 }
 
+// RelayedPayload is the payload of an ack from Complete, which measures no round trip.
+const RelayedPayload = "\xffrelayed"
+
+// Complete ends one of memberlist's pings, whose target has answered a relay.
+func (t *Tap) Complete(seqNo uint32) {
+	if t.Pings.Acked(seqNo) {
+		t.TellEngine(wire.EncodeAckWith(seqNo, RelayedPayload))
+	}
+}
+
 // WrapStream frames a memberlist message as the start of a stream.
 func (t *Tap) WrapStream(message []byte) ([]byte, error) {
 	return wire.WrapStream(message, t.cfg.Cluster, t.sendKey())

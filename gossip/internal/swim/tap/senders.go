@@ -16,6 +16,7 @@ const (
 type senders struct {
 	mu            sync.Mutex
 	began, last   time.Time
+	lastFrom      netip.AddrPort
 	latest, older map[netip.AddrPort]time.Time
 }
 
@@ -28,7 +29,7 @@ func (s *senders) note(from netip.AddrPort, now time.Time) {
 	if s.latest == nil || now.Sub(s.began) > senderMemory || len(s.latest) >= maxSenders {
 		s.began, s.older, s.latest = now, s.latest, make(map[netip.AddrPort]time.Time)
 	}
-	s.latest[from], s.last = now, now
+	s.latest[from], s.last, s.lastFrom = now, now, from
 }
 
 // LastPacket returns when the last readable packet arrived from anybody.
@@ -36,6 +37,13 @@ func (t *Tap) LastPacket() time.Time {
 	t.senders.mu.Lock()
 	defer t.senders.mu.Unlock()
 	return t.senders.last
+}
+
+// LastSender returns the source of that packet.
+func (t *Tap) LastSender() netip.AddrPort {
+	t.senders.mu.Lock()
+	defer t.senders.mu.Unlock()
+	return t.senders.lastFrom
 }
 
 // LastHeard returns when the member's last packet arrived. It is zero if that was long ago, or if another member has

@@ -42,6 +42,11 @@ type Node interface {
 	Carried(from netip.AddrPort, message []byte)
 	// Probed takes the outcome of a routine ping.
 	Probed(member string, rtt time.Duration, answered bool)
+	// Pinging takes each ping that memberlist sends, and Relayed each ack that a relay returns for one.
+	Pinging(member membership.Target, seqNo uint32)
+	Relayed(member membership.Target, relay string)
+	// Correct sends the member's refutation to a node that still accuses it, if the refutation has reached that age.
+	Correct(to netip.AddrPort, member string, incarnation uint32, age time.Duration)
 	// Redirect calls send with a live agent, if there is one.
 	Redirect(send func(membership.Target))
 	// Metered returns the connection, or one that counts its bytes.
@@ -101,6 +106,7 @@ type Tap struct {
 	outgoing sync.Pool    // of *outgoing
 	trips    trips
 	senders  senders
+	relaying atomic.Pointer[time.Time] // the last request to ping a member for another node
 	settled  atomic.Pointer[time.Time] // the last call of Settle for a quorum
 
 	reading sync.Mutex // held by Inbound: two goroutines may bring packets while the sockets change
@@ -198,7 +204,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		book.Suspect(s.Node, s.Incarnation)
 		t.node.Offer(membership.Accused{Subject: s.Node, Incarnation: s.Incarnation, Accuser: s.From, Source: source})
 		if inbound {
-			t.node.Remind(s.From, s.Node, s.Incarnation)
+			t.answerAccusation(s)
 		}
 	case wire.Alive:
 		t.seeAlive(s)
@@ -211,7 +217,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			t.node.Offer(membership.Record{Name: s.Node, Incarnation: s.Incarnation, State: membership.Left, By: s.Node})
 		}
 		if !leaves && inbound {
-			t.node.Remind(s.From, s.Node, s.Incarnation)
+			t.answerAccusation(s)
 		}
 	case wire.Ack:
 		if inbound { // only then is t.from guarded
@@ -233,6 +239,10 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			t.byStranger = ok && !s.Told && t.AudienceOf(from.AddrPort()) == Strangers
 		case t.Pings.Acked(s.SeqNo):
 			t.cfg.Contact.Answered()
+		}
+	case wire.IndirectPing:
+		if inbound {
+			t.relaying.Store(new(time.Now()))
 		}
 	case wire.Nack:
 		if inbound {
@@ -285,8 +295,27 @@ func (t *Tap) seeAlive(s wire.Seen) {
 	if !book.Accused(s.Node) { // it has refuted
 		book.Doubt(s.Node, false)
 	}
-	if book.Untold(s.Node, s.Incarnation) && !t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation}) {
+	if !book.Untold(s.Node, s.Incarnation) {
+		return
+	}
+	if t.cfg.Verdicts {
+		book.KeepRefutation(s, s.Node == t.cfg.Name)
+	}
+	if !t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation}) {
 		book.Retell(s.Node)
+	}
+}
+
+// answerAccusation corrects the origin of an inbound accusation if its subject has left, and its sender if the subject
+// has refuted. Other nodes than the subject first give gossip its time.
+func (t *Tap) answerAccusation(s wire.Seen) {
+	t.node.Remind(s.From, s.Node, s.Incarnation)
+	age := 2 * t.cfg.ProbeInterval
+	if s.Node == t.cfg.Name {
+		age = 0
+	}
+	if from, ok := t.from.(*net.UDPAddr); ok {
+		t.node.Correct(peers.PlainAddr(from.AddrPort()), s.Node, s.Incarnation, age)
 	}
 }
 

@@ -98,8 +98,11 @@ func (t *Tap) Close() {
 }
 
 // hearRefusal forwards a refusal only if a member has that address. Other programs may run there, and refusals can be
-// forged.
+// forged. The refusal of a ping that this node only relays is left to the node that asked, or each relay would ask more.
 func (t *Tap) hearRefusal(at netip.AddrPort) {
+	if last := t.relaying.Load(); last != nil && time.Since(*last) < t.cfg.ProbeTimeout/10 {
+		return
+	}
 	if there, _ := t.cfg.PeerTable.At(at); there.All > 0 {
 		t.node.RefusedAt(at)
 	}

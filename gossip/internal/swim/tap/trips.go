@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"heartbeat/membership"
 )
 
 // maxTrips bounds the pings that are timed at once. An idle node has one, and a few more for each lost packet.
@@ -55,18 +57,23 @@ func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
 	}
 }
 
-// timeAck ignores an ack that another member relays, which has the same number. Relays are asked only after the probe
-// timeout, so an earlier ack is direct even if it has another source address, as from a host with several.
+// timeAck does not time an ack that another member relays, which has the same number. Relays are asked only after the
+// probe timeout, so an earlier ack is direct even if it has another source address, as from a host with several.
 func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	t.trips.mu.Lock()
-	i := slices.IndexFunc(t.trips.open, func(p trip) bool {
-		return p.seqNo == seqNo && (p.addr == from || time.Since(p.sent) < t.cfg.ProbeTimeout)
-	})
+	i := slices.IndexFunc(t.trips.open, func(p trip) bool { return p.seqNo == seqNo })
 	if i < 0 {
 		t.trips.mu.Unlock()
 		return
 	}
 	p := t.trips.open[i]
+	if p.addr != from && time.Since(p.sent) >= t.cfg.ProbeTimeout {
+		t.trips.mu.Unlock()
+		if relay := t.cfg.PeerTable.NameAt(from); relay != "" {
+			t.node.Relayed(membership.Target{Name: p.member, Addr: p.addr}, relay)
+		}
+		return
+	}
 	t.trips.open = slices.Delete(t.trips.open, i, i+1)
 	if t.trips.late <<= 1; time.Since(p.sent) > t.cfg.ProbeTimeout {
 		t.trips.late++

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -75,21 +76,17 @@ func verdictWithFlappingHearer(t *testing.T, tick, period, out, phase, bound tim
 func lastLooks(t *testing.T, v Verdicts) []Probe {
 	core := newCore(t, Config{Self: "n0", Verdicts: &v})
 	now := joinAll(core, 200, epoch).Add(time.Minute)
+	var looks []Probe
 	for i := 1; i <= 40; i++ {
 		name := fmt.Sprint("n", i)
 		core.Step(now, Accused{Subject: name, Incarnation: 1, Accuser: "n100", Source: SourceInbound})
 		core.Step(now, Testified{Findings{Subject: name, Incarnation: 1, Hearers: []string{fmt.Sprint("n", 150+i)}, Before: -1}})
-		core.Step(now, EngineFailed{Name: name, Incarnation: 1})
+		looks = append(looks, probesIn(core.Step(now, EngineFailed{Name: name, Incarnation: 1}))...)
 	}
-	var looks []Probe
 	for end := now.Add(10 * time.Second); now.Before(end); now = now.Add(100 * time.Millisecond) {
-		for _, p := range probesIn(core.Step(now, Tick{})) {
-			if p.Last {
-				looks = append(looks, p)
-			}
-		}
+		looks = append(looks, probesIn(core.Step(now, Tick{}))...)
 	}
-	return looks
+	return slices.DeleteFunc(looks, func(p Probe) bool { return !p.Last })
 }
 
 // A look that waits for late answers does so for verdict.silence, but no longer than the engine's suspicion takes in a small

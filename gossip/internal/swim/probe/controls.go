@@ -1,0 +1,126 @@
+package probe
+
+import (
+	"context"
+	"time"
+
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// Controls are other members that a probe pings beside its subject. If they are silent too, the fault may be this
+// node's own (rule 3).
+
+func (p *probe) ownControl() bool { return len(p.controls) == 1 && p.controls[0].Name == p.cfg.Name }
+
+func (p *probe) scheduleControls() {
+	for i, control := range p.controls {
+		switch {
+		case p.ownControl():
+			p.at(0, p.echo)
+		case !p.anyControl:
+			p.at(0, func() { p.pingControl(control) })
+		default: // one at a time, and only while no packet arrives anyway
+			p.at(time.Duration(i+1)*p.cfg.ProbeTimeout/10, func() {
+				if p.hearAnyPacket(); p.deaf() {
+					p.pingControl(control)
+				}
+			})
+		}
+	}
+}
+
+func (p *probe) pingControl(control membership.Target) {
+	p.node.Send(control.Addr, wire.EncodePingTo(p.expect(request{control: control.Name}), control.Name, p.cfg.Name))
+	if via := p.routes.via(control.Name); via != "" {
+		p.sendVia(request{relay: via, control: control.Name}, control)
+	}
+}
+
+// echo is the control probe of a node that has no other member left: a packet to its own socket. The first one shows
+// that the pings have been sent. A second one, a timeout later, shows that any answer has been read.
+func (p *probe) echo() {
+	p.node.Send(p.cfg.Loopback(), wire.EncodeAck(p.expect(request{control: p.cfg.Name})))
+}
+
+func (p *probe) hearAnyPacket() {
+	if p.anyControl && !p.ownControl() && p.cfg.Tap.LastPacket().After(p.began) {
+		p.hearControl(p.controls[0].Name)
+	}
+}
+
+func (p *probe) hearControl(name string) {
+	if p.heardControls == nil {
+		p.heardControls = make(map[string]bool)
+		if p.ownControl() {
+			p.at(p.elapsed()+p.timeout(p.subject.Name), p.echo)
+			return
+		}
+	}
+	wasDeaf := p.deaf()
+	p.heardControls[name] = true
+	if took := p.elapsed(); wasDeaf && !p.deaf() && !p.ownControl() {
+		// The subject gets every chance that the controls had: this node's own outage may have just ended.
+		if took > p.cfg.ProbeTimeout/2 {
+			p.ping()
+		}
+		p.extend(took / 4)
+	}
+}
+
+// controlCounts returns how many controls were asked and have answered, as membership.Probed counts them.
+func (p *probe) controlCounts() (asked, answered int) {
+	if asked = len(p.controls); p.anyControl {
+		asked = min(asked, 1)
+	}
+	return asked, min(len(p.heardControls), asked)
+}
+
+func (p *probe) deaf() bool {
+	asked, answered := p.controlCounts()
+	return membership.Probed{ControlsAsked: asked, ControlsAnswered: answered}.Deaf()
+}
+
+// awaitControls keeps the probe running while most controls are silent, because the network, the controls or this node
+// may be slow. It tries them and the subject again, also by TCP.
+func (p *probe) awaitControls(over func() bool) {
+	if p.hearAnyPacket(); p.deaf() && !over() {
+		limit := 5 * p.cfg.ProbeInterval // two echoes may each be read late
+		if !p.ownControl() {
+			limit = p.longest()
+			p.retry()
+		}
+		for heard := func() bool { return over() || !p.deaf() }; !heard() && p.elapsed() < limit && p.ctx.Err() == nil; {
+			if p.elapsed() >= p.cfg.ProbeInterval {
+				p.cfg.Contact.Doubt()
+			}
+			p.await(p.elapsed()+p.cfg.ProbeTimeout/2, heard)
+			p.hearAnyPacket()
+		}
+	}
+	if !p.ownControl() {
+		p.await(0, over)
+	}
+}
+
+func (p *probe) retry() {
+	p.ping()
+	p.at(p.elapsed()+p.cfg.ProbeTimeout/10, p.ping)
+	p.pingTCP(p.subject, streamEvent{kind: streamAnswered})
+	for _, control := range p.controls {
+		if !p.heardControls[control.Name] {
+			p.pingControl(control)
+			p.pingTCP(control, streamEvent{kind: streamControl, control: control.Name})
+		}
+	}
+}
+
+// pingTCP reports the event if the member answers a TCP ping.
+func (p *probe) pingTCP(t membership.Target, event streamEvent) {
+	p.goStream(func(ctx context.Context, report func(streamEvent)) {
+		m := membership.Member{Name: t.Name, Addr: t.Addr}
+		if p.AnswersStream(ctx, m, time.Now().Add(p.longest())) && !p.cfg.Tap.Taken(t.Addr, t.Name) {
+			report(event)
+		}
+	})
+}

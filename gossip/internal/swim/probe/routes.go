@@ -1,0 +1,244 @@
+package probe
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/membership"
+)
+
+// A node remembers the relay that reached a member when it could not, and uses it in every probe (rule 2). That
+// includes memberlist's probes, and the pings that memberlist sends as another node's relay, so relays form chains.
+// A direct answer erases the route.
+
+// route is what this node knows about reaching a member that has not answered it directly.
+type route struct {
+	relay   string    // the latest one that worked, or empty
+	worked  time.Time // when it did
+	offered string    // a member that claims to hear the subject, or empty
+	cut     bool      // a series of direct pings was unanswered, while the relay worked
+	testing bool      // that series is in progress
+
+	assisted time.Time // when a relay was last asked on behalf of memberlist
+	waiting  []uint32  // memberlist's pings that its answer will complete
+}
+
+// routes has entries only for members that memberlist holds. Its zero value is ready.
+type routes struct {
+	mu sync.Mutex
+	to map[string]*route // guarded by mu
+}
+
+func (r *routes) entryLocked(member string) *route {
+	if r.to == nil {
+		r.to = make(map[string]*route)
+	}
+	if r.to[member] == nil {
+		r.to[member] = new(route)
+	}
+	return r.to[member]
+}
+
+// via returns the relay of a member whose direct link is cut, and otherwise "".
+func (r *routes) via(member string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if route := r.to[member]; route != nil && route.cut {
+		return route.relay
+	}
+	return ""
+}
+
+// inUse reports whether some member has answered only through a relay.
+func (r *routes) inUse() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, route := range r.to {
+		if route.relay != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// remembered returns the relays that are likely to reach the member: its own, and the latest that reached another.
+func (r *routes) remembered(member string) (relays []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var own, latest route
+	for name, route := range r.to {
+		if name == member {
+			own = *route
+		} else if route.worked.After(latest.worked) || route.worked.Equal(latest.worked) && route.relay < latest.relay {
+			latest = *route
+		}
+	}
+	for _, relay := range []string{own.relay, own.offered, latest.relay} {
+		if relay != "" && relay != member && !slices.Contains(relays, relay) {
+			relays = append(relays, relay)
+		}
+	}
+	return relays
+}
+
+// chooseRelays returns the remembered relays, and further live members up to count. The first of those is the sender
+// of the latest packet, because it may be the only member that this node reaches.
+func (e *Prober) chooseRelays(subject string, count int) []string {
+	relays := e.routes.remembered(subject)
+	if len(relays) >= count {
+		return relays
+	}
+	var others []string
+	for _, m := range e.node.Others() {
+		switch {
+		case m.State != membership.Alive || m.Via != "" || m.Name == subject || slices.Contains(relays, m.Name):
+		case peers.PlainAddr(m.Addr) == e.cfg.Tap.LastSender():
+			relays = append(relays, m.Name)
+		default:
+			others = append(others, m.Name)
+		}
+	}
+	return append(relays, random.Some(others, max(0, count-len(relays)))...)
+}
+
+// Via returns the relay of a member that does not answer directly, and otherwise "".
+func (e *Prober) Via(member string) string { return e.routes.via(member) }
+
+// RelaysTo returns the member's relay if it has one. With search it returns those that a probe would ask.
+func (e *Prober) RelaysTo(member string, search bool) []string {
+	if search {
+		return e.chooseRelays(member, e.cfg.IndirectProbes)
+	}
+	if via := e.routes.via(member); via != "" {
+		return []string{via}
+	}
+	return nil
+}
+
+// Offered notes a relay's claim that it hears the member. It does not block.
+func (e *Prober) Offered(member, relay string) {
+	if e.cfg.Relays && member != relay && e.cfg.PeerTable.Trusts(member) && e.cfg.PeerTable.Trusts(relay) {
+		e.routes.mu.Lock()
+		defer e.routes.mu.Unlock()
+		e.routes.entryLocked(member).offered = relay
+	}
+}
+
+// AnsweredDirectly erases the member's route. It does not block.
+func (e *Prober) AnsweredDirectly(member string) {
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	if route := e.routes.to[member]; route != nil && route.cut {
+		e.node.Tell(membership.Routed{Subject: member})
+	}
+	delete(e.routes.to, member)
+}
+
+// Forget erases the route to a member that is gone. It does not block.
+func (e *Prober) Forget(member string) {
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	maps.DeleteFunc(e.routes.to, func(name string, r *route) bool { return name == member || r.relay == member && !r.cut })
+}
+
+// AnsweredVia remembers a relay that reached the member, and tests the direct link unless it is known to be cut. It
+// does not block.
+func (e *Prober) AnsweredVia(member membership.Target, relay string) {
+	if !e.cfg.Relays || !e.cfg.PeerTable.Trusts(member.Name) {
+		return
+	}
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	route := e.routes.entryLocked(member.Name)
+	if route.cut && route.relay != relay {
+		e.node.Tell(membership.Routed{Subject: member.Name, Via: relay})
+	}
+	route.relay, route.worked = relay, time.Now()
+	if !route.cut && !route.testing {
+		route.testing = e.node.Go(func(ctx context.Context) { e.testLink(ctx, member, route) })
+	}
+}
+
+// linkPings is how many direct pings must be unanswered before a link counts as cut. With the ping before them, that
+// happens by chance to one routine probe in 500 at 20% loss.
+const linkPings = 5
+
+// testLink marks the link as cut if the member answers no direct ping, and then answers the relay again. A member that
+// has failed meanwhile does not.
+func (e *Prober) testLink(ctx context.Context, member membership.Target, route *route) {
+	p := e.start(ctx, member, plan{pings: linkPings, spacing: e.cfg.ProbeTimeout / 2, relaysAt: linkPings * e.cfg.ProbeTimeout / 2})
+	defer p.close()
+	p.await(p.relaysAt+e.timeout(member.Name), func() bool { return p.direct > 0 })
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	route.testing = false
+	switch {
+	case e.routes.to[member.Name] != route:
+	case p.direct == 0 && p.via != "":
+		route.cut, route.relay = true, p.via
+		e.node.Tell(membership.Routed{Subject: member.Name, Via: p.via})
+	default:
+		delete(e.routes.to, member.Name)
+	}
+}
+
+// maxWaiting bounds memberlist's pings of one member that wait for a relay.
+const maxWaiting = 16
+
+// Assist completes one of memberlist's pings if a remembered relay reaches the member. memberlist picks its relays at
+// random, and a single member may connect two sides. Assist does not block.
+//
+// A node asks on behalf of memberlist at most once per probe timeout and member while there is no answer. So relays
+// that point at each other cannot multiply requests, and they stop when the member fails.
+func (e *Prober) Assist(member membership.Target, seqNo uint32) {
+	if len(e.routes.remembered(member.Name)) == 0 {
+		return
+	}
+	e.node.Go(func(ctx context.Context) {
+		if e.routes.via(member.Name) == "" {
+			wait.For(ctx, e.atLeast(e.cfg.ProbeTimeout/2, member.Name))
+		}
+		if !e.cfg.Tap.Pings.Waits(seqNo) || !e.cfg.PeerTable.Trusts(member.Name) {
+			return
+		}
+		route := e.routes.enqueue(member.Name, seqNo, e.cfg.ProbeTimeout)
+		if route == nil {
+			return
+		}
+		p := e.start(ctx, member, plan{})
+		p.await(2*e.cfg.ProbeTimeout, p.isAnswered)
+		if p.close(); p.answered {
+			for _, seqNo := range e.routes.dequeue(route) {
+				e.cfg.Tap.Complete(seqNo)
+			}
+		}
+	})
+}
+
+// enqueue returns nil if the ping has joined a request in progress.
+func (r *routes) enqueue(member string, seqNo uint32, every time.Duration) *route {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	route := r.entryLocked(member)
+	if time.Since(route.assisted) >= every {
+		route.assisted, route.waiting = time.Now(), []uint32{seqNo}
+		return route
+	}
+	if len(route.waiting) < maxWaiting {
+		route.waiting = append(route.waiting, seqNo)
+	}
+	return nil
+}
+
+func (r *routes) dequeue(route *route) (seqNos []uint32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seqNos, route.waiting, route.assisted = route.waiting, nil, time.Time{}
+	return seqNos
+}

@@ -1,0 +1,96 @@
+package probe
+
+import (
+	"context"
+	"time"
+
+	"heartbeat/membership"
+)
+
+// memberlist chooses its own probe targets. This file probes members that the node chooses.
+
+// Probe probes the member and reports whether it answered within probe.timeout, or longer if its round trips are. It
+// returns early if the member's host refuses the ping. After a timeout, the probe continues in the background, and
+// accuses the member unless it answers on some path.
+func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool) {
+	p := e.startRoutine(ctx, m)
+	refused := false
+	p.at(e.cfg.ProbeTimeout/10, func() {
+		refused = e.routes.via(m.Name) == "" && e.cfg.Tap.RefusedBy(m.Addr, p.began)
+	})
+	answered = p.await(e.timeout(m.Name), func() bool { return p.answered || refused }) && p.answered
+	switch {
+	case refused && !answered:
+		e.verifyRefusal(m)
+	case p.direct > 0 || ctx.Err() != nil:
+		answered = true
+	case e.node.Go(func(context.Context) { p.conclude(m) }):
+		return answered
+	}
+	p.close()
+	return answered
+}
+
+func (e *Prober) startRoutine(ctx context.Context, m membership.Member) *probe {
+	escalate := e.timeout(m.Name)
+	if rtt, known := e.cfg.PeerTable.RTT(m.Name); known {
+		escalate = min(escalate, max(e.cfg.ProbeTimeout/2, 3*rtt))
+	}
+	return e.start(ctx, target(m), plan{
+		routine: true, pings: 2, spacing: escalate, relaysAt: escalate, relays: e.cfg.IndirectProbes, dialAt: escalate, dials: 2,
+	})
+}
+
+// conclude finishes a routine probe that has no direct answer yet. An accusation needs a nack from a relay. Without
+// one this node may be cut off, which memberlist's own probes handle.
+func (p *probe) conclude(m membership.Member) {
+	defer p.close()
+	if p.answered { // a cut link may have healed
+		p.steps = nil
+		p.await(p.timeout(m.Name), func() bool { return p.direct > 0 })
+		return
+	}
+	// An unhealthy node waits longer, as memberlist does.
+	slowdown := time.Duration(1 + p.node.Health())
+	earliest := max(p.cfg.ProbeInterval*4/5, p.relaysAt+p.cfg.ProbeTimeout) * slowdown
+	latest := max(p.cfg.ProbeInterval, p.timeout(m.Name)+p.cfg.ProbeTimeout*3/2) * slowdown
+	p.await(earliest, p.isAnswered)
+	p.await(latest, func() bool { return p.answered || p.nacked && !p.tcp.open })
+	if p.tcp.open { // the host is up, and the process may be slow
+		p.await(latest+p.cfg.Tap.Grace(m.Name), func() bool { return p.answered || !p.tcp.open })
+	}
+	if !p.answered && p.ctx.Err() == nil && (p.nacked || len(p.asked) < 2 && p.soleSurvivor()) {
+		p.accuse(m)
+	}
+}
+
+// soleSurvivor reports whether this node may be the only one of two or three that still runs.
+func (e *Prober) soleSurvivor() bool { return e.node.View().Count(membership.Alive) <= 3 }
+
+// Answers reports whether the member answers on any path within the timeout. If an answer comes later, it reports
+// that to the node's Contact. It also returns true if the node is closing.
+func (e *Prober) Answers(ctx context.Context, m membership.Member, timeout time.Duration) bool {
+	soon := e.cfg.ProbeTimeout / 4
+	p := e.start(ctx, target(m), plan{
+		pings: min(3, int((timeout-1)/e.cfg.ProbeTimeout)+1), spacing: e.cfg.ProbeTimeout,
+		relaysAt: soon, relays: min(1, e.cfg.IndirectProbes), dialAt: soon, dials: 1,
+	})
+	if p.await(timeout, p.isAnswered) || ctx.Err() != nil {
+		p.close()
+		return true
+	}
+	listening := e.node.Go(func(context.Context) {
+		defer p.close()
+		if p.await(timeout+3*e.longest(), p.isAnswered) {
+			e.cfg.Contact.AnsweredLate(p.elapsed())
+		}
+	})
+	if !listening {
+		p.close()
+	}
+	return false
+}
+
+func target(m membership.Member) membership.Target {
+	return membership.Target{Name: m.Name, Addr: m.Addr}
+}

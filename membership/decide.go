@@ -1,0 +1,206 @@
+package membership
+
+import (
+	"time"
+
+	"heartbeat/membership/internal/reason"
+)
+
+// This file alone marks a member unreachable or declares it failed by this node's own judgment (rules 4 and 8 to 11).
+
+// follow acts on new evidence against a suspect, or on its expired timer.
+func (c *Core) follow(r *row, due bool) {
+	s, opened := r.suspicion, r.suspicion.next == 0
+	if r.phase == phaseAccused && c.expire(r) || c.cfg.Verdicts == nil {
+		return
+	}
+	if due || opened {
+		s.next = c.now + recheckEvery
+	}
+	if opened {
+		c.effects = append(c.effects, Listen{r.target()})
+		if wait := c.outageAllowance(r); wait > c.silenceWait(neverHeard) {
+			c.write(EntryStalled, r.fact, s.inc, "", SourceRule,
+				reason.Stalled{Silence: r.past.stall, Ago: c.now - r.past.stallAt, Wait: wait})
+		}
+	}
+	if c.self == nil {
+		return
+	}
+	s.refused = s.refused || c.refusedQuorum(s)
+	j := c.jury(r)
+	c.spread(r, j)
+	c.probeAsWitness(r, j)
+	c.check(r, j)
+	c.decideUnreachable(r, j)
+	c.giveUpWithoutMajority(r, j)
+	c.probeFinally(r, j)
+	if !c.decideFailed(r, j) && due {
+		c.askForQuorum(r, j)
+		if s.heardBy(c.cfg.Self) { // the accusation or the refutation may have been lost
+			c.prompt(r)
+		}
+	}
+}
+
+// expire ends a suspicion that has lasted as long as memberlist's longest, and reports whether it did. A member that
+// was silent in every roll call fails (rule 10). Any other has been refuted without this node's knowledge.
+func (c *Core) expire(r *row) bool {
+	switch {
+	case r.missedAt != 0 && c.now >= r.missedAt+c.longestSuspicion():
+		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, reason.Unheard{For: c.now - r.missedAt}, c.cfg.Self)
+	case c.cfg.SuspicionLapse > 0 && c.now >= r.suspicion.since+c.cfg.SuspicionLapse:
+		c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.Lapsed{After: c.cfg.SuspicionLapse})
+	default:
+		return false
+	}
+	return true
+}
+
+// decideUnreachable sets or clears a suspect's unreachable flag (rule 4). Only an answer takes it back, not the loss of
+// a witness.
+func (c *Core) decideUnreachable(r *row, j jury) {
+	own, f := &r.suspicion.own, *r.fact
+	agreed := f.unreachable() || j.quorum != nil || j.standing == pair && own.witnessed
+	if unreachable := own.silent && agreed; unreachable != f.unreachable() {
+		f.marked = unreachable
+		c.become(r, r.phase, f)
+	}
+}
+
+// reportReachability follows a change of the flag.
+func (c *Core) reportReachability(r *row) {
+	kind, why := EntryReachable, reason.Reachable
+	if r.fact.unreachable() {
+		kind, why = EntryUnreachable, reason.Unreachable
+	}
+	c.write(kind, r.fact, r.fact.inc, "", SourceRule, why)
+	c.effects = append(c.effects, Reachability{r.fact.member(c.epoch), why.String()})
+}
+
+// decideFailed declares a suspect failed if the rules allow it, and reports whether it did.
+func (c *Core) decideFailed(r *row, j jury) bool {
+	held := r.phase == phaseHeldBack
+	switch {
+	case c.convictable(r, j):
+		c.convict(r, j.quorum, held)
+	case held && c.confirmsReport(r, j):
+		c.gone(r, Claim{r.fact.inc, Failed})
+	default:
+		return false
+	}
+	return true
+}
+
+// convictable reports whether there is a quorum, the timeout has expired and this node's final probe agrees (rule 8).
+func (c *Core) convictable(r *row, j jury) bool {
+	return j.quorum != nil && c.now >= r.suspicion.since+c.timeout(r) && c.isSilent(r)
+}
+
+// confirmsReport reports whether a failure that memberlist reported stands without a quorum (rule 9).
+//
+// The last case bounds the time for which a member that memberlist rejects, and that therefore cannot refute, is
+// listed.
+func (c *Core) confirmsReport(r *row, j jury) bool {
+	switch s := r.suspicion; {
+	case j.standing == pair && s.own.witnessed && !s.stalled() && r.missedAt == 0: // there is no witness to wait for
+		return true
+	case c.now < c.verdictAt(r):
+		return false
+	case c.isSilent(r) && (j.standing != majority || s.own.silences >= s.finalProbes()):
+		return true
+	}
+	return c.now >= c.holdEnd(r, j)
+}
+
+// holdBack handles a failure that memberlist reported, and returns false if the caller should apply it unchanged.
+// Unless this node's evidence already suffices, subscribers see a suspect until decideFailed has more.
+//
+// memberlist believes any dead message, so one deaf or slow node could remove healthy members everywhere. It also
+// trusts its own timers, so an isolated node would declare everyone failed.
+func (c *Core) holdBack(r *row, inc uint32) bool {
+	if !r.fact.state.held() || c.self == nil {
+		return false
+	}
+	why, before := reason.HeldForQuorum, r.suspicion
+	if before != nil && before.inc >= inc {
+		switch j := c.jury(r); {
+		case c.convictable(r, j):
+			c.convict(r, j.quorum, true)
+			return true
+		case j.quorum != nil:
+			why = reason.HeldForTime
+		}
+	}
+	c.totals.tally.HeldBack++
+	if s := c.evidence(r, inc); before != nil && s != before {
+		s.own.inherit(before.own)
+	}
+	r.suspicion.own.rearm()
+	c.write(EntryHeld, r.fact, inc, "", SourceEngine, why)
+	r.hold = hold{since: c.now, inc: inc}
+	c.suspect(r, phaseHeldBack, inc, "", why)
+	return true
+}
+
+// giveUpWithoutMajority ends memberlist's suspicion after its shortest timeout if there was a quorum, but this node
+// lacks the majority that a verdict needs. The witnesses stand in for memberlist's confirmations, which nodes hardly
+// gossip once there is a quorum.
+func (c *Core) giveUpWithoutMajority(r *row, j jury) {
+	if s := r.suspicion; c.now >= c.giveUpAt(r) {
+		if s.gaveUp = true; j.quorum == nil {
+			c.effects = append(c.effects, GiveUp{Subject: r.fact.name, Incarnation: s.inc})
+		}
+	}
+}
+
+// giveUpAt is when giveUpWithoutMajority is due, or never.
+func (c *Core) giveUpAt(r *row) time.Duration {
+	s := r.suspicion
+	if c.cfg.Verdicts == nil || s.gaveUp || r.phase != phaseAccused {
+		return never
+	}
+	if r.fact.unreachable() || c.fullQuorum(s) && s.own.final != foundAnswering {
+		return s.since + c.engineTimeout()
+	}
+	return never
+}
+
+// ProcessGone ends the reason of a verdict based on refused packets. It states only the observation: the process has
+// usually crashed, but a firewall that rejects gossip looks the same.
+const ProcessGone = reason.ProcessGone
+
+// ProcessStalled ends the reason of a failure whose member's host accepted a TCP connection while it was suspect.
+const ProcessStalled = reason.ProcessStalled
+
+// convict marks r failed on the witnesses' evidence. reported says that memberlist has already declared r dead.
+func (c *Core) convict(r *row, witnesses []testimony, reported bool) {
+	s, last, names := r.suspicion, r.suspicion.since, make([]string, len(witnesses))
+	for i, w := range witnesses {
+		names[i], last = w.witness, max(last, w.at)
+	}
+	p := phaseConvicted
+	if reported {
+		p = phaseFailed
+	}
+	why := reason.Verdict{Accusers: s.accusers, Witnesses: names, Within: last - s.since, Refused: s.refused, Stalled: s.stalled()}
+	c.turn(r, p, r.fact.inc, EntryVerdict, SourceRule, why, names...)
+	r.outSince = max(s.since, 1)
+	c.totals.tally.Verdicts++
+}
+
+// decideUnreliable marks r failed and puts it on probation once a quorum of its witnesses has found that it answers
+// few pings (rule 11). in is the latest of their reports.
+func (c *Core) decideUnreliable(r *row, in Doubt) {
+	witnesses := c.doubtingQuorum(r)
+	if witnesses == nil {
+		return
+	}
+	r.trial = trial{takes: c.cfg.Verdicts.Probation << maxDoublings, clean: c.now}
+	why := reason.Unreliable{Witnesses: witnesses, Last: in.Witness, Pings: in.Pings, Answers: in.Answers}
+	c.turn(r, phaseProbation, r.fact.inc, EntryUnreliable, SourceRule, why, witnesses...)
+	r.past.flaps, r.past.patient.answered = max(r.past.flaps, maxDoublings+1), 0
+	c.totals.tally.Unreliable++
+	c.totals.tally.Probations++
+	c.write(EntryProbation, r.fact, r.fact.inc, "", SourceRule, reason.Probation{Takes: r.trial.takes})
+}

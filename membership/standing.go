@@ -1,0 +1,133 @@
+package membership
+
+import (
+	"math"
+	"slices"
+)
+
+// standing says how much this node may conclude about a suspect from the members that it has left.
+type standing uint8
+
+const (
+	alone    standing = iota // every other member is accused or gone, so there can be no quorum
+	pair                     // the suspect is the only other member
+	minority                 // it may be this node's side that is cut off
+	majority                 // most stable members and most held members are unaccused
+)
+
+// panel is the set of witnesses for a subject in this node's current view (rule 3).
+type panel struct {
+	seed      uint64
+	witnesses []*row // lowest score first
+	plausible uint64 // the highest score that could make a member a witness in another node's view
+	needs     int    // the size of a quorum; 0 if there are too few members
+	standing  standing
+}
+
+// jury is a panel with its result. Core.follow computes it once for all rules.
+type jury struct {
+	panel
+	quorum []testimony // the testimonies that count; nil unless they are enough and this node may judge
+}
+
+func (c *Core) heldCount() int { return c.table.counts[Alive] + c.table.counts[Suspect] }
+
+// quorumOf returns the testimonies needed with that many possible witnesses, or 0 if they are too few.
+func (v *Verdicts) quorumOf(available int) int {
+	if available < 2 {
+		return 0
+	}
+	return min(v.Quorum, min(v.Witnesses, available)/2+1)
+}
+
+// panel scores all members and selects the witnesses. It costs O(n).
+func (c *Core) panel(r *row, inc uint32) panel {
+	var available, stable, stableAvailable int
+	for _, m := range c.table.rows {
+		if m.stable {
+			stable++
+		}
+		if m.phase == phaseAlive && m != r {
+			available++
+			if m.stable {
+				stableAvailable++
+			}
+		}
+	}
+	k := c.cfg.Verdicts.Witnesses
+	p := panel{seed: seedOf(r, inc), plausible: math.MaxUint64, needs: c.cfg.Verdicts.quorumOf(available)}
+	drawn := c.drawn(r, 2*k, func(m *row) uint64 { return lot(p.seed, m) })
+	if len(drawn) == 2*k {
+		p.plausible = lot(p.seed, drawn[2*k-1])
+	}
+	p.witnesses = drawn[:min(k, len(drawn))]
+	switch { // the subject counts toward the totals, whether or not it is alive
+	case p.needs == 0 && c.heldCount() == 2:
+		p.standing = pair
+	case p.needs == 0:
+		p.standing = alone
+	case 2*stableAvailable > stable && 2*available > c.heldCount():
+		p.standing = majority
+	default:
+		p.standing = minority
+	}
+	return p
+}
+
+// admits reports whether the member could be a witness in some node's view.
+func (p panel) admits(m *row) bool { return lot(p.seed, m) <= p.plausible }
+
+// names returns the witnesses' names in rank order.
+func (p panel) names() []string {
+	names := make([]string, len(p.witnesses))
+	for i, m := range p.witnesses {
+		names[i] = m.fact.name
+	}
+	return names
+}
+
+// jury counts the testimonies against a suspect (rule 4).
+//
+// Silence needs a majority, because it may be this node's side that is cut off. A refusal shows that the network works,
+// so it needs none, and without other witnesses this node's own is enough.
+func (c *Core) jury(r *row) jury {
+	s := r.suspicion
+	j := jury{panel: c.panel(r, s.inc)}
+	counting := slices.DeleteFunc(slices.Clone(s.testimonies), func(t testimony) bool {
+		w := c.unaccused(t.witness)
+		return w == nil || !j.admits(w)
+	})
+	switch {
+	case j.standing != majority && !s.refused:
+	case j.needs == 0:
+		j.quorum = []testimony{{witness: c.cfg.Self, at: s.since, refused: true}}
+	case len(counting) >= j.needs:
+		j.quorum = counting
+	}
+	return j
+}
+
+// unaccused returns the named member if it is alive, and otherwise nil.
+func (c *Core) unaccused(name string) *row {
+	if m := c.table.get(name); m != nil && m.fact.state == Alive {
+		return m
+	}
+	return nil
+}
+
+// refusedQuorum reports whether the suspect's host refused packets from a quorum of unaccused witnesses.
+func (c *Core) refusedQuorum(s *suspicion) bool {
+	refused, needs := 0, c.cfg.Verdicts.quorumOf(c.table.counts[Alive])
+	for _, t := range s.testimonies {
+		if t.refused && c.unaccused(t.witness) != nil {
+			refused++
+		}
+	}
+	return needs > 0 && refused >= needs
+}
+
+// fullQuorum reports whether as many witnesses have testified as a large cluster needs, whether or not this node may
+// judge.
+func (c *Core) fullQuorum(s *suspicion) bool {
+	return len(s.testimonies) >= max(c.cfg.Verdicts.Quorum, 3)
+}

@@ -1,0 +1,107 @@
+package membership
+
+import (
+	"cmp"
+	"time"
+)
+
+// This file turns evidence into deadlines (rules 6 and 7). It writes nothing.
+
+// timeout is how long after suspicion.since a verdict about r must wait. Each kind of evidence has its line here.
+func (c *Core) timeout(r *row) time.Duration {
+	s := r.suspicion
+	if s == nil { // nobody has accused it
+		s = &suspicion{heardOf: neverHeard}
+	}
+	if s.refused { // the host is up and the process is gone
+		return c.cfg.Verdicts.Restart
+	}
+	wait := max(c.silenceWait(s.heardOf-s.since), c.outageAllowance(r)) // the host is silent
+	if c.isHeard(s) {                                                   // the process still sends, so it is slow
+		wait = max(wait, c.engineTimeout())
+	}
+	if s.stalled() { // one connection proves the stall only for usualStall: the process may have died since
+		wait = max(wait, min(c.longestStall(r), s.accepted.after+c.usualStall()))
+	}
+	return wait
+}
+
+// verdictAt returns the earliest time for a verdict on a suspect.
+func (c *Core) verdictAt(r *row) time.Duration {
+	since := r.suspicion.since
+	if r.phase == phaseHeldBack { // evidence can extend the wait, but new accusations cannot
+		since = min(since, r.hold.since)
+	}
+	return since + c.timeout(r)
+}
+
+// silenceWait is how long after the accusation a silent host is declared failed, if its last known packet arrived at
+// that offset from the accusation.
+//
+// A member sends a probe in every interval and an accusation takes one more, so the silence is taken to have begun at
+// most two intervals earlier: its last packets may have gone to nodes that were cut off with it. Patience is the time
+// that evidence to the contrary needs to reach every node.
+func (c *Core) silenceWait(lastPacket time.Duration) time.Duration {
+	v := c.cfg.Verdicts
+	least, silence := v.Patience, v.Silence
+	if v.SilenceGrows {
+		least, silence = max(least, c.engineTimeout()), silence+c.engineTimeout()-v.EngineTimeout
+	}
+	return max(least, silence+max(lastPacket, -2*v.ProbeInterval))
+}
+
+// engineTimeout is memberlist's shortest suspicion in a cluster of this size.
+func (c *Core) engineTimeout() time.Duration {
+	return grown(c.cfg.Verdicts.EngineTimeout, c.heldCount())
+}
+
+// usualStall is the default of Verdicts.Stall. The extra interval makes up for the ring, which accuses sooner than
+// memberlist's random probes.
+func (c *Core) usualStall() time.Duration { return c.engineTimeout() + c.cfg.Verdicts.ProbeInterval }
+
+// longestStall is how long a verdict on r waits if its host keeps accepting connections.
+func (c *Core) longestStall(r *row) time.Duration {
+	return max(cmp.Or(c.cfg.Verdicts.Stall, c.usualStall()), c.allowance(r))
+}
+
+// needsRenewal says whether the evidence of r's stall is aging and would expire before the longest wait is over.
+func (c *Core) needsRenewal(r *row) bool {
+	s := r.suspicion
+	return s.stalled() && !s.refused && s.accepted.after+c.usualStall() < c.longestStall(r) &&
+		c.now-s.since >= s.accepted.after+c.usualStall()/3
+}
+
+// longestSuspicion is memberlist's timeout for an unconfirmed suspicion in a cluster of this size.
+func (c *Core) longestSuspicion() time.Duration {
+	longest := grown(c.cfg.LongestSuspicion, c.table.members())
+	if c.cfg.SuspicionLapse > 0 {
+		longest = min(longest, c.cfg.SuspicionLapse)
+	}
+	return longest
+}
+
+// holdEnd is when a held-back failure is applied without this node's confirmation (rule 9).
+func (c *Core) holdEnd(r *row, j jury) time.Duration {
+	since := r.hold.since
+	if r.missedAt != 0 && j.needs == 0 {
+		since = min(since, r.missedAt)
+	}
+	if s := r.suspicion; s.stalled() { // it could not refute meanwhile
+		since += min(s.accepted.after, c.longestStall(r))
+	}
+	return since + c.longestSuspicion()
+}
+
+// recheckEvery is how often an open suspicion is reviewed, because the witnesses change as members fail.
+const recheckEvery = 500 * time.Millisecond
+
+// reviewAt returns when a suspect's timer should next expire.
+func (c *Core) reviewAt(r *row) time.Duration {
+	due := max(r.suspicion.next, c.now+1)
+	for _, at := range []time.Duration{c.finalProbesAt(r), c.verdictAt(r), r.suspicion.since + c.cfg.SuspicionLapse} {
+		if at > c.now {
+			due = min(due, at)
+		}
+	}
+	return due
+}
