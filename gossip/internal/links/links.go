@@ -4,7 +4,7 @@
 // Invariants:
 //   - A healthy node sends nothing. It tests a link only after a routine probe was lost or slow, after another link
 //     broke, after a failed member was heard from, or on request. Background tests are rate-limited, and none of them
-//     changes a verdict directly.
+//     changes a verdict directly. They do not measure loss while most of the node's links lose packets.
 //   - Memory does not grow with the cluster, except during a survey.
 //   - Only the summary is gossiped, and only when it changes materially.
 package links
@@ -65,6 +65,7 @@ type Monitor struct {
 	peers    map[string]*peer
 	testing  int       // background tests under way
 	restAt   time.Time // no background test begins before it
+	general  generalLoss
 	waiting  map[uint64]func(from string, m message)
 	relays   []string // members that recently relayed a response
 	probing  bool

@@ -195,6 +195,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 		case !known || member.State == membership.Left:
 		// The failure detector is busy with a suspect, and a slow one needs no further load.
 		case member.State == membership.Suspect && now.Sub(p.due) < 30*m.cfg.ProbeInterval:
+		case member.Via != "" && p.reported.Silent(): // the detector's probes will notice when the link works again
 		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
 		default:
 			m.setTesting(p.Peer, true)
@@ -227,6 +228,16 @@ func (m *Monitor) testInBackground(ctx context.Context, member membership.Member
 			m.record(link.Observation{Peer: member.Name, State: link.OK, RTT: pings[0], Since: began, At: time.Now()}, false)
 			return
 		}
+		if len(link.Answered(pings)) == 0 && member.Via == "" { // so that a silent link gets its test whatever the loss
+			pings = m.ping(ctx, member, 4, m.cfg.ProbeTimeout)
+		}
+		if answered := link.Answered(pings); len(answered) > 0 && slices.Min(answered) <= m.cfg.slow() && m.lossIsGeneral(ctx, member) {
+			m.postpone(member.Name)
+			return
+		}
+	} else if before == link.Lossy && m.lossIsGeneral(ctx, member) {
+		m.postpone(member.Name)
+		return
 	}
 	if o, valid := m.test(ctx, member, before == link.TCPBlocked); valid {
 		m.record(o, false)

@@ -1,0 +1,74 @@
+package links
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/links/link"
+	"heartbeat/membership"
+)
+
+// If all of a node's links lose packets, the cause is its own interface or a congested network. Measuring each link
+// with hundreds of echoes would add to the loss and name no culprit. A host with a bad interface is still found,
+// because each of its peers has only that one bad link.
+
+const (
+	// With 5% loss in each direction, two of four controls lose one of their echoes 9 times in 10.
+	controlLinks  = 4
+	controlEchoes = 12
+	// A finding of general loss holds for shortestRest probe intervals, and twice as long each time it is confirmed.
+	shortestRest, longestRest = 60, 480
+)
+
+// generalLoss is the latest finding that other links lose packets too.
+type generalLoss struct {
+	until time.Time
+	rest  time.Duration
+}
+
+// lossIsGeneral reports whether the links to other members than this one lose packets too.
+func (m *Monitor) lossIsGeneral(ctx context.Context, suspect membership.Member) bool {
+	m.mu.Lock()
+	known := m.general
+	m.mu.Unlock()
+	if time.Now().Before(known.until) {
+		return true
+	}
+	confirmed := m.Confirmed()
+	others := slices.DeleteFunc(m.others(suspect.Name), func(o membership.Member) bool {
+		return o.Via != "" || o.State != membership.Alive || confirmed[o.Name].Silent()
+	})
+	controls := random.Some(others, controlLinks)
+	lossy := make([]bool, len(controls))
+	var all sync.WaitGroup
+	for i, control := range controls {
+		all.Go(func() {
+			answered := len(link.Answered(m.echo(ctx, control.Name, controlEchoes, m.cfg.ProbeTimeout)))
+			lossy[i] = answered > 0 && answered < controlEchoes // a silent control may be down, or plain memberlist
+		})
+	}
+	all.Wait()
+	lost := len(slices.DeleteFunc(lossy, func(is bool) bool { return !is }))
+	general := lost > 0 && lost >= min(2, len(controls))
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.general = generalLoss{}
+	if general {
+		rest := min(max(2*known.rest, shortestRest*m.cfg.ProbeInterval), longestRest*m.cfg.ProbeInterval)
+		m.general = generalLoss{time.Now().Add(rest), rest}
+	}
+	return general
+}
+
+// postpone puts a link's test off until the finding of general loss has expired.
+func (m *Monitor) postpone(member string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[member]; p != nil {
+		p.due = m.general.until
+	}
+}
