@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/packet"
+	"heartbeat/gossip/internal/base/proxy"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/swim"
@@ -81,17 +82,12 @@ func (h componentHost) stream(m membership.Member, message []byte) {
 	}
 }
 
-// Connect goes by the node's transport when that is a caller's, over which there may be another network than that of this machine.
-func (h componentHost) Connect(ctx context.Context, addr netip.AddrPort, patience time.Duration) error {
-	var conn net.Conn
-	var err error
-	if h.n.sockets != nil {
-		conn, err = (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", addr.String())
-	} else {
-		conn, err = h.n.cfg.Transport.DialTimeout(addr.String(), patience)
-	}
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err
+// Connect uses the node's transport if that is a caller's, which may be on another network than this host.
+func (h componentHost) Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error {
+	return proxy.Connect(ctx, func(addr netip.AddrPort, timeout time.Duration) (net.Conn, error) {
+		if h.n.sockets == nil {
+			return h.n.cfg.Transport.DialTimeout(addr.String(), timeout)
+		}
+		return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr.String())
+	}, addr, timeout)
 }

@@ -52,6 +52,7 @@ type Node struct {
 	lastServices  atomic.Pointer[Services]
 	summary       atomic.Pointer[[]byte]  // for wire.About.Links
 	expected      atomic.Pointer[lastRun] // nil without Expect
+	relayStreams  atomic.Int32            // see maxRelayStreams
 	sharing       *wait.Worker            // runs shareWithAll
 
 	joining *joining.Watcher
@@ -100,6 +101,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		n.buildComponents()
 		err = n.detector.Start(swim.Hooks{
 			Identify: identify, OnChange: n.memberChanged, OnReachability: n.reachabilityChanged, OnProbe: n.probed,
+			OnRoute:     n.viewChanged,
 			TestAddress: swim.TestAddress, OnAddressProblem: n.joining.AddressProblemChanged,
 			State: n.boards, Seeds: seedResolver{n}, OnCheckup: doctor.NewResponder(n.detector, n.detector.Allowed).Respond,
 		})
@@ -152,6 +154,7 @@ func (n *Node) buildComponents() {
 		rotation.Component(h, cfg.rotation(n.unseen)),
 		monitor,
 		watcher,
+		{Topic: wire.AboutRelay, OnMessage: h.receiveRelayed},
 	}
 	n.boards.OnChange(n.stateChanged)
 }

@@ -32,6 +32,7 @@ func toMember(m membership.Member) Member {
 		Name: m.Name, Addr: addrText(m.Addr), Tags: tags, State: m.State.String(), Incarnation: m.Incarnation,
 		Since: m.Since.UTC(), FirstSeen: m.FirstSeen.UTC(), ForcedOut: m.ForcedOut, Probation: m.Probation, Local: m.Local,
 		Unreachable: m.Unreachable,
+		Via:         m.Via,
 	}
 }
 

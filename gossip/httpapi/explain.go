@@ -252,6 +252,9 @@ func (s *story) suspect() {
 
 func (s *story) alive() {
 	s.heading("has been alive since")
+	if via := s.why.Member.Via; via != "" {
+		s.say("It does not answer %s's direct pings, but it answers via %s. `heartbeat links` shows the links that are cut.", s.why.Node, via)
+	}
 	if e := s.turning(kindJoined, kindOverturned, kindRefuted, kindLapsed); e != nil && e.Kind != kindRefuted && len(s.cases) == 0 {
 		s.say("At %s %s noted: %s.", moment(e.At), s.why.Node, inWords(e))
 	}

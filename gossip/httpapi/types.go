@@ -32,6 +32,8 @@ type Member struct {
 	Probation bool `json:"probation,omitempty"`
 	// Unreachable marks a suspect that neither the witnesses nor the answering node get an answer from.
 	Unreachable bool `json:"unreachable,omitempty"`
+	// Via names a relay if the member answers through it, but not the answering node's direct pings.
+	Via string `json:"via,omitempty"`
 	// Local marks the answering node itself.
 	Local bool `json:"local"`
 	// AccusedBy are those who accuse a suspect or testify against it; absent

@@ -41,7 +41,10 @@ type Host interface {
 	Unicast(member string, topic uint8, body []byte)
 	// UnicastTCP is Unicast over a connection of its own. It blocks for up to the stream timeout.
 	UnicastTCP(member string, topic uint8, body []byte)
-	// Dial connects to a member's gossip port. Connect tests any TCP address and closes the connection.
+	// UnicastViaRelay is Unicast through the member that is known to relay for that one. With search, it tries a few.
+	UnicastViaRelay(member string, topic uint8, body []byte, search bool)
+	// Dial connects to a member's gossip port. Connect tests whether the host at any TCP address accepts a connection.
+	// A proxy that accepts it for an absent host counts as a timeout.
 	Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error)
 	Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error
 

@@ -68,7 +68,7 @@ type Manager struct {
 // Component adds key rotation to a node.
 func Component(h component.Host, cfg Config) component.Component {
 	m := &Manager{host: h, cfg: cfg, listing: make(chan struct{}, 1)}
-	m.queries.Host, m.queries.Topic = h, wire.AboutKeys
+	m.queries.Host, m.queries.Topic, m.queries.Relay = h, wire.AboutKeys, h.UnicastViaRelay
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{Name: Name, API: m, Topic: wire.AboutKeys, OnMessage: m.receive}
 }

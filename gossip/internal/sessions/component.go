@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"heartbeat/gossip/internal/base/proxy"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -79,7 +80,7 @@ func (v hostNode) SendLetter(to string, letter []byte) {
 	v.Unicast(to, wire.AboutSessions, letter)
 }
 
-func (v hostNode) MachineAnswers(_ context.Context, name string) bool {
+func (v hostNode) MachineAnswers(ctx context.Context, name string) bool {
 	m, known := v.View().Member(name)
 	if !known {
 		return false
@@ -88,11 +89,7 @@ func (v hostNode) MachineAnswers(_ context.Context, name string) bool {
 	var dials sync.WaitGroup
 	for range 4 { // one lost packet costs a dial its second
 		dials.Go(func() {
-			conn, err := v.Dial(m.Addr, time.Second)
-			if err == nil {
-				_ = conn.Close()
-			}
-			if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+			if err := proxy.Connect(ctx, v.Dial, m.Addr, time.Second); err == nil || errors.Is(err, syscall.ECONNREFUSED) {
 				answers.Store(true)
 			}
 		})

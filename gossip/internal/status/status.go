@@ -52,7 +52,7 @@ type Reporter struct {
 func Component(h component.Host, probeInterval time.Duration, facts func() Facts) component.Component {
 	r := &Reporter{host: h, facts: facts, turn: make(chan struct{}, 1)}
 	r.timeout = min(max(2*probeInterval, 2*time.Second), 4*time.Second)
-	r.queries.Host, r.queries.Topic = h, wire.AboutStatus
+	r.queries.Host, r.queries.Topic, r.queries.Relay = h, wire.AboutStatus, h.UnicastViaRelay
 	r.responder = wait.NewWorker(h.Go, r.respond, nil)
 	return component.Component{Name: Name, API: r, Topic: wire.AboutStatus, OnMessage: r.receive}
 }

@@ -61,6 +61,7 @@ func (n *node) Unicast(to string, _ uint8, body []byte) {
 	}
 }
 
+func (n *node) UnicastViaRelay(string, uint8, []byte, bool)    {}
 func (n *node) UnicastTCP(to string, topic uint8, body []byte) { n.Unicast(to, topic, body) }
 
 // newCluster makes nodes n1 to nSIZE. Only n1 has a view, so only it can run a survey.

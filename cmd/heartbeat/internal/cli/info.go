@@ -53,6 +53,9 @@ func (a *app) memberInfo(c *cli.Context, api *httpapi.Client, name string) error
 	if m.Unreachable {
 		state.text += " (unreachable)"
 	}
+	if m.Via != "" {
+		state.text += " (via " + clean(m.Via) + ")"
+	}
 	if m.Probation {
 		state.text += " (on probation)"
 	}

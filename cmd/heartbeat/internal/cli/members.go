@@ -137,6 +137,9 @@ func memberRow(m httpapi.Member, wide bool, now time.Time) []cell {
 	if m.Unreachable {
 		state.text += " (unreachable)"
 	}
+	if m.Via != "" {
+		state.text += " (via " + clean(m.Via) + ")"
+	}
 	if !wide {
 		return []cell{name, addr, state, plain(ago(now, m.Since)), tags}
 	}

@@ -1,7 +1,7 @@
 // Package query sends a request to many members and collects their responses.
 //
-// Requests are paced, repeated until they are answered, and sent by TCP as well to members that UDP does not reach. The
-// caller owns the message format, so each capability stays compatible with its older releases.
+// Requests are paced, repeated until they are answered, and sent by TCP and through relays to members that UDP does not
+// reach. The caller owns the message format, so each capability stays compatible with its older releases.
 package query
 
 import (
@@ -34,6 +34,8 @@ type Host interface {
 type Client[M any] struct {
 	Host  Host
 	Topic uint8
+	// Relay is component.Host.UnicastViaRelay, or nil for a capability that chooses its own paths.
+	Relay func(member string, topic uint8, body []byte, search bool)
 
 	streams atomic.Int32
 	mu      sync.Mutex
@@ -73,7 +75,11 @@ type collector[M any] struct {
 }
 
 // Send sends a request or a response. It does not block, and drops a TCP message while too many are in progress.
+// A member that needs TCP may also be behind a cut link, so that is when relays are searched.
 func (c *Client[M]) Send(to string, body []byte, tcp bool) {
+	if c.Relay != nil {
+		c.Relay(to, c.Topic, body, tcp)
+	}
 	if !tcp {
 		c.Host.Unicast(to, c.Topic, body)
 	} else if c.streams.Add(1) > maxStreams || !c.Host.Go(func(context.Context) {

@@ -227,7 +227,7 @@ func (i *Instance) target(networks []netip.Prefix) (Target, bool) {
 func (l *List) judge(i, before *Instance, f *Facts) {
 	m, cutOff := i.Member, CutOff(f.Condition)
 	target, canAsk := i.target(f.Networks)
-	target.Optional = target.Trusted && !cutOff && !l.alarm.mass.After(f.Now)
+	target.Optional = target.Trusted && !cutOff && m.Via == "" && !l.alarm.mass.After(f.Now)
 	wasDown := before != nil && before.hostDown
 	if canAsk && (!target.Optional || wasDown || f.Before.alarm.sweep.After(f.Now)) {
 		i.answer = f.Answer(target)
@@ -240,6 +240,8 @@ func (l *List) judge(i, before *Instance, f *Facts) {
 		i.State = Lost
 	case m.Unreachable && i.Body.State.Serves() && (!canAsk || i.answer.Down() || i.answer == Slow):
 		i.State = Lost // an instance that still accepts connections keeps its traffic: only its agent is affected
+	case m.Via != "" && i.Body.State.Serves() && (i.answer.Down() || i.UDP && i.Address() == m.Addr.Addr().Unmap()):
+		i.State = Lost // its member is alive, but this host's clients cannot reach it
 	case vouched(m, i.old, cutOff) && (!cutOff || !i.answer.Down()): // who is cut off may not have noticed yet that a member is gone
 		i.State = i.Body.State
 	case !i.Body.State.Serves() && !gone(m):
@@ -303,6 +305,8 @@ func (i *Instance) Reason() string {
 		about = "its agent has stopped"
 	case m.Unreachable:
 		return "its node is unreachable"
+	case m.Via != "" && i.State == Lost:
+		return "this node reaches its node only via " + m.Via
 	case i.answer.Down():
 		return "this node cannot connect to it"
 	case m.State == membership.Suspect:
