@@ -258,6 +258,10 @@ idle-cost: build ## compare an idle cluster's traffic and CPU time with commit B
 compare: simulator ## heartbeat beside memberlist: the table in reports/compare/table.md and the plots in docs/images (FLAGS="-more 5")
 	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(FLAGS)
 
+.PHONY: topologies
+topologies: simulator ## heartbeat beside memberlist on all 131 partial partitions of 5 and 6 nodes (FLAGS="-seeds 4-6")
+	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/topologies $(FLAGS)
+
 .PHONY: search
 search: simulator ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class mixed -arm replacement"); shrinks them and saves them in reports/search/
 	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
