@@ -21,10 +21,9 @@ type Core struct {
 	slow      bool
 	condition Condition
 	version   uint64
-	effects   []Effect          // of the Step in progress
-	touched   []*row            // members with input from this Step that is not settled yet
-	probing   []pendingProbe    // this node's probes in progress; begin limits their number
-	via       map[string]string // the relay of each member that only a relay reaches; shared by views, so never written
+	effects   []Effect       // of the Step in progress
+	touched   []*row         // members with input from this Step that is not settled yet
+	probing   []pendingProbe // this node's probes in progress; begin limits their number
 	totals    totals
 	shared    struct { // by views; valid while version is the core's
 		facts   []*fact
@@ -127,7 +126,7 @@ func (c *Core) View(now time.Time) *View {
 		condition: c.condition,
 		counts:    c.table.counts,
 		facts:     c.shared.facts,
-		via:       c.via,
+		via:       c.table.via,
 	}
 }
 

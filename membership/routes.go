@@ -5,7 +5,7 @@ import "maps"
 // The owner finds the relays (rule 2). The core shows them in its views, and avoids sending over a cut link.
 
 func (c *Core) routed(in Routed) {
-	if r := c.table.get(in.Subject); r != nil && r.fact.state.held() && c.via[in.Subject] != in.Via {
+	if r := c.table.get(in.Subject); r != nil && r.fact.state.held() && c.table.via[in.Subject] != in.Via {
 		c.setRoute(r.fact.name, in.Via)
 		c.effects = append(c.effects, RouteChanged(in))
 	}
@@ -13,17 +13,17 @@ func (c *Core) routed(in Routed) {
 
 // setRoute replaces the map, because views share it.
 func (c *Core) setRoute(member, via string) {
-	if c.via[member] == via {
+	if c.table.via[member] == via {
 		return
 	}
-	next := make(map[string]string, len(c.via)+1)
-	maps.Copy(next, c.via)
+	next := make(map[string]string, len(c.table.via)+1)
+	maps.Copy(next, c.table.via)
 	if next[member] = via; via == "" {
 		delete(next, member)
 	}
-	c.via = next
+	c.table.via = next
 	c.version++
 }
 
 // relayed reports whether only a relay reaches the member.
-func (c *Core) relayed(m *row) bool { return c.via[m.fact.name] != "" }
+func (c *Core) relayed(m *row) bool { return c.table.via[m.fact.name] != "" }

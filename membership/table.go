@@ -16,6 +16,7 @@ type table struct {
 	alarms []*row        // the rows with a timer, sorted by byAlarm
 	counts [Left + 1]int // by state; counts[0] are pruned names, which are not members
 	digest Digest
+	via    map[string]string // the relay of each member that only a relay reaches; shared by views, so never written
 
 	untroubled trouble // see trouble
 }

@@ -173,6 +173,7 @@ fields:
     forced_out: An operator ran force-leave on it.
     unreachable: It is suspect, and neither the witnesses nor the answering node get an answer from it. This comes
       seconds before `failed`, and ends if it answers again.
+    via: A relay, if the member answers through it but not the direct pings of the responding node.
     probation: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
       `verdict.probation`, or twice that, without an accusation.
     local: It is the responding node.

@@ -29,12 +29,15 @@ type generalLoss struct {
 	rest  time.Duration
 }
 
+func (m *Monitor) resting() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Now().Before(m.general.until)
+}
+
 // lossIsGeneral reports whether the links to other members than this one lose packets too.
 func (m *Monitor) lossIsGeneral(ctx context.Context, suspect membership.Member) bool {
-	m.mu.Lock()
-	known := m.general
-	m.mu.Unlock()
-	if time.Now().Before(known.until) {
+	if m.resting() {
 		return true
 	}
 	confirmed := m.Confirmed()
@@ -56,9 +59,8 @@ func (m *Monitor) lossIsGeneral(ctx context.Context, suspect membership.Member) 
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.general = generalLoss{}
-	if general {
-		rest := min(max(2*known.rest, shortestRest*m.cfg.ProbeInterval), longestRest*m.cfg.ProbeInterval)
+	rest := min(max(2*m.general.rest, shortestRest*m.cfg.ProbeInterval), longestRest*m.cfg.ProbeInterval)
+	if m.general = (generalLoss{}); general {
 		m.general = generalLoss{time.Now().Add(rest), rest}
 	}
 	return general

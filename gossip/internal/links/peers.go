@@ -228,18 +228,12 @@ func (m *Monitor) testInBackground(ctx context.Context, member membership.Member
 			m.record(link.Observation{Peer: member.Name, State: link.OK, RTT: pings[0], Since: began, At: time.Now()}, false)
 			return
 		}
-		if len(link.Answered(pings)) == 0 && member.Via == "" { // so that a silent link gets its test whatever the loss
-			pings = m.ping(ctx, member, 4, m.cfg.ProbeTimeout)
-		}
-		if answered := link.Answered(pings); len(answered) > 0 && slices.Min(answered) <= m.cfg.slow() && m.lossIsGeneral(ctx, member) {
+		if len(link.Answered(pings)) > 0 && slices.Max(pings) <= m.cfg.slow() && m.resting() {
 			m.postpone(member.Name)
 			return
 		}
-	} else if before == link.Lossy && m.lossIsGeneral(ctx, member) {
-		m.postpone(member.Name)
-		return
 	}
-	if o, valid := m.test(ctx, member, before == link.TCPBlocked); valid {
+	if o, valid := m.test(ctx, member, before == link.TCPBlocked, true); valid {
 		m.record(o, false)
 	}
 }

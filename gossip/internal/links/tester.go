@@ -26,8 +26,9 @@ const (
 	maxFanOut   = 32 // peers that one node tests in a probe
 )
 
-// test measures the link to a member. The outcome is not valid if this node paused or stopped meanwhile.
-func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP bool) (o link.Observation, valid bool) {
+// test measures the link to a member. The outcome is not valid if this node paused or stopped meanwhile, or if it
+// is a background test that would have to measure loss while other links lose packets too.
+func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, background bool) (o link.Observation, valid bool) {
 	began := time.Now()
 	_, pauses, _ := m.pauses.list()
 	var t link.Test
@@ -56,6 +57,9 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP bo
 					break
 				}
 				count = link.Rounds[0]
+			} else if background && i == 0 && m.lossIsGeneral(ctx, member) {
+				m.postpone(member.Name)
+				return o, false
 			}
 			longest := max(slices.Max(t.Echoes), slices.Max(t.Pings))
 			t.Echoes = append(t.Echoes, m.echo(ctx, member.Name, count, min(2*longest+grace, firstAnswer))...)
@@ -236,7 +240,7 @@ func (m *Monitor) probe(ctx context.Context) {
 	for i, member := range targets {
 		all.Go(func() {
 			wait.For(ctx, time.Duration(i)*echoSpacing) // spreads the TCP connections
-			if o, valid := m.test(ctx, member, true); valid {
+			if o, valid := m.test(ctx, member, true, false); valid {
 				outcomes[i] = m.record(o, true)
 			}
 		})

@@ -62,7 +62,7 @@ func TestLostSYNsAfterAPauseAreNotAFirewall(t *testing.T) {
 			host := resumingHost{udpOnlyHost{idleHost{view: viewOf(t, "peer")}}, time.Now().Add(tcpTimeout), new(atomic.Int32)}
 			host.lostSYNs.Store(lost)
 			m := Component(host, Config{ProbeInterval: time.Second, ProbeTimeout: time.Second, TCP: true}).API.(*Monitor)
-			if o, _ := m.test(t.Context(), membership.Member{Name: "peer"}, true); o.State != link.OK {
+			if o, _ := m.test(t.Context(), membership.Member{Name: "peer"}, true, false); o.State != link.OK {
 				t.Errorf("with %d lost SYNs, the link is %v", lost, o.State)
 			}
 		})

@@ -87,7 +87,7 @@ func (p *probe) awaitControls(over func() bool) {
 	if p.hearAnyPacket(); p.deaf() && !over() {
 		limit := 5 * p.cfg.ProbeInterval // two echoes may each be read late
 		if !p.ownControl() {
-			limit = p.longest()
+			limit = max(p.longest(), p.elapsed()+p.cfg.ProbeTimeout)
 			p.retry()
 		}
 		for heard := func() bool { return over() || !p.deaf() }; !heard() && p.elapsed() < limit && p.ctx.Err() == nil; {

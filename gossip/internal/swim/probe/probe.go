@@ -214,7 +214,9 @@ func (p *probe) take(a peers.Answer) {
 		p.nacked = true
 		return
 	}
-	p.cfg.Contact.Answered()
+	if r.control != p.cfg.Name {
+		p.cfg.Contact.Answered()
+	}
 	switch rtt := time.Since(r.at); {
 	case r.control != "":
 		p.hearControl(r.control)

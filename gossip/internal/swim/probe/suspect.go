@@ -37,7 +37,8 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) (membersh
 	p.tcp.stalled = func() { e.node.Tell(membership.Accepted{Subject: r.Subject.Name, Incarnation: r.Incarnation}) }
 	p.watchRefusals()
 	over := func() bool { return p.answered || p.refused() }
-	p.await(e.timeout(r.Subject.Name)+r.Wait, over)
+	rtt, _ := e.cfg.PeerTable.RTT(r.Subject.Name) // a process that resumes at the timeout still needs the way back
+	p.await(e.timeout(r.Subject.Name)+min(rtt, e.cfg.ProbeTimeout/10)+r.Wait, over)
 	p.awaitControls(over)
 	if p.tcp.open { // evidence of a stall must reach the core before the silence does
 		p.await(p.tcp.replyBy, over)
