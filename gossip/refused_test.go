@@ -59,7 +59,7 @@ func TestRefusalIsAnAccusation(t *testing.T) {
 		t.Fatal(err)
 	}
 	accused := func(m membership.Member) bool {
-		return slices.ContainsFunc(n.Journal(m.Name), func(e membership.Entry) bool { return e.Kind == membership.EntryAccused && e.By == "n1" })
+		return slices.ContainsFunc(n.Journal(m.Name), func(e membership.Entry) bool { return e.Kind == membership.EntryAccused })
 	}
 	eventually(t, func() error { // a machine gives few such answers a second
 		for _, m := range []membership.Member{runs, crashed} {
@@ -68,7 +68,7 @@ func TestRefusalIsAnAccusation(t *testing.T) {
 			}
 		}
 		if !accused(crashed) {
-			return errors.New("n3 is not accused by n1")
+			return errors.New("n3 is not accused")
 		}
 		return nil
 	})

@@ -100,17 +100,17 @@ func (c *Core) convictable(r *row, j jury) bool {
 // confirmsReport reports whether a failure that memberlist reported stands without a quorum (rule 9).
 //
 // The last case bounds the time for which a member that memberlist rejects, and that therefore cannot refute, is
-// listed.
+// listed. It spares a member that answers through a relay, because older relays do not pass on its refutation.
 func (c *Core) confirmsReport(r *row, j jury) bool {
 	switch s := r.suspicion; {
 	case j.standing == pair && s.own.witnessed && !s.stalled() && r.missedAt == 0: // there is no witness to wait for
 		return true
 	case c.now < c.verdictAt(r):
 		return false
-	case c.isSilent(r) && (j.standing != majority || s.own.silences >= s.finalProbes()):
+	case c.isSilent(r) && (j.standing != majority || s.own.silences >= c.finalProbes(r)):
 		return true
 	}
-	return c.now >= c.holdEnd(r, j)
+	return c.now >= c.holdEnd(r, j) && !(c.relayed(r) && r.suspicion.own.final == foundAnswering)
 }
 
 // holdBack handles a failure that memberlist reported, and returns false if the caller should apply it unchanged.

@@ -151,7 +151,7 @@ func (c *Core) probeFinally(r *row, j jury) {
 	if !corroborated && !s.refused && r.phase != phaseHeldBack || c.now < c.finalProbesAt(r) {
 		return
 	}
-	enough := own.silences >= s.finalProbes() || j.standing != majority
+	enough := own.silences >= c.finalProbes(r) || j.standing != majority
 	if c.isSilent(r) && enough || own.final == foundAnswering && c.isRecent(own) {
 		return
 	}
@@ -168,8 +168,14 @@ func (c *Core) probeFinally(r *row, j jury) {
 // report is then more often caused by packet loss than by a failure.
 const silencesAlone = 3
 
-// finalProbes is how many final probes in a row must find the suspect silent.
-func (s *suspicion) finalProbes() int { return max(1, silencesAlone-len(s.testimonies)) }
+// finalProbes is how many final probes in a row must find r silent. One that waits for late answers is as long as
+// several others, and has as many pings.
+func (c *Core) finalProbes(r *row) int {
+	if c.waitsForLateAnswers(r) {
+		return 1
+	}
+	return max(1, silencesAlone-len(r.suspicion.testimonies))
+}
 
 // finalProbesAt is when the final probes of r begin. If r's host refuses pings, they take no time and begin when the
 // verdict is due, so that they find a process that has restarted in the meantime.
@@ -181,7 +187,7 @@ func (c *Core) finalProbesAt(r *row) time.Duration {
 	if c.waitsForLateAnswers(r) {
 		takes += c.lateWait()
 	}
-	return c.verdictAt(r) - takes*time.Duration(s.finalProbes())
+	return c.verdictAt(r) - takes*time.Duration(c.finalProbes(r))
 }
 
 // waitsForLateAnswers reports whether r is slow rather than silent, so that its acks come after the probe timeout. Once

@@ -3058,6 +3058,9 @@ components:
           description: It is suspect, and neither the witnesses nor the answering node get an answer from it. This
             comes seconds before `failed`, and ends if it answers again.
           type: boolean
+        via:
+          description: A relay, if the member answers through it but not the direct pings of the responding node.
+          type: string
       required:
       - name
       - addr

@@ -16,6 +16,7 @@ import (
 //   - This node's view has been quiet, and differs from those of two peers or from a much larger one: it has missed an
 //     update. memberlist probes one peer per second, and a probe may be lost, so a second peer is asked soon after the
 //     first difference.
+//   - This node's view has been quiet, and one peer has kept a larger one. That peer may be the only link to a member.
 //   - A peer knows only itself. It has no member to start an exchange with, and may have no seed either.
 //   - The view is still growing, a peer's is larger, and gossip will not close the gap soon. When a whole cluster
 //     starts at once, updates queue for most of a minute and the view changes constantly. Peers are then also asked
@@ -38,8 +39,16 @@ type policy struct {
 	asked     time.Time         // when another peer was last to be asked
 	exchanged time.Time         // the last full exchange, started by either side
 	compared  time.Time         // the last comparison
+	larger    largerView
 	growth
 	exchanges
+}
+
+// largerView is the latest peer whose view had more members than this node's.
+type largerView struct {
+	peer        string
+	own, theirs uint64 // both checksums
+	since       time.Time
 }
 
 // growth is how fast the view grows.
@@ -126,7 +135,8 @@ func (p *policy) compare(now time.Time, own membership.Digest, changed time.Time
 		return false
 	}
 	p.differ(now, peer)
-	if !p.worthIt(now, own, changed, theirs) || p.running || now.Before(p.next) || p.isFutile(now, peer, theirs.Sum) {
+	lasting := p.staysLarger(now, peer, theirs)
+	if !lasting && !p.worthIt(now, own, changed, theirs) || p.running || now.Before(p.next) || p.isFutile(now, peer, theirs.Sum) {
 		return false
 	}
 	p.running, p.mends = true, true
@@ -188,6 +198,17 @@ func (p *policy) differ(now time.Time, peer string) {
 	if len(p.differing) < 2 && (p.own.Held <= 2 || !slices.Contains(p.differing, peer)) {
 		p.differing = append(p.differing, peer)
 	}
+}
+
+// staysLarger reports whether the peer has had the same larger view for longer than gossip takes.
+func (p *policy) staysLarger(now time.Time, peer string, theirs membership.Digest) bool {
+	if theirs.Held <= p.own.Held {
+		return false
+	}
+	if seen := (largerView{peer, p.own.Sum, theirs.Sum, p.larger.since}); seen != p.larger {
+		p.larger, p.larger.since = seen, now
+	}
+	return now.Sub(p.larger.since) >= p.cfg.patience
 }
 
 // measure updates the growth rate of the view.

@@ -18,13 +18,12 @@ type refutation struct {
 	message     []byte
 }
 
-// KeepRefutation keeps an alive message that Alive has accepted, if it is this node's own or its member has been
-// accused.
-func (b *PeerTable) KeepRefutation(s wire.Seen, own bool) {
+// KeepRefutation keeps an alive message that Alive has accepted, unless it is a member's first.
+func (b *PeerTable) KeepRefutation(s wire.Seen) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries.get(s.Node)
-	if e == nil || s.Incarnation != e.aliveAt || !own && e.troubles().refuted == 0 {
+	if e == nil || s.Incarnation != e.aliveAt || s.Incarnation <= 1 {
 		return
 	}
 	if t := e.edit(); t.latest == nil || t.latest.incarnation != s.Incarnation {

@@ -21,7 +21,7 @@ type rumour struct {
 	refutedAt uint32 // incarnation of that suspicion
 	refuted   stamp
 
-	latest *refutation // nil unless the member has refuted a suspicion
+	latest *refutation // nil while the member is at its first incarnation
 }
 
 // handoffTime bounds how long a message waits in memberlist's queue on an overloaded node.

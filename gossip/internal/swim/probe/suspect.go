@@ -31,14 +31,14 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) (membersh
 	}
 	p := e.start(ctx, r.Subject, pl)
 	defer p.close()
-	if r.Wait > 0 { // the first pings may have fallen into an outage that ends meanwhile
-		p.at(r.Wait, p.ping)
+	for at := r.Wait; at > 0; at -= e.cfg.ProbeInterval { // the first pings may have fallen into an outage
+		p.at(at, p.ping)
 	}
 	p.tcp.stalled = func() { e.node.Tell(membership.Accepted{Subject: r.Subject.Name, Incarnation: r.Incarnation}) }
 	p.watchRefusals()
 	over := func() bool { return p.answered || p.refused() }
-	rtt, _ := e.cfg.PeerTable.RTT(r.Subject.Name) // a process that resumes at the timeout still needs the way back
-	p.await(e.timeout(r.Subject.Name)+min(rtt, e.cfg.ProbeTimeout/10)+r.Wait, over)
+	margin := e.cfg.ProbeTimeout / 50 // a process that resumes at the timeout must still read its backlog
+	p.await(e.timeout(r.Subject.Name)+r.Wait+margin, over)
 	p.awaitControls(over)
 	if p.tcp.open { // evidence of a stall must reach the core before the silence does
 		p.await(p.tcp.replyBy, over)

@@ -299,7 +299,7 @@ func (t *Tap) seeAlive(s wire.Seen) {
 		return
 	}
 	if t.cfg.Verdicts {
-		book.KeepRefutation(s, s.Node == t.cfg.Name)
+		book.KeepRefutation(s)
 	}
 	if !t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation}) {
 		book.Retell(s.Node)
