@@ -35,10 +35,11 @@ func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool)
 func (e *Prober) startRoutine(ctx context.Context, m membership.Member) *probe {
 	escalate := e.timeout(m.Name)
 	if rtt, known := e.cfg.PeerTable.RTT(m.Name); known {
-		escalate = max(e.cfg.ProbeTimeout/2, min(3*rtt, e.cfg.ProbeInterval))
+		escalate = min(escalate, max(e.cfg.ProbeTimeout/2, 3*rtt))
 	}
 	return e.start(ctx, target(m), plan{
-		routine: true, pings: 2, spacing: escalate / 2, relaysAt: escalate, relays: e.cfg.IndirectProbes, dialAt: escalate, dials: 2,
+		routine: true, pings: 2, spacing: e.atLeast(escalate/2, m.Name),
+		relaysAt: escalate, relays: e.cfg.IndirectProbes, dialAt: escalate, dials: 2,
 	})
 }
 
