@@ -17,29 +17,38 @@
 //   - A verdict declares a member failed. It needs a quorum of testimonies, a timeout and this node's own final probe.
 //   - A member is held while it is alive or suspect, and gone once it has failed or left.
 //   - A member on probation runs, but is shown as failed until it has gone unaccused for a while.
-//   - In identifiers, "engine" means memberlist, "look" a probe, and "patience" a timeout.
+//   - In identifiers, "engine" means memberlist, and "patience" a timeout.
+//
+// # Rules
+//
+// Code, tests and docs/deciding.md cite these numbers.
+//
+//  1. An accusation makes a member suspect, and its refutation makes it alive.
+//  2. An answer counts on any path (direct, through relays or by TCP), however late it comes.
+//  3. Witnesses probe a suspect. They testify if it is silent, and abstain if most controls are silent too.
+//  4. A quorum of testimonies and this node's own probe make a suspect unreachable. Silence needs a majority.
+//  5. A suspect that shows life is sent the accusation, and a stale accusation is answered with the refutation.
+//  6. The timeout follows the evidence: the host is silent, the process still sends, or it is stalled.
+//  7. A refusal or a handshake speaks only for its path. A quorum of refusals shortens the timeout.
+//  8. A verdict needs a quorum, the timeout, and a final probe of this node that has just gone unanswered.
+//  9. Without a quorum, memberlist's report of a failure is held back until three probes confirm it.
+//  10. A node that most members do not answer reports that, and fails them only after the longest suspicion.
+//  11. A quorum of witnesses puts a member on probation if it refutes but answers few pings.
+//  12. A member that fails again soon after its return comes back on probation.
 //
 // # From an input to a verdict
 //
-// An input only records a fact: accusations in accusation.go, other nodes' findings in testimony.go, and the results of
-// this node's probes in look.go. Core.settle then decides for one member at a time. For a suspect, follow and judge in
-// verdict.go share the evidence, probe as a witness and reach the verdict. Core.patience computes the timeout, panel.go
-// selects the witnesses, and member.go defines a member's phases. The rules produce structured reasons, which
-// internal/reason turns into text.
+// An input only records a fact: other nodes' reports in evidence.go, and this node's probes in ownprobe.go. Core.settle
+// then handles one member at a time. For a suspect, standing.go selects the witnesses and counts their testimonies,
+// timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go alone says unreachable or
+// failed. member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into
+// text.
 //
 // # Who decides what
 //
-// With [Config.Verdicts], which agents set, this node decides which members have failed:
-//
-//   - A quorum of witnesses and this node's own probe make a member failed, usually before memberlist does
-//     (verdict.go).
-//   - A failure that memberlist reports ([EngineFailed]) without that evidence is held back at first (heldback.go).
-//   - A member that flaps or answers few probes stays failed on probation, although memberlist considers it alive
-//     (past.go, unreliable.go).
-//
-// Without Verdicts, or with two members and no sign of a stall, memberlist's failures are accepted as reported. Its
-// leaves ([EngineLeft]) are always accepted, and so are its joins ([Joined]) except for probation. A node that gets no
-// answer from most members eventually shows them as failed (rollcall.go).
+// With [Config.Verdicts], which agents set, this node decides by the rules above which members have failed. Without it,
+// memberlist's failures are accepted as reported. Its leaves ([EngineLeft]) are always accepted, and so are its joins
+// ([Joined]) except for probation.
 //
 // The tap is the owner's reader of memberlist's gossip. Its inputs ([Accused], [Refuted]) make a member suspect or
 // alive. They never make one failed, and they revive only members that memberlist has not declared dead

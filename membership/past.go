@@ -12,7 +12,7 @@ import (
 // A member that loses half of its packets, or all of them for twenty seconds in every forty, correctly fails and
 // returns again and again, and applications move work each time. So a member that fails soon after returning is put on
 // probation at its next return. memberlist considers it alive and probes it, but subscribers see it as failed until it
-// has gone unaccused for a while. An accusation restarts that period.
+// has gone unaccused for a while. An accusation restarts that period (rule 12).
 //
 // Three kinds of return are never delayed: the first, because most faults happen once; that of a new process, which
 // does not inherit the old one's history; and that of many members at once, which indicates a network fault.

@@ -4,8 +4,8 @@ import "heartbeat/membership/internal/reason"
 
 // Members are normally judged one at a time, as probes reach them, and an isolated node probes more and more slowly.
 // With fifty members, it would take minutes to notice that the last one is unreachable. So when few members answer, the
-// owner probes all of them at once and reports the silent ones with [RollCall]. The result is not gossiped, because
-// this node is more likely to be cut off than most others are to be down.
+// owner probes all of them at once and reports the silent ones with [RollCall] (rule 10). The result is not gossiped,
+// because this node is more likely to be cut off than most others are to be down.
 
 // RollCall reports the result of probing all members, which the owner does when fewer than half of them are reachable.
 // Silent lists members that did not answer, and Answering those that were reported silent before and now answer. When

@@ -41,7 +41,7 @@ func main() {
 	}
 	replayer := flag.String("simulator", "bin/"+simulator.ReplayerName, "`executable` for exact replay; without it, runs are statistical")
 	nodes := flag.String("nodes", "3,10,30,100", "cluster `sizes`")
-	more := flag.Int("more", 1, "run this many `times` the default seeds: 15 up to 10 nodes, 5 up to 30, and 2 above")
+	more := flag.Int("more", 1, "run this many `times` the default seeds: 15 up to 10 nodes, 10 up to 30, and 2 above")
 	only := flag.String("only", "", "run only the situations whose name matches this `regexp`, and draw no plots")
 	out := flag.String("out", "reports/compare", "`directory` for results, scenarios and table.md")
 	images := flag.String("images", "docs/images", "`directory` for the plots")
@@ -101,7 +101,7 @@ func (c *comparison) seeds(nodes int) int {
 	case nodes <= 10:
 		return 15 * c.more
 	case nodes <= 30:
-		return 5 * c.more
+		return 10 * c.more
 	}
 	return 2 * c.more
 }

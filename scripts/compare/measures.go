@@ -23,6 +23,9 @@ var (
 	bytesSent           = measure{"bytes per node and second", func(r *result.Result) string {
 		return fmt.Sprintf("%.0f", byteRate(r))
 	}}
+	packetsSent = measure{"packets per node and second", func(r *result.Result) string {
+		return fmt.Sprintf("%.1f", mean(r, func(run *oracle.RunResult) float64 { return float64(run.Load.UDP.PacketsOut + run.Load.TCP.PacketsOut) }))
+	}}
 	healing = measure{"seconds to heal, median", func(r *result.Result) string { return seconds(times(r, "settled").P50.Value) }}
 )
 

@@ -34,6 +34,12 @@ func cut(fraction int) func(int) string {
 	}
 }
 
+// cutLinks cuts the links between two ranges of nodes for 2 min.
+func cutLinks(first, last, otherFirst, otherLast int) string {
+	return timeline("120s", fmt.Sprintf("at: 0s, for: 120s, link: {from: n%d..n%d, to: n%d..n%d, both: true, cut: true}",
+		first, last, otherFirst, otherLast))(0)
+}
+
 func pause(length time.Duration, host bool) func(int) string {
 	return timeline((length + 12*time.Second).String(), fmt.Sprintf("at: 1s, for: %v, pause: {nodes: one, machine: %t}", length, host))
 }
@@ -42,10 +48,11 @@ const slowNodes = "at: 0s, for: %s, stall: {nodes: 10%%, late: 500ms..2500ms}"
 
 var (
 	detection = []measure{timeTo("unreachable"), timeTo("failed")}
+	partial   = []measure{falsePositives, needlessWithdrawals, packetsSent, bytesSent}
 
-	idle = situation{name: "idle", title: "Idle for 2 min", body: timeline("120s"), measures: []measure{bytesSent}}
+	idle = situation{name: "idle", title: "Idle for 2 min", body: timeline("120s"), measures: []measure{packetsSent, bytesSent}}
 	slow = situation{name: "slow", title: "10% of the nodes read 0.5 to 2.5 s late for 2 min", minNodes: 10,
-		body: timeline("120s", fmt.Sprintf(slowNodes, "120s")), measures: []measure{falsePositives, bytesSent}}
+		body: timeline("120s", fmt.Sprintf(slowNodes, "120s")), measures: []measure{falsePositives, needlessWithdrawals, packetsSent, bytesSent}}
 	// slowStart is the beginning of slow, whose traffic is subtracted to get the steady state.
 	slowStart = situation{name: "slow-start", minNodes: 10, body: timeline("20s", fmt.Sprintf(slowNodes, "20s"))}
 	powerLoss = situation{name: "power-loss", title: "A host loses power",
@@ -67,8 +74,14 @@ var situations = []situation{
 	{name: "tcp-only", title: "Only TCP passes, and a host loses power",
 		body:     timeline("60s", "at: 1s, for: 59s, link: {from: all, to: all, cut: true, only: udp}", "at: 16s, kill: {nodes: one, machine: true}"),
 		measures: []measure{falsePositives, timeTo("failed")}},
+	{name: "half-reachable", title: "One host cannot reach 60% of the others for 2 min", sizes: []int{10, 30}, measures: partial,
+		body: func(nodes int) string { return cutLinks(1, 1, 2, 1+nodes*6/10) }},
+	{name: "two-racks", title: "Two of three racks cannot reach each other for 2 min", minNodes: 10, measures: partial,
+		body: func(nodes int) string { return cutLinks(1, nodes/3, nodes/3+1, 2*(nodes/3)) }},
+	{name: "loss-12", title: "12% of the packets are lost for 2 min", sizes: []int{10, 30},
+		body: timeline("120s", "at: 0s, for: 120s, link: {from: all, to: all, loss: 12%}"), measures: []measure{falsePositives, packetsSent}},
 	{name: "lossy", title: "20% of the packets are lost for 1 min", sizes: []int{10, 30},
-		body: timeline("60s", "at: 0s, for: 60s, link: {from: all, to: all, loss: 20%}"), measures: []measure{falsePositives, needlessWithdrawals}},
+		body: timeline("60s", "at: 0s, for: 60s, link: {from: all, to: all, loss: 20%}"), measures: []measure{falsePositives, needlessWithdrawals, packetsSent}},
 	slow,
 	{name: "mass-power-loss", title: "10% of the hosts lose power (the next 30 s)", minNodes: 10,
 		body: timeline("30s", "at: 0s, kill: {nodes: 10%, machine: true}"), measures: []measure{timeTo("failed"), bytesSent}},

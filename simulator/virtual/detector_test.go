@@ -157,15 +157,8 @@ func TestBriefOutageIsUnreachableButNotFailed(t *testing.T) {
 					return err
 				}
 				c.cut(func(int, int, fabric.Proto) bool { return false })
-				reachable := func(m membership.Member) bool { return !m.Unreachable && !isFailed(m) }
-				if err := c.allSee(20*time.Second, tc.from, "reachable", reachable); err != nil {
+				if err := c.allSee(20*time.Second, tc.from, "alive", isAlive); err != nil {
 					return err
-				}
-				// A node that missed the refutation keeps its suspicion until that times out (docs/guarantees.md).
-				if c.allSee(0, tc.from, "alive", isAlive) != nil {
-					if err := c.allSee(2*time.Minute, tc.from, "alive", isAlive); err != nil {
-						return err
-					}
 				}
 				return c.wantFailures(0)
 			})
