@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -156,13 +157,13 @@ func TestCloseWhileLooking(t *testing.T) {
 	if err := nodes[3].Close(); err != nil {
 		t.Fatal(err)
 	}
+	silent, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(nodes[3].Self().Addr)) // a refusal would end the probe
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
 	arrive(t, nodes[0], suspectAt(t, "n4", "n2", nodes[3].parts().Table.Incarnation("n4")+swim.Untold))
-	eventually(t, func() error {
-		if waiting(nodes[0]) != nil {
-			return fmt.Errorf("n1 does not look: %v", nodes[0].Journal("n4"))
-		}
-		return nil
-	})
+	eventually(t, func() error { return wantState(nodes[0], "n4", membership.Suspect) }) // which starts n1's probe
 	began := time.Now()
 	if err := nodes[0].Close(); err != nil {
 		t.Fatal(err)
