@@ -37,6 +37,26 @@ func TestBuiltinScenariosHold(t *testing.T) {
 	}
 }
 
+// No real network is perfect. Each scenario must also hold with 1% loss.
+func TestBuiltinScenariosHoldWithLoss(t *testing.T) {
+	testtier.System(t)
+	for _, b := range scenario.Builtins() {
+		t.Run(b.Name, func(t *testing.T) {
+			e, err := Load(b.Name, []string{"seeds=" + cmp.Or(*builtinSeeds, percentileSeeds[b.Name], "1-2")})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if e.Scenario.Network.Loss >= 0.01 {
+				return // TestBuiltinScenariosHold has run it
+			}
+			if e, err = e.With("loss=1%"); err != nil {
+				t.Fatal(err)
+			}
+			holds(t, e)
+		})
+	}
+}
+
 // hasty is memberlist with no safeguard against false positives.
 const hasty = "detector=upstream,probe.indirect=0,suspicion.mult=1,suspicion.max_timeout_mult=1,gossip.interval=900ms," +
 	"gossip.nodes=1,gossip.retransmit_mult=1"

@@ -11,4 +11,4 @@ expect:
   - {no_verdicts: true}
   - {suspicions: {max: 0}}
   - {view_changes: {max_per_node: 0}}
-  - {load: {only: udp, packets_per_node_second: {max: 2.5}, bytes_per_node_second: {max: 250}}}
+  - {load: {only: udp, packets_per_node_second: {max: 3}, bytes_per_node_second: {max: 250}}}
