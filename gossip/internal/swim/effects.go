@@ -24,8 +24,8 @@ func (d *Detector) apply(effect membership.Effect) {
 		case kind == membership.ChangeFailed, kind == membership.ChangeLeft && !m.Ephemeral() && !m.ForcedOut:
 			d.healer.Departed(m.Since, kind == membership.ChangeLeft)
 		}
-		if m.State == membership.Failed || m.State == membership.Left {
-			d.prober.Forget(m.Name)
+		if kind := e.Change.Kind; m.State == membership.Failed || m.State == membership.Left {
+			d.prober.Forget(m.Name, kind == membership.ChangeFailed)
 		}
 		d.ring.Load().ViewChanged()
 		d.doubt(m)

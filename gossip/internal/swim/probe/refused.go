@@ -22,11 +22,32 @@ const maxRefusals = 64
 func (p *probe) watchRefusals() {
 	for _, divisor := range []time.Duration{25, 10, 4, 2, 1} {
 		p.at(p.cfg.ProbeTimeout/divisor, func() {
-			if p.refusedAt.IsZero() && p.cfg.Tap.RefusedBy(p.subject.Addr, p.began.Add(-p.cfg.ProbeTimeout)) {
+			if p.refusedAt.IsZero() && p.refusedSince(p.subject, p.began.Add(-p.cfg.ProbeTimeout)) {
 				p.noteRefusal()
 			}
 		})
 	}
+}
+
+// refusedSince reports whether the member's host has refused a packet since that time, and that is news.
+func (e *Prober) refusedSince(member membership.Target, since time.Time) bool {
+	return e.cfg.Tap.RefusedBy(member.Addr, since) && e.refusalIsNews(member.Name)
+}
+
+// refusalIsNews records a refusal, and reports whether it may mean a crash. A crash is decided within moments. If the
+// same process is still a member after that, and has not answered directly, the refusals come from a firewall.
+func (e *Prober) refusalIsNews(member string) bool {
+	if !e.cfg.PeerTable.Holds(member) {
+		return true
+	}
+	life := e.cfg.PeerTable.Lives([]string{member})[member]
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	route := e.routes.entryLocked(member)
+	if route.refusedSince.IsZero() || route.refusedLife != life {
+		route.refusedSince, route.refusedLife = time.Now(), life
+	}
+	return !route.cut && time.Since(route.refusedSince) < 2*e.cfg.ProbeInterval
 }
 
 func (p *probe) noteRefusal() {
@@ -69,7 +90,7 @@ func (e *Prober) AccuseAt(at netip.AddrPort) {
 // connection too, which takes one round trip. Only a kernel closes the ring's connection, so after that the node does
 // not wait for relays.
 func (e *Prober) verifyRefusal(m membership.Member) {
-	if e.routes.via(m.Name) != "" { // the path is known to be cut
+	if !e.refusalIsNews(m.Name) {
 		return
 	}
 	if _, running := e.verifying.LoadOrStore(m.Name, true); running {

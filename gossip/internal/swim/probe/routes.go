@@ -2,7 +2,6 @@ package probe
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -25,11 +24,14 @@ type route struct {
 	cut     bool      // a series of direct pings was unanswered, while the relay worked
 	testing bool      // that series is in progress
 
+	refusedSince time.Time // the first refusal by the member's host; zero if there was none
+	refusedLife  uint32    // the member's process at that time
+
 	assisted time.Time // when a relay was last asked on behalf of memberlist
 	waiting  []uint32  // memberlist's pings that its answer will complete
 }
 
-// routes has entries only for members that memberlist holds. Its zero value is ready.
+// routes has entries only for members in the view. Its zero value is ready.
 type routes struct {
 	mu sync.Mutex
 	to map[string]*route // guarded by mu
@@ -140,11 +142,15 @@ func (e *Prober) AnsweredDirectly(member string) {
 	delete(e.routes.to, member)
 }
 
-// Forget erases the route to a member that is gone. It does not block.
-func (e *Prober) Forget(member string) {
+// Forget erases the route to a member that is gone. While the member may return, a refusal by its host stays on record
+// if its process can be recognized then. It does not block.
+func (e *Prober) Forget(member string, mayReturn bool) {
 	e.routes.mu.Lock()
 	defer e.routes.mu.Unlock()
-	maps.DeleteFunc(e.routes.to, func(name string, r *route) bool { return name == member || r.relay == member && !r.cut })
+	old := e.routes.to[member]
+	if delete(e.routes.to, member); mayReturn && old != nil && old.refusedLife != 0 {
+		e.routes.to[member] = &route{refusedSince: old.refusedSince, refusedLife: old.refusedLife}
+	}
 }
 
 // AnsweredVia remembers a relay that reached the member, and tests the direct link unless it is known to be cut. It
@@ -184,7 +190,7 @@ func (e *Prober) testLink(ctx context.Context, member membership.Target, route *
 		route.cut, route.relay = true, p.via
 		e.node.Tell(membership.Routed{Subject: member.Name, Via: p.via})
 	default:
-		delete(e.routes.to, member.Name)
+		route.relay, route.worked = "", time.Time{}
 	}
 }
 

@@ -16,7 +16,7 @@ func (e *Prober) Probe(ctx context.Context, m membership.Member) (answered bool)
 	p := e.startRoutine(ctx, m)
 	refused := false
 	p.at(e.cfg.ProbeTimeout/10, func() {
-		refused = e.routes.via(m.Name) == "" && e.cfg.Tap.RefusedBy(m.Addr, p.began)
+		refused = e.refusedSince(p.subject, p.began)
 	})
 	answered = p.await(e.timeout(m.Name), func() bool { return p.answered || refused }) && p.answered
 	switch {
