@@ -1,0 +1,212 @@
+package membership
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	modelRuns = flag.Int("model.runs", 160, "the least number of seeds that TestModel runs")
+	modelSeed = flag.Int("model.seed", -1, "run only this seed of TestModel, and print every input and effect")
+)
+
+const (
+	faultsFrom  = 32 * time.Second // all members are stable by then
+	faultsUntil = 90 * time.Second // the network heals and paused processes resume
+	runUntil    = faultsUntil + 75*time.Second
+)
+
+// TestModel runs clusters of two to five real cores under random faults. model_node_test.go stands in for memberlist,
+// the network and the prober, and model_oracle_test.go checks the rules.
+func TestModel(t *testing.T) {
+	if *modelSeed >= 0 {
+		newWorld(t, *modelSeed, map[string]int{}).run()
+		return
+	}
+	want := append(inputsAndEffects(t), "agent: unreliable", "agent: probation_passed")
+	for _, config := range []string{"agent", "replacement"} {
+		for _, verdict := range []string{"unreachable", "quorum silent", "quorum refused", "quorum stalled", "cut_off",
+			"report in a pair", "report confirmed", "report at the end of the hold"} {
+			want = append(want, config+": "+verdict)
+		}
+	}
+	// Rare outcomes get more seeds if they need them, because any change of the core reshuffles the runs.
+	reached := map[string]int{}
+	for seed := 0; seed < *modelRuns || len(want) > 0 && seed < 2000; seed++ {
+		newWorld(t, seed, reached).run()
+		want = slices.DeleteFunc(want, func(name string) bool { return reached[name] > 0 })
+	}
+	if len(want) > 0 {
+		t.Errorf("no run reached %q", want)
+	}
+	for _, name := range slices.Sorted(maps.Keys(reached)) {
+		t.Logf("%7d %s", reached[name], name)
+	}
+}
+
+// inputsAndEffects reads the types from the source, so that a new one cannot be left out of the model.
+func inputsAndEffects(t *testing.T) (names []string) {
+	method := regexp.MustCompile(`(?m)^func \((?:\w+ )?(\w+)\) (input|effect)\(`)
+	paths, _ := filepath.Glob("*.go")
+	for _, path := range paths {
+		source, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range method.FindAllStringSubmatch(string(source), -1) {
+			if !strings.HasSuffix(path, "_test.go") && m[1] != "Inquire" { // deprecated, and never produced
+				names = append(names, m[2]+" "+m[1])
+			}
+		}
+	}
+	if len(names) == 0 {
+		t.Fatal("found no inputs or effects in the source")
+	}
+	return names
+}
+
+// world is one run: the nodes, the state of the network and the pending events.
+type world struct {
+	t       *testing.T
+	seed    int
+	rand    *rand.Rand
+	reached map[string]int
+	profile string
+	cfg     Config
+
+	now    time.Duration
+	events []event // latest first
+	nodes  []*node
+	cut    [5][5]bool // from, to
+	reject bool       // cut links refuse packets instead of dropping them
+	loss   [5]float64 // by receiver
+	faults int
+}
+
+type event struct {
+	at time.Duration
+	do func()
+}
+
+func newWorld(t *testing.T, seed int, reached map[string]int) *world {
+	w := &world{t: t, seed: seed, rand: rand.New(rand.NewPCG(uint64(seed), 0)), reached: reached, profile: "agent"}
+	v := Verdicts{Silence: 6200 * time.Millisecond, Restart: 500 * time.Millisecond, Patience: 1200 * time.Millisecond,
+		PatienceMax: time.Minute, Probation: 30 * time.Second, Controls: 3,
+		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, EngineTimeout: 4 * time.Second}
+	if seed%2 == 1 { // as in gossip/memberlist/config.go
+		w.profile, v.Silence, v.SilenceGrows, v.Probation = "replacement", 5750*time.Millisecond, true, -1
+	}
+	w.cfg = Config{Verdicts: &v, LongestSuspicion: 24 * time.Second, SuspicionLapse: 100 * time.Second,
+		MaxMembers: 10, JournalPerMember: 8, JournalTotal: 20}
+	for i := range 2 + seed/2%4 {
+		w.nodes = append(w.nodes, &node{world: w, id: i, name: fmt.Sprint("n", i+1)})
+	}
+	return w
+}
+
+func (w *world) run() {
+	for _, n := range w.nodes {
+		n.start()
+	}
+	w.faults = 1 + w.rand.IntN(4)
+	for range w.faults {
+		w.schedule(faultsFrom+w.upTo(20*time.Second), w.injectFault)
+	}
+	w.schedule(faultsUntil, func() { w.cut, w.loss = [5][5]bool{}, [5]float64{} })
+	for w.now < runUntil && len(w.events) > 0 {
+		e := w.events[len(w.events)-1]
+		w.events, w.now = w.events[:len(w.events)-1], e.at
+		e.do()
+	}
+	for _, n := range w.nodes {
+		n.checkRecovery()
+	}
+}
+
+// schedule runs do after a delay. Events at the same time run in the order of scheduling.
+func (w *world) schedule(delay time.Duration, do func()) {
+	i, _ := slices.BinarySearchFunc(w.events, w.now+delay, func(e event, at time.Duration) int { return cmp.Compare(at, e.at) })
+	w.events = slices.Insert(w.events, i, event{w.now + delay, do})
+}
+
+func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.rand.Int64N(int64(d))) }
+func (w *world) anyNode() *node                     { return w.nodes[w.rand.IntN(len(w.nodes))] }
+func (w *world) named(name string) *node            { return w.nodes[name[1]-'1'] }
+
+func (w *world) tracef(format string, args ...any) {
+	if *modelSeed >= 0 {
+		w.t.Logf("%v "+format, append([]any{w.now}, args...)...)
+	}
+}
+
+// injectFault starts a random fault. All faults but deaths end by faultsUntil.
+func (w *world) injectFault() {
+	n, other, lasts := w.anyNode(), w.anyNode(), w.upTo(faultsUntil-w.now)
+	isolate := func(cut bool) {
+		for i := range w.nodes {
+			w.cut[n.id][i], w.cut[i][n.id] = cut, cut
+		}
+	}
+	kind := w.rand.IntN(13)
+	w.tracef("fault %d at %s (and %s) for %v", kind, n.name, other.name, lasts)
+	switch kind {
+	case 0:
+		n.stop(killed)
+	case 1:
+		n.stop(poweredOff)
+	case 2: // a restart, perhaps at another address
+		n.stop(killed + status(w.rand.IntN(2)))
+		w.schedule(lasts/2, n.start)
+	case 3:
+		n.pause(lasts / 2)
+	case 4:
+		isolate(true)
+		w.schedule(lasts, func() { isolate(false) })
+	case 5: // random links, in one direction or both
+		w.reject = w.rand.IntN(3) == 0
+		for range w.nodes {
+			a, b := w.anyNode().id, w.anyNode().id
+			w.cut[a][b], w.cut[b][a] = true, w.cut[b][a] || w.rand.IntN(4) > 0
+		}
+	case 6: // two nodes are split from the others
+		for i := range w.nodes {
+			if i != n.id && i != other.id {
+				w.cut[n.id][i], w.cut[i][n.id], w.cut[other.id][i], w.cut[i][other.id] = true, true, true, true
+			}
+		}
+	case 7:
+		loss := w.rand.Float64() * 0.6
+		w.loss = [5]float64{loss, loss, loss, loss, loss}
+	case 8, 9:
+		w.loss[n.id] = 0.8
+	case 10: // flapping
+		for at := time.Duration(0); w.now+at+9*time.Second < faultsUntil; at += 16 * time.Second {
+			w.schedule(at, func() { isolate(true) })
+			w.schedule(at+9*time.Second, func() { isolate(false) })
+		}
+	case 11:
+		n.after(0, n.leave)
+	case 12: // a flood, and inputs that must not affect verdicts
+		n.after(0, func() {
+			for i := range 20 {
+				stranger := fmt.Sprint("stranger", i)
+				n.step(Accused{Subject: other.name, Incarnation: n.peers[other.id].inc, Accuser: stranger, Source: SourceInbound})
+				n.step(Record{Name: stranger, Incarnation: 1, State: Left, By: other.name})
+			}
+			n.step(ForcedOut{Subject: other.name, By: n.name})
+			n.step(Merged{Found: other.name, By: n.name})
+			n.step(Inquired{Subject: other.name})
+			n.step(testimonies(n.name, n.peers[n.id].inc, other.name)) // it has overtaken its accusation
+		})
+	}
+}
