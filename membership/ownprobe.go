@@ -283,6 +283,9 @@ func (c *Core) answered(r *row) {
 	r.suspicion.own.answered(c.now)
 	c.write(EntryAnswered, r.fact, r.suspicion.inc, c.cfg.Self, SourceRule, reason.Answered)
 	c.prompt(r)
+	if r.missedAt != 0 { // any answer ends its silence in the roll call (rules 2 and 10)
+		c.answersAgain(r)
+	}
 }
 
 // foundSilent records that r did not answer. If this node probed as a witness, it testifies.
