@@ -20,13 +20,13 @@ import (
 var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 
 // TestTranscripts plays every testdata/*.txt against a core. `go test -rewrite` rewrites
-// what they expect. Commands, one to a line, or several as the input of `do`:
+// what they expect. Commands, one to a line, or several as the input of `do` or of `given`, which hides their output:
 //
 //	new self=n1 [stable=30s lapse=0s longest=30s failed=72h left=24h max=N journal=N total=N degraded=N]
 //	    [verdicts witnesses=N quorum=N controls=N patience=2s restart=0s most=1m probe=1s engine=4s grows]
 //	join|update NAME [inc=N addr=IP:PORT|none tags=(k=v, ...)]
 //	accuse NAME inc=N by=NAME [via=inbound|outbound]
-//	testify NAME inc=N by=NAME[,NAME...] [hearer=NAME] [age=D] [refused] [for=ASKER]
+//	testify NAME inc=N by=NAME[,NAME...] [hearer=NAME] [age=D] [refused[=(NAME, ...)]] [accepted=NAME] [for=ASKER]
 //	probed NAME inc=N [last] [early] [answered] [refused] [controls=ANSWERED/ASKED]
 //	checked NAME inc=N [answered]
 //	heard NAME [inc=N by=NAME]
@@ -43,6 +43,8 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	view, journal [NAME], records, wake, ignored, tally
 //	members N [inc=N]: n1 to nN join, and a minute passes
 //	witnesses NAME inc=N: who would be chosen, and who might be by another view
+//	case NAME: the evidence against it, and its timeout
+//	each FROM TO COMMAND[; COMMAND...]: in `do` or `given`, repeats the commands with $ as the counter, and counts effects
 //
 // Every command takes at=+D: the clock advances by D before it. Times in the output count
 // from the start.
@@ -55,8 +57,12 @@ func TestTranscripts(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			p := &player{}
 			datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-				if d.Cmd == "do" {
+				switch d.Cmd {
+				case "do":
 					return p.playAll(t, d.Input)
+				case "given":
+					p.playAll(t, d.Input)
+					return "ok\n"
 				}
 				return p.play(t, d.Cmd, d.CmdArgs)
 			})
@@ -74,6 +80,10 @@ func (p *player) playAll(t *testing.T, lines string) string {
 	t.Helper()
 	var out strings.Builder
 	for line := range strings.Lines(lines) {
+		if strings.HasPrefix(line, "each ") {
+			out.WriteString(p.playEach(t, line))
+			continue
+		}
 		cmd, args, err := datadriven.ParseLine(line)
 		if err != nil {
 			t.Fatal(err)
@@ -84,6 +94,26 @@ func (p *player) playAll(t *testing.T, lines string) string {
 		return "nothing\n"
 	}
 	return out.String()
+}
+
+// playEach repeats commands, and counts the lines of their output by the first word after the time.
+func (p *player) playEach(t *testing.T, line string) string {
+	t.Helper()
+	var from, to int
+	if _, err := fmt.Sscanf(line, "each %d %d", &from, &to); err != nil {
+		t.Fatal(err)
+	}
+	commands, counts := strings.ReplaceAll(strings.SplitN(line, " ", 4)[3], "; ", "\n"), map[string]int{}
+	for i := from; i <= to; i++ {
+		for effect := range strings.Lines(p.playAll(t, strings.ReplaceAll(commands, "$", strconv.Itoa(i)))) {
+			words := strings.Fields(effect)
+			if effect[0] == '+' {
+				words = words[1:]
+			}
+			counts[words[0]]++
+		}
+	}
+	return fmt.Sprintln(strings.TrimPrefix(fmt.Sprint(counts), "map"))
 }
 
 func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string {
@@ -122,6 +152,11 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	case "tally":
 		a.done()
 		return fmt.Sprintf("%+v\n", p.core.Tally())
+	case "case":
+		a.done()
+		c, _ := p.core.Case(a.name)
+		return fmt.Sprintf("%s inc=%d accusers=%v testified=%v majority=%v timeout=%v\n",
+			a.name, c.Incarnation, c.Accusers, c.Testified, c.Majority, c.Patience.Round(10*time.Millisecond))
 	case "members":
 		p.joinAll(a)
 		a.done()
@@ -308,9 +343,11 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 		if hearer := a.text("hearer", ""); hearer != "" {
 			in.Hearers = []string{hearer}
 		}
-		in.Asker = a.text("for", "")
-		if a.flag("refused") {
-			in.Refused = slices.Repeat([]bool{true}, len(in.Witnesses))
+		in.Asker, in.AcceptedFrom = a.text("for", ""), a.text("accepted", "")
+		if refused, ok := a.take("refused"); ok {
+			for _, witness := range in.Witnesses {
+				in.Refused = append(in.Refused, len(refused) == 0 || slices.Contains(refused, witness))
+			}
 		}
 		return in
 	case "silent":
@@ -410,8 +447,9 @@ func formatEffects(effects []Effect) string {
 			for _, c := range e.Controls {
 				controls = append(controls, c.Name)
 			}
-			fmt.Fprintf(&out, "probe %s at %v inc=%d with %s%v%s%s\n", e.Subject.Name, e.Subject.Addr, e.Incarnation,
+			fmt.Fprintf(&out, "probe %s at %v inc=%d with %s%v%s%s%s\n", e.Subject.Name, e.Subject.Addr, e.Incarnation,
 				map[bool]string{true: "any of "}[e.AnyControl], controls,
+				map[bool]string{true: " without TCP"}[!e.Connect && len(controls) > 0],
 				map[bool]string{true: " for the last time"}[e.Last], map[bool]string{true: fmt.Sprintf(", %v of late answers", e.Wait)}[e.Wait > 0])
 			continue
 		case Testify:
