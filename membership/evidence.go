@@ -161,7 +161,7 @@ func (c *Core) testified(in Testified) {
 	case r.relays(in.Incarnation):
 		c.takeTestimonies(r, in.Findings)
 	// echoes of a refuted accusation do not count against the witness's rate limit
-	case r.fact.state.held() && (outcome == agree || outcome == take):
+	case outcome == agree || outcome == take:
 		c.takeTestimonies(r, in.Findings)
 		if s := r.suspicion; s != nil && s.inc == in.Incarnation {
 			c.takeSigns(r, in.Findings)

@@ -156,7 +156,7 @@ func (c *Core) overturned(r *row) {
 func (c *Core) tries(r *row, f fact) bool {
 	flaps := r.past.flaps
 	if r.phase != phaseProbation {
-		if r.fact.state != Failed || c.cfg.Verdicts == nil || c.cfg.Verdicts.Probation == 0 || flaps == 0 || c.manyFell(r.past.fellAt, false) {
+		if r.fact.state != Failed || flaps == 0 || c.manyFell(r.past.fellAt, false) {
 			return false
 		}
 		r.trial = trial{takes: c.cfg.Verdicts.Probation << min(flaps-1, maxDoublings), clean: c.now}

@@ -68,7 +68,7 @@ func (c *Core) fallSilent(r *row) {
 func (c *Core) answersAgain(r *row) {
 	r.missedAt = 0
 	switch {
-	case r.fact.state.gone() && r.phase.engineHolds():
+	case r.fact.state.gone():
 		c.overturn(r, r.fact.inc, SourceRule, reason.AnswersAgain)
 	case r.phase == phaseHeldBack: // its refutation could not reach an isolated node, so its time to refute starts now
 		r.lost, r.hold.since = false, c.now

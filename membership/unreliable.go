@@ -145,7 +145,7 @@ func (c *Core) mayDoubt(r *row) bool {
 // doubtful starts an extended probe of r, which has just refuted, if many members have recently accused it.
 func (c *Core) doubtful(r *row) {
 	p := &r.past.patient
-	if len(r.past.blames) == 0 || p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
+	if p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
 		return
 	}
 	underWay := 0
@@ -201,7 +201,7 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 
 // doubted records another witness's report.
 func (c *Core) doubted(in Doubt) {
-	if r := c.table.get(in.Subject); r != nil && c.mayGoOnProbation(r) {
+	if r := c.table.get(in.Subject); r != nil {
 		if w := c.witness(r, in.Witness); w != nil {
 			c.addDoubt(r, w, in)
 		}
