@@ -23,6 +23,7 @@ type observed struct {
 	answeredAt  time.Duration // a probe of this node
 	silentAt    time.Duration // in any probe of this node since that answer
 	finalAt     time.Duration // in a final probe since that answer
+	finals      int           // silent final probes since it became suspect
 	doubters    []string
 	accusations map[uint32]*accusation
 }
@@ -103,6 +104,7 @@ func (n *node) record(in Input) {
 		case in.Answered:
 		case in.Last:
 			m.finalAt = n.now
+			m.finals++
 		default:
 			a.witnesses = append(a.witnesses, n.name)
 		}
@@ -143,7 +145,7 @@ func (n *node) checkEffect(e Effect) {
 		m := n.about(e.Member.Name)
 		switch e.Kind {
 		case ChangeSuspected:
-			m.suspectedAt = n.now
+			m.suspectedAt, m.finals = n.now, 0
 		case ChangeFailed:
 			n.checkVerdict(m, e.Change)
 		case ChangeJoined:
@@ -200,6 +202,11 @@ func (n *node) checkVerdict(m *observed, c Change) {
 			kind = "report confirmed"
 			n.checkTimeout(name, a, m.suspectedAt)
 			n.require(m.finalAt != 0, "rules 2 and 9: no final probe found %s silent after its answer at %v", name, m.answeredAt)
+			restarts := slices.ContainsFunc(n.nodes, func(o *node) bool { return o.life > 1 }) // newcomers are not stable
+			if 2*n.count(Alive) > len(n.nodes) && !restarts {
+				witnesses := slices.Compact(slices.Sorted(slices.Values(a.witnesses)))
+				n.require(m.finals+len(witnesses) >= 3, "rule 9: %s was silent for %v and in %d final probes", name, witnesses, m.finals)
+			}
 		}
 	case "cut_off":
 		n.require(m.missedAt != 0, "rules 2 and 10: %s answered the roll call", name)
@@ -251,11 +258,16 @@ func (n *node) count(s State) (members int) {
 
 // checkDetection checks that dead members fail in bounded time, and that the caps hold.
 func (n *node) checkDetection() {
-	bound := 2*n.cfg.LongestSuspicion + 10*time.Second // a round of probes, memberlist's suspicion, and the hold
-	if n.faults == 1 {
-		bound = 12 * time.Second // a round of probes and the timeout
-	}
+	v := n.cfg.Verdicts
+	round := time.Duration(len(n.nodes)) * v.ProbeInterval // until somebody accuses it
 	for _, o := range n.others((*node).dead) {
+		bound := round + v.Silence + v.ProbeInterval
+		switch {
+		case n.faults > 1: // memberlist's suspicion, the hold, and a stall before the death
+			bound = round + 2*n.cfg.LongestSuspicion + v.EngineTimeout + v.ProbeInterval
+		case o.status == killed:
+			bound = round + v.Restart
+		}
 		n.require(!n.about(o.name).state.held() || n.now-max(o.changed, n.changed) <= bound,
 			"rules 8 to 10: %s died at %v and has not failed", o.name, o.changed)
 	}

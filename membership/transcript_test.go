@@ -44,7 +44,7 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	members N [inc=N]: n1 to nN join, and a minute passes
 //	witnesses NAME inc=N: who would be chosen, and who might be by another view
 //	case NAME: the evidence against it, and its timeout
-//	each FROM TO COMMAND[; COMMAND...]: in `do` or `given`, repeats the commands with $ as the counter, and counts effects
+//	each FROM TO COMMAND[; COMMAND...]: in a block, repeats the commands with $ as the counter, and counts effects
 //
 // Every command takes at=+D: the clock advances by D before it. Times in the output count
 // from the start.
