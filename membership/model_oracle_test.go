@@ -158,6 +158,9 @@ func (n *node) checkEffect(e Effect) {
 			n.require(n.about(e.Member.Name).silentAt != 0, "rule 4: %s is unreachable without a silent probe", e.Member.Name)
 		}
 	case Probe:
+		if e.Wait > 0 { // it is as long as three others (rule 9)
+			n.about(e.Subject.Name).finals += 2
+		}
 		n.require(len(e.Controls) <= n.cfg.Verdicts.Controls, "rule 3: too many controls in %+v", e)
 		n.require(e.Last || len(e.Controls) > 0, "rule 3: a witness probes without controls: %+v", e)
 		n.require(e.Wait <= n.cfg.Verdicts.EngineTimeout, "rule 2: the probe waits too long: %+v", e)
