@@ -384,7 +384,7 @@ func (h *Healer) follow(ctx context.Context, t Target, before surroundings) {
 		h.rest(t.seed, before.held)
 	case t != (Target{}) && back+met > 0:
 		h.heals.Add(1)
-		h.tellHealed(t, len(before.failed), others, back, met)
+		h.tellHealed(t, before.failed, others, back, met)
 	}
 }
 
@@ -427,9 +427,10 @@ func compare(before, now *membership.View) (back, met int) {
 }
 
 // tellHealed writes the result of a successful attempt to the log and the journal.
-func (h *Healer) tellHealed(t Target, failed, others, back, met int) {
+func (h *Healer) tellHealed(t Target, failed []Target, others, back, met int) {
 	whom, subject := fmt.Sprintf("reached %s after %v", t.Name, time.Since(t.Since).Round(time.Second)), t.Name
-	for m := range h.node.View().All() {
+	view := h.node.View()
+	for m := range view.All() {
 		if m.Addr == t.Addr && m.Name != t.Name && held(m) {
 			whom = fmt.Sprintf("reached %s at the address of %s", m.Name, t.Name)
 		}
@@ -437,7 +438,13 @@ func (h *Healer) tellHealed(t Target, failed, others, back, met int) {
 	if t.seed != "" {
 		whom, subject = "reached the seed "+t.seed, h.cfg.Name
 	}
-	note := fmt.Sprintf("%s; %d other failed members tried at once; %d of %d are back", whom, others, back, failed)
+	absent := back // includes members that had left or were on probation, which are not in failed
+	for _, f := range failed {
+		if m, known := view.Member(f.Name); !known || !held(m) {
+			absent++
+		}
+	}
+	note := fmt.Sprintf("%s; %d other failed members tried at once; %d of %d are back", whom, others, back, absent)
 	if met > 0 {
 		note += fmt.Sprintf(", %d are new", met)
 	}

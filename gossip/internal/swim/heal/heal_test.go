@@ -209,6 +209,20 @@ func (w informedWorld) Exchange(netip.AddrPort) error {
 	return nil
 }
 
+func TestHealingCountsMembersThatHadLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, addrOf(2), addrOf(3))
+		w.core.Step(time.Now(), membership.Record{Name: "n4", Addr: addrOf(4), Incarnation: 7, State: membership.Left})
+		for _, i := range []int{2, 4} {
+			w.there[addrOf(i)], w.names[addrOf(i)] = peers.Agent, fmt.Sprint("n", i)
+		}
+		w.run(New(informedWorld{w}, testConfig), 30*time.Second)
+		if len(w.notes) != 1 || !strings.HasSuffix(w.notes[0].Note, "2 of 3 are back") {
+			t.Errorf("got %+v, want one note that counts n3 as still missing", w.notes)
+		}
+	})
+}
+
 func TestOneExchangeSuppliesWhatGossipMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, addrOf(2), addrOf(3), addrOf(4))
@@ -269,7 +283,7 @@ func TestOnlyAddressesThatMembersMayHaveAreTried(t *testing.T) {
 func TestTheJournalNamesWhoWasFound(t *testing.T) {
 	w := newWorld(t, addrOf(2))
 	w.join("m1", addrOf(2))
-	New(w, testConfig).tellHealed(Target{Name: "n2", Addr: addrOf(2)}, 1, 0, 0, 1)
+	New(w, testConfig).tellHealed(Target{Name: "n2", Addr: addrOf(2)}, nil, 0, 0, 1)
 	if len(w.notes) != 1 || !strings.HasPrefix(w.notes[0].Note, "reached m1 at the address of n2;") {
 		t.Errorf("noted is %+v", w.notes)
 	}
