@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -298,4 +299,34 @@ func TestVouchingLeavesAPlainMemberPlain(t *testing.T) {
 	if n.detector.Understands(netip.MustParseAddrPort(addr)) {
 		t.Error("the plain member would receive our messages while it is failed")
 	}
+}
+
+// An accusation shows that a member runs at its sender's address. A later verdict outdates that evidence.
+func TestStrangerAtTheAddressOfAFailedAccuserGetsNoGossip(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+		nodes := cluster(t, 4, func(c *Config) {
+			c.GossipInterval = LAN().GossipInterval
+			network.attach(c)
+		})
+		accused := nodes[0].Self()
+		nodes[3].parts().Tap.SendTo(membership.Target{Name: "n1", Addr: accused.Addr},
+			wire.EncodeSuspect("n1", "n4", accused.Incarnation))
+		nodes[3].Close()
+		for _, n := range nodes[:3] {
+			eventually(t, func() error { return wantCounts(n, 3, 1, 0) })
+		}
+		if nodes[0].Self().Incarnation == accused.Incarnation {
+			t.Fatal("n1 did not receive the accusation")
+		}
+		network.nodes-- // the next node gets the same address
+		stranger := startOther(t, "stranger", 0, network.attachOther)
+		for i := range 10 {
+			if _, err := nodes[0].UpdateTags(t.Context(), map[string]string{"k": fmt.Sprint(i)}, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if stranger.NumMembers() != 1 {
+			t.Errorf("the stranger lists %v", stranger.names())
+		}
+	})
 }

@@ -67,13 +67,17 @@ func (b *PeerTable) atLocked(addr netip.AddrPort) (there Residents) {
 	return there
 }
 
-// Doubt notes whether a member that memberlist still holds is failed here.
+// Doubt notes whether a member that memberlist still holds is failed here. A new doubt ends an earlier Vouch for its
+// address, which a stranger may take from now on.
 func (b *PeerTable) Doubt(name string, doubted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if e := b.entries.get(name); e != nil && e.doubted != doubted && b.unlistLocked(e) {
 		e.doubted = doubted
 		b.listLocked(e)
+		if doubted {
+			b.Vouch(e.addr, time.Time{})
+		}
 	}
 }
 
