@@ -2,10 +2,13 @@ package httpapi
 
 import (
 	"strings"
+	"time"
 
 	gometrics "github.com/hashicorp/go-metrics"
 	gometricsprom "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"heartbeat/gossip/internal/base/probewait"
 )
 
 // memberlist's names for counters lack _total, and two of its timers are in camel case. Each is exported under a name
@@ -20,7 +23,7 @@ var (
 		"memberlist_tcp_accept":       "TCP connections that memberlist accepted.",
 		"memberlist_tcp_connect":      "TCP connections that memberlist opened to exchange state.",
 		"memberlist_tcp_sent":         "Bytes that memberlist sent over TCP.",
-		"memberlist_udp_received":     "Bytes that memberlist's own transport received over UDP.",
+		"memberlist_udp_received":     "Always 0 on heartbeat's transport; use heartbeat_transport_bytes_total.",
 		"memberlist_udp_sent":         "Bytes that memberlist sent over UDP.",
 	}
 	memberlistTimers = map[string]struct{ name, help string }{
@@ -29,7 +32,10 @@ var (
 	}
 )
 
-type memberlistSink struct{ *gometricsprom.PrometheusSink }
+type memberlistSink struct {
+	*gometricsprom.PrometheusSink
+	probeWait func() time.Duration
+}
 
 func newMemberlistSink(reg prometheus.Registerer) (memberlistSink, error) {
 	// Nothing expires: memberlist sets a gauge when it changes, which may be long ago. The labels are few and fixed.
@@ -45,7 +51,7 @@ func newMemberlistSink(reg prometheus.Registerer) (memberlistSink, error) {
 			gometricsprom.SummaryDefinition{Name: []string{old}, Help: "Deprecated: in milliseconds; use " + timer.name + "."})
 	}
 	sink, err := gometricsprom.NewPrometheusSinkFrom(opts)
-	return memberlistSink{sink}, err
+	return memberlistSink{sink, probewait.Take}, err
 }
 
 func (s memberlistSink) IncrCounterWithLabels(key []string, n float32, labels []gometrics.Label) {
@@ -56,8 +62,12 @@ func (s memberlistSink) IncrCounterWithLabels(key []string, n float32, labels []
 }
 
 func (s memberlistSink) AddSampleWithLabels(key []string, milliseconds float32, labels []gometrics.Label) {
+	name := strings.Join(key, "_")
+	if name == "memberlist_probeNode" {
+		milliseconds = max(0, milliseconds-float32(1000*s.probeWait().Seconds()))
+	}
 	s.PrometheusSink.AddSampleWithLabels(key, milliseconds, labels)
-	if timer, ok := memberlistTimers[strings.Join(key, "_")]; ok {
+	if timer, ok := memberlistTimers[name]; ok {
 		s.PrometheusSink.AddSampleWithLabels([]string{timer.name}, milliseconds/1000, labels)
 	}
 }

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
@@ -16,8 +17,9 @@ func TestOnlyDeprecatedMemberlistMetricsFailLint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	sink.probeWait = func() time.Duration { return 1500 * time.Millisecond }
 	sink.IncrCounterWithLabels([]string{"memberlist", "udp", "sent"}, 7, nil)
-	sink.AddSampleWithLabels([]string{"memberlist", "probeNode"}, 500, nil)
+	sink.AddSampleWithLabels([]string{"memberlist", "probeNode"}, 2000, nil)
 	families, err := reg.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -149,6 +149,9 @@ func (a *agent) start(ctx context.Context) error {
 			return s.Blame("data_dir", err)
 		}
 	}
+	if _, err := processMetrics(); err != nil { // memberlist counts from its start
+		return err
+	}
 	listeners, err := listenAPI(ctx, s, secrets)
 	if err != nil {
 		return err

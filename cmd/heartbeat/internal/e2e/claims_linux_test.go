@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -34,6 +35,20 @@ func TestAgentExportsTheDocumentedMetrics(t *testing.T) {
 		}
 		return nil
 	})
+	// A probe's wait for its next turn is no part of it. With that wait, the probes add up to the time that has passed.
+	const count, sum = "memberlist_probe_node_seconds_count", "memberlist_probe_node_seconds_sum"
+	before, began := a.metrics(), time.Now()
+	eventually(t, func() error {
+		now := a.metrics()
+		probes, took, passed := now[count]-before[count], now[sum]-before[sum], time.Since(began).Seconds()
+		if probes < 3 || took <= 0 || took > passed/4 {
+			return fmt.Errorf("%v probes took %.3f of %.3f s", probes, took, passed)
+		}
+		return nil
+	})
+	if got := a.metrics()["memberlist_msg_alive_total"]; got < 2 {
+		t.Errorf("%v alive messages are counted for two members", got)
+	}
 	exported := strings.Join(slices.Collect(maps.Keys(a.metrics())), "\n")
 	for _, name := range documented {
 		if !regexp.MustCompile(`(?m)^` + name[1] + `($|\{|_count$)`).MatchString(exported) {

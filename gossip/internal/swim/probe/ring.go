@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/probewait"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
 )
@@ -105,7 +106,9 @@ func (r *Ring) probePredecessor() {
 // returns. After an unanswered one, memberlist continues in the next interval.
 func (r *Ring) Yield(ctx context.Context) {
 	if r != nil {
+		began := time.Now()
 		wait.For(ctx, r.until(r.began.Add(r.interval)))
+		probewait.Record(time.Since(began))
 	}
 }
 
