@@ -144,6 +144,28 @@ func TestKillIsNoticedAtOnce(t *testing.T) {
 	}
 }
 
+// Each end of the cut needs the other's testimony for a quorum, and may have to ask for it (rule 4).
+func TestKillBesideACutLinkAndAPausedWitness(t *testing.T) {
+	for seed := range uint64(8) {
+		onLANCluster(t, 5, seed, time.Second, func(c *lanCluster) error {
+			role := rand.New(rand.NewPCG(seed, 1)).Perm(5)
+			a, b, paused, killed := role[0], role[1], role[3], role[4]
+			c.cut(func(from, to int, _ fabric.Proto) bool { return from == a && to == b || from == b && to == a })
+			time.Sleep(15 * time.Second)
+			c.endpoints[paused].Freeze()
+			time.Sleep(200 * time.Millisecond)
+			c.endpoints[killed].Kill()
+			time.Sleep(3 * time.Second)
+			for _, i := range role[:3] {
+				if m, _ := c.nodes[i].View().Member(fmt.Sprint("n", killed)); !isFailed(m) {
+					return fmt.Errorf("n%d sees the killed %s as %v", i, m.Name, m.State)
+				}
+			}
+			return nil
+		})
+	}
+}
+
 func TestBriefOutageIsUnreachableButNotFailed(t *testing.T) {
 	for _, tc := range []struct {
 		size, from int
