@@ -48,8 +48,12 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 		return &failure{code: exitUnreachable, err: fmt.Errorf("the server at %s is not a heartbeat API (%s)", api.Address(), cause(err, api.Address())),
 			hint: "the API is at the agent's api.address, not at its gossip port; it uses HTTPS only if api.tls.cert is set"}
 	case errors.Is(err, httpapi.ErrNotReachable):
+		hint := "start one with " + startCommand() + ", or select another with --address"
+		if strings.HasPrefix(cause(err, api.Address()), "no response") {
+			hint = "it may be paused, overloaded or unreachable; check its host, or raise --timeout"
+		}
 		return &failure{code: exitUnreachable, err: fmt.Errorf("no agent responds at %s (%s)", api.Address(), cause(err, api.Address())),
-			hint: "start one with " + startCommand() + ", or select another with --address"}
+			hint: hint}
 	}
 	return err
 }

@@ -55,6 +55,8 @@ func (a *app) ask(f func(c *cli.Context, api *httpapi.Client) error) cli.ActionF
 		ctx, cancel := context.WithTimeoutCause(c.Context, d,
 			fmt.Errorf("the agent is %w at %s: no response within %v", httpapi.ErrNotReachable, api.Address(), d))
 		defer cancel()
+		outer := c.Context
+		defer func() { c.Context = outer }() // otherwise explain takes the timeout for an interruption
 		c.Context = ctx
 		return f(c, api)
 	})
