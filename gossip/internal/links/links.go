@@ -82,7 +82,7 @@ type Totals struct {
 var _ = component.DeclareProblems(map[string]component.ProblemType{
 	// The message omits the state, because one end of a link cannot always tell which direction is cut.
 	"link_broken": {Severity: component.Warning, Subject: "member", Mutual: true,
-		Message: "the link with $member is broken, as measured by $nodes", Command: "heartbeat links"},
+		Message: "the link between $member and $nodes is broken", Command: "heartbeat links"},
 	"link_degraded": {Severity: component.Warning, Subject: "member", Mutual: true,
 		Message: "the link to $member is $state, as measured by $nodes", Command: "heartbeat links"},
 })

@@ -53,7 +53,8 @@ func Convert(paths []string) (Conversion, error) {
 	}
 	c.reportLostChecks()
 	if len(c.Services)+len(c.Omitted) == 0 {
-		return c.Conversion, errors.New(`found no service definition: expected a "service" or "services" key`)
+		return c.Conversion, errors.New(`found no service definition: expected a "service" or "services" key ` +
+			"in a .hcl or .json file")
 	}
 	if err := validate(c.Services); len(c.Services) > 0 && err != nil {
 		return Conversion{}, err
@@ -203,7 +204,7 @@ func (c *converter) add(path string, o *object) {
 	if slices.ContainsFunc(d.Checks, func(c check) bool {
 		return c.origin.Name != "" || c.TTL == "" && !strings.HasPrefix(c.origin.ID, "service:")
 	}) {
-		d.ignored = append(d.ignored, "the names of its checks, and their IDs but for that of a TTL check")
+		d.ignored = append(d.ignored, "check names, and the IDs of checks other than TTL checks")
 	}
 	if len(d.ignored) > 0 {
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: ignored %s", about, strings.Join(d.ignored, ", ")))

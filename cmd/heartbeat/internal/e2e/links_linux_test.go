@@ -121,7 +121,7 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 	eventually(t, n1.linksSay(1, `\n\* +n5 .* UDP blocked, TCP works: check the firewall on n5 \(4 of 4 pairs\)`))
 	eventually(t, func() error {
 		out, _, code := heartbeat(t, nil, "--address", n1.api, "status")
-		if code != 1 || !strings.Contains(out, "the link with n5 is broken") {
+		if code != 1 || !strings.Contains(out, "the link between n5 and ") {
 			return fmt.Errorf("exit code %d:\n%s", code, out)
 		}
 		return nil
