@@ -40,6 +40,9 @@ func (n *Node) Leave(ctx context.Context) error {
 	defer n.detector.End()
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(ctx))
 	defer cancel()
+	flushing, stop := context.WithTimeout(ctx, timeoutOf(ctx)/2) // the rest is for the announcement
+	n.sessions().Leave(flushing, ErrLeft)
+	stop()
 	others := n.confidants()
 	if len(others) == 0 && n.awaitExchanges(ctx) {
 		others = n.confidants()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"heartbeat/gossip"
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/sessions/session"
 )
@@ -122,6 +123,10 @@ func (req *SessionRequest) terms() session.Session {
 func notOpened(err error) error {
 	if errors.Is(err, session.ErrFull) {
 		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(), "use another node, or raise sessions.max")
+	}
+	if errors.Is(err, gossip.ErrLeft) {
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(),
+			"use another node, or try again after this agent has restarted")
 	}
 	return badRequest(err.Error(), "see docs/sessions.md for the limits")
 }

@@ -75,6 +75,8 @@ type Manager struct {
 	tellAt   time.Time                  // when changes go to the keepers: they are collected for a moment
 	awake    time.Time                  // when the next step is due at the latest, while this node has sessions or copies
 
+	refusal error // for every open, once the node leaves
+
 	// See restore.go.
 	storeErr       error            // why OpenStore failed
 	storedAt       time.Time        // of the store's last commit before this process; zero without one
@@ -152,6 +154,9 @@ func (k *Manager) OpenAll(sessions []session.Session, opened func(*session.Own))
 	}
 	k.mu.Lock()
 	defer k.unlock()
+	if k.refusal != nil {
+		return k.refusal
+	}
 	if err := k.own.Room(sessions); err != nil {
 		return err
 	}

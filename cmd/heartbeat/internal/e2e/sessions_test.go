@@ -386,3 +386,24 @@ func testReleasesAcrossVersions(t *testing.T) {
 	c.awaitReleased(102)
 	u.noFalseAlarm(n1)
 }
+
+func TestStoppingAgentReplicatesEveryAcknowledgedSession(t *testing.T) {
+	testtier.System(t) // the replicas have one second
+	c := newSessionCluster(t, 3)
+	owner, opened := c.agents[0], make(chan int, 1)
+	c.open(owner, 100, time.Hour)
+	go func() {
+		for n := 100; ; n++ {
+			request := httpapi.SessionRequest{ID: fmt.Sprint("late-", n), TTLMS: time.Hour.Milliseconds()}
+			if _, err := owner.client.OpenSession(t.Context(), request); err != nil {
+				opened <- n
+				return
+			}
+		}
+	}()
+	c.stop(owner)
+	want := <-opened
+	for _, replica := range c.agents[1:] {
+		c.awaitMetric(replica, "copies", want)
+	}
+}

@@ -331,6 +331,16 @@ func (t *Replicator) Hear(from string, l *Letter) (more bool) {
 	return more
 }
 
+// Unconfirmed reports whether a replica has yet to confirm a shard.
+func (t *Replicator) Unconfirmed() bool {
+	for _, k := range t.told {
+		if len(k.waits) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Copies counts the pages that as many keepers have as there should be, and the others.
 func (t *Replicator) Copies(table *Table) (safe, unsafe int) {
 	for page, sh := range table.shards {

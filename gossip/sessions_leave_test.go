@@ -1,0 +1,42 @@
+package gossip
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/internal/sessions/session"
+)
+
+// The nodes have no store, so only replicas can keep a session, as with a failing disk.
+func TestLeaveLosesNoAcknowledgedSession(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+		nodes := cluster(t, 3, func(c *Config) { network.attach(c) })
+		opened := 0
+		open := func() error {
+			_, err := nodes[0].sessions().Open(session.Session{ID: fmt.Sprint("s", opened), TTL: time.Hour}) // as the API does
+			if err == nil {
+				opened++
+			}
+			return err
+		}
+		for range 200 { // more than fit into a packet
+			if err := open(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := nodes[0].Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := open(); !errors.Is(err, ErrLeft) {
+			t.Errorf("an open after the leave returned %v, want ErrLeft", err)
+		}
+		nodes[0].Close()
+		for _, n := range nodes[1:] {
+			if got := n.sessions().Stats().Copies; got != opened {
+				t.Errorf("%s has %d of %d acknowledged sessions", n.cfg.Name, got, opened)
+			}
+		}
+	})
+}
