@@ -28,6 +28,7 @@ type cluster struct {
 	off     map[string]bool      // guarded by mu; machines that do not answer
 	version uint64               // guarded by mu
 	loss    int                  // guarded by mu; every so many letters one is lost
+	mute    string               // guarded by mu; messages to and from this node are lost
 	cutOff  bool                 // guarded by mu; each node reaches only a minority
 	pending bool                 // guarded by mu; there is no verdict yet on those that are down
 	sent    int                  // guarded by mu; letters
@@ -156,7 +157,7 @@ func (n *node) SendLetter(to string, letter []byte) {
 	other := c.nodes[to]
 	c.sent++
 	c.bytes += len(letter)
-	lost := c.loss > 0 && c.sent%c.loss == 0
+	lost := c.loss > 0 && c.sent%c.loss == 0 || c.mute == to || c.mute == n.name
 	c.mu.Unlock()
 	if other != nil && !lost && len(letter) <= session.MaxLetter {
 		time.AfterFunc(time.Millisecond, func() { other.Hear(n.name, letter) })

@@ -81,8 +81,7 @@ type Manager struct {
 	storeErr       error            // why OpenStore failed
 	storedAt       time.Time        // of the store's last commit before this process; zero without one
 	covered        session.Position // of what it included
-	stored         session.Position // of the table in that commit; zero if unknown
-	loaded         uint64           // the version of this process's table once it had that content
+	origins        session.Origins
 	stoppedCleanly bool
 	accompanied    time.Time // since when this node has been in a majority, and not alone
 	members        int       // that were up when it last was
@@ -116,7 +115,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		self: self, node: node, logger: logger, log: eventlog.New[Event](logSize), limits: cfg.Limits, run: run,
 		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
-		taken: map[string][]session.Taken{},
+		taken: map[string][]session.Taken{}, origins: session.Origins{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())

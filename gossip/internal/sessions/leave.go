@@ -14,6 +14,7 @@ const flushTime = time.Second
 // left cannot replicate, and its disk may be failing or never return.
 func (k *Manager) Leave(ctx context.Context, refusal error) {
 	k.mu.Lock()
+	k.look()
 	k.refusal, k.tellAt = refusal, time.Now()
 	k.mu.Unlock()
 	k.worker.Nudge()

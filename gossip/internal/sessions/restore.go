@@ -69,6 +69,10 @@ func (k *Manager) Migrate(saved []byte, at time.Time) error {
 
 // restoreStore takes the content of a store. Only a whole one can vouch for what replicas need not return.
 func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
+	if !whole {
+		h.Table = session.Position{}
+	}
+	k.origins.AddStore(replay, h.Table)
 	if k.copies.Restore(time.Now(), replay) {
 		// Until it has rejoined, the node would take every owner for failed.
 		k.quorum = max(h.Members/2+1, 2)
@@ -107,12 +111,7 @@ func (k *Manager) recall(from string, l *session.Letter) {
 	for _, page := range l.Recall {
 		known := run == k.run || run == 0 && k.stoppedCleanly || k.covered.Covers(run, page.Version)
 		if !known {
-			k.merge(now, page)
-		}
-		// Only a later version from the same run proves that a stored session has ended. Its release, if any, was
-		// merged.
-		if !known && !k.restored && run != 0 && run == k.stored.Run && page.Version > k.stored.Version {
-			k.own.DropEnded(page, k.loaded)
+			k.merge(now, run, page)
 		}
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
@@ -120,7 +119,7 @@ func (k *Manager) recall(from string, l *session.Letter) {
 	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, Covered: new(k.covered)}})
 }
 
-func (k *Manager) merge(now time.Time, page session.Copy) {
+func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {
 	k.had = true
 	for _, r := range page.Ended {
 		k.own.Enqueue(now, r)
@@ -128,8 +127,8 @@ func (k *Manager) merge(now time.Time, page session.Copy) {
 	if k.restored {
 		return
 	}
-	for i, s := range page.Sessions {
-		if k.own.Room(page.Sessions[i:i+1]) == nil {
+	for _, s := range k.origins.Reconcile(k.own, run, page) {
+		if k.own.Room([]session.Session{s}) == nil {
 			k.own.TakeBack(now, s)
 			continue
 		}

@@ -103,9 +103,6 @@ func (k *Manager) OpenStore(path, cluster string) error {
 	if k.storeErr = err; err != nil {
 		return err
 	}
-	if found && fresh {
-		k.stored, k.loaded = s.last.Table, k.own.Version()
-	}
 	k.copies.MarkSaved()
 	s.exists, s.items, s.crashed = found || !fresh, replay.Items, found && !s.last.Clean
 	if found && fresh && k.own.QueueStats() == (session.QueueStats{}) {

@@ -371,6 +371,10 @@ func testReleasesAcrossVersions(t *testing.T) {
 
 	u.restart(n2, old) // gets its sessions from the replicas
 	has(n2, "a", "b")
+	// 0.2.0 revives a closed session that its second replica returns late (see upgrade.md). A replica counts a session
+	// twice until it has returned it.
+	c.awaitMetric(n1, "copies", 2)
+	c.awaitMetric(n3, "copies", 2)
 	if unknown, err := n2.client.CloseSessions(t.Context(), []string{"a"}); err != nil || len(unknown) > 0 {
 		t.Fatal(unknown, err)
 	}

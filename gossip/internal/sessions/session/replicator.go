@@ -338,7 +338,7 @@ func (t *Replicator) Unconfirmed() bool {
 			return true
 		}
 	}
-	return false
+	return len(t.later) > 0
 }
 
 // Copies counts the pages that as many keepers have as there should be, and the others.

@@ -170,19 +170,6 @@ func (t *Table) TakeBack(now time.Time, s Session) {
 	}
 }
 
-// DropEnded removes the sessions that a newer copy of their page lacks, unless they have changed after version loaded.
-func (t *Table) DropEnded(newer Copy, loaded uint64) {
-	sh := t.shards[newer.Page]
-	if sh == nil {
-		return
-	}
-	for _, e := range slices.Clone(sh.open) {
-		if e.version <= loaded && e.unsure && indexOf(newer.Sessions, e.ID, e.tag) < 0 {
-			t.remove(e)
-		}
-	}
-}
-
 func (t *Table) add(now time.Time, s Session) *entry {
 	s.tag = tagOf(s.ID)
 	e := &entry{Session: s, beat: now.Sub(t.base)}
