@@ -22,7 +22,7 @@ func (a *app) partitionsCmd() *cli.Command {
 			"cut links and relays of a partial one. From one side, a partition looks like a crash.\n" +
 			"The first agent also asks every live member (a random 512 in larger clusters) for a digest\n" +
 			"of its view. Equal digests mean equal names, addresses and tags. Digests differ for a second\n" +
-			"or two after every change.\n" +
+			"or two after every change. HOLDS is the number of members in a view.\n" +
 			"Exits with 1 if there is a partition, if views differ, or if a member does not respond.",
 		Flags:  []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.partitions,
@@ -169,6 +169,9 @@ func partitionsText(p *httpapi.Partitions) string {
 	text := fmt.Sprintf("\n* same view as %s, the queried node\n", clean(p.Node))
 	if p.NotAsked > 0 {
 		text += fmt.Sprintf("%d members were not queried because of the limit; %d of them have reported no view in the last minute.\n", p.NotAsked, p.Unknown)
+	}
+	if disagreement(p) == nil && len(p.Failed)+len(p.NoDigest)+p.NotAsked == 0 {
+		text += "All members responded with the same view.\n"
 	}
 	return text
 }
