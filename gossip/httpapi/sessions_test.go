@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/gossip"
 )
 
 // A client opens a session, beats, finds and loses it.
@@ -97,4 +100,26 @@ func TestLargeSessionBatchesAreSplit(t *testing.T) {
 		return err
 	})
 	refused(t, "a discard of nothing", ProblemBadRequest, func() error { _, err := c.DiscardReleases(ctx, ReleaseSelection{}); return err })
+}
+
+func TestNodeThatLeftRefusesSessions(t *testing.T) {
+	t.Parallel()
+	cfg := gossip.Local()
+	cfg.Name, cfg.Port = "n1", 0
+	node, err := gossip.Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = node.Close() })
+	c, _ := clientOf(t, ServerConfig{Node: node, Ready: func() (bool, string) { return true, "" }})
+	if err := node.Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	_, single := c.OpenSession(t.Context(), SessionRequest{ID: "a", TTLMS: 1000})
+	_, batch := c.OpenSessions(t.Context(), []SessionRequest{{ID: "a", TTLMS: 1000}})
+	for _, err := range []error{single, batch} {
+		if refusal, ok := errors.AsType[*APIError](err); !ok || refusal.Status != http.StatusServiceUnavailable {
+			t.Errorf("got %v, want HTTP 503", err)
+		}
+	}
 }
