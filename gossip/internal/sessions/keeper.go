@@ -78,14 +78,13 @@ type Manager struct {
 	refusal error // for every open, once the node leaves
 
 	// See restore.go.
-	storeErr       error            // why OpenStore failed
-	storedAt       time.Time        // of the store's last commit before this process; zero without one
-	covered        session.Position // of what it included
+	storeErr       error     // why OpenStore failed
+	storedAt       time.Time // of the store's last commit before this process; zero without one
+	stored         header    // of that commit
 	origins        session.Origins
 	stoppedCleanly bool
-	accompanied    time.Time // since when this node has been in a majority, and not alone
-	members        int       // that were up when it last was
-	quorum         int       // members that must be up before restored copies are judged
+	members        int // that were up when this node was last in a majority, and not alone
+	quorum         int // members that must be up before restored copies are judged
 
 	// See releases.go.
 	claimable                                  chan struct{} // closed when a release may have become due
@@ -521,10 +520,9 @@ func (k *Manager) look() {
 	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is
 	// shutting down, nobody takes them over.
 	left := !slices.Contains(peers.Up, k.self)
-	if peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff || left; peers.CutOff || len(peers.Up) < 2 {
-		k.accompanied = time.Time{}
-	} else if k.members = len(peers.Up); k.accompanied.IsZero() {
-		k.accompanied = time.Now()
+	peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff || left
+	if !peers.CutOff && len(peers.Up) > 1 {
+		k.members = len(peers.Up)
 	}
 	if peers.Version == k.peers.Version && peers.CutOff == k.peers.CutOff && k.peers.Up != nil {
 		return

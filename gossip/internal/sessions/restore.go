@@ -11,8 +11,6 @@ import (
 // A restarted node gets its state back from its store, from a document that Save wrote, and from its replicas.
 
 const (
-	// recallTime is how long after a node has found its cluster the replicas have returned what they have.
-	recallTime = 10 * time.Second
 	// cleanRestart is for how long a clean stop outweighs replicas that cannot say which run their copies are from.
 	cleanRestart = 30 * time.Second
 	// quorumTime is how long a restarted node waits for a majority of its old cluster, which may have shrunk since.
@@ -82,14 +80,9 @@ func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 		k.releaserSeen = time.UnixMilli(h.ReleaserSeen)
 	}
 	if whole {
-		k.covered, k.storedAt = h.Covers, time.UnixMilli(h.At)
+		k.stored, k.storedAt = h, time.UnixMilli(h.At)
 		k.stoppedCleanly = h.Clean && time.Since(k.storedAt) < cleanRestart
 	}
-}
-
-// recalled reports whether the table includes everything that replicas had of earlier runs.
-func (k *Manager) recalled() bool {
-	return !k.accompanied.IsZero() && time.Since(k.accompanied) > recallTime
 }
 
 // rejoining reports whether a node with restored copies still sees too few members to judge their owners.
@@ -108,15 +101,16 @@ func (k *Manager) recall(from string, l *session.Letter) {
 	}
 	var back []session.Taken
 	now, run := time.Now(), l.RecallRun
+	covered := k.stored.includes(run)
 	for _, page := range l.Recall {
-		known := run == k.run || run == 0 && k.stoppedCleanly || k.covered.Covers(run, page.Version)
+		known := run == k.run || run == 0 && k.stoppedCleanly || covered.Covers(run, page.Version)
 		if !known {
 			k.merge(now, run, page)
 		}
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
 	}
-	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, Covered: new(k.covered)}})
+	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, Covered: &covered}})
 }
 
 func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {

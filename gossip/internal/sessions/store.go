@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,11 +36,12 @@ type header struct {
 	Node, Cluster string
 	At            int64 // in Unix milliseconds, as ReleaserSeen
 	Clean         bool  // the process stopped after this commit
-	Covers        session.Position
-	Members       int // that were up when the node was last in a majority
+	Members       int   // that were up when the node was last in a majority
 	ReleaserSeen  int64
-	// Table is the state that was committed. Unlike Covers, it says nothing about what replicas have of earlier runs.
-	Table session.Position
+
+	Table  session.Position   // the state that was committed
+	Runs   []session.Position // the last commit of each earlier run, oldest first
+	Covers session.Position   // stands for all runs before those; releases up to 0.4.0 keep no Runs
 }
 
 // store commits a Manager's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
@@ -51,11 +53,10 @@ type store struct {
 	closed atomic.Bool
 
 	// Owned by run.
-	file    journal.File
-	last    header // as committed
-	items   int    // in the file
-	exists  bool   // there is a file, or there should be
-	crashed bool   // the last process did not close the store, so replicas may know more
+	file   journal.File
+	last   header // as committed
+	items  int    // in the file
+	exists bool   // there is a file, or there should be
 
 	mu      sync.Mutex
 	next    *commit   // has not read the state yet, so it covers every change made so far
@@ -99,12 +100,13 @@ func (k *Manager) OpenStore(path, cluster string) error {
 	defer k.worker.WakeUp()
 	defer k.mu.Unlock()
 	fresh := k.copies.Live() == 0
+	s.last.beginRun()
 	k.restoreStore(replay, s.last, found)
 	if k.storeErr = err; err != nil {
 		return err
 	}
 	k.copies.MarkSaved()
-	s.exists, s.items, s.crashed = found || !fresh, replay.Items, found && !s.last.Clean
+	s.exists, s.items = found || !fresh, replay.Items
 	if found && fresh && k.own.QueueStats() == (session.QueueStats{}) {
 		_ = s.file.Resume() // otherwise the first commit rewrites the file, and reports what is wrong
 	}
@@ -206,14 +208,11 @@ func (s *store) commit(final bool) error {
 	}
 	changed := k.copies.Unsaved()
 	s.exists = s.exists || changed || h.ReleaserSeen != s.last.ReleaserSeen
-	if !s.exists || appendable && !changed && h == s.last {
+	if !s.exists || appendable && !changed && reflect.DeepEqual(h, s.last) {
 		k.mu.Unlock()
 		return nil
 	}
 	h.Table = session.Position{Run: k.run, Version: k.own.Version()}
-	if k.recalled() || final && !s.crashed {
-		h.Covers = h.Table
-	}
 	rewrite := !appendable || !final && s.items > obsoleteItems && s.items > 2*k.copies.Live()+obsoleteItems
 	batch, write := (*session.Batch)(nil), s.file.Append
 	if rewrite {

@@ -14,3 +14,8 @@ func TestStoredTags(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestStoredSessionsOfTwoRuns(t *testing.T) {
+	a := startOn(t, map[string][]byte{"sessions.db": unzip(t, old("0.5.0/sessions.db.gz"))})
+	await(t, func() string { return a.get(t, "/v1/sessions") }, `"id":"first"`, `"id":"second"`)
+}

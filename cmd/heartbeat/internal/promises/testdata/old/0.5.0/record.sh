@@ -16,3 +16,13 @@ until "$hb" health >/dev/null 2>&1; do sleep 0.2; done
 "$hb" tags set role=web rack=2
 "$hb" tags remove canary
 cp "$work/data/tags" .
+
+# After a restart, the header of sessions.db lists an earlier run.
+"$hb" sessions open --ttl 1h first
+kill $! && wait
+"$hb" agent --name n1 --set cluster.name=samples --bind 127.0.0.1 --port 0 --api "$HEARTBEAT_ADDRESS" \
+	--data-dir "$work/data" &
+until "$hb" health >/dev/null 2>&1; do sleep 0.2; done
+"$hb" sessions open --ttl 1h second
+kill $! && wait
+gzip -9n <"$work/data/sessions.db" >sessions.db.gz
