@@ -121,7 +121,8 @@ func TestOnlyCopyOnALateReplicaIsRestored(t *testing.T) {
 
 var restartSeeds = flag.Uint64("restart-seeds", 20, "random seeds of TestRestartsBesideACutLink")
 
-// An owner opens and closes sessions and restarts, once at most without its disk, while a cut moves between its replicas.
+// An owner opens and closes sessions and restarts, once at most without its disk, while a cut moves between its
+// replicas.
 func TestRestartsBesideACutLink(t *testing.T) {
 	for seed := range *restartSeeds {
 		synctest.Test(t, func(t *testing.T) {
