@@ -78,6 +78,7 @@ func (v hostNode) Process(name string) uint32 { return v.Lives([]string{name})[n
 
 func (v hostNode) SendLetter(to string, letter []byte) {
 	v.Unicast(to, wire.AboutSessions, letter)
+	v.UnicastViaRelay(to, wire.AboutSessions, letter, false)
 }
 
 func (v hostNode) MachineAnswers(ctx context.Context, name string) bool {

@@ -77,6 +77,10 @@ type Manager struct {
 
 	refusal error // for every open, once the node leaves
 
+	// See hosts.go.
+	askHostsAt time.Time
+	hostAskers map[string][]string // by host, the members that wait for its test
+
 	// See restore.go.
 	storeErr       error     // why OpenStore failed
 	storedAt       time.Time // of the store's last commit before this process; zero without one
@@ -114,7 +118,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		self: self, node: node, logger: logger, log: eventlog.New[Event](logSize), limits: cfg.Limits, run: run,
 		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
-		taken: map[string][]session.Taken{}, origins: session.Origins{},
+		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())
@@ -326,6 +330,16 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 			}
 		}
 	}
+	if l.Compare != nil {
+		k.out = append(k.out, k.copies.Newer(from, l.Compare)...)
+	}
+	if l.Newer != nil {
+		k.copies.Update(from, l.Newer, k.keepers)
+	}
+	for _, name := range l.TryHosts {
+		k.tryHost(from, name)
+	}
+	k.copies.HostUp(l.HostUp)
 	if l.Told != nil {
 		if answer := k.copies.Releases(from, l.Told); answer != nil {
 			k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Told: answer}})
@@ -443,6 +457,8 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	changes, next := k.own.Expire(now)
 	k.happened(changes)
 	down := k.watchOwners(now)
+	k.out = append(k.out, k.copies.Compare(now, k.keepers)...)
+	next = sooner(next, k.askAboutHosts(now))
 	if !k.peers.CutOff {
 		ask, again := k.copies.CatchUp(now, k.peers.Up, slices.Sorted(maps.Keys(k.peers.Down)))
 		k.out = append(k.out, ask...)
@@ -480,7 +496,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		k.node.SendLetter(o.To, o.Letter.Encode())
 	}
 	for _, name := range down {
-		k.node.Go(func(context.Context) { k.lookAtMachine(ctx, name) })
+		k.node.Go(func(context.Context) { k.checkHost(ctx, name) })
 	}
 	return next
 }
@@ -566,15 +582,4 @@ func (k *Manager) watchOwners(now time.Time) (down []string) {
 	}
 	k.out = append(k.out, k.copies.Recall(now)...)
 	return down
-}
-
-// lookAtMachine finds out whether a member that is down may come back soon: its agent may just have been stopped.
-func (k *Manager) lookAtMachine(ctx context.Context, name string) {
-	if k.node.MachineAnswers(ctx, name) || ctx.Err() != nil {
-		return
-	}
-	k.mu.Lock()
-	k.copies.Dead(name)
-	k.mu.Unlock()
-	k.worker.WakeUp()
 }

@@ -39,6 +39,8 @@ func lettersToFuzz() []session.Letter {
 		{Told: &session.Told{Ask: true, Groups: make([]byte, session.Groups/8), Releases: []uint64{1<<64 - 1}}},
 		{Told: &session.Told{Groups: []byte{1}}},
 		{Find: 1, ID: "a"},
+		{Compare: &session.Handed{Owner: "n9", Copies: []session.Copy{{Page: -1}}}, TryHosts: []string{"", "n1", "n9"}},
+		{Newer: &session.Handed{Owner: "n9", Run: 1, Copies: []session.Copy{page}}, HostUp: "n9"},
 		{Run: 1, Deltas: []byte("\x0a\x04\x10\x02\x18\x01"), Behind: []int{-1}, Flags: 0xff},
 		{Recall: []session.Copy{{Page: page.Page, Ended: []session.Release{{Session: a, Owner: "n9", At: 1}}}}, RecallRun: 1},
 		{Revoke: []uint64{0, 1<<64 - 1}, Revoked: []uint64{1}},

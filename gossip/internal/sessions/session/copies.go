@@ -28,7 +28,8 @@ type owner struct {
 	recall recall
 	gone   time.Time    // since when he is not up; zero while he is
 	looked bool         // somebody has been sent to look whether his machine answers
-	dead   bool         // his machine does not answer either
+	silent bool         // its host has answered no member so far
+	dead   bool         // and the members have had time to try
 	loss   *loss        // nil until his sessions are lost
 	resent map[int]Copy // what he has told since then: he may be back before this node sees it
 
@@ -44,6 +45,8 @@ type owner struct {
 
 	// surplus has the marked shards; see surplus.go. A displaced one has the time at which it is deleted.
 	surplus map[int]time.Time
+
+	comparison comparison
 }
 
 func newOwner(run uint64) *owner {
@@ -239,7 +242,10 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 	c.dropDisplaced(now, name, o)
 }
 
-func (o *owner) up() { o.gone, o.looked, o.dead, o.overdue = time.Time{}, false, false, false }
+func (o *owner) up() {
+	o.gone, o.comparison = time.Time{}, comparison{}
+	o.looked, o.silent, o.dead, o.overdue = false, false, false, false
+}
 
 func (c *Copies) restarted(name string, o *owner) {
 	if len(o.before) == 0 && !o.adopted {
@@ -273,8 +279,8 @@ func both(page, other Copy) Copy {
 	return page
 }
 
-// Down notes that an owner is not up, and since when. known says that he is a member: then somebody should look whether his machine answers, and call Dead if not,
-// which look asks for once.
+// Down notes that an owner is not up, and since when. If it is a known member, Down reports once that the caller
+// should test its host.
 func (c *Copies) Down(name string, since time.Time, known bool) (look bool) {
 	o := c.owners[name]
 	if o == nil {
@@ -291,9 +297,30 @@ func (c *Copies) Down(name string, since time.Time, known bool) (look bool) {
 	return look
 }
 
-// Dead notes that the machine of an owner who is down does not answer.
-func (c *Copies) Dead(name string) {
+// HostSilent notes that the host of an owner that is down does not answer this node.
+func (c *Copies) HostSilent(name string) {
 	if o := c.owners[name]; o != nil && !o.gone.IsZero() {
+		o.silent = true
+	}
+}
+
+// SilentHosts returns the owners whose sessions would be kept longer if another member reached their host.
+func (c *Copies) SilentHosts() []string {
+	return slices.DeleteFunc(c.Owners(), func(name string) bool {
+		return !c.owners[name].silent || !c.owners[name].awaited() || c.grace >= restartTime
+	})
+}
+
+// HostUp notes that another member has reached a silent host.
+func (c *Copies) HostUp(name string) {
+	if o := c.owners[name]; o != nil {
+		o.silent, o.dead = false, false
+	}
+}
+
+// Dead notes that other members have had time to reach a silent host.
+func (c *Copies) Dead(name string) {
+	if o := c.owners[name]; o != nil && o.silent {
 		o.dead = true
 	}
 }

@@ -10,6 +10,7 @@
 //   - copies.go is a replica's store of other nodes' sessions. surplus.go decides when it may delete one.
 //   - recall.go restores them to an owner that has restarted.
 //   - dispute.go resolves a session that two owners claim.
+//   - compare.go updates outdated copies while their owner is down.
 //   - loss.go decides which sessions are lost with an owner, and which node releases them.
 //   - catchup.go asks which sessions other nodes declared lost while this node was cut off.
 //   - revoke.go tells a returning owner which of its sessions were released.

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -46,6 +47,12 @@ type Letter struct {
 	// With Back: what the store of the process Run includes. Later letters with Recall name that Run, and leave out the
 	// content of those pages.
 	Covered *Position
+
+	// Between members, about owners that are down. Releases up to 0.4.0 ignore the fields below.
+	Compare  *Handed  // see compare.go
+	Newer    *Handed  // the answer
+	TryHosts []string // members whose hosts do not answer the sender
+	HostUp   string   // the answer: one that the sender has reached
 }
 
 // Flags describe a letter or its sender.
@@ -143,6 +150,7 @@ func (l *Letter) Encode() []byte {
 	// Most letters are a few dozen bytes, so empty fields at the end of the array are left out. Each is one byte, and
 	// b[2] is the low byte of the array's length.
 	for _, empty := range []bool{
+		l.HostUp == "", l.TryHosts == nil, l.Newer == nil, l.Compare == nil,
 		l.Covered == nil, l.Revoked == nil, l.Revoke == nil, l.RecallRun == 0, l.Behind == nil, l.Deltas == nil,
 	} {
 		if !empty {
@@ -171,11 +179,9 @@ func DecodeLetter(b []byte) (*Letter, error) {
 // check says what is wrong with a letter that somebody else has written. Whatever it passes, a node can bear. Deltas
 // are checked as they are applied.
 func (l *Letter) check() error {
-	handed := l.Handed
-	if handed == nil {
-		handed = &Handed{}
-	}
-	for _, copies := range [][]Copy{l.Copies, l.Recall, handed.Copies} {
+	none := &Handed{}
+	handed, newer := cmp.Or(l.Handed, none), cmp.Or(l.Newer, none)
+	for _, copies := range [][]Copy{l.Copies, l.Recall, handed.Copies, newer.Copies} {
 		for i := range copies {
 			if err := copies[i].check(); err != nil {
 				return err

@@ -27,6 +27,7 @@ func TestPagesThatAreToldAnewAreKept(t *testing.T) {
 	now := time.Now()
 	lose := func() int {
 		c.Down("n3", now, true)
+		c.HostSilent("n3")
 		c.Dead("n3")
 		changes, _, _ := c.Lose(now, keepers)
 		return len(changes)

@@ -1,0 +1,81 @@
+package sessions
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/sessions/session"
+)
+
+// An owner that is down gets time for a restart if its host answers. Silence speaks only for one link, so a replica
+// that gets no answer asks other members to try, until one succeeds or the grace ends.
+
+const (
+	hostWitnesses = 3 // members asked per round
+	askHostsEvery = 500 * time.Millisecond
+	// witnessTime is the least time that they get, for a grace of 0.
+	witnessTime = 300 * time.Millisecond
+	// maxHosts names fit into a message.
+	maxHosts = 256
+)
+
+// checkHost tests the host of an owner that is down.
+func (k *Manager) checkHost(ctx context.Context, name string) {
+	if k.node.MachineAnswers(ctx, name) {
+		return
+	}
+	k.mu.Lock()
+	k.copies.HostSilent(name)
+	k.askHostsAt = time.Time{}
+	k.unlock()
+	if wait.For(ctx, witnessTime) {
+		k.mu.Lock()
+		k.copies.Dead(name)
+		k.unlock()
+	}
+}
+
+// askAboutHosts sends the requests that are due, and returns the time of the next ones, or zero.
+func (k *Manager) askAboutHosts(now time.Time) time.Time {
+	silent := k.copies.SilentHosts()
+	if len(silent) == 0 {
+		return time.Time{}
+	}
+	if !now.Before(k.askHostsAt) {
+		k.askHostsAt = now.Add(askHostsEvery)
+		others := slices.DeleteFunc(slices.Clone(k.peers.Up), func(name string) bool { return name == k.self })
+		for _, witness := range random.Some(others, hostWitnesses) {
+			k.out = append(k.out, session.Out{To: witness, Letter: session.Letter{TryHosts: random.Some(silent, maxHosts)}})
+		}
+	}
+	return k.askHostsAt
+}
+
+// tryHost tests a member's host for another member, and reports only success. Concurrent requests share one test.
+func (k *Manager) tryHost(asker, name string) {
+	_, down := k.peers.Down[name]
+	if member := down || k.keepers.Up(name); !member || !k.keepers.Up(asker) {
+		return
+	}
+	waiting := k.hostAskers[name]
+	if !slices.Contains(waiting, asker) {
+		k.hostAskers[name] = append(waiting, asker)
+	}
+	if len(waiting) > 0 {
+		return
+	}
+	k.node.Go(func(ctx context.Context) {
+		answers := k.node.MachineAnswers(ctx, name)
+		k.mu.Lock()
+		defer k.unlock()
+		if answers {
+			for _, asker := range k.hostAskers[name] {
+				k.out = append(k.out, session.Out{To: asker, Letter: session.Letter{HostUp: name}})
+			}
+		}
+		delete(k.hostAskers, name)
+	})
+}

@@ -1,0 +1,125 @@
+package gossip
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/internal/sessions/session"
+	"heartbeat/simulator/fabric"
+)
+
+const cutSessions = 200
+
+// cutCluster is a cluster whose first node owns all sessions.
+type cutCluster struct {
+	*virtualNetwork
+	all   []*Node
+	owner *fabric.Endpoint
+}
+
+// inCutClusters runs a test in clusters where failure detection finds a cut link soon, and late.
+func inCutClusters(t *testing.T, test func(*testing.T, *cutCluster)) {
+	for _, size := range []int{3, 12} {
+		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+				c := &cutCluster{virtualNetwork: network, all: make([]*Node, size)}
+				for i := size - 1; i >= 0; i-- {
+					c.owner = c.start(i, size-1)
+				}
+				time.Sleep(time.Minute)
+				test(t, c)
+			})
+		})
+	}
+}
+
+func (c *cutCluster) start(i, seed int) *fabric.Endpoint {
+	endpoint, err := c.fabric.Listen(i, netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1)))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	cfg, began := LAN(), time.Now()
+	cfg.Name, cfg.Transport = fmt.Sprint("n", i+1), endpoint
+	cfg.Clock = func() time.Duration { return time.Since(began) }
+	n, err := Start(c.t.Context(), cfg)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { n.Close() })
+	if c.all[i] = n; i != seed {
+		if _, err := n.Join(c.t.Context(), []string{fmt.Sprintf("10.0.0.%d:7946", seed+1)}); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	return endpoint
+}
+
+// cutOwnerFrom cuts the owner's links to those nodes, and heals all others.
+func (c *cutCluster) cutOwnerFrom(nodes ...int) {
+	c.fabric.SetLinks(func(from, to int, _ fabric.Proto) fabric.Link {
+		return fabric.Link{Delay: 10 * time.Millisecond, Cut: min(from, to) == 0 && slices.Contains(nodes, max(from, to))}
+	})
+}
+
+func (c *cutCluster) open() {
+	for i := range cutSessions {
+		if _, err := c.all[0].sessions().Open(session.Session{ID: fmt.Sprint(i), TTL: time.Hour}); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	time.Sleep(time.Second)
+}
+
+func (c *cutCluster) released() (sessions int) {
+	for _, n := range c.all[1:] {
+		sessions += n.sessions().Stats().Pending
+	}
+	return sessions
+}
+
+func TestRestartBesideACutLinkReleasesNoSession(t *testing.T) {
+	inCutClusters(t, func(t *testing.T, c *cutCluster) {
+		c.open()
+		c.cutOwnerFrom(1, 3, 5)
+		c.owner.Kill() // the host refuses connections
+		c.all[0].Close()
+		time.Sleep(25 * time.Second)
+		c.start(0, 2)
+		time.Sleep(time.Minute)
+		if open := len(c.all[0].sessions().All()); open != cutSessions || c.released() > 0 {
+			t.Errorf("%d of %d sessions are open, and %d were released", open, cutSessions, c.released())
+		}
+	})
+}
+
+// The owner dies before it has found a relay.
+func TestReplicaBehindACutLinkReleasesNoClosedSession(t *testing.T) {
+	inCutClusters(t, func(t *testing.T, c *cutCluster) {
+		c.open()
+		c.cutOwnerFrom(1)
+		for i := range cutSessions / 2 {
+			c.all[0].sessions().Close(fmt.Sprint(i))
+		}
+		time.Sleep(time.Second)
+		c.owner.Crash() // the host is silent
+		c.all[0].Close()
+		time.Sleep(25 * time.Second)
+		if got := c.released(); got != cutSessions/2 {
+			t.Errorf("%d sessions were released, want %d", got, cutSessions/2)
+		}
+	})
+}
+
+func TestSessionsAreReplicatedAroundACutLink(t *testing.T) {
+	inCutClusters(t, func(t *testing.T, c *cutCluster) {
+		c.cutOwnerFrom(1)
+		c.open()
+		time.Sleep(2 * time.Minute)
+		if unsafe := c.all[0].sessions().Stats().Unsafe; unsafe > 0 {
+			t.Errorf("%d shards lack a replica", unsafe)
+		}
+	})
+}
