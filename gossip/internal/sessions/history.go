@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"slices"
+	"time"
 
 	"heartbeat/gossip/internal/sessions/session"
 )
@@ -11,19 +12,33 @@ const maxRuns = 32
 
 // beginRun adds the run of the last commit to the store's history.
 func (h *header) beginRun() {
+	if len(h.Runs) == 0 {
+		h.Runs = []session.Position{h.Covers}
+	}
 	if h.Table.Run != 0 {
 		h.Runs = append(h.Runs, h.Table)
 	}
-	if over := len(h.Runs) - maxRuns; over > 0 {
-		h.Covers, h.Runs = h.Runs[over-1], h.Runs[over:]
+	h.Runs = h.Runs[max(0, len(h.Runs)-maxRuns):]
+}
+
+// recallTime is how long after a start 0.4.0 assumes that the replicas have returned their copies.
+const recallTime = 10 * time.Second
+
+// advance records a commit. It maintains Covers for a downgrade.
+func (h *header) advance(table session.Position) {
+	h.Table = table
+	if h.Clean || time.Since(time.UnixMilli(int64(table.Run))) > recallTime {
+		h.Covers = table
 	}
 }
 
 // includes returns the position up to which the store supersedes copies from a run. A replica may have the only copy
 // of later changes, however much time has passed: the disk was failing then, or has been replaced.
 func (h *header) includes(run uint64) session.Position {
-	if i := slices.IndexFunc(h.Runs, func(p session.Position) bool { return p.Run == run }); i >= 0 {
-		return h.Runs[i]
+	for i, p := range slices.Backward(h.Runs) {
+		if p.Run == run || i == 0 {
+			return p
+		}
 	}
-	return h.Covers
+	return session.Position{}
 }

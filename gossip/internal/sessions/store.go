@@ -40,8 +40,8 @@ type header struct {
 	ReleaserSeen  int64
 
 	Table  session.Position   // the state that was committed
-	Runs   []session.Position // the last commit of each earlier run, oldest first
-	Covers session.Position   // stands for all runs before those; releases up to 0.4.0 keep no Runs
+	Runs   []session.Position // the last commit of each earlier run; the first also stands for all runs before it
+	Covers session.Position   // takes the place of Runs in releases up to 0.4.0, which drop that field
 }
 
 // store commits a Manager's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
@@ -212,7 +212,7 @@ func (s *store) commit(final bool) error {
 		k.mu.Unlock()
 		return nil
 	}
-	h.Table = session.Position{Run: k.run, Version: k.own.Version()}
+	h.advance(session.Position{Run: k.run, Version: k.own.Version()})
 	rewrite := !appendable || !final && s.items > obsoleteItems && s.items > 2*k.copies.Live()+obsoleteItems
 	batch, write := (*session.Batch)(nil), s.file.Append
 	if rewrite {
