@@ -110,11 +110,11 @@ func steadinessAboutOne(t *testing.T, set, fault string, from time.Duration) ste
 }
 
 // Who loses most of what it should receive hears enough to refute every accusation: without probation it is never
-// failed.
+// failed. The verdict takes one to three minutes, so the mean needs more than three random seeds.
 func TestWhoAnswersTooLittleIsHeldFailed(t *testing.T) {
 	testtier.System(t)
 	for _, set := range []string{"", "verdict.probation=0s"} {
-		s := steadinessAboutOne(t, set, "link: {from: all, to: n1, loss: 80%}", 130*time.Second)
+		s := steadinessAboutOne(t, set+" seeds=1-12", "link: {from: all, to: n1, loss: 80%}", 130*time.Second)
 		if set == "" && (s.held < 0.8 || s.mean > 2) || set != "" && s.held > 0.2 || s.healthy > 0 {
 			t.Errorf("%q: held failed for %.1f%% of the time from two minutes on, with %.2f changes; %d verdicts on healthy members", set, 100*s.held, s.mean, s.healthy)
 		}
