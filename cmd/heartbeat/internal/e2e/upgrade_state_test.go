@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -136,6 +137,13 @@ func (c *mixedCluster) expectLeader(a *agent) {
 
 func (c *mixedCluster) moveLead(to *agent) {
 	c.t.Helper()
+	eventually(c.t, func() error { // a candidate registers again after its agent has restarted
+		got, err := to.client.Leads(c.t.Context())
+		if err != nil || len(got.Leads) != 1 || !slices.Contains(got.Leads[0].Waiting, to.name) {
+			return fmt.Errorf("%s is not a candidate in %+v: %v", to.name, got, err)
+		}
+		return nil
+	})
 	c.run(to, "lead move db --to "+to.name)
 	c.expectLeader(to)
 	c.check()
