@@ -23,17 +23,19 @@ type cutCluster struct {
 // inCutClusters runs a test in clusters where failure detection finds a cut link soon, and late.
 func inCutClusters(t *testing.T, test func(*testing.T, *cutCluster)) {
 	for _, size := range []int{3, 12} {
-		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
-				c := &cutCluster{virtualNetwork: network, all: make([]*Node, size)}
-				for i := size - 1; i >= 0; i-- {
-					c.owner = c.start(i, size-1)
-				}
-				time.Sleep(time.Minute)
-				test(t, c)
-			})
-		})
+		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) { inCutCluster(t, size, time.Minute, test) })
 	}
+}
+
+func inCutCluster(t *testing.T, size int, age time.Duration, test func(*testing.T, *cutCluster)) {
+	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+		c := &cutCluster{virtualNetwork: network, all: make([]*Node, size)}
+		for i := size - 1; i >= 0; i-- {
+			c.owner = c.start(i, size-1)
+		}
+		time.Sleep(age)
+		test(t, c)
+	})
 }
 
 func (c *cutCluster) start(i, seed int) *fabric.Endpoint {
@@ -117,9 +119,62 @@ func TestSessionsAreReplicatedAroundACutLink(t *testing.T) {
 	inCutClusters(t, func(t *testing.T, c *cutCluster) {
 		c.cutOwnerFrom(1)
 		c.open()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(5 * time.Second)
 		if unsafe := c.all[0].sessions().Stats().Unsafe; unsafe > 0 {
 			t.Errorf("%d shards lack a replica", unsafe)
+		}
+	})
+}
+
+// Some shards have both replicas behind cuts that failure detection has not found yet.
+func TestSessionsAreReplicatedAroundFreshCutLinks(t *testing.T) {
+	inCutCluster(t, 12, time.Minute, func(t *testing.T, c *cutCluster) {
+		c.cutOwnerFrom(1, 2, 3)
+		c.open()
+		time.Sleep(time.Second)
+		c.owner.Crash()
+		c.all[0].Close()
+		time.Sleep(time.Minute)
+		if got := c.released(); got != cutSessions {
+			t.Errorf("%d of %d sessions were released", got, cutSessions)
+		}
+	})
+}
+
+// In a new cluster, a node that loses all others does not report that it is isolated.
+func TestLoneReplicaReleasesNoSession(t *testing.T) {
+	inCutCluster(t, 3, 5*time.Second, func(t *testing.T, c *cutCluster) {
+		c.open()
+		c.cutOwnerFrom(1)
+		if err := c.all[2].Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.all[2].Close()
+		time.Sleep(2 * time.Minute)
+		if got := c.released(); got > 0 {
+			t.Errorf("%d sessions of a running owner were released", got)
+		}
+	})
+}
+
+// The only member that reaches the owner's host rejoins while the owner is suspect, and so does not learn its address.
+func TestRestartedWitnessBesideACutLinkReleasesNoSession(t *testing.T) {
+	inCutCluster(t, 3, time.Minute, func(t *testing.T, c *cutCluster) {
+		c.open()
+		c.cutOwnerFrom(1)
+		time.Sleep(10 * time.Second)
+		c.owner.Kill()
+		c.all[0].Close()
+		time.Sleep(3 * time.Second)
+		c.all[2].Close()
+		c.start(2, 1)
+		time.Sleep(25 * time.Second)
+		if got := c.released(); got > 0 {
+			t.Errorf("%d sessions were released within 30 s", got)
+		}
+		time.Sleep(time.Minute)
+		if got := c.released(); got != cutSessions {
+			t.Errorf("%d of %d sessions were released in the end", got, cutSessions)
 		}
 	})
 }

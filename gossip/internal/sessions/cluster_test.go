@@ -151,7 +151,7 @@ func (n *node) Process(name string) uint32 {
 	return 0
 }
 
-func (n *node) SendLetter(to string, letter []byte) {
+func (n *node) SendLetter(to string, letter []byte, _ bool) {
 	c := n.cluster
 	c.mu.Lock()
 	other := c.nodes[to]

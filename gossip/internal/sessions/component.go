@@ -54,6 +54,7 @@ func (v hostNode) Peers() Peers {
 	p := Peers{
 		Version: view.Version(), Down: map[string]time.Time{}, CutOff: view.Condition() == membership.Minority || view.Condition() == membership.Isolated,
 	}
+	lostPermanent := false
 	for m := range view.All() {
 		switch {
 		case m.State == membership.Alive:
@@ -68,17 +69,25 @@ func (v hostNode) Peers() Peers {
 			}
 		default:
 			p.Down[m.Name] = m.Since
+			lostPermanent = lostPermanent || m.State == membership.Failed && !m.Ephemeral()
 		}
 	}
-	p.CutOff = p.CutOff || well < vanishing // the condition will say so once they have all failed
+	p.CutOff = p.CutOff || well < vanishing           // the condition will say so once they have all failed
+	if len(p.Up) == 1 && well == 1 && lostPermanent { // the condition ignores members that had only just joined
+		p.CutOff = true
+	}
 	return p
 }
 
 func (v hostNode) Process(name string) uint32 { return v.Lives([]string{name})[name] }
 
-func (v hostNode) SendLetter(to string, letter []byte) {
+// maxSearched is the size of the largest message that is sent through several relays. Bulk transfers need a known one.
+const maxSearched = 16 << 10
+
+func (v hostNode) SendLetter(to string, letter []byte, search bool) {
 	v.Unicast(to, wire.AboutSessions, letter)
-	v.UnicastViaRelay(to, wire.AboutSessions, letter, false)
+	m, _ := v.View().Member(to)
+	v.UnicastViaRelay(to, wire.AboutSessions, letter, search && m.Via == "" && len(letter) <= maxSearched)
 }
 
 func (v hostNode) MachineAnswers(ctx context.Context, name string) bool {

@@ -56,8 +56,12 @@ func (k *Manager) askAboutHosts(now time.Time) time.Time {
 
 // tryHost tests a member's host for another member, and reports only success. Concurrent requests share one test.
 func (k *Manager) tryHost(asker, name string) {
-	_, down := k.peers.Down[name]
-	if member := down || k.keepers.Up(name); !member || !k.keepers.Up(asker) {
+	if !k.keepers.Up(asker) {
+		return
+	}
+	if _, down := k.peers.Down[name]; !down && !k.keepers.Up(name) {
+		// A node that joins while a member is suspect lacks its address, yet may be the only one with a path to it.
+		k.out = append(k.out, session.Out{To: asker, Letter: session.Letter{HostUp: name}})
 		return
 	}
 	waiting := k.hostAskers[name]

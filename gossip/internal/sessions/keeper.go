@@ -28,8 +28,8 @@ type Node interface {
 	Peers() Peers
 	// Process is a number of a member's process, another one after each start; 0 when it is not known.
 	Process(name string) uint32
-	// SendLetter sends a member a letter. It may be lost.
-	SendLetter(to string, letter []byte)
+	// SendLetter sends a member a letter. It may be lost. With search, it also tries members that may relay it.
+	SendLetter(to string, letter []byte, search bool)
 	// MachineAnswers says whether the machine of a member answers, if only by refusing. It takes a second at most.
 	MachineAnswers(ctx context.Context, name string) bool
 }
@@ -64,6 +64,7 @@ type Manager struct {
 	copies  *session.Copies     // of others
 	keepers *session.Placement
 	peers   Peers
+	detours detours
 	cutOff  time.Time // when this node was last cut off
 	ends    map[session.Kind]uint64
 	finding map[uint64]chan session.Found
@@ -119,6 +120,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
+		detours: detours{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())
@@ -296,6 +298,9 @@ func (k *Manager) Hear(from string, letter []byte) {
 }
 
 func (k *Manager) read(now time.Time, from string, l *session.Letter) {
+	if k.keepers.Up(from) {
+		k.detours.received(now, from, l)
+	}
 	if l.Flags&session.FlagReleaser != 0 {
 		k.releaserHeard = now
 	}
@@ -336,7 +341,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if l.Newer != nil {
 		k.copies.Update(from, l.Newer, k.keepers)
 	}
-	for _, name := range l.TryHosts {
+	for _, name := range l.TryHosts[:min(len(l.TryHosts), maxHosts)] {
 		k.tryHost(from, name)
 	}
 	k.copies.HostUp(l.HostUp)
@@ -488,12 +493,15 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	if now.Sub(k.releaserSeen) < releaserMemory {
 		flags |= session.FlagReleaser
 	}
-	out := k.out
+	out, search := k.out, make([]bool, len(k.out))
+	for i := range out {
+		search[i] = k.keepers.Up(out[i].To) && k.detours.sending(now, &out[i])
+	}
 	k.out = nil
 	k.mu.Unlock()
-	for _, o := range out {
+	for i, o := range out {
 		o.Letter.Flags |= flags
-		k.node.SendLetter(o.To, o.Letter.Encode())
+		k.node.SendLetter(o.To, o.Letter.Encode(), search[i])
 	}
 	for _, name := range down {
 		k.node.Go(func(context.Context) { k.checkHost(ctx, name) })
@@ -549,6 +557,7 @@ func (k *Manager) look() {
 		return
 	}
 	k.keepers = k.keepers.With(peers.Up)
+	k.detours.prune(k.keepers)
 	if k.telling.Choose(k.keepers) {
 		k.tellAt = sooner(k.tellAt, time.Now())
 	}

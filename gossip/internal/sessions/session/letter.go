@@ -52,17 +52,29 @@ type Letter struct {
 	Compare  *Handed  // see compare.go
 	Newer    *Handed  // the answer
 	TryHosts []string // members whose hosts do not answer the sender
-	HostUp   string   // the answer: one that the sender has reached
+	HostUp   string   // the answer: one that the sender has reached, or cannot test
 }
 
 // Flags describe a letter or its sender.
 type Flags uint8
 
 const (
-	FlagQueue    Flags = 1 << iota // the sender keeps a release queue and reads deltas
-	FlagReleaser                   // it has seen a releaser that acknowledges
-	FlagPrompt                     // it waits for the confirmation before it sends more
+	FlagQueue      Flags = 1 << iota // the sender keeps a release queue and reads deltas
+	FlagReleaser                     // it has seen a releaser that acknowledges
+	FlagPrompt                       // it waits for the confirmation before it sends more
+	FlagUnanswered                   // it got no answer to an earlier message, so the direct link may be cut
 )
+
+// WantsAnswer reports whether the sender repeats the message until it is answered.
+func (l *Letter) WantsAnswer() bool {
+	switch {
+	case l.Handed != nil:
+		return len(l.Handed.Copies) > 0
+	case l.Told != nil:
+		return l.Told.Ask
+	}
+	return len(l.Copies)+len(l.Deltas)+len(l.Recall)+len(l.Revoke) > 0 || l.Compare != nil
+}
 
 // Replicates reports whether the letter is from an owner to a keeper.
 func (l *Letter) Replicates() bool { return len(l.Copies)+len(l.Deltas) > 0 || l.Check || l.Whole }
