@@ -3,11 +3,12 @@ package simulator
 import (
 	"cmp"
 	"flag"
-	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
@@ -61,7 +62,8 @@ func TestBuiltinScenariosHoldWithLoss(t *testing.T) {
 const hasty = "detector=upstream,probe.indirect=0,suspicion.mult=1,suspicion.max_timeout_mult=1,gossip.interval=900ms," +
 	"gossip.nodes=1,gossip.retransmit_mult=1"
 
-// badArms has an arm for each built-in scenario with which it must fail.
+// badArms has an arm for each built-in scenario with which it must fail. An arm should fail at least nine runs in ten,
+// or five can pass by chance. `-v -builtin-seeds 1-100` prints the rates.
 var badArms = map[string]string{
 	"bridge":             hasty,
 	"churn":              "probe.interval=1m",
@@ -70,7 +72,7 @@ var badArms = map[string]string{
 	"flapping-node":      "memberlist",
 	"frozen-minority":    "swim",
 	"halves":             "memberlist",
-	"hard-of-hearing":    "memberlist",
+	"hard-of-hearing":    "verdict.probation=0s",
 	"host-freeze":        "probe.interval=400ms,probe.timeout=200ms,verdict.silence=1s",
 	"idle":               "probe.interval=200ms,probe.timeout=100ms",
 	"late-readers":       "probe.interval=1m",
@@ -86,12 +88,12 @@ var badArms = map[string]string{
 	"simultaneous-start": "detector=upstream,gossip.interval=1m,probe.interval=1m,sync.interval=5m",
 	"switch-restart":     "probe.interval=400ms,probe.timeout=200ms,verdict.silence=1s",
 	"takeover":           "cluster.leads.lease=1m",
-	"takeover-cut-off":   "loss=40%",
-	"takeover-frozen":    "loss=40%",
+	"takeover-cut-off":   "network.latency=300ms",
+	"takeover-frozen":    "network.latency=300ms",
 	"three-faults":       "probe.indirect=0",
 	"udp-blocked":        "detector=upstream,probe.disable_tcp=true",
 	"unwell":             "probe.interval=1m",
-	"wan-latency":        "probe.interval=1m",
+	"wan-latency":        "detector=upstream,suspicion.mult=64",
 }
 
 // A scenario that holds with any settings tests nothing.
@@ -103,21 +105,28 @@ func TestBuiltinScenariosFailWithBadSettings(t *testing.T) {
 			if err != nil {
 				t.Fatalf("add an arm to badArms: %v", err)
 			}
-			for seed := range 5 {
-				e, err := Load(b.Name, append(arm.Set, fmt.Sprint("seeds=", seed+1)))
-				if err != nil {
-					t.Fatal(err)
-				}
-				res, err := Run(t.Context(), e, Options{Child: child(t)})
-				if err != nil || res.Summary.BrokenOff > 0 {
-					t.Fatalf("the run did not finish: %v", err)
-				}
-				if !res.Holds() {
-					t.Logf("it fails on seed %d", seed+1)
-					return
+			e, err := Load(b.Name, append(arm.Set, "seeds="+cmp.Or(*builtinSeeds, "1-5")))
+			if err != nil {
+				t.Fatal(err)
+			}
+			res, err := Run(t.Context(), e, Options{Child: child(t)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if res.Summary.BrokenOff > 0 {
+				t.Fatal(res.Checks[0].Text)
+			}
+			failed := 0
+			for i := range res.Runs {
+				checks := oracle.Evaluate(e.Scenario.Expect, res.Runs[i:i+1])
+				if slices.ContainsFunc(checks, func(c oracle.Outcome) bool { return !c.Holds }) {
+					failed++
 				}
 			}
-			t.Errorf("it holds with %s", arm.Label)
+			t.Logf("%d of %d runs fail", failed, len(res.Runs))
+			if res.Holds() {
+				t.Errorf("it holds with %s", arm.Label)
+			}
 		})
 	}
 }
