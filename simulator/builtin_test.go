@@ -109,7 +109,7 @@ func TestBuiltinScenariosFailWithBadSettings(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			res, err := Run(t.Context(), e, Options{Child: child(t)})
+			res, err := Run(t.Context(), e, childOptions(t))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -168,7 +168,7 @@ func TestClientsStay(t *testing.T) {
 // holds runs the experiment, reports the expectations that are not met, and returns what came of it.
 func holds(t *testing.T, e *Experiment) *result.Result {
 	t.Helper()
-	res, err := Run(t.Context(), e, Options{Child: child(t)})
+	res, err := Run(t.Context(), e, childOptions(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -96,7 +96,8 @@ func traceFault(t *testing.T, fault string, set ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts := Options{Child: child(t), TraceDir: t.TempDir()}
+	opts := childOptions(t)
+	opts.TraceDir = t.TempDir()
 	if _, err := Run(t.Context(), parse(t, fmt.Sprintf(text, fault), append(arm.Set, set...)...), opts); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ duration: 45s
 timeline:
   - {at: 10s, every: 6s, times: 5, kill: {nodes: one}}
 `)
-	res, err := Run(t.Context(), e, Options{Child: child(t)})
+	res, err := Run(t.Context(), e, childOptions(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -173,7 +173,7 @@ func TestParseArm(t *testing.T) {
 func TestCompareFindsARealDifference(t *testing.T) {
 	testtier.System(t)
 	arms := []Arm{AsItIs(), {Label: "hasty", Set: []string{"suspicion.mult=1"}}, {Label: "the same", Set: []string{"suspicion.mult=4"}}}
-	c, err := Compare(t.Context(), parse(t, crash, "seeds=1-12", "detector=memberlist"), arms, Options{Child: child(t)})
+	c, err := Compare(t.Context(), parse(t, crash, "seeds=1-12", "detector=memberlist"), arms, childOptions(t))
 	if err != nil {
 		t.Fatal(err)
 	}
