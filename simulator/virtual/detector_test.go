@@ -231,6 +231,27 @@ func TestSlowNodesCostLittleAndShow(t *testing.T) {
 	})
 }
 
+// The slow node answers more than half of its ring predecessor's probes, and accuses healthy nodes.
+func TestOnlyTheSlowNodeIsDegraded(t *testing.T) {
+	for _, size := range []int{3, 5} {
+		for seed := range uint64(4) {
+			onLANCluster(t, size, seed, 5*time.Second, func(c *lanCluster) error {
+				c.endpoints[0].Stall(500*time.Millisecond, 2500*time.Millisecond)
+				time.Sleep(30 * time.Second)
+				for range 60 {
+					time.Sleep(time.Second)
+					for i, n := range c.nodes {
+						if got := n.View().Condition(); (got == membership.Degraded) != (i == 0) {
+							return fmt.Errorf("n0 is slow, and n%d is %v with health score %d", i, got, n.Info().HealthScore)
+						}
+					}
+				}
+				return nil
+			})
+		}
+	}
+}
+
 // memberlist declares a hung process failed after about 6 s at this size.
 func TestHangAfterARefutationIsNotMuchLater(t *testing.T) {
 	var took []time.Duration

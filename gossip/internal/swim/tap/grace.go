@@ -31,9 +31,10 @@ func (t *Tap) Grace(member string) (grace time.Duration) {
 	return grace
 }
 
-// Slow reports whether this node reads late: the answers to its pings are late, and others have accused it.
+// Slow reports whether this node reads late: the answers of most members are late, and others have accused it.
 func (t *Tap) Slow() bool {
-	return t.trips.slow() && t.cfg.PeerTable.RefutedWithin(t.cfg.Name, 2*slowMemory*t.cfg.ProbeInterval)
+	return t.trips.slow() && t.trips.mostMembersLate(t.cfg.PeerTable.Held()-1) &&
+		t.cfg.PeerTable.RefutedWithin(t.cfg.Name, 2*slowMemory*t.cfg.ProbeInterval)
 }
 
 // DialProbe opens the connection of a probe. With a grace, the connection is all that prevents an accusation, and the

@@ -26,6 +26,28 @@ type trips struct {
 	mu   sync.Mutex
 	open []trip // oldest first
 	late uint8  // a bit for each recent answer, set if it came after the probe timeout
+
+	// latest has one answer per member, newest first. A single member can fill late: the ring successor gets every
+	// second probe, and a slow member also gets the pings that this node relays.
+	latest [5]answer
+}
+
+type answer struct {
+	member string
+	late   bool
+}
+
+// record notes an answer. The caller holds mu.
+func (t *trips) record(a answer) {
+	if t.late <<= 1; a.late {
+		t.late++
+	}
+	replaced := slices.IndexFunc(t.latest[:], func(b answer) bool { return b.member == a.member })
+	if replaced < 0 {
+		replaced = len(t.latest) - 1
+	}
+	copy(t.latest[1:], t.latest[:replaced])
+	t.latest[0] = a
 }
 
 // lostAfter is after how many probe intervals a routine ping counts as lost.
@@ -36,6 +58,20 @@ func (t *trips) slow() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return bits.OnesCount8(t.late&0b11111) >= 3
+}
+
+// mostMembersLate reports whether most of the members that answered last were late. It counts no more of them than
+// this node has peers, so that departed members have no vote.
+func (t *trips) mostMembersLate(peers int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	members, late := min(peers, len(t.latest)), 0
+	for i := range members {
+		if t.latest[i].late {
+			late++
+		}
+	}
+	return late > members/2
 }
 
 // TimePing measures a ping that is being sent. Pings to a suspect say more about it than about the network, and are
@@ -75,9 +111,7 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 		return
 	}
 	t.trips.open = slices.Delete(t.trips.open, i, i+1)
-	if t.trips.late <<= 1; time.Since(p.sent) > t.cfg.ProbeTimeout {
-		t.trips.late++
-	}
+	t.trips.record(answer{p.member, time.Since(p.sent) > t.cfg.ProbeTimeout})
 	t.trips.mu.Unlock()
 	t.node.Probed(p.member, time.Since(p.sent), true)
 }
