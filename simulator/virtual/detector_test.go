@@ -231,24 +231,41 @@ func TestSlowNodesCostLittleAndShow(t *testing.T) {
 	})
 }
 
-// The slow node answers more than half of its ring predecessor's probes, and accuses healthy nodes.
-func TestOnlyTheSlowNodeIsDegraded(t *testing.T) {
-	for _, size := range []int{3, 5} {
-		for seed := range uint64(4) {
-			onLANCluster(t, size, seed, 5*time.Second, func(c *lanCluster) error {
-				c.endpoints[0].Stall(500*time.Millisecond, 2500*time.Millisecond)
-				time.Sleep(30 * time.Second)
-				for range 60 {
-					time.Sleep(time.Second)
-					for i, n := range c.nodes {
-						if got := n.View().Condition(); (got == membership.Degraded) != (i == 0) {
-							return fmt.Errorf("n0 is slow, and n%d is %v with health score %d", i, got, n.Info().HealthScore)
+// A slow node gives more than half of its ring predecessor's answers, and accuses healthy nodes.
+func TestOnlySlowNodesAreDegraded(t *testing.T) {
+	for _, tc := range []struct {
+		name                  string
+		size, slow, survivors int
+		cut                   bool
+		degraded              int
+	}{
+		{"one of three", 3, 1, 3, false, 1},
+		{"one of five", 5, 1, 5, false, 1},
+		{"two of four survivors", 5, 2, 4, false, 2},
+		{"with a cut link", 4, 1, 4, true, 1},
+		{"two survivors cannot tell which is slow", 3, 1, 2, false, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			for seed := range uint64(3) {
+				onLANCluster(t, tc.size, seed, 15*time.Second, func(c *lanCluster) error {
+					c.cut(func(from, to int, _ fabric.Proto) bool { return tc.cut && from+to == 1 })
+					c.stop(tc.survivors, (*fabric.Endpoint).Kill)
+					for _, e := range c.endpoints[:tc.slow] {
+						e.Stall(500*time.Millisecond, 2500*time.Millisecond)
+					}
+					time.Sleep(time.Minute)
+					for range 60 {
+						time.Sleep(time.Second)
+						for i, n := range c.nodes[:tc.survivors] {
+							if got := n.View().Condition(); (got == membership.Degraded) != (i < tc.degraded) {
+								return fmt.Errorf("n%d is %v with health score %d", i, got, n.Info().HealthScore)
+							}
 						}
 					}
-				}
-				return nil
-			})
-		}
+					return nil
+				})
+			}
+		})
 	}
 }
 

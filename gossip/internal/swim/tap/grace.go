@@ -33,7 +33,7 @@ func (t *Tap) Grace(member string) (grace time.Duration) {
 
 // Slow reports whether this node reads late: the answers of most members are late, and others have accused it.
 func (t *Tap) Slow() bool {
-	return t.trips.slow() && t.trips.mostMembersLate(t.cfg.PeerTable.Held()-1) &&
+	return t.trips.slow() && t.trips.mostMembersLate(t.cfg.PeerTable.Holds) &&
 		t.cfg.PeerTable.RefutedWithin(t.cfg.Name, 2*slowMemory*t.cfg.ProbeInterval)
 }
 

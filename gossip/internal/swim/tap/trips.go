@@ -29,8 +29,11 @@ type trips struct {
 
 	// latest has one answer per member, newest first. A single member can fill late: the ring successor gets every
 	// second probe, and a slow member also gets the pings that this node relays.
-	latest [5]answer
+	latest []answer
 }
+
+// maxLatest is how many members decide whether this node is slow.
+const maxLatest = 5
 
 type answer struct {
 	member string
@@ -42,12 +45,13 @@ func (t *trips) record(a answer) {
 	if t.late <<= 1; a.late {
 		t.late++
 	}
-	replaced := slices.IndexFunc(t.latest[:], func(b answer) bool { return b.member == a.member })
-	if replaced < 0 {
-		replaced = len(t.latest) - 1
-	}
-	copy(t.latest[1:], t.latest[:replaced])
-	t.latest[0] = a
+	t.forget(a.member)
+	t.latest = slices.Insert(t.latest[:min(len(t.latest), maxLatest-1)], 0, a)
+}
+
+// forget drops the member's latest answer. The caller holds mu.
+func (t *trips) forget(member string) {
+	t.latest = slices.DeleteFunc(t.latest, func(a answer) bool { return a.member == member })
 }
 
 // lostAfter is after how many probe intervals a routine ping counts as lost.
@@ -60,18 +64,22 @@ func (t *trips) slow() bool {
 	return bits.OnesCount8(t.late&0b11111) >= 3
 }
 
-// mostMembersLate reports whether most of the members that answered last were late. It counts no more of them than
-// this node has peers, so that departed members have no vote.
-func (t *trips) mostMembersLate(peers int) bool {
+// mostMembersLate reports whether over two thirds of the members that answered last were late. A single peer cannot
+// show which side is slow. Members that are no longer live have no vote.
+func (t *trips) mostMembersLate(live func(member string) bool) bool {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	members, late := min(peers, len(t.latest)), 0
-	for i := range members {
-		if t.latest[i].late {
+	latest := slices.Clone(t.latest)
+	t.mu.Unlock()
+	members, late := 0, 0
+	for _, a := range latest {
+		if !live(a.member) {
+			continue
+		}
+		if members++; a.late {
 			late++
 		}
 	}
-	return late > members/2
+	return late > 1 && 3*late > 2*members
 }
 
 // TimePing measures a ping that is being sent. Pings to a suspect say more about it than about the network, and are
@@ -82,6 +90,7 @@ func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
 	t.trips.mu.Lock()
 	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > lostAfter*t.cfg.ProbeInterval {
 		lost = append(lost, t.trips.open[0].member)
+		t.trips.forget(t.trips.open[0].member)
 		t.trips.open = slices.Delete(t.trips.open, 0, 1)
 	}
 	if wanted && len(t.trips.open) < maxTrips {
