@@ -112,8 +112,9 @@ func TestChaosPostgres(t *testing.T) {
 }
 
 // startRun starts a run and waits for its first round. It returns the rest of the output, and the agents' process IDs.
-func startRun(t *testing.T, args ...string) (cmd *exec.Cmd, output io.Reader, agents []int) {
-	cmd = chaosCommand(t, append(args, "-seed", "2", "-workloads", "membership", "-faults", "slow-disk")...)
+// The run is long enough to outlast a slow test, which must end it with a signal or a violation.
+func startRun(t *testing.T) (cmd *exec.Cmd, output io.Reader, agents []int) {
+	cmd = chaosCommand(t, "-duration", "5m", "-seed", "2", "-workloads", "membership", "-faults", "slow-disk")
 	pipe, err := cmd.StdoutPipe()
 	noError(t, err)
 	noError(t, cmd.Start())
@@ -144,7 +145,7 @@ func children(parents []int) (found []int) {
 func TestChaosReportsACrash(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	cmd, pipe, agents := startRun(t, "-duration", "1s")
+	cmd, pipe, agents := startRun(t)
 	noError(t, unix.Kill(agents[0], unix.SIGSEGV))
 	output, _ := io.ReadAll(pipe)
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitViolation || !strings.Contains(string(output), "exited by itself") {
