@@ -156,7 +156,7 @@ func (d *Detector) buildParts() {
 	})
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,
-		DisableTCPProbes: c.DisableTcpPings, TestForProxy: !c.CarryInAcks, Address: d.Address, Loopback: d.loopback,
+		DisableTCPProbes: c.DisableTcpPings, Address: d.Address, Loopback: d.loopback,
 		Tap: d.tap, PeerTable: d.table, Contact: d.contact,
 	}
 	if c.Verdicts != nil {

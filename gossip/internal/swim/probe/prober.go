@@ -51,7 +51,6 @@ type Config struct {
 	ProbeTimeout     time.Duration
 	Silence          time.Duration // verdict.silence
 	IndirectProbes   int
-	TestForProxy     bool // an accepted connection is checked with package proxy
 	Relays           bool // remember the relays that worked
 	DisableTCPProbes bool
 	Address          func() netip.AddrPort // where the others reach the node

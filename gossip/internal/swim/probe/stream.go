@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"heartbeat/gossip/internal/base/proxy"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -16,7 +15,12 @@ import (
 // AnswersStream reports whether the member answers a TCP ping before until. It may if only UDP is blocked.
 func (e *Prober) AnswersStream(ctx context.Context, m membership.Member, until time.Time) bool {
 	conn, err := e.node.Dial(m.Addr, time.Until(until))
-	return err == nil && e.pingStream(ctx, conn, m.Name, until) == nil
+	return err == nil && e.AnswersOn(ctx, conn, m.Name, until)
+}
+
+// AnswersOn is AnswersStream on an open connection, which it closes.
+func (e *Prober) AnswersOn(ctx context.Context, conn net.Conn, name string, until time.Time) bool {
+	return e.pingStream(ctx, conn, name, until) == nil
 }
 
 // Disowned reports whether the process at the member's address rejects a TCP ping with the member's name. A paused
@@ -45,8 +49,7 @@ func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, unt
 }
 
 // handshake is the state of a probe's TCP connection to its subject. A failed dial shows nothing, because TCP may be
-// blocked or the accept queue full. Neither does a connection that the peer closes, or that a proxy holds for a host
-// that it cannot reach (rule 7).
+// blocked or the accept queue full. Neither does a connection that the peer closes (rule 7).
 type handshake struct {
 	dialing int
 	over    bool          // a dial has connected or was refused, so no further one is needed
@@ -133,7 +136,7 @@ func (p *probe) takeStream(event streamEvent) {
 		if h.dialing--; !h.over {
 			h.over, h.open, h.replyBy = true, true, p.elapsed()+event.took+p.cfg.ProbeTimeout/2
 			if h.stalled != nil {
-				p.expectStall(event.took)
+				p.expectStall()
 			}
 		}
 	case streamClosed:
@@ -148,14 +151,7 @@ func (p *probe) takeStream(event streamEvent) {
 }
 
 // expectStall reports a stall unless the connection has been answered or closed by replyBy.
-func (p *probe) expectStall(took time.Duration) {
-	if p.cfg.TestForProxy {
-		p.goStream(func(ctx context.Context, report func(streamEvent)) {
-			if proxy.Impersonates(ctx, p.node.Dial, p.subject.Addr, took, p.cfg.ProbeTimeout*2/5) {
-				report(streamEvent{kind: streamClosed})
-			}
-		})
-	}
+func (p *probe) expectStall() {
 	p.at(p.tcp.replyBy, func() {
 		if p.tcp.open {
 			p.tcp.stalled()
