@@ -55,6 +55,11 @@ func (d *Detector) PingTCP(ctx context.Context, m membership.Member, timeout tim
 	return d.prober.AnswersStream(ctx, m, time.Now().Add(timeout))
 }
 
+// PingOn is PingTCP on a connection from Dial, which it closes.
+func (d *Detector) PingOn(ctx context.Context, conn net.Conn, member string, timeout time.Duration) bool {
+	return d.prober.AnswersOn(ctx, conn, member, time.Now().Add(timeout))
+}
+
 // Join exchanges state with the node at addr, and returns memberlist's error. The caller must have begun an operation.
 func (d *Detector) Join(addr string) error {
 	d.joining.Add(1)
