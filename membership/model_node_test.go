@@ -32,15 +32,15 @@ type node struct {
 type process struct {
 	core     *Core
 	oracle   oracle
-	wake     time.Duration // of the latest Tick that was scheduled
-	backlog  []func()      // what arrived during a pause
-	peers    [5]rumor      // memberlist's table, with this node
-	accusers [5][]string   // of memberlist's suspicions
-	packetAt [5]time.Duration
-	via      [5]string
-	missing  [5]bool // silent in the latest roll call
-	calling  bool    // a roll call is in progress
-	turn     int     // of the routine probes
+	wake     time.Duration      // of the latest Tick that was scheduled
+	backlog  []func()           // what arrived during a pause
+	peers    [maxNodes]rumor    // memberlist's table, with this node
+	accusers [maxNodes][]string // of memberlist's suspicions
+	packetAt [maxNodes]time.Duration
+	via      [maxNodes]string
+	missing  [maxNodes]bool // silent in the latest roll call
+	calling  bool           // a roll call is in progress
+	turn     int            // of the routine probes
 	health   int
 }
 
@@ -373,7 +373,7 @@ func (n *node) callRoll() {
 	answers := n.pingAll(asked)
 	n.after(3*time.Second, func() {
 		var call RollCall
-		most, missing := 2*(len(answers)+1) < len(asked)+1, [5]bool{}
+		most, missing := 2*(len(answers)+1) < len(asked)+1, [maxNodes]bool{}
 		for _, o := range asked {
 			switch {
 			case answers[o] && n.missing[o.id]:

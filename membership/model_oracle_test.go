@@ -12,7 +12,7 @@ import (
 // This file is TestModel's oracle. It judges a core by its inputs, effects and exported methods, and shares no code
 // with the rules.
 
-type oracle struct{ members [5]observed }
+type oracle struct{ members [maxNodes]observed }
 
 // observed is what one node has been told, and has said, about a member. A time of 0 means never.
 type observed struct {
@@ -31,9 +31,32 @@ type observed struct {
 // accusation is the evidence that a node was given at one incarnation.
 type accusation struct {
 	at, lastPacket time.Duration
-	witnesses      []string
-	refused        bool
-	stalled        bool
+	witnesses      nameSet
+	refusers       nameSet // witnesses whose pings the host refused
+	acceptors      nameSet // members whose connections the host accepted
+	hearers        nameSet // members that still receive its packets
+	refused        bool    // the refusers have been a quorum at some time
+	stalled        bool    // the host accepted this node's connection
+	slow           bool    // this node still receives its packets
+}
+
+// nameSet is a set of members.
+type nameSet []string
+
+func (s nameSet) has(name string) bool { return slices.Contains(s, name) }
+
+func (s *nameSet) add(more ...string) {
+	for _, name := range more {
+		if name != "" && !s.has(name) {
+			*s = append(*s, name)
+		}
+	}
+}
+
+// processGone reports whether refusals decide: they were a quorum, and no path is known to be open (rule 7).
+func (a *accusation) processGone() bool {
+	open := a.stalled && !slices.ContainsFunc(a.acceptors, a.refusers.has)
+	return a.refused && !open
 }
 
 func (m *observed) accusation(inc uint32, now time.Duration) *accusation {
@@ -74,6 +97,7 @@ func (n *node) observe(in Input, effects []Effect) {
 	}
 	n.reached["input "+reflect.TypeOf(in).Name()]++
 	n.record(in)
+	n.countRefusals()
 	for _, e := range effects {
 		n.reached["effect "+reflect.TypeOf(e).Name()]++
 		n.checkEffect(e)
@@ -86,8 +110,14 @@ func (n *node) record(in Input) {
 		n.about(in.Subject).accusation(in.Incarnation, n.now)
 	case Testified:
 		a := n.about(in.Subject).accusation(in.Incarnation, n.now)
-		a.witnesses = append(a.witnesses, in.Witnesses...)
-		a.refused = a.refused || slices.Contains(in.Refused, true)
+		a.witnesses.add(in.Witnesses...)
+		a.acceptors.add(in.AcceptedFrom)
+		a.hearers.add(in.Hearers...)
+		for i, refused := range in.Refused {
+			if refused {
+				a.refusers.add(in.Witnesses[i])
+			}
+		}
 	case EngineFailed:
 		n.about(in.Name).reportedAt = n.now
 		n.about(in.Name).accusation(in.Incarnation, n.now)
@@ -99,24 +129,33 @@ func (n *node) record(in Input) {
 			return
 		}
 		m.probed(in.Answered, n.now)
-		a.refused = a.refused || in.Refused
 		switch {
 		case in.Answered:
 		case in.Last:
 			m.finalAt = n.now
 			m.finals++
 		default:
-			a.witnesses = append(a.witnesses, n.name)
+			a.witnesses.add(n.name)
+			if in.Refused {
+				a.refusers.add(n.name)
+			}
 		}
 	case Checked:
 		n.about(in.Subject).probed(in.Answered, n.now)
 	case Accepted:
 		if c, _ := n.core.Case(in.Subject); !c.Since.IsZero() && c.Incarnation == in.Incarnation {
-			n.about(in.Subject).accusation(in.Incarnation, n.now).stalled = true
+			a := n.about(in.Subject).accusation(in.Incarnation, n.now)
+			a.stalled = true
+			a.acceptors.add(n.name)
 		}
 	case Heard:
 		m := n.about(in.Subject)
-		if c, _ := n.core.Case(in.Subject); in.At.Before(c.Since) && !in.At.IsZero() && m.missedAt == 0 {
+		switch c, _ := n.core.Case(in.Subject); {
+		case m.missedAt != 0 || c.Since.IsZero():
+		case in.At.IsZero():
+			a := m.accusation(c.Incarnation, n.now)
+			a.slow = a.slow || len(a.hearers) < 4 // a node keeps only four hearers
+		case in.At.Before(c.Since):
 			m.accusation(c.Incarnation, n.now).lastPacket = in.At.Sub(epoch)
 		}
 	case RollCall:
@@ -139,6 +178,64 @@ func (n *node) record(in Input) {
 	}
 }
 
+// quorum is the number of testimonies that rule 4 demands now: five, or most of the unaccused members. A lone survivor
+// has only its own.
+func (n *node) quorum() int { return min(5, n.count(Alive)/2+1) }
+
+// isQuorum reports whether enough of the witnesses are unaccused.
+func (n *node) isQuorum(witnesses nameSet) bool {
+	unaccused := n.others(func(o *node) bool { return witnesses.has(o.name) && n.about(o.name).state == Alive })
+	if witnesses.has(n.name) {
+		unaccused = append(unaccused, n)
+	}
+	return len(unaccused) >= n.quorum()
+}
+
+func (n *node) inMajority() bool { return n.count(Alive) > n.count(Suspect) }
+func (n *node) inPair() bool     { return n.count(Alive)+n.count(Suspect) == 2 }
+
+// countRefusals notes each quorum of refusals, because it stands even if its witnesses are accused later.
+func (n *node) countRefusals() {
+	for i := range n.nodes {
+		if m := &n.oracle.members[i]; m.state == Suspect {
+			for _, a := range m.accusations {
+				a.refused = a.refused || len(a.refusers) > 0 && n.isQuorum(a.refusers)
+			}
+		}
+	}
+}
+
+// checkQuorum checks that the witnesses allow the node to call a member unreachable or failed (rules 4 and 7).
+func (n *node) checkQuorum(name string, a *accusation, witnesses nameSet) {
+	if n.count(Alive) == 1 && a.processGone() { // the node's own probe confirms refusals whose witnesses it has lost
+		return
+	}
+	n.require(n.inMajority() || a.processGone(), "rule 4: no majority against %s", name)
+	n.require(n.isQuorum(witnesses), "rule 4: %v are no quorum of %d against %s", witnesses, n.quorum(), name)
+	for _, witness := range witnesses {
+		n.require(a.witnesses.has(witness), "rule 4: %s did not testify against %s", witness, name)
+	}
+	n.reach("eight witnesses", len(a.witnesses) >= 8)
+	n.reach("quorum of five", n.quorum() == 5)
+}
+
+func (n *node) checkUnreachable(member Member) {
+	m := n.about(member.Name)
+	n.reached[n.profile+": unreachable"]++
+	n.require(m.silentAt != 0, "rule 4: %s is unreachable without a silent probe", member.Name)
+	if !n.inPair() {
+		a := m.accusation(member.Incarnation, n.now)
+		n.checkQuorum(member.Name, a, a.witnesses)
+	}
+}
+
+// reach counts a situation that some run must get into.
+func (n *node) reach(situation string, holds bool) {
+	if holds {
+		n.reached[n.profile+": "+situation]++
+	}
+}
+
 func (n *node) checkEffect(e Effect) {
 	switch e := e.(type) {
 	case Changed:
@@ -151,12 +248,17 @@ func (n *node) checkEffect(e Effect) {
 		case ChangeJoined:
 			n.reached[n.profile+": "+cmp.Or(e.Cause, "joined")]++
 		}
+		if m.state != Alive && e.Member.State == Alive { // a new suspicion may come at the same incarnation
+			clear(m.accusations)
+		}
 		m.state = e.Member.State
+		n.countRefusals()
 	case Reachability:
 		if e.Member.Unreachable {
-			n.reached[n.profile+": unreachable"]++
-			n.require(n.about(e.Member.Name).silentAt != 0, "rule 4: %s is unreachable without a silent probe", e.Member.Name)
+			n.checkUnreachable(e.Member)
 		}
+	case Summon:
+		n.require(len(e.To) <= 8, "rule 3: more than eight witnesses in %+v", e)
 	case Probe:
 		if e.Wait > 0 { // it is as long as three others (rule 9)
 			n.about(e.Subject.Name).finals += 2
@@ -185,11 +287,7 @@ func (n *node) checkVerdict(m *observed, c Change) {
 		n.checkTimeout(name, a, max(m.suspectedAt, a.at))
 		n.require(m.finalAt != 0, "rules 2 and 8: no final probe found %s silent after its answer at %v", name, m.answeredAt)
 		n.require(n.now-m.finalAt <= v.Patience, "rule 8: the final probe of %s ended long ago, at %v", name, m.finalAt)
-		n.require(len(c.By) >= 2 || a.refused, "rule 4: %v are no quorum against %s", c.By, name)
-		for _, witness := range c.By {
-			n.require(slices.Contains(a.witnesses, witness), "rule 4: %s did not testify against %s", witness, name)
-		}
-		n.require(a.refused || 2*n.count(Alive) > n.count(Alive)+n.count(Suspect), "rule 4: no majority against %s", name)
+		n.checkQuorum(name, a, c.By)
 	case "suspicion_timeout":
 		n.require(m.reportedAt != 0, "rule 9: memberlist did not report %s", name)
 		heldSince := m.reportedAt
@@ -199,7 +297,7 @@ func (n *node) checkVerdict(m *observed, c Change) {
 		switch {
 		case n.now-heldSince >= n.cfg.LongestSuspicion:
 			kind = "report at the end of the hold"
-		case n.count(Alive)+n.count(Suspect) == 2 && m.silentAt != 0 && !a.stalled:
+		case n.inPair() && m.silentAt != 0 && !a.stalled:
 			kind = "report in a pair"
 		default:
 			kind = "report confirmed"
@@ -207,8 +305,8 @@ func (n *node) checkVerdict(m *observed, c Change) {
 			n.require(m.finalAt != 0, "rules 2 and 9: no final probe found %s silent after its answer at %v", name, m.answeredAt)
 			restarts := slices.ContainsFunc(n.nodes, func(o *node) bool { return o.life > 1 }) // newcomers are not stable
 			if 2*n.count(Alive) > len(n.nodes) && !restarts {
-				witnesses := slices.Compact(slices.Sorted(slices.Values(a.witnesses)))
-				n.require(m.finals+len(witnesses) >= 3, "rule 9: %s was silent for %v and in %d final probes", name, witnesses, m.finals)
+				n.require(m.finals+len(a.witnesses) >= 3,
+					"rule 9: %s was silent for %v and in %d final probes", name, a.witnesses, m.finals)
 			}
 		}
 	case "cut_off":
@@ -234,9 +332,14 @@ func (n *node) checkTimeout(name string, a *accusation, since time.Duration) {
 	notBefore := func(due time.Duration, rule string) {
 		n.require(n.now >= due, "%s: the verdict on %s, accused at %v, is not due until %v", rule, name, since, due)
 	}
-	if a.refused {
+	if a.processGone() {
 		notBefore(since+v.Restart, "rule 7")
 		return
+	}
+	n.reach("refusals beside an open path", a.refused)
+	n.reach("slow process", a.slow)
+	if a.slow {
+		notBefore(since+v.EngineTimeout, "rule 6, slow")
 	}
 	notBefore(since+v.Silence-2*v.ProbeInterval, "rule 6, silent")
 	if v.SilenceGrows {
@@ -251,8 +354,8 @@ func (n *node) checkTimeout(name string, a *accusation, since time.Duration) {
 }
 
 func (n *node) count(s State) (members int) {
-	for _, m := range n.oracle.members {
-		if m.state == s {
+	for i := range n.nodes {
+		if n.oracle.members[i].state == s {
 			members++
 		}
 	}
@@ -270,6 +373,8 @@ func (n *node) checkDetection() {
 			bound = round + 2*n.cfg.LongestSuspicion + v.EngineTimeout + v.ProbeInterval
 		case o.status == killed:
 			bound = round + v.Restart
+		case len(n.nodes) == 2: // without a quorum, it waits for memberlist's report
+			bound = round + max(v.Silence, v.EngineTimeout) + v.ProbeInterval
 		}
 		n.require(!n.about(o.name).state.held() || n.now-max(o.changed, n.changed) <= bound,
 			"rules 8 to 10: %s died at %v and has not failed", o.name, o.changed)

@@ -16,34 +16,38 @@ import (
 )
 
 var (
-	modelRuns = flag.Int("model.runs", 160, "the least number of seeds that TestModel runs")
+	modelRuns = flag.Int("model.runs", 480, "the least number of seeds that TestModel runs")
+	modelFrom = flag.Int("model.from", 0, "the first seed of TestModel")
 	modelSeed = flag.Int("model.seed", -1, "run only this seed of TestModel, and print every input and effect")
 )
 
 const (
-	faultsFrom  = 32 * time.Second // all members are stable by then
+	maxNodes    = 10               // the fewest in which some member is not among the eight witnesses
+	faultsFrom  = 34 * time.Second // all members are stable by then: StableAfter, rounded up by an eighth
 	faultsUntil = 90 * time.Second // the network heals and paused processes resume
 	runUntil    = faultsUntil + 75*time.Second
 )
 
-// TestModel runs clusters of two to five real cores under random faults. model_node_test.go stands in for memberlist,
+// TestModel runs clusters of two to ten real cores under random faults. model_node_test.go stands in for memberlist,
 // the network and the prober, and model_oracle_test.go checks the rules.
 func TestModel(t *testing.T) {
 	if *modelSeed >= 0 {
 		newWorld(t, *modelSeed, map[string]int{}).run()
 		return
 	}
-	want := append(inputsAndEffects(t), "agent: unreliable", "agent: probation_passed")
+	want := append(inputsAndEffects(t), "agent: unreliable", "agent: probation_passed",
+		"short silence: slow process")
 	for _, config := range []string{"agent", "replacement"} {
 		for _, verdict := range []string{"unreachable", "quorum silent", "quorum refused", "quorum stalled", "cut_off",
-			"report in a pair", "report confirmed", "report at the end of the hold"} {
+			"report in a pair", "report confirmed", "report at the end of the hold",
+			"eight witnesses", "quorum of five", "refusals beside an open path"} {
 			want = append(want, config+": "+verdict)
 		}
 	}
 	// Rare outcomes get more seeds if they need them, because any change of the core reshuffles the runs.
 	reached := map[string]int{}
-	for seed := 0; seed < *modelRuns || len(want) > 0 && seed < 2000; seed++ {
-		newWorld(t, seed, reached).run()
+	for run := 0; run < *modelRuns || len(want) > 0 && run < 12000; run++ {
+		newWorld(t, *modelFrom+run, reached).run()
 		want = slices.DeleteFunc(want, func(name string) bool { return reached[name] > 0 })
 	}
 	if len(want) > 0 {
@@ -87,9 +91,9 @@ type world struct {
 	now    time.Duration
 	events []event // latest first
 	nodes  []*node
-	cut    [5][5]bool // from, to
-	reject bool       // cut links refuse packets instead of dropping them
-	loss   [5]float64 // by receiver
+	cut    [maxNodes][maxNodes]bool // from, to
+	reject bool                     // cut links refuse packets instead of dropping them
+	loss   [maxNodes]float64        // by receiver
 	faults int
 }
 
@@ -103,13 +107,18 @@ func newWorld(t *testing.T, seed int, reached map[string]int) *world {
 	v := Verdicts{Silence: 6200 * time.Millisecond, Restart: 500 * time.Millisecond, Patience: 1200 * time.Millisecond,
 		PatienceMax: time.Minute, Probation: 30 * time.Second, Controls: 3,
 		ProbeInterval: time.Second, ProbeTimeout: 500 * time.Millisecond, EngineTimeout: 4 * time.Second}
-	if seed%2 == 1 { // as in gossip/memberlist/config.go
+	switch seed % 3 {
+	case 1: // as in gossip/memberlist/config.go
 		w.profile, v.Silence, v.SilenceGrows, v.Probation = "replacement", 5750*time.Millisecond, true, -1
+	case 2: // the default silence outlasts the timeout of a slow process, and would hide it
+		w.profile, v.Silence = "short silence", 2500*time.Millisecond
 	}
+	sizes := []int{2, 3, 4, 5, 3, 5, 7, maxNodes}
+	size := sizes[seed/3%len(sizes)]
 	w.cfg = Config{Verdicts: &v, LongestSuspicion: 24 * time.Second, SuspicionLapse: 100 * time.Second,
-		MaxMembers: 10, JournalPerMember: 8, JournalTotal: 20}
-	for i := range 2 + seed/2%4 {
-		w.nodes = append(w.nodes, &node{world: w, id: i, name: fmt.Sprint("n", i+1)})
+		MaxMembers: max(10, size+2), JournalPerMember: 8, JournalTotal: 20}
+	for i := range size {
+		w.nodes = append(w.nodes, &node{world: w, id: i, name: fmt.Sprint("n", i)})
 	}
 	return w
 }
@@ -122,7 +131,7 @@ func (w *world) run() {
 	for range w.faults {
 		w.schedule(faultsFrom+w.upTo(20*time.Second), w.injectFault)
 	}
-	w.schedule(faultsUntil, func() { w.cut, w.loss = [5][5]bool{}, [5]float64{} })
+	w.schedule(faultsUntil, func() { w.cut, w.loss = [maxNodes][maxNodes]bool{}, [maxNodes]float64{} })
 	for w.now < runUntil && len(w.events) > 0 {
 		e := w.events[len(w.events)-1]
 		w.events, w.now = w.events[:len(w.events)-1], e.at
@@ -141,7 +150,7 @@ func (w *world) schedule(delay time.Duration, do func()) {
 
 func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.rand.Int64N(int64(d))) }
 func (w *world) anyNode() *node                     { return w.nodes[w.rand.IntN(len(w.nodes))] }
-func (w *world) named(name string) *node            { return w.nodes[name[1]-'1'] }
+func (w *world) named(name string) *node            { return w.nodes[name[1]-'0'] }
 
 func (w *world) tracef(format string, args ...any) {
 	if *modelSeed >= 0 {
@@ -157,7 +166,7 @@ func (w *world) injectFault() {
 			w.cut[n.id][i], w.cut[i][n.id] = cut, cut
 		}
 	}
-	kind := w.rand.IntN(13)
+	kind := w.rand.IntN(15)
 	w.tracef("fault %d at %s (and %s) for %v", kind, n.name, other.name, lasts)
 	switch kind {
 	case 0:
@@ -186,7 +195,9 @@ func (w *world) injectFault() {
 		}
 	case 7:
 		loss := w.rand.Float64() * 0.6
-		w.loss = [5]float64{loss, loss, loss, loss, loss}
+		for i := range w.nodes {
+			w.loss[i] = loss
+		}
 	case 8, 9:
 		w.loss[n.id] = 0.8
 	case 10: // flapping
@@ -208,5 +219,15 @@ func (w *world) injectFault() {
 			n.step(Inquired{Subject: other.name})
 			n.step(testimonies(n.name, n.peers[n.id].inc, other.name)) // it has overtaken its accusation
 		})
+	case 13: // it sends, but receives nothing
+		for i := range w.nodes {
+			w.cut[i][n.id] = true
+		}
+	case 14: // it stalls behind a firewall that rejects all members but one
+		w.reject = true
+		for i := range w.nodes {
+			w.cut[i][n.id] = i != other.id
+		}
+		n.pause(lasts / 2)
 	}
 }
