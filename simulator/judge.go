@@ -142,7 +142,7 @@ func (r *recorder) SentByType(bytes map[string]uint64) { r.judge.SentByType(byte
 func (r *recorder) Sent(node int, from, to time.Duration, l engine.Load) {
 	r.digest(uint64(to), uint64(node), l.PacketsOut, l.UDPBytesOut, l.UDPBytesIn, l.TCPBytesOut)
 	r.note(r.judge.Load(oracle.LoadSample{
-		Node: node, From: from, To: to,
+		Node: node, From: from, To: to, Sockets: l.Sockets,
 		UDP: oracle.Traffic{PacketsOut: l.PacketsOut, PacketsIn: l.PacketsIn, BytesOut: l.UDPBytesOut, BytesIn: l.UDPBytesIn},
 		TCP: oracle.Traffic{PacketsOut: l.SegmentsOut, PacketsIn: l.SegmentsIn, BytesOut: l.TCPBytesOut, BytesIn: l.TCPBytesIn},
 	}))

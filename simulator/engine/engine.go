@@ -146,6 +146,8 @@ type Load struct {
 	UDPBytesOut, UDPBytesIn uint64
 	TCPBytesOut, TCPBytesIn uint64
 	SegmentsOut, SegmentsIn uint64 // TCP segments but pure acknowledgements
+	// Sockets is the most TCP sockets open at once during a sample. It is no counter, so Plus and Minus leave it out.
+	Sockets int
 }
 
 // Usage is what one process holds of its machine.

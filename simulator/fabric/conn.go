@@ -132,7 +132,8 @@ func (c *conn) fill(b []byte) (int, error) {
 			k := min(window-c.unread, len(b)-total)
 			c.unread += k
 			c.ep.stats.TCPBytesOut += uint64(k)
-			c.sending = append(c.sending, piece{data: append([]byte(nil), b[total:total+k]...)})
+			sent := c.ep.cpu.send(c.net.now(), sendCost(segmentsFor(k), k))
+			c.sending = append(c.sending, piece{data: append([]byte(nil), b[total:total+k]...), sent: sent})
 			c.transmit()
 			if total += k; total == len(b) {
 				return total, nil

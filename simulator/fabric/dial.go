@@ -82,7 +82,12 @@ func (e *Endpoint) dial(to netip.AddrPort, timeout time.Duration, watch bool) (*
 		return nil, os.ErrDeadlineExceeded
 	}
 	if e.net.proxy <= 0 {
-		return e.handshake(to, timeout, watch, nil)
+		e.addDialing(1)
+		c, err := e.handshake(to, timeout, watch, nil)
+		if err != nil { // otherwise, connect has turned the dial into a stream
+			e.addDialing(-1)
+		}
+		return c, err
 	}
 	if err := e.pass(0, nil); err != nil {
 		return nil, err
@@ -98,8 +103,11 @@ func (e *Endpoint) handshake(to netip.AddrPort, timeout time.Duration, watch boo
 		defer timer.Stop()
 		expired = timer.C
 	}
+	e.net.mu.Lock()
+	sent := e.cpu.send(e.net.now(), connectionCost)
+	e.net.mu.Unlock()
 	for try := range synTries {
-		if err := e.pass(0, expired); err != nil {
+		if err := e.pass(sent-e.net.now(), expired); err != nil {
 			return nil, err
 		}
 		e.net.mu.Lock()
@@ -178,8 +186,8 @@ func (e *Endpoint) knock(to netip.AddrPort, again bool) (answer, time.Duration) 
 			return refused, rtt
 		}
 	}
-	there, ok := link.carry(f)
-	if !ok || dst.ep != nil && dst.ep.streams.len()+len(dst.ep.accepts) >= streamBacklog {
+	there, ok := n.carry(e.host.node, dst.node, link, f)
+	if !ok || dst.ep != nil && dst.ep.streams.len()+len(dst.ep.accepts)+dst.ep.unaccepted >= streamBacklog {
 		return unanswered, 0
 	}
 	if dst.ep != nil {
@@ -201,7 +209,7 @@ func (e *Endpoint) knock(to netip.AddrPort, again bool) (answer, time.Duration) 
 // whether it arrives.
 func (n *Network) passage(from, to int, proto Proto) (time.Duration, bool) {
 	link, st := n.link(from, to, proto)
-	return link.carry(n.fate(from, to, proto, st))
+	return n.carry(from, to, link, n.fate(from, to, proto, st))
 }
 
 // connect makes both ends of a stream whose handshake is done. It returns nil
@@ -216,6 +224,7 @@ func (e *Endpoint) connect(to netip.AddrPort, watch bool, near *conn) (c *conn, 
 		return nil, dst.gone
 	}
 	if near == nil {
+		e.dialing--
 		near = e.open(to)
 	}
 	far := newConn(dst.ep, to, near.local.AddrPort())
@@ -234,5 +243,6 @@ func (e *Endpoint) open(to netip.AddrPort) *conn {
 		e.nextPort = firstEphemeral
 	}
 	e.conns = append(e.conns, c)
+	e.countSockets()
 	return c
 }

@@ -53,6 +53,11 @@ type Endpoint struct {
 	conns    []*conn // those that are open here or have something left to send
 	nextPort uint16  // the local port of the next stream dialled
 
+	cpu         processor
+	dialing     int // dials in progress
+	unaccepted  int // streams that wait for the CPU
+	peakSockets int
+
 	thawed  chan struct{} // nil unless frozen; closed by Thaw
 	inHeld  []*delivery   // packets that arrived while frozen
 	outHeld []outgoing    // packets sent while frozen
@@ -75,6 +80,7 @@ type delivery struct {
 	dst     *host
 	ep      *Endpoint // set on arrival
 	stalled bool      // it waits for a stalled node; its charge is in inSize
+	charged bool      // it has been queued for the CPU
 	refusal bool      // it is no packet, but says that nobody listens at dst
 }
 
@@ -172,12 +178,19 @@ func (e *Endpoint) send(to netip.AddrPort, b []byte) error {
 		e.outHeld = append(e.outHeld, outgoing{to, append([]byte(nil), b...)})
 		return nil
 	}
+	now := n.now()
+	if e.cpu.sendFull(now) {
+		e.stats.Drops[DropSend]++
+		n.mu.Unlock()
+		return nil
+	}
+	sent := e.cpu.send(now, sendCost(1, len(b)))
 	e.stats.PacketsOut++
 	e.stats.UDPBytesOut += uint64(len(b))
 	node := -1
 	if dst := n.hosts[to]; dst != nil {
 		node = dst.node
-		n.transmitPacket(e, dst, b)
+		n.transmitPacket(e, dst, b, sent)
 	} else {
 		e.stats.Drops[DropClosed]++
 	}
@@ -188,8 +201,8 @@ func (e *Endpoint) send(to netip.AddrPort, b []byte) error {
 	return nil
 }
 
-// transmitPacket decides the fate of a packet.
-func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte) {
+// transmitPacket decides the fate of a packet that leaves its process at the time sent.
+func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte, sent time.Duration) {
 	link, st := n.link(e.host.node, dst.node, UDP)
 	f := n.fate(e.host.node, dst.node, UDP, st)
 	now := n.now()
@@ -198,7 +211,7 @@ func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte) {
 		e.stats.Drops[DropCut]++
 		if link.Reject {
 			if rtt, ok := n.reject(link, f, e.host.node, dst, UDP); ok {
-				n.refuse(dst, e, rtt)
+				n.refuse(dst, e, sent-now+rtt)
 			}
 		}
 		return
@@ -209,10 +222,15 @@ func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte) {
 		e.stats.Drops[DropQueue]++
 		return
 	}
+	passed, ok := n.cross(e.host.node, dst.node, now, len(b)+udpHeaders)
+	if !ok {
+		e.stats.Drops[DropQueue]++
+		return
+	}
 	arrive := func(after time.Duration) {
 		d := &delivery{src: e, dst: dst}
 		d.Buf, d.From = append([]byte(nil), b...), e.from
-		n.schedule(link.depart(st, now, len(b))+after, d)
+		n.schedule(max(sent, passed, link.depart(st, now, len(b)))+after, d)
 	}
 	if link.Reorder > 0 && f.chance(drawReorder) < link.Reorder {
 		arrive(0)
@@ -233,7 +251,7 @@ func (d *delivery) fire(n *Network) {
 			n.sched.ready = append(n.sched.ready, d)
 		}
 		return
-	case d.stalled:
+	case d.stalled, d.charged:
 		n.release(d)
 		return
 	}
@@ -247,7 +265,8 @@ func (d *delivery) fire(n *Network) {
 	}
 	d.ep = e
 	late := e.late(n)
-	if late <= n.now() && e.thawed == nil {
+	reading := late <= n.now() && e.thawed == nil
+	if reading && !e.cpu.limited() {
 		n.hand(d)
 		return
 	}
@@ -261,7 +280,7 @@ func (d *delivery) fire(n *Network) {
 		n.schedule(late, d)
 		return
 	}
-	e.inHeld = append(e.inHeld, d)
+	n.release(d)
 }
 
 // refuse delivers an ICMP port unreachable error from the host to the sender after a delay.
@@ -291,7 +310,7 @@ func (e *Endpoint) Refused(addr netip.AddrPort, since time.Time) bool {
 	return ok && at <= e.net.now() && at >= since.Sub(e.net.start)
 }
 
-// release ends a packet's wait for a stalled node.
+// release takes a packet from the socket buffer, unless it still has to wait for a thaw or for the CPU.
 func (n *Network) release(d *delivery) {
 	e := d.ep
 	switch {
@@ -299,6 +318,9 @@ func (n *Network) release(d *delivery) {
 		e.stats.Drops[DropClosed]++
 	case e.thawed != nil:
 		e.inHeld = append(e.inHeld, d)
+	case e.cpu.limited() && !d.charged:
+		d.charged = true
+		e.cpu.receive(n, receiveCost(1, len(d.Buf)), d)
 	default:
 		e.inSize -= len(d.Buf) + packetCharge
 		n.hand(d)

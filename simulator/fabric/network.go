@@ -34,6 +34,11 @@
 // be under way; then Write blocks. Not modelled: slow start, loss of pure
 // acknowledgements, and the window's round trip.
 //
+// # Capacity
+//
+// CPU and shared bandwidth are unlimited, unless [Endpoint.LimitCPU] and [Network.ShareUplink] limit them. A packet is
+// booked on the sender's CPU, the link and the uplinks when it is sent, and waits for the slowest of them.
+//
 // # Locking
 //
 // One mutex guards everything and is never held while blocking, as mutexes
@@ -122,7 +127,8 @@ type host struct {
 type node struct {
 	out      []*linkPage // by index of the receiver
 	stallSeq uint64
-	client   *host // of the endpoints that only dial
+	uplink   *uplink // nil without a limit
+	client   *host   // of the endpoints that only dial
 }
 
 // New returns a network without endpoints.

@@ -30,14 +30,14 @@ func (n *Network) errorReply(h *host, to int, proto Proto, limited bool) (time.D
 	}
 	link, st := n.link(h.node, to, proto)
 	link.Cut = link.Cut && !link.Reject
-	return link.carry(n.fate(h.node, to, proto, st))
+	return n.carry(h.node, to, link, n.fate(h.node, to, proto, st))
 }
 
 // reject sends a lone packet or segment into a rejecting link. It returns the round trip, and whether the sender gets
 // an error.
 func (n *Network) reject(link Link, f fate, from int, dst *host, proto Proto) (time.Duration, bool) {
 	link.Cut = false
-	there, ok := link.carry(f)
+	there, ok := n.carry(from, dst.node, link, f)
 	if !ok {
 		return 0, false
 	}

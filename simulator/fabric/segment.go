@@ -31,7 +31,10 @@ const (
 type piece struct {
 	kind pieceKind
 	data []byte
+	sent time.Duration // when the sender's CPU has produced it
 }
+
+func segmentsFor(bytes int) uint64 { return uint64(max(1, (bytes+segmentSize-1)/segmentSize)) }
 
 // transmit sends what the stream has to send until something stops it: a
 // frozen node, a cut link or a lost segment. Then the rest waits for the thaw
@@ -45,14 +48,15 @@ func (c *conn) transmit() {
 	now := n.now()
 	f := n.fate(from, to, TCP, st)
 	delay := link.latency(f, drawDelay)
+	throttled := link.Rate > 0 || n.crossesUplink(from, to)
 	var last *arrival
 	for len(c.sending) > 0 {
 		p := &c.sending[0]
 		size := min(len(p.data), segmentSize)
-		if link.Loss <= 0 && link.Rate <= 0 {
+		if link.Loss <= 0 && !throttled {
 			size = len(p.data)
 		}
-		segments := uint64(max(1, (size+segmentSize-1)/segmentSize))
+		segments := segmentsFor(size)
 		c.ep.stats.SegmentsOut += segments
 		if c.tries > 0 {
 			c.ep.stats.Retransmits++
@@ -67,9 +71,14 @@ func (c *conn) transmit() {
 			c.retry(link.Delay)
 			return
 		}
+		passed, ok := n.cross(from, to, now, size+tcpHeaders)
+		if !ok {
+			c.retry(link.Delay)
+			return
+		}
 		c.tries = 0
 		f = n.fate(from, to, TCP, st)
-		c.arrival = max(c.arrival, link.depart(st, now, size)+delay)
+		c.arrival = max(c.arrival, max(p.sent, passed, link.depart(st, now, size))+delay)
 		if last != nil && last.at == c.arrival && last.kind == payload && p.kind == payload && !last.whole {
 			last.data = last.data[:len(last.data)+size]
 			last.segments += segments
@@ -153,6 +162,34 @@ func (a *arrival) fire(n *Network) {
 			return
 		}
 	}
+	if !c.ep.cpu.limited() && len(c.ep.cpu.input) == 0 {
+		a.deliver()
+		return
+	}
+	var cost time.Duration
+	switch {
+	case a.kind == opening:
+		c.ep.unaccepted++
+		cost = connectionCost
+	case a.kind == payload && !c.closed:
+		cost = receiveCost(a.segments, len(a.data))
+	}
+	c.ep.cpu.receive(n, cost, (*processed)(a))
+}
+
+// processed is an arrival that has had its CPU time.
+type processed arrival
+
+func (p *processed) fire(*Network) {
+	if p.kind == opening {
+		p.conn.ep.unaccepted--
+	}
+	(*arrival)(p).deliver()
+}
+
+// deliver gives a piece to the node.
+func (a *arrival) deliver() {
+	c := a.conn
 	if c.err != 0 {
 		return
 	}
@@ -182,6 +219,7 @@ func (a *arrival) fire(n *Network) {
 func (c *conn) accept() {
 	if c.watch {
 		c.ep.conns = append(c.ep.conns, c)
+		c.ep.countSockets()
 		go c.serveWatch()
 		return
 	}
@@ -191,6 +229,7 @@ func (c *conn) accept() {
 	}
 	c.ep.stats.Accepts++
 	c.ep.conns = append(c.ep.conns, c)
+	c.ep.countSockets()
 }
 
 // abort closes this end without a FIN and resets the other.

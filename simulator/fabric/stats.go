@@ -8,10 +8,10 @@ type Drop int
 const (
 	DropCut    Drop = iota // the link was cut
 	DropLoss               // the link lost it
-	DropQueue              // the queue of a throttled link was full
+	DropQueue              // the queue of a throttled link or an uplink was full
 	DropClosed             // nobody listened at the address
 	DropBuffer             // the receiver's socket buffer was full
-	DropSend               // the send buffer of a frozen node was full
+	DropSend               // the send buffer of a frozen or overloaded node was full
 	DropHook               // the Inbound hook took it
 	DropEmpty              // it was empty, and no transport shows the engine such
 	numDrops

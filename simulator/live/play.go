@@ -22,10 +22,17 @@ func Check(sc *scenario.Scenario) error {
 	if sc.Network.Proxy > 0 {
 		return fmt.Errorf("the scenario %s has a proxy, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
+	if sc.Cluster.CPU > 0 || len(sc.Uplinks()) > 0 {
+		return fmt.Errorf("the scenario %s limits CPU or uplinks, which only the virtual engine models: run it without --engine", sc.Name)
+	}
 	if sc.Cluster.Detector == scenario.Replacement {
 		return fmt.Errorf("the detector %s is a Go package, which only the virtual engine runs: run it without --engine", scenario.Replacement)
 	}
 	for _, expected := range sc.Expect {
+		if expected.BusiestSecond != nil || expected.Sockets != nil || expected.FinalOverIdle != nil {
+			return fmt.Errorf("the scenario %s expects %q, but TCP packets and sockets are not counted on real agents: run it without --engine",
+				sc.Name, &expected)
+		}
 		if l := expected.Load; l != nil && l.PacketsPerNodeSecond != nil && l.Only != scenario.UDP {
 			return fmt.Errorf("the scenario %s limits TCP packets, which are not counted on real agents: add only: udp to the load expectation", sc.Name)
 		}

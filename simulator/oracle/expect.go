@@ -101,6 +101,18 @@ func evaluate(e *scenario.Expectation, runs []RunResult) Outcome {
 		return inEvery(runs, "refutation", 0, e.Refutations.Max, func(r *RunResult) int { return r.Refutations })
 	case e.Load != nil:
 		return loadWithin(e.Load, runs)
+	case e.BusiestSecond != nil:
+		const text = "The busiest second had %.1f packets per node"
+		return loadAtMost(runs, e.BusiestSecond.Max, text, func(l *Load) Number { return l.BusiestSecond })
+	case e.Sockets != nil:
+		const text = "The most open sockets on one node were %.0f"
+		return loadAtMost(runs, float64(e.Sockets.MaxPerNode), text, func(l *Load) Number { return Number(l.Sockets) })
+	case e.FinalOverIdle != nil:
+		const text = "The final packet rate was up to %.2f times the idle rate"
+		return loadAtMost(runs, e.FinalOverIdle.Max, text, (*Load).finalOverIdle)
+	case e.NeedlessWithdrawals != nil:
+		needless := func(r *RunResult) int { return r.Withdrawals.Needless }
+		return inEvery(runs, "needless withdrawal", 0, e.NeedlessWithdrawals.Max, needless)
 	case e.Misrouted != nil:
 		return routedWithin(e.Misrouted, runs, func(r *Routed) []Number { return r.Misrouted })
 	case e.Missing != nil:
@@ -390,7 +402,7 @@ func loadWithin(l *scenario.LoadBounds, runs []RunResult) Outcome {
 	for i := range runs {
 		r := &runs[i].Load
 		if r.Samples == 0 {
-			return Outcome{Text: fmt.Sprintf("No load was measured in the run with seed %d.", runs[i].Seed), Seeds: []uint64{runs[i].Seed}}
+			return unmeasured(&runs[i])
 		}
 		var p, b Number
 		if l.Only != scenario.TCP {

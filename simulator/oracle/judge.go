@@ -365,7 +365,7 @@ func (j *Judge) Finish() (RunResult, error) {
 		r.Verdicts.FalseSubjects += one(worst >= FalseFrozen)
 		r.Verdicts.FalseHealthySubjects += one(worst == FalseHealthy)
 	}
-	r.Load, r.Processes = j.loads.result(j.ran), j.uses.result()
+	r.Load, r.Processes = j.loads.result(j.plan, j.ran), j.uses.result()
 	r.SentByType = ratesByType(j.sent, j.ran)
 	for _, routes := range j.routes {
 		r.Services = append(r.Services, routes.finish(j.plan.End))

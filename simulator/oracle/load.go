@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"heartbeat/simulator/scenario"
 )
 
 // Load is what nodes sent and received.
@@ -21,6 +23,18 @@ type Load struct {
 	// and TCP combined.
 	PeakOut Peak `json:"peak_out"`
 	PeakIn  Peak `json:"peak_in"`
+	// BusiestSecond is the number of packets sent in the cluster's busiest second, per running node. Real engines count
+	// only UDP, here and in the following fields.
+	BusiestSecond Number `json:"busiest_second,omitempty"`
+	// BusiestNodeSecond is the most packets that any one node sent in one second.
+	BusiestNodeSecond Number `json:"busiest_node_second,omitempty"`
+	// IdlePackets is the packet rate per node before the first step. It is absent if that step comes before 5 s.
+	IdlePackets Number `json:"idle_packets,omitempty"`
+	// FinalPackets is the packet rate per node in the last 5 s of the run.
+	FinalPackets Number `json:"final_packets,omitempty"`
+	// Sockets is the most TCP sockets that any one node held at once, including dials in progress. Only the virtual
+	// engine measures it.
+	Sockets int `json:"sockets,omitempty"`
 }
 
 // TypeRate is the traffic of one message type.
@@ -56,6 +70,7 @@ type loads struct {
 	until    []time.Duration // of each node, the end of its last sample
 	udp, tcp Traffic
 	out, in  histogram
+	bursts   bursts
 }
 
 // Load takes one sample. It returns an error, and takes nothing, when the sample does not fit the plan or those
@@ -70,14 +85,19 @@ func (j *Judge) Load(s LoadSample) error {
 	case s.From < l.until[s.Node]:
 		return fmt.Errorf("record a load sample of %s: it begins at %s, but the previous one ends at %s", j.name(s.Node), s.From, l.until[s.Node])
 	}
-	l.samples++
 	l.until[s.Node] = s.To
+	l.add(s)
+	return nil
+}
+
+func (l *loads) add(s LoadSample) {
+	l.samples++
+	l.bursts.add(s)
 	l.udp.add(s.UDP)
 	l.tcp.add(s.TCP)
 	length := (s.To - s.From).Seconds()
 	l.out.add(float64(s.UDP.BytesOut+s.TCP.BytesOut) / length)
 	l.in.add(float64(s.UDP.BytesIn+s.TCP.BytesIn) / length)
-	return nil
 }
 
 func (t *Traffic) add(more Traffic) {
@@ -88,12 +108,14 @@ func (t *Traffic) add(more Traffic) {
 }
 
 // result divides by the time that nodes ran.
-func (l *loads) result(ran time.Duration) Load {
-	return Load{
+func (l *loads) result(plan *scenario.Plan, ran time.Duration) Load {
+	load := Load{
 		Samples: l.samples, NodeSeconds: seconds(ran),
 		UDP: l.udp.rates(ran), TCP: l.tcp.rates(ran),
 		PeakOut: l.out.peak(), PeakIn: l.in.peak(),
 	}
+	l.bursts.report(&load, plan)
+	return load
 }
 
 func (t Traffic) rates(ran time.Duration) Rates {

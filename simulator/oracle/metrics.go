@@ -157,6 +157,8 @@ var levelMetrics = []levelMetric{
 	{name: "cpu", unit: "s", value: func(r *RunResult) (float64, bool) { return float64(r.CPU), r.CPU > 0 }, perEngine: true},
 	simulated(loadLevel("packets_out", "packets/node/s", func(l *Load) Number { return l.UDP.PacketsOut + l.TCP.PacketsOut })),
 	simulated(loadLevel("wire_bytes_out", "B/node/s", func(l *Load) Number { return WireBytes(l.UDP, l.TCP) })),
+	simulated(loadLevel("busiest_second", "packets/node/s", func(l *Load) Number { return l.BusiestSecond })),
+	simulated(loadLevel("sockets", "sockets", func(l *Load) Number { return Number(l.Sockets) })),
 }
 
 // simulated limits a metric to virtual time: real nodes do not count the packets that a kernel makes of a TCP stream.

@@ -39,6 +39,7 @@ type LoadSample struct {
 	Node     int
 	From, To time.Duration
 	UDP, TCP Traffic
+	Sockets  int // the most TCP sockets open at once
 }
 
 // Traffic counts datagrams for UDP and writes for TCP, and the bytes of their payload.

@@ -169,6 +169,8 @@ var names = map[string]name{
 	"peak_bytes_in_p99":                     {full: "peak in (p99)"},
 	"packets_out":                           {full: "all packets out"},
 	"wire_bytes_out":                        {full: "all bytes out, with headers"},
+	"busiest_second":                        {full: "packets out in the busiest second"},
+	"sockets":                               {full: "most open sockets of a node"},
 	"process_detection":                     {full: "killed process"},
 	"host_detection":                        {full: "dead host"},
 	"process_detection_p50":                 {full: "killed process, median"},

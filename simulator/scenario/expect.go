@@ -2,6 +2,9 @@ package scenario
 
 import "time"
 
+// RateWindow is the shortest time over which a packet rate is taken for Expectation.FinalOverIdle.
+const RateWindow = 5 * time.Second
+
 // Expectation is one thing that must hold for the scenario to pass. Exactly one field is set.
 //
 // Counts must hold in each run by itself. Times are taken over all runs together, so that percentiles mean
@@ -29,6 +32,17 @@ type Expectation struct {
 	Refutations *Count `yaml:"refutations,choice"`
 	// Load bounds the traffic that nodes send.
 	Load *LoadBounds `yaml:"load,choice"`
+	// BusiestSecond bounds the packets sent in the cluster's busiest second, per running node. Only the virtual engine
+	// measures it.
+	BusiestSecond *Limit `yaml:"busiest_second,choice"`
+	// Sockets bounds the TCP sockets that any one node holds at once, including dials in progress. Only the virtual
+	// engine measures it.
+	Sockets *PerNode `yaml:"sockets,choice"`
+	// FinalOverIdle bounds the packet rate in the last 5s of the run, as a multiple of the rate before the first step.
+	// That step must be at 5s or later. Only the virtual engine measures it.
+	FinalOverIdle *Limit `yaml:"final_over_idle,choice"`
+	// NeedlessWithdrawals bounds how often, in a run, any node stops sending traffic to a running, reachable member.
+	NeedlessWithdrawals *Count `yaml:"needless_withdrawals,choice"`
 	// Misrouted bounds how long a node lists a service instance that is unhealthy or unreachable from that node.
 	Misrouted *Routing `yaml:"misrouted,choice"`
 	// Missing bounds how long a node omits a service instance that is healthy and reachable from that node.

@@ -75,6 +75,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	fmt.Fprintf(b, "The run is aborted if the cluster has not formed %s after the first start.\n", formatDuration(c.Join.Timeout))
 	fmt.Fprintf(b, "Every link: %s.\n", s.baseWords())
 	s.explainZones(b)
+	s.explainCapacity(b)
 	if n := s.Seeds.Len(); n == 1 {
 		fmt.Fprintf(b, "One run, with seed %s.\n", s.Seeds)
 	} else {

@@ -46,6 +46,14 @@ func (e *Expectation) String() string {
 		return atMost(e.Refutations.Max, "refutation")
 	case e.Load != nil:
 		return e.Load.String()
+	case e.BusiestSecond != nil:
+		return fmt.Sprintf("at most %v packets per node in the busiest second", e.BusiestSecond.Max)
+	case e.Sockets != nil:
+		return atMost(e.Sockets.MaxPerNode, "open socket") + " on any one node"
+	case e.FinalOverIdle != nil:
+		return fmt.Sprintf("the packet rate in the last %s is at most %v times the idle rate", RateWindow, e.FinalOverIdle.Max)
+	case e.NeedlessWithdrawals != nil:
+		return atMost(e.NeedlessWithdrawals.Max, "needless withdrawal")
 	case e.Misrouted != nil:
 		return e.Misrouted.words("lists an unhealthy or unreachable instance of %s")
 	case e.Missing != nil:

@@ -17,12 +17,15 @@ var shortNames = map[string]string{
 	"detector":   "cluster.detector",
 	"encryption": "cluster.encryption",
 	"converged":  "cluster.join.converged",
+	"cpu":        "cluster.cpu",
+	"uplink":     "network.uplink",
 	"loss":       "network.loss",
 }
 
-// Set overrides one value: a key of cluster or network with its place in the file (network.loss,
-// cluster.join.within), seeds, duration, one of the short names nodes, profile, detector, encryption, converged and loss,
-// any setting of the nodes (probe.interval), or the duration of a fault (for, timeline[1].for). The value is written as in a file.
+// Set overrides one value: a key of cluster, network or a zone with its place in the file (network.loss,
+// cluster.join.within, zones.east.uplink), seeds, duration, one of the short names nodes, profile, detector, encryption,
+// converged, cpu, uplink and loss, any setting of the nodes (probe.interval), or the duration of a fault (for,
+// timeline[1].for). The value is written as in a file.
 //
 // Set checks the value by itself. Whether it goes with the rest, such as fewer nodes with a timeline that
 // names n9, is for [Scenario.Validate] to say after the last override. After an error the scenario is unchanged.
@@ -49,6 +52,18 @@ func (s *Scenario) Set(key, value string) error {
 		path = join(element("timeline", step), "for")
 		target, ok = reflect.ValueOf(&changed.Timeline[step].For).Elem(), true
 	}
+	inZones, isZone := strings.CutPrefix(path, "zones.")
+	zoneName, zoneKey, _ := strings.Cut(inZones, ".")
+	zone, known := s.Zones[zoneName]
+	if isZone {
+		if !known {
+			return fmt.Errorf("%s: the scenario has no zone %q: add it under zones", origin, zoneName)
+		}
+		target, ok = lookup(reflect.ValueOf(&zone).Elem(), zoneKey)
+		if !ok || strings.HasPrefix(zoneKey, "nodes") {
+			return fmt.Errorf("%s: only a zone's latency, jitter, loss and uplink can be changed", origin)
+		}
+	}
 	if !ok {
 		return s.setSetting(origin, key, value)
 	}
@@ -65,6 +80,10 @@ func (s *Scenario) Set(key, value string) error {
 	changed.pos[path] = position{source: origin}
 	if step >= 0 {
 		changed.makeRoom(step, &s.Timeline[step])
+	}
+	if isZone {
+		changed.Zones = maps.Clone(s.Zones)
+		changed.Zones[zoneName] = zone
 	}
 	*s = changed
 	return nil

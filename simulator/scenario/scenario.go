@@ -70,6 +70,9 @@ type Cluster struct {
 	Detector string `yaml:"detector"`
 	// Encryption encrypts gossip with a key that all nodes share.
 	Encryption bool `yaml:"encryption"`
+	// CPU is the share of one core that each node has for its traffic, such as 1%. Every packet, byte and connection
+	// then takes time, and full queues drop packets. Only the virtual engine has it. Default: no limit.
+	CPU Fraction `yaml:"cpu"`
 	// Settings overrides settings of the nodes, by name, on top of the profile.
 	Settings map[string]string `yaml:"settings"`
 	// Services lists the nodes that run an instance of each service, such as {web: n1..n6}. At most 8 services.
@@ -96,7 +99,7 @@ type Join struct {
 	// Default: 10m.
 	Timeout time.Duration `yaml:"timeout"`
 	// Converged skips joining in virtual time: every node is given the full member list. Joining takes most of the CPU
-	// time of a large run. Real engines ignore this key.
+	// time of a large run. Limits on CPU and uplinks then start at time 0. Real engines ignore this key.
 	Converged bool `yaml:"converged"`
 }
 
@@ -114,6 +117,8 @@ type Network struct {
 	Reorder Fraction `yaml:"reorder"`
 	// Rate is the bandwidth of a link in each direction, such as 10mbit. Default: no limit.
 	Rate Rate `yaml:"rate"`
+	// Uplink is the uplink of every zone that does not set its own, such as 2mbit. Default: no limit.
+	Uplink Rate `yaml:"uplink"`
 	// Proxy puts a proxy on every host that accepts each outgoing TCP connection before it connects, as in a service
 	// mesh. The value is its connect timeout, such as 10s. Only the virtual engine has it. Default: no proxy.
 	Proxy time.Duration `yaml:"proxy"`

@@ -37,6 +37,7 @@ func (s *Scenario) validate(p *problems) {
 		return
 	}
 	v.zones()
+	v.capacity()
 	v.services()
 	v.leads()
 	v.sessions()
@@ -178,6 +179,14 @@ func (v *validator) expectation(path string, e *Expectation) {
 		v.atLeast0(join(path, "refutations.max"), e.Refutations.Max)
 	case e.Load != nil:
 		v.load(join(path, "load"), e.Load)
+	case e.BusiestSecond != nil:
+		v.limit(join(path, "busiest_second"), e.BusiestSecond)
+	case e.Sockets != nil:
+		v.atLeast0(join(path, "sockets.max_per_node"), e.Sockets.MaxPerNode)
+	case e.FinalOverIdle != nil:
+		v.finalOverIdle(join(path, "final_over_idle"), e.FinalOverIdle)
+	case e.NeedlessWithdrawals != nil:
+		v.atLeast0(join(path, "needless_withdrawals.max"), e.NeedlessWithdrawals.Max)
 	case e.Misrouted != nil:
 		v.routing(join(path, "misrouted"), e.Misrouted)
 	case e.Missing != nil:
@@ -200,6 +209,7 @@ func (e *Expectation) set() int {
 		e.FalseAlarms != nil, e.Justified != nil, e.Detected != nil, e.Joined != nil, e.Converged != nil,
 		e.StateAtEnd != nil, e.ViewChanges != nil, e.Suspicions != nil, e.Refutations != nil, e.Load != nil, e.Growth != nil, e.Misrouted != nil, e.Missing != nil, e.NoVerdicts,
 		e.Holders != nil, e.Unheld != nil, e.Released != nil, e.BriefOutages != nil,
+		e.BusiestSecond != nil, e.Sockets != nil, e.FinalOverIdle != nil, e.NeedlessWithdrawals != nil,
 	} {
 		if set {
 			n++
@@ -239,12 +249,24 @@ func (v *validator) load(path string, l *LoadBounds) {
 			continue
 		}
 		given++
-		if limit.Max < 0 {
-			v.report(join(path, name)+".max", "is negative: %v", limit.Max)
-		}
+		v.limit(join(path, name), limit)
 	}
 	if given == 0 {
 		v.report(path, "sets no limit: specify packets_per_node_second, bytes_per_node_second or both")
+	}
+}
+
+func (v *validator) limit(path string, l *Limit) {
+	if l.Max < 0 {
+		v.report(join(path, "max"), "is negative: %v", l.Max)
+	}
+}
+
+func (v *validator) finalOverIdle(path string, l *Limit) {
+	v.limit(path, l)
+	early := slices.ContainsFunc(v.s.Timeline, func(st Step) bool { return st.At < RateWindow })
+	if early || len(v.s.Timeline) == 0 {
+		v.report(path, "needs an idle period to compare with: put the first step at %s or later", RateWindow)
 	}
 }
 

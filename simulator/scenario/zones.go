@@ -20,6 +20,9 @@ type Zone struct {
 	Jitter time.Duration `yaml:"jitter"`
 	// Loss is the share of packets lost that enter or leave the zone. It must be below 50%.
 	Loss Fraction `yaml:"loss"`
+	// Uplink is the bandwidth, each way and including headers, that the zone's nodes share for traffic to and from other
+	// nodes. Only the virtual engine has it. Default: network.uplink.
+	Uplink Rate `yaml:"uplink"`
 }
 
 const zoneNamePattern = `[a-z][a-z0-9-]{0,63}`

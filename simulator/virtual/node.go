@@ -64,6 +64,7 @@ func (n *node) start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.name(), err)
 	}
+	endpoint.LimitCPU(n.cpu())
 	if n.play.upstream != nil {
 		return n.startUpstream(ctx, endpoint)
 	}
@@ -299,6 +300,19 @@ func (n *node) load() engine.Load {
 		return n.ended
 	}
 	return plus(n.ended, n.endpoint.Stats())
+}
+
+// sample returns the load since the previous sample. It is the zero value if there was no traffic.
+func (n *node) sample() engine.Load {
+	load := n.load()
+	since := load.Minus(n.sampled)
+	n.sampled = load
+	if since != (engine.Load{}) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		since.Sockets = n.endpoint.TakePeakSockets()
+	}
+	return since
 }
 
 // plus adds an endpoint's counters.

@@ -47,6 +47,7 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 		return nil, err
 	}
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
+	p.capacity = capacity{cpu: float64(sc.Cluster.CPU), uplinks: sc.Uplinks(), fromZero: sc.Cluster.Join.Converged}
 	p.converged = sc.Cluster.Join.Converged
 	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
 	if c := &sc.Cluster; scenario.IsLibrary(c.Detector) {
@@ -67,6 +68,9 @@ func (p *play) run(ctx context.Context, cluster scenario.Cluster) error {
 	p.fail = fail
 	defer p.stopAll()
 	defer fail(nil) // which closes the window
+	if !p.capacity.fromZero {
+		p.limit()
+	}
 	if err := p.assemble(ctx, cluster.Join.Timeout); err != nil {
 		return err
 	}
@@ -78,6 +82,9 @@ func (p *play) run(ctx context.Context, cluster scenario.Cluster) error {
 	}
 	if err := sleep(ctx, cluster.Warmup); err != nil {
 		return err
+	}
+	if p.capacity.fromZero {
+		p.limit()
 	}
 	return p.timeline(ctx)
 }
@@ -117,6 +124,7 @@ type play struct {
 	template gossip.Config
 	upstream *upstream.Config // not nil if the nodes are memberlist alone
 	net      *fabric.Network
+	capacity capacity
 	fail     context.CancelCauseFunc // ends the run with an error
 	nodes    []*node
 	notes    bool // the recorder wants them
@@ -231,7 +239,7 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 // timeline carries out the plan from time 0 to its end.
 func (p *play) timeline(ctx context.Context) error {
 	for _, n := range p.nodes {
-		n.sampled = n.load()
+		n.sample()
 		n.watch(0)
 	}
 	sentBefore := p.sentByType()
@@ -302,11 +310,10 @@ func (p *play) sample(from, to time.Duration) {
 	}
 	p.record(func(rec engine.Recorder, at time.Duration) {
 		for i, n := range p.nodes {
-			load := n.load()
-			if since := load.Minus(n.sampled); since != (engine.Load{}) && to > from {
+			since := n.sample()
+			if since != (engine.Load{}) && to > from {
 				rec.Sent(i, from, to, since)
 			}
-			n.sampled = load
 		}
 		rec.Passed(at)
 	})

@@ -1,0 +1,99 @@
+package fabric
+
+import "time"
+
+// The CPU time that an agent spends on its traffic, on one whole core. `go run ./scripts/overload -calibrate` measures
+// these costs on a real agent.
+const (
+	packetSendCost    = 25 * time.Microsecond // also per TCP segment with data
+	packetReceiveCost = 25 * time.Microsecond
+	byteSendCost      = 30 * time.Nanosecond
+	byteReceiveCost   = 100 * time.Nanosecond
+	connectionCost    = 100 * time.Microsecond // per dial, answered or not, and per accepted stream
+)
+
+const (
+	// quotaPeriod is for how long a process can save unused CPU time: the default period of a Linux CPU quota. It keeps
+	// a node that is mostly idle as fast as one without a limit.
+	quotaPeriod = 100 * time.Millisecond
+
+	// sendBacklog bounds the work that waits to be sent: as many small packets as a socket buffer holds.
+	sendBacklog = bufferBytes / packetCharge * packetSendCost
+)
+
+func sendCost(packets uint64, bytes int) time.Duration {
+	return time.Duration(packets)*packetSendCost + time.Duration(bytes)*byteSendCost
+}
+
+func receiveCost(packets uint64, bytes int) time.Duration {
+	return time.Duration(packets)*packetReceiveCost + time.Duration(bytes)*byteReceiveCost
+}
+
+// processor is the CPU of one process. Sending preempts receiving, because a real process sends a response before it
+// reads the next request. It is guarded by the network's lock.
+type processor struct {
+	share float64       // of one core; 0 means unlimited
+	sent  time.Duration // when all output so far has left
+	busy  time.Duration // when that output and the first input have been processed
+	input []work
+}
+
+// work is input that waits for the CPU. done fires when it has been processed.
+type work struct {
+	cost time.Duration
+	done event
+}
+
+// LimitCPU gives the endpoint's process a share of one core; 0 means unlimited. Every packet, byte and connection then
+// takes CPU time, so output leaves late and input is read late. Packets that do not fit into the socket's buffers
+// meanwhile are dropped. The node's timers still fire on time, and WriteTo does not block.
+func (e *Endpoint) LimitCPU(share float64) {
+	e.net.mu.Lock()
+	defer e.net.mu.Unlock()
+	e.cpu.share = share
+}
+
+func (p *processor) limited() bool { return p.share > 0 }
+
+// after returns when work of that cost ends, if it follows work that ends at previous.
+func (p *processor) after(previous, now, cost time.Duration) time.Duration {
+	if !p.limited() {
+		return now
+	}
+	return max(previous, now-quotaPeriod) + time.Duration(float64(cost)/p.share)
+}
+
+// send charges for output and returns when it leaves.
+func (p *processor) send(now, cost time.Duration) time.Duration {
+	p.sent = p.after(max(p.sent, min(p.busy, now)), now, cost)
+	p.busy = p.after(p.busy, now, cost)
+	return max(now, p.sent)
+}
+
+// sendFull reports whether too much output waits to accept another packet.
+func (p *processor) sendFull(now time.Duration) bool {
+	return float64(p.sent-now)*p.share > float64(sendBacklog)
+}
+
+// receive queues input. The callers bound the queue: by the socket buffer, the stream window and the accept backlog.
+func (p *processor) receive(n *Network, cost time.Duration, done event) {
+	p.input = append(p.input, work{cost, done})
+	if len(p.input) == 1 {
+		p.busy = p.after(p.busy, n.now(), cost)
+		n.schedule(max(p.busy, n.now()), p)
+	}
+}
+
+// fire completes the input that has had its CPU time.
+func (p *processor) fire(n *Network) {
+	for now := n.now(); p.busy <= now; {
+		p.input[0].done.fire(n)
+		p.input[0] = work{}
+		p.input = p.input[1:]
+		if len(p.input) == 0 {
+			return
+		}
+		p.busy = p.after(p.busy, now, p.input[0].cost)
+	}
+	n.schedule(p.busy, p)
+}
