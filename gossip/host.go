@@ -83,10 +83,15 @@ func (h componentHost) stream(m membership.Member, message []byte) {
 
 // Connect uses the node's transport if that is a caller's, which may be on another network than this host.
 func (h componentHost) Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error {
-	return h.n.paths.Connect(ctx, func(addr netip.AddrPort, timeout time.Duration) (net.Conn, error) {
-		if h.n.sockets == nil {
-			return h.n.cfg.Transport.DialTimeout(addr.String(), timeout)
-		}
-		return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr.String())
-	}, addr, timeout)
+	var conn net.Conn
+	var err error
+	if h.n.sockets == nil {
+		conn, err = h.n.cfg.Transport.DialTimeout(addr.String(), timeout)
+	} else {
+		conn, err = (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", addr.String())
+	}
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err
 }

@@ -14,7 +14,6 @@ import (
 	"heartbeat/gossip/internal/announcements"
 	"heartbeat/gossip/internal/base/eventlog"
 	"heartbeat/gossip/internal/base/packet"
-	"heartbeat/gossip/internal/base/proxy"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
@@ -55,7 +54,6 @@ type Node struct {
 	expected      atomic.Pointer[lastRun] // nil without Expect
 	relayStreams  atomic.Int32            // see maxRelayStreams
 	sharing       *wait.Worker            // runs shareWithAll
-	paths         proxy.Paths
 
 	joining   *joining.Watcher
 	joins     *joining.Attempts

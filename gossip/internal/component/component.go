@@ -44,7 +44,7 @@ type Host interface {
 	// UnicastViaRelay is Unicast through the member that is known to relay for that one. With search, it tries a few.
 	UnicastViaRelay(member string, topic uint8, body []byte, search bool)
 	// Dial connects to a member's gossip port. Connect tests whether the host at any TCP address accepts a connection.
-	// A proxy that accepts it for an absent host counts as a timeout.
+	// So does the kernel of a frozen host, and a proxy for an absent one.
 	Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error)
 	Connect(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error
 
@@ -53,6 +53,8 @@ type Host interface {
 	Ping(ctx context.Context, m membership.Member, timeout time.Duration) (rtt time.Duration, answered bool)
 	PingVia(ctx context.Context, m membership.Member, relays []netip.AddrPort, timeout time.Duration) bool
 	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
+	// PingOn is PingTCP on a connection from Dial, which it closes.
+	PingOn(ctx context.Context, conn net.Conn, member string, timeout time.Duration) bool
 	// LastHeard is when the member's last UDP packet arrived. It may be zero if that was more than 90 s ago.
 	LastHeard(membership.Member) time.Time
 	// Refused reports whether the member's host has said, since that time, that nothing listens on its UDP port.

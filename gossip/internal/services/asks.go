@@ -58,11 +58,12 @@ type asks struct {
 // tries is the state of one target.
 type tries struct {
 	service.Target
-	hash    uint64
-	answer  service.Answer
-	missed  int // failed probes in a row
-	last    time.Time
-	backoff time.Duration
+	hash      uint64
+	answer    service.Answer
+	missed    int // failed probes in a row
+	whileGone int // probes begun since its member is gone
+	last      time.Time
+	backoff   time.Duration
 
 	urgent, watched, running bool
 	accepted                 bool // the answer before Slow was Accepts
@@ -148,6 +149,10 @@ func (a *asks) due(now time.Time, members int) (due []dueProbe) {
 		slices.SortFunc(all, func(a, b *tries) int { return a.last.Compare(b.last) })
 		for _, t := range all[:min(len(all), int(askRate[lane]-a.spent[lane]), askAtOnce-a.running)] {
 			t.running, t.urgent, t.last = true, false, now
+			t.whileGone++
+			if !t.Gone {
+				t.whileGone = 0
+			}
 			a.spent[lane]++
 			a.running++
 			due = append(due, dueProbe{t, *t})
@@ -195,7 +200,8 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	t.answer = result
 	a.turned++
 	if t.Optional && result == service.Dead || !t.Optional && result.Down() && accepted {
-		if t.watched && len(a.hints) < 8*maxHints {
+		foundByAll := result == service.Mute && t.whileGone == 1 // every node probes after a verdict
+		if t.watched && !foundByAll && len(a.hints) < 8*maxHints {
 			a.hints = binary.BigEndian.AppendUint64(a.hints, t.hash)
 		}
 		for _, other := range a.of { // the whole host may be down
@@ -233,7 +239,7 @@ func (a *asks) retryTimeouts() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, t := range a.of {
-		t.urgent = t.urgent || t.answer == service.Silent || t.answer == service.Unreachable
+		t.urgent = t.urgent || t.answer.Down() && t.answer < service.Refused
 	}
 }
 
@@ -275,6 +281,8 @@ func (k *Catalog) probe(ctx context.Context, t tries) service.Answer {
 	}
 	answer := k.connect(ctx, t.Addr)
 	switch {
+	case answer == service.Accepts && t.Gone:
+		return k.handshakes.verify(ctx, k.node, t.Target)
 	case answer == service.Refused && (t.Gone || agent() == service.Refused):
 		return service.Dead
 	case answer == service.Silent && again && agent() == service.Silent:
@@ -284,7 +292,12 @@ func (k *Catalog) probe(ctx context.Context, t tries) service.Answer {
 }
 
 func (k *Catalog) connect(ctx context.Context, addr netip.AddrPort) service.Answer {
-	switch err := k.node.Connect(ctx, addr, askTimeout); {
+	return answerOf(k.node.Connect(ctx, addr, askTimeout))
+}
+
+// answerOf classifies the result of a dial.
+func answerOf(err error) service.Answer {
+	switch {
 	case err == nil:
 		return service.Accepts
 	case errors.Is(err, context.Canceled), errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):

@@ -41,7 +41,8 @@ type Catalog struct {
 	worker  *wait.Worker
 	asks    asks
 
-	networks []netip.Prefix
+	handshakes handshakes
+	networks   []netip.Prefix
 
 	mu        sync.Mutex                    // held while the node is asked for its view
 	slots     *boards.Snapshot              // guarded by mu, as all below: that of which the list is made
@@ -121,6 +122,7 @@ func (k *Catalog) Now() *Seen {
 	}
 	next.shortages = updateShortages(before.shortages, next.List, now)
 	k.asks.keepOnly(next.Ask, k.residents.watches)
+	k.handshakes.keepOnly(next.Ask)
 	if changes := service.Changes(before.List, next.List); len(changes) > 0 {
 		k.countLocked(changes)
 		next.Changes = k.publish(changes)

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"heartbeat/gossip/internal/base/proxy"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -90,7 +89,9 @@ func (v hostNode) SendLetter(to string, letter []byte, search bool) {
 	v.UnicastViaRelay(to, wire.AboutSessions, letter, search && m.Via == "" && len(letter) <= maxSearched)
 }
 
-func (v hostNode) MachineAnswers(ctx context.Context, name string) bool {
+// MachineAnswers believes a handshake, even if it may be a proxy's: a paused agent looks the same, and a late release
+// does less harm than an early one.
+func (v hostNode) MachineAnswers(_ context.Context, name string) bool {
 	m, known := v.View().Member(name)
 	if !known {
 		return false
@@ -99,7 +100,11 @@ func (v hostNode) MachineAnswers(ctx context.Context, name string) bool {
 	var dials sync.WaitGroup
 	for range 4 { // one lost packet costs a dial its second
 		dials.Go(func() {
-			if err := proxy.Connect(ctx, v.Dial, m.Addr, time.Second); err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+			conn, err := v.Dial(m.Addr, time.Second)
+			if err == nil {
+				_ = conn.Close()
+			}
+			if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
 				answers.Store(true)
 			}
 		})

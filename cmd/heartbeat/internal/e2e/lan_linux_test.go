@@ -21,6 +21,12 @@ type lan struct {
 func newLAN(t *testing.T) *lan {
 	t.Helper()
 	t.Parallel()
+	return newSwitch(t)
+}
+
+// newSwitch is newLAN without a slot of the parallel tests.
+func newSwitch(t *testing.T) *lan {
+	t.Helper()
 	need(t, exec.Command("unshare", "--net", "true").Run() == nil, "root, for network namespaces")
 	for _, tool := range []string{"unshare", "nsenter", "ip", "nft"} {
 		_, err := exec.LookPath(tool)

@@ -29,11 +29,12 @@ const (
 	Slow        // the latest connection has not been accepted promptly; one more timeout makes it Silent
 	Silent      // connections time out
 	Unreachable // and so do those to its agent
+	Mute        // they are accepted, but so are those to its agent, which is gone and does not answer them
 	Refused     // the instance's port is closed
 	Dead        // and its agent is not running either
 )
 
-// Down reports whether connections fail.
+// Down reports whether connections fail or prove nothing.
 func (a Answer) Down() bool { return a >= Silent }
 
 // Probe has the addresses of an instance and of its agent.
@@ -42,6 +43,7 @@ type Probe struct{ Addr, Agent netip.AddrPort }
 // Target is an instance that this node should probe.
 type Target struct {
 	Probe
+	Member   string
 	Trusted  bool // its member is alive, and the member's current process has posted it
 	Gone     bool // its member has failed or left
 	Optional bool // it is probed only because other hosts have just died
@@ -220,7 +222,8 @@ func (i *Instance) target(networks []netip.Prefix) (Target, bool) {
 		slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(addr.Addr()) })
 	ok := allowed && addr.IsValid() && i.Port != 0 && !i.UDP && i.Body.State.Serves() &&
 		!m.Local && !m.ForcedOut && !i.abandoned && i.takenBy == ""
-	return Target{Probe: Probe{addr, m.Addr}, Trusted: m.State == membership.Alive && !i.old, Gone: gone(m)}, ok
+	trusted := m.State == membership.Alive && !i.old
+	return Target{Probe: Probe{addr, m.Addr}, Member: m.Name, Trusted: trusted, Gone: gone(m)}, ok
 }
 
 // judge sets the state of an instance, and adds the probe and the timer that it needs to the list.
@@ -314,8 +317,11 @@ func (i *Instance) Reason() string {
 	default:
 		about = "its agent has just started"
 	}
-	if i.answer == Accepts {
+	switch i.answer {
+	case Accepts:
 		about += ", but it accepts connections"
+	case Mute:
+		about += ", and its gossip port accepts connections without answering"
 	}
 	return about
 }
