@@ -47,6 +47,7 @@ var opening = [][]plannedRound{{
 	{faults: []string{"remove-service", failReleases}, lasting: true, hold: 25 * time.Second}, // several retries
 	{faults: []string{"pause-address"}, aim: anyHost, lasting: true},
 	{faults: []string{"stale-file"}, lasting: true},
+	{faults: []string{"hang-backend"}, lasting: true},
 	{faults: []string{"congest"}, aim: raftLeader, lasting: true},
 	{faults: []string{"congest"}, aim: raftFollower, lasting: true},
 	{faults: []string{"kill-agent"}, aim: anyHost, lasting: true},
@@ -75,7 +76,7 @@ var opening = [][]plannedRound{{
 // Faults of configuration need every host to reload.
 var alone = []string{
 	"shutdown-all", "restore-disk", "stale-file", "wrong-name", "exits-at-once", "check-never-passes", quietRound,
-	agentsFault,
+	agentsFault, "hang-backend",
 }
 
 // schedule deals the opening and then a shuffled deck, so every kind of fault occurs before a deck repeats any.

@@ -82,7 +82,7 @@ func TestChaosAtTheClient(t *testing.T) {
 	defer runs.Wait()
 	for _, c := range [][2]string{
 		{"shop", "stale-file"}, {"shop,vip", "remove-service,pause-address,pause-standby"},
-		{"traffic", deployFault + "," + agentsFault},
+		{"shop", "freeze,hang-backend"}, {"traffic", deployFault + "," + agentsFault},
 	} {
 		cmd := chaosCommand(t, "-seed", "2", "-slack", "15s", "-workloads", c[0], "-faults", c[1])
 		cmd.Dir = "../.."

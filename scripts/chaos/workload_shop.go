@@ -4,9 +4,7 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -82,6 +80,7 @@ func shopWorkload() *workload {
 				}
 			}},
 			{"stale-file", plantStaleFiles},
+			{"hang-backend", hangBackend},
 		},
 	}
 }
@@ -134,7 +133,8 @@ func (h *host) declareShopServices(names ...string) (path string) {
 }
 
 // reloadBalancer stands for systemctl, which also waits until HAProxy is ready for the signal.
-const reloadBalancer = `for pid in $(cat "$0"); do while kill -0 $pid; do
+const reloadBalancer = `while [ -e "$0.hang" ]; do sleep 0.2; done
+for pid in $(cat "$0"); do while kill -0 $pid; do
 case $(sed -n 's/^SigCgt:.*\(.\)..$/\1/p' /proc/$pid/status) in [89a-f]) kill -USR2 $pid; exit; esac; sleep 0.1
 done; done 2>/dev/null; true`
 
@@ -192,16 +192,19 @@ func browse(url string) {
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: time.Second}).DialContext,
 	}}
+	get := func() (problem string) {
+		resp, err := client.Get(url)
+		if err != nil {
+			return err.Error()
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusOK {
+			return resp.Status
+		}
+		return ""
+	}
 	for range time.Tick(100 * time.Millisecond) {
-		go func() {
-			e := event{Kind: kindPage, Value: uint64(now())}
-			if resp, err := client.Get(url); err != nil {
-				e.Text = err.Error()
-			} else if resp.Body.Close(); resp.StatusCode != http.StatusOK {
-				e.Text = resp.Status
-			}
-			record(e)
-		}()
+		go recordRequest(kindPage, "", get)
 	}
 }
 
@@ -251,6 +254,17 @@ func plantStaleFiles(c *cluster, r *rand.Rand) (string, func()) {
 	}
 }
 
+// hangBackend pauses one nginx while no balancer can reload, so that only HAProxy's own checks can drop it.
+func hangBackend(c *cluster, r *rand.Rand) (string, func()) {
+	var heals []func()
+	for _, h := range c.hosts {
+		marker := h.writeConfig("haproxy.pid.hang", "")
+		heals = append(heals, func() { must(os.Remove(marker)) })
+	}
+	h := c.target(r, c.hosts)
+	return h.name, all(append(heals, h.pause("nginx")))
+}
+
 // gotPage reports whether an event is a successful request that began in this period.
 func (h history) gotPage(e event) bool {
 	return e.Kind == kindPage && e.Text == "" && time.Duration(e.Value) >= h[0].At
@@ -258,25 +272,16 @@ func (h history) gotPage(e event) bool {
 
 // shopServes returns when the requests of more than a lease began to succeed without exception.
 func shopServes(period history) (time.Duration, error) {
-	requests := period.of(kindPage)
-	slices.SortFunc(requests, func(a, b event) int { return cmp.Compare(a.Value, b.Value) })
-	first, last, problem := forever, time.Duration(0), "no response"
-	for _, e := range requests {
-		began := time.Duration(e.Value)
-		switch {
-		case !period.gotPage(e):
-			first, problem = forever, cmp.Or(e.Text, problem)
-		case first == forever || began-last > time.Second:
-			first = began
-		case began-first > shopLease:
-			return first, nil
-		}
-		last = began
+	requests := period.requests(kindPage, "")
+	since, err := servedFor(shopLease, requests, period.gotPage)
+	if err != nil {
+		return 0, fmt.Errorf("the client was not served for a whole lease, and %.0f%% of its requests failed: %w",
+			failedShare(requests, period.gotPage), err)
 	}
-	return 0, errors.New("the client was not served for a whole lease: " + problem)
+	return since, nil
 }
 
-// checkShop bounds every interruption while elections must work, not only the first of a round.
+// checkShop bounds every full or partial interruption while elections must work, not only the first of a round.
 func checkShop(h history, f *findings) {
 	periods := h.calmPeriods()
 	periods = periods[min(1, len(periods)):] // the first includes the installation
@@ -300,8 +305,12 @@ func checkShop(h history, f *findings) {
 				break
 			}
 		}
+		if bad := period.degraded(shopLimit, period.requests(kindPage, ""), period.gotPage); bad != nil {
+			f.violation("from %.1fs, %.0f%% of the requests were not served for over %v: %s",
+				(bad[0].began() - h[0].At).Seconds(), failedShare(bad, period.gotPage), shopLimit, period[0].Text)
+		}
 	}
-	requests := h.of(kindPage)
+	requests := h.requests(kindPage, "")
 	total := len(requests)
 	f.note("%d of %d requests failed; the longest interruption beside a healthy majority was %.1fs",
 		len(slices.DeleteFunc(requests, h.gotPage)), total, longest.Seconds())

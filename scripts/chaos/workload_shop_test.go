@@ -24,6 +24,36 @@ func TestShopChecker(t *testing.T) {
 	})
 }
 
+func TestRequestsThatHangCount(t *testing.T) {
+	// Every fifth request hangs in the given seconds, of a minute that begins at 20 s.
+	hanging := func(from, to time.Duration) (h history) {
+		for i := range time.Duration(600) {
+			at := 20*second + i*second/10
+			h = append(h, event{At: at, Kind: kindBegan, Value: uint64(at), Text: kindPage})
+			if i%5 != 0 || at < from*second || at > to*second {
+				h = append(h, event{At: at, Kind: kindPage, Value: uint64(at)})
+			}
+		}
+		return h
+	}
+	if since, err := shopServes(hanging(20, 31)); err != nil || since < 31*second {
+		t.Errorf("served from %v, want after 31s: %v", since, err)
+	}
+	testChecker(t, checkShop, []checkerCase{
+		{"briefly", []history{crashAt(20, 1), hanging(30, 48)}, ""},
+		{"after a recovery", []history{crashAt(20, 1), hanging(30, 60)}, "20% of the requests"},
+	})
+	for step, ok := range map[uint64]bool{1: true, 2: false} {
+		pongs := repeat(1, 60, event{Kind: kindPong, Host: "n1"})
+		for i := range pongs {
+			pongs[i].Value = uint64(i) * step
+		}
+		if _, err := vipAnswers(nil, pongs); (err == nil) != ok {
+			t.Errorf("one of %d pings is answered: %v", step, err)
+		}
+	}
+}
+
 func TestFileChecker(t *testing.T) {
 	file := func(from, to time.Duration, state string) history {
 		return repeat(from, to, event{Kind: kindFile, Host: "n1", Key: "lb", Text: state})

@@ -199,10 +199,12 @@ func pollStatus(h *host) {
 		began := now()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		s, err := h.api.Status(ctx)
-		if cancel(); err == nil {
-			verdict, problems := summarizeStatus(s)
-			record(event{Kind: kindStatus, Host: h.name, Key: verdict, Value: uint64(began), Text: problems})
+		cancel()
+		verdict, problems := noResponse, noResponse
+		if err == nil {
+			verdict, problems = summarizeStatus(s)
 		}
+		record(event{Kind: kindStatus, Host: h.name, Key: verdict, Value: uint64(began), Text: problems})
 	}
 }
 

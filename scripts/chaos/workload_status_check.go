@@ -99,7 +99,8 @@ func checkStatus(h history, f *findings) {
 		case kindHealing:
 			quiet = false
 		}
-		if e.Kind != kindStatus {
+		excused := e.Key == noResponse && !quiet // a fault may have stopped the agent
+		if e.Kind != kindStatus || excused {
 			continue
 		}
 		began, wrong := time.Duration(e.Value), map[string]string{}

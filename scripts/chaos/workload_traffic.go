@@ -40,6 +40,8 @@ const (
 
 	// reuseGrace is how long a balancer may take to follow its agent: the DNS interval, or --settle and a reload.
 	reuseGrace = 3 * time.Second
+	// hungAfter is the age at which a request that is pending at the end of a deploy has failed.
+	hungAfter = 2 * time.Second
 )
 
 // balancers run on the first hosts, in this order.
@@ -138,7 +140,7 @@ func sendRequests(balancer string) {
 		return string(body)
 	}
 	for range time.Tick(50 * time.Millisecond) {
-		go func() { record(event{Kind: kindRequest, Key: balancer, Value: uint64(now()), Text: post()}) }()
+		go recordRequest(kindRequest, balancer, post)
 	}
 }
 
@@ -234,26 +236,38 @@ func reuseAddress(c *cluster, r *rand.Rand) (string, func()) {
 	}
 }
 
-// trafficRecovered returns when every list began to have exactly all hosts for stableFor. By the end of that time,
-// the newest request through each balancer must have succeeded.
-func trafficRecovered(hosts []string, calm history) (since time.Duration, err error) {
+func reachedWeb(e event) bool { return strings.HasPrefix(e.Text, "web ") }
+
+// trafficRecovered returns when the lists were correct, and all requests through each balancer succeeded, for stableFor.
+func trafficRecovered(hosts []string, calm history) (last time.Duration, err error) {
+	since, err := listsCorrect(hosts, calm)
+	if err != nil {
+		return 0, err
+	}
+	for _, balancer := range balancers {
+		served, err := servedFor(stableFor, calm.requestsSince(balancer, since), reachedWeb)
+		if err != nil {
+			return 0, fmt.Errorf("%s responds %q", balancer, err)
+		}
+		last = max(last, served)
+	}
+	return last, nil
+}
+
+// listsCorrect returns when every list began to have exactly all hosts for stableFor.
+func listsCorrect(hosts []string, calm history) (since time.Duration, err error) {
 	want := strings.Join(slices.Sorted(slices.Values(hosts)), " ")
-	lists, newest, correct := append([]string{renderedKey}, hosts...), map[string]event{}, false
+	lists, newest, correct := append([]string{renderedKey}, hosts...), map[string]string{}, false
 	err = fmt.Errorf("no lists were recorded")
 	for _, e := range calm {
-		if e.Kind != kindList && e.Kind != kindRequest || e.Value < newest[e.Key].Value {
-			continue
+		if e.Kind == kindList {
+			newest[e.Key] = e.Text
 		}
-		newest[e.Key] = e
-		wrong := slices.IndexFunc(lists, func(key string) bool { return newest[key].Text != want })
-		failing := slices.IndexFunc(balancers, func(key string) bool { return !strings.HasPrefix(newest[key].Text, "web ") })
-		switch {
+		switch wrong := slices.IndexFunc(lists, func(key string) bool { return newest[key] != want }); {
 		case wrong >= 0:
-			correct, err = false, fmt.Errorf("%s lists %q", lists[wrong], newest[lists[wrong]].Text)
+			correct, err = false, fmt.Errorf("%s lists %q", lists[wrong], newest[lists[wrong]])
 		case !correct:
 			correct, since = true, e.At
-		case failing >= 0:
-			err = fmt.Errorf("%s responds %q", balancers[failing], newest[balancers[failing]].Text)
 		case e.At-since >= stableFor:
 			return since, nil
 		}
@@ -289,13 +303,14 @@ func checkTraffic(h history, f *findings) {
 }
 
 func (h history) requestsSince(balancer string, since time.Duration) history {
-	return slices.DeleteFunc(h.of(kindRequest), func(e event) bool { return e.Key != balancer || e.Value < uint64(since) })
+	return slices.DeleteFunc(h.requests(kindRequest, balancer), func(e event) bool { return e.began() < since })
 }
 
 func checkDeploy(during history, balancer string) (result string, ok bool) {
 	requests, restarts, failed := during.requestsSince(balancer, during[0].At), len(during.of(kindDeploy)), 0
 	for _, e := range requests {
-		if !strings.HasPrefix(e.Text, "web ") {
+		inFlight := e.Text == noResponse && !during.from(e.At).outlasts(hungAfter)
+		if !reachedWeb(e) && !inFlight {
 			failed, result = failed+1, ", the last with "+e.Text
 		}
 	}

@@ -22,6 +22,8 @@ func trafficHistory(script string) (h history) {
 			add(word, "", balancers...)
 		case "web", "billing", "502":
 			add(kindRequest, word+" n1", balancers...)
+		case "hang":
+			add(kindBegan, kindRequest, balancers...)
 		case "n1", "n1,n2":
 			add(kindList, strings.ReplaceAll(word, ",", " "), "n1", "n2", renderedKey)
 		default:
@@ -35,6 +37,8 @@ func TestTrafficCheckers(t *testing.T) {
 	for script, ok := range map[string]bool{
 		"rolling-deploy web deploy web":                    true,
 		"rolling-deploy web deploy 502":                    false,
+		"rolling-deploy deploy hang web web web":           false,
+		"rolling-deploy deploy web hang":                   true,
 		"rolling-deploy deploy":                            false,
 		"rolling-deploy web":                               false,
 		"unplug rolling-deploy deploy 502":                 true,
@@ -50,7 +54,8 @@ func TestTrafficCheckers(t *testing.T) {
 		}
 	}
 	for script, ok := range map[string]bool{
-		"n1 n1,n2 web web": true, "n1,n2 n1 web web": false, "n1,n2 502 502": false, "web web web": false,
+		"n1 n1,n2 web web web web": true, "n1,n2 n1 web web web web": false, "n1,n2 502 502": false,
+		"web web web web": false, "n1,n2 web web hang web web": false,
 	} {
 		if _, err := trafficRecovered([]string{"n1", "n2"}, trafficHistory(script)); (err == nil) != ok {
 			t.Errorf("%s: %v", script, err)

@@ -177,15 +177,19 @@ func startPings(c *cluster, vip netip.Addr) {
 	}()
 }
 
-// vipAnswers returns when a host began to answer for more than a lease, without a break of more than a second.
+// vipAnswers returns when a host began to answer nearly all pings for more than a lease, without a break of more than a
+// second. Pings are numbered, so the unanswered ones need no events.
 func vipAnswers(_ []string, calm history) (time.Duration, error) {
-	var first, last event
-	for _, e := range calm.of(kindPong) {
-		if e.Host != last.Host || e.At-last.At > time.Second {
-			first = e
+	pongs, first := calm.of(kindPong), 0
+	for i, e := range pongs {
+		if i > 0 && (e.Host != pongs[i-1].Host || e.At-pongs[i-1].At > time.Second) {
+			first = i
 		}
-		if last = e; e.At-first.At > vipLease() {
-			return first.At, nil
+		for ; e.At-pongs[first].At > vipLease(); first++ {
+			sent := int(e.Value) - int(pongs[first].Value)
+			if percent(sent-(i-first), sent) <= maxFailed {
+				return pongs[first].At, nil
+			}
 		}
 	}
 	return 0, errors.New("no host answered at the virtual IP for a whole lease")
