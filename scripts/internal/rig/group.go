@@ -28,14 +28,15 @@ func NewGroup(ctx context.Context, name string) (*Group, error) {
 	return &Group{Dir: dir, ctx: ctx, running: map[string]*exec.Cmd{}}, err
 }
 
-func (g *Group) logPath(name string) string { return filepath.Join(g.Dir, name+".log") }
+// LogPath returns the file that has a process's output.
+func (g *Group) LogPath(name string) string { return filepath.Join(g.Dir, name+".log") }
 
 // Start starts a process with a new log. It gets none of the caller's HEARTBEAT_ variables.
 func (g *Group) Start(name string, args ...string) error {
 	if g.running[name] != nil {
 		return fmt.Errorf("%s is already running", name)
 	}
-	log, err := os.Create(g.logPath(name))
+	log, err := os.Create(g.LogPath(name))
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func (g *Group) PID(name string) int {
 
 // Log returns a process's output so far.
 func (g *Group) Log(name string) string {
-	log, err := os.ReadFile(g.logPath(name))
+	log, err := os.ReadFile(g.LogPath(name))
 	if err != nil {
 		return err.Error()
 	}

@@ -1,0 +1,154 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"heartbeat/scripts/internal/rig"
+)
+
+// startInterval separates the starts of two agents.
+const startInterval = 80 * time.Millisecond
+
+// cluster is one agent on each of some hosts.
+type cluster struct {
+	label  string
+	group  *rig.Group
+	agents []*agent
+}
+
+type agent struct {
+	*host
+
+	pid    int
+	log    *os.File
+	unread bytes.Buffer // an incomplete line of the log
+	event  *regexp.Regexp
+	view   map[string]bool // the members that it lists
+}
+
+// startCluster starts agents that join through the first host. close must be called even after an error.
+func startCluster(ctx context.Context, label string, sw software, hosts []*host) (*cluster, error) {
+	group, err := rig.NewGroup(ctx, "heartbeat-overload")
+	c := &cluster{label: label, group: group}
+	if err != nil {
+		return c, err
+	}
+	for _, h := range hosts {
+		if err := h.Do(func() error { return group.Start(h.name, sw.command(h, hosts[0])...) }); err != nil {
+			return c, err
+		}
+		log, err := os.Open(group.LogPath(h.name))
+		if err != nil {
+			return c, err
+		}
+		a := &agent{host: h, pid: group.PID(h.name), log: log, event: sw.event, view: map[string]bool{}}
+		c.agents = append(c.agents, a)
+		if err := rig.Sleep(ctx, startInterval); err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+func (c *cluster) close() {
+	for _, a := range c.agents {
+		_ = unix.Kill(a.pid, unix.SIGSTOP) // or the survivors would be busy with the first kills
+		_ = a.log.Close()
+	}
+	if *logs != "" {
+		if err := os.CopyFS(filepath.Join(*logs, c.label), os.DirFS(c.group.Dir)); err != nil {
+			fmt.Fprintln(os.Stderr, "overload: cannot keep the logs:", err)
+		}
+	}
+	c.group.Close()
+}
+
+// follow applies the new lines of the log to the view, and returns the members that they removed.
+func (a *agent) follow() (removed []string, err error) {
+	if _, err := a.unread.ReadFrom(a.log); err != nil {
+		return nil, err
+	}
+	complete := a.unread.Next(bytes.LastIndexByte(a.unread.Bytes(), '\n') + 1)
+	for line := range bytes.Lines(complete) {
+		switch found := a.event.FindSubmatch(line); {
+		case found == nil:
+		case len(found[1]) > 0:
+			a.view[string(found[2])] = true
+		default:
+			delete(a.view, string(found[2]))
+			removed = append(removed, string(found[2]))
+		}
+	}
+	return removed, nil
+}
+
+// awaitMembers waits until every agent lists that many members.
+func (c *cluster) awaitMembers(ctx context.Context, count int) error {
+	return c.group.Explain(rig.Await(ctx, 2*time.Minute, func() error {
+		for _, a := range c.agents {
+			if _, err := a.follow(); err != nil {
+				return err
+			}
+			if len(a.view) != count {
+				return fmt.Errorf("the cluster did not form: %s lists %d of %d members", a.name, len(a.view), count)
+			}
+		}
+		return nil
+	}))
+}
+
+// sent returns the mean traffic of an agent's host so far.
+func (c *cluster) sent() (mean traffic, err error) {
+	sent, err := sentByHost()
+	for _, a := range c.agents {
+		mean.packets += sent[a.name].packets / float64(len(c.agents))
+		mean.bytes += sent[a.name].bytes / float64(len(c.agents))
+	}
+	return mean, err
+}
+
+// usage is the mean of what the agents have used up to a moment.
+type usage struct {
+	traffic
+
+	at        time.Time
+	cpu       time.Duration
+	megabytes float64 // of anonymous memory
+}
+
+// usage fails if an agent has exited.
+func (c *cluster) usage() (u usage, err error) {
+	for _, a := range c.agents {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.pid))
+		if err != nil {
+			return u, err
+		}
+		var kilobytes float64
+		_, memory, _ := strings.Cut(string(status), "RssAnon:")
+		if _, err := fmt.Sscan(memory, &kilobytes); err != nil { // a zombie has no memory
+			log := c.group.Log(a.name)
+			return u, fmt.Errorf("%s: the agent %s has exited:\n%s", c.label, a.name, log[max(0, len(log)-2000):])
+		}
+		var cpu unix.Timespec
+		clock := int32(^a.pid<<3 | 2) // as from clock_getcpuclockid(3); /proc counts only in steps of 10 ms
+		if err := unix.ClockGettime(clock, &cpu); err != nil {
+			return u, fmt.Errorf("read the CPU time of %s: %w", a.name, err)
+		}
+		u.cpu += time.Duration(cpu.Nano()) / time.Duration(len(c.agents))
+		u.megabytes += kilobytes / 1024 / float64(len(c.agents))
+	}
+	u.traffic, err = c.sent()
+	u.at = time.Now()
+	return u, err
+}

@@ -1,0 +1,161 @@
+//go:build linux
+
+// Overload checks that a large cluster of real agents recovers from mass failures while CPU is scarce. Each agent has a
+// network namespace in one of three routed zones, and all share this machine's cores. It prints a row for each phase,
+// and exits with 1 if heartbeat misses a target (targets.go). Serf can run first, for comparison.
+//
+// With -calibrate, it instead measures the CPU costs that simulator/fabric/cpu.go assumes.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"heartbeat/scripts/internal/rig"
+)
+
+var (
+	program   = flag.String("heartbeat", "bin/heartbeat", "the heartbeat `binary`")
+	serfPath  = flag.String("serf", "", "a Serf `binary`, which runs once for comparison")
+	nodes     = flag.Int("nodes", 150, "number of agents")
+	runs      = flag.Int("runs", 3, "number of runs of heartbeat, each on a new cluster")
+	phaseList = flag.String("phases", "blip,idle,split,subnet", `the phases that follow start and a first idle phase:
+blip    a zone is cut off for 3 s
+split   a zone is cut off for 45 s, and then reconnected
+bridge  two zones are apart for 45 s, but both reach the third
+idle    no fault for 20 s
+subnet  five agents lose the other hosts of their subnet; runs once, on its own cluster
+`)
+	lost       = flag.Int("lost", 240, "number of hosts that vanish in the phase subnet")
+	settle     = flag.Duration("settle", 40*time.Second, "time for a new cluster to become idle")
+	agentFlags = flag.String("flags", "", "further flags for heartbeat agents, such as '--set detector=memberlist'")
+	logs       = flag.String("logs", "", "keep the agents' logs in this new `directory`")
+	calibrate  = flag.Bool("calibrate", false, "only measure an agent's CPU time per packet, byte and connection")
+)
+
+// insideVariable is set in the sandbox.
+const insideVariable = "OVERLOAD_INSIDE"
+
+func main() {
+	flag.Parse()
+	phases := strings.Split(strings.ReplaceAll(*phaseList, " ", ""), ",")
+	if err := checkFlags(phases); err != nil {
+		fmt.Fprintln(os.Stderr, "overload:", err)
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	var code int
+	var err error
+	if os.Getenv(insideVariable) == "" {
+		code, err = rig.RunSandbox(ctx, insideVariable+"=1", os.Args[1:]...)
+	} else {
+		err = measure(ctx, phases)
+	}
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "overload:", err)
+		code = 1
+	}
+	os.Exit(code)
+}
+
+func checkFlags(phases []string) error {
+	switch {
+	case flag.NArg() > 0:
+		return fmt.Errorf("unexpected argument %q: select phases with -phases", flag.Arg(0))
+	case *nodes < zones || *nodes > zones*maxHosts:
+		return fmt.Errorf("-nodes must be from %d to %d", zones, zones*maxHosts)
+	case *lost < 1 || *lost > maxHosts:
+		return fmt.Errorf("-lost must be from 1 to %d", maxHosts)
+	case *runs < 1:
+		return errors.New("-runs must be positive")
+	case *settle < time.Second:
+		return errors.New("-settle must be at least 1s")
+	}
+	for _, name := range phases {
+		if phasesByName[name] == nil && name != "subnet" {
+			return fmt.Errorf("unknown phase %q: use blip, split, bridge, idle or subnet", name)
+		}
+	}
+	needed := []string{*program, "ip", "nft"}
+	if *serfPath != "" {
+		needed = append(needed, *serfPath)
+	}
+	for _, name := range needed {
+		if _, err := exec.LookPath(name); err != nil {
+			return fmt.Errorf("%w: build or install it first", err)
+		}
+	}
+	return nil
+}
+
+func measure(ctx context.Context, phases []string) error {
+	if err := rig.EnterSandbox(); err != nil {
+		return err
+	}
+	if *logs != "" {
+		if err := os.Mkdir(*logs, 0o700); err != nil {
+			return fmt.Errorf("-logs needs a new directory: %w", err)
+		}
+	}
+	if err := writeKeyring(); err != nil {
+		return err
+	}
+	if *calibrate {
+		return measureCosts(ctx)
+	}
+	var planned []phase
+	for _, name := range phases {
+		planned = append(planned, phasesByName[name]...)
+	}
+	var err error
+	if len(planned) > 0 {
+		err = compareFleets(ctx, planned)
+	}
+	if slices.Contains(phases, "subnet") && ctx.Err() == nil {
+		err = errors.Join(err, loseSubnet(ctx))
+	}
+	if err == nil && ctx.Err() == nil {
+		fmt.Println("heartbeat met all targets of these phases.")
+	}
+	return errors.Join(err, ctx.Err())
+}
+
+// compareFleets runs the phases with each program, and returns the targets that heartbeat missed.
+func compareFleets(ctx context.Context, planned []phase) error {
+	hosts, err := buildZones(*nodes)
+	if err != nil {
+		return err
+	}
+	planned = append([]phase{{name: "start", length: *settle}, idle}, planned...)
+	printHeader()
+	toBeat := recordedSerfVerdicts(*nodes, planned)
+	if *serfPath != "" {
+		rows, err := runFleet(ctx, "serf", serf, hosts, planned)
+		if err != nil {
+			return err
+		}
+		toBeat = splitVerdicts(rows)
+	}
+	var missed error
+	for run := range *runs {
+		label := fmt.Sprint("heartbeat-", run+1)
+		rows, err := runFleet(ctx, label, heartbeat, hosts, planned)
+		if err != nil {
+			return errors.Join(missed, err)
+		}
+		for _, miss := range misses(rows, toBeat) {
+			missed = errors.Join(missed, fmt.Errorf("%s: %s", label, miss))
+		}
+	}
+	return missed
+}
