@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -32,7 +33,8 @@ func (a *app) renderCmd() *cli.Command {
 			"runs COMMAND. All commands run without a shell. FILE keeps its content while the agent\n" +
 			"is unreachable or the new content is rejected. A failed or interrupted check or COMMAND\n" +
 			"is retried, even by a later run. SIGHUP reads TEMPLATE again and renders it.\n" +
-			"A change of FILE by another program is undone. A TEMPLATE of - is read from standard input.\n\n" +
+			"A change of FILE by another program is undone, with a backoff if it keeps happening.\n" +
+			"A TEMPLATE of - is read from standard input.\n\n" +
 			"Functions: serving, instances, services, members, env, split, join, quote, quoteShell,\n" +
 			"quoteNginx, quoteHAProxy. See docs/traffic.md.\n\n" +
 			"  upstream web {\n" +
@@ -72,9 +74,11 @@ type rendering struct {
 	template *render.Template
 	file     render.File
 	settle   time.Duration
-	source   string       // the template's path
-	warned   []string     // the warnings of the last rendering
-	content  []byte       // of the last rendering
+	source   string   // the template's path
+	warned   []string // the warnings of the last rendering
+	content  []byte   // of the last rendering
+	loaded   bool     // that content was written and reloaded
+	drift    render.Drift
 	state    tasks.Report // for the cluster, if the last rendering lacked a service or the agent was not ready
 }
 
@@ -172,8 +176,8 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 			r.app.note("%s", plaintext.CleanLines(warning))
 		}
 	}
-	r.warned, r.content = result.Warnings, result.Content
-	done, err := r.file.Replace(ctx, result.Content)
+	r.warned = result.Warnings
+	done, err := r.update(ctx, result.Content)
 	if err != nil { // as text, or explain would blame the agent's socket for a file's permissions
 		r.state = tasks.Report{Failure: "the file cannot be written, or its check or reload command fails"}
 		return all.EventID, errors.New(plaintext.CleanLines(err.Error()))
@@ -181,7 +185,46 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 	if done {
 		err = r.app.print(stamp(r.app.now()) + "  " + r.file.Path + " is new\n")
 	}
+	if err == nil && r.drift.Persistent() {
+		r.state = tasks.Report{Failure: "another program keeps changing the file", Lasting: true}
+		err = fmt.Errorf("another program keeps changing %s, so it is restored less and less often; "+
+			"if the reload command saves it, render to another file", clean(r.file.Path))
+	}
 	return all.EventID, cmp.Or(err, result.Missing)
+}
+
+// update installs new content at once, and restores earlier content as often as the backoff allows.
+func (r *rendering) update(ctx context.Context, content []byte) (done bool, err error) {
+	if r.loaded && bytes.Equal(content, r.content) {
+		if !r.drift.Observe(!r.file.Has(content), time.Now()) {
+			return false, nil
+		}
+		r.app.note("another program has changed %s; rendering it again", clean(r.file.Path))
+	}
+	defer r.reportIfSlow()()
+	done, err = r.file.Replace(ctx, content)
+	r.content, r.loaded = content, err == nil
+	return done, err
+}
+
+// slowUpdate is how long an update may take before it is a problem: the program still uses the old content.
+const slowUpdate = 10 * time.Second
+
+// reportIfSlow reports a pending update, unless stop is called in time.
+func (r *rendering) reportIfSlow() (stop func()) {
+	reported := make(chan struct{})
+	timer := time.AfterFunc(slowUpdate, func() {
+		defer close(reported)
+		failure := fmt.Sprintf("its check or reload is still pending after %v", slowUpdate)
+		problem := fmt.Sprintf("%s: %s; see whether the command hangs", clean(r.file.Path), failure)
+		r.app.note("%s", problem)
+		r.app.task.send(tasks.Report{Problem: problem, Failure: failure, Lasting: true})
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+		}
+	}
 }
 
 // lackedServices describes a rendering for the cluster. A service without a healthy instance is a problem already, so
@@ -291,10 +334,9 @@ func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
 				}
 			case <-hup:
 				r.rereadTemplate()
+				r.drift = render.Drift{}
 			case <-verify:
-				if current = retry != nil || r.file.Has(r.content); !current {
-					r.app.note("another program has changed %s; rendering it again", clean(r.file.Path))
-				}
+				current = retry != nil || !r.drift.Recent() && r.file.Has(r.content)
 			case <-retry:
 			case <-ctx.Done():
 			}

@@ -24,6 +24,8 @@ type Report struct {
 	Problem string `json:"problem,omitempty"`
 	// Failure describes the Problem for the cluster. It is empty if the cause is reported elsewhere.
 	Failure string `json:"failure,omitempty"`
+	// Lasting says that the Problem is already known not to be a brief one.
+	Lasting bool `json:"lasting,omitempty"`
 	// Blocked says what the command waits for, and Unknown names a service that it needs and that does not exist.
 	Blocked string `json:"blocked,omitempty"`
 	Unknown string `json:"unknown,omitempty"`

@@ -77,6 +77,9 @@ func (h *history) note(r Report, now time.Time) {
 	if h.reported == "" {
 		h.since = now
 	}
+	if r.Lasting {
+		h.since = now.Add(-failingAfter)
+	}
 	h.reported, h.report = r.Problem, r
 }
 
