@@ -42,6 +42,11 @@ node:
   # see it as the tag heartbeat.ephemeral=true.
   #ephemeral: false
 
+  # Keep tags that were set through the API across restarts. If false, every
+  # start begins with node.tags alone. Use false for tags such as role=primary,
+  # which must not outlive a crash.
+  #save_tags: true
+
 cluster:
   # Name of the cluster; nodes with a different name are rejected. This prevents
   # accidental merges, for example of staging and production on one network. It

@@ -86,7 +86,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	})
 	a.history.begin(a.node.View())
 	a.savers.history = newSaver(&a.history.file, a.history.save)
-	a.tags = &ownTags{node: a.node, configured: a.node.View().Self().Tags}
+	a.tags = &ownTags{node: a.node, persist: a.settings.SaveTags, configured: a.node.View().Self().Tags}
 	for _, store := range append(a.node.Stores(), a.tags.store()) {
 		open := openStore
 		if store.Name == httpapi.FeatureSessions {

@@ -14,6 +14,8 @@ import (
 // configuration is read by a reload or by a restart.
 type ownTags struct {
 	node *gossip.Node
+	// persist is node.save_tags. Without it, an existing file is overwritten, so that its tags can never return.
+	persist bool
 
 	mu         sync.Mutex
 	configured map[string]string // includes the tag of node.ephemeral
@@ -34,7 +36,11 @@ func (t *ownTags) save() []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	state := savedTags{t.configured, t.node.View().Self().Tags}
-	if t.hasFile = t.hasFile || !maps.Equal(state.Configured, state.Current); !t.hasFile {
+	if !t.persist {
+		state.Current = t.configured
+	}
+	t.hasFile = t.hasFile || !maps.Equal(state.Configured, state.Current)
+	if !t.hasFile {
 		return nil
 	}
 	data, _ := json.Marshal(state) // strings always encode
@@ -49,6 +55,9 @@ func (t *ownTags) restore(data []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.hasFile = true
+	if !t.persist {
+		return nil
+	}
 	return t.apply(context.Background(), t.configured, withTagChanges(saved.Current, saved.Configured, t.configured))
 }
 

@@ -14,8 +14,9 @@ func (a *app) tagsCmd() *cli.Command {
 	format := func() []cli.Flag { return []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)} }
 	return &cli.Command{
 		Name: "tags", Category: categoryAsk,
-		Usage:       "show and change this node's tags",
-		Description: "Changes reach the whole cluster and are saved in data_dir. They last until the same\nkey changes in the configuration (node.tags).",
+		Usage: "show and change this node's tags",
+		Description: "Changes reach the whole cluster and are saved in data_dir. They last until the same\nkey changes in the configuration (node.tags).\n" +
+			"With node.save_tags: false, they also end when the agent restarts.",
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "show the tags", Flags: format(),

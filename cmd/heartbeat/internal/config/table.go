@@ -32,6 +32,10 @@ var table = bySection(slices.Concat(
 	}},
 	ofNode(),
 	[]Setting{
+		{Key: "node.save_tags", Kind: "bool", Default: "true",
+			Field: func(s *Settings) any { return &s.SaveTags },
+			Text: `Keep tags that were set through the API across restarts. If false, every start begins with
+				node.tags alone. Use false for tags such as role=primary, which must not outlive a crash.`},
 		{Key: "cluster.seeds", Kind: "list", Bounds: fmt.Sprintf("host, host:port, [v6]:port, srv:name or file:path, at most %d", maxSeeds), Reload: true,
 			Field: func(s *Settings) any { return (*seeds)(&s.Seeds) },
 			Text: `Addresses to join the cluster through. Any running members work; two or three on different hosts
