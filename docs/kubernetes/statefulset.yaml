@@ -86,6 +86,8 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp} # for the socket of lead run --watchdog
       initContainers:
         - name: heartbeat
           restartPolicy: Always # a sidecar stops last, so the application can release its lead
@@ -128,6 +130,8 @@ spec:
         - name: keys
           secret: {secretName: heartbeat-keyring, defaultMode: 0440}
         - name: run
+          emptyDir: {}
+        - name: tmp
           emptyDir: {}
   volumeClaimTemplates:
     - metadata:

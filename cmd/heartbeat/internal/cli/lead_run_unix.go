@@ -154,7 +154,8 @@ func leadOptions(c *cli.Context) (leadrun.Options, error) {
 		Command: command,
 		Env:     []string{"HEARTBEAT_ADDRESS=" + strings.Join(addresses(c), ",")},
 		Service: c.String("service"), FailOpen: c.Bool("fail-open"), Interfaces: c.StringSlice("track-interface"),
-		OnGain: c.String("on-gain"), OnLoss: c.String("on-loss"), Watchdog: c.Duration("watchdog"),
+		OnGain: c.String("on-gain"), OnLoss: c.String("on-loss"),
+		Watchdog: c.Duration("watchdog"), StartTimeout: c.Duration("start-timeout"),
 		Rules: leadrun.Rules{
 			Name: c.Args().First(), Asked: gossip.Clock(), Wait: c.Duration("wait"), Apart: c.String("apart"),
 			Program: command[0], Fence: c.String("fence"), Standby: c.String("standby"),
@@ -192,6 +193,10 @@ func leadOptions(c *cli.Context) (leadrun.Options, error) {
 		return o, usagef("--fail-open needs --service")
 	case c.IsSet("watchdog") && o.Watchdog < time.Second:
 		return o, usagef("--watchdog must be at least 1s, not %v", o.Watchdog)
+	case c.IsSet("start-timeout") && o.Watchdog == 0:
+		return o, usagef("--start-timeout needs --watchdog")
+	case c.IsSet("start-timeout") && o.StartTimeout < time.Second:
+		return o, usagef("--start-timeout must be at least 1s, not %v", o.StartTimeout)
 	case c.IsSet("limit") && o.Limit <= 0:
 		return o, usagef("--limit must be positive, not %v", o.Limit)
 	case o.Limit > 0 && !job && o.Fence == "":

@@ -375,6 +375,9 @@ func TestManifestsInContainers(t *testing.T) {
 				t.Errorf("an application changes tags: %v", err)
 			}
 			k.check(k.exec(agent, "tags set by=admin"))
+			if kind == "StatefulSet" { // the watchdog's socket needs a temporary directory
+				k.check(k.exec(app, loopback+"lead run watched --watchdog 1m --tries 1 -- /heartbeat version"))
+			}
 			if err := k.exec(agent, "keys rotate"); err == nil || !strings.Contains(err.Error(), "read-only") {
 				t.Errorf("a rotation with a read-only keyring: %v", err)
 			}

@@ -3,6 +3,7 @@
 package leadrun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ const (
 	beatFresh = 5 * time.Second
 	// loopLimit is how long one pass of a loop may take. It allows for several requests that time out.
 	loopLimit = time.Minute
+
+	// defaultStart is systemd's default for TimeoutStartSec.
+	defaultStart = 90 * time.Second
 
 	pollCommand = 500 * time.Millisecond
 	// addressStart is how long `heartbeat address` may take to add its addresses, and addressLapse how long they may be
@@ -68,9 +72,14 @@ func (r *run) startWatched(l Lease) (program *supervisor.Run, stop func(), err e
 	var command watchdog.Watchdog
 	env := r.env(l)
 	if r.Watchdog > 0 {
-		loop := command.Loop(fmt.Sprintf("sent no heartbeat for %v (--watchdog)", r.Watchdog))
-		loop.Renew(r.Watchdog)
-		socket, err := watchdog.Listen(loop, r.Watchdog)
+		start := cmp.Or(r.StartTimeout, max(defaultStart, r.Watchdog))
+		child := watchdog.Child{
+			Starting: command.Loop(fmt.Sprintf("sent neither READY=1 nor a heartbeat within %v (--start-timeout)", start)),
+			Running:  command.Loop(fmt.Sprintf("sent no heartbeat for %v (--watchdog)", r.Watchdog)),
+			Timeout:  r.Watchdog,
+		}
+		child.Starting.Renew(start)
+		socket, err := watchdog.Listen(child)
 		if err != nil {
 			return nil, stop, err
 		}

@@ -38,6 +38,8 @@ type Options struct {
 	MinRun time.Duration
 	// Watchdog, unless 0, is how long Command may go without a heartbeat.
 	Watchdog time.Duration
+	// StartTimeout applies instead until Command is ready; 0 selects the default.
+	StartTimeout time.Duration
 	// Task, unless nil, gets this process's heartbeats.
 	Task *watchdog.Watchdog
 	// Report, unless nil, is called when the State changes. It must not block.

@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,8 +15,16 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// Heartbeat is the message of sd_notify(3) that renews a watchdog.
-const Heartbeat = "WATCHDOG=1"
+// Messages of sd_notify(3).
+const (
+	Ready     = "READY=1"    // the start is complete
+	Heartbeat = "WATCHDOG=1" // renews a watchdog
+
+	extendPrefix = "EXTEND_TIMEOUT_USEC="
+)
+
+// Timeout returns the message that sets a watchdog's timeout, which is also the variable that tells a child about it.
+func Timeout(d time.Duration) string { return fmt.Sprint("WATCHDOG_USEC=", d.Microseconds()) }
 
 // SystemdTimeout returns this process's WatchdogSec, or 0 if it has none.
 func SystemdTimeout() time.Duration {
@@ -55,8 +62,31 @@ type Socket struct {
 	conn *net.UnixConn
 }
 
-// Listen renews a loop with each heartbeat. Only this user and root can reach the socket.
-func Listen(l *Loop, timeout time.Duration) (*Socket, error) {
+// Child is the state of a process that speaks sd_notify(3).
+type Child struct {
+	Starting *Loop // observed until the child is ready; the caller gives it the time for that
+	Running  *Loop
+	Timeout  time.Duration // between heartbeats
+}
+
+// notify handles one message. A heartbeat also ends the start, because not every program sends READY=1.
+func (c Child) notify(message string) {
+	var extension time.Duration
+	for line := range strings.SplitSeq(message, "\n") {
+		if line == Ready || line == Heartbeat {
+			c.Starting.Stop()
+			c.Running.Renew(c.Timeout)
+		} else if text, ok := strings.CutPrefix(line, extendPrefix); ok {
+			usec, _ := strconv.ParseUint(text, 10, 64) // 0 if it is no number
+			extension = time.Duration(min(usec, math.MaxInt64/uint64(time.Microsecond))) * time.Microsecond
+		}
+	}
+	c.Starting.extend(extension)
+	c.Running.extend(extension)
+}
+
+// Listen applies a child's messages to its loops. Only this user and root can reach the socket.
+func Listen(c Child) (*Socket, error) {
 	const failed = "cannot create the socket for its heartbeats: %w; set TMPDIR to a writable directory with a short path"
 	dir, err := os.MkdirTemp("", "heartbeat-")
 	if err != nil {
@@ -73,12 +103,10 @@ func Listen(l *Loop, timeout time.Duration) (*Socket, error) {
 			if err != nil {
 				return
 			}
-			if slices.Contains(strings.Split(string(message[:n]), "\n"), Heartbeat) {
-				l.Renew(timeout)
-			}
+			c.notify(string(message[:n]))
 		}
 	}()
-	env := []string{"NOTIFY_SOCKET=" + path, fmt.Sprint("WATCHDOG_USEC=", timeout.Microseconds())}
+	env := []string{"NOTIFY_SOCKET=" + path, Timeout(c.Timeout)}
 	return &Socket{Env: env, dir: dir, conn: conn}, nil
 }
 

@@ -44,6 +44,18 @@ func (l *Loop) Renew(within time.Duration) {
 	w.left[l] = within
 }
 
+// extend gives a loop that is being observed at least that much time.
+func (l *Loop) extend(to time.Duration) {
+	if l == nil {
+		return
+	}
+	l.watchdog.mu.Lock()
+	defer l.watchdog.mu.Unlock()
+	if left, observed := l.watchdog.left[l]; observed {
+		l.watchdog.left[l] = max(left, to)
+	}
+}
+
 // Stop ends the observation until the next renewal.
 func (l *Loop) Stop() {
 	if l == nil {
