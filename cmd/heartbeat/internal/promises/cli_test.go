@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"go/ast"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -128,8 +129,13 @@ func flagLines(t *testing.T, before string, flags []urfave.Flag) []string {
 
 // TestCommandOutput pins the JSON that commands compose themselves. The rest is the API's, which TestGo pins.
 func TestCommandOutput(t *testing.T) {
-	var fields []string
-	for node := range syntax(t, "/internal/cli") {
+	fields := jsonFields(syntax(t, "/internal/cli"))
+	keep(t, "cli-json", fields, compatible(fields))
+}
+
+// jsonFields lists the JSON fields of the named types.
+func jsonFields(nodes iter.Seq[ast.Node]) (fields []string) {
+	for node := range nodes {
 		spec, ok := node.(*ast.TypeSpec)
 		if !ok {
 			continue
@@ -140,5 +146,5 @@ func TestCommandOutput(t *testing.T) {
 			}
 		}
 	}
-	keep(t, "cli-json", fields, compatible(fields))
+	return fields
 }
