@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -13,20 +14,27 @@ import (
 
 const flagControl = "control"
 
+// controlTimeout is how long a daemon may be unresponsive without --timeout.
+const controlTimeout = 10 * time.Second
+
 // callControl sends a command to the socket that --control names. hint says what to do if nothing listens there.
 func callControl(c *cli.Context, command, argument string, result any, hint string) error {
 	ctx, path := c.Context, c.String(flagControl)
+	var err error
 	if d := c.Duration(flagTimeout); d > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, d, fmt.Errorf("no response on %s within %v", path, d))
+		ctx, cancel := context.WithTimeoutCause(ctx, d, fmt.Errorf("no response on %s within %v", path, d))
 		defer cancel()
+		err = control.Call(ctx, path, command, argument, result)
+	} else {
+		err = control.CallWatched(ctx, controlTimeout, path, command, argument, result)
 	}
-	err := control.Call(ctx, path, command, argument, result)
 	switch _, refused := errors.AsType[control.Refused](err); {
 	case err == nil || c.Context.Err() != nil:
 		return err
 	case refused:
 		return usagef("%s failed, and nothing has changed:\n%w", command, err)
+	case errors.Is(err, control.ErrUnresponsive):
+		hint = "resume or restart it; see systemctl status heartbeat heartbeat-tasks"
 	case errors.Is(err, fs.ErrPermission):
 		return &failure{code: exitUnauthorised, err: err, hint: "run this command as root"}
 	}

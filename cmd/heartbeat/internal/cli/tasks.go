@@ -31,8 +31,12 @@ func (a *app) tasksCmd() *cli.Command {
 			{
 				Name: "run", Usage: "run the declared tasks in the foreground until Ctrl-C or SIGTERM",
 				Description: "SIGHUP reloads them. The tasks inherit the flags that select the agent.",
-				Flags:       []cli.Flag{&cli.StringFlag{Name: "dir", Value: tasks.DefaultDir, Usage: "`DIRECTORY` of the task files"}, control()},
-				Action:      a.runTasks,
+				Flags: []cli.Flag{
+					&cli.StringFlag{Name: "dir", Value: tasks.DefaultDir, Usage: "`DIRECTORY` of the task files"}, control(),
+					&cli.DurationFlag{Name: "watchdog", EnvVars: []string{"HEARTBEAT_TASKS_WATCHDOG"}, DefaultText: "off",
+						Usage: "ask systemd to restart the runner if it hangs for this `DURATION`, unless the unit sets WatchdogSec"},
+				},
+				Action: a.runTasks,
 			},
 			{
 				Name: "reload", Usage: "read the task files again, and restart only the tasks that changed",
@@ -92,6 +96,9 @@ func (a *app) flagTypes(path []string) map[string]tasks.FlagType {
 }
 
 func (a *app) runTasks(c *cli.Context) error {
+	if d := c.Duration("watchdog"); d != 0 && d < time.Second {
+		return usagef("--watchdog must be 0 or at least 1s, not %v", d)
+	}
 	o, err := a.taskOptions(c.String("dir"))
 	if err != nil {
 		return err
@@ -113,7 +120,7 @@ func (a *app) runTasks(c *cli.Context) error {
 		return flags
 	}
 	return tasks.Run(c.Context, o, tasks.Daemon{
-		Control: c.String(flagControl), Stderr: a.stderr,
+		Control: c.String(flagControl), Stderr: a.stderr, Watchdog: c.Duration("watchdog"),
 		Agent: func() (*httpapi.Client, error) { return newClient(c) },
 	})
 }
@@ -131,6 +138,9 @@ func (a *app) listTasks(c *cli.Context) error {
 		err = a.print(a.taskTable(list.Tasks))
 	case len(list.Problems) == 0:
 		a.note("no tasks are declared; see docs/tasks.md")
+	}
+	for _, warning := range list.Warnings {
+		a.note("%s; give the key a value or remove it, then run systemctl reload heartbeat-tasks", clean(warning))
 	}
 	var problems []error
 	if len(list.Problems) > 0 {

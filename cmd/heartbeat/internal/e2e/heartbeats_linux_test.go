@@ -32,6 +32,26 @@ func TestCommandsThatHang(t *testing.T) {
 	exits(t, l, 124, "sent no heartbeat for 4s")
 }
 
+func TestSlowStarters(t *testing.T) {
+	testtier.System(t)
+	starts := func(message, script string, code int, text string, flags ...string) func(*testing.T) {
+		return func(t *testing.T) {
+			a := voter(t, "9s")
+			l := lead(t, a, "echo $NOTIFY_SOCKET >began; "+script, append(flags, "--watchdog=1s", "--tries=1")...)
+			if message != "" {
+				atOnce(t, func() error { return control.Notify(said(t, a, "began", 1)[0], message) })
+			}
+			exits(t, l, code, text)
+		}
+	}
+	together(t, map[string]func(*testing.T){
+		"slow":     starts("", "sleep 4", 0, "exited with code 0"),
+		"hung":     starts("", "sleep 600", 124, "within 2s (--start-timeout)", "--start-timeout=2s"),
+		"extended": starts("EXTEND_TIMEOUT_USEC=600000000", "sleep 7", 0, "exited with code 0", "--start-timeout=5s"),
+		"ready":    starts("READY=1", "sleep 600", 124, "sent no heartbeat for 1s"),
+	})
+}
+
 // runTasks declares tasks and starts their runner, whose process ID is $runner.
 func runTasks(declarations string) string {
 	return "install -d -m 755 tasks; chmod go-w .; echo \"" + declarations + `" >tasks/all.yaml; chmod 644 tasks/all.yaml
@@ -84,4 +104,26 @@ func TestRunnerFeedsSystemdsWatchdog(t *testing.T) {
 			t.Fatalf("got %q, %v; want %s", message, err, want)
 		}
 	}
+}
+
+// The unit stays loaded after a downgrade, so it must not expect heartbeats from a runner that has not offered them.
+func TestRunnerTurnsOnItsOwnWatchdog(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	stage := t.TempDir()
+	if out, err := installer(t, "install", t.TempDir(), "DESTDIR="+stage); err != nil {
+		t.Fatalf("install: %v\n%s", err, out)
+	}
+	_, old := buildCommit(t, "d3755a3")
+	atOnce(t, exec.Command("cp", old, stage+"/heartbeat-old").Run)
+	m := bootDebian(t, stage)
+	m.sh(`set -e; cp -r /mnt/. /; systemd-sysusers heartbeat.conf; systemd-tmpfiles --create heartbeat.conf
+		sed -i 's/=20s$/=4s/' /usr/local/lib/systemd/system/heartbeat-tasks.service
+		systemctl daemon-reload; systemctl start heartbeat-tasks`)
+	const timeout = "echo timeout=$(systemctl show -P WatchdogUSec heartbeat-tasks)."
+	wantIn(t, m.sh(timeout), "timeout=4s.")
+	m.sh("kill -STOP $(systemctl show -P MainPID heartbeat-tasks)")
+	m.shows("journalctl -o cat -u heartbeat-tasks", "Watchdog timeout")
+	m.sh("install /heartbeat-old /usr/local/bin/heartbeat && systemctl restart heartbeat-tasks")
+	wantIn(t, m.sh(timeout), "timeout=0.")
 }

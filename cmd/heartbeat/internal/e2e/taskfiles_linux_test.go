@@ -38,6 +38,8 @@ func TestConfigCheckOfTasks(t *testing.T) {
 		{`leaders: {a: {command: ["true"], priority: }}`, 0, "leader a: priority is empty, which is ignored"},
 		{`hooks: {a: {command: ["true"], kind: []}}`, 0, "hook a: kind is empty, which is ignored"},
 		{`hooks: {a: {command: ["true"], service: ""}}`, 0, "hook a: service is empty, which is ignored"},
+		{`hooks: {a: {command: ["true"], tag: [""]}}`, 0, "so it runs for events with any tag"},
+		{`jobs: {a: {command: ["true"], schedule: "@daily", dir: }}`, 0, "so it runs in / as the runner's user, usually root"},
 		{`leaders: {a: {command: ["true"], fence: }}`, 2, "leader a: fence is empty; is a variable unset?"},
 		{`leaders: {a: {command: ["true"], service: ""}}`, 2, "leader a: service is empty; is a variable unset?"},
 		{`leaders: {a: {command: ["true"], track_interface: [lo, ""]}}`, 2, "track_interface has an empty entry"},

@@ -71,8 +71,10 @@ func (r *runner) report(now time.Time) httpapi.TaskReport {
 	dir, _ := filepath.Abs(r.opts.Dir) // the source only has to differ between runners
 	report := httpapi.TaskReport{Source: fmt.Sprintf("runner %.200s", dir)}
 	all, self := r.supervisors(), httpapi.ReportedTask{Name: HealthService, Kind: "runner"}
-	if len(r.list().Problems) > 0 {
+	if list := r.list(); len(list.Problems) > 0 {
 		self.Failure = invalidDeclarations
+	} else if len(list.Warnings) > 0 {
+		self.Failure = fmt.Sprintf("%.160s", list.Warnings[0]) // heartbeat tasks lists all
 	}
 	if len(all) > 0 || self.Failure != "" {
 		report.Tasks = append(report.Tasks, self)

@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -16,7 +15,6 @@ import (
 	"heartbeat/cmd/heartbeat/internal/virtualip"
 	"heartbeat/gossip"
 	"heartbeat/gossip/usertext"
-	"heartbeat/gossip/usertext/yamltext"
 )
 
 // FlagType is the type of a command's flag: "string", "bool", "int", "duration" or "list".
@@ -83,7 +81,7 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 		} else if !isEmpty(value) {
 			given[field] = value
 		} else if field != "env" {
-			p.empty(t, field, key, field+" is empty")
+			p.empty(t, field, key, false)
 		}
 	})
 	for _, key := range k.required {
@@ -120,24 +118,6 @@ func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 	return t
 }
 
-// empty refuses an empty guard or required key, and warns about any other.
-func (p *parser) empty(t *Task, key string, at *yaml.Node, fault string) {
-	advice := "is a variable unset? Give a value"
-	if !slices.Contains(t.kind.required, key) {
-		advice += ", or remove it"
-	}
-	if key == "user" || slices.Contains(t.kind.guards, key) || slices.Contains(t.kind.required, key) {
-		p.Wrong(at, "%s: %s; %s", t, fault, advice)
-		return
-	}
-	t.warnings = append(t.warnings, fmt.Sprintf("%s: %s: %s, which is ignored; %s", p.Place(at), t, fault, advice))
-}
-
-// isEmpty reports whether a value is missing, blank or an empty list.
-func isEmpty(node *yaml.Node) bool {
-	return yamltext.IsNull(node) || len(node.Content) == 0 && strings.TrimSpace(node.Value) == ""
-}
-
 // flagKeys returns the flags that are keys of this kind, with _ for -.
 func (k *kind) flagKeys(flags Flags) map[string]FlagType {
 	keys := map[string]FlagType{}
@@ -152,11 +132,12 @@ func (k *kind) flagKeys(flags Flags) map[string]FlagType {
 func (p *parser) flag(t *Task, key string, typ FlagType, node *yaml.Node) {
 	prefix := "--" + strings.ReplaceAll(key, "_", "-") + "="
 	if typ == "list" {
-		for _, text := range p.list(key, node) {
-			if strings.TrimSpace(text) == "" {
-				p.empty(t, key, node, key+" has an empty entry")
-				continue
-			}
+		all := p.list(key, node)
+		given := slices.DeleteFunc(slices.Clone(all), func(text string) bool { return strings.TrimSpace(text) == "" })
+		if len(given) < len(all) {
+			p.empty(t, key, node, len(given) > 0)
+		}
+		for _, text := range given {
 			t.flags = append(t.flags, prefix+text)
 		}
 		return

@@ -25,14 +25,6 @@ type Declarations struct {
 	Ignored []string
 }
 
-// Warnings point out valid declarations that are probably mistakes.
-func (d Declarations) Warnings() (all []string) {
-	for _, t := range d.Tasks {
-		all = append(all, t.warnings...)
-	}
-	return all
-}
-
 // read returns the valid tasks even if there is an error, which is then a *config.Error.
 func (o *Options) read() (Declarations, error) {
 	var d Declarations

@@ -41,6 +41,8 @@ type Listing struct {
 	Tasks []Status `json:"tasks"`
 	// Problems are those of the declarations that the runner could not load when it started.
 	Problems []string `json:"problems,omitempty"`
+	// Warnings are about empty keys that change what a loaded task does.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Failing returns the names of the failing tasks.
@@ -64,6 +66,8 @@ type Changes struct {
 type Daemon struct {
 	Control string // path of the control socket
 	Stderr  io.Writer
+	// Watchdog, unless 0, is requested from systemd if the unit has no WatchdogSec.
+	Watchdog time.Duration
 	// Agent returns a new client for reporting the tasks' health.
 	Agent func() (*httpapi.Client, error)
 }
@@ -79,6 +83,7 @@ type runner struct {
 	mu       sync.Mutex
 	tasks    map[string]*supervisor // written with changing and mu
 	problems []string
+	warnings []string
 }
 
 // Run runs the declared tasks until quit ends, and then stops them. An invalid declaration does not keep others from
@@ -120,10 +125,15 @@ func Run(quit context.Context, o *Options, d Daemon) error {
 	work.Go(func() { r.reportHealth(ctx, d.Agent) })
 	work.Go(func() { r.declare(ctx, d.Agent) })
 	if address := os.Getenv("NOTIFY_SOCKET"); address != "" {
-		if err := control.Notify(address, "READY=1"); err != nil {
+		ready, timeout := watchdog.Ready, watchdog.SystemdTimeout()
+		if timeout == 0 && d.Watchdog > 0 {
+			timeout = d.Watchdog
+			ready += "\n" + watchdog.Timeout(timeout)
+		}
+		if err := control.Notify(address, ready); err != nil {
 			r.log.Warn().Err(err).Msg("cannot notify the service manager")
 		}
-		if timeout := watchdog.SystemdTimeout(); timeout > 0 {
+		if timeout > 0 {
 			go r.loops.Feed(alive, timeout, r.log, func() { _ = control.Notify(address, watchdog.Heartbeat) })
 		}
 	}
@@ -173,7 +183,7 @@ func (r *runner) finishJobs() {
 func (r *runner) list() Listing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := Listing{Tasks: []Status{}, Problems: r.problems}
+	l := Listing{Tasks: []Status{}, Problems: r.problems, Warnings: r.warnings}
 	for _, name := range slices.Sorted(maps.Keys(r.tasks)) {
 		s := r.tasks[name].status(time.Now())
 		s.User = cmp.Or(s.User, ownName())
@@ -227,6 +237,7 @@ func (r *runner) apply(ctx context.Context, declared Declarations, since time.Ti
 	c.Stopped = slices.Sorted(maps.Keys(removed))
 	r.stop(slices.Concat(c.Stopped, c.Restarted))
 	r.mu.Lock()
+	r.warnings = declared.hazards()
 	maps.DeleteFunc(r.tasks, func(name string, _ *supervisor) bool { return removed[name] != nil })
 	r.mu.Unlock()
 	for _, t := range start {

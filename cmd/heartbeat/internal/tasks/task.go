@@ -43,7 +43,7 @@ var (
 	leadRun = []string{"lead", "run"}
 	// jobFlags make lead run a job.
 	jobFlags   = []string{"keep", "run", "overdue"}
-	leadGuards = []string{"fence", "eligible", "service", "track_interface", "limit", "watchdog"}
+	leadGuards = []string{"fence", "eligible", "service", "track_interface", "limit", "watchdog", "start_timeout"}
 
 	virtualIP = &kind{
 		section: "virtual_ips", name: "virtual IP", command: leadRun, guards: leadGuards, hidden: jobFlags,
@@ -84,8 +84,8 @@ type Task struct {
 	source string
 	// runPrefix begins the ID of a job's run.
 	runPrefix string
-	// warnings name the keys that were ignored.
-	warnings []string
+	// empty are the keys that were ignored.
+	empty []emptyKey
 	spec
 }
 
