@@ -23,6 +23,10 @@ const (
 	messagesPerPacket  = 18 // of gossip, which about fill one
 	frameHeaders       = 14 + 20 + 8
 
+	// Both numbers of updates per burst fill all of the agent's gossip packets, so their difference separates the cost
+	// of applying an update from that of sending.
+	fewUpdates, manyUpdates = 3, 15
+
 	// Work arrives in bursts, because an overloaded agent also finds a queue whenever it wakes up.
 	bursts        = 100
 	burstInterval = 100 * time.Millisecond
@@ -58,10 +62,12 @@ func measureCosts(ctx context.Context) error {
 		perFull := m.measure(ctx, 20, func(int) error { return l.send(a, full) })
 		perPing := m.measure(ctx, 20, func(int) error { return l.send(a, ping) })
 		perStream := m.measure(ctx, 5, func(int) error { return exchange(a, ping) })
-		// The agent gossips each new incarnation several times. Applying it counts toward the bytes sent.
-		perUpdate := m.measure(ctx, 3, func(i int) error {
-			return l.send(a, encodeAlive(l.crowd[i%len(l.crowd)].LocalNode(), uint32(10+i)))
-		})
+		incarnation := uint32(1)
+		update := func(i int) error {
+			incarnation += 2 // past the member's refutation
+			return l.send(a, encodeAlive(l.crowd[i%len(l.crowd)].LocalNode(), incarnation))
+		}
+		perFew, perMany := m.measure(ctx, fewUpdates, update), m.measure(ctx, manyUpdates, update)
 		if m.err != nil {
 			return m.err
 		}
@@ -71,10 +77,10 @@ func measureCosts(ctx context.Context) error {
 		byteIn := (perFull.nanos - perSmall.nanos) / float64(len(full)-len(small))
 		packetIn := perSmall.nanos - byteIn*float64(len(small))
 		// Acks and gossip give two equations for the costs of a packet and of a byte.
-		ack, gossip := perPing.nanos-packetIn-byteIn*float64(len(ping)), perUpdate.nanos-perSmall.nanos
-		ackSize := perPing.bytes/perPing.packets - frameHeaders
-		gossipSize := perUpdate.bytes/perUpdate.packets - frameHeaders
-		byteOut := (gossip/perUpdate.packets - ack) / (gossipSize - ackSize)
+		ack, ackSize := perPing.nanos-packetIn-byteIn*float64(len(ping)), perPing.bytes/perPing.packets-frameHeaders
+		applying := (perMany.nanos*manyUpdates - perFew.nanos*fewUpdates) / (manyUpdates - fewUpdates)
+		gossip, gossipSize := (perFew.nanos-applying)/perFew.packets, perFew.bytes/perFew.packets-frameHeaders
+		byteOut := (gossip - ack) / (gossipSize - ackSize)
 
 		fmt.Printf("CPU time of an agent with encryption and %d members:\n", calibrationMembers)
 		fmt.Printf("packetSendCost     %6.1f µs\n", (ack-byteOut*ackSize)/1e3)
@@ -82,7 +88,7 @@ func measureCosts(ctx context.Context) error {
 		fmt.Printf("byteSendCost       %6.1f ns\n", byteOut)
 		fmt.Printf("byteReceiveCost    %6.1f ns\n", byteIn)
 		fmt.Printf("connectionCost     %6.1f µs\n", (perStream.nanos-perPing.nanos)/1e3)
-		fmt.Printf("idle, not modeled  %6.2f%% of a core\n", m.idle.nanos/1e7)
+		fmt.Printf("Not modeled: %.2f%% of a core when idle, and %.0f µs per update.\n", m.idle.nanos/1e7, applying/1e3)
 		return nil
 	})
 }

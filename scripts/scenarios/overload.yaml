@@ -1,8 +1,8 @@
-# --set nodes=150 --set cpu=1.33% corresponds to scripts/overload on two cores.
+# With --set nodes=150, this corresponds to scripts/overload on two cores.
 version: 1
 name: overload
 description: A third of the nodes is cut off for 3 s while CPU is scarce. They must be idle again within 25 s.
-cluster: {nodes: 60, cpu: 0.5%, encryption: true, warmup: 35s, join: {converged: true}}
+cluster: {nodes: 60, cpu: 1.33%, encryption: true, warmup: 35s, join: {converged: true}}
 network: {latency: 1ms, jitter: 500us}
 duration: 38s
 timeline:

@@ -6,20 +6,15 @@ import "time"
 // these costs on a real agent.
 const (
 	packetSendCost    = 25 * time.Microsecond // also per TCP segment with data
-	packetReceiveCost = 25 * time.Microsecond
-	byteSendCost      = 30 * time.Nanosecond
-	byteReceiveCost   = 100 * time.Nanosecond
-	connectionCost    = 100 * time.Microsecond // per dial, answered or not, and per accepted stream
+	packetReceiveCost = 29 * time.Microsecond
+	byteSendCost      = 295 * time.Nanosecond // of gossip; bytes of streams are charged the same
+	byteReceiveCost   = 125 * time.Nanosecond
+	connectionCost    = 315 * time.Microsecond // per dial, answered or not, and per accepted stream
 )
 
-const (
-	// quotaPeriod is for how long a process can save unused CPU time: the default period of a Linux CPU quota. It keeps
-	// a node that is mostly idle as fast as one without a limit.
-	quotaPeriod = 100 * time.Millisecond
-
-	// sendBacklog bounds the work that waits to be sent: as many small packets as a socket buffer holds.
-	sendBacklog = bufferBytes / packetCharge * packetSendCost
-)
+// quotaPeriod is for how long a process can save unused CPU time: the default period of a Linux CPU quota. It keeps a
+// node that is mostly idle as fast as one without a limit.
+const quotaPeriod = 100 * time.Millisecond
 
 func sendCost(packets uint64, bytes int) time.Duration {
 	return time.Duration(packets)*packetSendCost + time.Duration(bytes)*byteSendCost
@@ -36,6 +31,15 @@ type processor struct {
 	sent  time.Duration // when all output so far has left
 	busy  time.Duration // when that output and the first input have been processed
 	input []work
+
+	output      []queuedPacket
+	outputBytes int
+}
+
+// queuedPacket occupies bytes of the send buffer until it leaves.
+type queuedPacket struct {
+	leaves time.Duration
+	bytes  int
 }
 
 // work is input that waits for the CPU. done fires when it has been processed.
@@ -70,9 +74,22 @@ func (p *processor) send(now, cost time.Duration) time.Duration {
 	return max(now, p.sent)
 }
 
-// sendFull reports whether too much output waits to accept another packet.
-func (p *processor) sendFull(now time.Duration) bool {
-	return float64(p.sent-now)*p.share > float64(sendBacklog)
+// sendPacket is send for a packet. It returns false if the packets that wait already fill a socket buffer.
+func (p *processor) sendPacket(now time.Duration, size int) (time.Duration, bool) {
+	for len(p.output) > 0 && p.output[0].leaves <= now {
+		p.outputBytes -= p.output[0].bytes
+		p.output = p.output[1:]
+	}
+	bytes := size + packetCharge
+	if p.outputBytes+bytes > bufferBytes {
+		return 0, false
+	}
+	leaves := p.send(now, sendCost(1, size))
+	if leaves > now {
+		p.output = append(p.output, queuedPacket{leaves, bytes})
+		p.outputBytes += bytes
+	}
+	return leaves, true
 }
 
 // receive queues input. The callers bound the queue: by the socket buffer, the stream window and the accept backlog.

@@ -178,13 +178,12 @@ func (e *Endpoint) send(to netip.AddrPort, b []byte) error {
 		e.outHeld = append(e.outHeld, outgoing{to, append([]byte(nil), b...)})
 		return nil
 	}
-	now := n.now()
-	if e.cpu.sendFull(now) {
+	sent, ok := e.cpu.sendPacket(n.now(), len(b))
+	if !ok {
 		e.stats.Drops[DropSend]++
 		n.mu.Unlock()
 		return nil
 	}
-	sent := e.cpu.send(now, sendCost(1, len(b)))
 	e.stats.PacketsOut++
 	e.stats.UDPBytesOut += uint64(len(b))
 	node := -1
