@@ -69,6 +69,11 @@ func (r *recorder) Begin(plan *scenario.Plan, s engine.Start) error {
 		r.index[name] = i
 	}
 	r.judge.Joined(s.Agreed)
+	var joining []oracle.LoadSample
+	for _, sample := range s.Samples {
+		joining = append(joining, loadSample(sample.Node, sample.From, sample.To, sample.Load))
+	}
+	r.judge.JoinLoad(joining)
 	r.trace.began(s.Agreed)
 	return nil
 }
@@ -141,11 +146,15 @@ func (r *recorder) SentByType(bytes map[string]uint64) { r.judge.SentByType(byte
 // Sent implements engine.Recorder.
 func (r *recorder) Sent(node int, from, to time.Duration, l engine.Load) {
 	r.digest(uint64(to), uint64(node), l.PacketsOut, l.UDPBytesOut, l.UDPBytesIn, l.TCPBytesOut)
-	r.note(r.judge.Load(oracle.LoadSample{
+	r.note(r.judge.Load(loadSample(node, from, to, l)))
+}
+
+func loadSample(node int, from, to time.Duration, l engine.Load) oracle.LoadSample {
+	return oracle.LoadSample{
 		Node: node, From: from, To: to, Sockets: l.Sockets,
 		UDP: oracle.Traffic{PacketsOut: l.PacketsOut, PacketsIn: l.PacketsIn, BytesOut: l.UDPBytesOut, BytesIn: l.UDPBytesIn},
 		TCP: oracle.Traffic{PacketsOut: l.SegmentsOut, PacketsIn: l.SegmentsIn, BytesOut: l.TCPBytesOut, BytesIn: l.TCPBytesIn},
-	}))
+	}
 }
 
 // Notes implements engine.Recorder: they are for traces alone.

@@ -21,6 +21,9 @@ type LoadOptions struct {
 	// DefaultAccuracy. Its loss is the network's as well, so that all are compared under
 	// the same conditions.
 	Accuracy oracle.Accuracy
+	// Faults are names from LoadFaults. Each is measured at each of the sizes FaultNodes, beside memberlist.
+	Faults     []string
+	FaultNodes []int
 }
 
 // DefaultAccuracy is what the baselines of a load curve have to achieve: a crash
@@ -40,7 +43,7 @@ network: {latency: 1ms, jitter: 500us}
 // LoadCurve measures what a node of an idle cluster sends, for each size of the
 // cluster, beside what heartbeats from all to all and to one central node would
 // cost for the same accuracy, and beside the least that any detector can cost
-// (see oracle.OptimalLoad).
+// (see oracle.OptimalLoad). It then measures the load during opts.Faults.
 //
 // When ctx ends early the result has the sizes that are done and is marked as
 // partial, and the error is nil.
@@ -57,6 +60,10 @@ func LoadCurve(ctx context.Context, nodes []int, opts LoadOptions) (*result.Load
 	}
 	set := append([]string{fmt.Sprintf("loss=%v", opts.Accuracy.Loss), "duration=" + opts.Duration.String()}, opts.Set...)
 	e, err := Parse("load.yaml", []byte(loadScenario), set...)
+	if err != nil {
+		return nil, err
+	}
+	faults, err := faultExperiments(opts, set)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +86,10 @@ func LoadCurve(ctx context.Context, nodes []int, opts LoadOptions) (*result.Load
 			err = fmt.Errorf("%s: %s", arm.Label, brokenOff)
 		}
 	}
-	return c, err
+	if err != nil || partial {
+		return c, err
+	}
+	return c, measureFaults(ctx, c, faults, opts.Options)
 }
 
 // baselines is a point before anything is measured.

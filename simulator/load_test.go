@@ -71,3 +71,22 @@ func TestLoadCurveTellsThatARunWasBrokenOff(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLoadDuringFaults(t *testing.T) {
+	opts := LoadOptions{Options: Options{T: t}, Duration: 10 * time.Second, Faults: LoadFaults(), FaultNodes: []int{7}}
+	c, err := LoadCurve(t.Context(), []int{7}, opts)
+	if err != nil || len(c.Faults) != len(LoadFaults()) {
+		t.Fatalf("%+v, %v", c, err)
+	}
+	for _, p := range c.Faults {
+		for _, l := range []result.FaultLoad{p.Measured, p.Memberlist} {
+			const idleRate = 2 // a ping and an ack
+			if l.BusiestSecond <= max(l.Packets, 1.5*idleRate) || l.BusiestNodeSecond < l.BusiestSecond {
+				t.Errorf("%s shows no burst: %+v", p.Fault, l)
+			}
+			if l.Sockets == 0 || (l.Joined > 0) != (p.Fault == coldStart) {
+				t.Errorf("%s has wrong sockets or join time: %+v", p.Fault, l)
+			}
+		}
+	}
+}

@@ -138,6 +138,16 @@ type Start struct {
 	JoinErrors int
 	// Load is the traffic of each node up to then.
 	Load []Load
+	// Samples divide that traffic into periods of about a second, counted from the first start. Only the virtual engine
+	// has them, and only if the nodes have joined.
+	Samples []Sample
+}
+
+// Sample is one node's traffic in a period.
+type Sample struct {
+	Node     int
+	From, To time.Duration
+	Load     Load
 }
 
 // Load is one node's traffic, over all its lives. Bytes are payload.

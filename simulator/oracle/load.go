@@ -90,6 +90,20 @@ func (j *Judge) Load(s LoadSample) error {
 	return nil
 }
 
+// JoinLoad takes all samples of the time in which the cluster formed. Their times count from the first start.
+func (j *Judge) JoinLoad(samples []LoadSample) {
+	if len(samples) == 0 {
+		return
+	}
+	var l loads
+	joining := &scenario.Plan{Nodes: j.plan.Nodes}
+	for _, s := range samples {
+		l.add(s)
+		joining.End = max(joining.End, s.To)
+	}
+	j.result.JoinLoad = new(l.result(joining, joining.End*time.Duration(len(joining.Nodes))))
+}
+
 func (l *loads) add(s LoadSample) {
 	l.samples++
 	l.bursts.add(s)

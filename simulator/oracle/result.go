@@ -49,6 +49,9 @@ type RunResult struct {
 	// considered no node failed have no entry. It is omitted for clusters of more than 100 nodes.
 	HeldFailed []HeldFailed `json:"held_failed,omitempty"`
 	Load       Load         `json:"load"`
+	// JoinLoad is the load from the first start until every node listed every other. Nodes count as running throughout.
+	// Only virtual time has it, and only if the nodes have joined.
+	JoinLoad *Load `json:"join_load,omitempty"`
 	// SentByType divides the UDP bytes sent per node and second by message type. Only virtual time has it.
 	SentByType []TypeRate `json:"sent_by_type,omitempty"`
 	// Processes gives the resource usage of each process that ran during quiet periods of both the first and the last

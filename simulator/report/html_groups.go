@@ -220,5 +220,6 @@ func HTMLLoadCurve(w io.Writer, c *result.LoadCurve) error {
 		})}},
 		{ID: "table", Title: "Figures", Parts: []part{{Table: t}}},
 	}
+	p.faultLoad(c.Faults)
 	return p.write(w)
 }

@@ -280,11 +280,16 @@ func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 	}
 	t.write(s)
 	s.words(2, &styleDim, accuracyText(c))
-	if !opts.Details {
-		return s.flush(w)
+	if opts.Details {
+		s.idleDetails(c)
 	}
+	s.faultLoad(c.Faults)
+	return s.flush(w)
+}
+
+func (s *sheet) idleDetails(c *result.LoadCurve) {
 	s.heading("Sent per node per second")
-	t = newTable("nodes", "runs", "UDP packets", "UDP payload", "TCP packets", "TCP payload", "peak bytes (p99)", "CPU s")
+	t := newTable("nodes", "runs", "UDP packets", "UDP payload", "TCP packets", "TCP payload", "peak bytes (p99)", "CPU s")
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), strconv.Itoa(p.Seeds), figure(p.UDP.PacketsOut), figure(p.UDP.BytesOut),
 			figure(p.TCP.PacketsOut), figure(p.TCP.BytesOut), figure(p.PeakOut.P99), figure(p.CPU))
@@ -296,7 +301,6 @@ func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(p.AllToAll), figure(p.CentralPerNode), figure(p.CentralBusiest), figure(p.OptimalPerNode))
 	}
 	t.write(s)
-	return s.flush(w)
 }
 
 // accuracyText says what the baselines achieve.

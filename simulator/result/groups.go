@@ -56,7 +56,7 @@ type Parameter struct {
 	Values []string `json:"values"`
 }
 
-// LoadCurve shows what an idle cluster costs as it grows.
+// LoadCurve shows what a cluster costs as it grows, when idle and during faults.
 type LoadCurve struct {
 	Version int `json:"version"`
 	// Accuracy is what the baselines have to achieve: the same detection
@@ -65,6 +65,8 @@ type LoadCurve struct {
 	Loss          float64       `json:"loss"`
 	Mistake       float64       `json:"mistake_probability"`
 	Points        []LoadPoint   `json:"points"`
+	// Faults are ordered by fault, and then by size.
+	Faults []FaultPoint `json:"faults,omitempty"`
 	// Partial tells that it was interrupted: sizes may be missing, or runs of
 	// the last one.
 	Partial bool `json:"partial"`
@@ -88,4 +90,28 @@ type LoadPoint struct {
 	CentralBusiest  oracle.Number `json:"central_busiest"`
 	OptimalPerNode  oracle.Number `json:"optimal_per_node"`
 	MessagesPerNode oracle.Number `json:"messages_per_node"`
+}
+
+// FaultPoint is the load during one fault at one size of the cluster, beside that of memberlist alone.
+type FaultPoint struct {
+	Fault      string    `json:"fault"`
+	Nodes      int       `json:"nodes"`
+	Measured   FaultLoad `json:"measured"`
+	Memberlist FaultLoad `json:"memberlist"`
+}
+
+// FaultLoad sums up the runs of one detector.
+type FaultLoad struct {
+	// Seeds counts the runs behind the figures. BrokenOff says why another one was aborted.
+	Seeds     int    `json:"seeds"`
+	BrokenOff string `json:"broken_off,omitempty"`
+	// Packets and Bytes are the means sent per node and second, over UDP and TCP. Bytes include headers.
+	Packets oracle.Number `json:"packets"`
+	Bytes   oracle.Number `json:"bytes"`
+	// BusiestSecond, BusiestNodeSecond and Sockets are the largest of any run. See [oracle.Load].
+	BusiestSecond     oracle.Number `json:"busiest_second"`
+	BusiestNodeSecond oracle.Number `json:"busiest_node_second"`
+	Sockets           int           `json:"sockets"`
+	// Joined is the longest time that a cold start took.
+	Joined oracle.Number `json:"joined_s,omitempty"`
 }

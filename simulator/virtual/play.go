@@ -184,6 +184,7 @@ func (p *play) link(from, to int, proto fabric.Proto) fabric.Link {
 // assemble starts all nodes at their times and waits until each lists all.
 func (p *play) assemble(ctx context.Context, within time.Duration) error {
 	began := time.Now()
+	meter := joinMeter{nodes: p.nodes, began: began}
 	var last time.Duration
 	errs := make(chan error, len(p.nodes))
 	for i, n := range p.nodes {
@@ -200,6 +201,7 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 			if err != nil {
 				return err
 			}
+			meter.poll()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -222,6 +224,7 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 			i++
 			continue
 		}
+		meter.poll()
 		if time.Since(began) > within {
 			return fmt.Errorf("%w within %v: %s lists %d of %d as alive", engine.ErrNoAgreement, within, p.plan.Nodes[i], p.nodes[i].alive(), len(p.nodes))
 		}
@@ -233,6 +236,10 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 	defer p.recMu.Unlock()
 	agreed := time.Since(began)
 	p.start = engine.Start{Agreed: agreed, SinceLast: agreed - last, JoinErrors: p.failed, Load: p.loads()}
+	if !p.converged {
+		meter.take()
+		p.start.Samples = meter.samples
+	}
 	return nil
 }
 

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,17 +16,28 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
+// quickFaultNodes is the largest cluster whose faults are measured by default. Larger ones take minutes for each fault.
+const quickFaultNodes = 100
+
 func (a *app) simulateLoadCmd() *cli.Command {
 	accuracy := simulator.DefaultAccuracy
 	return &cli.Command{
-		Name: "load", Usage: "measure an idle node's network traffic by cluster size",
-		Description: "The report compares the traffic with all-to-all heartbeats, a central monitor, and\n" +
+		Name: "load", Usage: "measure a node's network traffic by cluster size, idle and during faults",
+		Description: "The report compares idle traffic with all-to-all heartbeats, a central monitor, and\n" +
 			"the theoretical minimum for any failure detector (Gupta et al., 2001), at the same\n" +
-			"detection time, packet loss and false-positive probability. Clusters of hundreds of\n" +
-			"nodes take minutes.",
+			"detection time, packet loss and false-positive probability. During faults, it shows\n" +
+			"mean traffic, the busiest second and open sockets beside memberlist's. Clusters of\n" +
+			"hundreds of nodes take minutes.",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "nodes", Value: "10,30,100,300,1000", Usage: "cluster `SIZES` to measure"},
-			&cli.DurationFlag{Name: "duration", Value: 2 * time.Minute, Usage: "measure for this `TIME`"},
+			&cli.StringFlag{
+				Name: "faults", Value: strings.Join(simulator.LoadFaults(), ","), Usage: "`FAULTS` to measure, or none",
+			},
+			&cli.StringFlag{
+				Name: "fault-nodes", Usage: "cluster `SIZES` to measure during faults",
+				DefaultText: fmt.Sprintf("those of --nodes from %d to %d", simulator.MinFaultNodes, quickFaultNodes),
+			},
+			&cli.DurationFlag{Name: "duration", Value: 2 * time.Minute, Usage: "measure idle clusters for this `TIME`"},
 			&cli.DurationFlag{Name: "within", Value: accuracy.Within, Usage: "detection `TIME` that the baselines must achieve"},
 			&cli.StringFlag{Name: "loss", Value: "1%", Usage: "`SHARE` of messages lost, for the baselines and in the simulated network"},
 			&cli.Float64Flag{Name: "mistake", Value: accuracy.Mistake, Usage: "`CHANCE` of a false positive within the detection time, for the baselines"},
@@ -36,7 +49,11 @@ func (a *app) simulateLoadCmd() *cli.Command {
 }
 
 func (a *app) simulateLoad(c *cli.Context) error {
-	sizes, err := clusterSizes(c.String("nodes"))
+	sizes, err := clusterSizes(c, "nodes", scenario.MinNodes)
+	if err != nil {
+		return err
+	}
+	faults, faultSizes, err := selectLoadFaults(c, sizes)
 	if err != nil {
 		return err
 	}
@@ -51,13 +68,15 @@ func (a *app) simulateLoad(c *cli.Context) error {
 	if c.Duration("duration") <= 0 {
 		return usagef("invalid --duration %s: it must be positive", c.Duration("duration"))
 	}
-	s, err := a.newSimulation(c, seeds, len(sizes)*seeds.Len(), c.Duration("duration"))
+	points := len(sizes) + 2*len(faults)*len(faultSizes) // each fault also runs with memberlist
+	s, err := a.newSimulation(c, seeds, points*seeds.Len(), c.Duration("duration"))
 	if err != nil {
 		return err
 	}
 	s.opts.Seeds = seeds
 	curve, err := simulator.LoadCurve(c.Context, sizes, simulator.LoadOptions{
 		Options: s.opts, Duration: c.Duration("duration"), Set: c.StringSlice("set"),
+		Faults: faults, FaultNodes: faultSizes,
 		Accuracy: oracle.Accuracy{Within: c.Duration("within"), Mistake: c.Float64("mistake"), Loss: float64(loss)},
 	})
 	if err = s.finish(err); curve == nil {
@@ -70,12 +89,34 @@ func (a *app) simulateLoad(c *cli.Context) error {
 	})
 }
 
-func clusterSizes(text string) ([]int, error) {
+// selectLoadFaults returns the faults and the sizes at which to measure them.
+func selectLoadFaults(c *cli.Context, idleSizes []int) (faults []string, sizes []int, err error) {
+	if c.String("faults") == "none" {
+		if c.IsSet("fault-nodes") {
+			return nil, nil, usagef("--fault-nodes has no effect with --faults none: remove one of them")
+		}
+		return nil, nil, nil
+	}
+	faults = strings.Split(strings.ReplaceAll(c.String("faults"), " ", ""), ",")
+	if c.IsSet("fault-nodes") {
+		sizes, err = clusterSizes(c, "fault-nodes", simulator.MinFaultNodes)
+		return faults, sizes, err
+	}
+	unfit := func(n int) bool { return n < simulator.MinFaultNodes || n > quickFaultNodes }
+	sizes = slices.DeleteFunc(slices.Clone(idleSizes), unfit)
+	if len(sizes) == 0 && c.IsSet("faults") {
+		return nil, nil, usagef("--nodes has no size from %d to %d: give the sizes for --faults with --fault-nodes",
+			simulator.MinFaultNodes, quickFaultNodes)
+	}
+	return faults, sizes, nil
+}
+
+func clusterSizes(c *cli.Context, flag string, least int) ([]int, error) {
 	var sizes []int
-	for word := range strings.SplitSeq(text, ",") {
+	for word := range strings.SplitSeq(c.String(flag), ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(word))
-		if err != nil || n < scenario.MinNodes || n > scenario.MaxNodes {
-			return nil, usagef("--nodes: invalid cluster size %q: use numbers from %d to %d, such as 10,30,100", word, scenario.MinNodes, scenario.MaxNodes)
+		if err != nil || n < least || n > scenario.MaxNodes {
+			return nil, usagef("--%s: invalid cluster size %q: use numbers from %d to %d, such as 10,30,100", flag, word, least, scenario.MaxNodes)
 		}
 		sizes = append(sizes, n)
 	}
