@@ -143,6 +143,7 @@ func (h *history) run(t *testing.T, n *gossiptest.Network) {
 		h.start(i, h.nodes[0])
 	}
 	h.observe("log") // a fallback is logged
+	h.idle()
 	for range 8 {
 		up := h.running()
 		h.rand.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
@@ -157,9 +158,38 @@ func (h *history) run(t *testing.T, n *gossiptest.Network) {
 		h.steps = append(h.steps, step)
 		h.observe(h.take(step, up[0], up[len(up)-1])...)
 	}
+	h.idle()
 	for _, o := range h.running() {
 		h.print(o.Shutdown(), o.Shutdown())
 	}
+}
+
+// idle prints what each program gets from a healthy cluster without asking. On sockets, that depends on the machine.
+func (h *history) idle() {
+	if h.net == nil || len(h.running()) == 1 {
+		return
+	}
+	h.steps = append(h.steps, "idle")
+	for _, o := range h.running() {
+		o.locked(func() { o.routine = routine{} })
+	}
+	h.linger()
+	impossible := func(rtt time.Duration) bool { return rtt < time.Millisecond || rtt > 3*time.Millisecond }
+	for _, o := range h.running() {
+		var got routine
+		o.locked(func() { got = o.routine })
+		h.print(o.conf.Name, "regular push/pull", got.exchanges >= 3, "regular pings", len(got.rtts) >= 10,
+			"impossible round trips", slices.ContainsFunc(got.rtts, impossible), "health", o.GetHealthScore())
+	}
+	h.observe()
+}
+
+// broadcastResult ignores a timeout, because upstream can miss its own signal that a broadcast is complete.
+func (h *history) broadcastResult(err error) {
+	if err != nil && strings.HasPrefix(err.Error(), "timeout waiting for") {
+		err = nil
+	}
+	h.result(err)
 }
 
 // take runs a step on node a, with b as its peer, and returns the listed channels that may differ as a result.
@@ -172,7 +202,7 @@ func (h *history) take(step string, a, b *observer) (excused []string) {
 		return []string{"log"}
 	case "update":
 		a.locked(func() { a.meta = strings.Repeat("m", pick(h.rand, 0, 1, 300)) })
-		_ = a.UpdateNode(time.Second) // upstream can miss its own signal of completion
+		h.broadcastResult(a.UpdateNode(time.Second))
 	case "packet":
 		message := make([]byte, pick(h.rand, 0, 1, 1400, 8000, 65510))
 		send := pick(h.rand, a.SendBestEffort, func(n *memberlist.Node, b []byte) error { return a.SendToAddress(n.FullAddress(), b) })
@@ -195,7 +225,9 @@ func (h *history) take(step string, a, b *observer) (excused []string) {
 		h.result(err)
 	case "leave", "crash", "power loss":
 		if step == "leave" {
-			_ = a.Leave(5 * time.Second) // as with UpdateNode
+			h.broadcastResult(a.Leave(5 * time.Second))
+			// It still answers probes, so only its leave can remove it.
+			h.print(eventually(func() bool { return b.NumMembers() < len(h.running()) }))
 		} else if step == "power loss" {
 			h.host(host).PowerOff()
 		}

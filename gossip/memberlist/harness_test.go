@@ -28,6 +28,7 @@ type list interface {
 	SendToAddress(memberlist.Address, []byte) error
 	Ping(string, net.Addr) (time.Duration, error)
 	ProtocolVersion() uint8
+	GetHealthScore() int
 	Leave(time.Duration) error
 	Shutdown() error
 }

@@ -22,6 +22,13 @@ type observer struct {
 	broadcast []byte              // gossiped until it is reset
 	view      map[string]string   // each member's metadata, according to the events
 	notes     map[string][]string // by channel, since the last call of take
+	routine   routine
+}
+
+// routine is what the library's timers have delivered. How often they do is random.
+type routine struct {
+	exchanges int             // periodic push/pulls
+	rtts      []time.Duration // of direct probes
 }
 
 func (o *observer) locked(f func()) {
@@ -97,6 +104,8 @@ func (o *observer) MergeRemoteState(b []byte, join bool) {
 		o.note("joins", string(b))
 	} else if !bytes.HasPrefix(b, []byte("false n")) {
 		o.note("foreign state", b)
+	} else {
+		o.locked(func() { o.routine.exchanges++ })
 	}
 }
 
@@ -104,8 +113,10 @@ func (o *observer) NotifyMerge([]*memberlist.Node) error { o.note("merges"); ret
 func (o *observer) NotifyConflict(a, _ *memberlist.Node) { o.note("conflicts", a.Name) }
 func (o *observer) AckPayload() []byte                   { return []byte(o.conf.Name) }
 
-func (o *observer) NotifyPingComplete(n *memberlist.Node, _ time.Duration, b []byte) {
-	if len(b) > 0 && string(b) != n.Name { // a relay's ack has no payload
+func (o *observer) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, b []byte) {
+	if string(b) == n.Name {
+		o.locked(func() { o.routine.rtts = append(o.routine.rtts, rtt) })
+	} else if len(b) > 0 { // a relay's ack has no payload
 		o.note("foreign ack", b)
 	}
 }
