@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"sync"
 	"testing"
@@ -59,17 +58,10 @@ func TestANodeMoves(t *testing.T) {
 
 // What a node says at its new address counts for those who have heard that it left the old one, though nobody tells it of that.
 func TestAMovedNodeIsAliveAfterItsFarewell(t *testing.T) {
-	mute, err := net.ListenPacket("udp4", host+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer mute.Close()
 	c := slow("n1")
 	c.Bind, c.Advertise = "0.0.0.0", host
 	n := start(t, c)
-	arrive(t, n, engineMessage(t, wire.Alive, aliveBody{
-		Incarnation: 1, Node: "mute", Addr: []byte{127, 0, 0, 1}, Port: uint16(mute.LocalAddr().(*net.UDPAddr).Port), Vsn: []uint8{1, 5, 2, 0, 0, 0},
-	}))
+	arrive(t, n, aliveAt(t, "mute", 1))
 	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
 	farewell := n.parts().Table.Incarnation("n1") + swim.Untold
 	if err := n.detector.Move(netip.AddrPortFrom(netip.MustParseAddr("127.0.0.8"), n.detector.Address().Port())); err != nil {
@@ -118,8 +110,8 @@ func TestMissedMoveWhileTheOldAddressAnswers(t *testing.T) {
 }
 
 func TestGossipAboutAnOldAddressMovesNobody(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
-		nodes := cluster(t, 3, func(c *Config) { network.attach(c) })
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
 		for _, old := range []netip.AddrPort{nodes[2].detector.Address(), netip.MustParseAddrPort("10.0.0.9:7946")} {
 			arrive(t, nodes[0], aliveElsewhere(t, nodes[1], old))
 			time.Sleep(20 * time.Second)
@@ -207,39 +199,36 @@ func (c conflictTeller) NotifyConflict(existing, other *memberlist.Node) {
 
 // Who hears of a node's new address before it hears that it has left the old one takes nobody for a second node of that name.
 func TestAMovingNodeIsNoConflict(t *testing.T) {
-	conflicts := make(chan uint16, 1)
-	c := slow("n1")
-	c.Engine = func(mc *memberlist.Config) { mc.Conflict = conflictTeller{mc.Conflict, conflicts} }
-	n := start(t, c)
-	claim := func(incarnation, life uint32) (port uint16) {
-		t.Helper()
-		mute, err := net.ListenPacket("udp", "127.0.0.1:0") // a closed port would refuse gossip, and n2 would fail
-		if err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		conflicts := make(chan uint16, 1)
+		c := slow("n1")
+		c.Engine = func(mc *memberlist.Config) { mc.Conflict = conflictTeller{mc.Conflict, conflicts} }
+		n := start(t, c)
+		claim := func(incarnation, life uint32) (port uint16) {
+			t.Helper()
+			port = uint16(1000 + incarnation) // no host is there to refuse gossip
+			meta, err := wire.EncodeMeta(nil, life)
+			if err != nil {
+				t.Fatal(err)
+			}
+			arrive(t, n, engineMessage(t, wire.Alive, aliveBody{
+				Incarnation: incarnation, Node: "n2", Addr: []byte{127, 0, 0, 1}, Port: port, Meta: meta, Vsn: []uint8{1, 5, 2, 0, 0, 0},
+			}))
+			return port
 		}
-		t.Cleanup(func() { mute.Close() })
-		port = uint16(mute.LocalAddr().(*net.UDPAddr).Port)
-		meta, err := wire.EncodeMeta(nil, life)
-		if err != nil {
-			t.Fatal(err)
+		claim(1, 5)
+		eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
+		for _, other := range []struct {
+			incarnation, life uint32
+			conflict          bool
+		}{{2, 5, false}, {3, 6, true}} {
+			claimed := claim(other.incarnation, other.life)
+			if port := <-conflicts; port != claimed {
+				t.Fatalf("the engine tells of port %d", port)
+			}
+			if c, seen := lastChange(n, membership.ChangeConflict, "n2"); seen != other.conflict {
+				t.Errorf("life %d at port %d: a conflict is told: %v (%s)", other.life, claimed, seen, c.Reason)
+			}
 		}
-		arrive(t, n, engineMessage(t, wire.Alive, aliveBody{
-			Incarnation: incarnation, Node: "n2", Addr: []byte{127, 0, 0, 1}, Port: port, Meta: meta, Vsn: []uint8{1, 5, 2, 0, 0, 0},
-		}))
-		return port
-	}
-	claim(1, 5)
-	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
-	for _, other := range []struct {
-		incarnation, life uint32
-		conflict          bool
-	}{{2, 5, false}, {3, 6, true}} {
-		claimed := claim(other.incarnation, other.life)
-		if port := <-conflicts; port != claimed {
-			t.Fatalf("the engine tells of port %d", port)
-		}
-		if c, seen := lastChange(n, membership.ChangeConflict, "n2"); seen != other.conflict {
-			t.Errorf("life %d at port %d: a conflict is told: %v (%s)", other.life, claimed, seen, c.Reason)
-		}
-	}
+	})
 }

@@ -93,9 +93,7 @@ func (p *otherProgram) names() []string {
 	return names
 }
 
-func (v *virtualNetwork) attachOther(_ *otherProgram, c *memberlist.Config) {
-	c.Transport = v.attach(&Config{})
-}
+func unedited(*otherProgram, *memberlist.Config) {}
 
 func startOther(t *testing.T, name string, port int, edit func(*otherProgram, *memberlist.Config)) *otherProgram {
 	t.Helper()
@@ -106,12 +104,7 @@ func startOther(t *testing.T, name string, port int, edit func(*otherProgram, *m
 	c.ProbeInterval, c.ProbeTimeout, c.GossipInterval, c.PushPullInterval = 200*time.Millisecond, 100*time.Millisecond, 20*time.Millisecond, 200*time.Millisecond
 	c.Delegate, c.Ping = p, p
 	edit(p, c)
-	m, err := memberlist.Create(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.Memberlist = m
-	t.Cleanup(func() { _ = m.Shutdown() })
+	p.Memberlist = startPlain(t, c)
 	return p
 }
 
@@ -128,23 +121,20 @@ func TestWhoeverHasTheAddressOfAFailedMemberIsNotDrawnIn(t *testing.T) {
 		{"one that does not, of another protocol", nil, [3]uint8{2, 5, 5}, false},
 		{"one that nothing tells from ours, as Alertmanager", nil, [3]uint8{}, true},
 	} {
-		test := func(t *testing.T, network *virtualNetwork) {
+		test := func(t *testing.T) {
 			serf := func(p *otherProgram, c *memberlist.Config) {
-				network.attachOther(p, c)
 				p.payload = tc.payload
 				c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = tc.protocol[0], tc.protocol[1], tc.protocol[2]
 				c.EnableCompression = tc.compress
 			}
 			nodes := cluster(t, 4, func(c *Config) {
-				network.attach(c)
 				c.HealInterval = 20 * time.Millisecond
 			})
 			nodes[3].Close()
 			for _, n := range nodes[:3] {
 				eventually(t, func() error { return wantCounts(n, 3, 1, 0) })
 			}
-			network.nodes-- // the next node gets the same address
-			taken := startOther(t, "serf1", 0, serf)
+			taken := startOther(t, "serf1", int(nodes[3].Self().Addr.Port()), serf)
 			second := startOther(t, "serf2", 0, serf)
 			if _, err := second.Join([]string{taken.LocalNode().Address()}); err != nil {
 				t.Fatal(err)
@@ -170,21 +160,22 @@ func TestWhoeverHasTheAddressOfAFailedMemberIsNotDrawnIn(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		t.Run(tc.name, func(t *testing.T) { inVirtualTime(t, test) })
+		runVirtual(t, tc.name, test)
 	}
 }
 
 // A program that gossips by memberlist itself, such as Alertmanager, may be a member. It understands nothing of our messages, and gets none,
 // whoever joins whom; our nodes get them beside it.
+//
+// The nodes need sockets, because only gossip/transport shows them the streams that they accept.
 func TestOnlyOurNodesGetOurMessages(t *testing.T) {
-	plain := func(*otherProgram, *memberlist.Config) {}
-	first := startOther(t, "plain1", 0, plain)
+	first := startOther(t, "plain1", 0, unedited)
 	edit := func(c *Config) { c.HealInterval = 0 }
 	nodes := cluster(t, 4, edit)
 	if _, err := nodes[0].Join(t.Context(), []string{first.LocalNode().Address()}); err != nil {
 		t.Fatal(err)
 	}
-	second := startOther(t, "plain2", 0, plain)
+	second := startOther(t, "plain2", 0, unedited)
 	if _, err := second.Join(seedOf(nodes[1])); err != nil {
 		t.Fatal(err)
 	}
@@ -227,27 +218,28 @@ func TestOnlyOurNodesGetOurMessages(t *testing.T) {
 
 // However much another program gossips, or somebody who is no program at all, costs no more than what may be handed on.
 func TestAFloodOfOthersMessagesIsBounded(t *testing.T) {
-	n := start(t, slow("n1"))
-	arrive(t, n, aliveAt(t, "plain", 1))
-	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
-	n.parts().Lock.Lock() // nothing that is begun comes to its end
-	defer n.parts().Lock.Unlock()
-	before := runtime.NumGoroutine()
-	for i := range 5000 {
-		delegate{n}.NotifyMsg(fmt.Append(nil, "news ", i))
-	}
-	if begun := runtime.NumGoroutine() - before; begun > 2*budget.Burst {
-		t.Errorf("%d goroutines hand on 5000 messages", begun)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, slow("n1"))
+		arrive(t, n, aliveAt(t, "plain", 1))
+		eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
+		n.parts().Lock.Lock() // nothing that is begun comes to its end
+		defer n.parts().Lock.Unlock()
+		before := runtime.NumGoroutine()
+		for i := range 5000 {
+			delegate{n}.NotifyMsg(fmt.Append(nil, "news ", i))
+		}
+		if begun := runtime.NumGoroutine() - before; begun > 2*budget.Burst {
+			t.Errorf("%d goroutines hand on 5000 messages", begun)
+		}
+	})
 }
 
 // What another program gossips reaches its own nodes, though most of those that it tells are ours.
 func TestWhatOthersGossipIsHandedOn(t *testing.T) { inVirtualTime(t, testWhatOthersGossipIsHandedOn) }
 
-func testWhatOthersGossipIsHandedOn(t *testing.T, network *virtualNetwork) {
-	plain := network.attachOther
-	first, second := startOther(t, "plain1", 0, plain), startOther(t, "plain2", 0, plain)
-	nodes := cluster(t, 5, func(c *Config) { network.attach(c) })
+func testWhatOthersGossipIsHandedOn(t *testing.T) {
+	first, second := startOther(t, "plain1", 0, unedited), startOther(t, "plain2", 0, unedited)
+	nodes := cluster(t, 5, nil)
 	for _, p := range []*otherProgram{first, second} {
 		if _, err := p.Join(seedOf(nodes[0])); err != nil {
 			t.Fatal(err)
@@ -283,30 +275,31 @@ func testWhatOthersGossipIsHandedOn(t *testing.T, network *virtualNetwork) {
 
 // A node vouches for the sender of an accusation against it. That must not turn a plain member into an agent.
 func TestVouchingLeavesAPlainMemberPlain(t *testing.T) {
-	other := startOther(t, "plain", 0, func(_ *otherProgram, c *memberlist.Config) { c.ProbeInterval = time.Hour })
-	addr := other.LocalNode().Address()
-	n := start(t, credulous("n1"))
-	if _, err := n.Join(t.Context(), []string{addr}); err != nil {
-		t.Fatal(err)
-	}
-	n.parts().Tap.Vouch(netip.MustParseAddrPort(addr))
-	if !n.detector.Plain(netip.MustParseAddrPort(addr)) {
-		t.Error("the plain member would receive our messages")
-	}
-	_ = other.Shutdown()
-	arrive(t, n, deadAt(t, "plain", "n2", 5))
-	eventually(t, func() error { return wantCounts(n, 1, 1, 0) })
-	if n.detector.Understands(netip.MustParseAddrPort(addr)) {
-		t.Error("the plain member would receive our messages while it is failed")
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		other := startOther(t, "plain", 0, func(_ *otherProgram, c *memberlist.Config) { c.ProbeInterval = time.Hour })
+		addr := other.LocalNode().Address()
+		n := start(t, credulous("n1"))
+		if _, err := n.Join(t.Context(), []string{addr}); err != nil {
+			t.Fatal(err)
+		}
+		n.parts().Tap.Vouch(netip.MustParseAddrPort(addr))
+		if !n.detector.Plain(netip.MustParseAddrPort(addr)) {
+			t.Error("the plain member would receive our messages")
+		}
+		_ = other.Shutdown()
+		arrive(t, n, deadAt(t, "plain", "n2", 5))
+		eventually(t, func() error { return wantCounts(n, 1, 1, 0) })
+		if n.detector.Understands(netip.MustParseAddrPort(addr)) {
+			t.Error("the plain member would receive our messages while it is failed")
+		}
+	})
 }
 
 // An accusation shows that a member runs at its sender's address. A later verdict outdates that evidence.
 func TestStrangerAtTheAddressOfAFailedAccuserGetsNoGossip(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+	inVirtualTime(t, func(t *testing.T) {
 		nodes := cluster(t, 4, func(c *Config) {
 			c.GossipInterval = LAN().GossipInterval
-			network.attach(c)
 		})
 		accused := nodes[0].Self()
 		nodes[3].parts().Tap.SendTo(membership.Target{Name: "n1", Addr: accused.Addr},
@@ -318,8 +311,7 @@ func TestStrangerAtTheAddressOfAFailedAccuserGetsNoGossip(t *testing.T) {
 		if nodes[0].Self().Incarnation == accused.Incarnation {
 			t.Fatal("n1 did not receive the accusation")
 		}
-		network.nodes-- // the next node gets the same address
-		stranger := startOther(t, "stranger", 0, network.attachOther)
+		stranger := startOther(t, "stranger", int(nodes[3].Self().Addr.Port()), unedited)
 		for i := range 10 {
 			if _, err := nodes[0].UpdateTags(t.Context(), map[string]string{"k": fmt.Sprint(i)}, nil); err != nil {
 				t.Fatal(err)

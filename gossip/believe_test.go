@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim"
-	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -55,48 +54,47 @@ func aliveForm(t *testing.T, name string, incarnation uint32, edit func(*aliveBo
 func believing(t *testing.T) *Node {
 	c := slow("n1")
 	c.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/16")}
-	tr, err := transport.New(transport.Config{Bind: "127.0.0.1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	tr := networkOf(t).bind("127.0.0.1", 0).Transport()
 	c.Transport, c.Port = struct{ memberlist.NodeAwareTransport }{tr}, 9
 	return start(t, c)
 }
 
 // What the table says of the engine is so.
 func TestEngineTakesAliveForms(t *testing.T) {
-	n := believing(t)
-	holds := func(name string) bool {
-		return slices.ContainsFunc(n.parts().Memberlist.Members(), func(m *memberlist.Node) bool { return m.Name == name })
-	}
-	for i, f := range aliveForms {
-		arrive(t, n, aliveForm(t, fmt.Sprint("s", i), 1, f.edit))
-	}
-	for i := range 2 { // the engine reads the newest that waits first
-		name := fmt.Sprint("last", i)
-		arrive(t, n, aliveAt(t, name, 1))
-		eventually(t, func() error {
-			if !holds(name) {
-				return fmt.Errorf("the engine does not hold %s", name)
-			}
-			return nil
-		})
-	}
-	for i, f := range aliveForms {
-		eventually(t, func() error { // both markers may have overtaken it
-			if got := holds(fmt.Sprint("s", i)); got != f.taken {
-				return fmt.Errorf("%s: the engine takes it: %v, want %v", f.name, got, f.taken)
-			}
-			return nil
-		})
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := believing(t)
+		holds := func(name string) bool {
+			return slices.ContainsFunc(n.parts().Memberlist.Members(), func(m *memberlist.Node) bool { return m.Name == name })
+		}
+		for i, f := range aliveForms {
+			arrive(t, n, aliveForm(t, fmt.Sprint("s", i), 1, f.edit))
+		}
+		for i := range 2 { // the engine reads the newest that waits first
+			name := fmt.Sprint("last", i)
+			arrive(t, n, aliveAt(t, name, 1))
+			eventually(t, func() error {
+				if !holds(name) {
+					return fmt.Errorf("the engine does not hold %s", name)
+				}
+				return nil
+			})
+		}
+		for i, f := range aliveForms {
+			eventually(t, func() error { // both markers may have overtaken it
+				if got := holds(fmt.Sprint("s", i)); got != f.taken {
+					return fmt.Errorf("%s: the engine takes it: %v, want %v", f.name, got, f.taken)
+				}
+				return nil
+			})
+		}
+	})
 }
 
 // An alive message that the engine refuses tells the tap nothing either: else one forged packet would set a member's
 // incarnation so high that no accusation of it counts any more.
 func TestRefusedAliveIsNotBelieved(t *testing.T) {
 	for _, f := range aliveForms {
-		t.Run(f.name, func(t *testing.T) {
+		runVirtual(t, f.name, func(t *testing.T) {
 			n := believing(t)
 			arrive(t, n, aliveForm(t, "s", 1, func(*aliveBody) {}))
 			eventually(t, func() error { return wantState(n, "s", membership.Alive) })
@@ -118,121 +116,133 @@ func TestRefusedAliveIsNotBelieved(t *testing.T) {
 
 // The engine looks at who sent an alive message, too, when not all networks are allowed.
 func TestAliveFromANetworkThatIsNotAllowedIsNotBelieved(t *testing.T) {
-	n := believing(t)
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	for _, tt := range []struct {
-		from string
-		inc  uint32 // of the alive message
-		want uint32 // what the member is held at then
-	}{{"127.0.0.7:9", 5, 5}, {"127.1.0.1:9", 6, 5}, {"[::1]:9", 6, 5}, {"[::ffff:127.0.0.7]:9", 6, 6}} {
-		buf, err := wire.Wrap(aliveAt(t, "s", tt.inc), n.cfg.Cluster, nil)
-		if err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		n := believing(t)
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		for _, tt := range []struct {
+			from string
+			inc  uint32 // of the alive message
+			want uint32 // what the member is held at then
+		}{{"127.0.0.7:9", 5, 5}, {"127.1.0.1:9", 6, 5}, {"[::1]:9", 6, 5}, {"[::ffff:127.0.0.7]:9", 6, 6}} {
+			buf, err := wire.Wrap(aliveAt(t, "s", tt.inc), n.cfg.Cluster, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			n.parts().Tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(netip.MustParseAddrPort(tt.from)), Timestamp: time.Now()})
+			n.detector.Drain()
+			if m, _ := n.View().Member("s"); m.Incarnation != tt.want {
+				t.Errorf("after %d from %s it is held at incarnation %d, want %d", tt.inc, tt.from, m.Incarnation, tt.want)
+			}
 		}
-		n.parts().Tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(netip.MustParseAddrPort(tt.from)), Timestamp: time.Now()})
-		n.detector.Drain()
-		if m, _ := n.View().Member("s"); m.Incarnation != tt.want {
-			t.Errorf("after %d from %s it is held at incarnation %d, want %d", tt.inc, tt.from, m.Incarnation, tt.want)
-		}
-	}
+	})
 }
 
 // An alive message of incarnation 0 gets a name into the engine's table without
 // any event, so room must be kept when the name is let in.
 func TestBookBoundsNamesThatNeverJoin(t *testing.T) {
-	c := slow("n1")
-	c.MaxMembers = 8
-	n := start(t, c)
-	refused := 0
-	for i := range 100 {
-		m := &memberlist.Node{Name: fmt.Sprintf("s%d", i), Addr: []byte{127, 0, 0, 1}, Port: 9, PMin: 1, PMax: 5, PCur: 2}
-		if n.parts().Delegate.NotifyAlive(m) != nil {
-			refused++
+	inVirtualTime(t, func(t *testing.T) {
+		c := slow("n1")
+		c.MaxMembers = 8
+		n := start(t, c)
+		refused := 0
+		for i := range 100 {
+			m := &memberlist.Node{Name: fmt.Sprintf("s%d", i), Addr: []byte{127, 0, 0, 1}, Port: 9, PMin: 1, PMax: 5, PCur: 2}
+			if n.parts().Delegate.NotifyAlive(m) != nil {
+				refused++
+			}
 		}
-	}
-	if want := 100 - (c.MaxMembers - 1); refused != want {
-		t.Errorf("%d names were refused, want %d", refused, want)
-	}
-	if got := n.Stats().IgnoredMembers; got != uint64(refused) {
-		t.Errorf("%d names are counted as refused", got)
-	}
+		if want := 100 - (c.MaxMembers - 1); refused != want {
+			t.Errorf("%d names were refused, want %d", refused, want)
+		}
+		if got := n.Stats().IgnoredMembers; got != uint64(refused) {
+			t.Errorf("%d names are counted as refused", got)
+		}
+	})
 }
 
 // Forged in one packet, it once made the crash of a member look like a leave to the node that got it.
 func TestRefusedAliveDoesNotHideACrash(t *testing.T) {
-	nodes := cluster(t, 4, nil)
-	victim := nodes[3].detector.Address()
-	arrive(t, nodes[0], engineMessage(t, wire.Alive, aliveBody{Incarnation: math.MaxUint32, Node: "n4", Addr: victim.Addr().AsSlice(), Port: victim.Port()}))
-	if err := nodes[3].Close(); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range nodes[:3] {
-		eventually(t, func() error {
-			if m, _ := n.View().Member("n4"); m.State == membership.Alive || m.State == membership.Suspect {
-				return fmt.Errorf("%s holds n4 %v", n.cfg.Name, m.State)
-			}
-			return nil
-		})
-		m, _ := n.View().Member("n4")
-		if m.State != membership.Failed || m.Incarnation == math.MaxUint32 {
-			t.Errorf("%s: n4 is %v at incarnation %d, want failed", n.cfg.Name, m.State, m.Incarnation)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, nil)
+		victim := nodes[3].detector.Address()
+		arrive(t, nodes[0], engineMessage(t, wire.Alive, aliveBody{Incarnation: math.MaxUint32, Node: "n4", Addr: victim.Addr().AsSlice(), Port: victim.Port()}))
+		if err := nodes[3].Close(); err != nil {
+			t.Fatal(err)
 		}
-	}
+		for _, n := range nodes[:3] {
+			eventually(t, func() error {
+				if m, _ := n.View().Member("n4"); m.State == membership.Alive || m.State == membership.Suspect {
+					return fmt.Errorf("%s holds n4 %v", n.cfg.Name, m.State)
+				}
+				return nil
+			})
+			m, _ := n.View().Member("n4")
+			if m.State != membership.Failed || m.Incarnation == math.MaxUint32 {
+				t.Errorf("%s: n4 is %v at incarnation %d, want failed", n.cfg.Name, m.State, m.Incarnation)
+			}
+		}
+	})
 }
 
 // Gossip repeats an alive message many times. While the core is busy, the echoes leave room for an accusation.
 func TestEchoesDoNotCrowdOutAccusations(t *testing.T) {
-	n := believing(t)
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	echo, accusation := packetOf(t, n, aliveAt(t, "s", 1)), packetOf(t, n, suspectAt(t, "s", "n2", 1))
-	n.parts().Lock.Lock()
-	for range swim.MaxOffered {
-		n.parts().Tap.Inbound(echo)
-	}
-	n.parts().Tap.Inbound(accusation)
-	n.parts().Lock.Unlock()
-	if err := wantState(n, "s", membership.Suspect); err != nil {
-		t.Error(err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := believing(t)
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		echo, accusation := packetOf(t, n, aliveAt(t, "s", 1)), packetOf(t, n, suspectAt(t, "s", "n2", 1))
+		n.parts().Lock.Lock()
+		for range swim.MaxOffered {
+			n.parts().Tap.Inbound(echo)
+		}
+		n.parts().Tap.Inbound(accusation)
+		n.parts().Lock.Unlock()
+		if err := wantState(n, "s", membership.Suspect); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // What found no room is no echo when it comes again.
 func TestDroppedRefutationCountsWhenRepeated(t *testing.T) {
-	n := believing(t)
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	refutation := packetOf(t, n, aliveAt(t, "s", 2))
-	n.parts().Lock.Lock()
-	for range swim.MaxOffered {
-		n.detector.Tell(membership.Tick{})
-	}
-	n.parts().Tap.Inbound(refutation)
-	n.parts().Lock.Unlock()
-	n.detector.Drain()
-	n.parts().Tap.Inbound(refutation)
-	if m, _ := n.View().Member("s"); m.Incarnation != 2 {
-		t.Errorf("it is held at incarnation %d, want 2", m.Incarnation)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := believing(t)
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		refutation := packetOf(t, n, aliveAt(t, "s", 2))
+		n.parts().Lock.Lock()
+		for range swim.MaxOffered {
+			n.detector.Tell(membership.Tick{})
+		}
+		n.parts().Tap.Inbound(refutation)
+		n.parts().Lock.Unlock()
+		n.detector.Drain()
+		n.parts().Tap.Inbound(refutation)
+		if m, _ := n.View().Member("s"); m.Incarnation != 2 {
+			t.Errorf("it is held at incarnation %d, want 2", m.Incarnation)
+		}
+	})
 }
 
 // The engine names no incarnation. When its word makes the core begin anew with a member, an echo tells it again.
 func TestEchoAfterTheEnginesWord(t *testing.T) {
-	for name, notify := range map[string]func(memberlist.EventDelegate, *memberlist.Node){
-		"joined": memberlist.EventDelegate.NotifyJoin, "updated": memberlist.EventDelegate.NotifyUpdate,
-	} {
-		n, s := start(t, credulous("n1")), &memberlist.Node{Name: "s", Addr: net.IP{127, 0, 0, 1}, Port: 9}
-		n.parts().Delegate.NotifyJoin(s)
-		echo := packetOf(t, n, aliveForm(t, "s", 5, func(*aliveBody) {}))
-		n.parts().Tap.Inbound(echo)
-		n.detector.Tell(membership.EngineFailed{Name: "s"}) // for the core alone, as by a verdict
-		notify(n.parts().Delegate, s)
-		n.parts().Tap.Inbound(echo)
-		if m, _ := n.View().Member("s"); m.State != membership.Alive || m.Incarnation != 5 {
-			t.Errorf("%s: it is %v at incarnation %d, want alive at 5", name, m.State, m.Incarnation)
+	inVirtualTime(t, func(t *testing.T) {
+		for name, notify := range map[string]func(memberlist.EventDelegate, *memberlist.Node){
+			"joined": memberlist.EventDelegate.NotifyJoin, "updated": memberlist.EventDelegate.NotifyUpdate,
+		} {
+			n, s := start(t, credulous("n1")), &memberlist.Node{Name: "s", Addr: net.IP{127, 0, 0, 1}, Port: 9}
+			n.parts().Delegate.NotifyJoin(s)
+			echo := packetOf(t, n, aliveForm(t, "s", 5, func(*aliveBody) {}))
+			n.parts().Tap.Inbound(echo)
+			n.detector.Tell(membership.EngineFailed{Name: "s"}) // for the core alone, as by a verdict
+			notify(n.parts().Delegate, s)
+			n.parts().Tap.Inbound(echo)
+			if m, _ := n.View().Member("s"); m.State != membership.Alive || m.Incarnation != 5 {
+				t.Errorf("%s: it is %v at incarnation %d, want alive at 5", name, m.State, m.Incarnation)
+			}
 		}
-	}
+	})
 }
 
 func packetOf(t *testing.T, n *Node, message []byte) *memberlist.Packet {

@@ -69,11 +69,7 @@ func TestClusterWithMuchStateOfItsOwn(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			m, err := memberlist.Create(mc)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = m.Shutdown() })
+			m := startPlain(t, mc)
 			n := start(t, c)
 			if _, err := n.Join(t.Context(), []string{m.LocalNode().Address()}); err != nil {
 				t.Fatal(err)
@@ -95,11 +91,7 @@ func TestStrangerWithMuchState(t *testing.T) {
 	mc.Name, mc.BindAddr, mc.BindPort, mc.LogOutput = "other", "127.0.0.2", 0, io.Discard
 	mc.EnableCompression = false
 	mc.Delegate = &bigState{state: make([]byte, 5<<20)}
-	m, err := memberlist.Create(mc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = m.Shutdown() })
+	m := startPlain(t, mc)
 	if _, err := m.Join(seedOf(n)); err == nil { // it may not come to read why: it still writes when the stream is closed
 		t.Error("it has joined")
 	}

@@ -28,48 +28,50 @@ func sees(n *Node, owner string, want ...string) error {
 }
 
 func TestBoardsReachAll(t *testing.T) {
-	nodes := []*Node{start(t, quick("a")), start(t, quick("b")), start(t, quick("c"))}
-	for _, n := range nodes[1:] {
-		if _, err := n.Join(t.Context(), []string{nodes[0].View().Self().Addr.String()}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	woken := make(chan struct{}, 1000)
-	nodes[2].boards.OnChange(func() { woken <- struct{}{} })
-	all := func(owner string, want ...string) {
-		t.Helper()
-		eventually(t, func() error {
-			for _, n := range nodes {
-				if err := sees(n, owner, want...); err != nil {
-					return err
-				}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := []*Node{start(t, quick("a")), start(t, quick("b")), start(t, quick("c"))}
+		for _, n := range nodes[1:] {
+			if _, err := n.Join(t.Context(), []string{nodes[0].View().Self().Addr.String()}); err != nil {
+				t.Fatal(err)
 			}
-			return nil
-		})
-	}
-	for _, key := range []string{"web", "db"} {
-		if err := nodes[0].Post(key, SlotService, []byte(key+" passes")); err != nil {
+		}
+		woken := make(chan struct{}, 1000)
+		nodes[2].boards.OnChange(func() { woken <- struct{}{} })
+		all := func(owner string, want ...string) {
+			t.Helper()
+			eventually(t, func() error {
+				for _, n := range nodes {
+					if err := sees(n, owner, want...); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		}
+		for _, key := range []string{"web", "db"} {
+			if err := nodes[0].Post(key, SlotService, []byte(key+" passes")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all("a", "web passes", "db passes")
+		if err := nodes[0].Post("web", SlotService, []byte("web fails")); err != nil {
 			t.Fatal(err)
 		}
-	}
-	all("a", "web passes", "db passes")
-	if err := nodes[0].Post("web", SlotService, []byte("web fails")); err != nil {
-		t.Fatal(err)
-	}
-	all("a", "web fails", "db passes")
-	if err := nodes[0].Clear("web"); err != nil {
-		t.Fatal(err)
-	}
-	all("a", "db passes")
-	if len(woken) < 3 {
-		t.Errorf("the listener was called %d times for 3 changes", len(woken))
-	}
+		all("a", "web fails", "db passes")
+		if err := nodes[0].Clear("web"); err != nil {
+			t.Fatal(err)
+		}
+		all("a", "db passes")
+		if len(woken) < 3 {
+			t.Errorf("the listener was called %d times for 3 changes", len(woken))
+		}
+	})
 }
 
 // A new process of a node goes on from what the one before has posted, which it has kept or gets from the member that it joins through.
 func TestBoardAfterARestart(t *testing.T) {
 	for _, kept := range []bool{true, false} {
-		t.Run(fmt.Sprintf("kept=%v", kept), func(t *testing.T) {
+		runVirtual(t, fmt.Sprintf("kept=%v", kept), func(t *testing.T) {
 			other := start(t, quick("other"))
 			first := start(t, quick("n"))
 			if _, err := first.Join(t.Context(), []string{other.detector.Address().String()}); err != nil {
@@ -126,51 +128,55 @@ func TestBoardAfterARestart(t *testing.T) {
 }
 
 func TestAwaitBoard(t *testing.T) {
-	var nodes []*Node
-	for _, name := range []string{"a", "b", "c"} {
-		c := quick(name)
-		c.Detector, c.SuspicionMult = DetectorMemberlist, 50 // so that one that is gone counts for 10 s yet
-		nodes = append(nodes, start(t, c))
-	}
-	for _, n := range nodes[1:] {
-		if _, err := n.Join(t.Context(), []string{nodes[0].detector.Address().String()}); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		var nodes []*Node
+		for _, name := range []string{"a", "b", "c"} {
+			c := quick(name)
+			c.Detector, c.SuspicionMult = DetectorMemberlist, 50 // so that one that is gone counts for 10 s yet
+			nodes = append(nodes, start(t, c))
 		}
-	}
-	eventually(t, func() error {
-		if len(nodes[0].detector.Others()) != 2 {
-			return fmt.Errorf("%d others", len(nodes[0].detector.Others()))
+		for _, n := range nodes[1:] {
+			if _, err := n.Join(t.Context(), []string{nodes[0].detector.Address().String()}); err != nil {
+				t.Fatal(err)
+			}
 		}
-		return nil
-	})
-	for i := range 20 { // more than are sent at once
-		if err := nodes[0].Post(fmt.Sprint(i), SlotService, []byte("drains")); err != nil {
-			t.Fatal(err)
+		eventually(t, func() error {
+			if len(nodes[0].detector.Others()) != 2 {
+				return fmt.Errorf("%d others", len(nodes[0].detector.Others()))
+			}
+			return nil
+		})
+		for i := range 20 { // more than are sent at once
+			if err := nodes[0].Post(fmt.Sprint(i), SlotService, []byte("drains")); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if silent, err := nodes[0].AwaitBoard(t.Context()); err != nil {
-		t.Fatal(silent, err)
-	}
-	for _, n := range nodes {
-		if got := len(n.Boards().Of("a")); got != 21 {
-			t.Errorf("%s has %d slots, not 21", n.cfg.Name, got)
+		if silent, err := nodes[0].AwaitBoard(t.Context()); err != nil {
+			t.Fatal(silent, err)
 		}
-	}
+		for _, n := range nodes {
+			if got := len(n.Boards().Of("a")); got != 21 {
+				t.Errorf("%s has %d slots, not 21", n.cfg.Name, got)
+			}
+		}
 
-	if err := nodes[2].Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := nodes[0].Post("web", SlotService, []byte("drains")); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	if silent, err := nodes[0].AwaitBoard(ctx); !errors.Is(err, context.DeadlineExceeded) || fmt.Sprint(silent) != "[c]" {
-		t.Errorf("silent: %v, %v", silent, err)
-	}
+		if err := nodes[2].Close(); err != nil {
+			t.Fatal(err)
+		}
+		if err := nodes[0].Post("web", SlotService, []byte("drains")); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if silent, err := nodes[0].AwaitBoard(ctx); !errors.Is(err, context.DeadlineExceeded) || fmt.Sprint(silent) != "[c]" {
+			t.Errorf("silent: %v, %v", silent, err)
+		}
+	})
 }
 
 // Another program that gossips by memberlist, such as Serf, is in the cluster: boards get past it, and it hears nothing of them.
+//
+// The nodes need sockets, because only gossip/transport shows them the streams that they accept.
 func TestBoardsBesideAnotherProgram(t *testing.T) {
 	for _, payload := range [][]byte{nil, {1, 0x90}} { // plain memberlist; Serf tells its coordinates
 		other := startOther(t, "other", 0, func(p *otherProgram, _ *memberlist.Config) { p.payload = payload })

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"heartbeat/gossip"
-	"heartbeat/simulator/virtual/bubble"
 )
 
 // n2 leads and n3 waits. Each case ends n2's tenure in another way, and n5, which takes no part, reports why.
@@ -26,16 +24,14 @@ func TestLeaderChangesHaveACause(t *testing.T) {
 	} {
 		t.Run(how, func(t *testing.T) {
 			voter := filepath.Join(t.TempDir(), "voter")
-			err := bubble.Run(t, func(ctx context.Context) error {
-				var cut atomic.Bool
-				m := startMachines(ctx, t, func(from, to int) bool { return cut.Load() && (from == 1 || to == 1) })
-				defer m.die(0, 1, 2, 3, 4)
+			onMachines(t, func(t *testing.T, m *machines) {
+				ctx := t.Context()
 				watcher := m.nodes[4].Watch(0).Include(gossip.EventLead)
 				if err := errors.Join(m.nodes[0].OpenVoter(voter), m.nodes[0].BootstrapVoters(ctx, 0, "n1")); err != nil {
-					return err
+					t.Fatal(err)
 				}
-				if err := failOver(ctx, m, how, &cut); err != nil {
-					return err
+				if err := failOver(ctx, m, how); err != nil {
+					t.Fatal(err)
 				}
 				wait, cancel := context.WithTimeout(ctx, time.Minute)
 				defer cancel()
@@ -48,16 +44,12 @@ func TestLeaderChangesHaveACause(t *testing.T) {
 				if want := "n2 acquired first, " + want; strings.Join(got, ", ") != want {
 					t.Errorf("events: %q, want %s", got, want)
 				}
-				return nil
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
 		})
 	}
 }
 
-func failOver(ctx context.Context, m *machines, how string, cut *atomic.Bool) error {
+func failOver(ctx context.Context, m *machines, how string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	var opts gossip.CampaignOptions
@@ -90,7 +82,7 @@ func failOver(ctx context.Context, m *machines, how string, cut *atomic.Bool) er
 	case "leave":
 		err = errors.Join(m.nodes[1].Leave(ctx), m.nodes[1].Close())
 	case "cut off":
-		cut.Store(true)
+		m.isolate(1)
 	}
 	if err != nil {
 		return err
@@ -110,20 +102,18 @@ func failOver(ctx context.Context, m *machines, how string, cut *atomic.Bool) er
 // The candidate reaches the only voter through a relay, and leads for as long as it sends heartbeats.
 func TestWatchedCampaignBehindACutLink(t *testing.T) {
 	voter := filepath.Join(t.TempDir(), "voter")
-	err := bubble.Run(t, func(ctx context.Context) error {
-		var cut atomic.Bool
-		m := startMachines(ctx, t, func(from, to int) bool { return cut.Load() && from+to == 1 })
-		defer m.die(0, 1, 2, 3, 4)
+	onMachines(t, func(t *testing.T, m *machines) {
+		ctx := t.Context()
 		if err := errors.Join(m.nodes[0].OpenVoter(voter), m.nodes[0].BootstrapVoters(ctx, 0, "n1")); err != nil {
-			return err
+			t.Fatal(err)
 		}
-		cut.Store(true)
+		m.net.Cut(m.host(0, gossip.DefaultPort), m.host(1, gossip.DefaultPort))
 		time.Sleep(30 * time.Second)
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		l, err := m.nodes[1].Campaign(ctx, "db", gossip.CampaignOptions{Watchdog: 2 * time.Second})
 		if err != nil {
-			return err
+			t.Fatal(err)
 		}
 		for range 30 {
 			l.Beat()
@@ -133,9 +123,5 @@ func TestWatchedCampaignBehindACutLink(t *testing.T) {
 		if time.Sleep(12 * time.Second); working != nil || l.Context().Err() == nil {
 			t.Errorf("with heartbeats: %v; without: %v", working, l.Context().Err())
 		}
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

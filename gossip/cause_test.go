@@ -46,7 +46,7 @@ func engineMessage(t testing.TB, kind wire.Kind, body any) []byte {
 // aliveAt says that a member is alive where nobody answers.
 func aliveAt(t testing.TB, name string, incarnation uint32) []byte {
 	return engineMessage(t, wire.Alive, aliveBody{
-		Incarnation: incarnation, Node: name, Addr: silentAt.IP.To4(), Port: uint16(silentAt.Port), Vsn: []uint8{1, 5, 2, 0, 0, 0},
+		Incarnation: incarnation, Node: name, Addr: silentAt(t).IP.To4(), Port: uint16(silentAt(t).Port), Vsn: []uint8{1, 5, 2, 0, 0, 0},
 	})
 }
 
@@ -58,8 +58,13 @@ func suspectAt(t testing.TB, name, from string, incarnation uint32) []byte {
 	return engineMessage(t, wire.Suspect, accusationBody{incarnation, name, from})
 }
 
-// silentAt is where members are that only exist in messages. Somebody listens there who says nothing, or the machine would refuse packets for them.
-var silentAt = silent.LocalAddr().(*net.UDPAddr)
+// silentAt is the address of members that exist only in messages. Nothing there answers or refuses a packet.
+func silentAt(t testing.TB) *net.UDPAddr {
+	if networkOf(t) != nil {
+		return &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 19} // no host has it
+	}
+	return silent.LocalAddr().(*net.UDPAddr)
+}
 
 var silent = func() *net.UDPConn {
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -80,7 +85,7 @@ func arrive(t testing.TB, n *Node, messages ...[]byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &memberlist.Packet{Buf: buf, From: silentAt, Timestamp: time.Now()}
+		p := &memberlist.Packet{Buf: buf, From: silentAt(t), Timestamp: time.Now()}
 		if p = n.parts().Tap.Inbound(p); p != nil {
 			packets = append(packets, p)
 		}
@@ -158,7 +163,7 @@ func TestCauseOfALoss(t *testing.T) {
 			},
 		}},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
+		runVirtual(t, tc.name, func(t *testing.T) {
 			n := start(t, credulous("n1"))
 			for _, step := range tc.steps {
 				messages, want := step(t)
@@ -172,10 +177,9 @@ func TestCauseOfALoss(t *testing.T) {
 // A leave is gossiped for seconds. What still passes of it after the member was
 // started again must not make a later crash look like a leave.
 func TestEchoOfALeaveDoesNotHideACrash(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
+	inVirtualTime(t, func(t *testing.T) {
 		c := quick("n1")
 		c.ProbeInterval = 500 * time.Millisecond
-		network.attach(&c)
 		n := start(t, c)
 		arrive(t, n, aliveAt(t, "s", 1))
 		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
@@ -199,73 +203,81 @@ func TestEchoOfALeaveDoesNotHideACrash(t *testing.T) {
 
 // While a cluster moves to encryption plain messages count, also for the tap.
 func TestCauseOfALossWhilePlainMessagesAreAccepted(t *testing.T) {
-	c := credulous("n1")
-	var err error
-	if c.Keyring, err = NewKeyring(newKey(t, 128)); err != nil {
-		t.Fatal(err)
-	}
-	c.AcceptPlain, c.SendPlain = true, true
-	n := start(t, c)
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	arrive(t, n, deadAt(t, "s", "n2", 1))
-	eventually(t, func() error {
-		if m, _ := n.View().Member("s"); m.State == membership.Alive {
-			return fmt.Errorf("it is still %v", m.State)
+	inVirtualTime(t, func(t *testing.T) {
+		c := credulous("n1")
+		var err error
+		if c.Keyring, err = NewKeyring(newKey(t, 128)); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		c.AcceptPlain, c.SendPlain = true, true
+		n := start(t, c)
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		arrive(t, n, deadAt(t, "s", "n2", 1))
+		eventually(t, func() error {
+			if m, _ := n.View().Member("s"); m.State == membership.Alive {
+				return fmt.Errorf("it is still %v", m.State)
+			}
+			return nil
+		})
+		if err := wantState(n, "s", membership.Failed); err != nil {
+			t.Error(err)
+		}
 	})
-	if err := wantState(n, "s", membership.Failed); err != nil {
-		t.Error(err)
-	}
 }
 
 // Two nodes with one name must not confuse what is known of the one that is
 // held: the other one's messages are none of its.
 func TestNamesakeDoesNotSpeakForAMember(t *testing.T) {
-	n := start(t, slow("n1"))
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	arrive(t, n, engineMessage(t, wire.Alive, aliveBody{
-		Incarnation: 99, Node: "s", Addr: []byte{127, 0, 0, 2}, Port: 9, Vsn: []uint8{1, 5, 2, 0, 0, 0},
-	}))
-	arrive(t, n, suspectAt(t, "s", "n2", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Suspect) })
-	if m, _ := n.View().Member("s"); m.Incarnation != 1 {
-		t.Errorf("the namesake raised its incarnation to %d", m.Incarnation)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, slow("n1"))
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		arrive(t, n, engineMessage(t, wire.Alive, aliveBody{
+			Incarnation: 99, Node: "s", Addr: []byte{127, 0, 0, 2}, Port: 9, Vsn: []uint8{1, 5, 2, 0, 0, 0},
+		}))
+		arrive(t, n, suspectAt(t, "s", "n2", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Suspect) })
+		if m, _ := n.View().Member("s"); m.Incarnation != 1 {
+			t.Errorf("the namesake raised its incarnation to %d", m.Incarnation)
+		}
+	})
 }
 
 // Who only overhears that a stranger leaves has no member to show for it.
 func TestLeaveOfAStrangerIsNoMember(t *testing.T) {
-	n := start(t, slow("n1"))
-	arrive(t, n, deadAt(t, "stranger", "stranger", 7))
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	if m, ok := n.View().Member("stranger"); ok {
-		t.Errorf("it is a member: %+v", m)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, slow("n1"))
+		arrive(t, n, deadAt(t, "stranger", "stranger", 7))
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		if m, ok := n.View().Member("stranger"); ok {
+			t.Errorf("it is a member: %+v", m)
+		}
+	})
 }
 
 // Names come from the network and go to terminals.
 func TestNamesFromTheNetworkGarbleNoTerminal(t *testing.T) {
-	n := start(t, slow("n1"))
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	evil := "\x1b[2J\x07evil"
-	order, err := wire.Encode(&wire.ForcedOut{Subject: evil, By: evil, ID: 1, Prune: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	memory, err := wire.Encode(&wire.StateSync{Records: []wire.Record{{Name: evil, Addr: netip.MustParseAddrPort("10.0.0.1:7946"), Incarnation: 1, State: wire.StateFailed}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	arrive(t, n, suspectAt(t, "s", evil, 1), append([]byte{byte(wire.User)}, order...))
-	delegate{n}.MergeRemoteState(memory, false)
-	arrive(t, n, suspectAt(t, "s", "n2", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Suspect) })
-	if text := fmt.Sprint(n.Journal(""), n.View().Members()); strings.Contains(text, "\x1b") {
-		t.Errorf("%q", text)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, slow("n1"))
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		evil := "\x1b[2J\x07evil"
+		order, err := wire.Encode(&wire.ForcedOut{Subject: evil, By: evil, ID: 1, Prune: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		memory, err := wire.Encode(&wire.StateSync{Records: []wire.Record{{Name: evil, Addr: netip.MustParseAddrPort("10.0.0.1:7946"), Incarnation: 1, State: wire.StateFailed}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		arrive(t, n, suspectAt(t, "s", evil, 1), append([]byte{byte(wire.User)}, order...))
+		delegate{n}.MergeRemoteState(memory, false)
+		arrive(t, n, suspectAt(t, "s", "n2", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Suspect) })
+		if text := fmt.Sprint(n.Journal(""), n.View().Members()); strings.Contains(text, "\x1b") {
+			t.Errorf("%q", text)
+		}
+	})
 }

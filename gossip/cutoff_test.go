@@ -1,75 +1,92 @@
 package gossip_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net/netip"
+	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/membership"
-	"heartbeat/simulator/fabric"
-	"heartbeat/simulator/virtual/bubble"
+	"heartbeat/simulator/gossiptest"
 )
 
 // machines are five nodes, each with a server at its address, and a network that can be cut.
 type machines struct {
 	t       *testing.T
+	net     *gossiptest.Network
 	nodes   []*gossip.Node
-	servers []*fabric.Endpoint
+	servers []net.Listener
 }
 
 const machineCount = 5
 
-// startMachines joins the nodes and waits until all count as members that are there to stay. To cut, the servers are nodes of their own, behind the others.
-func startMachines(ctx context.Context, t *testing.T, cut func(from, to int) bool) *machines {
-	net := fabric.New(fabric.Config{Links: func(from, to int, _ fabric.Proto) fabric.Link {
-		return fabric.Link{Delay: time.Millisecond, Cut: cut(from, to)}
-	}})
-	m := &machines{t: t}
-	began := time.Now()
-	for i := range machineCount {
-		listen := func(node int, port uint16) *fabric.Endpoint {
-			e, err := net.Listen(node, netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), port))
-			if err != nil {
-				t.Fatal(err)
+// onMachines runs a test once the nodes have joined and all count as stable members.
+func onMachines(t *testing.T, test func(*testing.T, *machines)) {
+	t.Helper()
+	gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+		m := &machines{t: t, net: network}
+		f := newFleet(t, network, 0, nil)
+		for i := range machineCount {
+			n := f.start(fmt.Sprint("n", i+1), m.host(i, gossip.DefaultPort).Addr(), false)
+			m.nodes, m.servers = append(m.nodes, n), append(m.servers, m.serve(i))
+			t.Cleanup(func() { m.die(i) })
+			if i > 0 {
+				_, err := n.Join(t.Context(), []string{fleetSeed})
+				must(t, err)
 			}
-			return e
+			must(t, n.PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}))
 		}
-		server := listen(machineCount+i, 80)
-		go func() {
-			for {
-				select {
-				case c := <-server.StreamCh():
-					c.Close()
-				case <-ctx.Done():
-					return
-				}
-			}
-		}()
-		cfg := gossip.LAN()
-		cfg.Name, cfg.Transport = fmt.Sprint("n", i+1), listen(i, 7946)
-		cfg.Clock = func() time.Duration { return time.Since(began) }
-		n, err := gossip.Start(ctx, cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if i > 0 {
-			if _, err := n.Join(ctx, []string{"10.0.0.1:7946"}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := n.PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}); err != nil {
-			t.Fatal(err)
-		}
-		m.nodes, m.servers = append(m.nodes, n), append(m.servers, server)
+		time.Sleep(time.Minute)
+		test(t, m)
+	})
+}
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
 	}
-	time.Sleep(time.Minute)
-	return m
+}
+
+// host returns one port of a machine. Each is a host of its own, so that gossip can be cut alone.
+func (m *machines) host(i, port int) *gossiptest.Host {
+	return m.net.Host(fmt.Sprintf("10.0.0.%d:%d", i+1, port))
+}
+
+func (m *machines) serve(i int) net.Listener {
+	server, err := m.host(i, 80).Listen(80)
+	must(m.t, err)
+	go func() {
+		for c, err := server.Accept(); err == nil; c, err = server.Accept() {
+			c.Close()
+		}
+	}()
+	return server
+}
+
+// split separates the first machines from the others. It replaces an earlier split, which 0 ends.
+func (m *machines) split(first int) {
+	var side []*gossiptest.Host
+	for i := range first {
+		side = append(side, m.host(i, gossip.DefaultPort), m.host(i, 80))
+	}
+	m.net.Partition(side...)
+}
+
+// cutFrom cuts a node off from one port of all machines.
+func (m *machines) cutFrom(node, port int) {
+	for i := range machineCount {
+		m.net.Cut(m.host(node, gossip.DefaultPort), m.host(i, port))
+	}
+}
+
+// isolate cuts a node off from all nodes and servers. Its own server stays reachable.
+func (m *machines) isolate(node int) {
+	m.cutFrom(node, gossip.DefaultPort)
+	m.cutFrom(node, 80)
 }
 
 // list is where n1 sends traffic, with ! where no instance is well.
@@ -108,32 +125,22 @@ func (m *machines) keep(when string, d time.Duration, want string) {
 	}
 }
 
-// die ends machines.
-func (m *machines) die(which ...int) {
-	for _, i := range which {
-		if err := errors.Join(m.nodes[i].Close(), m.servers[i].Shutdown()); err != nil {
-			m.t.Error(err)
-		}
-	}
-}
+// die ends a machine.
+func (m *machines) die(i int) { must(m.t, m.nodes[i].Close(), m.servers[i].Close()) }
 
 // TestANodeThatIsCutOffAsksForItself lets n1 lose sight of more and more machines.
 func TestANodeThatIsCutOffAsksForItself(t *testing.T) {
-	err := bubble.Run(t, func(ctx context.Context) error {
-		var cut atomic.Int32 // those below are apart from the others
-		m := startMachines(ctx, t, func(from, to int) bool {
-			return (from%machineCount < int(cut.Load())) != (to%machineCount < int(cut.Load()))
-		})
+	onMachines(t, func(t *testing.T, m *machines) {
 		m.see("at the beginning", time.Second, "n1 n2 n3 n4 n5")
-		cut.Store(2)
+		m.split(2)
 		m.see("with n2 alone", time.Minute, "n1 n2")
-		cut.Store(0)
+		m.split(0)
 		m.see("when all are back", time.Minute, "n1 n2 n3 n4 n5")
 		if err := m.nodes[0].ClearService("web"); err != nil {
 			t.Fatal(err)
 		}
 		m.see("without its own", 10*time.Second, "n2 n3 n4 n5")
-		cut.Store(1)
+		m.split(1)
 		m.see("when it reaches nobody", time.Minute, "n2! n3! n4! n5!")
 		began := time.Now()
 		for ; m.nodes[0].Services().FrozenSince().IsZero(); m.keep("while it is cut off", time.Second, "n2! n3! n4! n5!") {
@@ -141,25 +148,16 @@ func TestANodeThatIsCutOffAsksForItself(t *testing.T) {
 				t.Fatal("n1 does not say since when it is cut off")
 			}
 		}
-		cut.Store(0)
+		m.split(0)
 		m.see("when all are back again", time.Minute, "n2 n3 n4 n5")
-		m.die(0, 1, 2, 3, 4)
-		return nil
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 // TestTrafficWithoutGossip has a node hear no other for ten minutes, and reach their servers all the same: it keeps each for as long as that answers.
 func TestTrafficWithoutGossip(t *testing.T) {
-	err := bubble.Run(t, func(ctx context.Context) error {
-		var cut atomic.Bool
-		m := startMachines(ctx, t, func(from, to int) bool {
-			return cut.Load() && from < machineCount && to < machineCount && (from == 0) != (to == 0)
-		})
+	onMachines(t, func(t *testing.T, m *machines) {
 		m.see("at the beginning", time.Second, "n1 n2 n3 n4 n5")
-		cut.Store(true)
+		m.cutFrom(0, gossip.DefaultPort)
 		m.keep("without gossip", 5*time.Minute, "n1 n2 n3 n4 n5")
 		if got := m.nodes[0].View().Condition(); got != membership.Isolated {
 			t.Errorf("n1 is %v", got)
@@ -167,12 +165,7 @@ func TestTrafficWithoutGossip(t *testing.T) {
 		m.die(3)
 		m.see("without n4", 5*time.Second, "n1 n2 n3 n5")
 		m.keep("in the second five minutes", 5*time.Minute, "n1 n2 n3 n5")
-		cut.Store(false)
+		m.net.Heal()
 		m.keep("with the others again", time.Minute, "n1 n2 n3 n5")
-		m.die(0, 1, 2, 4)
-		return nil
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }

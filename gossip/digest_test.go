@@ -20,17 +20,12 @@ import (
 func payloadNode(t *testing.T, name string, say func() []byte, join *Node) *memberlist.Memberlist {
 	t.Helper()
 	mc := memberlist.DefaultLocalConfig()
-	mc.Name, mc.BindAddr, mc.BindPort = name, "127.0.0.1", 0
-	mc.AdvertiseAddr = "127.0.0.1"
+	mc.Name, mc.BindAddr, mc.BindPort = name, host, 0
 	mc.Logger = log.New(io.Discard, "", 0)
 	if say != nil {
 		mc.Ping = sayer{say}
 	}
-	m, err := memberlist.Create(mc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = m.Shutdown() })
+	m := startPlain(t, mc)
 	if _, err := m.Join([]string{join.detector.Address().String()}); err != nil {
 		t.Fatal(err)
 	}
@@ -45,9 +40,6 @@ func (sayer) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {}
 
 // Whatever a peer says, at most one exchange a spacing comes of it, and what it says otherwise is not believed.
 func TestHostileDigests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	for name, say := range map[string]func(*rand.Rand) []byte{
 		"random bytes": func(rng *rand.Rand) []byte {
 			b := make([]byte, rng.IntN(64))
@@ -61,7 +53,7 @@ func TestHostileDigests(t *testing.T) {
 			return wire.Digest{Sum: rng.Uint64(), Held: rng.Uint32N(wire.MaxHeld)}.Encode()
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		runVirtual(t, name, func(t *testing.T) {
 			var acks atomic.Int32
 			n := start(t, quick("n1"))
 			payloadNode(t, "liar", func() []byte { return say(rand.New(rand.NewPCG(1, uint64(acks.Add(1))))) }, n)
@@ -88,92 +80,98 @@ func TestHostileDigests(t *testing.T) {
 
 // Plain memberlist nodes tell no digest: nothing is compared with them and nothing follows.
 func TestDigestsBesidePlainNodes(t *testing.T) {
-	nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
-	payloadNode(t, "plain", nil, nodes[0])
-	for _, n := range nodes {
-		eventually(t, func() error { return wantCounts(n, 3, 0, 0) })
-		eventually(t, func() error {
-			if _, known := n.RTT("plain"); !known {
-				return errors.New("it was not probed")
-			}
-			if c := n.Stats().Digest; c.Comparisons == 0 {
-				return errors.New("nothing was compared")
-			}
-			return nil
-		})
-	}
-	own, peers, err := nodes[0].AskDigests(t.Context())
-	if err != nil || own.Held != 3 || len(peers) != 2 {
-		t.Fatalf("%+v %+v %v", own, peers, err)
-	}
-	if p := peers[0]; p.Name != "n2" || !p.Asked || p.Silent || !p.Told || p.Digest.Held != 3 {
-		t.Errorf("%+v", p)
-	}
-	if p := peers[1]; p.Name != "plain" || p.Silent || p.Told {
-		t.Errorf("%+v", p)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
+		payloadNode(t, "plain", nil, nodes[0])
+		for _, n := range nodes {
+			eventually(t, func() error { return wantCounts(n, 3, 0, 0) })
+			eventually(t, func() error {
+				if _, known := n.RTT("plain"); !known {
+					return errors.New("it was not probed")
+				}
+				if c := n.Stats().Digest; c.Comparisons == 0 {
+					return errors.New("nothing was compared")
+				}
+				return nil
+			})
+		}
+		own, peers, err := nodes[0].AskDigests(t.Context())
+		if err != nil || own.Held != 3 || len(peers) != 2 {
+			t.Fatalf("%+v %+v %v", own, peers, err)
+		}
+		if p := peers[0]; p.Name != "n2" || !p.Asked || p.Silent || !p.Told || p.Digest.Held != 3 {
+			t.Errorf("%+v", p)
+		}
+		if p := peers[1]; p.Name != "plain" || p.Silent || p.Told {
+			t.Errorf("%+v", p)
+		}
+	})
 }
 
 func TestAskDigests(t *testing.T) {
-	for _, encrypted := range []bool{false, true} {
-		key, err := GenerateKey(256)
-		if err != nil {
-			t.Fatal(err)
-		}
-		nodes := cluster(t, 4, func(c *Config) {
-			c.Cluster = "blue"
-			c.SuspicionMult, c.VerdictRestart = 60, time.Minute // the dead one is to be held
-			if encrypted {
-				if c.Keyring, err = NewKeyring(key); err != nil {
-					t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		for _, encrypted := range []bool{false, true} {
+			key, err := GenerateKey(256)
+			if err != nil {
+				t.Fatal(err)
+			}
+			nodes := cluster(t, 4, func(c *Config) {
+				c.Cluster = "blue"
+				c.SuspicionMult, c.VerdictRestart = 60, time.Minute // the dead one is to be held
+				if encrypted {
+					if c.Keyring, err = NewKeyring(key); err != nil {
+						t.Fatal(err)
+					}
+				}
+			})
+			_ = nodes[3].Close() // it crashes
+			// Its last acks may still be waiting to be read.
+			_, _, _ = nodes[0].AskDigests(t.Context())
+			own, peers, err := nodes[0].AskDigests(t.Context())
+			if err != nil || len(peers) != 3 || own.Held != 4 {
+				t.Fatalf("%+v %+v %v", own, peers, err)
+			}
+			for _, p := range peers[:2] {
+				if p.Silent || !p.Told || p.Digest != own {
+					t.Errorf("%+v, this node has %+v", p, own)
 				}
 			}
-		})
-		_ = nodes[3].Close() // it crashes
-		// Its last acks may still be waiting to be read.
-		_, _, _ = nodes[0].AskDigests(t.Context())
-		own, peers, err := nodes[0].AskDigests(t.Context())
-		if err != nil || len(peers) != 3 || own.Held != 4 {
-			t.Fatalf("%+v %+v %v", own, peers, err)
-		}
-		for _, p := range peers[:2] {
-			if p.Silent || !p.Told || p.Digest != own {
-				t.Errorf("%+v, this node has %+v", p, own)
+			if p := peers[2]; p.Name != "n4" || !p.Silent {
+				t.Errorf("the dead one: %+v", p)
+			}
+			_ = nodes[0].Close()
+			if _, _, err := nodes[0].AskDigests(t.Context()); !errors.Is(err, ErrClosed) {
+				t.Errorf("after Close: %v", err)
 			}
 		}
-		if p := peers[2]; p.Name != "n4" || !p.Silent {
-			t.Errorf("the dead one: %+v", p)
+		c := quick("off")
+		c.SyncDigest = false
+		n := start(t, c)
+		if _, _, err := n.AskDigests(t.Context()); !errors.Is(err, ErrNoDigest) {
+			t.Errorf("without digests: %v", err)
 		}
-		_ = nodes[0].Close()
-		if _, _, err := nodes[0].AskDigests(t.Context()); !errors.Is(err, ErrClosed) {
-			t.Errorf("after Close: %v", err)
+		if n.Info().Digest != nil || (delegate{n}).AckPayload() != nil {
+			t.Error("a node without digests tells one")
 		}
-	}
-	c := quick("off")
-	c.SyncDigest = false
-	n := start(t, c)
-	if _, _, err := n.AskDigests(t.Context()); !errors.Is(err, ErrNoDigest) {
-		t.Errorf("without digests: %v", err)
-	}
-	if n.Info().Digest != nil || (delegate{n}).AckPayload() != nil {
-		t.Error("a node without digests tells one")
-	}
+	})
 }
 
 // What a node publishes is the digest of its view.
 func TestDigestIsPublished(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	if _, err := nodes[0].UpdateTags(t.Context(), map[string]string{"a": "b"}, nil); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error {
-		want := *nodes[0].Info().Digest
-		for _, n := range nodes {
-			said, ok := wire.DecodeDigest(delegate{n}.AckPayload())
-			if got := (membership.Digest{Sum: said.Sum, Held: int(said.Held)}); !ok || got != want || got != *n.Info().Digest || got.Held != 3 {
-				return fmt.Errorf("%s tells %+v, want %+v", n.cfg.Name, got, want)
-			}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		if _, err := nodes[0].UpdateTags(t.Context(), map[string]string{"a": "b"}, nil); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		eventually(t, func() error {
+			want := *nodes[0].Info().Digest
+			for _, n := range nodes {
+				said, ok := wire.DecodeDigest(delegate{n}.AckPayload())
+				if got := (membership.Digest{Sum: said.Sum, Held: int(said.Held)}); !ok || got != want || got != *n.Info().Digest || got.Held != 3 {
+					return fmt.Errorf("%s tells %+v, want %+v", n.cfg.Name, got, want)
+				}
+			}
+			return nil
+		})
 	})
 }

@@ -12,7 +12,7 @@ import (
 // What is to be known at once reaches those who are named without any gossip.
 func TestSentDirectly(t *testing.T) {
 	for _, encrypted := range []bool{false, true} {
-		t.Run(fmt.Sprintf("encrypted=%v", encrypted), func(t *testing.T) {
+		runVirtual(t, fmt.Sprintf("encrypted=%v", encrypted), func(t *testing.T) {
 			key, err := GenerateKey(128)
 			if err != nil {
 				t.Fatal(err)

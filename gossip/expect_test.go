@@ -12,112 +12,121 @@ import (
 )
 
 func TestExpectRestoresOnlyWhatTheClusterLost(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	a, peer, pruned := nodes[0], nodes[1].Self(), nodes[2].Self()
-	_ = nodes[2].Close()
-	eventually(t, func() error { return a.ForceLeave(t.Context(), pruned.Name, true) })
-	now := time.Now()
-	member := func(name string, state membership.State, age time.Duration) membership.Member {
-		addr := netip.MustParseAddrPort("127.0.0.1:1")
-		return membership.Member{Name: name, Addr: addr, State: state, Since: now.Add(-age)}
-	}
-	all := []membership.Member{
-		peer, pruned, member("ran", membership.Alive, 1000*time.Hour), member("left", membership.Left, time.Hour),
-		member("failed", membership.Failed, 48*time.Hour), member("expired", membership.Failed, 71*time.Hour),
-	}
-	want := []string{"ran failed 0s", "left left 1h0m0s", "failed failed 48h0m0s"}
-	for name, tt := range map[string]struct {
-		run  *lastRun
-		want []string
-	}{
-		"a short outage":                      {&lastRun{members: all, asOf: now}, want},
-		"others may have forgotten a leave":   {&lastRun{members: all, asOf: now.Add(-23 * time.Hour)}, nil},
-		"the node has joined another cluster": {&lastRun{members: all[2:], asOf: now}, nil},
-	} {
-		a.expected.Store(tt.run)
-		var got []string
-		for _, r := range a.absent() {
-			got = append(got, fmt.Sprint(r.Name, " ", r.State, " ", r.Age.Truncate(time.Hour)))
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		a, peer, pruned := nodes[0], nodes[1].Self(), nodes[2].Self()
+		_ = nodes[2].Close()
+		eventually(t, func() error { return a.ForceLeave(t.Context(), pruned.Name, true) })
+		now := time.Now()
+		member := func(name string, state membership.State, age time.Duration) membership.Member {
+			addr := netip.MustParseAddrPort("127.0.0.1:1")
+			return membership.Member{Name: name, Addr: addr, State: state, Since: now.Add(-age)}
 		}
-		if !slices.Equal(got, tt.want) {
-			t.Errorf("%s: restores %q, want %q", name, got, tt.want)
+		all := []membership.Member{
+			peer, pruned, member("ran", membership.Alive, 1000*time.Hour), member("left", membership.Left, time.Hour),
+			member("failed", membership.Failed, 48*time.Hour), member("expired", membership.Failed, 71*time.Hour),
 		}
-	}
+		want := []string{"ran failed 0s", "left left 1h0m0s", "failed failed 48h0m0s"}
+		for name, tt := range map[string]struct {
+			run  *lastRun
+			want []string
+		}{
+			"a short outage":                      {&lastRun{members: all, asOf: now}, want},
+			"others may have forgotten a leave":   {&lastRun{members: all, asOf: now.Add(-23 * time.Hour)}, nil},
+			"the node has joined another cluster": {&lastRun{members: all[2:], asOf: now}, nil},
+		} {
+			a.expected.Store(tt.run)
+			var got []string
+			for _, r := range a.absent() {
+				got = append(got, fmt.Sprint(r.Name, " ", r.State, " ", r.Age.Truncate(time.Hour)))
+			}
+			if !slices.Equal(got, tt.want) {
+				t.Errorf("%s: restores %q, want %q", name, got, tt.want)
+			}
+		}
+	})
 }
 
 // Two nodes stopped at different times. The later state of each absent member wins, whichever node restores first.
 func TestRestoredRecordsConverge(t *testing.T) {
-	for first := range 2 {
-		nodes, now := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour }), time.Now()
-		addr, hourAgo := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-time.Hour)
-		nodes[0].expected.Store(&lastRun{asOf: hourAgo, members: []membership.Member{
-			nodes[1].Self(), {Name: "retired", Addr: addr, State: membership.Alive},
-			{Name: "crashed", Addr: addr, State: membership.Left, Since: hourAgo},
-		}})
-		nodes[1].expected.Store(&lastRun{asOf: now, members: []membership.Member{
-			nodes[0].Self(), {Name: "retired", Addr: addr, State: membership.Left, Since: now},
-			{Name: "crashed", Addr: addr, State: membership.Alive},
-		}})
-		a, b := nodes[first], nodes[1-first]
-		a.restore(a.absent())
-		a.shareRecords()
-		eventually(t, func() error { return wantCounts(b, 2, 1, 1) })
-		b.restore(b.absent())
-		b.shareRecords()
-		for _, n := range nodes {
-			eventually(t, func() error {
-				return errors.Join(wantState(n, "retired", membership.Left), wantState(n, "crashed", membership.Failed))
-			})
+	inVirtualTime(t, func(t *testing.T) {
+		for first := range 2 {
+			nodes, now := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour }), time.Now()
+			addr, hourAgo := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-time.Hour)
+			nodes[0].expected.Store(&lastRun{asOf: hourAgo, members: []membership.Member{
+				nodes[1].Self(), {Name: "retired", Addr: addr, State: membership.Alive},
+				{Name: "crashed", Addr: addr, State: membership.Left, Since: hourAgo},
+			}})
+			nodes[1].expected.Store(&lastRun{asOf: now, members: []membership.Member{
+				nodes[0].Self(), {Name: "retired", Addr: addr, State: membership.Left, Since: now},
+				{Name: "crashed", Addr: addr, State: membership.Alive},
+			}})
+			a, b := nodes[first], nodes[1-first]
+			a.restore(a.absent())
+			a.shareRecords()
+			eventually(t, func() error { return wantCounts(b, 2, 1, 1) })
+			b.restore(b.absent())
+			b.shareRecords()
+			for _, n := range nodes {
+				eventually(t, func() error {
+					return errors.Join(wantState(n, "retired", membership.Left), wantState(n, "crashed", membership.Failed))
+				})
+			}
 		}
-	}
+	})
 }
 
 func TestForceLeaveOfAMissingMemberReachesTheCluster(t *testing.T) {
-	nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
-	missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
-	nodes[0].expected.Store(&lastRun{asOf: time.Now(), members: []membership.Member{nodes[1].Self(), missing}})
-	if err := nodes[0].ForceLeave(t.Context(), missing.Name, false); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Left) })
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
+		missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
+		nodes[0].expected.Store(&lastRun{asOf: time.Now(), members: []membership.Member{nodes[1].Self(), missing}})
+		if err := nodes[0].ForceLeave(t.Context(), missing.Name, false); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Left) })
+	})
 }
 
 func TestExpectSharesWhatItRestores(t *testing.T) {
-	nodes := cluster(t, 2, func(c *Config) { c.SyncInterval, c.HealInterval, c.SyncDigest = time.Hour, 0, false })
-	missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
-	nodes[0].Expect([]membership.Member{nodes[1].Self(), missing}, time.Now())
-	eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Failed) })
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 2, func(c *Config) { c.SyncInterval, c.HealInterval, c.SyncDigest = time.Hour, 0, false })
+		missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
+		nodes[0].Expect([]membership.Member{nodes[1].Self(), missing}, time.Now())
+		eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Failed) })
+	})
 }
 
 func TestForceLeaveSurvivesACrashOfItsSender(t *testing.T) {
 	for name, lost := range map[string]bool{"the order arrives": false, "the order is lost": true} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
-				nodes := cluster(t, 4, func(c *Config) { network.attach(c) })
-				sender, peer := nodes[0], nodes[1]
-				time.Sleep(5 * time.Second)
-				_ = nodes[3].Close()
+		runVirtual(t, name, func(t *testing.T) {
+			nodes := cluster(t, 4, nil)
+			sender, peer := nodes[0], nodes[1]
+			time.Sleep(5 * time.Second)
+			_ = nodes[3].Close()
+			time.Sleep(10 * time.Second)
+			network := networkOf(t)
+			if lost {
+				network.Partition(network.hostOf(sender))
+			}
+			if err := sender.ForceLeave(t.Context(), "n4", false); err != nil {
+				t.Fatal(err)
+			}
+			saved := slices.Collect(sender.View().All())
+			_ = sender.Close()
+			time.Sleep(50 * time.Millisecond)
+			network.Heal()
+			if lost {
+				eventually(t, func() error { return wantCounts(peer, 2, 2, 0) })
 				time.Sleep(10 * time.Second)
-				network.cut.Store(lost)
-				if err := sender.ForceLeave(t.Context(), "n4", false); err != nil {
+				c := quick("n1")
+				restarted := start(t, c)
+				restarted.Expect(saved, time.Now())
+				if _, err := restarted.Join(t.Context(), seedOf(peer)); err != nil {
 					t.Fatal(err)
 				}
-				saved := slices.Collect(sender.View().All())
-				_ = sender.Close()
-				time.Sleep(50 * time.Millisecond)
-				if network.cut.Store(false); lost {
-					eventually(t, func() error { return wantCounts(peer, 2, 2, 0) })
-					time.Sleep(10 * time.Second)
-					c := quick("n1")
-					network.attach(&c)
-					restarted := start(t, c)
-					restarted.Expect(saved, time.Now())
-					if _, err := restarted.Join(t.Context(), seedOf(peer)); err != nil {
-						t.Fatal(err)
-					}
-				}
-				eventually(t, func() error { return wantState(peer, "n4", membership.Left) })
-			})
+			}
+			eventually(t, func() error { return wantState(peer, "n4", membership.Left) })
 		})
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/budget"
-	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -47,12 +46,8 @@ func (c *cutOff) PacketCh() <-chan *memberlist.Packet { return c.packets }
 // it here: no states are exchanged.
 func TestWhoMissedAGoodbyeIsToldOfIt(t *testing.T) {
 	for _, detector := range Detectors() {
-		t.Run(detector, func(t *testing.T) {
-			inner, err := transport.New(transport.Config{Bind: "127.0.0.1"})
-			if err != nil {
-				t.Fatal(err)
-			}
-			net := newCutOff(inner)
+		runVirtual(t, detector, func(t *testing.T) {
+			net := newCutOff(networkOf(t).newEndpoint())
 			var nodes []*Node
 			var seeds []string // all of them, for gossip alone may miss one
 			for i := range 4 {
@@ -108,25 +103,27 @@ func TestWhoMissedAGoodbyeIsToldOfIt(t *testing.T) {
 
 // However many accusations arrive, a node answers a few.
 func TestRemindersAreFew(t *testing.T) {
-	nodes := cluster(t, 2, nil)
-	for i := range 2 * budget.Burst {
-		name := fmt.Sprint("s", i)
-		arrive(t, nodes[0], aliveAt(t, name, 1), deadAt(t, name, name, 1))
-		eventually(t, func() error { return wantState(nodes[0], name, membership.Left) })
-	}
-	before := nodes[0].Stats().DirectPackets
-	began := time.Now()
-	for i := range 2 * budget.Burst {
-		arrive(t, nodes[0], engineMessage(t, wire.Suspect, accusationBody{1, fmt.Sprint("s", i), "n2"}))
-	}
-	most := uint64(budget.Burst + budget.Rate*time.Since(began).Seconds() + 1)
-	eventually(t, func() error {
-		if sent := nodes[0].Stats().DirectPackets - before; sent < budget.Burst {
-			return fmt.Errorf("%d were sent", sent)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 2, nil)
+		for i := range 2 * budget.Burst {
+			name := fmt.Sprint("s", i)
+			arrive(t, nodes[0], aliveAt(t, name, 1), deadAt(t, name, name, 1))
+			eventually(t, func() error { return wantState(nodes[0], name, membership.Left) })
 		}
-		return nil
+		before := nodes[0].Stats().DirectPackets
+		began := time.Now()
+		for i := range 2 * budget.Burst {
+			arrive(t, nodes[0], engineMessage(t, wire.Suspect, accusationBody{1, fmt.Sprint("s", i), "n2"}))
+		}
+		most := uint64(budget.Burst + budget.Rate*time.Since(began).Seconds() + 1)
+		eventually(t, func() error {
+			if sent := nodes[0].Stats().DirectPackets - before; sent < budget.Burst {
+				return fmt.Errorf("%d were sent", sent)
+			}
+			return nil
+		})
+		if sent := nodes[0].Stats().DirectPackets - before; sent > most {
+			t.Errorf("%d reminders were sent, at most %d are allowed", sent, most)
+		}
 	})
-	if sent := nodes[0].Stats().DirectPackets - before; sent > most {
-		t.Errorf("%d reminders were sent, at most %d are allowed", sent, most)
-	}
 }

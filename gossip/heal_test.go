@@ -29,9 +29,6 @@ func healingFast(c *Config) {
 
 // A node that comes back and knows nobody is found, at first by its old address.
 func TestWhoComesBackWithoutASeedIsFound(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: waits for healing")
-	}
 	key, err := GenerateKey(256)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +45,7 @@ func TestWhoComesBackWithoutASeedIsFound(t *testing.T) {
 		{"encrypted", func(c *Config) { healingFast(c); c.Cluster, c.Keyring = "blue", ring }},
 		{"without digests, which tell an agent", func(c *Config) { healingFast(c); c.SyncDigest = false }},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
+		runVirtual(t, tc.name, func(t *testing.T) {
 			nodes := cluster(t, 2, tc.edit)
 			again := quick("n2")
 			tc.edit(&again)
@@ -85,34 +82,31 @@ func plainNode(t *testing.T, name string, port int) *memberlist.Memberlist {
 	t.Helper()
 	c := memberlist.DefaultLocalConfig()
 	c.Name, c.BindAddr, c.BindPort, c.LogOutput = name, host, port, io.Discard
-	m, err := memberlist.Create(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = m.Shutdown() })
-	return m
+	return startPlain(t, c)
 }
 
 func TestPlainMemberlistIsFoundAgain(t *testing.T) {
-	c := quick("ours")
-	healingFast(&c)
-	n := start(t, c)
-	plain := plainNode(t, "plain", 0)
-	port := int(plain.LocalNode().Port)
-	if _, err := plain.Join(seedOf(n)); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
-	if err := plain.Shutdown(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { return wantCounts(n, 1, 1, 0) })
-	again := plainNode(t, "plain", port)
-	eventually(t, func() error {
-		if got := again.NumMembers(); got != 2 {
-			return fmt.Errorf("it lists %d members", got)
+	inVirtualTime(t, func(t *testing.T) {
+		c := quick("ours")
+		healingFast(&c)
+		n := start(t, c)
+		plain := plainNode(t, "plain", 0)
+		port := int(plain.LocalNode().Port)
+		if _, err := plain.Join(seedOf(n)); err != nil {
+			t.Fatal(err)
 		}
-		return wantCounts(n, 2, 0, 0)
+		eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
+		if err := plain.Shutdown(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() error { return wantCounts(n, 1, 1, 0) })
+		again := plainNode(t, "plain", port)
+		eventually(t, func() error {
+			if got := again.NumMembers(); got != 2 {
+				return fmt.Errorf("it lists %d members", got)
+			}
+			return wantCounts(n, 2, 0, 0)
+		})
 	})
 }
 
@@ -141,6 +135,7 @@ func (r names) LookupSRV(_ context.Context, service, proto, name string) (string
 	return "", nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 }
 
+// The node needs sockets, whose address family selects the results.
 func TestResolve(t *testing.T) {
 	v4, v6 := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("fd00::1")
 	c := quick("n1")
@@ -189,48 +184,46 @@ func TestResolve(t *testing.T) {
 
 // However many addresses a seed has, each gets its turn, and few are tried at a time.
 func TestAllAddressesOfASeedGetTheirTurn(t *testing.T) {
-	const count = 3 * seeds.Most
-	known := names{hosts: make(map[string][]netip.Addr), srv: make(map[string][]*net.SRV)}
-	for i := range count {
-		ip, host := netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), fmt.Sprint("h", i)
-		known.hosts["many"] = append(known.hosts["many"], ip)
-		known.hosts[host] = []netip.Addr{ip}
-		known.srv["service"] = append(known.srv["service"], &net.SRV{Target: host, Port: 7946})
-	}
-	known.srv["few"] = []*net.SRV{{Target: "many", Port: 1}, {Target: "h0", Port: 2}}
-	c := quick("n1")
-	c.Resolver = known
-	n := start(t, c)
-	for seed, want := range map[string]int{"many": count, "srv:service": count, "srv:few": count + 1} {
-		seen := make(map[netip.AddrPort]bool)
-		for range 200 { // one that is missed in all of them: 3 in 10^33
-			addrs, err := n.resolve(t.Context(), seed, DefaultPort, func([]netip.AddrPort) {})
-			if err != nil || len(addrs) != seeds.Most {
-				t.Fatalf("%s: %d addresses, %v", seed, len(addrs), err)
+	inVirtualTime(t, func(t *testing.T) {
+		const count = 3 * seeds.Most
+		known := names{hosts: make(map[string][]netip.Addr), srv: make(map[string][]*net.SRV)}
+		for i := range count {
+			ip, host := netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), fmt.Sprint("h", i)
+			known.hosts["many"] = append(known.hosts["many"], ip)
+			known.hosts[host] = []netip.Addr{ip}
+			known.srv["service"] = append(known.srv["service"], &net.SRV{Target: host, Port: 7946})
+		}
+		known.srv["few"] = []*net.SRV{{Target: "many", Port: 1}, {Target: "h0", Port: 2}}
+		c := quick("n1")
+		c.Resolver = known
+		n := start(t, c)
+		for seed, want := range map[string]int{"many": count, "srv:service": count, "srv:few": count + 1} {
+			seen := make(map[netip.AddrPort]bool)
+			for range 200 { // one that is missed in all of them: 3 in 10^33
+				addrs, err := n.resolve(t.Context(), seed, DefaultPort, func([]netip.AddrPort) {})
+				if err != nil || len(addrs) != seeds.Most {
+					t.Fatalf("%s: %d addresses, %v", seed, len(addrs), err)
+				}
+				for _, a := range addrs {
+					seen[a] = true
+				}
 			}
-			for _, a := range addrs {
-				seen[a] = true
+			if len(seen) != want {
+				t.Errorf("%s: %d of %d addresses had their turn", seed, len(seen), want)
 			}
 		}
-		if len(seen) != want {
-			t.Errorf("%s: %d of %d addresses had their turn", seed, len(seen), want)
-		}
-	}
+	})
 }
 
 // inFrontOf returns an address whose streams lead to the node, when pass lets them.
 func inFrontOf(t *testing.T, n *Node, pass func() bool) string {
 	t.Helper()
-	return forwardTCP(t, "127.0.0.1:0", n.Self().Addr.String(), pass)
+	return forwardTCP(t, host, 0, n.Self().Addr.String(), pass)
 }
 
-func forwardTCP(t *testing.T, from, to string, pass func() bool) string {
+func forwardTCP(t *testing.T, ip string, port int, to string, pass func() bool) string {
 	t.Helper()
-	front, err := net.Listen("tcp", from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { front.Close() })
+	front, dial := listen(t, ip, port)
 	go func() {
 		for {
 			conn, err := front.Accept()
@@ -241,7 +234,7 @@ func forwardTCP(t *testing.T, from, to string, pass func() bool) string {
 				conn.Close()
 				continue
 			}
-			back, err := net.Dial("tcp", to)
+			back, err := dial(t.Context(), "tcp", to)
 			if err != nil {
 				conn.Close()
 				continue
@@ -256,74 +249,76 @@ func forwardTCP(t *testing.T, from, to string, pass func() bool) string {
 // A seed that closes the stream because too many join through it is asked again,
 // and nobody is told.
 func TestBusySeedIsAskedAgainQuietly(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: the seed is asked several times")
-	}
-	seed := start(t, quick("seed"))
-	var asked atomic.Int32
-	busy := int32(crowdedTries - 1)
-	front := inFrontOf(t, seed, func() bool { return asked.Add(1) > busy })
-	c := quick("n1")
-	c.HealInterval = 0 // healing would sample the proxy too, and only Join's tries are to be counted
-	n := start(t, c)
-	res, err := n.Join(t.Context(), []string{front})
-	if err != nil || len(res.Joined) != 1 || len(res.Failed) != 0 || asked.Load() != busy+1 {
-		t.Errorf("got %+v, %v after %d tries, want success at try %d", res, err, asked.Load(), busy+1)
-	}
-	asked.Store(-1000)
-	if _, err := n.Join(t.Context(), []string{front}); err == nil || !strings.Contains(err.Error(), "overloaded") {
-		t.Errorf("a seed that stays busy: %v", err)
-	}
-	if tries := asked.Load() + 1000; tries != crowdedTries {
-		t.Errorf("it was asked %d times, want %d", tries, crowdedTries)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		seed := start(t, quick("seed"))
+		var asked atomic.Int32
+		busy := int32(crowdedTries - 1)
+		front := inFrontOf(t, seed, func() bool { return asked.Add(1) > busy })
+		c := quick("n1")
+		c.HealInterval = 0 // healing would sample the proxy too, and only Join's tries are to be counted
+		n := start(t, c)
+		res, err := n.Join(t.Context(), []string{front})
+		if err != nil || len(res.Joined) != 1 || len(res.Failed) != 0 || asked.Load() != busy+1 {
+			t.Errorf("got %+v, %v after %d tries, want success at try %d", res, err, asked.Load(), busy+1)
+		}
+		asked.Store(-1000)
+		if _, err := n.Join(t.Context(), []string{front}); err == nil || !strings.Contains(err.Error(), "overloaded") {
+			t.Errorf("a seed that stays busy: %v", err)
+		}
+		if tries := asked.Load() + 1000; tries != crowdedTries {
+			t.Errorf("it was asked %d times, want %d", tries, crowdedTries)
+		}
+	})
 }
 
 func TestSeedsAreRemembered(t *testing.T) {
-	n := start(t, quick("n1"))
-	seeds := n.parts().Healer.Seeds
-	other := start(t, quick("n2"))
-	if _, err := n.Join(t.Context(), []string{"127.0.0.1:1"}); err == nil || len(seeds()) != 0 {
-		t.Errorf("%v: %v is remembered of a join that failed", err, seeds())
-	}
-	given := append(seedOf(other), "127.0.0.1:1")
-	for range 2 {
-		if _, err := n.Join(t.Context(), append(slices.Clone(given), "no seed at all")); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("n1"))
+		seeds := n.parts().Healer.Seeds
+		other := start(t, quick("n2"))
+		if _, err := n.Join(t.Context(), []string{"127.0.0.1:1"}); err == nil || len(seeds()) != 0 {
+			t.Errorf("%v: %v is remembered of a join that failed", err, seeds())
 		}
-	}
-	if diff := cmp.Diff(given, seeds()); diff != "" {
-		t.Error(diff)
-	}
-	n.SetSeeds(slices.Repeat([]string{"x"}, 3*heal.MaxSeeds))
-	if len(seeds()) != heal.MaxSeeds {
-		t.Errorf("%d seeds are remembered", len(seeds()))
-	}
-	n.SetSeeds(nil)
-	if len(seeds()) != 0 {
-		t.Errorf("%v is left", seeds())
-	}
+		given := append(seedOf(other), "127.0.0.1:1")
+		for range 2 {
+			if _, err := n.Join(t.Context(), append(slices.Clone(given), "no seed at all")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if diff := cmp.Diff(given, seeds()); diff != "" {
+			t.Error(diff)
+		}
+		n.SetSeeds(slices.Repeat([]string{"x"}, 3*heal.MaxSeeds))
+		if len(seeds()) != heal.MaxSeeds {
+			t.Errorf("%d seeds are remembered", len(seeds()))
+		}
+		n.SetSeeds(nil)
+		if len(seeds()) != 0 {
+			t.Errorf("%v is left", seeds())
+		}
+	})
 }
 
 // Lies about where the others are leave a node alone that was given no seed: no address leads it back. Those who still hold it do.
 func TestLoneNodeWithoutAnAddressIsFetched(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
-		nodes := cluster(t, 3, func(c *Config) { network.attach(c) })
-		network.cut.Store(true)           // or a refutation could overtake the second lie
-		time.Sleep(20 * time.Millisecond) // packets in flight arrive
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		network := networkOf(t)
+		network.Partition(network.hostOf(nodes[0])) // or a refutation could overtake the second lie
+		time.Sleep(20 * time.Millisecond)           // packets in flight arrive
 		for _, n := range nodes[1:] {
 			name := n.Self().Name
 			arrive(t, nodes[0], deadAt(t, name, name, 50))
 			eventually(t, func() error { return wantState(nodes[0], name, membership.Left) })
 			arrive(t, nodes[0], aliveAt(t, name, 100))
 			eventually(t, func() error {
-				if m, _ := nodes[0].View().Member(name); int(m.Addr.Port()) != silentAt.Port {
+				if m, _ := nodes[0].View().Member(name); int(m.Addr.Port()) != silentAt(t).Port {
 					return fmt.Errorf("%s is held at %v", name, m.Addr)
 				}
 				return nil
 			})
 		}
-		network.cut.Store(false)
+		network.Heal()
 		for _, n := range nodes {
 			eventually(t, func() error {
 				for _, other := range nodes {

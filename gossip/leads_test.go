@@ -1,23 +1,19 @@
 package gossip_test
 
 import (
-	"context"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/internal/election/lead"
-	"heartbeat/simulator/virtual/bubble"
 )
 
 // A Lead counts by the clock that its node was given, so a lease passes in virtual time; and whoever has lost one, or given it back, can want it again at once.
 func TestLeadInVirtualTime(t *testing.T) {
 	voter := filepath.Join(t.TempDir(), "voter")
-	err := bubble.Run(t, func(ctx context.Context) error {
-		var off atomic.Bool
-		m := startMachines(ctx, t, func(from, to int) bool { return off.Load() && (from == 1) != (to == 1) })
+	onMachines(t, func(t *testing.T, m *machines) {
+		ctx := t.Context()
 		take := func(node int) *gossip.Lead {
 			l, err := m.nodes[node].Lead(ctx, "db")
 			if err != nil {
@@ -32,7 +28,7 @@ func TestLeadInVirtualTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		first := take(1)
-		off.Store(true)
+		m.isolate(1)
 		cut := time.Now()
 		again := make(chan *gossip.Lead)
 		go func() {
@@ -43,7 +39,7 @@ func TestLeadInVirtualTime(t *testing.T) {
 		if passed := time.Since(cut); first.Context().Err() == nil || passed < 5*time.Second || passed > 11*time.Second {
 			t.Errorf("n3 has the lead %v after n2 was cut off (which has lost it: %v), want a lease at most", passed, first.Context().Err())
 		}
-		off.Store(false)
+		m.net.Heal()
 		time.Sleep(10 * time.Second)
 		if err := second.Release(ctx); err != nil {
 			t.Fatal(err)
@@ -54,10 +50,5 @@ func TestLeadInVirtualTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		take(1)
-		m.die(0, 1, 2, 3, 4)
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

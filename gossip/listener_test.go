@@ -15,40 +15,42 @@ import (
 
 // A packet of a suspect, whatever is in it, is told to the core; one that is malformed is not.
 func TestSuspectIsHeard(t *testing.T) {
-	nodes := cluster(t, 4, func(c *Config) {
-		judging(c)
-		c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
-	})
-	n := nodes[0]
-	m, _ := n.View().Member("n4")
-	send := func(buf []byte) {
-		n.parts().Tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(m.Addr), Timestamp: time.Now()})
-	}
-	ack, err := wire.Wrap(wire.EncodeAck(1), n.cfg.Cluster, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	send(ack)
-	n.detector.Tell(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: "n2", Source: membership.SourceInbound})
-	n.detector.Drain()
-	if !slices.ContainsFunc(n.Journal("n4"), func(e membership.Entry) bool { return e.Kind == membership.EntryHeard }) {
-		t.Errorf("its packet before the accusation is forgotten: %v", n.Journal("n4"))
-	}
-	answered := func() bool {
-		for _, e := range n.Journal("n4") {
-			if e.Kind == membership.EntryHeard && e.By == "n1" {
-				return true
-			}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, func(c *Config) {
+			judging(c)
+			c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
+		})
+		n := nodes[0]
+		m, _ := n.View().Member("n4")
+		send := func(buf []byte) {
+			n.parts().Tap.Inbound(&memberlist.Packet{Buf: buf, From: net.UDPAddrFromAddrPort(m.Addr), Timestamp: time.Now()})
 		}
-		return false
-	}
-	send([]byte("nonsense"))
-	eventually(t, func() error {
+		ack, err := wire.Wrap(wire.EncodeAck(1), n.cfg.Cluster, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
 		send(ack)
-		if !answered() {
-			return fmt.Errorf("nothing was heard of n4: %v", n.Journal("n4"))
+		n.detector.Tell(membership.Accused{Subject: "n4", Incarnation: m.Incarnation, Accuser: "n2", Source: membership.SourceInbound})
+		n.detector.Drain()
+		if !slices.ContainsFunc(n.Journal("n4"), func(e membership.Entry) bool { return e.Kind == membership.EntryHeard }) {
+			t.Errorf("its packet before the accusation is forgotten: %v", n.Journal("n4"))
 		}
-		return nil
+		answered := func() bool {
+			for _, e := range n.Journal("n4") {
+				if e.Kind == membership.EntryHeard && e.By == "n1" {
+					return true
+				}
+			}
+			return false
+		}
+		send([]byte("nonsense"))
+		eventually(t, func() error {
+			send(ack)
+			if !answered() {
+				return fmt.Errorf("nothing was heard of n4: %v", n.Journal("n4"))
+			}
+			return nil
+		})
 	})
 }
 
@@ -56,7 +58,7 @@ func TestSuspectIsHeard(t *testing.T) {
 // suspect of which packets arrive gets much more time.
 func TestRenamedMemberIsNotHeard(t *testing.T) {
 	for _, known := range []bool{true, false} {
-		t.Run(fmt.Sprintf("known before the suspicion=%v", known), func(t *testing.T) {
+		runVirtual(t, fmt.Sprintf("known before the suspicion=%v", known), func(t *testing.T) {
 			n := start(t, slow("n1"))
 			arrive(t, n, aliveAt(t, "old", 1))
 			eventually(t, func() error { return wantState(n, "old", membership.Alive) })
@@ -85,26 +87,28 @@ func TestRenamedMemberIsNotHeard(t *testing.T) {
 
 // The crash of a member that comes back under another name is found as soon as any other.
 func TestRenamedMemberFails(t *testing.T) {
-	nodes := cluster(t, 5, judging)
-	if err := nodes[4].Close(); err != nil {
-		t.Fatal(err)
-	}
-	c := quick("renamed")
-	judging(&c)
-	c.Port = int(nodes[4].detector.Address().Port())
-	renamed := start(t, c)
-	if _, err := renamed.Join(t.Context(), seedOf(nodes[0])); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range nodes[:4] {
-		eventually(t, func() error { return wantState(n, "n5", membership.Failed) })
-		eventually(t, func() error { return wantState(n, "renamed", membership.Alive) })
-		// Until a node knows the new name, it cannot tell whose packets come from the address.
-		m, _ := n.View().Member("renamed")
-		for _, e := range n.Journal("n5") {
-			if e.Kind == membership.EntryHeard && e.By == n.cfg.Name && e.At.After(m.FirstSeen) {
-				t.Errorf("%s: it is heard: %+v", n.cfg.Name, e)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 5, judging)
+		if err := nodes[4].Close(); err != nil {
+			t.Fatal(err)
+		}
+		c := quick("renamed")
+		judging(&c)
+		c.Port = int(nodes[4].detector.Address().Port())
+		renamed := start(t, c)
+		if _, err := renamed.Join(t.Context(), seedOf(nodes[0])); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range nodes[:4] {
+			eventually(t, func() error { return wantState(n, "n5", membership.Failed) })
+			eventually(t, func() error { return wantState(n, "renamed", membership.Alive) })
+			// Until a node knows the new name, it cannot tell whose packets come from the address.
+			m, _ := n.View().Member("renamed")
+			for _, e := range n.Journal("n5") {
+				if e.Kind == membership.EntryHeard && e.By == n.cfg.Name && e.At.After(m.FirstSeen) {
+					t.Errorf("%s: it is heard: %+v", n.cfg.Name, e)
+				}
 			}
 		}
-	}
+	})
 }

@@ -36,33 +36,37 @@ func wantIncarnationAbove(n *Node, name string, old uint32) error {
 // A member that returns from an outage pings many times before it is known again. The acks must not use up the
 // transmissions of a refutation.
 func TestRefutationSurvivesAcksToAStranger(t *testing.T) {
-	a, b, flush := quietPair(t)
-	flush()
-	const accused = 100
-	a.parts().Tap.TellEngine(suspectAt(t, a.cfg.Name, b.cfg.Name, accused))
-	eventually(t, func() error {
-		arrive(t, a, wire.EncodePing(1, "stranger"))
-		return wantIncarnationAbove(b, a.cfg.Name, accused)
+	inVirtualTime(t, func(t *testing.T) {
+		a, b, flush := quietPair(t)
+		flush()
+		const accused = 100
+		a.parts().Tap.TellEngine(suspectAt(t, a.cfg.Name, b.cfg.Name, accused))
+		eventually(t, func() error {
+			arrive(t, a, wire.EncodePing(1, "stranger"))
+			return wantIncarnationAbove(b, a.cfg.Name, accused)
+		})
 	})
 }
 
 func TestQueuedGossipIsNotOverwritten(t *testing.T) {
-	a, b, flush := quietPair(t)
-	apply := func(message []byte, members int) {
-		arrive(t, a, message)
-		eventually(t, func() error {
-			if got := a.parts().Memberlist.NumMembers(); got != members {
-				return fmt.Errorf("memberlist has %d members, want %d", got, members)
-			}
-			return nil
-		})
-	}
-	apply(aliveAt(t, "s", 1), 3)
-	flush()
-	apply(deadAt(t, "s", "s", 1), 2)
-	apply(aliveAt(t, "s", 2), 3) // replaces the only message, which restarts the IDs of an unprotected queue
-	apply(aliveAt(t, "t", 1), 4)
-	apply(aliveAt(t, "u", 1), 5) // would get the same ID
-	flush()
-	eventually(t, func() error { return wantIncarnationAbove(b, "s", 1) })
+	inVirtualTime(t, func(t *testing.T) {
+		a, b, flush := quietPair(t)
+		apply := func(message []byte, members int) {
+			arrive(t, a, message)
+			eventually(t, func() error {
+				if got := a.parts().Memberlist.NumMembers(); got != members {
+					return fmt.Errorf("memberlist has %d members, want %d", got, members)
+				}
+				return nil
+			})
+		}
+		apply(aliveAt(t, "s", 1), 3)
+		flush()
+		apply(deadAt(t, "s", "s", 1), 2)
+		apply(aliveAt(t, "s", 2), 3) // replaces the only message, which restarts the IDs of an unprotected queue
+		apply(aliveAt(t, "t", 1), 4)
+		apply(aliveAt(t, "u", 1), 5) // would get the same ID
+		flush()
+		eventually(t, func() error { return wantIncarnationAbove(b, "s", 1) })
+	})
 }

@@ -1,16 +1,13 @@
 package gossip_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"heartbeat/gossip/internal/sessions/session"
 	"heartbeat/membership"
-	"heartbeat/simulator/virtual/bubble"
 )
 
 const (
@@ -74,11 +71,9 @@ func (m *machines) check(when string, events []uint64, within time.Duration) {
 
 // TestAMachineDiesWithItsClients has the others told of all sessions of the one that goes off.
 func TestAMachineDiesWithItsClients(t *testing.T) {
-	err := bubble.Run(t, func(ctx context.Context) error {
-		var off atomic.Bool
-		m := startMachines(ctx, t, func(from, to int) bool { return off.Load() && (from == 2) != (to == 2) })
+	onMachines(t, func(t *testing.T, m *machines) {
 		events := m.openSessions()
-		off.Store(true)
+		m.isolate(2)
 		for {
 			if n3, _ := m.nodes[0].View().Member("n3"); n3.State == membership.Failed {
 				break
@@ -90,34 +85,25 @@ func TestAMachineDiesWithItsClients(t *testing.T) {
 			t.Errorf("%d sessions were released within the grace", len(told))
 		}
 		m.check("after the grace", events, 3*time.Second)
-		m.die(0, 1, 2, 3, 4)
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // TestAMachineDiesWhileOneIsCutOff has those that are together tell what they know at once, and the one that comes back tell none of it again.
 func TestAMachineDiesWhileOneIsCutOff(t *testing.T) {
 	for _, within := range []time.Duration{time.Minute, 15 * time.Minute} {
 		t.Run(fmt.Sprint("for ", within), func(t *testing.T) {
-			err := bubble.Run(t, func(ctx context.Context) error {
-				var off, apart atomic.Bool
-				m := startMachines(ctx, t, func(from, to int) bool {
-					return off.Load() && (from == 2) != (to == 2) || apart.Load() && (from%machineCount == 0) != (to%machineCount == 0)
-				})
+			onMachines(t, func(t *testing.T, m *machines) {
 				events := m.openSessions()
-				apart.Store(true)
+				m.split(1)
 				time.Sleep(30 * time.Second)
-				off.Store(true)
+				m.isolate(2)
 				time.Sleep(within)
 				if told := m.lost(events, 0); len(told) > 0 {
 					t.Errorf("%d sessions were told lost by the node that is cut off", len(told))
 				}
 				before := m.lost(events, 1, 3, 4)
 				maps.DeleteFunc(before, func(id string, _ int) bool { return id[:2] != "3-" })
-				apart.Store(false)
+				m.split(0)
 				time.Sleep(20 * time.Second)
 				after, twice := m.lost(events, 0, 1, 3, 4), 0
 				for id := range before {
@@ -129,36 +115,22 @@ func TestAMachineDiesWhileOneIsCutOff(t *testing.T) {
 				if len(before) < clients || twice > clients/100 {
 					t.Errorf("%d of %d sessions were told in the partition, %d of them again after it", len(before), clients, twice)
 				}
-				m.die(0, 1, 2, 3, 4)
-				return nil
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
 		})
 	}
 }
 
 // TestAMachineDiesInAPartition has them told once the others are together again: a node that is cut off tells nothing.
 func TestAMachineDiesInAPartition(t *testing.T) {
-	err := bubble.Run(t, func(ctx context.Context) error {
-		var off, apart atomic.Bool
-		m := startMachines(ctx, t, func(from, to int) bool {
-			return off.Load() && (from == 2) != (to == 2) || apart.Load() && (from%machineCount < 2) != (to%machineCount < 2)
-		})
+	onMachines(t, func(t *testing.T, m *machines) {
 		events := m.openSessions()
-		off.Store(true)
-		apart.Store(true)
+		m.isolate(2)
+		m.split(2)
 		time.Sleep(time.Minute)
 		if told := m.lost(events, 0, 1, 3, 4); len(told) > 0 {
 			t.Errorf("%d sessions were told lost by nodes that are cut off", len(told))
 		}
-		apart.Store(false)
+		m.split(0)
 		m.check("after the partition", events, grace+5*time.Second)
-		m.die(0, 1, 2, 3, 4)
-		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

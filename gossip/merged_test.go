@@ -31,9 +31,6 @@ func told(t *testing.T, n *Node, now bool) string {
 // When an address passes from one cluster to another that cannot be told from it, they become one, and everybody on both sides hears of it. A part
 // of the own cluster in which the member was replaced is no other one.
 func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: members have to fail first")
-	}
 	for _, tc := range []struct {
 		name   string
 		others []string // who the one that is found has joined; n2 is a member that failed as well
@@ -43,7 +40,7 @@ func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
 		{"another cluster", []string{"m2", "m3"}, "n1 looked for the failed member n4 and found m1 at its address, of another cluster with 3 members"},
 		{"the other half", []string{"n2"}, ""},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
+		runVirtual(t, tc.name, func(t *testing.T) {
 			still := func(c *Config) { c.HealInterval, c.GossipToTheDead = 0, 0 }
 			nodes := cluster(t, 4, still)
 			port := int(nodes[3].Self().Addr.Port())

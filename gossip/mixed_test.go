@@ -191,11 +191,10 @@ func (bareMeta) MergeRemoteState([]byte, bool)   {}
 
 // mixed is a cluster in which every other node is a bare memberlist, with the library's defaults but for the times.
 type mixed struct {
-	t       *testing.T
-	network *virtualNetwork
-	peers   []*peer
-	key     []byte
-	edit    func(*Config)
+	t     *testing.T
+	peers []*peer
+	key   []byte
+	edit  func(*Config)
 }
 
 func (c *mixed) addOurs(name string) *peer {
@@ -205,7 +204,7 @@ func (c *mixed) addOurs(name string) *peer {
 	cfg.SyncInterval = time.Second // gossip alone misses a node now and then, in a cluster as small as this
 	cfg.Tags = map[string]string{"of": name}
 	c.edit(&cfg)
-	tr := c.network.attach(&cfg)
+	tr := networkOf(c.t).newEndpoint()
 	p := &peer{name: name, net: newMutable(tr)}
 	cfg.Transport = struct {
 		*mutable
@@ -224,7 +223,7 @@ type hooks interface {
 func (c *mixed) addBare(name string) *peer {
 	c.t.Helper()
 	want := quick(name)
-	p := &peer{name: name, net: newMutable(c.network.attach(&want)), met: &met{meta: make(map[string]string)}}
+	p := &peer{name: name, net: newMutable(networkOf(c.t).newEndpoint()), met: &met{meta: make(map[string]string)}}
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.Label, mc.Transport, mc.SecretKey = name, want.Cluster, p.net, c.key
 	mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = want.ProbeInterval, want.ProbeTimeout, want.GossipInterval
@@ -324,15 +323,15 @@ func (c *mixed) refutes(p *peer) {
 func TestMixedCluster(t *testing.T) {
 	for _, detector := range Detectors() {
 		for _, encrypted := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/encrypted=%v", detector, encrypted), func(t *testing.T) {
-				inVirtualTime(t, func(t *testing.T, v *virtualNetwork) { testMixedCluster(t, v, detector, encrypted) })
+			runVirtual(t, fmt.Sprintf("%s/encrypted=%v", detector, encrypted), func(t *testing.T) {
+				testMixedCluster(t, detector, encrypted)
 			})
 		}
 	}
 }
 
-func testMixedCluster(t *testing.T, network *virtualNetwork, detector string, encrypted bool) {
-	c := &mixed{t: t, network: network, edit: func(cfg *Config) { cfg.Detector = detector }}
+func testMixedCluster(t *testing.T, detector string, encrypted bool) {
+	c := &mixed{t: t, edit: func(cfg *Config) { cfg.Detector = detector }}
 	if encrypted {
 		text := newKey(t, 256)
 		key, err := ParseKey(text)

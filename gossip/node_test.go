@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"strings"
@@ -18,9 +19,9 @@ import (
 
 	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/internal/swim/peers"
-	"heartbeat/gossip/transport"
 	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/membership"
+	"heartbeat/simulator/fabric"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -44,8 +45,13 @@ func quick(name string) Config {
 
 func start(t *testing.T, c Config) *Node {
 	t.Helper()
+	log := io.Discard // a node without a logger runs fewer goroutines, so -v would change a replay
 	if testing.Verbose() {
-		c.Logger = zerolog.New(zerolog.NewTestWriter(t)).With().Str("node", c.Name).Logger()
+		log = t.Output()
+	}
+	c.Logger = zerolog.New(log).With().Str("node", c.Name).Logger()
+	if v := networkOf(t); v != nil {
+		v.attach(&c)
 	}
 	n, err := Start(t.Context(), c)
 	if err != nil {
@@ -92,12 +98,14 @@ func wantCounts(n *Node, alive, failed, left int) error {
 	return nil
 }
 
+const pollInterval = 5 * time.Millisecond
+
 // eventually polls until check succeeds; the deadline is far beyond what a
 // loaded machine needs.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
 	deadline := time.Now().Add(30 * time.Second)
-	tick := time.NewTicker(10 * time.Millisecond)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		err := check()
@@ -111,6 +119,7 @@ func eventually(t *testing.T, check func() error) {
 	}
 }
 
+// The life of a cluster, once on real sockets.
 func TestClusterJoinsDetectsAndLeaves(t *testing.T) {
 	nodes := cluster(t, 4, nil)
 	if err := nodes[3].Close(); err != nil { // a crash, as the others see it
@@ -136,7 +145,7 @@ func TestClusterJoinsDetectsAndLeaves(t *testing.T) {
 // mute is a transport whose packets are lost from some moment on. Its streams
 // work.
 type mute struct {
-	*transport.Transport
+	*fabric.Endpoint
 	silent atomic.Bool
 }
 
@@ -144,52 +153,52 @@ func (m *mute) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, err
 	if m.silent.Load() {
 		return time.Now(), nil
 	}
-	return m.Transport.WriteToAddress(b, addr)
+	return m.Endpoint.WriteToAddress(b, addr)
 }
 
 func TestLeaveIsHeardAlthoughItsPacketsAreLost(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	tr, err := transport.New(transport.Config{Bind: "127.0.0.1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := quick("n4")
-	m := &mute{Transport: tr}
-	c.Transport = m
-	leaver := start(t, c)
-	if _, err := leaver.Join(t.Context(), seedOf(nodes[0])); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range append(nodes, leaver) {
-		eventually(t, func() error { return wantCounts(n, 4, 0, 0) })
-	}
-	m.silent.Store(true)
-	if err := leaver.Leave(t.Context()); err != nil {
-		t.Errorf("leave: %v", err)
-	}
-	leaver.Close()
-	for _, n := range nodes {
-		eventually(t, func() error { return wantCounts(n, 3, 0, 1) })
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		c := quick("n4")
+		m := &mute{Endpoint: networkOf(t).newEndpoint()}
+		c.Transport = m
+		leaver := start(t, c)
+		if _, err := leaver.Join(t.Context(), seedOf(nodes[0])); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range append(nodes, leaver) {
+			eventually(t, func() error { return wantCounts(n, 4, 0, 0) })
+		}
+		m.silent.Store(true)
+		if err := leaver.Leave(t.Context()); err != nil {
+			t.Errorf("leave: %v", err)
+		}
+		leaver.Close()
+		for _, n := range nodes {
+			eventually(t, func() error { return wantCounts(n, 3, 0, 1) })
+		}
+	})
 }
 
 // When all leave at once, as when a whole cluster is stopped, nobody is left to
 // hear of it, and that is no failure.
 func TestAllLeaveAtOnce(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	errs := make(chan error)
-	for _, n := range nodes {
-		go func() {
-			err := n.Leave(t.Context())
-			n.Close()
-			errs <- err
-		}()
-	}
-	for range nodes {
-		if err := <-errs; err != nil {
-			t.Error(err)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		errs := make(chan error)
+		for _, n := range nodes {
+			go func() {
+				err := n.Leave(t.Context())
+				n.Close()
+				errs <- err
+			}()
 		}
-	}
+		for range nodes {
+			if err := <-errs; err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }
 
 func TestCrashedNodeComesBack(t *testing.T) {
@@ -202,7 +211,7 @@ func TestCrashedNodeComesBack(t *testing.T) {
 		{"another address, held failed", false, true},
 		{"another address, not noticed yet", false, false},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
+		runVirtual(t, tc.name, func(t *testing.T) {
 			nodes := cluster(t, 3, nil)
 			c := quick("n3")
 			if tc.samePort {
@@ -231,20 +240,22 @@ func TestCrashedNodeComesBack(t *testing.T) {
 // A newcomer must know of members that failed before it came: the engine does
 // not tell it, our exchange of state does.
 func TestNewcomerLearnsOfFailedMembers(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	nodes[2].Close()
-	eventually(t, func() error { return wantCounts(nodes[0], 2, 1, 0) })
-	n4 := start(t, quick("n4"))
-	if _, err := n4.Join(t.Context(), seedOf(nodes[0])); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { return wantCounts(n4, 3, 1, 0) })
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		nodes[2].Close()
+		eventually(t, func() error { return wantCounts(nodes[0], 2, 1, 0) })
+		n4 := start(t, quick("n4"))
+		if _, err := n4.Join(t.Context(), seedOf(nodes[0])); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() error { return wantCounts(n4, 3, 1, 0) })
+	})
 }
 
 func TestForceLeave(t *testing.T) { inVirtualTime(t, testForceLeave) }
 
-func testForceLeave(t *testing.T, network *virtualNetwork) {
-	nodes := cluster(t, 4, func(c *Config) { network.attach(c) })
+func testForceLeave(t *testing.T) {
+	nodes := cluster(t, 4, nil)
 	if err := nodes[0].ForceLeave(t.Context(), "n9", false); !errors.Is(err, ErrNoSuchMember) {
 		t.Errorf("unknown member: %v", err)
 	}
@@ -276,72 +287,78 @@ func testForceLeave(t *testing.T, network *virtualNetwork) {
 }
 
 func TestTagsReachEverybody(t *testing.T) {
-	nodes := cluster(t, 3, func(c *Config) { c.Tags = map[string]string{"role": "web"} })
-	got, err := nodes[1].UpdateTags(t.Context(), map[string]string{"zone": "a"}, []string{"role"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := map[string]string{"zone": "a"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
-	for _, n := range nodes {
-		eventually(t, func() error {
-			m, _ := n.View().Member("n2")
-			if diff := cmp.Diff(want, m.Tags); diff != "" {
-				return errors.New(diff)
-			}
-			return nil
-		})
-	}
-	_, err = nodes[1].UpdateTags(t.Context(), map[string]string{"big": strings.Repeat("x", 600)}, nil)
-	if err == nil || !strings.Contains(err.Error(), "tags are unchanged") {
-		t.Errorf("tags that do not fit: %v", err)
-	}
-	if m := nodes[1].Self(); m.Tags["zone"] != "a" || len(m.Tags) != 1 {
-		t.Errorf("tags after the refused change: %v", m.Tags)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, func(c *Config) { c.Tags = map[string]string{"role": "web"} })
+		got, err := nodes[1].UpdateTags(t.Context(), map[string]string{"zone": "a"}, []string{"role"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := map[string]string{"zone": "a"}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Error(diff)
+		}
+		for _, n := range nodes {
+			eventually(t, func() error {
+				m, _ := n.View().Member("n2")
+				if diff := cmp.Diff(want, m.Tags); diff != "" {
+					return errors.New(diff)
+				}
+				return nil
+			})
+		}
+		_, err = nodes[1].UpdateTags(t.Context(), map[string]string{"big": strings.Repeat("x", 600)}, nil)
+		if err == nil || !strings.Contains(err.Error(), "tags are unchanged") {
+			t.Errorf("tags that do not fit: %v", err)
+		}
+		if m := nodes[1].Self(); m.Tags["zone"] != "a" || len(m.Tags) != 1 {
+			t.Errorf("tags after the refused change: %v", m.Tags)
+		}
+	})
 }
 
 // What the caller does with a returned value changes nothing in the node.
 func TestReturnedValuesAreCopies(t *testing.T) {
-	n := cluster(t, 1, func(c *Config) { c.Tags = map[string]string{"role": "web"} })[0]
-	n.Self().Tags["role"] = "spoilt"
-	n.View().Members()[0].Tags["role"] = "spoilt"
-	for m := range n.View().All() {
-		m.Tags["role"] = "spoilt"
-	}
-	if got := n.Self().Tags["role"]; got != "web" {
-		t.Errorf("the tag became %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := cluster(t, 1, func(c *Config) { c.Tags = map[string]string{"role": "web"} })[0]
+		n.Self().Tags["role"] = "spoilt"
+		n.View().Members()[0].Tags["role"] = "spoilt"
+		for m := range n.View().All() {
+			m.Tags["role"] = "spoilt"
+		}
+		if got := n.Self().Tags["role"]; got != "web" {
+			t.Errorf("the tag became %q", got)
+		}
+	})
 }
 
 // A watcher goes on from a view: the next event is the first that the view does not have.
 func TestWatchGoesOnFromAView(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	for range 20 {
-		view := nodes[0].View()
-		w := nodes[0].Watch(view.Changes() + 1)
-		if _, err := nodes[1].UpdateTags(t.Context(), map[string]string{"version": fmt.Sprint(view.Version())}, nil); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		for range 20 {
+			view := nodes[0].View()
+			w := nodes[0].Watch(view.Changes() + 1)
+			if _, err := nodes[1].UpdateTags(t.Context(), map[string]string{"version": fmt.Sprint(view.Version())}, nil); err != nil {
+				t.Fatal(err)
+			}
+			ev, err := w.Next(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			before, _ := view.Member(ev.Change.Member.Name)
+			if ev.ID != view.Changes()+1 || ev.Change.Before != before.State {
+				t.Fatalf("after a view with %d changes in which it is %+v, this is told: %+v", view.Changes(), before, ev)
+			}
 		}
-		ev, err := w.Next(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		before, _ := view.Member(ev.Change.Member.Name)
-		if ev.ID != view.Changes()+1 || ev.Change.Before != before.State {
-			t.Fatalf("after a view with %d changes in which it is %+v, this is told: %+v", view.Changes(), before, ev)
-		}
-	}
+	})
 }
 
 func TestSuspicionsAndIncarnationsShow(t *testing.T) {
 	inVirtualTime(t, testSuspicionsAndIncarnationsShow)
 }
 
-func testSuspicionsAndIncarnationsShow(t *testing.T, network *virtualNetwork) {
-	nodes := cluster(t, 3, func(c *Config) { network.attach(c) })
+func testSuspicionsAndIncarnationsShow(t *testing.T) {
+	nodes := cluster(t, 3, nil)
 	w := nodes[0].Watch(0)
 	nodes[2].Close()
 	var kinds []string
@@ -432,44 +449,50 @@ func TestJoinRefusals(t *testing.T) {
 }
 
 func TestNameConflictIsToldOnBothSides(t *testing.T) {
-	nodes := cluster(t, 2, nil)
-	double := start(t, quick("n2"))
-	w := nodes[0].Watch(0)
-	_, err := double.Join(t.Context(), seedOf(nodes[0]))
-	if !errors.Is(err, ErrNameConflict) || !strings.Contains(err.Error(), "give this node") {
-		t.Errorf("join under a name in use: %v", err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	for {
-		ev, err := w.Next(ctx)
-		if err != nil {
-			t.Fatalf("the seed reported no conflict: %v", err)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 2, nil)
+		double := start(t, quick("n2"))
+		w := nodes[0].Watch(0)
+		_, err := double.Join(t.Context(), seedOf(nodes[0]))
+		if !errors.Is(err, ErrNameConflict) || !strings.Contains(err.Error(), "give this node") {
+			t.Errorf("join under a name in use: %v", err)
 		}
-		if ev.Change.Kind == membership.ChangeConflict {
-			break
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		for {
+			ev, err := w.Next(ctx)
+			if err != nil {
+				t.Fatalf("the seed reported no conflict: %v", err)
+			}
+			if ev.Change.Kind == membership.ChangeConflict {
+				break
+			}
 		}
-	}
-	if m, _ := nodes[0].View().Member("n2"); m.Addr != nodes[1].Self().Addr {
-		t.Errorf("the name went over to %v", m.Addr)
-	}
+		if m, _ := nodes[0].View().Member("n2"); m.Addr != nodes[1].Self().Addr {
+			t.Errorf("the name went over to %v", m.Addr)
+		}
+	})
 }
 
 func TestJoinThroughItselfOnly(t *testing.T) {
-	n := start(t, quick("n1"))
-	res, err := n.Join(t.Context(), seedOf(n))
-	if err != nil || len(res.Joined) != 0 {
-		t.Errorf("got %+v, %v; the first node of a cluster is no failure", res, err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("n1"))
+		res, err := n.Join(t.Context(), seedOf(n))
+		if err != nil || len(res.Joined) != 0 {
+			t.Errorf("got %+v, %v; the first node of a cluster is no failure", res, err)
+		}
+	})
 }
 
 // An address may lead back to the node by a way that it cannot know, such as a service's in front of all nodes. That is no cluster either.
 func TestJoinThroughItselfByAnotherAddress(t *testing.T) {
-	n := start(t, quick("n1"))
-	seed := inFrontOf(t, n, func() bool { return true })
-	if res, err := n.Join(t.Context(), []string{seed}); err != nil || len(res.Joined) != 0 {
-		t.Errorf("got %+v, %v, want nobody joined", res, err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("n1"))
+		seed := inFrontOf(t, n, func() bool { return true })
+		if res, err := n.Join(t.Context(), []string{seed}); err != nil || len(res.Joined) != 0 {
+			t.Errorf("got %+v, %v, want nobody joined", res, err)
+		}
+	})
 }
 
 // A seed without a port means the node's own one, which a cluster mostly shares, and 7946 where nobody else has that.
@@ -522,63 +545,65 @@ func TestSeedsWithoutAPort(t *testing.T) {
 }
 
 func TestJoinUntilRetriesUntilTheSeedIsThere(t *testing.T) {
-	probe := start(t, quick("probe"))
-	port := int(probe.Self().Addr.Port())
-	probe.Close()
-	n := start(t, quick("n2"))
-	c := quick("n1")
-	c.Port = port
-	var seed *Node
-	res, err := n.JoinUntil(t.Context(), []string{fmt.Sprintf("%s:%d", host, port)}, func(attempt int, wait time.Duration, err error) {
-		if attempt == 1 {
-			seed = start(t, c)
+	inVirtualTime(t, func(t *testing.T) {
+		probe := start(t, quick("probe"))
+		port := int(probe.Self().Addr.Port())
+		probe.Close()
+		n := start(t, quick("n2"))
+		c := quick("n1")
+		c.Port = port
+		var seed *Node
+		res, err := n.JoinUntil(t.Context(), seedOf(probe), func(attempt int, wait time.Duration, err error) {
+			if attempt == 1 {
+				seed = start(t, c)
+			}
+			if wait < minJoinWait/2 || wait > maxJoinWait {
+				t.Errorf("attempt %d waits %v", attempt, wait)
+			}
+		})
+		if err != nil || len(res.Joined) != 1 || seed == nil {
+			t.Fatalf("got %+v, %v", res, err)
 		}
-		if wait < minJoinWait/2 || wait > maxJoinWait {
-			t.Errorf("attempt %d waits %v", attempt, wait)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := n.JoinUntil(ctx, []string{"127.0.0.1:1"}, nil); !errors.Is(err, context.Canceled) {
+			t.Errorf("canceled: %v", err)
 		}
 	})
-	if err != nil || len(res.Joined) != 1 || seed == nil {
-		t.Fatalf("got %+v, %v", res, err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := n.JoinUntil(ctx, []string{"127.0.0.1:1"}, nil); !errors.Is(err, context.Canceled) {
-		t.Errorf("canceled: %v", err)
-	}
 }
 
 func TestCloseEndsOperationsAndWatchers(t *testing.T) {
-	n := start(t, quick("n1"))
-	w := n.Watch(1)
-	n.Close()
-	if err := n.Close(); err != nil {
-		t.Errorf("second close: %v", err)
-	}
-	if ev, err := w.Next(t.Context()); err != nil || ev.Change.Kind != membership.ChangeJoined {
-		t.Errorf("the event from before the close: %+v, %v", ev, err)
-	}
-	if _, err := w.Next(t.Context()); !errors.Is(err, ErrClosed) {
-		t.Errorf("after the last event: %v, want ErrClosed", err)
-	}
-	if _, err := n.Join(t.Context(), []string{"127.0.0.1:1"}); !errors.Is(err, ErrClosed) {
-		t.Errorf("join: %v", err)
-	}
-	if err := n.Leave(t.Context()); !errors.Is(err, ErrClosed) {
-		t.Errorf("leave: %v", err)
-	}
-	if n.View().Len() != 1 {
-		t.Error("the last view is gone")
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("n1"))
+		w := n.Watch(1)
+		n.Close()
+		if err := n.Close(); err != nil {
+			t.Errorf("second close: %v", err)
+		}
+		if ev, err := w.Next(t.Context()); err != nil || ev.Change.Kind != membership.ChangeJoined {
+			t.Errorf("the event from before the close: %+v, %v", ev, err)
+		}
+		if _, err := w.Next(t.Context()); !errors.Is(err, ErrClosed) {
+			t.Errorf("after the last event: %v, want ErrClosed", err)
+		}
+		if _, err := n.Join(t.Context(), []string{"127.0.0.1:1"}); !errors.Is(err, ErrClosed) {
+			t.Errorf("join: %v", err)
+		}
+		if err := n.Leave(t.Context()); !errors.Is(err, ErrClosed) {
+			t.Errorf("leave: %v", err)
+		}
+		if n.View().Len() != 1 {
+			t.Error("the last view is gone")
+		}
+	})
 }
 
 // The engine alone would keep the probe of an unresponsive member alive after
 // its shutdown for as long as ProbeInterval allows.
 func TestCloseEndsAProbeUnderWay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
 	for _, encrypted := range []bool{false, true} {
-		t.Run(fmt.Sprintf("encrypted=%v", encrypted), func(t *testing.T) {
+		runVirtual(t, fmt.Sprintf("encrypted=%v", encrypted), func(t *testing.T) {
+			before := goleak.IgnoreCurrent()
 			var ring *Keyring
 			if encrypted {
 				text, _ := GenerateKey(128)
@@ -592,7 +617,7 @@ func TestCloseEndsAProbeUnderWay(t *testing.T) {
 			n := nodes[0]
 			eventually(t, func() error { return waiting(n) })
 			n.Close()
-			goleak.VerifyNone(t)
+			goleak.VerifyNone(t, before)
 		})
 	}
 }
@@ -607,33 +632,24 @@ func waiting(n *Node) error {
 
 // One that waits is not forgotten over many that are answered meanwhile.
 func TestCloseEndsAPingThatManyFollowed(t *testing.T) {
-	other, silent := start(t, quick("n2")), silentAddr(t)
-	c := quick("n1")
-	c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
-	n := start(t, c)
-	n.detector.Go(func(context.Context) { _, _ = n.parts().Memberlist.Ping("silent", silent) })
-	eventually(t, func() error { return waiting(n) })
-	for range 2 * peers.MaxPings {
-		if _, err := n.parts().Memberlist.Ping("n2", net.UDPAddrFromAddrPort(other.Self().Addr)); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, func(t *testing.T) {
+		other := start(t, quick("n2"))
+		c := quick("n1")
+		c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
+		n := start(t, c)
+		n.detector.Go(func(context.Context) { _, _ = n.parts().Memberlist.Ping("silent", silentAt(t)) })
+		eventually(t, func() error { return waiting(n) })
+		for range 2 * peers.MaxPings {
+			if _, err := n.parts().Memberlist.Ping("n2", net.UDPAddrFromAddrPort(other.Self().Addr)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	began := time.Now()
-	_ = n.Close()
-	if took := time.Since(began); took > 40*time.Second {
-		t.Errorf("closing took %v", took)
-	}
-}
-
-// silentAddr is where nobody answers.
-func silentAddr(t *testing.T) net.Addr {
-	t.Helper()
-	silent, err := net.ListenPacket("udp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { silent.Close() })
-	return silent.LocalAddr()
+		began := time.Now()
+		_ = n.Close()
+		if took := time.Since(began); took > 40*time.Second {
+			t.Errorf("closing took %v", took)
+		}
+	})
 }
 
 func TestAllowedNetworks(t *testing.T) {

@@ -59,25 +59,29 @@ func TestLogWriterMayAskTheNode(t *testing.T) {
 }
 
 func TestNothingHappensAfterClose(t *testing.T) {
-	n := start(t, slow("n1"))
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error { return wantState(n, "s", membership.Alive) })
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	last := n.Stats().Events
-	n.parts().Table.Suspect("s", 1)
-	n.parts().Delegate.NotifyLeave(&memberlist.Node{Name: "s"}) // a suspicion timer that outlives the engine
-	if err := wantState(n, "s", membership.Alive); err != nil {
-		t.Errorf("after close: %v", err)
-	}
-	if got := n.Stats().Events; got != last {
-		t.Errorf("%d events after close", got-last)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, slow("n1"))
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error { return wantState(n, "s", membership.Alive) })
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		last := n.Stats().Events
+		n.parts().Table.Suspect("s", 1)
+		n.parts().Delegate.NotifyLeave(&memberlist.Node{Name: "s"}) // a suspicion timer that outlives the engine
+		if err := wantState(n, "s", membership.Alive); err != nil {
+			t.Errorf("after close: %v", err)
+		}
+		if got := n.Stats().Events; got != last {
+			t.Errorf("%d events after close", got-last)
+		}
+	})
 }
 
 // An update that waits to be gossiped must not hold up Close for as long as its
 // own context allows.
+//
+// Close waits for a mutex meanwhile, which would stop virtual time.
 func TestCloseLetsAnUpdateOfTagsEnd(t *testing.T) {
 	c := slow("n1")
 	c.GossipInterval = 700 * time.Millisecond
@@ -111,60 +115,61 @@ func TestCloseLetsAnUpdateOfTagsEnd(t *testing.T) {
 
 // The engine never sends what does not fit into a packet.
 func TestSmallestPacketCarriesTheLargestMember(t *testing.T) {
-	tags := make(map[string]string)
-	for i := range 2 {
-		tags[fmt.Sprint("k", i)] = strings.Repeat("v", 230)
-	}
-	for {
-		tags["fill"] += "v"
-		if _, err := wire.EncodeTags(tags); err != nil {
-			tags["fill"] = tags["fill"][1:]
-			break
+	inVirtualTime(t, func(t *testing.T) {
+		tags := make(map[string]string)
+		for i := range 2 {
+			tags[fmt.Sprint("k", i)] = strings.Repeat("v", 230)
 		}
-	}
-	ring, err := NewKeyring(newKey(t, 256))
-	if err != nil {
-		t.Fatal(err)
-	}
-	nodes := cluster(t, 2, func(c *Config) {
-		c.PacketSize = 1024
-		if err := c.Validate(); err != nil {
+		for {
+			tags["fill"] += "v"
+			if _, err := wire.EncodeTags(tags); err != nil {
+				tags["fill"] = tags["fill"][1:]
+				break
+			}
+		}
+		ring, err := NewKeyring(newKey(t, 256))
+		if err != nil {
 			t.Fatal(err)
 		}
-		c.Keyring = ring
-		c.Cluster = strings.Repeat("c", 255)
-		c.Name += strings.Repeat("x", maxNameLen-len(c.Name))
+		nodes := cluster(t, 2, func(c *Config) {
+			c.PacketSize = 1024
+			if err := c.Validate(); err != nil {
+				t.Fatal(err)
+			}
+			c.Keyring = ring
+			c.Cluster = strings.Repeat("c", 255)
+			c.Name += strings.Repeat("x", maxNameLen-len(c.Name))
+		})
+		if _, err := nodes[1].UpdateTags(t.Context(), tags, nil); err != nil {
+			t.Error(err)
+		}
+		c := quick("n1")
+		c.PacketSize = 1023
+		if c.Validate() == nil {
+			t.Error("a smaller packet is accepted")
+		}
 	})
-	if _, err := nodes[1].UpdateTags(t.Context(), tags, nil); err != nil {
-		t.Error(err)
-	}
-	c := quick("n1")
-	c.PacketSize = 1023
-	if c.Validate() == nil {
-		t.Error("a smaller packet is accepted")
-	}
 }
 
 // A node whose only peers have crashed is not in trouble itself, although the
 // engine's score says so: with nobody else to ask it takes each silence for its
 // own fault.
 func TestCrashOfTheOnlyPeersIsNoTroubleOfOnesOwn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: waits for poor health that must not come")
-	}
-	c := quick("n1")
-	c.SuspicionMult = 64
-	n := start(t, c)
-	arrive(t, n, aliveAt(t, "s", 1))
-	eventually(t, func() error {
-		if got := n.Info(); got.HealthScore < 4 {
-			return fmt.Errorf("health score %d", got.HealthScore)
+	inVirtualTime(t, func(t *testing.T) {
+		c := quick("n1")
+		c.SuspicionMult = 64
+		n := start(t, c)
+		arrive(t, n, aliveAt(t, "s", 1))
+		eventually(t, func() error {
+			if got := n.Info(); got.HealthScore < 4 {
+				return fmt.Errorf("health score %d", got.HealthScore)
+			}
+			return nil
+		})
+		if got := n.Info(); got.Condition != membership.Connected {
+			t.Errorf("condition %v with the health score %d", got.Condition, got.HealthScore)
 		}
-		return nil
 	})
-	if got := n.Info(); got.Condition != membership.Connected {
-		t.Errorf("condition %v with the health score %d", got.Condition, got.HealthScore)
-	}
 }
 
 func TestJoinWait(t *testing.T) {

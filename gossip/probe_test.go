@@ -18,7 +18,7 @@ func restful(c *Config) {
 func TestStreamPing(t *testing.T) {
 	for _, cluster := range []string{"", "blue"} {
 		for _, encrypted := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%q, encrypted: %v", cluster, encrypted), func(t *testing.T) {
+			runVirtual(t, fmt.Sprintf("%q, encrypted: %v", cluster, encrypted), func(t *testing.T) {
 				key := newKey(t, 128)
 				begin := func(name string) *Node {
 					c := quick(name)

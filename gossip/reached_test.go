@@ -65,7 +65,7 @@ func TestANodeNoticesThatNobodyReachesIt(t *testing.T) {
 		return nil
 	})
 	advertised := lost.detector.Address()
-	forwardTCP(t, advertised.String(), fmt.Sprint("127.0.0.2:", advertised.Port()), func() bool { return true })
+	forwardTCP(t, c.Advertise, int(advertised.Port()), fmt.Sprint("127.0.0.2:", advertised.Port()), func() bool { return true })
 	eventually(t, func() error {
 		if text := problem(lost); text != "" {
 			return fmt.Errorf("it is reached, and says: %s", text)

@@ -32,72 +32,78 @@ func TestVerdictOnAVanishedProcess(t *testing.T) {
 
 // A refusal ends a probe, however long it would wait for an answer.
 func TestProbeEndsAtARefusal(t *testing.T) {
-	nodes := cluster(t, 3, func(c *Config) {
-		judging(c)
-		c.ProbeInterval = time.Minute // refusals count for only two intervals, which a busy machine could miss
-	})
-	crashed := membership.Target{Name: "n3", Addr: nodes[2].Self().Addr}
-	if err := nodes[2].Close(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { // a host sends few refusals per second
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		result, ended := nodes[0].parts().Prober.ProbeSuspect(ctx, membership.Probe{Subject: crashed, Wait: time.Hour})
-		if !ended || !result.Refused || result.Answered {
-			return fmt.Errorf("the probe has ended: %v, with %+v", ended, result)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, func(c *Config) {
+			judging(c)
+			c.ProbeInterval = time.Minute // refusals count for only two intervals, which a busy machine could miss
+		})
+		crashed := membership.Target{Name: "n3", Addr: nodes[2].Self().Addr}
+		if err := nodes[2].Close(); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		eventually(t, func() error { // a host sends few refusals per second
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			result, ended := nodes[0].parts().Prober.ProbeSuspect(ctx, membership.Probe{Subject: crashed, Wait: time.Hour})
+			if !ended || !result.Refused || result.Answered {
+				return fmt.Errorf("the probe has ended: %v, with %+v", ended, result)
+			}
+			return nil
+		})
 	})
 }
 
 // A node accuses a member as soon as its machine has refused a packet, long before the engine does; never one that runs.
 func TestRefusalIsAnAccusation(t *testing.T) {
-	nodes := cluster(t, 3, func(c *Config) {
-		judging(c)
-		c.ProbeInterval = time.Hour // so that the engine itself accuses nobody
-	})
-	n, runs, crashed := nodes[0], nodes[1].Self(), nodes[2].Self()
-	if err := nodes[2].Close(); err != nil {
-		t.Fatal(err)
-	}
-	accused := func(m membership.Member) bool {
-		return slices.ContainsFunc(n.Journal(m.Name), func(e membership.Entry) bool { return e.Kind == membership.EntryAccused })
-	}
-	eventually(t, func() error { // a machine gives few such answers a second
-		for _, m := range []membership.Member{runs, crashed} {
-			if !n.parts().Tap.Send(m.Addr, wire.EncodeAck(1)) {
-				t.Fatalf("no packet to %s", m.Name)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, func(c *Config) {
+			judging(c)
+			c.ProbeInterval = time.Hour // so that the engine itself accuses nobody
+		})
+		n, runs, crashed := nodes[0], nodes[1].Self(), nodes[2].Self()
+		if err := nodes[2].Close(); err != nil {
+			t.Fatal(err)
+		}
+		accused := func(m membership.Member) bool {
+			return slices.ContainsFunc(n.Journal(m.Name), func(e membership.Entry) bool { return e.Kind == membership.EntryAccused })
+		}
+		eventually(t, func() error { // a machine gives few such answers a second
+			for _, m := range []membership.Member{runs, crashed} {
+				if !n.parts().Tap.Send(m.Addr, wire.EncodeAck(1)) {
+					t.Fatalf("no packet to %s", m.Name)
+				}
 			}
+			if !accused(crashed) {
+				return errors.New("n3 is not accused")
+			}
+			return nil
+		})
+		if accused(runs) {
+			t.Error("n2 is accused, and runs")
 		}
-		if !accused(crashed) {
-			return errors.New("n3 is not accused")
-		}
-		return nil
 	})
-	if accused(runs) {
-		t.Error("n2 is accused, and runs")
-	}
 }
 
 // With verdict.restart the verdict on a process that is gone waits for it to come back.
 func TestVerdictWaitsForARestart(t *testing.T) {
-	nodes := cluster(t, 5, func(c *Config) {
-		judging(c)
-		c.VerdictRestart = time.Hour
-	})
-	if err := nodes[4].Close(); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range nodes[:4] {
-		eventually(t, func() error {
-			if c, ok := n.Case("n5"); !ok || c.Patience != time.Hour {
-				return fmt.Errorf("%s judges n5 after %v", n.cfg.Name, c.Patience)
-			}
-			return nil
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 5, func(c *Config) {
+			judging(c)
+			c.VerdictRestart = time.Hour
 		})
-		if err := wantState(n, "n5", membership.Suspect); err != nil {
-			t.Error(err)
+		if err := nodes[4].Close(); err != nil {
+			t.Fatal(err)
 		}
-	}
+		for _, n := range nodes[:4] {
+			eventually(t, func() error {
+				if c, ok := n.Case("n5"); !ok || c.Patience != time.Hour {
+					return fmt.Errorf("%s judges n5 after %v", n.cfg.Name, c.Patience)
+				}
+				return nil
+			})
+			if err := wantState(n, "n5", membership.Suspect); err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }

@@ -5,23 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
-	"runtime"
 	"testing"
 	"time"
 
 	"heartbeat/membership"
 )
 
-// server is a program that accepts connections.
-func server(t *testing.T) (port uint16, stop func()) {
+// server starts a program that accepts connections on the hosts of the nodes.
+func server(t *testing.T, nodes ...*Node) (port uint16, stop func()) {
 	t.Helper()
-	ln, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-	if err != nil {
-		t.Fatal(err)
+	var listeners []net.Listener
+	for _, n := range nodes {
+		ln, _ := listen(t, n.Self().Addr.Addr().String(), 8080)
+		listeners = append(listeners, ln)
 	}
-	t.Cleanup(func() { ln.Close() })
-	return netip.MustParseAddrPort(ln.Addr().String()).Port(), func() { ln.Close() }
+	return 8080, func() {
+		for _, ln := range listeners {
+			ln.Close()
+		}
+	}
 }
 
 func post(t *testing.T, n *Node, s Service) {
@@ -44,138 +46,148 @@ func wantServices(n *Node, name, want string) error {
 }
 
 func TestTrafficFollowsTheServerAndNotItsAgent(t *testing.T) {
-	nodes := cluster(t, 4, nil)
-	port, stop := server(t)
-	post(t, nodes[2], Service{Name: "web", Port: port, Weight: 100, State: ServicePassing})
-	post(t, nodes[3], Service{Name: "web", Port: port, Weight: 100, State: ServicePassing})
-	for _, n := range nodes {
-		eventually(t, func() error { return wantServices(n, "web", "n3 passing+ n4 passing+ ") })
-	}
-	watcher := nodes[0].Watch(nodes[0].View().Changes() + 1)
-	nodes[2].Close() // as if it were killed
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ n4 passing+ ") })
-	stop()
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n3 lost n4 passing+ ") })
-
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	var told []string
-	for len(told) < 2 {
-		ev, err := watcher.Next(ctx)
-		if err != nil {
-			t.Fatalf("after %q: %v", told, err)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, nil)
+		port, stop := server(t, nodes...)
+		post(t, nodes[2], Service{Name: "web", Port: port, Weight: 100, State: ServicePassing})
+		post(t, nodes[3], Service{Name: "web", Port: port, Weight: 100, State: ServicePassing})
+		for _, n := range nodes {
+			eventually(t, func() error { return wantServices(n, "web", "n3 passing+ n4 passing+ ") })
 		}
-		if c := ev.Service; c != nil {
-			told = append(told, fmt.Sprintf("%s %s: %v (served %v) -> %v (serves %v)", c.Instance.Name, c.Instance.Node, c.Before, c.Served, c.Instance.State, c.Instance.Serving))
-			if ev.Change.At.IsZero() || ev.Change.Kind != 0 {
-				t.Errorf("the event is also %+v", ev.Change)
+		watcher := nodes[0].Watch(nodes[0].View().Changes() + 1)
+		nodes[2].Close() // as if it were killed
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ n4 passing+ ") })
+		stop()
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n3 lost n4 passing+ ") })
+
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		var told []string
+		for len(told) < 2 {
+			ev, err := watcher.Next(ctx)
+			if err != nil {
+				t.Fatalf("after %q: %v", told, err)
+			}
+			if c := ev.Service; c != nil {
+				told = append(told, fmt.Sprintf("%s %s: %v (served %v) -> %v (serves %v)", c.Instance.Name, c.Instance.Node, c.Before, c.Served, c.Instance.State, c.Instance.Serving))
+				if ev.Change.At.IsZero() || ev.Change.Kind != 0 {
+					t.Errorf("the event is also %+v", ev.Change)
+				}
 			}
 		}
-	}
-	want := []string{"web n3: passing (served true) -> unwatched (serves true)", "web n3: unwatched (served true) -> lost (serves false)"}
-	if fmt.Sprint(told) != fmt.Sprint(want) {
-		t.Errorf("told was %q, want %q", told, want)
-	}
-	if changes, last := nodes[0].View().Changes(), nodes[0].Stats().Events; changes != last {
-		t.Errorf("the view is that after %d changes, and %d were told", changes, last)
-	}
-	if got := nodes[0].Stats().ServiceChanges["web"]; got != 4 {
-		t.Errorf("%d changes were counted, want 4", got)
-	}
+		want := []string{"web n3: passing (served true) -> unwatched (serves true)", "web n3: unwatched (served true) -> lost (serves false)"}
+		if fmt.Sprint(told) != fmt.Sprint(want) {
+			t.Errorf("told was %q, want %q", told, want)
+		}
+		if changes, last := nodes[0].View().Changes(), nodes[0].Stats().Events; changes != last {
+			t.Errorf("the view is that after %d changes, and %d were told", changes, last)
+		}
+		if got := nodes[0].Stats().ServiceChanges["web"]; got != 4 {
+			t.Errorf("%d changes were counted, want 4", got)
+		}
+	})
 }
 
 // A node that joins knows the members before it knows their services: it must not pass on a list that lacks some.
 func TestAListSaysWhenItMayLackInstances(t *testing.T) {
-	nodes := cluster(t, 4, nil)
-	for _, n := range nodes {
-		post(t, n, Service{Name: "web", Port: 80, State: ServicePassing})
-	}
-	for _, n := range nodes {
-		eventually(t, func() error { return wantServices(n, "web", "n1 passing+ n2 passing+ n3 passing+ n4 passing+ ") })
-	}
-	late := start(t, quick("n5"))
-	post(t, late, Service{Name: "web", Port: 80, State: ServicePassing})
-	if late.Services().Incomplete() {
-		t.Error("a node that is alone does not know its own services")
-	}
-	joined := make(chan error, 1)
-	go func() {
-		_, err := late.Join(t.Context(), []string{nodes[0].detector.Address().String()})
-		joined <- err
-	}()
-	for deadline := time.Now().Add(30 * time.Second); ; runtime.Gosched() { // it takes milliseconds
-		others := late.View().Count(membership.Alive) > 1
-		list := late.Services()
-		n := len(list.Of("web"))
-		if others && !list.Incomplete() {
-			if n != 5 {
-				t.Errorf("n5 has %d instances and does not say that more may come", n)
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, nil)
+		for _, n := range nodes {
+			post(t, n, Service{Name: "web", Port: 80, State: ServicePassing})
+		}
+		for _, n := range nodes {
+			eventually(t, func() error { return wantServices(n, "web", "n1 passing+ n2 passing+ n3 passing+ n4 passing+ ") })
+		}
+		late := start(t, quick("n5"))
+		post(t, late, Service{Name: "web", Port: 80, State: ServicePassing})
+		if late.Services().Incomplete() {
+			t.Error("a node that is alone does not know its own services")
+		}
+		joined := make(chan error, 1)
+		go func() {
+			_, err := late.Join(t.Context(), []string{nodes[0].detector.Address().String()})
+			joined <- err
+		}()
+		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(100 * time.Microsecond) { // it takes milliseconds
+			others := late.View().Count(membership.Alive) > 1
+			list := late.Services()
+			n := len(list.Of("web"))
+			if others && !list.Incomplete() {
+				if n != 5 {
+					t.Errorf("n5 has %d instances and does not say that more may come", n)
+				}
+				break
 			}
-			break
+			if time.Now().After(deadline) {
+				t.Fatalf("n5 has %d instances and still says that more may come", n)
+			}
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("n5 has %d instances and still says that more may come", n)
+		if err := <-joined; err != nil {
+			t.Error(err)
 		}
-	}
-	if err := <-joined; err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 func TestWhoLeavesForGoodTakesItsServicesAlong(t *testing.T) {
-	nodes := cluster(t, 3, nil)
-	port, _ := server(t)
-	post(t, nodes[1], Service{Name: "web", Port: port, State: ServicePassing})
-	post(t, nodes[2], Service{Name: "web", Port: port, State: ServicePassing})
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n2 passing+ n3 passing+ ") })
-	if err := nodes[1].EndServices(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := wantServices(nodes[0], "web", "n3 passing+ "); err != nil {
-		t.Error(err)
-	}
-	if err := nodes[1].PostService(Service{Name: "web", State: ServicePassing}); !errors.Is(err, ErrLeft) {
-		t.Errorf("it can go on telling of services: %v", err)
-	}
-	if err := nodes[2].Leave(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	nodes[2].Close()
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ ") })
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
+		port, _ := server(t, nodes...)
+		post(t, nodes[1], Service{Name: "web", Port: port, State: ServicePassing})
+		post(t, nodes[2], Service{Name: "web", Port: port, State: ServicePassing})
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n2 passing+ n3 passing+ ") })
+		if err := nodes[1].EndServices(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := wantServices(nodes[0], "web", "n3 passing+ "); err != nil {
+			t.Error(err)
+		}
+		if err := nodes[1].PostService(Service{Name: "web", State: ServicePassing}); !errors.Is(err, ErrLeft) {
+			t.Errorf("it can go on telling of services: %v", err)
+		}
+		if err := nodes[2].Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		nodes[2].Close()
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ ") })
+	})
 }
 
 func TestReusedAddressIsNotListed(t *testing.T) {
-	nodes := cluster(t, 4, nil)
-	port, _ := server(t) // it accepts throughout, as the successor's own server would
-	post(t, nodes[3], Service{Name: "web", Port: port, State: ServicePassing})
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 passing+ ") })
-	successor := quick("billing")
-	successor.Port = int(nodes[3].detector.Address().Port())
-	nodes[3].Close()
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 unwatched+ ") })
-	if _, err := start(t, successor).Join(t.Context(), seedOf(nodes[0])); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { return wantServices(nodes[0], "web", "n4 lost ") })
-	if got := nodes[0].Services().Of("web")[0].Reason; got != "its address now belongs to billing" {
-		t.Errorf("the reason is %q", got)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, nil)
+		port, _ := server(t, nodes...) // it accepts throughout, as the successor's own server would
+		post(t, nodes[3], Service{Name: "web", Port: port, State: ServicePassing})
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n4 passing+ ") })
+		successor := quick("billing")
+		successor.Port = int(nodes[3].detector.Address().Port())
+		nodes[3].Close()
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n4 unwatched+ ") })
+		if _, err := start(t, successor).Join(t.Context(), seedOf(nodes[0])); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n4 lost ") })
+		if got := nodes[0].Services().Of("web")[0].Reason; got != "its address now belongs to billing" {
+			t.Errorf("the reason is %q", got)
+		}
+	})
 }
 
 // A node that joins during the outage has not seen which instances served, and must still agree.
 func TestFailOpenCoversOnlyInstancesThatServed(t *testing.T) {
-	owner := start(t, quick("n1"))
-	post(t, owner, Service{Name: "db", ID: "replica", Port: 1, State: ServiceFailing})
-	for _, state := range []ServiceState{ServicePassing, ServiceFailing} {
-		post(t, owner, Service{Name: "db", ID: "a", Port: 2, State: state})
-		post(t, owner, Service{Name: "db", ID: "b", Port: 3, State: state, Host: "db.test"})
-		post(t, owner, Service{Name: "db", ID: "spare", Port: 4, State: state, ZeroWeight: true})
-	}
-	late := start(t, quick("n2"))
-	if _, err := late.Join(t.Context(), seedOf(owner)); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []*Node{owner, late} {
-		eventually(t, func() error { return wantServices(n, "db", "n1 failing+ n1 failing+ n1 failing n1 failing ") })
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		owner := start(t, quick("n1"))
+		post(t, owner, Service{Name: "db", ID: "replica", Port: 1, State: ServiceFailing})
+		for _, state := range []ServiceState{ServicePassing, ServiceFailing} {
+			post(t, owner, Service{Name: "db", ID: "a", Port: 2, State: state})
+			post(t, owner, Service{Name: "db", ID: "b", Port: 3, State: state, Host: "db.test"})
+			post(t, owner, Service{Name: "db", ID: "spare", Port: 4, State: state, ZeroWeight: true})
+		}
+		late := start(t, quick("n2"))
+		if _, err := late.Join(t.Context(), seedOf(owner)); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []*Node{owner, late} {
+			eventually(t, func() error { return wantServices(n, "db", "n1 failing+ n1 failing+ n1 failing n1 failing ") })
+		}
+	})
 }

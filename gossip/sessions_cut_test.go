@@ -2,22 +2,21 @@ package gossip
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"testing"
 	"time"
 
 	"heartbeat/gossip/internal/sessions/session"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/gossiptest"
 )
 
 const cutSessions = 200
 
 // cutCluster is a cluster whose first node owns all sessions.
 type cutCluster struct {
-	*virtualNetwork
+	t     *testing.T
 	all   []*Node
-	owner *fabric.Endpoint
+	owner *gossiptest.Host
 }
 
 // inCutClusters runs a test in clusters where failure detection finds a cut link soon, and late.
@@ -28,8 +27,8 @@ func inCutClusters(t *testing.T, test func(*testing.T, *cutCluster)) {
 }
 
 func inCutCluster(t *testing.T, size int, age time.Duration, test func(*testing.T, *cutCluster)) {
-	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
-		c := &cutCluster{virtualNetwork: network, all: make([]*Node, size)}
+	inVirtualTime(t, func(t *testing.T) {
+		c := &cutCluster{t: t, all: make([]*Node, size)}
 		for i := size - 1; i >= 0; i-- {
 			c.owner = c.start(i, size-1)
 		}
@@ -38,32 +37,26 @@ func inCutCluster(t *testing.T, size int, age time.Duration, test func(*testing.
 	})
 }
 
-func (c *cutCluster) start(i, seed int) *fabric.Endpoint {
-	endpoint, err := c.fabric.Listen(i, netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1)))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	cfg, began := LAN(), time.Now()
-	cfg.Name, cfg.Transport = fmt.Sprint("n", i+1), endpoint
-	cfg.Clock = func() time.Duration { return time.Since(began) }
-	n, err := Start(c.t.Context(), cfg)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { n.Close() })
-	if c.all[i] = n; i != seed {
-		if _, err := n.Join(c.t.Context(), []string{fmt.Sprintf("10.0.0.%d:7946", seed+1)}); err != nil {
+func (c *cutCluster) start(i, seed int) *gossiptest.Host {
+	cfg := LAN()
+	cfg.Name, cfg.Bind = fmt.Sprint("n", i+1), fmt.Sprint("10.0.0.", i+1)
+	c.all[i] = start(c.t, cfg)
+	if i != seed {
+		if _, err := c.all[i].Join(c.t.Context(), seedOf(c.all[seed])); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	return endpoint
+	return networkOf(c.t).hostOf(c.all[i])
 }
 
-// cutOwnerFrom cuts the owner's links to those nodes, and heals all others.
+// cutOwnerFrom cuts the owner's links to those nodes, as far as the cluster has them.
 func (c *cutCluster) cutOwnerFrom(nodes ...int) {
-	c.fabric.SetLinks(func(from, to int, _ fabric.Proto) fabric.Link {
-		return fabric.Link{Delay: 10 * time.Millisecond, Cut: min(from, to) == 0 && slices.Contains(nodes, max(from, to))}
-	})
+	network := networkOf(c.t)
+	for i, n := range c.all {
+		if slices.Contains(nodes, i) {
+			network.Cut(c.owner, network.hostOf(n))
+		}
+	}
 }
 
 func (c *cutCluster) open() {
@@ -106,7 +99,7 @@ func TestReplicaBehindACutLinkReleasesNoClosedSession(t *testing.T) {
 			c.all[0].sessions().Close(fmt.Sprint(i))
 		}
 		time.Sleep(time.Second)
-		c.owner.Crash() // the host is silent
+		c.owner.PowerOff() // the host is silent
 		c.all[0].Close()
 		time.Sleep(25 * time.Second)
 		if got := c.released(); got != cutSessions/2 {
@@ -132,7 +125,7 @@ func TestSessionsAreReplicatedAroundFreshCutLinks(t *testing.T) {
 		c.cutOwnerFrom(1, 2, 3)
 		c.open()
 		time.Sleep(time.Second)
-		c.owner.Crash()
+		c.owner.PowerOff()
 		c.all[0].Close()
 		time.Sleep(time.Minute)
 		if got := c.released(); got != cutSessions {

@@ -11,8 +11,8 @@ import (
 
 // The nodes have no store, so only replicas can keep a session, as with a failing disk.
 func TestLeaveLosesNoAcknowledgedSession(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, network *virtualNetwork) {
-		nodes := cluster(t, 3, func(c *Config) { network.attach(c) })
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, nil)
 		opened := 0
 		open := func() error {
 			_, err := nodes[0].sessions().Open(session.Session{ID: fmt.Sprint("s", opened), TTL: time.Hour}) // as the API does

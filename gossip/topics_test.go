@@ -4,22 +4,17 @@ import "testing"
 
 // Each capability chooses its own topic, and two with the same one would receive each other's messages.
 func TestTopicsAreUnique(t *testing.T) {
-	t.Parallel()
-	cfg := Local()
-	cfg.Name, cfg.Port = "n1", 0
-	n, err := Start(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
-	owners := make(map[uint8]string)
-	for _, c := range n.components {
-		if c.OnMessage == nil {
-			continue
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("n1"))
+		owners := make(map[uint8]string)
+		for _, c := range n.components {
+			if c.OnMessage == nil {
+				continue
+			}
+			if other, taken := owners[c.Topic]; taken {
+				t.Errorf("%s and %s both use topic %d", other, c.Name, c.Topic)
+			}
+			owners[c.Topic] = c.Name
 		}
-		if other, taken := owners[c.Topic]; taken {
-			t.Errorf("%s and %s both use topic %d", other, c.Name, c.Topic)
-		}
-		owners[c.Topic] = c.Name
-	}
+	})
 }

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -38,7 +37,7 @@ func lastChange(n *Node, kind membership.ChangeKind, member string) (membership.
 
 func TestVerdict(t *testing.T) {
 	for _, encrypted := range []bool{false, true} {
-		t.Run(fmt.Sprintf("encrypted=%v", encrypted), func(t *testing.T) {
+		runVirtual(t, fmt.Sprintf("encrypted=%v", encrypted), func(t *testing.T) {
 			key, err := GenerateKey(128)
 			if err != nil {
 				t.Fatal(err)
@@ -86,10 +85,9 @@ func testimonyOf(t *testing.T, subject string, incarnation uint32, witnesses ...
 // refutes, at however high an incarnation, when it hears of it.
 func TestForgedTestimonies(t *testing.T) { inVirtualTime(t, testForgedTestimonies) }
 
-func testForgedTestimonies(t *testing.T, network *virtualNetwork) {
+func testForgedTestimonies(t *testing.T) {
 	nodes := cluster(t, 5, func(c *Config) {
 		judging(c)
-		network.attach(c)
 	})
 	for i, n := range nodes[:4] {
 		arrive(t, n, testimonyOf(t, "n5", 1000, "n1", "n2", "n3", "n4"))
@@ -117,63 +115,65 @@ func testForgedTestimonies(t *testing.T, network *virtualNetwork) {
 
 // A node without verdicts, in the same cluster or everywhere, takes no harm from testimonies.
 func TestTestimoniesWithoutVerdicts(t *testing.T) {
-	nodes := cluster(t, 3, func(c *Config) { c.Detector = DetectorMemberlist })
-	arrive(t, nodes[0], testimonyOf(t, "n2", 5, "n3", "n1"))
-	arrive(t, nodes[0], testimonyOf(t, "n1", 5, "n3"))
-	if err := nodes[2].Leave(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, func() error { return wantCounts(nodes[0], 2, 0, 1) })
-	if m, _ := nodes[0].View().Member("n2"); m.State != membership.Alive || m.Incarnation >= 5 {
-		t.Errorf("n2 is %+v", m)
-	}
-	if n := nodes[0].parts().Outbox.Waiting(); n != 0 {
-		t.Errorf("%d messages wait to be gossiped", n)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, func(c *Config) { c.Detector = DetectorMemberlist })
+		arrive(t, nodes[0], testimonyOf(t, "n2", 5, "n3", "n1"))
+		arrive(t, nodes[0], testimonyOf(t, "n1", 5, "n3"))
+		if err := nodes[2].Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() error { return wantCounts(nodes[0], 2, 0, 1) })
+		if m, _ := nodes[0].View().Member("n2"); m.State != membership.Alive || m.Incarnation >= 5 {
+			t.Errorf("n2 is %+v", m)
+		}
+		if n := nodes[0].parts().Outbox.Waiting(); n != 0 {
+			t.Errorf("%d messages wait to be gossiped", n)
+		}
+	})
 }
 
 // A dead message that nobody confirms reaches subscribers as a suspicion that is refuted.
 func TestForgedDeath(t *testing.T) {
-	nodes := cluster(t, 5, func(c *Config) {
-		judging(c)
-		c.VerdictPatience = 5 * time.Second
-	})
-	arrive(t, nodes[0], deadAt(t, "n5", "n4", nodes[4].parts().Table.Incarnation("n5")+swim.Untold))
-	eventually(t, func() error {
-		if _, ok := lastChange(nodes[0], membership.ChangeRefuted, "n5"); !ok {
-			return fmt.Errorf("n5 has not refuted: %v", nodes[0].Journal("n5"))
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 5, func(c *Config) {
+			judging(c)
+			c.VerdictPatience = 5 * time.Second
+		})
+		arrive(t, nodes[0], deadAt(t, "n5", "n4", nodes[4].parts().Table.Incarnation("n5")+swim.Untold))
+		eventually(t, func() error {
+			if _, ok := lastChange(nodes[0], membership.ChangeRefuted, "n5"); !ok {
+				return fmt.Errorf("n5 has not refuted: %v", nodes[0].Journal("n5"))
+			}
+			return nil
+		})
+		for _, n := range nodes {
+			eventually(t, func() error { return wantCounts(n, 5, 0, 0) })
+			if c, failed := lastChange(n, membership.ChangeFailed, "n5"); failed {
+				t.Errorf("%s: n5 failed: %s", n.cfg.Name, c.Reason)
+			}
 		}
-		return nil
 	})
-	for _, n := range nodes {
-		eventually(t, func() error { return wantCounts(n, 5, 0, 0) })
-		if c, failed := lastChange(n, membership.ChangeFailed, "n5"); failed {
-			t.Errorf("%s: n5 failed: %s", n.cfg.Name, c.Reason)
-		}
-	}
 }
 
 // Closing does not wait for looks to end by themselves, and leaves none behind (see TestMain).
 func TestCloseWhileLooking(t *testing.T) {
-	nodes := cluster(t, 4, func(c *Config) {
-		judging(c)
-		c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, func(c *Config) {
+			judging(c)
+			c.ProbeInterval, c.ProbeTimeout = time.Minute, 50*time.Second
+		})
+		if err := nodes[3].Close(); err != nil {
+			t.Fatal(err)
+		}
+		networkOf(t).hostOf(nodes[3]).PowerOff() // a refusal would end the probe
+		arrive(t, nodes[0], suspectAt(t, "n4", "n2", nodes[3].parts().Table.Incarnation("n4")+swim.Untold))
+		eventually(t, func() error { return wantState(nodes[0], "n4", membership.Suspect) }) // which starts n1's probe
+		began := time.Now()
+		if err := nodes[0].Close(); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > 40*time.Second {
+			t.Errorf("closing took %v", took)
+		}
 	})
-	if err := nodes[3].Close(); err != nil {
-		t.Fatal(err)
-	}
-	silent, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(nodes[3].Self().Addr)) // a refusal would end the probe
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
-	arrive(t, nodes[0], suspectAt(t, "n4", "n2", nodes[3].parts().Table.Incarnation("n4")+swim.Untold))
-	eventually(t, func() error { return wantState(nodes[0], "n4", membership.Suspect) }) // which starts n1's probe
-	began := time.Now()
-	if err := nodes[0].Close(); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took > 40*time.Second {
-		t.Errorf("closing took %v", took)
-	}
 }

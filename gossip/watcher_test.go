@@ -6,22 +6,24 @@ import (
 )
 
 func TestSlowWatcherLearnsOfLostOptInEvents(t *testing.T) {
-	cfg := quick("a")
-	n := start(t, cfg)
-	w := n.Watch(0).Include("wanted")
-	emit := componentHost{n.detector, n}.Emit
-	for range cfg.EventBuffer + 2 {
-		emit(EventDetail{Kind: "other"})
-	}
-	emit(EventDetail{Kind: "wanted"})
-	_ = n.Close()
-	if ev, err := w.Next(t.Context()); err != nil || ev.Lost != 3 {
-		t.Errorf("got %+v, %v; want 3 lost", ev, err)
-	}
-	if ev, err := w.Next(t.Context()); err != nil || ev.Detail == nil || ev.Detail.Kind != "wanted" {
-		t.Errorf("got %+v, %v; want the included event", ev, err)
-	}
-	if _, err := w.Next(t.Context()); !errors.Is(err, ErrClosed) {
-		t.Errorf("got %v at the end", err)
-	}
+	inVirtualTime(t, func(t *testing.T) {
+		cfg := quick("a")
+		n := start(t, cfg)
+		w := n.Watch(0).Include("wanted")
+		emit := componentHost{n.detector, n}.Emit
+		for range cfg.EventBuffer + 2 {
+			emit(EventDetail{Kind: "other"})
+		}
+		emit(EventDetail{Kind: "wanted"})
+		_ = n.Close()
+		if ev, err := w.Next(t.Context()); err != nil || ev.Lost != 3 {
+			t.Errorf("got %+v, %v; want 3 lost", ev, err)
+		}
+		if ev, err := w.Next(t.Context()); err != nil || ev.Detail == nil || ev.Detail.Kind != "wanted" {
+			t.Errorf("got %+v, %v; want the included event", ev, err)
+		}
+		if _, err := w.Next(t.Context()); !errors.Is(err, ErrClosed) {
+			t.Errorf("got %v at the end", err)
+		}
+	})
 }

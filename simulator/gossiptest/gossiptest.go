@@ -34,6 +34,7 @@ const (
 func Run(t *testing.T, seed uint64, f func(t *testing.T, n *Network)) {
 	t.Helper()
 	finished := false
+	var took time.Duration
 	defer func() {
 		// synctest panics if goroutines are blocked for good, which would print the stacks of all of them.
 		if p := recover(); p != nil && !strings.HasPrefix(fmt.Sprint(p), "deadlock: ") {
@@ -42,7 +43,7 @@ func Run(t *testing.T, seed uint64, f func(t *testing.T, n *Network)) {
 			t.Error("gossiptest: deadlock: every goroutine is blocked and no timer is pending")
 		}
 		if t.Failed() {
-			t.Logf("gossiptest: seed %d", seed)
+			t.Logf("gossiptest: seed %d, ended after %v of virtual time", seed, took)
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
@@ -54,6 +55,8 @@ func Run(t *testing.T, seed uint64, f func(t *testing.T, n *Network)) {
 			time.Sleep(linger)
 			finished = true
 		})
+		began := time.Now()
+		defer func() { took = time.Since(began) }()
 		f(t, n)
 	})
 }
