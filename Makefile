@@ -47,6 +47,7 @@ licenses:
 	GO=$(GO) scripts/package/licenses.sh $(dir $(BIN))THIRD_PARTY_LICENSES
 
 # Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
+# Packages with virtual-time tests share the compilation of heartbeat-simulator.
 # Property tests have a fixed seed here; `make fuzz` tries new ones.
 RAPID_SEED ?= 1
 TEST_ENV = GO=$(GO) RAPID_SEED=$(RAPID_SEED) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
@@ -168,12 +169,20 @@ test-e2e: build ## end-to-end system tests: containers, packages, upgrades, thir
 
 .PHONY: test-replay
 test-replay: build ## only the system tests of exact replay, which depends on the Go release
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -vet=off ./simulator \
-		-run '^(TestExactReplay|TestTheAgentHasTheStockRuntime)$$' $(TESTFLAGS)
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -vet=off ./simulator ./simulator/internal/seedtest \
+		-run '^(TestExactReplay|TestAFailureReplays|TestTheAgentHasTheStockRuntime)$$' $(TESTFLAGS)
 
 .PHONY: e2e
 e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/e2e/ $(TESTFLAGS)
+
+.PHONY: replay
+replay: ## repeat a virtual-time test exactly (PACKAGE, TEST, SEED); a failure prints this command
+	@$(TEST_ENV) scripts/test.sh replay $(TESTFLAGS)
+
+.PHONY: explore
+explore: ## run the virtual-time tests and membership's model with new seeds for MINUTES (10); narrow with PACKAGE, TEST
+	@$(TEST_ENV) scripts/test.sh explore $(TESTFLAGS)
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME each, and the property tests with a new seed

@@ -1,7 +1,9 @@
 #!/bin/sh
 # Runs one selection of the Go tests. The Makefile calls it and sets the build flags; docs/testing.md lists the targets.
 #
-#   scripts/test.sh quick|race|long|kernel|e2e [GO_TEST_FLAGS...]
+#   scripts/test.sh quick|replay|explore|race|long|kernel|e2e [GO_TEST_FLAGS...]
+#
+# quick and replay read SEED, replay and explore read PACKAGE and TEST, and explore reads MINUTES.
 set -eu
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -11,6 +13,10 @@ shift
 e2e=cmd/heartbeat/internal/e2e
 # These packages drive the kernel from several goroutines, so their system tests run with the race detector.
 kernel='simulator/(kernelfault|netns|sidecar)|gossip/transport|cmd/heartbeat/internal/(agent|virtualip)'
+# Virtual-time tests below these directories run on the seeded runtime. It needs its own compilation of all that they
+# import, and must not run an agent, so the program's packages keep the stock runtime.
+seedable='./gossip/... ./cmd/blobstore ./simulator/fabric ./simulator/gossiptest ./simulator/virtual'
+tools=$PWD/bin/seeded
 # These start first. Otherwise one of them runs alone at the end.
 longest='./gossip ./cmd/heartbeat/internal/cli ./simulator/virtual'
 # The longest packages mostly wait for timers, so more packages than cores run at once.
@@ -33,9 +39,76 @@ run_listed() {
 	TEST_SKIP_SYSTEM= "$go" test -count=1 -vet=off -timeout 45m -run "^($names)\$" $packages "$@"
 }
 
+# directories prints the packages that match the patterns, as ./DIRECTORY.
+directories() {
+	listed=$("$go" list "$@") || exit
+	echo "$listed" | sed "s|^$("$go" list -m)|.|"
+}
+
+# prepare_seeded builds the tools, and fails if the seeded runtime does not fit this Go release.
+prepare_seeded() {
+	"$go" build -o "$tools/" ./simulator/cmd/overlay ./simulator/internal/seedtest || exit
+	"$tools/overlay" -go "$go" "$tools" build testing/synctest
+}
+
+# with_virtual_tests prints those of the matching packages that have virtual-time tests.
+with_virtual_tests() {
+	matching=$(directories "$@") || exit
+	"$tools/seedtest" -packages $matching
+}
+
+# run_seeded takes the flags of seedtest as one word, and then the arguments of go test. The overlay is not in GOFLAGS,
+# so programs that a test builds have the stock runtime.
+run_seeded() {
+	runner="'$tools/seedtest' $1"
+	shift
+	"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -exec "$runner" "$@"
+}
+
+# require_test fails if TEST is in none of the given directories. go test would pass.
+require_test() {
+	[ -z "${TEST:-}" ] || grep -qs "^func $TEST(" $(printf '%s/*_test.go ' "$@") ||
+		{ echo "$0: found no test $TEST; give the name of a test function and its PACKAGE" >&2; exit 2; }
+}
+
 case $selection in
 quick)
-	TEST_SKIP_SYSTEM=1 "$go" test -count=1 -vet=off -timeout 15m -p $((cores + 3)) $longest ./$e2e ./... "$@"
+	export TEST_SKIP_SYSTEM=1
+	stock=$(directories $longest ./$e2e ./...)
+	background= status=0
+	if prepare_seeded; then
+		virtual=$(with_virtual_tests $seedable)
+		run_seeded "-seed ${SEED:-1}" -timeout 15m -p "$cores" $(echo "$stock" | grep -Fx "$virtual") "$@" &
+		background=$!
+		stock=$(echo "$stock" | grep -Fxv "$virtual")
+	else
+		echo "$0: running all tests on the stock runtime, so a failure may not replay" >&2
+	fi
+	"$go" test -count=1 -vet=off -timeout 15m -p $((cores + 2)) $stock "$@" || status=1
+	[ -z "$background" ] || wait "$background" || { echo "FAIL: a seeded package failed; see above" >&2; status=1; }
+	exit $status
+	;;
+replay)
+	packages=$(directories "${PACKAGE:?name a package, as in PACKAGE=./gossip}")
+	require_test $packages
+	prepare_seeded
+	TEST_SKIP_SYSTEM=1 run_seeded "-seed ${SEED:-1}" -run "^${TEST:-.*}\$" $packages "$@"
+	;;
+explore)
+	prepare_seeded
+	packages=$(with_virtual_tests ${PACKAGE:-$seedable})
+	[ -n "$packages" ] || { echo "$0: $PACKAGE has no virtual-time tests" >&2; exit 2; }
+	require_test $packages
+	share=$((${MINUTES:-10} * 60000 / $(echo "$packages" | wc -l)))
+	[ "$share" -gt 0 ] || { echo "$0: MINUTES must be a positive whole number" >&2; exit 2; }
+	status=0
+	TEST_SKIP_SYSTEM=1 run_seeded "-explore ${share}ms" -timeout $((share + 600000))ms -p 1 -run "^${TEST:-.*}\$" \
+		$packages "$@" || status=1
+	if [ -z "${PACKAGE:-}${TEST:-}" ]; then
+		"$go" test -count=1 -vet=off -run '^TestModel$' ./membership \
+			-model.from "$(date +%s)0000" -model.runs $((share / 10)) || status=1
+	fi
+	exit $status
 	;;
 race)
 	# The end-to-end tests run a binary that has no race detector.
@@ -50,7 +123,7 @@ kernel)
 	;;
 e2e) system_tests | grep "^$e2e " | run_listed "$@" ;;
 *)
-	echo "$0: unknown selection $selection; use quick, race, long, kernel or e2e" >&2
+	echo "$0: unknown selection $selection; use quick, replay, explore, race, long, kernel or e2e" >&2
 	exit 2
 	;;
 esac

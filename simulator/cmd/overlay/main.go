@@ -6,9 +6,12 @@
 // Without a go command, it prints the file to pass to -overlay. That form needs a toolchain outside the module cache.
 // The exit status is 3 if the edits do not fit this Go release.
 //
+// If GOMEMLIMIT is set too, garbage is collected between instants of virtual time, where that changes no result.
+//
 // Code that ranges over a map with pointers as keys still depends on heap addresses, and does not replay.
 //
-// The edited runtime has fixed hash seeds and no time slicing. Never build an agent or any other server with it.
+// The edited runtime has fixed hash seeds, and no time slicing with GOGC=off. Never build an agent or any other server
+// with it.
 package main
 
 import (
@@ -33,6 +36,12 @@ type edit struct{ file, old, new string }
 // state is the generator of all bubbles. The runtime clears this seed at startup and does not use it again.
 const state = "(*uint64)(unsafe.Pointer(&globalRand.seed))"
 
+// Conditions in the runtime. With the collector on nothing replays, so real-time tests keep the usual time slices.
+const (
+	replaying  = "(gcController.gcPercent.Load() < 0)"
+	collecting = "(" + replaying + " && gcController.memoryLimit.Load() != 1<<63-1)"
+)
+
 var edits = []edit{
 	// The keys of the hash functions.
 	{"runtime/rand.go", "\tglobalRand.state.Init(*seed)\n", "\t*seed = [32]byte{1}; globalRand.state.Init(*seed)\n"},
@@ -52,12 +61,24 @@ var edits = []edit{
 	{"runtime/select.go", "\t// wait for someone to wake us up\n",
 		"\tfor _, i := range pollorder { if c := scases[i].c; c.timer != nil { blockTimerChan(c) } }\n"},
 	// The scavenger wakes by real time. It would shift the point at which a full run queue spills.
-	{"runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "func (s *scavengerState) wake() { return\n"},
+	{"runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "func (s *scavengerState) wake() { if " + replaying + " { return }\n"},
 	// Neither a time slice nor a slow system call lets another goroutine run.
-	{"runtime/proc.go", "pd.schedwhen+forcePreemptNS <= now {", "pd.schedwhen+forcePreemptNS<<20 <= now {"},
+	{"runtime/proc.go", "pd.schedwhen+forcePreemptNS <= now {", "!" + replaying + " && pd.schedwhen+forcePreemptNS <= now {"},
 	{"runtime/proc.go", "; !sysretake && int64(pd.syscalltick)", "; thread.gp.bubble != nil || !sysretake && int64(pd.syscalltick)"},
 	// The collector's goroutines advance schedtick unpredictably, so the global queue waits for the local one to empty.
-	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&", "if runqempty(pp) &&"},
+	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&",
+		"if (runqempty(pp) || !" + replaying + " && pp.schedtick%61 == 0) &&"},
+	// Garbage is collected while the whole bubble is blocked. The moment follows the heap, so it must leave no trace:
+	// pools keep their items, and the collector's goroutines finish first.
+	{"runtime/synctest.go", "waitReasonSynctestRun, traceBlockSynctest, 0)\n", "waitReasonSynctestRun, traceBlockSynctest, 0); if " +
+		collecting + " && gcController.heapLive.Load() > 2*gcController.heapMarked+16<<20 " +
+		"{ gp.bubble = nil; GC(); Gosched(); gp.bubble = bubble }\n"},
+	{"runtime/mgc.go", "if poolcleanup != nil {", "if poolcleanup != nil && !" + collecting + " {"},
+	// crypto/rand, from which Raft draws its election timeouts. With one P and no time slices, it needs no lock.
+	{"testing/synctest/synctest.go", "\t\"testing\"\n", `crand "crypto/rand"; "math/rand/v2"; "os"; "testing"` + "\n"},
+	{"testing/synctest/synctest.go", "\nfunc Wait() {", "\nfunc init() { var key [32]byte; " +
+		`if copy(key[:], os.Getenv("` + replay.SeedVariable + `")) > 0 && os.Getenv("GOMAXPROCS") == "1" ` +
+		"{ crand.Reader = rand.NewChaCha8(key) } }; func Wait() {"},
 	// A mutex enters starvation mode by virtual time.
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {\n",
 		"func internal_sync_nanotime() int64 { if b := getg().bubble; b != nil { return b.now }\n"},
@@ -172,7 +193,8 @@ func write(src, dir string) (string, error) {
 	}
 	replace := map[string]string{}
 	for name, text := range edited {
-		path := filepath.Join(dir, filepath.Base(name)+".txt") // not .go, so that dir is no package of the user's module
+		// Not .go, so that dir is no package of the user's module.
+		path := filepath.Join(dir, strings.ReplaceAll(name, "/", "_")+".txt")
 		if err := os.WriteFile(path, text, 0o666); err != nil {
 			return "", err
 		}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+func TestVirtualTestsAreFoundThroughHelpers(t *testing.T) {
+	got, err := virtualTests("testdata/sample")
+	if want := []string{"TestDirect", "TestFails"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("found %v, %v; want %v", got, err, want)
+	}
+}
+
+var failure = regexp.MustCompile(`(?s)(trace \w+ at [^\n]*, collected: true).*replay with: ([^\n]*).*failed: TestFails\n`)
+
+// fail runs a command in which only the sample's TestFails must fail, and returns its message and replay command.
+func fail(t *testing.T, command string) (message, replay string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", "unset MAKEFLAGS TESTFLAGS TEST SEED; "+command)
+	cmd.Dir = "../../.."
+	out, err := cmd.CombinedOutput()
+	testtier.Need(t, !strings.Contains(string(out), "its runtime differs"), "a Go release that the overlay fits")
+	found := failure.FindStringSubmatch(string(out))
+	if err == nil || found == nil {
+		t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+	return found[1], found[2]
+}
+
+func TestAFailureReplays(t *testing.T) {
+	testtier.System(t)
+	const sample = " PACKAGE=./simulator/internal/seedtest/testdata/sample"
+	var messages []string
+	for _, command := range []string{"make replay" + sample, "make explore TEST=TestFails" + sample} {
+		first, replay := fail(t, command)
+		if again, _ := fail(t, replay+" TESTFLAGS=-v"); again != first {
+			t.Errorf("%s failed with %q, but %s with %q", command, first, replay, again)
+		}
+		messages = append(messages, first)
+	}
+	if messages[0] == messages[1] {
+		t.Errorf("a new seed changed nothing: %s", messages[0])
+	}
+}
