@@ -248,6 +248,10 @@ bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and 
 bench-sessions: build ## sessions per CPU second against Redis, the cost of a release, growth to a million (Linux; FLAGS="-old BINARY")
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
 
+.PHONY: overload
+overload: build ## real agents in three zones through a brief cut and a split (root; NODES, SERF=BINARY, FLAGS)
+	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/overload -heartbeat $(BIN) $(if $(NODES),-nodes $(NODES)) $(if $(SERF),-serf '$(SERF)') $(FLAGS)
+
 .PHONY: takeovers
 takeovers: build ## failover times beside keepalived (root, 6 minutes); FLAGS="-with heartbeat" or "-with keepalived" looks for split brain
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
