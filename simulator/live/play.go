@@ -22,7 +22,11 @@ func Check(sc *scenario.Scenario) error {
 	if sc.Network.Proxy > 0 {
 		return fmt.Errorf("the scenario %s has a proxy, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
-	if sc.Cluster.CPU > 0 || len(sc.Uplinks()) > 0 {
+	limited := sc.Cluster.CPU > 0
+	for _, zone := range sc.Zones {
+		limited = limited || sc.UplinkOf(zone) > 0
+	}
+	if limited {
 		return fmt.Errorf("the scenario %s limits CPU or uplinks, which only the virtual engine models: run it without --engine", sc.Name)
 	}
 	if sc.Cluster.Detector == scenario.Replacement {

@@ -31,19 +31,19 @@ func (b *bursts) add(s LoadSample) {
 // perNode divides each second's packets by the most nodes that ran in it.
 func (b *bursts) perNode(plan *scenario.Plan) []float64 {
 	rates := make([]float64, len(b.packets))
-	actions, stopped := plan.Actions, map[int]bool{}
+	actions, stopped := plan.Actions, 0
 	for second, packets := range b.packets {
 		running := 1
 		for at, end := time.Duration(second)*time.Second, time.Duration(second+1)*time.Second; at < end; {
 			for ; len(actions) > 0 && actions[0].At <= at; actions = actions[1:] {
-				switch a := actions[0]; a.Verb {
+				switch actions[0].Verb {
 				case scenario.Kill, scenario.Leave:
-					stopped[a.Node] = true
+					stopped++
 				case scenario.Start:
-					delete(stopped, a.Node)
+					stopped--
 				}
 			}
-			running = max(running, len(plan.Nodes)-len(stopped))
+			running = max(running, len(plan.Nodes)-stopped)
 			if len(actions) == 0 {
 				break
 			}

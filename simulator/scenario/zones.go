@@ -81,6 +81,7 @@ func (v *validator) zones() {
 			zoneOf[node] = name
 		}
 		v.delay(join(path, "latency"), zone.Latency)
+		v.uplink(join(path, "uplink"), zone.Uplink)
 		if zone.Jitter > zone.Latency {
 			v.report(join(path, "jitter"), "is %s: must not exceed the zone's latency of %s", formatDuration(zone.Jitter), formatDuration(zone.Latency))
 		}

@@ -1,20 +1,47 @@
 package virtual
 
-import "heartbeat/simulator/scenario"
+import (
+	"slices"
+
+	"heartbeat/simulator/scenario"
+)
 
 // capacity holds a scenario's limits on CPU and uplinks.
 type capacity struct {
 	cpu     float64
-	uplinks []scenario.Uplink
+	uplinks []uplink
 	// fromZero postpones the limits until time 0. A scenario that skips joining must not limit the arms that still
 	// have to join.
 	fromZero bool
 }
 
+type uplink struct {
+	zone  *scenario.Zone
+	rate  scenario.Rate
+	nodes []int
+}
+
+// newCapacity uses no map, because maps draw from the random numbers that a seed replays.
+func newCapacity(sc *scenario.Scenario, plan *scenario.Plan) capacity {
+	c := capacity{cpu: float64(sc.Cluster.CPU), fromZero: sc.Cluster.Join.Converged}
+	for node, zone := range plan.Zones {
+		if zone == nil || sc.UplinkOf(*zone) == 0 {
+			continue
+		}
+		i := slices.IndexFunc(c.uplinks, func(u uplink) bool { return u.zone == zone })
+		if i < 0 {
+			i = len(c.uplinks)
+			c.uplinks = append(c.uplinks, uplink{zone: zone, rate: sc.UplinkOf(*zone)})
+		}
+		c.uplinks[i].nodes = append(c.uplinks[i].nodes, node)
+	}
+	return c
+}
+
 // limit puts the limits in force for the network and the nodes that have started.
 func (p *play) limit() {
 	for _, u := range p.capacity.uplinks {
-		p.net.ShareUplink(u.Nodes, int64(u.Rate)/8)
+		p.net.ShareUplink(u.nodes, int64(u.rate)/8)
 	}
 	for _, n := range p.nodes {
 		n.mu.Lock()

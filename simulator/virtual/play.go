@@ -47,7 +47,7 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 		return nil, err
 	}
 	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
-	p.capacity = capacity{cpu: float64(sc.Cluster.CPU), uplinks: sc.Uplinks(), fromZero: sc.Cluster.Join.Converged}
+	p.capacity = newCapacity(sc, plan)
 	p.converged = sc.Cluster.Join.Converged
 	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
 	if c := &sc.Cluster; scenario.IsLibrary(c.Detector) {
