@@ -231,6 +231,7 @@ var enginesOwners = []string{
 	module + "/gossip/internal/swim", module + "/gossip/internal/swim/peers", module + "/gossip/internal/swim/tap",
 	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric", module + "/simulator/internal/upstream",
 	module + "/gossip/memberlist",
+	module + "/scripts/overload", // runs plain memberlist members beside the agents
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {
