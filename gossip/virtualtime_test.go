@@ -1,10 +1,13 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -34,7 +37,11 @@ func networkOf(t testing.TB) *virtualNetwork {
 // inVirtualTime runs a test in which start, cluster, startPlain and listen use a simulated network instead of sockets.
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Helper()
-	gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("HEARTBEAT_REPLAY_SEED"), "1"), 10, 64) // new seeds vary delays too
+	if err != nil {
+		t.Fatal(err)
+	}
+	gossiptest.Run(t, seed, func(t *testing.T, network *gossiptest.Network) {
 		// A round trip takes longer than eventually's polling interval, so a test sees every state that lasts until a
 		// response arrives.
 		network.SetDelay(2 * pollInterval)
