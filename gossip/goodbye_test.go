@@ -104,7 +104,7 @@ func TestWhoMissedAGoodbyeIsToldOfIt(t *testing.T) {
 // However many accusations arrive, a node answers a few.
 func TestRemindersAreFew(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
-		nodes := cluster(t, 2, nil)
+		nodes := cluster(t, 2, func(c *Config) { c.ProbeInterval = time.Second })
 		for i := range 2 * budget.Burst {
 			name := fmt.Sprint("s", i)
 			arrive(t, nodes[0], aliveAt(t, name, 1), deadAt(t, name, name, 1))
@@ -113,6 +113,7 @@ func TestRemindersAreFew(t *testing.T) {
 		before := nodes[0].Stats().DirectPackets
 		began := time.Now()
 		for i := range 2 * budget.Burst {
+			time.Sleep(3 * time.Millisecond) // reminders that are due together share a packet
 			arrive(t, nodes[0], engineMessage(t, wire.Suspect, accusationBody{1, fmt.Sprint("s", i), "n2"}))
 		}
 		most := uint64(budget.Burst + budget.Rate*time.Since(began).Seconds() + 1)

@@ -125,6 +125,8 @@ type Stats struct {
 	Digest DigestCounts
 	// Boards describes the gossiped state; all 0 until a member posts an entry.
 	Boards BoardStats
+	// Budget describes the limit on what failure detection, healing and diagnosis send.
+	Budget BudgetStats
 	// Heal counts attempts to find failed members and seeds again.
 	Heal HealStats
 	// Events is the ID of the newest event.
@@ -177,6 +179,17 @@ type HealStats struct {
 	Heals uint64
 }
 
+// BudgetStats describes the scheduler of the packets that a node sends beyond memberlist's own.
+type BudgetStats struct {
+	// Granted counts packets, including those that a probe reserved and did not need. Postponed counts requests that
+	// had to wait or were refused. The keys are the priorities: refutation, probe, evidence, repair and diagnosis.
+	Granted, Postponed map[string]uint64
+	// Sockets is the number of connections that probes hold or are opening.
+	Sockets int
+	// Congested means that the budget is at its floor, and MassFailure that many suspects are handled as one event.
+	Congested, MassFailure bool
+}
+
 // Stats returns the node's counters.
 func (n *Node) Stats() Stats {
 	d := n.detector.Stats()
@@ -185,6 +198,7 @@ func (n *Node) Stats() Stats {
 		DirectPackets: d.DirectPackets, IgnoredMembers: d.IgnoredMembers, Verdicts: d.Verdicts, Heard: d.Heard,
 		Heal: HealStats(d.Heal), Digest: DigestCounts(n.detector.Digests().Counts()), Boards: toBoardStats(n.boards.Stats()),
 		SentBytes: d.SentBytes, Events: n.events.Last(), ServiceChanges: n.services().Counts(),
+		Budget: BudgetStats(d.Scheduler),
 	}
 }
 

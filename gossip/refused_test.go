@@ -44,9 +44,9 @@ func TestProbeEndsAtARefusal(t *testing.T) {
 		eventually(t, func() error { // a host sends few refusals per second
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			result, ended := nodes[0].parts().Prober.ProbeSuspect(ctx, membership.Probe{Subject: crashed, Wait: time.Hour})
-			if !ended || !result.Refused || result.Answered {
-				return fmt.Errorf("the probe has ended: %v, with %+v", ended, result)
+			result := nodes[0].parts().Prober.ProbeSuspect(ctx, membership.Probe{Subject: crashed, Wait: time.Hour})
+			if result.Postponed || !result.Refused || result.Answered {
+				return fmt.Errorf("the probe has ended with %+v", result)
 			}
 			return nil
 		})

@@ -32,6 +32,9 @@ func (n *Node) membershipProblems() (problems []Problem) {
 	case membership.Degraded:
 		problems = append(problems, Problem{Code: "degraded"})
 	}
+	if n.detector.Congested() {
+		problems = append(problems, Problem{Code: "congested"})
+	}
 	return problems
 }
 

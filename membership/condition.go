@@ -58,7 +58,7 @@ func (c *Core) census() (n census) {
 
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.
 func (c *Core) judgeCondition() {
-	if c.condition == Connected && c.health < c.cfg.DegradedScore && !c.slow &&
+	if c.condition == Connected && c.local.health < c.cfg.DegradedScore && !c.local.slow &&
 		c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
 		return // no member is missing
 	}
@@ -88,9 +88,9 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 		return Isolated, reason.Isolated{Others: n.stableOthers}
 	case 2*n.reachable < n.stable && (n.permanent == 0 || 2*n.permanentReachable < n.permanent):
 		return Minority, reason.Minority{Reachable: n.reachable, Stable: n.stable}
-	case c.health >= c.cfg.DegradedScore:
-		return Degraded, reason.Degraded{Score: c.health}
-	case c.slow:
+	case c.local.health >= c.cfg.DegradedScore:
+		return Degraded, reason.Degraded{Score: c.local.health}
+	case c.local.slow:
 		return Degraded, reason.ReadsLate
 	default:
 		return Connected, reason.Connected{Reachable: n.reachable, Stable: n.stable}

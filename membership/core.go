@@ -17,18 +17,24 @@ type Core struct {
 	table     table
 	journal   journal
 	self      *row // nil until this node's own Joined
-	health    int
-	slow      bool
+	local     localHealth
 	condition Condition
 	version   uint64
 	effects   []Effect       // of the Step in progress
 	touched   []*row         // members with input from this Step that is not settled yet
 	probing   []pendingProbe // this node's probes in progress; begin limits their number
+	mass      massFailure
 	totals    totals
 	shared    struct { // by views; valid while version is the core's
 		facts   []*fact
 		version uint64
 	}
+}
+
+// localHealth is what the owner has reported about this node.
+type localHealth struct {
+	health int // memberlist's score
+	slow   bool
 }
 
 // totals count from the start.
@@ -60,11 +66,11 @@ func New(cfg Config, now time.Time) (*Core, error) {
 func (c *Core) Step(now time.Time, in Input) []Effect {
 	c.now = max(c.now, now.Sub(c.epoch))
 	concluded := c.settle()
-	health, slow := c.health, c.slow
+	local := c.local
 	if in != nil {
 		in.input(c)
 	}
-	if c.settle() || concluded || c.health != health || c.slow != slow {
+	if c.settle() || concluded || c.local != local {
 		c.judgeCondition()
 	}
 	effects := c.effects

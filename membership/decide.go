@@ -6,7 +6,7 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// This file alone marks a member unreachable or declares it failed by this node's own judgment (rules 4 and 8 to 11).
+// This file alone marks a member unreachable or declares it failed by this node's own judgment (rules 4, 8 to 11, 14).
 
 // follow acts on new evidence against a suspect, or on its expired timer.
 func (c *Core) follow(r *row, due bool) {
@@ -28,7 +28,57 @@ func (c *Core) follow(r *row, due bool) {
 		return
 	}
 	s.refused = (s.refused || c.refusedQuorum(s)) && !s.openOnSomePath()
-	j := c.jury(r)
+	c.noteSuspects()
+	s.grouped = s.grouped || c.inMassFailure()
+	if s.grouped {
+		c.sampleRound()
+		if c.decideInMass(r) {
+			return
+		}
+	}
+	if c.judgedAlone(s) {
+		c.followAlone(r, due)
+	} else {
+		c.followInMass(r)
+	}
+}
+
+// followInMass handles a suspect of a mass failure in a time that does not grow with the cluster (rule 14).
+func (c *Core) followInMass(r *row) {
+	j := jury{panel: panel{standing: c.mass.sample.standing, needs: c.cfg.Verdicts.quorumOf(c.table.counts[Alive])}}
+	c.spreadInMass(r)
+	c.witnessInMass(r)
+	c.decideUnreachable(r, j)
+	if c.needsThoroughProbe(r) && c.inProgress(func(k probeKind) bool { return !k.shared }) < thoroughAtOnce {
+		c.probeFinally(r, j)
+	}
+	c.decideFailed(r, j)
+}
+
+// decideInMass declares a suspect of a mass failure failed if the sample allows it, and reports whether it did.
+func (c *Core) decideInMass(r *row) bool {
+	s, sample := r.suspicion, &c.mass.sample
+	if !c.sampleCovers(s) || c.now < c.verdictAt(r) {
+		return false
+	}
+	mayBeStalled := sample.stalls && !s.stalled() && c.now < s.since+c.longestStall(r)
+	switch {
+	case r.phase == phaseHeldBack && (c.isSilent(r) || !mayBeStalled):
+		c.gone(r, Claim{r.fact.inc, Failed})
+	case sample.standing == majority && c.isSilent(r):
+		by := s.finders()
+		c.turn(r, phaseConvicted, r.fact.inc, EntryVerdict, SourceRule, reason.MassVerdict{By: by, Stalled: s.stalled()}, by...)
+		r.outSince = max(s.since, 1)
+		c.totals.tally.Verdicts++
+	default:
+		return false
+	}
+	return true
+}
+
+// followAlone handles a suspect that has its own witnesses.
+func (c *Core) followAlone(r *row, due bool) {
+	s, j := r.suspicion, c.jury(r)
 	c.spread(r, j)
 	c.probeAsWitness(r, j)
 	c.check(r, j)
@@ -37,7 +87,7 @@ func (c *Core) follow(r *row, due bool) {
 	c.probeFinally(r, j)
 	if !c.decideFailed(r, j) && due {
 		c.askForQuorum(r, j)
-		if s.heardBy(c.cfg.Self) { // the accusation or the refutation may have been lost
+		if s.heardBy(c.cfg.Self) && c.repeatsPrompt() { // the accusation or the refutation may have been lost
 			c.prompt(r)
 		}
 	}
@@ -47,7 +97,7 @@ func (c *Core) follow(r *row, due bool) {
 // was silent in every roll call fails (rule 10). Any other has been refuted without this node's knowledge.
 func (c *Core) expire(r *row) bool {
 	switch {
-	case r.missedAt != 0 && c.now >= r.missedAt+c.longestSuspicion():
+	case r.missedAt != 0 && c.now >= c.unheardAt(r):
 		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, reason.Unheard{For: c.now - r.missedAt}, c.cfg.Self)
 	case c.cfg.SuspicionLapse > 0 && c.now >= r.suspicion.since+c.cfg.SuspicionLapse:
 		c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.Lapsed{After: c.cfg.SuspicionLapse})
@@ -60,12 +110,23 @@ func (c *Core) expire(r *row) bool {
 // decideUnreachable sets or clears a suspect's unreachable flag (rule 4). Only an answer takes it back, not the loss of
 // a witness.
 func (c *Core) decideUnreachable(r *row, j jury) {
-	own, f := &r.suspicion.own, *r.fact
-	agreed := f.unreachable() || j.quorum != nil || j.standing == pair && own.witnessed
-	if unreachable := own.silent && agreed; unreachable != f.unreachable() {
+	s, f := r.suspicion, *r.fact
+	bySample := s.grouped && j.standing == majority && c.sampleCovers(s) && !c.inWave()
+	if bySample {
+		s.own.presumeSilent()
+	}
+	agreed := j.quorum != nil || bySample || j.standing == pair && s.own.witnessed
+	unreachable := s.own.silent && (f.unreachable() || agreed && !c.mayBeSlow(r))
+	if unreachable != f.unreachable() {
 		f.marked = unreachable
 		c.become(r, r.phase, f)
 	}
+}
+
+// mayBeSlow reports whether a suspect with a sign of life still has time to answer before it is unreachable.
+func (c *Core) mayBeSlow(r *row) bool {
+	s := r.suspicion
+	return !s.refused && (s.stalled() || c.isHeard(s)) && !c.overdue(s)
 }
 
 // reportReachability follows a change of the flag.
@@ -73,6 +134,9 @@ func (c *Core) reportReachability(r *row) {
 	kind, why := EntryReachable, reason.Reachable
 	if r.fact.unreachable() {
 		kind, why = EntryUnreachable, reason.Unreachable
+		if !c.judgedAlone(r.suspicion) {
+			why = reason.UnreachableInMass
+		}
 	}
 	c.write(kind, r.fact, r.fact.inc, "", SourceRule, why)
 	c.effects = append(c.effects, Reachability{r.fact.member(c.epoch), why.String()})
@@ -123,7 +187,7 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 		return false
 	}
 	why, before := reason.HeldForQuorum, r.suspicion
-	if before != nil && before.inc >= inc {
+	if before != nil && before.inc >= inc && c.judgedAlone(before) {
 		switch j := c.jury(r); {
 		case c.convictable(r, j):
 			c.convict(r, j.quorum, true)

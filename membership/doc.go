@@ -26,7 +26,8 @@
 //  1. An accusation makes a member suspect, and its refutation makes it alive.
 //  2. An answer counts on any path (direct, through relays or by TCP), however late it comes.
 //  3. Witnesses probe a suspect. They testify if it is silent, and abstain if most controls are silent too.
-//  4. A quorum of testimonies and this node's own probe make a suspect unreachable. Silence needs a majority.
+//  4. A quorum of testimonies and this node's own probe make a suspect unreachable. Silence needs a majority, and a
+//     suspect that shows life gets time to answer.
 //  5. A suspect that shows life is sent the accusation, and a stale accusation is answered with the refutation.
 //  6. The timeout follows the evidence: the host is silent, the process still sends, or it is stalled.
 //  7. A refusal or a handshake speaks only for its path. A quorum of refusals shortens the timeout.
@@ -35,6 +36,9 @@
 //  10. A node that most members do not answer reports that, and fails them only after the longest suspicion.
 //  11. A quorum of witnesses puts a member on probation if it refutes but answers few pings.
 //  12. A member that fails again soon after its return comes back on probation.
+//  13. One scheduler, the owner's, bounds the packets and sockets of all this. Congestion lowers the bound.
+//  14. Six suspects at once are one event: accusers stand in for witnesses, and a sample for some of this node's probes.
+//  15. A probe that was postponed or dropped is no evidence. During congestion, accusations and verdicts wait longer.
 //
 // # From an input to a verdict
 //
@@ -42,7 +46,7 @@
 // then handles one member at a time. For a suspect, standing.go selects the witnesses and counts their testimonies,
 // timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go alone says unreachable or
 // failed. member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into
-// text.
+// text. During a mass failure, mass.go and sample.go take the place of the witnesses.
 //
 // # Who decides what
 //

@@ -9,9 +9,8 @@ type Effect interface{ effect() }
 type Changed struct{ Change }
 
 // Probe asks the owner to probe the subject and the controls at the same time, and to report the result with [Probed].
-// An answer through a relay counts. At most 16 probes that need a majority of their controls and 64 others are in
-// progress at a time, plus 64 of each kind with a Wait. A probe is abandoned if its result does not arrive within Wait
-// plus six probe intervals.
+// An answer through a relay counts. At most 64 probes and checks are in progress at a time. One is abandoned if its
+// result does not arrive within Wait plus 16 probe intervals.
 type Probe struct {
 	Subject     Target
 	Incarnation uint32
@@ -20,10 +19,16 @@ type Probe struct {
 	Last        bool          // the final probe before a verdict; Probed must repeat this value
 	Wait        time.Duration // for how long after Verdicts.ProbeTimeout an answer of the subject still counts
 	Connect     bool          // also open a TCP connection to the subject, and report [Accepted] if it gets no reply
+	Shared      bool          // one of many in a mass failure: it may use fewer pings, and share its control with the others
 }
 
-// Check asks the owner to ping the subject briefly, without controls, and to report the outcome with [Checked]. At most
-// 64 are in progress at a time.
+// Confirm asks the owner to add this node to the subject's accusers in memberlist's gossip.
+type Confirm struct {
+	Subject     string
+	Incarnation uint32
+}
+
+// Check asks the owner to ping the subject briefly, without controls, and to report the outcome with [Checked].
 type Check struct {
 	Subject     Target
 	Incarnation uint32
@@ -80,6 +85,7 @@ type Reconcile struct {
 }
 
 func (RouteChanged) effect() {}
+func (Confirm) effect()      {}
 func (Check) effect()        {}
 func (Reachability) effect() {}
 func (Changed) effect()      {}

@@ -23,9 +23,10 @@ type suspicion struct {
 	hearers  []string      // at most maxHearers members that still receive its packets, in order of arrival
 	accepted acceptance
 
-	shared sharing   // written only in spread.go
-	own    ownProbes // written only in ownprobe.go
-	gaveUp bool      // memberlist's suspicion needs no more help from this node
+	shared  sharing   // written only in spread.go
+	own     ownProbes // written only in ownprobe.go
+	grouped bool      // it was open during a mass failure
+	gaveUp  bool      // memberlist's suspicion needs no more help from this node
 }
 
 // testimony is a witness's finding that the subject did not answer.
@@ -225,6 +226,9 @@ func (c *Core) addTestimony(r *row, inc uint32, t testimony, why reason.Reason) 
 	}
 	t.at = c.now
 	s.testimonies = append(s.testimonies, t)
+	if t.refused {
+		c.noteRefusal()
+	}
 	what, via := news, SourceInbound
 	if t.witness == c.cfg.Self {
 		what, via = ownTestimony, SourceRule
@@ -301,9 +305,10 @@ func (c *Core) addHearer(r, by *row, via Source) {
 	if len(s.hearers) >= maxHearers || s.heardBy(by.fact.name) || by != c.self && !c.spend(by) {
 		return
 	}
+	c.disprove(r)
 	s.hearers = append(s.hearers, by.fact.name)
 	c.write(EntryHeard, r.fact, s.inc, by.fact.name, via, reason.StillHeard)
-	if by == c.self {
+	if by == c.self && (c.judgedAlone(s) || c.overdue(s)) {
 		c.prompt(r)
 		c.offerRelay(r)
 	}

@@ -138,6 +138,7 @@ type Probed struct {
 	Last             bool // of the Probe
 	Early            bool // an interim result, which is ignored unless Refused is set
 	Refused          bool // the subject's host refused a packet: the host is up, but the process is not
+	Postponed        bool // the owner could not send all of the probe, or dropped packets: silence is no evidence
 }
 
 // Deaf says that at least half of the controls were silent, so that the fault may be this node's own.
@@ -162,6 +163,7 @@ type Checked struct {
 	Subject     string
 	Incarnation uint32 // of the Check
 	Answered    bool
+	Postponed   bool // as in Probed
 }
 
 // Routed reports that a member answers only through the relay Via, or directly again if Via is empty. It sets
@@ -173,6 +175,9 @@ type Health struct{ Score int }
 
 // Slow says whether this node reads its packets later than the probe timeout, which makes it degraded.
 type Slow struct{ Slow bool }
+
+// Congested says whether the owner has cut its probes to the minimum (rule 13). Silence then proves less.
+type Congested struct{ Congested bool }
 
 // Tick reports only that time has passed. It is due at [Core.NextWake].
 type Tick struct{}
@@ -192,6 +197,7 @@ func (in Heard) input(c *Core)        { c.heardFrom(in) }
 func (in Accepted) input(c *Core)     { c.accepted(in) }
 func (in Checked) input(c *Core)      { c.checked(in) }
 func (in Routed) input(c *Core)       { c.routed(in) }
-func (in Health) input(c *Core)       { c.health = in.Score }
-func (in Slow) input(c *Core)         { c.slow = in.Slow }
+func (in Health) input(c *Core)       { c.local.health = in.Score }
+func (in Slow) input(c *Core)         { c.local.slow = in.Slow }
+func (in Congested) input(c *Core)    { c.setCongested(in.Congested) }
 func (Tick) input(*Core)              {}

@@ -82,6 +82,9 @@ func (c *Core) become(r *row, p phase, f fact) {
 	c.table.detach(r)
 	before, wasUnreachable := r.fact.state, r.fact.unreachable()
 	f.state, f.marked = p.state(), p == phaseProbation || f.unreachable() && p.state() == Suspect
+	if f.state == Alive && before == Suspect {
+		c.noteComeback(r)
+	}
 	accused := c.now
 	if r.suspicion != nil {
 		accused = r.suspicion.since

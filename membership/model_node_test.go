@@ -360,6 +360,7 @@ func (n *node) probeNext() {
 			n.callRoll()
 		}
 		n.step(Health{n.health})
+		n.step(Congested{n.health == 1}) // briefly, because lasting congestion lifts the bounds on detection
 	})
 }
 
@@ -474,7 +475,7 @@ func (n *node) execute(e Effect) {
 		n.probeExtended(e)
 	case Check:
 		n.probe(n.named(e.Subject.Name), n.cfg.Verdicts.ProbeTimeout/3, func(r probeResult) {
-			n.step(Checked{e.Subject.Name, e.Incarnation, r.answered})
+			n.step(Checked{Subject: e.Subject.Name, Incarnation: e.Incarnation, Answered: r.answered})
 		})
 	case Listen:
 		if at := n.packetAt[n.named(e.Subject.Name).id]; at != 0 {
@@ -496,6 +497,8 @@ func (n *node) execute(e Effect) {
 		n.broadcast(func(o *node) { o.step(e) })
 	case Refute:
 		n.refute(e.Incarnation)
+	case Confirm:
+		n.accusedBy(n, n.named(e.Subject), e.Incarnation)
 	case GiveUp:
 		n.merge(rumor{about: n.named(e.Subject), state: Failed, inc: e.Incarnation})
 	case Reconcile:

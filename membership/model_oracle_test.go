@@ -12,7 +12,11 @@ import (
 // This file is TestModel's oracle. It judges a core by its inputs, effects and exported methods, and shares no code
 // with the rules.
 
-type oracle struct{ members [maxNodes]observed }
+type oracle struct {
+	members             [maxNodes]observed
+	massAt              time.Duration   // when six members were last suspect, or had come back within two intervals
+	comebacks, silences []time.Duration // of any member
+}
 
 // observed is what one node has been told, and has said, about a member. A time of 0 means never.
 type observed struct {
@@ -31,6 +35,7 @@ type observed struct {
 // accusation is the evidence that a node was given at one incarnation.
 type accusation struct {
 	at, lastPacket time.Duration
+	accusers       nameSet
 	witnesses      nameSet
 	refusers       nameSet // witnesses whose pings the host refused
 	acceptors      nameSet // members whose connections the host accepted
@@ -97,6 +102,7 @@ func (n *node) observe(in Input, effects []Effect) {
 	}
 	n.reached["input "+reflect.TypeOf(in).Name()]++
 	n.record(in)
+	n.noteMassFailure()
 	n.countRefusals()
 	for _, e := range effects {
 		n.reached["effect "+reflect.TypeOf(e).Name()]++
@@ -107,7 +113,7 @@ func (n *node) observe(in Input, effects []Effect) {
 func (n *node) record(in Input) {
 	switch in := in.(type) {
 	case Accused:
-		n.about(in.Subject).accusation(in.Incarnation, n.now)
+		n.about(in.Subject).accusation(in.Incarnation, n.now).accusers.add(in.Accuser)
 	case Testified:
 		a := n.about(in.Subject).accusation(in.Incarnation, n.now)
 		a.witnesses.add(in.Witnesses...)
@@ -129,6 +135,9 @@ func (n *node) record(in Input) {
 			return
 		}
 		m.probed(in.Answered, n.now)
+		if !in.Answered {
+			n.oracle.silences = append(n.oracle.silences, n.now)
+		}
 		switch {
 		case in.Answered:
 		case in.Last:
@@ -219,9 +228,31 @@ func (n *node) checkQuorum(name string, a *accusation, witnesses nameSet) {
 	n.reach("quorum of five", n.quorum() == 5)
 }
 
+// lately reports whether that many of the times lie within the last probe intervals.
+func (n *node) lately(times []time.Duration, count int, intervals time.Duration) bool {
+	return len(times) >= count && n.now-times[len(times)-count] <= intervals*n.cfg.Verdicts.ProbeInterval
+}
+
+func (n *node) noteMassFailure() {
+	if n.count(Suspect) >= 6 || n.lately(n.oracle.comebacks, 6, 2) {
+		n.oracle.massAt = n.now
+	}
+}
+
+// sampled reports whether rule 14 covers a suspect: it is one of many, two members found it silent, this node does not
+// hear it, and three probes of this node have just gone unanswered.
+func (n *node) sampled(m *observed, a *accusation) bool {
+	inMass := n.oracle.massAt != 0 && n.oracle.massAt+2*n.cfg.Verdicts.ProbeInterval >= m.suspectedAt
+	corroborated := len(a.accusers) >= 2 || len(a.witnesses) >= 2
+	return inMass && corroborated && !a.slow && n.lately(n.oracle.silences, 3, 3)
+}
+
 func (n *node) checkUnreachable(member Member) {
 	m := n.about(member.Name)
 	n.reached[n.profile+": unreachable"]++
+	if n.inMajority() && n.sampled(m, m.accusation(member.Incarnation, n.now)) {
+		return
+	}
 	n.require(m.silentAt != 0, "rule 4: %s is unreachable without a silent probe", member.Name)
 	if !n.inPair() {
 		a := m.accusation(member.Incarnation, n.now)
@@ -250,8 +281,12 @@ func (n *node) checkEffect(e Effect) {
 		}
 		if m.state != Alive && e.Member.State == Alive { // a new suspicion may come at the same incarnation
 			clear(m.accusations)
+			if m.state == Suspect {
+				n.oracle.comebacks = append(n.oracle.comebacks, n.now)
+			}
 		}
 		m.state = e.Member.State
+		n.noteMassFailure()
 		n.countRefusals()
 	case Reachability:
 		if e.Member.Unreachable {
@@ -287,6 +322,11 @@ func (n *node) checkVerdict(m *observed, c Change) {
 		n.checkTimeout(name, a, max(m.suspectedAt, a.at))
 		n.require(m.finalAt != 0, "rules 2 and 8: no final probe found %s silent after its answer at %v", name, m.answeredAt)
 		n.require(n.now-m.finalAt <= v.Patience, "rule 8: the final probe of %s ended long ago, at %v", name, m.finalAt)
+		if strings.Contains(c.Reason, "together with many") {
+			kind = "mass verdict"
+			n.require(n.inMajority() && n.sampled(m, a), "rule 14: no sample covers %s", name)
+			break
+		}
 		n.checkQuorum(name, a, c.By)
 	case "suspicion_timeout":
 		n.require(m.reportedAt != 0, "rule 9: memberlist did not report %s", name)
@@ -299,6 +339,9 @@ func (n *node) checkVerdict(m *observed, c Change) {
 			kind = "report at the end of the hold"
 		case n.inPair() && m.silentAt != 0 && !a.stalled:
 			kind = "report in a pair"
+		case n.sampled(m, a):
+			kind = "report confirmed by a sample"
+			n.checkTimeout(name, a, m.suspectedAt)
 		default:
 			kind = "report confirmed"
 			n.checkTimeout(name, a, m.suspectedAt)

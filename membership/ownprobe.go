@@ -18,16 +18,15 @@ const (
 	asFinal                  // before it declares the suspect failed (rules 8 and 9)
 )
 
-// maxControlled limits the probes in progress that need a majority of their controls and wait for no late answers.
-// maxProbes limits each other kind. A probe over the limit waits for the next review.
-const (
-	maxControlled = 16
-	maxProbes     = 64
-)
+// maxProbes bounds the memory for probes in progress. The owner limits their traffic (rule 13).
+const maxProbes = 64
 
-// probeKind selects a probe's limit.
+// probeLife is after how many probe intervals, beyond its Wait, a probe without a result is abandoned.
+const probeLife = 16
+
+// probeKind says how thorough a probe is.
 type probeKind struct {
-	brief      bool
+	shared     bool // see Probe.Shared
 	controlled bool // most of its controls must answer
 	waits      bool // it waits for late answers
 }
@@ -65,8 +64,14 @@ type ownProbes struct {
 	witnessAt time.Duration // when this node last probed as a witness; 0 = never
 	rests     bool          // it has had no reason since to do so again
 	abstained int           // how often the controls were silent too
+
+	sampledAt time.Duration // when a round last probed it; 0 = never
+	retryAt   time.Duration // no probe begins earlier, because the owner has postponed one
 }
 
+func (o *ownProbes) sampled(now time.Duration)         { o.sampledAt = now }
+func (o *ownProbes) presumeSilent()                    { o.silent = true }
+func (o *ownProbes) postponed(now time.Duration)       { o.retryAt, o.rests = now+recheckEvery/2, false }
 func (o *ownProbes) rearm()                            { o.rests = false }
 func (o *ownProbes) probedAsWitness(now time.Duration) { o.witnessAt, o.rests = now, true }
 
@@ -82,43 +87,62 @@ func (o *ownProbes) clear(found finding, now time.Duration) {
 	o.silent, o.witnessed, o.silences, o.final, o.finalAt = false, false, 0, found, now
 }
 
-// begin requests a probe from the owner, unless the same probe or too many of its kind are in progress.
+// begin requests a probe from the owner, unless the same probe is in progress or was just postponed.
 func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
 	s, v := r.suspicion, c.cfg.Verdicts
-	c.probing = slices.DeleteFunc(c.probing, func(p pendingProbe) bool { return c.now >= p.expires })
-	room := maxProbes
-	if kind == (probeKind{controlled: true}) {
-		room = maxControlled
-	}
-	for _, other := range c.probing {
-		if other.kind == kind {
-			room--
-		}
-	}
-	if room <= 0 || c.pending(r.fact.name, s.inc, why) >= 0 || c.self.fact.state != Alive {
+	if c.inProgress(func(probeKind) bool { return true }) >= maxProbes || c.pending(r.fact.name, s.inc, why) >= 0 {
 		return false
 	}
-	probe := Probe{Subject: r.target(), Incarnation: s.inc, Last: why == asFinal}
+	if c.self.fact.state != Alive || c.now < s.own.retryAt {
+		return false
+	}
+	probe := Probe{Subject: r.target(), Incarnation: s.inc, Last: why == asFinal, Shared: kind.shared}
 	if kind.waits {
 		probe.Wait = c.lateWait()
 	}
 	c.probing = append(c.probing, pendingProbe{
 		subject: r.fact.name, inc: s.inc, purpose: why, kind: kind,
-		alone: c.table.counts[Alive] == 1, expires: c.now + 6*v.ProbeInterval + probe.Wait,
+		alone: c.table.counts[Alive] == 1, expires: c.now + probeLife*v.ProbeInterval + probe.Wait,
 	})
 	switch {
 	case why == asCheck:
 		c.effects = append(c.effects, Check{r.target(), s.inc})
 		return true
 	case !s.refused:
-		// Nodes spare a stalled process's accept queue. Of two nodes, one silent probe decides, so it always tries TCP.
-		probe.Connect = !s.stalled() || c.needsRenewal(r) || c.heldCount() == 2
+		probe.Connect = c.connects(r, why, kind)
 		fallthrough
 	case kind.controlled: // a node that is cut off has missed the refutation and finds everybody silent
 		probe.Controls, probe.AnyControl = c.controls(r, s.inc), !kind.controlled
 	}
 	c.effects = append(c.effects, probe)
 	return true
+}
+
+// connects reports whether a probe also tries TCP. Other nodes leave that to the witnesses if they can.
+func (c *Core) connects(r *row, why purpose, kind probeKind) bool {
+	switch s := r.suspicion; {
+	case c.heldCount() == 2: // one silent probe decides
+		return true
+	case s.stalled(): // spare its accept queue
+		return c.needsRenewal(r)
+	case why == asWitness:
+		return true
+	case kind.shared: // the witnesses' evidence of many stalls may be queued
+		return c.mass.sample.stalls
+	default:
+		return s.own.witnessAt != 0 || !c.fullQuorum(s)
+	}
+}
+
+// inProgress counts the probes of some kinds, after it has dropped the abandoned ones.
+func (c *Core) inProgress(counts func(probeKind) bool) (n int) {
+	c.probing = slices.DeleteFunc(c.probing, func(p pendingProbe) bool { return c.now >= p.expires })
+	for _, p := range c.probing {
+		if counts(p.kind) {
+			n++
+		}
+	}
+	return n
 }
 
 // pending returns the index of a probe in progress, or -1.
@@ -139,8 +163,10 @@ func (c *Core) probeAsWitness(r *row, j jury) {
 
 // check probes a suspect briefly if there is a quorum and this node has no result of its own.
 func (c *Core) check(r *row, j jury) {
-	if own := &r.suspicion.own; j.quorum != nil && !own.silent && own.final != foundAnswering {
-		c.begin(r, asCheck, probeKind{brief: true})
+	own := &r.suspicion.own
+	hasResult := own.silent || own.final == foundAnswering
+	if j.quorum != nil && !hasResult && !c.mayBeSlow(r) {
+		c.begin(r, asCheck, probeKind{})
 	}
 }
 
@@ -159,6 +185,7 @@ func (c *Core) probeFinally(r *row, j jury) {
 	kind := probeKind{waits: c.waitsForLateAnswers(r)}
 	othersHear := slices.ContainsFunc(s.hearers, func(hearer string) bool { return hearer != c.cfg.Self })
 	kind.controlled = j.quorum == nil && !own.witnessed && !r.fact.unreachable() || kind.waits && othersHear
+	kind.controlled = kind.controlled || !c.judgedAlone(s)
 	if c.begin(r, asFinal, kind) && kind.waits && !own.waits {
 		own.waits, own.final, own.silences = true, notProbed, 0
 	}
@@ -234,6 +261,8 @@ func (c *Core) checked(in Checked) {
 	case r == nil:
 	case in.Answered:
 		c.answered(r)
+	case in.Postponed:
+		r.suspicion.own.postponed(c.now)
 	default:
 		r.suspicion.own.silent = true
 	}
@@ -252,6 +281,9 @@ func (c *Core) probed(in Probed) {
 	if r == nil {
 		return
 	}
+	if p.kind.shared && !in.Postponed {
+		c.noteControl(in.Answered || in.Refused || !in.Deaf())
+	}
 	own := &r.suspicion.own
 	switch {
 	case in.Answered:
@@ -259,6 +291,8 @@ func (c *Core) probed(in Probed) {
 		if in.Last && r.phase == phaseHeldBack && c.now-r.hold.since >= c.cfg.Verdicts.Patience {
 			c.effects = append(c.effects, Reconcile{r.target()}) // plain memberlist repeats no refutation
 		}
+	case in.Postponed:
+		own.postponed(c.now)
 	case in.Refused: // the refusal arrived, so no control is needed
 		c.foundSilent(r, p, in)
 	case p.alone && c.table.counts[Alive] > 1: // others are back, so this node was cut off and the silence proves nothing
@@ -280,6 +314,7 @@ func (c *Core) probed(in Probed) {
 
 // answered records that the suspect answered a probe of this node.
 func (c *Core) answered(r *row) {
+	c.disprove(r)
 	r.suspicion.own.answered(c.now)
 	c.write(EntryAnswered, r.fact, r.suspicion.inc, c.cfg.Self, SourceRule, reason.Answered)
 	c.prompt(r)
@@ -292,6 +327,9 @@ func (c *Core) answered(r *row) {
 func (c *Core) foundSilent(r *row, p pendingProbe, in Probed) {
 	s := r.suspicion
 	s.own.silent = true
+	if s.grouped && s.seemsDead() {
+		c.mass.sample.addSilence(c.now)
+	}
 	if p.purpose == asFinal {
 		if p.kind.waits || !s.own.waits || s.refused {
 			s.own.final, s.own.finalAt = foundSilent, c.now

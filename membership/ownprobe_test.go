@@ -90,7 +90,7 @@ func lastLooks(t *testing.T, v Verdicts) []Probe {
 }
 
 // A look that waits for late answers does so for verdict.silence, but no longer than the engine's suspicion takes in a small
-// cluster, and no other has to wait for the end of it.
+// cluster, and only a few are in progress at a time (rule 14).
 func TestLooksThatWait(t *testing.T) {
 	for silence, want := range map[time.Duration]time.Duration{2 * time.Second: 2 * time.Second, 10 * time.Second: 4 * time.Second} {
 		subjects := map[string]bool{}
@@ -100,8 +100,8 @@ func TestLooksThatWait(t *testing.T) {
 				t.Errorf("with a silence of %v a last look waits %v and has %d controls, want %v and some", silence, l.Wait, len(l.Controls), want)
 			}
 		}
-		if len(subjects) != 40 {
-			t.Errorf("with a silence of %v %d members are looked at, want 40", silence, len(subjects))
+		if len(subjects) != thoroughAtOnce {
+			t.Errorf("with a silence of %v %d members are looked at, want %d", silence, len(subjects), thoroughAtOnce)
 		}
 	}
 }

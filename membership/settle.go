@@ -40,7 +40,9 @@ func (c *Core) conclude(r *row) {
 	case r.phase == phaseAccused, r.phase == phaseHeldBack:
 		c.follow(r, due)
 	case r.phase == phaseConvicted && !due:
-		c.spread(r, c.jury(r))
+		if c.judgedAlone(r.suspicion) {
+			c.spread(r, c.jury(r))
+		}
 	case r.phase == phaseAlive && !due:
 		c.doubtful(r)
 	case !due:
@@ -71,8 +73,8 @@ func (c *Core) deadline(r *row) time.Duration {
 		// Rounded up to an eighth, so that a thousand joins need a handful of wakes.
 		step := max(c.cfg.StableAfter/8, 1)
 		return (f.since + c.cfg.StableAfter + step - 1) / step * step
-	case r.phase == phaseAccused && r.missedAt != 0:
-		return max(min(r.missedAt+c.longestSuspicion(), c.giveUpAt(r)), c.now+1)
+	case r.phase == phaseAccused && r.missedAt != 0 && !r.suspicion.grouped:
+		return max(min(c.unheardAt(r), c.giveUpAt(r)), c.now+1)
 	case r.phase == phaseHeldBack, r.phase == phaseAccused && c.cfg.Verdicts != nil:
 		return c.reviewAt(r)
 	case r.phase == phaseAccused && c.cfg.SuspicionLapse > 0:

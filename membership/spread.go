@@ -16,20 +16,16 @@ import (
 //
 // If several members crash at once or packets are lost, a node may still miss the quorum. It then asks for it.
 
-const (
-	// askedAtATime is how many members a node asks for missing testimonies. One of them may have crashed too, or a
-	// packet may be lost.
-	askedAtATime = 2
-	// inquiriesAtOnce is roughly the maximum number of suspects that a node asks about per recheckEvery. Each request
-	// costs O(n), and the owner would not send more.
-	inquiriesAtOnce = 32
-)
+// askedAtATime is how many members a node asks for missing testimonies. One of them may have crashed too, or a packet
+// may be lost.
+const askedAtATime = 2
 
 // sharing is what this node has passed on about a suspicion.
 type sharing struct {
-	untold   untold
-	relayed  quorumKind // the best quorum
-	gossiped signs      // the signs of life
+	untold    untold
+	relayed   quorumKind // the best quorum
+	confirmed bool       // its own testimony, as an accusation during a mass failure
+	gossiped  signs      // the signs of life
 }
 
 // untold is what this Step has learned about a suspicion that others may not know.
@@ -140,6 +136,13 @@ func (c *Core) prompt(r *row) {
 	c.effects = append(c.effects, Summon{r.fact.name, r.suspicion.inc, []Target{r.target()}})
 }
 
+// prompters is about how many nodes repeat a prompt at a time. A slow suspect must not get one from every member.
+const prompters = 20
+
+func (c *Core) repeatsPrompt() bool {
+	return mix(c.self.hash+uint64(c.now))%uint64(c.heldCount()) < prompters
+}
+
 // offerRelay tells r's first accuser that this node hears r, so that its next probes go through this node (rule 2).
 func (c *Core) offerRelay(r *row) {
 	s := r.suspicion
@@ -191,14 +194,9 @@ func (r *row) relays(inc uint32) bool {
 }
 
 // askForQuorum asks other members for their evidence about r if a quorum is overdue, and r's hearers shortly before a
-// verdict. A member that has r's refutation responds with that instead (rule 5). With many suspects, this node asks
-// about a random sample, so that suspects without further evidence do not starve the others.
+// verdict. A member that has r's refutation responds with that instead (rule 5).
 func (c *Core) askForQuorum(r *row, j jury) {
-	s, suspects := r.suspicion, uint64(c.table.counts[Suspect])
-	if mix(r.hash+uint64(c.now))%suspects >= inquiriesAtOnce {
-		return
-	}
-	wait := c.timeout(r)
+	s, wait := r.suspicion, c.timeout(r)
 	if !s.stalled() && !c.isHeard(s) { // without a sign of life, the quorum is overdue much sooner
 		wait = min(wait, c.cfg.Verdicts.Patience)
 	}

@@ -42,36 +42,48 @@ func (v *Verdicts) quorumOf(available int) int {
 
 // panel scores all members and selects the witnesses. It costs O(n).
 func (c *Core) panel(r *row, inc uint32) panel {
-	var available, stable, stableAvailable int
-	for _, m := range c.table.rows {
-		if m.stable {
-			stable++
-		}
-		if m.phase == phaseAlive && m != r {
-			available++
-			if m.stable {
-				stableAvailable++
-			}
-		}
-	}
 	k := c.cfg.Verdicts.Witnesses
-	p := panel{seed: seedOf(r, inc), plausible: math.MaxUint64, needs: c.cfg.Verdicts.quorumOf(available)}
+	p := panel{seed: seedOf(r, inc), plausible: math.MaxUint64, standing: c.standing(r)}
+	p.needs = c.cfg.Verdicts.quorumOf(c.available(r))
 	drawn := c.drawn(r, 2*k, func(m *row) uint64 { return lot(p.seed, m) })
 	if len(drawn) == 2*k {
 		p.plausible = lot(p.seed, drawn[2*k-1])
 	}
 	p.witnesses = drawn[:min(k, len(drawn))]
-	switch { // the subject counts toward the totals, whether or not it is alive
-	case p.needs == 0 && c.heldCount() == 2:
-		p.standing = pair
-	case p.needs == 0:
-		p.standing = alone
-	case 2*stableAvailable > stable && 2*available > c.heldCount():
-		p.standing = majority
-	default:
-		p.standing = minority
-	}
 	return p
+}
+
+// available counts the unaccused members other than the subject, which may be nil.
+func (c *Core) available(subject *row) int {
+	if subject != nil && subject.phase == phaseAlive {
+		return c.table.counts[Alive] - 1
+	}
+	return c.table.counts[Alive]
+}
+
+// standing says what this node may conclude about the subject, or with nil about any suspect. It costs O(n).
+func (c *Core) standing(subject *row) standing {
+	var stable, stableAvailable int
+	for _, m := range c.table.rows {
+		if !m.stable {
+			continue
+		}
+		stable++
+		if m.phase == phaseAlive && m != subject {
+			stableAvailable++
+		}
+	}
+	available := c.available(subject)
+	needs := c.cfg.Verdicts.quorumOf(available)
+	switch { // the subject counts toward the totals, whether or not it is alive
+	case needs == 0 && c.heldCount() == 2:
+		return pair
+	case needs == 0:
+		return alone
+	case 2*stableAvailable > stable && 2*available > c.heldCount():
+		return majority
+	}
+	return minority
 }
 
 // admits reports whether the member could be a witness in some node's view.

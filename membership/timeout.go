@@ -23,7 +23,21 @@ func (c *Core) timeout(r *row) time.Duration {
 	if s.stalled() { // one connection proves the stall only for usualStall: the process may have died since
 		wait = max(wait, min(c.longestStall(r), s.accepted.after+c.usualStall()))
 	}
+	if s.grouped { // nodes do not gossip its last packet, which may have come just before the first accusations
+		wait = max(wait, min(c.mass.began-s.since, 0)+c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
+	}
+	if s.grouped && c.inWave() { // its refutation may be queued behind the others (rule 15)
+		wait = max(wait, c.waveWait())
+	}
 	return wait
+}
+
+// waveWait is the timeout while many members refute. It is memberlist's, unless even members that seemed dead return.
+func (c *Core) waveWait() time.Duration {
+	if c.sampleDisproved() {
+		return c.longestSuspicion()
+	}
+	return c.engineTimeout()
 }
 
 // verdictAt returns the earliest time for a verdict on a suspect.
@@ -89,7 +103,13 @@ func (c *Core) holdEnd(r *row, j jury) time.Duration {
 	if s := r.suspicion; s.stalled() { // it could not refute meanwhile
 		since += min(s.accepted.after, c.longestStall(r))
 	}
-	return since + c.longestSuspicion()
+	end := since + c.longestSuspicion()
+	return min(c.afterCongestion(end), end+2*c.longestSuspicion()) // a flood must not hide a failure forever
+}
+
+// unheardAt is when a member fails that has been silent in every roll call (rule 10).
+func (c *Core) unheardAt(r *row) time.Duration {
+	return c.afterCongestion(r.missedAt + c.longestSuspicion())
 }
 
 // recheckEvery is how often an open suspicion is reviewed, because the witnesses change as members fail.
@@ -97,6 +117,9 @@ const recheckEvery = 500 * time.Millisecond
 
 // reviewAt returns when a suspect's timer should next expire.
 func (c *Core) reviewAt(r *row) time.Duration {
+	if !c.judgedAlone(r.suspicion) {
+		return c.nextRound()
+	}
 	due := max(r.suspicion.next, c.now+1)
 	for _, at := range []time.Duration{c.finalProbesAt(r), c.verdictAt(r), r.suspicion.since + c.cfg.SuspicionLapse} {
 		if at > c.now {

@@ -474,6 +474,9 @@ func formatEffects(effects []Effect) string {
 		case Summon:
 			fmt.Fprintf(&out, "tell %s at once that %s inc=%d is accused\n", reason.List(targetNames(e.To)), e.Subject, e.Incarnation)
 			continue
+		case Confirm:
+			fmt.Fprintf(&out, "confirm %s inc=%d\n", e.Subject, e.Incarnation)
+			continue
 		case GiveUp:
 			fmt.Fprintf(&out, "give up %s inc=%d\n", e.Subject, e.Incarnation)
 			continue

@@ -21,10 +21,9 @@ const (
 	blameWindow = 120
 	// maxBlames bounds how many accusers of one member are remembered.
 	maxBlames = 16
-	// enoughBlamers is how many different recent accusers trigger an extended probe. In a small cluster, half of the
-	// members are enough, but no fewer than leastBlamers.
-	enoughBlamers = 6
-	leastBlamers  = 3
+	// enoughBlamers is how many different recent accusers trigger an extended probe. In a large cluster, most
+	// accusations come from the member's two neighbors in the ring.
+	enoughBlamers = 3
 	// patientEvery is the minimum number of probe intervals between extended probes of a member. It doubles each time
 	// the member answers, up to maxPatientDoublings times, so that a permanently slow member is not probed constantly.
 	patientEvery        = 10
@@ -41,6 +40,8 @@ const (
 	// fewestPings is the minimum number of pings for a conclusion. A silent member gets eight, but the owner may not
 	// count them all.
 	fewestPings = 6
+	// mostPings ends a series of inconclusive probes.
+	mostPings = 48
 )
 
 // blame is the last accusation by one accuser.
@@ -122,7 +123,7 @@ func (c *Core) recent(list []blame) (names []string) {
 
 // blamers returns r's recent accusers, or nil if they are too few.
 func (c *Core) blamers(r *row) []string {
-	if names := c.recent(r.past.blames); len(names) >= max(leastBlamers, min(enoughBlamers, c.heldCount()/2)) {
+	if names := c.recent(r.past.blames); len(names) >= enoughBlamers {
 		return names
 	}
 	return nil
@@ -146,6 +147,9 @@ func (c *Core) mayDoubt(r *row) bool {
 // doubtful starts an extended probe of r, which has just refuted, if many members have recently accused it.
 func (c *Core) doubtful(r *row) {
 	p := &r.past.patient
+	if c.inMassFailure() || p.underWay && c.now-p.at < patientTakes {
+		return
+	}
 	if p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
 		return
 	}
@@ -183,7 +187,13 @@ func (c *Core) patientlyProbed(in PatientlyProbed) {
 	case late && in.Late > 1, in.Answers*manyAnswers > in.Pings:
 		p.answered = min(p.answered+1, maxPatientDoublings)
 		return
-	case late, in.Answers*tooFewAnswers > in.Pings, in.Pings < fewestPings:
+	case late, in.Pings-first.Pings < fewestPings:
+		return
+	case in.Answers*tooFewAnswers > in.Pings:
+		if in.Pings < mostPings && c.mayDoubt(r) {
+			p.before = &in
+			c.probeExtended(r)
+		}
 		return
 	case 2*in.ControlsAnswered <= in.ControlsAsked: // this node itself is late, or cut off
 		return

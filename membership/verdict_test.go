@@ -314,6 +314,7 @@ func TestPatientLooksAreBounded(t *testing.T) {
 		if !slices.Contains(core.panel(core.table.get(name), 0).witnesses, core.self) {
 			continue
 		}
+		now = now.Add(time.Second) // not a wave of refutations
 		for by := range enoughBlamers {
 			core.Step(now, Accused{Subject: name, Incarnation: 1, Accuser: fmt.Sprint("n", 1+by), Source: SourceInbound})
 		}
@@ -414,7 +415,7 @@ func checkVerdictBounds(t *rapid.T, c *Core) {
 	if !reflect.ValueOf(c.table.untroubled).IsZero() {
 		t.Fatalf("a shared row was written: %+v", c.table.untroubled)
 	}
-	if len(c.probing) > maxControlled+4*maxProbes {
+	if len(c.probing) > maxProbes {
 		t.Fatalf("%d looks under way", len(c.probing))
 	}
 }
@@ -525,7 +526,7 @@ func TestTestimonyFloods(t *testing.T) {
 	if relayed > maxPerWitness {
 		t.Errorf("%d testimonies of one witness were relayed, bound %d", relayed, maxPerWitness)
 	}
-	if len(core.probing) > maxControlled+maxProbes {
+	if len(core.probing) > maxProbes {
 		t.Errorf("%d looks under way", len(core.probing))
 	}
 	if core.Ignored() == 0 {

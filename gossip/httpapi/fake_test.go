@@ -172,6 +172,7 @@ func (n *fakeNode) Info() gossip.Info {
 
 func (n *fakeNode) Stats() gossip.Stats {
 	s := gossip.Stats{Events: n.events.last(), Tap: wire.Stats{Packets: 10, Unreadable: 1, Messages: map[wire.Kind]uint64{}}, DroppedInputs: 3,
+		Budget:   gossip.BudgetStats{Granted: map[string]uint64{"probe": 40}, Postponed: map[string]uint64{"probe": 2}, Congested: true},
 		Verdicts: membership.Tally{Testimonies: 4, Abstentions: 5, Verdicts: 6, Overturned: 1, HeldBack: 3, Spared: 2},
 		Heard:    membership.Counts{Accusations: 20, Refutations: 9, TestimoniesHeard: 11, TestimoniesRefused: 12, DetectionSum: 5 * time.Second}}
 	s.Heard.Detection[3], s.Heard.Detection[len(s.Heard.Detection)-1] = 2, 1

@@ -124,6 +124,11 @@ var (
 	descOpen        = describe("transport_streams_open", "Incoming TCP streams that are currently open.")
 	descDrops       = describe("transport_drops_total", "Packets and streams that were not delivered, by reason.", "reason")
 	descDirect      = describe("direct_packets_total", "Failure detector messages sent directly to a member in addition to gossip.")
+	descGranted     = describe("budget_granted_packets_total", "Packets that the detector's budget allowed, by priority.", "class")
+	descPostponed   = describe("budget_postponed_total", "Requests that the detector's budget delayed or refused, by priority.", "class")
+	descSockets     = describe("budget_sockets", "TCP connections that probes hold or are opening.")
+	descCongested   = describe("budget_congested", "1 while congestion keeps the detector's budget at its floor.")
+	descMassFailure = describe("mass_failure", "1 while many suspects are handled as one event.")
 	descUserAlone   = describe("user_packets_total", "Packets sent only for heartbeat messages, because memberlist's packets were full.")
 	descSentBytes   = describe("gossip_sent_bytes_total", "Bytes of UDP payload sent, by message type.", "type")
 	descVanished    = describe("members_vanished", "Failed members that are ephemeral, and so were expected to vanish.")
@@ -213,6 +218,13 @@ func (c *nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descVanished, float64(info.Vanished))
 	count(descUserAlone, stats.UserPackets)
 	count(descDirect, stats.DirectPackets)
+	for class, packets := range stats.Budget.Granted {
+		count(descGranted, packets, class)
+		count(descPostponed, stats.Budget.Postponed[class], class)
+	}
+	gauge(descSockets, float64(stats.Budget.Sockets))
+	gauge(descCongested, oneIf(stats.Budget.Congested))
+	gauge(descMassFailure, oneIf(stats.Budget.MassFailure))
 	digest := stats.Digest
 	count(descComparisons, digest.Comparisons-digest.Mismatches, "same")
 	count(descComparisons, digest.Mismatches, "different")

@@ -119,12 +119,13 @@ type Transport struct {
 	selection selection
 	source    atomic.Pointer[[]byte] // a control message that sets the source of IPv6 packets; usually nil
 
-	packets  chan *memberlist.Packet
-	streams  chan net.Conn
-	inbound  atomic.Pointer[func(*memberlist.Packet) *memberlist.Packet] // the tap; nil without
-	accepted atomic.Pointer[func(net.Conn) net.Conn]                     // nil without
-	keys     atomic.Pointer[func() [][]byte]                             // nil without
-	classify atomic.Pointer[func(netip.AddrPort) Peer]                   // nil without
+	packets    chan *memberlist.Packet
+	streams    chan net.Conn
+	inbound    atomic.Pointer[func(*memberlist.Packet) *memberlist.Packet] // the tap; nil without
+	overflowed atomic.Pointer[func()]                                      // see SetOverflowed
+	accepted   atomic.Pointer[func(net.Conn) net.Conn]                     // nil without
+	keys       atomic.Pointer[func() [][]byte]                             // nil without
+	classify   atomic.Pointer[func(netip.AddrPort) Peer]                   // nil without
 
 	resolveMu sync.Mutex
 	resolved  *cache[string, netip.AddrPort] // guarded by resolveMu
@@ -222,7 +223,8 @@ func openSockets(ip netip.Addr, port int, log zerolog.Logger) (*sockets, error) 
 	if err != nil {
 		return nil, errors.Join(err, udp.Close(), tcp.Close())
 	}
-	growReceiveBuffer(udp)
+	growBuffer(udp.SetReadBuffer)
+	growBuffer(udp.SetWriteBuffer)
 	if err := tellRefusals(udp); err != nil {
 		log.Info().Err(err).Msg("this kernel does not report closed ports as Linux does: crashed agents are detected by timeout, seconds later")
 	}

@@ -17,8 +17,9 @@ const (
 	batchSize = 16
 	// maxPacket holds the largest UDP payload, 65507 bytes over IPv4.
 	maxPacket = 64 << 10
-	// receiveBuffer is what the kernel is asked to hold while the process is not scheduled: some 1500 full packets.
-	receiveBuffer = 2 << 20
+	// socketBuffer is what the kernel is asked to hold in each direction: some 1500 full packets. They wait while the
+	// process is not scheduled, and while a dead neighbor does not answer ARP.
+	socketBuffer = 2 << 20
 	// addrCacheSize is the size of a generation of the address caches; a cluster as large as that fits.
 	addrCacheSize = 8192
 	// The engine takes packets from the queue one by one and does little with each, so the queue only bridges moments in
@@ -31,9 +32,9 @@ const (
 // PacketCh returns the channel of received packets. Packet.From is shared between packets: read it only.
 func (t *Transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
-func growReceiveBuffer(conn *net.UDPConn) {
-	for size := receiveBuffer; size > 0; size /= 2 {
-		if conn.SetReadBuffer(size) == nil {
+func growBuffer(set func(bytes int) error) {
+	for size := socketBuffer; size > 0; size /= 2 {
+		if set(size) == nil {
 			return
 		}
 	}
@@ -87,6 +88,7 @@ func (r *receiver) handle(data []byte, from netip.AddrPort, now time.Time) {
 		// the kernel's full buffer would be invisible. And the newest rather than the oldest, because only the
 		// engine takes from the channel.
 		t.quiet.drop(PacketQueueFull).Stringer("from", from).Msg("dropped a packet: the node cannot keep up")
+		t.overflow()
 		return
 	}
 	buf, why, err := r.guard.admit(t.cfg.Alias.relabel(data, t.cfg.Label))
@@ -126,7 +128,18 @@ func (t *Transport) enqueue(p *memberlist.Packet, wait bool) bool {
 		}
 	}
 	t.count.drops[PacketQueueFull].Add(1)
+	t.overflow()
 	return false
+}
+
+// SetOverflowed sets a function that is called for each packet that is dropped because the receive queue or the
+// socket's send buffer is full. It must not block or send, and may be called concurrently.
+func (t *Transport) SetOverflowed(f func()) { t.overflowed.Store(&f) }
+
+func (t *Transport) overflow() {
+	if f := t.overflowed.Load(); f != nil {
+		(*f)()
+	}
 }
 
 // SetInbound sets a function that sees each packet of this cluster before memberlist, and returns the packet to
@@ -220,15 +233,29 @@ const (
 // send writes a packet. The kernel reports what became of an earlier one, to whomever that went, by an error of the next call on the socket,
 // each once: so an error counts only when it comes again. It need not have left an entry in the queue of errors: whoever read that
 // queue in between may have taken it.
-func (t *Transport) send(b []byte, to netip.AddrPort) (err error) {
-	if source := t.source.Load(); source != nil && to.Addr().Unmap().Is6() && to.Addr().IsGlobalUnicast() {
-		_, _, err = t.socks.Load().udp.WriteMsgUDPAddrPort(b, *source, to) // if the address is gone, a retry works
-	} else {
-		_, err = t.socks.Load().udp.WriteToUDPAddrPort(b, to)
+func (t *Transport) send(b []byte, to netip.AddrPort) error {
+	write := (*sockets).sendNow
+	if t.cfg.Plain { // a program's own bursts must not be lost
+		write = (*sockets).sendOrWait
 	}
+	var oob []byte
+	if source := t.source.Load(); source != nil && to.Addr().Unmap().Is6() && to.Addr().IsGlobalUnicast() {
+		oob = *source // if the address is gone, a retry works
+	}
+	err := write(t.socks.Load(), b, oob, to)
 	for tries := 0; err != nil && (tries < ownTries || isRefused(err) && tries < refusedTries); tries++ {
 		t.readRefusals()
-		_, err = t.socks.Load().udp.WriteToUDPAddrPort(b, to) // which may be other ones meanwhile
+		err = write(t.socks.Load(), b, nil, to) // which may be other ones meanwhile
+	}
+	return err
+}
+
+// sendOrWait blocks while the send buffer is full.
+func (s *sockets) sendOrWait(b, oob []byte, to netip.AddrPort) (err error) {
+	if oob != nil {
+		_, _, err = s.udp.WriteMsgUDPAddrPort(b, oob, to)
+	} else {
+		_, err = s.udp.WriteToUDPAddrPort(b, to)
 	}
 	return err
 }
@@ -249,6 +276,9 @@ func (t *Transport) sendFailed(size int, addr string, err error) error {
 	}
 	if errno == syscall.EMSGSIZE {
 		return fmt.Errorf("cannot send a packet of %d bytes to %s: it is too large for UDP: %w", size, addr, errno)
+	}
+	if errno == syscall.EAGAIN {
+		t.overflow()
 	}
 	t.quiet.drop(PacketSendLost).Str("to", addr).Err(errno).Msg("a packet was dropped before it left this host")
 	return nil

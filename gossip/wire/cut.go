@@ -33,6 +33,11 @@ func (p *Peeker) Cut(packet, key []byte, keep func(Seen) bool) (rest []byte, use
 	return rest, users, err
 }
 
+// EncodeCompound returns the first 255 of one or more memberlist messages as a single one.
+func EncodeCompound(messages [][]byte) []byte {
+	return compoundOf(messages[:min(len(messages), maxCompound)])
+}
+
 // compoundOf returns the engine's compound message of 1 to 255 messages; a single one is not wrapped. None may have more than 65535 bytes.
 func compoundOf(messages [][]byte) []byte {
 	if len(messages) == 1 {

@@ -55,6 +55,11 @@ type Host interface {
 	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
 	// PingOn is PingTCP on a connection from Dial, which it closes.
 	PingOn(ctx context.Context, conn net.Conn, member string, timeout time.Duration) bool
+	// MayConnect charges a connection to the detector's budget, and reports whether there was room. It does not block.
+	MayConnect() bool
+	// PaceDiagnosis waits until a background test may send that many packets, at most 32. It returns false while the
+	// node is congested or many members are suspect.
+	PaceDiagnosis(ctx context.Context, packets int) bool
 	// LastHeard is when the member's last UDP packet arrived. It may be zero if that was more than 90 s ago.
 	LastHeard(membership.Member) time.Time
 	// Refused reports whether the member's host has said, since that time, that nothing listens on its UDP port.

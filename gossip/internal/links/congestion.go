@@ -49,6 +49,9 @@ func (m *Monitor) lossIsGeneral(ctx context.Context, suspect membership.Member) 
 	var all sync.WaitGroup
 	for i, control := range controls {
 		all.Go(func() {
+			if !m.host.PaceDiagnosis(ctx, controlEchoes) {
+				return
+			}
 			answered := len(link.Answered(m.echo(ctx, control.Name, controlEchoes, m.cfg.ProbeTimeout)))
 			lossy[i] = answered > 0 && answered < controlEchoes // a silent control may be down, or plain memberlist
 		})

@@ -56,9 +56,10 @@ type Monitor struct {
 	stateChanged atomic.Bool
 
 	// These are used only by run.
-	summaries  summaries
-	reviewed   uint64 // the view's version at the last review
-	reviewedAt time.Time
+	summaries   summaries
+	reviewed    uint64 // the view's version at the last review
+	reviewedAt  time.Time
+	cutTestedAt time.Time // when the last test of a relayed link began
 
 	mu       sync.Mutex // never held during a call of host
 	trips    link.Histogram

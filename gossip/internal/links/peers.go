@@ -202,6 +202,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 	}
 	slices.SortFunc(due, func(a, b peer) int { return a.due.Compare(b.due) })
 	view := m.host.View()
+	spacing := m.cutSpacing(view)
 	for _, p := range due {
 		member, known := view.Member(p.Peer)
 		switch {
@@ -210,7 +211,11 @@ func (m *Monitor) startDueTest(now time.Time) {
 		case member.State == membership.Suspect && now.Sub(p.due) < 30*m.cfg.ProbeInterval:
 		case member.Via != "" && p.reported.Silent(): // the detector's probes will notice when the link works again
 		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
+		case member.Via != "" && !p.State.Silent() && now.Sub(m.cutTestedAt) < spacing:
 		default:
+			if member.Via != "" {
+				m.cutTestedAt = now
+			}
 			if p.dialFailed {
 				p.State = link.TCPBlocked // p is a copy, so this only selects the test
 			}
@@ -222,6 +227,19 @@ func (m *Monitor) startDueTest(now time.Time) {
 			return
 		}
 	}
+}
+
+// cutSpacing is the time between first tests of links that the detector has found cut. It grows with their number,
+// because many cut links have one cause, and every node measures some of them.
+func (m *Monitor) cutSpacing(view *membership.View) time.Duration {
+	const free, longest = 3, 60
+	cut := 0
+	for member := range view.All() {
+		if member.Via != "" {
+			cut++
+		}
+	}
+	return time.Duration(min(max(cut-free, 0)*view.Len()/10, longest)) * m.cfg.ProbeInterval
 }
 
 func (m *Monitor) setTesting(name string, testing bool) {
@@ -239,6 +257,10 @@ func (m *Monitor) setTesting(name string, testing bool) {
 
 func (m *Monitor) testInBackground(ctx context.Context, member membership.Member, before link.State) {
 	if !before.Problem() { // most lost probes are chance, which two pings show cheaply
+		if !m.host.PaceDiagnosis(ctx, 2) {
+			m.excuse(member)
+			return
+		}
 		began, pings := time.Now(), m.ping(ctx, member, 2, m.cfg.ProbeTimeout)
 		if !slices.Contains(pings, link.Lost) && slices.Min(pings) <= m.cfg.slow() {
 			m.record(link.Observation{Peer: member.Name, State: link.OK, RTT: pings[0], Since: began, At: time.Now()}, false)
@@ -251,6 +273,16 @@ func (m *Monitor) testInBackground(ctx context.Context, member membership.Member
 	}
 	if o, valid := m.test(ctx, member, before == link.TCPBlocked, true); valid {
 		m.record(o, false)
+	}
+}
+
+// excuse cancels the test for a probe that was lost during congestion or a mass failure. If the link is at fault, it
+// will lose another.
+func (m *Monitor) excuse(member membership.Member) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[member.Name]; p != nil && member.Via == "" && !p.dialFailed {
+		p.due = time.Time{}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/links/link"
@@ -24,11 +25,18 @@ const (
 	grace       = 500 * time.Millisecond // added to twice the longest round trip seen
 	tcpTimeout  = 4 * time.Second
 	maxFanOut   = 32 // peers that one node tests in a probe
+
+	// investigationCost is about the number of packets for a silent link: queries, connections and a second round.
+	investigationCost = 32
 )
 
 // test measures the link to a member. The outcome is not valid if this node paused or stopped meanwhile, or if it
-// is a background test that would have to measure loss while other links lose packets too.
+// is a background test that the scheduler refuses, or that would have to measure loss while other links lose packets.
 func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, background bool) (o link.Observation, valid bool) {
+	affords := func(packets int) bool { return !background || m.host.PaceDiagnosis(ctx, packets) }
+	if !affords(link.Rounds[0] + 2) {
+		return o, false
+	}
 	began := time.Now()
 	_, pauses, _ := m.pauses.list()
 	var t link.Test
@@ -43,6 +51,9 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 	}
 	answered := m.firstRound(ctx, member, &t, firstAnswer)
 	if !answered {
+		if !affords(investigationCost) {
+			return o, false
+		}
 		startTCP(tcpTimeout / 2)
 		m.investigate(ctx, member, &t, began)
 		// The signs of life count only if the peer is still silent after them. Otherwise it was paused.
@@ -57,12 +68,24 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 					break
 				}
 				count = link.Rounds[0]
+			} else if background && i > 0 && link.HeavyLoss(t.Echoes) {
+				break
 			} else if background && i == 0 && m.lossIsGeneral(ctx, member) {
 				m.postpone(member.Name)
 				return o, false
 			}
 			longest := max(slices.Max(t.Echoes), slices.Max(t.Pings))
-			t.Echoes = append(t.Echoes, m.echo(ctx, member.Name, count, min(2*longest+grace, firstAnswer))...)
+			for count > 0 {
+				batch := count
+				if background {
+					batch = min(count, budget.MaxGrant)
+				}
+				if !affords(batch) {
+					return o, false
+				}
+				t.Echoes = append(t.Echoes, m.echo(ctx, member.Name, batch, min(2*longest+grace, firstAnswer))...)
+				count -= batch
+			}
 		}
 	}
 	if t.TCPTested {

@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -35,20 +36,22 @@ const (
 const (
 	urgent = iota
 	watching
+	presumed // targets that a sample has marked as down
 	rotation
 	recovery // the rotation of targets that are down and whose member is gone
 	lanes
 )
 
 // askRate is the limit of each lane in probes per second.
-var askRate = [lanes]float64{urgent: 256, watching: 32, rotation: 4, recovery: 1}
+var askRate = [lanes]float64{urgent: 256, watching: 32, presumed: 8, rotation: 4, recovery: 1}
 
 // asks schedules probes and holds their results. Its zero value is ready.
 type asks struct {
-	mu      sync.Mutex // guards all fields; nothing else is locked while it is held
+	mu      sync.Mutex // guards all fields; only the detector's scheduler is locked while it is held
 	of      map[service.Probe]*tries
 	turned  int // how many answers have changed
 	running int
+	scale   scale
 	spent   [lanes]float64
 	counted time.Time // when spent was
 	hints   []byte    // hashes of targets that went down, to be sent
@@ -67,6 +70,7 @@ type tries struct {
 
 	urgent, watched, running bool
 	accepted                 bool // the answer before Slow was Accepts
+	presumed                 bool // the answer is that of a sample
 }
 
 // turns is how many answers have changed so far.
@@ -107,6 +111,10 @@ func (a *asks) keepOnly(targets []service.Target, watches func(hash uint64) bool
 		if t == nil {
 			t = &tries{hash: board.HashName(target.Addr.String())}
 		}
+		if t.presumed && !target.Absent {
+			t.answer, t.presumed = service.NotKnown, false
+			a.turned++
+		}
 		if t.Target != target && !target.Optional && (!t.answer.Down() || t.Gone && !target.Gone) {
 			t.urgent = true
 		}
@@ -114,6 +122,7 @@ func (a *asks) keepOnly(targets []service.Target, watches func(hash uint64) bool
 		next[target.Probe] = t
 	}
 	a.of = next
+	a.scale.measure(targets)
 }
 
 // dueProbe is a target with a copy of its state.
@@ -123,15 +132,17 @@ type dueProbe struct {
 }
 
 // due returns the targets to probe now. The caller reports each result to heard.
-func (a *asks) due(now time.Time, members int) (due []dueProbe) {
+func (a *asks) due(now time.Time, members int, affordable func() bool) (due []dueProbe) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var waiting [lanes][]*tries
 	for _, t := range a.of {
 		switch age := now.Sub(t.last); {
-		case t.running:
+		case t.running, a.scale.skips(t):
 		case t.urgent && age >= askTick:
 			waiting[urgent] = append(waiting[urgent], t)
+		case t.presumed:
+			waiting[presumed] = append(waiting[presumed], t)
 		case age < max(t.backoff, askEvery):
 		case t.answer.Down() && !t.Gone && !t.Optional && t.backoff < askBackoff: // it may have been a short interruption
 			waiting[urgent] = append(waiting[urgent], t)
@@ -146,8 +157,11 @@ func (a *asks) due(now time.Time, members int) (due []dueProbe) {
 	}
 	for lane, all := range waiting {
 		a.spent[lane] = max(0, a.spent[lane]-askRate[lane]*now.Sub(a.counted).Seconds())
-		slices.SortFunc(all, func(a, b *tries) int { return a.last.Compare(b.last) })
+		slices.SortFunc(all, byNeed)
 		for _, t := range all[:min(len(all), int(askRate[lane]-a.spent[lane]), askAtOnce-a.running)] {
+			if a.scale.paced && (a.running >= pacedAtOnce || !affordable()) {
+				break
+			}
 			t.running, t.urgent, t.last = true, false, now
 			t.whileGone++
 			if !t.Gone {
@@ -162,6 +176,17 @@ func (a *asks) due(now time.Time, members int) (due []dueProbe) {
 	return due
 }
 
+// byNeed orders targets: those of absent members that still get traffic, and then by the time of their last probe.
+func byNeed(a, b *tries) int {
+	rank := func(t *tries) int {
+		if t.urgent && t.Absent && !t.answer.Down() {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), a.last.Compare(b.last))
+}
+
 // pending notes that a probe has had no prompt answer, and reports whether that changes the target's answer. It is
 // enough to withdraw the instance of an unreachable member.
 func (a *asks) pending(t *tries) bool {
@@ -170,6 +195,7 @@ func (a *asks) pending(t *tries) bool {
 	if !t.running || t.answer > service.Accepts {
 		return false
 	}
+	a.sampleLocked(t, service.Slow)
 	t.answer, t.accepted = service.Slow, t.answer == service.Accepts
 	a.turned++
 	return true
@@ -181,9 +207,12 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	defer a.mu.Unlock()
 	t.running = false
 	a.running--
-	switch {
-	case result == service.NotKnown:
+	if result == service.NotKnown {
 		return false
+	}
+	othersChanged := a.sampleLocked(t, result)
+	t.presumed = false
+	switch {
 	case result == service.Accepts:
 		t.missed, t.backoff = 0, 0
 	case result == service.Silent && !t.answer.Down() && t.missed+1 < askMisses:
@@ -195,7 +224,7 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	}
 	accepted := t.answer == service.Accepts || t.answer == service.Slow && t.accepted
 	if result == t.answer {
-		return false
+		return othersChanged
 	}
 	t.answer = result
 	a.turned++
@@ -245,7 +274,7 @@ func (a *asks) retryTimeouts() {
 
 // ask starts the probes that are due and sends the hints.
 func (k *Catalog) ask(now time.Time) {
-	for _, due := range k.asks.due(now, k.node.Known()) {
+	for _, due := range k.asks.due(now, k.node.Known(), k.node.MayConnect) {
 		t, target := due.live, due.state
 		k.node.Go(func(ctx context.Context) { // it refuses only when the node stops
 			if !target.Trusted && !target.Gone {

@@ -97,12 +97,12 @@ func TestManyMuteHostsCostOneTestEach(t *testing.T) {
 			for i := range hosts {
 				ip := netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
 				probe := service.Probe{Addr: netip.AddrPortFrom(ip, 80), Agent: netip.AddrPortFrom(ip, 7946)}
-				targets = append(targets, service.Target{Probe: probe, Gone: gone})
+				targets = append(targets, service.Target{Probe: probe, Gone: gone, Absent: true})
 			}
 			seen := 0
 			k.asks.keepOnly(targets, func(uint64) bool { seen++; return seen <= watched })
 			for range span / askTick {
-				for _, due := range k.asks.due(time.Now(), 1000) {
+				for _, due := range k.asks.due(time.Now(), 1000, func() bool { return true }) {
 					probes.Go(func() { k.asks.heard(due.live, k.probe(t.Context(), due.state)) })
 				}
 				time.Sleep(askTick)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/outbox"
@@ -35,20 +36,23 @@ type Detector struct {
 	reach   reachability
 	merge   lastMerge
 
-	inbox   *inbox
-	table   *peers.PeerTable
-	health  peers.Health // as last reported to the core
-	slow    atomic.Bool  // likewise
-	tap     *tap.Tap
-	prober  *probe.Prober
-	ring    atomic.Pointer[probe.Ring] // nil if memberlist alone probes; packets can arrive before it is set
-	outbox  *outbox.Outbox
-	contact *isolation.Contact
-	healer  *heal.Healer
-	digests *heal.Comparer // nil unless cfg.Digests
+	scheduler *budget.Scheduler
+	inbox     *inbox
+	table     *peers.PeerTable
+	health    peers.Health // as last reported to the core
+	slow      atomic.Bool  // likewise
+	tap       *tap.Tap
+	prober    *probe.Prober
+	ring      atomic.Pointer[probe.Ring] // nil if memberlist alone probes; packets can arrive before it is set
+	outbox    *outbox.Outbox
+	contact   *isolation.Contact
+	healer    *heal.Healer
+	digests   *heal.Comparer // nil unless cfg.Digests
 
-	mu   sync.Mutex
-	core *membership.Core // guarded by mu
+	mu        sync.Mutex
+	core      *membership.Core   // guarded by mu
+	inquiries map[string]inquiry // guarded by mu; by suspect
+	congested bool               // guarded by mu; as last reported to the core
 
 	// turn serializes memberlist's UpdateNode, Leave and Shutdown. memberlist panics on a Leave during its shutdown,
 	// and an update would wait for packets that a node sends neither after leaving nor during its shutdown.
@@ -63,6 +67,7 @@ type Detector struct {
 // first callback arrives.
 func New(cfg Config) (*Detector, error) {
 	d := &Detector{cfg: cfg, started: time.Now(), inbox: newInbox()}
+	d.scheduler, d.inquiries = budget.NewScheduler(cfg.ProbeInterval, cfg.ProbeTimeout), make(map[string]inquiry)
 	d.reach.doubt = make(chan struct{}, 1)
 	d.table = peers.NewPeerTable(cfg.MaxMembers, cfg.deadRetention)
 	var err error
@@ -125,8 +130,9 @@ func (d *Detector) buildParts() {
 		Name: c.Name, Cluster: c.Label, Encrypted: c.Keys != nil && !sendPlain, PacketSize: c.UDPBufferSize,
 		RetransmitMult: c.RetransmitMult, GossipNodes: c.GossipNodes, GossipInterval: c.GossipInterval,
 		GossipToTheDead: c.GossipToTheDeadTime, PeerTable: d.table, State: d.hooks.State, CarryInAcks: c.CarryInAcks,
+		Scheduler: d.scheduler,
 	})
-	d.healer = heal.New(d, heal.Config{
+	d.healer = heal.New(pacedHealing{pacedExchanges{d}}, heal.Config{
 		Name: c.Name, Interval: c.HealInterval, Apart: c.Label != "" || c.Keys != nil, GossipInterval: c.GossipInterval,
 		ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, StreamTimeout: c.TCPTimeout, Logger: c.Log,
 		ByName: c.VerifyNames,
@@ -136,9 +142,10 @@ func (d *Detector) buildParts() {
 		d.contact.DisableRollCall()
 	}
 	if c.Digests {
-		d.digests = heal.NewComparer(d, heal.DigestConfig{
+		d.digests = heal.NewComparer(pacedExchanges{d}, heal.DigestConfig{
 			GossipInterval: c.GossipInterval, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout,
 			SyncInterval: c.SyncInterval, MaxMembers: c.MaxMembers,
+			MayAsk: func() bool { return d.scheduler.Calm() && d.scheduler.Try(budget.Repair, 1) },
 		}, d.started)
 	}
 	var disowned func(membership.Target) bool
@@ -150,14 +157,14 @@ func (d *Detector) buildParts() {
 		AcceptPlain: acceptPlain, SendPlain: sendPlain, Verdicts: c.Verdicts != nil, HidePort: c.Sockets != nil,
 		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, ProbeInterval: c.ProbeInterval,
 		SuspicionTimeout: time.Duration(c.SuspicionMult) * c.ProbeInterval, RetransmitMult: c.RetransmitMult,
-		PeerTable: d.table, Contact: d.contact, Logger: c.Log,
+		PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Logger: c.Log,
 		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
 		PacketSize: c.UDPBufferSize, Disowned: disowned, Excluded: d.hooks.Excluded, StreamTimeout: c.TCPTimeout,
 	})
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,
 		DisableTCPProbes: c.DisableTcpPings, Address: d.Address, Loopback: d.loopback,
-		Tap: d.tap, PeerTable: d.table, Contact: d.contact,
+		Tap: d.tap, PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler,
 	}
 	if c.Verdicts != nil {
 		probing.Silence, probing.Relays = c.Verdicts.Silence, c.IndirectChecks > 0
@@ -182,9 +189,11 @@ func (d *Detector) startMemberlist() (err error) {
 	if d.cfg.Adjust != nil {
 		d.cfg.Adjust(&mc)
 	}
+	noTCP := mc.DisableTcpPingsForNode
+	mc.DisableTcpPingsForNode = func(member string) bool { return noTCP != nil && noTCP(member) || d.tap.TookOver(member) }
 	// The ring gets its turns by delaying memberlist in NotifyPingComplete.
 	if d.cfg.Verdicts != nil && mc.ProbeInterval > 0 && mc.Ping == memberlist.PingDelegate(observer) {
-		d.ring.Store(probe.NewRing(d, d.cfg.Name, mc.ProbeInterval, mc.GossipInterval))
+		d.ring.Store(probe.NewRing(d, d.scheduler, d.cfg.Name, mc.ProbeInterval, mc.GossipInterval))
 	}
 	if d.list, err = memberlist.Create(&mc); err != nil {
 		d.tap.Close()
@@ -252,6 +261,7 @@ func (d *Detector) drainLocked() {
 			}
 		}
 		d.inbox.Recycle(batch)
+		d.notePressureLocked(now)
 		if d.digests != nil {
 			d.digests.Publish(d.core.Digest(), now)
 		}

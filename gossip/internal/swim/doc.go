@@ -18,10 +18,14 @@
 //  6. When the timeout is near, every node's core asks for a final probe, as in step 3. If that is unanswered too, the
 //     core returns membership.Changed with the verdict. Hooks.OnChange gets it under mu.
 //
+// Every probe and message in these steps is charged to the detector's budget.Scheduler, and so are healing and background
+// diagnosis (paced.go). With many suspects, the core skips most of steps 2 to 5 (membership/mass.go).
+//
 // # Lock order
 //
 // Detector.turn, memberlist's node lock, Detector.mu, the prober's routes, then the leaf locks (inbox, peer table,
-// healer, lifetime.opsMu). Tap.reading is held while an inbound packet is inspected, and only the routes and leaf locks
+// healer, scheduler,
+// lifetime.opsMu). Tap.reading is held while an inbound packet is inspected, and only the routes and leaf locks
 // are taken under it. Nothing calls memberlist under mu, except for its health score, which has a lock of its own.
 // memberlist's event callbacks run under its node lock, so the detector only queues inputs there. A caller that needs a
 // current view drains the inbox itself, under mu, as the loop does.

@@ -3,6 +3,7 @@ package swim
 import (
 	"context"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -26,13 +27,21 @@ func (d *Detector) apply(effect membership.Effect) {
 		if kind := e.Change.Kind; m.State == membership.Failed || m.State == membership.Left {
 			d.prober.Forget(m.Name, kind == membership.ChangeFailed)
 		}
+		if m.State == membership.Alive {
+			d.outbox.Withdraw(m.Name)
+		}
+		if m.State != membership.Suspect {
+			d.endInquiry(m.Name)
+		}
 		d.ring.Load().ViewChanged()
 		d.doubt(m)
 		if d.cfg.Verdicts != nil {
 			d.tap.Suspects.Note(m)
 		}
 	case membership.Reachability:
-		d.tap.Settle(e.Member)
+		if !e.Member.Unreachable || d.scheduler.Calm() { // in a mass failure, memberlist's gossip is the evidence
+			d.tap.Settle(e.Member)
+		}
 		if d.cfg.VerifyNames {
 			d.doubt(e.Member)
 		}
@@ -40,13 +49,13 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.hooks.OnReachability(e)
 		}
 	case membership.Check:
-		d.Go(func(ctx context.Context) { d.prober.Check(ctx, e) })
+		ctx := d.inquiryInto(e.Subject.Name)
+		d.Go(func(context.Context) { d.Tell(d.prober.Check(ctx, e)) })
 	case membership.Probe:
-		d.Go(func(ctx context.Context) {
-			if result, ok := d.prober.ProbeSuspect(ctx, e); ok {
-				d.Tell(result)
-			}
-		})
+		ctx := d.inquiryInto(e.Subject.Name)
+		d.Go(func(context.Context) { d.Tell(d.prober.ProbeSuspect(ctx, e)) })
+	case membership.Confirm:
+		d.tap.TellEngine(wire.EncodeSuspect(e.Subject, d.cfg.Name, e.Incarnation))
 	case membership.PatientProbe:
 		d.Go(func(ctx context.Context) {
 			if result, ok := d.prober.ProbeExtended(ctx, e); ok {
@@ -79,6 +88,29 @@ func (d *Detector) apply(effect membership.Effect) {
 	}
 }
 
+// inquiry is the lifetime of the probes of one suspect.
+type inquiry struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+// inquiryInto returns a context that ends with the suspicion. It runs under d.mu.
+func (d *Detector) inquiryInto(suspect string) context.Context {
+	i, open := d.inquiries[suspect]
+	if !open {
+		i.ctx, i.cancel = context.WithCancel(d.ctx)
+		d.inquiries[suspect] = i
+	}
+	return i.ctx
+}
+
+func (d *Detector) endInquiry(member string) {
+	if i, open := d.inquiries[member]; open {
+		i.cancel()
+		delete(d.inquiries, member)
+	}
+}
+
 // doubt notes whether a stranger may have the member's address.
 func (d *Detector) doubt(m membership.Member) {
 	d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation || m.Unreachable && d.cfg.VerifyNames)
@@ -92,6 +124,9 @@ func (d *Detector) reconcile(t membership.Target) {
 	}
 	begun := d.Go(func(context.Context) {
 		defer d.reconciling.Store(false)
+		if !d.scheduler.Try(budget.Repair, d.exchangeCost()) {
+			return
+		}
 		if err := d.exchange(t.Addr); err != nil {
 			d.cfg.Log.Debug().Err(err).Str("member", t.Name).
 				Msg("it answers although memberlist lists it as dead; the state exchange with it failed and will be retried")

@@ -26,6 +26,7 @@ func (d *Detector) Metered(conn net.Conn, addr string) net.Conn { return d.diges
 
 func (d *Detector) ConnectionClosed(name string) bool         { return d.ring.Load().JustClosed(name) }
 func (d *Detector) Pinging(m membership.Target, seqNo uint32) { d.prober.Assist(m, seqNo) }
+func (d *Detector) TakeOver(m membership.Target)              { d.prober.ProbePatiently(m) }
 func (d *Detector) Relayed(m membership.Target, relay string) { d.prober.AnsweredVia(m, relay) }
 
 func (d *Detector) Correct(to netip.AddrPort, member string, inc uint32, age time.Duration) {
@@ -44,6 +45,7 @@ func (d *Detector) Probed(member string, rtt time.Duration, answered bool) {
 	d.noteSlowness()
 	if answered {
 		d.prober.AnsweredDirectly(member)
+		d.contact.AnsweredBy(member)
 	}
 	if d.hooks.OnProbe != nil {
 		d.hooks.OnProbe(member, rtt, answered)
@@ -58,6 +60,10 @@ func (d *Detector) Checkup(from netip.AddrPort, seqNo uint32, request wire.Check
 
 func (d *Detector) Answers(m membership.Member, timeout time.Duration) bool {
 	return d.prober.Answers(d.ctx, m, timeout)
+}
+
+func (d *Detector) AnswersPing(m membership.Member, timeout time.Duration) bool {
+	return d.prober.AnswersPing(d.ctx, m, timeout)
 }
 
 // Probe also returns true while this node is slow: every answer is late then, and more probes would add to its backlog.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/tap"
 	"heartbeat/gossip/transport"
@@ -109,6 +110,7 @@ type Stats struct {
 	Tap                        wire.Stats
 	SentBytes                  map[string]uint64
 	Heal                       heal.Stats
+	Scheduler                  budget.Stats
 	Verdicts                   membership.Tally
 	Heard                      membership.Counts
 	DroppedInputs              uint64
@@ -119,6 +121,7 @@ type Stats struct {
 // Stats returns the counters.
 func (d *Detector) Stats() Stats {
 	s := Stats{Tap: d.tap.Stats(), SentBytes: d.tap.Sent.Bytes(), Heal: d.healer.Stats(), DroppedInputs: d.inbox.Dropped()}
+	s.Scheduler = d.scheduler.Stats()
 	s.UserPackets, s.DirectPackets = d.outbox.Sent()
 	if d.cfg.Sockets != nil {
 		s.Transport = d.cfg.Sockets.Stats()

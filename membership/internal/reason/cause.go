@@ -6,6 +6,8 @@ func Cause(r Reason) (code string, args map[string]string) {
 	switch r := r.(type) {
 	case Verdict:
 		return "quorum", map[string]string{"evidence": evidence(r.Refused, r.Stalled)}
+	case MassVerdict:
+		return "quorum", map[string]string{"evidence": evidence(false, r.Stalled)}
 	case GivenUp:
 		return "suspicion_timeout", map[string]string{"evidence": evidence(false, r.Stalled)}
 	case Unheard:

@@ -13,6 +13,7 @@ const (
 	SilentLikeMost     Plain = "it does not answer this node, and neither do most others"
 	Answered           Plain = "it answered this node's probe"
 	StillHeard         Plain = "that node still receives its packets"
+	UnreachableInMass  Plain = "several members get no answer from it, and this node gets none from a sample of the many suspects"
 	Unreachable        Plain = "neither the witnesses nor this node get an answer from it"
 	Reachable          Plain = "it has answered this node or refuted the accusation"
 	HeldForQuorum      Plain = "its SWIM suspicion expired, but it stays suspect because no quorum has confirmed the failure"

@@ -42,6 +42,20 @@ func (r Verdict) String() string {
 	return s
 }
 
+// MassVerdict is a verdict on one of many suspects, for which accusers stand in for the witnesses.
+type MassVerdict struct {
+	By      []string
+	Stalled bool
+}
+
+func (r MassVerdict) String() string {
+	s := fmt.Sprintf("accused by %s together with many other members, and did not answer this node's probe", briefly(r.By))
+	if r.Stalled {
+		s += "; " + ProcessStalled
+	}
+	return s
+}
+
 // GivenUp is a failure that memberlist declared without a quorum.
 type GivenUp struct {
 	Accusers []string

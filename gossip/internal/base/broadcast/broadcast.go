@@ -1,12 +1,18 @@
 // Package broadcast queues heartbeat's own messages until memberlist has room for them in its gossip packets.
 package broadcast
 
-import "github.com/hashicorp/memberlist"
+import (
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/memberlist"
+)
 
 // Queue holds messages that wait to be gossiped. Its methods are safe for concurrent use.
 type Queue struct {
-	list memberlist.TransmitLimitedQueue
-	most int
+	list  memberlist.TransmitLimitedQueue
+	most  int
+	named sync.Map // the waiting *latest, by subject
 }
 
 // New returns a queue that sends each message mult times the logarithm of the cluster's size, rounded up, and holds so many at most: the oldest are
@@ -30,10 +36,20 @@ func (q *Queue) Put(about string, message []byte) {
 	if about == "" {
 		q.list.QueueBroadcast(single(message))
 	} else {
-		q.list.QueueBroadcast(&latest{about, message})
+		m := &latest{about, message, q}
+		q.named.Store(about, m)
+		q.list.QueueBroadcast(m)
 	}
 	if q.Len() > q.most {
 		q.list.Prune(q.most + 1)
+	}
+}
+
+// Remove withdraws the waiting message about a subject. memberlist's queue cannot delete, so an empty message takes its
+// place, which Take skips.
+func (q *Queue) Remove(about string) {
+	if _, waits := q.named.Load(about); waits {
+		q.Put(about, nil)
 	}
 }
 
@@ -42,7 +58,8 @@ func (q *Queue) Take(overhead, room int) [][]byte {
 	if q.Len() == 0 { // GetBroadcasts would allocate
 		return nil
 	}
-	return q.list.GetBroadcasts(overhead, min(room, len(unsendable)-1))
+	messages := q.list.GetBroadcasts(overhead, min(room, len(unsendable)-1))
+	return slices.DeleteFunc(messages, func(m []byte) bool { return len(m) == 0 })
 }
 
 // Len is how many messages wait.
@@ -52,6 +69,7 @@ func (q *Queue) Len() int { return q.list.NumQueued() - 1 }
 type latest struct {
 	about string
 	bytes []byte
+	queue *Queue
 }
 
 var _ memberlist.NamedBroadcast = (*latest)(nil)
@@ -62,7 +80,7 @@ func (m *latest) Invalidates(other memberlist.Broadcast) bool {
 	return ok && o.about == m.about
 }
 func (m *latest) Message() []byte { return m.bytes }
-func (m *latest) Finished()       {}
+func (m *latest) Finished()       { m.queue.named.CompareAndDelete(m.about, m) }
 
 // single is a message that neither replaces another nor is replaced.
 type single []byte

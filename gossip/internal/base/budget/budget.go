@@ -1,6 +1,6 @@
 // Package budget rate limits the packets that a node sends directly to members, in addition to gossip. A single crash
-// needs only a few, but the loss of half a cluster could cause a storm. For each purpose, a node therefore sends at
-// most Burst packets at once and Rate per second, and leaves the rest to gossip.
+// needs only a few, but the loss of half a cluster could cause a storm. Failure detection, healing and diagnosis share
+// one Scheduler. A Budget is a plain token bucket, for data that the node carries on behalf of others.
 package budget
 
 import "time"

@@ -111,6 +111,12 @@ func Conclusive(echoes []time.Duration, slow time.Duration) bool {
 	return answered == 0 || float64(len(echoes)-answered) < lossyShare/2*float64(len(echoes))
 }
 
+// HeavyLoss reports whether at least half of the echoes were lost, and not in one outage. More would add nothing.
+func HeavyLoss(echoes []time.Duration) bool {
+	o := Classify(Test{Echoes: echoes}, time.Hour)
+	return o.State == Lossy && o.Loss >= 0.5
+}
+
 // withoutOutage removes the longest run of losses if it is too long to be chance: the peer crashed or paused.
 func withoutOutage(trips []time.Duration) []time.Duration {
 	const outage = 10

@@ -47,6 +47,8 @@ type Target struct {
 	Trusted  bool // its member is alive, and the member's current process has posted it
 	Gone     bool // its member has failed or left
 	Optional bool // it is probed only because other hosts have just died
+	Ahead    bool // the failure detector has not decided anything about its member yet
+	Absent   bool // its member is unreachable or failed, or is suspect while this node is cut off
 }
 
 // Facts are what a node goes by when it says who serves.
@@ -231,6 +233,8 @@ func (l *List) judge(i, before *Instance, f *Facts) {
 	m, cutOff := i.Member, CutOff(f.Condition)
 	target, canAsk := i.target(f.Networks)
 	target.Optional = target.Trusted && !cutOff && m.Via == "" && !l.alarm.mass.After(f.Now)
+	target.Absent = m.Unreachable || m.State == membership.Failed || cutOff && m.State == membership.Suspect
+	target.Ahead = vouched(m, i.old, cutOff) && !cutOff && !m.Unreachable && m.Via == ""
 	wasDown := before != nil && before.hostDown
 	if canAsk && (!target.Optional || wasDown || f.Before.alarm.sweep.After(f.Now)) {
 		i.answer = f.Answer(target)

@@ -37,6 +37,7 @@ type DigestConfig struct {
 	ProbeTimeout   time.Duration
 	SyncInterval   time.Duration // the period of unconditional exchanges; 0 for never
 	MaxMembers     int
+	MayAsk         func() bool // if set, it can refuse a ping that asks another peer for its digest
 }
 
 // times derives the policy's timeouts. Gossip reaches all of 1000 members within about 10 rounds: for Serf, which also

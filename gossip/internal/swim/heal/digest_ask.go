@@ -125,7 +125,7 @@ func (c *Comparer) askAnother(ctx context.Context) {
 	c.mu.Lock()
 	differing, doubt := c.policy.inDoubt(time.Now(), own)
 	c.mu.Unlock()
-	if !doubt {
+	if !doubt || c.cfg.MayAsk != nil && !c.cfg.MayAsk() {
 		return
 	}
 	if peer, ok := c.anyBut(differing); ok {

@@ -5,6 +5,7 @@ package isolation
 import (
 	"context"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,9 +24,13 @@ type Node interface {
 	// Answers reports whether the member answers on any path within patience, and calls AnsweredLate if it does
 	// later. It also returns true if the node is closing.
 	Answers(m membership.Member, patience time.Duration) bool
+	// AnswersPing is a cheaper Answers, which tries fewer paths.
+	AnswersPing(m membership.Member, patience time.Duration) bool
 	// AskForPings asks the members to ping this node at its address, and calls tell with each result. peers.Nobody
 	// means that the member got no ack.
 	AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer))
+	// Congested reports whether answers are late or queued, which explains their absence.
+	Congested() bool
 	// Tell queues an input for the core.
 	Tell(membership.Input)
 	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
@@ -49,6 +54,8 @@ type Contact struct {
 
 	late atomic.Pointer[lateAnswer] // the latest one; nil if there was none
 
+	answering sync.Map // names of the members that have answered during the current roll call
+
 	again chan struct{} // capacity 1; signals the first answer after a silence
 }
 
@@ -67,6 +74,14 @@ func (c *Contact) Answered() {
 		case c.again <- struct{}{}:
 		default:
 		}
+	}
+}
+
+// AnsweredBy ends a member's silence in a roll call, whichever probe it answered and however late. It does not block.
+func (c *Contact) AnsweredBy(member string) {
+	if c.calling.Load() {
+		c.answering.Store(member, true)
+		c.node.Tell(membership.RollCall{Answering: []string{member}})
 	}
 }
 
@@ -95,7 +110,7 @@ func (c *Contact) lateness() time.Duration {
 // at once, because a repeatedly frozen host may not send another ping while it is briefly awake.
 func (c *Contact) Pinged() {
 	if c.endsLull(&c.pinged) && c.calling.Load() {
-		c.node.Go(func(ctx context.Context) { c.ask(ctx, random.Some(c.node.Others(), 3), c.probeTimeout) })
+		c.node.Go(func(ctx context.Context) { c.ask(ctx, random.Some(c.node.Others(), 3), c.node.Answers, c.probeTimeout) })
 	}
 }
 

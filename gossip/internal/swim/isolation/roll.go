@@ -14,15 +14,16 @@ import (
 
 // An isolated node would take minutes to notice its isolation, because it probes one member at a time and slows down
 // with each failure. So it starts a roll call if it sends a ping after a period without acks, or if most controls of a
-// probe were silent. It probes three members; if most are silent, a larger sample; and if fewer than half of its
-// members seem reachable, all. It reports the silent members to the core only, and polls them until they answer or are
-// declared failed.
+// probe were silent. It probes three members; if most are silent, a larger sample; and while fewer than half of its
+// members seem reachable, the rest in batches. A node that gets no answer at all takes the sample for the whole. It
+// reports the silent members to the core only, and polls them until they answer or are declared failed. All these
+// probes wait for the scheduler (rule 13).
 
 const (
-	// rollCallSample is how many members are asked to tell whether most answer.
-	rollCallSample = 64
-	// rollCallers bounds the concurrent pings of a roll call. It is enough to cover 1000 silent members in 10 s.
-	rollCallers = 512
+	// rollCallSample is how many members are asked with the full timeout.
+	rollCallSample = 8
+	// rollCallBatch is how many of the others are pinged at a time.
+	rollCallBatch = 48
 	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
 	rollCallPatience = 3 * time.Second
 	// doubtEvery is the minimum number of probe intervals between roll calls for silent controls, because a slow node's
@@ -59,6 +60,7 @@ func (c *Contact) beginRollCall() {
 	}
 	if !c.node.Go(func(ctx context.Context) {
 		defer c.calling.Store(false)
+		defer c.answering.Clear()
 		if silent := c.callRoll(ctx, nil); len(silent) > 0 {
 			c.awaitAnswers(ctx, silent)
 		}
@@ -67,38 +69,79 @@ func (c *Contact) beginRollCall() {
 	}
 }
 
-// callRoll returns the silent members other than those in known, if fewer than half of all members are reachable.
-// Otherwise it returns nil.
-func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (silent []membership.Member) {
-	others := c.node.Others()
-	missing := len(known)
-	others = slices.DeleteFunc(others, func(m membership.Member) bool { return contains(known, m) })
-	if len(others)+missing < 2 || len(others) == 0 { // of two nodes, none can tell which is cut off
+// callRoll reports and returns the silent members other than those in known, while fewer than half of all members seem
+// reachable.
+func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (reported []membership.Member) {
+	if c.node.Congested() {
+		return nil
+	}
+	others := without(c.node.Others(), known)
+	members := len(others) + len(known) + 1
+	if members < 3 || len(others) == 0 { // of two nodes, none can tell which is cut off
 		return nil
 	}
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	if few := others[:min(len(others), 3)]; 2*len(c.ask(ctx, few, c.probeTimeout)) < len(few) {
+	if few := others[:min(len(others), 3)]; 2*len(c.askBriefly(ctx, few, len(others))) < len(few) {
 		return nil
 	}
-	sample := others[:min(len(others), rollCallSample)]
-	silent = c.ask(ctx, sample, c.patience())
-	reachable := (len(sample)-len(silent))*len(others)/len(sample) + 1 // with this node
-	if 2*reachable >= len(others)+missing+1 {
+	for _, m := range others {
+		c.answering.Delete(m.Name)
+	}
+	began, asked := time.Now(), min(len(others), rollCallSample)
+	silent := c.askSample(ctx, others)
+	if len(silent) == asked && c.unanswered() >= time.Since(began) {
+		c.tellSilent(others)
+		return others
+	}
+	if asked < len(others) {
+		if 2*len(silent) < asked && len(known) == 0 || c.node.Congested() {
+			return nil
+		}
+		batch := others[asked:min(len(others), asked+rollCallBatch)]
+		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
+	}
+	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
+	if 2*reachable >= members || c.node.Congested() {
 		return nil
 	}
-	return append(silent, c.ask(ctx, others[len(sample):], c.patience())...)
+	c.tellSilent(silent)
+	return append(silent, c.callRest(ctx, others[asked:])...)
+}
+
+// callRest reports and returns the silent ones among the remaining members of a node that is in the minority. The
+// sample confirms those that are accused already. It stops when a whole batch answers, because the partition is over.
+func (c *Contact) callRest(ctx context.Context, rest []membership.Member) (reported []membership.Member) {
+	for len(rest) > 0 && ctx.Err() == nil {
+		held := c.node.Others()
+		rest = without(rest, without(rest, held))
+		accused := without(rest, slices.DeleteFunc(held, func(m membership.Member) bool { return m.State != membership.Alive }))
+		c.tellSilent(accused)
+		rest = without(rest, accused)
+		batch := rest[:min(len(rest), rollCallBatch)]
+		silent := c.ping(ctx, batch)
+		c.tellSilent(silent)
+		reported, rest = slices.Concat(reported, accused, silent), rest[len(batch):]
+		if len(silent) == 0 {
+			break
+		}
+	}
+	return reported
 }
 
 func (c *Contact) patience() time.Duration { return max(rollCallPatience, c.probeTimeout) }
 
-func contains(members []membership.Member, m membership.Member) bool {
-	return slices.ContainsFunc(members, func(other membership.Member) bool { return other.Name == m.Name })
+// without returns a copy of members that lacks the names in others.
+func without(members, others []membership.Member) []membership.Member {
+	omit := make(map[string]bool, len(others))
+	for _, m := range others {
+		omit[m.Name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m membership.Member) bool { return omit[m.Name] })
 }
 
-// awaitAnswers reports the silent members to the core. It then probes a few of them in each interval, and all of them
-// once one answers, until all have answered or are declared failed.
+// awaitAnswers probes a few of the silent members in each interval, and all of them once one answers, until all have
+// answered or are declared failed.
 func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) {
-	c.tellSilent(silent)
 	for {
 		again := !wait.Unless(ctx, c.again, c.probeInterval)
 		if ctx.Err() != nil {
@@ -108,24 +151,46 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 		if len(silent) == 0 || c.node.Left() {
 			return
 		}
-		if few := random.Some(silent, 3); again || len(c.ask(ctx, few, c.probeTimeout)) < len(few) {
-			still := c.ask(ctx, silent, c.patience())
-			if ctx.Err() != nil { // the probes were canceled
-				return
-			}
-			call := membership.RollCall{Answering: names(slices.DeleteFunc(silent, func(m membership.Member) bool { return contains(still, m) }))}
-			if again { // a repeatedly frozen host is awake too briefly to probe all members
-				call.Silent = names(still)
-			}
-			c.node.Tell(call)
-			silent = still
+		if few := random.Some(silent, 3); again || len(c.askBriefly(ctx, few, len(silent))) < len(few) {
+			silent = c.recall(ctx, silent, again)
 		}
 		if c.missesAnswers() {
-			more := c.callRoll(ctx, silent)
-			c.tellSilent(more)
-			silent = append(silent, more...)
+			silent = append(silent, c.callRoll(ctx, silent)...)
 		}
 	}
+}
+
+// recall probes the silent members again, and returns those that still are. With restart it reports them anew, because
+// a repeatedly frozen host is awake too briefly to probe all members.
+func (c *Contact) recall(ctx context.Context, silent []membership.Member, restart bool) []membership.Member {
+	rand.Shuffle(len(silent), func(i, j int) { silent[i], silent[j] = silent[j], silent[i] })
+	sample := silent[:min(len(silent), rollCallSample)]
+	still, rest := c.askSample(ctx, silent), silent[len(sample):]
+	answering := without(sample, still)
+	if len(still) == 0 { // the partition is over, so only members that were declared failed need proof
+		failed := without(rest, slices.DeleteFunc(c.node.Others(), func(m membership.Member) bool { return !c.node.Holds(m.Name) }))
+		answering, rest = append(answering, without(rest, failed)...), failed
+	}
+	call := membership.RollCall{Answering: names(answering)}
+	if restart {
+		call.Silent = names(slices.Concat(still, rest))
+	}
+	for ctx.Err() == nil { // canceled probes count as answered
+		if len(call.Answering)+len(call.Silent) > 0 {
+			c.node.Tell(call)
+		}
+		if len(rest) == 0 {
+			break
+		}
+		batch := rest[:min(len(rest), rollCallBatch)]
+		quiet := c.ping(ctx, batch)
+		still, rest = append(still, quiet...), rest[len(batch):]
+		call = membership.RollCall{Answering: names(without(batch, quiet))}
+		if len(call.Answering) > rollCallSample { // those that wait for their probe must not fail meanwhile
+			call.Silent = names(rest)
+		}
+	}
+	return still
 }
 
 // stillHeld returns the members that are still live in memberlist or in the view. While a failure is held back, the
@@ -140,10 +205,12 @@ func (c *Contact) stillHeld(members []membership.Member) []membership.Member {
 	var refuted []string
 	members = slices.DeleteFunc(members, func(m membership.Member) bool {
 		latest, up := incarnations[m.Name]
-		if latest > m.Incarnation {
+		_, answered := c.answering.LoadAndDelete(m.Name)
+		back := answered || latest > m.Incarnation
+		if back {
 			refuted = append(refuted, m.Name)
 		}
-		return latest > m.Incarnation || !up && !c.node.Holds(m.Name)
+		return back || !up && !c.node.Holds(m.Name)
 	})
 	if len(refuted) > 0 {
 		c.node.Tell(membership.RollCall{Answering: refuted})
@@ -164,19 +231,42 @@ func names(members []membership.Member) (names []string) {
 	return names
 }
 
-// ask probes the members with bounded concurrency, and returns those that do not answer within patience. It returns
-// none if the node is closing or was paused meanwhile.
-func (c *Contact) ask(ctx context.Context, members []membership.Member, patience time.Duration) (silent []membership.Member) {
+// askBriefly asks a few of that many members. It uses every path only if they are few too.
+func (c *Contact) askBriefly(ctx context.Context, few []membership.Member, of int) (silent []membership.Member) {
+	if of > rollCallSample {
+		return c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout)
+	}
+	return c.ask(ctx, few, c.node.Answers, c.probeTimeout)
+}
+
+// askSample asks the first rollCallSample members. If there are more, it tries only one on every path.
+func (c *Contact) askSample(ctx context.Context, members []membership.Member) (silent []membership.Member) {
+	answers := func(m membership.Member, patience time.Duration) bool {
+		if len(members) > rollCallSample && m.Name != members[0].Name {
+			return c.node.AnswersPing(m, patience)
+		}
+		return c.node.Answers(m, patience)
+	}
+	return c.ask(ctx, members[:min(len(members), rollCallSample)], answers, c.patience())
+}
+
+// ping follows a sample, which has shown that this node is not merely slow.
+func (c *Contact) ping(ctx context.Context, members []membership.Member) (silent []membership.Member) {
+	return c.ask(ctx, members, c.node.AnswersPing, 2*c.probeTimeout)
+}
+
+// ask probes the members concurrently, and returns those that do not answer within patience. It returns none if the
+// node is closing or was paused meanwhile.
+func (c *Contact) ask(ctx context.Context, members []membership.Member,
+	answers func(membership.Member, time.Duration) bool, patience time.Duration,
+) (silent []membership.Member) {
 	var (
-		mu    sync.Mutex
-		all   sync.WaitGroup
-		slots = make(chan struct{}, rollCallers)
+		mu  sync.Mutex
+		all sync.WaitGroup
 	)
 	for _, m := range members {
-		slots <- struct{}{}
 		all.Go(func() {
-			defer func() { <-slots }()
-			if !c.node.Answers(m, max(patience, c.lateness()*3/2)) {
+			if !answers(m, max(patience, c.lateness()*3/2)) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, m)

@@ -62,6 +62,10 @@ func (c *cluster) Answers(m membership.Member, patience time.Duration) bool {
 	return answers
 }
 
+func (c *cluster) AnswersPing(m membership.Member, patience time.Duration) bool {
+	return c.Answers(m, patience)
+}
+
 func (c *cluster) AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
 	time.Sleep(within)
 	for i, addr := range members {
@@ -85,7 +89,8 @@ func (c *cluster) Go(f func(context.Context)) bool {
 	return true
 }
 
-func (c *cluster) Left() bool { return false }
+func (c *cluster) Congested() bool { return false }
+func (c *cluster) Left() bool      { return false }
 
 // silence makes members silent from the given one on, and the others answer.
 func (c *cluster) silence(from int) {
@@ -241,7 +246,7 @@ func TestRollCallOfALateReader(t *testing.T) {
 		c.mu.Unlock()
 		time.Sleep(15 * time.Second)
 		c.mu.Lock()
-		if n := len(c.told); n != 2 || len(c.told[1].Answering) != c.members {
+		if n := len(c.told); n != 3 || len(c.told[2].Answering) != c.members {
 			t.Errorf("the core was told %v", c.told)
 		}
 		c.mu.Unlock()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/packet"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
 )
 
@@ -14,25 +16,25 @@ import (
 // failed for minutes while all others know that it left. Its accusation reveals that it missed the leave. So nodes that
 // know of the leave send the accuser the original leave message, which every version of memberlist accepts.
 
-// bounded is a budget that is safe for concurrent use. Its zero value is ready.
-type bounded struct {
-	mu     sync.Mutex
-	budget budget.Budget // guarded by mu
+// reminders are the messages that wait for a packet, by recipient. One stale packet of gossip can call for dozens.
+type reminders struct {
+	mu      sync.Mutex
+	waiting map[netip.AddrPort][][]byte // guarded by mu; each entry has been charged to the scheduler
 }
 
-// affords says whether that many packets may be sent now, and counts them if so.
-func (b *bounded) affords(packets int) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.budget.Take(packets, time.Now())
-}
+// collectFor is how long a reminder waits for others to the same node.
+const collectFor = 2 * time.Millisecond
 
 // Correct sends a member's refutation to a node that still accuses it at that incarnation, if the refutation has
 // reached that age. It does not block, because the tap calls it.
 func (o *Outbox) Correct(to netip.AddrPort, member string, incarnation uint32, age time.Duration) {
 	message := o.cfg.PeerTable.Refutation(member, incarnation, age)
 	if message != nil && (o.node.Understands(to) || o.node.Plain(to)) {
-		o.remind(to, message)
+		class := budget.Evidence
+		if member == o.cfg.Name {
+			class = budget.Refutation
+		}
+		o.remind(class, to, message)
 	}
 }
 
@@ -43,17 +45,34 @@ func (o *Outbox) Remind(accuser, subject string, incarnation uint32) {
 		return
 	}
 	if left, ok := o.cfg.PeerTable.Farewell(subject, incarnation, time.Now(), o.cfg.GossipToTheDead, o.cfg.GossipInterval); ok {
-		o.remind(to, wire.EncodeDead(subject, subject, left))
+		o.remind(budget.Repair, to, wire.EncodeDead(subject, subject, left))
 	}
 }
 
-func (o *Outbox) remind(to netip.AddrPort, message []byte) {
-	if !o.reminders.affords(1) {
+// remind drops a message for which there is no room. The next accusation calls for it again.
+func (o *Outbox) remind(class budget.Class, to netip.AddrPort, message []byte) {
+	r := &o.reminders
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	batch := append(r.waiting[to], message)
+	if len(batch) > 1 {
+		if packet.Size(batch, packet.Message) <= o.wholeRoom() {
+			r.waiting[to] = batch
+		}
 		return
 	}
-	o.node.Go(func(context.Context) {
-		if o.node.Send(to, message) {
-			o.sent.Add(1)
-		}
-	})
+	if o.cfg.Scheduler.Try(class, 1) && o.node.Go(func(ctx context.Context) { o.sendReminders(ctx, to) }) {
+		r.waiting[to] = batch
+	}
+}
+
+func (o *Outbox) sendReminders(ctx context.Context, to netip.AddrPort) {
+	wait.For(ctx, collectFor)
+	o.reminders.mu.Lock()
+	batch := o.reminders.waiting[to]
+	delete(o.reminders.waiting, to)
+	o.reminders.mu.Unlock()
+	if o.node.Send(to, wire.EncodeCompound(batch)) {
+		o.sent.Add(1)
+	}
 }

@@ -45,7 +45,8 @@ type Config struct {
 	GossipInterval  time.Duration
 	GossipToTheDead time.Duration
 	PeerTable       *peers.PeerTable // of the node's peers
-	State           State            // may be nil
+	Scheduler       *budget.Scheduler
+	State           State // may be nil
 }
 
 // State is gossiped in the room that the detector's messages leave.
@@ -60,7 +61,7 @@ type noState struct{ empty *broadcast.Queue }
 func (s noState) News() *broadcast.Queue { return s.empty }
 func (noState) Sum(int) []byte           { return nil }
 
-// Outbox sends one node's messages. Its methods other than Testify and Summon are safe for concurrent use.
+// Outbox sends one node's messages. It is safe for concurrent use.
 type Outbox struct {
 	node        Node
 	cfg         Config
@@ -70,14 +71,9 @@ type Outbox struct {
 	gossiping   atomic.Bool // see gossipAlone
 	share       share       // the queues' share of outbound packets
 
-	// For Testify and Summon.
-	atOnce    budget.Budget // for urgent evidence
-	questions budget.Budget // for requests for testimonies
-	answers   budget.Budget // for responses to those requests
-
 	sent      atomic.Uint64 // packets sent directly
-	reminders bounded       // for repeated leave messages and refutations
-	passing   bounded       // for other programs' gossip
+	reminders reminders
+	passing   bounded // for other programs' gossip
 	passed    once
 }
 
@@ -90,7 +86,7 @@ func New(node Node, cfg Config) *Outbox {
 		cfg.State = noState{broadcast.New(1, cfg.PeerTable.Size, 0)}
 	}
 	return &Outbox{
-		node: node, cfg: cfg,
+		node: node, cfg: cfg, reminders: reminders{waiting: make(map[netip.AddrPort][][]byte)},
 		orders:      broadcast.New(3*cfg.RetransmitMult, cfg.PeerTable.Size, maxOrders), // orders are rare and must arrive
 		testimonies: newTestimonies(cfg.RetransmitMult, cfg.PeerTable.Size),
 	}

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -40,7 +41,8 @@ func book() *peers.PeerTable {
 
 func newOutbox(node Node) *Outbox {
 	b := book()
-	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, PeerTable: b, State: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
+	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, PeerTable: b,
+		Scheduler: budget.NewScheduler(time.Second, time.Second/2), State: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
 }
 
 // What a node is told is what another one knew.
@@ -143,43 +145,38 @@ func TestTestimonyQueueKeepsTheNewest(t *testing.T) {
 	}
 }
 
-// What is asked does not use up what is to be known at once, and is not gossiped: the core asks again.
-func TestAskingHasABudgetOfItsOwn(t *testing.T) {
-	o, to := newOutbox(new(fake)), make([]membership.Target, budget.Burst)
-	findings := membership.Findings{Subject: "n3", Incarnation: 1, Witnesses: []string{"n2"}, Before: -1}
-	question := findings
-	question.Asker = "n1"
-	began := time.Now()
-	for range 2 {
-		o.Testify(membership.Testify{Findings: question, Quietly: true, To: to})
-	}
-	wantSpent(t, o.atOnce, o.questions, began)
-	for range 2 * budget.Burst {
-		o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to[:1]})
-	}
-	wantSpent(t, o.atOnce, o.answers, began)
-	if got := o.testimonies.Len(); got != 0 {
-		t.Errorf("%d messages are to be gossiped though they are for few", got)
-	}
-}
-
-func TestQuorumOverTheBudgetIsGossiped(t *testing.T) {
-	o, to := newOutbox(new(fake)), make([]membership.Target, budget.Burst)
-	for want, subject := range []string{"n3", "n4"} {
-		o.Testify(membership.Testify{Findings: membership.Findings{Subject: subject, Witnesses: []string{"n2"}}, Quietly: true, To: to})
-		if got := o.testimonies.Len(); got != want {
-			t.Errorf("after the quorum about %s, %d messages wait for gossip, want %d", subject, got, want)
+// Requests and their responses leave room for urgent evidence, and are not gossiped: the core asks again.
+func TestRequestsLeaveRoomForEvidence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, to := newOutbox(new(fake)), make([]membership.Target, 2)
+		findings := membership.Findings{Subject: "n3", Incarnation: 1, Witnesses: []string{"n2"}, Before: -1}
+		request := findings
+		request.Asker = "n1"
+		for range 1000 {
+			o.Testify(membership.Testify{Findings: request, Quietly: true, To: to})
+			o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to[:1]})
 		}
-	}
+		o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to})
+		granted := o.cfg.Scheduler.Stats().Granted
+		if granted["repair"] > budget.Burst+1 || granted["evidence"] != 2 || o.testimonies.Len() != 0 {
+			t.Errorf("granted %v, and %d messages wait for gossip", granted, o.testimonies.Len())
+		}
+	})
 }
 
-// wantSpent fails unless one budget is whole and not half of the other one is left.
-func wantSpent(t *testing.T, whole, spent budget.Budget, now time.Time) {
-	t.Helper()
-	if !whole.Take(budget.Burst, now) {
-		t.Error("what is to be known at once has been used up")
-	}
-	if spent.Take(budget.Burst/2+1, now) {
-		t.Error("more than half of the budget for this is left")
-	}
+func TestQuorumOverTheBudgetIsGossipedUntilItIsRefuted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, to := newOutbox(new(fake)), make([]membership.Target, budget.MaxGrant)
+		for _, subject := range []string{"n7", "n8", "n9", "n3", "n4", "n5", "n6"} {
+			findings := membership.Findings{Subject: subject, Witnesses: []string{"n2"}}
+			o.Testify(membership.Testify{Findings: findings, Quietly: true, To: to})
+		}
+		if got := o.testimonies.Take(0, 1400); len(got) != 2 {
+			t.Errorf("%d messages are gossiped, want the last 2", len(got))
+		}
+		o.Withdraw("n5")
+		if got := o.testimonies.Take(0, 1400); len(got) != 1 {
+			t.Errorf("after a refutation, %d messages are gossiped, want 1", len(got))
+		}
+	})
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"hash/maphash"
 	"net/netip"
+	"sync"
+	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/wire"
@@ -42,4 +45,17 @@ func (o *Outbox) plainMembers() []netip.AddrPort {
 		}
 	}
 	return random.Some(plain, o.cfg.GossipNodes)
+}
+
+// bounded is a budget that is safe for concurrent use. Its zero value is ready.
+type bounded struct {
+	mu     sync.Mutex
+	budget budget.Budget // guarded by mu
+}
+
+// affords says whether that many packets may be sent now, and counts them if so.
+func (b *bounded) affords(packets int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.budget.Take(packets, time.Now())
 }

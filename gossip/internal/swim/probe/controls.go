@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"heartbeat/gossip/wire"
@@ -10,6 +11,39 @@ import (
 
 // Controls are other members that a probe pings beside its subject. If they are silent too, the fault may be this
 // node's own (rule 3).
+
+// sharedControl lets the probes of a mass failure use each other's controls. The answer to a ping that was sent after a
+// probe began shows that this node reads in time. Any other packet may have waited in its queue for seconds.
+type sharedControl struct {
+	mu    sync.Mutex
+	asked time.Time // guarded by mu; the latest ping
+	acked time.Time // guarded by mu; when the latest answered ping was sent
+}
+
+// due reports whether no other probe has pinged a control within that time, and if so notes that the caller does.
+func (c *sharedControl) due(spacing time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.asked) < spacing {
+		return false
+	}
+	c.asked = time.Now()
+	return true
+}
+
+func (c *sharedControl) answered(sent time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if sent.After(c.acked) {
+		c.acked = sent
+	}
+}
+
+func (c *sharedControl) lastAnswered() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.acked
+}
 
 func (p *probe) ownControl() bool { return len(p.controls) == 1 && p.controls[0].Name == p.cfg.Name }
 
@@ -22,7 +56,8 @@ func (p *probe) scheduleControls() {
 			p.at(0, func() { p.pingControl(control) })
 		default: // one at a time, and only while no packet arrives anyway
 			p.at(time.Duration(i+1)*p.cfg.ProbeTimeout/10, func() {
-				if p.hearAnyPacket(); p.deaf() {
+				p.hearAnyPacket()
+				if p.deaf() && (!p.shared || p.control.due(p.cfg.ProbeTimeout/20)) {
 					p.pingControl(control)
 				}
 			})
@@ -31,7 +66,7 @@ func (p *probe) scheduleControls() {
 }
 
 func (p *probe) pingControl(control membership.Target) {
-	p.node.Send(control.Addr, wire.EncodePingTo(p.expect(request{control: control.Name}), control.Name, p.cfg.Name))
+	p.send(control.Addr, wire.EncodePingTo(p.expect(request{control: control.Name}), control.Name, p.cfg.Name))
 	if via := p.routes.via(control.Name); via != "" {
 		p.sendVia(request{relay: via, control: control.Name}, control)
 	}
@@ -44,7 +79,14 @@ func (p *probe) echo() {
 }
 
 func (p *probe) hearAnyPacket() {
-	if p.anyControl && !p.ownControl() && p.cfg.Tap.LastPacket().After(p.began) {
+	if !p.anyControl || p.ownControl() {
+		return
+	}
+	heard := p.cfg.Tap.LastPacket()
+	if p.shared {
+		heard = p.control.lastAnswered()
+	}
+	if heard.After(p.began) {
 		p.hearControl(p.controls[0].Name)
 	}
 }
@@ -61,7 +103,7 @@ func (p *probe) hearControl(name string) {
 	p.heardControls[name] = true
 	if took := p.elapsed(); wasDeaf && !p.deaf() && !p.ownControl() {
 		// The subject gets every chance that the controls had: this node's own outage may have just ended.
-		if took > p.cfg.ProbeTimeout/2 {
+		if took > p.cfg.ProbeTimeout/2 && !p.shared {
 			p.ping()
 		}
 		p.extend(took / 4)
@@ -84,11 +126,18 @@ func (p *probe) deaf() bool {
 // awaitControls keeps the probe running while most controls are silent, because the network, the controls or this node
 // may be slow. It tries them and the subject again, also by TCP.
 func (p *probe) awaitControls(over func() bool) {
-	if p.hearAnyPacket(); p.deaf() && !over() {
+	p.hearAnyPacket()
+	if p.shared && !p.ownControl() { // a thorough probe follows if one is needed
+		return
+	}
+	if p.deaf() && !over() {
 		limit := 5 * p.cfg.ProbeInterval // two echoes may each be read late
 		if !p.ownControl() {
 			limit = max(p.longest(), p.elapsed()+p.cfg.ProbeTimeout)
-			p.retry()
+			if p.receives() { // the answers may only be late
+				limit = max(limit, 3*p.longest())
+			}
+			p.ifAffordable(p.retry)()
 		}
 		for heard := func() bool { return over() || !p.deaf() }; !heard() && p.elapsed() < limit && p.ctx.Err() == nil; {
 			if p.elapsed() >= p.cfg.ProbeInterval {
@@ -103,9 +152,12 @@ func (p *probe) awaitControls(over func() bool) {
 	}
 }
 
+// receives reports whether UDP packets still reach this node.
+func (e *Prober) receives() bool { return time.Since(e.cfg.Tap.LastPacket()) < e.longest() }
+
 func (p *probe) retry() {
 	p.ping()
-	p.at(p.elapsed()+p.cfg.ProbeTimeout/10, p.ping)
+	p.at(p.elapsed()+p.cfg.ProbeTimeout/10, p.ifAffordable(p.ping))
 	p.pingTCP(p.subject, streamEvent{kind: streamAnswered})
 	for _, control := range p.controls {
 		if !p.heardControls[control.Name] {
@@ -115,8 +167,11 @@ func (p *probe) retry() {
 	}
 }
 
-// pingTCP reports the event if the member answers a TCP ping.
+// pingTCP reports the event if the member answers a TCP ping. While UDP passes, that would only add load.
 func (p *probe) pingTCP(t membership.Target, event streamEvent) {
+	if p.receives() {
+		return
+	}
 	p.goStream(func(ctx context.Context, report func(streamEvent)) {
 		m := membership.Member{Name: t.Name, Addr: t.Addr}
 		if p.AnswersStream(ctx, m, time.Now().Add(p.longest())) && !p.cfg.Tap.Taken(t.Addr, t.Name) {

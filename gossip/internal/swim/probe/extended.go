@@ -36,6 +36,8 @@ func (e *Prober) ProbeExtended(ctx context.Context, r membership.PatientProbe) (
 	result := membership.PatientlyProbed{Subject: r.Subject.Name, Pings: p.sent, Answers: p.direct, Late: p.late}
 	switch {
 	case conclusive():
+	case p.incomplete():
+		result.Pings, result.Answers, result.Late = 0, 0, 0
 	case e.relayReaches(ctx, r.Subject):
 		result.Answers, result.Late = result.Pings, 0
 	default:
@@ -52,18 +54,18 @@ func (e *Prober) ProbeExtended(ctx context.Context, r membership.PatientProbe) (
 // in five does so once in a hundred and fifty tries.
 const reliableRelay = 4
 
-// relayReaches reports whether the subject's loss is confined to some links.
+// relayReaches reports whether the subject's loss may be confined to some links.
 func (e *Prober) relayReaches(ctx context.Context, subject membership.Target) bool {
 	search := e.start(ctx, subject, plan{relays: 4 * e.cfg.IndirectProbes})
 	defer search.close()
 	if !search.await(2*e.cfg.ProbeTimeout, search.isAnswered) {
-		return false
+		return search.incomplete()
 	}
 	answers := 0
 	for range reliableRelay + 1 {
 		p := e.start(ctx, subject, plan{relaysAt: never})
 		p.askRelay(search.via)
-		if p.await(2*e.cfg.ProbeTimeout, p.isAnswered) {
+		if p.await(2*e.cfg.ProbeTimeout, p.isAnswered) || p.incomplete() {
 			answers++
 		}
 		p.close()

@@ -3,6 +3,7 @@ package probe
 import (
 	"context"
 	"math"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 type plan struct {
 	pings   int // direct ones
 	spacing time.Duration
+	extra   int // pings that the caller schedules itself
 
 	// The relay of a member that does not answer directly is asked at once. At relaysAt follow the other remembered
 	// relays, and further members until that many have been asked.
@@ -26,7 +28,9 @@ type plan struct {
 
 	controls   []membership.Target
 	anyControl bool // one answer is enough, and so is any packet
+	shared     bool // see sharedControl
 
+	background bool   // no verdict waits for it
 	routine    bool   // the first ping measures the link, and relays report their failure
 	accusation []byte // sent if the first ping is unanswered, so that a slow subject can refute
 }
@@ -47,12 +51,17 @@ type probe struct {
 	acks     chan peers.Answer
 	streams  chan streamEvent
 
+	admitted bool // the scheduler has agreed to the whole plan
+	credit   int  // packets that are charged and not sent yet
+	optional bool // the running step is a retry
+	denied   bool // the scheduler refused a step that is not
+
 	answered      bool
 	sent          int       // direct pings
 	direct, late  int       // their answers, and those of them that came after the probe timeout
 	asked         []string  // relays
 	via           string    // the first relay that reached the subject
-	nacked        bool      // a relay got no answer either
+	nacks         int       // from relays that got no answer either
 	refusedAt     time.Time // when the subject's host was found to refuse packets
 	tcp           handshake
 	heardControls map[string]bool
@@ -89,10 +98,14 @@ func (e *Prober) start(ctx context.Context, subject membership.Target, pl plan) 
 	}
 	p.at(p.relaysAt, func() { p.askRelays(pl.relays) })
 	for i := range pl.dials {
-		p.at(pl.dialAt+time.Duration(i)*e.cfg.ProbeTimeout/4, p.dial)
+		dial := p.dial
+		if i > 0 {
+			dial = p.ifAffordable(dial)
+		}
+		p.at(pl.dialAt+time.Duration(i)*e.cfg.ProbeTimeout/4, dial)
 	}
 	if pl.accusation != nil {
-		p.at(pl.spacing, func() { e.node.Send(subject.Addr, pl.accusation) })
+		p.at(pl.spacing, func() { p.send(subject.Addr, pl.accusation) })
 	}
 	p.scheduleControls()
 	return p
@@ -101,6 +114,9 @@ func (e *Prober) start(ctx context.Context, subject membership.Target, pl plan) 
 // close ends the probe, and remembers the path on which the subject answered.
 func (p *probe) close() {
 	p.cancel()
+	if p.credit > 0 {
+		p.cfg.Scheduler.Refund(p.credit)
+	}
 	for _, r := range p.requests {
 		p.cfg.Tap.Pings.EndQuestions(r.seqNo, 1)
 	}
@@ -174,8 +190,13 @@ func (p *probe) expect(r request) uint32 {
 
 // ping bypasses memberlist, which would add its gossip and use up the retransmissions.
 func (p *probe) ping() {
+	replacesMemberlist := p.routine && p.sent == 0
+	if !replacesMemberlist && !p.spend(1) {
+		return
+	}
 	seqNo := p.expect(request{})
-	if p.sent++; p.routine && p.sent == 1 {
+	p.sent++
+	if replacesMemberlist {
 		p.cfg.Tap.TimePing(seqNo, p.subject.Name, p.subject.Addr)
 	}
 	p.node.Send(p.subject.Addr, wire.EncodePingTo(seqNo, p.subject.Name, p.cfg.Name))
@@ -204,14 +225,18 @@ func (p *probe) sendVia(r request, target membership.Target) bool {
 	if !p.routine {
 		message = wire.WithoutNack(message)
 	}
-	return p.node.Send(addr, message)
+	return p.send(addr, message)
+}
+
+func (p *probe) send(to netip.AddrPort, message []byte) bool {
+	return p.spend(1) && p.node.Send(to, message)
 }
 
 // take records an ack or a nack.
 func (p *probe) take(a peers.Answer) {
 	r := p.requests[a.To]
 	if a.Who == peers.Nobody {
-		p.nacked = true
+		p.nacks++
 		return
 	}
 	if r.control != p.cfg.Name {
@@ -219,6 +244,10 @@ func (p *probe) take(a peers.Answer) {
 	}
 	switch rtt := time.Since(r.at); {
 	case r.control != "":
+		if r.relay == "" {
+			p.cfg.Scheduler.NoteAnswer(r.control, rtt)
+		}
+		p.control.answered(r.at)
 		p.hearControl(r.control)
 	case r.relay != "":
 		if p.answered = true; p.via == "" {
@@ -231,6 +260,9 @@ func (p *probe) take(a peers.Answer) {
 		if p.routine {
 			p.cfg.PeerTable.Answered(p.subject.Name, rtt)
 			p.node.Heard(p.subject, a)
+		}
+		if p.background { // the tap times routine pings, and a suspect is expected to be slow
+			p.cfg.Scheduler.NoteAnswer(p.subject.Name, rtt)
 		}
 	}
 }

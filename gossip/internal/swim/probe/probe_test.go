@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/tap"
@@ -70,7 +71,7 @@ func (n *network) start(t *testing.T, members byte) *network {
 	n.pings = &packets.Pings
 	n.prober = New(n, Config{
 		Name: "n1", ProbeInterval: time.Second, ProbeTimeout: probeTimeout, Silence: 6 * time.Second, IndirectProbes: 3,
-		Relays: true, Tap: packets, PeerTable: table, Contact: contact,
+		Relays: true, Tap: packets, PeerTable: table, Contact: contact, Scheduler: budget.NewScheduler(time.Second, time.Second/2),
 	})
 	return n
 }
@@ -234,7 +235,7 @@ func TestFinalProbe(t *testing.T) {
 			if c.offered {
 				n.prober.Offered("n2", "n3")
 			}
-			got, _ := n.prober.ProbeSuspect(t.Context(), membership.Probe{
+			got := n.prober.ProbeSuspect(t.Context(), membership.Probe{
 				Subject: target(member(2)), Controls: []membership.Target{target(member(4))}, Last: true, Wait: c.wait, Connect: true,
 			})
 			if stalled := told[membership.Accepted](n); got.Answered != c.answered || !got.Answered && got.Deaf() != c.deaf || stalled != c.stalled {

@@ -11,8 +11,10 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/tap"
@@ -58,6 +60,7 @@ type Config struct {
 	Tap              *tap.Tap
 	PeerTable        *peers.PeerTable
 	Contact          *isolation.Contact
+	Scheduler        *budget.Scheduler
 }
 
 // Prober probes members for one node. It is safe for concurrent use.
@@ -67,6 +70,8 @@ type Prober struct {
 	// Refusals are addresses of members whose machines refuse packets, for AccuseAt.
 	Refusals  chan netip.AddrPort
 	routes    routes
+	patient   atomic.Int32 // patient probes in progress
+	control   sharedControl
 	verifying sync.Map // by name, the members whose refusal is being verified
 }
 

@@ -102,12 +102,15 @@ func (e *Prober) verifyRefusal(m membership.Member) {
 		if e.node.ConnectionClosed(m.Name) {
 			pl.relays = 0
 		}
-		p := e.start(ctx, target(m), pl)
+		p := e.admitSoon(ctx, target(m), pl)
+		if p == nil {
+			return
+		}
 		p.noteRefusal()
 		p.await(2*p.refusalWait(), func() bool { return p.answered || p.refused() })
 		if p.close(); p.answered {
 			wait.For(ctx, e.cfg.ProbeInterval) // every packet to it is refused
-		} else if ctx.Err() == nil {
+		} else if ctx.Err() == nil && !p.denied {
 			e.accuse(m)
 		}
 	})

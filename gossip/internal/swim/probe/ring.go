@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/probewait"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
@@ -35,10 +36,11 @@ const mostInTurn = 4
 // Ring alternates a node's probes between the ring and memberlist. It is safe for concurrent use, but Run must be
 // called only once. A node without a ring has a nil Ring, on which Yield and Pinged do nothing.
 type Ring struct {
-	node     RingNode
-	name     string
-	interval time.Duration // between two turns
-	began    time.Time     // the ring's first turn
+	node      RingNode
+	scheduler *budget.Scheduler
+	name      string
+	interval  time.Duration // between two turns
+	began     time.Time     // the ring's first turn
 
 	// The successor, cached for a version of the view. Only Run uses these.
 	next    membership.Member
@@ -56,8 +58,9 @@ type Ring struct {
 // NewRing returns the ring of the named node, which sends one probe per interval. memberlist starts now and wakes the
 // process in each gossip round. If rounds divide the interval, as in every profile, the ring's turns coincide with
 // them, because wakeups are most of an idle node's cost.
-func NewRing(node RingNode, name string, interval, round time.Duration) *Ring {
-	r := &Ring{node: node, name: name, interval: interval, began: time.Now().Add(rand.N(2 * interval).Truncate(round))}
+func NewRing(node RingNode, scheduler *budget.Scheduler, name string, interval, round time.Duration) *Ring {
+	r := &Ring{node: node, scheduler: scheduler, name: name, interval: interval}
+	r.began = time.Now().Add(rand.N(2 * interval).Truncate(round))
 	r.changed = make(chan struct{}, 1)
 	r.overdue = time.NewTimer(interval)
 	r.overdue.Stop()
@@ -75,13 +78,16 @@ func (r *Ring) Run(ctx context.Context) {
 		case <-r.overdue.C:
 			r.probePredecessor()
 		case <-turn.C:
-			if !r.node.Left() {
+			if !r.rests() {
 				r.turn(ctx)
 			}
 			turn.Reset(r.until(r.began))
 		}
 	}
 }
+
+// rests reports whether the ring skips its probes. During congestion they would mostly add wrong accusations.
+func (r *Ring) rests() bool { return r.node.Left() || r.scheduler.Congested() }
 
 // Pinged notes a ping from another node's ring. The predecessor's pings arrive every two intervals, so a missing one is
 // a second chance to notice its crash, and costs no packet while it runs. The allowance covers jitter.
@@ -95,7 +101,7 @@ func (r *Ring) Pinged(from netip.AddrPort) {
 }
 
 func (r *Ring) probePredecessor() {
-	if m := r.previous.Load(); m != nil && !r.node.Left() {
+	if m := r.previous.Load(); m != nil && !r.node.Left() && r.scheduler.Calm() {
 		if now, ok := r.node.View().Member(m.Name); ok && now.State == membership.Alive {
 			r.node.Probe(now)
 		}
@@ -122,7 +128,7 @@ func (r *Ring) until(one time.Time) time.Duration {
 	return period - since%period
 }
 
-// turn probes the successor, and those behind it until one answers.
+// turn probes the successor, and those behind it until one answers or a mass failure is evident.
 func (r *Ring) turn(ctx context.Context) {
 	view := r.node.View()
 	if !r.known || view.Version() != r.version {
@@ -134,7 +140,7 @@ func (r *Ring) turn(ctx context.Context) {
 	}
 	var silent []string
 	for next, ok := r.next, r.known; ok && len(silent) < mostInTurn; next, ok = Successor(r.name, r.node.View().All(), silent...) {
-		if r.node.Probe(next) || ctx.Err() != nil {
+		if r.node.Probe(next) || ctx.Err() != nil || !r.scheduler.Calm() {
 			return
 		}
 		silent = append(silent, next.Name)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/membership"
 )
 
@@ -67,7 +68,7 @@ func (p *prober) run(t *testing.T, r *Ring, during time.Duration) []string {
 func TestTurnsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 9)}
-		r := NewRing(p, "n1", time.Second, round)
+		r := NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round)
 		ctx, cancel := context.WithCancel(t.Context())
 		var engine []time.Time
 		go func() {
@@ -113,7 +114,7 @@ func TestSilentNeighbours(t *testing.T) {
 			for _, name := range order[:silent] {
 				p.silent[name] = true
 			}
-			r := NewRing(p, "n1", time.Second, round)
+			r := NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round)
 			probed := p.run(t, r, r.until(r.began)+time.Millisecond)
 			if want := order[:min(silent+1, mostInTurn)]; !slices.Equal(probed, want) {
 				t.Errorf("%d are silent: %v are probed, want %v", silent, probed, want)
@@ -131,7 +132,7 @@ func TestOverduePredecessorIsProbed(t *testing.T) {
 		if m, _ := Successor(previous.Name, p.view.All()); m.Name != "n1" {
 			t.Fatalf("the successor of n1's predecessor is %s", m.Name)
 		}
-		r, began := NewRing(p, "n1", time.Second, round), time.Now()
+		r, began := NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round), time.Now()
 		go func() {
 			for i := range 10 {
 				time.Sleep(2 * time.Second)
@@ -155,7 +156,7 @@ func TestOverduePredecessorIsProbed(t *testing.T) {
 func TestWhoHasLeftProbesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 5), left: true}
-		if probed := p.run(t, NewRing(p, "n1", time.Second, round), time.Minute); len(probed) != 0 {
+		if probed := p.run(t, NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round), time.Minute); len(probed) != 0 {
 			t.Errorf("%v are probed", probed)
 		}
 	})
@@ -181,7 +182,7 @@ func TestTurnsFallOnRoundsOfGossip(t *testing.T) {
 		firsts := map[time.Duration]bool{}
 		for range 50 {
 			p, began := &prober{view: viewOf(t, 3)}, time.Now()
-			p.run(t, NewRing(p, "n1", time.Second, round), 5*time.Second)
+			p.run(t, NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round), 5*time.Second)
 			firsts[p.at[0].Sub(began)] = true
 			for _, at := range p.at {
 				if since := at.Sub(began); since%round != 0 {

@@ -178,7 +178,11 @@ const linkPings = 5
 // testLink marks the link as cut if the member answers no direct ping, and then answers the relay again. A member that
 // has failed meanwhile does not.
 func (e *Prober) testLink(ctx context.Context, member membership.Target, route *route) {
-	p := e.start(ctx, member, plan{pings: linkPings, spacing: e.cfg.ProbeTimeout / 2, relaysAt: linkPings * e.cfg.ProbeTimeout / 2})
+	spacing := e.cfg.ProbeTimeout / 2
+	p := e.admit(ctx, ctx, member, plan{pings: linkPings, spacing: spacing, relaysAt: linkPings * spacing, background: true})
+	if p == nil {
+		return
+	}
 	defer p.close()
 	p.await(p.relaysAt+e.timeout(member.Name), func() bool { return p.direct > 0 })
 	e.routes.mu.Lock()
@@ -186,7 +190,7 @@ func (e *Prober) testLink(ctx context.Context, member membership.Target, route *
 	route.testing = false
 	switch {
 	case e.routes.to[member.Name] != route:
-	case p.direct == 0 && p.via != "":
+	case p.direct == 0 && p.via != "" && !p.incomplete():
 		route.cut, route.relay = true, p.via
 		e.node.Tell(membership.Routed{Subject: member.Name, Via: p.via})
 	default:

@@ -57,13 +57,25 @@ func (p *probe) conclude(m membership.Member) {
 	earliest := max(p.cfg.ProbeInterval*4/5, p.relaysAt+p.cfg.ProbeTimeout) * slowdown
 	latest := max(p.cfg.ProbeInterval, p.timeout(m.Name)+p.cfg.ProbeTimeout*3/2) * slowdown
 	p.await(earliest, p.isAnswered)
-	p.await(latest, func() bool { return p.answered || p.nacked && !p.tcp.open })
+	p.await(latest, func() bool { return p.answered || p.nacked() && !p.tcp.open })
 	if p.tcp.open { // the host is up, and the process may be slow
 		p.await(latest+p.cfg.Tap.Grace(m.Name), func() bool { return p.answered || !p.tcp.open })
 	}
-	if !p.answered && p.ctx.Err() == nil && (p.nacked || len(p.asked) < 2 && p.soleSurvivor()) {
+	if p.answered || p.ctx.Err() != nil || p.incomplete() {
+		return
+	}
+	if p.nacked() || len(p.asked) < 2 && p.soleSurvivor() {
 		p.accuse(m)
 	}
+}
+
+// smallCluster is the size up to which a node may have no more than one working relay.
+const smallCluster = 16
+
+// nacked reports whether the relays confirm the subject's silence. In a larger cluster most of them must, so that the
+// smaller side of a partition does not accuse the whole of the other side.
+func (p *probe) nacked() bool {
+	return 2*p.nacks > len(p.asked) || p.nacks > 0 && p.cfg.PeerTable.Held() <= smallCluster
 }
 
 // soleSurvivor reports whether this node may be the only one of two or three that still runs.
@@ -73,24 +85,53 @@ func (e *Prober) soleSurvivor() bool { return e.node.View().Count(membership.Ali
 // that to the node's Contact. It also returns true if the node is closing.
 func (e *Prober) Answers(ctx context.Context, m membership.Member, timeout time.Duration) bool {
 	soon := e.cfg.ProbeTimeout / 4
-	p := e.start(ctx, target(m), plan{
+	return e.answers(ctx, m, timeout, plan{
 		pings: min(3, int((timeout-1)/e.cfg.ProbeTimeout)+1), spacing: e.cfg.ProbeTimeout,
 		relaysAt: soon, relays: min(1, e.cfg.IndirectProbes), dialAt: soon, dials: 1,
 	})
-	if p.await(timeout, p.isAnswered) || ctx.Err() != nil {
-		p.close()
-		return true
+}
+
+// AnswersPing is Answers at a third of the cost: it uses only remembered relays, and TCP only if no UDP arrives.
+func (e *Prober) AnswersPing(ctx context.Context, m membership.Member, timeout time.Duration) bool {
+	pl := plan{pings: 2, spacing: timeout / 3, relaysAt: e.cfg.ProbeTimeout / 4}
+	if time.Since(e.cfg.Tap.LastPacket()) > 3*e.longest() {
+		pl.dials = 1
 	}
+	return e.answers(ctx, m, timeout, pl)
+}
+
+// answers repeats an incomplete probe.
+func (e *Prober) answers(ctx context.Context, m membership.Member, timeout time.Duration, pl plan) bool {
+	pl.background = true
+	for {
+		p := e.admit(ctx, ctx, target(m), pl)
+		if p == nil {
+			return true
+		}
+		answered := p.await(timeout, p.isAnswered) || ctx.Err() != nil
+		if !answered && !p.incomplete() {
+			e.listenOn(p, timeout)
+			return false
+		}
+		p.close()
+		if answered {
+			return true
+		}
+	}
+}
+
+// listenOn waits in the background for a late answer, and closes the probe.
+func (e *Prober) listenOn(p *probe, timeout time.Duration) {
 	listening := e.node.Go(func(context.Context) {
 		defer p.close()
 		if p.await(timeout+3*e.longest(), p.isAnswered) {
 			e.cfg.Contact.AnsweredLate(p.elapsed())
+			e.cfg.Contact.AnsweredBy(p.subject.Name)
 		}
 	})
 	if !listening {
 		p.close()
 	}
-	return false
 }
 
 func target(m membership.Member) membership.Target {

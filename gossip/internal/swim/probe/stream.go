@@ -76,13 +76,17 @@ const (
 	streamControl
 )
 
-// goStream runs f in the background, unless TCP probes are disabled.
+// goStream runs f in the background, unless TCP probes are disabled or the scheduler has no room.
 func (p *probe) goStream(f func(ctx context.Context, report func(streamEvent))) bool {
 	if p.streams == nil {
 		p.streams = make(chan streamEvent, maxQueued)
 	}
+	if p.cfg.DisableTCPProbes || !p.openSocket() {
+		return false
+	}
 	streams := p.streams
-	return !p.cfg.DisableTCPProbes && p.node.Go(func(context.Context) {
+	return p.node.Go(func(context.Context) { // it fails only when the node has stopped probing for good
+		defer p.cfg.Scheduler.CloseSocket()
 		f(p.ctx, func(event streamEvent) {
 			select {
 			case streams <- event:

@@ -14,23 +14,18 @@ const (
 	finalPings     = 3
 )
 
-// ProbeSuspect runs a witness's or a final probe for the core, which limits concurrent probes. It returns as soon as
-// the subject answers or its host refuses, and otherwise after probe.timeout plus the request's Wait, or when the
-// controls have answered. It returns false if the node is closing.
-func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) (membership.Probed, bool) {
-	pl := plan{pings: finalPings, relaysAt: r.Wait, controls: r.Controls, anyControl: r.AnyControl}
-	if e.routes.inUse() { // the accuser has asked relays already, which is enough unless links are known to be cut
-		pl.relays = e.cfg.IndirectProbes + 1
+// ProbeSuspect runs a witness's or a final probe for the core. It returns as soon as the subject answers or its host
+// refuses, and otherwise after probe.timeout plus the request's Wait, or when the controls have answered.
+func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) membership.Probed {
+	result := membership.Probed{Subject: r.Subject.Name, Incarnation: r.Incarnation, Last: r.Last, Postponed: true}
+	p := e.admitSoon(ctx, r.Subject, e.planFor(r))
+	if p == nil {
+		return result
 	}
+	defer p.close()
 	if !r.Last {
-		pl.pings, pl.accusation = pingsAsWitness, wire.EncodeSuspect(r.Subject.Name, e.cfg.Name, r.Incarnation)
 		e.cfg.Contact.PingSent()
 	}
-	if pl.spacing = e.cfg.ProbeTimeout / time.Duration(2*pl.pings); r.Connect {
-		pl.dialAt, pl.dials = e.cfg.ProbeTimeout/10, pl.pings // a healthy member has answered by then
-	}
-	p := e.start(ctx, r.Subject, pl)
-	defer p.close()
 	for at := r.Wait; at > 0; at -= e.cfg.ProbeInterval { // the first pings may have fallen into an outage
 		p.at(at, p.ping)
 	}
@@ -44,22 +39,47 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) (membersh
 		p.await(p.tcp.replyBy, over)
 	}
 	p.tellHeard()
-	result := membership.Probed{
-		Subject: r.Subject.Name, Incarnation: r.Incarnation, Last: r.Last, Answered: p.answered, Refused: !p.refusedAt.IsZero(),
-	}
+	result.Answered, result.Refused = p.answered, !p.refusedAt.IsZero()
+	result.Postponed = ctx.Err() != nil || p.incomplete()
 	result.ControlsAsked, result.ControlsAnswered = p.controlCounts()
-	return result, ctx.Err() == nil
+	return result
 }
 
-// Check reports to the core whether a suspect answers within a fraction of the probe timeout.
-func (e *Prober) Check(ctx context.Context, c membership.Check) {
-	p := e.start(ctx, c.Subject, plan{pings: 2, spacing: e.cfg.ProbeTimeout / 10})
+func (e *Prober) planFor(r membership.Probe) plan {
+	pl := plan{pings: finalPings, relaysAt: r.Wait, controls: r.Controls, anyControl: r.AnyControl, shared: r.Shared}
+	pl.extra = int((r.Wait + e.cfg.ProbeInterval - 1) / e.cfg.ProbeInterval)
+	if e.routes.inUse() && !r.Shared { // the accuser has asked relays, which is enough unless links are known to be cut
+		pl.relays = e.cfg.IndirectProbes + 1
+	}
+	if !r.Last {
+		pl.accusation = wire.EncodeSuspect(r.Subject.Name, e.cfg.Name, r.Incarnation)
+	}
+	if !r.Last || r.Shared {
+		pl.pings = pingsAsWitness
+	}
+	pl.spacing = e.cfg.ProbeTimeout / time.Duration(2*pl.pings)
+	if r.Connect {
+		pl.dialAt, pl.dials = e.cfg.ProbeTimeout/10, pl.pings // a healthy member has answered by then
+	}
+	if r.Shared {
+		pl.dials = min(pl.dials, 1)
+	}
+	return pl
+}
+
+// Check finds out whether a suspect answers within a fraction of the probe timeout.
+func (e *Prober) Check(ctx context.Context, c membership.Check) membership.Checked {
+	result := membership.Checked{Subject: c.Subject.Name, Incarnation: c.Incarnation, Postponed: true}
+	p := e.admitSoon(ctx, c.Subject, plan{pings: 2, spacing: e.cfg.ProbeTimeout / 10})
+	if p == nil {
+		return result
+	}
 	defer p.close()
 	p.watchRefusals()
 	p.await(p.spacing+e.atLeast(e.cfg.ProbeTimeout/4, c.Subject.Name), func() bool { return p.answered || p.refused() })
-	if p.tellHeard(); ctx.Err() == nil {
-		e.node.Tell(membership.Checked{Subject: c.Subject.Name, Incarnation: c.Incarnation, Answered: p.answered})
-	}
+	p.tellHeard()
+	result.Answered, result.Postponed = p.answered, ctx.Err() != nil || p.incomplete()
+	return result
 }
 
 // tellHeard reports an answer that did not come in the subject's own packet, where the tap would have seen it.

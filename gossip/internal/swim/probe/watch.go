@@ -36,7 +36,13 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 	defer func() { stop() }()
 	for {
 		next, ok := Successor(r.name, r.node.View().All())
-		if next.Name != watched.Name || next.Addr != watched.Addr || next.Incarnation != watched.Incarnation && r.backingOff.Load() {
+		restarted := next.Incarnation != watched.Incarnation && r.backingOff.Load()
+		var retry <-chan time.Time
+		switch {
+		case next.Name == watched.Name && next.Addr == watched.Addr && !restarted:
+		case !r.scheduler.Calm(): // the successor changes with every accusation and refutation
+			retry = time.After(r.interval)
+		default:
 			stop()
 			if watched = next; ok && accepts(next.Name) {
 				holding, cancel := context.WithCancel(ctx)
@@ -51,6 +57,7 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 				r.node.Go(func(ctx context.Context) { r.probeSoon(ctx, m.Name) })
 			}
 		case <-r.changed:
+		case <-retry:
 		case <-ctx.Done():
 			return
 		}

@@ -66,6 +66,7 @@ type outgoing struct {
 	there Audience
 	whole bool // all of the packet is for that audience
 	acks  bool // it answers a ping of another node's detector
+	ended bool // it asks a relay on behalf of a probe that has been taken over
 	visit func(wire.Seen)
 }
 
@@ -75,8 +76,12 @@ func (t *Tap) newOutgoing() any {
 		t.see(s, membership.SourceOutbound)
 		o.whole = o.whole && t.mayHear(o.there, s, o.to)
 		o.acks = o.acks || s.Kind == wire.Ack && s.SeqNo >= wire.OwnPings
+		if s.Kind == wire.IndirectPing {
+			o.ended = t.takesOver(s.SeqNo)
+		}
 		if s.Kind == wire.Ping && o.to != "" {
 			t.TimePing(s.SeqNo, o.to, o.addr)
+			t.takeover.notePing(s.SeqNo, membership.Target{Name: o.to, Addr: o.addr})
 			t.node.Pinging(membership.Target{Name: o.to, Addr: o.addr}, s.SeqNo)
 		}
 	}
@@ -91,7 +96,7 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 		there = t.AudienceOf(addr)
 	}
 	o := t.outgoing.Get().(*outgoing)
-	o.to, o.addr, o.there, o.whole, o.acks = to.Name, peers.PlainAddr(addr), there, true, false
+	o.to, o.addr, o.there, o.whole, o.acks, o.ended = to.Name, peers.PlainAddr(addr), there, true, false, false
 	if thin := t.thins(to.Name); there != Agents || thin {
 		err = t.peeker.Peek(b, o.visit)
 		if there != Agents && (!o.whole || err != nil) {
@@ -104,6 +109,9 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 		}
 	} else {
 		_ = t.peeker.PeekAndCount(b, o.visit, &t.Sent) // an agent gets the packet in any case
+	}
+	if o.ended && b != nil {
+		b = t.withoutRelayRequest(b)
 	}
 	if o.acks && t.cfg.Excluded != nil && t.cfg.Excluded(to.Name) { // its healer would follow the ack with a join
 		b = nil

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
@@ -45,6 +46,8 @@ type Node interface {
 	// Pinging takes each ping that memberlist sends, and Relayed each ack that a relay returns for one.
 	Pinging(member membership.Target, seqNo uint32)
 	Relayed(member membership.Target, relay string)
+	// TakeOver continues a probe that memberlist has been told to end.
+	TakeOver(member membership.Target)
 	// Correct sends the member's refutation to a node that still accuses it, if the refutation has reached that age.
 	Correct(to netip.AddrPort, member string, incarnation uint32, age time.Duration)
 	// Redirect calls send with a live agent, if there is one.
@@ -69,6 +72,7 @@ type Config struct {
 	SuspicionTimeout       time.Duration      // memberlist's shortest, with up to ten members
 	PeerTable              *peers.PeerTable   // of the node's peers
 	Contact                *isolation.Contact // tracks the last ack and ping
+	Scheduler              *budget.Scheduler  // learns of congestion
 	Logger                 zerolog.Logger
 	PacketSize             int // memberlist's UDPBufferSize
 
@@ -108,6 +112,7 @@ type Tap struct {
 	sending  atomic.Int32 // goroutines of write
 	outgoing sync.Pool    // of *outgoing
 	trips    trips
+	takeover takeover
 	senders  senders
 	relaying atomic.Pointer[time.Time] // the last request to ping a member for another node
 	settled  atomic.Pointer[time.Time] // the last call of Settle for a quorum

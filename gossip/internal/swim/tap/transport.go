@@ -35,6 +35,11 @@ type refusing interface {
 	SetRefused(func(netip.AddrPort))
 }
 
+// overflowing is a transport that reports packets for which its queues had no room.
+type overflowing interface {
+	SetOverflowed(func())
+}
+
 // remembering is a transport that records refusals. Without it, crashes are detected by silence alone.
 type remembering interface {
 	// Refused reports whether the host at addr has refused a packet from this node at or after since.
@@ -57,6 +62,9 @@ func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 	}
 	if r, ok := inner.(refusing); ok && t.cfg.Verdicts {
 		r.SetRefused(t.hearRefusal)
+	}
+	if o, ok := inner.(overflowing); ok {
+		o.SetOverflowed(t.cfg.Scheduler.NoteDrop)
 	}
 	if h, ok := inner.(hooked); ok {
 		h.SetInbound(t.Inbound)

@@ -23,9 +23,10 @@ type trip struct {
 
 // trips times routine pings. memberlist reports neither those that are lost nor those that are answered late.
 type trips struct {
-	mu   sync.Mutex
-	open []trip // oldest first
-	late uint8  // a bit for each recent answer, set if it came after the probe timeout
+	mu      sync.Mutex
+	open    []trip  // oldest first
+	overdue [8]trip // the latest that were reported as lost, by sequence number; their acks still show congestion
+	late    uint8   // a bit for each recent answer, set if it came after the probe timeout
 
 	// latest has one answer per member, newest first. A single member can fill late: the ring successor gets every
 	// second probe, and a slow member also gets the pings that this node relays.
@@ -53,6 +54,8 @@ func (t *trips) record(a answer) {
 func (t *trips) forget(member string) {
 	t.latest = slices.DeleteFunc(t.latest, func(a answer) bool { return a.member == member })
 }
+
+func (t *trips) overdueSlot(seqNo uint32) *trip { return &t.overdue[seqNo%uint32(len(t.overdue))] }
 
 // lostAfter is after how many probe intervals a routine ping counts as lost.
 const lostAfter = 3
@@ -91,6 +94,7 @@ func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
 	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > lostAfter*t.cfg.ProbeInterval {
 		lost = append(lost, t.trips.open[0].member)
 		t.trips.forget(t.trips.open[0].member)
+		*t.trips.overdueSlot(t.trips.open[0].seqNo) = t.trips.open[0]
 		t.trips.open = slices.Delete(t.trips.open, 0, 1)
 	}
 	if wanted && len(t.trips.open) < maxTrips {
@@ -108,7 +112,11 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	t.trips.mu.Lock()
 	i := slices.IndexFunc(t.trips.open, func(p trip) bool { return p.seqNo == seqNo })
 	if i < 0 {
+		p := *t.trips.overdueSlot(seqNo)
 		t.trips.mu.Unlock()
+		if p.seqNo == seqNo && p.addr == from {
+			t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
+		}
 		return
 	}
 	p := t.trips.open[i]
@@ -122,5 +130,6 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	t.trips.open = slices.Delete(t.trips.open, i, i+1)
 	t.trips.record(answer{p.member, time.Since(p.sent) > t.cfg.ProbeTimeout})
 	t.trips.mu.Unlock()
+	t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
 	t.node.Probed(p.member, time.Since(p.sent), true)
 }

@@ -1,0 +1,86 @@
+package swim
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// pacedExchanges is the detector for anti-entropy: state exchanges wait for the scheduler (rule 13).
+type pacedExchanges struct{ *Detector }
+
+func (d pacedExchanges) Exchange(addr netip.AddrPort) error {
+	if !d.scheduler.Wait(d.ctx, budget.Repair, d.exchangeCost()) {
+		return ErrClosed
+	}
+	return d.Detector.Exchange(addr)
+}
+
+// exchangeCost estimates the segments that both sides send in a state exchange.
+func (d *Detector) exchangeCost() int { return 2*budget.DialCost + d.Known()/6 }
+
+// pacedHealing is the detector for the healer: everything that it sends waits for the scheduler.
+type pacedHealing struct{ pacedExchanges }
+
+// Ask charges each ping twice, for the accusation that can follow its answer.
+func (d pacedHealing) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
+	first := 0
+	for batch := range slices.Chunk(addrs, budget.MaxGrant/2) {
+		if !d.scheduler.Wait(d.ctx, budget.Repair, 2*len(batch)) {
+			return
+		}
+		d.Detector.Ask(batch, within, func(a peers.Answer) {
+			a.To += first
+			tell(a)
+		})
+		first += len(batch)
+	}
+}
+
+func (d pacedHealing) Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error) {
+	if !d.scheduler.Wait(d.ctx, budget.Repair, budget.DialCost) {
+		return nil, ErrClosed
+	}
+	return d.Detector.Dial(addr, timeout)
+}
+
+func (d pacedHealing) List(addr netip.AddrPort, timeout time.Duration) ([]wire.Listed, error) {
+	if !d.scheduler.Wait(d.ctx, budget.Repair, d.exchangeCost()/2) {
+		return nil, ErrClosed
+	}
+	return d.Detector.List(addr, timeout)
+}
+
+// PaceDiagnosis waits until background diagnosis may send that many packets. It returns false during a mass failure
+// and until congestion is well over, when a measurement would add to the load and describe no link.
+func (d *Detector) PaceDiagnosis(ctx context.Context, packets int) bool {
+	return d.scheduler.Recovered() && d.scheduler.Wait(ctx, budget.Diagnosis, packets)
+}
+
+// MayConnect charges a connection to the scheduler, and reports whether there was room.
+func (d *Detector) MayConnect() bool { return d.scheduler.Try(budget.Repair, budget.DialCost) }
+
+// Congested reports whether the node has cut its own traffic to the floor.
+func (d *Detector) Congested() bool { return d.scheduler.Congested() }
+
+// notePressureLocked passes the core's signs of overload to the scheduler, and its state back.
+func (d *Detector) notePressureLocked(now time.Time) {
+	pressure := d.core.Pressure()
+	if pressure.MassFailureUntil.After(now) {
+		d.scheduler.NoteMassFailure(pressure.MassFailureUntil)
+	}
+	if pressure.RefutationsUntil.After(now) {
+		d.scheduler.NoteCongestion(pressure.RefutationsUntil)
+	}
+	if congested := d.scheduler.Congested(); congested != d.congested {
+		d.congested = congested
+		d.inbox.Put(membership.Congested{Congested: congested})
+	}
+}

@@ -1,0 +1,53 @@
+package probe
+
+import (
+	"context"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+const (
+	// maxPatient bounds the patient probes in progress. A member that finds no room is probed at its next turn.
+	maxPatient = 6
+	// patientIntervals is how long a patient probe waits for any packet from its subject.
+	patientIntervals = 5
+)
+
+// ProbePatiently continues one of memberlist's probes during congestion (rule 15). It accuses the member only if that
+// stays silent for several probe intervals, while others answer later pings. It does not block.
+func (e *Prober) ProbePatiently(t membership.Target) {
+	if e.patient.Add(1) > maxPatient {
+		e.patient.Add(-1)
+		return
+	}
+	e.node.Go(func(ctx context.Context) { // it fails only when the node has stopped probing for good
+		defer e.patient.Add(-1)
+		m, _ := e.node.View().Member(t.Name)
+		if !e.staysSilent(ctx, t) {
+			return
+		}
+		if m.State == membership.Alive {
+			e.accuse(m)
+		}
+		// memberlist needs confirmations even if the member is suspect or failed in the view.
+		e.cfg.Tap.TellEngine(wire.EncodeSuspect(m.Name, e.cfg.Name, m.Incarnation))
+	})
+}
+
+func (e *Prober) staysSilent(ctx context.Context, t membership.Target) bool {
+	interval, before := e.cfg.ProbeInterval, e.cfg.Tap.LastHeard(t.Name, t.Addr)
+	heard := func() bool { return e.cfg.Tap.LastHeard(t.Name, t.Addr).After(before) }
+	if !wait.For(ctx, interval) || heard() { // the ack to memberlist's ping may only be late
+		return false
+	}
+	pl := plan{pings: 2, spacing: 2 * interval, relaysAt: 3 * interval, relays: min(1, e.cfg.IndirectProbes)}
+	if !e.receives() {
+		pl.dials = 1
+	}
+	p := e.start(ctx, t, pl)
+	defer p.close()
+	answered := p.await(patientIntervals*interval, func() bool { return p.answered || heard() })
+	return !answered && ctx.Err() == nil && !p.incomplete() && e.cfg.Scheduler.AnsweredSince(p.began)
+}
