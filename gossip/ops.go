@@ -28,6 +28,8 @@ func timeoutOf(ctx context.Context) time.Duration {
 // Leave announces that this node leaves, so that the other members mark it left instead of failed. It waits until the
 // message has been sent, until ctx's deadline or for 10 s if there is none. Afterward the node still responds to
 // probes, but can only be closed. Leaving twice is not an error.
+//
+// Leave first passes sessions on to their replicas. If some reach none in time, the node leaves and returns an error.
 func (n *Node) Leave(ctx context.Context) error {
 	n.turn.Lock()
 	defer n.turn.Unlock()
@@ -41,7 +43,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(ctx))
 	defer cancel()
 	flushing, stop := context.WithTimeout(ctx, timeoutOf(ctx)/2) // the rest is for the announcement
-	n.sessions().Leave(flushing, ErrLeft)
+	stranded := n.sessions().Leave(flushing, ErrLeft)
 	stop()
 	others := n.confidants()
 	if len(others) == 0 && n.awaitExchanges(ctx) {
@@ -53,9 +55,10 @@ func (n *Node) Leave(ctx context.Context) error {
 		return err
 	}
 	if n.confide(ctx, others) || len(n.detector.Others()) == 0 {
-		return nil
+		return stranded
 	}
-	return fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
+	err = fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
+	return errors.Join(err, stranded)
 }
 
 // joinGrace is how long Leave waits for exchanges of state, which a seed that is

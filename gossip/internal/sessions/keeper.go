@@ -76,7 +76,10 @@ type Manager struct {
 	tellAt   time.Time                  // when changes go to the keepers: they are collected for a moment
 	awake    time.Time                  // when the next step is due at the latest, while this node has sessions or copies
 
-	refusal error // for every open, once the node leaves
+	// See leave.go.
+	refusal error              // for every open, once the node leaves
+	leavers map[string]uint32  // the process of each member that is about to leave
+	holders *session.Placement // see placeReplicas
 
 	// See hosts.go.
 	askHostsAt time.Time
@@ -120,7 +123,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
-		detours: detours{},
+		detours: detours{}, leavers: map[string]uint32{}, holders: &session.Placement{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())
@@ -301,6 +304,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if k.keepers.Up(from) {
 		k.detours.received(now, from, l)
 	}
+	k.noteLeaving(from, l.Flags)
 	if l.Flags&session.FlagReleaser != 0 {
 		k.releaserHeard = now
 	}
@@ -311,7 +315,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 		if answer.Taken = nil; answer.Differ || len(answer.Behind) > 0 {
 			k.out = append(k.out, session.Out{To: from, Letter: answer})
 		}
-		if l.Flags&session.FlagPrompt != 0 {
+		if l.Flags&(session.FlagPrompt|session.FlagLeaving) != 0 {
 			k.confirm(from)
 		}
 	}
@@ -331,15 +335,23 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 		k.copies.Adopted(now, from, h, l.Flags)
 		if len(h.Copies) > 0 && !k.keepers.Up(h.Owner) {
 			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && !k.copies.CatchesUp() { // who answers is to release them now
-				k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Handed: answer}})
+				k.confirmAdopted(from, answer)
 			}
 		}
 	}
 	if l.Compare != nil {
-		k.out = append(k.out, k.copies.Newer(from, l.Compare)...)
+		k.out = append(k.out, k.copies.Newer(from, l.Compare, l.Flags)...)
 	}
 	if l.Newer != nil {
-		k.copies.Update(from, l.Newer, k.keepers)
+		k.out = append(k.out, k.copies.Update(from, l.Newer)...)
+	}
+	if l.Forward != nil && l.Forward.Owner != k.self {
+		if answer := k.copies.Store(now, l.Forward, k.keepers); answer != nil {
+			k.confirmSaved(from, session.Letter{Stored: answer})
+		}
+	}
+	if l.Stored != nil {
+		k.copies.Stored(from, l.Stored)
 	}
 	for _, name := range l.TryHosts[:min(len(l.TryHosts), maxHosts)] {
 		k.tryHost(from, name)
@@ -382,7 +394,10 @@ func (k *Manager) revoke(from string, releases []uint64) {
 		k.logger.Warn().Int("sessions", len(changes)).Str("reported_by", from).
 			Msg("sessions were released while this node was unreachable; their next keepalive asks the application to reopen them")
 	}
-	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Revoked: releases}})
+	if len(changes) > 0 && k.store.Load() == nil {
+		return // only replicas can save this change, which they have done when the revocation is repeated
+	}
+	k.confirmSaved(from, session.Letter{Revoked: releases})
 }
 
 // settle ends sessions whose clients are at another node by now.
@@ -462,7 +477,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	changes, next := k.own.Expire(now)
 	k.happened(changes)
 	down := k.watchOwners(now)
-	k.out = append(k.out, k.copies.Compare(now, k.keepers)...)
+	k.out = append(k.out, k.copies.Compare(now, k.holders)...)
 	next = sooner(next, k.askAboutHosts(now))
 	if !k.peers.CutOff {
 		ask, again := k.copies.CatchUp(now, k.peers.Up, slices.Sorted(maps.Keys(k.peers.Down)))
@@ -492,6 +507,9 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	flags := session.FlagQueue
 	if now.Sub(k.releaserSeen) < releaserMemory {
 		flags |= session.FlagReleaser
+	}
+	if k.refusal != nil {
+		flags |= session.FlagLeaving
 	}
 	out, search := k.out, make([]bool, len(k.out))
 	for i := range out {
@@ -558,9 +576,7 @@ func (k *Manager) look() {
 	}
 	k.keepers = k.keepers.With(peers.Up)
 	k.detours.prune(k.keepers)
-	if k.telling.Choose(k.keepers) {
-		k.tellAt = sooner(k.tellAt, time.Now())
-	}
+	k.placeReplicas()
 	if !peers.CutOff {
 		k.copies.Displace(time.Now(), k.keepers)
 	}

@@ -110,7 +110,7 @@ func (k *Manager) recall(from string, l *session.Letter) {
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
 	}
-	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, Covered: &covered}})
+	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, RecallRun: run, Covered: &covered}})
 }
 
 func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {

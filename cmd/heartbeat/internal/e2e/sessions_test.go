@@ -158,6 +158,78 @@ func TestReplicasSurviveACleanShutdown(t *testing.T) {
 	c.awaitReleased(100)
 }
 
+// join adds an agent, and waits until the seed sees it.
+func (c *sessionCluster) join(seed *agent) *agent {
+	info, err := seed.client.Info(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	a := newAgent(c.t, fmt.Sprint("n", len(c.agents)+1), "CLUSTER_SEEDS="+info.Advertise)
+	a.start()
+	c.agents = append(c.agents, a)
+	eventually(c.t, func() error {
+		_, err := seed.client.Member(c.t.Context(), a.name)
+		return err
+	})
+	return a
+}
+
+func TestSessionsSurviveTheReplacementOfAllHosts(t *testing.T) {
+	testtier.System(t) // the missing owner gets 30 s
+	t.Parallel()
+	c := newSessionCluster(t, 3)
+	c.open(c.agents[0], 200, time.Hour)
+	for i, old := range c.agents[:3] {
+		c.releaser(c.join(c.agents[i+2]))
+		eventually(t, old.sees(4, 0, i))
+		c.stop(old)
+	}
+	c.awaitReleased(200)
+}
+
+func TestClosedSessionsStayClosedAfterTwoCrashes(t *testing.T) {
+	testtier.System(t) // former replicas keep their copies for 10 s
+	t.Parallel()
+	c := newSessionCluster(t, 3)
+	owner := c.agents[1]
+	ids, _ := c.open(owner, 200, time.Hour)
+	c.awaitMetric(owner, "pages_unsafe", 0)
+	c.join(owner)
+	for _, id := range ids {
+		if err := owner.client.CloseSession(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 2 {
+		c.commit(owner)
+		c.crash(owner)
+		owner.start()
+		// Once these are replicated, the replicas have copies from this run too.
+		if _, err := owner.client.OpenSessions(t.Context(), sessionsNamed("later", 20)); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitMetric(owner, "pages_unsafe", 0)
+	}
+	eventually(t, func() error {
+		copies := 0.0
+		for _, a := range c.agents {
+			copies += a.metrics()["heartbeat_session_copies"]
+		}
+		if copies != 2*20 {
+			time.Sleep(300 * time.Millisecond) // a scrape is not cheap
+			return fmt.Errorf("there are %v copies, want two of each of the 20 open sessions", copies)
+		}
+		return nil
+	})
+}
+
+func sessionsNamed(prefix string, count int) (batch []httpapi.SessionRequest) {
+	for i := range count {
+		batch = append(batch, httpapi.SessionRequest{ID: fmt.Sprint(prefix, i), TTLMS: time.Hour.Milliseconds()})
+	}
+	return batch
+}
+
 func TestSessionTextRoundTrips(t *testing.T) {
 	t.Parallel()
 	c := newSessionCluster(t, 1)

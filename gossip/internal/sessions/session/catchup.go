@@ -122,7 +122,7 @@ func (c *Copies) CatchUp(now time.Time, up, down []string) (out []Out, next time
 func (c *Copies) groups() []byte {
 	groups := make([]byte, Groups/8)
 	for _, o := range c.owners {
-		for _, copies := range []map[int]Copy{o.pages, o.before} {
+		for _, copies := range o.runs {
 			for page := range copies {
 				group := groupOf(page)
 				groups[group/8] |= 1 << (group % 8)

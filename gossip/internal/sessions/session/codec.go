@@ -31,9 +31,10 @@ type recordKind uint64
 const (
 	ownShard      recordKind = iota
 	copiedShard              // owner.pages
-	earlierShard             // owner.before
+	earlierShard             // replaces the shard in all of owner.earlier
 	revocations              // added to Copies.revoked
 	noRevocations            // the owner has confirmed all
+	furtherShard             // follows an earlierShard, with another run; releases up to 0.5.0 skip it
 )
 
 // encoder appends records to a buffer.

@@ -18,26 +18,26 @@ type Copies struct {
 	grace    time.Duration
 	revoked  map[string]*revoked // by owner
 	unsaved  *unsaved            // nil without a store
+	leaving  bool
 }
 
 // owner is somebody who has sessions, and what became of him.
 type owner struct {
-	run    uint64 // his newest process that has told anything
-	pages  map[int]Copy
-	before map[int]Copy // what an earlier process of his had, until he has it back
-	recall recall
-	gone   time.Time    // since when he is not up; zero while he is
-	looked bool         // somebody has been sent to look whether his machine answers
-	silent bool         // its host has answered no member so far
-	dead   bool         // and the members have had time to try
-	loss   *loss        // nil until his sessions are lost
-	resent map[int]Copy // what he has told since then: he may be back before this node sees it
+	run     uint64 // his newest process that has told anything
+	pages   map[int]Copy
+	earlier []*earlierRun // newest first, until the owner has them back
+	recall  recall
+	gone    time.Time    // since when he is not up; zero while he is
+	looked  bool         // somebody has been sent to look whether his machine answers
+	silent  bool         // its host has answered no member so far
+	dead    bool         // and the members have had time to try
+	loss    *loss        // nil until his sessions are lost
+	resent  map[int]Copy // what he has told since then: he may be back before this node sees it
 
-	process   uint32    // the number of its process when it was last heard
-	beforeRun uint64    // the process that before is from; 0 if more than one
-	seen      time.Time // when it was last up
-	overdue   bool      // another keeper has waited out the grace
-	adopted   bool      // pages are merged with another keeper's, so deltas do not apply to them
+	process uint32    // the number of its process when it was last heard
+	seen    time.Time // when it was last up
+	overdue bool      // another keeper has waited out the grace
+	adopted bool      // pages are merged with another keeper's, so deltas do not apply to them
 
 	// moved has, by releaseOf, the sessions that were opened elsewhere since the owner's last sign of life. An owner
 	// that lives either ends them itself or still has their clients.
@@ -51,7 +51,7 @@ type owner struct {
 
 func newOwner(run uint64) *owner {
 	return &owner{
-		run: run, pages: map[int]Copy{}, before: map[int]Copy{}, resent: map[int]Copy{}, surplus: map[int]time.Time{},
+		run: run, pages: map[int]Copy{}, resent: map[int]Copy{}, surplus: map[int]time.Time{},
 	}
 }
 
@@ -155,14 +155,24 @@ func (c *Copies) others(owner, id string) (all []Found) {
 		if !o.surplus[page].IsZero() { // it gets no updates
 			continue
 		}
-		for _, copies := range []map[int]Copy{o.resent, o.pages, o.before} {
-			if i := indexOf(copies[page].Sessions, id, uint32(sum)); i >= 0 {
-				all = append(all, Found{Owner: name, Session: copies[page].Sessions[i]})
-				break
-			}
+		if s, ok := o.find(page, id, uint32(sum)); ok {
+			all = append(all, Found{Owner: name, Session: s})
 		}
 	}
 	return all
+}
+
+// find returns the newest copy of a session.
+func (o *owner) find(page int, id string, tag uint32) (Session, bool) {
+	if i := indexOf(o.resent[page].Sessions, id, tag); i >= 0 {
+		return o.resent[page].Sessions[i], true
+	}
+	for _, shards := range o.runs {
+		if i := indexOf(shards[page].Sessions, id, tag); i >= 0 {
+			return shards[page].Sessions[i], true
+		}
+	}
+	return Session{}, false
 }
 
 // elsewhere says whether the client has opened the session at another node since.
@@ -188,7 +198,7 @@ func (c *Copies) Owners() []string { return slices.Sorted(maps.Keys(c.owners)) }
 // Sessions counts the copies.
 func (c *Copies) Sessions() (n int) {
 	for _, o := range c.owners {
-		for _, copies := range []map[int]Copy{o.pages, o.before} {
+		for _, copies := range o.runs {
 			for _, page := range copies {
 				n += len(page.Sessions)
 			}
@@ -221,11 +231,10 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 	o.seen = now
 	o.up()
 	if o.loss != nil { // only sessions that the owner does not send again are lost
-		for _, pages := range []map[int]Copy{o.pages, o.before, o.resent} {
+		for _, pages := range []map[int]Copy{o.pages, o.resent} {
 			c.changing(name, pages)
 		}
 		o.pages, o.resent, o.loss, o.adopted = o.resent, map[int]Copy{}, nil, false
-		clear(o.before)
 	}
 	if process != 0 && process != o.process {
 		c.restarted(name, o)
@@ -243,23 +252,8 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 }
 
 func (o *owner) up() {
-	o.gone, o.comparison = time.Time{}, comparison{}
+	o.gone = time.Time{}
 	o.looked, o.silent, o.dead, o.overdue = false, false, false, false
-}
-
-func (c *Copies) restarted(name string, o *owner) {
-	if len(o.before) == 0 && !o.adopted {
-		o.beforeRun = o.run
-	} else if len(o.pages) > 0 {
-		o.beforeRun = 0
-	}
-	c.changing(name, o.pages)
-	for number, page := range o.pages {
-		o.before[number] = both(page, o.before[number])
-	}
-	clear(o.pages)
-	clear(o.surplus)
-	o.recall = recall{}
 }
 
 // both returns a page with what only another copy of it has, too.

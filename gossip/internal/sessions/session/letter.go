@@ -41,7 +41,7 @@ type Letter struct {
 	Flags     Flags
 	Deltas    []byte   // from an owner to a keeper that has FlagQueue, in place of Copies; see codec.go
 	Behind    []int    // the answer: pages whose delta the keeper could not apply
-	RecallRun uint64   // the process that the pages of Recall are from; 0 if unknown or more than one
+	RecallRun uint64   // the process that the pages of Recall or Back are from; 0 if unknown or more than one
 	Revoke    []uint64 // to an owner that is back: its sessions that were released, as releaseOf names them
 	Revoked   []uint64 // the answer
 	// With Back: what the store of the process Run includes. Later letters with Recall name that Run, and leave out the
@@ -53,6 +53,10 @@ type Letter struct {
 	Newer    *Handed  // the answer
 	TryHosts []string // members whose hosts do not answer the sender
 	HostUp   string   // the answer: one that the sender has reached, or cannot test
+
+	// Releases up to 0.5.0 ignore the fields below.
+	Forward *Handed // see forward.go
+	Stored  *Handed // the answer
 }
 
 // Flags describe a letter or its sender.
@@ -63,6 +67,7 @@ const (
 	FlagReleaser                     // it has seen a releaser that acknowledges
 	FlagPrompt                       // it waits for the confirmation before it sends more
 	FlagUnanswered                   // it got no answer to an earlier message, so the direct link may be cut
+	FlagLeaving                      // it is leaving the cluster
 )
 
 // WantsAnswer reports whether the sender repeats the message until it is answered.
@@ -73,7 +78,7 @@ func (l *Letter) WantsAnswer() bool {
 	case l.Told != nil:
 		return l.Told.Ask
 	}
-	return len(l.Copies)+len(l.Deltas)+len(l.Recall)+len(l.Revoke) > 0 || l.Compare != nil
+	return len(l.Copies)+len(l.Deltas)+len(l.Recall)+len(l.Revoke) > 0 || l.Compare != nil || l.Forward != nil
 }
 
 // Replicates reports whether the letter is from an owner to a keeper.
@@ -162,7 +167,7 @@ func (l *Letter) Encode() []byte {
 	// Most letters are a few dozen bytes, so empty fields at the end of the array are left out. Each is one byte, and
 	// b[2] is the low byte of the array's length.
 	for _, empty := range []bool{
-		l.HostUp == "", l.TryHosts == nil, l.Newer == nil, l.Compare == nil,
+		l.Stored == nil, l.Forward == nil, l.HostUp == "", l.TryHosts == nil, l.Newer == nil, l.Compare == nil,
 		l.Covered == nil, l.Revoked == nil, l.Revoke == nil, l.RecallRun == 0, l.Behind == nil, l.Deltas == nil,
 	} {
 		if !empty {
@@ -193,7 +198,7 @@ func DecodeLetter(b []byte) (*Letter, error) {
 func (l *Letter) check() error {
 	none := &Handed{}
 	handed, newer := cmp.Or(l.Handed, none), cmp.Or(l.Newer, none)
-	for _, copies := range [][]Copy{l.Copies, l.Recall, handed.Copies, newer.Copies} {
+	for _, copies := range [][]Copy{l.Copies, l.Recall, handed.Copies, newer.Copies, cmp.Or(l.Forward, none).Copies} {
 		for i := range copies {
 			if err := copies[i].check(); err != nil {
 				return err

@@ -19,6 +19,7 @@ const handAgain = time.Second
 // loss is what was told of an owner who is gone for good. The first keeper of a page is to release its sessions. As he may have come only lately and have no copy, the others hand him theirs.
 type loss struct {
 	at      time.Time
+	exact   bool            // see collectRuns
 	over    bool            // nothing is told again: what is left is told
 	told    map[uint64]bool // by releaseOf, whether this node was to release it
 	noted   map[int]bool    // pages that were told for others to release
@@ -51,10 +52,8 @@ func (c *Copies) Lose(now time.Time, keepers *Placement) (changes []Change, out 
 				next = earlier(next, due)
 				continue
 			}
-			c.restarted(name, o)
-			c.changing(name, o.before)
-			o.pages, o.before = o.before, o.pages
-			o.loss = &loss{at: now, told: map[uint64]bool{}, noted: map[int]bool{}, has: map[int]string{}}
+			exact := c.collectRuns(name, o)
+			o.loss = &loss{at: now, exact: exact, told: map[uint64]bool{}, noted: map[int]bool{}, has: map[int]string{}}
 		}
 		end := o.loss.at.Add(remember)
 		if !end.After(now) {

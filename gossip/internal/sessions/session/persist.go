@@ -84,7 +84,7 @@ func (c *Copies) Unsaved() bool {
 func (c *Copies) Live() int {
 	n := len(c.own.shards) + c.own.Len() + c.own.Backlog()
 	for _, o := range c.owners {
-		for _, copies := range []map[int]Copy{o.pages, o.before} {
+		for _, copies := range o.runs {
 			for _, page := range copies {
 				n += 1 + len(page.Sessions) + len(page.Ended)
 			}
@@ -128,12 +128,13 @@ func (c *Copies) Changes() *Batch {
 func (c *Copies) Snapshot() *Batch {
 	b := &Batch{}
 	for name, o := range c.owners {
-		for page := range o.pages {
-			c.saveShard(b, shardOf{name, page}, false)
-		}
-		for page := range o.before {
-			if _, saved := o.pages[page]; !saved {
-				c.saveShard(b, shardOf{name, page}, false)
+		var saved [Pages]bool
+		for _, shards := range o.runs {
+			for page := range shards {
+				if !saved[page] {
+					saved[page] = true
+					c.saveShard(b, shardOf{name, page}, false)
+				}
 			}
 		}
 	}
@@ -151,7 +152,7 @@ func (c *Copies) Snapshot() *Batch {
 	return b
 }
 
-// saveShard writes both copies of a shard. An empty one with version 0 deletes what earlier batches have.
+// saveShard writes all copies of a shard. An empty one with version 0 deletes what earlier batches have.
 func (c *Copies) saveShard(b *Batch, of shardOf, deletions bool) {
 	o := c.owners[of.owner]
 	if o == nil {
@@ -161,13 +162,23 @@ func (c *Copies) saveShard(b *Batch, of shardOf, deletions bool) {
 	if o.loss != nil && o.loss.has[of.page] == c.self {
 		current = Copy{} // its releases are in this node's own queue
 	}
-	for _, r := range []record{
-		{Delta: Delta{Copy: current}, kind: copiedShard, run: o.run},
-		{Delta: Delta{Copy: o.before[of.page]}, kind: earlierShard, run: o.beforeRun},
-	} {
-		if r.Page, r.owner, r.process = of.page, of.owner, o.process; deletions || !r.deletes() {
+	save := func(kind recordKind, run uint64, shard Copy) {
+		shard.Page = of.page
+		r := record{Delta: Delta{Copy: shard}, kind: kind, run: run, owner: of.owner, process: o.process}
+		if deletions || !r.deletes() {
 			b.add(&r)
 		}
+	}
+	save(copiedShard, o.run, current)
+	kind := earlierShard
+	for _, e := range o.earlier {
+		if shard, ok := e.shards[of.page]; ok {
+			save(kind, e.run, shard)
+			kind = furtherShard
+		}
+	}
+	if kind == earlierShard {
+		save(kind, 0, Copy{})
 	}
 }
 
@@ -193,7 +204,7 @@ func (p *Replay) Read(chunk []byte) error {
 		switch r.kind {
 		case ownShard:
 			p.own[r.Page] = p.own[r.Page].apply(&r.Delta)
-		case copiedShard, earlierShard:
+		case copiedShard, earlierShard, furtherShard:
 			p.readCopy(r)
 		case revocations:
 			addRevoked(p.revoked, r.owner, time.UnixMilli(int64(r.at)), r.revoked)
@@ -209,15 +220,18 @@ func (p *Replay) readCopy(r *record) {
 		o = newOwner(0)
 		p.owners[r.owner] = o
 	}
-	pages, run := o.pages, &o.run
 	if r.kind == earlierShard {
-		pages, run = o.before, &o.beforeRun
+		o.dropEarlier(r.Page, func(*earlierRun) bool { return true })
 	}
-	if r.deletes() {
-		delete(pages, r.Page)
-		return
+	switch {
+	case r.kind == copiedShard && r.deletes():
+		delete(o.pages, r.Page)
+	case r.kind == copiedShard:
+		o.pages[r.Page], o.run, o.process = o.pages[r.Page].apply(&r.Delta), r.run, r.process
+	case !r.deletes():
+		o.keepEarlier(r.run, Copy{}.apply(&r.Delta))
+		o.process = r.process
 	}
-	pages[r.Page], *run, o.process = pages[r.Page].apply(&r.Delta), r.run, r.process
 }
 
 // Restore adds the replayed state to a node's. It reports whether that includes copies of other nodes' shards.
@@ -232,7 +246,7 @@ func (c *Copies) Restore(now time.Time, p *Replay) (copies bool) {
 		delete(p.own, number)
 	}
 	for name, o := range p.owners {
-		if c.owners[name] == nil && len(o.pages)+len(o.before) > 0 {
+		if c.owners[name] == nil && !o.empty() {
 			c.owners[name], copies = o, true
 		}
 	}

@@ -29,9 +29,8 @@ func (p Position) Covers(run, version uint64) bool {
 
 // recall is the progress of returning pages to one process of an owner.
 type recall struct {
-	asked    time.Time         // when pages were last sent
-	waiting  int               // of those, not confirmed
-	returned map[int]time.Time // when each page was confirmed
+	asked   time.Time // when pages were last sent
+	waiting int       // of those, not confirmed
 	// The process that started at run has said that its store covers this much.
 	run     uint64
 	covered Position
@@ -42,29 +41,37 @@ func (c *Copies) Recall(now time.Time) (out []Out) {
 	for _, name := range c.Owners() {
 		o := c.owners[name]
 		r := &o.recall
-		if len(o.before) == 0 || !o.gone.IsZero() || now.Before(r.asked.Add(recallAgain)) {
+		if len(o.earlier) == 0 || !o.gone.IsZero() || now.Before(r.asked.Add(recallAgain)) {
 			continue
 		}
-		var due []Copy
-		for number, page := range o.before {
-			switch at, returned := r.returned[number]; {
-			case returned && now.Sub(at) > keepReturned:
-				c.replaced(name, o, number)
-			case returned:
-			case r.covered.Covers(o.beforeRun, page.Version):
-				due = append(due, Copy{Page: number, Version: page.Version})
-			default:
-				due = append(due, page)
+		r.asked, r.waiting = now, 0
+		for _, e := range slices.Clone(o.earlier) {
+			parts, shards := inRound(c.unreturned(now, name, e))
+			r.waiting += shards
+			for _, part := range parts {
+				out = append(out, Out{name, Letter{Run: r.run, Recall: part, RecallRun: e.run}})
 			}
-		}
-		slices.SortFunc(due, func(a, b Copy) int { return a.Page - b.Page })
-		parts, pages := inRound(due)
-		r.asked, r.waiting = now, pages
-		for _, part := range parts {
-			out = append(out, Out{name, Letter{Run: r.run, Recall: part, RecallRun: o.beforeRun}})
 		}
 	}
 	return out
+}
+
+// unreturned lists the shards of a run that the owner has not confirmed, and deletes those that it confirmed long ago.
+func (c *Copies) unreturned(now time.Time, name string, e *earlierRun) (due []Copy) {
+	o := c.owners[name]
+	for _, shard := range sorted(e.shards) {
+		switch at, returned := e.returned[shard.Page]; {
+		case returned && now.Sub(at) > keepReturned:
+			o.dropEarlier(shard.Page, func(other *earlierRun) bool { return other == e })
+			c.changed(name, shard.Page)
+		case returned:
+		case o.recall.covered.Run == e.run && o.recall.covered.Covers(e.run, shard.Version):
+			due = append(due, Copy{Page: shard.Page, Version: shard.Version})
+		default:
+			due = append(due, shard)
+		}
+	}
+	return due
 }
 
 // Back notes that an owner has pages back.
@@ -77,14 +84,17 @@ func (c *Copies) Back(now time.Time, name string, l *Letter) {
 	if l.Covered != nil {
 		r.run, r.covered = l.Run, *l.Covered
 	}
-	if r.returned == nil {
-		r.returned = map[int]time.Time{}
-	}
-	for _, page := range l.Back {
-		if before, ok := o.before[page.Page]; ok && before.Version == page.Version && r.returned[page.Page].IsZero() {
-			r.returned[page.Page] = now
-			if r.waiting--; r.waiting == 0 {
-				r.asked = time.Time{}
+	for _, e := range o.earlier {
+		if l.RecallRun != 0 && l.RecallRun != e.run { // releases up to 0.5.0 do not name the run
+			continue
+		}
+		for _, back := range l.Back {
+			if shard, ok := e.shards[back.Page]; ok && shard.Version == back.Version && e.returned[back.Page].IsZero() {
+				e.returned[back.Page] = now
+				r.waiting--
+				if r.waiting == 0 {
+					r.asked = time.Time{}
+				}
 			}
 		}
 	}
@@ -92,9 +102,8 @@ func (c *Copies) Back(now time.Time, name string, l *Letter) {
 
 // replaced forgets a page of an earlier process if the owner has it back.
 func (c *Copies) replaced(name string, o *owner, page int) {
-	if _, returned := o.recall.returned[page]; returned {
-		delete(o.recall.returned, page)
-		delete(o.before, page)
+	dropped := o.dropEarlier(page, func(e *earlierRun) bool { return !e.returned[page].IsZero() })
+	if dropped {
 		c.changed(name, page)
 	}
 }

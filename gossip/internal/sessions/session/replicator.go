@@ -341,6 +341,30 @@ func (t *Replicator) Unconfirmed() bool {
 	return len(t.later) > 0
 }
 
+// Reconfirm sends each replica one shard again, so that both sides learn whether the other is leaving.
+func (t *Replicator) Reconfirm(now time.Time) {
+	for _, k := range t.told {
+		for page := range k.has {
+			k.waits[page] = now
+			break
+		}
+	}
+}
+
+// Stranded counts the shards with content whose current version none of their replicas has confirmed.
+func (t *Replicator) Stranded(table *Table) (count int) {
+	for page, sh := range table.shards {
+		replicas := t.keepers.Of(page, t.self)
+		confirmed := slices.ContainsFunc(replicas, func(name string) bool {
+			return t.told[name] != nil && t.told[name].has[page] == sh.version
+		})
+		if !confirmed && len(replicas) > 0 && len(sh.open)+len(sh.ended) > 0 {
+			count++
+		}
+	}
+	return count
+}
+
 // Copies counts the pages that as many keepers have as there should be, and the others.
 func (t *Replicator) Copies(table *Table) (safe, unsafe int) {
 	for page, sh := range table.shards {

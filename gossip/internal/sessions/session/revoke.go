@@ -52,7 +52,7 @@ func (c *Copies) revoke(now time.Time, owner string, sessions []Session) {
 func (c *Copies) Revocations(now time.Time, keepers *Placement) (out []Out, next time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(c.revoked)) {
 		r := c.revoked[name]
-		end, due := r.at.Add(rememberTold), r.at.Add(revokeAfter)
+		end, due := r.at.Add(max(rememberTold, c.own.limits.Retention)), r.at.Add(revokeAfter)
 		if r.next.After(due) {
 			due = r.next
 		}
@@ -114,6 +114,10 @@ func (t *Table) Revoke(releases []uint64) (changes []Change) {
 	for _, release := range releases {
 		pages[int(release>>50)], named[release] = true, true
 	}
+	if t.released == nil || len(t.released) > t.limits.Sessions {
+		t.released = map[uint64]bool{}
+	}
+	maps.Copy(t.released, named)
 	for _, page := range slices.Sorted(maps.Keys(pages)) {
 		if t.shards[page] == nil {
 			continue

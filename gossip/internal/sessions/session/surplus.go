@@ -89,7 +89,7 @@ func (c *Copies) dropDisplaced(now time.Time, name string, o *owner) {
 }
 
 func (c *Copies) forgetIfEmpty(name string, o *owner) {
-	if len(o.pages)+len(o.before) == 0 {
+	if o.empty() {
 		delete(c.owners, name)
 	}
 }

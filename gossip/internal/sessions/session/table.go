@@ -60,7 +60,9 @@ type Table struct {
 	due    dueHeap
 	// revoked is the highest epoch that another node has released. New epochs are higher even if the clock is behind.
 	revoked uint64
-	queue   queue
+	// released has the revocations, by releaseOf. One can arrive before the copy that would restore its session.
+	released map[uint64]bool
+	queue    queue
 
 	shards  map[int]*shard
 	version uint64 // counts changes
@@ -159,6 +161,10 @@ func millis(t time.Time) uint64 { return uint64(min(max(t.UnixMilli(), 0), maxEp
 
 // TakeBack restores a session of an earlier process, with its whole TTL, unless it is open or has ended since.
 func (t *Table) TakeBack(now time.Time, s Session) {
+	if len(t.released) > 0 && t.released[releaseOf(t.self, s)] {
+		t.revoked = max(t.revoked, s.Epoch)
+		return
+	}
 	if e := t.byID[s.ID]; e != nil {
 		if !e.unsure || e.Epoch >= s.Epoch {
 			return

@@ -1,0 +1,156 @@
+package sessions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"heartbeat/gossip/internal/sessions/session"
+)
+
+// The rules are in session/doc.go.
+
+// withSessions runs a test on three nodes with stores, after n3 has replicated its sessions.
+func withSessions(t *testing.T, name string, test func(t *testing.T, c *cluster)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := newClusterWith(3, testConfig, t.TempDir())
+			defer c.end()
+			openMany(t, c.nodes["n3"], many, time.Hour)
+			time.Sleep(3 * time.Second)
+			test(t, c)
+		})
+	})
+}
+
+func wantOpen(t *testing.T, n *node, want int) {
+	t.Helper()
+	if got := len(n.All()); got != want {
+		t.Errorf("%s has %d open sessions, want %d", n.name, got, want)
+	}
+}
+
+func (c *cluster) crashAndRestart(name string, then time.Duration) {
+	c.kill(name, false)
+	c.start(name)
+	time.Sleep(then)
+}
+
+// retire makes a node leave for good.
+func (c *cluster) retire(name string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	defer c.kill(name, false)
+	return c.nodes[name].Leave(ctx, errors.New("left"))
+}
+
+func TestRule1RevokedSessionIsNotRestored(t *testing.T) {
+	withSessions(t, "a late replica returns it", func(t *testing.T, c *cluster) {
+		c.kill("n2", true)
+		c.kill("n3", true)
+		time.Sleep(time.Minute)
+		wantReleased(t, c, 0, many)
+		if err := os.Remove(c.file("n3")); err != nil {
+			t.Fatal(err)
+		}
+		n3 := c.start("n3")
+		time.Sleep(5 * time.Second)
+		c.start("n2")
+		time.Sleep(10 * time.Second)
+		wantOpen(t, n3, 0)
+	})
+}
+
+func TestRule2RunsAreNotMerged(t *testing.T) {
+	for _, restartReplicas := range []bool{false, true} {
+		withSessions(t, fmt.Sprint("replicas restart: ", restartReplicas), func(t *testing.T, c *cluster) {
+			c.start("n4")
+			time.Sleep(2 * time.Second)
+			closeMany(c.nodes["n3"], many/2)
+			time.Sleep(2 * time.Second)
+			c.crashAndRestart("n3", 3*time.Second)
+			c.crashAndRestart("n3", time.Second)
+			if restartReplicas {
+				c.crashAndRestart("n1", time.Second)
+				c.crashAndRestart("n2", time.Second)
+			}
+			time.Sleep(time.Minute)
+			wantOpen(t, c.nodes["n3"], many/2)
+			wantReleased(t, c, 0, 0)
+		})
+	}
+}
+
+func TestRule3CopiesFollowThePlacement(t *testing.T) {
+	for _, gap := range []time.Duration{0, 10 * time.Second} {
+		withSessions(t, fmt.Sprint("a leave every ", gap), func(t *testing.T, c *cluster) {
+			for _, name := range []string{"n3", "n1", "n2"} {
+				c.start("new-" + name)
+				if err := c.retire(name); err != nil {
+					t.Error(err)
+				}
+				time.Sleep(gap)
+			}
+			time.Sleep(2 * time.Minute)
+			wantReleased(t, c, 0, many)
+		})
+	}
+	withSessions(t, "all leave at once", func(t *testing.T, c *cluster) {
+		c.start("n4")
+		time.Sleep(3 * time.Second)
+		var leaves sync.WaitGroup
+		old := []*node{c.nodes["n1"], c.nodes["n2"], c.nodes["n3"]}
+		for _, n := range old {
+			leaves.Go(func() {
+				if err := n.Leave(t.Context(), errors.New("left")); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		leaves.Wait()
+		for _, n := range old {
+			n.cancel()
+		}
+		for _, n := range old {
+			c.kill(n.name, false)
+		}
+		time.Sleep(2 * time.Minute)
+		wantReleased(t, c, 0, many)
+	})
+	withSessions(t, "crashes", func(t *testing.T, c *cluster) {
+		for _, name := range []string{"n3", "n1", "n2"} {
+			c.kill(name, false)
+			c.start("new-" + name)
+			time.Sleep(3 * time.Second)
+		}
+		wantReleased(t, c, 0, 0)
+		time.Sleep(2 * time.Minute)
+		wantReleased(t, c, 0, many)
+	})
+	withSessions(t, "a leave that reaches nobody fails", func(t *testing.T, c *cluster) {
+		c.kill("n3", false)
+		c.see(func() { c.mute = "n1" })
+		if c.retire("n1") == nil {
+			t.Error("the leave succeeded")
+		}
+	})
+}
+
+func TestRule4RevocationIsSavedBeforeItIsConfirmed(t *testing.T) {
+	withSessions(t, "the owner crashes on its return", func(t *testing.T, c *cluster) {
+		c.kill("n3", true)
+		time.Sleep(time.Minute)
+		if got := len(c.released(session.Lost)); got != many {
+			t.Fatalf("%d of %d sessions were released", got, many)
+		}
+		c.start("n3")
+		time.Sleep(commitDelay / 2)
+		c.crashAndRestart("n3", time.Minute)
+		wantOpen(t, c.nodes["n3"], 0)
+	})
+}

@@ -1,0 +1,105 @@
+package session
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// earlierRun has the copies from one earlier process of an owner (rule 2).
+type earlierRun struct {
+	run      uint64 // 0 if unknown
+	shards   map[int]Copy
+	returned map[int]time.Time // when the current process confirmed each shard
+}
+
+// runs yields the copies of each run, the current one first.
+func (o *owner) runs(yield func(run uint64, shards map[int]Copy) bool) {
+	if !yield(o.run, o.pages) {
+		return
+	}
+	for _, e := range o.earlier {
+		if !yield(e.run, e.shards) {
+			return
+		}
+	}
+}
+
+// copyOf returns the newest copy of a shard from one run.
+func (o *owner) copyOf(run uint64, shard int) (newest Copy, found bool) {
+	for r, shards := range o.runs {
+		if c, ok := shards[shard]; ok && r == run && c.Version >= newest.Version {
+			newest, found = c, true
+		}
+	}
+	return newest, found
+}
+
+func (o *owner) empty() bool { return len(o.pages)+len(o.earlier) == 0 }
+
+// keepEarlier adds a copy that must be returned to the owner.
+func (o *owner) keepEarlier(run uint64, shard Copy) {
+	i, found := slices.BinarySearchFunc(o.earlier, run, func(e *earlierRun, run uint64) int { return cmp.Compare(run, e.run) })
+	if !found {
+		o.earlier = slices.Insert(o.earlier, i, &earlierRun{run, map[int]Copy{}, map[int]time.Time{}})
+	}
+	e := o.earlier[i]
+	old := e.shards[shard.Page]
+	if run == 0 || shard.Version == 0 { // neither is known to be newer
+		shard = both(shard, old)
+	} else if shard.Version <= old.Version {
+		return
+	}
+	e.shards[shard.Page] = shard
+	delete(e.returned, shard.Page)
+}
+
+// dropEarlier deletes a shard from the selected runs.
+func (o *owner) dropEarlier(shard int, selected func(*earlierRun) bool) (dropped bool) {
+	for _, e := range o.earlier {
+		if selected(e) {
+			delete(e.shards, shard)
+			delete(e.returned, shard)
+			dropped = true
+		}
+	}
+	o.earlier = slices.DeleteFunc(o.earlier, func(e *earlierRun) bool { return len(e.shards) == 0 })
+	return dropped
+}
+
+// restarted sets the current copies aside, to be returned to the owner's next process.
+func (c *Copies) restarted(name string, o *owner) {
+	run := o.run
+	if o.adopted {
+		run = 0
+	}
+	c.changing(name, o.pages)
+	for _, shard := range o.pages {
+		o.keepEarlier(run, shard)
+	}
+	for _, e := range o.earlier {
+		clear(e.returned)
+	}
+	clear(o.pages)
+	clear(o.surplus)
+	o.recall = recall{}
+}
+
+// collectRuns makes o.pages the list of sessions to release. The owner can no longer say whether a later run knew of an
+// earlier one, so a session in any run counts. It reports whether all copies are unchanged ones from the latest run.
+func (c *Copies) collectRuns(name string, o *owner) (exact bool) {
+	c.restarted(name, o)
+	exact = true
+	for _, e := range o.earlier {
+		exact = exact && e.run == o.run
+		c.changing(name, e.shards)
+		for number, shard := range e.shards {
+			if later, ok := o.pages[number]; ok {
+				shard = both(later, shard)
+			}
+			o.pages[number] = shard
+		}
+	}
+	o.earlier = nil
+	return exact
+}
