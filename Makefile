@@ -190,6 +190,11 @@ fuzz: ## run every fuzz target for FUZZTIME each, and the property tests with a 
 
 ##@ Long checks of the guarantees
 
+.PHONY: simulate-agents
+simulate-agents: ## whole agents under overlapping faults in virtual time (Linux; SEED, DURATION, FAULTS, CHECKS, PLAN)
+	@$(TEST_ENV) scripts/test.sh agents -sim.out '$(CURDIR)/reports/agents' -sim.seed '$(or $(SEED),0)' \
+		-sim.duration '$(or $(DURATION),10m)' -sim.faults '$(FAULTS)' -sim.checks '$(CHECKS)' -sim.plan '$(abspath $(PLAN))' $(FLAGS)
+
 .PHONY: chaos
 chaos: build ## five real hosts under random faults (root; SEED, DURATION, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs one selection of the Go tests. The Makefile calls it and sets the build flags; docs/testing.md lists the targets.
 #
-#   scripts/test.sh quick|replay|explore|race|long|kernel|e2e [GO_TEST_FLAGS...]
+#   scripts/test.sh quick|replay|explore|agents|race|long|kernel|e2e [GO_TEST_FLAGS...]
 #
 # quick and replay read SEED, replay and explore read PACKAGE and TEST, and explore reads MINUTES.
 set -eu
@@ -16,6 +16,8 @@ kernel='simulator/(kernelfault|netns|sidecar)|gossip/transport|cmd/heartbeat/int
 # Virtual-time tests below these directories run on the seeded runtime. It needs its own compilation of all that they
 # import, and must not run an agent, so the program's packages keep the stock runtime.
 seedable='./gossip/... ./cmd/blobstore ./simulator/fabric ./simulator/gossiptest ./simulator/virtual'
+# The exception: these agents have only simulated sockets.
+agentsim=./cmd/heartbeat/internal/agentsim
 tools=$PWD/bin/seeded
 # These start first. Otherwise one of them runs alone at the end.
 longest='./gossip ./cmd/heartbeat/internal/cli ./simulator/virtual'
@@ -77,7 +79,7 @@ quick)
 	stock=$(directories $longest ./$e2e ./...)
 	background= status=0
 	if prepare_seeded; then
-		virtual=$(with_virtual_tests $seedable)
+		virtual=$(with_virtual_tests $seedable $agentsim)
 		run_seeded "-seed ${SEED:-1}" -timeout 15m -p "$cores" $(echo "$stock" | grep -Fx "$virtual") "$@" &
 		background=$!
 		stock=$(echo "$stock" | grep -Fxv "$virtual")
@@ -110,6 +112,14 @@ explore)
 	fi
 	exit $status
 	;;
+agents)
+	case $("$go" env GOOS)/$("$go" env GOARCH) in
+	linux/amd64 | linux/arm64) ;;
+	*) echo "$0: the simulation of whole agents needs Linux on amd64 or arm64" >&2; exit 2 ;;
+	esac
+	prepare_seeded
+	"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -timeout 0 -v -run '^TestSearch$' $agentsim "$@"
+	;;
 race)
 	# The end-to-end tests run a binary that has no race detector.
 	packages=$("$go" list $longest ./...)
@@ -123,7 +133,7 @@ kernel)
 	;;
 e2e) system_tests | grep "^$e2e " | run_listed "$@" ;;
 *)
-	echo "$0: unknown selection $selection; use quick, replay, explore, race, long, kernel or e2e" >&2
+	echo "$0: unknown selection $selection; use quick, replay, explore, agents, race, long, kernel or e2e" >&2
 	exit 2
 	;;
 esac

@@ -206,9 +206,9 @@ func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte, sent time.Dur
 	f := n.fate(e.host.node, dst.node, UDP, st)
 	now := n.now()
 	switch {
-	case link.Cut:
+	case link.Cut, link.tooLarge(len(b)):
 		e.stats.Drops[DropCut]++
-		if link.Reject {
+		if link.Cut && link.Reject {
 			if rtt, ok := n.reject(link, f, e.host.node, dst, UDP); ok {
 				n.refuse(dst, e, sent-now+rtt)
 			}

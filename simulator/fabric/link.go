@@ -45,6 +45,10 @@ type Link struct {
 	// and the streams of the direction share; 0 means unlimited. Beyond a queue
 	// of 64 KiB packets are dropped.
 	Rate int64
+
+	// MaxPayload, if positive, silently drops packets and segments with more bytes of payload, like a path whose MTU
+	// the sender cannot discover. A stream stalls at its first such segment.
+	MaxPayload int
 }
 
 // linkState is what the network remembers of one direction.
@@ -98,6 +102,8 @@ func (l *Link) latency(f fate, what uint64) time.Duration {
 	}
 	return max(0, l.Delay+time.Duration((2*f.chance(what)-1)*float64(l.Jitter)))
 }
+
+func (l *Link) tooLarge(payload int) bool { return l.MaxPayload > 0 && payload > l.MaxPayload }
 
 // carry returns how long a lone packet takes, and whether it arrives.
 func (l *Link) carry(f fate) (time.Duration, bool) {

@@ -93,6 +93,9 @@ type Config struct {
 	// Proxy, if positive, routes every dial through a local proxy that accepts before it connects, as in a service
 	// mesh. It is the proxy's connect timeout.
 	Proxy time.Duration
+
+	// AfterFunc, if not nil, replaces time.AfterFunc for the timer that delivers all traffic.
+	AfterFunc func(time.Duration, func()) *time.Timer
 }
 
 // Network connects endpoints. It is safe for concurrent use.
@@ -141,6 +144,10 @@ func New(cfg Config) *Network {
 		proxy:  cfg.Proxy,
 		hosts:  make(map[netip.AddrPort]*host),
 		unused: make(map[netip.Addr]*host),
+	}
+	n.sched.afterFunc = time.AfterFunc
+	if cfg.AfterFunc != nil {
+		n.sched.afterFunc = cfg.AfterFunc
 	}
 	n.SetLinks(cfg.Links)
 	return n

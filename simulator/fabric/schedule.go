@@ -28,6 +28,8 @@ type scheduler struct {
 	set     bool
 	running bool // run is at work and will look at the heap again
 	ready   []*delivery
+
+	afterFunc func(time.Duration, func()) *time.Timer
 }
 
 // schedule has ev fire at the given instant, at once when that has passed.
@@ -58,7 +60,7 @@ func (n *Network) arm() {
 	s.armed, s.set = at, true
 	wait := at - n.now()
 	if s.timer == nil {
-		s.timer = time.AfterFunc(wait, n.run)
+		s.timer = s.afterFunc(wait, n.run)
 	} else {
 		s.timer.Reset(wait)
 	}

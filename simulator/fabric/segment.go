@@ -61,7 +61,7 @@ func (c *conn) transmit() {
 		if c.tries > 0 {
 			c.ep.stats.Retransmits++
 		}
-		lost := link.Loss > 0 && f.chance(drawLoss) < link.Loss
+		lost := link.Loss > 0 && f.chance(drawLoss) < link.Loss || link.tooLarge(min(size, segmentSize))
 		if link.Cut && link.Reject && link.Reset {
 			if rtt, ok := n.reject(link, f, from, c.peer.ep.host, TCP); ok {
 				n.schedule(now+rtt, (*resetting)(c))

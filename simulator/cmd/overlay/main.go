@@ -42,7 +42,9 @@ const (
 	collecting = "(" + replaying + " && gcController.memoryLimit.Load() != 1<<63-1)"
 )
 
-var edits = []edit{
+var edits = append(replayEdits, processEdits...)
+
+var replayEdits = []edit{
 	// The keys of the hash functions.
 	{"runtime/rand.go", "\tglobalRand.state.Init(*seed)\n", "\t*seed = [32]byte{1}; globalRand.state.Init(*seed)\n"},
 	// math/rand and the order of maps: SplitMix64, seeded when a bubble begins. The main goroutine has a stream of its

@@ -40,9 +40,19 @@ type Options struct {
 	Version string
 	// Stderr gets the log.
 	Stderr io.Writer
+	// Simulation is nil except in package agentsim.
+	Simulation *Simulation
 
 	// replaceFile writes what is kept in the data directory; nil: gossip.WriteFileAtomic.
 	replaceFile func(path string, data []byte, mode fs.FileMode) error
+}
+
+// Simulation connects an agent to a simulated host. Such an agent leaves the real process's signals and memory alone.
+type Simulation struct {
+	// API replaces the listener of api.address, which must be empty.
+	API net.Listener
+	// Started is called once the agent serves. synchronized reports whether it answers DNS and catalog queries.
+	Started func(node *gossip.Node, synchronized func() bool)
 }
 
 // Run runs an agent until ctx ends or a client of the API makes it leave; both
@@ -60,7 +70,6 @@ func Run(ctx context.Context, opts Options) error {
 	if err != nil {
 		return s.Blame("log.level", err)
 	}
-	daemonlog.SurviveBrokenPipes()
 	a := &agent{
 		opts: opts, settings: s, began: time.Now(),
 		hub:     newLogHub(logOutput(opts.Stderr, s.Log.Format), level),
@@ -74,9 +83,12 @@ func Run(ctx context.Context, opts Options) error {
 	}
 	defer a.hub.Close()
 	a.log = a.hub.Logger()
-	// From here on SIGHUP no longer ends the process.
-	signal.Notify(a.hup, syscall.SIGHUP)
-	defer signal.Stop(a.hup)
+	if opts.Simulation == nil {
+		daemonlog.SurviveBrokenPipes()
+		// From here on SIGHUP no longer ends the process.
+		signal.Notify(a.hup, syscall.SIGHUP)
+		defer signal.Stop(a.hup)
+	}
 	defer a.release()
 	if err := a.start(ctx); err != nil {
 		if ctx.Err() != nil {
@@ -155,6 +167,9 @@ func (a *agent) start(ctx context.Context) error {
 	listeners, err := listenAPI(ctx, s, secrets)
 	if err != nil {
 		return err
+	}
+	if a.opts.Simulation != nil {
+		listeners.main = a.opts.Simulation.API
 	}
 	cfg.Version, cfg.API = a.opts.Version, openAddress(listeners.main)
 	a.node, err = gossip.Start(ctx, cfg)
@@ -242,6 +257,10 @@ func (a *agent) serve(ctx context.Context) error {
 	}
 	started := time.NewTimer(startup)
 	defer started.Stop()
+	if a.opts.Simulation != nil {
+		started.Stop()
+		a.opts.Simulation.Started(a.node, a.synchronized)
+	}
 	for {
 		select {
 		case <-inspect:

@@ -85,6 +85,9 @@ func networkTraits(name, host, options string, secure bool) traits {
 	return traits{name: name, host: host, options: "every timeout pass fail " + options, every: 2 * time.Second, timeout: time.Second}
 }
 
+// DialTCP opens the connections of TCP checks. Package agentsim replaces it.
+var DialTCP = new(net.Dialer).DialContext
+
 type tcpCheck struct{ *Check }
 
 func (c tcpCheck) describe() traits {
@@ -93,7 +96,7 @@ func (c tcpCheck) describe() traits {
 }
 
 func (c tcpCheck) probe(ctx context.Context) health.Outcome {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.TCP)
+	conn, err := DialTCP(ctx, "tcp", c.TCP)
 	if err != nil {
 		return c.unreached(ctx, err)
 	}

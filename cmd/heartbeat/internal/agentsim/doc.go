@@ -1,0 +1,9 @@
+// Package agentsim tests docs/guarantees.md on whole agents in virtual time, under overlapping faults. It has only test
+// files, and needs Linux and the runtime of simulator/cmd/overlay. See docs/agent-simulation.md.
+//
+//   - plan: a seed becomes a plan of workloads and faults.
+//   - search: each plan runs in a child process, and a failing one is shrunk.
+//   - world, host, process, faults: the simulated cluster.
+//   - checks: the guarantees, and the ground truth that decides when they apply.
+//   - members, sessions, state, leads: one workload each, with its checks.
+package agentsim

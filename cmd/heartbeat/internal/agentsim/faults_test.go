@@ -1,0 +1,157 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"context"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/fabric"
+)
+
+var perfectLink = fabric.Link{Delay: time.Millisecond, Jitter: time.Millisecond / 2}
+
+func (w *world) link(from, to int, _ fabric.Proto) fabric.Link {
+	l := perfectLink
+	l.Cut = w.hosts[from].asleep || w.hosts[to].asleep
+	for _, f := range w.active {
+		sender, receiver := slices.Contains(f.Hosts, from), slices.Contains(f.Hosts, to)
+		outward := sender && slices.Contains(f.Peers, to)
+		between := outward || receiver && slices.Contains(f.Peers, from)
+		switch {
+		case f.Kind == "split" || f.Kind == "isolate":
+			l.Cut = l.Cut || sender != receiver
+		case f.Kind == "cut" && between, f.Kind == "oneway" && outward:
+			l.Cut = true
+		case f.Kind == "reject" && between:
+			l.Cut, l.Reject = true, true
+		case f.Kind == "loss" && (sender || receiver):
+			l.Loss = max(l.Loss, f.Amount)
+		case f.Kind == "delay" && receiver:
+			l.Delay, l.Jitter, l.Duplicate = seconds(f.Amount), seconds(f.Amount/2), .05
+		case f.Kind == "narrow" && sender != receiver:
+			l.MaxPayload = 1200
+		}
+	}
+	return l
+}
+
+// inject waits for the fault's time, and returns when it has ended.
+func (w *world) inject(f *fault) {
+	sleep(f.At - w.now())
+	w.logf("== fault %+v", *f)
+	applied := false
+	switch {
+	case slices.Contains(networkFaults, f.Kind):
+		w.active, applied = append(w.active, f), true
+		sleep(f.For)
+		w.active = slices.DeleteFunc(w.active, func(other *fault) bool { return other == f })
+	case f.Kind == "voters":
+		applied = w.reconfigure(f.Hosts)
+	default:
+		var hosts sync.WaitGroup
+		for _, i := range f.Hosts {
+			hosts.Go(func() {
+				if w.hosts[i].inject(f) {
+					applied = true
+				}
+			})
+		}
+		hosts.Wait()
+	}
+	if applied {
+		w.result.Faults++
+	}
+	w.logf("== end of %s %v; applied: %t", f.Kind, f.Hosts, applied)
+}
+
+func (h *host) inject(f *fault) (applied bool) {
+	switch f.Kind {
+	case "full":
+		h.fullDisk++
+		sleep(f.For)
+		h.fullDisk--
+	case "slowdisk":
+		h.slowDisk = f.Amount
+		sleep(f.For)
+		h.slowDisk = 0
+	case "slow":
+		h.setSlowCPU(f.Amount)
+		sleep(f.For)
+		h.setSlowCPU(0)
+	case "rotate":
+		return h.rotateKey()
+	case "join":
+		must(0, os.WriteFile(h.keyring(), must(os.ReadFile(h.w.present()[0].keyring())), 0o600))
+		h.absent = false
+		h.boot()
+	default:
+		if h.busy || h.agent == nil {
+			return false
+		}
+		h.busy = true
+		h.interrupt(f)
+		h.busy = false
+	}
+	return true
+}
+
+// interrupt applies a fault that stops the agent.
+func (h *host) interrupt(f *fault) {
+	switch p := h.agent; f.Kind {
+	case "pause", "sleep":
+		p.resume, h.asleep = time.Now().Add(seconds(f.For)).UnixNano(), f.Kind == "sleep"
+		p.endpoint.Freeze()
+		sleep(f.For)
+		h.asleep = false
+		p.endpoint.Thaw()
+		return
+	case "kill":
+		h.kill()
+	case "restart":
+		h.terminate()
+	case "reboot", "retire":
+		h.terminate()
+		h.powerOff()
+	case "power", "wipe", "lose":
+		h.powerOff()
+	case "move":
+		h.powerOff()
+		h.moves++
+	default:
+		panic("the plan has an unknown fault: " + f.Kind)
+	}
+	h.absent = f.Kind == "lose" || f.Kind == "retire"
+	if h.absent || f.Kind == "wipe" {
+		must(0, os.RemoveAll(h.name))
+		h.wipes++
+		h.w.regrouped = true
+	}
+	if !h.absent {
+		sleep(f.For)
+		h.boot()
+	}
+}
+
+func (h *host) rotateKey() (applied bool) {
+	p, hosts := h.running(), h.w.present()
+	if p == nil {
+		return false
+	}
+	done, err := p.api.RotateKey(context.Background(), httpapi.RotateRequest{})
+	h.w.logf("== rotation: %+v, %v", done, err)
+	if err != nil {
+		return true
+	}
+	for _, other := range hosts {
+		for _, key := range must(gossip.LoadKeyring(other.keyring())).List() {
+			h.w.expect(keysRetired, other.absent || !slices.Contains(done.Retired, key.ID), "%s still has the key %s", other, key.ID)
+		}
+	}
+	return true
+}

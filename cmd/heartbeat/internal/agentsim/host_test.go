@@ -1,0 +1,211 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"heartbeat/cmd/heartbeat/internal/agent"
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/fabric"
+)
+
+const (
+	gossipPort = 7946
+	webPort    = 80
+)
+
+// host is a machine with an agent, a data directory of its name and a web server.
+type host struct {
+	w           *world
+	index       int
+	name        string
+	agent       *process // nil while there is none
+	client, web *fabric.Endpoint
+
+	on, asleep, absent  bool
+	busy                bool // a fault controls its process
+	boots, moves, wipes int
+	fullDisk            int // faults in progress
+	slowDisk, slowCPU   float64
+	webSince            float64
+	history
+}
+
+func (h *host) String() string  { return h.name }
+func (h *host) keyring() string { return h.name + ".keys" }
+
+func (h *host) addr(port uint16) netip.AddrPort {
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(h.moves), byte(h.index + 1)}), port)
+}
+
+// Write takes the agent's log.
+func (h *host) Write(line []byte) (int, error) {
+	h.w.logf("%s %s", h, line)
+	return len(line), nil
+}
+
+// random returns a client's own generator, so that removing a fault changes little else.
+func (h *host) random(client uint64) *rand.Rand {
+	return rand.New(rand.NewPCG(h.w.Seed, uint64(h.index)<<32|client))
+}
+
+// running returns the agent if a client can call it now.
+func (h *host) running() *process {
+	if p := h.agent; p != nil && p.node != nil && !p.stopping && p.resume <= time.Now().UnixNano() {
+		return p
+	}
+	return nil
+}
+
+func (h *host) disk(sync bool) error {
+	if sync {
+		sleep(.002 + h.slowDisk)
+	} else if h.fullDisk > 0 {
+		return syscall.ENOSPC
+	}
+	return nil
+}
+
+func (h *host) settings() *config.Settings {
+	var seeds []string
+	for _, seed := range h.w.present() {
+		seeds = append(seeds, seed.addr(gossipPort).String())
+	}
+	pairs := []string{"node.name=" + h.name, "data_dir=" + h.name, "api.address=", "services.dir=services",
+		"log.format=json", "cluster.seeds=" + strings.Join(seeds, ","), fmt.Sprint("leave.rejoin=", h.w.Rejoin)}
+	if h.w.has("keys") {
+		pairs = append(pairs, "encryption.keyring="+h.keyring())
+	}
+	var sources config.Sources
+	for _, pair := range pairs {
+		sources.Flags = append(sources.Flags, must(config.ParseSet(pair)))
+	}
+	return must(config.Resolve(sources))
+}
+
+// dialOwnService connects a health check to the web server on the calling agent's host.
+func (w *world) dialOwnService(ctx context.Context, _, _ string) (net.Conn, error) {
+	caller := scheduler.EnterProcess(nil)
+	scheduler.EnterProcess(caller)
+	i := slices.IndexFunc(w.hosts, func(h *host) bool { return h.agent != nil && h.agent.handle == caller })
+	if i < 0 {
+		return nil, net.ErrClosed
+	}
+	h := w.hosts[i]
+	return h.client.DialContext(ctx, h.addr(webPort).String())
+}
+
+// boot starts the agent, and first the host if that is off.
+func (h *host) boot() {
+	w := h.w
+	if !h.on {
+		h.on, h.client = true, w.net.Client(h.index, h.addr(0).Addr())
+		h.boots++
+		h.setWeb(true)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	p := &process{host: h, stop: stop, endpoint: must(w.net.Listen(h.index, h.addr(gossipPort)))}
+	p.handle, h.agent = scheduler.NewProcess(&p.resume, h.disk), p
+	h.setSlowCPU(h.slowCPU)
+	listener, settings := newLoopback(), h.settings()
+	p.api = must(httpapi.NewClient(httpapi.ClientConfig{Address: listener.Addr().String(), Dialer: listener}))
+	settings.Gossip.Transport = socket{p.endpoint, p}
+	settings.Gossip.Clock = func() time.Duration { return time.Since(w.began) + uptime }
+	simulation := &agent.Simulation{API: listener, Started: func(node *gossip.Node, synchronized func() bool) {
+		p.node, p.synchronized = node, synchronized
+		for _, load := range w.workloads {
+			load.attach(ctx, p)
+		}
+	}}
+	go func() {
+		scheduler.EnterProcess(p.handle)
+		err := agent.Run(ctx, agent.Options{Settings: settings, Version: "simulated", Stderr: h, Simulation: simulation})
+		scheduler.EnterProcess(nil)
+		w.expect(agentRuns, p.stopping, "%s exited: %v", h, err)
+		h.kill()
+	}()
+}
+
+// kill is SIGKILL: no goroutine of the process runs again.
+func (h *host) kill() {
+	p := h.agent
+	if p == nil {
+		return
+	}
+	h.agent, h.lastDown, h.lastAlive = nil, h.w.now(), h.w.now()
+	p.dead, p.resume = true, h.w.began.Add(1000*time.Hour).UnixNano()
+	if h.on {
+		p.endpoint.Kill()
+	} else {
+		p.endpoint.Crash()
+	}
+	// The dead process keeps its descriptors, so only new inodes end its locks.
+	for _, path := range append(must(filepath.Glob(h.name+"/*.db")), must(filepath.Glob(h.name+"/*.lock"))...) {
+		data := must(os.ReadFile(path))
+		must(0, cmp.Or(os.Remove(path), os.WriteFile(path, data, 0o600)))
+	}
+}
+
+// terminate is systemctl stop.
+func (h *host) terminate() {
+	p := h.agent
+	p.stopping = true
+	p.do(p.stop)
+	for deadline := h.w.now() + 30; !p.dead && h.w.now() < deadline; {
+		sleep(.05)
+	}
+	h.kill()
+}
+
+func (h *host) powerOff() {
+	h.on = false
+	h.kill()
+	h.setWeb(false)
+	for _, port := range []uint16{gossipPort, webPort} { // closed ports fall silent too
+		must(h.w.net.Listen(h.index, h.addr(port))).Crash()
+	}
+	h.client.Crash()
+}
+
+func (h *host) setSlowCPU(delay float64) {
+	h.slowCPU = delay
+	if h.agent != nil {
+		h.agent.endpoint.Stall(0, seconds(delay))
+	}
+}
+
+func (h *host) setWeb(up bool) {
+	if h.web != nil {
+		h.web.Kill()
+	}
+	h.web, h.webSince = nil, h.w.now()
+	if !up {
+		return
+	}
+	server := must(h.w.net.Listen(h.index, h.addr(webPort)))
+	h.web = server
+	go func() {
+		for {
+			select {
+			case c := <-server.StreamCh():
+				_ = c.Close()
+			case <-server.Done():
+				return
+			}
+		}
+	}()
+}

@@ -1,0 +1,157 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"context"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+// leads makes every agent a candidate for two leads and a scheduled job.
+type leads struct {
+	*world
+	holders  map[string]*holder
+	filled   map[string]float64 // when each lead last had a leader, or no healthy majority
+	runs     map[string]*host
+	lastRun  float64
+	repaired bool
+}
+
+type holder struct {
+	lead     *gossip.Lead
+	host     *host
+	released bool
+}
+
+const (
+	uptime    = time.Hour // of every host's clock, at the start
+	jobPeriod = 15 * time.Second
+)
+
+// holds reports whether the lease is valid. lead run keeps its command alive that long, even if the agent is dead.
+func (h *holder) holds() bool {
+	until := reflect.ValueOf(h.lead).Elem().FieldByName("until").FieldByName("v").Int() // Lead does not export it
+	return !h.released && time.Duration(until)-uptime > time.Since(h.host.w.began)
+}
+
+func newLeads(w *world) *leads {
+	time.AfterFunc(5*time.Second, func() { must(0, w.nameVoters(w.hosts[:voterCount], true)) })
+	return &leads{world: w, holders: map[string]*holder{}, filled: map[string]float64{}, runs: map[string]*host{}}
+}
+
+func (w *world) nameVoters(hosts []*host, bootstrap bool) error {
+	request := httpapi.VotersRequest{New: bootstrap}
+	for _, h := range hosts {
+		request.Names = append(request.Names, h.name)
+	}
+	_, err := w.running()[0].api.NameVoters(context.Background(), request)
+	w.logf("== voters %v: %v", hosts, err)
+	return err
+}
+
+func (w *world) reconfigure(indexes []int) (applied bool) {
+	if !w.has("leads") || len(w.running()) == 0 {
+		return false
+	}
+	var hosts []*host
+	for _, i := range indexes {
+		hosts = append(hosts, w.hosts[i])
+	}
+	w.regrouped = true
+	_ = w.nameVoters(hosts, false) // other faults may prevent it
+	return true
+}
+
+func (l *leads) attach(ctx context.Context, p *process) {
+	hold := func(lead *gossip.Lead) {
+		select {
+		case <-lead.Context().Done():
+		case <-time.After(seconds(rand.ExpFloat64() * 60)):
+		}
+	}
+	repeat := func(f func()) {
+		for ; ctx.Err() == nil; sleep(.5) {
+			f()
+		}
+	}
+	go repeat(func() { l.campaign(ctx, p, "default", 0, hold) })
+	go repeat(func() { l.campaign(ctx, p, "short", 3*time.Second, hold) })
+	go repeat(func() {
+		due := time.Now().Truncate(jobPeriod).Add(jobPeriod)
+		time.Sleep(time.Until(due))
+		if rand.N(5) == 0 { // a late host asks for an old run
+			due = due.Add(-jobPeriod * time.Duration(rand.N(40)))
+		}
+		l.campaign(ctx, p, "job", 0, func(lead *gossip.Lead) { l.runJob(ctx, p.host, lead, due.UTC().Format(time.RFC3339)) })
+	})
+}
+
+func (l *leads) campaign(ctx context.Context, p *process, name string, lease time.Duration, work func(*gossip.Lead)) {
+	lead, err := p.node.Campaign(ctx, name, gossip.CampaignOptions{Lease: lease})
+	if err != nil {
+		return
+	}
+	me := &holder{lead: lead, host: p.host}
+	if me.holds() { // or the process was paused since the grant
+		if old := l.holders[name]; old != nil && old.host != p.host {
+			l.expect(oneLeader, !old.holds(), "%s and %s hold %s", old.host, p.host, name)
+			l.expect(tokensGrow, lead.Term() > old.lead.Term(), "%s got token %d of %s after %d", p.host, lead.Term(), name, old.lead.Term())
+		}
+		l.holders[name] = me
+		work(lead)
+		if next := l.holders[name]; next.host != p.host {
+			l.expect(oneLeader, !me.holds(), "%s renewed %s after %s got it", p.host, name, next.host)
+		}
+	}
+	me.released = true
+	_ = lead.Release(context.Background()) // or it expires
+}
+
+func (l *leads) runJob(ctx context.Context, h *host, lead *gossip.Lead, id string) {
+	run, err := lead.StartRun(lead.Context(), gossip.RunOptions{ID: id})
+	if err != nil || !run.Started {
+		return
+	}
+	l.expect(runsOnce, l.runs[id] == nil, "%s and %s executed the run %s", l.runs[id], h, id)
+	l.runs[id], l.lastRun = h, l.now()
+	sleep(4)
+	_ = lead.FinishRun(ctx, run, 0) // or it counts as interrupted
+}
+
+// healthyMajority reports whether two of the three voters work and reach each other.
+func (l *leads) healthyMajority() bool {
+	healthy := slices.DeleteFunc(slices.Clone(l.hosts[:voterCount]), func(h *host) bool {
+		return l.now()-max(h.lastDown, h.lastBadDisk) < 1
+	})
+	for i, h := range healthy {
+		if slices.ContainsFunc(healthy[:i], h.linked) {
+			return true
+		}
+	}
+	return false
+}
+
+func (l *leads) observe() {
+	const electionLimit = 40
+	for _, name := range []string{"default", "short"} {
+		held := l.holders[name] != nil && l.holders[name].holds()
+		if held || l.regrouped || !l.healthyMajority() {
+			l.filled[name] = l.now()
+			continue
+		}
+		l.expect(leaderElected, l.now()-l.filled[name] < electionLimit, "%s has no leader since %.1f", name, l.filled[name])
+	}
+}
+
+func (l *leads) recovered(expect expectation) {
+	if l.regrouped && !l.repaired && len(l.running()) >= voterCount { // as status tells the operator
+		l.repaired = l.nameVoters(l.present()[:voterCount], false) == nil
+	}
+	expect(jobRuns, l.now()-l.lastRun < 3*jobPeriod.Seconds(), "the job has not run since %.1f", l.lastRun)
+}

@@ -1,0 +1,225 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	seedFlag     = flag.Uint64("sim.seed", 0, "the first seed of TestSearch; 0 draws one")
+	durationFlag = flag.Duration("sim.duration", 0, "how long TestSearch starts new seeds")
+	faultsFlag   = flag.String("sim.faults", "", "the kinds of fault, separated by commas; all by default")
+	checksFlag   = flag.String("sim.checks", "", "a regular expression for the checks that count; all by default")
+	planFlag     = flag.String("sim.plan", "", "a plan `file` that TestSearch runs instead, with the agents' logs")
+	outFlag      = flag.String("sim.out", os.TempDir(), "the `directory` for failing plans")
+	shrinkFlag   = flag.Duration("sim.shrink", 20*time.Second, "the time limit for shrinking each failure")
+)
+
+// result is what a child process reports.
+type result struct {
+	Traffic    uint32 // a hash of the times and sizes of all packets
+	Faults     int    // that took effect
+	Applied    map[check]int
+	Violations map[check]string // the first of each check
+	cpu        time.Duration
+}
+
+// play runs a plan in a child process, because the goroutines of killed agents never end.
+func play(t *testing.T, p plan, verbose bool) result {
+	t.Helper()
+	if scheduler == nil {
+		t.Skip("needs the seeded runtime; use make test or make simulate-agents")
+	}
+	dir := t.TempDir()
+	defer os.RemoveAll(dir)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, must(os.Executable()), "-test.run=^TestChild$", fmt.Sprint("-test.v=", verbose))
+	cmd.Dir = dir
+	cmd.Env = []string{planVariable + "=" + string(must(json.Marshal(p))), fmt.Sprint("HEARTBEAT_REPLAY_SEED=", p.Seed),
+		"GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=2GiB"}
+	output, err := cmd.CombinedOutput()
+	if verbose {
+		fmt.Printf("%s", output)
+	}
+	var r result
+	data, readErr := os.ReadFile(filepath.Join(dir, resultFile))
+	if err := cmp.Or(err, readErr, json.Unmarshal(data, &r)); err != nil {
+		return result{Violations: map[check]string{agentRuns: fmt.Sprintf("%v: %.3000s", err, output)}}
+	}
+	r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	return r
+}
+
+func readPlan(t *testing.T, path string) (p plan) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(data, []byte("\ufeff"))))
+	decoder.DisallowUnknownFields()
+	if err := cmp.Or(err, decoder.Decode(&p)); err != nil {
+		t.Fatalf("cannot read the plan %s: %v", path, err)
+	}
+	return p
+}
+
+// shrink removes faults for as long as the check still fails.
+func shrink(t *testing.T, p plan, c check) plan {
+	deadline := time.Now().Add(*shrinkFlag)
+	for size := len(p.Faults) / 2; size > 0; size /= 2 {
+		for end := len(p.Faults); end > 0 && time.Now().Before(deadline); end -= size {
+			smaller := p
+			smaller.Faults = slices.Concat(p.Faults[:max(0, end-size)], p.Faults[end:])
+			if play(t, smaller, false).Violations[c] != "" {
+				p = smaller
+			}
+		}
+	}
+	return p
+}
+
+// reportShrunk fails the test, and saves a smaller plan with the same violation.
+func reportShrunk(t *testing.T, p plan, c check, violation string) {
+	path := filepath.Join(*outFlag, fmt.Sprintf("%s-%d.json", c, p.Seed))
+	data := bytes.ReplaceAll(must(json.Marshal(shrink(t, p, c))), []byte(`{"Kind"`), []byte("\n  {\"Kind\""))
+	t.Errorf("seed %d: %s: %s\nguarantee: %s\nreplay with: GOTOOLCHAIN=%s make simulate-agents PLAN=%s",
+		p.Seed, c, violation, guarantees[c], strings.Fields(runtime.Version())[0], path)
+	if err := cmp.Or(os.MkdirAll(*outFlag, 0o777), os.WriteFile(path, append(data, '\n'), 0o666)); err != nil {
+		t.Errorf("cannot save the plan: %v", err)
+	}
+}
+
+// selection returns the kinds of fault and the checks that the flags name.
+func selection(t *testing.T) (kinds []string, checks []check) {
+	kinds = allFaults
+	if *faultsFlag != "" {
+		kinds = strings.Split(*faultsFlag, ",")
+	}
+	for _, kind := range kinds {
+		if !slices.Contains(allFaults, kind) {
+			t.Fatalf("unknown fault %q; choose from %v", kind, allFaults)
+		}
+	}
+	all := slices.Sorted(maps.Keys(guarantees))
+	pattern, err := regexp.Compile(*checksFlag)
+	if err != nil || !slices.ContainsFunc(all, func(c check) bool { return pattern.MatchString(string(c)) }) {
+		t.Fatalf("%q is not a regular expression for any of %v", *checksFlag, all)
+	}
+	// A run that crashed has checked nothing, so that always counts.
+	return kinds, slices.DeleteFunc(all, func(c check) bool { return c != agentRuns && !pattern.MatchString(string(c)) })
+}
+
+// TestSearch is make simulate-agents.
+func TestSearch(t *testing.T) {
+	if *planFlag != "" {
+		p := readPlan(t, *planFlag)
+		p.Seed = cmp.Or(*seedFlag, p.Seed)
+		for c, violation := range play(t, p, true).Violations {
+			t.Errorf("%s: %s", c, violation)
+		}
+		return
+	}
+	if *durationFlag == 0 {
+		t.Skip("run make simulate-agents")
+	}
+	kinds, checks := selection(t)
+	first := cmp.Or(*seedFlag, uint64(rand.Uint32()))
+	fmt.Println("first seed:", first)
+	total, failed, seed := result{Applied: map[check]int{}}, map[check][]uint64{}, first
+	for began := time.Now(); seed == first || time.Since(began) < *durationFlag; seed++ {
+		p := newPlan(seed, kinds)
+		r := play(t, p, false)
+		total.Faults, total.cpu = total.Faults+r.Faults, total.cpu+r.cpu
+		for _, c := range checks {
+			total.Applied[c] += r.Applied[c]
+			if r.Violations[c] == "" {
+				continue
+			}
+			if failed[c] == nil {
+				reportShrunk(t, p, c, r.Violations[c])
+			} else {
+				t.Errorf("seed %d: %s: %s", seed, c, r.Violations[c])
+			}
+			failed[c] = append(failed[c], seed)
+		}
+	}
+	fmt.Printf("%d seeds, %d faults, %.0f per CPU minute\n", seed-first, total.Faults, float64(total.Faults)/total.cpu.Minutes())
+	fmt.Printf("%-22s %9s  %s\n", "CHECK", "APPLIED", "FAILING SEEDS")
+	for _, c := range checks {
+		fmt.Printf("%-22s %9d  %s\n", c, total.Applied[c], strings.Trim(fmt.Sprint(failed[c]), "[]"))
+	}
+}
+
+// Any change to the agent reorders a run, so make test uses only faults and checks that hold on every seed.
+var (
+	settledFaults = strings.Fields("kill restart reboot power pause cut full slowdisk rotate rolling-restart")
+	settledChecks = []check{agentRuns, oneLeader, tokensGrow, runsOnce, writesSurvive, keysRetired, sessionReleased}
+)
+
+func TestFixedSeeds(t *testing.T) {
+	for seed := range uint64(8) {
+		p := newPlan(seed+1, settledFaults)
+		for c, violation := range play(t, p, false).Violations {
+			if slices.Contains(settledChecks, c) {
+				reportShrunk(t, p, c, violation)
+			}
+		}
+	}
+}
+
+// The name of each file begins with the check that once failed.
+func TestRegressions(t *testing.T) {
+	for _, path := range must(filepath.Glob("testdata/*.json")) {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			r, applied := play(t, readPlan(t, path), false), 0
+			for c := range guarantees {
+				named := strings.HasPrefix(filepath.Base(path), string(c))
+				if named {
+					applied += r.Applied[c]
+				}
+				if r.Violations[c] != "" && (named || slices.Contains(settledChecks, c)) {
+					t.Errorf("%s: %s\nreplay with: make simulate-agents PLAN=%s", c, r.Violations[c], must(filepath.Abs(path)))
+				}
+			}
+			if applied == 0 {
+				t.Error("the check in the file's name never applied")
+			}
+		})
+	}
+}
+
+func TestChecksCiteTheGuarantees(t *testing.T) {
+	var text string
+	for _, page := range []string{"guarantees.md", "reference/state.md", "agent-simulation.md"} {
+		text += strings.Join(strings.Fields(string(must(os.ReadFile("../../../../docs/"+page)))), " ")
+	}
+	for c, quote := range guarantees {
+		if !strings.Contains(text, quote) {
+			t.Errorf("%s cites %q, which the manual no longer says", c, quote)
+		}
+	}
+}
+
+func TestRunsReplay(t *testing.T) {
+	p := plan{Seed: 1, Hosts: 3, Workloads: []string{"sessions"}, Faults: []fault{{Kind: "kill", At: 50, For: 1, Hosts: []int{1}}}}
+	first, second := play(t, p, false), play(t, p, false)
+	if first.Traffic == 0 || first.Traffic != second.Traffic {
+		t.Errorf("two runs of one plan differ, or sent nothing:\n%+v\n%+v", first, second)
+	}
+}

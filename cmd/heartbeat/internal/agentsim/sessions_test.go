@@ -1,0 +1,192 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"heartbeat/gossip"
+)
+
+// sessions runs a server on each host, whose clients come, go and vanish. With "moves" they also reconnect to other
+// hosts, and with "backlog" no releaser works during the faults.
+type sessions struct {
+	*world
+	byID map[string]*client
+	all  []*client
+}
+
+// client has a row in the application's database, as in docs/sessions.md.
+type client struct {
+	id    string
+	ttl   float64
+	owner *process // that opened its session
+	epoch uint64
+
+	boot, disk        int // the host's counts of boots and wipes at that time
+	opened, closed    float64
+	row, left         bool
+	saved, replicated bool
+	closeSaved        bool // on the owner's disk
+	closeReplicated   bool // and on every node that can have a copy
+}
+
+func (c *client) connected() bool { return !c.left && c.owner.host.on && c.owner.host.boots == c.boot }
+
+func newSessions(w *world) *sessions {
+	s := &sessions{world: w, byID: map[string]*client{}}
+	for _, h := range w.hosts {
+		go s.serve(h)
+	}
+	return s
+}
+
+func (s *sessions) serve(h *host) {
+	random := h.random(1)
+	sleep(5 + random.Float64())
+	for n := 0; ; n++ {
+		sleep(.5)
+		p, action, pick := h.running(), random.IntN(10), random.Int()
+		if p == nil {
+			continue
+		}
+		var ids []string
+		for _, c := range s.all {
+			if c.owner.host == h && c.connected() {
+				ids = append(ids, c.id)
+			}
+		}
+		if n%4 == 0 {
+			s.keepAlive(p, ids)
+		}
+		switch {
+		case s.quiet:
+		case action < 4 || len(ids) < 10:
+			s.open(p, fmt.Sprint(h, "-", n), []float64{15, 60}[pick%2])
+		case action < 6:
+			s.close(p, s.byID[ids[pick%len(ids)]])
+		case action == 6:
+			s.byID[ids[pick%len(ids)]].left = true
+		case action == 7 && s.has("moves"):
+			if c := s.all[pick%len(s.all)]; c.row && c.owner.host != h {
+				s.open(p, c.id, c.ttl)
+			}
+		}
+	}
+}
+
+func (s *sessions) keepAlive(p *process, ids []string) {
+	var unknown []string
+	p.do(func() { unknown, _ = p.node.KeepAliveSessions(ids, nil) })
+	for _, id := range unknown {
+		s.open(p, id, s.byID[id].ttl)
+	}
+}
+
+func (s *sessions) open(p *process, id string, ttl float64) {
+	var opened gossip.Session
+	p.do(func() { opened = must(p.node.OpenSession(gossip.Session{ID: id, TTL: seconds(ttl)})) })
+	if s.byID[id] == nil {
+		s.byID[id] = &client{}
+		s.all = append(s.all, s.byID[id])
+	}
+	h := p.host
+	*s.byID[id] = client{id: id, ttl: ttl, owner: p, epoch: opened.Epoch, boot: h.boots, disk: h.wipes, opened: s.now(), row: true}
+	s.logf("== %s opens %s, epoch %d", h, id, opened.Epoch)
+}
+
+func (s *sessions) close(p *process, c *client) {
+	var err error
+	p.do(func() { err = p.node.CloseSession(c.id) })
+	s.logf("== %s closes %s: %v", p.host, c.id, err)
+	c.left, c.row, c.closed = true, false, s.now()
+	time.AfterFunc(time.Second, func() { // "A change is not durable in its first second."
+		c.closeSaved = err == nil && max(p.host.lastDown, p.host.lastBadDisk+diskRecovery) < c.closed
+		c.closeReplicated = c.closeSaved && !slices.ContainsFunc(s.present(), func(h *host) bool {
+			return !h.steady(2*healTime) || h.lastBadDisk+diskRecovery > c.closed
+		})
+	})
+}
+
+// diskRecovery covers a slow commit in progress, and the wait before a failed one is repeated.
+const diskRecovery = 5
+
+func (s *sessions) attach(ctx context.Context, p *process) {
+	go func() {
+		for {
+			releases, err := p.node.ClaimReleases(ctx, 100, 10*time.Second)
+			if err != nil {
+				return
+			}
+			sleep(.05)
+			for s.has("backlog") && !s.quiet {
+				sleep(1)
+			}
+			for _, r := range releases {
+				s.release(p.host, r)
+				p.node.FinishRelease(r, nil)
+			}
+		}
+	}()
+}
+
+func (s *sessions) release(by *host, r gossip.SessionRelease) {
+	c, at := s.byID[r.Session.ID], r.At.Sub(s.began).Seconds()
+	s.logf("== %s releases %s, epoch %d, %s at %.1f", by, c.id, r.Session.Epoch, r.Kind, at)
+	if r.Session.Epoch < c.epoch {
+		return
+	}
+	if c.staysClosed(r.Kind) && at > c.closed+1 {
+		s.expect(sessionClosed, false, "%s released %s as %s, which was closed at %.1f", by, c.id, r.Kind, c.closed)
+	}
+	if c.row && c.connected() {
+		s.expect(sessionKept, c.owner.host.longOutage(at), "%s released the connected %s as %s at %.1f", by, c.id, r.Kind, at)
+	}
+	c.row = false
+}
+
+// staysClosed reports whether the node that would cause such a release must know of the close.
+func (c *client) staysClosed(kind string) bool {
+	return c.closeReplicated || c.closeSaved && kind == "expired" && c.owner.host.wipes == c.disk
+}
+
+// longOutage reports whether an outage justifies a release at that time.
+func (h *host) longOutage(at float64) bool {
+	const grace, restartTime, rejoinTime = 10, 30, 1
+	return slices.ContainsFunc(h.outages, func(o outage) bool {
+		length := min(at, o.to) - o.from + rejoinTime
+		return at < o.to+healTime && (length > restartTime || o.silent && length > grace)
+	})
+}
+
+// observe notes which sessions have become durable.
+func (s *sessions) observe() {
+	now := s.now()
+	calm := !slices.ContainsFunc(s.present(), func(h *host) bool { return !h.steady(healTime) || now-h.lastBadDisk < diskRecovery })
+	for _, c := range s.all {
+		if h := c.owner.host; !c.owner.dead && now-max(c.opened, h.lastDown) > 1 {
+			c.saved = c.saved || now-h.lastBadDisk > diskRecovery
+			c.replicated = c.replicated || calm
+		}
+	}
+}
+
+func (s *sessions) recovered(expect expectation) {
+	for _, c := range s.all {
+		switch h := c.owner.host; {
+		case c.connected():
+			expect(sessionRevoked, c.row, "keepalives of %s succeed on %s, although it was released", c.id, h)
+		case c.closeSaved:
+			open := false
+			if p := h.running(); p != nil {
+				_, open = p.node.Sessions().Get(c.id)
+			}
+			expect(sessionClosed, !open, "%s is open, although it was closed at %.1f", c.id, c.closed)
+		case c.replicated || c.saved && h.wipes == c.disk:
+			expect(sessionReleased, !c.row, "%s, opened on %s at %.1f, was never released", c.id, h, c.opened)
+		}
+	}
+}

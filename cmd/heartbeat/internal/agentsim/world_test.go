@@ -1,0 +1,204 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	healthcheck "heartbeat/cmd/heartbeat/internal/services/check"
+	"heartbeat/gossip"
+	"heartbeat/simulator/fabric"
+)
+
+const (
+	planVariable = "HEARTBEAT_SIMULATED_PLAN"
+	resultFile   = "result.json"
+	// recoveryLimit covers the longest documented wait, that of a restarted node for a majority.
+	recoveryLimit = 720.0
+)
+
+// world is one run. It needs no locks: the seeded runtime switches goroutines only where they block.
+type world struct {
+	plan
+	result    result
+	began     time.Time
+	net       *fabric.Network
+	hosts     []*host
+	active    []*fault // network faults
+	workloads []workload
+	quiet     bool // clients make no changes
+	packets   int
+	regrouped bool // the voters were reconfigured, or one may have lost its state
+}
+
+// workload is a set of clients with the checks of what they observe.
+type workload interface {
+	// attach starts the clients that live and die with an agent's process.
+	attach(ctx context.Context, p *process)
+	// observe checks what must hold during faults.
+	observe()
+	// recovered checks what must hold some time after the last fault. It is repeated until that holds.
+	recovered(expect expectation)
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+func sleep(s float64)                 { time.Sleep(seconds(s)) }
+func (w *world) now() float64         { return time.Since(w.began).Seconds() }
+
+func (w *world) logf(format string, args ...any) {
+	line := fmt.Sprintf(format, args...) // in any case, so that the log does not change the run
+	line = fmt.Sprintf("%8.3f %s", w.now(), strings.TrimSpace(line))
+	if testing.Verbose() {
+		println(line)
+	}
+}
+
+// TestChild runs one plan for play, in the working directory.
+func TestChild(t *testing.T) {
+	text := os.Getenv(planVariable)
+	if text == "" {
+		t.Skip("the other tests start this one")
+	}
+	w := &world{result: result{Applied: map[check]int{}, Violations: map[check]string{}}}
+	if err := cmp.Or(json.Unmarshal([]byte(text), &w.plan), os.Mkdir("services", 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	healthcheck.DialTCP = w.dialOwnService
+	synctest.Test(t, func(t *testing.T) {
+		w.run()
+		if err := os.WriteFile(resultFile, must(json.Marshal(w.result)), 0o600); err != nil {
+			panic(err)
+		}
+		syscall.Exit(0) // the bubble would wait for the killed agents
+	})
+}
+
+func (w *world) run() {
+	w.start()
+	go w.monitor()
+	var faults sync.WaitGroup
+	for _, f := range w.plan.Faults {
+		faults.Go(func() { w.inject(&f) })
+	}
+	sleep(20 - w.now())
+	w.quiet = true
+	sleep(5)
+	idle := w.packetRate()
+	w.quiet = false
+	faults.Wait()
+	sleep(5)
+	w.quiet = true
+	w.logf("== all faults have ended")
+	w.awaitRecovery(idle)
+}
+
+func (w *world) start() {
+	w.began = time.Now()
+	w.net = fabric.New(fabric.Config{Seed: w.Seed, Links: w.link, Tap: w.tap, AfterFunc: afterFuncOutsideProcesses})
+	count := w.Hosts
+	for _, f := range w.Faults {
+		count = max(count, slices.Max(f.Hosts)+1)
+	}
+	for i := range count {
+		w.hosts = append(w.hosts, &host{w: w, index: i, name: fmt.Sprint("n", i), absent: i >= w.Hosts})
+	}
+	w.workloads = []workload{members{w}}
+	for _, name := range w.Workloads {
+		switch name {
+		case "sessions":
+			w.workloads = append(w.workloads, newSessions(w))
+		case "state":
+			w.workloads = append(w.workloads, newState(w))
+		case "leads":
+			w.workloads = append(w.workloads, newLeads(w))
+		case "moves", "backlog", "keys": // options of the others
+		default:
+			panic("the plan has an unknown workload: " + name)
+		}
+	}
+	key := must(gossip.GenerateKey(256))
+	for _, h := range w.present() {
+		must(gossip.CreateKeyring(h.keyring(), key))
+		h.boot()
+		sleep(.2)
+	}
+}
+
+func (w *world) tap(from, to int, _ fabric.Proto, payload []byte) {
+	w.packets++
+	w.result.Traffic = w.result.Traffic*16777619 + uint32(time.Now().UnixNano()) + uint32(from<<24+to<<16+len(payload))
+}
+
+// packetRate waits, and returns the packets and stream writes per host and second.
+func (w *world) packetRate() float64 {
+	const window = 20
+	before := w.packets
+	sleep(window)
+	return float64(w.packets-before) / window / float64(len(w.present()))
+}
+
+// present returns the hosts that have joined and were not removed for good.
+func (w *world) present() []*host {
+	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.absent })
+}
+
+// running returns the agents that a client can call now.
+func (w *world) running() (all []*process) {
+	for _, h := range w.hosts {
+		if p := h.running(); p != nil {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// awaitRecovery checks liveness. Only its last round counts.
+func (w *world) awaitRecovery(idle float64) {
+	deadline := w.now() + recoveryLimit
+	for sleep(45); ; {
+		for _, h := range w.hosts {
+			if agents := w.running(); h.absent && len(agents) > 0 { // as an operator would; it may be forgotten already
+				_ = agents[rand.N(len(agents))].api.ForceLeave(context.Background(), h.name, false)
+			}
+		}
+		var round []func()
+		recovered := true
+		expect := func(c check, ok bool, format string, args ...any) {
+			if !ok && recovered {
+				w.logf("== not recovered: "+format, args...)
+				recovered = false
+			}
+			round = append(round, func() { w.expect(c, ok, format, args...) })
+		}
+		rate := w.packetRate()
+		expect(trafficIdle, rate <= 2*idle, "a host sends %.1f packets per second, and sent %.1f before", rate, idle)
+		for _, load := range w.workloads {
+			load.recovered(expect)
+		}
+		if recovered || w.now() > deadline {
+			for _, record := range round {
+				record()
+			}
+			return
+		}
+	}
+}
