@@ -129,6 +129,10 @@ type agent struct {
 	// the last look.
 	joined, accompanied atomic.Bool
 	known               []membership.Member // of the last run
+	// fallback replaces known after a clean stop: see rejoin. Owned by serve.
+	fallback []membership.Member
+	// stopped says that the agent ends without having been told to leave its cluster.
+	stopped atomic.Bool
 	// failed says that an error stops the agent, so its next run rejoins.
 	failed atomic.Bool
 	// refusals are why the last attempt to join failed; nil before one has.
@@ -325,6 +329,7 @@ func (a *agent) end(cause error) error {
 	a.failed.Store(cause != nil)
 	leftByAPI := a.node.Info().Left
 	if !leftByAPI {
+		a.stopped.Store(true)
 		a.handOver()
 		a.leave()
 	}

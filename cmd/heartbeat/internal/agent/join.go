@@ -30,7 +30,9 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 	}
 	settled := make(chan struct{})
 	a.settled = settled
-	a.work.Go(func() { a.joinUntil(ctx, seeds, known, sync.OnceFunc(func() { close(settled) })) })
+	fallback := a.fallback
+	a.fallback = nil // other seeds may be meant to lead to another cluster
+	a.work.Go(func() { a.joinUntil(ctx, seeds, known, fallback, sync.OnceFunc(func() { close(settled) })) })
 }
 
 func (a *agent) currentSeeds() []string {
@@ -41,10 +43,10 @@ func (a *agent) currentSeeds() []string {
 }
 
 // joinUntil calls settled once its first attempt is over.
-func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membership.Member, settled func()) {
+func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback []membership.Member, settled func()) {
 	defer settled()
 	a.log.Info().Strs("seeds", seeds).Int("known_members", len(known)).Msg("joining the cluster")
-	result, err := a.node.Rejoin(ctx, seeds, known, func(attempt int, wait time.Duration, err error) {
+	result, err := a.rejoin(ctx, seeds, known, fallback, func(attempt int, wait time.Duration, err error) {
 		settled()
 		failed := describeFailures(err, seeds, len(known))
 		a.refusals.Store(&failed)
@@ -70,6 +72,40 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membershi
 		line = line.Strs("failed", failures)
 	}
 	line.Msg("joined the cluster")
+}
+
+// seedsHeadStart is how long only the seeds are tried after a clean stop.
+const seedsHeadStart = 2 * time.Second
+
+// rejoin is Node.Rejoin that also tries the fallback members if the seeds do not answer. They are tried separately, so
+// that their absence does not keep a node that is its own seed from starting the cluster.
+func (a *agent) rejoin(ctx context.Context, seeds []string, known, fallback []membership.Member,
+	report func(attempt int, wait time.Duration, err error),
+) (gossip.JoinResult, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	found := make(chan gossip.JoinResult, 1)
+	if len(fallback) > 0 {
+		a.work.Go(func() {
+			select {
+			case <-time.After(seedsHeadStart):
+			case <-ctx.Done():
+				return
+			}
+			if a.node.View().Count(membership.Alive) > 1 { // a seed has answered, and the join is being confirmed
+				return
+			}
+			if result, err := a.node.Rejoin(ctx, nil, fallback, nil); err == nil && len(result.Joined) > 0 {
+				found <- result
+				cancel()
+			}
+		})
+	}
+	result, err := a.node.Rejoin(ctx, seeds, known, report)
+	if err != nil && len(found) > 0 {
+		return <-found, nil
+	}
+	return result, err
 }
 
 // describeFailures says for each seed why it failed; the members of the last

@@ -24,6 +24,10 @@ type keeper struct {
 	earlier []knownMember
 	asOf    time.Time
 	last    snapshot // as of its last change
+
+	seeds      []string // sorted; those of the start for load, and the current ones for save
+	stopped    bool     // this run leaves only because the agent is stopped
+	seedsFirst bool     // the last run did so with the same seeds, so its members are used if those do not answer
 }
 
 func newKeeper(file stateFile, cluster string) *keeper {
@@ -44,16 +48,18 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		case s.Cluster != k.cluster && (k.lineage == nil || !k.lineage.accepted(s.Cluster)):
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		}
+		k.seedsFirst = s.Left && !rejoin && len(k.seeds) > 0 && slices.Equal(s.StoppedWith, k.seeds)
+		ended := s.Left && !rejoin && !k.seedsFirst
 		for i, m := range slices.Concat(s.Members, s.Departed) {
 			if m.Name != self {
-				m.Departed = i >= len(s.Members) || s.Left && !rejoin
+				m.Departed = i >= len(s.Members) || ended
 				k.earlier, members = append(k.earlier, m), append(members, m.member())
 			}
 		}
 		if k.asOf = s.AsOf; k.asOf.IsZero() {
 			k.asOf = slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
 		}
-		if s.Left && !rejoin {
+		if ended {
 			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully: its members are not used to rejoin (leave.rejoin)")
 		}
 		return nil
@@ -79,6 +85,9 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 func (k *keeper) save(view *membership.View, left bool) bool {
 	s := snapshotOf(view, k.cluster, k.earlier)
 	s.Left = left
+	if left && k.stopped {
+		s.StoppedWith = k.seeds
+	}
 	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { _, known := view.Member(m.Name); return !known }) {
 		s.AsOf = k.asOf
 	}

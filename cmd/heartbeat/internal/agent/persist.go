@@ -67,6 +67,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	a.history = newHistory(file, cluster)
 	a.history.load()
 	members := newKeeper(file, cluster)
+	members.seeds = slices.Sorted(slices.Values(a.currentSeeds()))
 	var accounted <-chan struct{}
 	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
 		accounted = a.node.Expect(earlier, members.asOf)
@@ -74,7 +75,11 @@ func (a *agent) recall(cfg gossip.Config) {
 			a.node.KeepAddress(netip.Addr{})
 		}
 	}
-	a.known = members.rejoinThrough()
+	if members.seedsFirst {
+		a.fallback = members.rejoinThrough()
+	} else {
+		a.known = members.rejoinThrough()
+	}
 	a.savers.members = newSaver(&members.stateFile, func(final bool) bool {
 		select {
 		case <-accounted:
@@ -82,6 +87,7 @@ func (a *agent) recall(cfg gossip.Config) {
 		default:
 			members.dropPruned(a.node)
 		}
+		members.seeds, members.stopped = slices.Sorted(slices.Values(a.currentSeeds())), a.stopped.Load()
 		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
 	})
 	a.history.begin(a.node.View())

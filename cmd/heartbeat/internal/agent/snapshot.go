@@ -20,6 +20,8 @@ type snapshot struct {
 	Members []knownMember `json:"members"`
 	// Departed are not used to rejoin, because they or this node left. Earlier releases try all Members.
 	Departed []knownMember `json:"departed,omitempty"`
+	// StoppedWith are the seeds of an agent that left only because it was stopped, and is expected back.
+	StoppedWith []string `json:"stopped_with,omitempty"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
 }
@@ -122,5 +124,6 @@ func (s *snapshot) add(m knownMember) {
 // sameMembers tells whether saving b over a would change nothing.
 func sameMembers(a, b snapshot) bool {
 	return a.Node == b.Node && a.Cluster == b.Cluster && a.Left == b.Left && a.AsOf.Equal(b.AsOf) &&
-		slices.Equal(a.Members, b.Members) && slices.Equal(a.Departed, b.Departed)
+		slices.Equal(a.Members, b.Members) && slices.Equal(a.Departed, b.Departed) &&
+		slices.Equal(a.StoppedWith, b.StoppedWith)
 }
