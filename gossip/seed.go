@@ -132,7 +132,8 @@ func selfCheck(advertised netip.AddrPort, bind string, port int) func(netip.Addr
 	}
 }
 
-// hostAddrs returns the addresses of this host.
+// hostAddrs returns the addresses of this host, except those of interfaces that are down. IPVS puts every service
+// address on such an interface of every host, and forwards its connections elsewhere.
 func hostAddrs() map[netip.Addr]bool {
 	local, err := net.InterfaceAddrs()
 	if err != nil {
@@ -142,6 +143,18 @@ func hostAddrs() map[netip.Addr]bool {
 	for _, a := range local {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {
 			addrs[p.Addr().Unmap()] = true
+		}
+	}
+	ifaces, _ := net.Interfaces() // without a list, all count as up
+	for _, iface := range ifaces {
+		if iface.Flags&net.FlagUp != 0 {
+			continue
+		}
+		unused, _ := iface.Addrs()
+		for _, a := range unused {
+			if p, err := netip.ParsePrefix(a.String()); err == nil {
+				delete(addrs, p.Addr().Unmap())
+			}
 		}
 	}
 	return addrs
