@@ -77,6 +77,7 @@ func choose(s situation) (choice, bool) {
 		find(list, next.proven),
 		find(toSeeds, next.addr),
 		first(toSeeds),
+		s.facingFirstMembers(family),
 		fresh,
 		find(atHome, next.addr),
 		best(atHome))
@@ -98,6 +99,22 @@ func choose(s situation) (choice, bool) {
 		return s.last, false
 	}
 	return next, true
+}
+
+// facingFirstMembers returns the address on another interface whose subnet has all members, for the first node of a
+// cluster. That node had no seed to show which network the cluster uses.
+func (s situation) facingFirstMembers(list []hostAddr) hostAddr {
+	if len(s.seeds) > 0 || len(s.members) == 0 || s.last.saved.IsValid() {
+		return hostAddr{}
+	}
+	a := ownFor(list, find(s.host, s.members[0].from))
+	elsewhere := func(r route) bool {
+		return !netip.PrefixFrom(a.addr, a.bits).Contains(r.to) || find(s.host, r.to).addr.IsValid()
+	}
+	if a.iface == s.last.iface || find(s.host, a.addr).bridge || slices.ContainsFunc(s.members, elsewhere) {
+		return hostAddr{}
+	}
+	return a
 }
 
 // membersUseIPv4 reports whether most members do, and neither a bind to "::" nor a test has decided against it.

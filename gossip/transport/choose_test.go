@@ -91,6 +91,10 @@ func TestChoose(t *testing.T) {
 		"saved before seeds":  {"saved 10.0.0.5, seed 10.7.0.1 10.0.2.15, " + nat + v4 + to4},
 		"saved comes late":    {"saved 10.0.0.5, " + nat + "member 10.0.0.1 10.0.2.15 -> 10.0.2.15", nat + v4 + to4},
 
+		"first host":            {nat + v4 + " -> 10.0.2.15", nat + v4 + on4 + to4},
+		"first host, saved":     {"saved 10.0.2.15, " + nat + v4 + on4 + " -> 10.0.2.15"},
+		"first host, container": {v4 + to4, v4 + ", docker0 172.17.0.1, member 172.17.0.2 172.17.0.1" + to4},
+
 		"late IPv4":              {"saved 10.0.0.5, " + v6 + on6 + to6, both + to4},
 		"late, new IPv4":         {"saved 10.0.0.4, " + v6 + on6 + to6, both + to4},
 		"late IPv4, no state":    {v6 + ", member 10.0.0.1" + to6, nat + both + on4 + to4},
