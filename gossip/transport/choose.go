@@ -33,6 +33,8 @@ type choice struct {
 	saved  netip.Addr // the address by which the cluster came to know the node; the host may lack it
 	proven netip.Addr // see Transport.Prefer
 	onIPv4 int        // how many members used IPv4
+
+	beside []hostAddr // the addresses on other networks while the home interface last had its own
 }
 
 // choose decides which address to advertise. It returns false if the last one is gone and none can replace it.
@@ -83,6 +85,7 @@ func choose(s situation) (choice, bool) {
 		best(atHome))
 	if lasting.routable() {
 		next.hostAddr, next.home = lasting, lasting.iface
+		next.beside = filter(s.host, func(a hostAddr) bool { return a.iface != lasting.iface })
 		if member && !next.saved.IsValid() {
 			next.saved = lasting.addr
 		}
@@ -90,7 +93,8 @@ func choose(s situation) (choice, bool) {
 	}
 
 	// These stand in until the home interface has an address again.
-	next.hostAddr = cmp.Or(find(list, next.addr), best(filter(family, func(a hostAddr) bool { return a.uplink })))
+	mayStandIn := func(a hostAddr) bool { return a.uplink && !s.onOtherNetwork(a) }
+	next.hostAddr = cmp.Or(find(list, next.addr), best(filter(family, mayStandIn)))
 	if s.iface != "" || !s.last.addr.IsValid() {
 		sameFamily := func(a hostAddr) bool { return s.families == anyFamily || isIPv4(a) }
 		next.hostAddr = cmp.Or(next.hostAddr, best(filter(list, sameFamily)))
@@ -127,6 +131,13 @@ func (s situation) membersUseIPv4() bool {
 
 func (s situation) membersOnIPv4() int {
 	return len(filter(s.members, func(r route) bool { return r.to.Is4() }))
+}
+
+// onOtherNetwork reports whether a member's host had the address all along, on a network without members, such as one
+// for management. Gossip may work there, but the host's services would be listed where they do not listen.
+func (s situation) onOtherNetwork(a hostAddr) bool {
+	neighbor := func(r route) bool { return netip.PrefixFrom(a.addr, a.bits).Contains(r.to) }
+	return len(s.members) > 0 && find(s.last.beside, a.addr).addr.IsValid() && !slices.ContainsFunc(s.members, neighbor)
 }
 
 // wantsIPv4 selects the family where the members do not.

@@ -82,6 +82,11 @@ func TestChoose(t *testing.T) {
 		"other uplink":      {v4 + to4, nat + " -> 10.0.2.15", "nat0 10.0.2.15 -> 10.0.2.15", nat + v4 + to4},
 		"bridge takes over": {v4 + to4, "br0 10.0.0.5" + to4, "br0 10.0.0.6, eth0 10.0.0.7 -> 10.0.0.6"},
 
+		"data link lost":         {"saved 10.0.0.5, " + nat + v4 + on4 + to4, nat + " -> gone", nat + v4 + to4},
+		"data link renumbered":   {"saved 10.0.0.5, " + nat + v4 + on4 + to4, nat + "eth0 10.1.0.5 -> 10.1.0.5"},
+		"new interface":          {v4 + on4 + to4, nat + " -> 10.0.2.15"},
+		"second link to members": {v4 + ", eth1 10.0.0.6" + on4 + to4, "eth1 10.0.0.6 default -> 10.0.0.6"},
+
 		"route to the seed":   {nat + v4 + " -> 10.0.2.15", nat + v4 + ", seed 10.0.0.1 10.0.0.5" + to4},
 		"any seed's route":    {v4 + to4, nat + v4 + ", seed 10.7.0.1 10.0.2.15, seed 10.0.0.1 10.0.0.5" + to4},
 		"own seed":            {nat + v4 + ", seed 10.0.0.5 10.0.0.5" + to4},

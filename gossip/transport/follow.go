@@ -62,7 +62,8 @@ func (t *Transport) Hint(h Hints) {
 // Follow rereads this host's addresses, which may appear late or change, and returns the one to advertise from now on.
 // It keeps the current address unless the Hints call for another, or it is a loopback or container bridge address and
 // other hosts can now reach another. If the address is gone, it selects another on the same interface, or else the
-// default route's. If Config.Bind names an interface, the transport then listens on the new address.
+// default route's, unless the host had that all along on a network without Hints.Members.
+// If Config.Bind names an interface, the transport then listens on the new address.
 //
 // After an error, nothing has changed. Follow is cheap if the addresses and hints are unchanged.
 func (t *Transport) Follow() (netip.Addr, error) {
@@ -164,6 +165,9 @@ func (t *Transport) Prefer(addr netip.Addr, otherInterface bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	trial := t.situation(host)
+	if find(host, s.last.addr).noLink && trial.onOtherNetwork(find(host, addr)) {
+		return false
+	}
 	trial.last.onIPv4 = trial.membersOnIPv4()
 	if trial.last.proven = addr; find(host, s.last.saved).addr.IsValid() {
 		trial.last.saved = addr

@@ -24,6 +24,7 @@ type hostAddr struct {
 	// describe sets these.
 	iface  string
 	down   bool
+	noLink bool // it is down, or has no carrier
 	bridge bool // other hosts usually cannot reach a bridge of containers or virtual machines
 	uplink bool // the default route uses it
 }
@@ -39,6 +40,7 @@ func describe(addrs []hostAddr) (list []hostAddr, err error) {
 		for _, a := range addrs {
 			if a.index == iface.Index {
 				a.iface, a.down, a.bridge = iface.Name, iface.Flags&net.FlagUp == 0, noBridge == nil
+				a.noLink = iface.Flags&net.FlagRunning == 0
 				a.uplink = a.addr == v4 || a.addr.Is6() && a.index == v6.index // see ownFor
 				list = append(list, a)
 			}

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -21,6 +22,7 @@ import (
 const (
 	identityKind    = "identity"
 	identityVersion = "1"
+	maxBeside       = 16
 	maxFormerNames  = 8
 )
 
@@ -33,18 +35,21 @@ type identity struct {
 	Addr netip.AddrPort `json:"addr,omitzero"`
 	// Member says that the node has had other members at Addr.
 	Member bool `json:"member,omitempty"`
+	// Beside are some addresses that the host had at the same time as Addr, in other subnets of its family.
+	Beside []netip.Addr `json:"beside,omitempty"`
 	// Names are the current names and then former ones, which files that have not changed since still have.
 	Names []storeHeader `json:"names"`
 }
 
 // lineage decides which saved state belongs to this agent, and keeps the identity file.
 type lineage struct {
-	file     stateFile
-	self     storeHeader
-	accepted func(cluster string) bool // a setting names it as another name of this cluster
-	last     identity                  // zero if no file was found, as after an earlier release
-	sameDir  bool                      // nothing shows that the directory is a copy
-	sameHost bool                      // it is the same directory, at the same address
+	file      stateFile
+	self      storeHeader
+	accepted  func(cluster string) bool // a setting names it as another name of this cluster
+	last      identity                  // zero if no file was found, as after an earlier release
+	sameDir   bool                      // nothing shows that the directory is a copy
+	sameHost  bool                      // it is the same directory, at the same address
+	automatic bool                      // no setting names the address
 
 	mu  sync.Mutex
 	now identity // guarded by mu
@@ -56,6 +61,8 @@ func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config, seeds []s
 	file.ofLastRun, file.without = "the names of the last run", "state that was saved under another name may be set aside"
 	l := &lineage{file: file, self: storeHeader{Node: cfg.Name, Cluster: cfg.Cluster}, accepted: cfg.AcceptsCluster}
 	l.now.Names = []storeHeader{l.self}
+	bind, _ := netip.ParseAddr(cfg.Bind)
+	l.automatic = cfg.Transport == nil && cfg.Advertise == "" && bind.IsUnspecified()
 	if file.dir != nil {
 		l.now.Place = placeOf(file.dir.path)
 	}
@@ -140,7 +147,39 @@ func (l *lineage) save(view *membership.View) bool {
 	addr := view.Self().Addr
 	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr
 	l.now.Addr, l.now.Member = addr, wasMember || view.Count(membership.Alive) > 1
+	if l.automatic && l.file.dir != nil {
+		l.keepHome()
+	}
 	data, err := seal(identityKind, identityVersion, l.now)
 	l.mu.Unlock()
 	return l.file.save(data, err)
+}
+
+// keepHome keeps the last run's address in the file while an address of another network only stands in for it, as
+// after a start without the data link. l.mu is held.
+func (l *lineage) keepHome() {
+	addr := l.now.Addr.Addr()
+	if l.last.Member && slices.Contains(l.last.Beside, addr) {
+		if _, present := addrsBeside(l.last.Addr.Addr()); !present {
+			l.now.Addr, l.now.Member, l.now.Beside = l.last.Addr, true, l.last.Beside
+			return
+		}
+	}
+	if beside, present := addrsBeside(addr); present {
+		l.now.Beside = beside
+	}
+}
+
+// addrsBeside returns the value of identity.Beside for an address, and whether the host has that address.
+func addrsBeside(own netip.Addr) (beside []netip.Addr, present bool) {
+	all, _ := net.InterfaceAddrs() // without a list, the saved addresses stay
+	for _, a := range all {
+		switch p, _ := netip.ParsePrefix(a.String()); {
+		case p.Addr() == own:
+			present = true
+		case p.Addr().IsGlobalUnicast() && p.Addr().Is4() == own.Is4() && !p.Contains(own):
+			beside = append(beside, p.Addr())
+		}
+	}
+	return beside[:min(len(beside), maxBeside)], present
 }
