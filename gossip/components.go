@@ -66,6 +66,7 @@ func (n *Node) dispatch(l *wire.Letter) {
 }
 
 func (n *Node) memberChanged(change membership.Change) {
+	n.detector.UpdateTombstone(change)
 	n.events.Append(Event{Change: change})
 	n.viewChanged()
 }

@@ -33,6 +33,8 @@ type Record struct {
 	AgeMillis int64
 	ForcedOut bool // by an operator
 	Pruned    bool // by an operator, and to be shown no more
+	// Life is the process that left, or was forced out or pruned (see EncodeMeta); 0 if that is unknown.
+	Life uint32
 }
 
 // Validate returns ErrInvalid, and why, if r cannot be part of a StateSync.
@@ -91,6 +93,7 @@ type wireRecord struct {
 	AgeMillis   int64  `codec:"t"`
 	ForcedOut   bool   `codec:"f,omitempty"`
 	Pruned      bool   `codec:"p,omitempty"`
+	Life        uint32 `codec:"l,omitempty"`
 }
 
 func (*StateSync) kind() byte { return typeStateSync }
@@ -103,7 +106,7 @@ func (s *StateSync) encode(enc *codec.Encoder) error {
 	for _, r := range s.Records {
 		err := enc.Encode(wireRecord{
 			Name: r.Name, IP: string(r.Addr.Addr().AsSlice()), Port: r.Addr.Port(), Incarnation: r.Incarnation, State: r.State,
-			Meta: string(r.Meta), AgeMillis: r.AgeMillis, ForcedOut: r.ForcedOut, Pruned: r.Pruned,
+			Meta: string(r.Meta), AgeMillis: r.AgeMillis, ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: r.Life,
 		})
 		if err != nil {
 			return fmt.Errorf("record of %q: %w", r.Name, err)
@@ -131,7 +134,7 @@ func (s *StateSync) decode(dec *codec.Decoder) error {
 		}
 		r := Record{
 			Name: w.Name, Addr: netip.AddrPortFrom(ip, w.Port), Incarnation: w.Incarnation, State: w.State,
-			AgeMillis: w.AgeMillis, ForcedOut: w.ForcedOut, Pruned: w.Pruned,
+			AgeMillis: w.AgeMillis, ForcedOut: w.ForcedOut, Pruned: w.Pruned, Life: w.Life,
 		}
 		if w.Meta != "" {
 			r.Meta = []byte(w.Meta)

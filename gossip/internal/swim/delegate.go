@@ -48,6 +48,9 @@ func (o delegate) NotifyAlive(m *memberlist.Node) error {
 			return err
 		}
 	}
+	if err := d.checkRevival(m); err != nil {
+		return err
+	}
 	if !d.table.Admit(m.Name, time.Now()) {
 		return fmt.Errorf("the table is full (members.max = %d)", d.cfg.MaxMembers)
 	}
@@ -59,6 +62,7 @@ func (o delegate) NotifyJoin(m *memberlist.Node) {
 	if m.Name == d.cfg.Name && m.Port == 0 {
 		d.own.adopt(m)
 	}
+	d.table.Departed.Remove(m.Name)
 	if failed := d.table.Joined(m.Name, peers.AddrOf(m)); !failed.IsZero() {
 		d.healer.Returned(failed)
 	}
@@ -96,6 +100,8 @@ func (o delegate) NotifyLeave(m *memberlist.Node) {
 	if why, incarnation := d.table.Gone(m.Name, time.Now()); why == membership.Failed && m.Name != d.cfg.Name {
 		d.inbox.Put(membership.EngineFailed{Name: m.Name, Incarnation: incarnation})
 	} else {
+		d.table.Departed.Remove(m.Name)
+		d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: peers.PeerAddr(m)})
 		d.inbox.Put(membership.EngineLeft{Name: m.Name, Incarnation: incarnation})
 	}
 	if d.cfg.Events != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"heartbeat/gossip/internal/base/random"
@@ -28,6 +29,10 @@ func (d *Detector) Receive(b []byte) wire.Message {
 	case *wire.ForcedOut:
 		if peers.CheckName(msg.Subject) == nil && peers.CheckName(msg.By) == nil {
 			d.outbox.Spread(msg.ID, b, forcedOut(msg))
+		}
+	case *wire.StateSync:
+		if len(msg.Records) == 1 { // from spreadRecord
+			d.mergeRecords(msg.Records, func(wire.Record) bool { return true })
 		}
 	case *wire.Testimony:
 		d.hearTestimony(msg)
@@ -112,9 +117,13 @@ func (d *Detector) LocalState() []byte {
 		if err != nil {
 			continue
 		}
+		var life uint32
+		if r.State == membership.Left {
+			life = d.table.Departed.Get(r.Name).Life
+		}
 		out = append(out, wire.Record{
 			Name: r.Name, Addr: r.Addr, Incarnation: r.Incarnation, State: uint8(r.State), Meta: meta,
-			AgeMillis: r.Age.Milliseconds(), ForcedOut: r.ForcedOut, Pruned: r.Pruned,
+			AgeMillis: r.Age.Milliseconds(), ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: life,
 		})
 	}
 	buf, err := wire.Encode(&wire.StateSync{Records: wire.Fit(out)})
@@ -129,15 +138,27 @@ func (d *Detector) LocalState() []byte {
 func (d *Detector) MergeRemoteState(buf []byte) {
 	d.digests.Exchanged()
 	msg, _ := wire.Decode(buf)
-	sync, ok := msg.(*wire.StateSync)
+	state, ok := msg.(*wire.StateSync)
 	if !ok {
 		return
 	}
-	for _, r := range sync.Records {
+	view := sync.OnceValue(d.View)
+	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
+}
+
+// mergeRecords passes records to the core, and gossips the departures that are news.
+func (d *Detector) mergeRecords(records []wire.Record, news func(r wire.Record) bool) {
+	for _, r := range records {
 		if peers.CheckName(r.Name) != nil {
 			continue
 		}
 		tags, _ := wire.DecodeTags(r.Meta)
+		if r.Life != 0 && r.State == wire.StateLeft {
+			d.noteDeparture(r)
+			if news(r) {
+				d.spreadRecord(r)
+			}
+		}
 		d.inbox.Offer(membership.Record{
 			Name: r.Name, Addr: r.Addr, Tags: tags, Incarnation: r.Incarnation, State: membership.State(r.State),
 			Age: time.Duration(r.AgeMillis) * time.Millisecond, ForcedOut: r.ForcedOut, Pruned: r.Pruned,

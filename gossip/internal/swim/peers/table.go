@@ -12,6 +12,8 @@ import (
 // PeerTable holds what this node knows about its peers beyond memberlist's events. It mirrors the names in memberlist's
 // table in order to bound it, because memberlist accepts every alive message. places.go has the lookups by address.
 type PeerTable struct {
+	Departed Tombstones // has a lock of its own
+
 	limit  int
 	linger func(held int) time.Duration // how long memberlist may keep a member that is gone
 

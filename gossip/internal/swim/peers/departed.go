@@ -1,0 +1,101 @@
+package peers
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+)
+
+const (
+	maxTombstones   = 4096
+	maxRevivalPings = 16 // in progress
+)
+
+// Tombstone names a process that has left, or was forced out or pruned.
+type Tombstone struct {
+	Life     uint32
+	Addr     netip.AddrPort // a process that moves leaves only its old address; zero if unknown
+	Answered time.Time      // the tombstone is void for a while, and records do not renew it
+}
+
+// Tombstones is safe for use under memberlist's lock. Its zero value is ready.
+type Tombstones struct {
+	mu      sync.Mutex
+	of      map[string]Tombstone
+	pinging map[string]bool
+}
+
+// Get returns the zero value if there is no tombstone.
+func (t *Tombstones) Get(name string) Tombstone {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.of[name]
+}
+
+// Add keeps an existing tombstone, which is removed when its member joins or leaves again.
+func (t *Tombstones) Add(name string, stone Tombstone) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if stone.Life == 0 || t.of[name].Life != 0 {
+		return
+	}
+	if t.of == nil || len(t.of) >= maxTombstones { // state exchanges restore those that still have a record
+		t.of = make(map[string]Tombstone)
+	}
+	t.of[name] = stone
+}
+
+// Remove forgets a tombstone.
+func (t *Tombstones) Remove(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.of, name)
+}
+
+// Revive records that the member has answered a ping.
+func (t *Tombstones) Revive(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if stone, ok := t.of[name]; ok {
+		stone.Answered = time.Now()
+		t.of[name] = stone
+	}
+}
+
+// BeginPing reports whether the member may be pinged now. If so, EndPing must follow.
+func (t *Tombstones) BeginPing(name string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pinging[name] || len(t.pinging) >= maxRevivalPings {
+		return false
+	}
+	if t.pinging == nil {
+		t.pinging = make(map[string]bool)
+	}
+	t.pinging[name] = true
+	return true
+}
+
+// EndPing ends what BeginPing has permitted.
+func (t *Tombstones) EndPing(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.pinging, name)
+}
+
+// Unguarded reports whether memberlist, which remembers a member that is gone for that long, may accept an outdated
+// alive message about it. It is false once the tap has seen a newer incarnation.
+func (b *PeerTable) Unguarded(name string, remembered time.Duration) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries.get(name)
+	if e == nil {
+		return true
+	}
+	t := e.troubles()
+	if t.gone == nil {
+		return !e.held()
+	}
+	newer := t.endedAt > 0 && e.aliveAt > t.endedAt
+	return !newer && min(time.Since(t.gone.leftAt), time.Since(t.gone.failedAt)) >= remembered
+}

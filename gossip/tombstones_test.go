@@ -1,0 +1,113 @@
+package gossip_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+// retire makes the last member leave for good.
+func (f *fleet) retire() {
+	last := len(f.nodes) - 1
+	if err := f.nodes[last].Leave(f.t.Context()); err != nil {
+		f.t.Fatal(err)
+	}
+	f.powerOff(last)
+}
+
+// awaitState waits until all nodes have the member in that state, where 0 means not listed.
+func (f *fleet) awaitState(limit time.Duration, name string, want membership.State) {
+	f.t.Helper()
+	var states []membership.State
+	_, ok := f.net.Await(limit, func() bool {
+		states = nil
+		for _, n := range f.nodes {
+			m, _ := n.View().Member(name)
+			states = append(states, m.State)
+		}
+		return !slices.ContainsFunc(states, func(s membership.State) bool { return s != want })
+	})
+	if !ok {
+		f.t.Fatalf("%s is %v, want %v everywhere", name, states, want)
+	}
+}
+
+func TestStaleNodeRevivesNoMember(t *testing.T) {
+	for name, prune := range map[string]bool{"left": false, "pruned": true} {
+		t.Run(name, func(t *testing.T) {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				f := newFleet(t, net, 4, nil)
+				f.converge()
+				// This node probes too rarely to notice anything, like one that is suspended.
+				f.edit = func(c *gossip.Config) { c.ProbeInterval = time.Minute }
+				f.add(false)
+				f.edit = nil
+				f.nodes[3], f.nodes[4] = f.nodes[4], f.nodes[3]
+				f.converge()
+				time.Sleep(5 * time.Second)
+				net.Partition(f.host(3))
+				f.retire()
+				f.net.Await(5*time.Second, func() bool { return f.nodes[0].View().Count(membership.Left) == 1 })
+				if prune {
+					if err := f.nodes[0].ForceLeave(t.Context(), "n4", true); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(45 * time.Second)
+				f.add(false) // it knows of n4 only from a record
+				net.Heal()
+				if m, _ := f.nodes[3].View().Member("n4"); m.State != membership.Alive {
+					t.Fatalf("the stale node has n4 as %v", m.State)
+				}
+				seeds := []string{fleetSeed, f.host(4).Addr()}
+				if _, err := f.nodes[3].Join(t.Context(), seeds); err != nil {
+					t.Fatal(err)
+				}
+				_, revived := net.Await(5*time.Second, func() bool {
+					old, _ := f.nodes[0].View().Member("n4")
+					recent, _ := f.nodes[4].View().Member("n4")
+					return old.State == membership.Alive || recent.State == membership.Alive
+				})
+				if revived {
+					t.Fatal("n4 is alive again")
+				}
+				if !prune {
+					f.awaitState(time.Second, "n4", membership.Left)
+				}
+			})
+		})
+	}
+}
+
+func TestLeaveDuringASplitReachesTheOtherSide(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 16, nil)
+		f.converge()
+		net.Partition(f.host(13), f.host(14), f.host(15))
+		time.Sleep(time.Minute)
+		f.retire()
+		time.Sleep(time.Minute)
+		net.Heal()
+		f.converge()
+		f.awaitState(3*time.Second, "n16", membership.Left)
+	})
+}
+
+func TestPrunedMemberThatAnswersReturns(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 6, nil)
+		f.converge()
+		net.Partition(f.host(5))
+		time.Sleep(2 * time.Minute)
+		if err := f.nodes[0].ForceLeave(t.Context(), "n6", true); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		net.Heal()
+		f.awaitState(time.Minute, "n6", membership.Alive)
+	})
+}
