@@ -9,6 +9,8 @@ import (
 
 // Displaced returns a channel that is closed when the node has left its cluster because the owner of its name has
 // returned. That happens only to a node that got ErrNameConflict while the owner ran, and joined in its absence.
+// It is also closed when the node finds that it was declared failed and replaced by another host. That node must not
+// call Leave, which members would apply to its replacement.
 // Info.Refusal then names the owner, and the node can only be closed.
 func (n *Node) Displaced() <-chan struct{} { return n.displaced }
 
@@ -40,4 +42,10 @@ func (n *Node) yieldName(ctx context.Context, owner netip.AddrPort) {
 	n.joins.Refuse(n.errNameConflict(owner))
 	// This makes the owner a member before a restart of this node could take the name. Only the owner's half succeeds.
 	_ = n.detector.Join(owner.String())
+}
+
+func (n *Node) replacedBy(successor netip.AddrPort) {
+	n.cfg.Logger.Error().Stringer("successor", successor).Msg("another host has replaced this node in the cluster")
+	n.joins.Refuse(n.errNameConflict(successor))
+	close(n.displaced)
 }

@@ -135,6 +135,7 @@ func (n *Node) buildComponents() {
 	watcher := joining.Component(h, n.detector, joining.Config{
 		ProbeInterval: cfg.ProbeInterval, MaxMembers: cfg.MaxMembers, Renaming: cfg.renaming(),
 		ProbeTimeout: cfg.ProbeTimeout, ForgetFailed: cfg.ForgetFailed, Yield: n.yieldName,
+		Replaced: n.replacedBy,
 	})
 	n.joining = watcher.API.(*joining.Watcher)
 	n.joins = joining.NewAttempts(n.detector, joining.Limits{

@@ -69,6 +69,8 @@ type Config struct {
 	ProbeTimeout, ForgetFailed time.Duration
 	// Yield makes the node leave its name to the owner. It is called at most once.
 	Yield func(ctx context.Context, owner netip.AddrPort)
+	// Replaced is called instead if the cluster has given the name to another host.
+	Replaced func(successor netip.AddrPort)
 }
 
 // Watcher is the component's API. It is safe for concurrent use.

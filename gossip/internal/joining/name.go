@@ -75,6 +75,7 @@ func (w *Watcher) watchRival(ctx context.Context) {
 	d := &w.dispute
 	var r refusal
 	var met, seen time.Time // when r.rival first and last answered
+	lost := 0               // polls in a row
 	restart := max(restartProbes*w.cfg.ProbeInterval, minRestartTime)
 	for {
 		d.mu.Lock()
@@ -89,6 +90,11 @@ func (w *Watcher) watchRival(ctx context.Context) {
 		if runs {
 			seen = time.Now()
 			w.Claimed(w.host.Name(), r.rival)
+		}
+		if runs && w.outvoted(r, met) {
+			lost++
+		} else {
+			lost = 0
 		}
 
 		d.mu.Lock()
@@ -109,6 +115,9 @@ func (w *Watcher) watchRival(ctx context.Context) {
 			return
 		case runs && mustYield:
 			w.yield(ctx, r.rival)
+			return
+		case lost >= replacedAfter && !yielded:
+			w.cfg.Replaced(r.rival)
 			return
 		case runs, waiting:
 			claim := wire.EncodeUsers([][]byte{w.encode(message{Claim: w.detector.Address().String()})})

@@ -357,6 +357,11 @@ func (a *agent) handOver() {
 }
 
 func (a *agent) leave() {
+	select {
+	case <-a.node.Displaced(): // members would apply the leave to the host that has the name now
+		return
+	default:
+	}
 	limit := a.settings.Leave.Timeout
 	a.log.Info().Stringer("at_most", limit).Msg("leaving the cluster; a second signal stops the agent immediately")
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
