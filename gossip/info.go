@@ -25,6 +25,8 @@ type Info struct {
 	// Confirming means that a seed has responded to a Join, which is still checking whether the cluster lists this node
 	// and reaches it. The view already has the cluster's members.
 	Confirming bool
+	// StateMissing means that the cluster has gossiped state that has not reached this node since it joined.
+	StateMissing bool
 	// Refusal explains why the cluster that this node has joined does not list it as a member. It is empty if it does.
 	Refusal   string
 	Epoch     string // names this run of the node; see Node.Epoch
@@ -62,6 +64,7 @@ func (n *Node) Info() Info {
 		}
 	}
 	info := Info{
+		StateMissing:      n.boards.Missing(),
 		Confirming:        n.joins.Confirming(), // read before the results that end it
 		Name:              n.cfg.Name,
 		Cluster:           n.cfg.Cluster,

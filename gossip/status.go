@@ -26,6 +26,9 @@ func (n *Node) membershipProblems() (problems []Problem) {
 			problems = append(problems, Problem{Code: "member_missing", Args: map[string]string{"member": r.Name}})
 		}
 	}
+	if n.boards.Missing() || n.boards.Diverged() {
+		problems = append(problems, Problem{Code: "state_differs"})
+	}
 	switch view.Condition() {
 	case membership.Minority, membership.Isolated:
 		problems = append(problems, Problem{Code: "partitioned"})

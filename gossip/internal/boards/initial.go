@@ -19,7 +19,8 @@ import (
 type initialSync struct {
 	joined, done atomic.Int64 // stamps of the latest join and of the first full response; 0 means never
 	seed         atomic.Pointer[netip.AddrPort]
-	heard        atomic.Bool // a peer has gossiped state, so a response will come
+	heard        atomic.Bool  // a peer has gossiped state, so a response will come
+	differs      atomic.Int64 // stamp since when the sums of peers differ; 0 if they do not
 	retrying     atomic.Bool
 }
 
@@ -28,7 +29,7 @@ const (
 	responseParts = 200 * time.Millisecond
 	// statelessTimeout ends the wait while there is no sign of any state. A member without boards does not respond.
 	statelessTimeout = 5 * time.Second
-	// syncTimeout ends the wait in any case.
+	// syncTimeout ends the wait unless state is known to be missing.
 	syncTimeout = 30 * time.Second
 	// The pause before a retry starts at firstRetry and doubles. The first retries go to the seed, because another
 	// member may have just joined too.
@@ -67,7 +68,7 @@ func (k *Replicator) Incomplete() bool {
 	case done != 0:
 		return since(done) < responseParts
 	case k.initial.heard.Load():
-		return since(joined) < syncTimeout
+		return since(joined) < syncTimeout || k.Missing()
 	default:
 		return since(joined) < statelessTimeout
 	}

@@ -62,7 +62,8 @@ type Replicator struct {
 	worker *wait.Worker
 	counts counts
 
-	initial initialSync
+	initial    initialSync
+	divergence divergence
 
 	heardMu    sync.Mutex     // held for moments by the engine's callbacks
 	heard      []wire.Message // guarded by heardMu; what was not looked at yet: *wire.Boards, *wire.AskBoards, *wire.BoardsSum
@@ -327,6 +328,12 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 		}
 		k.told.need(settled, sumAfterJoin, k.cfg.ProbeInterval)
 	}
+	if alive != k.alive { // sums cover only the members that are up
+		k.divergence.reset()
+	}
+	if alive <= 1 {
+		k.initial.differs.Store(0)
+	}
 	k.alive = alive
 	for _, msg := range told {
 		if theirs, ok := msg.(*wire.BoardsSum); ok {
@@ -400,6 +407,7 @@ func (k *Replicator) hearLocked(s *look, msg wire.Message) {
 		switch {
 		case k.counts.taken.Load() > before:
 			k.counts.repaired.Add(1)
+			k.divergence.reset()
 		case k.awaiting == 0:
 			k.counts.vain.Add(1)
 		}

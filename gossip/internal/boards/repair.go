@@ -65,6 +65,7 @@ func (k *Replicator) Sum(room int) []byte {
 
 // compare takes the sum that somebody has told, and asks him for the boards that differ if it is worth it.
 func (k *Replicator) compare(s *look, view *membership.View, theirs *wire.BoardsSum) {
+	k.noteSum(theirs.From, theirs.Sum == k.told.sum.Load(), s.now)
 	if !k.repair.Compare(theirs.Sum, s.now) {
 		return
 	}

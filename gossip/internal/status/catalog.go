@@ -35,6 +35,10 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "not part of a cluster: $nodes ($reason)", Command: "heartbeat health --ready", RunOn: "$node"},
 	"not_synchronized": {Severity: component.Unknown, PerNode: true,
 		Message: "member $nodes has just joined and is still receiving the cluster's state", Command: "heartbeat status"},
+	"state_differs": {Severity: component.Warning, PerNode: true,
+		Message: "the gossiped state on $nodes keeps differing from the cluster's, so services may be missing or " +
+			"outdated there; check that TCP works, and that the network passes packets as large as the interface's MTU",
+		Command: "heartbeat doctor", RunOn: "$node"},
 	"no_report": {Severity: component.Unknown, PerNode: true,
 		Message: "no status report from $nodes: unreachable, overloaded, or running an older release",
 		Command: "heartbeat info", RunOn: "$node"},

@@ -175,6 +175,8 @@ func (a *agent) ready() (bool, string) {
 		return false, "joining: no seed has accepted this node yet"
 	case a.node.Info().AddressProblem != "":
 		return false, "gossip with the other members does not work"
+	case a.node.Info().StateMissing:
+		return false, "the cluster's gossiped state does not arrive; check TCP and the MTU of the path"
 	}
 	return true, ""
 }

@@ -1,0 +1,33 @@
+package e2e
+
+import (
+	"crypto/sha512"
+	"fmt"
+	"os"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+// The interfaces have an MTU of 1500, but the path to the newcomer drops large packets.
+func TestNodeWithoutTheClustersStateIsNotReady(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	dir := t.TempDir()
+	for i := range byte(20) {
+		text := fmt.Appendf(nil, "{name: app%d, port: 80, tags: {image: sha%x}}", i, sha512.Sum512([]byte{i}))
+		if err := os.WriteFile(fmt.Sprintf("%s/%d.yaml", dir, i), text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, agents := l.launchAll(2, "SERVICES_DIR="+dir)
+	eventually(t, agents[0].says(0, "services app19", "10.9.0.2"))
+	h := l.host("10.9.0.3/24")
+	h.do("nft", `add table ip f; add chain ip f p { type filter hook prerouting priority -450; }
+		add rule ip f p iif eth0 meta length > 1200 drop`)
+	n3 := h.launch("n3", seed1)
+	eventually(t, n3.says(1, "health --ready", "gossiped state does not arrive"))
+	eventually(t, agents[0].says(1, "status", "the gossiped state on n3"))
+	h.do("nft", "delete table ip f")
+	eventually(t, n3.says(0, "health --ready"))
+}
