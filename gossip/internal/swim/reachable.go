@@ -2,6 +2,7 @@ package swim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -123,7 +124,7 @@ func (d *Detector) TestAddress() {
 	twin := slices.IndexFunc(others, func(m membership.Member) bool { return m.Addr == own })
 	switch {
 	case reached:
-		r.failure, r.closed = d.tcpProblem(helpers, r.failure), false
+		r.failure, r.closed = d.inboundProblem(helpers, r.failure), false
 	case !known && len(others) == 0:
 		r.failure, r.closed = nil, false
 	case known:
@@ -135,6 +136,20 @@ func (d *Detector) TestAddress() {
 		r.failure = errUnreached(own, fmt.Sprintf("it connects to them, but nothing arrives from them; "+
 			"allow incoming UDP and TCP to port %d in this host's firewall and security group", d.cfg.Sockets.Port()))
 	}
+}
+
+var errCannotAccept = errors.New("connections arrive, but the agent cannot accept them: raise its limit of open " +
+	"files (LimitNOFILE in a systemd unit); its log has the error")
+
+// inboundProblem is tcpProblem, but does not blame the network for an error of this process.
+func (d *Detector) inboundProblem(helpers []netip.AddrPort, last error) error {
+	acceptErrors := func() uint64 { return d.cfg.Sockets.Stats().Drops[transport.StreamAcceptError] }
+	before := acceptErrors()
+	problem := d.tcpProblem(helpers, last)
+	if problem != nil && acceptErrors() != before {
+		return errCannotAccept
+	}
+	return problem
 }
 
 // arrivals counts the inbound streams, and the packets from members.

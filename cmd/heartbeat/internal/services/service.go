@@ -38,6 +38,7 @@ type watched struct {
 	state      *health.Check
 	took       time.Duration      // by the last run; 0 before one has ended
 	last       health.Grade       // of the last run
+	skipped    bool               // the last run had a local error
 	afterDrain bool               // no run has passed since a drain ended
 	stop       context.CancelFunc // nil until it is started
 	wake       chan struct{}

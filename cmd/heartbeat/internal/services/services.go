@@ -199,6 +199,11 @@ func (s *Services) begin(id string, w *watched) {
 			defer s.mu.Unlock()
 			if ctx.Err() == nil { // otherwise the check was removed
 				svc := s.own[id]
+				if found.Local && !w.skipped {
+					s.log.Warn().Str("service", id).Str("error", found.Text).
+						Msg("the agent cannot run a check, so the instance keeps its state; raise the agent's resource limits")
+				}
+				w.skipped = found.Local
 				found.Planned = s.drained(svc) || w.afterDrain
 				w.afterDrain = w.afterDrain && found.Grade == health.Failing
 				w.took, w.last = took, found.Grade

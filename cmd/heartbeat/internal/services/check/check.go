@@ -110,6 +110,8 @@ func (c Check) unreached(ctx context.Context, err error) health.Outcome {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return health.Outcome{Grade: health.Failing, Certain: c.Fail == 0, Text: "connection refused"}
+	case errors.As(err, &errno) && exhausted(err, errno):
+		return health.Outcome{Grade: health.Failing, Local: true, Text: errno.Error()}
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
 		return failed("no response within %v", c.Timeout)
 	case errors.As(err, &errno):
@@ -119,6 +121,20 @@ func (c Check) unreached(ctx context.Context, err error) health.Outcome {
 		err = inner
 	}
 	return failed("%s", c.redact(err.Error()))
+}
+
+// exhausted reports whether the agent has run out of descriptors, ports, memory or processes.
+func exhausted(err error, errno syscall.Errno) bool {
+	switch errno {
+	case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EAGAIN:
+		return true
+	case syscall.EADDRNOTAVAIL: // for IPv6, it also means that the host has no such address
+		if dial, ok := errors.AsType[*net.OpError](err); ok {
+			to, ok := dial.Addr.(*net.TCPAddr)
+			return ok && to.IP.To4() != nil
+		}
+	}
+	return false
 }
 
 func failed(format string, args ...any) health.Outcome {

@@ -25,6 +25,8 @@ type Outcome struct {
 	// Certain tells that looking again would find the same, as when nobody listens
 	// at the port. It counts like as many runs as it takes.
 	Certain bool
+	// Local means that the agent lacked the resources to run the check, which says nothing about the service.
+	Local bool
 	// Planned means that the instance was drained, so a failure is expected.
 	Planned bool
 	// Text says what was found in a few words, such as "503"; Detail, which may be
@@ -72,6 +74,9 @@ func (c *Check) Reason() string { return c.reason }
 
 // Add takes in what a run has found and reports whether the state changed.
 func (c *Check) Add(at time.Time, o Outcome) bool {
+	if o.Local {
+		return false
+	}
 	weight := 1
 	if o.Certain {
 		weight = max(c.fail, c.pass)
