@@ -76,6 +76,8 @@ type peer struct {
 	calledBack bool // the inbound tests ran
 	udpIn      bool
 	tcpIn      wire.Callback
+
+	segmentsLost bool // full TCP segments do not reach it
 }
 
 // timedOut reports whether the request for the member list met silence, as opposed to a refusal or a bad response.

@@ -287,6 +287,9 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 	switch {
 	case tcpBlocked:
 		add("tcp", Problem, openFix("TCP"), "TCP from PEER to %s is blocked, while UDP works", h.Advertise)
+	case p.segmentsLost:
+		add("tcp", Problem, "lower the interface's MTU on both hosts to that of the path, or clamp the TCP MSS",
+			"full TCP segments do not reach PEER, while short ones do")
 	case p.members == nil: // judgeStream has reported the outgoing direction
 	case tcpIn:
 		add("tcp", OK, "", "works to and from PEER")

@@ -61,10 +61,29 @@ func (h *Host) outbound(ctx context.Context, p *peer) {
 	})
 	h.findLargest(ctx, p)
 	wg.Wait()
+	// Only an agent is known to ignore the padding. Loss, or a limit on UDP, would explain a timeout.
+	if agent := p.checkup != nil && p.members != nil; agent && p.loss.lost == 0 && p.largest == h.PacketSize {
+		p.segmentsLost = h.losesFullSegments(ctx, p.addr)
+	}
+}
+
+// losesFullSegments reports whether a request that fills TCP segments times out, while a short one is answered.
+func (h *Host) losesFullSegments(ctx context.Context, addr netip.AddrPort) bool {
+	// This is wire.AskForMembers with 0x2400 bytes of user state, which is more than a jumbo frame.
+	padded := append([]byte("\x06\x83\xa5Nodes\x00\xacUserStateLen\xcd\x24\x00\xa4Join\xc2"), make([]byte, 0x2400)...)
+	long, short := &peer{addr: addr}, &peer{addr: addr}
+	h.requestList(ctx, long, padded)
+	if !long.connected || !long.timedOut() {
+		return false
+	}
+	h.list(ctx, short)
+	return short.members != nil
 }
 
 // list requests the peer's member list with an empty state exchange.
-func (h *Host) list(ctx context.Context, p *peer) {
+func (h *Host) list(ctx context.Context, p *peer) { h.requestList(ctx, p, []byte(wire.AskForMembers)) }
+
+func (h *Host) requestList(ctx context.Context, p *peer, message []byte) {
 	p.tcpErr = func() error {
 		ctx, cancel := context.WithTimeout(ctx, h.streamTimeout())
 		defer cancel()
@@ -75,7 +94,7 @@ func (h *Host) list(ctx context.Context, p *peer) {
 		p.connected = true
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
-		request, err := wire.WrapStream([]byte(wire.AskForMembers), h.Cluster, h.sendKey())
+		request, err := wire.WrapStream(message, h.Cluster, h.sendKey())
 		if err != nil {
 			return err
 		}

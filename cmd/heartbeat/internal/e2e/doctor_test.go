@@ -229,6 +229,11 @@ func TestDoctorOnRealNetworks(t *testing.T) {
 		"MTU here":  {fault: func(_, h island) { h.do("ip", "link", "set", "sea", "mtu", "1200") }, want: []string{"problem mtu: packet_size: 11"}},
 		"MTU there": {fault: func(s, _ island) { s.do("ip", "link", "set", "sea", "mtu", "1200") }, want: []string{"problem mtu: packet_size: 11"}},
 		"MTU fixed": {fault: func(s, _ island) { s.do("ip", "link", "set", "sea", "mtu", "1200") }, env: []string{"GOSSIP_PACKET_SIZE=1160"}},
+		"narrow path": {fault: func(s, _ island) {
+			s.filter("counter")
+			s.do("nft", "insert rule ip doctor in meta length > 1450 drop")
+		},
+			want: []string{"problem tcp: full TCP segments"}},
 		"MTU fragments": {want: []string{"warning mtu: sea has an MTU of 1300"}, fault: func(s, h island) {
 			s.do("ip", "link", "set", "sea", "mtu", "1300")
 			h.do("ip", "link", "set", "sea", "mtu", "1300")
