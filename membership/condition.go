@@ -23,11 +23,8 @@ import "heartbeat/membership/internal/reason"
 // census counts the members by which this node's condition is judged.
 type census struct {
 	others       int // other members that are held here and not lost
-	stable       int // members of the last stable view
 	stableOthers int
-	reachable    int // of the last stable view: alive, suspect or on probation, and not lost
-
-	permanent, permanentReachable int // the same without ephemeral members
+	reachable    side // alive, suspect or on probation, and not lost
 }
 
 func (c *Core) census() (n census) {
@@ -35,24 +32,12 @@ func (c *Core) census() (n census) {
 		if r != c.self && r.phase.state().held() && !r.lost {
 			n.others++
 		}
-		if !r.stable {
-			continue
-		}
-		n.stable++
-		permanent, reachable := !ephemeral(r.fact.tags), r.phase.counts() && !r.lost
-		if r != c.self && (permanent || c.self != nil && ephemeral(c.self.fact.tags)) {
+		missed := !ephemeral(r.fact.tags) || c.self != nil && ephemeral(c.self.fact.tags)
+		if r.stable && r != c.self && missed {
 			n.stableOthers++
 		}
-		if reachable {
-			n.reachable++
-		}
-		if permanent {
-			n.permanent++
-		}
-		if permanent && reachable {
-			n.permanentReachable++
-		}
 	}
+	n.reachable = c.side(func(r *row) bool { return r.phase.counts() && !r.lost })
 	return n
 }
 
@@ -86,14 +71,14 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 	switch n := c.census(); {
 	case n.others == 0 && n.stableOthers > 0:
 		return Isolated, reason.Isolated{Others: n.stableOthers}
-	case 2*n.reachable < n.stable && (n.permanent == 0 || 2*n.permanentReachable < n.permanent):
-		return Minority, reason.Minority{Reachable: n.reachable, Stable: n.stable}
+	case n.reachable.minority():
+		return Minority, reason.Minority{Reachable: n.reachable.members, Stable: n.reachable.of}
 	case c.local.health >= c.cfg.DegradedScore:
 		return Degraded, reason.Degraded{Score: c.local.health}
 	case c.local.slow:
 		return Degraded, reason.ReadsLate
 	default:
-		return Connected, reason.Connected{Reachable: n.reachable, Stable: n.stable}
+		return Connected, reason.Connected{Reachable: n.reachable.members, Stable: n.reachable.of}
 	}
 }
 

@@ -63,16 +63,7 @@ func (c *Core) available(subject *row) int {
 
 // standing says what this node may conclude about the subject, or with nil about any suspect. It costs O(n).
 func (c *Core) standing(subject *row) standing {
-	var stable, stableAvailable int
-	for _, m := range c.table.rows {
-		if !m.stable {
-			continue
-		}
-		stable++
-		if m.phase == phaseAlive && m != subject {
-			stableAvailable++
-		}
-	}
+	unaccused := c.side(func(m *row) bool { return m.phase == phaseAlive && m != subject })
 	available := c.available(subject)
 	needs := c.cfg.Verdicts.quorumOf(available)
 	switch { // the subject counts toward the totals, whether or not it is alive
@@ -80,7 +71,7 @@ func (c *Core) standing(subject *row) standing {
 		return pair
 	case needs == 0:
 		return alone
-	case 2*stableAvailable > stable && 2*available > c.heldCount():
+	case unaccused.majority() && 2*available > c.heldCount():
 		return majority
 	}
 	return minority
