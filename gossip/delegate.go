@@ -44,7 +44,13 @@ func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.n.detector.Broadcasts(overhead, limit)
 }
 
-func (d delegate) LocalState(bool) []byte                                     { return d.n.detector.LocalState() }
+func (d delegate) LocalState(join bool) []byte {
+	if join {
+		return d.n.detector.JoinState()
+	}
+	return d.n.detector.LocalState()
+}
+
 func (d delegate) MergeRemoteState(buf []byte, _ bool)                        { d.n.detector.MergeRemoteState(buf) }
 func (d delegate) AckPayload() []byte                                         { return d.n.detector.DigestPayload() }
 func (d delegate) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {}

@@ -10,6 +10,8 @@ import "heartbeat/membership/internal/reason"
 // replaces the member that has been failed longest, provided that it has been failed for 20 times StableAfter and this
 // node is in the majority with that member still counted.
 //
+// A node that joins starts with the stable view of its seed: see [Inherited].
+//
 // Suspects count as reachable. A suspicion is only one node's claim, and a slow node may accuse everyone, which would
 // make all other nodes believe that they were cut off. A suspect counts as lost only if this node itself finds it
 // silent: after a [RollCall], or while a failure reported by memberlist is held back. So a node that is cut off reports

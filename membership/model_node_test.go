@@ -266,6 +266,7 @@ func (n *node) accusedBy(from, subject *node, inc uint32) {
 func (n *node) pushPull(o *node) {
 	push := func(from, to *node, then func()) {
 		peers, records := from.peers, from.core.Records(epoch.Add(n.now))
+		stable := from.core.Stable()
 		from.send(to, func() {
 			for _, m := range peers {
 				if m.state == Suspect || m.state == Failed {
@@ -278,6 +279,9 @@ func (n *node) pushPull(o *node) {
 			for _, r := range records {
 				r.By = from.name
 				to.step(r)
+			}
+			if to.core.now < time.Minute {
+				to.step(Inherited{Stable: stable})
 			}
 			then()
 		})

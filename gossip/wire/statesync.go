@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 	"net/netip"
 
@@ -19,6 +20,8 @@ const MaxAgeMillis = 100 * 365 * 24 * 3600 * 1000
 // StateSync is the user state of a push/pull. It lists failed and left members, which memberlist soon forgets.
 type StateSync struct {
 	Records []Record // at most MaxRecords
+	// Stable are hashes of the members among which the sender counts its majority. Periodic exchanges omit them.
+	Stable []uint32
 }
 
 // Record is a member that failed or left.
@@ -78,7 +81,8 @@ func Fit(records []Record) []Record {
 // syncHeader comes before the records. The count stands apart from them, and not as an array's length, so that no
 // record takes memory before its bytes have been read.
 type syncHeader struct {
-	Count uint `codec:"n"`
+	Count  uint   `codec:"n"`
+	Stable string `codec:"s,omitempty"` // four bytes each
 }
 
 // wireRecord is a Record as it travels. Bytes are strings here, because go-msgpack decodes a string of any length in
@@ -100,7 +104,11 @@ func (*StateSync) kind() byte { return typeStateSync }
 func (*StateSync) limit() int { return MaxStateSync }
 
 func (s *StateSync) encode(enc *codec.Encoder) error {
-	if err := enc.Encode(syncHeader{Count: uint(len(s.Records))}); err != nil {
+	var stable []byte
+	for _, hash := range s.Stable {
+		stable = binary.BigEndian.AppendUint32(stable, hash)
+	}
+	if err := enc.Encode(syncHeader{Count: uint(len(s.Records)), Stable: string(stable)}); err != nil {
 		return err
 	}
 	for _, r := range s.Records {
@@ -122,6 +130,9 @@ func (s *StateSync) decode(dec *codec.Decoder) error {
 	}
 	if header.Count > MaxRecords {
 		return fmt.Errorf("%d records, at most %d are allowed", header.Count, MaxRecords)
+	}
+	for b := []byte(header.Stable); len(b) >= 4; b = b[4:] {
+		s.Stable = append(s.Stable, binary.BigEndian.Uint32(b))
 	}
 	for range header.Count {
 		var w wireRecord

@@ -106,7 +106,16 @@ func (d *Detector) DigestPayload() []byte { return d.digests.Payload() }
 
 // LocalState encodes the failed and left members, which memberlist forgets, for a state exchange. It returns nil while
 // the peer may be another program (see peers.Hush).
-func (d *Detector) LocalState() []byte {
+func (d *Detector) LocalState() []byte { return d.encodeState(nil) }
+
+// JoinState is LocalState with the last stable view, for a peer that may be new.
+func (d *Detector) JoinState() []byte {
+	var stable []uint32
+	d.Sequence(func(c *membership.Core) { stable = c.Stable() })
+	return d.encodeState(stable)
+}
+
+func (d *Detector) encodeState(stable []uint32) []byte {
 	if d.tap.Hush.Now() {
 		return nil
 	}
@@ -126,7 +135,11 @@ func (d *Detector) LocalState() []byte {
 			AgeMillis: r.Age.Milliseconds(), ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: life,
 		})
 	}
-	buf, err := wire.Encode(&wire.StateSync{Records: wire.Fit(out)})
+	out = wire.Fit(out)
+	buf, err := wire.Encode(&wire.StateSync{Records: out, Stable: stable})
+	if err != nil { // the records may leave no room
+		buf, err = wire.Encode(&wire.StateSync{Records: out})
+	}
 	if err != nil {
 		d.cfg.Log.Warn().Err(err).Msg("cannot encode the records of failed members; this state exchange omits them")
 		return nil
@@ -144,6 +157,10 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 	}
 	view := sync.OnceValue(d.View)
 	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
+	// A restarted node may also be found by its cluster.
+	if len(state.Stable) > 0 && (d.Joining() || time.Since(d.started) < bootTime) {
+		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
+	}
 }
 
 // mergeRecords passes records to the core, and gossips the departures that are news.

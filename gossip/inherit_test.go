@@ -1,0 +1,29 @@
+package gossip_test
+
+import (
+	"testing"
+	"time"
+
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+func TestRestartedNodesKnowTheMajority(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, nil)
+		time.Sleep(time.Minute)
+		f.powerOff(4)
+		f.powerOff(3)
+		f.started = 3
+		f.add(false)
+		f.add(false)
+		time.Sleep(10 * time.Second)
+		net.Partition(f.host(3), f.host(4))
+		time.Sleep(time.Minute)
+		for i, n := range f.nodes {
+			if got := n.View().Condition(); (got == membership.Minority) != (i >= 3) {
+				t.Errorf("%s is %v", n.Self().Name, got)
+			}
+		}
+	})
+}
