@@ -228,55 +228,6 @@ func (i *Instance) target(networks []netip.Prefix) (Target, bool) {
 	return Target{Probe: Probe{addr, m.Addr}, Member: m.Name, Trusted: trusted, Gone: gone(m)}, ok
 }
 
-// judge sets the state of an instance, and adds the probe and the timer that it needs to the list.
-func (l *List) judge(i, before *Instance, f *Facts) {
-	m, cutOff := i.Member, CutOff(f.Condition)
-	target, canAsk := i.target(f.Networks)
-	target.Optional = target.Trusted && !cutOff && m.Via == "" && !l.alarm.mass.After(f.Now)
-	target.Absent = m.Unreachable || m.State == membership.Failed || cutOff && m.State == membership.Suspect
-	target.Ahead = vouched(m, i.old, cutOff) && !cutOff && !m.Unreachable && m.Via == ""
-	wasDown := before != nil && before.hostDown
-	if canAsk && (!target.Optional || wasDown || f.Before.alarm.sweep.After(f.Now)) {
-		i.answer = f.Answer(target)
-		l.Ask = append(l.Ask, target)
-		i.hostDown = i.answer == Dead || i.answer == Unreachable && (wasDown || f.Before.alarm.confirmed(f.Now))
-		l.alarm.note(i, wasDown, f.Now)
-	}
-	switch {
-	case i.takenBy != "", i.abandoned, i.hostDown:
-		i.State = Lost
-	case m.Unreachable && i.Body.State.Serves() && (!canAsk || i.answer.Down() || i.answer == Slow):
-		i.State = Lost // an instance that still accepts connections keeps its traffic: only its agent is affected
-	case m.Via != "" && i.Body.State.Serves() && (i.answer.Down() || i.UDP && i.Address() == m.Addr.Addr().Unmap()):
-		i.State = Lost // its member is alive, but this host's clients cannot reach it
-	case vouched(m, i.old, cutOff) && (!cutOff || !i.answer.Down()): // who is cut off may not have noticed yet that a member is gone
-		i.State = i.Body.State
-	case !i.Body.State.Serves() && !gone(m):
-		i.State = i.Body.State
-	case !i.Body.State.Serves(), m.ForcedOut, i.answer.Down():
-		i.State = Lost
-	case canAsk, !gone(m):
-		i.State = Unwatched
-	case m.State == membership.Left && f.Now.Sub(m.Since) < restart:
-		i.State = Unwatched
-		l.expire(m.Since.Add(restart))
-	default:
-		i.State = Lost
-	}
-	i.Serving = (i.State.Serves() || i.State == Unwatched) && !i.ZeroWeight
-	if i.State == Lost && before != nil {
-		if i.seenLost = before.seenLost; before.State != Lost {
-			i.seenLost = f.Now
-		}
-	}
-	if i.State != Lost || !gone(m) {
-		i.lost = time.Time{}
-	} else if !i.abandoned {
-		i.lost = cmp.Or(i.lost, f.Now)
-		l.expire(i.lost.Add(abandonAfter))
-	}
-}
-
 // Address is where the instance listens; the zero Addr if it has a host name.
 func (i *Instance) Address() netip.Addr {
 	if i.Body.Addr.IsValid() || i.Host != "" {
