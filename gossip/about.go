@@ -11,6 +11,7 @@ import (
 // about is what this node tells of itself in slot 0 of its board.
 func (n *Node) about() []byte {
 	about := wire.About{Version: cmp.Or(n.cfg.Version, moduleVersion()), API: n.cfg.API, Features: []string{"boards"}}
+	about.NoTCP = n.detector.TCPBlocked()
 	if summary := n.summary.Load(); summary != nil {
 		about.Links = *summary
 	}
@@ -23,7 +24,7 @@ func (n *Node) about() []byte {
 	}
 	body, err := about.Encode()
 	if err != nil { // a version or an address that is no short text
-		body, _ = wire.About{Features: about.Features, Keys: about.Keys, Links: about.Links}.Encode()
+		body, _ = wire.About{Features: about.Features, Keys: about.Keys, Links: about.Links, NoTCP: about.NoTCP}.Encode()
 	}
 	return body
 }

@@ -18,6 +18,7 @@ type About struct {
 	Keys     []string `codec:"k,omitempty"`     // IDs of its keys, the primary first; at most MaxAboutItems
 	API      string   `codec:"a,omitempty"`     // its API's address, if public; at most MaxAboutText bytes
 	Links    []byte   `codec:"links,omitempty"` // its pauses and loss: see package gossip/internal/links
+	NoTCP    bool     `codec:"t,omitempty"`     // other members cannot connect to its gossip port
 }
 
 // The bounds of an About.

@@ -18,6 +18,7 @@ import (
 	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/services/service"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -182,7 +183,7 @@ func (k *Catalog) readAgain(r readBoard, shown []board.Shown) readBoard {
 	now := readBoard{owner: r.owner, shown: shown}
 	// An instance is in two entries while a restart or a move has arrived only in part. The newer entry counts.
 	newest := slices.SortedFunc(slices.Values(shown), func(a, b board.Shown) int { return cmp.Compare(b.Version, a.Version) })
-	seen := make(map[string]bool)
+	seen, noTCP := make(map[string]bool), reportsNoTCP(shown)
 	for _, old := range []bool{false, true} {
 		for _, slot := range newest {
 			if slot.Kind != k.kind || slot.Old != old {
@@ -193,12 +194,20 @@ func (k *Catalog) readAgain(r readBoard, shown []board.Shown) readBoard {
 			for i := range read.instances {
 				if b := &read.instances[i]; !seen[b.Key()] {
 					seen[b.Key()] = true
-					now.slots = append(now.slots, service.Slot{Owner: r.owner, Body: b, Old: old})
+					now.slots = append(now.slots, service.Slot{Owner: r.owner, Body: b, Old: old, NoTCP: noTCP})
 				}
 			}
 		}
 	}
 	return now
+}
+
+func reportsNoTCP(shown []board.Shown) bool {
+	if len(shown) < 2 || shown[0].Number != 0 || shown[0].Old { // entry 0 describes the member
+		return false
+	}
+	about, _ := wire.DecodeAbout(shown[0].Body)
+	return about.NoTCP
 }
 
 func readSlot(known []readBody, raw []byte) readBody {

@@ -34,7 +34,8 @@ type ownAddress struct {
 	next    atomic.Pointer[netip.AddrPort] // a pending change of entry
 	entry   *memberlist.Node               // set during memberlist's creation; its fields are guarded by memberlist's lock
 	problem atomic.Pointer[string]
-	look    sync.Mutex // held while the host's addresses are read
+	noTCP   atomic.Bool // the problem is of type noTCP
+	look    sync.Mutex  // held while the host's addresses are read
 }
 
 // Address returns the advertised address.
@@ -241,6 +242,8 @@ func (d *Detector) noteAddressProblem(problem error) {
 		s := problem.Error()
 		text = &s
 	}
+	_, blocked := errors.AsType[noTCP](problem)
+	d.own.noTCP.Store(blocked)
 	before := d.own.problem.Swap(text)
 	switch {
 	case text == nil && before != nil:
@@ -262,6 +265,9 @@ func (d *Detector) AddressProblem() string {
 	}
 	return ""
 }
+
+// TCPBlocked reports whether other members reach this node by UDP only.
+func (d *Detector) TCPBlocked() bool { return d.own.noTCP.Load() }
 
 // classify attributes an address. A stream from this host counts as a member's if another member runs here.
 func (d *Detector) classify(addr netip.AddrPort) transport.Peer {

@@ -37,6 +37,7 @@ func (i *Instance) decide(canAsk, cutOff bool, now time.Time) State {
 		{unhealthy, Lost},
 		{m.Unreachable && !prompt, Lost}, // otherwise only its agent is affected
 		{m.Via != "" && noPath, Lost},    // its member is alive, but this host's clients cannot reach it
+		{i.noTCP && down, Lost},          // likewise
 		{cutOff && down, Lost},           // this node may not have noticed yet that its member is gone
 		{vouched(m, i.old, cutOff), reported},
 		{m.ForcedOut || down, Lost},
@@ -53,10 +54,11 @@ func (i *Instance) decide(canAsk, cutOff bool, now time.Time) State {
 // probe requests a probe if the instance needs one, and takes the latest answer. It reports whether one is possible.
 func (l *List) probe(i, before *Instance, f *Facts) bool {
 	m, cutOff := i.Member, CutOff(f.Condition)
+	direct := m.Via == "" && !i.noTCP
 	target, canAsk := i.target(f.Networks)
-	target.Optional = target.Trusted && !cutOff && m.Via == "" && !l.alarm.mass.After(f.Now)
+	target.Optional = target.Trusted && !cutOff && direct && !l.alarm.mass.After(f.Now)
 	target.Absent = m.Unreachable || m.State == membership.Failed || cutOff && m.State == membership.Suspect
-	target.Ahead = vouched(m, i.old, cutOff) && !cutOff && !m.Unreachable && m.Via == ""
+	target.Ahead = vouched(m, i.old, cutOff) && !cutOff && !m.Unreachable && direct
 	wasDown := before != nil && before.hostDown
 	if canAsk && (!target.Optional || wasDown || f.Before.alarm.sweep.After(f.Now)) {
 		i.answer = f.Answer(target)

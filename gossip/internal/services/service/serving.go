@@ -17,6 +17,7 @@ type Slot struct {
 	Owner string
 	Body  *Body // never changed
 	Old   bool  // an earlier run of the member wrote it
+	NoTCP bool  // the member reports that connections to its agent fail
 }
 
 // Answer is what came of the connections that this node itself tried to open to an instance.
@@ -72,6 +73,7 @@ type Instance struct {
 	FailOpen bool
 	answer   Answer
 	old      bool // posted by an earlier process of the member
+	noTCP    bool // see Slot
 
 	served    time.Time // see lastServed
 	doubted   time.Time // since when its member is not alive
@@ -164,7 +166,7 @@ func collect(f *Facts) *List {
 		if others == nil {
 			others = make([]Instance, 0, len(f.Before.Of(slot.Body.Name)))
 		}
-		l.byName[slot.Body.Name] = append(others, Instance{Body: slot.Body, Member: owner, old: slot.Old})
+		l.byName[slot.Body.Name] = append(others, Instance{Body: slot.Body, Member: owner, old: slot.Old, noTCP: slot.NoTCP})
 	}
 	l.Names = slices.Sorted(maps.Keys(l.byName))
 	for _, instances := range l.byName {
