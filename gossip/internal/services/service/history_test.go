@@ -20,6 +20,7 @@ func TestWhoServesOverTime(t *testing.T) {
 		cut       = place{state: membership.Alive, says: Passing, port: 80, answer: Unreachable}
 		suspect   = place{state: membership.Suspect, says: Passing, port: 80, answer: Unreachable}
 		slow      = place{state: membership.Suspect, says: Passing, port: 80, answer: Accepts}
+		unprobed  = place{state: membership.Failed, says: Passing, port: 80}
 		dead      = place{state: membership.Failed, says: Passing, port: 80, answer: Dead}
 	)
 	// other is another member at the IP address of n1.
@@ -36,6 +37,10 @@ func TestWhoServesOverTime(t *testing.T) {
 	for name, steps := range map[string][]step{
 		"a server that restarts without its agent returns": {
 			{0, []place{dead}, nil, ""}, {50, []place{accepting}, nil, "n1"}, {500, []place{accepting}, nil, "n1"}},
+		"a new node waits for its first probe": {
+			{0, []place{unprobed}, nil, ""}, {1, []place{unprobed}, nil, ""}, {2, []place{accepting}, nil, "n1"}},
+		"a node that saw it healthy does not": {
+			{0, []place{passing}, nil, "n1"}, {1, []place{unprobed}, nil, "n1"}},
 		"after a minute only the agent brings it back": {
 			{0, []place{silent}, nil, ""}, {61, []place{accepting}, nil, ""}, {62, []place{passing}, nil, "n1"}},
 		"a successor takes the address before the verdict": {

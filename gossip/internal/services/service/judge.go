@@ -41,6 +41,7 @@ func (i *Instance) decide(canAsk, cutOff bool, now time.Time) State {
 		{cutOff && down, Lost},           // this node may not have noticed yet that its member is gone
 		{vouched(m, i.old, cutOff), reported},
 		{m.ForcedOut || down, Lost},
+		{i.unproven && i.answer == NotKnown, Lost},
 		{canAsk || !gone(m), Unwatched},
 		{restarting, Unwatched},
 	} {

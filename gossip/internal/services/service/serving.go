@@ -80,6 +80,7 @@ type Instance struct {
 	lost      time.Time // since when it is lost while its member is gone
 	seenLost  time.Time // when this node saw it become lost; zero if it did not see that
 	hostDown  bool      // probes outweigh the state of its member: see alarm
+	unproven  bool      // its member had failed when this node learned of it, and no probe has ended since
 	abandoned bool      // only its own agent can bring it back
 	takenBy   string    // the member that has its address now
 }
@@ -195,7 +196,9 @@ func (i *Instance) remember(before *Instance, now time.Time) {
 	case !gone(m):
 	case before == nil: // this node cannot know what has happened at the address since
 		i.abandoned = now.Sub(m.Since) >= abandonAfter
+		i.unproven = m.State == membership.Failed
 	default:
+		i.unproven = before.unproven && before.answer == NotKnown
 		i.lost, i.takenBy, i.answer = before.lost, before.takenBy, before.answer
 		i.abandoned = before.abandoned || !i.lost.IsZero() && now.Sub(i.lost) >= abandonAfter
 	}
