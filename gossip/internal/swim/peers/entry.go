@@ -79,8 +79,16 @@ func (s entries) get(name string) *entry {
 func (s *entries) add(name string, now time.Time) *entry {
 	i, _ := s.search(name)
 	e := &entry{name: name, trouble: &trouble{since: stampOf(now)}}
-	*s = slices.Insert(*s, i, e)
+	*s = insert(*s, i, e)
 	return e
+}
+
+// insert grows a full slice only to the allocator's next size. An insertion takes linear time anyway.
+func insert(s []*entry, i int, e *entry) []*entry {
+	if len(s) == cap(s) {
+		s = append(slices.Grow([]*entry(nil), len(s)+1), s...)
+	}
+	return slices.Insert(s, i, e)
 }
 
 func (s *entries) remove(name string) {

@@ -36,7 +36,7 @@ func (b *PeerTable) indexLocked(e *entry) int {
 
 // listLocked adds an entry to byAddr. Its address must not change until unlistLocked.
 func (b *PeerTable) listLocked(e *entry) {
-	b.byAddr = slices.Insert(b.byAddr, b.fromLocked(PlainAddr(e.addr)), e)
+	b.byAddr = insert(b.byAddr, b.fromLocked(PlainAddr(e.addr)), e)
 	if e.plain && !e.doubted {
 		b.plain++
 	}
