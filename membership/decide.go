@@ -49,7 +49,7 @@ func (c *Core) followInMass(r *row) {
 	c.spreadInMass(r)
 	c.witnessInMass(r)
 	c.decideUnreachable(r, j)
-	if c.needsThoroughProbe(r) && c.inProgress(func(k probeKind) bool { return !k.shared }) < thoroughAtOnce {
+	if c.needsThoroughProbe(r) && c.roomForThoroughProbe() {
 		c.probeFinally(r, j)
 	}
 	c.decideFailed(r, j)

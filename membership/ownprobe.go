@@ -327,7 +327,7 @@ func (c *Core) answered(r *row) {
 func (c *Core) foundSilent(r *row, p pendingProbe, in Probed) {
 	s := r.suspicion
 	s.own.silent = true
-	if s.grouped && s.seemsDead() {
+	if s.grouped && !s.showsLife() {
 		c.mass.sample.addSilence(c.now)
 	}
 	if p.purpose == asFinal {

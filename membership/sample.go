@@ -21,7 +21,8 @@ const (
 	// maxDeaf is how often the pause between rounds doubles while controls are silent.
 	maxDeaf = 4
 	// thoroughAtOnce bounds the full final probes of suspects that the rounds have not decided.
-	thoroughAtOnce = 4
+	// During congestion, a quarter as many run.
+	thoroughAtOnce = 16
 )
 
 // sample is the state of the rounds.
@@ -156,4 +157,12 @@ func (c *Core) needsThoroughProbe(r *row) bool {
 	s := r.suspicion
 	late := s.own.final == foundNobody || c.mass.sample.deaf == maxDeaf
 	return r.phase == phaseHeldBack && (c.waitsForLateAnswers(r) || late)
+}
+
+func (c *Core) roomForThoroughProbe() bool {
+	limit := thoroughAtOnce
+	if c.now < c.mass.congestedUntil {
+		limit /= 4
+	}
+	return c.inProgress(func(k probeKind) bool { return !k.shared }) < limit
 }

@@ -101,6 +101,35 @@ func arrives(t *testing.T, from, to *Transport) {
 	})
 }
 
+// Packets to dead neighbors stay in the socket's buffer until ARP gives up.
+func TestAFullSendBufferDropsInsteadOfBlocking(t *testing.T) {
+	testtier.System(t)
+	inNamespace(t, func(lo *lo) {
+		lo.setUp(true)
+		near := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "near", Flags: net.FlagUp}, PeerName: "far"}
+		far := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "far"}}
+		addr, _ := netlink.ParseAddr("10.9.0.1/24")
+		if err := errors.Join(lo.handle.LinkAdd(near), lo.handle.LinkSetUp(far), lo.handle.AddrAdd(near, addr)); err != nil {
+			t.Error(err)
+			return
+		}
+		tr := open(t, Config{Bind: "10.9.0.1", Logger: zerolog.Nop()})
+		if err := tr.socks.Load().udp.SetWriteBuffer(64 << 10); err != nil {
+			t.Error(err)
+		}
+		overflows := 0
+		tr.SetOverflowed(func() { overflows++ })
+		for i := range 200 {
+			if _, err := tr.WriteTo(make([]byte, 1400), fmt.Sprintf("10.9.0.%d:7946", 2+i%10)); err != nil {
+				t.Error(err)
+			}
+		}
+		if lost := tr.Stats().Drops[PacketSendLost]; overflows == 0 || lost < uint64(overflows) {
+			t.Errorf("%d overflows were reported, and %d packets counted as lost", overflows, lost)
+		}
+	})
+}
+
 // An interface that goes down loses packets and refuses streams. When it is up again all works as before, without a new socket.
 func TestInterfaceDownAndUp(t *testing.T) {
 	testtier.System(t)

@@ -9,6 +9,6 @@ timeline:
   - {at: 1s, kill: {nodes: n68..n100, machine: true}}
 expect:
   - {false_positives: {max: 0}}
-  - {detected: {p50: 6500ms}}
+  - {detected: {p50: 8s}} # memberlist takes 10 s
   - {load: {packets_per_node_second: {max: 17}}}
   - {sockets: {max_per_node: 50}}

@@ -15,8 +15,8 @@ type Class uint8
 const (
 	Refutation Class = iota // this node's answer to an accusation
 	Probe
-	Evidence
-	Repair // healing, anti-entropy and the roll call
+	Evidence // and probes that no verdict waits for
+	Repair   // healing, anti-entropy and many probes of services
 	Diagnosis
 	numClasses
 )

@@ -71,13 +71,20 @@ func (h *Healer) notice(note func(*signs) (isNew bool)) {
 // failedTogether is how many probe intervals may lie between two failures that have one cause.
 const failedTogether = 30
 
+// manyReturns within SettleRounds show that gossip is still doing the work.
+const manyReturns = 16
+
 // heed gives members time to return through gossip after a sign, and then tries the rest. Most of a partition returns
 // through the gossip of the first node that noticed its end, but this node may have missed some updates. One state
 // exchange usually supplies them all, so it comes before the burst.
 func (h *Healer) heed(ctx context.Context) {
 	settle := SettleRounds * h.cfg.GossipInterval
-	if !wait.For(ctx, settle+jitter(h.cfg.GossipInterval)) {
-		return
+	for returning := true; returning; { // the table bounds how often it can grow
+		before := h.node.Held()
+		if !wait.For(ctx, settle+jitter(h.cfg.GossipInterval)) {
+			return
+		}
+		returning = h.node.Held()-before >= manyReturns
 	}
 	h.mu.Lock()
 	seen := h.signs
@@ -89,7 +96,8 @@ func (h *Healer) heed(ctx context.Context) {
 		h.shun(strangers, around.held)
 		around = h.concerned(seen)
 	}
-	if len(around.failed) > 0 {
+	if f := around.failed; len(f) > 0 {
+		h.plan.rng.Shuffle(len(f), func(i, j int) { f[i], f[j] = f[j], f[i] }) // every node does this now
 		h.follow(ctx, Target{}, around)
 	}
 }
@@ -104,8 +112,22 @@ func (h *Healer) concerned(seen signs) surroundings {
 }
 
 // accuseAll pings the failed members' addresses, and sends an accusation wherever the responder may be the member. A
-// running member refutes it.
+// running member refutes it. The pings may have to wait for the scheduler, so they go in batches,
+// which skip the members that have returned meanwhile.
 func (h *Healer) accuseAll(failed []Target, within time.Duration) {
+	const atOnce = 16
+	for rest := slices.Clone(failed); len(rest) > 0; {
+		batch := rest[:min(len(rest), atOnce)]
+		h.accuse(batch, within)
+		view := h.node.View()
+		rest = slices.DeleteFunc(rest[len(batch):], func(t Target) bool {
+			m, _ := view.Member(t.Name)
+			return held(m)
+		})
+	}
+}
+
+func (h *Healer) accuse(failed []Target, within time.Duration) {
 	addrs := make([]netip.AddrPort, len(failed))
 	for i, t := range failed {
 		addrs[i] = t.Addr

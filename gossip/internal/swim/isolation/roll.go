@@ -15,15 +15,17 @@ import (
 // An isolated node would take minutes to notice its isolation, because it probes one member at a time and slows down
 // with each failure. So it starts a roll call if it sends a ping after a period without acks, or if most controls of a
 // probe were silent. It probes three members; if most are silent, a larger sample; and while fewer than half of its
-// members seem reachable, the rest in batches. A node that gets no answer at all takes the sample for the whole. It
-// reports the silent members to the core only, and polls them until they answer or are declared failed. All these
+// members seem reachable, the rest in batches. A node that gets no answer at all reports the rest before it has asked.
+// It reports the silent members to the core only, and polls them until they answer or are declared failed. All these
 // probes wait for the scheduler (rule 13).
 
 const (
 	// rollCallSample is how many members are asked with the full timeout.
 	rollCallSample = 8
-	// rollCallBatch is how many of the others are pinged at a time.
-	rollCallBatch = 48
+	// firstBatch more members are pinged at once, and decide whether this node is in the minority.
+	firstBatch = 48
+	// rollCallBatch of the rest are pinged at a time, which leaves a part of the budget to others.
+	rollCallBatch = 12
 	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
 	rollCallPatience = 3 * time.Second
 	// doubtEvery is the minimum number of probe intervals between roll calls for silent controls, because a slow node's
@@ -89,20 +91,20 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 	}
 	began, asked := time.Now(), min(len(others), rollCallSample)
 	silent := c.askSample(ctx, others)
-	if len(silent) == asked && c.unanswered() >= time.Since(began) {
-		c.tellSilent(others)
-		return others
-	}
 	if asked < len(others) {
 		if 2*len(silent) < asked && len(known) == 0 || c.node.Congested() {
 			return nil
 		}
-		batch := others[asked:min(len(others), asked+rollCallBatch)]
+		batch := others[asked:min(len(others), asked+firstBatch)]
 		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
 	if 2*reachable >= members || c.node.Congested() {
 		return nil
+	}
+	if len(silent) == asked && c.unanswered() >= time.Since(began) {
+		c.tellSilent(others)
+		return append(silent, c.verify(ctx, others[asked:])...)
 	}
 	c.tellSilent(silent)
 	return append(silent, c.callRest(ctx, others[asked:])...)
@@ -175,19 +177,27 @@ func (c *Contact) recall(ctx context.Context, silent []membership.Member, restar
 	if restart {
 		call.Silent = names(slices.Concat(still, rest))
 	}
-	for ctx.Err() == nil { // canceled probes count as answered
-		if len(call.Answering)+len(call.Silent) > 0 {
-			c.node.Tell(call)
-		}
-		if len(rest) == 0 {
-			break
-		}
+	if ctx.Err() == nil { // canceled probes count as answered
+		c.node.Tell(call)
+	}
+	return append(still, c.verify(ctx, rest)...)
+}
+
+// verify pings members that have been reported as silent, and returns those that are.
+func (c *Contact) verify(ctx context.Context, rest []membership.Member) (still []membership.Member) {
+	for len(rest) > 0 {
 		batch := rest[:min(len(rest), rollCallBatch)]
 		quiet := c.ping(ctx, batch)
-		still, rest = append(still, quiet...), rest[len(batch):]
-		call = membership.RollCall{Answering: names(without(batch, quiet))}
-		if len(call.Answering) > rollCallSample { // those that wait for their probe must not fail meanwhile
-			call.Silent = names(rest)
+		if ctx.Err() != nil {
+			break
+		}
+		still, rest = append(still, quiet...), c.stillHeld(rest[len(batch):])
+		if answering := without(batch, quiet); len(answering) > 0 {
+			call := membership.RollCall{Answering: names(answering)}
+			if len(quiet) < len(answering) { // the partition is over, so nobody must fail while it waits for its probe
+				call.Silent = names(slices.Concat(still, rest))
+			}
+			c.node.Tell(call)
 		}
 	}
 	return still

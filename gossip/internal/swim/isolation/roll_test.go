@@ -212,6 +212,8 @@ func TestAnswersOfAMoment(t *testing.T) {
 	}
 }
 
+func hasAnswers(call membership.RollCall) bool { return len(call.Answering) > 0 }
+
 // A node that reads late gets answers now and then, and has to read all that it asks for: it asks once.
 func TestRollCallOfALateReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -246,7 +248,7 @@ func TestRollCallOfALateReader(t *testing.T) {
 		c.mu.Unlock()
 		time.Sleep(15 * time.Second)
 		c.mu.Lock()
-		if n := len(c.told); n != 3 || len(c.told[2].Answering) != c.members {
+		if n := len(c.told); n < 2 || slices.ContainsFunc(c.told[:n-1], hasAnswers) || len(c.told[n-1].Answering) != c.members {
 			t.Errorf("the core was told %v", c.told)
 		}
 		c.mu.Unlock()

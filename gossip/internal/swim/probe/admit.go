@@ -45,7 +45,7 @@ func (e *Prober) admitSoon(ctx context.Context, subject membership.Target, pl pl
 
 func (pl plan) class() budget.Class {
 	if pl.background {
-		return budget.Repair
+		return budget.Evidence
 	}
 	return budget.Probe
 }
@@ -54,7 +54,7 @@ func (pl plan) class() budget.Class {
 func (p *probe) spend(packets int) bool {
 	switch {
 	case p.optional:
-		return p.cfg.Scheduler.Calm() && p.cfg.Scheduler.Try(max(p.class(), budget.Evidence), packets)
+		return p.cfg.Scheduler.Calm() && p.cfg.Scheduler.Try(budget.Evidence, packets)
 	case p.credit >= packets:
 		p.credit -= packets
 	case p.admitted: // a probe that is cut short wastes what it has sent, and its successor would fare no better
@@ -70,7 +70,7 @@ func (p *probe) spend(packets int) bool {
 func (p *probe) openSocket() bool {
 	class := p.class()
 	if p.optional {
-		class = max(class, budget.Evidence)
+		class = budget.Evidence
 	}
 	if !p.cfg.Scheduler.OpenSocket(class) {
 		p.denied = p.denied || !p.optional

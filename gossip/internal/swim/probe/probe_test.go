@@ -245,6 +245,29 @@ func TestFinalProbe(t *testing.T) {
 	}
 }
 
+// Rule 15.
+func TestAProbeBeyondThisNodesLimitsIsNoEvidence(t *testing.T) {
+	for name, limit := range map[string]func(*budget.Scheduler){
+		"none":             func(*budget.Scheduler) {},
+		"no budget":        func(s *budget.Scheduler) { s.Charge(budget.Probe, 1000) },
+		"a dropped packet": func(s *budget.Scheduler) { time.AfterFunc(probeTimeout/2, s.NoteDrop) },
+		"no socket": func(s *budget.Scheduler) {
+			for range budget.MaxSockets {
+				s.OpenSocket(budget.Probe)
+			}
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := (&network{direct: lost, relayed: lost}).start(t, 4)
+			limit(n.prober.cfg.Scheduler)
+			got := n.prober.ProbeSuspect(t.Context(), membership.Probe{Subject: target(member(2)), Connect: true})
+			if got.Postponed != (name != "none") {
+				t.Errorf("%s: %+v", name, got)
+			}
+		})
+	}
+}
+
 // Rule 11. A slow member gets few pings, because all witnesses probe it and its buffer would overflow.
 func TestExtendedProbe(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -184,7 +184,7 @@ func (e *Prober) testLink(ctx context.Context, member membership.Target, route *
 		return
 	}
 	defer p.close()
-	p.await(p.relaysAt+e.timeout(member.Name), func() bool { return p.direct > 0 })
+	p.await(p.relaysAt+e.timeout(member.Name), func() bool { return p.answered })
 	e.routes.mu.Lock()
 	defer e.routes.mu.Unlock()
 	route.testing = false

@@ -1,0 +1,130 @@
+package budget
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func newScheduler() *Scheduler { return NewScheduler(time.Second, 500*time.Millisecond) }
+
+// flood asks for far more than the budget, in all classes, and returns the packets that were granted.
+func flood(s *Scheduler, seconds int, each func()) (granted int) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 100 * seconds {
+		each()
+		if packets := 1 + rng.IntN(8); s.Try(Class(rng.IntN(int(numClasses))), packets) {
+			granted += packets
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return granted
+}
+
+func TestRateFollowsCongestion(t *testing.T) {
+	answers := func(rtt time.Duration, peers int) func(*Scheduler) {
+		return func(s *Scheduler) {
+			for i := range peers {
+				s.NoteAnswer(fmt.Sprint("n", i), rtt)
+			}
+		}
+	}
+	massFailure := func(s *Scheduler) { s.NoteMassFailure(time.Now().Add(time.Second)) }
+	for name, tc := range map[string]struct {
+		sign func(*Scheduler)
+		rate int
+	}{
+		"timely answers":                 {answers(time.Millisecond, 5), Rate},
+		"distant peers":                  {answers(300*time.Millisecond, 5), Rate},
+		"two slow peers":                 {answers(time.Second, 2), Rate},
+		"three late peers":               {answers(time.Second, 3), FloorRate},
+		"dropped packets":                {(*Scheduler).NoteDrop, FloorRate},
+		"refutations":                    {func(s *Scheduler) { s.NoteCongestion(time.Now()) }, FloorRate},
+		"a mass failure with answers":    {func(s *Scheduler) { massFailure(s); answers(time.Millisecond, 1)(s) }, Rate},
+		"a mass failure without answers": {massFailure, FloorRate},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScheduler()
+			sign := func() { tc.sign(s) }
+			if first := flood(s, 5, sign); first > int(ceilings[Refutation])+MaxGrant+5*Rate {
+				t.Errorf("%s: %d packets in the first 5 s", name, first)
+			}
+			if rate := (flood(s, 100, sign) + 50) / 100; rate != tc.rate {
+				t.Errorf("%s: %d packets per second, want %d", name, rate, tc.rate)
+			}
+		})
+	}
+}
+
+func TestQueueingIsCongestionLongBeforeTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScheduler()
+		for range 60 {
+			s.NoteAnswer("n0", time.Millisecond)
+		}
+		for _, peer := range []string{"n1", "n2", "n3"} {
+			s.NoteAnswer(peer, 200*time.Millisecond)
+		}
+		if !s.Congested() {
+			t.Fatal("not congested")
+		}
+		s.NoteAnswer("n0", time.Millisecond)
+		flood(s, floorIntervals, func() {})
+		if early := flood(s, 5, func() {}); s.Congested() || s.Recovered() || early > 5*Rate/2 {
+			t.Errorf("after a timely answer: congested %v, recovered %v, %d packets in 5 s", s.Congested(), s.Recovered(), early)
+		}
+		time.Sleep(recoveryIntervals * time.Second)
+		if !s.Recovered() {
+			t.Error("it does not recover")
+		}
+	})
+}
+
+func TestHigherClassesGoFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScheduler()
+		for class := Diagnosis; class > Refutation; class-- {
+			for s.Try(class, 1) {
+			}
+			if !s.Try(class-1, 1) {
+				t.Errorf("%s has left no room for %s", classNames[class], classNames[class-1])
+			}
+		}
+		served := make(chan Class)
+		for class := Diagnosis; class > Refutation; class-- {
+			go func() {
+				s.Wait(t.Context(), class, 4)
+				served <- class
+			}()
+			synctest.Wait()
+		}
+		brief, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if s.Wait(brief, Repair, 1) {
+			t.Error("a canceled request was granted")
+		}
+		for want := Probe; want < numClasses; want++ {
+			if got := <-served; got != want {
+				t.Errorf("served %s before %s", classNames[got], classNames[want])
+			}
+		}
+	})
+}
+
+func TestSocketsAreBounded(t *testing.T) {
+	s, opened := newScheduler(), map[Class]int{}
+	for _, class := range []Class{Repair, Probe} {
+		for range 100 {
+			if s.OpenSocket(class) {
+				opened[class]++
+			}
+		}
+	}
+	s.CloseSocket()
+	if opened[Repair] != MaxSockets/2 || opened[Probe] != MaxSockets/2 || !s.OpenSocket(Probe) {
+		t.Errorf("opened %v, and %d are open", opened, s.Stats().Sockets)
+	}
+}

@@ -1,0 +1,28 @@
+package simulator
+
+import (
+	"strings"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+func TestLoadStaysBounded(t *testing.T) {
+	testtier.System(t)
+	for _, run := range []string{
+		"overload seeds=1-2",
+		"overload seeds=1 detector=replacement",
+		"capacity seeds=1 cpu=0.6%",
+		"capacity seeds=1 uplink=400kbit", // memberlist alone does not recover
+		"zone-dies", "zones-apart", "zone-pauses", "bad-cable", "all-slow", "one-slow",
+	} {
+		t.Run(run, func(t *testing.T) {
+			words := strings.Fields(run)
+			e, err := Load("../scripts/scenarios/"+words[0]+".yaml", words[1:])
+			if err != nil {
+				t.Fatal(err)
+			}
+			holds(t, e)
+		})
+	}
+}
