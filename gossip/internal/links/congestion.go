@@ -21,12 +21,15 @@ const (
 	controlEchoes = 12
 	// A finding of general loss holds for shortestRest probe intervals, and twice as long each time it is confirmed.
 	shortestRest, longestRest = 60, 480
+	// In a large cluster, the opposite finding holds for the test that confirms a problem.
+	clearedFor = 20
 )
 
 // generalLoss is the latest finding that other links lose packets too.
 type generalLoss struct {
-	until time.Time
-	rest  time.Duration
+	until   time.Time
+	rest    time.Duration
+	cleared time.Time // when the controls last showed no such loss
 }
 
 func (m *Monitor) resting() bool {
@@ -39,6 +42,12 @@ func (m *Monitor) resting() bool {
 func (m *Monitor) lossIsGeneral(ctx context.Context, suspect membership.Member) bool {
 	if m.resting() {
 		return true
+	}
+	m.mu.Lock()
+	cleared := m.general.cleared
+	m.mu.Unlock()
+	if time.Since(cleared) < clearedFor*m.cfg.ProbeInterval && m.host.Known() > maxFanOut {
+		return false
 	}
 	confirmed := m.Confirmed()
 	others := slices.DeleteFunc(m.others(suspect.Name), func(o membership.Member) bool {
@@ -63,8 +72,9 @@ func (m *Monitor) lossIsGeneral(ctx context.Context, suspect membership.Member) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rest := min(max(2*m.general.rest, shortestRest*m.cfg.ProbeInterval), longestRest*m.cfg.ProbeInterval)
-	if m.general = (generalLoss{}); general {
-		m.general = generalLoss{time.Now().Add(rest), rest}
+	m.general = generalLoss{cleared: time.Now()}
+	if general {
+		m.general = generalLoss{until: time.Now().Add(rest), rest: rest}
 	}
 	return general
 }

@@ -3,6 +3,7 @@ package links
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -211,6 +212,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 		case member.State == membership.Suspect && now.Sub(p.due) < 30*m.cfg.ProbeInterval:
 		case member.Via != "" && p.reported.Silent(): // the detector's probes will notice when the link works again
 		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
+		case member.State == membership.Failed && p.reported == 0 && !m.sampledFor(member.Name, view.Len()):
 		case member.Via != "" && !p.State.Silent() && now.Sub(m.cutTestedAt) < spacing:
 		default:
 			if member.Via != "" {
@@ -227,6 +229,12 @@ func (m *Monitor) startDueTest(now time.Time) {
 			return
 		}
 	}
+}
+
+// sampledFor reports whether this node is one of about maxFanOut that test the link to a failed member. Every node may
+// hear that member, and their tests would flood it.
+func (m *Monitor) sampledFor(member string, members int) bool {
+	return crc32.ChecksumIEEE([]byte(m.host.Name()+"\x00"+member))%uint32(members) < maxFanOut
 }
 
 // cutSpacing is the time between first tests of links that the detector has found cut. It grows with their number,
