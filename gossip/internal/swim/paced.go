@@ -67,8 +67,11 @@ func (d *Detector) PaceDiagnosis(ctx context.Context, packets int) bool {
 // MayConnect charges a connection to the scheduler, and reports whether there was room.
 func (d *Detector) MayConnect() bool { return d.scheduler.Try(budget.Repair, budget.DialCost) }
 
-// Congested reports whether the node has cut its own traffic to the floor.
+// Congested reports whether the node has reduced its own traffic.
 func (d *Detector) Congested() bool { return d.scheduler.Congested() }
+
+func (d *Detector) AtFloor() bool           { return d.scheduler.AtFloor() }
+func (d *Detector) Lateness() time.Duration { return d.scheduler.Lateness() }
 
 // notePressureLocked passes the core's signs of overload to the scheduler, and its state back.
 func (d *Detector) notePressureLocked(now time.Time) {
@@ -79,7 +82,7 @@ func (d *Detector) notePressureLocked(now time.Time) {
 	if pressure.RefutationsUntil.After(now) {
 		d.scheduler.NoteCongestion(pressure.RefutationsUntil)
 	}
-	if congested := d.scheduler.Congested(); congested != d.congested {
+	if congested := d.scheduler.AtFloor(); congested != d.congested {
 		d.congested = congested
 		d.inbox.Put(membership.Congested{Congested: congested})
 	}

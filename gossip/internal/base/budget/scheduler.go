@@ -42,6 +42,8 @@ const (
 	floorIntervals = 3
 	// recoveryIntervals is how long the rate then takes to rise to Rate.
 	recoveryIntervals = 20
+	// chronicIntervals is how long the floor gets to end late answers.
+	chronicIntervals = 15
 	// trustIntervals is for how long a timely answer keeps the bucket draining at the full rate.
 	trustIntervals = 2
 	// lateIntervals is the longest that a late answer counts as a sign.
@@ -60,6 +62,7 @@ type Scheduler struct {
 	at        time.Time // of level
 	congested time.Time // until then
 	firm      time.Time // until then, timely answers do not end the congestion
+	onset     time.Time // of the late answers, which have recurred since before the scheduler had recovered
 	busy      time.Time // until then, there is a mass failure
 	dropped   time.Time // when this node last dropped a packet
 	answered  time.Time // the last timely answer
@@ -88,8 +91,10 @@ func (s *Scheduler) drainLocked() (weight, perSecond float64) {
 	now := time.Now()
 	weight, perSecond = 1, Rate
 	switch {
-	case now.Before(s.congested):
+	case s.atFloorLocked(now):
 		weight, perSecond = floorWeight, floorWeight*FloorRate
+	case s.chronicLocked(now):
+		weight = 2
 	case now.Before(s.busy) && now.Sub(s.answered) > trustIntervals*s.interval: // it may be too busy to read any
 		perSecond = FloorRate
 	case s.recoveringLocked(now): // a jump to the full rate would bring the congestion back
@@ -100,6 +105,18 @@ func (s *Scheduler) drainLocked() (weight, perSecond float64) {
 	perSecond /= min(s.interval, time.Second).Seconds()
 	s.level, s.at = max(0, s.level-perSecond*now.Sub(s.at).Seconds()), now
 	return weight, perSecond
+}
+
+// chronicLocked reports whether answers stay late although the floor has lasted a while, with no other sign of
+// congestion. This node's traffic is then not the cause, so it may use half of its budget for verdicts.
+func (s *Scheduler) chronicLocked(now time.Time) bool {
+	span := chronicIntervals * s.interval
+	quiet := now.Sub(later(s.onset, s.firm)) >= span
+	return quiet && now.Sub(s.pinged) < span && s.recoveringLocked(now) && s.congested.Sub(s.onset) >= span
+}
+
+func (s *Scheduler) atFloorLocked(now time.Time) bool {
+	return now.Before(s.congested) && !s.chronicLocked(now)
 }
 
 func (s *Scheduler) recoveringLocked(now time.Time) bool {
@@ -223,6 +240,9 @@ func (s *Scheduler) NoteAnswer(peer string, rtt time.Duration) {
 			s.congested = later(soon, s.firm)
 		}
 	case len(s.delays.late) >= peers: // memberlist slows its probes down, so the next answer may be far off
+		if !s.recoveringLocked(now) {
+			s.onset = now
+		}
 		s.congested = later(s.congested, now.Add(lateIntervals*s.interval))
 	}
 }
@@ -258,7 +278,24 @@ func (s *Scheduler) DroppedSince(since time.Time) bool {
 	return !s.dropped.Before(since)
 }
 
-// Congested reports whether the scheduler is at its floor.
+// AtFloor reports whether the rate is FloorRate because of congestion.
+func (s *Scheduler) AtFloor() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.atFloorLocked(time.Now())
+}
+
+// Lateness returns about the longest recent round trip during congestion, and otherwise 0.
+func (s *Scheduler) Lateness() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !time.Now().Before(s.congested) {
+		return 0
+	}
+	return s.delays.peak
+}
+
+// Congested reports whether there has just been a sign of congestion.
 func (s *Scheduler) Congested() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

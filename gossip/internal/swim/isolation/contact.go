@@ -29,8 +29,9 @@ type Node interface {
 	// AskForPings asks the members to ping this node at its address, and calls tell with each result. peers.Nobody
 	// means that the member got no ack.
 	AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer))
-	// Congested reports whether answers are late or queued, which explains their absence.
-	Congested() bool
+	// AtFloor reports whether acute congestion explains missing answers. Lateness is how long they may take.
+	AtFloor() bool
+	Lateness() time.Duration
 	// Tell queues an input for the core.
 	Tell(membership.Input)
 	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.

@@ -74,7 +74,7 @@ func (c *Contact) beginRollCall() {
 // callRoll reports and returns the silent members other than those in known, while fewer than half of all members seem
 // reachable.
 func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (reported []membership.Member) {
-	if c.node.Congested() {
+	if c.node.AtFloor() {
 		return nil
 	}
 	others := without(c.node.Others(), known)
@@ -92,14 +92,14 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 	began, asked := time.Now(), min(len(others), rollCallSample)
 	silent := c.askSample(ctx, others)
 	if asked < len(others) {
-		if 2*len(silent) < asked && len(known) == 0 || c.node.Congested() {
+		if 2*len(silent) < asked && len(known) == 0 || c.node.AtFloor() {
 			return nil
 		}
 		batch := others[asked:min(len(others), asked+firstBatch)]
 		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
-	if 2*reachable >= members || c.node.Congested() {
+	if 2*reachable >= members || c.node.AtFloor() {
 		return nil
 	}
 	if len(silent) == asked && c.unanswered() >= time.Since(began) {
@@ -276,7 +276,7 @@ func (c *Contact) ask(ctx context.Context, members []membership.Member,
 	)
 	for _, m := range members {
 		all.Go(func() {
-			if !answers(m, max(patience, c.lateness()*3/2)) {
+			if !answers(m, max(patience, c.lateness()*3/2, c.node.Lateness()*3/2)) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, m)

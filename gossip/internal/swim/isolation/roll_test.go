@@ -89,8 +89,9 @@ func (c *cluster) Go(f func(context.Context)) bool {
 	return true
 }
 
-func (c *cluster) Congested() bool { return false }
-func (c *cluster) Left() bool      { return false }
+func (c *cluster) AtFloor() bool           { return false }
+func (c *cluster) Lateness() time.Duration { return 0 }
+func (c *cluster) Left() bool              { return false }
 
 // silence makes members silent from the given one on, and the others answer.
 func (c *cluster) silence(from int) {

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"time"
 
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
@@ -42,12 +43,22 @@ func (e *Prober) staysSilent(ctx context.Context, t membership.Target) bool {
 	if !wait.For(ctx, interval) || heard() { // the ack to memberlist's ping may only be late
 		return false
 	}
-	pl := plan{pings: 2, spacing: 2 * interval, relaysAt: 3 * interval, relays: min(1, e.cfg.IndirectProbes)}
+	patience := e.patience()
+	pl := plan{pings: 2, spacing: patience * 2 / 5, relaysAt: patience / 2, relays: min(1, e.cfg.IndirectProbes)}
 	if !e.receives() {
 		pl.dials = 1
 	}
 	p := e.start(ctx, t, pl)
 	defer p.close()
-	answered := p.await(patientIntervals*interval, func() bool { return p.answered || heard() })
+	answered := p.await(patience, func() bool { return p.answered || heard() })
 	return !answered && ctx.Err() == nil && !p.incomplete() && e.cfg.Scheduler.AnsweredSince(p.began)
+}
+
+// patience is shorter if answers are only slightly late, and have been for a while.
+func (e *Prober) patience() time.Duration {
+	longest := patientIntervals * e.cfg.ProbeInterval
+	if e.cfg.Scheduler.AtFloor() {
+		return longest
+	}
+	return min(longest, e.cfg.ProbeInterval+e.cfg.Scheduler.Lateness())
 }
