@@ -72,7 +72,8 @@ func (c *Core) keepPast(r *row, before State, accused time.Duration) {
 	case before == Failed && r.fact.state == Alive:
 		p.back = c.now
 	case before.held() && r.fact.state == Failed && c.cfg.Verdicts != nil:
-		if p.fellAt = max(accused, 1); c.cameBackLately(r) {
+		p.fellAt = max(accused, 1)
+		if c.cameBackLately(r) && accused >= c.mass.until { // a failure among many is no flap of this member
 			p.flaps++
 		} else {
 			p.flaps = 0

@@ -26,15 +26,23 @@ func (c *Core) timeout(r *row) time.Duration {
 	if s.grouped { // nodes do not gossip its last packet, which may have come just before the first accusations
 		wait = max(wait, min(c.mass.began-s.since, 0)+c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
 	}
-	if s.grouped && c.inWave() { // its refutation may be queued behind the others (rule 15)
+	if s.grouped {
 		wait = max(wait, c.waveWait())
 	}
 	return wait
 }
 
-// waveWait is the timeout while many members refute. It is memberlist's, unless even members that seemed dead return.
+// waveWait is the timeout while a suspect's refutation may be queued behind others (rule 15). A congested node reads
+// refutations in bursts, so a pause in them does not end its wait.
 func (c *Core) waveWait() time.Duration {
-	if c.sampleDisproved() {
+	var pause time.Duration
+	if c.now < c.mass.congestedUntil {
+		pause = c.engineTimeout()
+	}
+	switch {
+	case c.mass.waveUntil == 0 || c.now >= c.mass.waveUntil+pause:
+		return 0
+	case c.now < c.mass.sample.distrusts+pause: // even members that seemed dead return
 		return c.longestSuspicion()
 	}
 	return c.engineTimeout()

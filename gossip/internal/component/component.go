@@ -57,6 +57,8 @@ type Host interface {
 	PingOn(ctx context.Context, conn net.Conn, member string, timeout time.Duration) bool
 	// MayConnect charges a connection to the detector's budget, and reports whether there was room. It does not block.
 	MayConnect() bool
+	// Strained reports whether many members are suspect, or this node has not recovered from congestion yet.
+	Strained() bool
 	// PaceDiagnosis waits until a background test may send that many packets, at most 32. It returns false while the
 	// node is congested or many members are suspect.
 	PaceDiagnosis(ctx context.Context, packets int) bool

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
@@ -21,6 +22,8 @@ const (
 	lossWindow    = 300 // probes
 	summaryPauses = 8
 	summaryEvery  = 10 * time.Second
+	smallCluster  = 16 // members, whose summaries fit into one packet
+	manyPaused    = 6
 )
 
 // Summary is what a member gossips about itself. It stays readable after the member has failed.
@@ -69,12 +72,33 @@ func (m *Monitor) shareSummaries(now time.Time) {
 	}
 	// The first write replaces the gossiped state of the previous process, so it must not precede the services.
 	if s.unsent && now.Sub(s.postedAt) >= summaryEvery && now.Sub(m.host.Started()) >= summaryEvery {
-		s.postedAt, s.unsent = now, false
-		m.host.PostSummary(pack.Encode(s.own))
+		m.postSummary(now)
 	}
 	if m.stateChanged.Swap(false) {
 		m.emitOthersPauses()
 	}
+}
+
+// postSummary holds the summary back during overload. Starved nodes pause, and if they all gossiped that, they would
+// starve each other for good. The random delay keeps the whole cluster at about one summary in summaryEvery afterward.
+func (m *Monitor) postSummary(now time.Time) {
+	s, members := &m.summaries, m.host.Known()
+	if members > smallCluster && (m.host.Strained() || s.recent(now) >= manyPaused) {
+		s.postedAt = now.Add(rand.N(time.Duration(members) * summaryEvery))
+		return
+	}
+	s.postedAt, s.unsent = now, false
+	m.host.PostSummary(pack.Encode(s.own))
+}
+
+// recent counts the members that have paused within the last minute.
+func (s *summaries) recent(now time.Time) (members int) {
+	for _, at := range s.latest {
+		if now.Sub(at).Abs() < time.Minute {
+			members++
+		}
+	}
+	return members
 }
 
 func (m *Monitor) emitOthersPauses() {

@@ -215,7 +215,7 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	switch {
 	case result == service.Accepts:
 		t.missed, t.backoff = 0, 0
-	case result == service.Silent && !t.answer.Down() && t.missed+1 < askMisses:
+	case result == service.Silent && !t.answer.Down() && t.missed+1 < askMisses && !t.Relayed:
 		t.missed++
 		t.urgent = true
 		return true

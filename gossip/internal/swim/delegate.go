@@ -97,6 +97,9 @@ func (o delegate) NotifyUpdate(m *memberlist.Node) {
 func (o delegate) NotifyLeave(m *memberlist.Node) {
 	d := o.d
 	d.digests.Forget(m.Name)
+	if d.cfg.Verdicts != nil && d.Strained() { // memberlist may have dropped a refutation that the tap has seen
+		d.table.Rejected(m.Name)
+	}
 	if why, incarnation := d.table.Gone(m.Name, time.Now()); why == membership.Failed && m.Name != d.cfg.Name {
 		d.inbox.Put(membership.EngineFailed{Name: m.Name, Incarnation: incarnation})
 	} else {

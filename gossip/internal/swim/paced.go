@@ -67,6 +67,9 @@ func (d *Detector) PaceDiagnosis(ctx context.Context, packets int) bool {
 // MayConnect charges a connection to the scheduler, and reports whether there was room.
 func (d *Detector) MayConnect() bool { return d.scheduler.Try(budget.Repair, budget.DialCost) }
 
+// Strained reports whether there is a mass failure, or the scheduler is not back at its full rate.
+func (d *Detector) Strained() bool { return !d.scheduler.Recovered() }
+
 // Congested reports whether the node has reduced its own traffic.
 func (d *Detector) Congested() bool { return d.scheduler.Congested() }
 

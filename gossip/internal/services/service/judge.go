@@ -60,6 +60,7 @@ func (l *List) probe(i, before *Instance, f *Facts) bool {
 	target.Optional = target.Trusted && !cutOff && direct && !l.alarm.mass.After(f.Now)
 	target.Absent = m.Unreachable || m.State == membership.Failed || cutOff && m.State == membership.Suspect
 	target.Ahead = vouched(m, i.old, cutOff) && !cutOff && !m.Unreachable && direct
+	target.Relayed = m.Via != ""
 	wasDown := before != nil && before.hostDown
 	if canAsk && (!target.Optional || wasDown || f.Before.alarm.sweep.After(f.Now)) {
 		i.answer = f.Answer(target)

@@ -49,6 +49,7 @@ type Target struct {
 	Gone     bool // its member has failed or left
 	Optional bool // it is probed only because other hosts have just died
 	Ahead    bool // the failure detector has not decided anything about its member yet
+	Relayed  bool // pings have shown that the link to its member is cut, so one timeout is enough
 	Absent   bool // its member is unreachable or failed, or is suspect while this node is cut off
 }
 

@@ -94,7 +94,7 @@ func (b *PeerTable) Suspect(name string, incarnation uint32) {
 	}
 }
 
-// Rejected notes that the owner kept a member's alive message from memberlist.
+// Rejected notes that a member's alive message may not have reached memberlist, so that it leaves only by its own word.
 func (b *PeerTable) Rejected(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -81,7 +81,7 @@ func (t *Tap) newOutgoing() any {
 		}
 		if s.Kind == wire.Ping && o.to != "" {
 			t.TimePing(s.SeqNo, o.to, o.addr)
-			t.takeover.notePing(s.SeqNo, membership.Target{Name: o.to, Addr: o.addr})
+			t.notePing(s.SeqNo, membership.Target{Name: o.to, Addr: o.addr})
 			t.node.Pinging(membership.Target{Name: o.to, Addr: o.addr}, s.SeqNo)
 		}
 	}

@@ -14,29 +14,38 @@ import (
 // takeover tracks memberlist's own probe. Only its request to a relay tells it from the pings that it sends for others.
 type takeover struct {
 	mu     sync.Mutex
-	pings  [32]sentPing // guarded by mu; the latest, by sequence number
-	latest sentPing     // guarded by mu; the last probe that turned to relays
-	taken  bool         // guarded by mu; of latest
+	pings  map[uint32]sentPing // guarded by mu; the latest during congestion, by sequence number modulo keptPings
+	latest sentPing            // guarded by mu; the last probe that turned to relays
+	taken  bool                // guarded by mu; of latest
 }
+
+const keptPings = 32
 
 type sentPing struct {
 	seqNo  uint32
 	member membership.Target
 }
 
-func (k *takeover) notePing(seqNo uint32, member membership.Target) {
+func (t *Tap) notePing(seqNo uint32, member membership.Target) {
+	if !t.cfg.Verdicts || !t.cfg.Scheduler.Congested() {
+		return
+	}
+	k := &t.takeover
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.pings[seqNo%uint32(len(k.pings))] = sentPing{seqNo, member}
+	if k.pings == nil {
+		k.pings = make(map[uint32]sentPing)
+	}
+	k.pings[seqNo%keptPings] = sentPing{seqNo, member}
 }
 
 // takesOver is called for each of memberlist's requests to a relay, and reports whether to leave it out.
 func (t *Tap) takesOver(seqNo uint32) bool {
-	k, congested := &t.takeover, t.cfg.Verdicts && t.cfg.Scheduler.Congested()
+	k := &t.takeover
 	k.mu.Lock()
-	ping, first := k.pings[seqNo%uint32(len(k.pings))], k.latest.seqNo != seqNo
+	ping, first := k.pings[seqNo%keptPings], k.latest.seqNo != seqNo
 	if first {
-		k.latest, k.taken = sentPing{seqNo, ping.member}, congested && ping.seqNo == seqNo
+		k.latest, k.taken = sentPing{seqNo, ping.member}, ping.seqNo == seqNo
 	}
 	taken := k.taken
 	k.mu.Unlock()
