@@ -112,7 +112,10 @@ func (c *Core) holdEnd(r *row, j jury) time.Duration {
 		since += min(s.accepted.after, c.longestStall(r))
 	}
 	end := since + c.longestSuspicion()
-	return min(c.afterCongestion(end), end+2*c.longestSuspicion()) // a flood must not hide a failure forever
+	if c.inWave() {
+		return min(c.afterCongestion(end), end+2*c.longestSuspicion())
+	}
+	return min(c.afterCongestion(end), end+c.longestSuspicion()/2) // a flood must not hide a failure for long
 }
 
 // unheardAt is when a member fails that has been silent in every roll call (rule 10).

@@ -39,8 +39,8 @@ func TestRateFollowsCongestion(t *testing.T) {
 	}{
 		"timely answers":                 {answers(time.Millisecond, 5), Rate},
 		"distant peers":                  {answers(300*time.Millisecond, 5), Rate},
-		"two slow peers":                 {answers(time.Second, 2), Rate},
-		"three late peers":               {answers(time.Second, 3), FloorRate},
+		"two slow peers":                 {answers(2*time.Second, 2), Rate},
+		"peers that stay late":           {answers(2*time.Second, 3), Rate / 2},
 		"dropped packets":                {(*Scheduler).NoteDrop, FloorRate},
 		"refutations":                    {func(s *Scheduler) { s.NoteCongestion(time.Now()) }, FloorRate},
 		"a mass failure with answers":    {func(s *Scheduler) { massFailure(s); answers(time.Millisecond, 1)(s) }, Rate},
@@ -52,6 +52,7 @@ func TestRateFollowsCongestion(t *testing.T) {
 			if first := flood(s, 5, sign); first > int(ceilings[Refutation])+MaxGrant+5*Rate {
 				t.Errorf("%s: %d packets in the first 5 s", name, first)
 			}
+			flood(s, chronicIntervals, sign)
 			if rate := (flood(s, 100, sign) + 50) / 100; rate != tc.rate {
 				t.Errorf("%s: %d packets per second, want %d", name, rate, tc.rate)
 			}
@@ -68,7 +69,7 @@ func TestQueueingIsCongestionLongBeforeTheTimeout(t *testing.T) {
 		for _, peer := range []string{"n1", "n2", "n3"} {
 			s.NoteAnswer(peer, 200*time.Millisecond)
 		}
-		if !s.Congested() {
+		if !s.AtFloor() {
 			t.Fatal("not congested")
 		}
 		s.NoteAnswer("n0", time.Millisecond)
