@@ -111,7 +111,7 @@ services:
   simulate:
     <<: *confined
     profiles: [simulate]
-    entrypoint: [/heartbeat, simulate, run, --engine, compose, --set, nodes=5, --seeds, "1"]
+    entrypoint: [/heartbeat, simulate, run, --engine, compose, --seeds, "1"]
     command: [halves]
     user: "${HB_USER:-0:0}"
     group_add: ["${HB_DOCKER_GID:-0}"]

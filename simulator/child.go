@@ -24,6 +24,7 @@ type job struct {
 	Source string   `json:"source"`
 	Set    []string `json:"set"`
 	Seed   uint64   `json:"seed"`
+	Extra  extra    `json:"extra,omitzero"`
 	Trace  string   `json:"trace,omitempty"` // file to write the trace to
 }
 
@@ -61,7 +62,7 @@ func playJob(ctx context.Context, j job, passed func(time.Duration)) (oracle.Run
 	if err != nil {
 		return oracle.RunResult{}, err
 	}
-	return playSeed(ctx, &virtual.Engine{}, e, j, passed)
+	return playSeed(ctx, &virtual.Engine{}, e.withExtra(j.Extra), j, passed)
 }
 
 // hugeCluster is the size from which one run needs most of a machine's memory. Seeds then take turns, with all cores.

@@ -128,6 +128,9 @@ func Compare(ctx context.Context, e *Experiment, arms []Arm, opts Options) (*res
 	c := &result.Comparison{Version: result.Version, Arms: done, Against: []oracle.Comparison{}, Partial: partial}
 	for i := 1; i < len(done); i++ {
 		c.Against = append(c.Against, oracle.Compare(done[0].Result.Runs, done[i].Result.Runs))
+		if done[i].Extra != nil {
+			c.AgainstExtra = append(c.AgainstExtra, oracle.CompareVerdicts(done[0].Extra.Runs, done[i].Extra.Runs))
+		}
 	}
 	return c, err
 }

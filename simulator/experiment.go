@@ -17,6 +17,7 @@ type Experiment struct {
 	name   string
 	source string
 	set    []string
+	extra  extra
 }
 
 // options are what this program knows about scenarios.

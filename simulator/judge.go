@@ -135,6 +135,9 @@ func (r *recorder) Linked(at time.Duration, observer int, peer string, fields ma
 
 // Reached implements engine.SignalRecorder.
 func (r *recorder) Reached(at time.Duration, observer int, subject string, unreachable bool) {
+	if unreachable {
+		r.trace.unreachable(at, observer, subject)
+	}
 	if i, known := r.index[subject]; known {
 		r.note(r.judge.Reach(oracle.Reachability{At: at, Observer: observer, Subject: i, Unreachable: unreachable}))
 	}

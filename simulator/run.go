@@ -100,12 +100,15 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 	}
 	res.Partial = len(res.Runs) < seeds.Len()
 	res.Summary = oracle.Summarize(res.Runs)
+	res.Faults = faultLines(e.Scenario, res.Runs)
 	res.Checks = oracle.Evaluate(e.Scenario.Expect, res.Runs)
 	for i, expected := range e.Scenario.Expect {
 		if scenario.IsLibrary(e.Scenario.Cluster.Detector) && expected.NeedsHeartbeat() {
 			res.Checks[i] = oracle.Outcome{Expected: expected.String(), Text: "Not measured: memberlist alone has no services, leads or sessions."}
 		} else if !res.Checks[i].Holds && res.Summary.BrokenOff == 0 && len(res.Runs) > 0 {
 			res.Checks[i].Vary = e.vary(&expected, res)
+		} else if why := whyUntested(e.Scenario, &expected, res.Runs); why != "" && res.Checks[i].Holds {
+			res.Checks[i].Untested, res.Checks[i].Text = true, "Not tested: "+why+"."
 		}
 	}
 	if ctx.Err() != nil {
@@ -223,7 +226,7 @@ func runSeed(ctx context.Context, e *Experiment, seed uint64, opts Options) (ora
 	if ctx.Err() != nil {
 		return oracle.RunResult{}, context.Cause(ctx)
 	}
-	j := job{Name: e.name, Source: e.source, Set: e.set, Seed: seed}
+	j := job{Name: e.name, Source: e.source, Set: e.set, Seed: seed, Extra: e.extra}
 	if opts.TraceDir != "" {
 		j.Trace = filepath.Join(opts.TraceDir, TraceName(seed))
 	}

@@ -188,5 +188,8 @@ func runArms(ctx context.Context, e *Experiment, arms []Arm, opts Options) (done
 		}
 		partial = partial || res.Partial
 	}
-	return done, partial, nil
+	if !partial {
+		partial, err = runExtra(ctx, exps, done, opts)
+	}
+	return done, partial, err
 }

@@ -97,6 +97,12 @@ func (t *tracer) accused(at time.Duration, observer int, subject string, incarna
 	}
 }
 
+func (t *tracer) unreachable(at time.Duration, observer int, subject string) {
+	if t != nil {
+		t.add(at, trace.Line{Kind: trace.KindUnreachable, Observer: scenario.NodeName(observer), Subject: subject})
+	}
+}
+
 func (t *tracer) held(at time.Duration, node int, lead string, holds bool) {
 	if t == nil {
 		return

@@ -37,7 +37,8 @@ func (e *Engine) grow(ctx context.Context, n int) (err error) {
 	}
 	if e.copies == nil {
 		if e.copies, err = findOriginals(ctx); err != nil {
-			return fmt.Errorf("more than %d nodes need the Docker socket (see HB_DOCKER_SOCKET and HB_DOCKER_GID): %w", len(e.nodes), err)
+			return fmt.Errorf("more than %d nodes need the Docker socket (see HB_DOCKER_SOCKET and HB_DOCKER_GID), "+
+				"so grant it or pass --set nodes=%d: %w", len(e.nodes), len(e.nodes), err)
 		}
 		if err := e.copies.remove(ctx); err != nil {
 			return err

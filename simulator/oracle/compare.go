@@ -66,6 +66,11 @@ func CompareEngines(a, b []RunResult) Comparison {
 	return compare(a, b, slices.DeleteFunc(slices.Concat(timeLevels, levelMetrics), func(m levelMetric) bool { return m.perEngine }))
 }
 
+// CompareVerdicts is Compare without the load, and with only one time: the detection of a dead host.
+func CompareVerdicts(a, b []RunResult) Comparison {
+	return compare(a, b, percentiles("host_detection", 0.5))
+}
+
 func compare(a, b []RunResult, levels []levelMetric) Comparison {
 	a, b = bySeed(whole(a)), bySeed(whole(b))
 	c := Comparison{RunsA: len(a), RunsB: len(b), Rows: []Row{}}

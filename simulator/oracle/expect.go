@@ -18,6 +18,8 @@ type Outcome struct {
 	// Expected describes the expectation.
 	Expected string `json:"expected"`
 	Holds    bool   `json:"holds"`
+	// Untested is true if nothing in the scenario can break the expectation. Holds is then true as well.
+	Untested bool `json:"untested,omitempty"`
 	// Text describes the measured result in one sentence.
 	Text string `json:"text"`
 	// Seeds lists the seeds of the runs that violate the expectation. It is empty if the expectation holds, or applies
@@ -245,7 +247,7 @@ func named(t scenario.Targets) map[string]bool {
 func detected(d *scenario.Detected, runs []RunResult) Outcome {
 	names := named(d.Nodes)
 	var values []float64
-	crashes := 0
+	crashes, watched := 0, never
 	for i := range runs {
 		for k := range runs[i].Crashes {
 			c := &runs[i].Crashes[k]
@@ -253,6 +255,9 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 				continue
 			}
 			crashes++
+			if c.Undetected > 0 {
+				watched = min(watched, c.Until-c.At)
+			}
 			switch d.By {
 			case scenario.First:
 				values = append(values, float64(c.First))
@@ -267,12 +272,13 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 		return Outcome{Text: "No crash was observable by any node. A link that loses 50% or more counts as cut."}
 	}
 	slices.Sort(values)
-	return judgeTimes(d, values, crashes)
+	return judgeTimes(d, values, crashes, watched)
 }
 
 // judgeTimes compares percentiles with their bounds.
-func judgeTimes(d *scenario.Detected, values []float64, crashes int) Outcome {
+func judgeTimes(d *scenario.Detected, values []float64, crashes int, watched Number) Outcome {
 	text, holds := withinBounds(values, []timeBound{{"the median", 0.5, d.P50}, {"the 99th percentile", 0.99, d.P99}, {"the maximum", 1, d.Max}})
+	text = strings.ReplaceAll(text, never.String(), "more than "+watched.String())
 	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(crashes, "crash"))
 	if missing := len(values) - finite(values); missing > 0 {
 		text += fmt.Sprintf(", %d undetected", missing)

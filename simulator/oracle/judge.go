@@ -37,6 +37,7 @@ type Judge struct {
 	crashes []*openCrash // by node
 	ran     time.Duration
 
+	ledger      *ledger
 	outages     outages
 	declared    declarations
 	unreachable map[pair]time.Duration // since when
@@ -77,7 +78,7 @@ func New(plan *scenario.Plan, timing Timing) (*Judge, error) {
 		nodes: make([]node, n), net: network{keep: timing.Longest + max(timing.Grace, briefOutage(plan))}, views: newViews(n), heat: newHeat(n, plan.End),
 		loads: loads{until: make([]time.Duration, n)}, uses: newUses(plan), routes: newRoutes(plan), clients: newSessions(plan), crashes: make([]*openCrash, n),
 		outages: outages{brief: briefOutage(plan)}, declared: newDeclarations(n), unreachable: map[pair]time.Duration{},
-		tenures: newTenures(plan), firstRight: -1, rightSince: 0,
+		ledger: newLedger(plan, timing), tenures: newTenures(plan), firstRight: -1, rightSince: 0,
 		accused: map[accusation]struct{}{}, refuted: map[refutation]struct{}{}, alarmed: make([]Class, n),
 		result: RunResult{
 			Seed: plan.Seed, Nodes: n, End: seconds(plan.End), Joined: never,
@@ -86,6 +87,9 @@ func New(plan *scenario.Plan, timing Timing) (*Judge, error) {
 	}
 	for i := range j.nodes {
 		j.nodes[i] = node{stopped: unmarked, held: unmarked, hostFrozen: unmarked, cut: unmarked, away: unmarked}
+	}
+	for _, r := range j.routes {
+		r.ledger = j.ledger
 	}
 	j.look(math.MinInt64)
 	return j, nil
@@ -110,6 +114,7 @@ func (j *Judge) Clock(c Clock) { j.result.Clock = &c }
 func (j *Judge) advance(to time.Duration) {
 	for j.next < len(j.plan.Actions) && j.plan.Actions[j.next].At <= to {
 		at := j.plan.Actions[j.next].At
+		j.closeEpisodes(at)
 		// A crash that ends now is judged by what was the case until now.
 		for _, a := range j.plan.Actions[j.next:] {
 			if a.At == at && a.Verb == scenario.Start {
@@ -138,6 +143,7 @@ func (j *Judge) apply(a scenario.Action) {
 		return
 	case scenario.Kill, scenario.Leave:
 		n.leaving, n.stoppedAt = a.Verb == scenario.Leave, a.At
+		j.ledger.stop(a.Node, len(j.nodes))
 		j.ran += a.At // its end; the beginning is taken off at the start
 		if a.Verb == scenario.Kill {
 			j.crashes[a.Node] = &openCrash{at: a.At, place: len(j.result.Crashes), decided: make([]bool, len(j.nodes))}
@@ -183,6 +189,7 @@ func (j *Judge) look(at time.Duration) {
 	}
 	for _, t := range j.tenures {
 		t.weigh(at, j.truth)
+		j.followLeader(at, t)
 	}
 }
 
@@ -232,6 +239,12 @@ func (j *Judge) Observe(o Observation) error {
 	}
 	if now == believe(membership.Failed) && j.views.get(o.Observer, o.Subject) != now && o.At >= 0 {
 		j.verdict(o)
+	}
+	switch {
+	case now.listed():
+		j.ledger.relisted(o.At, o.Observer, o.Subject)
+	case o.Kind == membership.ChangeLeft && o.At >= 0:
+		j.book(sawLeft, o.Observer, o.Subject)
 	}
 	if o.Kind != membership.ChangeSuspected {
 		delete(j.unreachable, j.pairOf(o.Observer, o.Subject))
@@ -291,6 +304,10 @@ func (j *Judge) verdict(o Observation) {
 	suspected := j.views.suspectedSince(j.now, observer, subject)
 	f := j.judge(observer, subject, suspected)
 	j.result.Verdicts.add(f)
+	side := j.book(sawFailed, observer, subject)
+	side.Verdicts++
+	side.Running += one(j.truth.Running(subject))
+	side.False += one(f.class >= FalseFrozen)
 	if f.late {
 		j.result.Verdicts.Late++
 	}
@@ -371,8 +388,10 @@ func (j *Judge) Finish() (RunResult, error) {
 		r.Services = append(r.Services, routes.finish(j.plan.End))
 	}
 	for _, t := range j.tenures {
+		j.endLeaderless(j.plan.End, t)
 		r.Leads = append(r.Leads, t.finish(j.plan.End))
 	}
+	r.Faults, r.NodeTime = j.faultResults(), seconds(j.ran)
 	r.Sessions = j.clients.result()
 	r.Heat, j.heat = j.heat.finish(), nil
 	r.Bands = Bands(j.plan)

@@ -29,6 +29,8 @@ type Led struct {
 	HeldAt      Number   `json:"held_at_s"`
 	// Unheld lists the durations of the periods without a leader, in ascending order.
 	Unheld []Number `json:"unheld_s"`
+	// Leaderless is like Unheld, but a leader that is paused or has no path to most voters does not count.
+	Leaderless []Number `json:"leaderless_s,omitempty"`
 }
 
 // tenure is who has one lead.
@@ -37,6 +39,9 @@ type tenure struct {
 	holders    []int         // sorted
 	since      time.Duration // when they became those that they are
 	vacant     time.Duration // since when nobody has had it; negative: somebody has
+	usable     bool          // a holder runs and reaches most voters
+	last       int           // the last such holder
+	lost       time.Duration // since when there is none
 	result     Led
 }
 
@@ -56,10 +61,36 @@ func (j *Judge) Hold(h Hold) error {
 	for _, t := range j.tenures {
 		if t.result.Lead == h.Lead && slices.Contains(t.candidates, h.Node) {
 			t.change(h.At, h.Node, h.Holds)
+			j.followLeader(h.At, t)
 			return nil
 		}
 	}
 	return fmt.Errorf("record a leadership change at %s: %s is not a candidate for %q", h.At, j.name(h.Node), h.Lead)
+}
+
+// followLeader tracks whether the majority has a leader. A holder that it cannot use keeps its lease for a while.
+func (j *Judge) followLeader(at time.Duration, t *tenure) {
+	i := slices.IndexFunc(t.holders, func(node int) bool {
+		reached := 0
+		for _, voter := range j.plan.Voters {
+			reached += one(voter == node || j.net.now().path(node, voter))
+		}
+		return !j.truth.Frozen(node) && 2*reached > len(j.plan.Voters)
+	})
+	switch {
+	case i >= 0:
+		j.endLeaderless(at, t)
+		t.usable, t.last = true, t.holders[i]
+	case t.usable:
+		t.usable, t.lost = false, max(0, at)
+	}
+}
+
+func (j *Judge) endLeaderless(at time.Duration, t *tenure) {
+	if !t.usable && at > t.lost {
+		t.result.Leaderless = append(t.result.Leaderless, seconds(at-t.lost))
+		j.ledger.accounts[j.ledger.trigger(t.lost, t.last).step].Leaderless.add(at-t.lost, at == j.plan.End)
+	}
 }
 
 // weigh takes a lead from nodes that do not run any more.
@@ -112,6 +143,7 @@ func (t *tenure) finish(end time.Duration) Led {
 		t.result.Unheld = append(t.result.Unheld, seconds(end-t.vacant))
 	}
 	slices.SortFunc(t.result.Unheld, cmp.Compare[Number])
+	slices.Sort(t.result.Leaderless)
 	return t.result
 }
 
@@ -136,5 +168,11 @@ func heldByFew(h *scenario.Holding, runs []RunResult) Outcome {
 
 // unheldWithin holds for times of all runs together.
 func unheldWithin(v *scenario.Vacancy, runs []RunResult) Outcome {
-	return timesWithin(v.P99, v.Max, runs, func(r *RunResult) []Number { return r.led(v.Lead).Unheld })
+	return timesWithin(v.P99, v.Max, runs, func(r *RunResult) []Number {
+		led := r.led(v.Lead)
+		if led.Leaderless == nil { // a result of release 0.5.0 or earlier
+			return led.Unheld
+		}
+		return led.Leaderless
+	})
 }

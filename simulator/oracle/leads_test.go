@@ -49,16 +49,16 @@ func TestHoldersAndVacanciesAreCounted(t *testing.T) {
 		beliefs []believing
 		want    Led
 	}{
-		{"held through", []believing{{0, 2, true}}, Led{MostHolders: 1, Holders: []string{"n3"}, Unheld: []Number{}}},
-		{"never held", nil, Led{Holders: []string{}, HeldAt: never, Unheld: []Number{100}}},
-		{"handed over at one moment", []believing{{0, 1, true}, {5 * s, 2, true}, {5 * s, 1, false}}, Led{MostHolders: 1, Holders: []string{"n2"}, Unheld: []Number{}}},
-		{"lost and taken again at one moment", []believing{{0, 2, true}, {5 * s, 2, false}, {5 * s, 2, true}}, Led{MostHolders: 1, Holders: []string{"n3"}, Unheld: []Number{}}},
-		{"the holder is killed", []believing{{0, 1, true}, {38 * s, 2, true}}, Led{MostHolders: 1, Holders: []string{"n2"}, Unheld: []Number{8}}},
-		{"the holder was killed and forgets it", []believing{{0, 1, true}, {50 * s, 1, true}}, Led{MostHolders: 1, Holders: []string{"n2"}, Unheld: []Number{20}}},
+		{"held through", []believing{{0, 2, true}}, Led{MostHolders: 1, Holders: []string{"n3"}, Unheld: []Number{}, Leaderless: []Number{10}}},
+		{"never held", nil, Led{Holders: []string{}, HeldAt: never, Unheld: []Number{100}, Leaderless: []Number{100}}},
+		{"handed over at one moment", []believing{{0, 1, true}, {5 * s, 2, true}, {5 * s, 1, false}}, Led{MostHolders: 1, Holders: []string{"n2"}, Unheld: []Number{}, Leaderless: []Number{10}}},
+		{"lost and taken again at one moment", []believing{{0, 2, true}, {5 * s, 2, false}, {5 * s, 2, true}}, Led{MostHolders: 1, Holders: []string{"n3"}, Unheld: []Number{}, Leaderless: []Number{10}}},
+		{"the holder is killed", []believing{{0, 1, true}, {38 * s, 2, true}}, Led{MostHolders: 1, Holders: []string{"n2"}, Unheld: []Number{8}, Leaderless: []Number{8, 10}}},
+		{"the holder was killed and forgets it", []believing{{0, 1, true}, {50 * s, 1, true}}, Led{MostHolders: 1, Holders: []string{"n2"}, Unheld: []Number{20}, Leaderless: []Number{20}}},
 		{"two at the same time, one of them frozen", []believing{{0, 2, true}, {65 * s, 1, true}, {66 * s, 2, false}},
-			Led{MostHolders: 2, Holders: []string{"n2", "n3"}, HeldAt: 65, Unheld: []Number{}}},
+			Led{MostHolders: 2, Holders: []string{"n2", "n3"}, HeldAt: 65, Unheld: []Number{}, Leaderless: []Number{5}}},
 		{"vacant at first, in between and in the end", []believing{{3 * s, 2, true}, {10 * s, 2, false}, {12 * s, 2, true}, {95 * s, 2, false}},
-			Led{MostHolders: 1, Holders: []string{"n3"}, HeldAt: 3, Unheld: []Number{2, 3, 5}}},
+			Led{MostHolders: 1, Holders: []string{"n3"}, HeldAt: 3, Unheld: []Number{2, 3, 5}, Leaderless: []Number{2, 3, 5, 10}}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.want.Lead = "db"
@@ -83,9 +83,9 @@ func TestExpectationsOfLeads(t *testing.T) {
 		{scenario.Expectation{Holders: &scenario.Holding{Lead: "db", Max: 1}}, []RunResult{fine}, true, "1 holder."},
 		{scenario.Expectation{Holders: &scenario.Holding{Lead: "db", Max: 1}}, []RunResult{fine, twice}, false,
 			"2 holders in the run with seed 2; 1 of 2 runs failed. With seed 2, n2 and n3 were leaders at the same time, starting at 20 s."},
-		{scenario.Expectation{Unheld: &scenario.Vacancy{Lead: "db", Max: 8 * time.Second}}, []RunResult{fine, twice}, true, "The maximum is 8 s; based on 2 samples from 2 runs."},
+		{scenario.Expectation{Unheld: &scenario.Vacancy{Lead: "db", Max: 10 * time.Second}}, []RunResult{fine, twice}, true, "The maximum is 10 s; based on 4 samples from 2 runs."},
 		{scenario.Expectation{Unheld: &scenario.Vacancy{Lead: "db", Max: 7 * time.Second}}, []RunResult{fine, twice}, false,
-			"The maximum is 8 s (allowed: 7 s); based on 2 samples from 2 runs."},
+			"The maximum is 10 s (allowed: 7 s); based on 4 samples from 2 runs."},
 	} {
 		if got := Evaluate([]scenario.Expectation{tt.expect}, tt.runs)[0]; got.Holds != tt.holds || got.Text != tt.text {
 			t.Errorf("%s: %+v", &tt.expect, got)

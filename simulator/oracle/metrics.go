@@ -187,6 +187,7 @@ var timeLevels = slices.Concat(
 	percentiles("settled", 1),
 	percentiles("process_detection", 0.5),
 	percentiles("host_detection", 0.5),
+	[]levelMetric{{name: "recovery_max", unit: "s", value: (*RunResult).recovery}},
 )
 
 // percentiles makes levels of a time metric. What never happened counts as the length of the run, which is the

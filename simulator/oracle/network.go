@@ -7,9 +7,9 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-// heavyLoss is the share of packets lost from which on a way does not work. At this loss a probe of SWIM's, one
+// HeavyLoss is the share of packets lost from which on a way does not work. At this loss a probe of SWIM's, one
 // direct try and three indirect ones, fails more often (62 %) than it succeeds.
-const heavyLoss = 0.5
+const HeavyLoss = 0.5
 
 // works says whether a question from a to b and the answer get through, by UDP or by TCP.
 func works(truth *scenario.Truth, a, b int) bool {
@@ -21,7 +21,7 @@ func works(truth *scenario.Truth, a, b int) bool {
 	return false
 }
 
-func good(l scenario.Link) bool { return !l.Cut && l.Loss < heavyLoss }
+func good(l scenario.Link) bool { return !l.Cut && l.Loss < HeavyLoss }
 
 // bits is a set of small numbers.
 type bits []uint64

@@ -142,6 +142,14 @@ func TestJudgeAgreesWithItsNaiveTwin(t *testing.T) {
 			t.Fatalf("%swithout an early signal, verdicts %+v do not fit withdrawals %+v", text, v, w)
 		}
 		got.Verdicts.Brief, got.Declared, got.Partitions, got.Withdrawals = 0, nil, nil, Withdrawals{} // the twin has none
+		booked := 0
+		for _, f := range got.Faults {
+			booked += f.Victims.Verdicts + f.Reverse.Verdicts + f.Bystanders.Verdicts
+		}
+		if booked != want.Verdicts.Sum() {
+			t.Fatalf("%sthe faults account for %d of %d verdicts", text, booked, want.Verdicts.Sum())
+		}
+		got.Faults, got.NodeTime = nil, 0
 		for i := range got.Crashes {
 			got.Crashes[i].Unreachable = nil
 		}

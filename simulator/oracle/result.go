@@ -18,6 +18,10 @@ type RunResult struct {
 	Joined Number `json:"joined_s"`
 	// Verdicts counts how often one node (the observer) declared another (the subject) failed.
 	Verdicts Verdicts `json:"verdicts"`
+	// Faults says what each step of the timeline led to. A step that starts nodes counts as the repair of another.
+	Faults []FaultResult `json:"faults,omitempty"`
+	// NodeTime is the sum of the times that the nodes ran.
+	NodeTime Number `json:"node_time_s,omitempty"`
 	// Declared shows who declared whom failed, with a string for each observer and a character for each subject. The
 	// character is the most serious of its verdicts: t for true, j for justified, b for a brief outage, f for a false
 	// positive, and a period for none. It is omitted without verdicts, and for clusters of more than 32 nodes.

@@ -40,6 +40,7 @@ const (
 
 // routes are the lists of all nodes about one service.
 type routes struct {
+	ledger  *ledger
 	service string
 	nodes   []int      // with an instance
 	lists   []nodeList // by observer
@@ -110,6 +111,12 @@ func (r *routes) become(at time.Duration, list *nodeList, i int, now mistake) {
 	}
 	if lasted := at - max(list.since[i], 0); before != right && lasted > 0 {
 		r.times[before] = append(r.times[before], seconds(lasted))
+		a := r.ledger.accounts[r.ledger.trigger(at-lasted, r.nodes[i]).step]
+		gap := &a.Missing
+		if before == misrouted {
+			gap = &a.Misrouted
+		}
+		gap.add(lasted, at == r.ledger.end)
 	}
 	list.mistake[i], list.since[i] = now, at
 }

@@ -109,6 +109,14 @@ func Summarize(runs []RunResult) Summary {
 	return s
 }
 
+// NodeHours returns how long the nodes of all finished runs were exposed to false positives.
+func NodeHours(runs []RunResult) (hours Number) {
+	for _, r := range whole(runs) {
+		hours += r.NodeTime / 3600
+	}
+	return hours
+}
+
 // whole returns the runs that were not broken off.
 func whole(runs []RunResult) []RunResult {
 	return slices.DeleteFunc(slices.Clone(runs), func(r RunResult) bool { return r.BrokenOff != "" })

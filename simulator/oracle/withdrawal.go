@@ -31,6 +31,7 @@ func (j *Judge) Reach(r Reachability) error {
 	case !r.Unreachable:
 		delete(j.unreachable, j.pairOf(r.Observer, r.Subject))
 	case r.At >= 0 && j.views.get(r.Observer, r.Subject) != believe(membership.Failed): // the two have separate event logs
+		j.book(sawUnreachable, r.Observer, r.Subject)
 		j.withdraw(r.Observer, r.Subject)
 	}
 	return nil

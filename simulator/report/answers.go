@@ -12,7 +12,11 @@ import (
 )
 
 // finding is one sentence of a conclusion. Kind is good, bad or empty.
-type finding struct{ Kind, Word, Text string }
+type finding struct {
+	Kind, Word, Text string
+	// lean is the sign of a change in verdicts or their speed, significant or not.
+	lean int
+}
 
 // armName names an arm in a sentence.
 func armName(a *result.Arm) string {
@@ -34,13 +38,13 @@ type headline struct {
 var headlines = []headline{
 	{row: "runs_with_false_death", sentence: "%s had a false positive", count: "false_alarms"},
 	{row: "runs_with_undetected_crash", sentence: "%s missed a crash", count: "undetected"},
-	{row: "runs_not_settled", sentence: "%s did not heal", count: "runs_not_settled"},
+	{row: "runs_not_settled", sentence: "%s ended with a wrong view", count: "runs_not_settled"},
 	{row: "false_alarms", sentence: "a run had %s false positives"},
 	{row: "brief_outage_verdicts", sentence: "a run had %s verdicts about brief outages"},
 	{row: "process_detection_p50", sentence: "a killed process failed after %s", unit: " s"},
 	{row: "host_detection_p50", sentence: "a dead host failed after %s", unit: " s"},
-	{row: "detection_p50", sentence: "a crash was detected after %s", unit: " s"},
-	{row: "settled_max", sentence: "healing took %s", unit: " s"},
+	{row: "justified", sentence: "a run had %s verdicts on nodes that were cut off"},
+	{row: "recovery_max", sentence: "the slowest recovery after a repair took %s", unit: " s"},
 	{row: "needless_withdrawals", sentence: "a run had %s needless withdrawals"},
 	{row: "false_suspicions", sentence: "a run had %s suspicions of reachable nodes"},
 	{row: "packets_out", sentence: "a node sent %s packets per second"},
@@ -64,8 +68,12 @@ func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
 			continue
 		case h.row == "false_alarms" && min(row.A, row.B) == 0: // the share of runs says it
 			continue
-		case h.row == "detection_p50" && rowOf("process_detection_p50").Name+rowOf("host_detection_p50").Name != "":
+		case h.row == "justified" && row.Change == rowOf("brief_outage_verdicts").Change:
 			continue
+		case h.row == "runs_not_settled" && row.Change == rowOf("runs_with_undetected_crash").Change:
+			continue
+		case h.unit != "" && (row.A >= a.Result.Scenario.End || row.B >= b.Result.Scenario.End):
+			continue // it did not happen within the run, as a share of runs says
 		}
 		was, is := figure(row.A)+h.unit, figure(row.B)+h.unit
 		if h.count != "" {
@@ -75,20 +83,39 @@ func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
 		}
 		f := finding{Text: fmt.Sprintf("With %s, %s; with %s, %s.", armName(b), fmt.Sprintf(h.sentence, is), armName(a), was)}
 		switch {
+		case row.Real && h.row == "justified": // a lasting partition calls for verdicts, and a short one does not
+			f.Word = "Different:"
 		case row.Real && row.B < row.A:
 			f.Kind, f.Word = "good", "Better:"
 		case row.Real:
 			f.Kind, f.Word = "bad", "Worse:"
-		case h.count != "" && row.P < 0.05 && row.B < row.A: // significant by itself, but not after the correction
-			f.Kind, f.Word = "good", "Probably better:"
-		case h.count != "" && row.P < 0.05:
-			f.Kind, f.Word = "bad", "Probably worse:"
-		case h.count != "" || h.row == "brief_outage_verdicts":
+		case h.count != "", h.row == "brief_outage_verdicts", h.row == "host_detection_p50":
 			f.Word = "May be chance:"
 		default:
 			continue
 		}
+		// Every setting of a timeout trades these against each other.
+		if h.row == "host_detection_p50" || h.row == "justified" || h.count != "" {
+			f.lean = cmp.Compare(row.B, row.A)
+		}
 		found = append(found, f)
+	}
+	return found
+}
+
+// armDifferences returns how arm i+1 differs from the first, including the verdicts in the added faults.
+func armDifferences(c *result.Comparison, i int) []finding {
+	a, b := c.Arms[0], c.Arms[i+1]
+	found := differences(&a, &b, &c.Against[i])
+	if i >= len(c.AgainstExtra) {
+		return found
+	}
+	a.Result, b.Result = a.Extra, b.Extra
+	for _, f := range differences(&a, &b, &c.AgainstExtra[i]) {
+		if f.lean != 0 {
+			f.Text = strings.TrimSuffix(f.Text, ".") + " (added faults)."
+			found = append(found, f)
+		}
 	}
 	return found
 }
@@ -104,7 +131,7 @@ func runCount(share oracle.Number, runs int) string {
 // comparisonPoints returns the differences of all arms from the first.
 func comparisonPoints(c *result.Comparison) (points []finding) {
 	for i := range min(len(c.Against), len(c.Arms)-1) {
-		points = append(points, differences(&c.Arms[0], &c.Arms[i+1], &c.Against[i])...)
+		points = append(points, armDifferences(c, i)...)
 	}
 	return points
 }
@@ -123,28 +150,55 @@ func direction(r *oracle.Row) (word, kind string) {
 	return "worse", "bad"
 }
 
-// sweepBanner says for which values the expectations hold.
+// sweepBanner says for which values the expectations hold. Values at which running nodes fail are named apart, because
+// an expectation can hold only because a worse fault justifies the verdicts.
 func sweepBanner(s *result.Sweep) *banner {
-	var holding, failing []string
+	var holding, failing, evicting, idle []string
+	testedPoints := 0
 	for _, p := range s.Points {
+		tested := slices.ContainsFunc(p.Result.Checks, func(c oracle.Outcome) bool { return !c.Untested })
+		if tested {
+			testedPoints++
+		}
 		switch {
 		case p.Result.Partial:
-		case p.Result.Holds():
-			holding = append(holding, p.Label)
-		default:
+		case !p.Result.Holds():
 			failing = append(failing, p.Label)
+		case runningVerdicts(p.Result) > 0:
+			evicting = append(evicting, p.Label)
+		case !tested:
+			idle = append(idle, p.Label)
+		default:
+			holding = append(holding, p.Label)
 		}
 	}
-	b := &banner{Kind: "warn", Word: "holds", Text: "with " + labelList(holding) + "; not with " + labelList(failing)}
+	b := &banner{Kind: "warn", Word: "holds"}
+	var parts []string
+	add := func(format string, labels []string) {
+		if len(labels) > 0 {
+			parts = append(parts, fmt.Sprintf(format, labelList(labels)))
+		}
+	}
 	switch {
-	case s.Partial:
-		b.Word, b.Text = "partial", fmt.Sprintf("interrupted; %d of %s hold", len(holding), many(len(holding)+len(failing), "finished point"))
-	case len(failing) == 0 && len(s.Points[0].Result.Checks) == 0:
-		b.Word, b.Text = "done", "the scenario has no expectations"
-	case len(failing) == 0:
-		b.Kind, b.Text = "good", "with every value: "+labelList(holding)
-	case len(holding) == 0:
-		b.Kind, b.Word, b.Text = "bad", "does not hold", "with any value: "+labelList(failing)
+	case len(holding) == len(s.Points):
+		b.Kind = "good"
+		add("with every value: %s", holding)
+	case len(holding) > 0:
+		add("with %s", holding)
+		add("not with %s", failing)
+	case len(failing) > 0:
+		b.Kind, b.Word = "bad", "does not hold"
+		add("with %s", failing)
+	case testedPoints == len(s.Points):
+		parts, evicting = []string{"with every value: " + labelList(evicting), "running nodes are declared failed with each"}, nil
+	default:
+		b.Word = "done"
+	}
+	add("with %s, no running node is declared failed, but no expectation is tested", idle)
+	add("with %s, running nodes are declared failed, although no expectation fails", evicting)
+	b.Text = strings.Join(parts, "; ")
+	if s.Partial {
+		return &banner{Kind: "warn", Word: "partial", Text: "interrupted; so far " + b.Word + " " + b.Text}
 	}
 	return b
 }
@@ -164,39 +218,15 @@ func labelList(labels []string) string {
 	return strings.Join(shown, ", ")
 }
 
-// sweepPoints says why the first failing point fails, and what the points that hold cost.
+// sweepPoints says why the first failing point fails.
 func sweepPoints(s *result.Sweep) (points []finding) {
 	if i := slices.IndexFunc(s.Points, func(p result.Arm) bool { return !p.Result.Holds() && !p.Result.Partial }); i >= 0 {
 		checks := s.Points[i].Result.Checks
 		if k := slices.IndexFunc(checks, func(c oracle.Outcome) bool { return !c.Holds }); k >= 0 {
-			points = append(points, finding{"bad", "Fails:", fmt.Sprintf("%s misses \"%s\". %s", s.Points[i].Label, checks[k].Expected, checks[k].Text)})
+			points = append(points, finding{Kind: "bad", Word: "Fails:", Text: fmt.Sprintf("%s misses \"%s\". %s", s.Points[i].Label, checks[k].Expected, checks[k].Text)})
 		}
 	}
-	holding := slices.DeleteFunc(slices.Clone(s.Points), func(p result.Arm) bool { return !p.Result.Holds() })
-	if best, ok := cheapestFast(holding); ok {
-		points = append(points, finding{"good", "Best:", best.Label + " sends the fewest packets among the values that hold " +
-			"and detect a dead host about as fast as any."})
-	}
-	for _, k := range varying(holding) {
-		least, most := k.extremes(holding)
-		points = append(points, finding{"", "Cost:", fmt.Sprintf("%s: %s with %s, but %s with %s.",
-			k.long, k.text(&least.Result.Summary), least.Label, k.text(&most.Result.Summary), most.Label)})
-	}
 	return points
-}
-
-// cheapestFast returns the point with the least load among those within a tenth of the fastest detection of a dead
-// host. There is none unless the points trade detection time against load.
-func cheapestFast(points []result.Arm) (best result.Arm, ok bool) {
-	detection, load := keyFigure{value: timeFigure("host_detection")}, keyFigure{value: levelFigure("packets_out")}
-	if !detection.varies(points) || !load.varies(points) {
-		return best, false
-	}
-	fastest, _ := detection.extremes(points)
-	best, _ = load.extremes(slices.DeleteFunc(slices.Clone(points), func(p result.Arm) bool {
-		return detection.of(p) > 1.1*detection.of(fastest)
-	}))
-	return best, true
 }
 
 // flatness is the ratio between the largest and the smallest load up to which it is called flat.

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"strings"
 	"testing"
 
 	"heartbeat/simulator/oracle"
@@ -35,16 +34,23 @@ func TestBetterAndWorseLookDifferent(t *testing.T) {
 	}
 }
 
-func TestSweepNamesTheCheapestFastValue(t *testing.T) {
-	point := func(label string, detection, packets oracle.Number) result.Arm {
-		return result.Arm{Label: label, Result: &result.Result{Summary: oracle.Summary{
-			Times:  []oracle.TimeSummary{{Name: "host_detection", Values: 1, P50: oracle.Estimate{Value: detection}}},
-			Levels: []oracle.LevelSummary{{Name: "packets_out", Median: oracle.Estimate{Value: packets}}},
-		}}}
+func TestAGainThatMissesADeadHostIsATradeOff(t *testing.T) {
+	runs := func(falsePositives, undetected int) *result.Result {
+		r := &result.Result{Runs: make([]oracle.RunResult, 12)}
+		for i := range r.Runs {
+			r.Runs[i] = oracle.RunResult{Seed: uint64(i), Crashes: []oracle.Crash{{Undetected: undetected}}}
+			r.Runs[i].Verdicts.FalseFrozen.Healthy = falsePositives
+		}
+		return r
 	}
-	points := sweepPoints(&result.Sweep{Points: []result.Arm{point("i=1s", 15, 10), point("i=5s", 15.5, 3), point("i=20s", 35, 1)}})
-	if len(points) != 3 || !strings.HasPrefix(points[0].Text, "i=5s sends the fewest") {
-		t.Errorf("got %+v", points)
+	a, b := result.Arm{Result: runs(1, 0), Extra: runs(0, 0)}, result.Arm{Result: runs(0, 0), Extra: runs(0, 1)}
+	got := comparisonBanner(&result.Comparison{
+		Arms:         []result.Arm{a, b},
+		Against:      []oracle.Comparison{oracle.Compare(a.Result.Runs, b.Result.Runs)},
+		AgainstExtra: []oracle.Comparison{oracle.CompareVerdicts(a.Extra.Runs, b.Extra.Runs)},
+	})
+	if got.Word != "trade-off" {
+		t.Errorf("got %+v", got)
 	}
 }
 

@@ -27,19 +27,25 @@ func comparisonBanner(c *result.Comparison) *banner {
 	var sentences []string
 	kinds := map[string]bool{}
 	for i := range min(len(c.Against), len(c.Arms)-1) {
-		better, worse := false, false
-		for _, d := range differences(&c.Arms[0], &c.Arms[i+1], &c.Against[i]) {
-			better, worse = better || d.Kind == "good", worse || d.Kind == "bad"
-			kinds[d.Kind] = true
-		}
+		found := armDifferences(c, i)
+		has := func(is func(finding) bool) bool { return slices.ContainsFunc(found, is) }
+		better := has(func(f finding) bool { return f.Kind == "good" })
+		worse := has(func(f finding) bool { return f.Kind == "bad" })
+		kinds["good"], kinds["bad"] = kinds["good"] || better, kinds["bad"] || worse
 		relation := "does not clearly differ from"
 		switch {
 		case better && worse:
 			relation = "is partly better and partly worse than"
+		case better && has(func(f finding) bool { return f.lean > 0 }):
+			relation, kinds["bad"] = "is partly better, and may be partly worse, than", true
+		case worse && has(func(f finding) bool { return f.lean < 0 }):
+			relation, kinds["good"] = "is partly worse, and may be partly better, than", true
 		case better:
 			relation = "is better than"
 		case worse:
 			relation = "is worse than"
+		case has(func(f finding) bool { return f.Word == "Different:" }):
+			relation = "is neither better nor worse than"
 		}
 		sentences = append(sentences, armName(&c.Arms[i+1])+" "+relation+" "+armName(&c.Arms[0]))
 	}

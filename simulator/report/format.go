@@ -19,7 +19,7 @@ func figure(n oracle.Number) string {
 	v := float64(n)
 	switch size := math.Abs(v); {
 	case n.Never():
-		return "never"
+		return "not in run"
 	case v == math.Trunc(v) && size < 1e15:
 		return grouped(strconv.FormatFloat(v, 'f', 0, 64))
 	case size >= 100:
@@ -181,6 +181,7 @@ var names = map[string]name{
 	"first_detection_p50":                   {full: "first detection, median"},
 	"full_detection_max":                    {full: "full detection, slowest"},
 	"spread_max":                            {full: "first to last, widest"},
+	"recovery_max":                          {full: "back after a repair, slowest"},
 	"settled_max":                           {full: "views converged"},
 }
 

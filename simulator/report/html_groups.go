@@ -15,7 +15,7 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 	if len(c.Arms) > 0 {
 		first := c.Arms[0].Result
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
-		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", first.Scenario.Description, aboutArms(c.Arms)
+		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", description(c.Arms...), aboutArms(c.Arms)
 		p.Seconds = armSeconds(c.Arms)
 		p.Banner, p.Points = comparisonBanner(c), comparisonPoints(c)
 		p.armTable(c.Arms)
@@ -88,20 +88,13 @@ func (p *page) armDetection(arms []result.Arm) {
 	}
 }
 
-// armTable puts the key figures of results beside each other.
+// armTable puts the arms' faults and totals beside each other.
 func (p *page) armTable(arms []result.Arm) {
-	t := &grid{Caption: keyFigureNote, Head: []string{"", "<"}}
-	shown := shownFigures(arms)
-	for _, k := range shown {
-		t.Head = append(t.Head, strings.ReplaceAll(k.title, "\n", " "))
-	}
-	for i := range arms {
-		r := arms[i].Result
-		line := row(arms[i].Label, armVerdict(r))
-		line.Cells[1].Kind = resultBanner(r).Kind
-		for _, k := range shown {
-			line.Cells = append(line.Cells, gridCell{Text: k.text(&r.Summary)})
-		}
+	p.faults(armRows(arms))
+	t := &grid{Caption: "Totals of the scenario's own runs", Head: armHeader}
+	for _, arm := range arms {
+		line := row(armCells(arm)...)
+		line.Cells[1].Kind = resultBanner(arm.Result).Kind
 		t.Rows = append(t.Rows, line)
 	}
 	p.Sections = append(p.Sections, section{ID: "arms", Title: "Side by side", Parts: []part{{Table: t}}})
@@ -138,7 +131,7 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 		for _, v := range s.Parameters {
 			varied = append(varied, parameterName(v.Key))
 		}
-		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), first.Scenario.Description
+		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), description(s.Points...)
 		p.About = []string{sweepText(s)}
 		p.Banner, p.Points = sweepBanner(s), sweepPoints(s)
 		p.armTable(s.Points)
@@ -177,8 +170,8 @@ func tradeOff(s *result.Sweep) chart {
 		var worst oracle.Number
 		line := series{Points: []point{}}
 		for x, p := range s.Points {
-			if e, ok := k.value(&p.Result.Summary); ok && !e.Value.Never() {
-				line.Points, worst = append(line.Points, point{oracle.Number(x), e.Value}), max(worst, e.Value)
+			if n, ok := k.value(p); ok && !n.Never() {
+				line.Points, worst = append(line.Points, point{oracle.Number(x), n}), max(worst, n)
 			}
 		}
 		if worst > 0 {

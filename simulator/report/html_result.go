@@ -19,17 +19,18 @@ const maxRows = 500
 // security policy forbids it to.
 func HTML(w io.Writer, r *result.Result) error {
 	p := &page{
-		Title: r.Scenario.Name, Description: r.Scenario.Description, Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
+		Title: r.Scenario.Name, Description: description(result.Arm{Result: r}), Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
 		Data: data{Heat: heatOf(r.Runs), Charts: map[string]chart{}},
 	}
 	if seed, ok := failingSeed(r); ok {
 		p.Failing = repeatCommand(r, seed)
 	}
+	p.faults(rowsOf(r, ""))
 	if len(r.Checks) > 0 {
 		p.Sections = append(p.Sections, section{ID: "expectations", Title: "Expectations", Parts: []part{{Checks: checksOf(r)}}})
 	}
 	if r.Summary.Runs > r.Summary.BrokenOff {
-		p.Cards = findings(r)
+		p.Points = []finding{{Text: totalsText(r)}}
 		p.heat("Nodes declared failed over time")
 		p.declared(r)
 		p.links(r)
@@ -48,11 +49,11 @@ func HTML(w io.Writer, r *result.Result) error {
 }
 
 func resultBanner(r *result.Result) *banner {
-	text, _ := standing(r)
+	text, style := standing(r)
 	word, rest, _ := strings.Cut(text, ": ")
 	b := &banner{Kind: "good", Word: strings.ToLower(word), Text: rest}
 	switch {
-	case r.Partial:
+	case style == &styleWarn:
 		b.Kind = "warn"
 	case !r.Holds():
 		b.Kind = "bad"
@@ -66,8 +67,8 @@ func untested(r *result.Result) bool { return r.Partial && len(r.Runs) == 0 }
 func checksOf(r *result.Result) []check {
 	var list []check
 	for _, c := range r.Checks {
-		k := check{Holds: c.Holds, Expected: c.Expected, Text: c.Text, Untested: untested(r), Steps: advice(r, c)}
-		if k.Untested {
+		k := check{Holds: c.Holds, Expected: c.Expected, Text: c.Text, Untested: c.Untested || untested(r), Steps: advice(r, c)}
+		if untested(r) {
 			k.Text = "Not tested: no run finished."
 		} else if len(c.Seeds) > 1 || len(r.Runs) > 1 && len(c.Seeds) > 0 {
 			k.Seeds = seedList(c.Seeds)
@@ -101,7 +102,7 @@ func (p *page) detection(r *result.Result) {
 	if !ok {
 		return
 	}
-	t := &grid{Caption: "Seconds from a crash to the verdict", Head: []string{"", "median", "95 %", "p99", "95 %", "slowest", "times", "never"}}
+	t := &grid{Caption: "Seconds from a crash to the verdict", Head: []string{"", "median", "95 %", "p99", "95 %", "slowest", "times", "missed"}}
 	for _, name := range []string{"unreachable", "first_detection", "detection", "full_detection", "spread"} {
 		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
 			t.Rows = append(t.Rows, metricRow(name, figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max), count(d.Values), count(d.Never)))
@@ -160,7 +161,7 @@ func seedCell(seed uint64) gridCell {
 }
 
 func (p *page) agreement(r *result.Result) {
-	t := &grid{Caption: "Seconds since the first start (joined) or the last action (views)", Head: []string{"", "median", "95 %", "slowest", "never"}}
+	t := &grid{Caption: "Seconds since the first start (joined) or the last action (views)", Head: []string{"", "median", "95 %", "slowest", "missed"}}
 	for _, name := range []string{"joined", "converged", "settled"} {
 		if a, ok := timeOf(&r.Summary, name); ok && a.Values > 0 {
 			t.Rows = append(t.Rows, metricRow(name, figure(a.P50.Value), interval(a.P50), figure(a.Max), count(a.Never)))

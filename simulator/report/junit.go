@@ -122,6 +122,8 @@ func checkCase(r *result.Result, o *oracle.Outcome) junitCase {
 	switch {
 	case untested(r):
 		c.Skipped = &junitMessage{Message: "not tested: no run finished"}
+	case o.Untested:
+		c.Skipped = &junitMessage{Message: o.Text}
 	case !o.Holds:
 		text := o.Text
 		if len(o.Seeds) > 0 {

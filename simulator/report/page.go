@@ -57,7 +57,6 @@ type page struct {
 	// Points follow the banner and support it.
 	Points   []finding
 	About    []string
-	Cards    []card
 	Sections []section
 	Command  string
 	// Failing is the command that repeats a failing seed of a group of runs, if any.
@@ -74,13 +73,6 @@ type page struct {
 type banner struct {
 	// Kind is good, bad or warn.
 	Kind, Word, Text string
-}
-
-// card is a key figure.
-type card struct {
-	Label, Value, Unit, Note string
-	// Kind is good, bad, or empty.
-	Kind string
 }
 
 // section is a part of the page with a heading.

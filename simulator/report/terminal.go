@@ -38,9 +38,14 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s.identity(r, opts.Details)
 	measured := r.Summary.Runs > r.Summary.BrokenOff
 	s.verdict(r)
-	s.checks(r, opts.Details)
 	if measured {
-		s.findings(r)
+		s.line()
+		s.faults(rowsOf(r, ""))
+		s.words(2, &styleDim, totalsText(r))
+	}
+	if len(r.Checks) > 0 {
+		s.line()
+		s.checks(r)
 	}
 	s.brokenOff(r)
 	s.next(r, opts)
@@ -110,11 +115,11 @@ func (s *sheet) flush(w io.Writer) error {
 // identity says what was run.
 func (s *sheet) identity(r *result.Result, details bool) {
 	if details {
-		s.identityOf(r, about(r))
+		s.identityOf(about(r), result.Arm{Result: r})
 		return
 	}
 	lines := []string{setupText(r), changedText(r), pauseText(r)}
-	s.identityOf(r, slices.DeleteFunc(lines, func(line string) bool { return line == "" }))
+	s.identityOf(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), result.Arm{Result: r})
 }
 
 // setupText says in one line what was run.
@@ -126,10 +131,10 @@ func setupText(r *result.Result) string {
 	return text
 }
 
-func (s *sheet) identityOf(r *result.Result, about []string) {
-	s.line(s.paint(styleTitle, clean(r.Scenario.Name)))
-	if r.Scenario.Description != "" {
-		s.words(2, nil, r.Scenario.Description)
+func (s *sheet) identityOf(about []string, arms ...result.Arm) {
+	s.line(s.paint(styleTitle, clean(arms[0].Result.Scenario.Name)))
+	if text := description(arms...); text != "" {
+		s.words(2, nil, text)
 	}
 	for _, text := range about {
 		s.words(2, &styleDim, text)
@@ -201,7 +206,8 @@ func clockText(r *result.Result) string {
 func pauseText(r *result.Result) string {
 	paused := slices.ContainsFunc(r.Scenario.Bands, func(b oracle.Band) bool { return b.Kind == string(scenario.PauseFault) })
 	var notes []string
-	if strings.Contains(r.Scenario.Words, "paused process") {
+	frozen := slices.ContainsFunc(r.Faults, func(f result.Fault) bool { return strings.Contains(f.Fault, "frozen") })
+	if strings.Contains(r.Scenario.Words, "paused process") && !frozen {
 		notes = append(notes, "this tests a paused process, not a frozen host: for a frozen host or VM, add machine: true to the pause")
 	}
 	if r.Engine != virtualEngine && paused {
@@ -260,13 +266,23 @@ func lasted(n oracle.Number) string {
 
 // standing is the verdict on a result as a whole.
 func standing(r *result.Result) (text string, style *lipgloss.Style) {
-	held := 0
+	held, skipped := 0, 0
 	for _, c := range r.Checks {
-		if c.Holds {
+		switch {
+		case c.Untested:
+			skipped++
+		case c.Holds:
 			held++
 		}
 	}
-	counted := fmt.Sprintf("%d of %s", held, many(len(r.Checks), "expectation"))
+	counted := fmt.Sprintf("%d of %s met", held, many(len(r.Checks), "expectation"))
+	if skipped > 0 {
+		counted += fmt.Sprintf(", %d not tested", skipped)
+	}
+	running, style := "", &styleGood
+	if n := runningVerdicts(r); n > 0 {
+		running, style = "; "+many(n, "verdict")+" on running nodes", &styleWarn
+	}
 	switch {
 	case r.Partial:
 		return fmt.Sprintf("PARTIAL: interrupted after %s of seeds %s", many(len(r.Runs), "run"), r.Seeds), &styleWarn
@@ -274,19 +290,22 @@ func standing(r *result.Result) (text string, style *lipgloss.Style) {
 		if r.Summary.BrokenOff > 0 {
 			return fmt.Sprintf("DOES NOT HOLD: %s aborted", many(r.Summary.BrokenOff, "run")), &styleBad
 		}
-		return "DOES NOT HOLD: " + counted + " met", &styleBad
+		return "DOES NOT HOLD: " + counted + running, &styleBad
 	case len(r.Checks) == 0:
-		return "DONE: the scenario has no expectations", &styleGood
+		return "DONE: the scenario has no expectations" + running, style
+	case held == 0:
+		return "NOT TESTED: nothing in the scenario can break its expectations" + running, &styleWarn
 	}
-	return "HOLDS: " + counted + " met", &styleGood
+	return "HOLDS: " + counted + running, style
 }
 
 func (s *sheet) verdict(r *result.Result) {
 	text, style := standing(r)
-	s.line("\n", s.paint(style.Bold(true), clean(text)))
+	s.line()
+	s.words(0, new(style.Bold(true)), text)
 }
 
-func (s *sheet) checks(r *result.Result, details bool) {
+func (s *sheet) checks(r *result.Result) {
 	for _, c := range checksOf(r) {
 		mark, style := "✓", styleGood
 		switch {
@@ -302,9 +321,7 @@ func (s *sheet) checks(r *result.Result, details bool) {
 		if c.Seeds != "" {
 			text += " (" + c.Seeds + ")"
 		}
-		if !c.Holds || details {
-			s.words(4, &styleDim, text)
-		}
+		s.words(4, &styleDim, text)
 		for _, next := range c.Steps {
 			s.words(4, nil, next.Text)
 			if next.Command != "" {
@@ -316,7 +333,7 @@ func (s *sheet) checks(r *result.Result, details bool) {
 
 // detection is about crashes.
 func (s *sheet) detection(r *result.Result) {
-	t := newTable("", "median", intervals, "p99", intervals, "slowest", "times", "never")
+	t := newTable("", "median", intervals, "p99", intervals, "slowest", "times", "missed")
 	for _, name := range []string{"process_detection", "host_detection", "unreachable", "first_detection", "detection", "full_detection", "spread"} {
 		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
 			t.add(nestedName(name), figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max),
@@ -391,7 +408,7 @@ func (s *sheet) events(sum *oracle.Summary) {
 
 func (s *sheet) agreement(sum *oracle.Summary) {
 	s.heading("Convergence: seconds since the first start (joined) or the last action (views)")
-	t := newTable("", "median", intervals, "slowest", "never")
+	t := newTable("", "median", intervals, "slowest", "missed")
 	for _, name := range []string{"joined", "converged", "settled"} {
 		if a, ok := timeOf(sum, name); ok && a.Values > 0 {
 			t.add(nestedName(name), figure(a.P50.Value), interval(a.P50), figure(a.Max), count(a.Never))

@@ -25,7 +25,7 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 	if !opts.Details {
 		about = about[:1]
 	}
-	s.identityOf(c.Arms[0].Result, about)
+	s.identityOf(about, c.Arms...)
 	s.answer(comparisonBanner(c), comparisonPoints(c))
 	if tooFew(c) && !opts.Details && len(c.FinalViews) == 0 {
 		s.words(2, &styleWarn, fewNote(&c.Against[0]))
@@ -108,23 +108,14 @@ func finalViews(f *oracle.FinalViews) (text string, differences []string, style 
 
 // arms shows what the runs of each arm came to.
 func (s *sheet) arms(arms []result.Arm, opts Options) {
-	header, shown := []string{"", "<"}, shownFigures(arms)
-	for _, k := range shown {
-		header = append(header, k.title)
-	}
-	t := newTable(header...)
-	for i := range arms {
-		r := arms[i].Result
-		row := []string{arms[i].Label, armVerdict(r)}
-		for _, k := range shown {
-			row = append(row, k.text(&r.Summary))
-		}
-		t.add(row...)
-		_, style := standing(r)
-		t.last()[1].style = style
+	s.faults(armRows(arms))
+	s.line()
+	t := newTable(armHeader...)
+	for _, arm := range arms {
+		t.add(armCells(arm)...)
+		_, t.last()[1].style = standing(arm.Result)
 	}
 	t.write(s)
-	s.words(2, &styleDim, keyFigureNote)
 	for i := range arms {
 		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
 	}
@@ -146,9 +137,18 @@ func (s *sheet) arms(arms []result.Arm, opts Options) {
 	s.words(2, &styleDim, againNote(arms[0].Result))
 }
 
+var armHeader = []string{"", "<", "<false positives", "<load per node"}
+
+func armCells(a result.Arm) []string {
+	return []string{a.Label, armVerdict(a.Result), exposureText(a.Result), loadText(a.Result)}
+}
+
 func armVerdict(r *result.Result) string {
 	text, _ := standing(r)
 	word, _, _ := strings.Cut(text, ":")
+	if n := runningVerdicts(r); n > 0 && r.Holds() {
+		word += ", " + many(n, "verdict")
+	}
 	return strings.ToLower(word)
 }
 
@@ -245,7 +245,7 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 	for _, p := range sw.Points {
 		if opts.Details && len(p.Result.Checks) > 0 {
 			s.heading(clean(p.Label))
-			s.checks(p.Result, true)
+			s.checks(p.Result)
 		}
 	}
 	return s.flush(w)

@@ -107,7 +107,7 @@ func TestFigures(t *testing.T) {
 	never := never()
 	for value, want := range map[float64]string{
 		0: "0", 1: "1", -4: "-4", 0.5: "0.50", 9.876: "9.88", 98.76: "98.8", 987.6: "988", 9876.5: "9,876", 1234567: "1,234,567",
-		0.0123: "0.0123", 0.000001234: "0.00000123", -0.02: "-0.0200", 100: "100", float64(never): "never",
+		0.0123: "0.0123", 0.000001234: "0.00000123", -0.02: "-0.0200", 100: "100", float64(never): "not in run",
 	} {
 		if got := figure(oracle.Number(value)); got != want {
 			t.Errorf("%v is written %q, want %q", value, got, want)

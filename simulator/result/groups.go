@@ -14,6 +14,8 @@ type Comparison struct {
 	Arms    []Arm `json:"arms"`
 	// Against has, for each arm but the first, how it differs from the first.
 	Against []oracle.Comparison `json:"against"`
+	// AgainstExtra is the same for the arms' Extra.
+	AgainstExtra []oracle.Comparison `json:"against_extra,omitempty"`
 	// FinalViews has, when engines are compared, for each arm but the first
 	// whether the runs ended with the same views.
 	FinalViews []oracle.FinalViews `json:"final_views,omitempty"`
@@ -32,6 +34,8 @@ type Arm struct {
 	// Set are its overrides, as key=value.
 	Set    []string `json:"set"`
 	Result *Result  `json:"result"`
+	// Extra has separate runs with a dead host or with freezes, if the arms' detectors differ and the scenario lacks them.
+	Extra *Result `json:"extra,omitempty"`
 }
 
 // Sweep is a scenario under every combination of values of one or two

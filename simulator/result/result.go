@@ -43,8 +43,24 @@ type Result struct {
 	Runs []oracle.RunResult `json:"runs"`
 	// Summary aggregates all runs.
 	Summary oracle.Summary `json:"summary"`
+	// Faults has one line for each fault, in the order of time.
+	Faults []Fault `json:"faults,omitempty"`
 	// Checks reports whether each expectation holds.
 	Checks []oracle.Outcome `json:"checks"`
+}
+
+// Fault says in words what one fault led to in all runs. The figures are in each run's Faults.
+type Fault struct {
+	// Steps are the indexes of the timeline's steps with this fault. The line for what no fault accounts for has none.
+	Steps []int `json:"steps"`
+	// At is when the fault first began.
+	At oracle.Number `json:"at_s"`
+	// Fault names the fault.
+	Fault string `json:"fault"`
+	// Result has a phrase for each side that differs, and for each other effect.
+	Result []string `json:"result"`
+	// Running counts the verdicts on running nodes, justified or not.
+	Running int `json:"running"`
 }
 
 // Scenario identifies what was run, overrides included.

@@ -64,7 +64,9 @@ func fieldsOf(t reflect.Type) []field {
 // decoder fills the types of a scenario from a syntax tree, strictly, and goes on after an error.
 type decoder struct {
 	*problems
-	zones *map[string]Zone // the scenario's; nil for an override
+	zones *map[string]Zone // the scenario's
+	size  int              // of the cluster
+	sized bool             // a zone has a size instead of names
 }
 
 // value decodes n into v, which must be settable.
@@ -154,9 +156,22 @@ func setScalar(v reflect.Value, text string) error {
 	return nil
 }
 
+// shortForm returns the field whose value can stand for a whole fault or expectation, as in kill: n5.
+func shortForm(t reflect.Type) (field, bool) {
+	switch reflect.Zero(t).Interface().(type) {
+	case Crash, NodeChange, Pause, FalseAlarms, Count, Within, Limit, PerNode:
+		return fieldsOf(t)[0], true
+	}
+	return field{}, false
+}
+
 // structure decodes a mapping whose keys are the fields of a struct.
 func (d *decoder) structure(path string, n *yaml.Node, v reflect.Value) {
 	values, ok := entries(n)
+	if f, short := shortForm(v.Type()); !ok && short {
+		d.value(join(path, f.name), n, v.Field(f.index))
+		return
+	}
 	if !ok {
 		d.add(path, "expected a mapping, not %s", kind(n))
 		return
@@ -249,6 +264,9 @@ func (d *decoder) dictionary(path string, n *yaml.Node, v reflect.Value) {
 	}
 	if v.Type().Elem().Kind() != reflect.String {
 		d.values(path, values, v)
+		if path == "zones" {
+			d.fillZones(values)
+		}
 		return
 	}
 	all := map[string]string{}
@@ -307,6 +325,12 @@ func unknownKey(path, key string, fields []field) string {
 	if path != "" {
 		where = " in " + path
 	}
+	for _, section := range []reflect.Type{reflect.TypeFor[Cluster](), reflect.TypeFor[Network]()} {
+		if path == "" && slices.ContainsFunc(fieldsOf(section), func(f field) bool { return f.name == plain(key) }) {
+			name := strings.ToLower(section.Name())
+			return fmt.Sprintf("unknown key %q: it belongs under %s, as in %s: {%s: ...}", key, name, name, plain(key))
+		}
+	}
 	if guess := usertext.Nearest(plain(key), names); guess != "" {
 		return fmt.Sprintf("unknown key %q%s: did you mean %s?", key, where, guess)
 	}
@@ -337,6 +361,10 @@ func (p *Partition) decodeNode(d *decoder, path string, n *yaml.Node) {
 // decodeNode reads targets: a word, a name, a range, a list of names and ranges, or {count: 5}.
 func (t *Targets) decodeNode(d *decoder, path string, n *yaml.Node) {
 	*t = Targets{}
+	if size, ok := zoneSize(n); ok && strings.HasPrefix(path, "zones.") {
+		*t = size
+		return
+	}
 	switch n.Kind {
 	case yaml.SequenceNode:
 		if len(n.Content) == 0 {

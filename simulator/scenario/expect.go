@@ -49,7 +49,7 @@ type Expectation struct {
 	Missing *Routing `yaml:"missing,choice"`
 	// Holders bounds how many nodes consider themselves the leader at the same time.
 	Holders *Holding `yaml:"holders,choice"`
-	// Unheld bounds how long a lead has no leader.
+	// Unheld bounds how long a lead has no leader that runs and reaches most voters.
 	Unheld *Vacancy `yaml:"unheld,choice"`
 	// Released bounds the release of sessions whose hosts lost power.
 	Released *Released `yaml:"released,choice"`

@@ -26,7 +26,7 @@ type Holding struct {
 	Max int `yaml:"max,required"`
 }
 
-// Vacancy bounds for how long nobody has a lead, each time from the moment at which the last holder knows that he has it no more.
+// Vacancy bounds the time without a leader. One that is paused, or cut off from most voters, does not count.
 type Vacancy struct {
 	// Lead is one of the cluster's leads.
 	Lead string `yaml:"lead,required"`

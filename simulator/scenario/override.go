@@ -1,8 +1,6 @@
 package scenario
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -24,12 +22,29 @@ var shortNames = map[string]string{
 
 // Set overrides one value: a key of cluster, network or a zone with its place in the file (network.loss,
 // cluster.join.within, zones.east.uplink), seeds, duration, one of the short names nodes, profile, detector, encryption,
-// converged, cpu, uplink and loss, any setting of the nodes (probe.interval), or the duration of a fault (for,
-// timeline[1].for). The value is written as in a file.
+// converged, cpu, uplink and loss, any setting of the nodes (probe.interval), or a value of a step
+// (timeline[1].for, or for and link.loss if only one step has them). The value is written as in a file.
 //
 // Set checks the value by itself. Whether it goes with the rest, such as fewer nodes with a timeline that
 // names n9, is for [Scenario.Validate] to say after the last override. After an error the scenario is unchanged.
 func (s *Scenario) Set(key, value string) error {
+	changed := *s
+	if err := changed.set(key, value); err != nil {
+		return err
+	}
+	if s.sized.root != nil {
+		changed.sized.overrides = append(slices.Clip(s.sized.overrides), [2]string{key, value})
+		if changed.Cluster.Nodes != s.Cluster.Nodes {
+			if err := changed.resize(); err != nil {
+				return err
+			}
+		}
+	}
+	*s = changed
+	return nil
+}
+
+func (s *Scenario) set(key, value string) error {
 	origin := fmt.Sprintf("--set %s=%s", key, value)
 	key = strings.ToLower(strings.TrimSpace(key))
 	path := key
@@ -43,14 +58,14 @@ func (s *Scenario) Set(key, value string) error {
 		changed.pos = positions{}
 	}
 	target, ok := lookup(reflect.ValueOf(&changed).Elem(), path)
-	step, err := s.stepToResize(key)
+	step, stepKey, err := s.stepOf(key)
 	if err != nil {
 		return fmt.Errorf("%s: %w", origin, err)
 	}
 	if step >= 0 {
 		changed.Timeline = slices.Clone(s.Timeline)
-		path = join(element("timeline", step), "for")
-		target, ok = reflect.ValueOf(&changed.Timeline[step].For).Elem(), true
+		path = join(element("timeline", step), stepKey)
+		target, ok = lookup(reflect.ValueOf(&changed.Timeline[step]).Elem(), stepKey)
 	}
 	inZones, isZone := strings.CutPrefix(path, "zones.")
 	zoneName, zoneKey, _ := strings.Cut(inZones, ".")
@@ -70,7 +85,7 @@ func (s *Scenario) Set(key, value string) error {
 	// The value has positions of its own, which must not be taken for places in the file.
 	p := &problems{source: origin, pos: positions{}}
 	if root := parseYAML([]byte(value), p); root != nil {
-		d := &decoder{problems: p}
+		d := &decoder{problems: p, zones: &changed.Zones}
 		d.value(path, root, target)
 	}
 	if len(p.list) > 0 {
@@ -89,35 +104,49 @@ func (s *Scenario) Set(key, value string) error {
 	return nil
 }
 
-// stepToResize returns the index of the step whose duration the key names, or -1 for other keys.
-func (s *Scenario) stepToResize(key string) (int, error) {
-	if key != "for" && !strings.HasPrefix(key, "timeline[") {
-		return -1, nil
+// stepOf returns the index of the step that a key names, and the key within it. The index is -1 for other keys.
+func (s *Scenario) stepOf(key string) (step int, within string, err error) {
+	head, rest, _ := strings.Cut(key, ".")
+	indexed := strings.HasPrefix(head, "timeline[")
+	switch {
+	case indexed:
+		within = rest
+	case slices.ContainsFunc(fieldsOf(reflect.TypeFor[Step]()), func(f field) bool { return f.name == head }):
+		within = key
+	default:
+		return -1, "", nil
 	}
 	var keys []string
-	last := -1
-	for i := range s.Timeline {
-		if s.Timeline[i].lasting() {
-			if last, keys = i, append(keys, join(element("timeline", i), "for")); key == keys[len(keys)-1] {
-				return i, nil
-			}
+	for i, st := range s.Timeline {
+		_, has := lookup(reflect.ValueOf(&st).Elem(), within)
+		if !has || within == "for" && !st.lasting() {
+			continue
+		}
+		step, keys = i, append(keys, join(element("timeline", i), within))
+		if key == keys[len(keys)-1] {
+			return i, within, nil
 		}
 	}
 	switch {
 	case len(keys) == 0:
-		return -1, errors.New("only a fault's duration can be changed in the timeline, and no fault here has one")
-	case key == "for" && len(keys) == 1:
-		return last, nil
+		return -1, "", fmt.Errorf("no step has a value %q: use a key of a step, such as for, link.loss or kill.nodes", within)
+	case !indexed && len(keys) == 1:
+		return step, within, nil
 	}
-	return -1, fmt.Errorf("name the fault whose duration changes: %s", strings.Join(keys, " or "))
+	return -1, "", fmt.Errorf("name the step that changes: %s", strings.Join(keys, " or "))
 }
 
-// makeRoom delays later steps and the end of the run by as much as a step has grown. An outage that counted as brief
-// still does, or a longer one would meet brief_outages by definition.
+// makeRoom lets a longer step fit where the same edit in the file would be refused. It extends the run, and if that is
+// not enough, delays the later steps.
 func (s *Scenario) makeRoom(step int, old *Step) {
-	st := &s.Timeline[step]
-	longer := st.For - old.For
-	if longer <= 0 {
+	longer := s.Timeline[step].For - old.For
+	if longer <= 0 || s.Validate() == nil {
+		return
+	}
+	if s.Duration > 0 {
+		s.Duration += longer
+	}
+	if s.Validate() == nil {
 		return
 	}
 	for i := range s.Timeline {
@@ -125,31 +154,33 @@ func (s *Scenario) makeRoom(step int, old *Step) {
 			later.At += longer
 		}
 	}
-	if s.Duration > 0 {
-		s.Duration += longer
-	}
-	brief := cmp.Or(s.BriefOutage, DefaultBriefOutage)
-	if outage := st.Partition != nil || st.Link != nil; outage && old.For <= brief {
-		s.BriefOutage = max(brief, st.For)
-	}
 }
 
-// lookup returns the field that a place such as network.loss names. Timelines and expectations are no places
-// for overrides: they belong together.
+// lookup returns the field that a place such as network.loss names. It copies what v points to on the way,
+// so that setting the field changes no other scenario.
 func lookup(v reflect.Value, path string) (reflect.Value, bool) {
 	name, rest, more := strings.Cut(path, ".")
 	fields := fieldsOf(v.Type())
-	i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+	i := slices.IndexFunc(fields, func(f field) bool { return f.name == name || name != "" && f.alias == name })
 	if i < 0 {
 		return v, false
 	}
 	found := v.Field(fields[i].index)
 	switch found.Kind() {
+	case reflect.Pointer:
+		if found.IsNil() || !more {
+			return v, false
+		}
+		own := reflect.New(found.Type().Elem())
+		own.Elem().Set(found.Elem())
+		found.Set(own)
+		return lookup(own.Elem(), rest)
 	case reflect.Struct:
 		if more {
 			return lookup(found, rest)
 		}
-		return v, false
+		_, ok := found.Addr().Interface().(texter)
+		return found, ok
 	case reflect.Slice:
 		_, ok := found.Addr().Interface().(*Seeds)
 		return found, ok && !more

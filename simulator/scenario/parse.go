@@ -36,8 +36,11 @@ func Parse(name string, data []byte, opts Options) (*Scenario, error) {
 	}
 	p := &problems{source: name, pos: s.pos}
 	if root := parseYAML(data, p); root != nil {
-		d := &decoder{problems: p, zones: &s.Zones}
+		d := &decoder{problems: p, zones: &s.Zones, size: clusterSize(root)}
 		d.value("", root, reflect.ValueOf(&s).Elem())
+		if d.sized {
+			s.sized = sizedFile{name: name, root: root}
+		}
 		s.validate(p)
 	}
 	if err := p.err(); err != nil {

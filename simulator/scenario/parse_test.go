@@ -171,7 +171,7 @@ func TestBuiltins(t *testing.T) {
 	want := []string{
 		"bridge", "churn", "crash", "flapping-link", "flapping-node", "frozen-minority", "halves", "hard-of-hearing", "host-freeze", "idle", "late-readers", "lossy-lan", "lost-sessions",
 		"lost-zone", "majorities-ring", "mass-crash", "minority-isolated", "one-way-deaf", "one-way-mute", "rolling-restart", "simultaneous-start",
-		"switch-restart", "takeover", "takeover-cut-off", "takeover-frozen", "three-faults", "udp-blocked", "unwell", "wan-latency",
+		"switch-restart", "takeover", "takeover-cut-off", "takeover-frozen", "three-faults", "tolerance", "udp-blocked", "unwell", "wan-latency",
 	}
 	if diff := cmp.Diff(want, builtinNames()); diff != "" {
 		t.Errorf("built-in scenarios (-want +got):\n%s", diff)

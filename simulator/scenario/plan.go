@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -123,6 +124,30 @@ type Fault struct {
 	Link Link
 
 	strikes func(from, to int) bool
+}
+
+// Between reports whether the fault strikes the link between two nodes, in either direction.
+func (f *Fault) Between(a, b int) bool {
+	return f.strikes != nil && (f.strikes(a, b) || f.strikes(b, a))
+}
+
+// Victims returns the nodes that the fault hits, sorted: all parts of a partition but the largest, or the smaller end
+// of a link fault.
+func (f *Fault) Victims() []int {
+	switch {
+	case f.Kind == LinkWorse && len(f.To) < len(f.From):
+		return f.To
+	case f.Kind == LinkWorse:
+		return f.From
+	case f.Kind != PartitionFault:
+		return f.Nodes
+	}
+	parts := slices.Clone(f.Parts)
+	slices.SortStableFunc(parts, func(a, b []int) int { return len(a) - len(b) })
+	if len(parts) > 1 {
+		parts = parts[:len(parts)-1]
+	}
+	return slices.Sorted(slices.Values(slices.Concat(parts...)))
 }
 
 // FaultKind tells lasting faults apart.

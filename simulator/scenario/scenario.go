@@ -57,6 +57,7 @@ type Scenario struct {
 
 	check checks
 	pos   positions
+	sized sizedFile
 }
 
 // Cluster describes the nodes and their settings.

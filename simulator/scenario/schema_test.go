@@ -114,6 +114,10 @@ func (w *schemaWriter) of(t reflect.Type) object {
 		name := strings.ToLower(t.Name()[:1]) + t.Name()[1:]
 		if _, done := w.defs[name]; !done {
 			w.defs[name] = w.structure(t)
+			if f, ok := shortForm(t); ok {
+				short := object{"allOf": []any{w.of(t.Field(f.index).Type), object{"not": object{"type": "object"}}}}
+				w.defs[name] = object{"anyOf": []any{w.defs[name], short}}
+			}
 		}
 		return object{"$ref": "#/$defs/" + name}
 	}
@@ -132,6 +136,9 @@ func (w *schemaWriter) structure(t reflect.Type) object {
 	var all, choices []any
 	for _, f := range fieldsOf(t) {
 		p := w.of(t.Field(f.index).Type)
+		if t == reflect.TypeFor[Zone]() && f.name == "nodes" {
+			p = object{"anyOf": []any{p, object{"type": "integer", "minimum": 1}}}
+		}
 		if doc := w.docs[t.Name()+"."+t.Field(f.index).Name]; doc != "" {
 			p["description"] = doc
 		}

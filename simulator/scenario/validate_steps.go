@@ -196,6 +196,7 @@ func (v *validator) link(path string, l *LinkFault) {
 		v.report(join(path, "to"), "is the same node as from: a node has no link to itself")
 	}
 	worse := l.Loss > 0 || l.Delay > 0 || l.Jitter > 0 || l.Duplicate > 0 || l.Reorder > 0 || l.Rate > 0
+	_, hasLoss := v.pos[join(path, "loss")] // a sweep of it may start at 0
 	switch {
 	case l.Cut && worse:
 		v.report(join(path, "cut"), "cannot be combined with loss, delay or other effects, because it drops all packets")
@@ -203,7 +204,7 @@ func (v *validator) link(path string, l *LinkFault) {
 		v.report(join(path, "cut"), "cannot be combined with reject or reset: a link either drops or rejects")
 	case l.blocks() && worse:
 		v.report(path, "cannot combine reject or reset with loss, delay or other effects: use a second step")
-	case !l.blocks() && !worse:
+	case !l.blocks() && !worse && !hasLoss:
 		v.report(path, "has no effect: specify cut, reject, reset, loss, delay, jitter, duplicate, reorder or rate")
 	}
 	v.delay(join(path, "delay"), l.Delay)

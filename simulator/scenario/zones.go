@@ -12,7 +12,8 @@ import (
 // Zone is a named group of nodes, such as a rack or an availability zone. Its latency, jitter and loss are added to
 // the network's on links to nodes outside of it. Between two zones, the larger of each value applies.
 type Zone struct {
-	// Nodes are the members of the zone, by name. A node is in at most one zone.
+	// Nodes are the members of the zone, by name or as a size: a number, a share such as 25%, or rest for an equal part
+	// of the nodes that the other zones leave. A node is in at most one zone.
 	Nodes Targets `yaml:"nodes,required,alias=node"`
 	// Latency is added, one way, to packets that enter or leave the zone.
 	Latency time.Duration `yaml:"latency"`

@@ -44,7 +44,7 @@ func TestZoneErrors(t *testing.T) {
 		{"[North, n7]", "east", "the zones are north, south"},
 		{"[North, n7]", "[north, n1]", "n1 is listed twice"},
 		{"[n3, n4]", "[n2, n4]", "n2 is in the zone north as well"},
-		{"[n3, n4]", "one", "list the nodes by name"},
+		{"[n3, n4]", "99", "needs 99 nodes"},
 		{"[n3, n4]", "n8", "n8 does not exist"},
 		{"south:", "all:", "not a valid zone name"},
 		{"south:", "n3:", "not a valid zone name"},

@@ -133,6 +133,8 @@ func verb(kind string) string {
 	switch kind {
 	case KindProbeFailed:
 		return "got no response to direct or indirect probes of"
+	case KindUnreachable:
+		return "marked unreachable:"
 	case "suspected":
 		return "began to suspect"
 	case "refuted":

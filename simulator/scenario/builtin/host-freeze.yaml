@@ -7,7 +7,6 @@ description: One of ten hosts is frozen for 4 s.
 cluster: {nodes: 10, warmup: 35s}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-10
-duration: 25s
 timeline:
   - {at: 5s, for: 4s, pause: {nodes: one, machine: true}}
 expect:

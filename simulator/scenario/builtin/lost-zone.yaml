@@ -5,9 +5,9 @@ name: lost-zone
 description: One of three zones, 20 ms apart, loses power for a minute.
 cluster: {nodes: 9, warmup: 35s}
 zones:
-  a: {nodes: n1..n3, latency: 20ms}
-  b: {nodes: n4..n6, latency: 20ms}
-  c: {nodes: n7..n9, latency: 20ms}
+  a: {nodes: rest, latency: 20ms}
+  b: {nodes: rest, latency: 20ms}
+  c: {nodes: rest, latency: 20ms}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-5
 duration: 100s

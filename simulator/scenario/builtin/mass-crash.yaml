@@ -8,8 +8,8 @@ network: {latency: 1ms, jitter: 500us}
 seeds: 1-5
 duration: 2m30s
 timeline:
-  - {at: 10s, kill: {nodes: {count: 3}}}
-  - {at: 10s, kill: {nodes: {count: 3}, machine: true}}
+  - {at: 10s, kill: {nodes: 15%}}
+  - {at: 10s, kill: {nodes: 15%, machine: true}}
 expect:
   - {false_alarms: {max: 0}}
   - {detected: {by: all-live, max: 30s}}

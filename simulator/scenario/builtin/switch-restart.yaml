@@ -5,10 +5,10 @@ name: switch-restart
 description: A rack of four hosts among twelve loses its uplink for 3 s.
 cluster: {nodes: 12, warmup: 35s}
 zones:
-  rack: {nodes: n1..n4}
+  rack: {nodes: 33%}
 network: {latency: 1ms, jitter: 500us}
 seeds: 1-10
-duration: 25s
+brief_outage: 1h # also with --set for=...
 timeline:
   - {at: 5s, for: 3s, partition: {groups: [rack]}}
 expect:

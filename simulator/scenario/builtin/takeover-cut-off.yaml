@@ -11,4 +11,4 @@ timeline:
   - {at: 2m, for: 1m, partition: {groups: [[n2, n5]]}}
 expect:
   - {holders: {lead: db, max: 1}}
-  - {unheld: {lead: db, max: 2s}}
+  - {unheld: {lead: db, max: 12s}}

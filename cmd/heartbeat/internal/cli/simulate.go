@@ -60,7 +60,7 @@ func seedsFlag() cli.Flag {
 }
 
 func overrideFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, for (a fault's duration), network.latency or any node setting (repeatable)"}
+	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, for (a fault's duration), link.loss, zones.NAME.latency or any node setting (repeatable)"}
 }
 
 // isOverride reports whether a command takes the key with --set.
@@ -102,18 +102,22 @@ func overrides(c *cli.Context) ([]string, error) {
 	return append(set, "seeds="+text), nil
 }
 
-// loadExperiment reads the scenario that is the first argument, with the
-// overrides of the command line.
-func loadExperiment(c *cli.Context) (*simulator.Experiment, error) {
+// loadExperiment reads the scenario that is the first argument, with the overrides of the command line. The note says
+// which of them come from --config.
+func loadExperiment(c *cli.Context) (e *simulator.Experiment, note string, err error) {
 	set, err := overrides(c)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	e, err := simulator.Load(c.Args().First(), set)
+	configured, note, err := agentOverrides(c)
 	if err != nil {
-		return nil, badScenario(err)
+		return nil, "", err
 	}
-	return e, nil
+	e, err = simulator.Load(c.Args().First(), append(configured, set...))
+	if err != nil {
+		return nil, "", badScenario(err)
+	}
+	return e, note, nil
 }
 
 // badScenario is the failure for a scenario that cannot be used.
@@ -219,10 +223,7 @@ func commandLine(c *cli.Context) string {
 			continue
 		}
 		if _, ok := f.(*cli.StringSliceFlag); ok {
-			for i, v := range c.StringSlice(name) {
-				if i == 0 && v == implied[name] {
-					continue
-				}
+			for _, v := range c.StringSlice(name) {
 				words = append(words, "--"+name, v)
 			}
 			continue

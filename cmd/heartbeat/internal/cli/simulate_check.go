@@ -13,7 +13,7 @@ func (a *app) simulateCheckCmd() *cli.Command {
 		Name: "check", Usage: "validate a scenario and describe its timeline without running it", ArgsUsage: scenarioArg,
 		Flags: []cli.Flag{seedsFlag(), overrideFlag()},
 		Action: func(c *cli.Context) error {
-			e, err := loadExperiment(c)
+			e, _, err := loadExperiment(c)
 			if err != nil {
 				return err
 			}

@@ -26,7 +26,7 @@ func (a *app) simulateCompareCmd() *cli.Command {
 			&cli.StringSliceFlag{Name: "arm",
 				Usage: "an `ARM` to compare, given as LABEL:KEY=VALUE,KEY=VALUE, a preset or another scenario (repeatable)"},
 			&cli.StringFlag{Name: "engines", Usage: "compare these `ENGINES` instead of arms, such as virtual,netns"},
-			seedsFlag(), overrideFlag(),
+			seedsFlag(), agentConfigFlag(), overrideFlag(),
 		}, runFlags("comparison.json and report.html")...),
 		Action: a.simulateCompare,
 	}
@@ -44,7 +44,7 @@ func (a *app) simulateCompare(c *cli.Context) error {
 		}
 		defer closeEngines(engines...)
 	}
-	e, err := loadExperiment(c)
+	e, applied, err := loadExperiment(c)
 	if err != nil {
 		return err
 	}
@@ -53,6 +53,7 @@ func (a *app) simulateCompare(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	s.note(applied)
 	s.note(realTime(seeds.Len(), e.Scenario.End(), engines...))
 	var comparison *results.Comparison
 	if engines != nil {

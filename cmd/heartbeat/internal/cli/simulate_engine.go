@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/plaintext"
-	"heartbeat/simulator"
 	"heartbeat/simulator/compose"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/netns"
@@ -118,23 +116,7 @@ func ofService(c *cli.Context) map[string]string {
 	if c.Command.Name != "run" || c.String("engine") != composeName || nodes == 0 {
 		return nil
 	}
-	return map[string]string{"engine": composeName, "seeds": "1", "set": "nodes=" + strconv.Itoa(nodes)}
-}
-
-// nodesOfService says that the service has changed the scenario's number of
-// nodes, when it has; "" otherwise.
-func nodesOfService(c *cli.Context, played int) string {
-	set := c.StringSlice("set")
-	isNodes := func(s string) bool { return strings.HasPrefix(s, "nodes=") }
-	if len(set) == 0 || set[0] != ofService(c)["set"] || slices.ContainsFunc(set[1:], isNodes) {
-		return ""
-	}
-	e, err := simulator.Load(c.Args().First(), set[1:])
-	if err != nil || e.Scenario.Cluster.Nodes == played { // it need not be possible without
-		return ""
-	}
-	return fmt.Sprintf("using %d nodes instead of the scenario's %d because the simulate service passes --set %s; override it with --set nodes=N",
-		played, e.Scenario.Cluster.Nodes, set[0])
+	return map[string]string{"engine": composeName, "seeds": "1"}
 }
 
 // notices is the log of what people should know although it is no result.

@@ -16,22 +16,19 @@ import (
 // In the service the command that repeats a run is the host's, without what the
 // service adds.
 func TestCommandOfTheService(t *testing.T) {
-	for _, c := range []struct{ nodes, args, command, note string }{
-		{"a b c d e", "--engine compose --set nodes=5 --seeds 1 --out x halves", "docker-compose run --rm simulate halves", "using 5 nodes instead of the scenario's 6"},
-		{"a b c d e", "--engine compose --set nodes=5 --seeds 1 --set nodes=3 --seeds 1-3 --set loss=1% halves",
-			"docker-compose run --rm simulate halves --seeds 1-3 --set nodes=3 --set loss=1%", ""},
-		{"a b c d e", "--set nodes=5 --seeds 1 halves", "heartbeat simulate run halves --seeds 1 --set nodes=5", ""},
-		{"", "--watch --speed 3 --seeds 1 halves", "heartbeat simulate run halves --seeds 1", ""},
-		{"", "--engine compose --set nodes=5 halves", "heartbeat simulate run halves --set nodes=5 --engine compose", ""},
+	for _, c := range []struct{ nodes, args, command string }{
+		{"a b c d e", "--engine compose --seeds 1 --out x halves", "docker-compose run --rm simulate halves"},
+		{"a b c d e", "--engine compose --seeds 1 --set nodes=3 --seeds 1-3 --set loss=1% halves",
+			"docker-compose run --rm simulate halves --seeds 1-3 --set nodes=3 --set loss=1%"},
+		{"a b c d e", "--set nodes=5 --seeds 1 halves", "heartbeat simulate run halves --seeds 1 --set nodes=5"},
+		{"", "--watch --speed 3 --seeds 1 halves", "heartbeat simulate run halves --seeds 1"},
+		{"", "--engine compose --set nodes=5 halves", "heartbeat simulate run halves --set nodes=5 --engine compose"},
 	} {
 		t.Setenv(compose.NodesEnv, c.nodes)
 		verb := newApp(nil, new(strings.Builder), new(strings.Builder)).simulateRunCmd()
 		verb.Action = func(ctx *cli.Context) error {
 			if got := commandLine(ctx); got != c.command {
 				t.Errorf("%s: %q, want %q", c.args, got, c.command)
-			}
-			if got := nodesOfService(ctx, 5); !strings.HasPrefix(got, c.note) || c.note == "" && got != "" {
-				t.Errorf("%s: %q, want %q", c.args, got, c.note)
 			}
 			return nil
 		}

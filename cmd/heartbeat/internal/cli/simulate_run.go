@@ -33,7 +33,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 			"seeds of three minutes take 15 minutes. Without --out, the compose engine writes to\n" +
 			"reports/NAME, where NAME is the scenario's name.",
 		Flags: append([]cli.Flag{
-			seedsFlag(), overrideFlag(), engineFlag(),
+			seedsFlag(), agentConfigFlag(), overrideFlag(), engineFlag(),
 			&cli.BoolFlag{Name: "watch", Usage: "show one run live in the browser, with the ground truth next to the nodes' views"},
 			&cli.Float64Flag{Name: "speed", Value: 2, Usage: "with --watch, run this many `TIMES` faster than real time, from 0.2 to 100"},
 			&cli.BoolFlag{Name: "no-open", Usage: "with --watch, print the URL instead of opening a browser"},
@@ -44,7 +44,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 }
 
 func (a *app) simulateRun(c *cli.Context) error {
-	e, err := loadExperiment(c)
+	e, applied, err := loadExperiment(c)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 		return err
 	}
 	s.opts.Engine = on
-	s.note(nodesOfService(c, e.Scenario.Cluster.Nodes))
+	s.note(applied)
 	s.note(realTime(seeds.Len(), e.Scenario.End(), on))
 	if s.out != "" && (c.Bool("trace") || seeds.Len() <= fewRuns) {
 		s.opts.TraceDir = s.out

@@ -17,7 +17,7 @@ func (a *app) simulateSweepCmd() *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "vary",
 				Usage: "`KEY=VALUES` to vary, as a list (loss=0,1%,5%) or a range (nodes=10..50/10); the key for is a fault's duration; use once or twice"},
-			seedsFlag(), overrideFlag(),
+			seedsFlag(), agentConfigFlag(), overrideFlag(),
 		}, runFlags("sweep.json and report.html")...),
 		Action: a.simulateSweep,
 	}
@@ -35,7 +35,7 @@ func (a *app) simulateSweep(c *cli.Context) error {
 	for _, p := range params {
 		points *= len(p.Values)
 	}
-	e, err := loadExperiment(c)
+	e, applied, err := loadExperiment(c)
 	if err != nil {
 		return err
 	}
@@ -44,6 +44,7 @@ func (a *app) simulateSweep(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	s.note(applied)
 	sweep, err := simulator.Sweep(c.Context, e, params, s.opts)
 	if err = s.finish(err); sweep == nil {
 		return cannotRun(err)

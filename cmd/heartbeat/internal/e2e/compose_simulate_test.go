@@ -54,7 +54,7 @@ func TestComposeSimulate(t *testing.T) {
 
 // testEightNodes runs a partition on more nodes than the compose file has, and reads the narration.
 func (p *simulated) testEightNodes(t *testing.T) {
-	_, out, wait := p.background(p.simulate("reports/halves.yaml", "--set", "nodes=8")...)
+	_, out, wait := p.background(p.simulate("reports/halves.yaml")...)
 	awaitMatch(t, out, `running in real time`)
 	awaitMatch(t, out, `fault +partition `)
 	if strings.Contains(out.String(), "end of partition") {
@@ -104,7 +104,7 @@ func testComposeSimulate(t *testing.T, compose []string) {
 	p.must(5*time.Minute, "make", "image")
 	p.must(5*time.Minute, "go", "build", "-o", p.probe, "./cmd/heartbeat/internal/e2e/testdata/probe")
 
-	out, err := p.run(3*time.Minute, p.simulate("reports/stranger.yaml")...)
+	out, err := p.run(3*time.Minute, p.simulate("reports/stranger.yaml", "--set", "nodes=5")...)
 	if err == nil || !strings.Contains(err.Error(), "n7 does not exist: the cluster has 5 nodes") || exitCode(err) != 2 {
 		t.Fatalf("a node that the cluster does not have: %v\n%s", err, out)
 	}

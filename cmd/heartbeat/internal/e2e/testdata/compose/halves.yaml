@@ -1,7 +1,7 @@
 # A partition that lasts long enough for both sides to declare each other failed.
 version: 1
 name: compose-halves
-cluster: {nodes: 5, warmup: 1s}
+cluster: {nodes: 8, warmup: 1s}
 network: {latency: 1ms, jitter: 500us}
 timeline:
   - {at: 1s, for: 25s, partition: {shape: halves}}

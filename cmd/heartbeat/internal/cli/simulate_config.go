@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+)
+
+func agentConfigFlag() cli.Flag {
+	return &cli.StringFlag{Name: "config", TakesFile: true,
+		Usage: "give every node the protocol settings of the agent configuration `FILE`; --set overrides them"}
+}
+
+// simulatedSections hold the settings that shape the protocol. The others describe one host: its identity, addresses,
+// files and secrets.
+var simulatedSections = []string{
+	"detector", "probe", "suspicion", "verdict", "gossip", "sync", "heal", "members", "boards", "sessions",
+}
+
+// agentOverrides turns --config into overrides, with a note that says which settings apply. It opens no file that the
+// configuration names, and shows only the keys of the other settings.
+func agentOverrides(c *cli.Context) (set []string, note string, err error) {
+	file := c.String("config")
+	if file == "" {
+		return nil, "", nil
+	}
+	settings, err := config.Resolve(config.Sources{File: file})
+	if err != nil {
+		return nil, "", badScenario(err)
+	}
+	var ignored []string
+	for _, s := range config.Table() {
+		value, err := settings.Get(s.Key)
+		if err != nil {
+			return nil, "", err
+		}
+		section, _, _ := strings.Cut(s.Key, ".")
+		streams := s.Key == "network.stream_timeout" && c.String("engine") != composeName
+		switch {
+		case s.Key == "profile": // the default too, because the scenario may name another
+			set = append(set, "profile="+value)
+		case settings.Origin(s.Key) == "default":
+		case s.Key == "encryption.keyring" && value != "" && c.String("engine") != composeName:
+			set = append(set, "encryption=true") // with a key that the simulator generates
+		case streams, slices.Contains(simulatedSections, section):
+			set = append(set, s.Key+"="+value)
+		default:
+			ignored = append(ignored, s.Key)
+		}
+	}
+	if settings.Instances.File != "" {
+		ignored = append(ignored, config.InstancesKey)
+	}
+	note = "applied from " + file + ": " + strings.Join(set, ", ")
+	if len(ignored) > 0 {
+		note += "\nnot simulated: " + strings.Join(ignored, ", ")
+	}
+	return set, note, nil
+}

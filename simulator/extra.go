@@ -1,0 +1,103 @@
+package simulator
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"heartbeat/simulator/result"
+	"heartbeat/simulator/scenario"
+)
+
+// extra names the faults that a sweep or comparison of detectors adds. A longer timeout looks free without a dead
+// host, and a shorter one without a fault that passes. They get runs of their own, which leave the others as they are.
+type extra struct {
+	Freezes  bool `json:"freezes,omitempty"`
+	DeadHost bool `json:"dead_host,omitempty"`
+	// Slow gives detectors with long probe intervals more time.
+	Slow bool `json:"slow,omitempty"`
+}
+
+// extraFor returns what the finished arms lack. It is zero unless their detectors differ.
+func extraFor(exps []*Experiment, done []result.Arm) (x extra) {
+	differs := func(a result.Arm) bool {
+		return slices.ContainsFunc(a.Set, tunesDetector) || detectorsDiffer(done[0].Result, a.Result)
+	}
+	if !slices.ContainsFunc(done, differs) {
+		return x
+	}
+	slow := false
+	for i, e := range exps {
+		has := func(is func(scenario.Step) bool) bool { return slices.ContainsFunc(e.Scenario.Timeline, is) }
+		x.Freezes = x.Freezes || !has(func(s scenario.Step) bool { return s.For > 0 && s.Unwell == nil })
+		x.DeadHost = x.DeadHost || !has(func(s scenario.Step) bool { return s.Kill != nil && s.Kill.Machine })
+		interval, _ := time.ParseDuration(done[i].Result.Settings["probe.interval"]) // the node has accepted it
+		slow = slow || interval > 2*time.Second
+	}
+	x.Slow = slow && x.DeadHost
+	return x
+}
+
+func tunesDetector(key string) bool {
+	section, _, _ := strings.Cut(key, ".")
+	return slices.Contains([]string{"probe", "suspicion", "verdict", "gossip"}, section)
+}
+
+func detectorsDiffer(a, b *result.Result) bool {
+	for key, value := range a.Settings {
+		if tunesDetector(key) && b.Settings[key] != value {
+			return true
+		}
+	}
+	return a.Scenario.Detector != b.Scenario.Detector
+}
+
+// withExtra returns the experiment with the extra faults in place of its timeline and expectations.
+func (e *Experiment) withExtra(x extra) *Experiment {
+	if x == (extra{}) {
+		return e
+	}
+	sc := *e.Scenario
+	sc.Timeline, sc.Expect, sc.Duration = nil, nil, 5*time.Second
+	// Each fault takes another node, because one that has been away gets a longer timeout.
+	next := func() scenario.Targets {
+		number := sc.Cluster.Nodes - len(sc.Timeline)%sc.Cluster.Nodes
+		return scenario.Targets{Spans: []scenario.Span{{First: number, Last: number}}}
+	}
+	if x.Freezes {
+		for _, length := range []time.Duration{4 * time.Second, 10 * time.Second} {
+			pause := &scenario.Pause{Nodes: next(), Machine: true}
+			sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, For: length, Pause: pause})
+			sc.Duration += length + 16*time.Second
+		}
+	}
+	if x.DeadHost {
+		sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, Kill: &scenario.Crash{Nodes: next(), Machine: true}})
+		sc.Duration += time.Minute
+	}
+	if x.Slow {
+		sc.Duration += 2 * time.Minute
+	}
+	changed := *e
+	changed.Scenario, changed.extra = &sc, x
+	return &changed
+}
+
+// runExtra fills in Extra for arms that have all finished.
+func runExtra(ctx context.Context, exps []*Experiment, done []result.Arm, opts Options) (partial bool, err error) {
+	x := extraFor(exps, done)
+	if x == (extra{}) {
+		return false, nil
+	}
+	opts.Progress = nil // its total does not include these runs
+	for i, e := range exps {
+		res, err := Run(ctx, e.withExtra(x), opts)
+		if err != nil || res.Partial {
+			return true, err
+		}
+		res.Scenario.Source, res.Scenario.Description = "", ""
+		done[i].Extra = res
+	}
+	return false, nil
+}

@@ -1,0 +1,280 @@
+package oracle
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"heartbeat/membership"
+	"heartbeat/simulator/scenario"
+)
+
+// FaultResult is what one step of the timeline led to in one run. Every verdict counts in exactly one of them.
+type FaultResult struct {
+	// Step is the index in the timeline, or -1 for what no fault accounts for.
+	Step int `json:"step"`
+	// Lasted is the shortest time from the fault to its repair, or to the end of the run.
+	Lasted Number `json:"lasted_s"`
+	// Repaired is true if every occurrence was repaired before the run ended.
+	Repaired bool `json:"repaired,omitempty"`
+	// Watched is the time from the last repair to the end of the run.
+	Watched Number `json:"watched_s,omitempty"`
+	// Overlaps lists the steps that were active, or had not settled, at the same time.
+	Overlaps []int `json:"overlaps,omitempty"`
+	// Victims describes the views of the nodes that the fault hit: the smaller side, if it is in the network.
+	Victims Side `json:"victims,omitzero"`
+	// Reverse describes the victims' own views of the other nodes.
+	Reverse Side `json:"reverse,omitzero"`
+	// Bystanders describes the views between nodes that the fault does not come between.
+	Bystanders Side `json:"bystanders,omitzero"`
+	// Leaderless is the longest time without a usable leader.
+	Leaderless Gap `json:"leaderless,omitzero"`
+	// Misrouted is the longest time that a node listed an unhealthy or unreachable instance.
+	Misrouted Gap `json:"misrouted,omitzero"`
+	// Missing is the longest time that a node omitted a healthy, reachable instance.
+	Missing Gap `json:"missing,omitzero"`
+}
+
+// Side sums up views. A view is one observer's opinion of one subject.
+type Side struct {
+	// Verdicts counts all verdicts, Running those about nodes that ran, and False the false positives among them.
+	Verdicts int `json:"verdicts,omitempty"`
+	Running  int `json:"running,omitempty"`
+	False    int `json:"false,omitempty"`
+	// Unreachable, Failed and Left are the times from the fault until a view first had that state.
+	Unreachable Delays `json:"unreachable,omitzero"`
+	Failed      Delays `json:"failed,omitzero"`
+	Left        Delays `json:"left,omitzero"`
+	// Listed counts the views that listed the subject throughout.
+	Listed int `json:"listed,omitempty"`
+	// Back are the times from the repair until a view listed the subject again, or 0 if it did so earlier.
+	Back Delays `json:"back,omitzero"`
+	// Stuck counts the views that still lacked a running subject at the end of the run.
+	Stuck int `json:"stuck,omitempty"`
+}
+
+// Delays sums up times.
+type Delays struct {
+	Count  int    `json:"count"`
+	Median Number `json:"median_s"`
+	Max    Number `json:"max_s"`
+}
+
+// Gap is the longest of some periods.
+type Gap struct {
+	Longest Number `json:"longest_s"`
+	// Open is true if one of them lasted until the end of the run.
+	Open bool `json:"open,omitempty"`
+}
+
+func (g *Gap) add(length time.Duration, open bool) {
+	g.Longest, g.Open = max(g.Longest, seconds(length)), g.Open || open
+}
+
+func (f *FaultResult) sides() [3]*Side { return [3]*Side{&f.Victims, &f.Reverse, &f.Bystanders} }
+
+// signal is a change of a view whose time is measured.
+type signal uint8
+
+const (
+	sawUnreachable signal = iota
+	sawFailed
+	sawLeft
+	sawBack
+)
+
+type view struct{ observer, subject int }
+
+type sighting struct {
+	observer, subject int32
+	signal            signal
+}
+
+// ledger books every finding of a run to one episode.
+type ledger struct {
+	round, end time.Duration
+	episodes   []*episode
+	background *episode
+	accounts   map[int]*account  // by step
+	absent     map[view]*episode // why an observer does not list a subject
+	listed     map[*episode]bits // at the repair, by observer*n + subject, or by observer if a node was down
+}
+
+type account struct {
+	FaultResult
+	times [3][4][]time.Duration // by side and signal
+}
+
+func newLedger(plan *scenario.Plan, timing Timing) *ledger {
+	l := &ledger{
+		round: timing.Round, end: plan.End, episodes: episodesOf(plan), background: &episode{step: NoFault, repair: forever},
+		accounts: map[int]*account{}, absent: map[view]*episode{}, listed: map[*episode]bits{},
+	}
+	for _, e := range append([]*episode{l.background}, l.episodes...) {
+		e.seen = map[sighting]bool{}
+		if l.accounts[e.step] == nil {
+			l.accounts[e.step] = &account{FaultResult: FaultResult{Step: e.step, Lasted: never, Repaired: true}}
+		}
+		a, until := l.accounts[e.step], min(e.repair, plan.End)
+		a.Lasted, a.Repaired = min(a.Lasted, seconds(until-e.at)), a.Repaired && until < plan.End
+		if until < plan.End {
+			a.Watched = seconds(plan.End - until)
+		}
+	}
+	return l
+}
+
+// book records a signal before the view changes, and returns the side that it belongs to.
+func (j *Judge) book(s signal, observer, subject int) *Side {
+	l, suspected := j.ledger, j.now
+	if j.views.get(observer, subject) == believe(membership.Suspect) {
+		suspected = j.views.suspectedSince(j.now, observer, subject)
+	}
+	e := l.blame(j.now, suspected-l.round, observer, subject)
+	a, side := l.accounts[e.step], e.side(observer, subject)
+	if side == bystanders && !j.truth.Running(subject) {
+		return a.sides()[side] // old news for a new process
+	}
+	if key := (sighting{int32(observer), int32(subject), s}); !e.seen[key] {
+		e.seen[key] = true
+		a.times[side][s] = append(a.times[side][s], j.now-e.at)
+		if side != bystanders {
+			e.busy = max(e.busy, j.now)
+		}
+	}
+	if s != sawUnreachable {
+		l.absent[view{observer, subject}] = e
+	}
+	return a.sides()[side]
+}
+
+// relisted records that an observer lists a subject.
+func (l *ledger) relisted(now time.Duration, observer, subject int) {
+	e := l.absent[view{observer, subject}]
+	if e == nil {
+		return
+	}
+	delete(l.absent, view{observer, subject})
+	side := e.side(observer, subject)
+	times := &l.accounts[e.step].times[side][sawBack]
+	*times = append(*times, max(0, now-e.repair))
+	if side != bystanders {
+		e.busy = max(e.busy, now)
+	}
+}
+
+// stop gives up waiting for the views of a node that stops, and for the views of it.
+func (l *ledger) stop(node, nodes int) {
+	for other := range nodes {
+		delete(l.absent, view{node, other})
+		delete(l.absent, view{other, node})
+	}
+}
+
+// eachView calls do for the views that the episode can involve, with an index for each.
+func (e *episode) eachView(nodes int, do func(i, observer, subject int)) {
+	for observer := range nodes {
+		if e.fault == nil {
+			do(observer, observer, e.victims[0])
+			continue
+		}
+		for subject := range nodes {
+			do(observer*nodes+subject, observer, subject)
+		}
+	}
+}
+
+// closeEpisodes notes which views still list their subject when an episode, or the run, ends.
+func (j *Judge) closeEpisodes(at time.Duration) {
+	l, n := j.ledger, len(j.nodes)
+	for _, e := range l.episodes {
+		if min(e.repair, l.end) != at || l.listed[e] != nil {
+			continue
+		}
+		size := n
+		if e.fault != nil {
+			size *= n
+		}
+		listed := newBits(size)
+		e.eachView(n, func(i, observer, subject int) {
+			present := observer != subject && (e.fault == nil || j.truth.Running(subject))
+			if present && !j.nodes[observer].stopped.since(e.at) && j.views.get(observer, subject).listed() {
+				listed.set(i)
+			}
+		})
+		l.listed[e] = listed
+	}
+}
+
+// countListed leaves out the views whose verdict came after the repair.
+func (l *ledger) countListed(e *episode, nodes int) {
+	a, listed := l.accounts[e.step], l.listed[e]
+	if listed == nil {
+		return
+	}
+	e.eachView(nodes, func(i, observer, subject int) {
+		o, s := int32(observer), int32(subject)
+		if !listed.has(i) || e.seen[sighting{o, s, sawFailed}] || e.seen[sighting{o, s, sawLeft}] {
+			return
+		}
+		if side := e.side(observer, subject); side != bystanders {
+			a.sides()[side].Listed++
+			e.busy = max(e.busy, min(e.repair, l.end))
+		}
+	})
+}
+
+// faultResults returns the accounts in the order of the steps.
+func (j *Judge) faultResults() (results []FaultResult) {
+	l := j.ledger
+	j.closeEpisodes(l.end)
+	for v, e := range l.absent {
+		if j.truth.Running(v.subject) {
+			l.accounts[e.step].sides()[e.side(v.observer, v.subject)].Stuck++
+			e.busy = l.end
+		}
+	}
+	for i, e := range l.episodes {
+		l.countListed(e, len(j.nodes))
+		for _, later := range l.episodes[i+1:] {
+			if later.at >= e.busy {
+				break
+			}
+			if a, b := l.accounts[e.step], l.accounts[later.step]; a != b && !slices.Contains(a.Overlaps, b.Step) {
+				a.Overlaps, b.Overlaps = append(a.Overlaps, b.Step), append(b.Overlaps, a.Step)
+			}
+		}
+	}
+	for _, step := range slices.Sorted(maps.Keys(l.accounts)) {
+		a := l.accounts[step]
+		for i, s := range a.sides() {
+			t := a.times[i]
+			s.Unreachable, s.Failed = delays(t[sawUnreachable]), delays(t[sawFailed])
+			s.Left, s.Back = delays(t[sawLeft]), delays(t[sawBack])
+		}
+		slices.Sort(a.Overlaps)
+		results = append(results, a.FaultResult)
+	}
+	return results
+}
+
+func delays(times []time.Duration) Delays {
+	if len(times) == 0 {
+		return Delays{}
+	}
+	slices.Sort(times)
+	return Delays{Count: len(times), Median: seconds(times[len(times)/2]), Max: seconds(times[len(times)-1])}
+}
+
+// recovery returns the longest time from a repair until the views that the fault had changed were right again.
+func (r *RunResult) recovery() (longest float64, ok bool) {
+	for _, f := range r.Faults {
+		for _, s := range []Side{f.Victims, f.Reverse} {
+			if f.Repaired && s.Stuck > 0 {
+				return float64(r.End), true
+			}
+			longest, ok = max(longest, float64(s.Back.Max)), ok || s.Back.Count > 0
+		}
+	}
+	return longest, ok
+}

@@ -1,0 +1,3 @@
+version: 1
+name: x
+nodes: 5
