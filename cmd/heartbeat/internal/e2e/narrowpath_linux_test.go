@@ -9,22 +9,28 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// The interfaces have an MTU of 1500, but the path to the newcomer drops large packets.
+// The interfaces have an MTU of 1500, but the path to the newcomer drops large packets. Its limit for UDP is below
+// the size of one service, or gossip that is still circulating could deliver them all.
 func TestNodeWithoutTheClustersStateIsNotReady(t *testing.T) {
 	testtier.System(t)
 	l := newLAN(t)
 	dir := t.TempDir()
-	for i := range byte(20) {
-		text := fmt.Appendf(nil, "{name: app%d, port: 80, tags: {image: sha%x}}", i, sha512.Sum512([]byte{i}))
+	for i := range byte(6) {
+		var tags []byte
+		for j := range byte(5) {
+			tags = fmt.Appendf(tags, "t%d: sha%x, ", j, sha512.Sum512([]byte{i, j}))
+		}
+		text := fmt.Appendf(nil, "{name: app%d, port: 80, tags: {%s}}", i, tags)
 		if err := os.WriteFile(fmt.Sprintf("%s/%d.yaml", dir, i), text, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	_, agents := l.launchAll(2, "SERVICES_DIR="+dir)
-	eventually(t, agents[0].says(0, "services app19", "10.9.0.2"))
+	eventually(t, agents[0].says(0, "services app5", "10.9.0.2"))
 	h := l.host("10.9.0.3/24")
 	h.do("nft", `add table ip f; add chain ip f p { type filter hook prerouting priority -450; }
-		add rule ip f p iif eth0 meta length > 1200 drop`)
+		add rule ip f p iif eth0 meta length > 1200 drop
+		add rule ip f p iif eth0 udp length > 320 drop`)
 	n3 := h.launch("n3", seed1)
 	eventually(t, n3.says(1, "health --ready", "gossiped state does not arrive"))
 	eventually(t, agents[0].says(1, "status", "the gossiped state on n3"))
