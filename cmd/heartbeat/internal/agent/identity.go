@@ -170,6 +170,20 @@ func (l *lineage) keepHome() {
 	}
 }
 
+// standIn returns services.Options.StandIn.
+func (l *lineage) standIn(node *gossip.Node) func() netip.Addr {
+	multihomed := l.automatic && l.last.Member && len(l.last.Beside) > 0
+	if !multihomed || node.Self().Addr.Addr() == l.last.Addr.Addr() {
+		return nil
+	}
+	return func() netip.Addr {
+		if addr := node.Self().Addr.Addr(); slices.Contains(l.last.Beside, addr) {
+			return addr
+		}
+		return netip.Addr{}
+	}
+}
+
 // addrsBeside returns the value of identity.Beside for an address, and whether the host has that address.
 func addrsBeside(own netip.Addr) (beside []netip.Addr, present bool) {
 	all, _ := net.InterfaceAddrs() // without a list, the saved addresses stay

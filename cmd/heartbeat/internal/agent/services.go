@@ -36,7 +36,8 @@ func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 	})
 	a.services = services.New(serviceNode{a.node}, a.savers.services, a.log, services.Options{
 		Boot: boot(), Watchdog: &a.loops, Networks: a.settings.Gossip.ServiceNetworks,
-		DNSTTL: a.settings.DNS.TTL, // even if this agent serves no DNS: others may, usually with the same TTL
+		StandIn: file.lineage.standIn(a.node),
+		DNSTTL:  a.settings.DNS.TTL, // even if this agent serves no DNS: others may, usually with the same TTL
 	})
 	file.load(func(data []byte) error {
 		last := saved{storeHeader: cmp.Or(dirOwner, self)}

@@ -68,6 +68,9 @@ type Options struct {
 	DNSTTL   time.Duration      // how long clients may cache an answer
 	Networks []netip.Prefix     // container networks that registered checks may target
 	Watchdog *watchdog.Watchdog // observes the checks and Run; may be nil
+	// StandIn is set if the agent has started without its own address. It returns the address of another network that
+	// the node advertises in its place, or the zero Addr.
+	StandIn func() netip.Addr
 }
 
 // New returns an empty set of services.
@@ -76,6 +79,9 @@ func New(node Node, saver Saver, log zerolog.Logger, opts Options) *Services {
 		node: node, saver: saver, log: log, opts: opts, own: map[string]*service{},
 	}
 	s.look = func(ctx context.Context, c check.Check) health.Outcome {
+		if c.StandIn {
+			return s.checkStandIn(ctx, c)
+		}
 		c.MayReach = s.MayCheck
 		return c.Look(ctx)
 	}
@@ -165,6 +171,7 @@ func (s *Services) prepare(d Definition, registered bool) *service {
 			next.checks = append(next.checks, &watched{Check: c, label: label, state: state})
 		}
 	}
+	s.addStandInCheck(next, running)
 	return next
 }
 

@@ -45,6 +45,9 @@ type Check struct {
 	Pass int `json:"pass,omitempty"`
 	Fail int `json:"fail,omitempty"`
 
+	// StandIn marks the check that the agent adds while it advertises a stand-in address.
+	StandIn bool `json:"-"`
+
 	Consul Origin `json:"consul,omitzero"`
 }
 
