@@ -37,22 +37,27 @@ func (f *fleet) awaitState(limit time.Duration, name string, want membership.Sta
 }
 
 func TestStaleNodeRevivesNoMember(t *testing.T) {
-	for name, prune := range map[string]bool{"left": false, "pruned": true} {
+	for _, name := range []string{"left", "pruned", "failed"} {
 		t.Run(name, func(t *testing.T) {
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				f := newFleet(t, net, 4, nil)
 				f.converge()
 				// This node probes too rarely to notice anything, like one that is suspended.
-				f.edit = func(c *gossip.Config) { c.ProbeInterval = time.Minute }
+				f.edit = func(c *gossip.Config) { c.ProbeInterval = 5 * time.Minute }
 				f.add(false)
 				f.edit = nil
 				f.nodes[3], f.nodes[4] = f.nodes[4], f.nodes[3]
 				f.converge()
 				time.Sleep(5 * time.Second)
 				net.Partition(f.host(3))
-				f.retire()
-				f.net.Await(5*time.Second, func() bool { return f.nodes[0].View().Count(membership.Left) == 1 })
-				if prune {
+				if name == "failed" {
+					f.powerOff(4)
+					time.Sleep(30 * time.Second)
+				} else {
+					f.retire()
+					f.net.Await(5*time.Second, func() bool { return f.nodes[0].View().Count(membership.Left) == 1 })
+				}
+				if name == "pruned" {
 					if err := f.nodes[0].ForceLeave(t.Context(), "n4", true); err != nil {
 						t.Fatal(err)
 					}
@@ -75,7 +80,7 @@ func TestStaleNodeRevivesNoMember(t *testing.T) {
 				if revived {
 					t.Fatal("n4 is alive again")
 				}
-				if !prune {
+				if name == "left" {
 					f.awaitState(time.Second, "n4", membership.Left)
 				}
 			})

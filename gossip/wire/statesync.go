@@ -3,7 +3,9 @@ package wire
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
@@ -22,6 +24,8 @@ type StateSync struct {
 	Records []Record // at most MaxRecords
 	// Stable are hashes of the members among which the sender counts its majority. Periodic exchanges omit them.
 	Stable []uint32
+	// Suspects maps the hash of each suspect's name to its incarnation. Periodic exchanges omit them too.
+	Suspects map[uint32]uint32
 }
 
 // Record is a member that failed or left.
@@ -36,7 +40,7 @@ type Record struct {
 	AgeMillis int64
 	ForcedOut bool // by an operator
 	Pruned    bool // by an operator, and to be shown no more
-	// Life is the process that left, or was forced out or pruned (see EncodeMeta); 0 if that is unknown.
+	// Life is the process that failed, left, or was forced out or pruned (see EncodeMeta); 0 if that is unknown.
 	Life uint32
 }
 
@@ -81,8 +85,9 @@ func Fit(records []Record) []Record {
 // syncHeader comes before the records. The count stands apart from them, and not as an array's length, so that no
 // record takes memory before its bytes have been read.
 type syncHeader struct {
-	Count  uint   `codec:"n"`
-	Stable string `codec:"s,omitempty"` // four bytes each
+	Count    uint   `codec:"n"`
+	Stable   string `codec:"s,omitempty"` // four bytes each
+	Suspects string `codec:"u,omitempty"` // eight bytes each
 }
 
 // wireRecord is a Record as it travels. Bytes are strings here, because go-msgpack decodes a string of any length in
@@ -104,11 +109,15 @@ func (*StateSync) kind() byte { return typeStateSync }
 func (*StateSync) limit() int { return MaxStateSync }
 
 func (s *StateSync) encode(enc *codec.Encoder) error {
-	var stable []byte
+	var stable, suspects []byte
 	for _, hash := range s.Stable {
 		stable = binary.BigEndian.AppendUint32(stable, hash)
 	}
-	if err := enc.Encode(syncHeader{Count: uint(len(s.Records)), Stable: string(stable)}); err != nil {
+	for _, hash := range slices.Sorted(maps.Keys(s.Suspects)) {
+		suspects = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(suspects, hash), s.Suspects[hash])
+	}
+	header := syncHeader{Count: uint(len(s.Records)), Stable: string(stable), Suspects: string(suspects)}
+	if err := enc.Encode(header); err != nil {
 		return err
 	}
 	for _, r := range s.Records {
@@ -133,6 +142,12 @@ func (s *StateSync) decode(dec *codec.Decoder) error {
 	}
 	for b := []byte(header.Stable); len(b) >= 4; b = b[4:] {
 		s.Stable = append(s.Stable, binary.BigEndian.Uint32(b))
+	}
+	for b := []byte(header.Suspects); len(b) >= 8 && len(s.Suspects) < MaxRecords; b = b[8:] {
+		if s.Suspects == nil {
+			s.Suspects = map[uint32]uint32{}
+		}
+		s.Suspects[binary.BigEndian.Uint32(b)] = binary.BigEndian.Uint32(b[4:])
 	}
 	for range header.Count {
 		var w wireRecord

@@ -51,6 +51,8 @@ type Catalog struct {
 	members   map[string]*membership.Member // looked up in a view of that version, without their tags; nil: not known there
 	answers   int                           // how many answers had changed by then
 	shown     *Seen
+	syncing   bool      // the gossiped state was incomplete then
+	probedBy  time.Time // when a node that has just joined stops waiting for its first probes
 	residents residents
 	read      []readBoard       // by owner
 	changes   map[string]uint64 // told so far, by service
@@ -100,7 +102,7 @@ func (k *Catalog) Now() *Seen {
 	before, incomplete := k.shown, k.node.Incomplete()
 	now := time.Now()
 	fresh := before.Expires.IsZero() || now.Before(before.Expires)
-	if fresh && k.slots == slots && k.version == view.Version() && k.answers == answers && before.Incomplete == incomplete {
+	if fresh && k.slots == slots && k.version == view.Version() && k.answers == answers && k.syncing == incomplete {
 		return before
 	}
 	if k.members == nil || k.version != view.Version() {
@@ -110,9 +112,10 @@ func (k *Catalog) Now() *Seen {
 		k.residents = k.residents.update(view, now)
 	}
 	next := &Seen{Incomplete: incomplete, Frozen: before.Frozen, Changes: view.Changes(), List: service.Find(service.Facts{
-		Before: before.List, Residents: k.residents.byIP, Networks: k.networks,
+		Before: before.List, Residents: k.residents.byIP, Networks: k.networks, Newcomer: incomplete || before.Incomplete,
 		Now: now, Condition: view.Condition(), Member: k.memberLocked(view), Slots: k.readLocked(slots), Answer: k.asks.answer,
 	})}
+	k.awaitFirstProbes(next, now)
 	switch cutOff := service.CutOff(view.Condition()); {
 	case !cutOff && !next.Frozen.IsZero():
 		next.Frozen = time.Time{}
@@ -130,6 +133,21 @@ func (k *Catalog) Now() *Seen {
 	}
 	k.shown, k.slots, k.version, k.answers = next, slots, view.Version(), answers
 	return next
+}
+
+// awaitFirstProbes keeps the list of a node that has just joined incomplete until live instances have had time to answer.
+func (k *Catalog) awaitFirstProbes(next *Seen, now time.Time) {
+	if k.syncing {
+		k.probedBy = now.Add(askTick + askPrompt)
+	}
+	k.syncing = next.Incomplete
+	if !next.Undecided || !now.Before(k.probedBy) {
+		return
+	}
+	next.Incomplete = true
+	if next.Expires.IsZero() || k.probedBy.Before(next.Expires) {
+		next.Expires = k.probedBy
+	}
 }
 
 // memberLocked looks members up in a view, each once for all lists that are made of it.

@@ -100,11 +100,13 @@ func (o delegate) NotifyLeave(m *memberlist.Node) {
 	if d.cfg.Verdicts != nil && d.Strained() { // memberlist may have dropped a refutation that the tap has seen
 		d.table.Rejected(m.Name)
 	}
-	if why, incarnation := d.table.Gone(m.Name, time.Now()); why == membership.Failed && m.Name != d.cfg.Name {
+	why, incarnation := d.table.Gone(m.Name, time.Now())
+	failed := why == membership.Failed && m.Name != d.cfg.Name
+	d.table.Departed.Remove(m.Name)
+	d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: peers.PeerAddr(m), Failed: failed})
+	if failed {
 		d.inbox.Put(membership.EngineFailed{Name: m.Name, Incarnation: incarnation})
 	} else {
-		d.table.Departed.Remove(m.Name)
-		d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: peers.PeerAddr(m)})
 		d.inbox.Put(membership.EngineLeft{Name: m.Name, Incarnation: incarnation})
 	}
 	if d.cfg.Events != nil {
@@ -145,6 +147,8 @@ func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 			return err
 		}
 	}
+	d.verifyReturns(others)
+	d.noteSkipped(others)
 	// The first node of a cluster has had no seed to show it the way.
 	first := d.Held() == 1 && !d.Joining() && d.AddressMayBeWrong()
 	for _, p := range others {

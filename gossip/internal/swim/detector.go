@@ -35,6 +35,7 @@ type Detector struct {
 	own     ownAddress
 	reach   reachability
 	merge   lastMerge
+	skipped atomic.Pointer[[]*memberlist.Node] // see noteSkipped
 
 	scheduler *budget.Scheduler
 	inbox     *inbox

@@ -106,16 +106,16 @@ func (d *Detector) DigestPayload() []byte { return d.digests.Payload() }
 
 // LocalState encodes the failed and left members, which memberlist forgets, for a state exchange. It returns nil while
 // the peer may be another program (see peers.Hush).
-func (d *Detector) LocalState() []byte { return d.encodeState(nil) }
+func (d *Detector) LocalState() []byte { return d.encodeState(wire.StateSync{}) }
 
-// JoinState is LocalState with the last stable view, for a peer that may be new.
+// JoinState is LocalState with the last stable view and the suspects, for a peer that may be new.
 func (d *Detector) JoinState() []byte {
 	var stable []uint32
 	d.Sequence(func(c *membership.Core) { stable = c.Stable() })
-	return d.encodeState(stable)
+	return d.encodeState(wire.StateSync{Stable: stable, Suspects: d.suspects()})
 }
 
-func (d *Detector) encodeState(stable []uint32) []byte {
+func (d *Detector) encodeState(state wire.StateSync) []byte {
 	if d.tap.Hush.Now() {
 		return nil
 	}
@@ -127,18 +127,18 @@ func (d *Detector) encodeState(stable []uint32) []byte {
 			continue
 		}
 		var life uint32
-		if r.State == membership.Left {
-			life = d.table.Departed.Get(r.Name).Life
+		if stone := d.table.Departed.Get(r.Name); stone.Failed == (r.State == membership.Failed) {
+			life = stone.Life
 		}
 		out = append(out, wire.Record{
 			Name: r.Name, Addr: r.Addr, Incarnation: r.Incarnation, State: uint8(r.State), Meta: meta,
 			AgeMillis: r.Age.Milliseconds(), ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: life,
 		})
 	}
-	out = wire.Fit(out)
-	buf, err := wire.Encode(&wire.StateSync{Records: out, Stable: stable})
+	state.Records = wire.Fit(out)
+	buf, err := wire.Encode(&state)
 	if err != nil { // the records may leave no room
-		buf, err = wire.Encode(&wire.StateSync{Records: out})
+		buf, err = wire.Encode(&wire.StateSync{Records: state.Records})
 	}
 	if err != nil {
 		d.cfg.Log.Warn().Err(err).Msg("cannot encode the records of failed members; this state exchange omits them")
@@ -157,8 +157,8 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 	}
 	view := sync.OnceValue(d.View)
 	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
-	// A restarted node may also be found by its cluster.
-	if len(state.Stable) > 0 && (d.Joining() || time.Since(d.started) < bootTime) {
+	d.adoptSuspects(state.Suspects)
+	if len(state.Stable) > 0 && d.newcomer() {
 		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
 	}
 }
@@ -170,9 +170,9 @@ func (d *Detector) mergeRecords(records []wire.Record, news func(r wire.Record) 
 			continue
 		}
 		tags, _ := wire.DecodeTags(r.Meta)
-		if r.Life != 0 && r.State == wire.StateLeft {
+		if r.Life != 0 {
 			d.noteDeparture(r)
-			if news(r) {
+			if r.State == wire.StateLeft && news(r) {
 				d.spreadRecord(r)
 			}
 		}

@@ -5,18 +5,25 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
 // memberlist soon forgets a member that is gone, and then believes any node that still lists it, such as a resumed
-// virtual machine. A tombstone names the process that left, or was forced out or pruned. Only another process, a newer
-// incarnation or a direct answer revives the member. Records name that process too.
+// virtual machine. A tombstone names the process that failed, left, or was forced out or pruned. Only another process,
+// a newer incarnation or an answer revives the member. Records name that process too. For a failed member, the nodes
+// that exchange state get the answer and the others believe their gossip, so healing costs no ping per pair.
 
 const (
 	answerLasts      = 5 * time.Minute
@@ -42,21 +49,34 @@ func (d *Detector) UpdateTombstone(c membership.Change) {
 
 func (d *Detector) lifeOf(name string) uint32 { return d.table.Lives([]string{name})[name] }
 
-var errDeparted = errors.New("that process has left or was forced out, and has not answered since")
+var errDeparted = errors.New("that process has failed, left or was forced out, and has not answered since")
+
+// contradicted reports whether only a tombstone keeps an alive message from reviving the member.
+func (d *Detector) contradicted(m *memberlist.Node) bool {
+	stone := d.table.Departed.Get(m.Name)
+	lasts := answerLasts
+	if stone.Failed { // gossip counts as an answer, and an echo of it must not outlast memberlist's memory
+		lasts = d.cfg.GossipToTheDeadTime / 2
+	}
+	switch {
+	case stone.Life == 0, stone.Life != d.hooks.Identify(m).Life, time.Since(stone.Answered) < lasts:
+		return false
+	case stone.Addr.IsValid() && stone.Addr != peers.PeerAddr(m):
+		return false
+	}
+	return d.table.Unguarded(m.Name, d.cfg.GossipToTheDeadTime)
+}
 
 // checkRevival rejects an alive message that a tombstone contradicts, and asks the member itself. It does not block.
 func (d *Detector) checkRevival(m *memberlist.Node) error {
-	stone, member := d.table.Departed.Get(m.Name), membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}
-	switch {
-	case stone.Life == 0, stone.Life != d.hooks.Identify(m).Life, time.Since(stone.Answered) < answerLasts:
+	if !d.contradicted(m) {
 		return nil
-	case stone.Addr.IsValid() && stone.Addr != member.Addr, !d.table.Unguarded(m.Name, d.cfg.GossipToTheDeadTime):
-		return nil
-	case d.table.Departed.BeginPing(m.Name):
+	}
+	member := membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}
+	if d.table.Departed.BeginPing(m.Name) {
 		d.Go(func(ctx context.Context) {
 			defer d.table.Departed.EndPing(member.Name)
-			_, answers := d.Ping(ctx, member, d.cfg.ProbeTimeout)
-			if answers || d.PingTCP(ctx, member, d.cfg.ProbeTimeout) {
+			if d.answersSomehow(member) || d.PingTCP(ctx, member, d.cfg.TCPTimeout) {
 				d.table.Departed.Revive(member.Name)
 				d.reconcile(membership.Target{Name: member.Name, Addr: member.Addr})
 			}
@@ -65,14 +85,52 @@ func (d *Detector) checkRevival(m *memberlist.Node) error {
 	return errDeparted
 }
 
-// noteDeparture takes another node's record of a process that has left, or was forced out or pruned.
+// verifyReturns pings the failed members that a peer lists as alive, before memberlist merges that list, so that a
+// partition heals in one exchange. If there are many, a sample speaks for the rest.
+func (d *Detector) verifyReturns(others []*memberlist.Node) {
+	claimed := slices.DeleteFunc(slices.Clone(others), func(m *memberlist.Node) bool {
+		return m.State != memberlist.StateAlive || !d.table.Departed.Get(m.Name).Failed || !d.contradicted(m)
+	})
+	rand.Shuffle(len(claimed), func(i, j int) { claimed[i], claimed[j] = claimed[j], claimed[i] })
+	sample := claimed[:min(len(claimed), peers.MaxRevivalPings)]
+	var pings sync.WaitGroup
+	var answers atomic.Int32
+	for _, m := range sample {
+		pings.Go(func() {
+			if d.answersSomehow(membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}) {
+				d.table.Departed.Revive(m.Name)
+				answers.Add(1)
+			}
+		})
+	}
+	pings.Wait()
+	if 2*int(answers.Load()) > len(sample) {
+		for _, m := range claimed[len(sample):] {
+			d.table.Departed.Revive(m.Name)
+		}
+	}
+}
+
+// answersSomehow pings a member directly, and then through relays. It is brief, because a state exchange waits.
+func (d *Detector) answersSomehow(m membership.Member) bool {
+	if _, answered := d.Ping(d.ctx, m, d.cfg.ProbeTimeout); answered {
+		return true
+	}
+	var relays []netip.AddrPort
+	for _, relay := range random.Some(d.Others(), d.cfg.IndirectChecks) {
+		relays = append(relays, relay.Addr)
+	}
+	return len(relays) > 0 && d.PingVia(d.ctx, m, relays, d.cfg.ProbeTimeout)
+}
+
+// noteDeparture takes another node's record of a process that is gone.
 func (d *Detector) noteDeparture(r wire.Record) {
 	addr, held := d.table.AddressOf(r.Name)
 	switch {
 	case r.Name == d.cfg.Name:
 	case !held:
-		d.table.Departed.Add(r.Name, peers.Tombstone{Life: r.Life, Addr: r.Addr})
-	case r.ForcedOut, r.Pruned: // it may be running, so it has to fail here first
+		d.table.Departed.Add(r.Name, peers.Tombstone{Life: r.Life, Addr: r.Addr, Failed: r.State != wire.StateLeft})
+	case r.ForcedOut, r.Pruned, r.State != wire.StateLeft: // it may be running, so it has to fail here first
 	case addr == r.Addr && r.Life == d.lifeOf(r.Name): // this node has missed the leave
 		d.tap.TellEngine(wire.EncodeDead(r.Name, r.Name, max(r.Incarnation, 1)))
 	}

@@ -15,6 +15,7 @@ func (l *List) judge(i, before *Instance, f *Facts) {
 	if i.State == Unwatched && !canAsk && gone(i.Member) {
 		l.expire(i.Member.Since.Add(restart))
 	}
+	l.Undecided = l.Undecided || canAsk && i.unproven && i.answer == NotKnown
 	l.timeLoss(i, before, f)
 }
 
@@ -39,9 +40,9 @@ func (i *Instance) decide(canAsk, cutOff bool, now time.Time) State {
 		{m.Via != "" && noPath, Lost},    // its member is alive, but this host's clients cannot reach it
 		{i.noTCP && down, Lost},          // likewise
 		{cutOff && down, Lost},           // this node may not have noticed yet that its member is gone
+		{canAsk && i.unproven && i.answer != Accepts, Lost},
 		{vouched(m, i.old, cutOff), reported},
 		{m.ForcedOut || down, Lost},
-		{i.unproven && i.answer == NotKnown, Lost},
 		{canAsk || !gone(m), Unwatched},
 		{restarting, Unwatched},
 	} {

@@ -56,6 +56,7 @@ type Target struct {
 // Facts are what a node goes by when it says who serves.
 type Facts struct {
 	Now       time.Time
+	Newcomer  bool                                 // this node has missed the evidence against the current suspects
 	Condition membership.Condition                 // of this node
 	Member    func(name string) *membership.Member // without its tags, and never changed; nil: it is not known
 	Slots     iter.Seq[Slot]                       // those of one owner after the other
@@ -81,7 +82,7 @@ type Instance struct {
 	lost      time.Time // since when it is lost while its member is gone
 	seenLost  time.Time // when this node saw it become lost; zero if it did not see that
 	hostDown  bool      // probes outweigh the state of its member: see alarm
-	unproven  bool      // its member had failed when this node learned of it, and no probe has ended since
+	unproven  bool      // its member was not alive when this node learned of it, and no probe has succeeded since
 	abandoned bool      // only its own agent can bring it back
 	takenBy   string    // the member that has its address now
 }
@@ -101,6 +102,8 @@ type List struct {
 	Ask []Target
 	// Expires is when time alone changes the list; zero: never.
 	Expires time.Time
+	// Undecided means that an instance is omitted only because its first probe has not ended.
+	Undecided bool
 
 	outages map[string]time.Time // when each service last had a healthy instance
 	alarm   alarm
@@ -133,7 +136,7 @@ func Find(f Facts) *List {
 					before = &earlier[0]
 				}
 			}
-			i.remember(before, f.Now)
+			i.remember(before, &f)
 			if i.takenBy == "" {
 				i.takenBy = i.successor(&f, claims)
 			}
@@ -184,8 +187,8 @@ func (l *List) expire(at time.Time) {
 }
 
 // remember carries over what happened to the instance while its member was away. The member's return clears it.
-func (i *Instance) remember(before *Instance, now time.Time) {
-	m := i.Member
+func (i *Instance) remember(before *Instance, f *Facts) {
+	m, now := i.Member, f.Now
 	if m.State == membership.Alive || m.Local {
 		return
 	}
@@ -193,13 +196,16 @@ func (i *Instance) remember(before *Instance, now time.Time) {
 	if before != nil && !before.doubted.IsZero() {
 		i.doubted = before.doubted
 	}
+	if before == nil {
+		i.unproven = gone(m) || f.Newcomer
+	} else {
+		i.unproven = before.unproven && before.answer != Accepts
+	}
 	switch {
 	case !gone(m):
 	case before == nil: // this node cannot know what has happened at the address since
 		i.abandoned = now.Sub(m.Since) >= abandonAfter
-		i.unproven = m.State == membership.Failed
 	default:
-		i.unproven = before.unproven && before.answer == NotKnown
 		i.lost, i.takenBy, i.answer = before.lost, before.takenBy, before.answer
 		i.abandoned = before.abandoned || !i.lost.IsZero() && now.Sub(i.lost) >= abandonAfter
 	}

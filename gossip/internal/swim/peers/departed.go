@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"time"
@@ -8,12 +9,13 @@ import (
 
 const (
 	maxTombstones   = 4096
-	maxRevivalPings = 16 // in progress
+	MaxRevivalPings = 16 // in progress
 )
 
-// Tombstone names a process that has left, or was forced out or pruned.
+// Tombstone names a process that has failed or left, or was forced out or pruned.
 type Tombstone struct {
 	Life     uint32
+	Failed   bool           // it may only be cut off
 	Addr     netip.AddrPort // a process that moves leaves only its old address; zero if unknown
 	Answered time.Time      // the tombstone is void for a while, and records do not renew it
 }
@@ -32,11 +34,15 @@ func (t *Tombstones) Get(name string) Tombstone {
 	return t.of[name]
 }
 
-// Add keeps an existing tombstone, which is removed when its member joins or leaves again.
+// Add keeps an existing tombstone, which is removed when its member joins or leaves again. Only a departure
+// replaces a failure.
 func (t *Tombstones) Add(name string, stone Tombstone) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if stone.Life == 0 || t.of[name].Life != 0 {
+	old := t.of[name]
+	stone.Life = cmp.Or(stone.Life, old.Life)
+	replaces := old.Life == 0 || old.Failed && !stone.Failed
+	if stone.Life == 0 || !replaces {
 		return
 	}
 	if t.of == nil || len(t.of) >= maxTombstones { // state exchanges restore those that still have a record
@@ -66,7 +72,7 @@ func (t *Tombstones) Revive(name string) {
 func (t *Tombstones) BeginPing(name string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.pinging[name] || len(t.pinging) >= maxRevivalPings {
+	if t.pinging[name] || len(t.pinging) >= MaxRevivalPings {
 		return false
 	}
 	if t.pinging == nil {
