@@ -52,8 +52,9 @@ type Node struct {
 	lastServices  atomic.Pointer[Services]
 	summary       atomic.Pointer[[]byte]  // for wire.About.Links
 	expected      atomic.Pointer[lastRun] // nil without Expect
-	relayStreams  atomic.Int32            // see maxRelayStreams
-	sharing       *wait.Worker            // runs shareWithAll
+	detours       detours
+	relayStreams  atomic.Int32 // see maxRelayStreams
+	sharing       *wait.Worker // runs shareWithAll
 
 	joining   *joining.Watcher
 	joins     *joining.Attempts

@@ -43,6 +43,13 @@ type Host interface {
 	UnicastTCP(member string, topic uint8, body []byte)
 	// UnicastViaRelay is Unicast through the member that is known to relay for that one. With search, it tries a few.
 	UnicastViaRelay(member string, topic uint8, body []byte, search bool)
+	// Deliver is Unicast that finds its way around a cut link: through the known relay, or through a few possible ones
+	// while an answer is overdue in either direction. The message may arrive more than once.
+	Deliver(member string, topic uint8, body []byte)
+	// ExpectAnswer precedes each request, which should tell the member whether an earlier answer is overdue.
+	ExpectAnswer(member string) (overdue bool)
+	// Received notes a message. Only an answer proves the link, because requests also cross one that is cut one way.
+	Received(member string, answer, overdue bool)
 	// Dial connects to a member's gossip port. Connect tests whether the host at any TCP address accepts a connection.
 	// So does the kernel of a frozen host, and a proxy for an absent one.
 	Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error)

@@ -151,7 +151,10 @@ func (n *node) Process(name string) uint32 {
 	return 0
 }
 
-func (n *node) SendLetter(to string, letter []byte, _ bool) {
+func (*node) ExpectAnswer(string) bool    { return false }
+func (*node) Received(string, bool, bool) {}
+
+func (n *node) SendLetter(to string, letter []byte) {
 	c := n.cluster
 	c.mu.Lock()
 	other := c.nodes[to]

@@ -53,6 +53,7 @@ func (v hostNode) Peers() Peers {
 	p := Peers{
 		Version: view.Version(), Down: map[string]time.Time{}, CutOff: view.Condition() == membership.Minority || view.Condition() == membership.Isolated,
 	}
+	p.Silent = view.Count(membership.Suspect)+view.Count(membership.Failed) > 0
 	lostPermanent := false
 	for m := range view.All() {
 		switch {
@@ -80,14 +81,7 @@ func (v hostNode) Peers() Peers {
 
 func (v hostNode) Process(name string) uint32 { return v.Lives([]string{name})[name] }
 
-// maxSearched is the size of the largest message that is sent through several relays. Bulk transfers need a known one.
-const maxSearched = 16 << 10
-
-func (v hostNode) SendLetter(to string, letter []byte, search bool) {
-	v.Unicast(to, wire.AboutSessions, letter)
-	m, _ := v.View().Member(to)
-	v.UnicastViaRelay(to, wire.AboutSessions, letter, search && m.Via == "" && len(letter) <= maxSearched)
-}
+func (v hostNode) SendLetter(to string, letter []byte) { v.Deliver(to, wire.AboutSessions, letter) }
 
 // MachineAnswers believes a handshake, even if it may be a proxy's: a paused agent looks the same, and a late release
 // does less harm than an early one.

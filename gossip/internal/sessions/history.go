@@ -17,8 +17,24 @@ func (h *header) beginRun() {
 	}
 	if h.Table.Run != 0 {
 		h.Runs = append(h.Runs, h.Table)
+		h.Ends = append(h.Ends, runEnd{h.Table.Run, uint64(h.At)})
 	}
 	h.Runs = h.Runs[max(0, len(h.Runs)-maxRuns):]
+	h.Ends = h.Ends[max(0, len(h.Ends)-maxRuns):]
+}
+
+// runEnd is the time of a run's last commit, in Unix milliseconds.
+type runEnd struct{ Run, At uint64 }
+
+// savedBy returns the time of the last commit by that run or an earlier one, or 0. The run had every stored session
+// with an earlier epoch, because it wrote the store or started from it.
+func (h *header) savedBy(run uint64) uint64 {
+	for _, end := range slices.Backward(h.Ends) {
+		if end.Run <= run {
+			return end.At
+		}
+	}
+	return 0
 }
 
 // recallTime is how long after a start 0.4.0 assumes that the replicas have returned their copies.

@@ -28,8 +28,11 @@ type Node interface {
 	Peers() Peers
 	// Process is a number of a member's process, another one after each start; 0 when it is not known.
 	Process(name string) uint32
-	// SendLetter sends a member a letter. It may be lost. With search, it also tries members that may relay it.
-	SendLetter(to string, letter []byte, search bool)
+	// SendLetter sends a member a letter. It may be lost.
+	SendLetter(to string, letter []byte)
+	// ExpectAnswer and Received are those of component.Host.
+	ExpectAnswer(member string) (overdue bool)
+	Received(member string, answer, overdue bool)
 	// MachineAnswers says whether the machine of a member answers, if only by refusing. It takes a second at most.
 	MachineAnswers(ctx context.Context, name string) bool
 }
@@ -40,6 +43,7 @@ type Peers struct {
 	Up      []string             // the node itself as well
 	Down    map[string]time.Time // the others, and since when
 	CutOff  bool                 // the node reaches only a minority
+	Silent  bool                 // some member is suspect or failed, and may be running behind a partition
 }
 
 // Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of
@@ -64,8 +68,8 @@ type Manager struct {
 	copies  *session.Copies     // of others
 	keepers *session.Placement
 	peers   Peers
-	detours detours
 	cutOff  time.Time // when this node was last cut off
+	silent  time.Time // when Peers.Silent was last true
 	ends    map[session.Kind]uint64
 	finding map[uint64]chan session.Found
 	// restored: this node knows what it had, so what others have of its last run is no newer.
@@ -109,6 +113,9 @@ type Config struct {
 // collect is for how long changes wait for others that go to the same keeper.
 const collect = 400 * time.Millisecond
 
+// movesArrive is how long after a partition this node may not know yet that its clients have moved.
+const movesArrive = 5 * time.Second
+
 // staleView is the length of a stall after which the node treats its view as it does after a partition.
 const staleView = 2 * time.Second
 
@@ -123,7 +130,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
-		detours: detours{}, leavers: map[string]uint32{}, holders: &session.Placement{},
+		leavers: map[string]uint32{}, holders: &session.Placement{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())
@@ -172,9 +179,11 @@ func (k *Manager) OpenAll(sessions []session.Session, opened func(*session.Own))
 	k.noticeStall(now)
 	var own session.Own
 	var changes []session.Change
+	// An open session gets a new epoch if others may have released it, or its client may have been at another node.
+	outOfTouch := k.copies.CatchesUp() || now.Sub(k.silent) < movesArrive
 	for _, s := range sessions {
 		elsewhere := k.copies.Epoch(s.ID)
-		if k.copies.CatchesUp() { // others may have told it lost with the epoch that it has
+		if outOfTouch {
 			before, _ := k.own.Get(s.ID)
 			elsewhere = max(elsewhere, before.Epoch)
 		}
@@ -302,7 +311,7 @@ func (k *Manager) Hear(from string, letter []byte) {
 
 func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if k.keepers.Up(from) {
-		k.detours.received(now, from, l)
+		k.node.Received(from, l.Answers(), l.Flags&session.FlagUnanswered != 0)
 	}
 	k.noteLeaving(from, l.Flags)
 	if l.Flags&session.FlagReleaser != 0 {
@@ -352,6 +361,12 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	}
 	if l.Stored != nil {
 		k.copies.Stored(from, l.Stored)
+	}
+	if l.Deposit != nil && l.Deposit.Owner != k.self && k.copies.TakeDeposit(now, l.Deposit) {
+		k.confirmSaved(from, session.Letter{Deposited: l.Deposit})
+	}
+	if l.Deposited != nil {
+		k.copies.Deposited(from, l.Deposited)
 	}
 	for _, name := range l.TryHosts[:min(len(l.TryHosts), maxHosts)] {
 		k.tryHost(from, name)
@@ -490,6 +505,8 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		k.out = append(k.out, hand...)
 		next = sooner(next, again)
 	}
+	deposits, again := k.copies.Deposits(now, k.holders)
+	k.out, next = append(k.out, deposits...), sooner(next, again)
 	revocations, again := k.copies.Revocations(now, k.keepers)
 	k.out = append(k.out, revocations...)
 	next = sooner(sooner(next, again), k.own.DropAged(now))
@@ -511,15 +528,15 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	if k.refusal != nil {
 		flags |= session.FlagLeaving
 	}
-	out, search := k.out, make([]bool, len(k.out))
-	for i := range out {
-		search[i] = k.keepers.Up(out[i].To) && k.detours.sending(now, &out[i])
-	}
+	out, members := k.out, k.keepers
 	k.out = nil
 	k.mu.Unlock()
-	for i, o := range out {
+	for _, o := range out {
 		o.Letter.Flags |= flags
-		k.node.SendLetter(o.To, o.Letter.Encode(), search[i])
+		if members.Up(o.To) && o.Letter.WantsAnswer() && k.node.ExpectAnswer(o.To) {
+			o.Letter.Flags |= session.FlagUnanswered
+		}
+		k.node.SendLetter(o.To, o.Letter.Encode())
 	}
 	for _, name := range down {
 		k.node.Go(func(context.Context) { k.checkHost(ctx, name) })
@@ -559,6 +576,9 @@ func sooner(a, b time.Time) time.Time {
 // look takes who is up now.
 func (k *Manager) look() {
 	peers := k.node.Peers()
+	if peers.Silent {
+		k.silent = time.Now()
+	}
 	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is
 	// shutting down, nobody takes them over.
 	left := !slices.Contains(peers.Up, k.self)
@@ -575,7 +595,6 @@ func (k *Manager) look() {
 		return
 	}
 	k.keepers = k.keepers.With(peers.Up)
-	k.detours.prune(k.keepers)
 	k.placeReplicas()
 	if !peers.CutOff {
 		k.copies.Displace(time.Now(), k.keepers)

@@ -49,6 +49,7 @@ func (k *Manager) leaveProgress() (stranded int, incomplete bool) {
 	k.look()
 	stranded, incomplete = k.copies.Unforwarded(k.holders)
 	stranded += k.telling.Stranded(k.own)
+	incomplete = incomplete || k.copies.Depositing(k.holders)
 	return stranded, incomplete || k.own.HasDirty() || k.telling.Unconfirmed()
 }
 

@@ -17,7 +17,9 @@ type still struct{ peers Peers }
 func (s *still) Go(func(context.Context)) bool                   { return false }
 func (s *still) Peers() Peers                                    { return s.peers }
 func (s *still) Process(string) uint32                           { return 1 }
-func (s *still) SendLetter(string, []byte, bool)                 {}
+func (s *still) ExpectAnswer(string) bool                        { return false }
+func (s *still) Received(string, bool, bool)                     {}
+func (s *still) SendLetter(string, []byte)                       {}
 func (s *still) MachineAnswers(_ context.Context, _ string) bool { return false }
 func (s *still) setPeers(version uint64, down map[string]time.Time, up ...string) {
 	s.peers = Peers{Version: version, Up: up, Down: down}
@@ -39,6 +41,7 @@ func lettersToFuzz() []session.Letter {
 		{Told: &session.Told{Ask: true, Groups: make([]byte, session.Groups/8), Releases: []uint64{1<<64 - 1}}},
 		{Told: &session.Told{Groups: []byte{1}}},
 		{Find: 1, ID: "a"},
+		{Deposit: &session.Deposit{Owner: "n9", Age: 1<<63 - 1, Releases: []uint64{1}}, Deposited: &session.Deposit{Owner: "n9"}},
 		{Compare: &session.Handed{Owner: "n9", Copies: []session.Copy{{Page: -1}}}, TryHosts: []string{"", "n1", "n9"}},
 		{Newer: &session.Handed{Owner: "n9", Run: 1, Copies: []session.Copy{page}}, HostUp: "n9"},
 		{Run: 1, Deltas: []byte("\x0a\x04\x10\x02\x18\x01"), Behind: []int{-1}, Flags: 0xff},
@@ -78,4 +81,12 @@ func FuzzDecodeLetter(f *testing.F) {
 		n.setPeers(2, map[string]time.Time{"n2": now}, "n1", "n3")
 		k.step(t.Context(), now.Add(time.Hour))
 	})
+}
+
+func TestOnlyAnAnswerPreventsTheRelaySearch(t *testing.T) {
+	request, answer := session.Letter{Deltas: []byte{1}}, session.Letter{Taken: []session.Taken{{}}}
+	both := session.Letter{Deltas: request.Deltas, Taken: answer.Taken}
+	if got := [...]bool{request.Answers(), answer.Answers(), both.Answers()}; got != [...]bool{false, true, true} {
+		t.Errorf("a request, an answer and both in one count as answers: %v", got)
+	}
 }

@@ -121,7 +121,7 @@ func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {
 	if k.restored {
 		return
 	}
-	for _, s := range k.origins.Reconcile(k.own, run, page) {
+	for _, s := range k.origins.Reconcile(k.own, run, k.stored.savedBy(run), page) {
 		if k.own.Room([]session.Session{s}) == nil {
 			k.own.TakeBack(now, s)
 			continue

@@ -154,3 +154,66 @@ func TestRule4RevocationIsSavedBeforeItIsConfirmed(t *testing.T) {
 		wantOpen(t, c.nodes["n3"], 0)
 	})
 }
+
+func TestRule3RevocationsOutliveTheReleasers(t *testing.T) {
+	withSessions(t, "both are replaced", func(t *testing.T, c *cluster) {
+		c.kill("n3", true)
+		time.Sleep(time.Minute)
+		wantReleased(t, c, 0, many)
+		time.Sleep(11 * time.Minute) // until they have deleted their copies
+		for _, name := range []string{"n1", "n2"} {
+			c.start("new-" + name)
+			if err := c.retire(name); err != nil {
+				t.Error(err)
+			}
+		}
+		n3 := c.start("n3")
+		time.Sleep(5 * time.Second)
+		wantOpen(t, n3, 0)
+	})
+}
+
+func TestRule1StaleStoreIsCorrectedAfterTwoRestarts(t *testing.T) {
+	for _, stillFull := range []bool{false, true} {
+		withSessions(t, fmt.Sprint("the disk stays full: ", stillFull), func(t *testing.T, c *cluster) {
+			synctest.Wait()
+			stale, err := os.ReadFile(c.file("n3"))
+			restartStale := func() {
+				c.kill("n3", false)
+				if err := errors.Join(err, os.WriteFile(c.file("n3"), stale, 0o600)); err != nil {
+					t.Fatal(err)
+				}
+				c.start("n3")
+			}
+			closeMany(c.nodes["n3"], many/2)
+			time.Sleep(2 * time.Second)
+			if stillFull {
+				restartStale()
+				time.Sleep(time.Minute)
+				restartStale()
+			} else { // the second run commits before it hears from a replica
+				c.see(func() { c.mute = "n3" })
+				restartStale()
+				open(t, c.nodes["n3"], "other", time.Second)
+				time.Sleep(3 * time.Second)
+				c.crashAndRestart("n3", 0)
+				c.see(func() { c.mute = "" })
+			}
+			time.Sleep(time.Minute)
+			wantOpen(t, c.nodes["n3"], many/2)
+		})
+	}
+}
+
+func TestRule2SupersededRunIsNotReleased(t *testing.T) {
+	withSessions(t, "a former replica still has it", func(t *testing.T, c *cluster) {
+		c.start("n4")
+		time.Sleep(2 * time.Second)
+		c.crashAndRestart("n3", 2*time.Second)
+		closeMany(c.nodes["n3"], many/2)
+		time.Sleep(2 * time.Second)
+		c.kill("n3", false)
+		time.Sleep(time.Minute)
+		wantReleased(t, c, many/2, many)
+	})
+}

@@ -41,6 +41,7 @@ type header struct {
 
 	Table  session.Position   // the state that was committed
 	Runs   []session.Position // the last commit of each earlier run; the first also stands for all runs before it
+	Ends   []runEnd           // when each of Runs was committed; releases up to 0.5.0 drop it
 	Covers session.Position   // takes the place of Runs in releases up to 0.4.0, which drop that field
 }
 
@@ -220,9 +221,9 @@ func (s *store) commit(final bool) error {
 	} else {
 		batch = k.copies.Changes()
 	}
+	h.At = time.Now().UnixMilli()
 	k.mu.Unlock()
 
-	h.At = time.Now().UnixMilli()
 	s.items += batch.Items + 1
 	if err := write(pack.Encode(h), batch.Chunks()); err != nil {
 		return err

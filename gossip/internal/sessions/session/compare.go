@@ -103,7 +103,7 @@ func (c *Copies) compareRun(name string, run uint64, shards map[int]Copy, replic
 }
 
 // Newer answers a request. A shard of which this node has no newer version comes back empty, with version 0. Taken
-// lists the shards that this node wants.
+// lists the shards that this node wants, and with their version those that a later run has superseded.
 func (c *Copies) Newer(from string, request *Handed, sender Flags) (out []Out) {
 	o := c.owners[request.Owner]
 	reliable := o.comparable(request.Run) && !o.seen.IsZero() // the store does not record which shards are merges
@@ -118,7 +118,9 @@ func (c *Copies) Newer(from string, request *Handed, sender Flags) (out []Out) {
 	for _, part := range parts {
 		answer := &Handed{Owner: request.Owner, Run: request.Run, Copies: part}
 		for _, theirs := range offered[:len(part)] {
-			if o.wants(request.Run, theirs, sender) {
+			if o.superseded(request.Run, theirs) {
+				answer.Taken = append(answer.Taken, Taken{Page: theirs.Page, Version: theirs.Version})
+			} else if o.wants(request.Run, theirs, sender) {
 				answer.Taken = append(answer.Taken, Taken{Page: theirs.Page})
 			}
 		}
@@ -135,7 +137,11 @@ func (c *Copies) Update(from string, answer *Handed) []Out {
 	}
 	lacks := map[int]bool{}
 	for _, taken := range answer.Taken {
-		lacks[taken.Page] = true
+		if taken.Version == 0 {
+			lacks[taken.Page] = true
+		} else {
+			c.dropSuperseded(answer.Owner, answer.Run, taken)
+		}
 	}
 	var send []Copy
 	for run, shards := range o.runs {
@@ -161,4 +167,17 @@ func (c *Copies) Update(from string, answer *Handed) []Out {
 		}
 	}
 	return forward(from, answer.Owner, answer.Run, send)
+}
+
+// dropSuperseded deletes a copy whose successor another replica has.
+func (c *Copies) dropSuperseded(name string, run uint64, shard Taken) {
+	o := c.owners[name]
+	if ours, found := o.copyOf(run, shard.Page); !found || ours.Version != shard.Version {
+		return
+	}
+	if o.comparable(run) {
+		delete(o.pages, shard.Page)
+	}
+	o.dropEarlier(shard.Page, func(e *earlierRun) bool { return e.run == run })
+	c.changed(name, shard.Page)
 }

@@ -27,6 +27,7 @@ type owner struct {
 	pages   map[int]Copy
 	earlier []*earlierRun // newest first, until the owner has them back
 	recall  recall
+	lineage lineage
 	gone    time.Time    // since when he is not up; zero while he is
 	looked  bool         // somebody has been sent to look whether his machine answers
 	silent  bool         // its host has answered no member so far

@@ -9,9 +9,11 @@
 //     to be closed, pending or revoked.
 //  2. Copies are kept by owner, run and shard, and versions are compared only within a run. Runs are never merged while
 //     the owner can still restore from them: it alone knows which ones its store includes. A new process number only
-//     prompts a replica to return its copies. Once the owner is lost, a session in any remaining run is released.
-//  3. A live owner sends its shards to their current replicas. While it is absent, every node that holds a copy does.
-//     A leave waits for both, within its time limit, and fails if a shard has reached no replica.
+//     prompts a replica to return its copies. Once the owner is lost, a session in any remaining run is released,
+//     unless the owner had said that a later run includes that copy.
+//  3. A live owner sends its shards to their current replicas. While it is absent, every node that holds a copy does,
+//     and likewise passes on its revocations. A leave waits for all that, within its time limit, and fails if a shard
+//     has reached no replica.
 //  4. A revocation, a forwarded copy and a handover are confirmed only once they are saved, and repeated until then. A
 //     revocation expires at the retention, but not within a day. Two deletions need no confirmed save, because the
 //     owner is up and has the shard: see keepSurplus and keepReturned. A failing disk does not delay a handover.
@@ -30,7 +32,7 @@
 //   - compare.go updates outdated copies while their owner is down, and forward.go fills new replicas.
 //   - loss.go decides which sessions are lost with an owner, and which node releases them.
 //   - catchup.go asks which sessions other nodes declared lost while this node was cut off.
-//   - revoke.go tells a returning owner which of its sessions were released.
+//   - revoke.go tells a returning owner which of its sessions were released. deposit.go replicates that list.
 //   - persist.go converts changes to batches for the disk, and back. codec.go encodes them.
 //
 // The package reads no clock and sends nothing; package sessions does both.

@@ -83,6 +83,9 @@ func (c *Copies) Leave() {
 	for _, o := range c.owners {
 		o.comparison = comparison{}
 	}
+	for _, r := range c.revoked {
+		r.deposits = nil
+	}
 }
 
 // Unforwarded counts the copies of absent owners that no replica has confirmed, and reports whether any confirmation

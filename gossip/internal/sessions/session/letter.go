@@ -55,8 +55,10 @@ type Letter struct {
 	HostUp   string   // the answer: one that the sender has reached, or cannot test
 
 	// Releases up to 0.5.0 ignore the fields below.
-	Forward *Handed // see forward.go
-	Stored  *Handed // the answer
+	Forward   *Handed  // see forward.go
+	Stored    *Handed  // the answer
+	Deposit   *Deposit // see deposit.go
+	Deposited *Deposit // the answer
 }
 
 // Flags describe a letter or its sender.
@@ -75,11 +77,16 @@ func (l *Letter) WantsAnswer() bool {
 	switch {
 	case l.Handed != nil:
 		return len(l.Handed.Copies) > 0
+	case l.Deposit != nil:
+		return true
 	case l.Told != nil:
 		return l.Told.Ask
 	}
 	return len(l.Copies)+len(l.Deltas)+len(l.Recall)+len(l.Revoke) > 0 || l.Compare != nil || l.Forward != nil
 }
+
+// Answers reports whether the message shows that its sender has received one.
+func (l *Letter) Answers() bool { return !l.WantsAnswer() || len(l.Taken) > 0 }
 
 // Replicates reports whether the letter is from an owner to a keeper.
 func (l *Letter) Replicates() bool { return len(l.Copies)+len(l.Deltas) > 0 || l.Check || l.Whole }
@@ -167,6 +174,7 @@ func (l *Letter) Encode() []byte {
 	// Most letters are a few dozen bytes, so empty fields at the end of the array are left out. Each is one byte, and
 	// b[2] is the low byte of the array's length.
 	for _, empty := range []bool{
+		l.Deposited == nil, l.Deposit == nil,
 		l.Stored == nil, l.Forward == nil, l.HostUp == "", l.TryHosts == nil, l.Newer == nil, l.Compare == nil,
 		l.Covered == nil, l.Revoked == nil, l.Revoke == nil, l.RecallRun == 0, l.Behind == nil, l.Deltas == nil,
 	} {

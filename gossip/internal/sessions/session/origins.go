@@ -10,6 +10,7 @@ type Origins map[int][]origin
 type origin struct {
 	Position          // with a zero field if unknown
 	sessions []uint64 // by originKey
+	stored   bool     // it is the store's
 }
 
 // maxOrigins bounds the copies remembered for a shard. There are normally three at most.
@@ -28,6 +29,7 @@ func (o origin) has(s Session) bool { return slices.Contains(o.sessions, originK
 func (o Origins) AddStore(replay *Replay, at Position) {
 	for shard, stored := range replay.own {
 		o.add(shard, stored.Sessions, at)
+		o[shard][len(o[shard])-1].stored = true
 	}
 }
 
@@ -39,19 +41,22 @@ func (o Origins) add(shard int, sessions []Session, at Position) {
 	if len(o[shard]) == maxOrigins {
 		o[shard] = slices.Delete(o[shard], 0, 1)
 	}
-	o[shard] = append(o[shard], origin{at, keys})
+	o[shard] = append(o[shard], origin{Position: at, sessions: keys})
 }
 
 // Reconcile takes a replica's copy from some run, and returns the sessions to restore: each at most once, and none from
-// an outdated copy. It removes from the table the restored sessions that this copy shows to have ended.
-func (o Origins) Reconcile(table *Table, run uint64, replica Copy) []Session {
+// an outdated copy. It removes from the table the restored sessions that this copy shows to have ended. The copy is
+// newer than what the store has of its run, and that run had all stored sessions with an epoch below saved.
+func (o Origins) Reconcile(table *Table, run, saved uint64, replica Copy) []Session {
 	at, missing := Position{Run: run, Version: replica.Version}, slices.Clone(replica.Sessions)
 	for _, earlier := range o[replica.Page] {
 		if at.ordered(earlier.Position) {
 			if at.Version <= earlier.Version {
 				return nil
 			}
-			table.dropEnded(earlier, replica)
+			table.dropEnded(earlier, replica, maxEpoch+1)
+		} else if earlier.stored && at.Version > 0 {
+			table.dropEnded(earlier, replica, saved)
 		}
 		missing = slices.DeleteFunc(missing, earlier.has)
 	}
@@ -59,15 +64,16 @@ func (o Origins) Reconcile(table *Table, run uint64, replica Copy) []Session {
 	return missing
 }
 
-// dropEnded removes the sessions of the older copy that the newer one lacks. A reopened session has a new epoch, and
-// stays.
-func (t *Table) dropEnded(older origin, newer Copy) {
+// dropEnded removes the sessions of the older copy that the newer one lacks, if their epoch is below the limit. A
+// reopened session has a new epoch, and stays.
+func (t *Table) dropEnded(older origin, newer Copy, limit uint64) {
 	sh := t.shards[newer.Page]
 	if sh == nil {
 		return
 	}
 	for _, e := range slices.Clone(sh.open) {
-		if e.unsure && older.has(e.Session) && indexOf(newer.Sessions, e.ID, e.tag) < 0 {
+		restored := e.unsure && e.Epoch < limit && older.has(e.Session)
+		if restored && indexOf(newer.Sessions, e.ID, e.tag) < 0 {
 			t.remove(e)
 		}
 	}

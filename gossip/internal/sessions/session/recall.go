@@ -83,6 +83,12 @@ func (c *Copies) Back(now time.Time, name string, l *Letter) {
 	r := &o.recall
 	if l.Covered != nil {
 		r.run, r.covered = l.Run, *l.Covered
+		if l.Run != o.lineage.run || o.lineage.stored == nil {
+			o.lineage = lineage{l.Run, map[uint64]uint64{}}
+		}
+		if len(o.lineage.stored) < maxOrigins {
+			o.lineage.stored[l.Covered.Run] = l.Covered.Version
+		}
 	}
 	for _, e := range o.earlier {
 		if l.RecallRun != 0 && l.RecallRun != e.run { // releases up to 0.5.0 do not name the run

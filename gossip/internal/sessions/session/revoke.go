@@ -9,10 +9,11 @@ import (
 // revoked lists the sessions of an absent owner that were released. It must end them when it returns, so that its
 // application notices and opens them again.
 type revoked struct {
-	releases map[uint64]bool // by releaseOf
-	at       time.Time       // of the last addition
-	next     time.Time       // when to send them again
-	waiting  int             // sent and not confirmed
+	releases map[uint64]bool          // by releaseOf
+	at       time.Time                // of the last addition
+	next     time.Time                // when to send them again
+	waiting  int                      // sent and not confirmed
+	deposits map[string]*depositState // by holder, while the owner is absent
 }
 
 const (
@@ -27,9 +28,14 @@ func addRevoked(all map[string]*revoked, owner string, at time.Time, releases []
 		r = &revoked{releases: map[uint64]bool{}}
 		all[owner] = r
 	}
-	r.at = at
+	if at.After(r.at) {
+		r.at = at
+	}
 	for _, release := range releases {
 		r.releases[release] = true
+		for _, d := range r.deposits {
+			d.unsaved[release] = true
+		}
 	}
 }
 
@@ -42,9 +48,13 @@ func (c *Copies) revoke(now time.Time, owner string, sessions []Session) {
 	for i, s := range sessions {
 		releases[i] = releaseOf(owner, s)
 	}
-	addRevoked(c.revoked, owner, now, releases)
+	c.keepRevoked(now, owner, releases)
+}
+
+func (c *Copies) keepRevoked(at time.Time, owner string, releases []uint64) {
+	addRevoked(c.revoked, owner, at, releases)
 	if c.unsaved != nil {
-		c.unsaved.batch.add(&record{kind: revocations, owner: owner, revoked: releases, at: millis(now)})
+		c.unsaved.batch.add(&record{kind: revocations, owner: owner, revoked: releases, at: millis(at)})
 	}
 }
 
@@ -64,12 +74,7 @@ func (c *Copies) Revocations(now time.Time, keepers *Placement) (out []Out, next
 		case due.After(now):
 			next = earlier(next, due)
 		default:
-			var releases []uint64
-			for release := range r.releases {
-				if releases = append(releases, release); len(releases) == mostTold*roundLetters {
-					break
-				}
-			}
+			releases := someOf(r.releases, mostTold*roundLetters)
 			for part := range slices.Chunk(releases, mostTold) {
 				out = append(out, Out{name, Letter{Revoke: part}})
 			}

@@ -35,6 +35,21 @@ func (o *owner) copyOf(run uint64, shard int) (newest Copy, found bool) {
 	return newest, found
 }
 
+// lineage is what a run has said about the store from which it started.
+type lineage struct {
+	run    uint64
+	stored map[uint64]uint64 // the last version of each earlier run
+}
+
+// superseded reports whether this node has the shard from a later run that is known to have started with that copy.
+func (o *owner) superseded(run uint64, shard Copy) bool {
+	if o == nil || shard.Version == 0 || shard.Version > o.lineage.stored[run] {
+		return false
+	}
+	_, found := o.copyOf(o.lineage.run, shard.Page)
+	return found && run != o.lineage.run
+}
+
 func (o *owner) empty() bool { return len(o.pages)+len(o.earlier) == 0 }
 
 // keepEarlier adds a copy that must be returned to the owner.
@@ -85,8 +100,8 @@ func (c *Copies) restarted(name string, o *owner) {
 	o.recall = recall{}
 }
 
-// collectRuns makes o.pages the list of sessions to release. The owner can no longer say whether a later run knew of an
-// earlier one, so a session in any run counts. It reports whether all copies are unchanged ones from the latest run.
+// collectRuns makes o.pages the list of sessions to release. Unless the owner has said that a later run knew of an
+// earlier one, a session in either counts. It reports whether all copies are unchanged ones from the latest run.
 func (c *Copies) collectRuns(name string, o *owner) (exact bool) {
 	c.restarted(name, o)
 	exact = true
@@ -94,6 +109,9 @@ func (c *Copies) collectRuns(name string, o *owner) (exact bool) {
 		exact = exact && e.run == o.run
 		c.changing(name, e.shards)
 		for number, shard := range e.shards {
+			if o.superseded(e.run, shard) {
+				continue
+			}
 			if later, ok := o.pages[number]; ok {
 				shard = both(later, shard)
 			}
