@@ -24,6 +24,7 @@ const (
 type lastRun struct {
 	members  []membership.Member
 	asOf     time.Time
+	stable   atomic.Pointer[[]uint32]
 	met      atomic.Bool // this run has seen another member alive
 	restored atomic.Bool
 }
@@ -48,16 +49,54 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 		n.boards.Met()
 		last.met.Store(true)
 		// The jitter lets most nodes of a large cluster get the records from a few.
-		if wait.For(ctx, returnProbes*n.cfg.ProbeInterval+rand.N(3*n.cfg.ProbeInterval)); ctx.Err() != nil {
-			return
+		pause := n.cfg.ProbeInterval + rand.N(3*n.cfg.ProbeInterval)/returnProbes
+		for range returnProbes {
+			n.inherit(last)
+			if !wait.For(ctx, pause) {
+				return
+			}
 		}
 		if n.restore(n.absent()) {
 			n.shareRecords()
 		}
+		n.inherit(last)
 		last.restored.Store(true)
 		close(finished)
 	})
 	return finished
+}
+
+// StableView identifies the members among which this node counts its majority. Save it with the list for Expect.
+func (n *Node) StableView() (view []uint32) {
+	if last := n.expected.Load(); last != nil && !last.restored.Load() {
+		view = slices.Clone(n.savedStableView(last))
+	}
+	n.detector.Sequence(func(c *membership.Core) { view = append(view, c.Stable()...) })
+	slices.Sort(view)
+	return slices.Compact(view)
+}
+
+// ExpectStableView follows Expect with the StableView of the last run. Without it, nodes that restart on the smaller
+// side of a partition take that side for the whole cluster.
+func (n *Node) ExpectStableView(view []uint32) {
+	if last := n.expected.Load(); last != nil {
+		last.stable.Store(new(slices.Clone(view)))
+	}
+}
+
+func (n *Node) savedStableView(last *lastRun) []uint32 {
+	if view := last.stable.Load(); view != nil && !n.outdated(last) {
+		return *view
+	}
+	return nil
+}
+
+// inherit applies the saved stable view to the members that are known by now.
+func (n *Node) inherit(last *lastRun) {
+	if view := n.savedStableView(last); len(view) > 0 {
+		n.detector.Tell(membership.Inherited{Stable: view})
+		n.detector.Drain()
+	}
 }
 
 // restore adds records to the view, and reports whether there were any.

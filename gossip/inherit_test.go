@@ -27,3 +27,19 @@ func TestRestartedNodesKnowTheMajority(t *testing.T) {
 		}
 	})
 }
+
+func TestMinorityOfAYoungClusterSaysSo(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, nil)
+		f.converge()
+		net.Partition(f.host(0), f.host(1))
+		for _, pause := range []time.Duration{20 * time.Second, time.Minute} {
+			time.Sleep(pause)
+			for i, n := range f.nodes {
+				if got := n.View().Condition(); (got == membership.Minority) != (i < 2) {
+					t.Errorf("%s is %v", n.Self().Name, got)
+				}
+			}
+		}
+	})
+}

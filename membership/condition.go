@@ -10,7 +10,8 @@ import "heartbeat/membership/internal/reason"
 // replaces the member that has been failed longest, provided that it has been failed for 20 times StableAfter and this
 // node is in the majority with that member still counted.
 //
-// A node that joins starts with the stable view of its seed: see [Inherited].
+// A node starts with the stable view of its seed and of its last run: see [Inherited]. The wait keeps newcomers that die
+// from counting as a loss. Most members do not die at once, so all enter the view when this node finds most silent.
 //
 // Suspects count as reachable. A suspicion is only one node's claim, and a slow node may accuse everyone, which would
 // make all other nodes believe that they were cut off. A suspect counts as lost only if this node itself finds it
@@ -49,6 +50,7 @@ func (c *Core) judgeCondition() {
 		c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
 		return // no member is missing
 	}
+	c.stabilizeIfCutOff()
 	now, why := c.conditionNow()
 	before, self := c.condition, c.selfFact()
 	if now == before {
@@ -66,6 +68,24 @@ func (c *Core) judgeCondition() {
 		ConditionBefore: before,
 	}})
 	c.write(EntryCondition, self, self.inc, "", SourceRule, reason.Condition{Now: now, Why: why})
+}
+
+// stabilizeIfCutOff ends the wait of all newcomers if most members are lost.
+func (c *Core) stabilizeIfCutOff() {
+	if 2*c.table.counts[Suspect] <= c.heldCount() {
+		return
+	}
+	if reachable := c.census().others + 1; 2*reachable >= c.heldCount() {
+		return
+	}
+	for _, r := range c.table.rows {
+		if r.fact.state.held() && !r.stable {
+			r.stable = true
+			if r.phase == phaseAlive {
+				c.table.arm(r, never)
+			}
+		}
+	}
 }
 
 // conditionNow is the worst condition that holds.

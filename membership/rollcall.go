@@ -39,16 +39,8 @@ func (c *Core) rollCall(in RollCall) {
 			c.touch(r)
 		}
 	}
-	// Newcomers that die do not count as a loss. But they do not all die at once, so members that fall silent together
-	// count as stable.
-	others := c.census().others
-	together := others > 1 && len(silent) >= others
 	for _, r := range silent {
-		r.stable = r.stable || together
 		c.fallSilent(r)
-	}
-	if together && c.self != nil {
-		c.self.stable = true
 	}
 }
 

@@ -24,6 +24,7 @@ type keeper struct {
 	earlier []knownMember
 	asOf    time.Time
 	last    snapshot // as of its last change
+	stable  []uint32 // the stable view: that of the last run after load, and the current one for save
 
 	seeds      []string // sorted; those of the start for load, and the current ones for save
 	stopped    bool     // this run leaves only because the agent is stopped
@@ -56,6 +57,9 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 				k.earlier, members = append(k.earlier, m), append(members, m.member())
 			}
 		}
+		if !ended {
+			k.stable = s.Stable
+		}
 		if k.asOf = s.AsOf; k.asOf.IsZero() {
 			k.asOf = slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
 		}
@@ -84,7 +88,7 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 // whether the file is up to date.
 func (k *keeper) save(view *membership.View, left bool) bool {
 	s := snapshotOf(view, k.cluster, k.earlier)
-	s.Left = left
+	s.Left, s.Stable = left, k.stable[:min(len(k.stable), maxSnapshotMembers)]
 	if left && k.stopped {
 		s.StoppedWith = k.seeds
 	}

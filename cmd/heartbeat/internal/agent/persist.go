@@ -71,6 +71,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	var accounted <-chan struct{}
 	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
 		accounted = a.node.Expect(earlier, members.asOf)
+		a.node.ExpectStableView(members.stable)
 		if names.last.Place == "" && members.owner.Node == self { // an upgrade must not change a member's address
 			a.node.KeepAddress(netip.Addr{})
 		}
@@ -88,6 +89,7 @@ func (a *agent) recall(cfg gossip.Config) {
 			members.dropPruned(a.node)
 		}
 		members.seeds, members.stopped = slices.Sorted(slices.Values(a.currentSeeds())), a.stopped.Load()
+		members.stable = a.node.StableView()
 		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
 	})
 	a.history.begin(a.node.View())
@@ -111,12 +113,22 @@ func (a *agent) recall(cfg gossip.Config) {
 
 // remember saves changes that no request waits for, and files that somebody removed.
 func (a *agent) remember(ctx context.Context) {
-	a.observe(ctx, func(*membership.View) bool {
+	a.observe(ctx, func(view *membership.View) bool {
 		for _, s := range a.savers.all() {
 			s.Schedule()
 		}
-		return true
+		return !hasNewcomer(view) // no event reports that it has entered the stable view
 	})
+}
+
+func hasNewcomer(view *membership.View) bool {
+	const stableWithin = 35 * time.Second
+	for m := range view.All() {
+		if !m.Local && m.State == membership.Alive && time.Since(m.Since) < stableWithin {
+			return true
+		}
+	}
+	return false
 }
 
 // How long a shutdown waits for caches, and for state that clients gave the agent.

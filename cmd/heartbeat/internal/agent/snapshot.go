@@ -22,6 +22,8 @@ type snapshot struct {
 	Departed []knownMember `json:"departed,omitempty"`
 	// StoppedWith are the seeds of an agent that left only because it was stopped, and is expected back.
 	StoppedWith []string `json:"stopped_with,omitempty"`
+	// Stable is gossip.Node.StableView.
+	Stable []uint32 `json:"stable,omitempty"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
 }
@@ -125,5 +127,5 @@ func (s *snapshot) add(m knownMember) {
 func sameMembers(a, b snapshot) bool {
 	return a.Node == b.Node && a.Cluster == b.Cluster && a.Left == b.Left && a.AsOf.Equal(b.AsOf) &&
 		slices.Equal(a.Members, b.Members) && slices.Equal(a.Departed, b.Departed) &&
-		slices.Equal(a.StoppedWith, b.StoppedWith)
+		slices.Equal(a.StoppedWith, b.StoppedWith) && slices.Equal(a.Stable, b.Stable)
 }
