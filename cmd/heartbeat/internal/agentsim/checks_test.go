@@ -16,6 +16,9 @@ const (
 	agentRuns         check = "agent-runs"
 	crashSeen         check = "crash-seen"
 	viewsConverge     check = "views-converge"
+	minorityKnown     check = "minority-known"
+	staysGone         check = "member-stays-gone"
+	readyInformed     check = "ready-informed"
 	trafficIdle       check = "traffic-idle"
 	statusHonest      check = "status-honest"
 	stateConverges    check = "state-converges"
@@ -40,6 +43,9 @@ var guarantees = map[check]string{
 	agentRuns:         "Network, disk and power faults do not make an agent exit",
 	crashSeen:         "Every node learns of a crashed member",
 	viewsConverge:     "Views converge after a partition heals",
+	minorityKnown:     "A node on the smaller side of a partition says so",
+	staysGone:         "No node revives a member whose process is gone",
+	readyInformed:     "A node that marks its answers complete knows every instance",
 	trafficIdle:       "Traffic returns to its idle rate",
 	statusHonest:      "`status` is not clean while a node's answers stay wrong",
 	stateConverges:    "A node that gossip misses learns seconds later",
@@ -75,6 +81,8 @@ type history struct {
 	lastOn, lastAlive        float64 // the host had power; it had an agent's process
 	lastDown, lastPaused     float64 // its agent did not serve; and was paused
 	lastBadLink, lastBadDisk float64
+	lastStart                float64 // of its agent
+	hasLeft                  bool    // its agent has been stopped cleanly
 	outages                  []outage
 }
 
@@ -145,8 +153,11 @@ func (h *host) separated() bool {
 	})
 }
 
-// inMinority reports whether the host reaches fewer than half of all hosts, over any number of hops.
-func (h *host) inMinority() bool {
+// inMinority reports whether the host reaches fewer than half of all hosts.
+func (h *host) inMinority() bool { return 2*len(h.side()) < len(h.w.present()) }
+
+// side returns the hosts that this one reaches, over any number of hops.
+func (h *host) side() []*host {
 	side, all := []*host{h}, h.w.present()
 	cut := func(a, b *host) bool { return h.w.link(a.index, b.index, fabric.UDP).Cut }
 	for i := 0; i < len(side); i++ {
@@ -156,5 +167,5 @@ func (h *host) inMinority() bool {
 			}
 		}
 	}
-	return 2*len(side) < len(all)
+	return side
 }

@@ -112,6 +112,7 @@ func (w *world) dialOwnService(ctx context.Context, _, _ string) (net.Conn, erro
 // boot starts the agent, and first the host if that is off.
 func (h *host) boot() {
 	w := h.w
+	h.lastStart = w.now()
 	if !h.on {
 		h.on, h.client = true, w.net.Client(h.index, h.addr(0).Addr())
 		h.boots++
@@ -163,7 +164,7 @@ func (h *host) kill() {
 // terminate is systemctl stop.
 func (h *host) terminate() {
 	p := h.agent
-	p.stopping = true
+	p.stopping, h.hasLeft = true, true
 	p.do(p.stop)
 	for deadline := h.w.now() + 30; !p.dead && h.w.now() < deadline; {
 		sleep(.05)

@@ -4,6 +4,7 @@ package agentsim
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -16,11 +17,12 @@ import (
 // leads makes every agent a candidate for two leads and a scheduled job.
 type leads struct {
 	*world
-	holders  map[string]*holder
-	filled   map[string]float64 // when each lead last had a leader, or no healthy majority
-	runs     map[string]*host
-	lastRun  float64
-	repaired bool
+	holders   map[string]*holder
+	filled    map[string]float64 // when each lead last had a leader, or no healthy majority
+	runs      map[string]*host
+	lastRun   float64
+	repaired  bool
+	displaced bool // see displaceRuns
 }
 
 type holder struct {
@@ -50,7 +52,18 @@ func (w *world) nameVoters(hosts []*host, bootstrap bool) error {
 	for _, h := range hosts {
 		request.Names = append(request.Names, h.name)
 	}
+	voters := map[*host]int{}
+	for _, h := range hosts {
+		voters[h] = h.wipes
+	}
+	w.voters = append(w.voters, voters)
+	w.naming++
+	requests, alone := len(w.voters), w.naming == 1
 	_, err := w.running()[0].api.NameVoters(context.Background(), request)
+	w.naming--
+	if err == nil && alone && len(w.voters) == requests {
+		w.voters = w.voters[requests-1:]
+	}
 	w.logf("== voters %v: %v", hosts, err)
 	return err
 }
@@ -86,7 +99,7 @@ func (l *leads) attach(ctx context.Context, p *process) {
 		due := time.Now().Truncate(jobPeriod).Add(jobPeriod)
 		time.Sleep(time.Until(due))
 		if rand.N(5) == 0 { // a late host asks for an old run
-			due = due.Add(-jobPeriod * time.Duration(rand.N(40)))
+			due = due.Add(-jobPeriod * time.Duration(rand.N(1+rand.N(40))))
 		}
 		l.campaign(ctx, p, "job", 0, func(lead *gossip.Lead) { l.runJob(ctx, p.host, lead, due.UTC().Format(time.RFC3339)) })
 	})
@@ -122,13 +135,36 @@ func (l *leads) runJob(ctx context.Context, h *host, lead *gossip.Lead, id strin
 	l.runs[id], l.lastRun = h, l.now()
 	sleep(4)
 	_ = lead.FinishRun(ctx, run, 0) // or it counts as interrupted
+	if len(l.runs) > 4 && !l.displaced {
+		l.displaced = true
+		displaceRuns(lead)
+	}
 }
 
-// healthyMajority reports whether two of the three voters work and reach each other.
+// displaceRuns starts more manual runs than the voters remember by ID.
+func displaceRuns(lead *gossip.Lead) {
+	for i := range 34 {
+		run, err := lead.StartRun(lead.Context(), gossip.RunOptions{ID: fmt.Sprint("manual-", i)})
+		if err != nil || lead.FinishRun(lead.Context(), run, 0) != nil {
+			return
+		}
+	}
+}
+
+// healthyMajority reports whether two of the three voters work and reach each other. After a change with an unknown
+// outcome, any mix of the old and new voters is possible, so all must.
 func (l *leads) healthyMajority() bool {
-	healthy := slices.DeleteFunc(slices.Clone(l.hosts[:voterCount]), func(h *host) bool {
-		return l.now()-max(h.lastDown, h.lastBadDisk) < 1
-	})
+	var healthy []*host
+	for _, voters := range l.voters {
+		for h, disk := range voters {
+			if l.now()-max(h.lastDown, h.lastBadDisk) >= 1 && h.wipes == disk {
+				healthy = append(healthy, h)
+			}
+		}
+	}
+	if len(l.voters) > 1 {
+		return len(healthy) == voterCount*len(l.voters) && !slices.ContainsFunc(healthy, func(h *host) bool { return !h.steady(1) })
+	}
 	for i, h := range healthy {
 		if slices.ContainsFunc(healthy[:i], h.linked) {
 			return true
@@ -141,7 +177,7 @@ func (l *leads) observe() {
 	const electionLimit = 40
 	for _, name := range []string{"default", "short"} {
 		held := l.holders[name] != nil && l.holders[name].holds()
-		if held || l.regrouped || !l.healthyMajority() {
+		if held || !l.healthyMajority() {
 			l.filled[name] = l.now()
 			continue
 		}

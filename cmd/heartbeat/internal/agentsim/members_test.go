@@ -4,12 +4,27 @@ package agentsim
 
 import (
 	"context"
+	"slices"
 
 	"heartbeat/membership"
 )
 
 // members checks each agent's member list. It is part of every run.
-type members struct{ *world }
+type members struct {
+	*world
+	gone           map[sighting]float64 // when an agent last listed a host as failed or left
+	upToDate       map[sighting]float64 // and as alive, at its current incarnation
+	lastInMajority map[*host]float64
+}
+
+type sighting struct {
+	by *process
+	of *host
+}
+
+func newMembers(w *world) members {
+	return members{w, map[sighting]float64{}, map[sighting]float64{}, map[*host]float64{}}
+}
 
 func (p *process) member(h *host) (m membership.Member, known bool) {
 	p.do(func() { m, known = p.node.View().Member(h.name) })
@@ -21,13 +36,64 @@ func (members) attach(context.Context, *process) {}
 func (w members) observe() {
 	const detectionLimit = 45
 	for _, p := range w.running() {
+		w.checkCondition(p)
 		for _, h := range w.hosts {
+			w.checkRevival(p, h)
 			if w.now()-h.lastAlive > detectionLimit && p.host.steady(detectionLimit) {
 				m, known := p.member(h)
 				gone := !known || m.State == membership.Failed || m.State == membership.Left
 				w.expect(crashSeen, gone, "%s lists %s as %v, which stopped at %.1f", p.host, h, m.State, h.lastAlive)
 			}
 		}
+	}
+}
+
+// checkCondition compares the agent's side of the network with the first hosts, which all count when the faults begin.
+func (w members) checkCondition(p *process) {
+	const limit = 45 // a restarted node first waits 30 s for its members
+	h, side, reached, lost, peers := p.host, p.host.side(), 0, 0, 0
+	for _, other := range w.hosts {
+		switch {
+		case slices.Contains(side, other):
+			reached++
+			if other != h && other.running() != nil && h.linked(other) {
+				peers++
+			}
+		case other.index < w.Hosts && !other.hasLeft:
+			lost++
+		}
+	}
+	// A node that starts and meets nobody is not ready instead. One without its disk, or that left, may know nobody.
+	remembers := h.index < w.Hosts && h.wipes == 0 && (w.Rejoin || !h.hasLeft)
+	if reached >= lost || !remembers || peers == 0 && h.lastDown > firstFault {
+		w.lastInMajority[h] = w.now()
+	}
+	if w.now()-max(w.lastInMajority[h], h.lastDown) > limit {
+		var c membership.Condition
+		p.do(func() { c = p.node.View().Condition() })
+		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, side)
+	}
+}
+
+func (w members) checkRevival(p *process, h *host) {
+	const inFlight = 10 // for the last messages of its process
+	key := sighting{p, h}
+	m, _ := p.member(h)
+	if subject := h.running(); subject != nil {
+		own, _ := subject.member(h)
+		if m.State == membership.Alive && m.Incarnation == own.Incarnation && w.now()-h.lastDown > 2 {
+			w.upToDate[key] = w.now()
+		}
+	}
+	if w.now()-h.lastAlive <= inFlight {
+		return
+	}
+	if w.gone[key] > h.lastAlive {
+		w.expect(staysGone, m.State != membership.Alive, "%s revived %s, which stopped at %.1f", p.host, h, h.lastAlive)
+	}
+	// An earlier verdict may be about an earlier process or incarnation.
+	if w.upToDate[key] > max(0, h.lastAlive-1) && (m.State == membership.Failed || m.State == membership.Left) {
+		w.gone[key] = w.now()
 	}
 }
 

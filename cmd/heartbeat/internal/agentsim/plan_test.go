@@ -33,7 +33,7 @@ func (p *plan) has(workload string) bool { return slices.Contains(p.Workloads, w
 var (
 	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow")
 	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow full slowdisk move wipe lose "+
-		"retire join rotate voters rolling-restart rolling-replace"), networkFaults...)
+		"retire join rotate voters rolling-restart rolling-replace shutdown"), networkFaults...)
 )
 
 const (
@@ -101,6 +101,7 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 		}
 	case "split":
 		f.Hosts = hosts[:2+p.IntN(p.Hosts-2)]
+		f.For = oneOf(p.Rand, f.For, f.For, p.between(100, 180)) // until memberlist has forgotten the other side
 	case "cut", "oneway", "reject":
 		f.Peers = hosts[1:oneOf(p.Rand, 2, 2, 2+p.IntN(p.Hosts-1))]
 		if p.IntN(2) == 0 {
@@ -119,6 +120,13 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 			return
 		}
 		p.diskLost = true
+	case "shutdown": // of the whole cluster, from which the last host may not return
+		last := fault{Kind: "restart", At: at + p.between(0, 3), For: f.For, Hosts: hosts[:1]}
+		if !p.diskLost && p.Hosts >= 4 {
+			last.Kind, p.diskLost = "retire", true
+		}
+		p.add(last)
+		f.Kind, f.Hosts = "restart", hosts[1:]
 	case "join":
 		if p.joined < 2 {
 			p.join(at)

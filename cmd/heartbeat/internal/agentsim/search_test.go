@@ -10,7 +10,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -139,13 +138,16 @@ func TestSearch(t *testing.T) {
 		t.Skip("run make simulate-agents")
 	}
 	kinds, checks := selection(t)
-	first := cmp.Or(*seedFlag, uint64(rand.Uint32()))
+	first := cmp.Or(*seedFlag, uint64(uint32(time.Now().UnixMicro()))) // the seeded runtime would always draw the same
 	fmt.Println("first seed:", first)
 	total, failed, seed := result{Applied: map[check]int{}}, map[check][]uint64{}, first
 	for began := time.Now(); seed == first || time.Since(began) < *durationFlag; seed++ {
 		p := newPlan(seed, kinds)
 		r := play(t, p, false)
 		total.Faults, total.cpu = total.Faults+r.Faults, total.cpu+r.cpu
+		if done := seed - first + 1; done%25 == 0 {
+			fmt.Printf("%d seeds and %d faults so far\n", done, total.Faults)
+		}
 		for _, c := range checks {
 			total.Applied[c] += r.Applied[c]
 			if r.Violations[c] == "" {
@@ -166,19 +168,11 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// Any change to the agent reorders a run, so make test uses only faults and checks that hold on every seed.
-var (
-	settledFaults = strings.Fields("kill restart reboot power pause cut full slowdisk rotate rolling-restart")
-	settledChecks = []check{agentRuns, oneLeader, tokensGrow, runsOnce, writesSurvive, keysRetired, sessionReleased}
-)
-
 func TestFixedSeeds(t *testing.T) {
-	for seed := range uint64(8) {
-		p := newPlan(seed+1, settledFaults)
+	for seed := range uint64(6) {
+		p := newPlan(seed+1, allFaults)
 		for c, violation := range play(t, p, false).Violations {
-			if slices.Contains(settledChecks, c) {
-				reportShrunk(t, p, c, violation)
-			}
+			reportShrunk(t, p, c, violation)
 		}
 	}
 }
@@ -189,11 +183,10 @@ func TestRegressions(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			r, applied := play(t, readPlan(t, path), false), 0
 			for c := range guarantees {
-				named := strings.HasPrefix(filepath.Base(path), string(c))
-				if named {
+				if strings.HasPrefix(filepath.Base(path), string(c)) {
 					applied += r.Applied[c]
 				}
-				if r.Violations[c] != "" && (named || slices.Contains(settledChecks, c)) {
+				if r.Violations[c] != "" {
 					t.Errorf("%s: %s\nreplay with: make simulate-agents PLAN=%s", c, r.Violations[c], must(filepath.Abs(path)))
 				}
 			}

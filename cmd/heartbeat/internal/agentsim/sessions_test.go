@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/membership"
 )
 
 // sessions runs a server on each host, whose clients come, go and vanish. With "moves" they also reconnect to other
@@ -17,6 +18,8 @@ type sessions struct {
 	*world
 	byID map[string]*client
 	all  []*client
+
+	lastUnlisted float64 // when some member list was last wrong
 }
 
 // client has a row in the application's database, as in docs/sessions.md.
@@ -31,7 +34,8 @@ type client struct {
 	row, left         bool
 	saved, replicated bool
 	closeSaved        bool // on the owner's disk
-	closeReplicated   bool // and on every node that can have a copy
+	closeReplicated   bool // and on its replicas
+	staleCopies       bool // former replicas may have missed it
 }
 
 func (c *client) connected() bool { return !c.left && c.owner.host.on && c.owner.host.boots == c.boot }
@@ -103,11 +107,18 @@ func (s *sessions) close(p *process, c *client) {
 	p.do(func() { err = p.node.CloseSession(c.id) })
 	s.logf("== %s closes %s: %v", p.host, c.id, err)
 	c.left, c.row, c.closed = true, false, s.now()
-	time.AfterFunc(time.Second, func() { // "A change is not durable in its first second."
+	time.AfterFunc(time.Second, func() { // a change is not durable in its first second
 		c.closeSaved = err == nil && max(p.host.lastDown, p.host.lastBadDisk+diskRecovery) < c.closed
-		c.closeReplicated = c.closeSaved && !slices.ContainsFunc(s.present(), func(h *host) bool {
-			return !h.steady(2*healTime) || h.lastBadDisk+diskRecovery > c.closed
-		})
+		c.closeReplicated = c.closeSaved && s.replicatingSince(c.closed)
+		c.staleCopies = !s.replicatingSince(c.closed - 2*healTime)
+	})
+}
+
+// replicatingSince reports whether no replica can have missed a change of that time: all hosts have worked since then,
+// and listed each other.
+func (s *sessions) replicatingSince(at float64) bool {
+	return s.lastUnlisted+.5 < at && !slices.ContainsFunc(s.present(), func(h *host) bool {
+		return max(h.lastDown, h.lastBadLink, h.lastBadDisk+diskRecovery) >= at
 	})
 }
 
@@ -139,7 +150,8 @@ func (s *sessions) release(by *host, r gossip.SessionRelease) {
 	if r.Session.Epoch < c.epoch {
 		return
 	}
-	if c.staysClosed(r.Kind) && at > c.closed+1 {
+	moved := r.Session.Epoch != c.epoch // "A session that moved can be released"
+	if !moved && c.staysClosed(r.Kind) && at > c.closed+1 {
 		s.expect(sessionClosed, false, "%s released %s as %s, which was closed at %.1f", by, c.id, r.Kind, c.closed)
 	}
 	if c.row && c.connected() {
@@ -150,7 +162,11 @@ func (s *sessions) release(by *host, r gossip.SessionRelease) {
 
 // staysClosed reports whether the node that would cause such a release must know of the close.
 func (c *client) staysClosed(kind string) bool {
-	return c.closeReplicated || c.closeSaved && kind == "expired" && c.owner.host.wipes == c.disk
+	owner := c.owner.host
+	corrected := !c.staleCopies || !slices.ContainsFunc(owner.w.hosts, func(h *host) bool {
+		return h.lastStart > c.closed || h != owner && h.lastOn > c.closed && max(h.lastDown, h.lastBadLink) > c.closed
+	})
+	return c.closeReplicated && corrected || c.closeSaved && kind == "expired" && c.owner.host.wipes == c.disk
 }
 
 // longOutage reports whether an outage justifies a release at that time.
@@ -165,11 +181,18 @@ func (h *host) longOutage(at float64) bool {
 // observe notes which sessions have become durable.
 func (s *sessions) observe() {
 	now := s.now()
-	calm := !slices.ContainsFunc(s.present(), func(h *host) bool { return !h.steady(healTime) || now-h.lastBadDisk < diskRecovery })
+	for _, p := range s.running() {
+		for _, h := range s.hosts {
+			m, _ := p.member(h)
+			if listed := m.State == membership.Alive || m.State == membership.Suspect; listed == h.absent {
+				s.lastUnlisted = now
+			}
+		}
+	}
 	for _, c := range s.all {
 		if h := c.owner.host; !c.owner.dead && now-max(c.opened, h.lastDown) > 1 {
 			c.saved = c.saved || now-h.lastBadDisk > diskRecovery
-			c.replicated = c.replicated || calm
+			c.replicated = c.replicated || s.replicatingSince(max(c.opened, now-healTime))
 		}
 	}
 }

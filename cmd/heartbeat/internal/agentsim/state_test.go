@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/membership"
 )
 
 // state changes each host's tag, announcement and service through the HTTP API.
@@ -138,6 +140,7 @@ func (s *state) observe() {
 		for _, p := range agents {
 			i := p.instance(h)
 			s.checkTraffic(p.host, h, i)
+			s.checkInformed(p, h, i)
 			if i.Serving && !i.FailOpen {
 				listing++
 			}
@@ -162,6 +165,17 @@ func (s *state) checkTraffic(observer, h *host, i gossip.Instance) {
 		s.expect(unhealthyUnlisted, !listed, "%s lists %s as %v", observer, h, i.State)
 	case s.onlyAgentsRestarted(h):
 		s.expect(restartUnseen, i.Serving, "%s omits %s: %v %s", observer, h, i.State, i.Reason)
+	}
+}
+
+// checkInformed covers the instances of the members that an agent has long listed as alive, on any network.
+func (s *state) checkInformed(p *process, h *host, i gossip.Instance) {
+	const limit = 45
+	m, _ := p.member(h)
+	r := s.of[h.index].values[registered]
+	published := r.is("true") && r.since < firstFault && s.now()-max(r.since, h.lastDown, p.host.lastDown) > limit
+	if published && m.State == membership.Alive && time.Since(m.Since).Seconds() > limit {
+		s.expect(readyInformed, i.Node != "", "%s does not know the instance of %s", p.host, h)
 	}
 }
 

@@ -40,7 +40,9 @@ type world struct {
 	workloads []workload
 	quiet     bool // clients make no changes
 	packets   int
-	regrouped bool // the voters were reconfigured, or one may have lost its state
+	regrouped bool            // the voters were reconfigured, or one may have lost its state
+	voters    []map[*host]int // the sets that may be in effect, with each host's count of wipes
+	naming    int             // changes of the voters in progress
 }
 
 // workload is a set of clients with the checks of what they observe.
@@ -121,7 +123,7 @@ func (w *world) start() {
 	for i := range count {
 		w.hosts = append(w.hosts, &host{w: w, index: i, name: fmt.Sprint("n", i), absent: i >= w.Hosts})
 	}
-	w.workloads = []workload{members{w}}
+	w.workloads = []workload{newMembers(w)}
 	for _, name := range w.Workloads {
 		switch name {
 		case "sessions":
