@@ -96,8 +96,11 @@ func (c *Core) followAlone(r *row, due bool) {
 // expire ends a suspicion that has lasted as long as memberlist's longest, and reports whether it did. A member that
 // was silent in every roll call fails (rule 10). Any other has been refuted without this node's knowledge.
 func (c *Core) expire(r *row) bool {
+	unheard := r.missedAt != 0 && c.now >= c.unheardAt(r)
 	switch {
-	case r.missedAt != 0 && c.now >= c.unheardAt(r):
+	case unheard && c.standing(r) == majority: // most members answer again, so witnesses decide
+		return c.withdrawSilence(r, reason.Lapsed{After: c.now - r.missedAt})
+	case unheard:
 		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, reason.Unheard{For: c.now - r.missedAt}, c.cfg.Self)
 	case c.cfg.SuspicionLapse > 0 && c.now >= r.suspicion.since+c.cfg.SuspicionLapse:
 		c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.Lapsed{After: c.cfg.SuspicionLapse})

@@ -68,10 +68,17 @@ func (c *Core) answersAgain(r *row) {
 		c.effects = append(c.effects, Reconcile{r.target()})
 		c.touch(r)
 	case r.phase == phaseAccused:
-		r.lost = false
 		c.touch(r)
-		if s := r.suspicion; len(s.accusers)+len(s.testimonies) == 0 {
-			c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.AnswersAgain)
-		}
+		c.withdrawSilence(r, reason.AnswersAgain)
 	}
+}
+
+// withdrawSilence discards the roll call's result about an accused member, and reports whether that ends the suspicion.
+func (c *Core) withdrawSilence(r *row, why reason.Reason) bool {
+	r.missedAt, r.lost = 0, false
+	if s := r.suspicion; len(s.accusers)+len(s.testimonies) > 0 {
+		return false
+	}
+	c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, why)
+	return true
 }
