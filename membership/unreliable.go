@@ -7,7 +7,7 @@ import (
 )
 
 // A member that receives only a fifth of its packets still learns of every accusation, because gossip is repeated, and
-// refutes it. It stays alive, and requests to it time out. The symptom is repeated accusations by different members. A
+// refutes it. It stays alive, and requests to it time out. The symptom is repeated accusations. A
 // slow member has the same symptom, and so does one whose accusers are at fault. So a witness that sees the symptom
 // runs an extended ("patient") probe: many pings, with late acks counted. If most go unanswered while control probes
 // are answered in time, it tells all members. A quorum of such reports puts the member on probation in every view
@@ -21,8 +21,7 @@ const (
 	blameWindow = 120
 	// maxBlames bounds how many accusers of one member are remembered.
 	maxBlames = 16
-	// enoughBlamers is how many different recent accusers trigger an extended probe. In a large cluster, most
-	// accusations come from the member's two neighbors in the ring.
+	// enoughBlamers is how many different recent accusers make a member widely accused.
 	enoughBlamers = 3
 	// patientEvery is the minimum number of probe intervals between extended probes of a member. It doubles each time
 	// the member answers, up to maxPatientDoublings times, so that a permanently slow member is not probed constantly.
@@ -48,6 +47,8 @@ const (
 type blame struct {
 	accuser string
 	at      time.Duration
+	inc     uint32
+	again   bool // the member had refuted another recent accusation
 	lossy   bool // in a witness's report: some pings were answered, so the link is not simply cut
 }
 
@@ -98,7 +99,10 @@ func (c *Core) blamed(r *row, accuser string) {
 		return
 	}
 	p := &r.past
-	if p.blames = c.renew(p.blames, blame{accuser: accuser, at: c.now}); len(p.blames) == 1 {
+	entry := blame{accuser: accuser, at: c.now, inc: r.suspicion.inc}
+	entry.again = slices.ContainsFunc(p.blames, func(b blame) bool { return b.inc < entry.inc && c.lately(b) })
+	p.blames = c.renew(p.blames, entry)
+	if len(p.blames) == 1 && !entry.again {
 		p.patient.answered = 0 // it was healthy in between
 	}
 }
@@ -129,10 +133,17 @@ func (c *Core) blamers(r *row) []string {
 	return nil
 }
 
+// oftenAccused reports whether r deserves an extended probe. One accuser can be enough, because in a large cluster most
+// accusations come from the member's neighbors in the ring.
+func (c *Core) oftenAccused(r *row) bool {
+	repeated := func(b blame) bool { return b.again && c.lately(b) && c.unaccused(b.accuser) != nil }
+	return slices.ContainsFunc(r.past.blames, repeated) || c.blamers(r) != nil
+}
+
 // mayDoubt reports whether this node may testify that r is unreliable. It may not if many members are widely accused or
 // failing, which indicates a network fault.
 func (c *Core) mayDoubt(r *row) bool {
-	if c.blamers(r) == nil || c.condition != Connected || !slices.Contains(c.panel(r, 0).witnesses, c.self) {
+	if !c.oftenAccused(r) || c.condition != Connected || !slices.Contains(c.panel(r, 0).witnesses, c.self) {
 		return false
 	}
 	many := 0
@@ -144,13 +155,13 @@ func (c *Core) mayDoubt(r *row) bool {
 	return many <= max(1, c.heldCount()/10) && !c.manyFell(c.now, true)
 }
 
-// doubtful starts an extended probe of r, which has just refuted, if many members have recently accused it.
+// doubtful starts an extended probe of r, which has just refuted, if it is often accused.
 func (c *Core) doubtful(r *row) {
 	p := &r.past.patient
 	if c.inMassFailure() || p.underWay && c.now-p.at < patientTakes {
 		return
 	}
-	if p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || c.blamers(r) == nil {
+	if p.at != 0 && c.now-p.at < patientEvery<<p.answered*c.cfg.Verdicts.ProbeInterval || !c.oftenAccused(r) {
 		return
 	}
 	underWay := 0
@@ -225,7 +236,7 @@ func (c *Core) mayGoOnProbation(r *row) bool {
 
 func (c *Core) addDoubt(r, witness *row, in Doubt) {
 	if c.mayGoOnProbation(r) && c.panel(r, 0).admits(witness) {
-		r.past.doubts = c.renew(r.past.doubts, blame{witness.fact.name, c.now, in.Answers > 0})
+		r.past.doubts = c.renew(r.past.doubts, blame{accuser: witness.fact.name, at: c.now, lossy: in.Answers > 0})
 		c.decideUnreliable(r, in)
 	}
 }

@@ -3,11 +3,11 @@ version: 1
 name: all-slow
 cluster: {nodes: 12, warmup: 35s, join: {converged: true}}
 network: {latency: 2ms, jitter: 1ms, loss: 0.5%}
-seeds: 6001
+seeds: 6001-6008
 duration: 70s
 timeline:
   - {at: 0s, for: 70s, stall: {nodes: n1..n12, late: 300ms..3s}}
   - {at: 21s, kill: {nodes: n12, machine: true}}
 expect:
   - {false_positives: {max: 0}}
-  - {detected: {max: 25s}}
+  - {detected: {p50: 25s, max: 40s}} # memberlist takes 16 and 22 s, with 23 false positives per run

@@ -133,3 +133,26 @@ func FuzzMessages(f *testing.F) {
 		}
 	})
 }
+
+type strainedHost struct {
+	*host
+	strained bool
+}
+
+func (*strainedHost) Known() int       { return 100 }
+func (h *strainedHost) Strained() bool { return h.strained }
+
+func TestSummaryWaitsOutAnOverload(t *testing.T) {
+	m, inner := newMonitor()
+	h, now := &strainedHost{inner, true}, time.Now()
+	m.host, m.summaries.unsent, m.summaries.own.Loss = h, true, 50
+	m.shareSummaries(now)
+	if len(h.posts) != 0 {
+		t.Fatal("an overloaded node gossiped its summary")
+	}
+	h.strained = false
+	m.shareSummaries(now.Add(101 * summaryEvery))
+	if len(h.posts) != 1 {
+		t.Errorf("%d summaries after the overload, want 1", len(h.posts))
+	}
+}

@@ -212,7 +212,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 		case member.State == membership.Suspect && now.Sub(p.due) < 30*m.cfg.ProbeInterval:
 		case member.Via != "" && p.reported.Silent(): // the detector's probes will notice when the link works again
 		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
-		case member.State == membership.Failed && p.reported == 0 && !m.sampledFor(member.Name, view.Len()):
+		case m.inTrouble(member, now) && p.reported == 0 && !m.sampledFor(member.Name, view.Len()):
 		case member.Via != "" && !p.State.Silent() && now.Sub(m.cutTestedAt) < spacing:
 		default:
 			if member.Via != "" {
@@ -231,10 +231,16 @@ func (m *Monitor) startDueTest(now time.Time) {
 	}
 }
 
-// sampledFor reports whether this node is one of about maxFanOut that test the link to a failed member. Every node may
-// hear that member, and their tests would flood it.
+// inTrouble reports whether the member is failed, or has just been suspect although no cut link explains that.
+func (m *Monitor) inTrouble(member membership.Member, now time.Time) bool {
+	accused := member.Incarnation > 1 && now.Sub(member.Since) < 30*m.cfg.ProbeInterval
+	return member.State == membership.Failed || accused && member.Via == ""
+}
+
+// sampledFor reports whether this node is one of the few that test the link to a member in trouble. Every node may have
+// a reason to, and their tests would flood it.
 func (m *Monitor) sampledFor(member string, members int) bool {
-	return crc32.ChecksumIEEE([]byte(m.host.Name()+"\x00"+member))%uint32(members) < maxFanOut
+	return members <= maxFanOut || crc32.ChecksumIEEE([]byte(m.host.Name()+"\x00"+member))%uint32(members) < maxFanOut/2
 }
 
 // cutSpacing is the time between first tests of links that the detector has found cut. It grows with their number,

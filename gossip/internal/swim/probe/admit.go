@@ -44,7 +44,7 @@ func (e *Prober) admitSoon(ctx context.Context, subject membership.Target, pl pl
 }
 
 func (pl plan) class() budget.Class {
-	if pl.background {
+	if pl.background && !pl.urgent {
 		return budget.Evidence
 	}
 	return budget.Probe

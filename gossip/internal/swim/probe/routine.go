@@ -56,6 +56,7 @@ func (p *probe) conclude(m membership.Member) {
 	slowdown := time.Duration(1 + p.node.Health())
 	earliest := max(p.cfg.ProbeInterval*4/5, p.relaysAt+p.cfg.ProbeTimeout) * slowdown
 	latest := max(p.cfg.ProbeInterval, p.timeout(m.Name)+p.cfg.ProbeTimeout*3/2) * slowdown
+	p.insist()
 	p.await(earliest, p.isAnswered)
 	p.await(latest, func() bool { return p.answered || p.nacked() && !p.tcp.open })
 	if p.tcp.open { // the host is up, and the process may be slow
@@ -66,6 +67,24 @@ func (p *probe) conclude(m membership.Member) {
 	}
 	if p.nacked() || len(p.asked) < 2 && p.soleSurvivor() {
 		p.accuse(m)
+	}
+}
+
+// insistentPings reach a member that loses four packets in five in nine probes of ten.
+const insistentPings = 10
+
+// insist schedules more pings for a member that has just refuted. Another wrong accusation would cost every node more
+// than they cost this one. They are left out if the host accepts a connection, because a slow process loses none.
+func (p *probe) insist() {
+	if !p.cfg.PeerTable.RefutedWithin(p.subject.Name, 60*p.cfg.ProbeInterval) {
+		return
+	}
+	for i := range time.Duration(insistentPings) {
+		p.at(p.elapsed()+i*p.cfg.ProbeTimeout/(2*insistentPings), p.ifAffordable(func() {
+			if !p.tcp.open {
+				p.ping()
+			}
+		}))
 	}
 }
 
@@ -102,7 +121,7 @@ func (e *Prober) AnswersPing(ctx context.Context, m membership.Member, timeout t
 
 // answers repeats an incomplete probe.
 func (e *Prober) answers(ctx context.Context, m membership.Member, timeout time.Duration, pl plan) bool {
-	pl.background = true
+	pl.background, pl.urgent = true, e.cfg.PeerTable.Held() <= smallCluster
 	for {
 		p := e.admit(ctx, ctx, target(m), pl)
 		if p == nil {
