@@ -269,7 +269,7 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 		}
 	}
 	if crashes == 0 {
-		return Outcome{Text: "No crash was observable by any node. A link that loses 50% or more counts as cut."}
+		return Outcome{Text: "Not measured: every observer was stopped, paused or cut off. A link that loses 50% or more counts as cut."}
 	}
 	slices.Sort(values)
 	return judgeTimes(d, values, crashes, watched)

@@ -89,7 +89,8 @@ func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
 			f.Kind, f.Word = "good", "Better:"
 		case row.Real:
 			f.Kind, f.Word = "bad", "Worse:"
-		case h.count != "", h.row == "brief_outage_verdicts", h.row == "host_detection_p50":
+		case h.count != "", h.row == "brief_outage_verdicts",
+			h.row == "host_detection_p50" && max(row.A, row.B) > 1.25*min(row.A, row.B):
 			f.Word = "May be chance:"
 		default:
 			continue
@@ -218,12 +219,29 @@ func labelList(labels []string) string {
 	return strings.Join(shown, ", ")
 }
 
-// sweepPoints says why the first failing point fails.
+// sweepPoints says why the first failing point fails, and what goes wrong in the added faults.
 func sweepPoints(s *result.Sweep) (points []finding) {
 	if i := slices.IndexFunc(s.Points, func(p result.Arm) bool { return !p.Result.Holds() && !p.Result.Partial }); i >= 0 {
 		checks := s.Points[i].Result.Checks
 		if k := slices.IndexFunc(checks, func(c oracle.Outcome) bool { return !c.Holds }); k >= 0 {
 			points = append(points, finding{Kind: "bad", Word: "Fails:", Text: fmt.Sprintf("%s misses \"%s\". %s", s.Points[i].Label, checks[k].Expected, checks[k].Text)})
+		}
+	}
+	for _, cost := range []struct{ metric, text string }{
+		{"undetected", "With %s, the added dead host is not always detected."},
+		{"false_alarms", "With %s, the added faults cause false positives."},
+	} {
+		var labels []string
+		for _, p := range s.Points {
+			if p.Extra == nil {
+				continue
+			}
+			if c, _ := countOf(&p.Extra.Summary, cost.metric); c.Total > 0 {
+				labels = append(labels, p.Label)
+			}
+		}
+		if len(labels) > 0 {
+			points = append(points, finding{Kind: "bad", Word: "Cost:", Text: fmt.Sprintf(cost.text, labelList(labels))})
 		}
 	}
 	return points

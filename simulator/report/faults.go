@@ -92,7 +92,7 @@ func (s *sheet) faults(rows []faultRow) {
 					at = ""
 				}
 			}
-			at, left, indent = "", wrap(row.arm, second-2), "  "
+			at, left, indent = "", wrap(strings.ReplaceAll(row.arm, ",", ", "), second-2), "  "
 		}
 		var right []string
 		for _, text := range row.Result {
