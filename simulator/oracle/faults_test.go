@@ -1,0 +1,43 @@
+package oracle
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"heartbeat/membership"
+)
+
+func TestFaultsOverlapUntilTheySettle(t *testing.T) {
+	j := judge(t, `cluster: {nodes: 4}
+duration: 100s
+timeline:
+  - {at: 1s, for: 10s, pause: n1}
+  - {at: 12s, kill: n4}
+`, time.Minute)
+	for _, o := range []Observation{
+		{At: 7 * time.Second, Observer: 1, Subject: 0, Kind: membership.ChangeFailed},
+		{At: 13 * time.Second, Observer: 1, Subject: 0, Kind: membership.ChangeJoined},
+		{At: 15 * time.Second, Observer: 1, Subject: 3, Kind: membership.ChangeFailed},
+		{At: 90 * time.Second, Observer: 2, Subject: 0, Kind: membership.ChangeFailed}, // long after both
+	} {
+		if err := j.Observe(o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err := j.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	once := func(n Number) Delays { return Delays{Count: 1, Median: n, Max: n} }
+	want := []FaultResult{
+		{Step: NoFault, Lasted: 100, Bystanders: Side{Verdicts: 1, Running: 1, False: 1, Failed: once(90), Stuck: 1}},
+		{Step: 0, Lasted: 10, Repaired: true, Watched: 89, Overlaps: []int{1}, Reverse: Side{Listed: 3},
+			Victims: Side{Verdicts: 1, Running: 1, False: 1, Failed: once(6), Back: once(2), Listed: 2}},
+		{Step: 1, Lasted: 88, Overlaps: []int{0}, Victims: Side{Verdicts: 1, Failed: once(3), Listed: 2}},
+	}
+	if diff := cmp.Diff(want, got.Faults); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
