@@ -40,7 +40,7 @@ func main() {
 		return
 	}
 	replayer := flag.String("simulator", "bin/"+simulator.ReplayerName, "`executable` for exact replay; without it, runs are statistical")
-	nodes := flag.String("nodes", "3,10,30,100", "cluster `sizes`")
+	nodes := flag.String("nodes", "3,10,30,100", "cluster `sizes` of the plots; the table has the one nearest to 30")
 	more := flag.Int("more", 1, "run this many `times` the default seeds: 15 up to 10 nodes, 10 up to 30, and 2 above")
 	only := flag.String("only", "", "run only the situations whose name matches this `regexp`, and draw no plots")
 	out := flag.String("out", "reports/compare", "`directory` for results, scenarios and table.md")
@@ -63,14 +63,15 @@ func main() {
 	check(err)
 	for text := range strings.SplitSeq(*nodes, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(text))
-		if err != nil || n < 3 {
-			log.Fatalf("-nodes: %q is not a size of at least 3", text)
+		if err != nil || n < 2 {
+			log.Fatalf("-nodes: %q is not a size of at least 2", text)
 		}
 		c.sizes = append(c.sizes, n)
 	}
 	c.sizes = slices.Compact(slices.Sorted(slices.Values(c.sizes)))
 
-	table := c.table()
+	distance := func(nodes int) int { return max(nodes-30, 30-nodes) }
+	table := c.table(slices.MinFunc(c.sizes, func(a, b int) int { return distance(a) - distance(b) }))
 	if len(c.results) == 0 {
 		log.Fatalf("-only %s matches no situation at these sizes", *only)
 	}
@@ -108,7 +109,7 @@ func (c *comparison) seeds(nodes int) int {
 
 func (c *comparison) sizesOf(s situation) []int {
 	if s.sizes != nil {
-		return slices.DeleteFunc(slices.Clone(s.sizes), func(n int) bool { return !slices.Contains(c.sizes, max(n, 3)) })
+		return slices.DeleteFunc(slices.Clone(s.sizes), func(n int) bool { return !slices.Contains(c.sizes, n) })
 	}
 	return slices.DeleteFunc(slices.Clone(c.sizes), func(n int) bool { return n < s.minNodes })
 }
@@ -155,44 +156,23 @@ func (c *comparison) result(s situation, nodes int, arm string) *result.Result {
 	return r
 }
 
-// table has a column for each size, and the arms side by side in each cell. Two nodes share the column of three.
-func (c *comparison) table() string {
+// table has a row for each measure at one size, and a column for each arm. The plots show the other sizes.
+func (c *comparison) table(size int) string {
 	var b strings.Builder
-	b.WriteString("| Situation | Measure |")
-	for _, nodes := range c.sizes {
-		fmt.Fprintf(&b, " %d nodes, %d runs |", nodes, c.seeds(nodes))
-	}
-	fmt.Fprintf(&b, "\n|---|---|%s\n", strings.Repeat("--:|", len(c.sizes)))
-	previous := ""
-	rows := func(s situation, title string, text func(nodes int, arm string) string) {
-		cells := make([]string, len(c.sizes))
-		for _, nodes := range c.sizesOf(s) {
-			var values []string
-			for _, arm := range arms {
-				values = append(values, text(nodes, arm))
-			}
-			cells[slices.Index(c.sizes, max(nodes, 3))] = strings.Join(values, "/")
-		}
-		if len(c.sizesOf(s)) > 0 {
-			heading := s.title
-			if heading == previous {
-				heading = ""
-			}
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", heading, title, strings.Join(cells, " | "))
-			previous = s.title
-		}
-	}
+	fmt.Fprintf(&b, "| Situation (%d nodes, %d runs) | Measure | %s |\n", size, c.seeds(size), strings.Join(arms, " | "))
+	fmt.Fprintf(&b, "|---|---|%s\n", strings.Repeat("--:|", len(arms)))
 	for _, s := range situations {
-		if !c.only.MatchString(s.name) {
+		if !c.only.MatchString(s.name) || !slices.Contains(c.sizesOf(s), size) {
 			continue
 		}
+		heading := s.title
 		for _, m := range s.measures {
-			rows(s, m.title, func(nodes int, arm string) string { return m.text(c.result(s, nodes, arm)) })
-		}
-		if s.name == slow.name {
-			rows(s, bytesSent.title+" after the first 20 s", func(nodes int, arm string) string {
-				return fmt.Sprintf("%.0f", byteRateAfter(c.result(slowStart, nodes, arm), c.result(slow, nodes, arm)))
-			})
+			fmt.Fprintf(&b, "| %s | %s |", heading, m.title)
+			for _, arm := range arms {
+				fmt.Fprintf(&b, " %s |", m.text(c.result(s, size, arm)))
+			}
+			b.WriteString("\n")
+			heading = ""
 		}
 	}
 	return b.String()
@@ -225,7 +205,7 @@ func (c *comparison) plots() map[string]string {
 	return map[string]string{
 		"pauses.svg": draw("One host is frozen: runs with a false positive, percent", freezes...),
 		"load.svg": draw("Payload bytes sent per node and second, UDP and TCP",
-			bySize("Idle", idle, byteRate), bySize("10% slow nodes", slow, byteRate)),
+			bySize("Idle", idle, byteRate), bySize("A third of the hosts lose power", deadZone, byteRate)),
 		"detection.svg": draw("A host loses power: median seconds until each node notices",
 			bySize("Unreachable (memberlist: failed)", powerLoss, median("unreachable")), bySize("Failed", powerLoss, median("detection"))),
 	}

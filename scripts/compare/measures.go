@@ -56,7 +56,7 @@ func times(r *result.Result, name string) oracle.TimeSummary {
 
 func seconds(n oracle.Number) string {
 	if n.Never() {
-		return "never"
+		return "not within the run"
 	}
 	return fmt.Sprintf("%.2f", float64(n))
 }
@@ -77,10 +77,4 @@ func mean(r *result.Result, value func(*oracle.RunResult) float64) float64 {
 // byteRate is the UDP and TCP payload sent per node and second.
 func byteRate(r *result.Result) float64 {
 	return mean(r, func(run *oracle.RunResult) float64 { return float64(run.Load.UDP.BytesOut + run.Load.TCP.BytesOut) })
-}
-
-// byteRateAfter is the byteRate of the part of whole that follows start, a shorter run of the same scenario.
-func byteRateAfter(start, whole *result.Result) float64 {
-	from, to := float64(start.Scenario.End), float64(whole.Scenario.End)
-	return (byteRate(whole)*to - byteRate(start)*from) / (to - from)
 }

@@ -50,14 +50,15 @@ func pause(length time.Duration, host bool) func(int) string {
 const slowNodes = "at: 0s, for: %s, stall: {nodes: 10%%, late: 500ms..2500ms}"
 
 var (
-	detection = []measure{timeTo("unreachable", 50), timeTo("unreachable", 99), timeTo("failed", 50), timeTo("failed", 99)}
-	partial   = []measure{falsePositives, needlessWithdrawals, packetsSent, bytesSent}
+	detection = []measure{timeTo("unreachable", 50), timeTo("failed", 50), timeTo("failed", 99)}
+	partial   = []measure{falsePositives, packetsSent}
 
 	idle = situation{name: "idle", title: "Idle for 2 min", body: timeline("120s"), measures: []measure{packetsSent, bytesSent}}
 	slow = situation{name: "slow", title: "10% of the nodes read 0.5 to 2.5 s late for 2 min", minNodes: 10,
-		body: timeline("120s", fmt.Sprintf(slowNodes, "120s")), measures: []measure{falsePositives, needlessWithdrawals, packetsSent, bytesSent}}
-	// slowStart is the beginning of slow, whose traffic is subtracted to get the steady state.
-	slowStart = situation{name: "slow-start", minNodes: 10, body: timeline("20s", fmt.Sprintf(slowNodes, "20s"))}
+		body: timeline("120s", fmt.Sprintf(slowNodes, "120s")), measures: []measure{falsePositives, needlessWithdrawals, packetsSent}}
+	deadZone = situation{name: "dead-zone", title: "A third of the hosts lose power (the next 30 s)", minNodes: 10,
+		body:     timeline("30s", "at: 0s, kill: {nodes: 33%, machine: true}"),
+		measures: []measure{timeTo("failed", 50), timeTo("failed", 99), packetsSent}}
 	powerLoss = situation{name: "power-loss", title: "A host loses power",
 		body: timeline("25s", "at: 1s, kill: {nodes: one, machine: true}"), measures: detection}
 )
@@ -65,7 +66,6 @@ var (
 // situations are the rows of the table.
 var situations = []situation{
 	{name: "kill", title: "A process is killed", body: timeline("25s", "at: 1s, kill: {nodes: one}"), measures: detection},
-	{name: "kill", title: "One of two processes is killed", sizes: []int{2}, body: timeline("40s", "at: 1s, kill: {nodes: one}"), measures: detection},
 	{name: "kill-after-churn", title: "A process is killed after most nodes have restarted", sizes: []int{10},
 		body:     timeline("45s", "at: 0s, restart: {nodes: n3..n10, graceful: true, down: 1s, stagger: 2s}", "at: 20s, kill: {nodes: one}"),
 		measures: detection},
@@ -79,7 +79,7 @@ var situations = []situation{
 	{name: "rack", title: "A rack (a fifth of the nodes) is cut off for 4 s", minNodes: 10, body: cut(5), measures: []measure{runsWithVerdict}},
 	{name: "site", title: "A site (a third of the nodes) is cut off for 4 s", body: cut(3), measures: []measure{runsWithVerdict}},
 	{name: "tcp-only", title: "Only TCP passes, and a host loses power",
-		body:     timeline("60s", "at: 1s, for: 59s, link: {from: all, to: all, cut: true, only: udp}", "at: 16s, kill: {nodes: one, machine: true}"),
+		body:     timeline("150s", "at: 1s, for: 149s, link: {from: all, to: all, cut: true, only: udp}", "at: 16s, kill: {nodes: one, machine: true}"),
 		measures: []measure{falsePositives, timeTo("failed", 50), timeTo("failed", 99)}},
 	{name: "half-reachable", title: "One host cannot reach 60% of the others for 2 min", sizes: []int{10, 30}, measures: partial,
 		body: func(nodes int) string { return cutLinks(1, 1, 2, 1+nodes*6/10) }},
@@ -90,10 +90,7 @@ var situations = []situation{
 	{name: "lossy", title: "20% of the packets are lost for 1 min", sizes: []int{10, 30},
 		body: timeline("60s", "at: 0s, for: 60s, link: {from: all, to: all, loss: 20%}"), measures: []measure{falsePositives, needlessWithdrawals, packetsSent}},
 	slow,
-	{name: "mass-power-loss", title: "10% of the hosts lose power (the next 30 s)", minNodes: 10,
-		body: timeline("30s", "at: 0s, kill: {nodes: 10%, machine: true}"), measures: []measure{timeTo("failed", 50), timeTo("failed", 99), bytesSent}},
-	{name: "while-split", title: "A split in half (its first minute)",
-		body: timeline("60s", "at: 0s, for: 60s, partition: {shape: halves}"), measures: []measure{bytesSent}},
+	deadZone,
 	{name: "split", title: "A split in half for 1 min, and the next 30 s",
 		body: timeline("90s", "at: 0s, for: 60s, partition: {shape: halves}"), measures: []measure{falsePositives, bytesSent, healing}},
 	idle,
