@@ -17,10 +17,10 @@ import (
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	const previous = "1c039c0"
+	const previous = "ddfbeb0"
 	source, old := buildCommit(t, previous)
 	oldPackages := t.TempDir()
-	buildPackagesFrom(t, source, old, oldPackages, "0.4.0")
+	buildPackagesFrom(t, source, old, oldPackages, "0.5.0")
 	tutorial, err := os.ReadFile(filepath.Join(source, "docs/tutorial.md"))
 	if err != nil {
 		t.Fatal(err)

@@ -17,11 +17,11 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three voters with services, open sessions and a held lead are upgraded from 0.2.0 or 0.4.0 one at a time, and
+// Three voters with services, open sessions and a held lead are upgraded from 0.2.0, 0.4.0 or 0.5.0 one at a time, and
 // downgraded again. Each version adds state that the other must read, from the network and from disk.
 func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 	testtier.System(t)
-	for _, commit := range []string{firstWithServices, "1c039c08"} {
+	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0"} {
 		_, old := buildCommit(t, commit)
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
