@@ -189,7 +189,7 @@ type BudgetStats struct {
 	Granted, Postponed map[string]uint64
 	// Sockets is the number of connections that probes hold or are opening.
 	Sockets int
-	// Congested means that the budget is at its floor, and MassFailure that many suspects are handled as one event.
+	// Congested means that the budget is lowered, and MassFailure that many suspects are handled as one event.
 	Congested, MassFailure bool
 }
 

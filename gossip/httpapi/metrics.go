@@ -127,7 +127,7 @@ var (
 	descGranted     = describe("budget_granted_packets_total", "Packets that the detector's budget allowed, by priority.", "class")
 	descPostponed   = describe("budget_postponed_total", "Requests that the detector's budget delayed or refused, by priority.", "class")
 	descSockets     = describe("budget_sockets", "TCP connections that probes hold or are opening.")
-	descCongested   = describe("budget_congested", "1 while congestion keeps the detector's budget at its floor.")
+	descCongested   = describe("budget_congested", "1 while congestion lowers the detector's budget.")
 	descMassFailure = describe("mass_failure", "1 while many suspects are handled as one event.")
 	descUserAlone   = describe("user_packets_total", "Packets sent only for heartbeat messages, because memberlist's packets were full.")
 	descSentBytes   = describe("gossip_sent_bytes_total", "Bytes of UDP payload sent, by message type.", "type")
