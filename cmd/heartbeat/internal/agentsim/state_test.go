@@ -158,12 +158,14 @@ func (s *state) checkTraffic(observer, h *host, i gossip.Instance) {
 	const limit = 30 // for checks, verdicts and gossip
 	now, drain, listed := s.now(), s.of[h.index].values[drained], i.Serving && !i.FailOpen
 	unhealthy := h.web == nil && now-h.webSince > limit || drain.is("true") && now-drain.since > limit
+	m, _ := observer.agent.member(h)
+	looksFrozen := m.State == membership.Failed && h.lastPaused > s.of[h.index].agreed // see reference/services.md
 	switch {
 	case now-max(h.lastOn, observer.lastBadLink, observer.lastPaused) > limit:
 		s.expect(deadUnlisted, !listed, "%s lists %s, which is off since %.1f", observer, h, h.lastOn)
 	case unhealthy && observer.steady(limit) && h.steady(limit):
 		s.expect(unhealthyUnlisted, !listed, "%s lists %s as %v", observer, h, i.State)
-	case s.onlyAgentsRestarted(h):
+	case s.onlyAgentsRestarted(h) && !looksFrozen:
 		s.expect(restartUnseen, i.Serving, "%s omits %s: %v %s", observer, h, i.State, i.Reason)
 	}
 }
