@@ -43,3 +43,17 @@ func TestMinorityOfAYoungClusterSaysSo(t *testing.T) {
 		}
 	})
 }
+
+func TestNewcomerLearnsOfItsSeedsSuspects(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 4, nil)
+		time.Sleep(10 * time.Second)
+		f.powerOff(3)
+		f.awaitState(10*time.Second, "n4", membership.Suspect)
+		f.add(false)
+		if m, known := f.nodes[3].View().Member("n4"); !known || m.State == membership.Alive {
+			t.Errorf("the newcomer has n4 as %v", m.State)
+		}
+		f.awaitState(30*time.Second, "n4", membership.Failed)
+	})
+}

@@ -117,12 +117,17 @@ func (a *agent) remember(ctx context.Context) {
 		for _, s := range a.savers.all() {
 			s.Schedule()
 		}
-		return !hasNewcomer(view) // no event reports that it has entered the stable view
+		if hasNewcomer(view) { // no event reports that it has entered the stable view
+			time.AfterFunc(stableWithin, a.savers.members.Schedule)
+		}
+		return true
 	})
 }
 
+// stableWithin is membership's StableAfter with its rounding.
+const stableWithin = 34 * time.Second
+
 func hasNewcomer(view *membership.View) bool {
-	const stableWithin = 35 * time.Second
 	for m := range view.All() {
 		if !m.Local && m.State == membership.Alive && time.Since(m.Since) < stableWithin {
 			return true
