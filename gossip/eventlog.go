@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/rs/zerolog"
 
@@ -57,5 +58,14 @@ func (n *Node) logChange(c membership.Change) {
 	if len(c.By) > 0 {
 		ev = ev.Strs("by", c.By)
 	}
-	ev.Str("member", c.Member.Name).Stringer("addr", c.Member.Addr).Msg(c.Reason)
+	ev.Str("member", c.Member.Name).Stringer("addr", c.Member.Addr).Msg(changeText(c))
+}
+
+// changeText names the member, because many log viewers show only the message.
+func changeText(c membership.Change) string {
+	kind := c.Kind.String()
+	if rest, ok := strings.CutPrefix(c.Reason, "it "+kind+" "); ok {
+		return c.Member.Name + " " + kind + " " + rest
+	}
+	return c.Member.Name + " " + kind + ": " + c.Reason
 }

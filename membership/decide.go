@@ -251,6 +251,9 @@ func (c *Core) convict(r *row, witnesses []testimony, reported bool) {
 		p = phaseFailed
 	}
 	why := reason.Verdict{Accusers: s.accusers, Witnesses: names, Within: last - s.since, Refused: s.refused, Stalled: s.stalled()}
+	if len(names) == 0 {
+		names = []string{c.cfg.Self}
+	}
 	c.turn(r, p, r.fact.inc, EntryVerdict, SourceRule, why, names...)
 	r.outSince = max(s.since, 1)
 	c.totals.tally.Verdicts++

@@ -85,7 +85,7 @@ func (c *Core) accused(in Accused) {
 		r.rumour = max(r.rumour, in.Incarnation)
 	case take:
 		var why reason.Reason = reason.Accused{By: in.Accuser}
-		if in.Accuser == c.cfg.Self {
+		if in.Accuser == c.cfg.Self && !in.Unprobed {
 			why = reason.OwnProbeUnanswered
 		}
 		note := why
@@ -213,7 +213,7 @@ func (c *Core) takeTestimonies(r *row, in Findings) {
 			continue
 		}
 		if c.spend(w) && c.addTestimony(r, in.Incarnation, testimony{witness: name, refused: refused}, reason.None) && r.fact.state.held() {
-			c.suspect(r, phaseAccused, in.Incarnation, name, reason.Accused{By: name})
+			c.suspect(r, phaseAccused, in.Incarnation, name, reason.Witnessed{By: name})
 		}
 	}
 }

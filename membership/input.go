@@ -39,6 +39,9 @@ type Accused struct {
 	Incarnation uint32
 	Accuser     string
 	Source      Source // SourceInbound, or SourceOutbound for this node's own and relayed ones
+	// Unprobed says that no unanswered probe is known behind an accusation in this node's name. memberlist also makes
+	// one when it merges the state of a node that suspects the member.
+	Unprobed bool
 }
 
 // Refuted reports that the tap saw an alive message about the subject. If the incarnation is higher than the known one,

@@ -82,5 +82,6 @@ func (j *journal) since(from, epoch time.Time) (entries []Entry) {
 func (s *slot) entry(epoch time.Time) Entry {
 	verdict, _ := s.why.(reason.Verdict)
 	return Entry{At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind,
-		Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused}
+		Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused,
+		NoQuorum: s.kind == EntryVerdict && len(verdict.Witnesses) == 0}
 }

@@ -192,7 +192,7 @@ func (n *node) receive(m rumor) {
 	case Alive:
 		n.step(Refuted{m.about.name, m.inc})
 	case Suspect:
-		n.step(Accused{m.about.name, m.inc, m.by, SourceInbound})
+		n.step(Accused{Subject: m.about.name, Incarnation: m.inc, Accuser: m.by, Source: SourceInbound})
 	}
 	n.merge(m)
 }
@@ -225,7 +225,7 @@ func (n *node) merge(m rumor) {
 		}
 		n.peers[id].state, n.peers[id].inc, n.peers[id].by = Suspect, m.inc, m.by
 		n.accusers[id] = append(n.accusers[id], m.by)
-		n.step(Accused{name, m.inc, m.by, SourceOutbound})
+		n.step(Accused{Subject: name, Incarnation: m.inc, Accuser: m.by, Source: SourceOutbound})
 		timeout := n.cfg.LongestSuspicion
 		if len(n.accusers[id]) >= 3 || len(n.others(n.holds)) < 3 {
 			timeout = n.cfg.Verdicts.EngineTimeout

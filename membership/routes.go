@@ -1,6 +1,9 @@
 package membership
 
-import "maps"
+import (
+	"iter"
+	"maps"
+)
 
 // The owner finds the relays (rule 2). The core shows them in its views, and avoids sending over a cut link.
 
@@ -27,3 +30,6 @@ func (c *Core) setRoute(member, via string) {
 
 // relayed reports whether only a relay reaches the member.
 func (c *Core) relayed(m *row) bool { return c.table.via[m.fact.name] != "" }
+
+// Relayed yields the names of the members that have a [Member.Via], in no particular order.
+func (v *View) Relayed() iter.Seq[string] { return maps.Keys(v.via) }

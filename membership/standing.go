@@ -103,7 +103,7 @@ func (c *Core) jury(r *row) jury {
 	switch {
 	case j.standing != majority && !s.refused:
 	case j.needs == 0:
-		j.quorum = []testimony{{witness: c.cfg.Self, at: s.since, refused: true}}
+		j.quorum = []testimony{} // not nil: it may judge, although nobody confirms that
 	case len(counting) >= j.needs:
 		j.quorum = counting
 	}

@@ -145,7 +145,7 @@ func (s *story) accusation(c *caseInJournal) {
 		s.say("At %s %s probed all members, because few were answering: %s.%s It may be cut off itself: ask another node.", moment(c.silence.At), s.why.Node, inWords(c.silence), also)
 		return
 	}
-	s.say("Accused by %s at %s: it did not respond to %s.%s", first[0], moment(c.Accusers[0].At), first[0], also)
+	s.say("Accused by %s at %s.%s", first[0], moment(c.Accusers[0].At), also)
 }
 
 // findings tells what witnesses found.
@@ -154,7 +154,9 @@ func (s *story) findings(c *caseInJournal) {
 	if c.end != nil {
 		waits, has = "had to wait", "had"
 	}
-	if in := inTime(c.Testimonies); len(in) > 0 {
+	if in := inTime(c.Testimonies); slices.Equal(in, []string{s.why.Node}) {
+		s.say("%s's own probe got no answer, and no other witness confirmed that.", s.why.Node)
+	} else if len(in) > 0 {
 		who, whose := "witness "+in[0], "its"
 		if len(in) > 1 {
 			who, whose = "witnesses "+words.List(in), "their"
@@ -193,7 +195,11 @@ func (s *story) findings(c *caseInJournal) {
 func (s *story) decision(c *caseInJournal) {
 	took := span(c.end.At.Sub(c.Began))
 	if c.Outcome == kindVerdict {
-		s.say("Enough witnesses agreed, and %s's own last probe was not answered: the verdict came %s after the accusation.", s.why.Node, took)
+		if c.end.noQuorum {
+			s.say("The verdict came %s after the accusation, without a quorum of witnesses: %s.", took, inWords(c.end))
+		} else {
+			s.say("Enough witnesses agreed, and %s's own last probe was not answered: the verdict came %s after the accusation.", s.why.Node, took)
+		}
 		if c.end.refused {
 			s.say("The process is gone, so the short timeout verdict.restart applied: %s.", membership.ProcessGone)
 		}

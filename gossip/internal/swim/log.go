@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"log"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -62,6 +63,9 @@ type logBridge struct {
 // Write takes one line. It never fails.
 func (b *logBridge) Write(line []byte) (int, error) {
 	level, rest := engineLevel(line)
+	if misleading(rest) {
+		level = zerolog.DebugLevel
+	}
 	if level < b.to.GetLevel() || strings.HasSuffix(rest, b.expected) {
 		return len(line), nil
 	}
@@ -81,6 +85,13 @@ func (b *logBridge) Write(line []byte) (int, error) {
 	}
 	ev.Msg(msg)
 	return len(line), nil
+}
+
+// misleading reports whether a line would alarm an operator for no reason. memberlist's failures are not this node's
+// verdicts, and its goroutines still use the sockets that a clean stop has closed.
+func misleading(line string) bool {
+	failure := strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Marking ")
+	return failure || strings.Contains(line, net.ErrClosed.Error())
 }
 
 func (b *logBridge) admit() (suppressed int, pass bool) {

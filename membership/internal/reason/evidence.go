@@ -20,10 +20,15 @@ const (
 	HeldForTime        Plain = "its SWIM suspicion expired, but it stays suspect until the verdict timeout expires too"
 )
 
-// Accused is an accusation or a testimony of another node.
+// Accused is an accusation. The message does not say whether its sender probed the member or merged another's state.
 type Accused struct{ By string }
 
-func (r Accused) String() string {
+func (r Accused) String() string { return r.By + " suspects it" }
+
+// Witnessed is the testimony of another node.
+type Witnessed struct{ By string }
+
+func (r Witnessed) String() string {
 	return r.By + " got no answer from it"
 }
 

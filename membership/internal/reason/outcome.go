@@ -19,7 +19,7 @@ const ProcessGone = "its machine refuses packets for it"
 // ProcessStalled ends a failure that waited for verdict.stall.
 const ProcessStalled = "its host accepts connections, but the process does not reply"
 
-// Verdict is a failure that a quorum has confirmed.
+// Verdict is a failure that a quorum has confirmed. It has no Witnesses if this node was the only one left.
 type Verdict struct {
 	Accusers, Witnesses []string
 	Within              time.Duration // from the accusation to the last testimony
@@ -28,7 +28,9 @@ type Verdict struct {
 
 func (r Verdict) String() string {
 	s := fmt.Sprintf("confirmed by %s within %v", List(r.Witnesses), r.Within.Round(time.Millisecond))
-	if !r.Refused { // a refusal needs no controls
+	if len(r.Witnesses) == 0 {
+		s = "decided by this node alone, because no other witness is left"
+	} else if !r.Refused { // a refusal needs no controls
 		s += ", while other members answered them"
 	}
 	if len(r.Accusers) > 0 {

@@ -213,7 +213,10 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		}
 		t.accusedBySender(s, source)
 		book.Suspect(s.Node, s.Incarnation)
-		t.node.Offer(membership.Accused{Subject: s.Node, Incarnation: s.Incarnation, Accuser: s.From, Source: source})
+		t.node.Offer(membership.Accused{
+			Subject: s.Node, Incarnation: s.Incarnation, Accuser: s.From, Source: source,
+			Unprobed: s.From == t.cfg.Name && !t.missedPing(s.Node),
+		})
 		if inbound {
 			t.answerAccusation(s)
 		}

@@ -133,3 +133,20 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
 	t.node.Probed(p.member, time.Since(p.sent), true)
 }
+
+// longestProbe is how many probe intervals memberlist's probe lasts on the least healthy node, plus one for the gossip.
+const longestProbe = 9
+
+// missedPing reports whether a recent routine ping of the member has timed out.
+func (t *Tap) missedPing(member string) bool {
+	missed := func(p trip) bool {
+		if p.member != member {
+			return false
+		}
+		age := time.Since(p.sent)
+		return age >= t.cfg.ProbeTimeout && age <= longestProbe*t.cfg.ProbeInterval
+	}
+	t.trips.mu.Lock()
+	defer t.trips.mu.Unlock()
+	return slices.ContainsFunc(t.trips.open, missed) || slices.ContainsFunc(t.trips.overdue[:], missed)
+}
