@@ -67,5 +67,6 @@ func (n *Node) statusFacts() status.Facts {
 	stats := n.sessions().Stats()
 	facts.Sessions, facts.Pending = stats.Active+stats.Idle, stats.Pending
 	facts.Timing = "profile " + n.cfg.Profile + ", probe.interval " + n.cfg.ProbeInterval.String()
+	facts.AnyCut = len(slices.Collect(n.View().Relayed())) > 0
 	return facts
 }

@@ -2351,6 +2351,36 @@ components:
             `1h`.
           type: string
       type: object
+    Incident:
+      properties:
+        from:
+          description: One group of a cut, the failed members, or the members whose group is unknown.
+          items:
+            type: string
+          type: array
+        kind:
+          description: One of `broken`, `one-way`, `udp-blocked`, `failed`, `unknown`.
+          type: string
+        measured:
+          description: Number of links between the groups that were tested.
+          type: integer
+        message:
+          description: The incident in words.
+          type: string
+        relays:
+          description: The members that reach both groups.
+          items:
+            type: string
+          type: array
+        to:
+          description: The other group of a cut. In a one-way cut, it does not receive.
+          items:
+            type: string
+          type: array
+      required:
+      - kind
+      - message
+      type: object
     Info:
       properties:
         address_problem:
@@ -2943,7 +2973,7 @@ components:
           description: The reason in words.
           type: string
         reason:
-          description: One of `stopped`, `unreachable`, `no_report`, `unmeasured`, `inconclusive`.
+          description: One of `stopped`, `unreachable`, `no_report`, `unmeasured`, `unfinished`, `inconclusive`.
           type: string
       required:
       - reason
@@ -2956,6 +2986,14 @@ components:
           description: When the response was produced.
           format: date-time
           type: string
+        headline:
+          description: The incidents in one line. Absent unless links are cut or members have failed.
+          type: string
+        incidents:
+          description: Cuts between groups, then groups of failed members, then what is still unknown.
+          items:
+            $ref: '#/components/schemas/Incident'
+          type: array
         measured:
           description: Number of pairs of members for which there is evidence.
           type: integer
@@ -4429,6 +4467,14 @@ components:
         cluster:
           description: The cluster's name; empty if it has none.
           type: string
+        headline:
+          description: The incidents in one line. Absent unless links are cut or members have failed.
+          type: string
+        incidents:
+          description: Cuts between groups, then groups of failed members, then what is still unknown.
+          items:
+            $ref: '#/components/schemas/Incident'
+          type: array
         leads:
           description: As in GET /v1/leads.
           items:

@@ -35,13 +35,16 @@ type Links struct {
 	// Pairs is the matrix. With more than 64 members it has only entries that are not ok, and at most 4096.
 	Pairs        []LinkPair `json:"pairs"`
 	PairsOmitted int        `json:"pairs_omitted"`
+	// Headline describes the Incidents in one line. Both are empty unless links are cut or members have failed.
+	Headline  string     `json:"headline,omitempty"`
+	Incidents []Incident `json:"incidents,omitempty"`
 }
 
 // LinkProblem is a problem that one or more links share.
 type LinkProblem struct {
 	// State is broken, one-way, udp-blocked, tcp-blocked, lossy or slow.
 	State string `json:"state"`
-	// From and To are for people: names, a tag as key=value, or * for the other members.
+	// From and To are for people: names, a tag as key=value, a subnet, or * for the other members.
 	From        string   `json:"from"`
 	To          string   `json:"to"`
 	FromMembers []string `json:"from_members"`
@@ -60,7 +63,7 @@ type LinkProblem struct {
 
 // LinkUnknown names members whose links are not completely known.
 type LinkUnknown struct {
-	// Reason is stopped, unreachable, no_report, unmeasured or inconclusive.
+	// Reason is stopped, unreachable, no_report, unmeasured, unfinished or inconclusive.
 	Reason  string   `json:"reason"`
 	Members []string `json:"members"`
 	Message string   `json:"message"`
@@ -112,7 +115,7 @@ func (c *Client) Links(ctx context.Context) (*Links, error) {
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/links", nil, nil, &out))
 }
 
-// ProbeLinks has every member test its links now, which takes up to ten seconds.
+// ProbeLinks has every member test its links now, which takes up to a minute.
 func (c *Client) ProbeLinks(ctx context.Context) (*Links, error) {
 	var out Links
 	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/links/probe", nil, struct{}{}, &out))
@@ -178,6 +181,7 @@ func (s *Server) getLinks(r *http.Request, monitor *links.Monitor) (any, error) 
 		Node: s.cfg.Node.Info().Name, At: now.UTC(), Probed: probe, OK: d.OK(), Summary: linksSummary(d, len(members), now),
 		Members: members, Measured: d.Measured, Problems: []LinkProblem{}, Unknown: []LinkUnknown{}, Pairs: []LinkPair{},
 	}
+	out.Headline, out.Incidents = toIncidents(d.Incidents)
 	if d.Measured > 0 {
 		out.OldestMS = millis(now.Sub(d.Oldest))
 	}
@@ -222,6 +226,9 @@ func linksSummary(d link.Diagnosis, members int, now time.Time) string {
 	}
 	if unknown > 0 {
 		parts = append(parts, fmt.Sprintf("incomplete for %d of %d members", unknown, members))
+	}
+	if len(parts) == 0 {
+		parts = append(parts, "incomplete")
 	}
 	measured := fmt.Sprintf("%d of %d pairs measured", d.Measured, members*(members-1)/2)
 	if d.Measured > 0 {

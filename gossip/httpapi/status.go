@@ -15,6 +15,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/status"
 )
 
@@ -43,6 +44,9 @@ type Status struct {
 	// Sessions and PendingReleases are totals over the reporting members.
 	Sessions        int `json:"sessions"`
 	PendingReleases int `json:"pending_releases"`
+	// Headline describes the Incidents in one line. Both are empty unless links are cut or members have failed.
+	Headline  string     `json:"headline,omitempty"`
+	Incidents []Incident `json:"incidents,omitempty"`
 }
 
 // StatusProblem is something that needs an operator's attention. Programs should use Code and Args, not the texts.
@@ -163,6 +167,11 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 		Tasks: s.taskStatuses(leads.Leads),
 	}
 	findings := survey.Findings
+	if monitor, err := componentOf[*links.Monitor](s, FeatureLinks); err == nil {
+		incidents := monitor.Incidents(ctx, survey.AnyCut, survey.Silent)
+		out.Headline, out.Incidents = toIncidents(incidents)
+		findings = survey.Explained(incidents)
+	}
 	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.
 	if lacksRaftLeader(leads) {
 		var names []string
@@ -183,6 +192,9 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 		})
 	}
 	out.OK, out.Summary = summarize(findings)
+	if out.OK && len(out.Incidents) > 0 {
+		out.OK, out.Summary = false, "status incomplete"
+	}
 	WriteJSON(w, out)
 	return nil
 }

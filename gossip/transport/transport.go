@@ -278,6 +278,9 @@ func listenError(what string, ip netip.Addr, port int, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("cannot listen on %s %v: the port is in use by another process: %w", what, where, err)
+	case errors.Is(err, syscall.EADDRNOTAVAIL) && ip.Is4() && ip.IsLoopback():
+		return fmt.Errorf("cannot listen on %s %v: no interface of this machine has that address "+
+			"(macOS has only 127.0.0.1: use that with another port, or run `sudo ifconfig lo0 alias %v`): %w", what, where, ip, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("cannot listen on %s %v: no interface of this machine has that address: %w", what, where, err)
 	case errors.Is(err, syscall.EACCES):

@@ -50,6 +50,11 @@ func runLinks(t *testing.T, nodes int, seed uint64, network, fault string, f fun
 		}
 		text += "timeline:\n  - {" + fault + "}\n"
 	}
+	runLinkScenario(t, text, nodes, seed, f)
+}
+
+func runLinkScenario(t *testing.T, text string, nodes int, seed uint64, f func(linkRun)) {
+	t.Helper()
 	sc, err := scenario.Parse("links.yaml", []byte(text), scenario.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -82,10 +87,11 @@ func runLinks(t *testing.T, nodes int, seed uint64, network, fault string, f fun
 
 func (r linkRun) links(node int, probe bool) (links httpapi.Links, err error) {
 	method, path, start := http.MethodGet, "/v1/links", time.Now()
+	limit := 20 * time.Second
 	if probe {
-		method, path = http.MethodPost, "/v1/links/probe"
+		method, path, limit = http.MethodPost, "/v1/links/probe", time.Minute
 	}
-	if err = r.nodes[node].ask(r.ctx, method, path, struct{}{}, &links); time.Since(start) > 10*time.Second {
+	if err = r.nodes[node].ask(r.ctx, method, path, struct{}{}, &links); time.Since(start) > limit {
 		err = fmt.Errorf("it took %v", time.Since(start))
 	}
 	return links, err

@@ -111,7 +111,7 @@ routes:
   GET /v1/links: Get the state of the links between members. The node asks every member for its evidence. The HTTP
     status is 200 even if there are problems, so check `ok`. See diagnose.md.
   POST /v1/links/probe: Test the links between members now. Every member tests up to 32 links by UDP and TCP, which
-    takes up to ten seconds.
+    takes up to a minute.
   GET /v1/measurements: Get the pauses, loss and round-trip times that each member has measured.
 
 parameters:
@@ -557,6 +557,8 @@ fields:
   OverrideRequest:
     nodes: The 1 to 16 nodes that may lead.
   Status:
+    headline: The incidents in one line. Absent unless links are cut or members have failed.
+    incidents: Cuts between groups, then groups of failed members, then what is still unknown.
     cluster: The cluster's name; empty if it has none.
     ok: All live members have reported, and every problem is only advice.
     summary: One line for people.
@@ -569,7 +571,16 @@ fields:
     tasks: The declared leads, virtual IPs, jobs and templates, sorted by name.
     sessions: Open sessions on the reporting members.
     pending_releases: Ended sessions that no releaser has acknowledged, on the reporting members.
+  Incident:
+    kind: One of `broken`, `one-way`, `udp-blocked`, `failed`, `unknown`.
+    from: One group of a cut, the failed members, or the members whose group is unknown.
+    to: The other group of a cut. In a one-way cut, it does not receive.
+    relays: The members that reach both groups.
+    measured: Number of links between the groups that were tested.
+    message: The incident in words.
   Links:
+    headline: The incidents in one line. Absent unless links are cut or members have failed.
+    incidents: Cuts between groups, then groups of failed members, then what is still unknown.
     probed: The members tested their links for this request.
     ok: No link has a problem, and nothing is unknown.
     summary: One line for people.
@@ -595,7 +606,7 @@ fields:
     checked: When a test last found it.
     message: The problem in words.
   LinkUnknown:
-    reason: One of `stopped`, `unreachable`, `no_report`, `unmeasured`, `inconclusive`.
+    reason: One of `stopped`, `unreachable`, `no_report`, `unmeasured`, `unfinished`, `inconclusive`.
     members: The members concerned.
     message: The reason in words.
   LinkPair:

@@ -69,6 +69,11 @@ type Host interface {
 	// PaceDiagnosis waits until a background test may send that many packets, at most 32. It returns false while the
 	// node is congested or many members are suspect.
 	PaceDiagnosis(ctx context.Context, packets int) bool
+	// PaceRequested is PaceDiagnosis for a test that an operator waits for. It returns false only if ctx ends.
+	PaceRequested(ctx context.Context, packets int) bool
+	// TestRoute has the detector test its direct link to a member, within its budget, and update Member.Via. Neither
+	// result is true if the member answers on no path.
+	TestRoute(ctx context.Context, m membership.Member) (direct, cut bool)
 	// LastHeard is when the member's last UDP packet arrived. It may be zero if that was more than 90 s ago.
 	LastHeard(membership.Member) time.Time
 	// Refused reports whether the member's host has said, since that time, that nothing listens on its UDP port.

@@ -65,7 +65,7 @@ func (m *Monitor) receive(from string, body []byte) {
 	if len(body) > maxMessageBytes || pack.Decode(body, &msg) != nil || len(msg.Links) > maxPeers {
 		return
 	}
-	if msg.Measured != nil && len(msg.Measured.Pauses) > maxPauses {
+	if len(msg.Peers) > maxPeers || msg.Measured != nil && len(msg.Measured.Pauses) > maxPauses {
 		return
 	}
 	if !msg.Response || msg.To != "" {
@@ -130,10 +130,12 @@ func (m *Monitor) responses(from string, request message) []message {
 		heard := m.host.LastHeard(member)
 		return []message{{Heard: !heard.IsZero(), Age: min(now.Sub(heard), heardFor).Milliseconds()}}
 	case typeLinks:
-		return linkReports(m.observations(), request.Short, now)
+		return linkReports(message{AnyCut: len(m.hints()) > 0}, m.observations(), request.Short, now)
+	case typeCheck:
+		return []message{m.checkResponse(from, request)}
 	case typeProbe:
-		if links, done := m.probeSince(now.Add(-fromMillis(request.Age))); done {
-			return linkReports(links, request.Short, now)
+		if links, unfinished, done := m.probeSince(now.Add(-fromMillis(request.Age))); done {
+			return linkReports(message{AnyCut: len(m.hints()) > 0, Unfinished: unfinished}, links, request.Short, now)
 		}
 		return []message{{Busy: true}}
 	case typeMeasurements:
@@ -144,22 +146,21 @@ func (m *Monitor) responses(from string, request message) []message {
 }
 
 // probeSince returns the outcome of a probe that ended after that time. If there is none, it has one started.
-func (m *Monitor) probeSince(since time.Time) (links []link.Observation, done bool) {
+func (m *Monitor) probeSince(since time.Time) (links []link.Observation, unfinished, done bool) {
 	m.mu.Lock()
-	links, done = slices.Clone(m.probed), m.probedAt.After(since)
+	links, unfinished, done = slices.Clone(m.probed), m.unfinished, m.probedAt.After(since)
 	start := !done && !m.probing
 	m.probing = m.probing || start
 	m.mu.Unlock()
 	if start {
 		m.host.Go(m.probe)
 	}
-	return links, done
+	return links, unfinished, done
 }
 
 // linkReports returns the full report and, if that is wanted and differs, a short one that has the problems first.
-func linkReports(links []link.Observation, short bool, now time.Time) []message {
+func linkReports(full message, links []link.Observation, short bool, now time.Time) []message {
 	slices.SortFunc(links, func(a, b link.Observation) int { return cmp.Compare(b.State, a.State) })
-	var full message
 	fit, size := 0, 0
 	for _, o := range links {
 		w := encodeLink(o, now)
@@ -171,5 +172,7 @@ func linkReports(links []link.Observation, short bool, now time.Time) []message 
 	if !short || fit == len(links) {
 		return []message{full}
 	}
-	return []message{full, {Links: full.Links[:fit], Short: true}}
+	cut := full
+	cut.Links, cut.Short = full.Links[:fit], true
+	return []message{full, cut}
 }

@@ -3,10 +3,10 @@
 //
 // Invariants:
 //   - A healthy node sends nothing. It tests a link only after a routine probe was lost or slow, after another link
-//     broke, after a failed member was heard from, after a failed dial, or on request. Background tests are
-//     rate-limited, and none of them changes a verdict directly. They do not measure loss while most of the node's
-//     links lose packets.
-//   - Memory does not grow with the cluster, except during a survey.
+//     broke, after a failed member was heard from, after a failed dial, or on request. All tests wait for the
+//     detector's scheduler, and none changes a verdict directly. Background tests do not measure loss while most of the
+//     node's links lose packets.
+//   - Memory does not grow with the cluster, except for surveys and the latest inquiry.
 //   - Only the summary is gossiped, and only when it changes materially.
 package links
 
@@ -52,27 +52,34 @@ type Monitor struct {
 	responder *wait.Worker
 	queries   query.Client[response]
 	surveyors map[uint8]*surveyor
+	inquirer  inquirer
 
 	stateChanged atomic.Bool
+	retesting    atomic.Bool
 
 	// These are used only by run.
 	summaries   summaries
-	reviewed    uint64 // the view's version at the last review
+	reviewed    uint64   // the view's version at the last review
+	relayed     []string // the members behind cut links at the last tick
 	reviewedAt  time.Time
 	cutTestedAt time.Time // when the last test of a relayed link began
 
-	mu       sync.Mutex // never held during a call of host
-	trips    link.Histogram
-	totals   Totals
-	peers    map[string]*peer
-	testing  int       // background tests under way
-	restAt   time.Time // no background test begins before it
-	general  generalLoss
-	waiting  map[uint64]func(from string, m message)
-	relays   []string // members that recently relayed a response
-	probing  bool
-	probed   []link.Observation // the outcome of the last probe
-	probedAt time.Time
+	mu         sync.Mutex // never held during a call of host
+	trips      link.Histogram
+	totals     Totals
+	peers      map[string]*peer
+	testing    int       // background tests under way
+	restAt     time.Time // no background test begins before it
+	general    generalLoss
+	waiting    map[uint64]func(from string, m message)
+	relays     []string // members that recently relayed a response
+	probing    bool
+	probed     []link.Observation // the outcome of the last probe
+	probedAt   time.Time
+	unfinished bool // the last probe ran out of time
+
+	checks    map[string]*checkRun // by requester
+	checkedAt time.Time            // when the last of them began
 }
 
 // Totals are counters since the start.
@@ -93,6 +100,7 @@ func Component(h component.Host, cfg Config) component.Component {
 	m := &Monitor{
 		host: h, cfg: cfg, pauses: newPauses(h.Started()), surveyors: make(map[uint8]*surveyor),
 		peers: make(map[string]*peer), waiting: make(map[uint64]func(string, message)),
+		checks: make(map[string]*checkRun), inquirer: inquirer{turn: make(chan struct{}, 1)},
 	}
 	for _, kind := range []uint8{typeLinks, typeProbe, typeMeasurements} {
 		m.surveyors[kind] = &surveyor{turn: make(chan struct{}, 1)}
@@ -126,6 +134,7 @@ func (m *Monitor) run(ctx context.Context) {
 			m.review(now)
 			m.sweep(now)
 		}
+		m.followRoutes()
 		m.startDueTest(now)
 	}
 }

@@ -14,6 +14,7 @@ const (
 	typeLinks        = 3
 	typeProbe        = 4
 	typeMeasurements = 5
+	typeCheck        = 6 // which of these links are cut?
 )
 
 const (
@@ -39,6 +40,11 @@ type message struct {
 	Heard bool  `codec:"h,omitempty"`
 	Busy  bool  `codec:"b,omitempty"` // the probe is still running
 	Short bool  `codec:"s,omitempty"` // a request asks for a report that fits into a packet; a report was cut for that
+
+	Unfinished bool `codec:"u,omitempty"` // the probe ran out of time
+	AnyCut     bool `codec:"x,omitempty"` // the sender of a report has hints
+	// Peers are the links to test in the request of a check, and the sender's hints in its response.
+	Peers []string `codec:"p,omitempty"`
 
 	Links    []wireLink `codec:"l,omitempty"`
 	Measured *wireStats `codec:"m,omitempty"`

@@ -190,7 +190,8 @@ func (m *Monitor) sweep(now time.Time) {
 func (m *Monitor) startDueTest(now time.Time) {
 	var due []peer
 	m.mu.Lock()
-	if m.testing < maxTesting && !m.probing && !now.Before(m.restAt) {
+	requested := m.probing || now.Sub(m.checkedAt) < checkTimeout/2 // those tests share the budget, and go first
+	if m.testing < maxTesting && !requested && !now.Before(m.restAt) {
 		for _, p := range m.peers {
 			if !p.due.IsZero() && !p.testing && !p.due.After(now) {
 				due = append(due, *p)

@@ -3,6 +3,7 @@ package links
 import (
 	"context"
 	"maps"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -12,8 +13,8 @@ import (
 )
 
 const (
-	reportTimeout = 3 * time.Second // for a member's first response
-	probeTimeout  = 9500 * time.Millisecond
+	reportTimeout = 3 * time.Second  // for a member's first response
+	probeTimeout  = 40 * time.Second // the budget allows about two tests per second
 	// maxRelayed bounds the requests that one round sends through relays.
 	maxRelayed = 512
 )
@@ -48,7 +49,7 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 	}
 	if !s.began.After(called) {
 		began := time.Now()
-		members, reports := m.collect(ctx, kind)
+		members, reports := m.collect(ctx, poll{kind: kind})
 		if ctx.Err() != nil {
 			return nil, nil, ctx.Err()
 		}
@@ -61,11 +62,21 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 	return members, reports, nil
 }
 
+// poll is one request to many members.
+type poll struct {
+	kind  uint8
+	tests map[string][]string // of a check: the members to ask, and the peers that each tests
+	paths map[string]response // earlier responses, whose paths are tried first
+}
+
 // collect sends a request to every member that has not left. Failed members are asked too, because they may be running
 // behind a broken link.
-func (m *Monitor) collect(ctx context.Context, kind uint8) ([]membership.Member, map[string]response) {
+func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map[string]response) {
 	var members, reached []membership.Member
 	for member := range m.host.View().All() {
+		if _, asked := p.tests[member.Name]; p.kind == typeCheck && !asked {
+			continue
+		}
 		if member.State != membership.Left || member.Local {
 			members = append(members, member)
 		}
@@ -76,22 +87,29 @@ func (m *Monitor) collect(ctx context.Context, kind uint8) ([]membership.Member,
 		relayed   = map[int]int{} // by round
 	)
 	started, timeout := time.Now(), reportTimeout+time.Duration(len(members))*500*time.Microsecond
-	request := func(round query.Round) message {
-		return message{Type: kind, ID: round.ID, Age: time.Since(started).Milliseconds(), Short: round.Number >= 2}
+	busyTimeout, ownID := probeTimeout, rand.Uint64()
+	if p.kind == typeCheck {
+		busyTimeout = checkTimeout + time.Second
+	}
+	request := func(round query.Round, member string) message {
+		return message{
+			Type: p.kind, ID: round.ID, Age: time.Since(started).Milliseconds(), Short: round.Number >= 2,
+			Peers: p.tests[member],
+		}
 	}
 	m.queries.Run(ctx, query.Query[response]{
-		Timeout: max(probeTimeout, timeout),
+		Timeout: max(busyTimeout, timeout),
 		Replaces: func(earlier, later response) bool {
 			return earlier.Busy || earlier.Short && !later.Short && !later.Busy
 		},
 		Pending: func(received map[string]response) ([]string, bool) {
-			own := m.responses(m.host.Name(), request(query.Round{}))[0]
+			own := m.responses(m.host.Name(), request(query.Round{ID: ownID}, m.host.Name()))[0]
 			own.Response = true
 			responses, pending, reached = received, nil, nil
 			responses[m.host.Name()] = response{own, time.Now()}
 			for _, member := range members {
 				r := responses[member.Name]
-				if r.Busy && time.Since(started) < probeTimeout || !r.Response && time.Since(started) < timeout {
+				if r.Busy && time.Since(started) < busyTimeout || !r.Response && time.Since(started) < timeout {
 					pending = append(pending, member.Name)
 				}
 				if r.Response && r.Origin == "" && !r.TCP && !member.Local {
@@ -102,21 +120,26 @@ func (m *Monitor) collect(ctx context.Context, kind uint8) ([]membership.Member,
 		},
 		// It repeats the path that has worked for a member, and tries all paths to the others.
 		Send: func(round query.Round, member string) {
-			switch r := responses[member]; {
+			r := responses[member]
+			if !r.Response && round.Number%2 == 0 {
+				r = p.paths[member]
+			}
+			switch {
 			case member == m.host.Name():
+			case r.Busy && p.kind == typeProbe && round.Number%3 != 0: // a probe takes many rounds
 			case r.Origin != "":
-				m.relay(r.Origin, member, request(round))
-				m.send(member, request(round))
+				m.relay(r.Origin, member, request(round, member))
+				m.send(member, request(round, member))
 			case r.TCP:
-				m.sendTCP(member, request(round))
+				m.sendTCP(member, request(round, member))
 			default:
-				m.send(member, request(round))
+				m.send(member, request(round, member))
 				if !r.Response && round.TryTCP() {
-					m.sendTCP(member, request(round))
+					m.sendTCP(member, request(round, member))
 				}
 				if !r.Response && round.Number > 0 && relayed[round.Number] < maxRelayed {
 					for _, relay := range m.chooseRelays(reached, min(maxFanOut, 1+maxRelayed/len(pending))) {
-						m.relay(relay, member, request(round))
+						m.relay(relay, member, request(round, member))
 						relayed[round.Number]++
 					}
 				}
@@ -138,17 +161,28 @@ func (m *Monitor) Diagnose(ctx context.Context, probe bool) (members []string, d
 		return nil, d, err
 	}
 	reports := make([]link.Member, len(asked))
+	var silent []string
+	anyCut := false
+	for _, member := range asked {
+		r, reported := responses[member.Name]
+		anyCut = anyCut || r.AnyCut
+		if !reported && m.host.Understands(member.Addr) {
+			silent = append(silent, member.Name)
+		}
+	}
+	incidents, inquiry := m.incidents(ctx, anyCut, silent)
 	for i, member := range asked {
 		r, reported := responses[member.Name]
 		reports[i] = link.Member{
 			Name: member.Name, Tags: member.Tags, Failed: member.State == membership.Failed, Reported: reported,
+			Addr: member.Addr.Addr(), Unfinished: r.Unfinished, Checks: inquiry.tested[member.Name],
 		}
 		for _, w := range r.Links {
 			reports[i].Links = append(reports[i].Links, w.decode(r.at))
 		}
 		members = append(members, member.Name)
 	}
-	return members, link.Conclude(reports, probe), nil
+	return members, link.Conclude(reports, probe, incidents...), nil
 }
 
 // Measurements collects what all members have measured, and the names of those that did not report.

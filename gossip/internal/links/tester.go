@@ -1,13 +1,13 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
@@ -17,7 +17,7 @@ import (
 	"heartbeat/membership"
 )
 
-// The timing of a test is the same in every profile, so that a probe ends within ten seconds.
+// The timing of a test is the same in every profile, so that a probe ends within probeTimeout.
 const (
 	echoSpacing = 10 * time.Millisecond
 	pingSpacing = 100 * time.Millisecond
@@ -25,6 +25,7 @@ const (
 	grace       = 500 * time.Millisecond // added to twice the longest round trip seen
 	tcpTimeout  = 4 * time.Second
 	maxFanOut   = 32 // peers that one node tests in a probe
+	probeAtOnce = 8  // of them at a time, so that some tests finish if the budget does not suffice for all
 
 	// investigationCost is about the number of packets for a silent link: queries, connections and a second round.
 	investigationCost = 32
@@ -33,8 +34,17 @@ const (
 // test measures the link to a member. The outcome is not valid if this node paused or stopped meanwhile, or if it
 // is a background test that the scheduler refuses, or that would have to measure loss while other links lose packets.
 func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, background bool) (o link.Observation, valid bool) {
-	affords := func(packets int) bool { return !background || m.host.PaceDiagnosis(ctx, packets) }
-	if !affords(link.Rounds[0] + 2) {
+	affords := func(packets int) bool {
+		if background {
+			return m.host.PaceDiagnosis(ctx, packets)
+		}
+		return m.host.PaceRequested(ctx, packets)
+	}
+	cost := link.Rounds[0] + 2
+	if withTCP {
+		cost += budget.DialCost
+	}
+	if !affords(cost) {
 		return o, false
 	}
 	began := time.Now()
@@ -76,10 +86,7 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 			}
 			longest := max(slices.Max(t.Echoes), slices.Max(t.Pings))
 			for count > 0 {
-				batch := count
-				if background {
-					batch = min(count, budget.MaxGrant)
-				}
+				batch := min(count, budget.MaxGrant)
 				if !affords(batch) {
 					return o, false
 				}
@@ -202,35 +209,61 @@ func (m *Monitor) pingTCP(ctx context.Context, member membership.Member, timeout
 	return false
 }
 
-// investigate looks for signs that a silent member is running, and asks it when it last heard from this node.
-func (m *Monitor) investigate(ctx context.Context, member membership.Member, t *link.Test, began time.Time) {
-	var replied, hearsUs atomic.Bool
-	reply := make(chan struct{}, 1)
+// query asks a silent member through relays whether it has heard from this node since that time. If paced, each step
+// waits for the scheduler. Otherwise the caller has paid for them, and for a query by TCP.
+func (m *Monitor) query(ctx context.Context, member membership.Member, since time.Time, paced bool) (replied, hearsUs bool) {
+	reply := make(chan bool, 1)
 	id, done := m.await(func(from string, response message) {
-		if from == member.Name && !replied.Load() {
-			hearsUs.Store(response.Heard && fromMillis(response.Age) <= time.Since(began))
-			replied.Store(true)
-			select {
-			case reply <- struct{}{}:
-			default:
-			}
+		if from == member.Name && len(reply) == 0 {
+			reply <- response.Heard && fromMillis(response.Age) <= time.Since(since)
 		}
 	})
 	defer done()
 	query, others := message{Type: typeQuery, ID: id}, m.others(member.Name)
-	m.sendTCP(member.Name, query)
-	for _, relays := range []int{3, maxFanOut} {
-		for _, relay := range m.chooseRelays(others, relays) {
-			m.relay(relay, member.Name, query)
-		}
-		if !wait.Unless(ctx, reply, grace) {
-			wait.For(ctx, 5*echoSpacing) // its direct packets may take a little longer
+	steps := [][]string{m.chooseRelays(others, 3), m.chooseRelays(others, maxFanOut)}
+	if !paced {
+		m.sendTCP(member.Name, query)
+	} else if relay := m.likelyRelay(member, others); relay != "" {
+		steps = [][]string{{relay}, append(steps[0], relay), steps[1]}
+	}
+	for _, relays := range steps {
+		if paced && !m.host.PaceRequested(ctx, len(relays)) {
 			break
 		}
+		for _, relay := range relays {
+			m.relay(relay, member.Name, query)
+		}
+		select {
+		case hearsUs = <-reply:
+			wait.For(ctx, 5*echoSpacing) // its direct packets may take a little longer
+			return true, hearsUs
+		case <-time.After(grace):
+		case <-ctx.Done():
+			return false, false
+		}
 	}
-	if t.Replied, t.HearsUs = replied.Load(), hearsUs.Load(); !t.Replied {
+	return false, false
+}
+
+// likelyRelay returns the latest relay that worked here, or one of the detector's, or "". The detector's may be only
+// the first hop of a chain.
+func (m *Monitor) likelyRelay(member membership.Member, others []membership.Member) string {
+	if known := m.chooseRelays(nil, 0); len(known) > 0 {
+		return known[len(known)-1]
+	}
+	relay := member.Via
+	for _, other := range others {
+		relay = cmp.Or(relay, other.Via)
+	}
+	return relay
+}
+
+// investigate looks for signs that a silent member is running, and asks it when it last heard from this node.
+func (m *Monitor) investigate(ctx context.Context, member membership.Member, t *link.Test, began time.Time) {
+	t.Replied, t.HearsUs = m.query(ctx, member, began, false)
+	if !t.Replied {
 		var addrs []netip.AddrPort
-		for _, relay := range random.Some(others, 4) {
+		for _, relay := range random.Some(m.others(member.Name), 4) {
 			addrs = append(addrs, relay.Addr)
 		}
 		t.Relayed = m.host.PingVia(ctx, member, addrs, grace)
@@ -257,12 +290,18 @@ func (m *Monitor) others(except string) (others []membership.Member) {
 
 // probe tests this node's links now and stores the outcome for the surveys that wait for it.
 func (m *Monitor) probe(ctx context.Context) {
-	targets := m.targets()
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout-tcpTimeout-time.Second)
+	defer cancel()
+	targets, slots := m.targets(), make(chan struct{}, probeAtOnce)
 	outcomes := make([]link.Observation, len(targets))
 	var all sync.WaitGroup
 	for i, member := range targets {
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			break
+		}
 		all.Go(func() {
-			wait.For(ctx, time.Duration(i)*echoSpacing) // spreads the TCP connections
+			defer func() { <-slots }()
 			if o, valid := m.test(ctx, member, true, false); valid {
 				outcomes[i] = m.record(o, true)
 			}
@@ -272,7 +311,7 @@ func (m *Monitor) probe(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.probed = slices.DeleteFunc(outcomes, func(o link.Observation) bool { return o.State == 0 })
-	m.probing, m.probedAt = false, time.Now()
+	m.probing, m.probedAt, m.unfinished = false, time.Now(), ctx.Err() != nil
 }
 
 // targets are the peers of a probe. Links with a problem on record and failed members that were heard from take up to

@@ -17,6 +17,7 @@ import (
 type udpOnlyHost struct{ idleHost }
 
 func (udpOnlyHost) Name() string                                                   { return "self" }
+func (udpOnlyHost) PaceRequested(context.Context, int) bool                        { return true }
 func (udpOnlyHost) Known() int                                                     { return 2 }
 func (udpOnlyHost) Emit(component.Event)                                           {}
 func (udpOnlyHost) Unicast(string, uint8, []byte)                                  {}

@@ -111,7 +111,7 @@ func (a *asks) keepOnly(targets []service.Target, watches func(hash uint64) bool
 		if t == nil {
 			t = &tries{hash: board.HashName(target.Addr.String())}
 		}
-		if t.presumed && !target.Absent {
+		if t.presumed && !target.Absent && !target.Relayed {
 			t.answer, t.presumed = service.NotKnown, false
 			a.turned++
 		}
@@ -123,6 +123,7 @@ func (a *asks) keepOnly(targets []service.Target, watches func(hash uint64) bool
 	}
 	a.of = next
 	a.scale.measure(targets)
+	a.presumeCutLocked()
 }
 
 // dueProbe is a target with a copy of its state.

@@ -18,11 +18,16 @@ const Name = "services"
 func Component(h component.Host, kind uint8, networks []netip.Prefix, publish func([]service.Change) uint64) component.Component {
 	k := &Catalog{node: h, kind: kind, networks: slices.Clone(networks), publish: publish, shown: &Seen{List: new(service.List)}}
 	k.worker = wait.NewWorker(h.Go, k.step, nil)
+	k.sweeper.worker = wait.NewWorker(h.Go, k.sweepIfCut, nil)
 	var used atomic.Bool // membership changes matter only once there is gossiped state
 	return component.Component{
 		Name: Name, API: k, Problems: k.problems,
 		Topic: wire.AboutServices,
-		OnMessage: func(_ string, hints []byte) {
+		OnMessage: func(from string, hints []byte) {
+			if string(hints) == cutNotice {
+				k.verifyNotice(from)
+				return
+			}
 			k.asks.hint(hints)
 			k.worker.Nudge()
 		},

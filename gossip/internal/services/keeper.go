@@ -41,6 +41,7 @@ type Catalog struct {
 	publish func([]service.Change) uint64
 	worker  *wait.Worker
 	asks    asks
+	sweeper sweeper
 
 	handshakes handshakes
 	networks   []netip.Prefix
@@ -83,6 +84,7 @@ func (k *Catalog) step(ctx context.Context) (pause time.Duration, idle bool) {
 	began := time.Now()
 	list := k.Now()
 	k.ask(time.Now())
+	k.followRoutes()
 	wait.For(ctx, min(10*time.Since(began), time.Second)) // so that a storm of changes does not take a whole core
 	if len(list.Ask) > 0 {
 		wait.For(ctx, askTick/5) // results that arrive together make one new list

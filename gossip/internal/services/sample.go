@@ -79,3 +79,31 @@ func (a *asks) sampleLocked(t *tries, result service.Answer) (changed bool) {
 	}
 	return changed
 }
+
+// presumeCutLocked marks the untested instances behind cut links as down, if a sample of such hosts is and none accepts.
+// One that accepts shows that only gossip is blocked.
+func (a *asks) presumeCutLocked() {
+	if !a.scale.paced {
+		return
+	}
+	down := make(map[netip.AddrPort]bool)
+	var untested []*tries
+	for _, t := range a.of {
+		switch {
+		case !t.Relayed || t.presumed:
+		case t.answer == service.Accepts && !t.urgent && !t.running:
+			return
+		case t.answer.Down():
+			down[t.Agent] = true
+		case t.urgent:
+			untested = append(untested, t)
+		}
+	}
+	if len(down) < sampleHosts {
+		return
+	}
+	for _, t := range untested {
+		t.answer, t.presumed, t.urgent = service.Silent, true, false
+		a.turned++
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/usertext/words"
 )
 
 // These problems belong to no capability: failure detection, the survey itself and the agent report them.
@@ -121,7 +122,7 @@ func (f Finding) key() string {
 
 func compare(a, b Finding) int {
 	return cmp.Or(a.Severity.Rank()-b.Severity.Rank(), strings.Compare(a.Code, b.Code),
-		strings.Compare(a.Subject, b.Subject), slices.Compare(a.Nodes, b.Nodes))
+		words.Compare(a.Subject, b.Subject), slices.Compare(a.Nodes, b.Nodes))
 }
 
 // describe fills in the texts for a reader on the node self.
@@ -161,7 +162,9 @@ func (f *Finding) describe(self string) {
 	}
 }
 
-func someOf(names []string) string { return task.SomeOf(names) }
+func someOf(names []string) string {
+	return task.SomeOf(slices.SortedFunc(slices.Values(names), words.Compare))
+}
 
 var (
 	plainWord = regexp.MustCompile(`^[\w.:@%+/-]+$`)

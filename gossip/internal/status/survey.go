@@ -24,8 +24,13 @@ type Survey struct {
 	Findings []Finding // worst first
 	// Reporting counts the members that sent a report, and this node. Sessions and Pending are their totals.
 	Reporting, Sessions, Pending int
+	AnyCut                       bool     // some member has a cut link
+	Silent                       []string // the live members that sent no report
 
-	began time.Time
+	self     string
+	unfolded []Finding
+	omitted  tally
+	began    time.Time
 }
 
 // Survey asks all live members for their problems. Callers that wait at the same time share the next survey.
@@ -121,11 +126,12 @@ func (s *Survey) merge(self string, p progress) {
 		add(f)
 	}
 	s.Reporting, s.Sessions, s.Pending = 1+len(p.reports), p.facts.Sessions, p.facts.Pending
-	omitted := make(tally)
+	s.self, s.Silent, s.AnyCut, s.omitted = self, p.silent, p.facts.AnyCut, make(tally)
 	for _, member := range slices.Sorted(maps.Keys(p.reports)) {
 		report := p.reports[member]
 		s.Sessions, s.Pending = s.Sessions+max(report.Sessions, 0), s.Pending+max(report.Pending, 0)
-		for _, problem := range omitted.add(report.Problems) {
+		s.AnyCut = s.AnyCut || report.AnyCut
+		for _, problem := range s.omitted.add(report.Problems) {
 			add(problem.finding(member))
 		}
 	}
@@ -144,6 +150,7 @@ func (s *Survey) merge(self string, p progress) {
 	present := make(map[[2]string]bool)
 	for _, f := range byKey {
 		present[[2]string{f.Code, f.Subject}] = true
+		s.AnyCut = s.AnyCut || f.Code == "link_broken"
 	}
 	for _, f := range byKey {
 		if slices.ContainsFunc(lookup(f.Code).Causes, func(code string) bool { return present[[2]string{code, f.Subject}] }) {
@@ -155,16 +162,22 @@ func (s *Survey) merge(self string, p progress) {
 	}
 	s.Findings = withoutMirrored(s.Findings)
 	slices.SortFunc(s.Findings, compare)
-	s.Findings = fold(s.Findings, omitted, self)
-	if more := len(s.Findings) - maxFindings; more > 0 {
-		all := inTurns(s.Findings)
+	s.unfolded, s.Findings = s.Findings, s.shorten(s.Findings)
+}
+
+// shorten describes sorted findings, and bounds their number.
+func (s *Survey) shorten(findings []Finding) []Finding {
+	findings = fold(findings, s.omitted, s.self)
+	if more := len(findings) - maxFindings; more > 0 {
+		all := inTurns(findings)
 		worst := slices.MinFunc(all[maxFindings:], compare).Severity
-		rest := reported{"more_problems", worst, map[string]string{"count": strconv.Itoa(more)}}.finding(self)
-		rest.describe(self)
-		s.Findings = all[:maxFindings]
-		Sort(s.Findings)
-		s.Findings = append(s.Findings, rest)
+		rest := reported{"more_problems", worst, map[string]string{"count": strconv.Itoa(more)}}.finding(s.self)
+		rest.describe(s.self)
+		findings = all[:maxFindings]
+		Sort(findings)
+		findings = append(findings, rest)
 	}
+	return findings
 }
 
 // withoutMirrored lists a link that both ends report once, under the member that more nodes complain about.

@@ -64,6 +64,16 @@ func (d *Detector) PaceDiagnosis(ctx context.Context, packets int) bool {
 	return d.scheduler.Recovered() && d.scheduler.Wait(ctx, budget.Diagnosis, packets)
 }
 
+// PaceRequested waits until a test that an operator has requested may send that many packets.
+func (d *Detector) PaceRequested(ctx context.Context, packets int) bool {
+	return d.scheduler.Wait(ctx, budget.Diagnosis, packets)
+}
+
+// TestRoute tests the direct link to a member, and updates its route.
+func (d *Detector) TestRoute(ctx context.Context, m membership.Member) (direct, cut bool) {
+	return d.prober.TestRoute(ctx, m)
+}
+
 // MayConnect charges a connection to the scheduler, and reports whether there was room.
 func (d *Detector) MayConnect() bool { return d.scheduler.Try(budget.Repair, budget.DialCost) }
 

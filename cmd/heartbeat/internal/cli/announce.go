@@ -36,7 +36,7 @@ func (a *app) announceCmd() *cli.Command {
 				for _, one := range all {
 					t.add(plain(clean(one.Node)), plain(ago(time.Now(), one.At)), plain(clean(one.Key)), plain(clean(one.Text)))
 				}
-				return a.print(t.String())
+				return a.print(t.sortByName().String())
 			})(c)
 		},
 	}

@@ -104,7 +104,7 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 	case ev.Member != nil:
 		parts = append(parts, clean(ev.Member.Name), clean(ev.Member.Addr))
 	case ev.Condition != "":
-		parts = append(parts, "this node is "+clean(ev.Condition))
+		parts = append(parts, conditionText(ev.Condition))
 	}
 	if len(ev.By) > 0 {
 		by := make([]string, len(ev.By))
@@ -117,4 +117,11 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 		parts = append(parts, "("+clean(ev.Reason)+")")
 	}
 	return strings.Join(parts, gutter)
+}
+
+func conditionText(condition string) string {
+	if condition == "minority" {
+		return "this node reaches only a minority"
+	}
+	return "this node is " + clean(condition)
 }

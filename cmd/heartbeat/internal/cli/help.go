@@ -72,10 +72,12 @@ type helpGroup struct {
 
 // helpGroups arranges the commands by task. A command that is in no group is listed under "Other".
 var helpGroups = []helpGroup{
-	{10, "Set up and run", "init agent tasks config reload keygen keys"},
-	{20, "Monitor and troubleshoot", "status health ui events monitor why observers journal partitions doctor links tune"},
-	{30, "Membership", "members info join leave force-leave tags announce"},
-	{90, "Simulate and inject faults", "demo simulate fault fault-agent"},
+	{1, "Start here: run a cluster", "demo agent join members"},
+	{2, "Detect failures", "status why ui"},
+	{3, "Simulate network partitions", "simulate fault partitions"},
+	{10, "Set up", "init tasks config reload keygen keys"},
+	{20, "Monitor and troubleshoot", "health events monitor observers journal doctor links tune"},
+	{30, "Membership", "info leave force-leave tags announce"},
 }
 
 // addHelpGroup adds a capability's section. The capability's own file calls it from init.

@@ -137,7 +137,7 @@ func (a *app) listClusterKeys(c *cli.Context, api *httpapi.Client) error {
 		}
 		t.add(plain(clean(m.Name)), plain(clean(primary)), plain(clean(others)), plain(clean(m.Problem)))
 	}
-	return a.print(t.String())
+	return a.print(t.sortByName().String())
 }
 
 func (a *app) listKeys(c *cli.Context, api *httpapi.Client) error {

@@ -13,9 +13,9 @@ func (a *app) linksCmd() *cli.Command {
 	return &cli.Command{
 		Name: "links", Category: categoryAsk,
 		Usage: "show broken, one-way, lossy and slow links between members",
-		Description: "The agent asks every member what its probes have shown, and groups the problems by host or\n" +
-			"tag. CHECKED is the age of the latest evidence. With --probe, every member first tests up to 32\n" +
-			"links by UDP and TCP, which takes up to 10 s and needs the admin role. The exit code is 0 if\n" +
+		Description: "The agent asks every member what its probes have shown, and groups the problems by host, tag\n" +
+			"or subnet. CHECKED is the age of the latest evidence. With --probe, every member first tests up to 32\n" +
+			"links by UDP and TCP, which takes up to a minute and needs the admin role. The exit code is 0 if\n" +
 			"no link has a problem, and 1 if one does or a member could not be asked.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "probe", Usage: "measure now instead of showing earlier evidence"},
@@ -45,6 +45,9 @@ func (a *app) linksCmd() *cli.Command {
 
 func linksText(term *terminal, links *httpapi.Links) string {
 	var b strings.Builder
+	if links.Headline != "" {
+		b.WriteString(clean(links.Headline) + "\n\n")
+	}
 	if len(links.Problems) > 0 {
 		t := newTable(term, "FROM", "TO", "SINCE", "CHECKED", "PROBLEM")
 		for _, p := range links.Problems {

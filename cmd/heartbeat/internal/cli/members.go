@@ -128,7 +128,7 @@ func membersTable(term *terminal, view *httpapi.Members, wide bool, now time.Tim
 	for _, m := range view.Members {
 		t.add(memberRow(m, wide, now)...)
 	}
-	return t
+	return t.sortByName()
 }
 
 func memberRow(m httpapi.Member, wide bool, now time.Time) []cell {

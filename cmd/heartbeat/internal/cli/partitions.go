@@ -12,17 +12,18 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/partition"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 func (a *app) partitionsCmd() *cli.Command {
 	return &cli.Command{
 		Name: "partitions", Category: categoryAsk,
 		Usage: "compare the members' views to find network partitions",
-		Description: "Given agents of both sides (repeat --address), it prints the groups of a partition, or the\n" +
-			"cut links and relays of a partial one. From one side, a partition looks like a crash.\n" +
+		Description: "It prints the groups and relays of a partial partition. A complete one looks like a crash\n" +
+			"from one side, so give agents of both sides (repeat --address).\n" +
 			"The first agent also asks every live member (a random 512 in larger clusters) for a digest\n" +
 			"of its view. Equal digests mean equal names, addresses and tags. Digests differ for a second\n" +
-			"or two after every change. HOLDS is the number of members in a view.\n" +
+			"or two after every change.\n" +
 			"Exits with 1 if there is a partition, if views differ, or if a member does not respond.",
 		Flags:  []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.partitions,
@@ -57,7 +58,14 @@ func (a *app) partitions(c *cli.Context) error {
 			incomplete = errors.New("not all of the given agents responded")
 		}
 	}
-	return cmp.Or(a.showPartitions(c, apis[first], partition.Diagnose(views)), incomplete)
+	finding := partition.Diagnose(views)
+	if finding.Kind != partition.Complete && finding.Kind != partition.Separate {
+		// Without the status, as from an older agent, the finding rests on the views alone and says so.
+		if status, err := apis[first].Status(c.Context); err == nil {
+			finding = finding.With(status)
+		}
+	}
+	return cmp.Or(a.showPartitions(c, apis[first], finding), incomplete)
 }
 
 // showPartitions prints the finding. Unless that is a partition, it also prints the digests that one agent collects.
@@ -81,7 +89,11 @@ func (a *app) showPartitions(c *cli.Context, api *httpapi.Client, finding partit
 			Finding partition.Finding `json:"finding"`
 		}{answer, finding})
 	} else {
-		err = a.print(partitionsTable(a.stdout, answer).String() + partitionsText(answer) + findingText(a.stdout, finding))
+		headline := findingText(a.stdout, finding)
+		if headline != "" {
+			headline += "\n"
+		}
+		err = a.print(headline + partitionsTable(a.stdout, answer).String() + partitionsText(answer))
 		a.noteCondition(c.Context, api, answer.Node, answer.Condition)
 	}
 	if err = cmp.Or(err, split); err != nil {
@@ -91,10 +103,11 @@ func (a *app) showPartitions(c *cli.Context, api *httpapi.Client, finding partit
 }
 
 func findingText(term *terminal, f partition.Finding) string {
+	if f.Summary == "" {
+		return ""
+	}
 	var t *table
 	switch f.Kind {
-	case partition.None:
-		return ""
 	case partition.Complete, partition.Separate:
 		t = newTable(term, "GROUP", "NODES", "NAMES")
 		for i, names := range f.Groups {
@@ -104,9 +117,12 @@ func findingText(term *terminal, f partition.Finding) string {
 			t.add(plain("unknown"), plain(fmt.Sprint(len(f.Missing))), plain(someNames(f.Missing)))
 		}
 	case partition.Partial:
-		t = newTable(term, "NODES", "CUT OFF FROM", "RELAYS")
-		for _, cut := range f.Cuts {
-			t.add(plain(someNames(cut.From)), plain(someNames(cut.To)), plain(someNames(cut.Relays)))
+		t = newTable(term, "CUT", "GROUP", "NODES", "NAMES")
+		for i, cut := range f.Cuts {
+			for k, names := range [][]string{cut.From, cut.To, cut.Relays} {
+				role := []string{"from", "to", "relays"}[k]
+				t.add(plain(fmt.Sprint(i+1)), plain(role), plain(fmt.Sprint(len(names))), plain(someNames(names)))
+			}
 		}
 	default:
 		return clean(f.Summary) + "\n"
@@ -138,7 +154,7 @@ func disagreement(p *httpapi.Partitions) error {
 const shownNames = 20
 
 func partitionsTable(term *terminal, p *httpapi.Partitions) *table {
-	t := newTable(term, "DIGEST", "HOLDS", "NODES", "NAMES")
+	t := newTable(term, "VIEW", "MEMBERS", "SEEN BY", "NAMES")
 	for _, g := range p.Groups {
 		sum := clean(g.Sum)
 		if g.Own {
@@ -158,6 +174,7 @@ func partitionsTable(term *terminal, p *httpapi.Partitions) *table {
 }
 
 func someNames(names []string) string {
+	names = slices.SortedFunc(slices.Values(names), words.Compare)
 	text := clean(strings.Join(names[:min(len(names), shownNames)], " "))
 	if more := len(names) - shownNames; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)

@@ -19,7 +19,7 @@ func TestPartitionsFromBothSides(t *testing.T) {
 	for args, want := range map[string]string{
 		split:                    "Network partition: n1 | n2\n\nGROUP",
 		split + " --format json": `"kind": "partition"`,
-		side("n1", httpapi.Member{Name: "n2", State: "alive", Via: "n3"}): "Partial partition: n1 | n2, relayed by n3\n",
+		side("n1", httpapi.Member{Name: "n2", State: "alive", Via: "n3"}): "Partial partition, of unknown extent: the queried agents reach n2 only through relays\n",
 	} {
 		if r := heartbeat(t, "partitions"+args); r.code != 1 || !strings.Contains(r.stdout, want) {
 			t.Errorf("want exit code 1 and %q: %+v", want, r)

@@ -42,7 +42,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *app {
 	a := &app{stdin: stdin, stdout: newTerminal(stdout), stderr: stderr, now: time.Now}
 	a.root = &cli.App{
 		Name:            "heartbeat",
-		Usage:           "cluster membership, service discovery, leader election and client sessions",
+		Usage:           "gossip membership, failure detection and partition simulation",
 		Flags:           globalFlags(),
 		Commands:        a.commands(),
 		Writer:          stdout,

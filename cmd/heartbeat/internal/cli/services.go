@@ -226,7 +226,7 @@ func instancesTable(term *terminal, one *httpapi.ServiceAnswer) *table {
 		}
 		t.add(plain(instanceLabel(one.Name, i)), plain(clean(addr)), styled(styleServices, clean(i.State)), plain(ago(one.At, i.Since)), plain(fmt.Sprint(i.Weight)), plain(why))
 	}
-	return t
+	return t.sortByName()
 }
 
 // instanceLabel is the node, followed by the instance's ID unless that is the default.

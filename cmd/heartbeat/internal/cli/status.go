@@ -55,6 +55,9 @@ const (
 
 func statusText(term *terminal, s *httpapi.Status) string {
 	var b strings.Builder
+	if s.Headline != "" {
+		b.WriteString(clean(s.Headline) + "\n\n")
+	}
 	title := fmt.Sprintf("%s: %s", clean(cmp.Or(s.Cluster, "cluster")), clean(s.Summary))
 	fmt.Fprintf(&b, "%s (asked %s)\n\n", term.style(styleHeader, title), clean(s.Node))
 	shown := make(map[string]int)

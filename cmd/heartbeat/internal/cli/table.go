@@ -6,6 +6,8 @@ import (
 
 	"charm.land/lipgloss/v2"
 	"github.com/charmbracelet/x/ansi"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // gutter separates two columns.
@@ -48,6 +50,12 @@ func newTable(term *terminal, header ...string) *table {
 func (t *table) add(row ...cell) {
 	t.fit(row)
 	t.rows = append(t.rows, row)
+}
+
+// sortByName orders the rows by their first column, with n2 before n10.
+func (t *table) sortByName() *table {
+	slices.SortStableFunc(t.rows, func(a, b []cell) int { return words.Compare(a[0].text, b[0].text) })
+	return t
 }
 
 // fit widens the columns for a row.

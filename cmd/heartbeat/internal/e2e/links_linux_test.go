@@ -35,7 +35,7 @@ func TestPausesAndCrashesAreNotLinkProblems(t *testing.T) {
 
 	n3.signal(syscall.SIGSTOP)
 	// The agent waits 3 s for the report of n3, which sets the least length of the pause.
-	eventually(t, n1.linksSay(1, `^unknown +n3: no `))
+	eventually(t, n1.linksSay(1, `(?m)^unknown +n3: no `))
 	n3.signal(syscall.SIGCONT)
 	eventually(t, func() error {
 		why := n1.succeed("why", "n3")
@@ -57,7 +57,7 @@ func TestPausesAndCrashesAreNotLinkProblems(t *testing.T) {
 	})
 
 	n3.signal(syscall.SIGKILL)
-	eventually(t, n1.linksSay(1, `^unknown +n3: not running`, "--probe"))
+	eventually(t, n1.linksSay(1, `(?m)^unknown +n3: not running`, "--probe"))
 }
 
 func TestLinksWithAnOldAgent(t *testing.T) {

@@ -3,7 +3,6 @@
 package partition
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -48,15 +47,26 @@ func (f Finding) Divided() bool { return f.Kind != None && f.Kind != OneSided }
 func Diagnose(views []*httpapi.Members) Finding {
 	views = slices.DeleteFunc(slices.Clone(views), func(v *httpapi.Members) bool { return v == nil })
 	agents := map[string]view{}
-	var lost []string
+	var lost, relayed []string
+	known := map[string]httpapi.Member{}
 	for _, v := range views {
 		agents[v.Node] = view{}
 		for _, m := range v.Members {
-			agents[v.Node][m.Name] = m
+			agents[v.Node][m.Name], known[m.Name] = m, m
 			if isLost(m) {
 				lost = append(lost, m.Name)
+			} else if m.Via != "" {
+				relayed = append(relayed, m.Name)
 			}
 		}
+	}
+	sides := func(groups ...[]string) string {
+		var texts []string
+		cluster := slices.Collect(maps.Values(known))
+		for _, names := range groups {
+			texts = append(texts, httpapi.DescribeGroup(names, cluster))
+		}
+		return strings.Join(texts, " | ")
 	}
 	lost = union(lost)
 	connected := components(agents)
@@ -73,14 +83,33 @@ func Diagnose(views []*httpapi.Members) Finding {
 		f.Kind, f.Summary = Unsettled, "Running, but failed or unreachable in some views: "+sides(disputed)+
 			". A partition may be starting, healing or one-way."
 	case len(f.Cuts) > 0:
-		cut := f.Cuts[0]
-		f.Kind, f.Summary = Partial, "Partial partition: "+sides(cut.From, cut.To)+", relayed by "+sides(cut.Relays)
-		if len(f.Cuts) > 1 {
-			f.Summary += fmt.Sprintf(" (1 of %d cuts)", len(f.Cuts))
-		}
+		// An agent knows only the cut links that its probes have met, so these are not the groups.
+		f.Kind, f.Summary = Partial, "Partial partition, of unknown extent: the queried agents reach "+
+			sides(union(relayed))+" only through relays"
 	case len(f.Missing) > 0:
-		f.Kind, f.Summary = OneSided, "No contact with "+sides(f.Missing)+
-			". This may be a partition, but a crash cannot be ruled out: query both sides by repeating --address."
+		f.Kind, f.Summary = OneSided, "No contact with "+sides(f.Missing)+askBothSides
+	}
+	return f
+}
+
+const askBothSides = "; this may be a partition, but a crash cannot be ruled out: query both sides by repeating --address"
+
+// With adds the incidents that an agent has found by asking all members that it reaches.
+func (f Finding) With(status *httpapi.Status) Finding {
+	var cuts []Cut
+	for _, i := range status.Incidents {
+		if len(i.To) > 0 {
+			cuts = append(cuts, Cut{union(i.From), union(i.To), append([]string{}, union(i.Relays)...)})
+		}
+	}
+	switch {
+	case len(cuts) > 0:
+		f.Kind, f.Summary, f.Cuts = Partial, status.Headline, cuts
+	case status.Headline == "" || f.Kind == Unsettled:
+	case f.Kind == OneSided:
+		f.Summary = status.Headline + askBothSides
+	default:
+		f.Summary = status.Headline
 	}
 	return f
 }
@@ -195,18 +224,4 @@ func without(names, sorted []string) []string {
 		_, found := slices.BinarySearch(sorted, name)
 		return found
 	})
-}
-
-// sides writes groups briefly enough for a headline, as in "n1, n2 | n3".
-func sides(groups ...[]string) string {
-	const shown = 4
-	var texts []string
-	for _, names := range groups {
-		text := strings.Join(names, ", ")
-		if len(names) > shown+1 {
-			text = fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-		}
-		texts = append(texts, text)
-	}
-	return strings.Join(texts, " | ")
 }

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -33,7 +34,7 @@ func TestDiagnose(t *testing.T) {
 		{"the same agent twice", "a b; a b", None, ""},
 		{"suspicion", "a b?; b a?", None, ""},
 		{"probation", "a b~; b a", None, ""},
-		{"one side", "a b c- d-; b a c- d-", OneSided, "No contact with c, d."},
+		{"one side", "a b c- d-; b a c- d-", OneSided, "No contact with c, d;"},
 		{"both sides", "c d a- b-; a b c- d-", Complete, ": a, b | c, d"},
 		{"a split and a crash", "a b- c-; b a! c-", Complete, ": a | b"},
 		{"three sides", "a b- c-; b a- c-; c a- b-", Complete, ": a | b | c"},
@@ -41,12 +42,22 @@ func TestDiagnose(t *testing.T) {
 		{"after a pause", "a b c; b c a-", Unsettled, "views: a."},
 		{"a bridge without relays", "a b c-; b a c; c b a-", Unsettled, "views: a, c."},
 		{"strangers", "a b; c d", Separate, ": a, b | c, d"},
-		{"partial", "a b c d>c e>c; b a c d>a e>c; d e c a>c b>c", Partial, ": a, b | d, e, relayed by c"},
-		{"partial from one side", "a b c>b", Partial, ": a | c, relayed by b"},
-		{"two cuts", "a b>e c d e; c a b d>e e", Partial, ": a | b, relayed by e (1 of 2 cuts)"},
+		{"partial", "a b c d>c e>c; b a c d>a e>c; d e c a>c b>c", Partial, "reach a, b, d, e only"},
+		{"partial from one side", "a b c>b", Partial, "reach c only"},
+		{"two cuts", "a b>e c d e; c a b d>e e", Partial, "reach b, d only"},
 	} {
 		if f := Diagnose(parseViews(c.views)); f.Kind != c.kind || !strings.Contains(f.Summary, c.summary) {
 			t.Errorf("%s: %+v, want %s with %q", c.name, f, c.kind, c.summary)
+		}
+	}
+}
+
+func TestIncidentsReplaceTheLinksThatOneAgentKnows(t *testing.T) {
+	cut := httpapi.Incident{From: []string{"a", "b"}, To: []string{"d", "e"}, Relays: []string{"c"}}
+	for _, views := range []string{"a b c d>b e", "c a b d e"} {
+		f := Diagnose(parseViews(views)).With(&httpapi.Status{Headline: "headline", Incidents: []httpapi.Incident{cut}})
+		if got := fmt.Sprintln(f.Kind, f.Summary, f.Cuts); got != "partial headline [{[a b] [d e] [c]}]\n" {
+			t.Errorf("%s: %s", views, got)
 		}
 	}
 }

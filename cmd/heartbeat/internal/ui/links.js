@@ -32,7 +32,10 @@ function links() {
   if (!r || box.drawn === r) return;
   box.drawn = r;
   const troubled = new Set(r.pairs.flatMap(p => [p.from, p.to]));
-  const axis = (r.members.length > MATRIX_MEMBERS ? [...troubled] : [...r.members]).sort(natural).slice(0, MATRIX_MEMBERS);
+  // The groups of a cut stay together, so that it shows as a block.
+  const groups = (r.incidents || []).filter(i => i.to).flatMap(i => [i.from, i.to]).map(g => new Set(g));
+  const group = name => r.members.length > 16 ? groups.findIndex(g => g.has(name)) : 0;
+  const axis = (r.members.length > MATRIX_MEMBERS ? [...troubled] : [...r.members]).sort(natural).slice(0, MATRIX_MEMBERS).sort((a, b) => group(a) - group(b));
   const pairs = new Map(r.pairs.map(p => [p.from + '\n' + p.to, p])), table = $('links-matrix'), head = el('tr');
   const label = (name, scope) => { const th = el('th'); th.scope = scope; th.title = plain(name); th.append(el('span', '', short(name))); return th; };
   head.append(el('td', 'self'), ...axis.map(name => label(name, 'col')));

@@ -12,7 +12,7 @@ async function pollStatus() {
   if (hasStatus() && Date.now() >= Math.min(reportDue || Infinity, reportAsked + pause)) {
     reportDue = 0;
     if (!report || reportFailed) recallActivity().catch(() => {}); // at the start, and when the agent is back
-    try { report = await ask('/v1/status', 15000); reportFailed = false; } catch (e) { reportFailed = true; }
+    try { report = await ask('/v1/status', 30000); reportFailed = false; } catch (e) { reportFailed = true; }
     reportAsked = Date.now(); later();
   }
   if (!closed) setTimeout(pollStatus, 200);

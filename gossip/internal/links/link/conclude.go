@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/usertext/words"
 )
 
 // Member is a member that has not left, with its report.
@@ -16,6 +20,10 @@ type Member struct {
 	Failed   bool
 	Reported bool
 	Links    []Observation
+
+	Addr       netip.Addr
+	Checks     []Observation // of an inquiry, which tests only for cuts
+	Unfinished bool          // its probe ran out of time
 }
 
 // Pair is the state of the path from one member to another. Both directions of a link have the same state, unless
@@ -35,6 +43,7 @@ const (
 	ReasonNoReport     = "no_report"
 	ReasonUnmeasured   = "unmeasured"
 	ReasonInconclusive = "inconclusive"
+	ReasonUnfinished   = "unfinished"
 )
 
 var unknownTexts = map[string]string{
@@ -43,6 +52,7 @@ var unknownTexts = map[string]string{
 	ReasonNoReport:     "no report (unreachable, older release or plain memberlist); links are measured only from other members",
 	ReasonUnmeasured:   "no link has been measured yet; use --probe",
 	ReasonInconclusive: "running, but did not answer a recent test; use --probe to test again",
+	ReasonUnfinished:   "not all links were tested in time, because failure detection goes first or many links are bad",
 }
 
 // Unknown is a group of members about whose links no complete statement can be made.
@@ -54,16 +64,17 @@ type Unknown struct {
 
 // Diagnosis is the conclusion from all reports.
 type Diagnosis struct {
-	Findings []Finding // worst first
-	Unknown  []Unknown
-	Pairs    []Pair // sorted
+	Incidents []incident.Incident
+	Findings  []Finding // worst first
+	Unknown   []Unknown
+	Pairs     []Pair // sorted
 	// Measured counts the links with evidence, which dates from Oldest to Newest.
 	Measured       int
 	Oldest, Newest time.Time
 }
 
 // OK reports whether nothing is broken and nothing is unknown.
-func (d Diagnosis) OK() bool { return len(d.Findings) == 0 && len(d.Unknown) == 0 }
+func (d Diagnosis) OK() bool { return len(d.Findings)+len(d.Unknown)+len(d.Incidents) == 0 }
 
 // edge is a link with the observation that describes it best, as seen from a.
 type edge struct {
@@ -104,7 +115,7 @@ func merge(x, y edge) edge {
 func collect(members []Member, byName map[string]*Member, probed bool) []edge {
 	links := make(map[[2]string]edge)
 	for _, m := range members {
-		for _, o := range m.Links {
+		for _, o := range slices.Concat(m.Links, m.Checks) {
 			peer := byName[o.Peer]
 			outdated := peer != nil && peer.Failed && !peer.Reported && o.State == OK && !probed
 			if peer == nil || o.Peer == m.Name || outdated || o.State.String() == stateNames[0] {
@@ -132,13 +143,16 @@ func collect(members []Member, byName map[string]*Member, probed bool) []edge {
 }
 
 // Conclude combines the members' reports. probed says that all observations were made just now.
-func Conclude(members []Member, probed bool) Diagnosis {
+func Conclude(members []Member, probed bool, incidents ...incident.Incident) Diagnosis {
 	byName := make(map[string]*Member, len(members))
 	for i := range members {
 		byName[members[i].Name] = &members[i]
 	}
 	edges := collect(members, byName, probed)
-	d := Diagnosis{Findings: group(edges, byName), Unknown: unknown(members, byName, edges)}
+	findings, cut, rest := byIncident(edges, incidents, len(members))
+	edges = slices.Concat(cut, rest)
+	findings = append(findings, group(rest, byName)...)
+	d := Diagnosis{Incidents: incidents, Findings: findings, Unknown: unknown(members, byName, edges)}
 	for _, e := range edges {
 		forth := Pair{e.a, e.b, e.State, e.Loss, e.RTT, e.At}
 		back := Pair{e.b, e.a, e.State, e.Loss, e.RTT, e.At}
@@ -186,6 +200,8 @@ func unknown(members []Member, byName map[string]*Member, edges []edge) (all []U
 			reason = ReasonUnreachable
 		case !m.Reported:
 			reason = ReasonNoReport
+		case m.Unfinished:
+			reason = ReasonUnfinished
 		case doubted[m.Name]:
 			reason = ReasonInconclusive
 		case !measured[m.Name] && !silent[m.Name] && len(members) > 1:
@@ -205,6 +221,7 @@ func unknown(members []Member, byName map[string]*Member, edges []edge) (all []U
 // label abbreviates a list of names.
 func label(names []string) string {
 	const shown = 4
+	names = slices.SortedFunc(slices.Values(names), words.Compare)
 	if len(names) > shown+1 {
 		return fmt.Sprintf("%s,+%d", strings.Join(names[:shown], ","), len(names)-shown)
 	}

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/internal/base/incident"
 )
 
 // All stands for every other member in a Finding.
@@ -15,7 +18,7 @@ const All = "*"
 // Finding is a problem that one or more links share.
 type Finding struct {
 	State State
-	// From and To are All, a tag as key=value, or names. If Directed, only packets from From to To are affected.
+	// From and To are All, a tag as key=value, a subnet, or names. If Directed, only packets from From to To are affected.
 	From, To               string
 	Directed               bool
 	FromMembers, ToMembers []string
@@ -61,11 +64,48 @@ func group(edges []edge, members map[string]*Member) (findings []Finding) {
 			}
 			g.byHost()
 			g.byTag()
+			g.bySubnet()
 			g.byPeers()
 			findings = append(findings, g.findings...)
 		}
 	}
 	return findings
+}
+
+// byIncident makes one finding of each cut. It returns the edges in the findings, and those outside all cuts. Edges that
+// disagree with their cut are older than the inquiry, and are dropped.
+func byIncident(edges []edge, incidents []incident.Incident, members int) (findings []Finding, cut, rest []edge) {
+	rest = edges
+	for _, i := range incidents {
+		// byHost says more about one host's firewall: it knows the direction.
+		oneHost := min(len(i.From), len(i.To)) == 1 && len(i.From)+len(i.To) == members
+		if !i.IsCut() || oneHost {
+			continue
+		}
+		var faulty []edge
+		rest = slices.DeleteFunc(rest, func(e edge) bool {
+			if i.Separates(e.b, e.a) {
+				e = e.reversed()
+			}
+			separated := i.Separates(e.a, e.b)
+			if separated && e.State.String() == i.Kind {
+				faulty = append(faulty, e)
+			}
+			return separated
+		})
+		if len(faulty) > 0 {
+			f := describe(cmp.Or(i.FromName, label(i.From)), cmp.Or(i.ToName, label(i.To)), faulty, 0)
+			f.Directed = i.Kind == incident.OneWay
+			findings = append(findings, f)
+		}
+		for _, e := range faulty {
+			if e.directed() && e.In {
+				e = e.reversed()
+			}
+			cut = append(cut, e)
+		}
+	}
+	return findings, cut, rest
 }
 
 // side selects members.
@@ -175,6 +215,30 @@ func (g *grouping) byTag() {
 	}
 	for _, c := range candidates[:min(len(candidates), maxTagGroups)] {
 		g.claim(tagged(c[0], c[1]), tagged(c[0], c[2]), 2)
+	}
+}
+
+// bySubnet tries the pairs of different /24 or /64 subnets.
+func (g *grouping) bySubnet() {
+	subnet := func(name string) netip.Prefix {
+		addr, bits := g.members[name].Addr.Unmap(), 64
+		if addr.Is4() {
+			bits = 24
+		}
+		prefix, _ := addr.Prefix(bits)
+		return prefix
+	}
+	within := func(p netip.Prefix) side {
+		return side{p.String(), func(name string) bool { return subnet(name) == p }}
+	}
+	const least = 6
+	tried := make(map[[2]netip.Prefix]bool)
+	for _, e := range slices.Clone(g.faulty) {
+		ends := [2]netip.Prefix{subnet(e.a), subnet(e.b)}
+		if ends[0] != ends[1] && !tried[ends] && len(tried) < maxTagGroups {
+			tried[ends] = true
+			g.claim(within(ends[0]), within(ends[1]), least)
+		}
 	}
 }
 

@@ -8,6 +8,8 @@ package link
 import (
 	"slices"
 	"time"
+
+	"heartbeat/gossip/internal/base/incident"
 )
 
 // State is the condition of a link. The numbers are part of the wire protocol.
@@ -54,6 +56,23 @@ type Observation struct {
 	RTT     time.Duration // median
 	Since   time.Time     // when the state was first observed
 	At      time.Time     // when it was last observed
+}
+
+// Reach returns what the observation says about a cut, or 0.
+func (o Observation) Reach() incident.Reach {
+	switch {
+	case o.State == OK:
+		return incident.Open
+	case o.State == UDPBlocked:
+		return incident.CutUDP
+	case o.State == Broken:
+		return incident.CutBoth
+	case o.State == OneWay && o.Out:
+		return incident.CutOut
+	case o.State == OneWay:
+		return incident.CutIn
+	}
+	return 0
 }
 
 // Lost marks an unanswered packet in a list of round-trip times.

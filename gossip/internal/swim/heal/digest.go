@@ -24,6 +24,8 @@ type DigestNode interface {
 	Others() []membership.Member
 	// Ask pings the addresses with packets that carry no gossip, and calls tell for each answer that arrives in time.
 	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
+	// PaceRequested waits until that many pings may be sent for an operator, and returns false if ctx ends first.
+	PaceRequested(ctx context.Context, packets int) bool
 	// Exchange exchanges state with the node at addr. The view has the result when it returns.
 	Exchange(addr netip.AddrPort) error
 	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.

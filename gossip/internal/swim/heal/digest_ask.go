@@ -30,6 +30,8 @@ const (
 	maxAsked = 512 // members per call; a random sample if there are more
 	askers   = 64  // concurrent pings: with WAN timeouts and no answers, Ask still ends within the API's minute
 	maxAsks  = 4   // calls of Ask at a time; further ones wait
+
+	askFor = 45 * time.Second // after which no further member is pinged
 )
 
 // note records a member's digest.
@@ -53,38 +55,43 @@ func (c *Comparer) Ask(ctx context.Context) (own membership.Digest, said []Said,
 	targets := c.node.Others()
 	rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 	began := time.Now()
-	asked := targets[:min(len(targets), maxAsked)]
-	c.askAll(ctx, asked)
+	asked := c.askAll(ctx, targets[:min(len(targets), maxAsked)])
 	if ctx.Err() != nil {
 		return own, nil, context.Cause(ctx)
 	}
-	return c.own.Load().Digest, c.answers(targets, len(asked), began), nil
+	return c.own.Load().Digest, c.answers(targets, asked, began), nil
 }
 
-// askAll pings the members, some at a time, and returns when all have answered or had the time to.
-func (c *Comparer) askAll(ctx context.Context, members []membership.Member) {
+// askAll pings the members, some at a time, and returns when all have answered or had the time to. It returns
+// how many of them the scheduler had room for.
+func (c *Comparer) askAll(ctx context.Context, members []membership.Member) (asked int) {
+	queued, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
 	lives := residents(members)
 	var all sync.WaitGroup
 	slots := make(chan struct{}, askers)
 	for _, m := range members {
 		if lives[m.Addr].Name != m.Name {
+			asked++
 			continue
 		}
 		select {
 		case slots <- struct{}{}:
 		case <-ctx.Done():
 		}
-		if ctx.Err() != nil {
+		if queued.Err() != nil || !c.node.PaceRequested(queued, 1) {
 			break
 		}
+		asked++
 		all.Go(func() {
 			defer func() { <-slots }()
-			if _, answered := c.ask(m, c.cfg.ProbeTimeout); !answered && ctx.Err() == nil {
+			if _, answered := c.ask(m, c.cfg.ProbeTimeout); !answered && c.node.PaceRequested(ctx, 1) {
 				c.ask(m, patience*c.cfg.ProbeTimeout)
 			}
 		})
 	}
 	all.Wait()
+	return asked
 }
 
 // patience is the timeout of the second ping, in probe timeouts. The first ping may have been lost.

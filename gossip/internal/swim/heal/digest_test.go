@@ -52,6 +52,8 @@ func (p *fakeNode) Ask(addrs []netip.AddrPort, within time.Duration, tell func(p
 	}
 }
 
+func (p *fakeNode) PaceRequested(ctx context.Context, _ int) bool { return ctx.Err() == nil }
+
 func (p *fakeNode) Exchange(addr netip.AddrPort) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -198,6 +198,32 @@ func (e *Prober) testLink(ctx context.Context, member membership.Target, route *
 	}
 }
 
+// TestRoute tests the direct link to a member ahead of the routine probes. It costs one ping if the link works.
+func (e *Prober) TestRoute(ctx context.Context, m membership.Member) (direct, cut bool) {
+	if !e.cfg.Relays {
+		return false, false
+	}
+	spacing := e.cfg.ProbeTimeout / 4
+	pl := plan{pings: linkPings, spacing: spacing, relaysAt: linkPings*spacing + e.timeout(m.Name)/2, background: true}
+	p := e.admit(ctx, ctx, target(m), pl)
+	if p == nil {
+		return false, false
+	}
+	defer p.close()
+	p.at(pl.relaysAt+spacing, func() { p.askRelays(1 + e.cfg.IndirectProbes) })
+	relayed := func() bool { return p.via != "" && p.sent >= linkPings }
+	p.await(pl.relaysAt+spacing+e.timeout(m.Name), func() bool { return p.direct > 0 || relayed() })
+	cut = p.direct == 0 && relayed() && !p.incomplete()
+	if cut && e.cfg.PeerTable.Trusts(m.Name) {
+		e.routes.mu.Lock()
+		defer e.routes.mu.Unlock()
+		route := e.routes.entryLocked(m.Name)
+		route.cut, route.relay = true, p.via
+		e.node.Tell(membership.Routed{Subject: m.Name, Via: p.via})
+	}
+	return p.direct > 0, cut
+}
+
 // maxWaiting bounds memberlist's pings of one member that wait for a relay.
 const maxWaiting = 16
 
