@@ -55,6 +55,7 @@ func (k *Catalog) sweepIfCut(ctx context.Context) (pause time.Duration, idle boo
 	}
 	if hosts := k.servingHosts(); len(hosts) > 0 {
 		k.node.UnicastViaRelay(fresh[0], wire.AboutServices, []byte(cutNotice), false)
+		sortByLikeness(hosts, fresh[0], k.node.View())
 		k.sweep(ctx, hosts)
 		wait.For(ctx, askTick) // for the view to show the last results
 		k.sweeper.known = k.relayed()
@@ -82,6 +83,25 @@ func (k *Catalog) servingHosts() []string {
 		}
 	}
 	return random.Shuffled(slices.Sorted(maps.Keys(hosts)))
+}
+
+// sortByLikeness puts those hosts first that share a subnet or tags with the member behind a cut link.
+func sortByLikeness(hosts []string, member string, view *membership.View) {
+	cut, _ := view.Member(member)
+	subnet, _ := cut.Addr.Addr().Prefix(min(cut.Addr.Addr().BitLen()-8, 64))
+	likeness := make(map[string]int)
+	for _, name := range hosts {
+		m, _ := view.Member(name)
+		if subnet.Contains(m.Addr.Addr()) {
+			likeness[name]++
+		}
+		for key, value := range cut.Tags {
+			if m.Tags[key] == value {
+				likeness[name]++
+			}
+		}
+	}
+	slices.SortStableFunc(hosts, func(a, b string) int { return likeness[b] - likeness[a] })
 }
 
 func (k *Catalog) sweep(ctx context.Context, hosts []string) {

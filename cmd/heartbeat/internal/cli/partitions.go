@@ -154,7 +154,7 @@ func disagreement(p *httpapi.Partitions) error {
 const shownNames = 20
 
 func partitionsTable(term *terminal, p *httpapi.Partitions) *table {
-	t := newTable(term, "VIEW", "MEMBERS", "SEEN BY", "NAMES")
+	t := newTable(term, "VIEW", "VIEW SIZE", "NODES", "NAMES")
 	for _, g := range p.Groups {
 		sum := clean(g.Sum)
 		if g.Own {

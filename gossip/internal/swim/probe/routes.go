@@ -198,6 +198,20 @@ func (e *Prober) testLink(ctx context.Context, member membership.Target, route *
 	}
 }
 
+// With manyCuts, a cut explains silence better than chance does, so a node that is short of budget sends fewer pings.
+const manyCuts = 4
+
+func (r *routes) cuts() (count int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, route := range r.to {
+		if route.cut {
+			count++
+		}
+	}
+	return count
+}
+
 // TestRoute tests the direct link to a member ahead of the routine probes. It costs one ping if the link works.
 func (e *Prober) TestRoute(ctx context.Context, m membership.Member) (direct, cut bool) {
 	if !e.cfg.Relays {
@@ -205,13 +219,16 @@ func (e *Prober) TestRoute(ctx context.Context, m membership.Member) (direct, cu
 	}
 	spacing := e.cfg.ProbeTimeout / 4
 	pl := plan{pings: linkPings, spacing: spacing, relaysAt: linkPings*spacing + e.timeout(m.Name)/2, background: true}
+	if !e.cfg.Scheduler.Recovered() && e.routes.cuts() >= manyCuts {
+		pl.pings, pl.spacing = 2, 2*spacing
+	}
 	p := e.admit(ctx, ctx, target(m), pl)
 	if p == nil {
 		return false, false
 	}
 	defer p.close()
 	p.at(pl.relaysAt+spacing, func() { p.askRelays(1 + e.cfg.IndirectProbes) })
-	relayed := func() bool { return p.via != "" && p.sent >= linkPings }
+	relayed := func() bool { return p.via != "" && p.sent >= pl.pings }
 	p.await(pl.relaysAt+spacing+e.timeout(m.Name), func() bool { return p.direct > 0 || relayed() })
 	cut = p.direct == 0 && relayed() && !p.incomplete()
 	if cut && e.cfg.PeerTable.Trusts(m.Name) {
