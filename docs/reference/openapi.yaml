@@ -970,7 +970,7 @@ paths:
       x-role: read
   /v1/links/probe:
     post:
-      description: Every member tests up to 32 links by UDP and TCP, which takes up to ten seconds.
+      description: Every member tests up to 32 links by UDP and TCP, which takes up to a minute.
       operationId: postLinksProbe
       requestBody:
         content:

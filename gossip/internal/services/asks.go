@@ -160,8 +160,12 @@ func (a *asks) due(now time.Time, members int, affordable func() bool) (due []du
 		a.spent[lane] = max(0, a.spent[lane]-askRate[lane]*now.Sub(a.counted).Seconds())
 		slices.SortFunc(all, byNeed)
 		for _, t := range all[:min(len(all), int(askRate[lane]-a.spent[lane]), askAtOnce-a.running)] {
-			if a.scale.paced && (a.running >= pacedAtOnce || !affordable()) {
+			exempt := !a.scale.paced || a.scale.startsSample(t)
+			if !exempt && (a.running >= pacedAtOnce || !affordable()) {
 				break
+			}
+			if t.Relayed && t.last.IsZero() {
+				a.scale.relayed++
 			}
 			t.running, t.urgent, t.last = true, false, now
 			t.whileGone++

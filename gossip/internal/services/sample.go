@@ -24,6 +24,7 @@ const (
 // scale is the extent of the current fault. asks.mu guards it.
 type scale struct {
 	wide, paced bool
+	relayed     int              // targets behind cut links that have been probed
 	down        []netip.AddrPort // the absent hosts that were found down since one last accepted; at most sampleHosts
 }
 
@@ -40,8 +41,14 @@ func (s *scale) measure(targets []service.Target) {
 	}
 	s.wide, s.paced = len(doubted) > hostsAhead, len(needed) > hostsUnpaced
 	if len(needed) == 0 {
-		s.down = nil
+		s.down, s.relayed = nil, 0
 	}
+}
+
+// startsSample reports whether the target is among the first behind cut links. Like the targets of a small fault, they
+// do not wait for the budget, which the sweep may be using up.
+func (s *scale) startsSample(t *tries) bool {
+	return t.Relayed && t.last.IsZero() && s.relayed < hostsUnpaced
 }
 
 // skips reports whether the target is left to the failure detector.
@@ -80,13 +87,13 @@ func (a *asks) sampleLocked(t *tries, result service.Answer) (changed bool) {
 	return changed
 }
 
-// presumeCutLocked marks the untested instances behind cut links as down, if a sample of such hosts is and none accepts.
+// presumeCutLocked marks the untested instances behind cut links as down, if a sample of them is and none accepts.
 // One that accepts shows that only gossip is blocked.
 func (a *asks) presumeCutLocked() {
 	if !a.scale.paced {
 		return
 	}
-	down := make(map[netip.AddrPort]bool)
+	down := 0
 	var untested []*tries
 	for _, t := range a.of {
 		switch {
@@ -94,12 +101,12 @@ func (a *asks) presumeCutLocked() {
 		case t.answer == service.Accepts && !t.urgent && !t.running:
 			return
 		case t.answer.Down():
-			down[t.Agent] = true
+			down++
 		case t.urgent:
 			untested = append(untested, t)
 		}
 	}
-	if len(down) < sampleHosts {
+	if down < sampleHosts {
 		return
 	}
 	for _, t := range untested {

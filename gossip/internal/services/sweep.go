@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -104,11 +105,27 @@ func sortByLikeness(hosts []string, member string, view *membership.View) {
 	slices.SortStableFunc(hosts, func(a, b string) int { return likeness[b] - likeness[a] })
 }
 
+// unheardFirst puts off the hosts whose packets still arrive. Their links work in at least one direction.
+func (k *Catalog) unheardFirst(hosts []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		since := time.Now().Add(-askEvery)
+		var heard []string
+		for _, name := range hosts {
+			if m, _ := k.node.View().Member(name); k.node.LastHeard(m).After(since) {
+				heard = append(heard, name)
+			} else if !yield(name) {
+				return
+			}
+		}
+		slices.Values(heard)(yield)
+	}
+}
+
 func (k *Catalog) sweep(ctx context.Context, hosts []string) {
 	var clean, cuts atomic.Int32
 	var all sync.WaitGroup
 	slots := make(chan struct{}, sweepAtOnce)
-	for _, name := range hosts {
+	for name := range k.unheardFirst(hosts) {
 		slots <- struct{}{}
 		if clean.Load() >= sweepClean || ctx.Err() != nil {
 			break
