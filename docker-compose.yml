@@ -97,6 +97,10 @@ services:
     <<: *client
     entrypoint: [/heartbeat, ui, --no-open, --bind, 0.0.0.0, --port, "${HB_PORTS:-1798}0"]
     ports: ["127.0.0.1:${HB_PORTS:-1798}0:${HB_PORTS:-1798}0"]
+    # `down` keeps this container because of its profile, but removes its network. A reference to another container
+    # makes Compose create it again after that.
+    volumes: []
+    volumes_from: ["keys:ro"]
   fault:
     <<: *confined
     profiles: [tools]

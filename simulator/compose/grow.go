@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -83,10 +84,11 @@ func findOriginals(ctx context.Context) (*copies, error) {
 	}
 	c := &copies{docker: client, project: self.Config.Labels[docker.ProjectLabel]}
 	for service, into := range map[string]*docker.Container{"net1": &c.sidecar, "sim1": &c.agent} {
-		list, err := client.List(ctx, docker.ProjectLabel+"="+c.project, docker.ServiceLabel+"="+service, docker.OneOffLabel+"=False")
+		list, err := client.List(ctx, docker.ProjectLabel+"="+c.project, docker.ServiceLabel+"="+service)
 		if err != nil {
 			return nil, err
 		}
+		list = slices.DeleteFunc(list, func(s docker.Summary) bool { return !s.IsService() })
 		if len(list) == 0 {
 			return nil, fmt.Errorf("the project %q has no service %s to copy", c.project, service)
 		}

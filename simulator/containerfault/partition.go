@@ -27,7 +27,8 @@ import (
 
 // Request describes a partition.
 type Request struct {
-	// Groups has two or more lists of Compose services, container names or container IDs.
+	// Groups has lists of Compose services, container names or container IDs. A single group is cut off from the other
+	// services of its project.
 	Groups [][]string `json:"groups"`
 	// OneWay affects only the packets from a group to the groups after it.
 	OneWay bool                 `json:"one_way"`
@@ -38,8 +39,8 @@ type Request struct {
 
 // Validate checks the request without Docker.
 func (r Request) Validate() error {
-	if len(r.Groups) < 2 || slices.Contains(slices.Concat(r.Groups...), "") {
-		return errors.New("specify two or more groups, each with names separated only by commas, such as n1,n2 n3,n4")
+	if len(r.Groups) == 0 || len(r.Groups[0]) == 0 || slices.Contains(slices.Concat(r.Groups...), "") {
+		return errors.New("specify one or more groups, each with names separated only by commas, such as n1,n2 n3,n4")
 	}
 	if r.OneWay && r.Effect.Duplicate > 0 {
 		return errors.New("duplication cannot be limited to one direction")
@@ -67,6 +68,8 @@ type Partition struct {
 	Project string   `json:"project,omitempty"`
 	Image   string   `json:"image"` // of the helpers
 	Targets []Target `json:"containers"`
+	// Isolates says that the second group is the rest of the project.
+	Isolates bool `json:"isolates,omitempty"`
 	// Ends is the earliest time at which a side can expire. Only Apply sets it.
 	Ends time.Time `json:"-"`
 }
@@ -98,7 +101,7 @@ func Connect(ctx context.Context, project string) (*Host, error) {
 	if err != nil && !errors.Is(err, docker.ErrNotFound) {
 		return nil, err
 	}
-	h := &Host{docker: client, project: cmp.Or(project, projectOf(self))}
+	h := &Host{docker: client, project: cmp.Or(project, docker.ProjectOf(self.Config.Labels))}
 	if path, _ := os.Executable(); path == executable {
 		h.image = self.Image
 	}
@@ -128,7 +131,7 @@ func (h *Host) Apply(ctx context.Context, r Request, image string) (*Partition, 
 	}()
 	if err := p.each(func(i int) (err error) {
 		if helpers[i], err = h.startHelper(ctx, p, i, p.helperName(i)); err == nil {
-			addresses[i], err = helpers[i].send(ctx, order{Step: stepPrepare, ID: p.ID, Request: r})
+			addresses[i], err = helpers[i].send(ctx, order{Step: stepPrepare, ID: p.ID, Request: p.Request})
 		}
 		return err
 	}); err != nil {
@@ -138,7 +141,7 @@ func (h *Host) Apply(ctx context.Context, r Request, image string) (*Partition, 
 	}
 	p.Ends = time.Now().Add(r.TTL)
 	if err := p.each(func(i int) error {
-		_, err := helpers[i].send(ctx, order{Step: stepApply, ID: p.ID, Request: r, Peers: p.peers(i, addresses)})
+		_, err := helpers[i].send(ctx, order{Step: stepApply, ID: p.ID, Request: p.Request, Peers: p.peers(i, addresses)})
 		return err
 	}); err != nil {
 		return nil, errors.Join(fmt.Errorf("the partition was rolled back: %w", err), h.Heal(ctx, p))

@@ -28,7 +28,11 @@ type fakeEngine struct {
 }
 
 func (e *fakeEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	name, action, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/containers/"), "/")
+	if r.URL.Path == "/version" { // of an engine that has dropped the preferred one
+		fmt.Fprint(w, `{"ApiVersion":"1.52","MinAPIVersion":"1.44"}`)
+		return
+	}
+	name, action, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1.44/containers/"), "/")
 	if action == "attach" {
 		e.attach(w, name)
 		return
@@ -44,7 +48,9 @@ func (e *fakeEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}[name]
 	switch {
 	case name == "json":
-		const web = `{"Labels":{"com.docker.compose.service":"web","com.docker.compose.project":%q}}`
+		// As from podman-compose, without the oneoff label.
+		const web = `{"Labels":{"com.docker.compose.container-number":"1",` +
+			`"com.docker.compose.service":"web","com.docker.compose.project":%q}}`
 		fmt.Fprintf(w, "["+web+","+web+"]", "shop", "blog")
 	case name == "create":
 		e.helpers[r.FormValue("name")] = true
@@ -93,7 +99,7 @@ func TestApplyIsAllOrNothing(t *testing.T) {
 		{"db", "", `no Compose service or container "db"`, 0, 0},
 		{"web", "", "(blog, shop): choose one with --project", 0, 0},
 		{"a", "", "in two groups", 0, 0},
-		{"", "", "two or more groups", 0, 0},
+		{"", "", "one or more groups", 0, 0},
 	} {
 		dir, err := os.MkdirTemp("", "docker") // t.TempDir can be too long for a socket
 		if err != nil {

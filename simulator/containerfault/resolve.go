@@ -9,15 +9,17 @@ import (
 	"slices"
 	"strings"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/internal/docker"
 )
 
 // resolve sets the partition's project and targets.
 func (h *Host) resolve(ctx context.Context, p *Partition) error {
-	services, err := h.docker.List(ctx, docker.OneOffLabel+"=False")
+	services, err := h.docker.List(ctx, docker.ServiceLabel)
 	if err != nil {
 		return err
 	}
+	services = slices.DeleteFunc(services, func(s docker.Summary) bool { return !s.IsService() })
 	project := h.project
 	if project == "" {
 		if project, err = chooseProject(services, slices.Concat(p.Groups...)); err != nil {
@@ -32,22 +34,69 @@ func (h *Host) resolve(ctx context.Context, p *Partition) error {
 				return err
 			}
 			for _, c := range containers {
-				p.Project = cmp.Or(p.Project, project, projectOf(c))
+				p.Project = cmp.Or(p.Project, project, docker.ProjectOf(c.Config.Labels))
 				if err := h.addTarget(ctx, p, group, c); err != nil {
 					return fmt.Errorf("cannot partition %s: %w", name, err)
 				}
 			}
 		}
 	}
+	if len(p.Groups) == 1 {
+		return h.addRest(ctx, p)
+	}
 	return nil
 }
 
-// projectOf returns a container's Compose project. The project label alone may be inherited from the image.
-func projectOf(c docker.Container) string {
-	if c.Config.Labels[docker.OneOffLabel] == "" {
-		return ""
+// addRest makes a second group of the other running services of the first group's project.
+func (h *Host) addRest(ctx context.Context, p *Partition) error {
+	first, err := h.docker.Inspect(ctx, p.Targets[0].ID)
+	if err != nil {
+		return err
 	}
-	return c.Config.Labels[docker.ProjectLabel]
+	project := docker.ProjectOf(first.Config.Labels)
+	if project == "" {
+		return fmt.Errorf("%s is in no Compose project: name the containers to cut it off from as a second group", first.Name)
+	}
+	if project != p.Project {
+		return fmt.Errorf("%s is in the project %s, not in %s: pass --project %[2]s", first.Name, project, p.Project)
+	}
+	others, err := h.outsiders(ctx, p)
+	if err != nil {
+		return err
+	}
+	var rest []string
+	for _, other := range others {
+		if !other.IsService() {
+			continue
+		}
+		c, err := h.docker.Inspect(ctx, other.ID)
+		if err == nil {
+			err = h.addTarget(ctx, p, 1, c)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot partition %s: %w", other.Name(), err)
+		}
+		rest = append(rest, other.Labels[docker.ServiceLabel])
+	}
+	if len(rest) == 0 {
+		return fmt.Errorf("the project %s has no other running service with a network: name a second group", project)
+	}
+	slices.SortFunc(rest, words.Compare)
+	p.Groups, p.Isolates = [][]string{p.Groups[0], slices.Compact(rest)}, true
+	return nil
+}
+
+// outsiders returns the running containers of the partition's project that have addresses and are in no group.
+func (h *Host) outsiders(ctx context.Context, p *Partition) ([]docker.Summary, error) {
+	if p.Project == "" {
+		return nil, nil
+	}
+	all, err := h.docker.List(ctx, docker.ProjectLabel+"="+p.Project)
+	return slices.DeleteFunc(all, func(s docker.Summary) bool {
+		connected := s.State == "running" && len(addressesOf(docker.Container{NetworkSettings: s.NetworkSettings})) > 0
+		inGroup := slices.ContainsFunc(p.Targets, func(t Target) bool { return t.ID == s.ID })
+		return !connected || inGroup || docker.ProjectOf(s.Labels) != p.Project
+	}), err
 }
 
 // chooseProject returns the only project that has a service of one of the names, or "" if there is none.

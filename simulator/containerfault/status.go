@@ -37,6 +37,9 @@ type Status struct {
 	Remaining time.Duration `json:"remaining_ns"`
 	// Problems names the running containers in which the partition no longer holds, with the reasons.
 	Problems []string `json:"problems"`
+	// Escaped names the running containers that belong in a group but have no rules: those of `compose run`, and
+	// replicas that were added later.
+	Escaped []string `json:"escaped,omitempty"`
 }
 
 // Check compares a partition with its containers. A stopped container reaches nobody, so it is a problem only if
@@ -69,7 +72,13 @@ func (h *Host) Check(ctx context.Context, p *Partition) (Status, error) {
 			s.Problems = append(s.Problems, "the helper of "+t.Name+" has exited")
 		}
 	}
-	return s, nil
+	others, err := h.outsiders(ctx, p)
+	for _, other := range others {
+		if p.Isolates || slices.Contains(slices.Concat(p.Groups...), other.Labels[docker.ServiceLabel]) {
+			s.Escaped = append(s.Escaped, other.Name())
+		}
+	}
+	return s, err
 }
 
 // holderOf returns the ID of another container that has one of the target's addresses, or "".

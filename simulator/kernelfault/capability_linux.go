@@ -104,6 +104,7 @@ func Capabilities(namespace int) []Capability {
 	}
 	add("nftables", "every fault", "a table with expiring set elements", probe(ns, v4))
 	add("nftables IPv6", "faults of IPv6 peers", "the same for IPv6", probe(ns, v6))
+	// Scripts know the capability by this name, although the rules use `meta random`.
 	add("numgen", "loss, duplicate", "random numbers in rules", probe(ns, v4, draw(0.5)...))
 	add("dup", "duplicate", "duplication of outbound packets", probe(ns, v4, duplicateRule(v4)...))
 	add("dup IPv6", "duplicate, IPv6 peers", "duplication of outbound packets", probe(ns, v6, duplicateRule(v6)...))

@@ -11,13 +11,13 @@
 //	chain in  { type filter hook prerouting priority -310
 //	            meta l4proto udp jump udp; meta l4proto tcp jump tcp }
 //	chain udp { ip saddr @f1 drop                                     # cut
-//	            ip saddr @f2 numgen random mod 1073741824 < N drop    # loss
+//	            ip saddr @f2 meta random & MASK < N drop              # loss
 //	            ip saddr @f3 jump hold }                              # delay, jitter, reorder, rate
 //	chain tcp { likewise }
 //	chain other { likewise, for the remaining protocols }
 //	chain hold { queue num Q bypass }
 //	chain out { type filter hook output priority -310
-//	            ip daddr @f4 numgen random ... dup to ip daddr }      # duplicate
+//	            ip daddr @f4 meta random ... dup to ip daddr }        # duplicate
 //	set f1    { elements with a timeout; comment "id=cut-1 cut=1" }
 //
 // Each fault has a set of its own, which holds its peers, and rules that look

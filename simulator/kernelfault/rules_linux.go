@@ -208,13 +208,14 @@ func matchAddress(f family, set string, source bool) []expr.Any {
 	}
 }
 
-// draw lets a share of packets pass to the next expression. Registers are
-// compared byte by byte, hence the conversion.
+// draw lets a share of packets pass to the next expression. It avoids numgen, which is an optional kernel module.
+// Registers are compared byte by byte, and random bytes need no conversion for that.
 func draw(share float64) []expr.Any {
 	threshold := max(1, uint32(math.Round(share*shareModulus)))
+	mask := binary.BigEndian.AppendUint32(nil, shareModulus-1)
 	return []expr.Any{
-		&expr.Numgen{Register: regDraw, Modulus: shareModulus, Type: unix.NFT_NG_RANDOM},
-		&expr.Byteorder{SourceRegister: regDraw, DestRegister: regDraw, Op: expr.ByteorderHton, Len: 4, Size: 4},
+		&expr.Meta{Key: expr.MetaKeyPRANDOM, Register: regDraw},
+		&expr.Bitwise{SourceRegister: regDraw, DestRegister: regDraw, Len: 4, Mask: mask, Xor: make([]byte, 4)},
 		&expr.Cmp{Op: expr.CmpOpLt, Register: regDraw, Data: binary.BigEndian.AppendUint32(nil, threshold)},
 	}
 }

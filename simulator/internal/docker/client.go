@@ -15,7 +15,10 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Timeout bounds one request. A busy engine takes seconds to start a container.
@@ -28,6 +31,7 @@ var ErrNotFound = errors.New("not found in Docker")
 type Client struct {
 	socket    string
 	transport *http.Transport
+	version   atomic.Pointer[string] // of the API; nil until the engine has responded
 }
 
 // New returns a client of the engine that the docker command would use. It does not connect yet.
@@ -47,11 +51,47 @@ func New(ctx context.Context) (*Client, error) {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
-	return &Client{socket, &http.Transport{DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: Timeout}}, nil
+	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: Timeout}
+	return &Client{socket: socket, transport: transport}, nil
+}
+
+// preferredVersion is the version of the API that this client is written for, that of Docker 20.10.
+const preferredVersion = "1.41"
+
+// negotiate returns the version of the API that the engine supports and that is closest to the preferred one.
+func (c *Client) negotiate(ctx context.Context) (string, error) {
+	if known := c.version.Load(); known != nil {
+		return *known, nil
+	}
+	body, err := c.send(ctx, "GET", "/version", nil, nil)
+	if err != nil {
+		return "", err
+	}
+	defer body.Close()
+	var engine struct{ APIVersion, MinAPIVersion string }
+	if err := json.NewDecoder(body).Decode(&engine); err != nil || engine.APIVersion == "" {
+		return "", fmt.Errorf("%s reports no version of the Docker API: set DOCKER_HOST to the engine's socket", c.socket)
+	}
+	version := preferredVersion
+	if words.Compare(engine.APIVersion, version) < 0 {
+		version = engine.APIVersion
+	} else if words.Compare(engine.MinAPIVersion, version) > 0 {
+		version = engine.MinAPIVersion
+	}
+	c.version.Store(&version)
+	return version, nil
 }
 
 // open sends a request, and returns the body of a successful response as soon as its header has arrived.
 func (c *Client) open(ctx context.Context, method, path string, header http.Header, body io.Reader) (io.ReadCloser, error) {
+	version, err := c.negotiate(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.send(ctx, method, "/v"+version+path, header, body)
+}
+
+func (c *Client) send(ctx context.Context, method, path string, header http.Header, body io.Reader) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://docker"+path, body)
 	if err != nil {
 		return nil, err

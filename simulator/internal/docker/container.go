@@ -18,8 +18,17 @@ import (
 const (
 	ProjectLabel = "com.docker.compose.project"
 	ServiceLabel = "com.docker.compose.service"
-	OneOffLabel  = "com.docker.compose.oneoff"
+	oneOffLabel  = "com.docker.compose.oneoff" // podman-compose does not set it
+	numberLabel  = "com.docker.compose.container-number"
 )
+
+// ProjectOf returns the Compose project of a container, or "". The project label alone may be inherited from the image.
+func ProjectOf(labels map[string]string) string {
+	if labels[oneOffLabel] == "" && labels[numberLabel] == "" {
+		return ""
+	}
+	return labels[ProjectLabel]
+}
 
 // Config is the part of a container's configuration that does not depend on the host.
 type Config struct {
@@ -61,9 +70,25 @@ type Container struct {
 
 // Summary is an entry of List.
 type Summary struct {
-	ID              string
+	ID, State       string
+	Names           []string
 	Labels          map[string]string
 	NetworkSettings struct{ Networks map[string]Endpoint }
+}
+
+// IsService reports whether `compose up` has created the container, and not `compose run` or `docker run`.
+func (s Summary) IsService() bool {
+	return ProjectOf(s.Labels) != "" && s.Labels[oneOffLabel] != "True"
+}
+
+// Name returns the container's name.
+func (s Summary) Name() string {
+	for _, name := range s.Names {
+		if strings.LastIndex(name, "/") == 0 { // the others are those of links
+			return name[1:]
+		}
+	}
+	return s.ID
 }
 
 // List returns the containers, running or not, that have all the labels. A label is KEY or KEY=VALUE.

@@ -93,7 +93,7 @@ func (a *app) faultListCommand() *cli.Command {
 	return &cli.Command{
 		Name: "list", Usage: "list the active faults",
 		Description: "Lists the faults of all heartbeat processes in the network namespace. A fault whose\n" +
-			"process has died is marked, and expires when its time is up. With --containers, it lists\n" +
+			"process has died is marked, and expires when its time is up. If there is none, or with --containers, it lists\n" +
 			"the partitions of `heartbeat fault partition`, and exits with 1 if one no longer holds.",
 		Flags:  append(scopeFlags(), formatFlag(formatTable, formatJSON, formatYAML)),
 		Action: a.listFaults,
@@ -105,13 +105,25 @@ func (a *app) listFaults(c *cli.Context) error {
 		return a.listPartitions(c)
 	}
 	var owned []kernelfault.Owned
-	if err := inNamespace(c, func(fd int) (err error) {
+	err := inNamespace(c, func(fd int) (err error) {
 		owned, err = kernelfault.List(fd)
 		return cannotFault(err)
-	}); err != nil {
+	})
+	format, partitioned := c.String("format"), hasPartitions(c)
+	hasFaults := slices.ContainsFunc(owned, func(o kernelfault.Owned) bool { return len(o.Faults) > 0 })
+	if partitioned && !hasFaults && format == formatTable {
+		if err != nil {
+			a.note("the host's own faults are not listed: %s", clean(err.Error()))
+		}
+		return a.listPartitions(c)
+	}
+	if partitioned {
+		a.note("containers are partitioned: see `heartbeat fault list --containers`")
+	}
+	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != formatTable {
+	if format != formatTable {
 		if owned == nil {
 			owned = []kernelfault.Owned{}
 		}
@@ -143,6 +155,9 @@ func (a *app) faultClearCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			if c.Bool("containers") || c.Args().Present() {
 				return a.clearPartitions(c)
+			}
+			if hasPartitions(c) {
+				a.note("containers stay partitioned: heal them with `heartbeat fault clear --containers`")
 			}
 			return inNamespace(c, func(fd int) error {
 				faults, tables, err := kernelfault.Clear(fd)

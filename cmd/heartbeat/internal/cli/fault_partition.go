@@ -17,9 +17,10 @@ import (
 
 func (a *app) faultPartitionCommand() *cli.Command {
 	return &cli.Command{
-		Name: "partition", Usage: "cut the network between groups of Docker containers", ArgsUsage: "GROUP GROUP...",
+		Name: "partition", Usage: "cut the network between groups of Docker containers", ArgsUsage: "GROUP...",
 		Description: "A group is a comma-separated list of Compose services or container names:\n" +
 			"  heartbeat fault partition n1,n2 n3,n4,n5 --for 30s\n" +
+			"A single group is cut off from the other services of its Compose project.\n" +
 			"A container in no group reaches all groups. The default effect is --cut. The command\n" +
 			"needs access to Docker, but neither root nor anything in the containers' images.\n" +
 			"It waits until the time is up, and Ctrl-C heals the partition early. If a container\n" +
@@ -78,23 +79,40 @@ func (a *app) faultPartition(c *cli.Context) error {
 	if !c.Bool("detach") {
 		early = "Ctrl-C or " + early
 	}
-	if err := a.print(fmt.Sprintf("partition %s: %s: %s\nactive until %s; %s heals it earlier\n",
-		p.ID, groupsText(p), partitionEffect(p), stamp(p.Ends), early)); err != nil {
+	project := ""
+	if p.Project != "" {
+		project = ", in the Compose project " + clean(p.Project)
+	}
+	if err := a.print(fmt.Sprintf("partition %s: %s: %s%s\nactive until %s; %s heals it earlier\n",
+		p.ID, groupsText(p), partitionEffect(p), project, stamp(p.Ends), early)); err != nil {
 		return errors.Join(err, host.Heal(c.Context, p))
 	}
 	if c.Bool("detach") {
+		status, _ := host.Check(c.Context, p) // the partition is active even if this fails
+		a.noteEscaped(status.Escaped, nil)
 		return nil
 	}
-	if err := errors.Join(watchPartition(c.Context, host, p), host.Heal(c.Context, p)); err != nil {
+	if err := errors.Join(a.watchPartition(c.Context, host, p), host.Heal(c.Context, p)); err != nil {
 		return &failure{code: exitFailed, err: err}
 	}
 	return a.print("healed " + groupsText(p) + "\n")
 }
 
+// noteEscaped reports the containers that a partition misses, except those that were reported before.
+func (a *app) noteEscaped(names, before []string) {
+	for _, name := range names {
+		if !slices.Contains(before, name) {
+			a.note("%s is not cut off: it comes from `compose run`, or started after the partition; "+
+				"use `compose exec`, or name the container in a group", clean(name))
+		}
+	}
+}
+
 // watchPartition waits for the end or an interrupt, and fails if the partition stops holding before that.
-func watchPartition(ctx context.Context, host *containerfault.Host, p *containerfault.Partition) error {
+func (a *app) watchPartition(ctx context.Context, host *containerfault.Host, p *containerfault.Partition) error {
 	ctx, cancel := context.WithDeadline(ctx, p.Ends)
 	defer cancel()
+	var escaped []string
 	for {
 		status, err := host.Check(ctx, p)
 		switch {
@@ -105,6 +123,8 @@ func watchPartition(ctx context.Context, host *containerfault.Host, p *container
 		case len(status.Problems) > 0:
 			return fmt.Errorf("the partition ended early: %s", strings.Join(status.Problems, "; "))
 		}
+		a.noteEscaped(status.Escaped, escaped)
+		escaped = status.Escaped
 		select {
 		case <-ctx.Done():
 		case <-time.After(500 * time.Millisecond):
@@ -139,6 +159,22 @@ func activePartitions(c *cli.Context) (*containerfault.Host, []*containerfault.P
 	return host, list, err
 }
 
+// hasPartitions reports whether a command that is about this host would overlook partitions between its containers.
+// Most hosts have no Docker, so errors count as no.
+func hasPartitions(c *cli.Context) bool {
+	if c.IsSet("netns") || c.IsSet("pid") || c.IsSet("containers") {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.Context, 5*time.Second)
+	defer cancel()
+	host, err := containerfault.Connect(ctx, c.String("project"))
+	if err != nil {
+		return false
+	}
+	list, _ := host.List(ctx)
+	return len(list) > 0
+}
+
 func (a *app) listPartitions(c *cli.Context) error {
 	host, list, err := activePartitions(c)
 	if err != nil {
@@ -153,6 +189,9 @@ func (a *app) listPartitions(c *cli.Context) error {
 			return err
 		}
 		state := "active"
+		if len(s.Escaped) > 0 {
+			state = "active, but misses " + someNames(s.Escaped)
+		}
 		if len(s.Problems) > 0 {
 			state = "broken"
 			broken = errors.Join(broken, fmt.Errorf("partition %s: %s; clear it and apply it again", p.ID, strings.Join(s.Problems, "; ")))

@@ -54,6 +54,7 @@ func runScripts(t *testing.T, dir string) {
 			}
 			env.Defer(func() { _ = os.RemoveAll(dir) }) // only sockets of ended agents
 			env.Setenv("SOCK", "unix:"+dir)
+			env.Setenv("DOCKER_HOST", "unix://"+dir+"/no-docker") // `fault list` must not see the machine's containers
 			if program != "" {
 				env.Setenv("PATH", filepath.Dir(program)+string(filepath.ListSeparator)+env.Getenv("PATH"))
 			}

@@ -118,9 +118,23 @@ func TestPartitionOfOtherContainers(t *testing.T) {
 	t.Log("invalid requests change nothing")
 	p.start("guest", "container:"+p.name+"a", "sleep", "1h")
 	p.fails("partition @a @b,@nobody --for 5m", 2, "no Compose service or container")
+	p.fails("partition @a --for 5m", 2, "is in no Compose project")
 	p.fails("partition @a @guest --for 5m", 2, "in two groups")
 	p.fails("partition @a @b --for 5m --image @", 2, "no fault was applied")
 	wantIn(t, p.fault("list --containers"), "no faults")
+
+	t.Log("one name is isolated within its project, and a container of `compose run` is reported")
+	for _, c := range [][3]string{{"db", "db", "False"}, {"app", "app", "False"}, {"run", "app", "True"}} {
+		const label = "--label=com.docker.compose."
+		p.docker("run", "-d", "--pull=never", "--name", p.name+c[0], "--network", p.name+"-4", label+"project="+p.name,
+			label+"service="+c[1], label+"oneoff="+c[2], p.name, "/busybox", "sleep", "1h")
+		t.Cleanup(func() { p.docker("rm", "--force", p.name+c[0]) })
+	}
+	wantIn(t, p.fault("partition db --for 5m --detach"), "db | app", "in the Compose project "+p.name)
+	p.shell("app", "", "! /busybox ping -c1 -W1 "+p.name+"db")
+	p.shell("run", "", "/busybox ping -c1 "+p.name+"db")
+	wantIn(t, p.fault("list"), "misses "+p.name+"run")
+	p.fault("clear --containers")
 
 	t.Log("a cut, which c bridges, until Ctrl-C")
 	process, out, wait := p.background(p.command("partition @a @b --for 5m")...)
@@ -129,7 +143,7 @@ func TestPartitionOfOtherContainers(t *testing.T) {
 	p.reaches("b", "a", "")
 	p.reaches("c", "a", all)
 	p.reaches("c", "b", all)
-	wantIn(t, p.fault("list --containers"), p.name+"a | "+p.name+"b", "active")
+	wantIn(t, p.fault("list"), p.name+"a | "+p.name+"b", "active")
 	_ = process.Signal(os.Interrupt)
 	if err := wait(); err != nil || len(p.helpers(out.String())) > 0 {
 		t.Fatalf("after Ctrl-C: %v, helpers %v\n%s", err, p.helpers(out.String()), out.String())
