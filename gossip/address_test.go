@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim"
+	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -17,6 +18,7 @@ import (
 // A node that goes on at another address is nobody's failure, whoever decides about failures, and stays a member like others: it takes tags, and is
 // missed when it ends there.
 func TestANodeMoves(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	for _, detector := range Detectors() {
 		t.Run(detector, func(t *testing.T) {
 			nodes := cluster(t, 4, func(c *Config) { // not bound to the one address
@@ -58,6 +60,7 @@ func TestANodeMoves(t *testing.T) {
 
 // What a node says at its new address counts for those who have heard that it left the old one, though nobody tells it of that.
 func TestAMovedNodeIsAliveAfterItsFarewell(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	c := slow("n1")
 	c.Bind, c.Advertise = "0.0.0.0", host
 	n := start(t, c)
@@ -84,6 +87,7 @@ func aliveElsewhere(t *testing.T, n *Node, addr netip.AddrPort) []byte {
 }
 
 func TestMissedMoveWhileTheOldAddressAnswers(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	var nodes []*Node
 	for _, name := range []string{"n1", "n2"} {
 		c := slow(name)
@@ -150,6 +154,7 @@ func (e early) NotifyAlive(m *memberlist.Node) error {
 
 // While a node starts again, the others may still tell of its earlier life. It is who it is all the same, and can move.
 func TestNewsOfAnEarlierLifeAtTheStart(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	other := start(t, quick("n1"))
 	c := quick("n2")
 	c.Bind, c.Advertise, c.Tags = "0.0.0.0", "127.0.0.1", map[string]string{"life": "second"}

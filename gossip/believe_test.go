@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim"
+	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -116,6 +117,7 @@ func TestRefusedAliveIsNotBelieved(t *testing.T) {
 
 // The engine looks at who sent an alive message, too, when not all networks are allowed.
 func TestAliveFromANetworkThatIsNotAllowedIsNotBelieved(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	inVirtualTime(t, func(t *testing.T) {
 		n := believing(t)
 		arrive(t, n, aliveAt(t, "s", 1))

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/transport"
+	"heartbeat/gossip/transport/transporttest"
 )
 
 // bigState is the delegate of another program with much state of its own. It counts the exchanges that it has begun, one after the
@@ -86,6 +87,7 @@ func TestClusterWithMuchStateOfItsOwn(t *testing.T) {
 
 // A stranger may not bring as much.
 func TestStrangerWithMuchState(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	n := start(t, quick("ours"))
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.BindAddr, mc.BindPort, mc.LogOutput = "other", "127.0.0.2", 0, io.Discard

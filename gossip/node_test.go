@@ -497,6 +497,7 @@ func TestJoinThroughItselfByAnotherAddress(t *testing.T) {
 
 // A seed without a port means the node's own one, which a cluster mostly shares, and 7946 where nobody else has that.
 func TestSeedsWithoutAPort(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	const own = 17946
 	at := func(name, ip string, port int) *Node {
 		c := quick(name)
@@ -653,6 +654,7 @@ func TestCloseEndsAPingThatManyFollowed(t *testing.T) {
 }
 
 func TestAllowedNetworks(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	c := quick("n1")
 	c.Bind = "127.0.0.1"
 	c.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
@@ -684,8 +686,12 @@ func TestBusyPort(t *testing.T) {
 }
 
 func TestAddressFamilies(t *testing.T) {
+	loopback := "lo"
+	if _, err := net.InterfaceByName("lo0"); err == nil {
+		loopback = "lo0"
+	}
 	for _, tc := range []struct{ bind, advertise string }{
-		{"::1", ""}, {"::", "::1"}, {"::", "127.0.0.1"}, {"0.0.0.0", "127.0.0.1"}, {"lo", ""},
+		{"::1", ""}, {"::", "::1"}, {"::", "127.0.0.1"}, {"0.0.0.0", "127.0.0.1"}, {loopback, ""},
 	} {
 		t.Run(tc.bind+" "+tc.advertise, func(t *testing.T) {
 			if strings.Contains(tc.bind+tc.advertise, "::") && !hasIPv6(t) {

@@ -5,10 +5,13 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"heartbeat/gossip/transport/transporttest"
 )
 
 // Whoever tells an address that nobody reaches says so itself, and is content as soon as somebody does.
 func TestANodeNoticesThatNobodyReachesIt(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	if testing.Short() {
 		t.Skip("slow: waits until nobody has pinged for long")
 	}

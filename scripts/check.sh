@@ -46,7 +46,7 @@ unformatted=$(gofmt -l cmd gossip membership scripts simulator)
 [ -z "$unformatted" ] || { echo "$unformatted"; false; }
 
 for group in changed importers rest; do
-	mapfile -t packages < <(sed -n "s/^$group //p" <<<"$groups")
+	packages=($(sed -n "s/^$group //p" <<<"$groups"))
 	[ ${#packages[@]} -gt 0 ] || continue
 	echo "== $group: ${packages[*]#"$module"/}"
 	doing="go vet"

@@ -14,11 +14,12 @@ if (($# == 0)); then
 fi
 compose=("$@")
 deadline=$((SECONDS + ${WAIT:-90}))
-mapfile -t nodes < <("${compose[@]}" config --services | grep -x 'n[0-9]*' | sort)
+# macOS has bash 3.2, without mapfile, and no timeout command.
+nodes=($("${compose[@]}" config --services | grep -x 'n[0-9]*' | sort))
 
 # sees NODE: how many members it holds alive.
 sees() {
-  timeout 15 "${compose[@]}" exec -T "$1" /heartbeat members --state alive --format names </dev/null 2>/dev/null | wc -l
+  "${compose[@]}" exec -T "$1" /heartbeat members --state alive --format names --timeout 15s </dev/null 2>/dev/null | wc -l
 }
 
 for node in "${nodes[@]}"; do

@@ -8,9 +8,12 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+
+	"heartbeat/gossip/transport/transporttest"
 )
 
 func TestFinalAdvertiseAddr(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	tr := open(t, Config{Bind: "127.0.0.5", Logger: zerolog.Nop()})
 	for _, c := range []struct {
 		ip   string
@@ -76,7 +79,7 @@ func TestBindToInterface(t *testing.T) {
 
 func TestNewErrors(t *testing.T) {
 	first := open(t, Config{Logger: zerolog.Nop()})
-	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 3)})
+	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +91,7 @@ func TestNewErrors(t *testing.T) {
 		want []string
 	}{
 		{"TCP in use", Config{Bind: "127.0.0.1", Port: first.Port()}, syscall.EADDRINUSE, []string{"TCP " + at(first, "127.0.0.1"), "in use by another process"}},
-		{"UDP in use", Config{Bind: "127.0.0.3", Port: udp.LocalAddr().(*net.UDPAddr).Port}, syscall.EADDRINUSE, []string{"UDP " + udp.LocalAddr().String(), "in use by another process"}},
+		{"UDP in use", Config{Bind: "127.0.0.1", Port: udp.LocalAddr().(*net.UDPAddr).Port}, syscall.EADDRINUSE, []string{"UDP " + udp.LocalAddr().String(), "in use by another process"}},
 		{"not ours", Config{Bind: "192.0.2.1"}, syscall.EADDRNOTAVAIL, []string{"no interface of this machine has that address"}},
 		{"port", Config{Port: 70000}, nil, []string{"port 70000"}},
 		{"all at once", Config{MaxStreams: -1, Label: strings.Repeat("x", 256)}, nil, []string{"MaxStreams is -1", "label has 256 bytes"}},

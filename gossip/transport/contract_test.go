@@ -43,7 +43,7 @@ func TestContract(t *testing.T) {
 			return open(t, Config{Bind: a, Logger: zerolog.Nop()}), open(t, Config{Bind: b, Logger: zerolog.Nop()})
 		}
 	}
-	t.Run("ours over IPv4", func(t *testing.T) { transporttest.Run(t, ours("127.0.0.1", "127.0.0.2")) })
+	t.Run("ours over IPv4", func(t *testing.T) { transporttest.Run(t, ours("127.0.0.1", transporttest.Host())) })
 	t.Run("ours over IPv6", func(t *testing.T) {
 		needIPv6(t)
 		transporttest.Run(t, ours("::1", "::1"))
@@ -67,7 +67,7 @@ func TestContract(t *testing.T) {
 	})
 	t.Run("memberlist's", func(t *testing.T) {
 		transporttest.Run(t, func(t *testing.T) (memberlist.NodeAwareTransport, memberlist.NodeAwareTransport) {
-			return transporttest.Memberlists(t, "127.0.0.1"), transporttest.Memberlists(t, "127.0.0.2")
+			return transporttest.Memberlists(t, "127.0.0.1"), transporttest.Memberlists(t, transporttest.Host())
 		})
 	})
 }

@@ -373,6 +373,7 @@ func TestDialIsBounded(t *testing.T) {
 
 // An answer that the engine is giving when the shutdown begins is given to its end; one that takes too long is cut.
 func TestShutdownLetsAnswersEnd(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Bind: "127.0.0.2", Logger: zerolog.Nop()})
 	conn, err := a.DialTimeout(at(b, "127.0.0.2"), time.Second)
 	if err != nil {

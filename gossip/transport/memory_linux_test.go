@@ -125,6 +125,7 @@ func victim(t *testing.T, mode string) (addr string, resident func() int64, end 
 }
 
 func TestMemoryStaysBoundedUnderAttack(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	if testing.Short() || raceDetector {
 		t.Skip("takes several seconds, and means nothing under the race detector")
 	}

@@ -298,6 +298,7 @@ func TestAnswersAreGuarded(t *testing.T) {
 
 // An address that holds every place, silent or with heads that promise much, does not keep others from joining.
 func TestOneAddressCannotLockOthersOut(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	for _, c := range []struct {
 		name string
 		head []byte
@@ -383,6 +384,7 @@ func ask(to string, question []byte) ([]byte, error) {
 
 // Shutdown ends what others wait for: streams of both directions, dials, and streams on their way to an engine that takes none.
 func TestShutdownEndsEverything(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	a, b := open(t, Config{Logger: zerolog.Nop()}), open(t, Config{Bind: "127.0.0.2", Logger: zerolog.Nop()})
 	dialled, err := a.DialTimeout(at(b, "127.0.0.2"), time.Second)
 	if err != nil {

@@ -6,6 +6,7 @@ package testtier
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
@@ -64,4 +65,13 @@ func isSystem(name string) bool {
 	}
 	parent := strings.LastIndexByte(name, '/')
 	return parent >= 0 && isSystem(name[:parent])
+}
+
+// ShortenTempDir replaces a long TMPDIR, as that of macOS, so that a Unix socket's path fits into t.TempDir. Call it in
+// TestMain.
+func ShortenTempDir() {
+	short, err := filepath.EvalSymlinks("/tmp")
+	if err == nil && len(os.TempDir()) > len("/private/tmp") {
+		_ = os.Setenv("TMPDIR", short) // the name is valid
+	}
 }

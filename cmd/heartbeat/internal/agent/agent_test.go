@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/transport/transporttest"
@@ -52,8 +53,9 @@ func TestAnAgentWithoutSeedsIsReady(t *testing.T) {
 }
 
 func TestFailedSeedsAreReportedUntilOneAnswers(t *testing.T) {
-	host := transporttest.Host()
-	a := begin(t, "a", "cluster.seeds="+host+":7946,"+host+":7947")
+	seed := testport.Address(t)
+	host, port, _ := net.SplitHostPort(seed)
+	a := begin(t, "a", "cluster.seeds="+seed+","+testport.Address(t))
 	line := a.log.wait(t, "no seed has accepted this node")
 	failed := line["failed"].([]any)
 	if len(failed) != 2 {
@@ -70,7 +72,7 @@ func TestFailedSeedsAreReportedUntilOneAnswers(t *testing.T) {
 	if ready, err := a.api.Ready(t.Context()); err != nil || ready.Ready || ready.Reason == "" {
 		t.Errorf("Readiness = %+v, %v, want not ready and why", ready, err)
 	}
-	begin(t, "b", "network.bind="+host, "network.port=7946")
+	begin(t, "b", "network.bind="+host, "network.port="+port)
 	a.log.wait(t, "joined the cluster")
 	if ready, err := a.api.Ready(t.Context()); err != nil || !ready.Ready {
 		t.Errorf("Readiness = %+v, %v, want ready", ready, err)
@@ -140,12 +142,9 @@ func TestStartErrors(t *testing.T) {
 
 // A failed start frees what it had taken.
 func TestAFailedStartFreesEverything(t *testing.T) {
-	host := transporttest.Host()
-	tcp, err := net.Listen("tcp", host+":7946")
-	if err != nil {
-		t.Fatal(err)
-	}
-	pairs := []string{"network.bind=" + host, "network.port=7946", "api.address=" + host + ":7980", "data_dir=" + t.TempDir()}
+	tcp := testport.Listen(t)
+	host, port, _ := net.SplitHostPort(tcp.Addr().String())
+	pairs := []string{"network.bind=" + host, "network.port=" + port, "api.address=" + testport.Address(t), "data_dir=" + t.TempDir()}
 	s := resolve(t, append(baseSettings("n"), pairs...)...)
 	if err := Run(t.Context(), Options{Settings: s, Stderr: &logLines{}}); err == nil {
 		t.Fatal("Run succeeds with a busy port")
@@ -176,7 +175,7 @@ func TestTheReasonOfARefusalIsTold(t *testing.T) {
 		{"another key", "b", `key`, []string{"cluster.name=blue", "encryption.keyring=" + secretFile(t, keys[1])}},
 		{"no key", "c", `key`, []string{"cluster.name=blue"}},
 		{"another cluster", "d", `cluster`, []string{"cluster.name=green", "encryption.keyring=" + secretFile(t, keys[0])}},
-		{"nobody there", "e", `nothing listens there`, []string{"cluster.seeds=" + transporttest.Host()}},
+		{"nobody there", "e", `nothing listens there`, []string{"cluster.seeds=" + testport.Address(t)}},
 	} {
 		t.Run(tc.what, func(t *testing.T) {
 			t.Parallel()
@@ -270,6 +269,7 @@ func TestWithoutAnAPI(t *testing.T) {
 
 // Who tells the others an address that nobody reaches is not ready, and says what to set.
 func TestANodeThatNobodyReachesIsNotReady(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	a := begin(t, "a")
 	b := begin(t, "b", "network.advertise=127.0.0.99", "cluster.seeds="+a.gossip)
 	line := b.log.wait(t, "other members cannot reach this node at 127.0.0.99:")

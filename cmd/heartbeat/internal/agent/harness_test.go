@@ -24,6 +24,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 // childVariable makes the test binary an agent: its value is the file to run
@@ -34,6 +35,7 @@ func TestMain(m *testing.M) {
 	if file := os.Getenv(childVariable); file != "" {
 		os.Exit(childMain(file))
 	}
+	testtier.ShortenTempDir()
 	goleak.VerifyTestMain(m)
 }
 

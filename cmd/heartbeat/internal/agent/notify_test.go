@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -63,6 +64,9 @@ func TestTheServiceManagerIsTold(t *testing.T) {
 	}
 	for name, address := range addresses {
 		t.Run(name, func(t *testing.T) {
+			if name == "abstract" && runtime.GOOS != "linux" {
+				t.Skip("only Linux has sockets without a file")
+			}
 			m := listenNotify(t, address)
 			t.Setenv("WATCHDOG_USEC", "50000")
 			t.Setenv("WATCHDOG_PID", strconv.Itoa(os.Getpid()))

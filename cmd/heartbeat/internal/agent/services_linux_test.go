@@ -17,6 +17,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/simulator/testtier"
 )
 
@@ -91,6 +92,7 @@ func TestServiceFilesAsOthersSeeThem(t *testing.T) {
 }
 
 func TestServiceReplicasNeverStandInForThePrimary(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	t.Parallel()
 	a := begin(t, "a", "services.dir=")
 	start := func(name, role string) *child {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/gossip/transport/transporttest"
 )
 
 func second(seconds float64) time.Time {
@@ -88,7 +88,7 @@ func TestWhyRendering(t *testing.T) {
 }
 
 func TestWhyCluster(t *testing.T) {
-	agents := map[string]string{"NOBODY": transporttest.Host() + ":7980"}
+	agents := map[string]string{"NOBODY": testport.Address(t)}
 	for name, change := range map[string]func(*httpapi.Why){
 		"FIRST": nil,
 		"SECOND": func(w *httpapi.Why) {

@@ -32,6 +32,7 @@ import (
 var program = os.Getenv("HEARTBEAT_BIN")
 
 func TestMain(m *testing.M) {
+	testtier.ShortenTempDir()
 	flag.Parse()
 	if program == "" {
 		if testing.Short() {

@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/membership"
 )
 
@@ -160,6 +161,7 @@ func TestUnusualQueries(t *testing.T) {
 }
 
 func TestWildcardRespondsFromTheQueriedAddress(t *testing.T) {
+	transporttest.NeedLoopbacks(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("needs a second loopback address")
 	}

@@ -19,6 +19,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/cli"
 	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
+	"heartbeat/simulator/testtier"
 )
 
 // asProgram, set in the environment, turns the test binary into the heartbeat program.
@@ -26,6 +27,7 @@ const asProgram = "PROMISES_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) == "" {
+		testtier.ShortenTempDir()
 		os.Exit(m.Run())
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)

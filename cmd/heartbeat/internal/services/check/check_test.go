@@ -11,6 +11,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/services/health"
 	"heartbeat/cmd/heartbeat/internal/testport"
+	"heartbeat/gossip/transport/transporttest"
 )
 
 func TestHTTP(t *testing.T) {
@@ -71,7 +72,7 @@ func TestHTTP(t *testing.T) {
 
 func listen(t *testing.T) net.Listener {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.64.1.1:0")
+	ln, err := net.Listen("tcp", transporttest.Host()+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
