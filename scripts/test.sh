@@ -131,7 +131,8 @@ kernel)
 	export CGO_ENABLED=1
 	system_tests | grep -E "^($kernel) " | run_listed -race "$@"
 	;;
-e2e) system_tests | grep "^$e2e " | run_listed "$@" ;;
+# Most parallel end-to-end tests wait for timers. Those that measure time or memory run alone.
+e2e) system_tests | grep "^$e2e " | run_listed -parallel $((cores + 2)) "$@" ;;
 *)
 	echo "$0: unknown selection $selection; use quick, replay, explore, agents, race, long, kernel or e2e" >&2
 	exit 2

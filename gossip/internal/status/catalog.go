@@ -30,7 +30,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "failure detection is slow on $nodes, because of CPU starvation or packet loss",
 		Command: "heartbeat info", RunOn: "$node"},
 	"congested": {Severity: component.Advice, PerNode: true,
-		Message: "probes are reduced to the minimum on $nodes, because of late answers, dropped packets or many refutations",
+		Message: "probes are reduced on $nodes, because of late answers, dropped packets or many refutations",
 		Command: "heartbeat info", RunOn: "$node"},
 	"not_ready": {Severity: component.Unknown, PerNode: true,
 		Message: "not part of a cluster: $nodes ($reason)", Command: "heartbeat health --ready", RunOn: "$node"},
