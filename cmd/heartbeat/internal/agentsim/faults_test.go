@@ -51,6 +51,7 @@ func (w *world) inject(f *fault) {
 		w.active, applied = append(w.active, f), true
 		sleep(f.For)
 		w.active = slices.DeleteFunc(w.active, func(other *fault) bool { return other == f })
+		w.workloads[0].observe() // the members: the next fault may begin before the monitor sees that this one has ended
 	case f.Kind == "voters":
 		applied = w.reconfigure(f.Hosts)
 	default:
