@@ -69,6 +69,7 @@ func (k *Manager) Migrate(saved []byte, at time.Time) error {
 func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 	if !whole {
 		h.Table = session.Position{}
+		replay.Incomplete()
 	}
 	k.origins.AddStore(replay, h.Table)
 	if k.copies.Restore(time.Now(), replay) {
@@ -104,8 +105,9 @@ func (k *Manager) recall(from string, l *session.Letter) {
 	covered := k.stored.includes(run)
 	for _, page := range l.Recall {
 		known := run == k.run || run == 0 && k.stoppedCleanly || covered.Covers(run, page.Version)
-		if !known {
+		if !known && !k.copies.Merged(run, page) {
 			k.merge(now, run, page)
+			k.copies.NoteMerged(run, page)
 		}
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})

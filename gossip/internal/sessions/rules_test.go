@@ -217,3 +217,21 @@ func TestRule2SupersededRunIsNotReleased(t *testing.T) {
 		wantReleased(t, c, many/2, many)
 	})
 }
+
+func TestRule1ReturnedCopyIsMergedOnce(t *testing.T) {
+	withSessions(t, "the other replica returns it to the next run", func(t *testing.T, c *cluster) {
+		c.see(func() { c.mute = "n2" })
+		c.kill("n3", false)
+		if err := os.Remove(c.file("n3")); err != nil {
+			t.Fatal(err)
+		}
+		c.start("n3")
+		time.Sleep(5 * time.Second)
+		closeMany(c.nodes["n3"], many/2)
+		time.Sleep(2 * time.Second)
+		c.crashAndRestart("n3", time.Second)
+		c.see(func() { c.mute = "" })
+		time.Sleep(time.Minute)
+		wantOpen(t, c.nodes["n3"], many/2)
+	})
+}

@@ -173,7 +173,7 @@ func (h *host) terminate() {
 }
 
 func (h *host) powerOff() {
-	h.on = false
+	h.on, h.lastOn = false, h.w.now()
 	h.kill()
 	h.setWeb(false)
 	for _, port := range []uint16{gossipPort, webPort} { // closed ports fall silent too

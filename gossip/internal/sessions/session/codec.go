@@ -35,6 +35,7 @@ const (
 	revocations              // added to Copies.revoked
 	noRevocations            // the owner has confirmed all
 	furtherShard             // follows an earlierShard, with another run; releases up to 0.5.0 skip it
+	mergedShard              // added to Copies.merged; they skip it too
 )
 
 // encoder appends records to a buffer.

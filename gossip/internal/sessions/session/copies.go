@@ -19,6 +19,7 @@ type Copies struct {
 	revoked  map[string]*revoked // by owner
 	unsaved  *unsaved            // nil without a store
 	leaving  bool
+	merged   merged
 }
 
 // owner is somebody who has sessions, and what became of him.
@@ -69,7 +70,7 @@ const (
 func NewCopies(self string, own *Table, grace time.Duration) *Copies {
 	return &Copies{
 		self: self, own: own, grace: grace,
-		owners: map[string]*owner{}, disputes: map[claim]*dispute{}, revoked: map[string]*revoked{},
+		owners: map[string]*owner{}, disputes: map[claim]*dispute{}, revoked: map[string]*revoked{}, merged: merged{},
 	}
 }
 

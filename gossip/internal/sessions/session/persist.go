@@ -143,6 +143,9 @@ func (c *Copies) Snapshot() *Batch {
 			b.add(&record{kind: revocations, owner: name, revoked: part, at: millis(r.at)})
 		}
 	}
+	for of, version := range c.merged {
+		b.add(of.record(version))
+	}
 	var r record
 	for page := range c.own.shards {
 		c.own.delta(&r.Delta, page, 0)
@@ -189,13 +192,17 @@ type Replay struct {
 	own     map[int]Copy
 	owners  map[string]*owner
 	revoked map[string]*revoked
+	merged  merged
 	Items   int
 }
 
 // NewReplay returns the state of an empty store.
 func NewReplay() *Replay {
-	return &Replay{own: map[int]Copy{}, owners: map[string]*owner{}, revoked: map[string]*revoked{}}
+	return &Replay{own: map[int]Copy{}, owners: map[string]*owner{}, revoked: map[string]*revoked{}, merged: merged{}}
 }
+
+// Incomplete notes that some chunks could not be read, so replicas must return even the copies that were merged.
+func (p *Replay) Incomplete() { clear(p.merged) }
 
 // Read applies the next chunk.
 func (p *Replay) Read(chunk []byte) error {
@@ -208,6 +215,8 @@ func (p *Replay) Read(chunk []byte) error {
 			p.readCopy(r)
 		case revocations:
 			addRevoked(p.revoked, r.owner, time.UnixMilli(int64(r.at)), r.revoked)
+		case mergedShard:
+			p.merged.add(runShard{r.run, r.Page}, r.Version)
 		case noRevocations:
 			delete(p.revoked, r.owner)
 		}
@@ -250,6 +259,7 @@ func (c *Copies) Restore(now time.Time, p *Replay) (copies bool) {
 			c.owners[name], copies = o, true
 		}
 	}
+	maps.Copy(c.merged, p.merged)
 	maps.Copy(c.revoked, p.revoked)
 	return copies
 }
