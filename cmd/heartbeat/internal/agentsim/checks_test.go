@@ -145,7 +145,7 @@ func (h *host) linked(other *host) bool {
 
 // separated reports whether the host is in a minority, or no single relay connects it to some host that is not.
 func (h *host) separated() bool {
-	return h.inMinority() || slices.ContainsFunc(h.w.present(), func(other *host) bool {
+	return h.inMinority() || h.outvoted() || slices.ContainsFunc(h.w.present(), func(other *host) bool {
 		relayed := slices.ContainsFunc(h.w.hosts, func(relay *host) bool {
 			return h.w.now()-relay.lastDown > 5 && h.linked(relay) && relay.linked(other)
 		})
@@ -155,6 +155,12 @@ func (h *host) separated() bool {
 
 // inMinority reports whether the host reaches fewer than half of all hosts.
 func (h *host) inMinority() bool { return 2*len(h.side()) < len(h.w.present()) }
+
+// outvoted is inMinority among the first hosts that run an agent: newcomers and members that have left may not count.
+func (h *host) outvoted() bool {
+	uncounted := func(other *host) bool { return other.agent == nil || other.index >= h.w.Hosts }
+	return 2*len(slices.DeleteFunc(h.side(), uncounted)) < len(slices.DeleteFunc(h.w.present(), uncounted))
+}
 
 // side returns the hosts that this one reaches, over any number of hops.
 func (h *host) side() []*host {
