@@ -117,6 +117,9 @@ func findingText(term *terminal, f partition.Finding) string {
 			t.add(plain("unknown"), plain(fmt.Sprint(len(f.Missing))), plain(someNames(f.Missing)))
 		}
 	case partition.Partial:
+		if !f.Grouped {
+			return clean(f.Summary) + "\n"
+		}
 		t = newTable(term, "CUT", "GROUP", "NODES", "NAMES")
 		for i, cut := range f.Cuts {
 			for k, names := range [][]string{cut.From, cut.To, cut.Relays} {

@@ -31,6 +31,8 @@ type Finding struct {
 	Cuts    []Cut      `json:"cuts,omitempty"`
 	// Missing are the lost members that are in no group.
 	Missing []string `json:"missing,omitempty"`
+	// Grouped says that Cuts has whole groups, and not only the links that the queried agents have met.
+	Grouped bool `json:"grouped,omitempty"`
 }
 
 // Cut says that no member of From has a direct link to a member of To.
@@ -104,7 +106,7 @@ func (f Finding) With(status *httpapi.Status) Finding {
 	}
 	switch {
 	case len(cuts) > 0:
-		f.Kind, f.Summary, f.Cuts = Partial, status.Headline, cuts
+		f.Kind, f.Summary, f.Cuts, f.Grouped = Partial, status.Headline, cuts, true
 	case status.Headline == "" || f.Kind == Unsettled:
 	case f.Kind == OneSided:
 		f.Summary = status.Headline + askBothSides

@@ -157,10 +157,8 @@ func (q *Inquiry) Conclude(live []string) (cuts Cuts) {
 		}
 	}
 	cuts.Unexplained = len(unexplained)
-	if len(cuts.Found) > 0 {
-		cuts.Unplaced = slices.DeleteFunc(slices.Clone(live), func(name string) bool { return m.classOf[name] != nil })
-		slices.SortFunc(cuts.Unplaced, words.Compare)
-	}
+	cuts.Unplaced = slices.DeleteFunc(slices.Clone(live), func(name string) bool { return m.classOf[name] != nil })
+	slices.SortFunc(cuts.Unplaced, words.Compare)
 	return cuts
 }
 
