@@ -12,7 +12,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim"
-	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -54,7 +53,7 @@ func aliveForm(t *testing.T, name string, incarnation uint32, edit func(*aliveBo
 // not hear that nobody listens there.
 func believing(t *testing.T) *Node {
 	c := slow("n1")
-	c.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/16")}
+	c.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/16"), netip.MustParsePrefix("10.0.0.0/24")}
 	tr := networkOf(t).bind("127.0.0.1", 0).Transport()
 	c.Transport, c.Port = struct{ memberlist.NodeAwareTransport }{tr}, 9
 	return start(t, c)
@@ -117,7 +116,6 @@ func TestRefusedAliveIsNotBelieved(t *testing.T) {
 
 // The engine looks at who sent an alive message, too, when not all networks are allowed.
 func TestAliveFromANetworkThatIsNotAllowedIsNotBelieved(t *testing.T) {
-	transporttest.NeedLoopbacks(t)
 	inVirtualTime(t, func(t *testing.T) {
 		n := believing(t)
 		arrive(t, n, aliveAt(t, "s", 1))
