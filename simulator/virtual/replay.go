@@ -38,7 +38,9 @@ func (p *play) collectGarbage() (stop func()) {
 				return
 			}
 			s := p.net.Stats()
-			if garbage := (s.PacketsOut+s.SegmentsOut)*perPacket + 50*s.TCPBytesOut; garbage-collected > budget {
+			// memberlist allocates a decoder for each message, and a mass failure fills the packets with them.
+			garbage := (s.PacketsOut+s.SegmentsOut)*perPacket + 50*(s.TCPBytesOut+s.UDPBytesOut)
+			if garbage-collected > budget {
 				collected = garbage
 				synctest.Wait()
 				runtime.GC()
