@@ -98,7 +98,7 @@ func (c *Core) followAlone(r *row, due bool) {
 func (c *Core) expire(r *row) bool {
 	unheard := r.missedAt != 0 && c.now >= c.unheardAt(r)
 	switch {
-	case unheard && c.standing(r) == majority: // most members answer again, so witnesses decide
+	case unheard && c.cfg.Verdicts != nil && c.standing(r) == majority: // most members answer again, so witnesses decide
 		return c.withdrawSilence(r, reason.Lapsed{After: c.now - r.missedAt})
 	case unheard:
 		c.turn(r, phaseUnheard, r.fact.inc, EntryFailed, SourceRule, reason.Unheard{For: c.now - r.missedAt}, c.cfg.Self)

@@ -127,8 +127,8 @@ func (c *Core) connects(r *row, why purpose, kind probeKind) bool {
 		return c.needsRenewal(r)
 	case why == asWitness:
 		return true
-	case kind.shared: // the witnesses' evidence of many stalls may be queued
-		return c.mass.sample.stalls
+	case kind.shared: // the witnesses' evidence of many stalls may be queued, which matters only for a verdict
+		return c.mass.sample.stalls && c.now >= c.verdictAt(r)-2*c.cfg.Verdicts.Patience
 	default:
 		return s.own.witnessAt != 0 || !c.fullQuorum(s)
 	}
