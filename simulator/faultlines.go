@@ -64,9 +64,9 @@ type outcome struct {
 }
 
 type sideSum struct {
-	running, falsePositives, listed int
-	unreachable, failed, left, back timeSum
-	stuck                           []int // runs
+	running, falsePositives, listed, inherited int
+	unreachable, failed, left, back            timeSum
+	stuck, interrupted, evicting               []int // runs
 }
 
 type timeSum struct {
@@ -110,6 +110,13 @@ func (s *sideSum) add(run int, side oracle.Side) {
 	s.left.add(run, side.Left)
 	side.Back.Median = side.Back.Max // a node is back when the last view lists it
 	s.back.add(run, side.Back)
+	s.inherited += side.Inherited
+	if side.Running > side.Inherited {
+		s.evicting = slices.Compact(append(s.evicting, run))
+	}
+	if side.Interrupted > 0 {
+		s.interrupted = slices.Compact(append(s.interrupted, run))
+	}
 	if side.Stuck > 0 {
 		s.stuck = slices.Compact(append(s.stuck, run))
 	}
@@ -156,7 +163,7 @@ func (o *outcome) describe(line *result.Fault, sc *scenario.Scenario) {
 	if times > 1 {
 		line.Fault += fmt.Sprintf(", %d times", times)
 	}
-	line.Running = o.victims.running + o.reverse.running + o.bystanders.running
+	line.Running = o.victims.running + o.reverse.running + o.bystanders.running - o.bystanders.oldNews()
 	switch st := &sc.Timeline[line.Steps[0]]; {
 	case !o.happened:
 		line.Result = []string{"did not happen: there was no node to pick"}
@@ -248,6 +255,7 @@ func (s *sideSum) share() float64 { return float64(s.failed.views) / float64(s.f
 func alike(a, b *sideSum) bool {
 	sameRuns := slices.Equal(a.failed.runs, b.failed.runs) && slices.Equal(a.stuck, b.stuck)
 	sameTimes := near(a.failed.median(), b.failed.median()) && near(a.back.median(), b.back.median())
+	sameRuns = sameRuns && slices.Equal(a.interrupted, b.interrupted)
 	return sameRuns && sameTimes && math.Abs(a.share()-b.share()) < 0.1
 }
 
@@ -278,29 +286,45 @@ func (o *outcome) recovery(s *sideSum, repair string) string {
 		return "; the run ends before the repair"
 	case len(s.stuck) > 0:
 		return fmt.Sprintf("; not back within %s of the %s%s", span(o.watched), repair, o.inRuns(s.stuck))
+	case len(s.interrupted) > 0:
+		return fmt.Sprintf("; not back between the %s and its next stop%s", repair, o.inRuns(s.interrupted))
 	case s.back.views == 0:
 		return ""
 	case s.back.slowest == 0:
-		return "; back before the " + repair
+		return "; back no later than the " + repair
 	case s.back.median() == 0:
 		return fmt.Sprintf("; back at most %s after the %s", span(s.back.slowest), repair)
 	}
 	return fmt.Sprintf("; back %s after the %s", &s.back, repair)
 }
 
+// oldNews counts the inherited verdicts, unless one may never have been corrected.
+func (s *sideSum) oldNews() int {
+	if len(s.stuck) > 0 {
+		return 0
+	}
+	return s.inherited
+}
+
 // collateral describes what happened between nodes that the fault did not touch.
-func (o *outcome) collateral(prefix string) []string {
-	switch s := &o.bystanders; {
+func (o *outcome) collateral(prefix string) (texts []string) {
+	s := o.bystanders
+	if old := s.oldNews(); old > 0 {
+		texts = append(texts, fmt.Sprintf("restarted nodes list others as failed from old records (%s), for up to %s",
+			counted(old, "verdict"), span(s.back.slowest)))
+		s.running, s.failed.runs = s.running-old, s.evicting
+	}
+	switch {
 	case s.running > 0:
 		text := fmt.Sprintf("%srunning nodes declared failed%s (%s)", prefix, o.inRuns(s.failed.runs), s.count())
 		if len(s.stuck) > 0 {
 			text += "; not all back by the end" + o.inRuns(s.stuck)
 		}
-		return []string{text}
+		return append(texts, text)
 	case s.unreachable.views > 0:
-		return []string{prefix + "running nodes marked unreachable but not failed" + o.inRuns(s.unreachable.runs)}
+		return append(texts, prefix+"running nodes marked unreachable but not failed"+o.inRuns(s.unreachable.runs))
 	}
-	return nil
+	return texts
 }
 
 func (o *outcome) gaps() (texts []string) {

@@ -166,7 +166,7 @@ func (all occurrences) cause(e traced, suspected time.Duration) *occurrence {
 	return noFault
 }
 
-// recompute returns the sides of each step, except for Listed.
+// recompute returns the sides of each step, except for Listed, Inherited and Interrupted.
 func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 	all, sides := occurrencesOf(sc), map[[2]int]*oracle.Side{}
 	for step := oracle.NoFault; step < len(sc.Timeline); step++ {
@@ -299,6 +299,7 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 				for i, got := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders} {
 					want := *sides[[2]int{f.Step, i}]
 					verdicts, running, got.Listed = verdicts+got.Verdicts, running+want.Running, 0
+					got.Inherited, got.Interrupted = 0, 0 // see TestFaultLinesOfRecoveries
 					if got != want {
 						t.Errorf("step %d, side %d:\n got %+v\nwant %+v", f.Step, i, got, want)
 					}
@@ -331,3 +332,41 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 }
 
 var statedVerdicts = regexp.MustCompile(`(?:\(|, )(\d+) (?:verdict|false positive)`)
+
+func TestFaultLinesOfRecoveries(t *testing.T) {
+	saw := func(second time.Duration, kind membership.ChangeKind) oracle.Observation {
+		return oracle.Observation{At: second * time.Second, Observer: 1, Subject: 0, Kind: kind}
+	}
+	const pause, restart = "{at: 1s, for: 9s, pause: n1}", "{at: 1s, restart: {nodes: n1..n2, down: 9s}}"
+	for _, tt := range []struct {
+		timeline     string
+		failed, back time.Duration // in seconds; the run ends at 60
+		want         string
+		running      int
+	}{
+		{pause, 7, 10, "back no later than the repair", 1},
+		{pause + ", {at: 20s, kill: n1}", 7, 99, "not back between the repair and its next stop", 1},
+		{restart, 10, 12, "from old records (1 verdict), for up to 2 s", 0},
+		{restart, 10, 99, "not all back by the end", 1},
+	} {
+		check := func(err error) {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		e, err := Parse("a.yaml", []byte("version: 1\nname: a\ncluster: {nodes: 4}\nduration: 60s\ntimeline: ["+tt.timeline+"]"))
+		check(err)
+		plan, err := e.Scenario.Resolve(1)
+		check(err)
+		judge, err := e.judge(plan)
+		check(err)
+		check(judge.Observe(saw(tt.failed, membership.ChangeFailed)))
+		check(judge.Observe(saw(tt.back, membership.ChangeJoined)))
+		run, err := judge.Finish()
+		check(err)
+		line := faultLines(e.Scenario, []oracle.RunResult{run})[0]
+		if !strings.Contains(strings.Join(line.Result, "; "), tt.want) || line.Running != tt.running {
+			t.Errorf("got %+v, want %q and %d verdicts on running nodes", line, tt.want, tt.running)
+		}
+	}
+}

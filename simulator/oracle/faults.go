@@ -41,6 +41,8 @@ type Side struct {
 	Verdicts int `json:"verdicts,omitempty"`
 	Running  int `json:"running,omitempty"`
 	False    int `json:"false,omitempty"`
+	// Inherited counts those of Running in which a new process first heard of the subject by its earlier, real failure.
+	Inherited int `json:"inherited,omitempty"`
 	// Unreachable, Failed and Left are the times from the fault until a view first had that state.
 	Unreachable Delays `json:"unreachable,omitzero"`
 	Failed      Delays `json:"failed,omitzero"`
@@ -51,6 +53,8 @@ type Side struct {
 	Back Delays `json:"back,omitzero"`
 	// Stuck counts the views that still lacked a running subject at the end of the run.
 	Stuck int `json:"stuck,omitempty"`
+	// Interrupted counts the views that still lacked the subject after the repair, when a later step stopped it.
+	Interrupted int `json:"interrupted,omitempty"`
 }
 
 // Delays sums up times.
@@ -164,8 +168,11 @@ func (l *ledger) relisted(now time.Duration, observer, subject int) {
 }
 
 // stop gives up waiting for the views of a node that stops, and for the views of it.
-func (l *ledger) stop(node, nodes int) {
+func (l *ledger) stop(now time.Duration, node, nodes int) {
 	for other := range nodes {
+		if e := l.absent[view{other, node}]; e != nil && e.repair < now {
+			l.accounts[e.step].sides()[e.side(other, node)].Interrupted++
+		}
 		delete(l.absent, view{node, other})
 		delete(l.absent, view{other, node})
 	}

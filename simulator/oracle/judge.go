@@ -143,7 +143,7 @@ func (j *Judge) apply(a scenario.Action) {
 		return
 	case scenario.Kill, scenario.Leave:
 		n.leaving, n.stoppedAt = a.Verb == scenario.Leave, a.At
-		j.ledger.stop(a.Node, len(j.nodes))
+		j.ledger.stop(a.At, a.Node, len(j.nodes))
 		j.ran += a.At // its end; the beginning is taken off at the start
 		if a.Verb == scenario.Kill {
 			j.crashes[a.Node] = &openCrash{at: a.At, place: len(j.result.Crashes), decided: make([]bool, len(j.nodes))}
@@ -307,6 +307,8 @@ func (j *Judge) verdict(o Observation) {
 	side := j.book(sawFailed, observer, subject)
 	side.Verdicts++
 	side.Running += one(j.truth.Running(subject))
+	oldNews := f.class == True && j.views.get(observer, subject) == unheard
+	side.Inherited += one(oldNews && j.truth.Running(subject))
 	side.False += one(f.class >= FalseFrozen)
 	if f.late {
 		j.result.Verdicts.Late++

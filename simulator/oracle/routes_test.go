@@ -44,6 +44,16 @@ timeline:
 	if err != nil {
 		t.Fatal(err)
 	}
+	gaps := map[int][2]Gap{0: {{Longest: 1}, {Longest: 2}}, 2: {{Longest: 3}, {Longest: 6}}, 3: {{Longest: 4}, {Longest: 5}}}
+	for _, f := range result.Faults {
+		if got := [2]Gap{f.Misrouted, f.Missing}; got != gaps[f.Step] {
+			t.Errorf("step %d: misrouted and missing are %v, want %v", f.Step, got, gaps[f.Step])
+		}
+		delete(gaps, f.Step)
+	}
+	if len(gaps) > 0 {
+		t.Errorf("steps without a result: %v", gaps)
+	}
 	want := []Routed{{Service: "web", Misrouted: []Number{1, 3, 4}, Missing: []Number{2, 5, 6}}}
 	if diff := cmp.Diff(want, result.Services); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

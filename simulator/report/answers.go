@@ -66,6 +66,8 @@ func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
 		switch {
 		case math.Abs(float64(row.B-row.A)) <= negligible*float64(max(row.A, row.B)):
 			continue
+		case h.row == "false_suspicions" && fewNote(c) != "": // they come in bursts, whose size a few seeds cannot show
+			continue
 		case h.row == "false_alarms" && min(row.A, row.B) == 0: // the share of runs says it
 			continue
 		case h.row == "justified" && row.Change == rowOf("brief_outage_verdicts").Change:
@@ -224,7 +226,11 @@ func sweepPoints(s *result.Sweep) (points []finding) {
 	if i := slices.IndexFunc(s.Points, func(p result.Arm) bool { return !p.Result.Holds() && !p.Result.Partial }); i >= 0 {
 		checks := s.Points[i].Result.Checks
 		if k := slices.IndexFunc(checks, func(c oracle.Outcome) bool { return !c.Holds }); k >= 0 {
-			points = append(points, finding{Kind: "bad", Word: "Fails:", Text: fmt.Sprintf("%s misses \"%s\". %s", s.Points[i].Label, checks[k].Expected, checks[k].Text)})
+			text := fmt.Sprintf("%s misses \"%s\". %s", s.Points[i].Label, checks[k].Expected, checks[k].Text)
+			if allAborted(s.Points[i].Result) {
+				text = fmt.Sprintf("With %s, no run finished. %s", s.Points[i].Label, checks[k].Text)
+			}
+			points = append(points, finding{Kind: "bad", Word: "Fails:", Text: text})
 		}
 	}
 	for _, cost := range []struct{ metric, text string }{

@@ -69,3 +69,28 @@ func TestLoadSaysWhetherItIsFlat(t *testing.T) {
 		}
 	}
 }
+
+func TestAbortedRunsMeasureNothing(t *testing.T) {
+	r := &result.Result{Summary: oracle.Summary{Runs: 1, BrokenOff: 1}, Checks: []oracle.Outcome{{Text: "Aborted."}}}
+	points := sweepPoints(&result.Sweep{Points: []result.Arm{{Label: "cpu=0.05%", Result: r}}})
+	if len(points) != 1 || points[0].Text != "With cpu=0.05%, no run finished. Aborted." {
+		t.Errorf("got %+v", points)
+	}
+	if got := exposureText(r); got != "not measured" {
+		t.Errorf("false positives: %s", got)
+	}
+}
+
+func TestSuspicionsInFewSeedsDecideNothing(t *testing.T) {
+	for seeds, want := range map[int]string{3: "too few seeds", 12: "better"} {
+		got := comparisonBanner(&result.Comparison{
+			Arms: []result.Arm{{Result: &result.Result{}}, {Result: &result.Result{}}},
+			Against: []oracle.Comparison{{RunsA: seeds, RunsB: seeds, Paired: true, Rows: []oracle.Row{
+				{Name: "false_suspicions", A: 6, Test: "poisson", Real: true}, {Name: "packets_out", Test: "permutation"},
+			}}},
+		})
+		if got.Word != want {
+			t.Errorf("%d seeds: got %+v, want %s", seeds, got, want)
+		}
+	}
+}

@@ -165,8 +165,15 @@ func runningVerdicts(r *result.Result) (n int) {
 	return n
 }
 
+func allAborted(r *result.Result) bool {
+	return r.Summary.BrokenOff > 0 && r.Summary.BrokenOff == r.Summary.Runs
+}
+
 // exposureText gives the false positives with the time in which they could occur.
 func exposureText(r *result.Result) string {
+	if allAborted(r) {
+		return "not measured"
+	}
 	c, _ := countOf(&r.Summary, "false_alarms")
 	if hours := oracle.NodeHours(r.Runs); hours > 0 {
 		return fmt.Sprintf("%s in %s node-hours", count(c.Total), figure(hours))
