@@ -37,7 +37,7 @@ const (
 
 // comparable reports whether each of the owner's shards is exactly one version from that run, and not a merge.
 func (o *owner) comparable(run uint64) bool {
-	return o != nil && o.run == run && !o.adopted && (o.loss == nil || o.loss.exact)
+	return o != nil && o.run == run && (o.loss == nil || o.loss.exact)
 }
 
 // awaited reports whether the owner is down, and its sessions are not released yet.
@@ -158,7 +158,7 @@ func (c *Copies) Update(from string, answer *Handed) []Out {
 				o.comparison.offers[key], send = wanted, append(send, ours)
 				continue
 			}
-			ordered := !o.adopted && Position{Run: run, Version: ours.Version}.ordered(Position{Run: run, Version: theirs.Version})
+			ordered := Position{Run: run, Version: ours.Version}.ordered(Position{Run: run, Version: theirs.Version})
 			if ordered && theirs.Version > ours.Version {
 				shards[theirs.Page], key.version = theirs, theirs.Version
 				c.changed(answer.Owner, theirs.Page)

@@ -39,7 +39,7 @@ type owner struct {
 	process uint32    // the number of its process when it was last heard
 	seen    time.Time // when it was last up
 	overdue bool      // another keeper has waited out the grace
-	adopted bool      // pages are merged with another keeper's, so deltas do not apply to them
+	adopted bool      // another replica has handed over shards, which may be merges of several runs
 
 	// moved has, by releaseOf, the sessions that were opened elsewhere since the owner's last sign of life. An owner
 	// that lives either ends them itself or still has their clients.
@@ -99,6 +99,9 @@ func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
 	if l.Run != o.run {
 		if clear(o.resent); o.loss == nil && (len(o.pages) > 0 || l.Run != o.recall.run) {
 			c.restarted(from, o)
+		}
+		if o.loss != nil {
+			o.loss.exact = false
 		}
 		o.run = l.Run
 	}
@@ -236,20 +239,13 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 		for _, pages := range []map[int]Copy{o.pages, o.resent} {
 			c.changing(name, pages)
 		}
-		o.pages, o.resent, o.loss, o.adopted = o.resent, map[int]Copy{}, nil, false
+		o.pages, o.resent, o.loss = o.resent, map[int]Copy{}, nil
 	}
 	if process != 0 && process != o.process {
 		c.restarted(name, o)
 		o.process = process
 	}
-	if o.adopted {
-		c.changing(name, o.pages)
-		for number, page := range o.pages {
-			page.Version = 0
-			o.pages[number] = page
-		}
-		o.adopted = false
-	}
+	o.adopted = o.adopted && len(o.earlier) > 0
 	c.dropDisplaced(now, name, o)
 }
 

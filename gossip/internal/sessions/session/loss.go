@@ -20,6 +20,7 @@ const handAgain = time.Second
 type loss struct {
 	at      time.Time
 	exact   bool            // see collectRuns
+	runs    map[int]uint64  // likewise
 	over    bool            // nothing is told again: what is left is told
 	told    map[uint64]bool // by releaseOf, whether this node was to release it
 	noted   map[int]bool    // pages that were told for others to release
@@ -52,8 +53,11 @@ func (c *Copies) Lose(now time.Time, keepers *Placement) (changes []Change, out 
 				next = earlier(next, due)
 				continue
 			}
-			exact := c.collectRuns(name, o)
-			o.loss = &loss{at: now, exact: exact, told: map[uint64]bool{}, noted: map[int]bool{}, has: map[int]string{}}
+			runs, exact := c.collectRuns(name, o)
+			o.loss = &loss{
+				at: now, runs: runs, exact: exact,
+				told: map[uint64]bool{}, noted: map[int]bool{}, has: map[int]string{},
+			}
 		}
 		end := o.loss.at.Add(remember)
 		if !end.After(now) {
@@ -99,6 +103,7 @@ func (o *owner) end() {
 			l.told[release] = true
 		}
 		clear(o.pages)
+		clear(l.runs)
 		clear(l.noted)
 		clear(l.has)
 	}
@@ -154,10 +159,17 @@ func (c *Copies) lose(now time.Time, name string, o *owner, keepers *Placement) 
 	}
 	l.handing = 0
 	for _, first := range slices.Sorted(maps.Keys(hand)) {
-		parts, pages := inRound(hand[first])
-		l.handing += pages
-		for _, part := range parts {
-			out = append(out, Out{first, Letter{Handed: &Handed{Owner: name, Run: o.run, Copies: part}}})
+		byRun := map[uint64][]Copy{}
+		for _, page := range hand[first] {
+			run := l.runs[page.Page]
+			byRun[run] = append(byRun[run], page)
+		}
+		for _, run := range slices.Sorted(maps.Keys(byRun)) {
+			parts, pages := inRound(byRun[run])
+			l.handing += pages
+			for _, part := range parts {
+				out = append(out, Out{first, Letter{Handed: &Handed{Owner: name, Run: run, Copies: part}}})
+			}
 		}
 	}
 	return changes, out
@@ -191,18 +203,24 @@ func (c *Copies) Adopt(now time.Time, h *Handed, sender Flags) *Handed {
 	for _, page := range h.Copies {
 		answer.Taken = append(answer.Taken, Taken{Page: page.Page, Version: page.Version})
 		old, known := o.pages[page.Page]
-		if known && (h.Run < o.run || h.Run == o.run && page.Version <= old.Version) {
+		run := o.runOf(page.Page)
+		if known && (h.Run < run || h.Run == run && page.Version <= old.Version) {
 			continue
 		}
-		o.pages[page.Page], o.adopted = both(page, old), true
 		c.changed(h.Owner, page.Page)
-		if l := o.loss; l != nil {
-			if l.keepers = nil; l.over {
-				l.at, l.over = now, false
-			}
-			delete(l.noted, page.Page)
-			delete(l.has, page.Page)
+		l := o.loss
+		if l == nil { // the owner may still return, and needs the run and version to tell whether the copy is outdated
+			o.keepEarlier(h.Run, page)
+			o.adopted = true
+			continue
 		}
+		o.pages[page.Page], l.runs[page.Page] = both(page, old), h.Run
+		l.exact, l.keepers = false, nil
+		if l.over {
+			l.at, l.over = now, false
+		}
+		delete(l.noted, page.Page)
+		delete(l.has, page.Page)
 	}
 	return answer
 }

@@ -44,3 +44,32 @@ func TestPagesThatAreToldAnewAreKept(t *testing.T) {
 		t.Errorf("%d sessions are kept, and %d told lost with the next failure; want 1 and 1", c.Sessions(), told)
 	}
 }
+
+// Without them, the owner would reopen the sessions that it has closed since.
+func TestHandedCopyKeepsItsRunAndVersion(t *testing.T) {
+	sender, _, page := keeper()
+	now := time.Now()
+	sender.MarkSaved()
+	sender.Take("n3", 1, &Letter{Run: 1, Copies: []Copy{page}})
+	sender.Take("n3", 2, &Letter{Run: 2})
+	sender.Down("n3", now, true)
+	now = now.Add(restartTime)
+	_, handed, _ := sender.Lose(now, NewKeepers([]string{"n2"}))
+
+	receiver := NewCopies("n2", newTable("n2"), 0)
+	receiver.Adopt(now, handed[0].Letter.Handed, FlagQueue)
+	restarted, _, _ := keeper()
+	replay := NewReplay()
+	if err := replay.Read(sender.Changes().Chunks()[0]); err != nil {
+		t.Fatal(err)
+	}
+	restarted.Restore(now, replay)
+
+	for name, c := range map[string]*Copies{"receiver": receiver, "restarted sender": restarted} {
+		c.Up(now, "n3", 3)
+		out := c.Recall(now)
+		if len(out) != 1 || out[0].Letter.RecallRun != 1 || out[0].Letter.Recall[0].Version != page.Version {
+			t.Errorf("the %s returns %+v, want version %d of run 1", name, out, page.Version)
+		}
+	}
+}

@@ -172,6 +172,11 @@ func (c *Copies) saveShard(b *Batch, of shardOf, deletions bool) {
 			b.add(&r)
 		}
 	}
+	if !o.comparable(o.run) { // after a restart, neither o.run nor the owner's deltas may apply to it
+		save(copiedShard, o.run, Copy{})
+		save(earlierShard, o.runOf(of.page), current)
+		return
+	}
 	save(copiedShard, o.run, current)
 	kind := earlierShard
 	for _, e := range o.earlier {

@@ -50,6 +50,14 @@ func (o *owner) superseded(run uint64, shard Copy) bool {
 	return found && run != o.lineage.run
 }
 
+// runOf returns the run of a shard in o.pages.
+func (o *owner) runOf(shard int) uint64 {
+	if o.loss != nil {
+		return o.loss.runs[shard]
+	}
+	return o.run
+}
+
 func (o *owner) empty() bool { return len(o.pages)+len(o.earlier) == 0 }
 
 // keepEarlier adds a copy that must be returned to the owner.
@@ -84,13 +92,9 @@ func (o *owner) dropEarlier(shard int, selected func(*earlierRun) bool) (dropped
 
 // restarted sets the current copies aside, to be returned to the owner's next process.
 func (c *Copies) restarted(name string, o *owner) {
-	run := o.run
-	if o.adopted {
-		run = 0
-	}
 	c.changing(name, o.pages)
 	for _, shard := range o.pages {
-		o.keepEarlier(run, shard)
+		o.keepEarlier(o.run, shard)
 	}
 	for _, e := range o.earlier {
 		clear(e.returned)
@@ -101,10 +105,11 @@ func (c *Copies) restarted(name string, o *owner) {
 }
 
 // collectRuns makes o.pages the list of sessions to release. Unless the owner has said that a later run knew of an
-// earlier one, a session in either counts. It reports whether all copies are unchanged ones from the latest run.
-func (c *Copies) collectRuns(name string, o *owner) (exact bool) {
+// earlier one, a session in either counts. It returns the run to which each shard's version belongs, and whether all
+// copies are unchanged ones from the latest run.
+func (c *Copies) collectRuns(name string, o *owner) (runs map[int]uint64, exact bool) {
 	c.restarted(name, o)
-	exact = true
+	runs, exact = map[int]uint64{}, !o.adopted
 	for _, e := range o.earlier {
 		exact = exact && e.run == o.run
 		c.changing(name, e.shards)
@@ -114,10 +119,12 @@ func (c *Copies) collectRuns(name string, o *owner) (exact bool) {
 			}
 			if later, ok := o.pages[number]; ok {
 				shard = both(later, shard)
+			} else {
+				runs[number] = e.run
 			}
 			o.pages[number] = shard
 		}
 	}
 	o.earlier = nil
-	return exact
+	return runs, exact
 }
