@@ -83,6 +83,7 @@ type Manager struct {
 	// See leave.go.
 	refusal error              // for every open, once the node leaves
 	leavers map[string]uint32  // the process of each member that is about to leave
+	old     map[string]bool    // the members that run 0.5.0 or earlier
 	holders *session.Placement // see placeReplicas
 
 	// See hosts.go.
@@ -130,7 +131,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		own: own, telling: session.NewReplicator(self, run), copies: session.NewCopies(self, own, cfg.Grace),
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
-		leavers: map[string]uint32{}, holders: &session.Placement{},
+		leavers: map[string]uint32{}, old: map[string]bool{}, holders: &session.Placement{},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())
@@ -312,6 +313,7 @@ func (k *Manager) Hear(from string, letter []byte) {
 func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if k.keepers.Up(from) {
 		k.node.Received(from, l.Answers(), l.Flags&session.FlagUnanswered != 0)
+		k.old[from] = l.Flags&session.FlagDeposits == 0
 	}
 	k.noteLeaving(from, l.Flags)
 	if l.Flags&session.FlagReleaser != 0 {
@@ -521,7 +523,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		k.store.Load().schedule()
 	}
 	k.wakeReleasers()
-	flags := session.FlagQueue
+	flags := session.FlagQueue | session.FlagDeposits
 	if now.Sub(k.releaserSeen) < releaserMemory {
 		flags |= session.FlagReleaser
 	}

@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +16,8 @@ import (
 const flushTime = time.Second
 
 // Leave refuses further opens with that error. It waits until the replicas have this node's changes and its copies of
-// absent owners (rule 3), because its disk may never return. It fails if ctx ends while no replica has some shard.
+// absent owners (rule 3), because its disk may never return. It fails if ctx ends while no replica has some shard
+// or revocation.
 func (k *Manager) Leave(ctx context.Context, refusal error) error {
 	k.mu.Lock()
 	began := time.Now()
@@ -27,30 +29,34 @@ func (k *Manager) Leave(ctx context.Context, refusal error) error {
 	k.mu.Unlock()
 	k.worker.Nudge()
 	for {
-		stranded, incomplete := k.leaveProgress()
-		if stranded == 0 && (!incomplete || time.Since(began) > flushTime) {
+		incomplete, err := k.leaveProgress()
+		if err == nil && (!incomplete || time.Since(began) > flushTime) {
 			return nil
 		}
-		if wait.For(ctx, 20*time.Millisecond) {
-			continue
+		if !wait.For(ctx, 20*time.Millisecond) {
+			return err
 		}
-		if stranded == 0 {
-			return nil
-		}
-		return fmt.Errorf("no other member confirmed %d session shards in time, so their sessions may never be "+
-			"released; start this node again with its data directory", stranded)
 	}
 }
 
-// leaveProgress counts the shards that no replica has confirmed, and reports whether any confirmation is missing.
-func (k *Manager) leaveProgress() (stranded int, incomplete bool) {
+// leaveProgress reports whether any confirmation is missing. The error names the state that only this node has.
+func (k *Manager) leaveProgress() (incomplete bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.look()
-	stranded, incomplete = k.copies.Unforwarded(k.holders)
-	stranded += k.telling.Stranded(k.own)
-	incomplete = incomplete || k.copies.Depositing(k.holders)
-	return stranded, incomplete || k.own.HasDirty() || k.telling.Unconfirmed()
+	shards, forwarding := k.copies.Unforwarded(k.holders)
+	shards += k.telling.Stranded(k.own)
+	if shards > 0 {
+		return true, fmt.Errorf("no other member confirmed %d session shards in time, so their sessions may never be "+
+			"released; start this node again with its data directory", shards)
+	}
+	owners, depositing := k.copies.Undeposited(k.holders, k.old)
+	if owners > 0 {
+		return true, errors.New("no other member confirmed the list of released sessions in time, so a host that " +
+			"returns may keep them open; start this node again with its data directory")
+	}
+	replicating := k.own.HasDirty() || k.telling.Unconfirmed()
+	return forwarding || depositing || replicating, nil
 }
 
 // noteLeaving records whether the sender of a message is leaving.
@@ -72,6 +78,7 @@ func (k *Manager) leaves(name string) bool {
 // later, so it does not count on members that leave at the same time.
 func (k *Manager) placeReplicas() {
 	maps.DeleteFunc(k.leavers, func(name string, _ uint32) bool { return !k.keepers.Up(name) })
+	maps.DeleteFunc(k.old, func(name string, _ bool) bool { return !k.keepers.Up(name) })
 	k.holders = k.keepers
 	if k.refusal != nil {
 		k.holders = k.keepers.With(slices.DeleteFunc(slices.Clone(k.peers.Up), func(name string) bool {

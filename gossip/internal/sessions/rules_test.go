@@ -235,3 +235,25 @@ func TestRule1ReturnedCopyIsMergedOnce(t *testing.T) {
 		wantOpen(t, c.nodes["n3"], many/2)
 	})
 }
+
+func TestRule3LeaveReportsUnconfirmedRevocations(t *testing.T) {
+	for _, situation := range []string{"owner absent", "owner back", "old peer"} {
+		withSessions(t, situation, func(t *testing.T, c *cluster) {
+			c.kill("n3", true)
+			time.Sleep(time.Minute)
+			wantReleased(t, c, 0, many)
+			c.nodes["n1"].Discard(nil, true)
+			time.Sleep(11 * time.Minute)
+			c.see(func() { c.mute = "n1" })
+			switch situation {
+			case "owner back":
+				c.start("n3")
+			case "old peer":
+				c.nodes["n1"].Hear("n2", (&session.Letter{Flags: session.FlagQueue}).Encode())
+			}
+			if err := c.retire("n1"); (err == nil) != (situation == "old peer") {
+				t.Errorf("the leave returned %v", err)
+			}
+		})
+	}
+}

@@ -56,7 +56,7 @@ func (c *Copies) Deposits(now time.Time, members *Placement) (out []Out, next ti
 // placeDeposits returns the other nodes that must have an owner's revocations now.
 func (c *Copies) placeDeposits(owner string, members *Placement) []string {
 	r := c.revoked[owner]
-	if members.Up(owner) {
+	if members.Up(owner) && !c.leaving { // a node that leaves cannot wait for an owner that does not answer
 		r.deposits = nil
 		return nil
 	}
@@ -107,16 +107,23 @@ func (c *Copies) Deposited(holder string, saved *Deposit) {
 	d.next, d.tries = time.Time{}, 0
 }
 
-// Depositing reports whether a holder has yet to confirm revocations.
-func (c *Copies) Depositing(members *Placement) bool {
+// Undeposited counts the owners whose revocations no other node has confirmed, and reports whether any confirmation is
+// missing. It expects none from the members in old.
+func (c *Copies) Undeposited(members *Placement, old map[string]bool) (stranded int, incomplete bool) {
 	for owner, r := range c.revoked {
+		expected, confirmed := members.Up(owner) && !old[owner], false
 		for _, holder := range c.placeDeposits(owner, members) {
-			if len(r.deposits[holder].unsaved) > 0 {
-				return true
+			if len(r.deposits[holder].unsaved) == 0 {
+				confirmed = true
+			} else if !old[holder] {
+				expected, incomplete = true, true
 			}
 		}
+		if expected && !confirmed {
+			stranded++
+		}
 	}
-	return false
+	return stranded, incomplete
 }
 
 func someOf(set map[uint64]bool, limit int) (some []uint64) {

@@ -13,7 +13,7 @@
 //     unless the owner had said that a later run includes that copy.
 //  3. A live owner sends its shards to their current replicas. While it is absent, every node that holds a copy does,
 //     and likewise passes on its revocations. A leave waits for all that, within its time limit, and fails if a shard
-//     has reached no replica.
+//     or a revocation has reached no replica.
 //  4. A revocation, a forwarded copy and a handover are confirmed only once they are saved, and repeated until then. A
 //     revocation expires at the retention, but not within a day. Two deletions need no confirmed save, because the
 //     owner is up and has the shard: see keepSurplus and keepReturned. A failing disk does not delay a handover.

@@ -70,6 +70,7 @@ const (
 	FlagPrompt                       // it waits for the confirmation before it sends more
 	FlagUnanswered                   // it got no answer to an earlier message, so the direct link may be cut
 	FlagLeaving                      // it is leaving the cluster
+	FlagDeposits                     // it confirms deposits
 )
 
 // WantsAnswer reports whether the sender repeats the message until it is answered.
