@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -22,5 +23,39 @@ func TestClientThatReturnsAcrossAPartitionGetsTheHighestEpoch(t *testing.T) {
 			}
 			last = s.Epoch
 		}
+	})
+}
+
+func TestClientThatReturnsBeforeAnySuspicionIsReopened(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 3, nil)
+		f.converge()
+		open := func(node int, id string) uint64 {
+			time.Sleep(10 * time.Millisecond)
+			s, err := f.nodes[node].OpenSession(gossip.Session{ID: id, TTL: time.Hour})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s.Epoch
+		}
+		wantUnknown := func(want ...string) {
+			t.Helper()
+			time.Sleep(20 * time.Second)
+			if got, err := f.nodes[0].KeepAliveSessions([]string{"moves", "stays"}, nil); !slices.Equal(got, want) {
+				t.Fatalf("unknown are %v, want %v: %v", got, want, err)
+			}
+		}
+		open(0, "moves")
+		open(0, "stays")
+		open(0, "stays")
+		wantUnknown()
+		net.Partition(f.host(2))
+		away := open(2, "moves")
+		open(0, "moves")
+		wantUnknown("moves")
+		if back := open(0, "moves"); back <= away {
+			t.Errorf("the epoch is %d after %d", back, away)
+		}
+		wantUnknown()
 	})
 }

@@ -49,7 +49,7 @@ type SessionBeats struct {
 
 // SessionsUnknown is the response to POST /v1/sessions/beat and /v1/sessions/close.
 type SessionsUnknown struct {
-	// Unknown are sessions that are not open at this node: open them again.
+	// Unknown are sessions that are not open at this node, or that need a new epoch: open them again.
 	Unknown []string `json:"unknown"`
 }
 

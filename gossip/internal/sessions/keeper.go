@@ -580,6 +580,7 @@ func (k *Manager) look() {
 	peers := k.node.Peers()
 	if peers.Silent {
 		k.silent = time.Now()
+		k.own.DoubtReopened(k.silent)
 	}
 	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is
 	// shutting down, nobody takes them over.

@@ -29,6 +29,7 @@ type entry struct {
 	place        int32         // in the heap
 	idle         bool
 	unsure       bool // other nodes may have released this epoch, so the next Open raises it
+	reopen       bool // keepalives report it as unknown until then; see DoubtReopened
 }
 
 // next is when the session expires or becomes idle.
@@ -63,6 +64,8 @@ type Table struct {
 	// released has the revocations, by releaseOf. One can arrive before the copy that would restore its session.
 	released map[uint64]bool
 	queue    queue
+	// kept has the time at which each session was last opened again without a new epoch.
+	kept map[*entry]time.Duration
 
 	shards  map[int]*shard
 	version uint64 // counts changes
@@ -76,6 +79,7 @@ func NewTable(self string, limits Limits, now time.Time) *Table {
 	return &Table{
 		self: self, limits: limits, base: now,
 		byID: map[string]*entry{}, ids: btree.NewOrderedG[string](idsDegree), shards: map[int]*shard{},
+		kept: map[*entry]time.Duration{},
 	}
 }
 
@@ -140,6 +144,7 @@ func (t *Table) Open(now time.Time, s Session, above uint64, changes []Change) (
 		s.Epoch = max(millis(now), max(above, e.Epoch)+1)
 	default:
 		s.Epoch = e.Epoch
+		t.kept[e] = now.Sub(t.base)
 	}
 	s.Epoch = min(s.Epoch, maxEpoch)
 	s.Before = s.Epoch - opened
@@ -151,10 +156,24 @@ func (t *Table) Open(now time.Time, s Session, above uint64, changes []Change) (
 		e.Session = s
 		t.changed(e)
 	}
-	e.unsure = false
+	e.unsure, e.reopen = false, false
 	changes = t.beat(now.Sub(t.base), e, true, changes)
 	t.reschedule(e)
 	return t.own(e), changes
+}
+
+// noticeTime is how long a partition may last before any member is suspect.
+const noticeTime = 15 * time.Second
+
+// DoubtReopened is called while a member is silent. A client that reconnected just before may have been at that member
+// in between, with a higher epoch. Only another Open can give its server a new one, so keepalives ask for that.
+func (t *Table) DoubtReopened(now time.Time) {
+	for e, at := range t.kept {
+		if now.Sub(t.base)-at < noticeTime {
+			e.unsure, e.reopen = true, true
+		}
+	}
+	clear(t.kept)
 }
 
 func millis(t time.Time) uint64 { return uint64(min(max(t.UnixMilli(), 0), maxEpoch)) }
@@ -202,15 +221,17 @@ func (t *Table) reschedule(e *entry) {
 	}
 }
 
-// Beat takes a sign of life of many sessions; active are those whose clients did something. It returns those that are not open here.
+// Beat takes a sign of life of many sessions; active are those whose clients did something. It returns those that must be opened again.
 func (t *Table) Beat(now time.Time, ids, active []string) (unknown []string, changes []Change) {
 	missing, at := map[string]bool{}, now.Sub(t.base)
 	for i, list := range [][]string{ids, active} {
 		for _, id := range list {
-			switch e := t.byID[id]; {
-			case e != nil:
+			e := t.byID[id]
+			if e != nil {
 				changes = t.beat(at, e, i == 1, changes)
-			case !missing[id]:
+			}
+			mustOpen := e == nil || e.reopen
+			if mustOpen && !missing[id] {
 				missing[id] = true
 				unknown = append(unknown, id)
 			}
@@ -247,6 +268,7 @@ func (t *Table) remove(e *entry) {
 	heap.Remove(&t.due, int(e.place))
 	delete(t.byID, e.ID)
 	t.ids.Delete(e.ID)
+	delete(t.kept, e)
 	if e.idle {
 		t.idle--
 	}
