@@ -50,16 +50,20 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 		last.met.Store(true)
 		// The jitter lets most nodes of a large cluster get the records from a few.
 		pause := n.cfg.ProbeInterval + rand.N(3*n.cfg.ProbeInterval)/returnProbes
+		n.inherit(last)
 		for range returnProbes {
-			n.inherit(last)
 			if !wait.For(ctx, pause) {
 				return
 			}
+			absent := n.absent() // not before the first pause, in which the first peer's list is merged
+			n.inherit(last)
+			n.await(last, absent)
 		}
 		if n.restore(n.absent()) {
 			n.shareRecords()
 		}
 		n.inherit(last)
+		n.await(last, nil)
 		last.restored.Store(true)
 		close(finished)
 	})
@@ -97,6 +101,17 @@ func (n *Node) inherit(last *lastRun) {
 		n.detector.Tell(membership.Inherited{Stable: view})
 		n.detector.Drain()
 	}
+}
+
+// await counts absent members as unreachable before they are recorded as failed.
+func (n *Node) await(last *lastRun, absent []membership.Record) {
+	awaited := membership.Awaited{Stable: n.savedStableView(last)}
+	for _, r := range absent {
+		if r.State == membership.Failed {
+			awaited.Names = append(awaited.Names, r.Name)
+		}
+	}
+	n.detector.Tell(awaited)
 }
 
 // restore adds records to the view, and reports whether there were any.

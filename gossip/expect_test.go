@@ -130,3 +130,26 @@ func TestForceLeaveSurvivesACrashOfItsSender(t *testing.T) {
 		})
 	}
 }
+
+func TestRestartedMinoritySaysSoAtOnce(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 5, nil)
+		time.Sleep(time.Minute)
+		saved, stable := slices.Collect(nodes[0].View().All()), nodes[0].StableView()
+		for _, n := range nodes {
+			_ = n.Close()
+		}
+		first := start(t, quick("n1"))
+		first.Expect(saved, time.Now())
+		first.ExpectStableView(stable)
+		for i, want := range []membership.Condition{membership.Minority, membership.Connected} {
+			if _, err := start(t, quick(saved[i+1].Name)).Join(t.Context(), seedOf(first)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * first.cfg.ProbeInterval)
+			if got := first.View().Condition(); got != want {
+				t.Errorf("with %d of 5 members the node is %v, want %v", i+2, got, want)
+			}
+		}
+	})
+}

@@ -40,14 +40,14 @@ func (c *Core) census() (n census) {
 			n.stableOthers++
 		}
 	}
-	n.reachable = c.side(func(r *row) bool { return r.phase.counts() && !r.lost })
+	n.reachable = c.withAwaited(c.side(func(r *row) bool { return r.phase.counts() && !r.lost }))
 	return n
 }
 
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.
 func (c *Core) judgeCondition() {
 	if c.condition == Connected && c.local.health < c.cfg.DegradedScore && !c.local.slow &&
-		c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
+		c.table.counts[Suspect]+c.table.counts[Failed]+len(c.awaited) == 0 {
 		return // no member is missing
 	}
 	c.stabilizeIfCutOff()

@@ -1,5 +1,7 @@
 package membership
 
+import "slices"
+
 // Inherited is the result of another node's [Core.Stable]. A node that joins takes it over, or it would take any part
 // of the cluster for the majority until Config.StableAfter has passed. Unknown members are ignored.
 type Inherited struct{ Stable []uint32 }
@@ -29,4 +31,39 @@ func (c *Core) Stable() (hashes []uint32) {
 		return nil
 	}
 	return hashes
+}
+
+// Awaited names the permanent members of the last run that have not returned yet, and replaces the previous list.
+// Those in Stable count for this node's condition, although it does not list them.
+type Awaited struct {
+	Names  []string
+	Stable []uint32
+}
+
+func (in Awaited) input(c *Core) {
+	stable := slices.Sorted(slices.Values(in.Stable))
+	c.awaited = nil
+	for _, name := range in.Names {
+		if _, found := slices.BinarySearch(stable, uint32(hashName(name))); found {
+			c.awaited = append(c.awaited, name)
+		}
+	}
+	if c.self != nil {
+		c.touch(c.self)
+	}
+}
+
+// withAwaited adds the awaited members to the reachable side's count, unless they have entered the stable view.
+func (c *Core) withAwaited(s side) side {
+	for _, name := range c.awaited {
+		switch r := c.table.get(name); {
+		case r == nil:
+		case r.stable, r.fact.state == Left, r.fact.state == 0:
+			continue
+		case r.phase.counts() && !r.lost:
+			s.members, s.permanent = s.members+1, s.permanent+1
+		}
+		s.of, s.ofPermanent = s.of+1, s.ofPermanent+1
+	}
+	return s
 }
