@@ -116,3 +116,37 @@ func TestPrunedMemberThatAnswersReturns(t *testing.T) {
 		f.awaitState(time.Minute, "n6", membership.Alive)
 	})
 }
+
+func TestManyReturnsReviveNoDeadMember(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		const current, stale, dead = 3, 24, 6
+		f := newFleet(t, net, current, nil)
+		f.edit = func(c *gossip.Config) { c.ProbeInterval = time.Hour }
+		for range stale + dead {
+			f.add(false)
+		}
+		f.converge()
+		time.Sleep(5 * time.Second)
+		net.Partition(f.host(0), f.host(1), f.host(2))
+		var names []string
+		for range dead {
+			last := len(f.nodes) - 1
+			names = append(names, f.nodes[last].Self().Name)
+			f.powerOff(last)
+		}
+		time.Sleep(3 * time.Minute)
+		net.Heal()
+		if _, err := f.nodes[current].Join(t.Context(), []string{fleetSeed}); err != nil {
+			t.Fatal(err)
+		}
+		_, revived := net.Await(10*time.Second, func() bool {
+			return slices.ContainsFunc(names, func(name string) bool {
+				m, _ := f.nodes[0].View().Member(name)
+				return m.State == membership.Alive
+			})
+		})
+		if alive := f.nodes[0].View().Count(membership.Alive); revived || alive != current+stale {
+			t.Errorf("%d members are alive, want %d; a dead one is among them: %t", alive, current+stale, revived)
+		}
+	})
+}

@@ -9,11 +9,11 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
@@ -86,29 +86,34 @@ func (d *Detector) checkRevival(m *memberlist.Node) error {
 }
 
 // verifyReturns pings the failed members that a peer lists as alive, before memberlist merges that list, so that a
-// partition heals in one exchange. If there are many, a sample speaks for the rest.
+// partition heals in one exchange. Pings after the first round need room in the budget. A member that gets none
+// returns by gossip, through checkRevival or in a later exchange.
 func (d *Detector) verifyReturns(others []*memberlist.Node) {
 	claimed := slices.DeleteFunc(slices.Clone(others), func(m *memberlist.Node) bool {
 		return m.State != memberlist.StateAlive || !d.table.Departed.Get(m.Name).Failed || !d.contradicted(m)
 	})
 	rand.Shuffle(len(claimed), func(i, j int) { claimed[i], claimed[j] = claimed[j], claimed[i] })
-	sample := claimed[:min(len(claimed), peers.MaxRevivalPings)]
+	queue := make(chan membership.Member, len(claimed))
+	for _, m := range claimed {
+		queue <- membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}
+	}
+	close(queue)
+	began := time.Now()
 	var pings sync.WaitGroup
-	var answers atomic.Int32
-	for _, m := range sample {
+	for range min(len(claimed), peers.MaxRevivalPings) {
 		pings.Go(func() {
-			if d.answersSomehow(membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}) {
-				d.table.Departed.Revive(m.Name)
-				answers.Add(1)
+			for m := range queue {
+				if d.answersSomehow(m) {
+					d.table.Departed.Revive(m.Name)
+				}
+				done := len(queue) == 0 || time.Since(began) >= d.cfg.ProbeTimeout
+				if done || !d.scheduler.Try(budget.Repair, 1) {
+					return
+				}
 			}
 		})
 	}
 	pings.Wait()
-	if 2*int(answers.Load()) > len(sample) {
-		for _, m := range claimed[len(sample):] {
-			d.table.Departed.Revive(m.Name)
-		}
-	}
 }
 
 // answersSomehow pings a member directly, and then through relays. It is brief, because a state exchange waits.
