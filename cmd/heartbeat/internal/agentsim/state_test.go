@@ -194,7 +194,7 @@ func (s *state) onlyAgentsRestarted(h *host) bool {
 func (s *state) checkStatus(p *process, h *host) {
 	const limit = 60
 	key, seen := [2]int{p.host.index, h.index}, p.read(h)
-	right := func() bool { return h.running() == nil || h.agent.read(h) == p.read(h) }
+	right := func() bool { return h.running() == nil || h.agent.read(h) == p.read(h) || p.missedReturn(h) }
 	last := s.stale[key]
 	if right() || seen != last.values || p.host.lastDown > last.since {
 		s.stale[key] = staleAnswer{seen, s.now()}
@@ -206,6 +206,13 @@ func (s *state) checkStatus(p *process, h *host) {
 			}
 		}()
 	}
+}
+
+// missedReturn reports whether a host has left and started again beyond a partition. No agent can tell that from a host
+// that stays stopped.
+func (p *process) missedReturn(h *host) bool {
+	m, known := p.member(h)
+	return h.hasLeft && (!known || m.State == membership.Left) && !slices.Contains(p.host.side(), h)
 }
 
 func (s *state) recovered(expect expectation) {
