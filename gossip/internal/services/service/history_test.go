@@ -112,3 +112,15 @@ func TestALostInstanceIsAsOldAsItsLoss(t *testing.T) {
 		t.Errorf("it is %v since %v", i.State, i.Since().Sub(now))
 	}
 }
+
+func TestNewInstanceOfAnUnreachableMemberWaitsForItsProbe(t *testing.T) {
+	for answer, want := range map[Answer]int{NotKnown: 0, Accepts: 1} {
+		f := facts(membership.Connected, []place{{state: membership.Suspect, says: Passing, port: 80, answer: answer}})
+		m := *f.Member("n1")
+		m.Unreachable = true
+		f.Member = func(string) *membership.Member { return &m }
+		if got := served(Find(f)); len(got) != want {
+			t.Errorf("with answer %d, %v get traffic", answer, got)
+		}
+	}
+}

@@ -197,7 +197,7 @@ func (i *Instance) remember(before *Instance, f *Facts) {
 		i.doubted = before.doubted
 	}
 	if before == nil {
-		i.unproven = gone(m) || f.Newcomer
+		i.unproven = gone(m) || m.Unreachable || f.Newcomer
 	} else {
 		i.unproven = before.unproven && before.answer != Accepts
 	}
