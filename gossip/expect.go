@@ -88,6 +88,23 @@ func (n *Node) ExpectStableView(view []uint32) {
 	}
 }
 
+// Departures identifies the process of each member that has left. Save it with the list for Expect.
+func (n *Node) Departures() map[string]uint32 { return n.detector.Departures() }
+
+// ExpectDepartures follows Expect with the Departures of the last run. Without it, a node that was paused while all
+// others restarted revives the members that left meanwhile.
+func (n *Node) ExpectDepartures(processes map[string]uint32) {
+	last := n.expected.Load()
+	if last == nil || n.outdated(last) {
+		return
+	}
+	for _, m := range last.members {
+		if process := processes[m.Name]; process != 0 && m.State == membership.Left {
+			n.detector.RestoreDeparture(m, process)
+		}
+	}
+}
+
 func (n *Node) savedStableView(last *lastRun) []uint32 {
 	if view := last.stable.Load(); view != nil && !n.outdated(last) {
 		return *view

@@ -47,6 +47,14 @@ func (d *Detector) UpdateTombstone(c membership.Change) {
 	}
 }
 
+// Departures returns the process of each member that has left.
+func (d *Detector) Departures() map[string]uint32 { return d.table.Departed.Left() }
+
+// RestoreDeparture adds the tombstone of a member that had left before this node restarted.
+func (d *Detector) RestoreDeparture(m membership.Member, life uint32) {
+	d.table.Departed.Add(m.Name, peers.Tombstone{Life: life, Addr: m.Addr})
+}
+
 func (d *Detector) lifeOf(name string) uint32 { return d.table.Lives([]string{name})[name] }
 
 var errDeparted = errors.New("that process has failed, left or was forced out, and has not answered since")

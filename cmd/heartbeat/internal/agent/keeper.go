@@ -26,6 +26,8 @@ type keeper struct {
 	last    snapshot // as of its last change
 	stable  []uint32 // the stable view: that of the last run after load, and the current one for save
 
+	departures map[string]uint32 // likewise
+
 	seeds      []string // sorted; those of the start for load, and the current ones for save
 	stopped    bool     // this run leaves only because the agent is stopped
 	seedsFirst bool     // the last run did so with the same seeds, so its members are used if those do not answer
@@ -51,7 +53,9 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		}
 		k.seedsFirst = s.Left && !rejoin && len(k.seeds) > 0 && slices.Equal(s.StoppedWith, k.seeds)
 		ended := s.Left && !rejoin && !k.seedsFirst
+		k.departures = map[string]uint32{}
 		for i, m := range slices.Concat(s.Members, s.Departed) {
+			k.departures[m.Name] = m.Process
 			if m.Name != self {
 				m.Departed = i >= len(s.Members) || ended
 				k.earlier, members = append(k.earlier, m), append(members, m.member())
@@ -89,6 +93,9 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 func (k *keeper) save(view *membership.View, left bool) bool {
 	s := snapshotOf(view, k.cluster, k.earlier)
 	s.Left, s.Stable = left, k.stable[:min(len(k.stable), maxSnapshotMembers)]
+	for i, m := range s.Departed {
+		s.Departed[i].Process = k.departures[m.Name]
+	}
 	if left && k.stopped {
 		s.StoppedWith = k.seeds
 	}

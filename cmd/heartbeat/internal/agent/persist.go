@@ -72,6 +72,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
 		accounted = a.node.Expect(earlier, members.asOf)
 		a.node.ExpectStableView(members.stable)
+		a.node.ExpectDepartures(members.departures)
 		if names.last.Place == "" && members.owner.Node == self { // an upgrade must not change a member's address
 			a.node.KeepAddress(netip.Addr{})
 		}
@@ -89,7 +90,7 @@ func (a *agent) recall(cfg gossip.Config) {
 			members.dropPruned(a.node)
 		}
 		members.seeds, members.stopped = slices.Sorted(slices.Values(a.currentSeeds())), a.stopped.Load()
-		members.stable = a.node.StableView()
+		members.stable, members.departures = a.node.StableView(), a.node.Departures()
 		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
 	})
 	a.history.begin(a.node.View())

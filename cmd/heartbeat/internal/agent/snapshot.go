@@ -37,6 +37,8 @@ type knownMember struct {
 	Since     int64 `json:"since,omitempty"`
 	ForcedOut bool  `json:"forced_out,omitempty"`
 	Ephemeral bool  `json:"ephemeral,omitempty"`
+	// Process is the member's entry in gossip.Node.Departures.
+	Process uint32 `json:"process,omitempty"`
 
 	Departed bool `json:"-"`
 }

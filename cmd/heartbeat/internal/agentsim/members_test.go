@@ -50,7 +50,7 @@ func (w members) observe() {
 
 // checkCondition compares the agent's side of the network with the first hosts, which all count when the faults begin.
 func (w members) checkCondition(p *process) {
-	const limit = 45 // a restarted node first waits 30 s for its members
+	const limit = 45
 	h, side, reached, lost, peers := p.host, p.host.side(), 0, 0, 0
 	for _, other := range w.hosts {
 		switch {

@@ -34,6 +34,19 @@ func (t *Tombstones) Get(name string) Tombstone {
 	return t.of[name]
 }
 
+// Left returns the processes that have not merely failed, by member.
+func (t *Tombstones) Left() map[string]uint32 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	lives := map[string]uint32{}
+	for name, stone := range t.of {
+		if !stone.Failed {
+			lives[name] = stone.Life
+		}
+	}
+	return lives
+}
+
 // Add keeps an existing tombstone, which is removed when its member joins or leaves again. Only a departure
 // replaces a failure.
 func (t *Tombstones) Add(name string, stone Tombstone) {
