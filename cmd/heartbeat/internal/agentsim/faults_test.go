@@ -51,7 +51,6 @@ func (w *world) inject(f *fault) {
 		w.active, applied = append(w.active, f), true
 		sleep(f.For)
 		w.active = slices.DeleteFunc(w.active, func(other *fault) bool { return other == f })
-		w.workloads[0].observe() // the members: the next fault may begin before the monitor sees that this one has ended
 	case f.Kind == "voters":
 		applied = w.reconfigure(f.Hosts)
 	default:
@@ -65,6 +64,7 @@ func (w *world) inject(f *fault) {
 		}
 		hosts.Wait()
 	}
+	w.workloads[0].observe() // the members: the next fault may begin before the monitor sees that this one has ended
 	if applied {
 		w.result.Faults++
 	}
