@@ -278,6 +278,10 @@ func (n *node) pushPull(o *node) {
 			}
 			for _, r := range records {
 				r.By = from.name
+				if r.State == Failed && to.core.table.get(r.Name) == nil { // as after a restart
+					to.step(Awaited{Names: []string{r.Name}, Stable: stable})
+					defer to.step(Awaited{})
+				}
 				to.step(r)
 			}
 			if to.core.now < time.Minute {
