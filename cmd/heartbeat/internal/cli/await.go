@@ -40,9 +40,8 @@ func (a *app) awaitAgent(ctx context.Context, api *httpapi.Client, within time.D
 	defer cancel()
 	for told := false; ; told = true {
 		problem := api.Health(asking)
-		err := explain(ctx, api, problem)
-		var away *failure
-		if !errors.As(err, &away) || away.code != exitUnreachable || isNoAPI(problem) {
+		away := absence(ctx, api, problem)
+		if away == nil {
 			return nil
 		}
 		if !told {
@@ -52,7 +51,16 @@ func (a *app) awaitAgent(ctx context.Context, api *httpapi.Client, within time.D
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			return err
+			return away
 		}
 	}
+}
+
+// absence explains an error that means that nothing responds at the agent's address. It returns nil for any other.
+func absence(ctx context.Context, api *httpapi.Client, err error) *failure {
+	var away *failure
+	if !errors.As(explain(ctx, api, err), &away) || away.code != exitUnreachable || isNoAPI(err) {
+		return nil
+	}
+	return away
 }

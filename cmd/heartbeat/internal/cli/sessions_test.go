@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,4 +33,25 @@ func TestPositionIsSavedOncePerSecond(t *testing.T) {
 		}
 		time.Sleep(time.Second) // for the last timer
 	})
+}
+
+func TestReleaserOutlastsARestartRightAfterItsFirstConnection(t *testing.T) {
+	var answered, claimed atomic.Bool
+	address := fakeAgent{
+		"GET /healthz": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if answered.Swap(true) {
+				panic(http.ErrAbortHandler)
+			}
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write([]byte(`{"status": "ok"}`))
+		}),
+		"POST /v1/sessions/releases/claim": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			claimed.Store(true)
+			w.WriteHeader(http.StatusForbidden) // ends the command
+		}),
+	}.start(t)
+	got := run(t, "--address", address, "sessions", "watch", "--release", "--", os.Args[0])
+	if !claimed.Load() {
+		t.Errorf("the releaser gave up: %+v", got)
+	}
 }

@@ -85,7 +85,10 @@ func (a *app) watchSessions(c *cli.Context) error {
 		if w.command == nil {
 			return stopped(c.Context, w.events(c.Context, api, since))
 		}
-		if err := api.Health(c.Context); err != nil { // only the first connection must succeed
+		// Only the first connection must succeed. If awaitAgent has made it, the agent may be restarting by now.
+		err := api.Health(c.Context)
+		restarting := within > 0 && absence(c.Context, api, err) != nil
+		if err != nil && !restarting {
 			return stopped(c.Context, err)
 		}
 		return stopped(c.Context, w.release(c, api, since))
