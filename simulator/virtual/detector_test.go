@@ -269,10 +269,11 @@ func TestOnlySlowNodesAreDegraded(t *testing.T) {
 	}
 }
 
-// memberlist declares a hung process failed after about 6 s at this size.
+// memberlist declares a hung process failed after about 6 s at this size. One run in ten takes over 9 s, so the median
+// needs this many runs.
 func TestHangAfterARefutationIsNotMuchLater(t *testing.T) {
 	var took []time.Duration
-	for seed := range uint64(7) {
+	for seed := range uint64(21) {
 		onLANCluster(t, 10, seed, 5*time.Second, func(c *lanCluster) error {
 			for c.nodes[0].Stats().Heard.Accusations == 0 {
 				c.endpoints[9].Freeze()
