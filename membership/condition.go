@@ -47,7 +47,7 @@ func (c *Core) census() (n census) {
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.
 func (c *Core) judgeCondition() {
 	if c.condition == Connected && c.local.health < c.cfg.DegradedScore && !c.local.slow &&
-		c.table.counts[Suspect]+c.table.counts[Failed]+len(c.awaited) == 0 {
+		c.table.counts[Suspect]+c.table.counts[Failed]+len(c.table.awaited) == 0 {
 		return // no member is missing
 	}
 	c.stabilizeIfCutOff()

@@ -19,7 +19,6 @@ type Core struct {
 	self      *row // nil until this node's own Joined
 	local     localHealth
 	condition Condition
-	awaited   []string // see Awaited
 	version   uint64
 	effects   []Effect       // of the Step in progress
 	touched   []*row         // members with input from this Step that is not settled yet

@@ -42,10 +42,10 @@ type Awaited struct {
 
 func (in Awaited) input(c *Core) {
 	stable := slices.Sorted(slices.Values(in.Stable))
-	c.awaited = nil
+	c.table.awaited = nil
 	for _, name := range in.Names {
 		if _, found := slices.BinarySearch(stable, uint32(hashName(name))); found {
-			c.awaited = append(c.awaited, name)
+			c.table.awaited = append(c.table.awaited, name)
 		}
 	}
 	if c.self != nil {
@@ -55,7 +55,7 @@ func (in Awaited) input(c *Core) {
 
 // withAwaited adds the awaited members to the reachable side's count, unless they have entered the stable view.
 func (c *Core) withAwaited(s side) side {
-	for _, name := range c.awaited {
+	for _, name := range c.table.awaited {
 		switch r := c.table.get(name); {
 		case r == nil:
 		case r.stable, r.fact.state == Left, r.fact.state == 0:
