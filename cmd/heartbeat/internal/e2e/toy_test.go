@@ -82,8 +82,8 @@ func TestToyCapability(t *testing.T) {
 		t.Errorf("status does not describe the toy's problem:\n%s", out)
 	}
 	if out, _ := exec.Command(n2.binary, "help").CombinedOutput(); !strings.Contains(
-		string(out), "\nPoking:\n  poke  poke a member\n\nSimulate") {
-		t.Errorf("help does not list the toy's group before the simulator's:\n%s", out)
+		string(out), "\nPoking:\n  poke  poke a member\n\nOther:") {
+		t.Errorf("help does not list the toy's group after those of lower rank:\n%s", out)
 	}
 	if err := n1.stop(); err != nil {
 		t.Fatal(err)
