@@ -3,7 +3,6 @@ package services
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"net/netip"
 	"slices"
@@ -13,12 +12,11 @@ import (
 
 	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/internal/services/service"
-	"heartbeat/gossip/wire"
 )
 
 // A node believes only its own probes, yet its steady load does not grow with the cluster. It probes a target once when
-// the target comes into doubt. After that, a few watchers probe it every second and send a hint to all members when it
-// goes down, which makes each probe it again. A slow rotation covers lost hints and watchers of older releases.
+// the target comes into doubt. After that, a few watchers probe it every second and spread a hint when it goes down,
+// which makes each node probe it again. A slow rotation covers lost hints and watchers of older releases.
 const (
 	askEvery   = time.Second
 	askBackoff = 8 * time.Second // the longest interval for a target that is down
@@ -28,8 +26,6 @@ const (
 	askAtOnce  = 256                    // probes in progress
 	askCrowd   = 100                    // members per second that may reach one target in their rotations
 	askTick    = askEvery / 4
-
-	maxHints = 100 // in one message, so that it fits a packet
 )
 
 // A lane is a reason to probe, with its own rate limit.
@@ -66,6 +62,7 @@ type tries struct {
 	missed    int // failed probes in a row
 	whileGone int // probes begun since its member is gone
 	last      time.Time
+	hinted    time.Time // when this node last spread a hint about the current outage
 	backoff   time.Duration
 
 	urgent, watched, running bool
@@ -220,6 +217,9 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	switch {
 	case result == service.Accepts:
 		t.missed, t.backoff = 0, 0
+		if t.answer.Down() {
+			t.hinted = time.Time{}
+		}
 	case result == service.Silent && !t.answer.Down() && t.missed+1 < askMisses && !t.Relayed:
 		t.missed++
 		t.urgent = true
@@ -235,37 +235,14 @@ func (a *asks) heard(t *tries, result service.Answer) bool {
 	a.turned++
 	if t.Optional && result == service.Dead || !t.Optional && result.Down() && accepted {
 		foundByAll := result == service.Mute && t.whileGone == 1 // every node probes after a verdict
-		if t.watched && !foundByAll && len(a.hints) < 8*maxHints {
-			a.hints = binary.BigEndian.AppendUint64(a.hints, t.hash)
+		if t.watched && !foundByAll {
+			a.queueHintLocked(t)
 		}
 		for _, other := range a.of { // the whole host may be down
 			other.urgent = other.urgent || other.Agent == t.Agent && !other.answer.Down()
 		}
 	}
 	return true
-}
-
-// takeHints returns the message for the other members, at most once a second; nil if there is none.
-func (a *asks) takeHints(now time.Time) (hints []byte) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.hints) > 0 && now.Sub(a.hinted) >= askEvery {
-		hints, a.hints, a.hinted = a.hints, nil, now
-	}
-	return hints
-}
-
-// hint takes another member's hints. They can only hasten probes that this node would make anyway.
-func (a *asks) hint(hints []byte) {
-	down := make(map[uint64]bool)
-	for hints = hints[:min(len(hints), 8*maxHints)]; len(hints) >= 8; hints = hints[8:] {
-		down[binary.BigEndian.Uint64(hints)] = true
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, t := range a.of {
-		t.urgent = t.urgent || down[t.hash] && !t.answer.Down()
-	}
 }
 
 // retryTimeouts ends the backoff of targets that timed out, for when this node was the one that was cut off.
@@ -294,16 +271,7 @@ func (k *Catalog) ask(now time.Time) {
 			}
 		})
 	}
-	if hints := k.asks.takeHints(now); hints != nil {
-		k.mu.Lock()
-		members := k.residents
-		k.mu.Unlock()
-		for _, m := range members.ring {
-			if !m.local && k.node.Understands(members.byName[m.name].Addr) {
-				k.node.Unicast(m.name, wire.AboutServices, hints)
-			}
-		}
-	}
+	k.sendHints(now)
 }
 
 func (k *Catalog) probe(ctx context.Context, t tries) service.Answer {

@@ -28,7 +28,7 @@ func Component(h component.Host, kind uint8, networks []netip.Prefix, publish fu
 				k.verifyNotice(from)
 				return
 			}
-			k.asks.hint(hints)
+			k.asks.hint(hints, h.Known())
 			k.worker.Nudge()
 		},
 		OnState: func() {
