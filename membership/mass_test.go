@@ -129,6 +129,18 @@ func TestNobodyFailsWhileRefutationsArrive(t *testing.T) {
 	}
 }
 
+// Rule 15: the first refutations may be unread.
+func TestCongestedNodeIsNoFasterThanMemberlist(t *testing.T) {
+	z := loseZone(t, 50)
+	z.step(Congested{true})
+	z.pass(z.core.engineTimeout() - time.Second)
+	early := z.failed()
+	z.pass(10 * time.Second)
+	if early != 0 || z.failed() != 50 {
+		t.Errorf("%d have failed before memberlist's timeout and %d after it, want 0 and 50", early, z.failed())
+	}
+}
+
 // Rules 10 and 15.
 func TestCongestionStopsTheClockOfARollCall(t *testing.T) {
 	z := &zone{core: newCore(t, Config{Self: "n0", Verdicts: &Verdicts{}})}

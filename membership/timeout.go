@@ -33,7 +33,7 @@ func (c *Core) timeout(r *row) time.Duration {
 }
 
 // waveWait is the timeout while a suspect's refutation may be queued behind others (rule 15). A congested node reads
-// refutations in bursts, so a pause in them does not end its wait.
+// refutations in bursts, so it also waits before the first one, and a pause in them does not end its wait.
 func (c *Core) waveWait() time.Duration {
 	var pause time.Duration
 	if c.now < c.mass.congestedUntil {
@@ -41,7 +41,7 @@ func (c *Core) waveWait() time.Duration {
 	}
 	switch {
 	case c.mass.waveUntil == 0 || c.now >= c.mass.waveUntil+pause:
-		return 0
+		return pause
 	case c.now < c.mass.sample.distrusts+pause: // even members that seemed dead return
 		return c.longestSuspicion()
 	}

@@ -158,6 +158,7 @@ func (d *Detector) buildParts() {
 		AcceptPlain: acceptPlain, SendPlain: sendPlain, Verdicts: c.Verdicts != nil, HidePort: c.Sockets != nil,
 		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, ProbeInterval: c.ProbeInterval,
 		SuspicionTimeout: time.Duration(c.SuspicionMult) * c.ProbeInterval, RetransmitMult: c.RetransmitMult,
+		GossipInterval: c.GossipInterval, GossipNodes: c.GossipNodes,
 		PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Logger: c.Log,
 		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
 		PacketSize: c.UDPBufferSize, Disowned: disowned, Excluded: d.hooks.Excluded, StreamTimeout: c.TCPTimeout,
@@ -190,8 +191,6 @@ func (d *Detector) startMemberlist() (err error) {
 	if d.cfg.Adjust != nil {
 		d.cfg.Adjust(&mc)
 	}
-	noTCP := mc.DisableTcpPingsForNode
-	mc.DisableTcpPingsForNode = func(member string) bool { return noTCP != nil && noTCP(member) || d.tap.TookOver(member) }
 	// The ring gets its turns by delaying memberlist in NotifyPingComplete.
 	if d.cfg.Verdicts != nil && mc.ProbeInterval > 0 && mc.Ping == memberlist.PingDelegate(observer) {
 		d.ring.Store(probe.NewRing(d, d.scheduler, d.cfg.Name, mc.ProbeInterval, mc.GossipInterval))
@@ -232,6 +231,7 @@ func (d *Detector) run() {
 		case at := <-d.prober.Refusals:
 			d.prober.AccuseAt(at)
 		case <-timer.C:
+			d.scheduler.NoteTimer(time.Since(armed))
 			timer.Reset(maxIdle)
 			armed = time.Now().Add(maxIdle)
 			d.inbox.Put(membership.Tick{})

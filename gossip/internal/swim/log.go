@@ -88,10 +88,11 @@ func (b *logBridge) Write(line []byte) (int, error) {
 }
 
 // misleading reports whether a line would alarm an operator for no reason. memberlist's failures are not this node's
-// verdicts, and its goroutines still use the sockets that a clean stop has closed.
+// verdicts, the tap answers its TCP pings during congestion, and its goroutines still use the sockets that a clean stop
+// has closed.
 func misleading(line string) bool {
 	failure := strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Marking ")
-	return failure || strings.Contains(line, net.ErrClosed.Error())
+	return failure || strings.HasPrefix(line, "Was able to connect ") || strings.Contains(line, net.ErrClosed.Error())
 }
 
 func (b *logBridge) admit() (suppressed int, pass bool) {

@@ -247,6 +247,21 @@ func (s *Scheduler) NoteAnswer(peer string, rtt time.Duration) {
 	}
 }
 
+// NoteTimer records how late a timer has fired. During a mass failure few pings are answered, so this is the first sign
+// that the node is short of CPU.
+func (s *Scheduler) NoteTimer(late time.Duration) {
+	now := time.Now()
+	s.mu.Lock()
+	starved := late > s.delays.timeout/4 && now.Before(s.busy)
+	if starved {
+		s.delays.peak = max(s.delays.peak, 2*late) // a round trip waits at both ends
+	}
+	s.mu.Unlock()
+	if starved {
+		s.NoteCongestion(now)
+	}
+}
+
 // AnsweredSince reports whether the latest answer was to a ping from after that time. This node has then read the
 // answers to its earlier pings too.
 func (s *Scheduler) AnsweredSince(since time.Time) bool {

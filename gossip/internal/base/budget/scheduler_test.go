@@ -129,3 +129,25 @@ func TestSocketsAreBounded(t *testing.T) {
 		t.Errorf("opened %v, and %d are open", opened, s.Stats().Sockets)
 	}
 }
+
+func TestLateTimerIsCongestionOnlyInAMassFailure(t *testing.T) {
+	for _, c := range []struct {
+		late       time.Duration
+		mass, want bool
+	}{
+		{300 * time.Millisecond, true, true},
+		{300 * time.Millisecond, false, false},
+		{50 * time.Millisecond, true, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := NewScheduler(time.Second, 500*time.Millisecond)
+			if c.mass {
+				s.NoteMassFailure(time.Now().Add(time.Second))
+			}
+			s.NoteTimer(c.late)
+			if s.AtFloor() != c.want || (s.Lateness() >= c.late) != c.want {
+				t.Errorf("%+v: at the floor %v, lateness %v", c, s.AtFloor(), s.Lateness())
+			}
+		})
+	}
+}

@@ -67,6 +67,8 @@ type outgoing struct {
 	whole bool // all of the packet is for that audience
 	acks  bool // it answers a ping of another node's detector
 	ended bool // it asks a relay on behalf of a probe that has been taken over
+	news  bool // it has gossip about a member
+	probe bool // it has a part of a probe
 	visit func(wire.Seen)
 }
 
@@ -76,6 +78,12 @@ func (t *Tap) newOutgoing() any {
 		t.see(s, membership.SourceOutbound)
 		o.whole = o.whole && t.mayHear(o.there, s, o.to)
 		o.acks = o.acks || s.Kind == wire.Ack && s.SeqNo >= wire.OwnPings
+		switch s.Kind {
+		case wire.Alive, wire.Suspect, wire.Dead:
+			o.news = true
+		case wire.Ping, wire.IndirectPing, wire.Ack, wire.Nack:
+			o.probe = true
+		}
 		if s.Kind == wire.IndirectPing {
 			o.ended = t.takesOver(s.SeqNo)
 		}
@@ -88,15 +96,16 @@ func (t *Tap) newOutgoing() any {
 	return o
 }
 
-// outboundTo inspects an outbound packet, and returns the part that its recipient may get, or nil.
-func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
+// outboundTo inspects an outbound packet, and returns the part that its recipient may get, or nil. gossip says that
+// the packet is only gossip.
+func (t *Tap) outboundTo(to memberlist.Address, b []byte) (rest []byte, gossip bool) {
 	there := Strangers
 	addr, err := netip.ParseAddrPort(to.Addr)
 	if err == nil {
 		there = t.AudienceOf(addr)
 	}
 	o := t.outgoing.Get().(*outgoing)
-	o.to, o.addr, o.there, o.whole, o.acks, o.ended = to.Name, peers.PlainAddr(addr), there, true, false, false
+	*o = outgoing{to: to.Name, addr: peers.PlainAddr(addr), there: there, whole: true, visit: o.visit}
 	if thin := t.thins(to.Name); there != Agents || thin {
 		err = t.peeker.Peek(b, o.visit)
 		if there != Agents && (!o.whole || err != nil) {
@@ -108,7 +117,7 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 			t.peeker.Count(b, &t.Sent)
 		}
 	} else {
-		_ = t.peeker.PeekAndCount(b, o.visit, &t.Sent) // an agent gets the packet in any case
+		err = t.peeker.PeekAndCount(b, o.visit, &t.Sent) // an agent gets the packet in any case
 	}
 	if o.ended && b != nil {
 		b = t.withoutRelayRequest(b)
@@ -116,8 +125,9 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) []byte {
 	if o.acks && t.cfg.Excluded != nil && t.cfg.Excluded(to.Name) { // its healer would follow the ack with a join
 		b = nil
 	}
+	gossip = o.news && !o.probe && err == nil
 	t.outgoing.Put(o)
-	return b
+	return b, gossip
 }
 
 // fitFor filters a memberlist packet for its audience, and returns nil if nothing remains. Removed messages that have

@@ -70,7 +70,10 @@ func (t *Tap) SendAsEngine(to membership.Target, message []byte) bool {
 
 func (t *Tap) carry(to membership.Target, packet []byte) bool {
 	addr := memberlist.Address{Addr: to.Addr.String(), Name: to.Name}
-	return t.write(func() (time.Time, error) { return t.carrier.WriteToAddress(packet, addr) })
+	return t.write(func() (time.Time, error) {
+		filtered, _ := t.outboundTo(addr, packet)
+		return t.carrier.write(filtered, addr)
+	})
 }
 
 // maxSending bounds the writes that a transport may block at once. Further packets are dropped.
@@ -96,11 +99,7 @@ func (t *Tap) write(send func() (time.Time, error)) bool {
 
 // TellEngine injects a message into this node's memberlist as if it had arrived.
 func (t *Tap) TellEngine(message []byte) {
-	var key []byte
-	if !t.cfg.AcceptPlain {
-		key = t.primaryKey()
-	}
-	buf, err := wire.Wrap(message, t.cfg.Cluster, key)
+	buf, err := wire.Wrap(message, t.cfg.Cluster, t.engineKey())
 	if err != nil {
 		return // counts as a lost packet; its cause will recur
 	}
@@ -133,6 +132,14 @@ func (t *Tap) WrapStream(message []byte) ([]byte, error) {
 // sendKey is what packets to others are encrypted with; nil for plain text.
 func (t *Tap) sendKey() []byte {
 	if t.cfg.SendPlain {
+		return nil
+	}
+	return t.primaryKey()
+}
+
+// engineKey is what messages to this node's own memberlist are encrypted with; nil for plain text.
+func (t *Tap) engineKey() []byte {
+	if t.cfg.AcceptPlain {
 		return nil
 	}
 	return t.primaryKey()

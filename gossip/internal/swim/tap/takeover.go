@@ -1,7 +1,12 @@
 package tap
 
 import (
+	"bytes"
+	"net"
 	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -14,7 +19,7 @@ import (
 // takeover tracks memberlist's own probe. Only its request to a relay tells it from the pings that it sends for others.
 type takeover struct {
 	mu     sync.Mutex
-	pings  map[uint32]sentPing // guarded by mu; the latest during congestion, by sequence number modulo keptPings
+	pings  map[uint32]sentPing // guarded by mu; the latest, by sequence number modulo keptPings
 	latest sentPing            // guarded by mu; the last probe that turned to relays
 	taken  bool                // guarded by mu; of latest
 }
@@ -22,21 +27,24 @@ type takeover struct {
 const keptPings = 32
 
 type sentPing struct {
-	seqNo  uint32
-	member membership.Target
+	seqNo     uint32
+	congested bool
+	member    membership.Target
+	at        time.Time
 }
 
 func (t *Tap) notePing(seqNo uint32, member membership.Target) {
-	if !t.cfg.Verdicts || !t.cfg.Scheduler.Congested() {
+	if !t.cfg.Verdicts {
 		return
 	}
+	ping := sentPing{seqNo, t.cfg.Scheduler.Congested(), member, time.Now()}
 	k := &t.takeover
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.pings == nil {
 		k.pings = make(map[uint32]sentPing)
 	}
-	k.pings[seqNo%keptPings] = sentPing{seqNo, member}
+	k.pings[seqNo%keptPings] = ping
 }
 
 // takesOver is called for each of memberlist's requests to a relay, and reports whether to leave it out.
@@ -45,7 +53,7 @@ func (t *Tap) takesOver(seqNo uint32) bool {
 	k.mu.Lock()
 	ping, first := k.pings[seqNo%keptPings], k.latest.seqNo != seqNo
 	if first {
-		k.latest, k.taken = sentPing{seqNo, ping.member}, ping.seqNo == seqNo
+		k.latest, k.taken = sentPing{seqNo: seqNo, member: ping.member}, ping.seqNo == seqNo && t.unreliable(ping)
 	}
 	taken := k.taken
 	k.mu.Unlock()
@@ -56,15 +64,45 @@ func (t *Tap) takesOver(seqNo uint32) bool {
 	return taken
 }
 
-// TookOver reports whether memberlist's current probe of the member has been ended, so that it needs no TCP ping.
-func (t *Tap) TookOver(member string) bool {
+// unreliable reports whether a ping that has just timed out may have done so because of this node's load. A starved
+// process notices the timeout late, and leaves the relays little of their time.
+func (t *Tap) unreliable(ping sentPing) bool {
+	starved := time.Since(ping.at) > t.cfg.ProbeTimeout+max(t.cfg.ProbeTimeout/4, minStarvation)
+	return ping.congested || starved || t.cfg.Scheduler.Congested()
+}
+
+// minStarvation is above the timer delays of a host that is merely busy.
+const minStarvation = 100 * time.Millisecond
+
+// answerTCPPing returns a connection that acks memberlist's current probe of the member, or nil unless that probe has
+// been taken over. The injected ack alone does not prevent an accusation: it waits behind other packets, and the
+// probe's deadline may have passed already. memberlist awaits its TCP ping however long that takes.
+func (t *Tap) answerTCPPing(member string) net.Conn {
 	k := &t.takeover
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	taken := k.taken && k.latest.member.Name == member
+	if !k.taken || k.latest.member.Name != member {
+		return nil
+	}
 	k.taken = false
-	return taken
+	ack, err := wire.WrapStream(wire.EncodeAck(k.latest.seqNo), t.cfg.Cluster, t.engineKey())
+	if err != nil {
+		return nil
+	}
+	ack, _, _ = memberlist.RemoveLabelHeaderFromPacket(ack) // a response has none
+	unused, _ := net.Pipe()
+	return cannedConn{unused, bytes.NewReader(ack)}
 }
+
+// cannedConn discards the request, and has a fixed response.
+type cannedConn struct {
+	net.Conn
+	response *bytes.Reader
+}
+
+func (c cannedConn) Read(b []byte) (int, error) { return c.response.Read(b) }
+func (cannedConn) Write(b []byte) (int, error)  { return len(b), nil }
+func (cannedConn) SetDeadline(time.Time) error  { return nil }
 
 // withoutRelayRequest returns the gossip in a packet, or nil if there is none.
 func (t *Tap) withoutRelayRequest(packet []byte) []byte {

@@ -68,6 +68,8 @@ type Config struct {
 	VouchFor               time.Duration         // how long a call of Vouch lasts
 	ProbeTimeout           time.Duration
 	ProbeInterval          time.Duration
+	GossipInterval         time.Duration
+	GossipNodes            int
 	RetransmitMult         int
 	SuspicionTimeout       time.Duration      // memberlist's shortest, with up to ten members
 	PeerTable              *peers.PeerTable   // of the node's peers
@@ -104,7 +106,7 @@ type Tap struct {
 	inner        memberlist.Transport          // to the others
 	named        memberlist.NodeAwareTransport // see Named
 	echoes       chan []byte                   // packets to this node itself, which bypass a program's transport; else nil
-	carrier      memberlist.NodeAwareTransport // what Wrap has returned
+	carrier      *tapped                       // what Wrap has returned
 	Inject       func(*memberlist.Packet)      // queues a packet for memberlist as if it had arrived; never blocks
 	relay        sync.WaitGroup                // the goroutine of a transport without hooks
 	stop         chan struct{}
@@ -113,6 +115,7 @@ type Tap struct {
 	outgoing sync.Pool    // of *outgoing
 	trips    trips
 	takeover takeover
+	rounds   rounds
 	senders  senders
 	relaying atomic.Pointer[time.Time] // the last request to ping a member for another node
 	settled  atomic.Pointer[time.Time] // the last call of Settle for a quorum

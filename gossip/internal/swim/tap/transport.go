@@ -156,7 +156,16 @@ func (w *tapped) WriteTo(b []byte, addr string) (time.Time, error) {
 }
 
 func (w *tapped) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
-	if b = w.tap.outboundTo(addr, b); b == nil {
+	b, gossip := w.tap.outboundTo(addr, b)
+	if gossip {
+		defer w.tap.paceGossip()
+	}
+	return w.write(b, addr)
+}
+
+// write sends what the tap has left of a packet.
+func (w *tapped) write(b []byte, addr memberlist.Address) (time.Time, error) {
+	if b == nil {
 		return time.Now(), nil
 	}
 	if w.aware != nil {
@@ -166,6 +175,11 @@ func (w *tapped) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, e
 }
 
 func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	if timeout != w.tap.cfg.StreamTimeout {
+		if conn := w.tap.answerTCPPing(addr.Name); conn != nil {
+			return conn, nil
+		}
+	}
 	dial := func(timeout time.Duration) (net.Conn, error) { return w.Transport.DialTimeout(addr.Addr, timeout) }
 	if w.aware != nil {
 		dial = func(timeout time.Duration) (net.Conn, error) { return w.aware.DialAddressTimeout(addr, timeout) }
