@@ -141,6 +141,23 @@ func TestCongestedNodeIsNoFasterThanMemberlist(t *testing.T) {
 	}
 }
 
+// Rules 6 and 15.
+func TestStalledSuspectGetsLongerAfterCongestion(t *testing.T) {
+	for _, congested := range []bool{false, true} {
+		z := loseZone(t, 20)
+		z.step(Congested{congested})
+		z.step(Congested{false})
+		z.each(func(name string) Input { return Accepted{Subject: name, Incarnation: 1} })
+		z.report()
+		z.pass(15 * time.Second)
+		early := z.failed()
+		z.pass(15 * time.Second)
+		if (early == 0) != congested || z.failed() != 20 {
+			t.Errorf("congested %v: %d have failed after 15 s, and %d after 30 s", congested, early, z.failed())
+		}
+	}
+}
+
 // Rules 10 and 15.
 func TestCongestionStopsTheClockOfARollCall(t *testing.T) {
 	z := &zone{core: newCore(t, Config{Self: "n0", Verdicts: &Verdicts{}})}

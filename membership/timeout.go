@@ -26,6 +26,9 @@ func (c *Core) timeout(r *row) time.Duration {
 	if s.grouped { // nodes do not gossip its last packet, which may have come just before the first accusations
 		wait = max(wait, min(c.mass.began-s.since, 0)+c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
 	}
+	if (s.stalled() || c.isHeard(s)) && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
+		wait = max(wait, c.longestSuspicion()/2)
+	}
 	if s.grouped {
 		wait = max(wait, c.waveWait())
 	}

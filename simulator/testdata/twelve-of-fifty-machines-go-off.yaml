@@ -9,4 +9,4 @@ timeline:
 duration: 50s
 expect:
   - {false_alarms: {max: 0}}
-  - {detected: {by: all-live, p50: 7s}}  # verdict.silence is 6.2 s
+  - {detected: {by: all-live, p50: 8s}}  # a mass failure takes about 7 s

@@ -35,11 +35,13 @@ const (
 	// DialCost is the charge for a connection, in packets.
 	DialCost = 3
 	// FloorRate replaces Rate during congestion.
-	FloorRate = 4
+	FloorRate = 2
 	// floorWeight divides the bursts during congestion.
 	floorWeight = 5
 	// floorIntervals is how long congestion outlasts its last sign.
 	floorIntervals = 3
+	// maxRelapses is how often that time doubles if congestion returns during the recovery.
+	maxRelapses = 3
 	// recoveryIntervals is how long the rate then takes to rise to Rate.
 	recoveryIntervals = 20
 	// chronicIntervals is how long the floor gets to end late answers.
@@ -67,6 +69,8 @@ type Scheduler struct {
 	dropped   time.Time // when this node last dropped a packet
 	answered  time.Time // the last timely answer
 	pinged    time.Time // when the ping of the last answer was sent
+	prompt    time.Time // the last answer that cannot have waited in a queue
+	relapses  int       // since the scheduler was last at its full rate
 	delays    delays
 	sockets   int
 	sent      [numClasses]uint64
@@ -95,8 +99,8 @@ func (s *Scheduler) drainLocked() (weight, perSecond float64) {
 		weight, perSecond = floorWeight, floorWeight*FloorRate
 	case s.chronicLocked(now):
 		weight = 2
-	case now.Before(s.busy) && now.Sub(s.answered) > trustIntervals*s.interval: // it may be too busy to read any
-		perSecond = FloorRate
+	case s.unansweredLocked(now):
+		perSecond = 2 * FloorRate
 	case s.recoveringLocked(now): // a jump to the full rate would bring the congestion back
 		recovered := float64(now.Sub(s.congested)) / float64(recoveryIntervals*s.interval)
 		weight = floorWeight - recovered*(floorWeight-1)
@@ -107,11 +111,18 @@ func (s *Scheduler) drainLocked() (weight, perSecond float64) {
 	return weight, perSecond
 }
 
+// unansweredLocked reports whether this node may be too busy to read its answers in a mass failure. If not even a late
+// one comes for long, it is cut off instead.
+func (s *Scheduler) unansweredLocked(now time.Time) bool {
+	cutOff := now.Sub(later(s.answered, s.pinged)) > chronicIntervals*s.interval
+	return now.Before(s.busy) && now.Sub(s.answered) > trustIntervals*s.interval && !cutOff
+}
+
 // chronicLocked reports whether answers stay late although the floor has lasted a while, with no other sign of
 // congestion. This node's traffic is then not the cause, so it may use half of its budget for verdicts.
 func (s *Scheduler) chronicLocked(now time.Time) bool {
 	span := chronicIntervals * s.interval
-	quiet := now.Sub(later(s.onset, s.firm)) >= span
+	quiet := now.Sub(later(s.onset, s.firm)) >= span && now.Sub(s.prompt) >= span
 	return quiet && now.Sub(s.pinged) < span && s.recoveringLocked(now) && s.congested.Sub(s.onset) >= span
 }
 
@@ -128,7 +139,11 @@ func (s *Scheduler) take(class Class, packets int) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	weight, perSecond := s.drainLocked()
-	if over := s.level - ceilings[class]; over >= 0 {
+	ceiling := ceilings[class]
+	if weight == 1 && class != Refutation && s.unansweredLocked(s.at) { // a full burst would make the answers later still
+		ceiling = max(ceiling/4, ceilings[Diagnosis])
+	}
+	if over := s.level - ceiling; over >= 0 {
 		return time.Duration((over + 1) / perSecond * float64(time.Second))
 	}
 	s.level += weight * float64(min(packets, MaxGrant))
@@ -232,7 +247,10 @@ func (s *Scheduler) NoteAnswer(peer string, rtt time.Duration) {
 		peers--
 	}
 	s.pinged = now.Add(-rtt)
-	soon := now.Add(floorIntervals * s.interval)
+	soon := now.Add(floorIntervals * s.interval << s.relapses)
+	if rtt < s.delays.timeout/5 {
+		s.prompt = now
+	}
 	switch timely := s.delays.note(peer, rtt); {
 	case timely:
 		s.answered = now
@@ -240,8 +258,11 @@ func (s *Scheduler) NoteAnswer(peer string, rtt time.Duration) {
 			s.congested = later(soon, s.firm)
 		}
 	case len(s.delays.late) >= peers: // memberlist slows its probes down, so the next answer may be far off
-		if !s.recoveringLocked(now) {
-			s.onset = now
+		switch {
+		case !s.recoveringLocked(now):
+			s.onset, s.relapses = now, 0
+		case now.After(s.congested) && s.prompt.After(s.onset): // the floor has helped, but ended too soon
+			s.onset, s.relapses = now, min(s.relapses+1, maxRelapses)
 		}
 		s.congested = later(s.congested, now.Add(lateIntervals*s.interval))
 	}

@@ -37,14 +37,15 @@ func TestRateFollowsCongestion(t *testing.T) {
 		sign func(*Scheduler)
 		rate int
 	}{
-		"timely answers":                 {answers(time.Millisecond, 5), Rate},
-		"distant peers":                  {answers(300*time.Millisecond, 5), Rate},
-		"two slow peers":                 {answers(2*time.Second, 2), Rate},
-		"peers that stay late":           {answers(2*time.Second, 3), Rate / 2},
-		"dropped packets":                {(*Scheduler).NoteDrop, FloorRate},
-		"refutations":                    {func(s *Scheduler) { s.NoteCongestion(time.Now()) }, FloorRate},
-		"a mass failure with answers":    {func(s *Scheduler) { massFailure(s); answers(time.Millisecond, 1)(s) }, Rate},
-		"a mass failure without answers": {massFailure, FloorRate},
+		"timely answers":                    {answers(time.Millisecond, 5), Rate},
+		"distant peers":                     {answers(300*time.Millisecond, 5), Rate},
+		"two slow peers":                    {answers(2*time.Second, 2), Rate},
+		"peers that stay late":              {answers(2*time.Second, 3), Rate / 2},
+		"dropped packets":                   {(*Scheduler).NoteDrop, FloorRate},
+		"refutations":                       {func(s *Scheduler) { s.NoteCongestion(time.Now()) }, FloorRate},
+		"a mass failure with answers":       {func(s *Scheduler) { massFailure(s); answers(time.Millisecond, 1)(s) }, Rate},
+		"a mass failure with one late peer": {func(s *Scheduler) { massFailure(s); answers(2*time.Second, 1)(s) }, 2 * FloorRate},
+		"a node that stays cut off":         {massFailure, Rate},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScheduler()
@@ -80,6 +81,29 @@ func TestQueueingIsCongestionLongBeforeTheTimeout(t *testing.T) {
 		time.Sleep(recoveryIntervals * time.Second)
 		if !s.Recovered() {
 			t.Error("it does not recover")
+		}
+	})
+}
+
+func TestEachRelapseDoublesTheFloor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScheduler()
+		var lasted []time.Duration
+		for _, rest := range []time.Duration{0, time.Second, time.Second, time.Minute} {
+			time.Sleep(rest)
+			for _, peer := range []string{"n1", "n2", "n3"} {
+				s.NoteAnswer(peer, 2*time.Second)
+			}
+			time.Sleep(time.Second)
+			s.NoteAnswer("n1", time.Millisecond)
+			began := time.Now()
+			for s.AtFloor() {
+				time.Sleep(time.Second)
+			}
+			lasted = append(lasted, time.Since(began))
+		}
+		if got, want := fmt.Sprint(lasted), "[3s 6s 12s 3s]"; got != want {
+			t.Errorf("the floor outlasted the late answers by %s, want %s", got, want)
 		}
 	})
 }

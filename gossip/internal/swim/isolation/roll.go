@@ -95,8 +95,15 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 		if 2*len(silent) < asked && len(known) == 0 || c.node.AtFloor() {
 			return nil
 		}
-		batch := others[asked:min(len(others), asked+firstBatch)]
-		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
+		for _, size := range []int{rollCallSample, firstBatch - rollCallSample} {
+			batch := others[asked:min(len(others), asked+size)]
+			quiet := c.ping(ctx, batch)
+			outageOver := len(quiet) == 0 && len(batch) >= rollCallSample && len(known) == 0
+			if outageOver || c.node.AtFloor() {
+				return nil
+			}
+			silent, asked = append(silent, quiet...), asked+len(batch)
+		}
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
 	if 2*reachable >= members || c.node.AtFloor() {

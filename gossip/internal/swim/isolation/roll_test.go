@@ -137,6 +137,20 @@ func TestRollCall(t *testing.T) {
 	}
 }
 
+func TestRollCallEndsWithABriefOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{ctx: t.Context(), members: 100}
+		c.silence(0)
+		New(c, time.Second, 400*time.Millisecond).Doubt()
+		time.Sleep(2 * time.Second)
+		c.silence(c.members)
+		c.routines.Wait()
+		if c.asked > 3+2*rollCallSample || len(c.told) > 0 {
+			t.Errorf("asked %d members, and reported %v", c.asked, c.told)
+		}
+	})
+}
+
 // The network returns just long enough for refutations to arrive, but not for a ping.
 func TestSilenceAfterARefutationIsReportedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
