@@ -141,6 +141,24 @@ func TestCongestedNodeIsNoFasterThanMemberlist(t *testing.T) {
 	}
 }
 
+// Rules 13 and 14.
+func TestSampleSucceedsOnASmallBudget(t *testing.T) {
+	z := loseZone(t, 50)
+	var next time.Time
+	z.result = func(p *Probed) {
+		p.Postponed = z.now.Before(next)
+		if !p.Postponed {
+			next = z.now.Add(2 * time.Second)
+		}
+	}
+	z.step(Congested{true})
+	z.report()
+	z.pass(20 * time.Second)
+	if z.failed() != 50 {
+		t.Errorf("%d of 50 have failed", z.failed())
+	}
+}
+
 // Rules 6 and 15.
 func TestStalledSuspectGetsLongerAfterCongestion(t *testing.T) {
 	for _, congested := range []bool{false, true} {

@@ -18,6 +18,8 @@ const (
 	// sampleSize is how many probes must have been unanswered within sampleLife probe intervals.
 	sampleSize = 3
 	sampleLife = 3
+	// congestedSampleLives multiplies that time during and just after congestion.
+	congestedSampleLives = 4
 	// maxDeaf is how often the pause between rounds doubles while controls are silent.
 	maxDeaf = 4
 	// thoroughAtOnce bounds the full final probes of suspects that the rounds have not decided.
@@ -41,8 +43,12 @@ type sample struct {
 
 // sampleSilent reports whether the recent probes of the group were all unanswered.
 func (c *Core) sampleSilent() bool {
-	oldest := c.mass.sample.silences[0]
-	return oldest != 0 && c.now-oldest <= sampleLife*c.cfg.Verdicts.ProbeInterval && !c.sampleDisproved()
+	oldest, latest := c.mass.sample.silences[0], c.mass.sample.silences[sampleSize-1]
+	life := sampleLife * c.cfg.Verdicts.ProbeInterval
+	if c.now < c.afterCongestion(0) && c.now-latest <= life { // the budget may allow less than a probe per interval
+		life *= congestedSampleLives
+	}
+	return oldest != 0 && c.now-oldest <= life && !c.sampleDisproved()
 }
 
 func (c *Core) sampleDisproved() bool { return c.now < c.mass.sample.distrusts }
@@ -73,6 +79,7 @@ func (s *suspicion) showsLife() bool { return len(s.hearers) > 0 || s.own.final 
 // expected to return, and says nothing about them.
 func (c *Core) disprove(r *row) {
 	if s := r.suspicion; s != nil && s.seemsDead() && !s.stalled() {
+		c.mass.sample.silences = [sampleSize]time.Duration{}
 		c.mass.sample.distrusts = c.now + massLinger*c.cfg.Verdicts.ProbeInterval
 	}
 }

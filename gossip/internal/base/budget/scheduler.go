@@ -35,7 +35,7 @@ const (
 	// DialCost is the charge for a connection, in packets.
 	DialCost = 3
 	// FloorRate replaces Rate during congestion.
-	FloorRate = 2
+	FloorRate = 4
 	// floorWeight divides the bursts during congestion.
 	floorWeight = 5
 	// floorIntervals is how long congestion outlasts its last sign.
@@ -100,7 +100,7 @@ func (s *Scheduler) drainLocked() (weight, perSecond float64) {
 	case s.chronicLocked(now):
 		weight = 2
 	case s.unansweredLocked(now):
-		perSecond = 2 * FloorRate
+		perSecond = FloorRate
 	case s.recoveringLocked(now): // a jump to the full rate would bring the congestion back
 		recovered := float64(now.Sub(s.congested)) / float64(recoveryIntervals*s.interval)
 		weight = floorWeight - recovered*(floorWeight-1)
@@ -191,6 +191,17 @@ func (s *Scheduler) Charge(class Class, packets int) {
 	weight, _ := s.drainLocked()
 	s.level += weight * float64(packets)
 	s.sent[class] += uint64(packets)
+}
+
+// ChargeAck counts the answer to one of the node's own pings during congestion. Pings of running members then get half
+// the rate, while those of dead ones, which cost no other node anything, get all of it. Refutations keep their reserve.
+func (s *Scheduler) ChargeAck() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	weight, _ := s.drainLocked()
+	if s.atFloorLocked(s.at) && s.level+weight < ceilings[Refutation] {
+		s.level += weight
+	}
 }
 
 // Refund returns packets that were charged and not sent.

@@ -44,7 +44,7 @@ func TestRateFollowsCongestion(t *testing.T) {
 		"dropped packets":                   {(*Scheduler).NoteDrop, FloorRate},
 		"refutations":                       {func(s *Scheduler) { s.NoteCongestion(time.Now()) }, FloorRate},
 		"a mass failure with answers":       {func(s *Scheduler) { massFailure(s); answers(time.Millisecond, 1)(s) }, Rate},
-		"a mass failure with one late peer": {func(s *Scheduler) { massFailure(s); answers(2*time.Second, 1)(s) }, 2 * FloorRate},
+		"a mass failure with one late peer": {func(s *Scheduler) { massFailure(s); answers(2*time.Second, 1)(s) }, FloorRate},
 		"a node that stays cut off":         {massFailure, Rate},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -83,6 +83,27 @@ func TestQueueingIsCongestionLongBeforeTheTimeout(t *testing.T) {
 			t.Error("it does not recover")
 		}
 	})
+}
+
+func TestAcksCountOnlyDuringCongestion(t *testing.T) {
+	for congested, want := range map[bool]int{false: Rate, true: FloorRate / 2} {
+		synctest.Test(t, func(t *testing.T) {
+			s, pings := newScheduler(), 0
+			if congested {
+				s.NoteCongestion(time.Now().Add(time.Hour))
+			}
+			for range 10_000 {
+				for s.Try(Probe, 1) {
+					pings++
+					s.ChargeAck()
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+			if pings/1000 != want {
+				t.Errorf("congested %v: %d answered pings in 1000 s, want %d per second", congested, pings, want)
+			}
+		})
+	}
 }
 
 func TestEachRelapseDoublesTheFloor(t *testing.T) {

@@ -251,6 +251,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			if t.cfg.CarryInAcks { // the payload is the owner's, and says nothing about the sender
 				s.Told, s.Foreign = true, false
 			}
+			t.cfg.Scheduler.ChargeAck()
 			t.Pings.Answered(s)
 			from, ok := t.from.(*net.UDPAddr)
 			t.byStranger = ok && !s.Told && t.AudienceOf(from.AddrPort()) == Strangers
