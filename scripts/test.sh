@@ -121,9 +121,10 @@ agents)
 	"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -timeout 0 -v -run '^TestSearch$' $agentsim "$@"
 	;;
 race)
-	# The end-to-end tests run a binary that has no race detector.
+	# The end-to-end tests run a binary that has no race detector. The other exceptions have no concurrent code, and their
+	# long computations take ten times as long with it.
 	packages=$("$go" list $longest ./...)
-	packages=$(echo "$packages" | grep -v "/$e2e\$")
+	packages=$(echo "$packages" | grep -Ev "/($e2e|election/lead|cron|deptest|internal/search|oracle|stats)\$")
 	TEST_SKIP_SYSTEM=1 CGO_ENABLED=1 "$go" test -count=1 -vet=off -timeout 15m -p $((cores + 1)) -race $packages "$@"
 	;;
 long) system_tests | grep -Ev "^($e2e|$kernel) " | run_listed "$@" ;;
