@@ -134,7 +134,8 @@ func (t *timeSum) median() oracle.Number {
 	if t.views == 0 {
 		return 0
 	}
-	return slices.Sorted(slices.Values(t.typical))[len(t.typical)/2]
+	sorted := slices.Sorted(slices.Values(t.typical))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
 // String gives the median, and the slowest time if that is far from it.

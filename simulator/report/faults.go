@@ -61,7 +61,7 @@ func continues(rows []faultRow, i int) bool {
 }
 
 func faultNote(rows []faultRow) string {
-	note := "Times are medians. Counts are totals of all runs."
+	note := "Times are medians. Back means in every view. Counts are totals of all runs."
 	if slices.ContainsFunc(rows, func(r faultRow) bool { return r.at == addedFault }) {
 		note += " Added faults ran separately, to show both sides of the trade-off."
 	}
