@@ -9,7 +9,7 @@ import (
 )
 
 // A field that is no longer read is missing when the content is saved again.
-func TestSamplesOfRelease040(t *testing.T) {
+func TestSamplesOfReleases(t *testing.T) {
 	for file, saveAgain := range map[string]func([]byte) ([]byte, error){
 		"identity": func(data []byte) ([]byte, error) {
 			var id identity
@@ -26,12 +26,14 @@ func TestSamplesOfRelease040(t *testing.T) {
 			return s.encode()
 		},
 	} {
-		data, err := os.ReadFile("../promises/testdata/old/0.4.0/" + file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if again, err := saveAgain(data); err != nil || !bytes.Equal(again, data) {
-			t.Errorf("%s (%v) was:\n%s\nand is:\n%s", file, err, data, again)
+		for _, release := range []string{"0.4.0", "0.6.0"} {
+			data, err := os.ReadFile("../promises/testdata/old/" + release + "/" + file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if again, err := saveAgain(data); err != nil || !bytes.Equal(again, data) {
+				t.Errorf("%s of %s (%v) was:\n%s\nand is:\n%s", file, release, err, data, again)
+			}
 		}
 	}
 }

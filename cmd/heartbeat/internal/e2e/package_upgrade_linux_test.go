@@ -12,7 +12,7 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three hosts run the tutorial of 0.4.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
+// Three hosts run the tutorial of 0.5.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
 // client sends requests to the virtual IP.
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)

@@ -1,0 +1,12 @@
+//go:build unix
+
+package promises
+
+import "testing"
+
+// Package agent opens identity and members.snapshot of 0.6.0.
+
+func TestStoredSessionsWithTheEndOfARun(t *testing.T) {
+	a := startOn(t, map[string][]byte{"sessions.db": unzip(t, old("0.6.0/sessions.db.gz"))})
+	await(t, func() string { return a.get(t, "/v1/sessions") }, `"id":"first"`, `"id":"second"`)
+}
