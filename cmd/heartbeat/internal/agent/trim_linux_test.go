@@ -65,21 +65,24 @@ func TestTrimOfPositionIndependentProgram(t *testing.T) {
 	}
 }
 
-func residentFile(t *testing.T) int {
+// residentFile includes shared memory, which is how the kernel counts a program on tmpfs.
+func residentFile(t *testing.T) (kB int) {
 	t.Helper()
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(status)) {
-		if rest, ok := strings.CutPrefix(line, "RssFile:"); ok {
+		if name, rest, _ := strings.Cut(line, ":"); name == "RssFile" || name == "RssShmem" {
 			n, err := strconv.Atoi(strings.Fields(rest)[0])
 			if err != nil {
 				t.Fatal(err)
 			}
-			return n
+			kB += n
 		}
 	}
-	t.Skip("SKIPPED: this kernel does not tell how much of files is resident")
-	return 0
+	if kB == 0 {
+		t.Skip("SKIPPED: this kernel does not tell how much of files is resident")
+	}
+	return kB
 }
