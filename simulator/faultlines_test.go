@@ -373,7 +373,7 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 
 func TestMedianOfRuns(t *testing.T) {
 	for want, runs := range map[oracle.Number][]oracle.Number{5: {5}, 6: {7, 5}, 7: {9, 5, 7}} {
-		if got := (&timeSum{typical: runs}).median(); got != want {
+		if got := (&timeSum{typical: runs, views: len(runs)}).median(); got != want {
 			t.Errorf("the median of %v is %v, want %v", runs, got, want)
 		}
 	}

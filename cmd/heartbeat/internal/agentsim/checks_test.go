@@ -52,7 +52,7 @@ var guarantees = map[check]string{
 	writesSurvive:     "an acknowledged change [survives a crash",
 	deadUnlisted:      "The instances of a dead host get no traffic",
 	unhealthyUnlisted: "An instance that fails its check or is drained gets no traffic",
-	restartUnseen:     "Restarting an agent moves no traffic",
+	restartUnseen:     "Restarting an agent does not change which instances get traffic",
 	oneLeader:         "At most one node holds a lead",
 	tokensGrow:        "Each new leader gets a higher fencing token",
 	leaderElected:     "A candidate becomes leader while a majority of the voters is healthy",
