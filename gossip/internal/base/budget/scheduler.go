@@ -139,11 +139,7 @@ func (s *Scheduler) take(class Class, packets int) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	weight, perSecond := s.drainLocked()
-	ceiling := ceilings[class]
-	if weight == 1 && class != Refutation && s.unansweredLocked(s.at) { // a full burst would make the answers later still
-		ceiling = max(ceiling/4, ceilings[Diagnosis])
-	}
-	if over := s.level - ceiling; over >= 0 {
+	if over := s.level - ceilings[class]; over >= 0 {
 		return time.Duration((over + 1) / perSecond * float64(time.Second))
 	}
 	s.level += weight * float64(min(packets, MaxGrant))

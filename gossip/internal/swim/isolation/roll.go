@@ -95,15 +95,11 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 		if 2*len(silent) < asked && len(known) == 0 || c.node.AtFloor() {
 			return nil
 		}
-		for _, size := range []int{rollCallSample, firstBatch - rollCallSample} {
-			batch := others[asked:min(len(others), asked+size)]
-			quiet := c.ping(ctx, batch)
-			outageOver := len(quiet) == 0 && len(batch) >= rollCallSample && len(known) == 0
-			if outageOver || c.node.AtFloor() {
-				return nil
-			}
-			silent, asked = append(silent, quiet...), asked+len(batch)
+		batch := others[asked:min(len(others), asked+firstBatch)]
+		if len(batch) > rollCallBatch && len(known) == 0 && c.outageIsOver(ctx, silent) {
+			return nil
 		}
+		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
 	if 2*reachable >= members || c.node.AtFloor() {
@@ -115,6 +111,13 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 	}
 	c.tellSilent(silent)
 	return append(silent, c.callRest(ctx, others[asked:])...)
+}
+
+// outageIsOver reports whether members that have just been silent answer again. After a brief outage, that saves a
+// large batch of pings when the cluster is busiest.
+func (c *Contact) outageIsOver(ctx context.Context, silent []membership.Member) bool {
+	few := random.Some(silent, 3)
+	return 2*len(c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout/2)) < len(few)
 }
 
 // callRest reports and returns the silent ones among the remaining members of a node that is in the minority. The
