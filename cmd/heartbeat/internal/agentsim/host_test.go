@@ -121,6 +121,7 @@ func (h *host) boot() {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &process{host: h, stop: stop, endpoint: must(w.net.Listen(h.index, h.addr(gossipPort)))}
 	p.handle, h.agent = scheduler.NewProcess(&p.resume, h.disk), p
+	h.lastAlive = h.w.now()
 	h.setSlowCPU(h.slowCPU)
 	listener, settings := newLoopback(), h.settings()
 	p.api = must(httpapi.NewClient(httpapi.ClientConfig{Address: listener.Addr().String(), Dialer: listener}))

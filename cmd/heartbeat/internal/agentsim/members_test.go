@@ -85,7 +85,7 @@ func (w members) checkRevival(p *process, h *host) {
 			w.upToDate[key] = w.now()
 		}
 	}
-	if h.agent != nil || w.now()-h.lastAlive <= inFlight { // lastAlive lags behind a start
+	if w.now()-h.lastAlive <= inFlight {
 		return
 	}
 	if w.gone[key] > h.lastAlive {
