@@ -90,7 +90,7 @@ func (d *Detector) Lateness() time.Duration { return d.scheduler.Lateness() }
 func (d *Detector) notePressureLocked(now time.Time) {
 	pressure := d.core.Pressure()
 	if pressure.MassFailureUntil.After(now) {
-		d.scheduler.NoteMassFailure(pressure.MassFailureUntil)
+		d.scheduler.NoteMassFailure(pressure.MassFailureUntil, d.table.Held())
 	}
 	if pressure.RefutationsUntil.After(now) {
 		d.scheduler.NoteCongestion(pressure.RefutationsUntil)

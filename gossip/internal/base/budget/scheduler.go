@@ -48,6 +48,8 @@ const (
 	chronicIntervals = 15
 	// trustIntervals is for how long a timely answer keeps the bucket draining at the full rate.
 	trustIntervals = 2
+	// smallCluster is the size up to which a node that is cut off sees a mass failure before its roll call has ended.
+	smallCluster = 16
 	// lateIntervals is the longest that a late answer counts as a sign.
 	lateIntervals = 20
 )
@@ -66,6 +68,7 @@ type Scheduler struct {
 	firm      time.Time // until then, timely answers do not end the congestion
 	onset     time.Time // of the late answers, which have recurred since before the scheduler had recovered
 	busy      time.Time // until then, there is a mass failure
+	large     bool      // the cluster of that mass failure
 	dropped   time.Time // when this node last dropped a packet
 	answered  time.Time // the last timely answer
 	pinged    time.Time // when the ping of the last answer was sent
@@ -139,7 +142,12 @@ func (s *Scheduler) take(class Class, packets int) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	weight, perSecond := s.drainLocked()
-	if over := s.level - ceilings[class]; over >= 0 {
+	ceiling := ceilings[class]
+	fullBurst := weight == 1 && class != Refutation
+	if fullBurst && s.large && s.unansweredLocked(s.at) { // it would make the answers later still
+		ceiling = max(ceiling/4, ceilings[Diagnosis])
+	}
+	if over := s.level - ceiling; over >= 0 {
 		return time.Duration((over + 1) / perSecond * float64(time.Second))
 	}
 	s.level += weight * float64(min(packets, MaxGrant))
@@ -307,11 +315,11 @@ func (s *Scheduler) NoteDrop() {
 	s.dropped = now
 }
 
-// NoteMassFailure records that many members are suspect until that time.
-func (s *Scheduler) NoteMassFailure(until time.Time) {
+// NoteMassFailure records that many of the members are suspect until that time.
+func (s *Scheduler) NoteMassFailure(until time.Time, members int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.busy = until
+	s.busy, s.large = until, members > smallCluster
 }
 
 // DroppedSince reports whether this node has dropped a packet at or after that time.

@@ -32,7 +32,7 @@ func TestRateFollowsCongestion(t *testing.T) {
 			}
 		}
 	}
-	massFailure := func(s *Scheduler) { s.NoteMassFailure(time.Now().Add(time.Second)) }
+	massFailure := func(s *Scheduler) { s.NoteMassFailure(time.Now().Add(time.Second), 100) }
 	for name, tc := range map[string]struct {
 		sign func(*Scheduler)
 		rate int
@@ -187,11 +187,27 @@ func TestLateTimerIsCongestionOnlyInAMassFailure(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := NewScheduler(time.Second, 500*time.Millisecond)
 			if c.mass {
-				s.NoteMassFailure(time.Now().Add(time.Second))
+				s.NoteMassFailure(time.Now().Add(time.Second), 100)
 			}
 			s.NoteTimer(c.late)
 			if s.AtFloor() != c.want || (s.Lateness() >= c.late) != c.want {
 				t.Errorf("%+v: at the floor %v, lateness %v", c, s.AtFloor(), s.Lateness())
+			}
+		})
+	}
+}
+
+func TestBurstShrinksWithoutAnswersInALargeCluster(t *testing.T) {
+	for members, want := range map[int]float64{12: ceilings[Probe], 100: ceilings[Probe] / 4} {
+		synctest.Test(t, func(t *testing.T) {
+			s, burst := newScheduler(), 0.0
+			s.NoteMassFailure(time.Now().Add(time.Minute), members)
+			time.Sleep((trustIntervals + 1) * time.Second)
+			for s.Try(Probe, 1) {
+				burst++
+			}
+			if burst != want {
+				t.Errorf("%d members: a burst of %v packets, want %v", members, burst, want)
 			}
 		})
 	}
