@@ -13,10 +13,10 @@ import (
 )
 
 // Three hosts run the tutorial of 0.5.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
-// client sends requests to the virtual IP.
+// client sends requests to the virtual IP. It runs alone: on a starved machine, a request is likely to be in progress
+// when the address moves.
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
-	t.Parallel()
 	const previous = "ddfbeb0"
 	source, old := buildCommit(t, previous)
 	oldPackages := t.TempDir()
