@@ -79,7 +79,10 @@ func TestBindToInterface(t *testing.T) {
 
 func TestNewErrors(t *testing.T) {
 	first := open(t, Config{Logger: zerolog.Nop()})
-	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	spare := open(t, Config{Logger: zerolog.Nop()}) // finds a port that is free for TCP too
+	port := spare.Port()
+	spare.Shutdown()
+	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
 	if err != nil {
 		t.Fatal(err)
 	}
