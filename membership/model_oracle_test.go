@@ -14,7 +14,9 @@ import (
 
 type oracle struct {
 	members             [maxNodes]observed
-	massAt              time.Duration   // when six members were last suspect, or had come back within two intervals
+	massAt              time.Duration // when six members were last suspect, or had come back within two intervals
+	congested           bool
+	congestedAt         time.Duration   // when that was last true
 	comebacks, silences []time.Duration // of any member
 }
 
@@ -127,6 +129,11 @@ func (n *node) record(in Input) {
 	case EngineFailed:
 		n.about(in.Name).reportedAt = n.now
 		n.about(in.Name).accusation(in.Incarnation, n.now)
+	case Congested:
+		if n.oracle.congested {
+			n.oracle.congestedAt = n.now
+		}
+		n.oracle.congested = in.Congested
 	case Probed:
 		m := n.about(in.Subject)
 		a := m.accusation(in.Incarnation, n.now)
@@ -244,7 +251,12 @@ func (n *node) noteMassFailure() {
 func (n *node) sampled(m *observed, a *accusation) bool {
 	inMass := n.oracle.massAt != 0 && n.oracle.massAt+2*n.cfg.Verdicts.ProbeInterval >= m.suspectedAt
 	corroborated := len(a.accusers) >= 2 || len(a.witnesses) >= 2
-	return inMass && corroborated && !a.slow && n.lately(n.oracle.silences, 3, 3)
+	silent := n.lately(n.oracle.silences, 3, 3)
+	recovering := n.oracle.congestedAt != 0 && n.now < n.oracle.congestedAt+n.core.longestSuspicion()/2
+	if n.oracle.congested || recovering {
+		silent = n.lately(n.oracle.silences, 3, 12) && n.lately(n.oracle.silences, 1, 3)
+	}
+	return inMass && corroborated && !a.slow && silent
 }
 
 func (n *node) checkUnreachable(member Member) {
