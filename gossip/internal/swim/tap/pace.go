@@ -20,8 +20,8 @@ type rounds struct {
 	packets int       // guarded by mu
 }
 
-// paceGossip follows each packet of a round. After the last one, it blocks memberlist's gossip goroutine, which holds no
-// lock and does nothing else, until the next round is due.
+// paceGossip follows each packet of a round. After the last one, it blocks memberlist's gossip goroutine, which holds
+// no lock and does nothing else, until the next round is due.
 func (t *Tap) paceGossip() {
 	if !t.cfg.Verdicts || !t.cfg.Scheduler.AtFloor() {
 		return
