@@ -33,6 +33,8 @@ type cluster struct {
 	pending bool                 // guarded by mu; there is no verdict yet on those that are down
 	sent    int                  // guarded by mu; letters
 	bytes   int                  // guarded by mu; in them
+
+	drop func(from string, l *session.Letter) bool // guarded by mu; if set, it selects further messages that are lost
 }
 
 type node struct {
@@ -161,6 +163,10 @@ func (n *node) SendLetter(to string, letter []byte) {
 	c.sent++
 	c.bytes += len(letter)
 	lost := c.loss > 0 && c.sent%c.loss == 0 || c.mute == to || c.mute == n.name
+	if c.drop != nil {
+		l, err := session.DecodeLetter(letter)
+		lost = lost || err != nil || c.drop(n.name, l)
+	}
 	c.mu.Unlock()
 	if other != nil && !lost && len(letter) <= session.MaxLetter {
 		time.AfterFunc(time.Millisecond, func() { other.Hear(n.name, letter) })

@@ -37,6 +37,13 @@ func (h *header) savedBy(run uint64) uint64 {
 	return 0
 }
 
+// recorded reports whether the store has had a session of which a later run has left a copy.
+func (h *header) recorded(s session.Session, laterRun uint64) bool {
+	return slices.ContainsFunc(h.Ends, func(end runEnd) bool {
+		return end.Run <= s.Epoch-s.Before && s.Epoch < end.At && end.At <= laterRun
+	})
+}
+
 // recallTime is how long after a start 0.4.0 assumes that the replicas have returned their copies.
 const recallTime = 10 * time.Second
 

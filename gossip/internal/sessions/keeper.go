@@ -501,19 +501,21 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		k.out = append(k.out, ask...)
 		next = sooner(next, again)
 	}
+	backlog := k.own.Backlog()
 	if !k.copies.CatchesUp() {
 		lost, hand, again := k.copies.Lose(now, k.keepers)
 		k.happened(lost)
 		k.out = append(k.out, hand...)
 		next = sooner(next, again)
 	}
-	deposits, again := k.copies.Deposits(now, k.holders)
+	tookOver := k.own.Backlog() > backlog
+	deposits, again := k.copies.Deposits(now, k.holders, k.telling)
 	k.out, next = append(k.out, deposits...), sooner(next, again)
-	revocations, again := k.copies.Revocations(now, k.keepers)
+	revocations, again := k.copies.Revocations(now, k.keepers, k.telling)
 	k.out = append(k.out, revocations...)
 	next = sooner(sooner(next, again), k.own.DropAged(now))
 	next = sooner(next, k.reportDrops(now))
-	k.replicate(now)
+	k.replicate(now, tookOver)
 	next = sooner(next, k.tellAt)
 	if k.awake = (time.Time{}); k.own.Len() > 0 || len(k.copies.Owners()) > 0 {
 		k.awake = time.Now().Add(looksEvery)
@@ -546,9 +548,12 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	return next
 }
 
-// replicate sends changes to this node's keepers and confirmations to owners, once they have been collected.
-func (k *Manager) replicate(now time.Time) {
-	if k.own.HasDirty() {
+// replicate sends changes to this node's keepers and confirmations to owners, once they have been collected. Urgent
+// changes are sent and confirmed at once, because revocations wait for them.
+func (k *Manager) replicate(now time.Time, urgent bool) {
+	if urgent {
+		k.tellAt = now
+	} else if k.own.HasDirty() {
 		k.tellAt = sooner(k.tellAt, now.Add(collect))
 	}
 	if k.tellAt.IsZero() || now.Before(k.tellAt) {
@@ -557,6 +562,9 @@ func (k *Manager) replicate(now time.Time) {
 	var out []session.Out
 	out, k.tellAt = k.telling.Tell(now, k.own)
 	for i := range out {
+		if urgent {
+			out[i].Letter.Flags |= session.FlagPrompt
+		}
 		if to := out[i].To; len(k.taken[to]) <= 20 { // a few ride along
 			out[i].Letter.Taken = k.taken[to]
 			delete(k.taken, to)

@@ -124,6 +124,9 @@ func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {
 		return
 	}
 	for _, s := range k.origins.Reconcile(k.own, run, k.stored.savedBy(run), page) {
+		if k.stored.recorded(s, run) || k.copies.MergedSession(s) {
+			continue // the table has had it, so it is open or has ended
+		}
 		if k.own.Room([]session.Session{s}) == nil {
 			k.own.TakeBack(now, s)
 			continue

@@ -257,3 +257,76 @@ func TestRule3LeaveReportsUnconfirmedRevocations(t *testing.T) {
 		})
 	}
 }
+
+// wantOpenOrReleased checks that none of n3's sessions has vanished.
+func wantOpenOrReleased(t *testing.T, c *cluster) {
+	t.Helper()
+	found := c.drain(map[string]int{})
+	for _, own := range c.nodes["n3"].All() {
+		found[own.ID]++
+	}
+	if len(found) != many {
+		t.Errorf("%d of %d sessions are open or released", len(found), many)
+	}
+}
+
+func TestRule5RevocationNeverOutlivesItsRelease(t *testing.T) {
+	withSessions(t, "the releasing node dies before it has replicated", func(t *testing.T, c *cluster) {
+		c.see(func() { c.drop = func(from string, l *session.Letter) bool { return from == "n1" && l.Replicates() } })
+		c.kill("n3", true)
+		time.Sleep(5 * time.Second)
+		c.start("n3")
+		time.Sleep(5 * time.Second)
+		c.kill("n1", true)
+		time.Sleep(time.Minute)
+		wantOpenOrReleased(t, c)
+	})
+	withSessions(t, "the owner returns without its disk during a handover", func(t *testing.T, c *cluster) {
+		c.see(func() { c.mute = "n4" })
+		c.kill("n3", true)
+		c.start("n4")
+		time.Sleep(5 * time.Second)
+		if err := os.Remove(c.file("n3")); err != nil {
+			t.Fatal(err)
+		}
+		c.start("n3")
+		time.Sleep(5 * time.Second)
+		c.see(func() { c.mute = "" })
+		time.Sleep(time.Minute)
+		wantOpenOrReleased(t, c)
+	})
+}
+
+func TestRule1CopyFromAnUnsavedRunReopensNothing(t *testing.T) {
+	for _, everSaved := range []bool{false, true} {
+		withSessions(t, fmt.Sprint("the opens were saved: ", everSaved), func(t *testing.T, c *cluster) {
+			synctest.Wait()
+			stale, err := os.ReadFile(c.file("n3"))
+			restartUnsaved := func() {
+				c.kill("n3", false)
+				err = errors.Join(err, os.Remove(c.file("n3")))
+				if everSaved {
+					err = errors.Join(err, os.WriteFile(c.file("n3"), stale, 0o600))
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.start("n3")
+				time.Sleep(20 * time.Second)
+			}
+			restartUnsaved()
+			c.kill("n1", false)
+			if everSaved {
+				c.kill("n2", false)
+			}
+			restartUnsaved()
+			restartUnsaved()
+			closeMany(c.nodes["n3"], many/2)
+			time.Sleep(2 * time.Second)
+			c.crashAndRestart("n3", 20*time.Second)
+			c.start("n1")
+			time.Sleep(20 * time.Second)
+			wantOpen(t, c.nodes["n3"], many/2)
+		})
+	}
+}

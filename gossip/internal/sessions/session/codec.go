@@ -22,7 +22,7 @@ type record struct {
 	run     uint64
 	process uint32
 	kind    recordKind
-	revoked []uint64
+	revoked []uint64 // or the sessions of a mergedShard
 	at      uint64
 }
 

@@ -70,7 +70,7 @@ const (
 func NewCopies(self string, own *Table, grace time.Duration) *Copies {
 	return &Copies{
 		self: self, own: own, grace: grace,
-		owners: map[string]*owner{}, disputes: map[claim]*dispute{}, revoked: map[string]*revoked{}, merged: merged{},
+		owners: map[string]*owner{}, disputes: map[claim]*dispute{}, revoked: map[string]*revoked{}, merged: newMerged(),
 	}
 }
 
@@ -238,6 +238,11 @@ func (c *Copies) Up(now time.Time, name string, process uint32) {
 	if o.loss != nil { // only sessions that the owner does not send again are lost
 		for _, pages := range []map[int]Copy{o.pages, o.resent} {
 			c.changing(name, pages)
+		}
+		for page := range o.loss.noted {
+			if o.loss.has[page] == "" { // nobody has queued its releases, and the owner may have lost its disk
+				o.keepEarlier(o.runOf(page), o.pages[page])
+			}
 		}
 		o.pages, o.resent, o.loss = o.resent, map[int]Copy{}, nil
 	}

@@ -33,7 +33,7 @@ type depositState struct {
 }
 
 // Deposits returns the messages that are due, and when to call it again.
-func (c *Copies) Deposits(now time.Time, members *Placement) (out []Out, next time.Time) {
+func (c *Copies) Deposits(now time.Time, members *Placement, replicas *Replicator) (out []Out, next time.Time) {
 	for _, owner := range slices.Sorted(maps.Keys(c.revoked)) {
 		r := c.revoked[owner]
 		for _, holder := range c.placeDeposits(owner, members) {
@@ -42,10 +42,13 @@ func (c *Copies) Deposits(now time.Time, members *Placement) (out []Out, next ti
 				continue
 			}
 			if !d.next.After(now) {
-				deposit := &Deposit{Owner: owner, Age: now.Sub(r.at), Releases: someOf(d.unsaved, mostTold)}
-				out = append(out, Out{holder, Letter{Deposit: deposit}})
-				d.next = now.Add(revokeAgain << min(d.tries, maxDepositDoublings))
-				d.tries++
+				d.next = r.recheck(now)
+				if releases := c.sendable(d.unsaved, mostTold, replicas); len(releases) > 0 {
+					deposit := &Deposit{Owner: owner, Age: now.Sub(r.at), Releases: releases}
+					out = append(out, Out{holder, Letter{Deposit: deposit}})
+					d.next = now.Add(revokeAgain << min(d.tries, maxDepositDoublings))
+					d.tries++
+				}
 			}
 			next = earlier(next, d.next)
 		}

@@ -241,11 +241,12 @@ func (c *Copies) Adopted(now time.Time, from string, h *Handed, sender Flags) {
 		if sender&FlagQueue == 0 { // it has no queue to put them in
 			c.inherit(now, h.Owner, l, page.Ended)
 		}
-		// The releasing node may be gone when the owner returns.
-		c.revoke(now, h.Owner, slices.DeleteFunc(slices.Clone(page.Sessions), func(s Session) bool {
-			_, lost := l.told[releaseOf(h.Owner, s)]
-			return !lost
-		}))
+		if sender&FlagDeposits == 0 { // it passes on no revocations, and may be gone when the owner returns
+			c.revoke(now, h.Owner, slices.DeleteFunc(slices.Clone(page.Sessions), func(s Session) bool {
+				_, lost := l.told[releaseOf(h.Owner, s)]
+				return !lost
+			}))
+		}
 		if l.handing--; l.handing == 0 {
 			l.next = now
 		}

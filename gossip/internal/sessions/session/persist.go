@@ -82,7 +82,7 @@ func (c *Copies) Unsaved() bool {
 
 // Live is the number of items that a snapshot would have.
 func (c *Copies) Live() int {
-	n := len(c.own.shards) + c.own.Len() + c.own.Backlog()
+	n := len(c.own.shards) + c.own.Len() + c.own.Backlog() + len(c.merged.shards) + len(c.merged.sessions)
 	for _, o := range c.owners {
 		for _, copies := range o.runs {
 			for _, page := range copies {
@@ -143,8 +143,8 @@ func (c *Copies) Snapshot() *Batch {
 			b.add(&record{kind: revocations, owner: name, revoked: part, at: millis(r.at)})
 		}
 	}
-	for of, version := range c.merged {
-		b.add(of.record(version))
+	for r := range c.merged.records {
+		b.add(r)
 	}
 	var r record
 	for page := range c.own.shards {
@@ -203,11 +203,11 @@ type Replay struct {
 
 // NewReplay returns the state of an empty store.
 func NewReplay() *Replay {
-	return &Replay{own: map[int]Copy{}, owners: map[string]*owner{}, revoked: map[string]*revoked{}, merged: merged{}}
+	return &Replay{own: map[int]Copy{}, owners: map[string]*owner{}, revoked: map[string]*revoked{}, merged: newMerged()}
 }
 
 // Incomplete notes that some chunks could not be read, so replicas must return even the copies that were merged.
-func (p *Replay) Incomplete() { clear(p.merged) }
+func (p *Replay) Incomplete() { p.merged = newMerged() }
 
 // Read applies the next chunk.
 func (p *Replay) Read(chunk []byte) error {
@@ -221,7 +221,7 @@ func (p *Replay) Read(chunk []byte) error {
 		case revocations:
 			addRevoked(p.revoked, r.owner, time.UnixMilli(int64(r.at)), r.revoked)
 		case mergedShard:
-			p.merged.add(runShard{r.run, r.Page}, r.Version)
+			p.merged.add(r)
 		case noRevocations:
 			delete(p.revoked, r.owner)
 		}
@@ -264,7 +264,9 @@ func (c *Copies) Restore(now time.Time, p *Replay) (copies bool) {
 			c.owners[name], copies = o, true
 		}
 	}
-	maps.Copy(c.merged, p.merged)
+	for r := range p.merged.records {
+		c.merged.add(r)
+	}
 	maps.Copy(c.revoked, p.revoked)
 	return copies
 }

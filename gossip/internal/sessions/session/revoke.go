@@ -17,10 +17,24 @@ type revoked struct {
 }
 
 const (
-	// revokeAfter lets a release reach disks and replicas before its owner forgets the session.
+	// revokeAfter lets a release reach the disks before its owner forgets the session.
 	revokeAfter = time.Second
 	revokeAgain = time.Second
+	// minRecheck is the shortest pause before revocations that wait for a replica are examined again.
+	minRecheck = 5 * time.Millisecond
 )
+
+// sendable returns those of up to limit revocations that may leave this node (rule 5).
+func (c *Copies) sendable(revocations map[uint64]bool, limit int, replicas *Replicator) []uint64 {
+	return slices.DeleteFunc(someOf(revocations, limit), func(release uint64) bool {
+		return replicas.lacksLost(c.own, int(release>>50))
+	})
+}
+
+// recheck returns when to call sendable again after an empty result. The pause doubles.
+func (r *revoked) recheck(now time.Time) time.Time {
+	return now.Add(min(max(now.Sub(r.at), minRecheck), revokeAgain))
+}
 
 func addRevoked(all map[string]*revoked, owner string, at time.Time, releases []uint64) {
 	r := all[owner]
@@ -59,7 +73,7 @@ func (c *Copies) keepRevoked(at time.Time, owner string, releases []uint64) {
 }
 
 // Revocations returns the messages that are due to owners that are back, and when to call it again.
-func (c *Copies) Revocations(now time.Time, keepers *Placement) (out []Out, next time.Time) {
+func (c *Copies) Revocations(now time.Time, keepers *Placement, replicas *Replicator) (out []Out, next time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(c.revoked)) {
 		r := c.revoked[name]
 		end, due := r.at.Add(max(rememberTold, c.own.limits.Retention)), r.at.Add(revokeAfter)
@@ -74,7 +88,12 @@ func (c *Copies) Revocations(now time.Time, keepers *Placement) (out []Out, next
 		case due.After(now):
 			next = earlier(next, due)
 		default:
-			releases := someOf(r.releases, mostTold*roundLetters)
+			releases := c.sendable(r.releases, mostTold*roundLetters, replicas)
+			if len(releases) == 0 {
+				r.waiting, r.next = 0, r.recheck(now)
+				next = earlier(next, r.next)
+				continue
+			}
 			for part := range slices.Chunk(releases, mostTold) {
 				out = append(out, Out{name, Letter{Revoke: part}})
 			}
