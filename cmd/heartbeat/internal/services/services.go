@@ -79,7 +79,7 @@ func New(node Node, saver Saver, log zerolog.Logger, opts Options) *Services {
 		node: node, saver: saver, log: log, opts: opts, own: map[string]*service{},
 	}
 	s.look = func(ctx context.Context, c check.Check) health.Outcome {
-		if c.StandIn {
+		if c.StandIn != "" {
 			return s.checkStandIn(ctx, c)
 		}
 		c.MayReach = s.MayCheck

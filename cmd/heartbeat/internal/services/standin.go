@@ -1,9 +1,12 @@
 package services
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"time"
 
@@ -20,14 +23,12 @@ const standInLabel = "stand-in"
 func (s *Services) addStandInCheck(svc *service, running []*watched) {
 	posted := svc.service()
 	ownAddress := posted.Addr.IsValid() || posted.Host != ""
-	if s.opts.StandIn == nil || ownAddress {
+	if s.opts.StandIn == nil || ownAddress || posted.Port == 0 {
 		return
 	}
-	if posted.Port == 0 || posted.Protocol == "udp" {
-		return
-	}
-	c := check.Check{StandIn: true, TCP: fmt.Sprint(":", posted.Port), Every: confirmEvery, Timeout: time.Second}
-	if i := slices.IndexFunc(running, func(w *watched) bool { return w.StandIn && w.TCP == c.TCP }); i >= 0 {
+	protocol := cmp.Or(posted.Protocol, "tcp")
+	c := check.Check{StandIn: protocol, TCP: fmt.Sprint(":", posted.Port), Every: confirmEvery, Timeout: time.Second}
+	if i := slices.IndexFunc(running, func(w *watched) bool { return w.StandIn == protocol && w.TCP == c.TCP }); i >= 0 {
 		svc.checks = append(svc.checks, running[i])
 		return
 	}
@@ -43,7 +44,34 @@ func (s *Services) checkStandIn(ctx context.Context, c check.Check) health.Outco
 		return health.Outcome{Text: "the host has its own address"}
 	}
 	c.TCP = net.JoinHostPort(addr.String(), c.TCP[1:])
-	found := c.Look(ctx)
+	var found health.Outcome
+	if c.StandIn == "udp" {
+		found = checkUDPPort(c.TCP)
+	} else {
+		found = c.Look(ctx)
+	}
 	found.Text = fmt.Sprintf("%s at %s; the host lacks its own address", found.Text, c.TCP)
 	return found
+}
+
+// refusalTime is how long the host may take to refuse its own datagram.
+const refusalTime = 100 * time.Millisecond
+
+// checkUDPPort sends an empty datagram to an address of this host. Binding the port instead could make a server fail
+// that is just starting.
+func checkUDPPort(addr string) health.Outcome {
+	conn, err := net.Dial("udp", addr)
+	if err != nil {
+		return health.Outcome{Grade: health.Failing, Local: true, Text: err.Error()}
+	}
+	defer conn.Close()
+	_, err = conn.Write(nil)
+	if err == nil {
+		_ = conn.SetReadDeadline(time.Now().Add(refusalTime)) // fails only on a closed socket
+		_, err = conn.Read(make([]byte, 1<<16))
+	}
+	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return health.Outcome{Grade: health.Failing, Certain: true, Text: "datagram refused"}
+	}
+	return health.Outcome{Text: "datagram accepted"}
 }

@@ -45,8 +45,8 @@ type Check struct {
 	Pass int `json:"pass,omitempty"`
 	Fail int `json:"fail,omitempty"`
 
-	// StandIn marks the check that the agent adds while it advertises a stand-in address.
-	StandIn bool `json:"-"`
+	// StandIn marks the check that the agent adds while it advertises a stand-in address. It is "tcp" or "udp".
+	StandIn string `json:"-"`
 
 	Consul Origin `json:"consul,omitzero"`
 }
