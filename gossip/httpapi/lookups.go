@@ -72,6 +72,7 @@ func (s *Server) cached(lookUp func(*http.Request, *gossip.Services) (any, error
 		key := lookupKey{r.URL.Path, r.URL.RawQuery}
 		e, ok := s.lookups.get(snapshot, key)
 		if !ok {
+			ready, _ := s.cfg.Ready()
 			response, err := lookUp(r, snapshot)
 			if err != nil {
 				return err
@@ -79,7 +80,9 @@ func (s *Server) cached(lookUp func(*http.Request, *gossip.Services) (any, error
 			if e, err = encodeLookup(response); err != nil {
 				return err
 			}
-			s.lookups.put(snapshot, key, e)
+			if stillReady, _ := s.cfg.Ready(); ready && stillReady { // or "incomplete" would outlast the join
+				s.lookups.put(snapshot, key, e)
+			}
 		}
 		e.write(w, s.now())
 		return nil

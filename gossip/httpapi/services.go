@@ -78,8 +78,19 @@ func (s *Server) asked(services *gossip.Services) ServicesView {
 	return ServicesView{
 		Node: view.Self().Name, Condition: view.Condition().String(), At: s.now().UTC(),
 		EventID: eventID(s.cfg.Node.Info().Epoch, services.Changes()), FrozenSince: timeOrNil(services.FrozenSince()),
-		Incomplete: services.Incomplete(),
+		Incomplete: s.mayLackServices(services) != "",
 	}
+}
+
+// mayLackServices returns why the cluster may have instances that are not in the snapshot, or "".
+func (s *Server) mayLackServices(services *gossip.Services) string {
+	if ready, reason := s.cfg.Ready(); !ready {
+		return cmp.Or(reason, "it is not ready")
+	}
+	if services.Incomplete() {
+		return "it is still fetching the services"
+	}
+	return ""
 }
 
 // endServices tells the others that the node's services are not to get traffic any
@@ -138,6 +149,11 @@ func (s *Server) getService(r *http.Request, services *gossip.Services) (any, er
 	out := ServiceAnswer{ServicesView: s.asked(services), Name: name, Instances: []ServiceInstance{}}
 	instances := services.Of(name)
 	if instances == nil {
+		if reason := s.mayLackServices(services); reason != "" {
+			return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable,
+				fmt.Sprintf("this node cannot tell yet whether the service %.80q exists: %s", name, reason),
+				"try again, or ask another agent")
+		}
 		return nil, noSuchService(name)
 	}
 	if q.Has("for") {

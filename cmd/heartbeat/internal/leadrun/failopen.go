@@ -43,7 +43,10 @@ func (r *run) instances() ([]httpapi.ServiceInstance, error) {
 	found, err := r.Agent.Service(r.calls, r.Service, httpapi.ServiceOptions{})
 	if err == nil {
 		return found.Instances, nil
-	} else if !errors.Is(err, httpapi.ErrNoSuchService) {
+	}
+	refusal, _ := errors.AsType[*httpapi.APIError](err)
+	joining := refusal != nil && refusal.Type == httpapi.ProblemUnavailable
+	if !joining && !errors.Is(err, httpapi.ErrNoSuchService) {
 		return nil, err
 	}
 	all, listErr := r.Agent.Services(r.calls)
