@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -15,6 +17,8 @@ import (
 const (
 	// returnProbes is how many probe intervals the members of the last run get to come back.
 	returnProbes = 30
+	// aloneProbes is how many probe intervals a restarted node may need to find its running peers.
+	aloneProbes = 10
 	// sharePeers is how many members a node exchanges state with after it has restored records.
 	sharePeers = 8
 	// saveLag exceeds the time by which a saved member list trails the cluster.
@@ -25,7 +29,7 @@ type lastRun struct {
 	members  []membership.Member
 	asOf     time.Time
 	stable   atomic.Pointer[[]uint32]
-	met      atomic.Bool // this run has seen another member alive
+	met      atomic.Bool // this run has found its cluster; see awaitRest
 	restored atomic.Bool
 }
 
@@ -41,13 +45,11 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 	n.expected.Store(last)
 	finished := make(chan struct{})
 	n.detector.Go(func(ctx context.Context) {
-		for events := n.Watch(0); n.View().Count(membership.Alive) < 2; {
-			if _, err := events.Next(ctx); err != nil {
-				return
-			}
+		if !n.awaitPeer(ctx, last) {
+			return
 		}
 		n.boards.Met()
-		last.met.Store(true)
+		n.detector.Go(func(ctx context.Context) { n.awaitRest(ctx, last) })
 		// The jitter lets most nodes of a large cluster get the records from a few.
 		pause := n.cfg.ProbeInterval + rand.N(3*n.cfg.ProbeInterval)/returnProbes
 		n.inherit(last)
@@ -70,6 +72,59 @@ func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan 
 	return finished
 }
 
+// awaitPeer reports whether another member is alive before ctx ends. A node that stays alone counts as isolated.
+func (n *Node) awaitPeer(ctx context.Context, last *lastRun) bool {
+	period := aloneProbes * n.cfg.ProbeInterval
+	due := time.Now().Add(period)
+	for events := n.Watch(0); n.View().Count(membership.Alive) < 2; {
+		until, cancel := context.WithDeadline(ctx, due)
+		_, err := events.Next(until)
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			n.await(last, n.absent())
+			due = time.Now().Add(period)
+		} else if err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitRest waits briefly for news of each member that was running. The first peer may have just restarted too, and
+// know as little as this node.
+func (n *Node) awaitRest(ctx context.Context, last *lastRun) {
+	defer last.met.Store(true)
+	if !wait.For(ctx, n.cfg.GossipInterval/2) { // for the first peer's list to be merged
+		return
+	}
+	late, deadline := n.unheardOf(last), n.detector.Started().Add(aloneProbes*n.cfg.ProbeInterval)
+	for len(n.unheardOf(last)) > 0 && time.Now().Before(deadline) {
+		if !wait.For(ctx, n.cfg.GossipInterval) {
+			return
+		}
+	}
+	for _, name := range random.Some(late, len(late)) {
+		if m, _ := n.View().Member(name); m.State == membership.Alive {
+			n.boards.AskAgain(m.Addr)
+			return
+		}
+	}
+}
+
+// unheardOf names the members that were running at the end of the last run, and that the view lacks.
+func (n *Node) unheardOf(last *lastRun) (names []string) {
+	absent, view := map[string]bool{}, n.View()
+	for _, r := range n.absent() {
+		absent[r.Name] = true
+	}
+	for _, m := range last.members {
+		if _, known := view.Member(m.Name); !known && absent[m.Name] && m.State == membership.Alive {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
 // StableView identifies the members among which this node counts its majority. Save it with the list for Expect.
 func (n *Node) StableView() (view []uint32) {
 	if last := n.expected.Load(); last != nil && !last.restored.Load() {
@@ -88,19 +143,29 @@ func (n *Node) ExpectStableView(view []uint32) {
 	}
 }
 
-// Departures identifies the process of each member that has left. Save it with the list for Expect.
+// Departures identifies the process of each member that has left or was pruned. Save it with the list for Expect.
 func (n *Node) Departures() map[string]uint32 { return n.detector.Departures() }
 
 // ExpectDepartures follows Expect with the Departures of the last run. Without it, a node that was paused while all
-// others restarted revives the members that left meanwhile.
+// others restarted revives the members that left, failed or were pruned meanwhile.
 func (n *Node) ExpectDepartures(processes map[string]uint32) {
 	last := n.expected.Load()
 	if last == nil || n.outdated(last) {
 		return
 	}
+	pruned := maps.Clone(processes)
 	for _, m := range last.members {
-		if process := processes[m.Name]; process != 0 && m.State == membership.Left {
-			n.detector.RestoreDeparture(m, process)
+		delete(pruned, m.Name)
+		switch m.State {
+		case membership.Left:
+			n.detector.RestoreDeparture(m, processes[m.Name])
+		case membership.Failed: // without its process, because this node may have been the one that was cut off
+			n.detector.RestoreDeparture(m, 0)
+		}
+	}
+	for name, process := range pruned {
+		if name != n.cfg.Name {
+			n.detector.RestoreDeparture(membership.Member{Name: name}, process)
 		}
 	}
 }

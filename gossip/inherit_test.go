@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
 )
@@ -55,5 +56,49 @@ func TestNewcomerLearnsOfItsSeedsSuspects(t *testing.T) {
 			t.Errorf("the newcomer has n4 as %v", m.State)
 		}
 		f.awaitState(30*time.Second, "n4", membership.Failed)
+	})
+}
+
+func TestRestartedNodeThatMeetsNobodyIsIsolated(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 3, nil)
+		time.Sleep(time.Minute)
+		net.Partition(f.host(0))
+		f.restartFirst(1)
+		await := func(want membership.Condition) {
+			if _, ok := net.Await(15*time.Second, func() bool { return f.nodes[0].View().Condition() == want }); !ok {
+				t.Fatalf("n1 is %v, want %v", f.nodes[0].View().Condition(), want)
+			}
+		}
+		await(membership.Isolated)
+		net.Heal()
+		await(membership.Connected)
+	})
+}
+
+func TestRestartedNodesThatMeetOnlyEachOtherAreIncomplete(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, nil)
+		post := func(nodes []*gossip.Node) {
+			for _, n := range nodes {
+				if err := n.PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		post(f.nodes)
+		time.Sleep(time.Minute)
+		net.Partition(f.host(0), f.host(1))
+		f.restartFirst(2)
+		post(f.nodes[:2])
+		f.join(f.nodes[1])
+		time.AfterFunc(2*time.Second, func() {
+			net.Heal()
+			f.join(f.nodes[4])
+		})
+		_, complete := net.Await(8*time.Second, func() bool { return !f.nodes[1].Services().Incomplete() })
+		if got := len(f.nodes[1].Services().Of("web")); !complete || got != 5 {
+			t.Errorf("n2 lists %d of 5 instances; complete: %t", got, complete)
+		}
 	})
 }

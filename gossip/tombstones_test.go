@@ -150,3 +150,99 @@ func TestManyReturnsReviveNoDeadMember(t *testing.T) {
 		}
 	})
 }
+
+// addSleeper adds a node that probes too rarely to notice anything, and cuts it off. The last member stays last.
+func (f *fleet) addSleeper() *gossip.Node {
+	f.edit = func(c *gossip.Config) { c.ProbeInterval = time.Hour }
+	f.add(false)
+	f.edit = nil
+	i := len(f.nodes) - 2
+	f.nodes[i], f.nodes[i+1] = f.nodes[i+1], f.nodes[i]
+	f.converge()
+	time.Sleep(5 * time.Second)
+	f.net.Partition(f.host(i))
+	return f.nodes[i]
+}
+
+func (f *fleet) join(n *gossip.Node) {
+	f.t.Helper()
+	if _, err := n.Join(f.t.Context(), []string{fleetSeed}); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// restartFirst restarts the first nodes at once, with the state that an agent saves.
+func (f *fleet) restartFirst(count int) {
+	for i, old := range f.nodes[:count] {
+		members := slices.DeleteFunc(slices.Collect(old.View().All()), func(m membership.Member) bool { return m.Local })
+		self, stable, departures := old.Self(), old.StableView(), old.Departures()
+		f.host(i).PowerOff()
+		old.Close()
+		defer func() {
+			f.nodes[i] = f.start(self.Name, self.Addr.String(), false)
+			f.nodes[i].Expect(members, time.Now())
+			f.nodes[i].ExpectStableView(stable)
+			f.nodes[i].ExpectDepartures(departures)
+		}()
+	}
+}
+
+func TestStaleNodeRevivesNoMemberAcrossRestarts(t *testing.T) {
+	for _, name := range []string{"the member restarted", "the others restarted", "after a prune"} {
+		t.Run(name, func(t *testing.T) {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				f := newFleet(t, net, 4, nil)
+				sleeper := f.addSleeper()
+				f.powerOff(4)
+				time.Sleep(90 * time.Second)
+				switch name {
+				case "the member restarted":
+					f.started = 3
+					f.add(false)
+					time.Sleep(5 * time.Second)
+					f.powerOff(4)
+					time.Sleep(90 * time.Second)
+				case "after a prune":
+					if err := f.nodes[0].ForceLeave(t.Context(), "n4", true); err != nil {
+						t.Fatal(err)
+					}
+					fallthrough
+				default:
+					f.restartFirst(3)
+					f.join(f.nodes[1])
+					f.join(f.nodes[2])
+				}
+				net.Heal()
+				f.join(sleeper)
+				if _, revived := net.Await(5*time.Second, func() bool {
+					m, _ := f.nodes[0].View().Member("n4")
+					return m.State == membership.Alive
+				}); revived {
+					t.Error("n4 is alive again")
+				}
+			})
+		})
+	}
+}
+
+func TestMissedRestartAtTheSameIncarnationIsRepaired(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 12, nil)
+		sleeper := f.addSleeper()
+		f.powerOff(12)
+		time.Sleep(2 * time.Minute)
+		f.started, f.edit = 11, func(c *gossip.Config) {
+			c.Tags, c.ProbeInterval, c.HealInterval = map[string]string{"version": "2"}, time.Hour, time.Hour
+		}
+		f.add(false)
+		time.Sleep(10 * time.Second)
+		net.Heal()
+		for range 3 {
+			f.join(sleeper)
+			time.Sleep(3 * time.Second)
+		}
+		if m, _ := sleeper.View().Member("n12"); m.Tags["version"] != "2" {
+			t.Errorf("n12 still has the tags %v", m.Tags)
+		}
+	})
+}

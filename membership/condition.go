@@ -40,7 +40,9 @@ func (c *Core) census() (n census) {
 			n.stableOthers++
 		}
 	}
-	n.reachable = c.withAwaited(c.side(func(r *row) bool { return r.phase.counts() && !r.lost }))
+	listed := c.side(func(r *row) bool { return r.phase.counts() && !r.lost })
+	n.reachable = c.withAwaited(listed)
+	n.stableOthers += n.reachable.of - listed.of
 	return n
 }
 

@@ -54,6 +54,14 @@ func (k *Replicator) AskForAll(seed netip.AddrPort) {
 	k.requestAll(membership.Member{Addr: seed})
 }
 
+// AskAgain repeats a finished initial sync with a member that its responder did not know.
+func (k *Replicator) AskAgain(member netip.AddrPort) {
+	if k.node.Understands(member) && k.initial.done.Swap(0) != 0 {
+		k.initial.differs.Store(0)
+		k.AskForAll(member)
+	}
+}
+
 // Met records that the node has met its cluster, whichever side made contact, and sees to it that all boards arrive.
 func (k *Replicator) Met() {
 	k.Joining()

@@ -149,6 +149,7 @@ func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 	}
 	d.verifyReturns(others)
 	d.noteSkipped(others)
+	d.breakTie(others)
 	// The first node of a cluster has had no seed to show it the way.
 	first := d.Held() == 1 && !d.Joining() && d.AddressMayBeWrong()
 	for _, p := range others {

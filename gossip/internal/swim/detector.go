@@ -36,6 +36,7 @@ type Detector struct {
 	reach   reachability
 	merge   lastMerge
 	skipped atomic.Pointer[[]*memberlist.Node] // see noteSkipped
+	tie     atomic.Pointer[tie]                // see breakTie
 
 	scheduler *budget.Scheduler
 	inbox     *inbox

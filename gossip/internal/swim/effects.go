@@ -116,8 +116,8 @@ func (d *Detector) doubt(m membership.Member) {
 	d.table.Doubt(m.Name, m.State == membership.Failed && !m.Probation || m.Unreachable && d.cfg.VerifyNames)
 }
 
-// reconcile exchanges state with a member that answers although memberlist lists it as dead. One exchange runs at a
-// time; the core asks again for the others.
+// reconcile exchanges state with a running member that memberlist lists as dead, or as another process. One exchange
+// runs at a time; the caller asks again for the others.
 func (d *Detector) reconcile(t membership.Target) {
 	if d.prober.Via(t.Name) != "" || !d.reconciling.CompareAndSwap(false, true) {
 		return
@@ -129,7 +129,7 @@ func (d *Detector) reconcile(t membership.Target) {
 		}
 		if err := d.exchange(t.Addr); err != nil {
 			d.cfg.Log.Debug().Err(err).Str("member", t.Name).
-				Msg("it answers although memberlist lists it as dead; the state exchange with it failed and will be retried")
+				Msg("its entry here is outdated; the state exchange with it failed and will be retried")
 		}
 	})
 	if !begun {

@@ -7,7 +7,6 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
@@ -24,9 +23,13 @@ import (
 // virtual machine. A tombstone names the process that failed, left, or was forced out or pruned. Only another process,
 // a newer incarnation or an answer revives the member. Records name that process too. For a failed member, the nodes
 // that exchange state get the answer and the others believe their gossip, so healing costs no ping per pair.
+//
+// Processes have no order, so another one in a peer's list can be older than the tombstone's. It gets a ping too, if the
+// budget allows, and is rejected if it is silent.
 
 const (
 	answerLasts      = 5 * time.Minute
+	silenceLasts     = 4 // probe timeouts, which covers the rest of a state exchange
 	maxSpreadRecords = 8 // waiting to be gossiped; state exchanges carry the rest
 )
 
@@ -44,15 +47,17 @@ func (d *Detector) UpdateTombstone(c membership.Change) {
 		d.table.Departed.Remove(m.Name)
 	case removed, m.ForcedOut:
 		d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: m.Addr})
+	case m.State == membership.Failed && !d.table.Holds(m.Name): // perhaps from a record that names no process
+		d.table.Departed.Add(m.Name, peers.Tombstone{Failed: true})
 	}
 }
 
 // Departures returns the process of each member that has left.
 func (d *Detector) Departures() map[string]uint32 { return d.table.Departed.Left() }
 
-// RestoreDeparture adds the tombstone of a member that had left before this node restarted.
+// RestoreDeparture adds the tombstone of a member that was gone before this node restarted. life may be 0.
 func (d *Detector) RestoreDeparture(m membership.Member, life uint32) {
-	d.table.Departed.Add(m.Name, peers.Tombstone{Life: life, Addr: m.Addr})
+	d.table.Departed.Add(m.Name, peers.Tombstone{Life: life, Addr: m.Addr, Failed: m.State == membership.Failed})
 }
 
 func (d *Detector) lifeOf(name string) uint32 { return d.table.Lives([]string{name})[name] }
@@ -62,17 +67,49 @@ var errDeparted = errors.New("that process has failed, left or was forced out, a
 // contradicted reports whether only a tombstone keeps an alive message from reviving the member.
 func (d *Detector) contradicted(m *memberlist.Node) bool {
 	stone := d.table.Departed.Get(m.Name)
-	lasts := answerLasts
-	if stone.Failed { // gossip counts as an answer, and an echo of it must not outlast memberlist's memory
-		lasts = d.cfg.GossipToTheDeadTime / 2
-	}
 	switch {
-	case stone.Life == 0, stone.Life != d.hooks.Identify(m).Life, time.Since(stone.Answered) < lasts:
+	case d.answeredLately(stone):
+		return false
+	case time.Since(stone.SilentAt) < silenceLasts*d.cfg.ProbeTimeout && stone.Silent == d.hooks.Identify(m).Life:
+		return true
+	case stone.Life == 0, stone.Life != d.hooks.Identify(m).Life:
 		return false
 	case stone.Addr.IsValid() && stone.Addr != peers.PeerAddr(m):
 		return false
 	}
 	return d.table.Unguarded(m.Name, d.cfg.GossipToTheDeadTime)
+}
+
+func (d *Detector) answeredLately(stone peers.Tombstone) bool {
+	if stone.Failed { // gossip counts as an answer, and an echo of it must not outlast memberlist's memory
+		return time.Since(stone.Answered) < d.cfg.GossipToTheDeadTime/2
+	}
+	return time.Since(stone.Answered) < answerLasts
+}
+
+// otherProcess reports whether an entry would revive a member as a process that its tombstone does not name.
+func (d *Detector) otherProcess(m *memberlist.Node) bool {
+	if !d.table.Departed.Has(m.Name) || d.table.Holds(m.Name) {
+		return false
+	}
+	stone, life := d.table.Departed.Get(m.Name), d.hooks.Identify(m).Life
+	return life != 0 && life != stone.Life && !d.answeredLately(stone)
+}
+
+// needsAnswer returns the entries of a peer's list that verifyReturns pings.
+func (d *Detector) needsAnswer(others []*memberlist.Node) (claimed []*memberlist.Node) {
+	// A newcomer's own entry is firsthand, and a node that is alone or congested is a worse judge than its peer.
+	judges := len(others) > 1 && d.Held() > 1 && !d.Congested()
+	for _, m := range others {
+		if addr := peers.PeerAddr(m); m.State != memberlist.StateAlive || !peers.Usable(addr) || !d.Allowed(addr.Addr()) {
+			continue
+		}
+		failed := d.table.Departed.Get(m.Name).Failed && d.contradicted(m)
+		if failed || judges && d.otherProcess(m) {
+			claimed = append(claimed, m)
+		}
+	}
+	return claimed
 }
 
 // checkRevival rejects an alive message that a tombstone contradicts, and asks the member itself. It does not block.
@@ -93,17 +130,15 @@ func (d *Detector) checkRevival(m *memberlist.Node) error {
 	return errDeparted
 }
 
-// verifyReturns pings the failed members that a peer lists as alive, before memberlist merges that list, so that a
+// verifyReturns pings the absent members that a peer lists as alive, before memberlist merges that list, so that a
 // partition heals in one exchange. Pings after the first round need room in the budget. A member that gets none
 // returns by gossip, through checkRevival or in a later exchange.
 func (d *Detector) verifyReturns(others []*memberlist.Node) {
-	claimed := slices.DeleteFunc(slices.Clone(others), func(m *memberlist.Node) bool {
-		return m.State != memberlist.StateAlive || !d.table.Departed.Get(m.Name).Failed || !d.contradicted(m)
-	})
+	claimed := d.needsAnswer(others)
 	rand.Shuffle(len(claimed), func(i, j int) { claimed[i], claimed[j] = claimed[j], claimed[i] })
-	queue := make(chan membership.Member, len(claimed))
+	queue := make(chan *memberlist.Node, len(claimed))
 	for _, m := range claimed {
-		queue <- membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}
+		queue <- m
 	}
 	close(queue)
 	began := time.Now()
@@ -111,8 +146,10 @@ func (d *Detector) verifyReturns(others []*memberlist.Node) {
 	for range min(len(claimed), peers.MaxRevivalPings) {
 		pings.Go(func() {
 			for m := range queue {
-				if d.answersSomehow(m) {
+				if d.answersSomehow(membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}) {
 					d.table.Departed.Revive(m.Name)
+				} else if d.otherProcess(m) {
+					d.table.Departed.NoteSilent(m.Name, d.hooks.Identify(m).Life)
 				}
 				done := len(queue) == 0 || time.Since(began) >= d.cfg.ProbeTimeout
 				if done || !d.scheduler.Try(budget.Repair, 1) {

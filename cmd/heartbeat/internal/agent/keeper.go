@@ -2,6 +2,7 @@ package agent
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -54,6 +55,7 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		k.seedsFirst = s.Left && !rejoin && len(k.seeds) > 0 && slices.Equal(s.StoppedWith, k.seeds)
 		ended := s.Left && !rejoin && !k.seedsFirst
 		k.departures = map[string]uint32{}
+		maps.Copy(k.departures, s.Pruned)
 		for i, m := range slices.Concat(s.Members, s.Departed) {
 			k.departures[m.Name] = m.Process
 			if m.Name != self {
@@ -95,6 +97,11 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	s.Left, s.Stable = left, k.stable[:min(len(k.stable), maxSnapshotMembers)]
 	for i, m := range s.Departed {
 		s.Departed[i].Process = k.departures[m.Name]
+	}
+	s.Pruned = maps.Clone(k.departures)
+	delete(s.Pruned, s.Node)
+	for _, m := range slices.Concat(s.Members, s.Departed) {
+		delete(s.Pruned, m.Name)
 	}
 	if left && k.stopped {
 		s.StoppedWith = k.seeds

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -20,6 +21,8 @@ type snapshot struct {
 	Members []knownMember `json:"members"`
 	// Departed are not used to rejoin, because they or this node left. Earlier releases try all Members.
 	Departed []knownMember `json:"departed,omitempty"`
+	// Pruned are the entries of gossip.Node.Departures that are in neither list.
+	Pruned map[string]uint32 `json:"pruned,omitempty"`
 	// StoppedWith are the seeds of an agent that left only because it was stopped, and is expected back.
 	StoppedWith []string `json:"stopped_with,omitempty"`
 	// Stable is gossip.Node.StableView.
@@ -129,5 +132,5 @@ func (s *snapshot) add(m knownMember) {
 func sameMembers(a, b snapshot) bool {
 	return a.Node == b.Node && a.Cluster == b.Cluster && a.Left == b.Left && a.AsOf.Equal(b.AsOf) &&
 		slices.Equal(a.Members, b.Members) && slices.Equal(a.Departed, b.Departed) &&
-		slices.Equal(a.StoppedWith, b.StoppedWith) && slices.Equal(a.Stable, b.Stable)
+		slices.Equal(a.StoppedWith, b.StoppedWith) && slices.Equal(a.Stable, b.Stable) && maps.Equal(a.Pruned, b.Pruned)
 }

@@ -14,10 +14,14 @@ const (
 
 // Tombstone names a process that has failed or left, or was forced out or pruned.
 type Tombstone struct {
-	Life     uint32
+	Life     uint32         // 0 if only the member is known to be gone
 	Failed   bool           // it may only be cut off
 	Addr     netip.AddrPort // a process that moves leaves only its old address; zero if unknown
 	Answered time.Time      // the tombstone is void for a while, and records do not renew it
+
+	// Another process of the member, which a peer lists as alive, and when it did not answer.
+	Silent   uint32
+	SilentAt time.Time
 }
 
 // Tombstones is safe for use under memberlist's lock. Its zero value is ready.
@@ -34,13 +38,21 @@ func (t *Tombstones) Get(name string) Tombstone {
 	return t.of[name]
 }
 
+// Has reports whether the member has a tombstone.
+func (t *Tombstones) Has(name string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, found := t.of[name]
+	return found
+}
+
 // Left returns the processes that have not merely failed, by member.
 func (t *Tombstones) Left() map[string]uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	lives := map[string]uint32{}
 	for name, stone := range t.of {
-		if !stone.Failed {
+		if !stone.Failed && stone.Life != 0 {
 			lives[name] = stone.Life
 		}
 	}
@@ -52,10 +64,10 @@ func (t *Tombstones) Left() map[string]uint32 {
 func (t *Tombstones) Add(name string, stone Tombstone) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	old := t.of[name]
+	old, exists := t.of[name]
 	stone.Life = cmp.Or(stone.Life, old.Life)
 	replaces := old.Life == 0 || old.Failed && !stone.Failed
-	if stone.Life == 0 || !replaces {
+	if exists && stone.Life == 0 || !replaces {
 		return
 	}
 	if t.of == nil || len(t.of) >= maxTombstones { // state exchanges restore those that still have a record
@@ -77,6 +89,16 @@ func (t *Tombstones) Revive(name string) {
 	defer t.mu.Unlock()
 	if stone, ok := t.of[name]; ok {
 		stone.Answered = time.Now()
+		t.of[name] = stone
+	}
+}
+
+// NoteSilent records that another process of the member has not answered a ping.
+func (t *Tombstones) NoteSilent(name string, life uint32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if stone, ok := t.of[name]; ok {
+		stone.Silent, stone.SilentAt = life, time.Now()
 		t.of[name] = stone
 	}
 }
