@@ -4,7 +4,6 @@ package agentsim
 
 import (
 	"context"
-	"slices"
 
 	"heartbeat/membership"
 )
@@ -12,9 +11,9 @@ import (
 // members checks each agent's member list. It is part of every run.
 type members struct {
 	*world
-	gone           map[sighting]float64 // when an agent last listed a host as failed or left
-	upToDate       map[sighting]float64 // and as alive, at its current incarnation
-	lastInMajority map[*host]float64
+	gone        map[sighting]float64 // when an agent last listed a host as failed or left
+	upToDate    map[sighting]float64 // and as alive, at its current incarnation
+	lastReached map[[2]*host]float64 // when one host last had a path to another
 }
 
 type sighting struct {
@@ -23,7 +22,7 @@ type sighting struct {
 }
 
 func newMembers(w *world) members {
-	return members{w, map[sighting]float64{}, map[sighting]float64{}, map[*host]float64{}}
+	return members{w, map[sighting]float64{}, map[sighting]float64{}, map[[2]*host]float64{}}
 }
 
 func (p *process) member(h *host) (m membership.Member, known bool) {
@@ -51,24 +50,21 @@ func (w members) observe() {
 // checkCondition compares the agent's side of the network with the first hosts, which all count when the faults begin.
 func (w members) checkCondition(p *process) {
 	const limit = 45
-	h, side, reached, lost, peers := p.host, p.host.side(), 0, 0, 0
+	h, side, reached, lost := p.host, p.host.side(), 0, 0
+	for _, other := range side {
+		w.lastReached[[2]*host{h, other}] = w.now()
+	}
 	for _, other := range w.hosts {
 		switch {
-		case slices.Contains(side, other):
+		case w.now()-w.lastReached[[2]*host{h, other}] <= limit: // each loss takes time to notice
 			reached++
-			if other != h && other.running() != nil && h.linked(other) {
-				peers++
-			}
 		case other.index < w.Hosts && !other.hasLeft:
 			lost++
 		}
 	}
-	// A node that starts and meets nobody is not ready instead. One without its disk, or that left, may know nobody.
+	// A node without its disk, or one that left, may know nobody.
 	remembers := h.index < w.Hosts && h.wipes == 0 && (w.Rejoin || !h.hasLeft)
-	if reached >= lost || !remembers || peers == 0 && h.lastDown > firstFault {
-		w.lastInMajority[h] = w.now()
-	}
-	if w.now()-max(w.lastInMajority[h], h.lastDown) > limit {
+	if remembers && reached < lost && w.now()-h.lastDown > limit {
 		var c membership.Condition
 		p.do(func() { c = p.node.View().Condition() })
 		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, side)

@@ -93,10 +93,10 @@ func shrink(t *testing.T, p plan, c check) plan {
 	return p
 }
 
-// reportShrunk fails the test, and saves a smaller plan with the same violation.
-func reportShrunk(t *testing.T, p plan, c check, violation string) {
+// report fails the test, and saves the plan.
+func report(t *testing.T, p plan, c check, violation string) {
 	path := filepath.Join(*outFlag, fmt.Sprintf("%s-%d.json", c, p.Seed))
-	data := bytes.ReplaceAll(must(json.Marshal(shrink(t, p, c))), []byte(`{"Kind"`), []byte("\n  {\"Kind\""))
+	data := bytes.ReplaceAll(must(json.Marshal(p)), []byte(`{"Kind"`), []byte("\n  {\"Kind\""))
 	t.Errorf("seed %d: %s: %s\nguarantee: %s\nreplay with: GOTOOLCHAIN=%s make simulate-agents PLAN=%s",
 		p.Seed, c, violation, guarantees[c], strings.Fields(runtime.Version())[0], path)
 	if err := cmp.Or(os.MkdirAll(*outFlag, 0o777), os.WriteFile(path, append(data, '\n'), 0o666)); err != nil {
@@ -154,9 +154,9 @@ func TestSearch(t *testing.T) {
 				continue
 			}
 			if failed[c] == nil {
-				reportShrunk(t, p, c, r.Violations[c])
+				report(t, shrink(t, p, c), c, r.Violations[c])
 			} else {
-				t.Errorf("seed %d: %s: %s", seed, c, r.Violations[c])
+				report(t, p, c, r.Violations[c])
 			}
 			failed[c] = append(failed[c], seed)
 		}
@@ -172,7 +172,7 @@ func TestFixedSeeds(t *testing.T) {
 	for seed := range uint64(6) {
 		p := newPlan(seed+1, allFaults)
 		for c, violation := range play(t, p, false).Violations {
-			reportShrunk(t, p, c, violation)
+			report(t, shrink(t, p, c), c, violation)
 		}
 	}
 }

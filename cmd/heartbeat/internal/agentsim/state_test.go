@@ -201,7 +201,8 @@ func (s *state) checkStatus(p *process, h *host) {
 	} else if s.now()-last.since > limit {
 		go func() {
 			status, err := p.api.Status(context.Background())
-			if err == nil && p.host.running() == p && !right() {
+			sleep(healTime) // the cause may just have ended, and anti-entropy takes a moment
+			if err == nil && p.host.running() == p && !right() && p.read(h) == seen {
 				s.expect(statusHonest, !status.OK, "%s says %q of %s since %.1f, and finds no problem", p.host, seen, h, last.since)
 			}
 		}()
