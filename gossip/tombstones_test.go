@@ -246,3 +246,25 @@ func TestMissedRestartAtTheSameIncarnationIsRepaired(t *testing.T) {
 		}
 	})
 }
+
+func TestGossipFromBeforeASleepRevivesNoMember(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 3, nil)
+		// This node gossips only in its acks, so the next member's join stays in its queue while it is cut off.
+		f.edit = func(c *gossip.Config) { c.ProbeInterval, c.GossipInterval, c.RetransmitMult = time.Hour, time.Hour, 8 }
+		f.add(false)
+		f.edit = nil
+		f.add(false)
+		f.converge()
+		net.Partition(f.host(3))
+		f.powerOff(4)
+		time.Sleep(90 * time.Second)
+		net.Heal()
+		if _, revived := net.Await(9*time.Second, func() bool {
+			m, _ := f.nodes[0].View().Member("n5")
+			return m.State == membership.Alive
+		}); revived {
+			t.Error("n5 is alive again")
+		}
+	})
+}

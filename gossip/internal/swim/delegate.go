@@ -62,7 +62,6 @@ func (o delegate) NotifyJoin(m *memberlist.Node) {
 	if m.Name == d.cfg.Name && m.Port == 0 {
 		d.own.adopt(m)
 	}
-	d.table.Departed.Remove(m.Name)
 	if failed := d.table.Joined(m.Name, peers.AddrOf(m)); !failed.IsZero() {
 		d.healer.Returned(failed)
 	}

@@ -28,8 +28,9 @@ type entry struct {
 
 // trouble is the state of a name that is not held, or that was accused.
 type trouble struct {
-	since stamp      // when it was given up, or admitted without having joined; 0 while held
-	gone  *departure // nil while held
+	since    stamp      // when it was given up, or admitted without having joined; 0 while held
+	gone     *departure // nil while held
+	returned stamp      // when it last came back after a failure
 	rumour
 }
 

@@ -32,9 +32,6 @@ const handoffTime = 10 * time.Second
 // not if memberlist has the name at another address, or has no room for it. If memberlist finds room after all, it
 // gossips the message, and the tap sees it again.
 func (b *PeerTable) Alive(name string, incarnation uint32, addr netip.AddrPort) bool {
-	if b.Departed.Get(name).Failed { // only a node that has checked gossips this
-		b.Departed.Revive(name)
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries.get(name)

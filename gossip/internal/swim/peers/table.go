@@ -105,6 +105,8 @@ func (b *PeerTable) LastRefused() (name string, at time.Time) {
 
 // Joined records that memberlist now considers the member alive. It returns when the member had failed, or zero.
 func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) {
+	returns := b.Departed.Get(name).Failed
+	b.Departed.Remove(name)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries.get(name)
@@ -124,6 +126,9 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 		failed = t.gone.failedAt
 	}
 	e.addr, t.since, t.gone, e.rtt, t.endedAt = addr, 0, nil, 0, 0
+	if returns {
+		t.returned = stampOf(time.Now())
+	}
 	if *t == (trouble{}) {
 		e.trouble = nil
 	}

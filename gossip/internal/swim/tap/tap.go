@@ -224,7 +224,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 			t.answerAccusation(s)
 		}
 	case wire.Alive:
-		t.seeAlive(s)
+		t.seeAlive(s, inbound)
 	case wire.Dead:
 		t.accusedBySender(s, source)
 		leaves := s.From == s.Node
@@ -292,7 +292,21 @@ func (t *Tap) doctorAt(s wire.Seen, inbound bool) (netip.AddrPort, bool) {
 	return netip.AddrPort{}, false
 }
 
-func (t *Tap) seeAlive(s wire.Seen) {
+// queueLasts is how many gossip intervals a node that wakes up may take to send the gossip from before its sleep.
+const queueLasts = 50
+
+// senderHasChecked reports whether an inbound alive message for a failed member counts as that member's answer. Nodes
+// gossip a return only after a ping, but one that is just returning itself may have queued the message long ago.
+func (t *Tap) senderHasChecked(s wire.Seen) bool {
+	udp, ok := t.from.(*net.UDPAddr)
+	if !ok {
+		return true
+	}
+	from := peers.PlainAddr(udp.AddrPort())
+	return from == peers.PlainAddr(s.Addr) || t.cfg.PeerTable.Current(from, queueLasts*t.cfg.GossipInterval)
+}
+
+func (t *Tap) seeAlive(s wire.Seen, inbound bool) {
 	if s.Addr.Port() == 0 { // as memberlist does
 		s.Addr = netip.AddrPortFrom(s.Addr.Addr(), t.cfg.Port)
 	}
@@ -300,6 +314,9 @@ func (t *Tap) seeAlive(s wire.Seen) {
 		return
 	}
 	book := t.cfg.PeerTable
+	if inbound && book.Departed.Get(s.Node).Failed && t.senderHasChecked(s) {
+		book.Departed.Revive(s.Node)
+	}
 	disputed := book.Disputed(s.Node, s.Incarnation)
 	if disputed {
 		t.node.Disputed(s.Node)
