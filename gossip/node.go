@@ -60,7 +60,8 @@ type Node struct {
 	joins     *joining.Attempts
 	displaced chan struct{}
 
-	turn    sync.Mutex // serializes UpdateTags and Leave
+	turn    sync.Mutex // serializes UpdateTags
+	leaving sync.Mutex // serializes Leave
 	tags    atomic.Pointer[localTags]
 	life    uint32      // distinguishes this process from earlier ones of the same name
 	ownPort atomic.Bool // a seed without a port means this node's port, not DefaultPort

@@ -31,8 +31,8 @@ func timeoutOf(ctx context.Context) time.Duration {
 //
 // Leave first passes sessions on to their replicas. If some reach none in time, the node leaves and returns an error.
 func (n *Node) Leave(ctx context.Context) error {
-	n.turn.Lock()
-	defer n.turn.Unlock()
+	n.leaving.Lock()
+	defer n.leaving.Unlock()
 	if n.detector.Left() {
 		return nil
 	}

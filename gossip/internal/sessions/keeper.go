@@ -491,8 +491,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		}
 		k.out = append(k.out, o)
 	}
-	changes, next := k.own.Expire(now)
-	k.happened(changes)
+	next := k.expire(now)
 	down := k.watchOwners(now)
 	k.out = append(k.out, k.copies.Compare(now, k.holders)...)
 	next = sooner(next, k.askAboutHosts(now))

@@ -39,6 +39,17 @@ func (k *Manager) Leave(ctx context.Context, refusal error) error {
 	}
 }
 
+// expire ends the sessions whose TTL has passed, and returns when the next one is due. A node that leaves ends none,
+// because it stops taking keepalives. Its next process or its replicas decide.
+func (k *Manager) expire(now time.Time) time.Time {
+	if k.refusal != nil {
+		return time.Time{}
+	}
+	changes, next := k.own.Expire(now)
+	k.happened(changes)
+	return next
+}
+
 // leaveProgress reports whether any confirmation is missing. The error names the state that only this node has.
 func (k *Manager) leaveProgress() (incomplete bool, err error) {
 	k.mu.Lock()

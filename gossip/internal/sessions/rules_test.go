@@ -330,3 +330,15 @@ func TestRule1CopyFromAnUnsavedRunReopensNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestNoSessionExpiresDuringALeave(t *testing.T) {
+	withSessions(t, "the stop outlasts the TTL", func(t *testing.T, c *cluster) {
+		n3 := c.nodes["n3"]
+		open(t, n3, "brief", 5*time.Second)
+		if err := n3.Leave(t.Context(), errors.New("left")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		wantOpen(t, n3, many+1)
+	})
+}

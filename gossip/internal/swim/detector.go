@@ -56,9 +56,11 @@ type Detector struct {
 	inquiries map[string]inquiry // guarded by mu; by suspect
 	congested bool               // guarded by mu; as last reported to the core
 
-	// turn serializes memberlist's UpdateNode, Leave and Shutdown. memberlist panics on a Leave during its shutdown,
-	// and an update would wait for packets that a node sends neither after leaving nor during its shutdown.
+	// turn serializes memberlist's UpdateNode and Shutdown. An update would wait for packets that a node sends neither
+	// after leaving nor during its shutdown.
 	turn sync.Mutex
+	// leaving serializes its Leave and Shutdown, because it panics on a Leave during its shutdown.
+	leaving sync.Mutex
 
 	reconciling atomic.Bool  // a state exchange that the core asked for is in progress
 	following   sync.Map     // names of the members for which followMove runs
@@ -284,16 +286,20 @@ func (d *Detector) Announce(timeout time.Duration) error {
 // announce tries twice, because memberlist signals completion without blocking, and on a busy machine UpdateNode may
 // not be waiting for that signal yet.
 func (d *Detector) announce(timeout time.Duration) error {
-	if d.list.UpdateNode(timeout) == nil {
-		return nil
+	err := d.list.UpdateNode(timeout)
+	if err != nil && !d.Left() {
+		err = d.list.UpdateNode(timeout)
 	}
-	return d.list.UpdateNode(timeout)
+	if d.Left() { // the leave may have replaced the announcement
+		return ErrLeft
+	}
+	return err
 }
 
 // Leave gossips that this node leaves, and waits until that has been sent. The detector then starts no more work.
 func (d *Detector) Leave(timeout time.Duration) error {
-	d.turn.Lock()
-	defer d.turn.Unlock()
+	d.leaving.Lock()
+	defer d.leaving.Unlock()
 	if err := d.Begin(); errors.Is(err, ErrLeft) {
 		return nil
 	} else if err != nil {
@@ -301,6 +307,14 @@ func (d *Detector) Leave(timeout time.Duration) error {
 	}
 	defer d.End()
 	d.left.Store(true)
+	// An update in progress gets time to queue its message. The leave replaces that, and so ends the update's wait.
+	if d.turn.TryLock() {
+		defer d.turn.Unlock()
+	} else {
+		pause := min(d.cfg.GossipInterval, timeout/2)
+		time.Sleep(pause)
+		timeout -= pause
+	}
 	return d.list.Leave(timeout)
 }
 
@@ -310,8 +324,10 @@ func (d *Detector) Close() error {
 	d.cancel()
 	d.opsMu.Unlock()
 	d.turn.Lock()
+	d.leaving.Lock()
 	d.tap.FinishProbes(d.cfg.ProbeInterval * time.Duration(d.cfg.AwarenessMaxMultiplier))
 	err := d.list.Shutdown()
+	d.leaving.Unlock()
 	d.turn.Unlock()
 	d.listLog.Close()
 	d.ops.Wait()
