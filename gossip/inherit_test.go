@@ -92,13 +92,31 @@ func TestRestartedNodesThatMeetOnlyEachOtherAreIncomplete(t *testing.T) {
 		f.restartFirst(2)
 		post(f.nodes[:2])
 		f.join(f.nodes[1])
-		time.AfterFunc(2*time.Second, func() {
+		heal := time.AfterFunc(2*time.Second, func() {
 			net.Heal()
 			f.join(f.nodes[4])
 		})
+		defer heal.Stop()
 		_, complete := net.Await(8*time.Second, func() bool { return !f.nodes[1].Services().Incomplete() })
 		if got := len(f.nodes[1].Services().Of("web")); !complete || got != 5 {
 			t.Errorf("n2 lists %d of 5 instances; complete: %t", got, complete)
+		}
+	})
+}
+
+func TestCleanlyRestartedMembersStillCount(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, nil)
+		time.Sleep(time.Minute)
+		f.retire()
+		f.retire()
+		f.started = 3
+		f.add(false)
+		f.add(false)
+		f.converge()
+		net.Partition(f.host(1), f.host(2))
+		if _, wrong := net.Await(time.Minute, func() bool { return f.nodes[0].View().Condition() == membership.Minority }); wrong {
+			t.Error("n1 calls three of five members a minority")
 		}
 	})
 }

@@ -81,6 +81,7 @@ type trial struct {
 func (c *Core) become(r *row, p phase, f fact) {
 	c.table.detach(r)
 	before, wasUnreachable := r.fact.state, r.fact.unreachable()
+	restarted := before == Left && !r.fact.forcedOut
 	f.state, f.marked = p.state(), p == phaseProbation || f.unreachable() && p.state() == Suspect
 	if f.state == Alive && before == Suspect {
 		c.noteComeback(r)
@@ -98,7 +99,11 @@ func (c *Core) become(r *row, p phase, f fact) {
 	}
 	r.phase, r.fact = p, &f
 	c.table.tally(r, +1)
-	r.stable = r.stable && f.state != Left && f.state != 0 || f.local && f.state.held()
+	if f.state.held() {
+		r.stable = r.stable || f.local || restarted
+	} else {
+		r.stable = r.stable && f.state == Failed
+	}
 	r.lost = r.lost && f.state == Suspect
 	if f.state != Suspect && p != phaseConvicted {
 		r.suspicion = nil
