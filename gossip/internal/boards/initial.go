@@ -27,6 +27,8 @@ type initialSync struct {
 const (
 	// responseParts is how long the rest of a response may take if it needs several messages.
 	responseParts = 200 * time.Millisecond
+	// partialTimeout is how long a node hopes for more than a partial response. All members may have restarted at once.
+	partialTimeout = 1500 * time.Millisecond
 	// statelessTimeout ends the wait while there is no sign of any state. A member without boards does not respond.
 	statelessTimeout = 5 * time.Second
 	// syncTimeout ends the wait unless state is known to be missing.
@@ -40,6 +42,9 @@ const (
 // marker identifies the response to a request for all boards. No member has this name, so every release echoes it in
 // wire.Boards.Lacks.
 var marker = board.HashName("")
+
+// partialMarker is added to that response by a member that is still waiting for its own. Releases up to 0.5.0 ignore it.
+var partialMarker = board.HashName("\x00")
 
 // Joining records that the node is about to learn of members, and will know them before their boards.
 func (k *Replicator) Joining() { k.initial.joined.Store(stamp(time.Now())) }
@@ -90,7 +95,7 @@ func (k *Replicator) retryInitial() {
 	k.node.Go(func(ctx context.Context) {
 		defer k.initial.retrying.Store(false)
 		for try := 0; try < retries && wait.For(ctx, firstRetry<<try) && k.initial.done.Load() == 0; try++ {
-			if seed := k.initial.seed.Load(); seed != nil && try < seedRetries {
+			if seed := k.initial.seed.Load(); seed != nil && try < seedRetries && k.node.Understands(*seed) {
 				k.requestAll(membership.Member{Addr: *seed})
 			} else if peer, ok := k.randomPeer(); ok {
 				k.requestAll(peer)
@@ -119,9 +124,40 @@ func (k *Replicator) noteResponse(s *look, response *wire.Boards) {
 	if dropped && since(k.initial.joined.Load()) < statelessTimeout {
 		return
 	}
-	if slices.Contains(response.Lacks, marker) {
-		k.initial.done.CompareAndSwap(0, stamp(s.now))
+	if !slices.Contains(response.Lacks, marker) {
+		return
 	}
+	if slices.Contains(response.Lacks, partialMarker) && k.expectsMore(s.view) {
+		return
+	}
+	k.initial.done.CompareAndSwap(0, stamp(s.now))
+}
+
+// syncing reports whether this node's own responses are partial.
+func (k *Replicator) syncing() bool { return k.initial.done.Load() == 0 && k.Incomplete() }
+
+// expectsMore reports whether the request must be repeated after a partial response, and directs it to a member whose
+// board is missing. It needs k.mu.
+func (k *Replicator) expectsMore(view *membership.View) bool {
+	waited := since(k.initial.joined.Load())
+	if waited >= partialTimeout {
+		return false
+	}
+	var missing []netip.AddrPort
+	absent := false
+	for m := range view.All() {
+		switch {
+		case m.Local || k.store.SumOf(m.Name) != 0:
+		case m.State == membership.Alive:
+			missing = append(missing, m.Addr)
+		default:
+			absent = true
+		}
+	}
+	if len(missing) > 0 {
+		k.initial.seed.Store(&missing[rand.N(len(missing))])
+	}
+	return len(missing) > 0 || absent || waited < firstRetry // the view may still be growing
 }
 
 func (k *Replicator) randomPeer() (membership.Member, bool) {

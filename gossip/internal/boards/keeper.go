@@ -269,6 +269,7 @@ func (k *Replicator) work(ctx context.Context) (pause time.Duration, idle bool) 
 // look is one look at what was told and what is due.
 type look struct {
 	now     time.Time
+	view    *membership.View
 	known   map[string]board.Member // whose boards were told
 	news    []owned                 // to be gossiped
 	letters []letter                // to be sent
@@ -286,7 +287,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	looks := whom{reborn: k.node.Reborn()} // before what it stands for, so that a change meanwhile is seen the next time
 	view := k.node.View()
 	looks.view = view.Version()
-	s := look{now: now, known: k.members(view, ownersTold(told))}
+	s := look{now: now, view: view, known: k.members(view, ownersTold(told))}
 	about := k.node.About() // its keys may have changed
 	if looks != k.looked {
 		k.looked = looks

@@ -98,6 +98,9 @@ func (k *Replicator) answerLocked(s *look, ask *wire.AskBoards) {
 	answer := &wire.Boards{From: k.cfg.Name, Yours: k.store.SumOf(ask.From)}
 	differing, lacking := k.store.Compare(sums, ask.Want == wire.WantAll)
 	answer.Lacks = lacking
+	if ask.Want == wire.WantAll && k.syncing() {
+		answer.Lacks = append(lacking, partialMarker)
+	}
 	var owners []string
 	for _, owner := range differing {
 		if _, listed := sums[board.HashName(owner)]; listed || ask.Want != wire.WantListed {
