@@ -83,6 +83,7 @@ type history struct {
 	lastBadLink, lastBadDisk float64
 	lastStart                float64 // of its agent
 	hasLeft                  bool    // its agent has been stopped cleanly
+	amongStrangers           bool    // its agent has had peers, but none that remembered the cluster
 	outages                  []outage
 }
 
@@ -156,10 +157,21 @@ func (h *host) separated() bool {
 // inMinority reports whether the host reaches fewer than half of all hosts.
 func (h *host) inMinority() bool { return 2*len(h.side()) < len(h.w.present()) }
 
-// outvoted is inMinority among the first hosts that run an agent: newcomers and members that have left may not count.
+// outvoted reports whether the host's side lacks a majority of the first hosts that run an agent: newcomers and members
+// that have left may not count. For another side, neither do those of which it cannot know.
 func (h *host) outvoted() bool {
 	uncounted := func(other *host) bool { return other.agent == nil || other.index >= h.w.Hosts }
-	return 2*len(slices.DeleteFunc(h.side(), uncounted)) < len(slices.DeleteFunc(h.w.present(), uncounted))
+	side, all := h.side(), slices.DeleteFunc(h.w.present(), uncounted)
+	for _, p := range h.w.running() {
+		if slices.Contains(side, p.host) {
+			continue
+		}
+		known := len(slices.DeleteFunc(h.w.present(), p.cannotKnow))
+		if known < len(h.w.present()) && 2*len(p.host.side()) >= known {
+			return true
+		}
+	}
+	return 2*len(slices.DeleteFunc(side, uncounted)) < len(all)
 }
 
 // side returns the hosts that this one reaches, over any number of hops.

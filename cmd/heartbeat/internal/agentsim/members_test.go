@@ -13,7 +13,7 @@ type members struct {
 	*world
 	gone        map[sighting]float64 // when an agent last listed a host as failed or left
 	upToDate    map[sighting]float64 // and as alive, at its current incarnation
-	lastReached map[[2]*host]float64 // when one host last had a path to another
+	lastReached [][]float64          // when one host last had a path to another, by their indexes
 }
 
 type sighting struct {
@@ -22,7 +22,11 @@ type sighting struct {
 }
 
 func newMembers(w *world) members {
-	return members{w, map[sighting]float64{}, map[sighting]float64{}, map[[2]*host]float64{}}
+	m := members{world: w, gone: map[sighting]float64{}, upToDate: map[sighting]float64{}}
+	for range w.hosts {
+		m.lastReached = append(m.lastReached, make([]float64, len(w.hosts)))
+	}
+	return m
 }
 
 func (p *process) member(h *host) (m membership.Member, known bool) {
@@ -34,7 +38,9 @@ func (members) attach(context.Context, *process) {}
 
 func (w members) observe() {
 	const detectionLimit = 45
+	w.notePaths()
 	for _, p := range w.running() {
+		w.noteStrangers(p)
 		w.checkCondition(p)
 		for _, h := range w.hosts {
 			w.checkRevival(p, h)
@@ -47,27 +53,57 @@ func (w members) observe() {
 	}
 }
 
+// notePaths updates lastReached. A host also learns of those that its side has reached without it.
+func (w members) notePaths() {
+	for _, h := range w.present() {
+		w.lastReached[h.index][h.index] = w.now()
+	}
+	for _, h := range w.present() {
+		for _, peer := range h.side() {
+			for i, at := range w.lastReached[peer.index] {
+				w.lastReached[h.index][i] = max(w.lastReached[h.index][i], at)
+			}
+		}
+	}
+}
+
+// noteStrangers sets amongStrangers if the agent knows only new hosts, and clears it once the agent knows all.
+func (w members) noteStrangers(p *process) {
+	peers, veterans := 0, 0
+	hosts := w.present()
+	for _, h := range hosts {
+		if _, known := p.member(h); known && h != p.host {
+			peers++
+			if h.index < w.Hosts && h.wipes == 0 && !h.amongStrangers {
+				veterans++
+			}
+		}
+	}
+	if peers == len(hosts)-1 {
+		p.host.amongStrangers = false
+	} else if peers > 0 && veterans == 0 {
+		p.host.amongStrangers = true
+	}
+}
+
 // checkCondition compares the agent's side of the network with the first hosts, which all count when the faults begin.
 func (w members) checkCondition(p *process) {
 	const limit = 45
-	h, side, reached, lost := p.host, p.host.side(), 0, 0
-	for _, other := range side {
-		w.lastReached[[2]*host{h, other}] = w.now()
-	}
+	h, reached, lost := p.host, 0, 0
 	for _, other := range w.hosts {
 		switch {
-		case w.now()-w.lastReached[[2]*host{h, other}] <= limit: // each loss takes time to notice
+		case w.now()-w.lastReached[h.index][other.index] <= limit: // each loss takes time to notice
 			reached++
 		case other.index < w.Hosts && !other.hasLeft:
 			lost++
 		}
 	}
 	// A node without its disk, or one that left, may know nobody.
-	remembers := h.index < w.Hosts && h.wipes == 0 && (w.Rejoin || !h.hasLeft)
+	remembers := h.index < w.Hosts && h.wipes == 0 && !h.amongStrangers && (w.Rejoin || !h.hasLeft)
 	if remembers && reached < lost && w.now()-h.lastDown > limit {
 		var c membership.Condition
 		p.do(func() { c = p.node.View().Condition() })
-		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, side)
+		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, h.side())
 	}
 }
 

@@ -194,7 +194,7 @@ func (s *state) onlyAgentsRestarted(h *host) bool {
 func (s *state) checkStatus(p *process, h *host) {
 	const limit = 60
 	key, seen := [2]int{p.host.index, h.index}, p.read(h)
-	right := func() bool { return h.running() == nil || h.agent.read(h) == p.read(h) || p.missedReturn(h) }
+	right := func() bool { return h.running() == nil || h.agent.read(h) == p.read(h) || p.cannotKnow(h) }
 	last := s.stale[key]
 	if right() || seen != last.values || p.host.lastDown > last.since {
 		s.stale[key] = staleAnswer{seen, s.now()}
@@ -209,11 +209,12 @@ func (s *state) checkStatus(p *process, h *host) {
 	}
 }
 
-// missedReturn reports whether a host has left and started again beyond a partition. No agent can tell that from a host
-// that stays stopped.
-func (p *process) missedReturn(h *host) bool {
+// cannotKnow reports whether a host runs beyond a partition, and no agent in this one's place could tell: either the host
+// had left, or this agent has found only strangers, which may be a new cluster.
+func (p *process) cannotKnow(h *host) bool {
 	m, known := p.member(h)
-	return h.hasLeft && (!known || m.State == membership.Left) && !slices.Contains(p.host.side(), h)
+	restarted := h.hasLeft && (!known || m.State == membership.Left)
+	return (restarted || !known && p.host.amongStrangers) && !slices.Contains(p.host.side(), h)
 }
 
 func (s *state) recovered(expect expectation) {
