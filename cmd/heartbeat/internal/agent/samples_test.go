@@ -26,7 +26,11 @@ func TestSamplesOfReleases(t *testing.T) {
 			return s.encode()
 		},
 	} {
-		for _, release := range []string{"0.4.0", "0.6.0"} {
+		releases := []string{"0.4.0", "0.6.0"}
+		if file == snapshotName {
+			releases = append(releases, "0.6.0/pruned")
+		}
+		for _, release := range releases {
 			data, err := os.ReadFile("../promises/testdata/old/" + release + "/" + file)
 			if err != nil {
 				t.Fatal(err)

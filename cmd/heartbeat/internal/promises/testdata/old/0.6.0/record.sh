@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Wrote this directory, given a build of 0.6.0: record.sh PROGRAM. It needs Linux and root. scenario.yaml is an input,
-# and scenario.txt is how that build reads its new keys.
+# and scenario.txt is how that build reads its new keys. members.snapshot is from 68ded3a4, which saved no pruned members.
 set -euo pipefail
 [ -n "${ISOLATED:-}" ] || ISOLATED=1 exec unshare --net "$0" "$@"
 hb=$(realpath "$1") work=$(mktemp -d)
@@ -26,6 +26,7 @@ cp "$work/report/result.json" .
 
 agent 2
 agent 3
+agent 4
 agent 1
 "$hb" sessions open --ttl 1h first
 sleep 35 # until the members count for the majority
@@ -34,8 +35,11 @@ sleep 35 # until the members count for the majority
 stop 1
 agent 1
 "$hb" sessions open --ttl 1h second
+stop 4
+await "$hb" force-leave --prune n4
 stop 3
 await sh -c "'$hb' members --state left --format names | grep -x n3"
 stop 1
-cp "$work"/data1/{identity,members.snapshot} .
+cp "$work/data1/identity" .
+cp "$work/data1/members.snapshot" pruned/
 gzip -9n <"$work/data1/sessions.db" >sessions.db.gz
