@@ -53,10 +53,17 @@ func (w members) observe() {
 	}
 }
 
-// notePaths updates lastReached. A host also learns of those that its side has reached without it.
+// notePaths updates lastReached. A host also learns of those that its side has reached without it. A paused
+// agent's knowledge does not age: it needs the usual time once it runs again.
 func (w members) notePaths() {
 	for _, h := range w.present() {
-		w.lastReached[h.index][h.index] = w.now()
+		reached := w.lastReached[h.index]
+		if elapsed := w.now() - reached[h.index]; h.lastPaused > reached[h.index] {
+			for i := range reached {
+				reached[i] = min(reached[i]+elapsed, w.now())
+			}
+		}
+		reached[h.index] = w.now()
 	}
 	for _, h := range w.present() {
 		for _, peer := range h.side() {

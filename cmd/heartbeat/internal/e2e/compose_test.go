@@ -241,6 +241,7 @@ func testReadmePartition(t *testing.T, p *project) {
 	b.says("headline", headline)
 	b.shoot("compose-partition")
 	p.prints(headline, 1, partitions...)
+	p.prints(`"condition": "minority"`, 0, p.with("exec", "-T", "n1", "heartbeat", "info", "--format", "json")...)
 	p.prints("a crash cannot be ruled out", 0, p.with("exec", "-T", "n3", "heartbeat", "partitions")...)
 	wantIn(t, p.must(2*time.Minute, heal...), "healed n1,n2 | n3,n4,n5")
 	p.prints("n1 n2 n3 n4 n5", 0, partitions...)
