@@ -193,6 +193,11 @@ func (s *Server) getSession(w http.ResponseWriter, r *http.Request) error {
 	}
 	found, ok := k.Find(r.Context(), id)
 	if !ok {
+		if ready, reason := s.cfg.Ready(); !ready {
+			return newProblem(http.StatusServiceUnavailable, ProblemUnavailable,
+				fmt.Sprintf("this node cannot ask its cluster for the session %.80q: %s", id, reason),
+				"try again, or ask another agent")
+		}
 		return noSuchSession(id)
 	}
 	WriteJSON(w, toSession(found.Owner, found.Session))

@@ -117,9 +117,12 @@ func printServices[T any](a *app, format string, answer any, items []T, names []
 	return a.print(shown().String())
 }
 
-// noteFrozen warns on stderr when the answering node is cut off itself.
+// noteFrozen warns on stderr when the answering node is cut off itself, or still joining.
 func (a *app) noteFrozen(ctx context.Context, api *httpapi.Client, view httpapi.ServicesView) {
 	a.noteCondition(ctx, api, view.Node, view.Condition)
+	if view.Incomplete {
+		a.note("%s has not synchronized with its cluster yet, so this list may be incomplete", clean(view.Node))
+	}
 	if view.FrozenSince != nil {
 		a.note("%s lost contact with most members %s, and lists the instances that it can reach itself", clean(view.Node), ago(view.At, *view.FrozenSince))
 	}
