@@ -104,9 +104,10 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		n.buildComponents()
 		err = n.detector.Start(swim.Hooks{
 			Identify: identify, OnChange: n.memberChanged, OnReachability: n.reachabilityChanged, OnProbe: n.probed,
-			OnRoute:          n.viewChanged,
-			OnAddressProblem: n.joining.AddressProblemChanged,
-			State:            n.boards, Seeds: seedResolver{n, n.newLookups()},
+			OnUnwitnessedLeave: n.boards.Forget,
+			OnRoute:            n.viewChanged,
+			OnAddressProblem:   n.joining.AddressProblemChanged,
+			State:              n.boards, Seeds: seedResolver{n, n.newLookups()},
 			OnCheckup: doctor.NewResponder(callbacks{n.detector, n}, n.detector.Allowed).Respond,
 		})
 	}

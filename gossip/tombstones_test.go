@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -267,4 +268,58 @@ func TestGossipFromBeforeASleepRevivesNoMember(t *testing.T) {
 			t.Error("n5 is alive again")
 		}
 	})
+}
+
+func TestStaleNodeLearnsOfMissedDepartures(t *testing.T) {
+	for _, departure := range []string{"left", "forced out", "pruned"} {
+		for _, restart := range []bool{false, true} {
+			t.Run(fmt.Sprint(departure, ", the others restart: ", restart), func(t *testing.T) {
+				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+					testMissedDeparture(newFleet(t, net, 4, nil), departure, restart)
+				})
+			})
+		}
+	}
+}
+
+func testMissedDeparture(f *fleet, departure string, restart bool) {
+	t, n4 := f.t, f.nodes[3]
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	// A UDP instance is not probed, so it stays listed for a while after a leave.
+	web := gossip.Service{Name: "web", Port: 80, Protocol: "udp", State: gossip.ServicePassing}
+	must(n4.PostService(web))
+	_, err := n4.UpdateTags(t.Context(), map[string]string{"raises": "the incarnation"}, nil)
+	must(err)
+	sleeper := f.addSleeper()
+	must(n4.ClearService("web"))
+	time.Sleep(10 * time.Second)
+	if departure == "left" {
+		f.retire()
+	} else {
+		f.powerOff(4)
+		time.Sleep(time.Minute)
+		must(f.nodes[0].ForceLeave(t.Context(), "n4", departure == "pruned"))
+	}
+	time.Sleep(time.Minute)
+	if restart {
+		f.restartFirst(3)
+		f.join(f.nodes[1])
+		f.join(f.nodes[2])
+	}
+	f.net.Heal()
+	f.join(sleeper)
+	time.Sleep(5 * time.Second)
+	for _, n := range f.nodes {
+		m, known := n.View().Member("n4")
+		if known == (departure == "pruned") || known && m.State != membership.Left || m.ForcedOut != (departure == "forced out") {
+			t.Errorf("%s has n4 as %v; forced out: %t", n.Self().Name, m.State, m.ForcedOut)
+		}
+		if slices.ContainsFunc(n.Services().Of("web"), func(i gossip.Instance) bool { return i.Serving }) {
+			t.Errorf("%s lists the instance that n4 had removed", n.Self().Name)
+		}
+	}
 }

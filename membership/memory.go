@@ -78,7 +78,9 @@ func (c *Core) record(in Record) {
 			known = r.fact.claim()
 		}
 	}
-	if weigh(known, Claim{in.Incarnation, state}) != take {
+	outcome := weigh(known, Claim{in.Incarnation, state})
+	ownOrder := in.ForcedOut && in.By == c.cfg.Self // memberlist has just reported it as an ordinary leave
+	if outcome != take && (outcome != agree || !ownOrder) {
 		return
 	}
 	if r = c.admit(in.Name, max(1, c.cfg.MaxMembers/2)); r == nil {

@@ -78,3 +78,16 @@ func (k *Replicator) compareDeparted(s *look, view *membership.View) {
 	}
 	s.letters = append(s.letters, letter{peer.Name, request})
 }
+
+// Forget drops a departed member's board that may be outdated. Anti-entropy fetches it again if any member has it.
+func (k *Replicator) Forget(name string) {
+	k.mu.Lock()
+	dropped := k.store.Forget(name)
+	if dropped {
+		k.shown, k.posted = nil, true
+	}
+	k.mu.Unlock()
+	if dropped {
+		k.worker.WakeUp()
+	}
+}

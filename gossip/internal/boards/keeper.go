@@ -74,7 +74,7 @@ type Replicator struct {
 	own       *board.Writer     // guarded by mu
 	shown     *Snapshot         // guarded by mu; nil when something has changed
 	listeners []func()          // guarded by mu
-	posted    bool              // guarded by mu; the node's own entries changed since the listeners were last called
+	posted    bool              // guarded by mu; entries changed outside Step since the listeners were last called
 	awaiting  int               // guarded by mu; calls of Await
 	confirmed map[string]uint32 // guarded by mu; the sum of this node's board that a member had last; nil while nobody waits for that
 	writes    uint64            // guarded by mu; of this node's board

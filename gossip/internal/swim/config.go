@@ -77,6 +77,9 @@ type Hooks struct {
 	Excluded func(name string) bool
 	// MayExchange is asked, under the same rules, before the detector exchanges state with a member.
 	MayExchange func(membership.Target) bool
+	// OnUnwitnessedLeave gets a member whose leave this node has missed, if it hears of that from a node that has
+	// restarted since. The member's last changes may be lost. It is called under no lock.
+	OnUnwitnessedLeave func(name string)
 	// OnAddressProblem is called when Detector.AddressProblem changes. It must not block.
 	OnAddressProblem func()
 	// OnCheckup gets a request of `heartbeat doctor`. It must not block.

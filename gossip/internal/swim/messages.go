@@ -162,23 +162,3 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
 	}
 }
-
-// mergeRecords passes records to the core, and gossips the departures that are news.
-func (d *Detector) mergeRecords(records []wire.Record, news func(r wire.Record) bool) {
-	for _, r := range records {
-		if peers.CheckName(r.Name) != nil {
-			continue
-		}
-		tags, _ := wire.DecodeTags(r.Meta)
-		if r.Life != 0 {
-			d.noteDeparture(r)
-			if r.State == wire.StateLeft && news(r) {
-				d.spreadRecord(r)
-			}
-		}
-		d.inbox.Offer(membership.Record{
-			Name: r.Name, Addr: r.Addr, Tags: tags, Incarnation: r.Incarnation, State: membership.State(r.State),
-			Age: time.Duration(r.AgeMillis) * time.Millisecond, ForcedOut: r.ForcedOut, Pruned: r.Pruned,
-		})
-	}
-}

@@ -3,8 +3,6 @@ package swim
 import (
 	"context"
 	"errors"
-	"fmt"
-	"hash/fnv"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
@@ -15,7 +13,6 @@ import (
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -28,9 +25,9 @@ import (
 // budget allows, and is rejected if it is silent.
 
 const (
-	answerLasts      = 5 * time.Minute
-	silenceLasts     = 4 // probe timeouts, which covers the rest of a state exchange
-	maxSpreadRecords = 8 // waiting to be gossiped; state exchanges carry the rest
+	answerLasts  = 5 * time.Minute
+	silenceLasts = 4 // probe timeouts, which covers the rest of a state exchange
+
 )
 
 // UpdateTombstone follows an operator's orders, and the end of a member's retention. Call it in Hooks.OnChange.
@@ -55,9 +52,10 @@ func (d *Detector) UpdateTombstone(c membership.Change) {
 // Departures returns the process of each member that has left.
 func (d *Detector) Departures() map[string]uint32 { return d.table.Departed.Left() }
 
-// RestoreDeparture adds the tombstone of a member that was gone before this node restarted. life may be 0.
+// RestoreDeparture adds the tombstone of a member that was gone before this node restarted. A pruned member has no
+// state, and a failed one no life.
 func (d *Detector) RestoreDeparture(m membership.Member, life uint32) {
-	d.table.Departed.Add(m.Name, peers.Tombstone{Life: life, Addr: m.Addr, Failed: m.State == membership.Failed})
+	d.table.Departed.Add(m.Name, peers.Tombstone{Life: life, Addr: m.Addr, Failed: m.State == membership.Failed, Restored: &m})
 }
 
 func (d *Detector) lifeOf(name string) uint32 { return d.table.Lives([]string{name})[name] }
@@ -118,10 +116,14 @@ func (d *Detector) checkRevival(m *memberlist.Node) error {
 		return nil
 	}
 	member := membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}
-	if d.table.Departed.BeginPing(m.Name) {
+	if life := d.hooks.Identify(m).Life; d.table.Departed.BeginPing(m.Name) {
 		d.Go(func(ctx context.Context) {
 			defer d.table.Departed.EndPing(member.Name)
-			if d.answersSomehow(member) || d.PingTCP(ctx, member, d.cfg.TCPTimeout) {
+			answers := d.answersSomehow(member)
+			if !answers {
+				d.repeatDeparture(member.Name, life)
+			}
+			if answers || d.PingTCP(ctx, member, d.cfg.TCPTimeout) {
 				d.table.Departed.Revive(member.Name)
 				d.reconcile(membership.Target{Name: member.Name, Addr: member.Addr})
 			}
@@ -171,37 +173,4 @@ func (d *Detector) answersSomehow(m membership.Member) bool {
 		relays = append(relays, relay.Addr)
 	}
 	return len(relays) > 0 && d.PingVia(d.ctx, m, relays, d.cfg.ProbeTimeout)
-}
-
-// noteDeparture takes another node's record of a process that is gone.
-func (d *Detector) noteDeparture(r wire.Record) {
-	addr, held := d.table.AddressOf(r.Name)
-	switch {
-	case r.Name == d.cfg.Name:
-	case !held:
-		d.table.Departed.Add(r.Name, peers.Tombstone{Life: r.Life, Addr: r.Addr, Failed: r.State != wire.StateLeft})
-	case r.ForcedOut, r.Pruned, r.State != wire.StateLeft: // it may be running, so it has to fail here first
-	case addr == r.Addr && r.Life == d.lifeOf(r.Name): // this node has missed the leave
-		d.tap.TellEngine(wire.EncodeDead(r.Name, r.Name, max(r.Incarnation, 1)))
-	}
-}
-
-// missedDeparture reports whether this node has the process of such a record as failed. Its side of a partition then
-// has too, and no digest shows that difference.
-func (d *Detector) missedDeparture(view *membership.View, r wire.Record) bool {
-	m, _ := view.Member(r.Name)
-	return m.State == membership.Failed && m.Incarnation <= r.Incarnation && r.Life == d.lifeOf(r.Name)
-}
-
-// spreadRecord gossips a record once. Earlier releases ignore it.
-func (d *Detector) spreadRecord(r wire.Record) {
-	id := fnv.New64a()
-	fmt.Fprintln(id, r.Name, r.Life, r.Incarnation, r.Pruned)
-	if d.outbox.Knows(id.Sum64()) || d.PendingOrders() >= maxSpreadRecords {
-		return
-	}
-	message, err := wire.Encode(&wire.StateSync{Records: []wire.Record{r}})
-	if err == nil && len(message) <= d.cfg.UDPBufferSize/2 {
-		d.outbox.Relay(id.Sum64(), message)
-	}
 }

@@ -116,6 +116,15 @@ func (s *Store) makeRoom(name string, more, size int) bool {
 	return true
 }
 
+// Forget drops another member's board, and reports whether there was one.
+func (s *Store) Forget(name string) bool {
+	if name == s.self || s.boards[name] == nil {
+		return false
+	}
+	s.drop(name)
+	return true
+}
+
 func (s *Store) drop(name string) {
 	s.size -= s.boards[name].size
 	delete(s.boards, name)

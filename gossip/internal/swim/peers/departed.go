@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"heartbeat/membership"
 )
 
 const (
@@ -14,10 +16,11 @@ const (
 
 // Tombstone names a process that has failed or left, or was forced out or pruned.
 type Tombstone struct {
-	Life     uint32         // 0 if only the member is known to be gone
-	Failed   bool           // it may only be cut off
-	Addr     netip.AddrPort // a process that moves leaves only its old address; zero if unknown
-	Answered time.Time      // the tombstone is void for a while, and records do not renew it
+	Life     uint32             // 0 if only the member is known to be gone
+	Failed   bool               // it may only be cut off
+	Addr     netip.AddrPort     // a process that moves leaves only its old address; zero if unknown
+	Answered time.Time          // the tombstone is void for a while, and records do not renew it
+	Restored *membership.Member // as saved by this node's last run, if the tombstone is from there
 
 	// Another process of the member, which a peer lists as alive, and when it did not answer.
 	Silent   uint32
