@@ -143,10 +143,14 @@ func (e *Prober) answers(ctx context.Context, m membership.Member, timeout time.
 func (e *Prober) listenOn(p *probe, timeout time.Duration) {
 	listening := e.node.Go(func(context.Context) {
 		defer p.close()
-		if p.await(timeout+3*e.longest(), p.isAnswered) {
-			e.cfg.Contact.AnsweredLate(p.elapsed())
-			e.cfg.Contact.AnsweredBy(p.subject.Name)
+		limit := timeout + 3*e.longest()
+		if !p.await(limit, p.isAnswered) {
+			return
 		}
+		if took := p.elapsed(); took <= limit { // or this process was paused, which says nothing about later answers
+			e.cfg.Contact.AnsweredLate(took)
+		}
+		e.cfg.Contact.AnsweredBy(p.subject.Name)
 	})
 	if !listening {
 		p.close()
