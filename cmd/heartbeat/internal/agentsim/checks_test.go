@@ -57,7 +57,7 @@ var guarantees = map[check]string{
 	tokensGrow:        "Each new leader gets a higher fencing token",
 	leaderElected:     "A candidate becomes leader while a majority of the voters is healthy",
 	runsOnce:          "a run is executed at most once",
-	jobRuns:           "A job runs if a healthy host starts it",
+	jobRuns:           "A job runs if a healthy host calls",
 	keysRetired:       "exits 0 only if every member has removed the old key",
 	sessionReleased:   "stays pending until a releaser acknowledges it",
 	sessionKept:       "Neither an agent restart within 30 s nor an outage within `sessions.grace`",
