@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -117,6 +118,38 @@ func TestCleanlyRestartedMembersStillCount(t *testing.T) {
 		net.Partition(f.host(1), f.host(2))
 		if _, wrong := net.Await(time.Minute, func() bool { return f.nodes[0].View().Condition() == membership.Minority }); wrong {
 			t.Error("n1 calls three of five members a minority")
+		}
+	})
+}
+
+func TestReleasesWaitWhileTheMajorityDependsOnASuspect(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, func(c *gossip.Config) { c.VerdictStall = time.Minute })
+		time.Sleep(time.Minute)
+		f.powerOff(4)
+		const sessions = 30
+		for i := range sessions {
+			if _, err := f.nodes[3].OpenSession(gossip.Session{ID: fmt.Sprint(i), TTL: time.Hour}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Minute)
+		f.powerOff(3)
+		f.awaitState(time.Minute, "n4", membership.Failed)
+		pending := func(nodes []*gossip.Node) (count int) {
+			for _, n := range nodes {
+				count += n.Sessions().Stats().Pending
+			}
+			return count
+		}
+		f.host(2).Pause()
+		time.Sleep(15 * time.Second)
+		if got := pending(f.nodes[:2]); got != 0 {
+			t.Errorf("two of five members have released %d sessions", got)
+		}
+		f.host(2).Resume()
+		if _, ok := net.Await(2*time.Minute, func() bool { return pending(f.nodes) >= sessions }); !ok {
+			t.Errorf("the majority has released %d of %d sessions", pending(f.nodes), sessions)
 		}
 	})
 }

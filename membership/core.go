@@ -26,8 +26,9 @@ type Core struct {
 	mass      massFailure
 	totals    totals
 	shared    struct { // by views; valid while version is the core's
-		facts   []*fact
-		version uint64
+		facts    []*fact
+		doubtful bool
+		version  uint64
 	}
 }
 
@@ -121,7 +122,7 @@ func (c *Core) View(now time.Time) *View {
 				c.shared.facts = append(c.shared.facts, r.fact)
 			}
 		}
-		c.shared.version = c.version
+		c.shared.version, c.shared.doubtful = c.version, c.mayBeMinority()
 	}
 	return &View{
 		version:   c.version,
@@ -130,6 +131,7 @@ func (c *Core) View(now time.Time) *View {
 		epoch:     c.epoch,
 		self:      c.selfFact(),
 		condition: c.condition,
+		doubtful:  c.shared.doubtful,
 		counts:    c.table.counts,
 		facts:     c.shared.facts,
 		via:       c.table.via,

@@ -44,3 +44,9 @@ func (s side) majority() bool {
 func (s side) minority() bool {
 	return s.rest().majority() && (s.ofPermanent == 0 || 2*s.permanent < s.ofPermanent)
 }
+
+// mayBeMinority is [View.MayBeMinority]. It costs O(n) while there are suspects.
+func (c *Core) mayBeMinority() bool {
+	unsuspected := func(r *row) bool { return r == c.self || r.phase.counts() && r.fact.state != Suspect }
+	return c.table.counts[Suspect] > 0 && c.withAwaited(c.side(unsuspected)).minority()
+}

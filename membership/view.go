@@ -54,6 +54,7 @@ type View struct {
 	epoch     time.Time
 	self      *fact
 	condition Condition
+	doubtful  bool
 	counts    [Left + 1]int
 	facts     []*fact
 	via       map[string]string
@@ -82,6 +83,10 @@ func (v *View) Self() Member { return v.self.member(v.epoch) }
 
 // Condition returns how this node itself was doing.
 func (v *View) Condition() Condition { return v.condition }
+
+// MayBeMinority reports whether there are suspects, and this node would be in a minority if they all failed. A decision
+// that only the majority may take must wait meanwhile.
+func (v *View) MayBeMinority() bool { return v.doubtful }
 
 // Len returns the number of members in all states, this node included.
 func (v *View) Len() int { return len(v.facts) }

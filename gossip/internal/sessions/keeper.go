@@ -39,11 +39,12 @@ type Node interface {
 
 // Peers are the members at one moment.
 type Peers struct {
-	Version uint64               // grows with each change
-	Up      []string             // the node itself as well
-	Down    map[string]time.Time // the others, and since when
-	CutOff  bool                 // the node reaches only a minority
-	Silent  bool                 // some member is suspect or failed, and may be running behind a partition
+	Version  uint64               // grows with each change
+	Up       []string             // the node itself as well
+	Down     map[string]time.Time // the others, and since when
+	CutOff   bool                 // the node reaches only a minority
+	Doubtful bool                 // it will if its suspects fail
+	Silent   bool                 // some member is suspect or failed, and may be running behind a partition
 }
 
 // Manager is a node's part for sessions: it has the node's own and, for the pages of which the node is one of
@@ -345,7 +346,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if h := l.Handed; h != nil {
 		k.copies.Adopted(now, from, h, l.Flags)
 		if len(h.Copies) > 0 && !k.keepers.Up(h.Owner) {
-			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && !k.copies.CatchesUp() { // who answers is to release them now
+			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && k.mayRelease() { // who answers is to release them now
 				k.confirmAdopted(from, answer)
 			}
 		}
@@ -501,7 +502,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		next = sooner(next, again)
 	}
 	backlog := k.own.Backlog()
-	if !k.copies.CatchesUp() {
+	if k.mayRelease() {
 		lost, hand, again := k.copies.Lose(now, k.keepers)
 		k.happened(lost)
 		k.out = append(k.out, hand...)
@@ -546,6 +547,9 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	}
 	return next
 }
+
+// mayRelease reports whether this node's view is good enough to release other nodes' sessions.
+func (k *Manager) mayRelease() bool { return !k.copies.CatchesUp() && !k.peers.Doubtful }
 
 // replicate sends changes to this node's keepers and confirmations to owners, once they have been collected. Urgent
 // changes are sent and confirmed at once, because revocations wait for them.
