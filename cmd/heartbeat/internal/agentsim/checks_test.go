@@ -29,6 +29,9 @@ const (
 	oneLeader         check = "lead-exclusive"
 	tokensGrow        check = "lead-token"
 	leaderElected     check = "lead-elected"
+	leaderEligible    check = "lead-eligible"
+	leaderKept        check = "lead-slow-disk"
+	vacancyReported   check = "status-declared"
 	runsOnce          check = "job-once"
 	jobRuns           check = "job-runs"
 	keysRetired       check = "keys-retired"
@@ -56,6 +59,9 @@ var guarantees = map[check]string{
 	oneLeader:         "At most one node holds a lead",
 	tokensGrow:        "Each new leader gets a higher fencing token",
 	leaderElected:     "A candidate becomes leader while a majority of the voters is healthy",
+	leaderEligible:    "Only members of a lead's eligible set become its leader",
+	leaderKept:        "One voter's slow disk interrupts no leader",
+	vacancyReported:   "`status` reports a declared lead that has no candidate",
 	runsOnce:          "a run is executed at most once",
 	jobRuns:           "A job runs if a healthy host calls",
 	keysRetired:       "exits 0 only if every member has removed the old key",

@@ -104,6 +104,9 @@ func (h *host) inject(f *fault) (applied bool) {
 
 // interrupt applies a fault that stops the agent.
 func (h *host) interrupt(f *fault) {
+	if f.losesPower() {
+		h.loseUnsynced()
+	}
 	switch p := h.agent; f.Kind {
 	case "pause", "sleep":
 		p.resume, h.asleep = time.Now().Add(seconds(f.For)).UnixNano(), f.Kind == "sleep"

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
@@ -42,6 +41,7 @@ type host struct {
 	fullDisk            int // faults in progress
 	slowDisk, slowCPU   float64
 	webSince            float64
+	unsynced            []write // oldest first
 	history
 }
 
@@ -67,15 +67,6 @@ func (h *host) random(client uint64) *rand.Rand {
 func (h *host) running() *process {
 	if p := h.agent; p != nil && p.node != nil && !p.stopping && p.resume <= time.Now().UnixNano() {
 		return p
-	}
-	return nil
-}
-
-func (h *host) disk(sync bool) error {
-	if sync {
-		sleep(.002 + h.slowDisk)
-	} else if h.fullDisk > 0 {
-		return syscall.ENOSPC
 	}
 	return nil
 }

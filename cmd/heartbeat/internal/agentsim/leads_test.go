@@ -14,7 +14,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-// leads makes every agent a candidate for two leads and a scheduled job.
+// leads makes every agent a candidate for three leads and a scheduled job.
 type leads struct {
 	*world
 	holders   map[string]*holder
@@ -22,7 +22,8 @@ type leads struct {
 	runs      map[string]*host
 	lastRun   float64
 	repaired  bool
-	displaced bool // see displaceRuns
+	eligible  []*eligibleSet // by token
+	displaced bool           // see displaceRuns
 }
 
 type holder struct {
@@ -87,6 +88,9 @@ func (l *leads) attach(ctx context.Context, p *process) {
 		case <-lead.Context().Done():
 		case <-time.After(seconds(rand.ExpFloat64() * 60)):
 		}
+		if l.onlyOneSlowDisk() && ctx.Err() == nil {
+			l.expect(leaderKept, lead.Context().Err() == nil, "%s lost a lead: %v", p.host, context.Cause(lead.Context()))
+		}
 	}
 	repeat := func(f func()) {
 		for ; ctx.Err() == nil; sleep(.5) {
@@ -95,6 +99,13 @@ func (l *leads) attach(ctx context.Context, p *process) {
 	}
 	go repeat(func() { l.campaign(ctx, p, "default", 0, hold) })
 	go repeat(func() { l.campaign(ctx, p, "short", 3*time.Second, hold) })
+	go repeat(func() { l.declareOrphan(ctx, p) })
+	go repeat(func() {
+		sleep(rand.Float64() * 40)
+		briefly, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		l.campaign(briefly, p, "primary", 0, func(lead *gossip.Lead) { l.actAsPrimary(p.host, lead) })
+	})
 	go repeat(func() {
 		due := time.Now().Truncate(jobPeriod).Add(jobPeriod)
 		time.Sleep(time.Until(due))
@@ -188,6 +199,9 @@ func (l *leads) observe() {
 func (l *leads) recovered(expect expectation) {
 	if l.regrouped && !l.repaired && len(l.running()) >= voterCount { // as status tells the operator
 		l.repaired = l.nameVoters(l.present()[:voterCount], false) == nil
+	}
+	if agents := l.running(); len(agents) > 0 {
+		l.checkOrphan(agents[len(agents)-1], expect)
 	}
 	expect(jobRuns, l.now()-l.lastRun < 3*jobPeriod.Seconds(), "the job has not run since %.1f", l.lastRun)
 }

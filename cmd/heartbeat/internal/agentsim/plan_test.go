@@ -54,6 +54,7 @@ func newPlan(seed uint64, kinds []string) plan {
 	p := &planner{plan: plan{Seed: seed}, Rand: rand.New(rand.NewPCG(seed, 0))}
 	p.Hosts, p.Rejoin = oneOf(p.Rand, 3, 3, 4, 5, 5, 7), p.IntN(3) > 0
 	p.Workloads = strings.Fields(oneOf(p.Rand, "sessions state", "sessions moves", "sessions backlog state", "leads"))
+	slowDisks := slices.Contains(kinds, "slowdisk")
 	kinds = slices.Clone(kinds)
 	p.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 	kinds = kinds[:min(len(kinds), 2+p.IntN(5))]
@@ -61,6 +62,10 @@ func newPlan(seed uint64, kinds []string) plan {
 		p.Workloads = append(p.Workloads, "keys")
 	}
 	at, gap := firstFault, oneOf(p.Rand, 2.0, 5, 12)
+	if p.has("leads") && slowDisks && p.IntN(2) == 0 { // its guarantee holds only without other faults
+		p.add(fault{Kind: "slowdisk", At: at, For: 15, Amount: p.between(.5, 5), Hosts: []int{p.IntN(voterCount)}})
+		at += 15
+	}
 	for range 8 + p.IntN(16) {
 		at += p.ExpFloat64() * gap
 		start, hosts := at, p.Perm(p.Hosts)

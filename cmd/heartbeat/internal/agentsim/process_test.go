@@ -19,7 +19,7 @@ import (
 
 // scheduler is the runtime's support for simulated processes, or nil on the stock runtime.
 var scheduler, _ = any(new(runtime.Func)).(interface {
-	NewProcess(resume *int64, disk func(sync bool) error) any
+	NewProcess(resume *int64, disk func(fd int, offset int64, size int) error) any
 	EnterProcess(process any) (previous any)
 })
 
