@@ -179,10 +179,17 @@ func (n *Node) savedStableView(last *lastRun) []uint32 {
 
 // inherit applies the saved stable view to the members that are known by now.
 func (n *Node) inherit(last *lastRun) {
-	if view := n.savedStableView(last); len(view) > 0 {
-		n.detector.Tell(membership.Inherited{Stable: view})
-		n.detector.Drain()
+	inherited := membership.Inherited{Stable: n.savedStableView(last)}
+	if len(inherited.Stable) == 0 {
+		return
 	}
+	for _, m := range last.members {
+		if m.State == membership.Left && !m.ForcedOut {
+			inherited.Stopped = append(inherited.Stopped, m.Name)
+		}
+	}
+	n.detector.Tell(inherited)
+	n.detector.Drain()
 }
 
 // await counts absent members as unreachable before they are recorded as failed.

@@ -153,3 +153,19 @@ func TestReleasesWaitWhileTheMajorityDependsOnASuspect(t *testing.T) {
 		}
 	})
 }
+
+func TestMembersThatStoppedFirstCountAfterARestart(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 3, nil)
+		time.Sleep(time.Minute)
+		f.retire()
+		f.retire()
+		f.restartFirst(1)
+		f.started = 1
+		f.add(false)
+		f.add(false)
+		if _, ok := net.Await(3*time.Second, func() bool { return len(f.nodes[0].StableView()) == 3 }); !ok {
+			t.Errorf("%d of 3 members count", len(f.nodes[0].StableView()))
+		}
+	})
+}

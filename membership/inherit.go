@@ -4,12 +4,18 @@ import "slices"
 
 // Inherited is the result of another node's [Core.Stable]. A node that joins takes it over, or it would take any part
 // of the cluster for the majority until Config.StableAfter has passed. Unknown members are ignored.
-type Inherited struct{ Stable []uint32 }
+type Inherited struct {
+	Stable  []uint32
+	Stopped []string // had left at the end of the last run, and count at once if they have returned since
+}
 
 func (in Inherited) input(c *Core) {
 	stable := make(map[uint32]bool, len(in.Stable))
 	for _, hash := range in.Stable {
 		stable[hash] = true
+	}
+	for _, name := range in.Stopped {
+		stable[uint32(hashName(name))] = true
 	}
 	for _, r := range c.table.rows {
 		member := r.fact.state.held() || r.fact.state == Failed
