@@ -42,6 +42,7 @@ type node struct {
 	cluster *cluster
 	name    string
 	process uint32
+	stale   string // guarded by cluster.mu; a running member that this node lists as failed for an hour
 	ctx     context.Context
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
@@ -138,6 +139,10 @@ func (n *node) Peers() Peers {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
 	p := Peers{Version: n.cluster.version, Up: slices.Sorted(maps.Keys(n.cluster.nodes)), Down: maps.Clone(n.cluster.down), CutOff: n.cluster.cutOff}
+	if n.stale != "" {
+		p.Up = slices.DeleteFunc(p.Up, func(name string) bool { return name == n.stale })
+		p.Down[n.stale] = time.Now().Add(-time.Hour)
+	}
 	if n.cluster.pending {
 		clear(p.Down)
 	}

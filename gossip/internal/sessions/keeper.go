@@ -321,6 +321,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 		k.releaserHeard = now
 	}
 	if l.Replicates() {
+		k.copies.Meet(now, from, l.Run)
 		answer := k.copies.Take(from, k.node.Process(from), l)
 		k.taken[from] = append(k.taken[from], answer.Taken...)
 		k.tellAt = sooner(k.tellAt, now.Add(collect))

@@ -3,6 +3,7 @@ package sessions
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -38,6 +39,7 @@ func (k *Manager) Claim(ctx context.Context, most int, lease time.Duration) []se
 		changed := k.claimable
 		k.mu.Unlock()
 		if len(claimed) > 0 {
+			k.awaitSaved(ctx, claimed)
 			return claimed
 		}
 		var due <-chan time.Time
@@ -52,6 +54,18 @@ func (k *Manager) Claim(ctx context.Context, most int, lease time.Duration) []se
 		if ctx.Err() != nil {
 			return nil
 		}
+	}
+}
+
+// saveWait is the age up to which a release may be unsaved. It waits half as long, which also covers its replication.
+const saveWait = time.Second
+
+// awaitSaved keeps a crash from reopening a session whose release was carried out (rule 1).
+func (k *Manager) awaitSaved(ctx context.Context, claimed []session.Pending) {
+	if slices.ContainsFunc(claimed, func(p session.Pending) bool { return time.Since(p.Ended()).Abs() < saveWait }) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWait/2)
+		defer cancel()
+		_ = k.Sync(ctx) // a failing disk must not hold up releases
 	}
 }
 

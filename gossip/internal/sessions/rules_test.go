@@ -342,3 +342,25 @@ func TestNoSessionExpiresDuringALeave(t *testing.T) {
 		wantOpen(t, n3, many+1)
 	})
 }
+
+func TestRule1ClaimedReleaseSurvivesACrash(t *testing.T) {
+	withSessions(t, "just after the expiry", func(t *testing.T, c *cluster) {
+		open(t, c.nodes["n3"], "brief", 5*time.Second)
+		c.nodes["n3"].Claim(t.Context(), 1, time.Minute)
+		c.crashAndRestart("n3", 3*time.Second)
+		wantOpen(t, c.nodes["n3"], many)
+	})
+}
+
+func TestNewcomerGivesAnOwnerItsWholeGrace(t *testing.T) {
+	withSessions(t, "its seed lists the owner as failed", func(t *testing.T, c *cluster) {
+		c.see(func() { c.mute = "n4" })
+		n4 := c.start("n4")
+		c.see(func() { c.mute, n4.stale = "", "n3" })
+		time.Sleep(10 * time.Second)
+		if n4.Stats().Copies == 0 {
+			t.Error("n4 has no copies")
+		}
+		wantReleased(t, c, 0, 0)
+	})
+}

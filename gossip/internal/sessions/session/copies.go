@@ -85,6 +85,17 @@ func (c *Copies) add(name string, run uint64) *owner {
 	return o
 }
 
+// Meet notes a message from an owner of which there are no copies yet. A node that has just joined may list that owner
+// as long failed, from its seed's outdated records, so the grace starts no earlier than now.
+func (c *Copies) Meet(now time.Time, name string, run uint64) {
+	if c.owners[name] != nil {
+		return
+	}
+	if o := c.add(name, run); o != nil {
+		o.seen = now
+	}
+}
+
 // Take takes a letter of an owner, whose process has that number, and returns the answer. Disputes has to say what
 // follows for sessions that others have, too.
 func (c *Copies) Take(from string, process uint32, l *Letter) (answer Letter) {
