@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,8 @@ type lastRun struct {
 	members  []membership.Member
 	asOf     time.Time
 	stable   atomic.Pointer[[]uint32]
-	met      atomic.Bool // this run has found its cluster; see awaitRest
+	seeds    atomic.Pointer[[]string] // of this run
+	met      atomic.Bool              // this run has found its cluster; see awaitRest
 	restored atomic.Bool
 }
 
@@ -38,8 +40,8 @@ type lastRun struct {
 //
 // The node reports absent members as the problem member_missing until about 30 probe intervals after it has met
 // another member. Then it records them as failed, or as left if they had left, and closes the returned channel. It
-// ignores the list if it has joined a cluster with none of its members, or if the others may have forgotten a leave
-// since asOf.
+// ignores the list if the others may have forgotten a leave since asOf, or if it has joined a cluster with none of its
+// members, unless the seeds given to Rejoin still have the address of one.
 func (n *Node) Expect(members []membership.Member, asOf time.Time) (done <-chan struct{}) {
 	last := &lastRun{members: slices.Clone(members), asOf: asOf}
 	n.expected.Store(last)
@@ -302,8 +304,28 @@ func (n *Node) absent() (absent []membership.Record) {
 			absent = append(absent, r)
 		}
 	}
-	if !sameCluster {
+	if !sameCluster && !last.amongSeeds(view) {
 		return nil
 	}
 	return absent
+}
+
+// amongSeeds reports whether a member of the last run is still a seed, and no stranger has taken the place of one. The
+// strangers in the view are then newcomers to the same cluster.
+func (last *lastRun) amongSeeds(view *membership.View) (found bool) {
+	seeds := last.seeds.Load()
+	if seeds == nil {
+		return false
+	}
+	taken := map[netip.AddrPort]bool{}
+	for m := range view.All() {
+		taken[m.Addr] = true
+	}
+	for _, m := range last.members {
+		if taken[m.Addr] {
+			return false
+		}
+		found = found || slices.Contains(*seeds, m.Addr.String()) || slices.Contains(*seeds, m.Addr.Addr().String())
+	}
+	return found
 }

@@ -421,6 +421,9 @@ const maxSavedTried = 32
 func (n *Node) Rejoin(ctx context.Context, seeds []string, members []membership.Member,
 	report func(attempt int, wait time.Duration, err error),
 ) (JoinResult, error) {
+	if last := n.expected.Load(); last != nil && len(seeds) > 0 {
+		last.seeds.Store(new(slices.Clone(seeds)))
+	}
 	saved := savedMembers{names: make(map[string]bool)}
 	for _, m := range members {
 		if saved.names[m.Name] = true; len(saved.addrs) < maxSavedTried && m.Addr.IsValid() {

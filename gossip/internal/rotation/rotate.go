@@ -184,12 +184,15 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 	}
 	for name, reply := range replies {
 		known[name] = reply.Ring
+		room := view.Len() // for the members that the responder lists as live, which may exclude this node
 		for _, down := range reply.Down {
 			if _, listed := view.Member(down); !listed {
 				absent[down] = Member{Name: down, Down: true, Problem: "is down, according to " + name}
+			} else {
+				room--
 			}
 		}
-		if reply.Live > view.Len() {
+		if reply.Live > room {
 			absent[name] = Member{Name: name, Keys: reply.Ring, Problem: "knows members that this node does not know yet"}
 		}
 	}
