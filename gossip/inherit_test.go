@@ -169,3 +169,37 @@ func TestMembersThatStoppedFirstCountAfterARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestChangeDuringAPartitionSpreadsInABusyCluster(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, nil)
+		post := func(node int, name string, port uint16) {
+			if err := f.nodes[node].PostService(gossip.Service{Name: name, Port: port, State: gossip.ServicePassing}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		post(4, "web", 80)
+		time.Sleep(time.Minute)
+		net.Partition(f.host(4))
+		for second := range uint16(66) {
+			switch second {
+			case 10:
+				post(4, "web", 81)
+			case 60:
+				net.Heal()
+				f.converge()
+			}
+			post(int(second%4), "busy", 1+second)
+			time.Sleep(time.Second)
+		}
+		current := 0
+		for _, n := range f.nodes[:4] {
+			if n.Services().Of("web")[0].Port == 81 {
+				current++
+			}
+		}
+		if current < 3 { // gossip can miss a node
+			t.Errorf("%d of 4 nodes have the change 6 s after the repair", current)
+		}
+	})
+}

@@ -16,14 +16,16 @@ type departed struct {
 	rounds map[string]uint // since the departure, by member
 	view   uint64          // the version that rounds reflects
 	next   time.Time
+
+	missedWrite bool // this node has written its board while members were suspect or failed
 }
 
 // update starts over when a member returns, because it may come from the other side of a partition, with later boards.
-func (d *departed) update(view *membership.View) {
+func (d *departed) update(view *membership.View) (returned bool) {
 	if view.Version() == d.view || len(d.rounds)+view.Count(membership.Failed)+view.Count(membership.Left) == 0 {
-		return
+		return false
 	}
-	rounds, returned := map[string]uint{}, false
+	rounds := map[string]uint{}
 	for m := range view.All() {
 		if round, listed := d.rounds[m.Name]; m.State == membership.Failed || m.State == membership.Left {
 			rounds[m.Name] = round
@@ -37,6 +39,7 @@ func (d *departed) update(view *membership.View) {
 		}
 	}
 	d.rounds, d.view = rounds, view.Version()
+	return returned
 }
 
 // due begins a round and returns the members to compare in it. Those beyond the limit stay due.
@@ -61,7 +64,12 @@ func (k *Replicator) compareDeparted(s *look, view *membership.View) {
 		return
 	}
 	k.departed.next = s.now.Add(k.cfg.ProbeInterval)
-	k.departed.update(view)
+	if k.departed.update(view) && k.departed.missedWrite { // anti-entropy is slow while boards keep changing
+		k.departed.missedWrite = false
+		k.mu.Lock()
+		s.news = append(s.news, owned{k.cfg.Name, k.store.Board(k.cfg.Name)})
+		k.mu.Unlock()
+	}
 	names := k.departed.due(maxCompared)
 	if len(names) == 0 {
 		return
