@@ -347,7 +347,8 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if h := l.Handed; h != nil {
 		k.copies.Adopted(now, from, h, l.Flags)
 		if len(h.Copies) > 0 && !k.keepers.Up(h.Owner) {
-			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && k.mayRelease() { // who answers is to release them now
+			// A node that confirms must release the sessions now.
+			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && k.mayRelease() {
 				k.confirmAdopted(from, answer)
 			}
 		}

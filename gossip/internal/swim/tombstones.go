@@ -21,13 +21,12 @@ import (
 // a newer incarnation or an answer revives the member. Records name that process too. For a failed member, the nodes
 // that exchange state get the answer and the others believe their gossip, so healing costs no ping per pair.
 //
-// Processes have no order, so another one in a peer's list can be older than the tombstone's. It gets a ping too, if the
-// budget allows, and is rejected if it is silent.
+// Processes have no order, so another one in a peer's list can be older than the tombstone's. It gets a ping too, if
+// the budget allows, and is rejected if it is silent.
 
 const (
 	answerLasts  = 5 * time.Minute
 	silenceLasts = 4 // probe timeouts, which covers the rest of a state exchange
-
 )
 
 // UpdateTombstone follows an operator's orders, and the end of a member's retention. Call it in Hooks.OnChange.

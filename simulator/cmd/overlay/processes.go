@@ -9,8 +9,8 @@ package main
 //	NewProcess(resume *int64, disk func(fd int, offset int64, size int) error) any
 //	EnterProcess(process any) (previous any)
 //
-// A process does not run before *resume, in Unix nanoseconds. On Linux, disk is called before each write to a file, with
-// the offset -1 if the call has none. It is also called in place of each sync, with the size -1.
+// A process does not run before *resume, in Unix nanoseconds. On Linux, disk is called before each write to a file,
+// with the offset -1 if the call has none. It is also called in place of each sync, with the size -1.
 var processEdits = []edit{
 	{"runtime/runtime2.go", "\tbubble  *synctestBubble\n", "\tbubble  *synctestBubble; sim *simProcess\n"},
 	{"runtime/proc.go", "\tgp.bubble = nil\n", "\tgp.bubble = nil; gp.sim = nil\n"},

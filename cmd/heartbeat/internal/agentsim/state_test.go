@@ -209,8 +209,8 @@ func (s *state) checkStatus(p *process, h *host) {
 	}
 }
 
-// cannotKnow reports whether a host runs beyond a partition, and no agent in this one's place could tell: either the host
-// had left, or this agent has found only strangers, which may be a new cluster.
+// cannotKnow reports whether a host runs beyond a partition, and no agent in this one's place could tell: either the
+// host had left, or this agent has found only strangers, which may be a new cluster.
 func (p *process) cannotKnow(h *host) bool {
 	m, known := p.member(h)
 	restarted := h.hasLeft && (!known || m.State == membership.Left)
