@@ -193,7 +193,7 @@ func (r *row) relays(inc uint32) bool {
 	return r.phase == phaseConvicted && r.suspicion.inc == inc
 }
 
-// askForQuorum asks other members for their evidence about r if a quorum is overdue, and r's hearers shortly before a
+// askForQuorum asks other members for their evidence about r if a quorum is overdue, and again shortly before a
 // verdict. A member that has r's refutation responds with that instead (rule 5).
 func (c *Core) askForQuorum(r *row, j jury) {
 	s, wait := r.suspicion, c.timeout(r)
@@ -205,17 +205,28 @@ func (c *Core) askForQuorum(r *row, j jury) {
 	case c.now >= s.since+wait && j.quorum == nil && j.standing == majority:
 		to = c.helpers(r, s.inc, c.now, askedAtATime)
 	case r.fact.unreachable() && c.now >= c.verdictAt(r)-c.cfg.Verdicts.Patience: // relays drop a slow member's answer
-		for _, name := range s.hearers {
-			if hearer := c.witness(r, name); hearer != nil {
-				to = append(to, hearer.target())
-			}
-		}
+		to = c.mayHaveRefutation(r)
 	}
 	if len(to) > 0 {
 		ask := c.findings(r, to)
 		ask.Asker = c.cfg.Self
 		c.effects = append(c.effects, ask)
 	}
+}
+
+// mayHaveRefutation returns the members to ask before a verdict on a suspect that shows life. Hearers stop reporting
+// when they get the refutation, so a node that gossip has missed may know of none. Any member will then do.
+func (c *Core) mayHaveRefutation(r *row) (to []Target) {
+	s := r.suspicion
+	for _, name := range s.hearers {
+		if hearer := c.witness(r, name); hearer != nil {
+			to = append(to, hearer.target())
+		}
+	}
+	if len(to) == 0 && (s.showsLife() || s.stalled()) {
+		return c.helpers(r, s.inc, c.now, 1)
+	}
+	return to
 }
 
 // answerAsker sends this node's evidence against r to a member that asked for it, if that evidence is a quorum.

@@ -16,16 +16,14 @@ type departed struct {
 	rounds map[string]uint // since the departure, by member
 	view   uint64          // the version that rounds reflects
 	next   time.Time
-
-	missedWrite bool // this node has written its board while members were suspect or failed
 }
 
 // update starts over when a member returns, because it may come from the other side of a partition, with later boards.
-func (d *departed) update(view *membership.View) (returned bool) {
+func (d *departed) update(view *membership.View) {
 	if view.Version() == d.view || len(d.rounds)+view.Count(membership.Failed)+view.Count(membership.Left) == 0 {
-		return false
+		return
 	}
-	rounds := map[string]uint{}
+	rounds, returned := map[string]uint{}, false
 	for m := range view.All() {
 		if round, listed := d.rounds[m.Name]; m.State == membership.Failed || m.State == membership.Left {
 			rounds[m.Name] = round
@@ -39,7 +37,6 @@ func (d *departed) update(view *membership.View) (returned bool) {
 		}
 	}
 	d.rounds, d.view = rounds, view.Version()
-	return returned
 }
 
 // due begins a round and returns the members to compare in it. Those beyond the limit stay due.
@@ -64,12 +61,7 @@ func (k *Replicator) compareDeparted(s *look, view *membership.View) {
 		return
 	}
 	k.departed.next = s.now.Add(k.cfg.ProbeInterval)
-	if k.departed.update(view) && k.departed.missedWrite { // anti-entropy is slow while boards keep changing
-		k.departed.missedWrite = false
-		k.mu.Lock()
-		s.news = append(s.news, owned{k.cfg.Name, k.store.Board(k.cfg.Name)})
-		k.mu.Unlock()
-	}
+	k.departed.update(view)
 	names := k.departed.due(maxCompared)
 	if len(names) == 0 {
 		return

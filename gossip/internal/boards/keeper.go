@@ -304,9 +304,6 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	if len(written.Slots) > 0 {
 		k.store.Take(board.Member{Name: k.cfg.Name, Up: true, Life: k.cfg.Life}, k.own.Board(), now)
 		k.writes++
-		if view.Count(membership.Suspect)+view.Count(membership.Failed) > 0 {
-			k.departed.missedWrite = true
-		}
 		k.sums[k.writes%uint64(len(k.sums))] = k.store.SumOf(k.cfg.Name)
 		s.news = append(s.news, owned{k.cfg.Name, written})
 		k.counts.written.Add(uint64(len(written.Slots)))
