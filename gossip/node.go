@@ -131,6 +131,7 @@ func (n *Node) buildComponents() {
 	n.boards = boards.New(h, boards.Config{
 		Name: cfg.Name, Life: n.life, MaxBytes: cfg.MaxBoardBytes, MaxMessage: cfg.packetSize() - packet.MaxFrame,
 		GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, Nodes: h.Known, Logger: cfg.Logger,
+		Congested: h.Congested,
 	})
 	n.ownServices = services.NewPublisher(n.boards, cfg.Name, uint8(SlotService))
 	declared := tasks.New(h, tasks.Config{Kind: uint8(slotTasks), Leaders: n.leaders})

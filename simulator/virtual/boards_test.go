@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -162,13 +163,21 @@ func TestBoardsAtRest(t *testing.T) {
 // What one side of a partition has posted reaches the other within seconds once the members have found each other again.
 func TestBoardsAfterAPartition(t *testing.T) {
 	testtier.System(t)
+	t.Run("quiet", func(t *testing.T) { testBoardsAfterAPartition(t, false) })
+	t.Run("busy", func(t *testing.T) { testBoardsAfterAPartition(t, true) })
+}
+
+func testBoardsAfterAPartition(t *testing.T, busy bool) {
 	const nodes = 20
-	text := fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %d}\nnetwork: {latency: 1ms, jitter: 500us}\ntimeline:\n  - {at: 10s, for: 1m, partition: {shape: halves}}\nduration: 3m\n", nodes)
+	text := fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %d}\nnetwork: {latency: 1ms, jitter: 500us}\ntimeline:\n  - {at: 10s, for: 1m, partition: {shape: halves}}\nduration: 2m\n", nodes)
 	var took []time.Duration
-	for seed := range max(3, uint64(*boardSeeds)) {
+	for seed := range max(5, uint64(*boardSeeds)) {
 		withBoards(t, seed+1, text, func(ctx context.Context, p *play) {
 			all := func(right func(at *gossip.Node) bool) time.Time {
 				for ctx.Err() == nil && slices.ContainsFunc(p.nodes, func(n *node) bool { return !right(n.current()) }) {
+					if busy { // one change per second
+						_ = p.nodes[0].current().Post("busy", gossip.SlotService, fmt.Append(nil, time.Now().Unix()))
+					}
 					_ = sleep(ctx, 50*time.Millisecond)
 				}
 				return time.Now()
@@ -180,7 +189,13 @@ func TestBoardsAfterAPartition(t *testing.T) {
 			_ = sleep(ctx, 20*time.Second)
 			together := all(func(at *gossip.Node) bool { return at.View().Count(membership.Alive) == nodes })
 			took = append(took, all(func(at *gossip.Node) bool {
-				return !slices.ContainsFunc(p.nodes, func(owner *node) bool { return posted(at, owner.name()) != "[posted while apart]" })
+				return !slices.ContainsFunc(p.nodes, func(owner *node) bool {
+					body := posted(at, owner.name())
+					if busy && owner == p.nodes[0] {
+						return !strings.HasPrefix(body, "[posted while apart")
+					}
+					return body != "[posted while apart]"
+				})
 			}).Sub(together))
 		})
 	}

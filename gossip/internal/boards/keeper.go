@@ -49,7 +49,8 @@ type Config struct {
 	MaxMessage     int    // bytes that fit into a packet of their own
 	GossipInterval time.Duration
 	ProbeInterval  time.Duration
-	Nodes          func() int // how many the cluster has
+	Nodes          func() int  // how many the cluster has
+	Congested      func() bool // optional
 	Logger         zerolog.Logger
 }
 
@@ -88,7 +89,9 @@ type Replicator struct {
 	pushed posting
 	due    time.Time // of the next scheduled step
 
-	departed departed
+	departed    departed
+	failed      failedLives
+	partitioned bool // see hurryAfterPartition
 }
 
 // whom tells what this node knew of the members when it looked at those with a board: while neither changes, nothing about them does.
@@ -292,7 +295,9 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	if looks != k.looked {
 		k.looked = looks
 		s.changed = k.refreshOwners(view)
+		k.partitioned = k.rejoined(view) || k.partitioned
 	}
+	k.hurryAfterPartition(now)
 	k.mu.Lock()
 	k.own.Describe(about, now)
 	s.changed = k.store.Expire(now) || s.changed

@@ -18,6 +18,7 @@ type toldSum struct {
 	last atomic.Int64  // when it was told last, as a stamp
 	// Others may need it from one moment to another, as a stamp.
 	from, until atomic.Int64
+	urgent      atomic.Int64 // until then, they need it even while boards change
 }
 
 // The pace at which a node tells its sum, in probe intervals.
@@ -38,10 +39,10 @@ func (t *toldSum) need(from time.Time, intervals int, probeInterval time.Duratio
 func (t *toldSum) due(now time.Time, probeInterval time.Duration) bool {
 	last, at := t.last.Load(), stamp(now)
 	pace := sumRest * probeInterval
-	switch {
-	case at < t.from.Load():
+	switch urgent := at < t.urgent.Load(); {
+	case !urgent && at < t.from.Load():
 		pace = sumBusy * probeInterval
-	case at < t.until.Load():
+	case urgent, at < t.until.Load():
 		pace = probeInterval * 9 / 10 // a ping comes a little early now and then
 	}
 	return at-last >= int64(pace) && t.last.CompareAndSwap(last, at)

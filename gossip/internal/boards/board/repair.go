@@ -12,6 +12,8 @@ type Repair struct {
 	apart   time.Time // the first difference since the last agreement or exchange; zero: none
 	next    time.Time // none begins before
 	vain    int       // exchanges in a row that have changed nothing here
+
+	urgentFrom, urgentUntil time.Time // see Hurry
 }
 
 const (
@@ -34,6 +36,18 @@ func (r *Repair) Note(sum uint32, boards bool, now time.Time) {
 // Settled is when gossip about the last change has reached everybody.
 func (r *Repair) Settled() time.Time { return r.settled }
 
+// Hurry makes exchanges stop waiting for gossip about boards until that time. They still wait for views to agree.
+func (r *Repair) Hurry(now, until time.Time) {
+	r.urgentFrom, r.urgentUntil = now.Add(r.Quiet/4), until
+}
+
+func (r *Repair) waitsForGossip(now time.Time) bool {
+	if now.After(r.urgentFrom) && now.Before(r.urgentUntil) {
+		return false
+	}
+	return now.Before(r.settled) && now.Sub(r.apart) < patience*r.Quiet
+}
+
 // Compare takes the sum that somebody else has told, and says whether to exchange boards with him now.
 func (r *Repair) Compare(theirs uint32, now time.Time) bool {
 	if theirs == r.sum {
@@ -43,7 +57,7 @@ func (r *Repair) Compare(theirs uint32, now time.Time) bool {
 	if r.apart.IsZero() {
 		r.apart = now
 	}
-	if now.Before(r.next) || now.Before(r.Settled()) && now.Sub(r.apart) < patience*r.Quiet {
+	if now.Before(r.next) || r.waitsForGossip(now) {
 		return false
 	}
 	r.apart, r.next = now, now.Add(r.Spacing<<r.vain)
