@@ -16,6 +16,9 @@ import (
 const (
 	maxLookupBytes = 4 << 20 // a full cache starts over
 	lookupOverhead = 128     // approximate bytes of bookkeeping per entry
+
+	// readinessLasts spares most hits the test of readiness, which can cost more than the response.
+	readinessLasts = 100 * time.Millisecond
 )
 
 // lookupCache holds the encoded responses to service lookups for one snapshot of the services.
@@ -26,6 +29,7 @@ type lookupCache struct {
 	snapshot  *gossip.Services
 	responses map[lookupKey]encodedLookup
 	size      int
+	checked   time.Time // when readiness was last tested
 }
 
 type lookupKey struct{ path, query string }
@@ -39,6 +43,19 @@ func (c *lookupCache) register(registry *prometheus.Registry) error {
 	}, []string{"result"})
 	c.hits, c.misses = lookups.WithLabelValues("hit"), lookups.WithLabelValues("miss")
 	return registry.Register(lookups)
+}
+
+// dropUnless empties the cache if the node is no longer ready, because its responses must then be marked incomplete.
+func (c *lookupCache) dropUnless(ready func() (bool, string), now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.checked) < readinessLasts {
+		return
+	}
+	c.checked = now
+	if ok, _ := ready(); !ok {
+		c.snapshot, c.responses = nil, nil
+	}
 }
 
 func (c *lookupCache) get(snapshot *gossip.Services, key lookupKey) (encodedLookup, bool) {
@@ -69,6 +86,8 @@ func (s *Server) cached(lookUp func(*http.Request, *gossip.Services) (any, error
 		if err != nil {
 			return err
 		}
+		now := s.now()
+		s.lookups.dropUnless(s.cfg.Ready, now)
 		key := lookupKey{r.URL.Path, r.URL.RawQuery}
 		e, ok := s.lookups.get(snapshot, key)
 		if !ok {
@@ -84,7 +103,7 @@ func (s *Server) cached(lookUp func(*http.Request, *gossip.Services) (any, error
 				s.lookups.put(snapshot, key, e)
 			}
 		}
-		e.write(w, s.now())
+		e.write(w, now)
 		return nil
 	}
 }
