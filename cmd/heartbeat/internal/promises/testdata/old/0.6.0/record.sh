@@ -43,3 +43,10 @@ stop 1
 cp "$work/data1/identity" .
 cp "$work/data1/members.snapshot" pruned/
 gzip -9n <"$work/data1/sessions.db" >sessions.db.gz
+
+# An owner that has lost its file records which sessions it has restored from a replica.
+rm "$work/data1/sessions.db"
+agent 1
+await "$hb" sessions close first
+stop 1
+gzip -9n <"$work/data1/sessions.db" >restored-sessions.db.gz
