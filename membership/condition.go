@@ -16,8 +16,8 @@ import "heartbeat/membership/internal/reason"
 //
 // Suspects count as reachable. A suspicion is only one node's claim, and a slow node may accuse everyone, which would
 // make all other nodes believe that they were cut off. A suspect counts as lost only if this node itself finds it
-// silent: after a [RollCall], or while a failure reported by memberlist is held back. So a node that is cut off reports
-// that within seconds, instead of reporting that everyone else has failed.
+// silent: after a [RollCall], as a witness without a majority, or while a failure reported by memberlist is held back.
+// So a node that is cut off reports that within seconds, instead of reporting that everyone else has failed.
 //
 // Ephemeral members are expected to vanish. A node that reaches at least half of the other, permanent members is not in
 // the minority, and a permanent node that has lost only ephemeral members is not isolated.
@@ -45,6 +45,15 @@ func (c *Core) census() (n census) {
 	n.reachable = c.withAwaited(listed)
 	n.stableOthers += n.reachable.of - listed.of
 	return n
+}
+
+// lostToMinority reports whether a suspect that no roll call has covered counts as lost. A roll call ignores failed
+// members, so it misses a majority that is lost in steps, and the verdict takes the longest suspicion.
+func (c *Core) lostToMinority(r *row, j jury) bool {
+	s := r.suspicion
+	silent := s.own.witnessed && !s.own.recalled
+	mayRun := s.showsLife() || s.stalled() || !c.overdue(s)
+	return silent && !mayRun && j.standing == minority
 }
 
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.

@@ -83,6 +83,7 @@ func (c *Core) followAlone(r *row, due bool) {
 	c.probeAsWitness(r, j)
 	c.check(r, j)
 	c.decideUnreachable(r, j)
+	r.lost = r.lost || c.lostToMinority(r, j)
 	c.giveUpWithoutMajority(r, j)
 	c.probeFinally(r, j)
 	if !c.decideFailed(r, j) && due {

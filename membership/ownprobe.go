@@ -55,6 +55,7 @@ const (
 type ownProbes struct {
 	silent    bool // a probe of any purpose was unanswered
 	witnessed bool // a witness's probe was, while most of its controls answered
+	recalled  bool // but it has answered a roll call since
 	silences  int  // final probes were, in a row
 
 	final   finding       // the result of the latest final probe, or a later answer
@@ -72,6 +73,7 @@ type ownProbes struct {
 func (o *ownProbes) sampled(now time.Duration)         { o.sampledAt = now }
 func (o *ownProbes) presumeSilent()                    { o.silent = true }
 func (o *ownProbes) postponed(now time.Duration)       { o.retryAt, o.rests = now+recheckEvery/2, false }
+func (o *ownProbes) answeredRollCall()                 { o.recalled = true }
 func (o *ownProbes) rearm()                            { o.rests = false }
 func (o *ownProbes) probedAsWitness(now time.Duration) { o.witnessAt, o.rests = now, true }
 
@@ -337,7 +339,7 @@ func (c *Core) foundSilent(r *row, p pendingProbe, in Probed) {
 		}
 		return
 	}
-	s.own.witnessed = true
+	s.own.witnessed, s.own.recalled = true, false
 	if c.panel(r, s.inc).needs == 0 { // this node may be cut off, and its testimony must not spread after healing
 		s.refused = s.refused || in.Refused
 		return

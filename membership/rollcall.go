@@ -10,7 +10,7 @@ import "heartbeat/membership/internal/reason"
 // RollCall reports the result of probing all members, which the owner does when fewer than half of them are reachable.
 // Silent lists members that did not answer, and Answering those that were reported silent before and now answer. When
 // the first member answers after total silence, the owner reports the remaining silent members again, which restarts
-// their timers. Silent members that are not held, and answering members that were not missed, are ignored.
+// their timers. Silent members that are not held, and answering members that are not lost, are ignored.
 type RollCall struct {
 	Silent, Answering []string
 }
@@ -20,7 +20,12 @@ func (in RollCall) input(c *Core) { c.rollCall(in) }
 // rollCall records which members are silent and which answer again.
 func (c *Core) rollCall(in RollCall) {
 	for _, name := range in.Answering {
-		if r := c.table.get(name); r != nil && r.missedAt != 0 {
+		r := c.table.get(name)
+		if r != nil && r.phase == phaseAccused {
+			r.suspicion.own.answeredRollCall()
+			r.lost = false
+		}
+		if r != nil && r.missedAt != 0 {
 			c.answersAgain(r)
 		}
 	}
