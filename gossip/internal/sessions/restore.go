@@ -118,7 +118,7 @@ func (k *Manager) recall(from string, l *session.Letter) {
 func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {
 	k.had = true
 	for _, r := range page.Ended {
-		k.own.Enqueue(now, r)
+		k.copies.Requeue(now, r)
 	}
 	if k.restored {
 		return

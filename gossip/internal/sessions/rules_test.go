@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -362,5 +363,102 @@ func TestNewcomerGivesAnOwnerItsWholeGrace(t *testing.T) {
 			t.Error("n4 has no copies")
 		}
 		wantReleased(t, c, 0, 0)
+	})
+}
+
+// fillDisks makes the commits of nodes fail. The result undoes that.
+func (c *cluster) fillDisks(t *testing.T, names ...string) (free func()) {
+	synctest.Wait()
+	for _, name := range names {
+		// The next commit must rewrite the file, and a directory is in the way.
+		err := errors.Join(os.MkdirAll(c.file(name)+".new/full", 0o700), c.nodes[name].store.Load().file.Close())
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return func() {
+		for _, name := range names {
+			if err := os.RemoveAll(c.file(name) + ".new"); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+func TestRule5OnFullDisks(t *testing.T) {
+	withSessions(t, "all copies of the release are only in memory", func(t *testing.T, c *cluster) {
+		c.start("n4")
+		time.Sleep(20 * time.Second)
+		free := c.fillDisks(t, "n1", "n2", "n4")
+		c.kill("n3", true)
+		time.Sleep(5 * time.Second)
+		c.see(func() { c.drop = func(from string, l *session.Letter) bool { return l.Replicates() } })
+		c.start("n3")
+		time.Sleep(5 * time.Second)
+		for _, name := range []string{"n1", "n2", "n4"} {
+			c.kill(name, false)
+		}
+		free()
+		c.see(func() { c.drop = nil })
+		for _, name := range []string{"n1", "n2", "n4"} {
+			c.start(name)
+		}
+		time.Sleep(time.Minute)
+		wantOpenOrReleased(t, c)
+	})
+	for _, returns := range []bool{false, true} {
+		withSessions(t, fmt.Sprint("the releasing node dies, and returns: ", returns), func(t *testing.T, c *cluster) {
+			c.start("n4")
+			time.Sleep(20 * time.Second)
+			free := c.fillDisks(t, "n1")
+			c.kill("n3", true)
+			time.Sleep(5 * time.Second)
+			n3 := c.start("n3")
+			time.Sleep(5 * time.Second)
+			c.kill("n1", false)
+			free()
+			if returns {
+				c.start("n1")
+			}
+			time.Sleep(time.Minute)
+			wantOpen(t, n3, 0)
+			wantOpenOrReleased(t, c)
+		})
+	}
+}
+
+// A node that took the owner for lost during a partition may have missed its return.
+func TestOldHandoverDoesNotCutTheGraceShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := testConfig
+		cfg.Grace = 10 * time.Second
+		c := newClusterWith(3, cfg, "")
+		defer c.end()
+		openMany(t, c.nodes["n3"], many, time.Hour)
+		time.Sleep(3 * time.Second)
+		c.see(func() { c.mute, c.nodes["n1"].stale = "n1", "n3" })
+		time.Sleep(time.Minute)
+		for i := range many {
+			open(t, c.nodes["n3"], fmt.Sprint("new-", i), time.Hour)
+		}
+		time.Sleep(time.Second)
+		c.kill("n3", true)
+		c.see(func() { c.mute = "" })
+		released := func() (count int) {
+			for id := range c.released(session.Lost) {
+				if strings.HasPrefix(id, "new-") {
+					count++
+				}
+			}
+			return count
+		}
+		time.Sleep(8 * time.Second)
+		if early := released(); early != 0 {
+			t.Errorf("%d sessions were released within the grace", early)
+		}
+		time.Sleep(5 * time.Second)
+		if got := released(); got != many {
+			t.Errorf("%d of %d sessions were released after the grace", got, many)
+		}
 	})
 }

@@ -107,6 +107,7 @@ func (k *Manager) OpenStore(path, cluster string) error {
 		return err
 	}
 	k.copies.MarkSaved()
+	k.own.Committed(k.own.Version())
 	s.exists, s.items = found || !fresh, replay.Items
 	if found && fresh && k.own.QueueStats() == (session.QueueStats{}) {
 		_ = s.file.Resume() // otherwise the first commit rewrites the file, and reports what is wrong
@@ -213,7 +214,8 @@ func (s *store) commit(final bool) error {
 		k.mu.Unlock()
 		return nil
 	}
-	h.advance(session.Position{Run: k.run, Version: k.own.Version()})
+	version := k.own.Version()
+	h.advance(session.Position{Run: k.run, Version: version})
 	rewrite := !appendable || !final && s.items > obsoleteItems && s.items > 2*k.copies.Live()+obsoleteItems
 	batch, write := (*session.Batch)(nil), s.file.Append
 	if rewrite {
@@ -229,6 +231,9 @@ func (s *store) commit(final bool) error {
 		return err
 	}
 	s.last = h
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.own.Committed(version)
 	return nil
 }
 

@@ -38,6 +38,7 @@ type owner struct {
 
 	process uint32    // the number of its process when it was last heard
 	seen    time.Time // when it was last up
+	heard   time.Time // when it last replicated to this node
 	overdue bool      // another keeper has waited out the grace
 	adopted bool      // another replica has handed over shards, which may be merges of several runs
 
@@ -85,15 +86,24 @@ func (c *Copies) add(name string, run uint64) *owner {
 	return o
 }
 
-// Meet notes a message from an owner of which there are no copies yet. A node that has just joined may list that owner
-// as long failed, from its seed's outdated records, so the grace starts no earlier than now.
+// Meet notes a message from an owner. A node that has just joined may list that owner as long failed, from its seed's
+// outdated records, so the grace of an owner without copies starts no earlier than now.
 func (c *Copies) Meet(now time.Time, name string, run uint64) {
-	if c.owners[name] != nil {
-		return
+	if o := c.ownerSince(now, name, run); o != nil {
+		o.heard = now
 	}
-	if o := c.add(name, run); o != nil {
+}
+
+// ownerSince returns an owner, or nil if there is no room. The wait for one that this node has not watched starts now.
+func (c *Copies) ownerSince(now time.Time, name string, run uint64) *owner {
+	if o := c.owners[name]; o != nil {
+		return o
+	}
+	o := c.add(name, run)
+	if o != nil {
 		o.seen = now
 	}
+	return o
 }
 
 // Take takes a letter of an owner, whose process has that number, and returns the answer. Disputes has to say what

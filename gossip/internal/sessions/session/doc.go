@@ -17,8 +17,9 @@
 //  4. A revocation, a forwarded copy and a handover are confirmed only once they are saved, and repeated until then. A
 //     revocation expires at the retention, but not within a day. Two deletions need no confirmed save, because the
 //     owner is up and has the shard: see keepSurplus and keepReturned. A failing disk does not delay a handover.
-//  5. A revocation deletes the owner's copy, so it stays on the releasing node until the release is acknowledged or on
-//     a replica. A shard whose handover nobody has confirmed goes back to an owner that returns.
+//  5. A revocation deletes the owner's copy, so it stays on the releasing node until the release is acknowledged, or
+//     both saved and replicated. A node that takes a release from a copy repeats its revocation. A shard whose handover
+//     nobody has confirmed goes back to an owner that returns.
 //
 // # Files
 //

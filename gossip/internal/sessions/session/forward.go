@@ -34,13 +34,9 @@ func (o *owner) wants(run uint64, offered Copy, sender Flags) bool {
 
 // Store takes forwarded copies, and returns the confirmation to send once they are saved; nil if there is no room.
 func (c *Copies) Store(now time.Time, h *Handed, replicas *Placement) *Handed {
-	o := c.owners[h.Owner]
+	o := c.ownerSince(now, h.Owner, h.Run)
 	if o == nil {
-		o = c.add(h.Owner, h.Run)
-		if o == nil {
-			return nil
-		}
-		o.seen = now // this node has not watched the owner, so its own wait starts here
+		return nil
 	}
 	if o.loss != nil {
 		return c.Adopt(now, h, FlagQueue)

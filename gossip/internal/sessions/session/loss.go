@@ -181,13 +181,14 @@ func (c *Copies) inherit(now time.Time, name string, l *loss, ended []Release) {
 	for _, r := range ended {
 		if release := releaseOf(name, r.Session); !l.told[release] {
 			l.told[release] = true
-			c.own.Enqueue(now, r)
+			c.Requeue(now, r)
 		}
 	}
 }
 
-// Adopt takes pages of an owner who is not up, from another keeper, and returns the answer; nil when there is no room. The other one has found that the owner is gone for good.
-// This node may do so much later: after a partition it waits longer with a verdict on who was silent.
+// Adopt takes the shards of an absent owner from a replica that has found it lost. This node may do so much later,
+// because its verdicts wait longer after a partition. It returns the confirmation, or nil if there is no room or the
+// finding is outdated.
 func (c *Copies) Adopt(now time.Time, h *Handed, sender Flags) *Handed {
 	o := c.owners[h.Owner]
 	if o == nil {
@@ -198,7 +199,10 @@ func (c *Copies) Adopt(now time.Time, h *Handed, sender Flags) *Handed {
 	if o.gone.IsZero() {
 		o.gone = now
 	}
-	o.dead, o.overdue = true, o.overdue || sender&FlagQueue != 0 // earlier releases know no grace
+	outdated := c.heardTooLately(now, o)
+	if !outdated {
+		o.dead, o.overdue = true, o.overdue || sender&FlagQueue != 0 // earlier releases know no grace
+	}
 	answer := &Handed{Owner: h.Owner, Run: h.Run}
 	for _, page := range h.Copies {
 		answer.Taken = append(answer.Taken, Taken{Page: page.Page, Version: page.Version})
@@ -222,7 +226,20 @@ func (c *Copies) Adopt(now time.Time, h *Handed, sender Flags) *Handed {
 		delete(l.noted, page.Page)
 		delete(l.has, page.Page)
 	}
+	if outdated {
+		return nil
+	}
 	return answer
+}
+
+// heardTooLately reports whether no node can have waited long enough since this one last heard the owner. A node that
+// says otherwise has missed the owner's return.
+func (c *Copies) heardTooLately(now time.Time, o *owner) bool {
+	wait := c.grace
+	if o.looked && !o.silent {
+		wait = max(wait, restartTime)
+	}
+	return o.loss == nil && now.Sub(o.heard) < wait
 }
 
 // Adopted notes what another keeper has answered.

@@ -106,6 +106,9 @@ func (c *Copies) MarkSaved() {
 	c.unsaved = &unsaved{whole: map[shardOf]bool{}}
 }
 
+// Committed records that the disk has the table up to that version.
+func (t *Table) Committed(version uint64) { t.durable = version }
+
 // Version counts the changes to the table.
 func (t *Table) Version() uint64 { return t.version }
 

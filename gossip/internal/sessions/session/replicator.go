@@ -365,20 +365,14 @@ func (t *Replicator) Stranded(table *Table) (count int) {
 	return count
 }
 
-// lacksLost reports whether a shard has the release of a lost session that no replica has confirmed.
-func (t *Replicator) lacksLost(table *Table, page int) bool {
-	sh := table.shards[page]
-	if sh == nil || len(sh.ended) == 0 {
-		return false
-	}
-	var confirmed uint64
+// confirmed returns the latest version of a shard that any replica has.
+func (t *Replicator) confirmed(page int) (version uint64) {
 	for _, name := range t.keepers.Of(page, t.self) {
 		if k := t.told[name]; k != nil {
-			confirmed = max(confirmed, k.has[page])
+			version = max(version, k.has[page])
 		}
 	}
-	unconfirmed := after(sh.ended, confirmed, func(q *queued) uint64 { return q.version })
-	return slices.ContainsFunc(unconfirmed, func(q *queued) bool { return q.Lost })
+	return version
 }
 
 // Copies counts the pages that as many keepers have as there should be, and the others.

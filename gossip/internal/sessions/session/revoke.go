@@ -27,8 +27,23 @@ const (
 // sendable returns those of up to limit revocations that may leave this node (rule 5).
 func (c *Copies) sendable(revocations map[uint64]bool, limit int, replicas *Replicator) []uint64 {
 	return slices.DeleteFunc(someOf(revocations, limit), func(release uint64) bool {
-		return replicas.lacksLost(c.own, int(release>>50))
+		return c.hasUnsafeRelease(int(release>>50), replicas)
 	})
+}
+
+// hasUnsafeRelease reports whether a shard has the release of a lost session that is not both saved and replicated.
+// Replicas confirm from memory, and disks tend to fill up together.
+func (c *Copies) hasUnsafeRelease(page int, replicas *Replicator) bool {
+	sh := c.own.shards[page]
+	if sh == nil || len(sh.ended) == 0 {
+		return false
+	}
+	safe := replicas.confirmed(page)
+	if c.unsaved != nil {
+		safe = min(safe, c.own.durable)
+	}
+	unsafe := after(sh.ended, safe, func(q *queued) uint64 { return q.version })
+	return slices.ContainsFunc(unsafe, func(q *queued) bool { return q.Lost })
 }
 
 // recheck returns when to call sendable again after an empty result. The pause doubles.
@@ -63,6 +78,14 @@ func (c *Copies) revoke(now time.Time, owner string, sessions []Session) {
 		releases[i] = releaseOf(owner, s)
 	}
 	c.keepRevoked(now, owner, releases)
+}
+
+// Requeue queues a release from a copy. Its revocation may have been lost with the process that queued it (rule 5).
+func (c *Copies) Requeue(now time.Time, r Release) {
+	c.own.Enqueue(now, r)
+	if r.Lost && r.Owner != c.self {
+		c.revoke(now, r.Owner, []Session{r.Session})
+	}
 }
 
 func (c *Copies) keepRevoked(at time.Time, owner string, releases []uint64) {

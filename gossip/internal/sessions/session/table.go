@@ -72,6 +72,7 @@ type Table struct {
 	dirty   []int  // shards that have changed since Dirty was called
 	unsaved []int  // and since the last Batch
 	saved   uint64 // the version of that batch
+	durable uint64 // and of the last one that has reached the disk
 }
 
 // NewTable returns an empty table.
