@@ -120,6 +120,9 @@ func (n *Node) join(ctx, attempt context.Context, lookups *seeds.Lookups, seeds 
 		if len(result.Joined) > 0 && len(n.joins.MembersAt(result.Joined)) == 0 {
 			swim.JoinedThroughBalancer(n.detector)
 		}
+		if len(result.Failed) > 0 || len(result.Joined) < len(seeds) {
+			swim.MissedSeeds(n.detector)
+		}
 		return result, nil
 	}
 	errs := make([]error, len(result.Failed))

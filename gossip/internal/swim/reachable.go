@@ -224,6 +224,9 @@ func familyProblem(d *Detector) error {
 // JoinedThroughBalancer makes healing search the seeds for a while, because they may lead to further members.
 func JoinedThroughBalancer(d *Detector) { d.healer.Balanced() }
 
+// MissedSeeds makes healing search the seeds that are not members for a while.
+func MissedSeeds(d *Detector) { d.healer.MissedSeeds() }
+
 // findBetterAddress moves this node to an address that works, if no setting prevents that. Otherwise it returns what
 // the operator should do.
 func (d *Detector) findBetterAddress(helpers []netip.AddrPort) error {

@@ -105,6 +105,7 @@ type Healer struct {
 	signs          signs     // guarded by mu
 	left, departed time.Time // guarded by mu; when a permanent member last left, and last left or failed
 	balanced       time.Time // guarded by mu; when this node last found members through a load balancer
+	missed         time.Time // guarded by mu; see MissedSeeds
 	// sought has the failed members' addresses that are being tried, and the node found at each.
 	sought map[netip.AddrPort]*encounter // guarded by mu
 }

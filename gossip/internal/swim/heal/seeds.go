@@ -14,12 +14,15 @@ import (
 // A seed without seeds of its own cannot find its cluster after a graceful restart, and a node that is alone may have
 // started before its cluster. So both cases start a search, which asks the seeds far more often than plan.pick does.
 // So does a join through a load balancer, which may have sorted nodes that start together into several groups.
+// So does a join that has missed a seed, which may lead to members that know this node only at an earlier address.
 
 const (
 	// searchFor is for how many intervals the seeds are searched after a member has left. It covers a reboot.
 	searchFor = 600
 	// balancedFor is for how many intervals they are searched after a join through a load balancer.
 	balancedFor = 30
+	// missedFor is for how many they are searched after a join that has missed some.
+	missedFor = 60
 	// searchEvery is the number of intervals between a node's searches, and searchers how many nodes search each time.
 	searchEvery, searchers = 2, 4
 	// searchStreams makes one search in this many use TCP too, unless the node is alone or sampling.
@@ -49,6 +52,14 @@ func (h *Healer) Balanced() {
 	h.Failed()
 }
 
+// MissedSeeds records that this node has joined through only some of its seeds. It does not block.
+func (h *Healer) MissedSeeds() {
+	h.mu.Lock()
+	h.missed = time.Now()
+	h.mu.Unlock()
+	h.Failed()
+}
+
 // sampling reports whether the next connection to a seed may well lead to other members than the last one did.
 func (h *Healer) sampling() bool {
 	h.mu.Lock()
@@ -62,7 +73,8 @@ func (h *Healer) urgency() (searching, missing bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	recent := func(at time.Time) bool { return time.Since(at) < searchFor*h.cfg.Interval }
-	return len(h.seeds) > 0 && (alone || sampling || recent(h.left)), alone || recent(h.departed)
+	unsure := sampling || time.Since(h.missed) < missedFor*h.cfg.Interval
+	return len(h.seeds) > 0 && (alone || unsure || recent(h.left)), alone || recent(h.departed)
 }
 
 // search tries the seeds that are not known to be live members, if it is this node's turn.
