@@ -24,6 +24,7 @@ func (c *Core) rollCall(in RollCall) {
 		if r != nil && r.phase == phaseAccused {
 			r.suspicion.own.answeredRollCall()
 			r.lost = false
+			c.touch(r)
 		}
 		if r != nil && r.missedAt != 0 {
 			c.answersAgain(r)
