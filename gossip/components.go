@@ -67,6 +67,9 @@ func (n *Node) dispatch(l *wire.Letter) {
 
 func (n *Node) memberChanged(change membership.Change) {
 	n.detector.UpdateTombstone(change)
+	if change.Before == membership.Failed && change.Member.State == membership.Alive {
+		n.boards.MemberReturned()
+	}
 	n.events.Append(Event{Change: change})
 	n.viewChanged()
 }

@@ -2,6 +2,7 @@ package gossip_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -200,6 +201,36 @@ func TestChangeDuringAPartitionSpreadsInABusyCluster(t *testing.T) {
 		}
 		if current < 3 { // gossip can miss a node
 			t.Errorf("%d of 4 nodes have the change 6 s after the repair", current)
+		}
+	})
+}
+
+func TestReturningMemberIsNotListedWithItsOldState(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 5, nil)
+		post := func(state gossip.ServiceState) {
+			if err := f.nodes[4].PostService(gossip.Service{Name: "web", Port: 80, State: state}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		post(gossip.ServicePassing)
+		net.Partition(f.host(4))
+		post(gossip.ServiceDraining)
+		net.Heal()
+		const step = 10 * time.Millisecond
+		var outdated [4]time.Duration
+		for range 30 * time.Second / step {
+			time.Sleep(step)
+			for i, n := range f.nodes[:4] {
+				if n.View().Count(membership.Alive) == 5 && n.Services().Of("web")[0].State != gossip.ServiceDraining {
+					outdated[i] += step
+				}
+			}
+		}
+		f.converge()
+		if slices.Max(outdated[:]) > 100*time.Millisecond {
+			t.Errorf("the nodes listed the member as alive and not drained for %v", outdated)
 		}
 	})
 }

@@ -66,17 +66,20 @@ func (k *Replicator) compareDeparted(s *look, view *membership.View) {
 	if len(names) == 0 {
 		return
 	}
-	peer, ok := k.randomPeer()
-	if !ok {
-		return
+	if peer, ok := k.randomPeer(); ok {
+		k.requestListed(s, peer.Name, names)
 	}
+}
+
+// requestListed asks a peer for those of the named members' boards that differ.
+func (k *Replicator) requestListed(s *look, peer string, names []string) {
 	request := &wire.AskBoards{From: k.cfg.Name, Want: wire.WantListed}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, name := range names {
 		request.Have = request.Have.Add(board.HashName(name), k.store.SumOf(name))
 	}
-	s.letters = append(s.letters, letter{peer.Name, request})
+	s.letters = append(s.letters, letter{peer, request})
 }
 
 // Forget drops a departed member's board that may be outdated. Anti-entropy fetches it again if any member has it.

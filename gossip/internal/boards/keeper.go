@@ -295,7 +295,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	if looks != k.looked {
 		k.looked = looks
 		s.changed = k.refreshOwners(view)
-		k.partitioned = k.rejoined(view) || k.partitioned
+		k.fetchRejoined(&s)
 	}
 	k.hurryAfterPartition(now)
 	k.mu.Lock()

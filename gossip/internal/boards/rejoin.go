@@ -1,6 +1,8 @@
 package boards
 
 import (
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"heartbeat/membership"
@@ -14,10 +16,10 @@ const urgentIntervals = 8
 // will not repeat what either side wrote meanwhile. A restarted member gossips its board and requests all others.
 type failedLives map[string]uint32
 
-// rejoined reports whether a failed process has returned since the last call.
-func (k *Replicator) rejoined(view *membership.View) bool {
+// rejoined returns the members whose failed process has returned since the last call.
+func (k *Replicator) rejoined(view *membership.View) []string {
 	if len(k.failed)+view.Count(membership.Failed) == 0 {
-		return false
+		return nil
 	}
 	var failed, returned []string
 	for m := range view.All() {
@@ -27,20 +29,39 @@ func (k *Replicator) rejoined(view *membership.View) bool {
 			returned = append(returned, m.Name)
 		}
 	}
-	before := k.failed
+	before, lives := k.failed, k.node.Lives(returned)
 	k.failed = k.node.Lives(failed)
-	for name, life := range k.node.Lives(returned) {
-		if life == before[name] {
-			return true
-		}
-	}
-	return false
+	return slices.DeleteFunc(returned, func(name string) bool { return lives[name] != before[name] })
 }
+
+// fetchers is about how many nodes ask a member that has rejoined for its board. Anti-entropy takes it to the others.
+const fetchers = 16
+
+// MemberReturned makes a small cluster fetch the boards at once, instead of at the next step. It does not block.
+func (k *Replicator) MemberReturned() {
+	if k.cfg.Nodes() <= fetchers {
+		k.worker.Nudge()
+	}
+}
+
+// fetchRejoined requests the boards of the members that have just rejoined, whose outdated instances are listed again.
+func (k *Replicator) fetchRejoined(s *look) {
+	names := k.rejoined(s.view)
+	if len(names) == 0 {
+		return
+	}
+	k.partitioned = true
+	if rand.N(max(k.cfg.Nodes(), 1)) < fetchers && !k.congested() {
+		k.requestListed(s, names[rand.N(len(names))], names[:min(len(names), maxCompared)])
+	}
+}
+
+func (k *Replicator) congested() bool { return k.cfg.Congested != nil && k.cfg.Congested() }
 
 // hurryAfterPartition keeps a busy cluster, whose gossip never settles, from taking ten seconds for each round of
 // anti-entropy. The rate stays that of a quiet cluster: one exchange per probe interval. Congestion postpones it.
 func (k *Replicator) hurryAfterPartition(now time.Time) {
-	if !k.partitioned || k.cfg.Congested != nil && k.cfg.Congested() {
+	if !k.partitioned || k.congested() {
 		return
 	}
 	k.partitioned = false
