@@ -79,6 +79,19 @@ func (w *world) expect(c check, ok bool, format string, args ...any) {
 	if !ok && w.result.Violations[c] == "" {
 		w.result.Violations[c] = fmt.Sprintf("at %.1f s, %s", w.now(), fmt.Sprintf(format, args...))
 		w.logf("== VIOLATION of %s %s", c, w.result.Violations[c])
+		go w.logJournals()
+	}
+}
+
+// logJournals shows the evidence behind each agent's recent decisions, which its log omits.
+func (w *world) logJournals() {
+	for _, p := range w.running() {
+		for _, e := range p.node.Journal("") {
+			if time.Since(e.At) < 90*time.Second {
+				w.logf("== journal of %s: %.3f %s %v, incarnation %d, by %q: %s",
+					p.host, e.At.Sub(w.began).Seconds(), e.Subject, e.Kind, e.Incarnation, e.By, e.Note)
+			}
+		}
 	}
 }
 

@@ -27,6 +27,8 @@ const (
 	resultFile   = "result.json"
 	// recoveryLimit covers the longest documented wait, that of a restarted node for a majority.
 	recoveryLimit = 720.0
+	// cpuLimit, in seconds, kills a run in which an agent spins. Most runs take one or two.
+	cpuLimit = 60
 )
 
 // world is one run. It needs no locks: the seeded runtime switches goroutines only where they block.
@@ -84,6 +86,7 @@ func TestChild(t *testing.T) {
 	if err := cmp.Or(json.Unmarshal([]byte(text), &w.plan), os.Mkdir("services", 0o700)); err != nil {
 		t.Fatal(err)
 	}
+	must(0, syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: cpuLimit, Max: cpuLimit}))
 	healthcheck.DialTCP = w.dialOwnService
 	synctest.Test(t, func(t *testing.T) {
 		w.run()
