@@ -45,8 +45,11 @@ func (s side) minority() bool {
 	return s.rest().majority() && (s.ofPermanent == 0 || 2*s.permanent < s.ofPermanent)
 }
 
-// mayBeMinority is [View.MayBeMinority]. It costs O(n) while there are suspects.
+// mayBeMinority is [View.MayBeMinority]. A member on probation is in doubt because it never becomes suspect, however
+// silent it is. It costs O(n) while members are suspect or failed.
 func (c *Core) mayBeMinority() bool {
-	unsuspected := func(r *row) bool { return r == c.self || r.phase.counts() && r.fact.state != Suspect }
-	return c.table.counts[Suspect] > 0 && c.withAwaited(c.side(unsuspected)).minority()
+	onProbation := func(r *row) bool { return r.phase == phaseProbation }
+	inDoubt := c.table.counts[Suspect] > 0 || c.table.counts[Failed] > 0 && c.side(onProbation).members > 0
+	certain := func(r *row) bool { return r == c.self || r.phase == phaseAlive }
+	return inDoubt && c.withAwaited(c.side(certain)).minority()
 }

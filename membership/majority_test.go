@@ -1,6 +1,10 @@
 package membership
 
-import "testing"
+import (
+	"net/netip"
+	"testing"
+	"time"
+)
 
 func TestOneSideHasTheMajority(t *testing.T) {
 	const most = 7
@@ -12,6 +16,22 @@ func TestOneSideHasTheMajority(t *testing.T) {
 		}
 		if here >= minPermanent && there <= 1 && !s.majority() {
 			t.Fatalf("%+v has lost the majority with its ephemeral members", s)
+		}
+	}
+}
+
+func TestMajorityThatNeedsADoubtfulMember(t *testing.T) {
+	for second, want := range map[phase]bool{phaseAlive: false, phaseAccused: true, phaseProbation: true} {
+		core, now := newCore(t, Config{Self: "n1"}), epoch.Add(time.Minute)
+		for _, name := range []string{"n1", "n2", "n3"} {
+			core.Step(epoch, Joined{Name: name, Addr: netip.MustParseAddrPort("10.0.0." + name[1:] + ":7946")})
+		}
+		core.Step(now, Tick{})
+		core.Step(now, EngineFailed{Name: "n3"})
+		r := core.table.get("n2")
+		core.become(r, second, *r.fact)
+		if got := core.View(now).MayBeMinority(); got != want {
+			t.Errorf("with one of three members failed and another in phase %v, MayBeMinority is %t", second, got)
 		}
 	}
 }

@@ -84,8 +84,8 @@ func (v *View) Self() Member { return v.self.member(v.epoch) }
 // Condition returns how this node itself was doing.
 func (v *View) Condition() Condition { return v.condition }
 
-// MayBeMinority reports whether there are suspects, and this node would be in a minority if they all failed. A decision
-// that only the majority may take must wait meanwhile.
+// MayBeMinority reports whether there are members that are suspect or on probation, and this node would be in a
+// minority without them. A decision that only the majority may take must wait meanwhile.
 func (v *View) MayBeMinority() bool { return v.doubtful }
 
 // Len returns the number of members in all states, this node included.
