@@ -55,6 +55,7 @@ func (v hostNode) Peers() Peers {
 	}
 	p.Silent = view.Count(membership.Suspect)+view.Count(membership.Failed) > 0
 	p.Doubtful = view.MayBeMinority()
+	p.Accused = map[string]bool{}
 	lostPermanent := false
 	for m := range view.All() {
 		switch {
@@ -67,6 +68,9 @@ func (v hostNode) Peers() Peers {
 		case m.State == membership.Alive, m.State == membership.Suspect, m.Probation: // whoever is on probation runs, and its clients are there
 			if m.Local || v.Understands(m.Addr) {
 				p.Up = append(p.Up, m.Name)
+			}
+			if m.State != membership.Alive {
+				p.Accused[m.Name] = true
 			}
 		default:
 			p.Down[m.Name] = m.Since

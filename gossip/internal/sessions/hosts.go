@@ -11,7 +11,8 @@ import (
 )
 
 // An owner that is down gets time for a restart if its host answers. Silence speaks only for one link, so a replica
-// that gets no answer asks other members to try, until one succeeds or the grace ends.
+// that gets no answer asks other members to try, until one succeeds or the grace ends. Gossip of the owner's
+// return can miss a replica too, so it also asks just before a release, and waits again if the owner is alive there.
 
 const (
 	hostWitnesses = 3 // members asked per round
@@ -40,18 +41,36 @@ func (k *Manager) checkHost(ctx context.Context, name string) {
 
 // askAboutHosts sends the requests that are due, and returns the time of the next ones, or zero.
 func (k *Manager) askAboutHosts(now time.Time) time.Time {
-	silent := k.copies.SilentHosts()
-	if len(silent) == 0 {
+	owners := k.copies.InDoubt(now)
+	if len(owners) == 0 {
 		return time.Time{}
 	}
 	if !now.Before(k.askHostsAt) {
 		k.askHostsAt = now.Add(askHostsEvery)
 		others := slices.DeleteFunc(slices.Clone(k.peers.Up), func(name string) bool { return name == k.self })
 		for _, witness := range random.Some(others, hostWitnesses) {
-			k.out = append(k.out, session.Out{To: witness, Letter: session.Letter{TryHosts: random.Some(silent, maxHosts)}})
+			k.out = append(k.out, session.Out{To: witness, Letter: session.Letter{TryHosts: random.Some(owners, maxHosts)}})
 		}
 	}
 	return k.askHostsAt
+}
+
+// readAboutHosts handles those requests and their answers.
+func (k *Manager) readAboutHosts(now time.Time, from string, l *session.Letter) {
+	var alive []string
+	for _, name := range l.TryHosts[:min(len(l.TryHosts), maxHosts)] {
+		k.tryHost(from, name)
+		if k.keepers.Up(name) && !k.peers.Accused[name] {
+			alive = append(alive, name)
+		}
+	}
+	if len(alive) > 0 {
+		k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Alive: alive}})
+	}
+	k.copies.HostUp(l.HostUp)
+	for _, name := range l.Alive {
+		k.copies.AliveElsewhere(now, name)
+	}
 }
 
 // tryHost tests a member's host for another member, and reports only success. Concurrent requests share one test.

@@ -41,6 +41,7 @@ type Node interface {
 type Peers struct {
 	Version  uint64               // grows with each change
 	Up       []string             // the node itself as well
+	Accused  map[string]bool      // those of Up that are suspect or on probation
 	Down     map[string]time.Time // the others, and since when
 	CutOff   bool                 // the node reaches only a minority
 	Doubtful bool                 // it will if its suspects fail
@@ -373,10 +374,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if l.Deposited != nil {
 		k.copies.Deposited(from, l.Deposited)
 	}
-	for _, name := range l.TryHosts[:min(len(l.TryHosts), maxHosts)] {
-		k.tryHost(from, name)
-	}
-	k.copies.HostUp(l.HostUp)
+	k.readAboutHosts(now, from, l)
 	if l.Told != nil {
 		if answer := k.copies.Releases(from, l.Told); answer != nil {
 			k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Told: answer}})

@@ -462,3 +462,26 @@ func TestOldHandoverDoesNotCutTheGraceShort(t *testing.T) {
 		}
 	})
 }
+
+func TestReplicaThatMissedTheOwnersReturnReleasesNothing(t *testing.T) {
+	for _, hostSilent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := testConfig
+			cfg.Grace = 10 * time.Second
+			c := newClusterWith(3, cfg, "")
+			defer c.end()
+			openMany(t, c.nodes["n3"], many, time.Hour)
+			time.Sleep(3 * time.Second)
+			c.see(func() { c.nodes["n1"].stale, c.off["n3"] = "n3", hostSilent })
+			time.Sleep(2 * time.Minute)
+			if wrong := len(c.released(session.Lost)); wrong != 0 {
+				t.Errorf("%d sessions were released while n2 listed their owner as alive", wrong)
+			}
+			c.kill("n3", true)
+			time.Sleep(time.Minute)
+			if got := len(c.released(session.Lost)); got != many {
+				t.Errorf("%d of %d sessions were released after their owner had died", got, many)
+			}
+		})
+	}
+}

@@ -322,11 +322,28 @@ func (c *Copies) HostSilent(name string) {
 	}
 }
 
-// SilentHosts returns the owners whose sessions would be kept longer if another member reached their host.
-func (c *Copies) SilentHosts() []string {
-	return slices.DeleteFunc(c.Owners(), func(name string) bool {
-		return !c.owners[name].silent || !c.owners[name].awaited() || c.grace >= restartTime
-	})
+// secondOpinion is how long before a release a node asks whether it has missed the owner's return.
+const secondOpinion = 3 * time.Second
+
+// InDoubt returns the owners whose sessions would be kept longer if another member reached their host, and those whose
+// sessions are about to be released.
+func (c *Copies) InDoubt(now time.Time) (names []string) {
+	for _, name := range c.Owners() {
+		o := c.owners[name]
+		hostMatters := o.silent && c.grace < restartTime
+		dueSoon := o.gone.Add(c.patience(o)).Sub(now).Abs() <= secondOpinion
+		if o.awaited() && (hostMatters || dueSoon) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// AliveElsewhere restarts the wait for an owner that another member lists as alive.
+func (c *Copies) AliveElsewhere(now time.Time, name string) {
+	if o := c.owners[name]; o != nil && o.awaited() {
+		o.gone = now
+	}
 }
 
 // HostUp notes that another member has reached a silent host.

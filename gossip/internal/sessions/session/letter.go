@@ -59,6 +59,7 @@ type Letter struct {
 	Stored    *Handed  // the answer
 	Deposit   *Deposit // see deposit.go
 	Deposited *Deposit // the answer
+	Alive     []string // another answer to TryHosts: those that the sender lists as alive
 }
 
 // Flags describe a letter or its sender.
@@ -175,7 +176,7 @@ func (l *Letter) Encode() []byte {
 	// Most letters are a few dozen bytes, so empty fields at the end of the array are left out. Each is one byte, and
 	// b[2] is the low byte of the array's length.
 	for _, empty := range []bool{
-		l.Deposited == nil, l.Deposit == nil,
+		l.Alive == nil, l.Deposited == nil, l.Deposit == nil,
 		l.Stored == nil, l.Forward == nil, l.HostUp == "", l.TryHosts == nil, l.Newer == nil, l.Compare == nil,
 		l.Covered == nil, l.Revoked == nil, l.Revoke == nil, l.RecallRun == 0, l.Behind == nil, l.Deltas == nil,
 	} {
