@@ -294,3 +294,23 @@ func TestEphemeralMembersVanishWithoutAProblem(t *testing.T) {
 		}
 	})
 }
+
+func TestSeedThatAJoinMissedIsTriedAgainSoon(t *testing.T) {
+	for seed := range uint64(4) {
+		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
+			const other = "10.0.0.3:7946"
+			f := newFleet(t, net, 1, nil)
+			f.nodes = append(f.nodes, f.start("n2", "10.0.0.2:7946", false), f.start("n3", other, false))
+			net.Partition(f.host(2))
+			if _, err := f.nodes[1].Join(t.Context(), []string{fleetSeed, other}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Second)
+			net.Heal()
+			took, ok := net.Await(10*time.Second, func() bool { return f.nodes[1].View().Count(membership.Alive) == 3 })
+			if !ok {
+				t.Errorf("the second seed is no member after %v", took)
+			}
+		})
+	}
+}
