@@ -46,6 +46,11 @@ func (t *trips) record(a answer) {
 	if t.late <<= 1; a.late {
 		t.late++
 	}
+	t.setLatest(a)
+}
+
+// setLatest replaces the member's latest answer. The caller holds mu.
+func (t *trips) setLatest(a answer) {
 	t.forget(a.member)
 	t.latest = slices.Insert(t.latest[:min(len(t.latest), maxLatest-1)], 0, a)
 }
@@ -113,8 +118,12 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	i := slices.IndexFunc(t.trips.open, func(p trip) bool { return p.seqNo == seqNo })
 	if i < 0 {
 		p := *t.trips.overdueSlot(seqNo)
+		overdue := p.seqNo == seqNo && p.addr == from
+		if overdue && time.Since(p.sent) < 2*lostAfter*t.cfg.ProbeInterval { // a later ack shows a pause instead
+			t.trips.setLatest(answer{p.member, true})
+		}
 		t.trips.mu.Unlock()
-		if p.seqNo == seqNo && p.addr == from {
+		if overdue {
 			t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
 		}
 		return
