@@ -31,10 +31,14 @@ func (t *Tap) Grace(member string) (grace time.Duration) {
 	return grace
 }
 
-// Slow reports whether this node reads late: the answers of most members are late, and others have accused it.
+// Slow reports whether this node reads late: the answers of most members are late, and others have accused it. Their
+// grace can spare it every accusation, so a lasting delay that would otherwise have caused one counts too.
 func (t *Tap) Slow() bool {
-	return t.trips.slow() && t.trips.mostMembersLate(t.cfg.PeerTable.Holds) &&
-		t.cfg.PeerTable.RefutedWithin(t.cfg.Name, 2*slowMemory*t.cfg.ProbeInterval)
+	if !t.trips.slow() || !t.trips.mostMembersLate(t.cfg.PeerTable.Holds) {
+		return false
+	}
+	accused := t.cfg.PeerTable.RefutedWithin(t.cfg.Name, 2*slowMemory*t.cfg.ProbeInterval)
+	return accused || t.trips.persistentlyLate(t.cfg.ProbeInterval)
 }
 
 // DialProbe opens the connection of a probe. With a grace, the connection is all that prevents an accusation, and the

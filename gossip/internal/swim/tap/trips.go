@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"math"
 	"math/bits"
 	"net/netip"
 	"slices"
@@ -24,9 +25,10 @@ type trip struct {
 // trips times routine pings. memberlist reports neither those that are lost nor those that are answered late.
 type trips struct {
 	mu      sync.Mutex
-	open    []trip  // oldest first
-	overdue [8]trip // the latest that were reported as lost, by sequence number; their acks still show congestion
-	late    uint8   // a bit for each recent answer, set if it came after the probe timeout
+	open    []trip        // oldest first
+	overdue [8]trip       // the latest that were reported as lost, by sequence number; their acks still show congestion
+	late    uint16        // a bit for each recent answer, set if it came after the probe timeout
+	longest time.Duration // the longest round trip since the last timely answer
 
 	// latest has one answer per member, newest first. A single member can fill late: the ring successor gets every
 	// second probe, and a slow member also gets the pings that this node relays.
@@ -42,9 +44,13 @@ type answer struct {
 }
 
 // record notes an answer. The caller holds mu.
-func (t *trips) record(a answer) {
-	if t.late <<= 1; a.late {
+func (t *trips) record(a answer, took time.Duration) {
+	t.late <<= 1
+	if a.late {
 		t.late++
+		t.longest = max(t.longest, took)
+	} else {
+		t.longest = 0
 	}
 	t.setLatest(a)
 }
@@ -69,7 +75,14 @@ const lostAfter = 3
 func (t *trips) slow() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return bits.OnesCount8(t.late&0b11111) >= 3
+	return bits.OnesCount16(t.late&0b11111) >= 3
+}
+
+// persistentlyLate reports whether 16 or more answers in a row were late, and one of them took longer than the limit.
+func (t *trips) persistentlyLate(limit time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.late == math.MaxUint16 && t.longest > limit
 }
 
 // mostMembersLate reports whether over two thirds of the members that answered last were late. A single peer cannot
@@ -137,7 +150,7 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 		return
 	}
 	t.trips.open = slices.Delete(t.trips.open, i, i+1)
-	t.trips.record(answer{p.member, time.Since(p.sent) > t.cfg.ProbeTimeout})
+	t.trips.record(answer{p.member, time.Since(p.sent) > t.cfg.ProbeTimeout}, time.Since(p.sent))
 	t.trips.mu.Unlock()
 	t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
 	t.node.Probed(p.member, time.Since(p.sent), true)
