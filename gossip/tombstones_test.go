@@ -221,6 +221,9 @@ func TestStaleNodeRevivesNoMemberAcrossRestarts(t *testing.T) {
 				}); revived {
 					t.Error("n4 is alive again")
 				}
+				if m, _ := f.nodes[0].View().Member("n4"); name != "after a prune" && m.State != membership.Failed {
+					t.Errorf("n4 is %v, so no record can correct the stale node", m.State)
+				}
 			})
 		})
 	}

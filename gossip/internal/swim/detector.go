@@ -63,6 +63,7 @@ type Detector struct {
 	leaving sync.Mutex
 
 	reconciling atomic.Bool  // a state exchange that the core asked for is in progress
+	verifying   atomic.Bool  // verifyMissed is probing
 	following   sync.Map     // names of the members for which followMove runs
 	joining     atomic.Int32 // calls of Join in progress
 }

@@ -158,6 +158,7 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 	view := sync.OnceValue(d.View)
 	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
 	d.adoptSuspects(state.Suspects)
+	d.verifyMissed(view, state.Records)
 	if len(state.Stable) > 0 && d.newcomer() {
 		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
 	}

@@ -68,7 +68,9 @@ func (d *Detector) adoptSuspects(suspects map[uint32]uint32) {
 		return known || d.table.Holds(m.Name) || suspects[nameHash(m.Name)] == 0
 	})
 	for _, m := range unknown[:min(len(unknown), maxAdopted)] {
-		d.adoptSuspect(m, suspects[nameHash(m.Name)])
+		if !d.restoreFailure(m.Name) {
+			d.adoptSuspect(m, suspects[nameHash(m.Name)])
+		}
 	}
 }
 

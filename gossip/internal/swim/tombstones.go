@@ -57,6 +57,18 @@ func (d *Detector) RestoreDeparture(m membership.Member, life uint32) {
 	d.table.Departed.Add(m.Name, peers.Tombstone{Life: life, Addr: m.Addr, Failed: m.State == membership.Failed, Restored: &m})
 }
 
+// restoreFailure records a silent member as failed if it was before this node restarted, and reports whether it was.
+// The peer that still lists the member needs that record: see verifyMissed.
+func (d *Detector) restoreFailure(name string) bool {
+	m := d.table.Departed.Get(name).Restored
+	if m == nil || m.State != membership.Failed || m.Since.IsZero() {
+		return false
+	}
+	return d.inbox.Offer(membership.Record{
+		Name: name, Addr: m.Addr, Tags: m.Tags, State: membership.Failed, Age: time.Since(m.Since), By: d.cfg.Name,
+	})
+}
+
 func (d *Detector) lifeOf(name string) uint32 { return d.table.Lives([]string{name})[name] }
 
 var errDeparted = errors.New("that process has failed, left or was forced out, and has not answered since")
@@ -151,6 +163,7 @@ func (d *Detector) verifyReturns(others []*memberlist.Node) {
 					d.table.Departed.Revive(m.Name)
 				} else if d.otherProcess(m) {
 					d.table.Departed.NoteSilent(m.Name, d.hooks.Identify(m).Life)
+					d.restoreFailure(m.Name)
 				}
 				done := len(queue) == 0 || time.Since(began) >= d.cfg.ProbeTimeout
 				if done || !d.scheduler.Try(budget.Repair, 1) {

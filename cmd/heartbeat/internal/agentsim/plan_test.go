@@ -33,7 +33,7 @@ func (p *plan) has(workload string) bool { return slices.Contains(p.Workloads, w
 var (
 	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow")
 	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow full slowdisk move wipe lose "+
-		"retire join rotate voters rolling-restart rolling-replace shutdown"), networkFaults...)
+		"retire join rotate voters rolling-restart rolling-replace shutdown missed"), networkFaults...)
 )
 
 const (
@@ -47,6 +47,8 @@ type planner struct {
 	*rand.Rand
 	joined   int
 	diskLost bool // most guarantees allow for only one
+
+	missedUntil float64 // see missFailure
 }
 
 // newPlan enables a random subset of the given kinds of fault.
@@ -143,10 +145,32 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 			p.add(fault{Kind: "restart", At: at + float64(i)*gap, For: p.between(.2, 2), Hosts: []int{h}})
 		}
 		return
+	case "missed":
+		p.missFailure(at, hosts)
+		return
 	case "rolling-replace":
 		return
 	}
 	p.add(f)
+}
+
+// missFailure stops one host while another is absent, and starts an agent just as the absent one returns. Independent
+// faults rarely nest like this.
+func (p *planner) missFailure(at float64, hosts []int) {
+	if at < p.missedUntil {
+		return
+	}
+	absence := p.between(20, 90)
+	p.missedUntil = at + absence
+	p.add(fault{Kind: oneOf(p.Rand, "sleep", "sleep", "pause", "isolate"), At: at, For: absence, Hosts: hosts[:1]})
+	stop := oneOf(p.Rand, "power", "kill", "reboot")
+	p.add(fault{Kind: stop, At: at + p.between(0, 15), For: absence + 35, Hosts: hosts[1:2]})
+	start, down := at+absence+p.between(-.5, 1), p.between(.1, 4)
+	if p.joined < 2 && p.IntN(2) == 0 {
+		p.join(start)
+	} else {
+		p.add(fault{Kind: oneOf(p.Rand, "kill", "restart"), At: start - down, For: down, Hosts: hosts[2:3]})
+	}
 }
 
 func (p *planner) join(at float64) {

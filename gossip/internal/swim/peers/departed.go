@@ -143,12 +143,3 @@ func (b *PeerTable) Unguarded(name string, remembered time.Duration) bool {
 	newer := t.endedAt > 0 && e.aliveAt > t.endedAt
 	return !newer && min(time.Since(t.gone.leftAt), time.Since(t.gone.failedAt)) >= remembered
 }
-
-// Current reports whether the member at that address has been listed without a failure for that long.
-func (b *PeerTable) Current(addr netip.AddrPort, period time.Duration) bool {
-	name := b.NameAt(addr)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	e := b.entries.get(name)
-	return e != nil && e.held() && e.troubles().returned.age(time.Now()) >= period
-}

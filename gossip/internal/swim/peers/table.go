@@ -26,6 +26,7 @@ type PeerTable struct {
 	deniedAt   time.Time // guarded by mu
 	forgotten  int       // guarded by mu; entries that wait for a sweep after Forget
 	reborn     uint64    // guarded by mu; counts changes of any member's life
+	arrivals   arrivals  // guarded by mu
 	byAddr     []*entry  // guarded by mu; the other members that are held, sorted by address
 	plain      int       // guarded by mu; those of them that are plain memberlists and not in doubt
 	vouches              // has a lock of its own, which is taken last
@@ -153,6 +154,9 @@ func (b *PeerTable) Live(name string, life uint32) {
 	if e := b.entries.get(name); e != nil && e.life != life {
 		e.life = life
 		b.reborn++
+		if now := time.Now(); e.troubles().returned.age(now) > time.Second { // a return has its own stamp
+			b.arrivals.add(name, now)
+		}
 	}
 }
 

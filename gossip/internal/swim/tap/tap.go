@@ -296,7 +296,8 @@ func (t *Tap) doctorAt(s wire.Seen, inbound bool) (netip.AddrPort, bool) {
 const queueLasts = 50
 
 // senderHasChecked reports whether an inbound alive message for a failed member counts as that member's answer. Nodes
-// gossip a return only after a ping, but one that is just returning itself may have queued the message long ago.
+// gossip a return only after a ping, but one that is just returning itself may have queued the message long ago. A
+// process that has just started repeats whatever its seed lists.
 func (t *Tap) senderHasChecked(s wire.Seen) bool {
 	udp, ok := t.from.(*net.UDPAddr)
 	if !ok {
