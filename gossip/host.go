@@ -26,7 +26,10 @@ func (h componentHost) Name() string            { return h.n.cfg.Name }
 func (h componentHost) Logger() zerolog.Logger  { return h.n.cfg.Logger }
 func (h componentHost) About() []byte           { return h.n.about() }
 func (h componentHost) Slots() *boards.Snapshot { return h.n.boards.Snapshot() }
-func (h componentHost) Incomplete() bool        { return h.n.boards.Incomplete() || h.n.awaitsCluster() }
+
+func (h componentHost) Incomplete() bool {
+	return h.n.boards.Incomplete() || h.n.awaitsCluster() || h.SeedsDisagree()
+}
 
 func (h componentHost) Post(key string, kind uint8, body []byte) error {
 	if body == nil {

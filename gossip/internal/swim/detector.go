@@ -37,6 +37,7 @@ type Detector struct {
 	merge   lastMerge
 	skipped atomic.Pointer[[]*memberlist.Node] // see noteSkipped
 	tie     atomic.Pointer[tie]                // see breakTie
+	doubted atomic.Pointer[[]string]           // see SeedsDisagree
 
 	scheduler *budget.Scheduler
 	inbox     *inbox

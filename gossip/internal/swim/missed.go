@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -15,8 +16,11 @@ import (
 // reach that member only after minutes, and the other nodes no longer testify. So a peer's record starts a probe, and
 // counts as the confirmations that shorten memberlist's suspicion. Rule 9 then applies as to any report.
 
-// settledAfter is the age, in probe intervals, at which gossip about a verdict has ended.
-const settledAfter = 10
+// These are in probe intervals.
+const (
+	settledAfter = 10 // the age at which gossip about a verdict has ended
+	doubtFor     = 15 // the uptime at which SeedsDisagree ends
+)
 
 // verifyMissed probes the members that this node lists and the records have as gone. It does not block.
 func (d *Detector) verifyMissed(view func() *membership.View, records []wire.Record) {
@@ -33,6 +37,9 @@ func (d *Detector) verifyMissed(view func() *membership.View, records []wire.Rec
 		return
 	}
 	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	if d.Joining() && time.Since(d.started) < doubtFor*d.cfg.ProbeInterval {
+		d.doubted.Store(&names)
+	}
 	d.Go(func(context.Context) {
 		defer d.verifying.Store(false)
 		for _, name := range names {
@@ -42,11 +49,31 @@ func (d *Detector) verifyMissed(view func() *membership.View, records []wire.Rec
 			}
 			// After a partition, the peer has all of this side as failed. One answer shows that.
 			if d.Congested() || d.Probe(m) {
+				d.doubted.Store(nil)
 				return
 			}
 			d.Go(func(ctx context.Context) { d.reportUnlessRefuted(ctx, m) })
 		}
 	})
+}
+
+// SeedsDisagree reports whether this node has just started, and still lists a silent member that one of its seeds has
+// as gone.
+func (d *Detector) SeedsDisagree() bool {
+	names := d.doubted.Load()
+	if names == nil {
+		return false
+	}
+	view := d.View()
+	undecided := slices.ContainsFunc(*names, func(name string) bool {
+		m, _ := view.Member(name)
+		return listed(m)
+	})
+	if undecided && time.Since(d.started) < doubtFor*d.cfg.ProbeInterval {
+		return true
+	}
+	d.doubted.CompareAndSwap(names, nil)
+	return false
 }
 
 func listed(m membership.Member) bool {
