@@ -172,6 +172,39 @@ func TestReusedAddressIsNotListed(t *testing.T) {
 	})
 }
 
+func TestLateNodeAgreesAboutInstancesWithoutAnAgent(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, nil)
+		port, _ := server(t, nodes...)
+		for _, n := range nodes[2:] {
+			post(t, n, Service{Name: "web", Port: port, State: ServicePassing})
+		}
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n3 passing+ n4 passing+ ") })
+		successor := quick("billing")
+		successor.Port = int(nodes[3].detector.Address().Port())
+		nodes[2].Close()
+		nodes[3].Close()
+		stranger := start(t, successor)
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ n4 unwatched+ ") })
+		if _, err := stranger.Join(t.Context(), seedOf(nodes[0])); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		stranger.Close() // only the nodes that saw it know that the address of n4 was reused
+		time.Sleep(2 * time.Minute)
+		late := start(t, quick("late"))
+		if _, err := late.Join(t.Context(), seedOf(nodes[0])); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		for _, n := range []*Node{nodes[0], late} {
+			if err := wantServices(n, "web", "n3 unwatched+ n4 lost "); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
 // A node that joins during the outage has not seen which instances served, and must still agree.
 func TestFailOpenCoversOnlyInstancesThatServed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {

@@ -23,12 +23,16 @@ func Component(h component.Host, kind uint8, networks []netip.Prefix, publish fu
 	return component.Component{
 		Name: Name, API: k, Problems: k.problems,
 		Topic: wire.AboutServices,
-		OnMessage: func(from string, hints []byte) {
-			if string(hints) == cutNotice {
+		OnMessage: func(from string, message []byte) {
+			switch {
+			case string(message) == cutNotice:
 				k.verifyNotice(from)
 				return
+			case isReference(message):
+				k.references.receive(from, message)
+			default:
+				k.asks.hint(message, h.Known())
 			}
-			k.asks.hint(hints, h.Known())
 			k.worker.Nudge()
 		},
 		OnState: func() {

@@ -61,6 +61,13 @@ func (k *Catalog) sendHints(now time.Time) {
 	if hints == nil {
 		return
 	}
+	for _, name := range random.Some(k.peers(), hintFanout) {
+		k.node.Unicast(name, wire.AboutServices, hints)
+	}
+}
+
+// peers returns the other agents that are alive.
+func (k *Catalog) peers() []string {
 	k.mu.Lock()
 	members := k.residents
 	k.mu.Unlock()
@@ -70,7 +77,5 @@ func (k *Catalog) sendHints(now time.Time) {
 			peers = append(peers, m.name)
 		}
 	}
-	for _, name := range random.Some(peers, hintFanout) {
-		k.node.Unicast(name, wire.AboutServices, hints)
-	}
+	return peers
 }

@@ -44,13 +44,14 @@ type Catalog struct {
 	sweeper sweeper
 
 	handshakes handshakes
+	references references
 	networks   []netip.Prefix
 
 	mu        sync.Mutex                    // held while the node is asked for its view
 	slots     *boards.Snapshot              // guarded by mu, as all below: that of which the list is made
 	version   uint64                        // of the view of which it is made
 	members   map[string]*membership.Member // looked up in a view of that version, without their tags; nil: not known there
-	answers   int                           // how many answers had changed by then
+	answers   int                           // how many answers and references had changed by then
 	shown     *Seen
 	syncing   bool      // the gossiped state was incomplete then
 	probedBy  time.Time // when a node that has just joined stops waiting for its first probes
@@ -85,8 +86,9 @@ func (k *Catalog) step(ctx context.Context) (pause time.Duration, idle bool) {
 	list := k.Now()
 	k.ask(time.Now())
 	k.followRoutes()
+	k.exchangeReferences(list.List, time.Now())
 	wait.For(ctx, min(10*time.Since(began), time.Second)) // so that a storm of changes does not take a whole core
-	if len(list.Ask) > 0 {
+	if len(list.Ask) > 0 || list.Unreferenced {
 		wait.For(ctx, askTick/5) // results that arrive together make one new list
 		return askTick * 4 / 5, false
 	}
@@ -100,7 +102,7 @@ func (k *Catalog) step(ctx context.Context) (pause time.Duration, idle bool) {
 func (k *Catalog) Now() *Seen {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	view, slots, answers := k.node.View(), k.node.Slots(), k.asks.turns()
+	view, slots, answers := k.node.View(), k.node.Slots(), k.asks.turns()+k.references.changes()
 	before, incomplete := k.shown, k.node.Incomplete()
 	now := time.Now()
 	fresh := before.Expires.IsZero() || now.Before(before.Expires)
@@ -116,6 +118,7 @@ func (k *Catalog) Now() *Seen {
 	next := &Seen{Incomplete: incomplete, Frozen: before.Frozen, Changes: view.Changes(), List: service.Find(service.Facts{
 		Before: before.List, Residents: k.residents.byIP, Networks: k.networks, Newcomer: incomplete || before.Incomplete,
 		Now: now, Condition: view.Condition(), Member: k.memberLocked(view), Slots: k.readLocked(slots), Answer: k.asks.answer,
+		Referenced: k.references.has,
 	})}
 	k.awaitFirstProbes(next, now)
 	switch cutOff := service.CutOff(view.Condition()); {
@@ -143,7 +146,7 @@ func (k *Catalog) awaitFirstProbes(next *Seen, now time.Time) {
 		k.probedBy = now.Add(askTick + askPrompt)
 	}
 	k.syncing = next.Incomplete
-	if !next.Undecided || !now.Before(k.probedBy) {
+	if !next.Undecided && !next.Unreferenced || !now.Before(k.probedBy) {
 		return
 	}
 	next.Incomplete = true

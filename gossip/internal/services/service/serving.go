@@ -64,6 +64,9 @@ type Facts struct {
 	Before    *List                     // the previous result; nil: none
 	Residents map[netip.Addr][]Resident // the members that are up
 	Networks  []netip.Prefix            // where instances may be probed, besides their member's address
+
+	// Referenced reports whether another member has said that the instance still serves without its agent. It may be nil.
+	Referenced func(*Instance) bool
 }
 
 // Instance is one instance of a service as this node sees it. What it points to is never changed.
@@ -84,6 +87,7 @@ type Instance struct {
 	hostDown  bool      // probes outweigh the state of its member: see alarm
 	unproven  bool      // its member was not alive when this node learned of it, and no probe has succeeded since
 	abandoned bool      // only its own agent can bring it back
+	inquiry   time.Time // until when a reference can end abandoned
 	takenBy   string    // the member that has its address now
 }
 
@@ -93,6 +97,9 @@ const restart = 30 * time.Second
 // abandonAfter is how long a lost instance can come back by accepting connections. After that, the listener is more
 // likely another host that has been given the address.
 const abandonAfter = time.Minute
+
+// inquireFor is how long a node accepts references for an instance whose member was long gone when it learned of it.
+const inquireFor = 3 * time.Second
 
 // List says who serves. It is never changed.
 type List struct {
@@ -104,6 +111,8 @@ type List struct {
 	Expires time.Time
 	// Undecided means that an instance is omitted only because its first probe has not ended.
 	Undecided bool
+	// Unreferenced means that an instance is omitted unless Facts.Referenced soon reports it.
+	Unreferenced bool
 
 	outages map[string]time.Time // when each service last had a healthy instance
 	alarm   alarm
@@ -137,6 +146,7 @@ func Find(f Facts) *List {
 				}
 			}
 			i.remember(before, &f)
+			l.inquire(i, &f)
 			if i.takenBy == "" {
 				i.takenBy = i.successor(&f, claims)
 			}
@@ -205,9 +215,25 @@ func (i *Instance) remember(before *Instance, f *Facts) {
 	case !gone(m):
 	case before == nil: // this node cannot know what has happened at the address since
 		i.abandoned = now.Sub(m.Since) >= abandonAfter
+		if i.abandoned && i.Body.State.Serves() && !m.ForcedOut {
+			i.inquiry = now.Add(inquireFor)
+		}
 	default:
+		i.inquiry = before.inquiry
 		i.lost, i.takenBy, i.answer = before.lost, before.takenBy, before.answer
 		i.abandoned = before.abandoned || !i.lost.IsZero() && now.Sub(i.lost) >= abandonAfter
+	}
+}
+
+// inquire applies a reference, or notes that the instance needs one. This node's own probe must still succeed.
+func (l *List) inquire(i *Instance, f *Facts) {
+	switch {
+	case f.Referenced == nil || !f.Now.Before(i.inquiry):
+	case f.Referenced(i):
+		i.abandoned, i.inquiry = false, time.Time{}
+	default:
+		l.Unreferenced = true
+		l.expire(i.inquiry)
 	}
 }
 
