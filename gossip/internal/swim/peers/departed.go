@@ -143,3 +143,19 @@ func (b *PeerTable) Unguarded(name string, remembered time.Duration) bool {
 	newer := t.endedAt > 0 && e.aliveAt > t.endedAt
 	return !newer && min(time.Since(t.gone.leftAt), time.Since(t.gone.failedAt)) >= remembered
 }
+
+// Current reports whether the process at that address has been listed without a failure for that long.
+func (b *PeerTable) Current(addr netip.AddrPort, period time.Duration) bool {
+	name, now := b.NameAt(addr), time.Now()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.entries.get(name)
+	if e == nil || !e.held() {
+		return false
+	}
+	t := e.troubles()
+	if t.suspected || e.doubted || t.refuted.age(now) < time.Second {
+		return false // it may have restarted, and memberlist has yet to report the new process
+	}
+	return t.returned.age(now) >= period && !b.arrivals.within(name, period, now)
+}

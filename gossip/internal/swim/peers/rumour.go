@@ -142,6 +142,9 @@ func (b *PeerTable) Dead(name string, incarnation uint32, leaves bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries.get(name)
+	if held := e != nil && e.held(); !held && !leaves { // it can join while this message waits in memberlist's queue
+		b.earlyDead.add(name, time.Now())
+	}
 	if e == nil || !e.concerns(incarnation) {
 		return e != nil
 	}

@@ -26,10 +26,12 @@ type PeerTable struct {
 	deniedAt   time.Time // guarded by mu
 	forgotten  int       // guarded by mu; entries that wait for a sweep after Forget
 	reborn     uint64    // guarded by mu; counts changes of any member's life
-	arrivals   arrivals  // guarded by mu
 	byAddr     []*entry  // guarded by mu; the other members that are held, sorted by address
 	plain      int       // guarded by mu; those of them that are plain memberlists and not in doubt
 	vouches              // has a lock of its own, which is taken last
+
+	arrivals  recentNames // guarded by mu; members with a new process
+	earlyDead recentNames // guarded by mu; declared failed while they were not held
 }
 
 // NewPeerTable returns an empty table for up to limit members. linger returns how long memberlist may keep a member
@@ -281,6 +283,8 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 		return membership.Failed, t.endedAt
 	case !was.left && was.refuted.age(now) < handoffTime:
 		return membership.Failed, was.refutedAt
+	case !was.left && b.earlyDead.within(name, handoffTime, now):
+		return membership.Failed, t.endedAt
 	}
 	return membership.Left, was.deadAt
 }

@@ -259,3 +259,22 @@ func TestVouchedAddressesAreBounded(t *testing.T) {
 		t.Error("the newest is not believed")
 	}
 }
+
+// memberlist handles alive messages and state exchanges ahead of the dead messages in its queue.
+func TestFailureThatAJoinOvertakesIsNoLeave(t *testing.T) {
+	for _, admitted := range []bool{false, true} {
+		b := NewPeerTable(4, lingerOf(time.Minute))
+		if admitted {
+			b.Admit("a", time.Now())
+		}
+		for range 100 {
+			b.Dead("a", 3, false)
+		}
+		for name, want := range map[string]membership.State{"a": membership.Failed, "b": membership.Left} {
+			b.Joined(name, bookAddr)
+			if why, _ := b.Gone(name, time.Now()); why != want {
+				t.Errorf("admitted %t: %s is %v, want %v", admitted, name, why, want)
+			}
+		}
+	}
+}
