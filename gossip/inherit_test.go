@@ -234,3 +234,29 @@ func TestReturningMemberIsNotListedWithItsOldState(t *testing.T) {
 		}
 	})
 }
+
+func TestReturningMemberBringsItsDeadNeighborsState(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 7, nil)
+		post := func(name string) {
+			if err := f.nodes[6].PostService(gossip.Service{Name: name, Port: 80, State: gossip.ServicePassing}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Second)
+		}
+		post("web")
+		net.Partition(f.host(5), f.host(6))
+		time.Sleep(90 * time.Second)
+		post("db")
+		f.powerOff(6)
+		time.Sleep(time.Minute)
+		net.Heal()
+		f.converge()
+		time.Sleep(100 * time.Millisecond)
+		for _, n := range f.nodes {
+			if n.Services().Of("db") == nil {
+				t.Errorf("%s lacks the last state of the dead member", n.Self().Name)
+			}
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -52,7 +53,9 @@ func (k *Replicator) fetchRejoined(s *look) {
 	}
 	k.partitioned = true
 	if rand.N(max(k.cfg.Nodes(), 1)) < fetchers && !k.congested() {
-		k.requestListed(s, names[rand.N(len(names))], names[:min(len(names), maxCompared)])
+		peer := names[rand.N(len(names))]
+		names = slices.AppendSeq(names, maps.Keys(k.failed)) // they may have been on its side
+		k.requestListed(s, peer, names[:min(len(names), maxCompared)])
 	}
 }
 
