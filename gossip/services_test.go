@@ -172,6 +172,33 @@ func TestReusedAddressIsNotListed(t *testing.T) {
 	})
 }
 
+func TestReplacementDoesNotInheritInstances(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 4, nil)
+		port, stop := server(t, nodes...)
+		post(t, nodes[3], Service{Name: "web", Port: port, State: ServicePassing})
+		eventually(t, func() error { return wantServices(nodes[0], "web", "n4 passing+ ") })
+		replacement := quick("n4")
+		replacement.Port = int(nodes[3].detector.Address().Port())
+		stop()
+		nodes[3].Close()
+		time.Sleep(10 * time.Second)
+		nodes[3] = start(t, replacement)
+		go nodes[3].Join(t.Context(), seedOf(nodes[0]))
+		for range 2000 {
+			time.Sleep(time.Millisecond)
+			for _, n := range nodes {
+				if web := n.Services().Of("web"); len(web) > 0 && web[0].Serving {
+					t.Fatalf("%s lists the predecessor's instance as %v", n.cfg.Name, web[0].State)
+				}
+			}
+		}
+		if alive := nodes[0].View().Count(membership.Alive); alive != 4 {
+			t.Errorf("only %d members are alive", alive)
+		}
+	})
+}
+
 func TestLateNodeAgreesAboutInstancesWithoutAnAgent(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		nodes := cluster(t, 4, nil)
@@ -184,8 +211,8 @@ func TestLateNodeAgreesAboutInstancesWithoutAnAgent(t *testing.T) {
 		successor.Port = int(nodes[3].detector.Address().Port())
 		nodes[2].Close()
 		nodes[3].Close()
-		stranger := start(t, successor)
 		eventually(t, func() error { return wantServices(nodes[0], "web", "n3 unwatched+ n4 unwatched+ ") })
+		stranger := start(t, successor)
 		if _, err := stranger.Join(t.Context(), seedOf(nodes[0])); err != nil {
 			t.Fatal(err)
 		}

@@ -115,9 +115,10 @@ func (k *Catalog) Now() *Seen {
 	if slots.Len() > 1 { // else no other member has instances
 		k.residents = k.residents.update(view, now)
 	}
+	member := k.memberLocked(view)
 	next := &Seen{Incomplete: incomplete, Frozen: before.Frozen, Changes: view.Changes(), List: service.Find(service.Facts{
 		Before: before.List, Residents: k.residents.byIP, Networks: k.networks, Newcomer: incomplete || before.Incomplete,
-		Now: now, Condition: view.Condition(), Member: k.memberLocked(view), Slots: k.readLocked(slots), Answer: k.asks.answer,
+		Now: now, Condition: view.Condition(), Member: member, Slots: k.readLocked(slots, member), Answer: k.asks.answer,
 		Referenced: k.references.has,
 	})}
 	k.awaitFirstProbes(next, now)
@@ -171,7 +172,7 @@ func (k *Catalog) memberLocked(view *membership.View) func(name string) *members
 }
 
 // readLocked yields what the boards say of services. What was read before is not read again.
-func (k *Catalog) readLocked(slots *boards.Snapshot) iter.Seq[service.Slot] {
+func (k *Catalog) readLocked(slots *boards.Snapshot, member func(string) *membership.Member) iter.Seq[service.Slot] {
 	return func(yield func(service.Slot) bool) {
 		before := k.read
 		k.read = make([]readBoard, 0, slots.Len())
@@ -187,13 +188,25 @@ func (k *Catalog) readLocked(slots *boards.Snapshot) iter.Seq[service.Slot] {
 				read = k.readAgain(read, shown)
 			}
 			k.read = append(k.read, read)
+			outdated := len(read.slots) > 0 && k.justRestarted(member(owner), shown)
 			for _, slot := range read.slots {
+				slot.Old = slot.Old || outdated
 				if !yield(slot) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// justRestarted reports whether the member has returned as another process, which its board does not show yet.
+func (k *Catalog) justRestarted(m *membership.Member, shown []board.Shown) bool {
+	const boardLag = 5 * time.Second // at most
+	if m == nil || !m.Since.After(m.FirstSeen) || time.Since(m.Since) > boardLag {
+		return false
+	}
+	life := k.node.Lives([]string{m.Name})[m.Name]
+	return life != 0 && slices.ContainsFunc(shown, func(s board.Shown) bool { return s.Life != 0 && s.Life != life })
 }
 
 // is says whether that was read.

@@ -276,6 +276,8 @@ func (s *Store) Owners() []string {
 type Shown struct {
 	Slot
 	Old bool // written by an earlier run of the member
+	// Life is the process that wrote a slot that is not Old, or 0. Old follows a restart only at the next Refresh.
+	Life uint32
 }
 
 // Show returns the slots of a member that are not empty, by number. Those of the run before are among them while the present one is not whole, but for those
@@ -306,7 +308,7 @@ func (e *entry) show() []Shown {
 	for _, slot := range e.Slots {
 		used[slot.Number] = true
 		if slot.Kind != 0 {
-			shown = append(shown, Shown{Slot: slot, Old: old})
+			shown = append(shown, Shown{Slot: slot, Old: old, Life: uint32(e.Run)})
 		}
 	}
 	for _, slot := range e.former.Slots {

@@ -85,7 +85,7 @@ type Instance struct {
 	lost      time.Time // since when it is lost while its member is gone
 	seenLost  time.Time // when this node saw it become lost; zero if it did not see that
 	hostDown  bool      // probes outweigh the state of its member: see alarm
-	unproven  bool      // its member was not alive when this node learned of it, and no probe has succeeded since
+	unproven  bool      // no running agent has vouched for it here, and no probe has succeeded
 	abandoned bool      // only its own agent can bring it back
 	inquiry   time.Time // until when a reference can end abandoned
 	takenBy   string    // the member that has its address now
@@ -200,6 +200,8 @@ func (l *List) expire(at time.Time) {
 func (i *Instance) remember(before *Instance, f *Facts) {
 	m, now := i.Member, f.Now
 	if m.State == membership.Alive || m.Local {
+		// The new process may be on another host, which does not run the instances of the old one.
+		i.unproven = i.old && (before == nil || before.State == Lost)
 		return
 	}
 	i.doubted = m.Since
@@ -261,7 +263,7 @@ func (i *Instance) target(networks []netip.Prefix) (Target, bool) {
 	allowed := addr.Addr() == m.Addr.Addr().Unmap() ||
 		slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(addr.Addr()) })
 	ok := allowed && addr.IsValid() && i.Port != 0 && !i.UDP && i.Body.State.Serves() &&
-		!m.Local && !m.ForcedOut && !i.abandoned && i.takenBy == ""
+		(!m.Local || i.old) && !m.ForcedOut && !i.abandoned && i.takenBy == ""
 	trusted := m.State == membership.Alive && !i.old
 	return Target{Probe: Probe{addr, m.Addr}, Member: m.Name, Trusted: trusted, Gone: gone(m)}, ok
 }

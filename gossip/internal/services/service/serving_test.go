@@ -287,7 +287,7 @@ func TestWhoseReportIsTrusted(t *testing.T) {
 		{"alive", membership.Connected, place{state: membership.Alive, answer: Silent}, Passing, false},
 		{"restarted", membership.Connected, place{state: membership.Alive, old: true}, Unwatched, true},
 		{"restarted, port closed", membership.Connected, place{state: membership.Alive, old: true, answer: Silent}, Lost, true},
-		{"this node restarted", membership.Connected, place{state: membership.Alive, old: true, local: true}, Passing, false},
+		{"this node restarted", membership.Connected, place{state: membership.Alive, old: true, local: true}, Passing, true},
 		{"suspect", membership.Connected, place{state: membership.Suspect, answer: Silent}, Passing, true},
 		{"suspect, from a minority", membership.Minority, place{state: membership.Suspect}, Unwatched, true},
 		{"alive, from a minority", membership.Minority, place{state: membership.Alive}, Passing, true},
