@@ -4,6 +4,7 @@ package agentsim
 
 import (
 	"context"
+	"time"
 
 	"heartbeat/membership"
 )
@@ -47,7 +48,10 @@ func (w members) observe() {
 			if w.now()-h.lastAlive > detectionLimit && p.host.steady(detectionLimit) {
 				m, known := p.member(h)
 				gone := !known || m.State == membership.Failed || m.State == membership.Left
-				w.expect(crashSeen, gone, "%s lists %s as %v, which stopped at %.1f", p.host, h, m.State, h.lastAlive)
+				// A node that was alone can first hear of the member from a host that slept through the crash.
+				justHeardOf := time.Since(m.FirstSeen).Seconds() < detectionLimit
+				w.expect(crashSeen, gone || justHeardOf,
+					"%s lists %s as %v, which stopped at %.1f", p.host, h, m.State, h.lastAlive)
 			}
 		}
 	}
