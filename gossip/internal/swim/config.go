@@ -110,9 +110,13 @@ type Seeds interface {
 // longestSuspicion bounds memberlist's suspicion timeout in a cluster of that size: SuspicionMaxTimeoutMult *
 // SuspicionMult * max(1, log10(N)) * ProbeInterval (Lifeguard, section IV.B), plus one probe interval of slack.
 func (c Config) longestSuspicion(members int) time.Duration {
+	return time.Duration(c.SuspicionMaxTimeoutMult)*c.shortestSuspicion(members) + c.ProbeInterval
+}
+
+// shortestSuspicion is that timeout once other members have confirmed the suspicion.
+func (c Config) shortestSuspicion(members int) time.Duration {
 	scale := max(1, math.Log10(float64(members)))
-	shortest := float64(c.SuspicionMult) * scale * float64(c.ProbeInterval)
-	return time.Duration(float64(c.SuspicionMaxTimeoutMult)*shortest) + c.ProbeInterval
+	return time.Duration(float64(c.SuspicionMult) * scale * float64(c.ProbeInterval))
 }
 
 // deadRetention bounds how long memberlist keeps a dead member in a cluster of that size. It removes dead members after

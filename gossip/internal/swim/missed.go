@@ -2,7 +2,6 @@ package swim
 
 import (
 	"context"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -96,8 +95,7 @@ func (d *Detector) mayHaveMissed(view *membership.View, r wire.Record) bool {
 
 // reportUnlessRefuted waits for the probe's accusation and memberlist's shortest suspicion timeout.
 func (d *Detector) reportUnlessRefuted(ctx context.Context, probed membership.Member) {
-	scale := max(1, math.Log10(float64(d.Held())))
-	timeout := time.Duration(scale * float64(d.cfg.SuspicionMult) * float64(d.cfg.ProbeInterval))
+	timeout := d.cfg.shortestSuspicion(d.Held())
 	if !wait.For(ctx, d.cfg.ProbeInterval) {
 		return
 	}
