@@ -103,3 +103,19 @@ func TestAddressProblemIsKeptUntilItEnds(t *testing.T) {
 	}
 	eventually(t, "the problem is cleared", func() bool { return d.AddressProblem() == "" })
 }
+
+func TestSeedsSuspectStaysFailedAfterARestart(t *testing.T) {
+	d, dead := startDetector(t, "n0"), startDetector(t, "n1")
+	entry := *dead.list.LocalNode()
+	entry.State = memberlist.StateSuspect
+	saved := membership.Member{Name: "n1", Addr: dead.Address(), State: membership.Failed, Since: time.Now().Add(-time.Minute)}
+	if err := dead.Close(); err != nil {
+		t.Fatal(err)
+	}
+	d.RestoreDeparture(saved, 0)
+	d.noteSkipped([]*memberlist.Node{&entry})
+	d.adoptSuspects(map[uint32]uint32{nameHash("n1"): 1})
+	if m, _ := d.View().Member("n1"); m.State != membership.Failed {
+		t.Errorf("n1 is %v, want failed", m.State)
+	}
+}
