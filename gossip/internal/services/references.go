@@ -109,7 +109,11 @@ func (k *Catalog) giveReferences(list *service.List, requesters []string) {
 		return
 	}
 	response = append(response, referenceMark)
+	needsStream := len(response)/8 > maxHints
 	for _, name := range requesters {
+		if needsStream && !k.node.MayConnect() {
+			return // they ask other members too
+		}
 		k.node.Unicast(name, wire.AboutServices, response)
 	}
 }
