@@ -5,7 +5,8 @@
 //   - table.go is the replicated state machine. It uses no clock.
 //   - record.go adds job runs and the eligible set to it, and seal.go keeps earlier releases away from them.
 //   - schedule.go refuses runs that are too early or too old.
-//   - voter.go replicates the table, and store.go persists it. pace.go sets Raft's tick.
+//   - voter.go replicates the table, and store.go persists it. pace.go sets Raft's tick. logsize.go bounds
+//     its log.
 //   - grant.go decides which candidate gets a lead and when, and list.go and history.go report on that.
 //   - forward.go, slowdisk.go and slowcommit.go keep one bad link or disk from stalling renewals.
 //   - holder.go is the candidate's and leader's side. fence.go tracks the leaders that must be fenced.

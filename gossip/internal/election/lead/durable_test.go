@@ -1,16 +1,19 @@
 package lead
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
 
-// quorum is a group of voters on a perfect network.
+// quorum is a group of voters on a network without delay.
 type quorum struct {
 	t      *testing.T
 	now    time.Duration
 	voters map[string]*Voter
 	disks  map[string][]byte
+
+	maxMessage int // larger Raft messages are lost; 0: none is
 }
 
 func newQuorum(t *testing.T, members ...Member) *quorum {
@@ -33,15 +36,24 @@ func (q *quorum) until(what string, done func() bool) {
 		}
 		for name, v := range q.voters {
 			v.Tick()
-			out, err := v.Work(q.now, func(state []byte) error { q.disks[name] = state; return nil })
+			out, err := v.Work(q.now, func(state []byte) error { return q.save(name, state) })
 			noError(q.t, err)
 			for _, o := range out {
-				if to := q.voters[o.To]; to != nil && o.Letter.Raft != nil {
+				lost := q.maxMessage > 0 && len(o.Letter.Raft) > q.maxMessage
+				if to := q.voters[o.To]; to != nil && o.Letter.Raft != nil && !lost {
 					noError(q.t, to.Hear(name, &o.Letter))
 				}
 			}
 		}
 	}
+}
+
+func (q *quorum) save(name string, state []byte) error {
+	if len(state) > storeHalf-storeHeader {
+		return fmt.Errorf("the state of %s has %d bytes, more than its file holds", name, len(state))
+	}
+	q.disks[name] = state
+	return nil
 }
 
 // Voters that are bootstrapped again know no earlier token, so only the wall clock keeps the next one above it.

@@ -154,7 +154,7 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 		}
 	}
 	if len(propose) > 0 {
-		_ = v.node.Propose(pack.Encode(propose)) // dropped if Raft leadership is in doubt; the candidate retries
+		v.propose(propose)
 	}
 	return answers
 }

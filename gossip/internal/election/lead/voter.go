@@ -33,6 +33,9 @@ type Voter struct {
 	unsaved bool // state outside Raft's log has changed
 	moved   bool // the members changed: a new voter rejects a snapshot without it
 
+	proposed  int // bytes of entries that the next Work adds to log
+	stateSize int // bytes of the last saved state; 0 if there has been a snapshot since
+
 	started time.Duration
 	foreign time.Duration            // the longest lease of another group that it has heard of since
 	changed map[string]time.Duration // when this voter applied the last change of a lead
@@ -64,8 +67,6 @@ type Voter struct {
 	candidates  []Member                 // the voters that Change was last asked for
 }
 
-const keep = 24 // entries beyond the last snapshot
-
 // kept is a voter's state on disk.
 type kept struct {
 	//lint:ignore U1000 The codec looks for it: the struct is written as an array.
@@ -94,7 +95,7 @@ func OpenVoter(now time.Duration, saved []byte) (*Voter, error) {
 	if err := proto.Unmarshal(k.Raft, &m); err != nil {
 		return nil, fmt.Errorf("the log of the voter: %w", err)
 	}
-	v.id, v.group = k.ID, k.Group
+	v.id, v.group, v.stateSize = k.ID, k.Group, len(saved)
 	if !raft.IsEmptySnap(m.Snapshot) {
 		if err := errors.Join(v.log.ApplySnapshot(m.Snapshot), v.restore(now, m.Snapshot)); err != nil {
 			return nil, err
@@ -122,7 +123,8 @@ func empty(now time.Duration) *Voter {
 func (v *Voter) start() (err error) {
 	v.node, err = raft.NewRawNode(&raft.Config{
 		ID: v.id, Storage: v.log, Applied: v.applied, ElectionTick: 10, HeartbeatTick: 3, PreVote: true, CheckQuorum: true,
-		MaxSizePerMsg: 32 << 10, MaxInflightMsgs: 16, DisableProposalForwarding: true, StepDownOnRemoval: true,
+		MaxSizePerMsg: 32 << 10, MaxInflightMsgs: 16, MaxInflightBytes: maxInflight,
+		DisableProposalForwarding: true, StepDownOnRemoval: true,
 		Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
 	return err
@@ -222,7 +224,7 @@ func (o Out) Immediate() bool { return o.Letter.heartbeat }
 // must hold back all later output until it is written.
 func (v *Voter) Work(now time.Duration, save func([]byte) error) (out []Out, err error) {
 	v.observe(now)
-	out, v.out = v.out, nil
+	out, v.out, v.proposed = v.out, nil, 0
 	for v.node.HasReady() || v.unsaved {
 		if !v.node.HasReady() {
 			v.unsaved = false
@@ -338,17 +340,6 @@ func (v *Voter) restore(now time.Duration, s *pb.Snapshot) error {
 	return nil
 }
 
-func (v *Voter) compact() {
-	first, _ := v.log.FirstIndex()
-	if v.applied < first+2*keep && !v.moved {
-		return
-	}
-	v.moved = false
-	if _, err := v.log.CreateSnapshot(v.applied, v.conf, pack.Encode(&v.table)); err == nil && v.applied > first+keep {
-		must(v.log.Compact(v.applied - keep))
-	}
-}
-
 // encode returns the voter's persistent state. A Raft message has fields for the hard state, snapshot and log.
 func (v *Voter) encode() []byte {
 	hard, _, _ := v.log.InitialState()
@@ -366,6 +357,7 @@ func (v *Voter) encode() []byte {
 	b, err := proto.Marshal(m)
 	must(err)
 	state := pack.Encode(&kept{ID: v.id, Group: v.group, Raft: b})
+	v.stateSize = len(state)
 	if v.sealed {
 		return append([]byte{sealMark}, state...)
 	}
