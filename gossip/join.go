@@ -202,6 +202,8 @@ func (n *Node) joinThrough(ctx context.Context, lookups *seeds.Lookups, seeds []
 ) (JoinResult, bool) {
 	targets, result, own := n.resolveSeeds(ctx, lookups, seeds, defaultPort)
 	n.faceSeeds(targets, own)
+	ofSeeds := slices.Clone(targets)
+	n.noteMissedSeeds(ofSeeds, nil)
 	unverified, isSelf := make(map[string]bool), n.selfCheck()
 	for _, addr := range saved.addrs {
 		text := addr.String()
@@ -224,6 +226,7 @@ func (n *Node) joinThrough(ctx context.Context, lookups *seeds.Lookups, seeds []
 			result.Failed = append(result.Failed, r)
 		}
 	}
+	n.noteMissedSeeds(ofSeeds, result.Joined)
 	return result, len(own) > 0 || len(targets)+len(result.Failed) == 0
 }
 

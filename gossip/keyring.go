@@ -76,9 +76,10 @@ func (k *Keyring) Use(id string) error { return k.ring.Use(id) }
 // not installed and with ErrPrimaryKey when it is the primary one.
 func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
 
-func (c *Config) rotation(missing func() []string) rotation.Config {
+func (n *Node) rotationConfig() rotation.Config {
+	c := &n.cfg
 	cfg := rotation.Config{KeyID: keyring.ID, Plain: c.AcceptPlain || c.SendPlain, ProbeInterval: c.ProbeInterval}
-	cfg.Missing = missing
+	cfg.Missing, cfg.SilentSeeds = n.unseen, n.silentSeeds
 	if c.Keyring != nil {
 		cfg.Keyring = c.Keyring.ring
 	}

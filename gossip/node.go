@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	mathrand "math/rand/v2"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,8 +51,9 @@ type Node struct {
 	servicesEnded atomic.Bool           // the node has withdrawn its services for good
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
-	summary       atomic.Pointer[[]byte]  // for wire.About.Links
-	expected      atomic.Pointer[lastRun] // nil without Expect
+	summary       atomic.Pointer[[]byte]           // for wire.About.Links
+	expected      atomic.Pointer[lastRun]          // nil without Expect
+	missedSeeds   atomic.Pointer[[]netip.AddrPort] // see noteMissedSeeds
 	detours       detours
 	relayStreams  atomic.Int32 // see maxRelayStreams
 	sharing       *wait.Worker // runs shareWithAll
@@ -160,7 +162,7 @@ func (n *Node) buildComponents() {
 		declared.Component(),
 		sessions.Component(h, cfg.sessions()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
-		rotation.Component(h, cfg.rotation(n.unseen)),
+		rotation.Component(h, n.rotationConfig()),
 		monitor,
 		watcher,
 		{Topic: wire.AboutRelay, OnMessage: h.receiveRelayed},

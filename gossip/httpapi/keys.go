@@ -135,7 +135,10 @@ func unfinishedRotation(result rotation.Result) *problem {
 		if i < shown {
 			reasons = append(reasons, m.Name+": "+m.Problem)
 		}
-		if m.Down {
+		if m.Seed {
+			hint = "every responding member is new, so the rest of the cluster may be out of reach; start or reconnect the " +
+				"seeds, then run `heartbeat keys rotate` to resume, or skip them with --force"
+		} else if m.Down {
 			hint = "start the members that are down, then run `heartbeat keys rotate` on any node to resume; " +
 				"remove one that is gone for good with `heartbeat force-leave --prune NAME`, or skip them with --force"
 		}

@@ -48,6 +48,9 @@ type Config struct {
 	ProbeInterval time.Duration
 	// Missing lists the members of the node's last run that it has not seen since.
 	Missing func() []string
+	// SilentSeeds reports whether the node is too new to remember its cluster, and then lists the addresses of its seeds
+	// that have not answered and belong to no known member.
+	SilentSeeds func() (addrs []string, isNew bool)
 }
 
 // Manager responds to other members' requests and runs this node's rotations.
@@ -89,6 +92,9 @@ type message struct {
 	// The requester may not know these members: it has restarted since they failed, or they have just joined.
 	Down []string `codec:"d,omitempty"`
 	Live int      `codec:"l,omitempty"`
+	// The results of Config.SilentSeeds.
+	Seeds []string `codec:"z,omitempty"`
+	New   bool     `codec:"n,omitempty"`
 }
 
 type envelope struct {
@@ -99,7 +105,7 @@ type envelope struct {
 const (
 	maxMessage  = 16 << 10
 	maxRequests = 64 // senders repeat the others
-	maxDown     = 32 // names in a reply
+	maxDown     = 32 // names in a reply, and likewise seeds
 	maxRing     = 16
 )
 
@@ -109,7 +115,7 @@ func (m *Manager) receive(from string, body []byte) {
 		return
 	}
 	if msg.Reply {
-		if len(msg.Ring) > 0 && len(msg.Ring) <= maxRing && len(msg.Down) <= maxDown &&
+		if len(msg.Ring) > 0 && len(msg.Ring) <= maxRing && max(len(msg.Down), len(msg.Seeds)) <= maxDown &&
 			!slices.ContainsFunc(msg.Ring, func(id string) bool { return len(id) != 16 }) {
 			m.queries.Deliver(msg.ID, from, msg, len(body))
 		}
@@ -145,13 +151,22 @@ func (m *Manager) handle(from string, request message) message {
 		}
 	}
 	reply.Ring = m.ids()
-	for member := range m.host.View().All() {
+	missing := m.cfg.Missing() // before the view, which gains them when the wait ends
+	view := m.host.View()
+	for _, name := range missing {
+		if _, listed := view.Member(name); !listed {
+			reply.Down = append(reply.Down, name)
+		}
+	}
+	for member := range view.All() {
 		if isLive(member) {
 			reply.Live++
-		} else if !goneForGood(member) && len(reply.Down) < maxDown {
+		} else if !goneForGood(member) {
 			reply.Down = append(reply.Down, member.Name)
 		}
 	}
+	reply.Seeds, reply.New = m.cfg.SilentSeeds()
+	reply.Down, reply.Seeds = reply.Down[:min(len(reply.Down), maxDown)], reply.Seeds[:min(len(reply.Seeds), maxDown)]
 	return reply
 }
 

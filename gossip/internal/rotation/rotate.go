@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ type Member struct {
 	Name    string
 	Keys    []string // the primary first
 	Down    bool     // it has failed or left, and did not respond
+	Seed    bool     // it is no member but a seed's address, which may lead to members that no responder knows
 	Problem string
 }
 
@@ -152,6 +154,7 @@ func (m *Manager) List(ctx context.Context) ([]Member, error) {
 		return nil, context.Cause(ctx)
 	}
 	known, list, err := m.survey(ctx, listTimeout)
+	list = slices.DeleteFunc(list, func(m Member) bool { return m.Seed })
 	for name, ring := range known {
 		if !slices.ContainsFunc(list, func(m Member) bool { return m.Name == name }) {
 			list = append(list, Member{Name: name, Keys: ring})
@@ -208,7 +211,27 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 		}
 		absent[member.Name] = Member{Name: member.Name, Down: !isLive(member), Problem: problem}
 	}
+	for addr, name := range silentSeeds(replies) {
+		absent[addr] = Member{Name: addr, Down: true, Seed: true, Problem: "is a seed of " + name + " that has never answered"}
+	}
 	return known, slices.SortedFunc(maps.Values(absent), byName), nil
+}
+
+// silentSeeds maps seeds that have not answered to a member that has them, provided that all responders are new. Such
+// nodes may have met each other beyond a partition, and only their seeds show that there is more of the cluster.
+func silentSeeds(replies map[string]message) map[string]string {
+	seeds := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(replies)) {
+		if !replies[name].New {
+			return nil
+		}
+		for _, text := range replies[name].Seeds {
+			if addr, err := netip.ParseAddrPort(text); err == nil {
+				seeds[addr.String()] = name
+			}
+		}
+	}
+	return seeds
 }
 
 // ask repeats a request until the live ones among the members have replied, or the timeout has passed.

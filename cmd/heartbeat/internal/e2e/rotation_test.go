@@ -293,6 +293,52 @@ func TestRestartedClusterMissesAHost(t *testing.T) {
 	n1.keys("rotate", 0, "is active on 4 members")
 }
 
+// wipe stops the agent and deletes all that it has saved, except its keyring.
+func (a *agent) wipe() {
+	a.crash()
+	a.env = append(a.env, "HEARTBEAT_DATA_DIR="+a.t.TempDir())
+}
+
+// n3 is out of reach, and the node that rotates has lost its disk.
+func TestRotationOnANewNodeMissesNoHost(t *testing.T) {
+	t.Parallel()
+	agents := encryptedCluster(t, 3, "PROFILE=local")
+	n1, n2, n3 := agents[0], agents[1], agents[2]
+	old := n1.savedKeys()[0]
+	eventually(t, func() error {
+		if !n2.hasSnapshotOf(2) {
+			return fmt.Errorf("n2 has not saved all members")
+		}
+		return nil
+	})
+	meet := func() {
+		n2.start()
+		n1.start()
+		eventually(t, func() error {
+			if ready, err := n1.client.Ready(t.Context()); err != nil || !ready.Ready {
+				return fmt.Errorf("readiness of n1: %+v, %v", ready, err)
+			}
+			return nil
+		})
+	}
+	n2.crash()
+	n3.crash()
+	n1.wipe()
+	meet()
+	n1.keys("rotate", 1, "stopped before activating", "n3: ")
+
+	n1.wipe()
+	n2.wipe()
+	meet()
+	n1.keys("rotate", 1, "stopped before activating", "that has never answered", "--force")
+	n1.keys("list --cluster", 0)
+
+	n3.start()
+	awaitAllAlive(t, agents)
+	n1.keys("rotate", 0, "is active on 3 members")
+	wantOnlyNewKey(t, agents, old)
+}
+
 func TestRotationStopsBesideAnOldAgent(t *testing.T) {
 	testtier.System(t)
 	agents := encryptedCluster(t, 2)
