@@ -28,6 +28,7 @@ type Core struct {
 	shared    struct { // by views; valid while version is the core's
 		facts    []*fact
 		doubtful bool
+		losesTie bool
 		version  uint64
 	}
 }
@@ -122,7 +123,7 @@ func (c *Core) View(now time.Time) *View {
 				c.shared.facts = append(c.shared.facts, r.fact)
 			}
 		}
-		c.shared.version, c.shared.doubtful = c.version, c.mayBeMinority()
+		c.shared.version, c.shared.doubtful, c.shared.losesTie = c.version, c.mayBeMinority(), c.losesTie()
 	}
 	return &View{
 		version:   c.version,
@@ -132,6 +133,7 @@ func (c *Core) View(now time.Time) *View {
 		self:      c.selfFact(),
 		condition: c.condition,
 		doubtful:  c.shared.doubtful,
+		losesTie:  c.shared.losesTie,
 		counts:    c.table.counts,
 		facts:     c.shared.facts,
 		via:       c.table.via,

@@ -1,5 +1,7 @@
 package membership
 
+import "slices"
+
 // minPermanent is how many permanent members it takes for them alone to decide. With fewer, the loss of one would take
 // the majority from any number of ephemeral members.
 const minPermanent = 3
@@ -45,11 +47,36 @@ func (s side) minority() bool {
 	return s.rest().majority() && (s.ofPermanent == 0 || 2*s.permanent < s.ofPermanent)
 }
 
+// losesTie decides between two sides of which neither is a minority: it is true for exactly one of them. The exception is
+// a majority of only ephemeral members, which may just have vanished, against one or two permanent ones. hasFirst says
+// whether the side has the member whose name sorts first.
+func (s side) losesTie(hasFirst bool) bool {
+	switch {
+	case s.majority() || s.minority() || s.rest().minority():
+		return false
+	case 2*s.permanent != s.ofPermanent:
+		return 2*s.permanent < s.ofPermanent
+	case 2*s.members != s.of:
+		return 2*s.members < s.of
+	}
+	return !hasFirst
+}
+
 // mayBeMinority is [View.MayBeMinority]. A member on probation is in doubt because it never becomes suspect, however
 // silent it is. It costs O(n) while members are suspect or failed.
 func (c *Core) mayBeMinority() bool {
 	onProbation := func(r *row) bool { return r.phase == phaseProbation }
 	inDoubt := c.table.counts[Suspect] > 0 || c.table.counts[Failed] > 0 && c.side(onProbation).members > 0
-	certain := func(r *row) bool { return r == c.self || r.phase == phaseAlive }
-	return inDoubt && c.withAwaited(c.side(certain)).minority()
+	return inDoubt && c.withAwaited(c.side(c.certain)).minority()
+}
+
+func (c *Core) certain(r *row) bool { return r == c.self || r.phase == phaseAlive }
+
+// losesTie is [View.LosesTie]. It costs O(n) while members are suspect or failed.
+func (c *Core) losesTie() bool {
+	if c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
+		return false
+	}
+	first := slices.IndexFunc(c.table.rows, func(r *row) bool { return r.stable }) // rows are sorted by name
+	return first >= 0 && c.side(c.certain).losesTie(c.certain(c.table.rows[first]))
 }

@@ -14,6 +14,13 @@ func TestOneSideHasTheMajority(t *testing.T) {
 		if s.majority() && (s.rest().majority() || s.minority()) {
 			t.Fatalf("%+v is not the only majority", s)
 		}
+		for _, hasFirst := range []bool{true, false} {
+			waits, restWaits := s.minority() || s.losesTie(hasFirst), s.rest().minority() || s.rest().losesTie(!hasFirst)
+			mayHaveVanished := s.ofPermanent > 0 && (s.majority() && here == 0 || s.rest().majority() && there == 0)
+			if waits && (restWaits || s.majority()) || !waits && !restWaits && !mayHaveVanished {
+				t.Fatalf("%+v waits: %t; the rest waits: %t; it has the first member: %t", s, waits, restWaits, hasFirst)
+			}
+		}
 		if here >= minPermanent && there <= 1 && !s.majority() {
 			t.Fatalf("%+v has lost the majority with its ephemeral members", s)
 		}

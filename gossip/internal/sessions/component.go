@@ -54,7 +54,7 @@ func (v hostNode) Peers() Peers {
 		Version: view.Version(), Down: map[string]time.Time{}, CutOff: view.Condition() == membership.Minority || view.Condition() == membership.Isolated,
 	}
 	p.Silent = view.Count(membership.Suspect)+view.Count(membership.Failed) > 0
-	p.Doubtful = view.MayBeMinority()
+	p.Doubtful, p.LosesTie = view.MayBeMinority(), view.LosesTie()
 	p.Accused = map[string]bool{}
 	lostPermanent := false
 	for m := range view.All() {

@@ -45,6 +45,7 @@ type Peers struct {
 	Down     map[string]time.Time // the others, and since when
 	CutOff   bool                 // the node reaches only a minority
 	Doubtful bool                 // it will if its suspects fail
+	LosesTie bool                 // it reaches half, and the other half takes precedence
 	Silent   bool                 // some member is suspect or failed, and may be running behind a partition
 }
 
@@ -71,6 +72,7 @@ type Manager struct {
 	keepers *session.Placement
 	peers   Peers
 	cutOff  time.Time // when this node was last cut off
+	tied    time.Time // since when Peers.LosesTie is true; zero while it is not
 	silent  time.Time // when Peers.Silent was last true
 	ends    map[session.Kind]uint64
 	finding map[uint64]chan session.Found
@@ -596,7 +598,8 @@ func (k *Manager) look() {
 	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is
 	// shutting down, nobody takes them over.
 	left := !slices.Contains(peers.Up, k.self)
-	peers.CutOff = k.rejoining(len(peers.Up)) || peers.CutOff || left
+	rejoining, yields := k.rejoining(len(peers.Up)), k.yieldsToOtherHalf(peers.LosesTie)
+	peers.CutOff = peers.CutOff || rejoining || yields || left
 	if !peers.CutOff && len(peers.Up) > 1 {
 		k.members = len(peers.Up)
 	}
@@ -613,6 +616,19 @@ func (k *Manager) look() {
 	if !peers.CutOff {
 		k.copies.Displace(time.Now(), k.keepers)
 	}
+}
+
+// yieldsToOtherHalf reports whether this node must act as a minority, so that two equal halves do not release each
+// other's sessions. That ends after quorumTime, because the other half may be dead.
+func (k *Manager) yieldsToOtherHalf(losesTie bool) bool {
+	if !losesTie {
+		k.tied = time.Time{}
+		return false
+	}
+	if k.tied.IsZero() {
+		k.tied = time.Now()
+	}
+	return time.Since(k.tied) < quorumTime
 }
 
 // watchOwners notes who of those for whom there are copies is up, and returns those whose machines somebody should look at.

@@ -173,8 +173,13 @@ func (h *host) separated() bool {
 	})
 }
 
-// inMinority reports whether the host reaches fewer than half of all hosts.
-func (h *host) inMinority() bool { return 2*len(h.side()) < len(h.w.present()) }
+// inMinority reports whether the host's side of the network must yield to the other hosts.
+func (h *host) inMinority() bool { return yields(h.side(), h.w.present()) }
+
+// yields reports whether a side has fewer than half of all hosts, or half without the first.
+func yields(side, all []*host) bool {
+	return 2*len(side) < len(all) || len(all) > 0 && 2*len(side) == len(all) && !slices.Contains(side, all[0])
+}
 
 // outvoted reports whether the host's side lacks a majority of the first hosts that run an agent: newcomers and members
 // that have left may not count. For another side, neither do those of which it cannot know.
@@ -185,12 +190,12 @@ func (h *host) outvoted() bool {
 		if slices.Contains(side, p.host) {
 			continue
 		}
-		known := len(slices.DeleteFunc(h.w.present(), p.cannotKnow))
-		if known < len(h.w.present()) && 2*len(p.host.side()) >= known {
+		known := slices.DeleteFunc(h.w.present(), p.cannotKnow)
+		if len(known) < len(h.w.present()) && !yields(p.host.side(), known) {
 			return true
 		}
 	}
-	return 2*len(slices.DeleteFunc(side, uncounted)) < len(all)
+	return yields(slices.DeleteFunc(side, uncounted), all)
 }
 
 // side returns the hosts that this one reaches, over any number of hops.

@@ -1,0 +1,73 @@
+package gossip
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// inHalves runs a test on four nodes, of which n1 and n4 own sessions. Their IDs begin with the owner's name.
+func inHalves(t *testing.T, test func(*testing.T, *cutCluster)) {
+	inCutCluster(t, 4, time.Minute, func(t *testing.T, c *cutCluster) {
+		for i := range cutSessions {
+			for _, n := range []*Node{c.all[0], c.all[3]} {
+				if _, err := n.OpenSession(Session{ID: fmt.Sprint(n.cfg.Name, "-", i), TTL: time.Hour}); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		time.Sleep(5 * time.Second)
+		test(t, c)
+	})
+}
+
+func pendingOn(nodes []*Node) (releases int) {
+	for _, n := range nodes {
+		releases += n.sessions().Stats().Pending
+	}
+	return releases
+}
+
+func TestOnlyOneOfTwoEqualHalvesReleases(t *testing.T) {
+	inHalves(t, func(t *testing.T, c *cutCluster) {
+		network := networkOf(t)
+		network.Partition(network.hostOf(c.all[0]), network.hostOf(c.all[1]))
+		time.Sleep(5 * time.Minute)
+		if first, second := pendingOn(c.all[:2]), pendingOn(c.all[2:]); first == 0 || second > 0 {
+			t.Errorf("n1's half has queued %d releases, and the other half %d", first, second)
+		}
+		network.Heal()
+		time.Sleep(time.Minute)
+		if open := len(c.all[0].sessions().All()); open != cutSessions {
+			t.Errorf("n1 has %d of its %d sessions after the repair", open, cutSessions)
+		}
+	})
+}
+
+func TestHalfThatLosesTheTieReleasesInTheEnd(t *testing.T) {
+	for _, forced := range []bool{false, true} {
+		t.Run(fmt.Sprint("force-leave=", forced), func(t *testing.T) {
+			inHalves(t, func(t *testing.T, c *cutCluster) {
+				for _, n := range c.all[:2] {
+					networkOf(t).hostOf(n).PowerOff()
+					n.Close()
+				}
+				time.Sleep(2 * time.Minute)
+				waiting := slices.ContainsFunc(c.all[2].Problems(), func(p Problem) bool { return p.Code == "releases_waiting" })
+				if got := pendingOn(c.all[2:]); got > 0 || !waiting {
+					t.Errorf("after two minutes, %d releases are queued, and the problems are %v", got, c.all[2].Problems())
+				}
+				if !forced {
+					time.Sleep(8 * time.Minute)
+				} else if err := c.all[2].ForceLeave(t.Context(), "n2", false); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(45 * time.Second)
+				if got := pendingOn(c.all[2:]); got != cutSessions { // one of any two replicas has survived
+					t.Errorf("%d of %d sessions were released", got, cutSessions)
+				}
+			})
+		})
+	}
+}
