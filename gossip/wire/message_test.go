@@ -66,7 +66,8 @@ func genMessage() *rapid.Generator[Message] {
 		}
 	})
 	stateSync := rapid.Custom(func(t *rapid.T) Message {
-		return &StateSync{Records: rapid.SliceOfN(genRecord(), 0, 5).Draw(t, "records")}
+		records := rapid.SliceOfN(genRecord(), 0, 5).Draw(t, "records")
+		return &StateSync{Records: records, Stale: rapid.Bool().Draw(t, "stale")}
 	})
 	testimony := rapid.Custom(func(t *rapid.T) Message {
 		return &Testimony{

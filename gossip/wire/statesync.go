@@ -26,6 +26,8 @@ type StateSync struct {
 	Stable []uint32
 	// Suspects maps the hash of each suspect's name to its incarnation. Periodic exchanges omit them too.
 	Suspects map[uint32]uint32
+	// Stale means that the sender has just resumed from a long pause, so members that it lists may have died meanwhile.
+	Stale bool
 }
 
 // Record is a member that failed or left.
@@ -88,6 +90,7 @@ type syncHeader struct {
 	Count    uint   `codec:"n"`
 	Stable   string `codec:"s,omitempty"` // four bytes each
 	Suspects string `codec:"u,omitempty"` // eight bytes each
+	Stale    bool   `codec:"z,omitempty"`
 }
 
 // wireRecord is a Record as it travels. Bytes are strings here, because go-msgpack decodes a string of any length in
@@ -116,7 +119,7 @@ func (s *StateSync) encode(enc *codec.Encoder) error {
 	for _, hash := range slices.Sorted(maps.Keys(s.Suspects)) {
 		suspects = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(suspects, hash), s.Suspects[hash])
 	}
-	header := syncHeader{Count: uint(len(s.Records)), Stable: string(stable), Suspects: string(suspects)}
+	header := syncHeader{Count: uint(len(s.Records)), Stable: string(stable), Suspects: string(suspects), Stale: s.Stale}
 	if err := enc.Encode(header); err != nil {
 		return err
 	}
@@ -140,6 +143,7 @@ func (s *StateSync) decode(dec *codec.Decoder) error {
 	if header.Count > MaxRecords {
 		return fmt.Errorf("%d records, at most %d are allowed", header.Count, MaxRecords)
 	}
+	s.Stale = header.Stale
 	for b := []byte(header.Stable); len(b) >= 4; b = b[4:] {
 		s.Stable = append(s.Stable, binary.BigEndian.Uint32(b))
 	}

@@ -37,7 +37,9 @@ type Detector struct {
 	merge   lastMerge
 	skipped atomic.Pointer[[]*memberlist.Node] // see noteSkipped
 	tie     atomic.Pointer[tie]                // see breakTie
-	doubted atomic.Pointer[[]string]           // see SeedsDisagree
+
+	doubts doubts
+	sleep  lastSleep
 
 	scheduler *budget.Scheduler
 	inbox     *inbox

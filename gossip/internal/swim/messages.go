@@ -98,6 +98,7 @@ func (d *Detector) ForceOut(m membership.Member, prune bool) error {
 
 // Broadcasts returns messages to gossip, like memberlist.Delegate.GetBroadcasts.
 func (d *Detector) Broadcasts(overhead, limit int) [][]byte {
+	d.noteAwake()
 	return d.outbox.Broadcasts(overhead, limit)
 }
 
@@ -112,7 +113,7 @@ func (d *Detector) LocalState() []byte { return d.encodeState(wire.StateSync{}) 
 func (d *Detector) JoinState() []byte {
 	var stable []uint32
 	d.Sequence(func(c *membership.Core) { stable = c.Stable() })
-	return d.encodeState(wire.StateSync{Stable: stable, Suspects: d.suspects()})
+	return d.encodeState(wire.StateSync{Stable: stable, Suspects: d.suspects(), Stale: d.justResumed()})
 }
 
 func (d *Detector) encodeState(state wire.StateSync) []byte {
@@ -158,7 +159,7 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 	view := sync.OnceValue(d.View)
 	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
 	d.adoptSuspects(state.Suspects)
-	d.verifyMissed(view, state.Records)
+	d.verifyMissed(view, state)
 	if len(state.Stable) > 0 && d.newcomer() {
 		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
 	}

@@ -3,7 +3,6 @@ package swim
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -15,63 +14,53 @@ import (
 // reach that member only after minutes, and the other nodes no longer testify. So a peer's record starts a probe, and
 // counts as the confirmations that shorten memberlist's suspicion. Rule 9 then applies as to any report.
 
-// These are in probe intervals.
-const (
-	settledAfter = 10 // the age at which gossip about a verdict has ended
-	doubtFor     = 15 // the uptime at which SeedsDisagree ends
-)
+// settledAfter is the age, in probe intervals, at which gossip about a verdict has ended.
+const settledAfter = 10
 
-// verifyMissed probes the members that this node lists and the records have as gone. It does not block.
-func (d *Detector) verifyMissed(view func() *membership.View, records []wire.Record) {
+// verifyMissed probes the members that this node lists and a peer's records have as gone. It does not block.
+func (d *Detector) verifyMissed(view func() *membership.View, state *wire.StateSync) {
 	if d.cfg.Verdicts == nil || !d.running.Load() {
 		return
 	}
+	starting := d.Joining() && d.mayDoubt()
 	var names []string
-	for _, r := range records {
-		if d.table.Holds(r.Name) && d.mayHaveMissed(view(), r) {
+	for _, r := range state.Records {
+		settled := time.Duration(r.AgeMillis)*time.Millisecond >= settledAfter*d.cfg.ProbeInterval
+		if (settled || starting) && d.table.Holds(r.Name) && d.mayHaveMissed(view(), r) {
 			names = append(names, r.Name)
 		}
+	}
+	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	if starting {
+		d.doubtMembers(names, state.Stale)
+		return
 	}
 	if len(names) == 0 || !d.verifying.CompareAndSwap(false, true) {
 		return
 	}
-	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	if d.Joining() && time.Since(d.started) < doubtFor*d.cfg.ProbeInterval {
-		d.doubted.Store(&names)
-	}
 	d.Go(func(context.Context) {
 		defer d.verifying.Store(false)
 		for _, name := range names {
-			m, _ := d.View().Member(name)
-			if !listed(m) {
-				continue
-			}
 			// After a partition, the peer has all of this side as failed. One answer shows that.
-			if d.Congested() || d.Probe(m) {
-				d.doubted.Store(nil)
+			if !d.mayVerify() || d.verify(name) {
 				return
 			}
-			d.Go(func(ctx context.Context) { d.reportUnlessRefuted(ctx, m) })
 		}
 	})
 }
 
-// SeedsDisagree reports whether this node has just started, and still lists a silent member that one of its seeds has
-// as gone.
-func (d *Detector) SeedsDisagree() bool {
-	names := d.doubted.Load()
-	if names == nil {
+func (d *Detector) mayVerify() bool { return !d.Congested() && d.HearsOthers() }
+
+// verify probes a member if it is still listed, and starts the wait for its failure unless it answers.
+func (d *Detector) verify(name string) (answered bool) {
+	m, _ := d.View().Member(name)
+	if !listed(m) {
 		return false
 	}
-	view := d.View()
-	undecided := slices.ContainsFunc(*names, func(name string) bool {
-		m, _ := view.Member(name)
-		return listed(m)
-	})
-	if undecided && time.Since(d.started) < doubtFor*d.cfg.ProbeInterval {
+	if d.prober.Probe(d.ctx, m) {
 		return true
 	}
-	d.doubted.CompareAndSwap(names, nil)
+	d.Go(func(ctx context.Context) { d.reportUnlessRefuted(ctx, m) })
 	return false
 }
 
@@ -83,9 +72,8 @@ func listed(m membership.Member) bool {
 // listed process. Different processes have no order.
 func (d *Detector) mayHaveMissed(view *membership.View, r wire.Record) bool {
 	m, _ := view.Member(r.Name)
-	settled := time.Duration(r.AgeMillis)*time.Millisecond >= settledAfter*d.cfg.ProbeInterval
 	switch {
-	case m.Local, !listed(m), !settled:
+	case m.Local, !listed(m):
 		return false
 	case r.Life != d.lifeOf(r.Name):
 		return true

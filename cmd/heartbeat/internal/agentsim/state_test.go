@@ -162,31 +162,12 @@ func (s *state) checkTraffic(observer, h *host, i gossip.Instance) {
 	looksFrozen := m.State == membership.Failed && h.lastPaused > s.of[h.index].agreed // see reference/services.md
 	switch {
 	case now-max(h.lastOn, observer.lastBadLink, observer.lastPaused) > limit:
-		s.expect(deadUnlisted, !listed || s.onlyToldBySleeper(observer, h, limit),
-			"%s lists %s, which is off since %.1f", observer, h, h.lastOn)
+		s.expect(deadUnlisted, !listed, "%s lists %s, which is off since %.1f", observer, h, h.lastOn)
 	case unhealthy && observer.steady(limit) && h.steady(limit):
 		s.expect(unhealthyUnlisted, !listed, "%s lists %s as %v", observer, h, i.State)
 	case s.onlyAgentsRestarted(h) && !looksFrozen:
 		s.expect(restartUnseen, i.Serving, "%s omits %s: %v %s", observer, h, i.State, i.Reason)
 	}
-}
-
-// onlyToldBySleeper reports a known defect: the agent "can join only through a host that has just woken". It first
-// heard of h after that, and no agent on its side knew by then that h was gone.
-func (s *state) onlyToldBySleeper(observer, h *host, limit float64) bool {
-	at := func(t time.Time) float64 { return s.now() - time.Since(t).Seconds() }
-	listed, _ := observer.agent.member(h)
-	heard := at(listed.FirstSeen)
-	woke := func(other *host) bool { return other.lastPaused > max(h.lastOn, heard-limit) }
-	knew := func(other *host) bool {
-		if other.running() == nil {
-			return false
-		}
-		m, _ := other.agent.member(h)
-		gone := m.State == membership.Failed || m.State == membership.Left
-		return gone && max(at(m.FirstSeen), at(m.Since)) < heard-1
-	}
-	return s.now()-heard <= limit && slices.ContainsFunc(s.hosts, woke) && !slices.ContainsFunc(observer.side(), knew)
 }
 
 // checkInformed covers the instances of the members that an agent has long listed as alive, on any network.

@@ -1,0 +1,50 @@
+package gossip_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+func TestNewNodeIsIncompleteWhileItsSeedsDisagree(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		deadFor time.Duration
+	}{
+		{"a recent failure", 8 * time.Second},
+		{"another doubted member answers", time.Minute}, // the stale seed, which the other has as failed
+	} {
+		for seed := range uint64(6) {
+			t.Run(fmt.Sprint(tt.name, "/", seed), func(t *testing.T) {
+				gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
+					f := newFleet(t, net, 5, nil)
+					if err := f.nodes[4].PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}); err != nil {
+						t.Fatal(err)
+					}
+					stale := f.addSleeper()
+					f.powerOff(5)
+					time.Sleep(tt.deadFor)
+					newcomer := f.start("new", "10.0.1.1:7946", false)
+					defer newcomer.Close()
+					net.Heal()
+					for i := range 4 { // only the newcomer hears both versions
+						net.Cut(f.host(i), f.host(4))
+					}
+					if _, err := newcomer.Join(t.Context(), []string{fleetSeed, stale.Self().Addr.String()}); err != nil {
+						t.Fatal(err)
+					}
+					if _, ok := net.Await(20*time.Second, func() bool { return !newcomer.Services().Incomplete() }); !ok {
+						t.Fatal("the services stay incomplete")
+					}
+					if m, _ := newcomer.View().Member("n5"); m.State == membership.Alive || m.State == membership.Suspect {
+						t.Errorf("the services are complete while the dead n5 is %v", m.State)
+					}
+				})
+			})
+		}
+	}
+}
