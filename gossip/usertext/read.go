@@ -77,6 +77,9 @@ func Read(r io.Reader, limit int) ([]byte, error) {
 // withoutMarks takes the marks away that began files before they were put
 // together.
 func withoutMarks(text []byte) []byte {
+	if !bytes.Contains(text, []byte("\n"+mark)) { // ReplaceAll would copy the text anyway
+		return text
+	}
 	return bytes.ReplaceAll(text, []byte("\n"+mark), []byte("\n"))
 }
 
@@ -103,6 +106,9 @@ func NewReader(r io.Reader) io.Reader {
 type lineEnds struct{ transform.NopResetter }
 
 func (lineEnds) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	if len(src) <= len(dst) && bytes.IndexByte(src, '\r') < 0 { // as in most requests to the API
+		return copy(dst, src), len(src), nil
+	}
 	for ; read < len(src); read++ {
 		c := src[read]
 		if c == '\r' {
