@@ -188,6 +188,29 @@ func (f *fleet) restartFirst(count int) {
 	}
 }
 
+// The stale node lists a process of n2 that is older than the one that n1 saw fail.
+func TestStaleNodeRevivesNoMemberAtTheLastSurvivor(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 2, nil)
+		sleeper := f.addSleeper()
+		f.powerOff(2)
+		time.Sleep(90 * time.Second)
+		f.started = 1
+		f.add(false)
+		time.Sleep(5 * time.Second)
+		f.powerOff(2)
+		time.Sleep(90 * time.Second)
+		net.Heal()
+		f.join(sleeper)
+		if _, revived := net.Await(5*time.Second, func() bool {
+			m, _ := f.nodes[0].View().Member("n2")
+			return m.State == membership.Alive
+		}); revived {
+			t.Error("n2 is alive again")
+		}
+	})
+}
+
 func TestStaleNodeRevivesNoMemberAcrossRestarts(t *testing.T) {
 	for _, name := range []string{"the member restarted", "the others restarted", "after a prune"} {
 		t.Run(name, func(t *testing.T) {

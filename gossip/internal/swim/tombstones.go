@@ -107,8 +107,10 @@ func (d *Detector) otherProcess(m *memberlist.Node) bool {
 
 // needsAnswer returns the entries of a peer's list that verifyReturns pings.
 func (d *Detector) needsAnswer(others []*memberlist.Node) (claimed []*memberlist.Node) {
-	// A newcomer's own entry is firsthand, and a node that is alone or congested is a worse judge than its peer.
-	judges := len(others) > 1 && d.Held() > 1 && !d.Congested()
+	// A newcomer's own entry is firsthand. A node that is congested, or has no relays yet, is a worse judge than its
+	// peer. One that was left alone has seen the members go, so its knowledge is recent.
+	firstContact := d.Held() == 1 && d.Joining()
+	judges := len(others) > 1 && !firstContact && !d.Congested()
 	for _, m := range others {
 		if addr := peers.PeerAddr(m); m.State != memberlist.StateAlive || !peers.Usable(addr) || !d.Allowed(addr.Addr()) {
 			continue
