@@ -3,9 +3,9 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,8 +13,8 @@ import (
 )
 
 // Three hosts run the tutorial of 0.5.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
-// client sends requests to the virtual IP. It runs alone: on a starved machine, a request is likely to be in progress
-// when the address moves.
+// client sends requests to the virtual IP. The agent that stops hands over the address. No host can continue another's
+// TCP connection, so the one that is open at that moment may be lost. No other request may fail.
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
 	const previous = "ddfbeb0"
@@ -47,6 +47,7 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	const keys = "heartbeat keys list"
 	keysBefore := hosts[0].sh(keys)
 
+	moves := watchMoves(t, client, "10.0.0.9")
 	responses := startRequests(t, client, "http://10.0.0.9:8080/")
 	for _, h := range hosts {
 		h.sh("apt install --yes /root/new/*.deb")
@@ -63,15 +64,18 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 			return nil
 		})
 	}
-	all, failed := responses(), 0
-	for _, response := range all {
-		if response != "200 " {
-			if failed++; failed <= 5 {
-				t.Errorf("a request failed: %s", response)
-			}
+	all, moved := responses(), moves()
+	failed := slices.DeleteFunc(slices.Clone(all), func(r clientRequest) bool { return r.result == "200 " })
+	t.Logf("%d of %d requests failed, and the address moved %d times", len(failed), len(all), len(moved))
+	for _, at := range moved {
+		if i := slices.IndexFunc(failed, func(r clientRequest) bool { return r.interruptedBy(at) }); i >= 0 {
+			t.Logf("a connection from %v before a move was lost: %s", at.Sub(failed[i].began), failed[i].result)
+			failed = slices.Delete(failed, i, i+1)
 		}
 	}
-	t.Logf("%d of %d requests failed", failed, len(all))
+	for _, r := range failed[:min(len(failed), 5)] {
+		t.Errorf("a request failed: %+v; the address moved at %v", r, moved)
+	}
 
 	for _, h := range hosts {
 		h.sh("heartbeat config check /etc/heartbeat/agent.yaml && systemctl restart heartbeat-tasks")
@@ -87,34 +91,5 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	}
 	if now := hosts[0].sh(keys); now != keysBefore {
 		t.Errorf("the keys were:\n%s\nand are:\n%s", keysBefore, now)
-	}
-}
-
-// startRequests sends 50 requests per second from a namespace, each on a new connection and without a retry. It returns
-// a function that lists the status code and the error of each so far.
-func startRequests(t *testing.T, namespace, url string) func() []string {
-	log, err := os.Create(filepath.Join(t.TempDir(), "responses"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	curl := exec.Command("ip", "netns", "exec", namespace, "curl", "--noproxy", "*", "--silent", "--rate", "50/s",
-		"--max-time", "5", "--header", "Connection: close", "--write-out", `%{stderr}%{http_code} %{errormsg}\n`,
-		url+"?[1-1000000]")
-	curl.Stderr = log
-	if err := curl.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = curl.Process.Kill()
-		_ = curl.Wait()
-	})
-	return func() []string {
-		text, err := os.ReadFile(log.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
-		lines := strings.Split(string(text), "\n")
-		return lines[:len(lines)-1] // the last may be incomplete
 	}
 }
