@@ -188,6 +188,34 @@ func (f *fleet) restartFirst(count int) {
 	}
 }
 
+// The restarted nodes know of n4's failure only from their saved lists, which name no process.
+func TestNewcomersGossipRevivesNoMemberAtRestartedNodes(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 4, nil)
+		sleeper := f.addSleeper()
+		f.powerOff(4)
+		time.Sleep(90 * time.Second)
+		f.restartFirst(3)
+		f.join(f.nodes[1])
+		f.join(f.nodes[2])
+		time.Sleep(time.Minute)
+		net.Heal()
+		newcomer := f.start("new", "10.0.1.1:7946", false)
+		defer newcomer.Close()
+		if _, err := newcomer.Join(t.Context(), []string{sleeper.Self().Addr.String()}); err != nil {
+			t.Fatal(err)
+		}
+		if _, revived := net.Await(5*time.Second, func() bool {
+			return slices.ContainsFunc(f.nodes[:3], func(n *gossip.Node) bool {
+				m, _ := n.View().Member("n4")
+				return m.State == membership.Alive
+			})
+		}); revived {
+			t.Error("n4 is alive again")
+		}
+	})
+}
+
 // The stale node lists a process of n2 that is older than the one that n1 saw fail.
 func TestStaleNodeRevivesNoMemberAtTheLastSurvivor(t *testing.T) {
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {

@@ -75,13 +75,16 @@ var errDeparted = errors.New("that process has failed, left or was forced out, a
 
 // contradicted reports whether only a tombstone keeps an alive message from reviving the member.
 func (d *Detector) contradicted(m *memberlist.Node) bool {
-	stone := d.table.Departed.Get(m.Name)
+	stone, life := d.table.Departed.Get(m.Name), d.hooks.Identify(m).Life
+	// A failure that is known only from a saved list may be that of any process. A joining node does not insist on it,
+	// because it may have been the one that was cut off.
+	anyProcess := stone.Failed && stone.Life == 0 && !d.Joining()
 	switch {
 	case d.answeredLately(stone):
 		return false
-	case time.Since(stone.SilentAt) < silenceLasts*d.cfg.ProbeTimeout && stone.Silent == d.hooks.Identify(m).Life:
+	case time.Since(stone.SilentAt) < silenceLasts*d.cfg.ProbeTimeout && stone.Silent == life:
 		return true
-	case stone.Life == 0, stone.Life != d.hooks.Identify(m).Life:
+	case life == 0, stone.Life != life && !anyProcess:
 		return false
 	case stone.Addr.IsValid() && stone.Addr != peers.PeerAddr(m):
 		return false
