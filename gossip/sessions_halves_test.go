@@ -8,8 +8,8 @@ import (
 )
 
 // inHalves runs a test on four nodes, of which n1 and n4 own sessions. Their IDs begin with the owner's name.
-func inHalves(t *testing.T, test func(*testing.T, *cutCluster)) {
-	inCutCluster(t, 4, time.Minute, func(t *testing.T, c *cutCluster) {
+func inHalves(t *testing.T, age time.Duration, test func(*testing.T, *cutCluster)) {
+	inCutCluster(t, 4, age, func(t *testing.T, c *cutCluster) {
 		for i := range cutSessions {
 			for _, n := range []*Node{c.all[0], c.all[3]} {
 				if _, err := n.OpenSession(Session{ID: fmt.Sprint(n.cfg.Name, "-", i), TTL: time.Hour}); err != nil {
@@ -30,25 +30,29 @@ func pendingOn(nodes []*Node) (releases int) {
 }
 
 func TestOnlyOneOfTwoEqualHalvesReleases(t *testing.T) {
-	inHalves(t, func(t *testing.T, c *cutCluster) {
-		network := networkOf(t)
-		network.Partition(network.hostOf(c.all[0]), network.hostOf(c.all[1]))
-		time.Sleep(5 * time.Minute)
-		if first, second := pendingOn(c.all[:2]), pendingOn(c.all[2:]); first == 0 || second > 0 {
-			t.Errorf("n1's half has queued %d releases, and the other half %d", first, second)
-		}
-		network.Heal()
-		time.Sleep(time.Minute)
-		if open := len(c.all[0].sessions().All()); open != cutSessions {
-			t.Errorf("n1 has %d of its %d sessions after the repair", open, cutSessions)
-		}
-	})
+	for _, age := range []time.Duration{2 * time.Second, time.Minute} {
+		t.Run(fmt.Sprint("a cluster of ", age), func(t *testing.T) { inHalves(t, age, testEqualSplit) })
+	}
+}
+
+func testEqualSplit(t *testing.T, c *cutCluster) {
+	network := networkOf(t)
+	network.Partition(network.hostOf(c.all[0]), network.hostOf(c.all[1]))
+	time.Sleep(5 * time.Minute)
+	if first, second := pendingOn(c.all[:2]), pendingOn(c.all[2:]); first == 0 || second > 0 {
+		t.Errorf("n1's half has queued %d releases, and the other half %d", first, second)
+	}
+	network.Heal()
+	time.Sleep(time.Minute)
+	if open := len(c.all[0].sessions().All()); open != cutSessions {
+		t.Errorf("n1 has %d of its %d sessions after the repair", open, cutSessions)
+	}
 }
 
 func TestHalfThatLosesTheTieReleasesInTheEnd(t *testing.T) {
 	for _, forced := range []bool{false, true} {
 		t.Run(fmt.Sprint("force-leave=", forced), func(t *testing.T) {
-			inHalves(t, func(t *testing.T, c *cutCluster) {
+			inHalves(t, time.Minute, func(t *testing.T, c *cutCluster) {
 				for _, n := range c.all[:2] {
 					networkOf(t).hostOf(n).PowerOff()
 					n.Close()

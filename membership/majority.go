@@ -13,9 +13,14 @@ type side struct {
 }
 
 // side counts the stable members for which includes is true. It costs O(n).
-func (c *Core) side(includes func(*row) bool) (s side) {
+func (c *Core) side(includes func(*row) bool) side { return c.sideAmong(isStable, includes) }
+
+func isStable(r *row) bool { return r.stable }
+
+// sideAmong is side for another set than the stable members.
+func (c *Core) sideAmong(counts, includes func(*row) bool) (s side) {
 	for _, r := range c.table.rows {
-		if !r.stable {
+		if !counts(r) {
 			continue
 		}
 		in := 0
@@ -77,6 +82,15 @@ func (c *Core) losesTie() bool {
 	if c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
 		return false
 	}
-	first := slices.IndexFunc(c.table.rows, func(r *row) bool { return r.stable }) // rows are sorted by name
-	return first >= 0 && c.side(c.certain).losesTie(c.certain(c.table.rows[first]))
+	// Newcomers that are cut off become stable only on their own side, so they must count from the start.
+	stableOrNew := func(r *row) bool {
+		failedLately := r.fact.state == Failed && c.now-r.fact.since < supersededAfter*c.cfg.StableAfter
+		return r.stable || r.fact.state.held() || failedLately
+	}
+	return c.losesTieAmong(isStable) || c.losesTieAmong(stableOrNew)
+}
+
+func (c *Core) losesTieAmong(counts func(*row) bool) bool {
+	first := slices.IndexFunc(c.table.rows, counts) // rows are sorted by name
+	return first >= 0 && c.sideAmong(counts, c.certain).losesTie(c.certain(c.table.rows[first]))
 }

@@ -89,9 +89,9 @@ func (v *View) Condition() Condition { return v.condition }
 // minority without them. A decision that only the majority may take must wait meanwhile.
 func (v *View) MayBeMinority() bool { return v.doubtful }
 
-// LosesTie reports whether this node reaches half of the last stable view, and the other half takes precedence. Members
-// that are suspect or on probation count for the other half. The half with more permanent members wins, then the one
-// with more members, and then the one with the member whose name is first in byte order.
+// LosesTie reports whether this node reaches half of the last stable view, with or without the newcomers, and the other
+// half takes precedence. Members that are suspect or on probation count for the other half. The half with more permanent
+// members wins, then the one with more members, and then the one with the member whose name is first in byte order.
 func (v *View) LosesTie() bool { return v.losesTie }
 
 // Len returns the number of members in all states, this node included.
