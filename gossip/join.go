@@ -202,8 +202,11 @@ func (n *Node) joinThrough(ctx context.Context, lookups *seeds.Lookups, seeds []
 ) (JoinResult, bool) {
 	targets, result, own := n.resolveSeeds(ctx, lookups, seeds, defaultPort)
 	n.faceSeeds(targets, own)
-	ofSeeds := slices.Clone(targets)
-	n.noteMissedSeeds(ofSeeds, nil)
+	if len(seeds) > 0 {
+		tried := slices.Concat(targets, result.Failed)
+		n.noteMissedSeeds(tried, nil) // another node may join this one meanwhile
+		defer func() { n.noteMissedSeeds(tried, result.Joined) }()
+	}
 	unverified, isSelf := make(map[string]bool), n.selfCheck()
 	for _, addr := range saved.addrs {
 		text := addr.String()
@@ -226,7 +229,6 @@ func (n *Node) joinThrough(ctx context.Context, lookups *seeds.Lookups, seeds []
 			result.Failed = append(result.Failed, r)
 		}
 	}
-	n.noteMissedSeeds(ofSeeds, result.Joined)
 	return result, len(own) > 0 || len(targets)+len(result.Failed) == 0
 }
 

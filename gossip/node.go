@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	mathrand "math/rand/v2"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,9 +50,9 @@ type Node struct {
 	servicesEnded atomic.Bool           // the node has withdrawn its services for good
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
-	summary       atomic.Pointer[[]byte]           // for wire.About.Links
-	expected      atomic.Pointer[lastRun]          // nil without Expect
-	missedSeeds   atomic.Pointer[[]netip.AddrPort] // see noteMissedSeeds
+	summary       atomic.Pointer[[]byte]   // for wire.About.Links
+	expected      atomic.Pointer[lastRun]  // nil without Expect
+	missedSeeds   atomic.Pointer[[]string] // see noteMissedSeeds
 	detours       detours
 	relayStreams  atomic.Int32 // see maxRelayStreams
 	sharing       *wait.Worker // runs shareWithAll

@@ -3,6 +3,7 @@ package gossip
 import (
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"heartbeat/membership"
@@ -11,23 +12,26 @@ import (
 // A node that remembers no members cannot tell whether those that it has met are its whole cluster. A seed that has not
 // answered is the only sign that they may not be.
 
-// noteMissedSeeds records the seeds' addresses that the current attempt to join has not reached. It ignores a join that
-// an operator has requested, whose addresses are not the node's own seeds.
-func (n *Node) noteMissedSeeds(targets []*SeedError, joined []string) {
-	if len(targets) == 0 || n.joins.ByOperator.Load() > 0 {
+// noteMissedSeeds records which of its seeds the current attempt to join has not reached: the addresses that have not
+// answered, and the names that have no address. It ignores a join that an operator has requested.
+func (n *Node) noteMissedSeeds(tried []*SeedError, joined []string) {
+	if n.joins.ByOperator.Load() > 0 {
 		return
 	}
-	var missed []netip.AddrPort
-	for _, t := range targets {
-		if !slices.Contains(joined, t.Addr) {
-			missed = append(missed, netip.MustParseAddrPort(t.Addr)) // resolveSeeds has formatted it
+	var missed []string
+	for _, t := range tried {
+		if t.Addr == "" {
+			missed = append(missed, t.Seed)
+		} else if !slices.Contains(joined, t.Addr) {
+			missed = append(missed, t.Addr)
 		}
 	}
 	n.missedSeeds.Store(&missed)
 }
 
 // silentSeeds is rotation.Config.SilentSeeds. A node stops being new when it would have forgotten a failed member.
-func (n *Node) silentSeeds() (addrs []string, isNew bool) {
+// It looks names up again, because a host often gets its name only when it starts, and waits a probe timeout for that.
+func (n *Node) silentSeeds() (silent []string, isNew bool) {
 	view := n.View()
 	if n.remembersCluster(view) || time.Since(n.detector.Started()) > n.cfg.ForgetFailed {
 		return nil, false
@@ -36,16 +40,28 @@ func (n *Node) silentSeeds() (addrs []string, isNew bool) {
 	if missed == nil {
 		return nil, true
 	}
-	known := map[netip.AddrPort]bool{}
+	known, isSelf := map[netip.AddrPort]bool{}, n.selfCheck()
 	for m := range view.All() {
 		known[m.Addr] = true
 	}
-	for _, addr := range *missed {
-		if !known[addr] {
-			addrs = append(addrs, addr.String())
-		}
+	explained := func(addr netip.AddrPort) bool {
+		ownName := addr.Addr().IsLoopback() && !n.detector.Address().Addr().IsLoopback() // as in Debian's /etc/hosts
+		return known[addr] || isSelf(addr) || ownName
 	}
-	return addrs, true
+	lookups := n.newLookups()
+	defer lookups.Close()
+	silent = slices.Clone(*missed)
+	var wg sync.WaitGroup
+	for i, seed := range silent {
+		wg.Go(func() {
+			addrs, _ := lookups.Get(n.detector.Context(), seed, n.defaultPort()) // a seed without an address is silent
+			if slices.ContainsFunc(addrs, explained) {
+				silent[i] = ""
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(silent, func(seed string) bool { return seed == "" }), true
 }
 
 // remembersCluster reports whether the members of the last run still apply, and are those of this cluster.

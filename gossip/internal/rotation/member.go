@@ -48,9 +48,9 @@ type Config struct {
 	ProbeInterval time.Duration
 	// Missing lists the members of the node's last run that it has not seen since.
 	Missing func() []string
-	// SilentSeeds reports whether the node is too new to remember its cluster, and then lists the addresses of its seeds
-	// that have not answered and belong to no known member.
-	SilentSeeds func() (addrs []string, isNew bool)
+	// SilentSeeds reports whether the node is too new to remember its cluster, and then lists its seeds that have not
+	// answered and lead to no known member.
+	SilentSeeds func() (seeds []string, isNew bool)
 }
 
 // Manager responds to other members' requests and runs this node's rotations.

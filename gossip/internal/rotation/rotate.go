@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +21,7 @@ type Member struct {
 	Name    string
 	Keys    []string // the primary first
 	Down    bool     // it has failed or left, and did not respond
-	Seed    bool     // it is no member but a seed's address, which may lead to members that no responder knows
+	Seed    bool     // it is no member but a seed, which may lead to members that no responder knows
 	Problem string
 }
 
@@ -211,8 +210,9 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 		}
 		absent[member.Name] = Member{Name: member.Name, Down: !isLive(member), Problem: problem}
 	}
-	for addr, name := range silentSeeds(replies) {
-		absent[addr] = Member{Name: addr, Down: true, Seed: true, Problem: "is a seed of " + name + " that has never answered"}
+	for seed, name := range silentSeeds(replies) {
+		problem := "is a seed of " + name + " that has never answered"
+		absent["seed "+seed] = Member{Name: seed, Down: true, Seed: true, Problem: problem}
 	}
 	return known, slices.SortedFunc(maps.Values(absent), byName), nil
 }
@@ -225,10 +225,8 @@ func silentSeeds(replies map[string]message) map[string]string {
 		if !replies[name].New {
 			return nil
 		}
-		for _, text := range replies[name].Seeds {
-			if addr, err := netip.ParseAddrPort(text); err == nil {
-				seeds[addr.String()] = name
-			}
+		for _, seed := range replies[name].Seeds {
+			seeds[fmt.Sprintf("%.300s", seed)] = name
 		}
 	}
 	return seeds
