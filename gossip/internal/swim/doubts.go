@@ -12,7 +12,7 @@ import (
 
 // A node that has just started knows members only from its seeds. It doubts a member if one seed lists it and another
 // has it as gone, or if a seed has just resumed from a long pause. The node verifies each such member (missed.go), and
-// its view is not trustworthy until they have all answered or failed.
+// its view is not trustworthy until they have all answered or failed. Meanwhile it does not gossip that they are alive.
 
 // doubtFor is the uptime, in probe intervals, at which all doubts end. It is also how long a pause is recent.
 const doubtFor = 15
@@ -74,6 +74,16 @@ func (all *doubts) resolve(name string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.answered[name] = true
+}
+
+func (d *Detector) doubtsMember(name string) bool {
+	if !d.mayDoubt() {
+		return false
+	}
+	d.doubts.mu.Lock()
+	defer d.doubts.mu.Unlock()
+	answered, doubted := d.doubts.answered[name]
+	return doubted && !answered
 }
 
 // HasDoubts reports whether this node has just started, and still lists a doubted member that has not answered.

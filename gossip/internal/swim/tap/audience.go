@@ -68,6 +68,7 @@ type outgoing struct {
 	acks  bool // it answers a ping of another node's detector
 	ended bool // it asks a relay on behalf of a probe that has been taken over
 	news  bool // it has gossip about a member
+	doubt bool // it says that a member is alive which this node doubts
 	probe bool // it has a part of a probe
 	visit func(wire.Seen)
 }
@@ -78,6 +79,7 @@ func (t *Tap) newOutgoing() any {
 		t.see(s, membership.SourceOutbound)
 		o.whole = o.whole && t.mayHear(o.there, s, o.to)
 		o.acks = o.acks || s.Kind == wire.Ack && s.SeqNo >= wire.OwnPings
+		o.doubt = o.doubt || t.unverified(s)
 		switch s.Kind {
 		case wire.Alive, wire.Suspect, wire.Dead:
 			o.news = true
@@ -122,12 +124,21 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) (rest []byte, gossip b
 	if o.ended && b != nil {
 		b = t.withoutRelayRequest(b)
 	}
+	if o.doubt && b != nil {
+		b, _, err = t.peeker.Cut(b, t.sendKey(), func(s wire.Seen) bool { return !t.unverified(s) })
+	}
 	if o.acks && t.cfg.Excluded != nil && t.cfg.Excluded(to.Name) { // its healer would follow the ack with a join
 		b = nil
 	}
 	gossip = o.news && !o.probe && err == nil
 	t.outgoing.Put(o)
 	return b, gossip
+}
+
+// unverified reports whether a message repeats what a seed may have wrong. memberlist gossips all that a join has told
+// it, and a receiver cannot tell an older process of a dead member from a newer one.
+func (t *Tap) unverified(s wire.Seen) bool {
+	return s.Kind == wire.Alive && t.cfg.Doubts != nil && t.cfg.Doubts(s.Node)
 }
 
 // fitFor filters a memberlist packet for its audience, and returns nil if nothing remains. Removed messages that have

@@ -85,6 +85,8 @@ type Config struct {
 	Disowned      func(membership.Target) bool
 	StreamTimeout time.Duration
 	Excluded      func(name string) bool // see swim.Hooks
+	// Doubts, if set, reports whether this node has yet to verify that a member is alive. It must not block.
+	Doubts func(member string) bool
 }
 
 // Tap inspects one node's packets. It is safe for concurrent use.
