@@ -19,15 +19,19 @@ type bench struct {
 	rests   bool          // the voter was removed, but stays on disk in case the others need it
 	trouble error         // why the voter is not running although it should be
 	retryAt time.Duration
-	lost    bool         // the Raft state is lost: this voter must not vote again, but a new one may replace it
-	posted  *lead.Voters // the configuration in the node's gossiped state
+	spareTo time.Duration // until then, a lease of this node postpones the retry
+	lost    bool          // the Raft state is lost: this voter must not vote again, but a new one may replace it
+	posted  *lead.Voters  // the configuration in the node's gossiped state
 
 	saver   saver
 	leaving bool // the voter was removed, and rests once its state is saved
 }
 
-// reopenAfter is the shortest time between attempts to use a disk that has failed.
-const reopenAfter = 500 * time.Millisecond
+// These bound the time between attempts to use a disk that has failed, unless this node holds a lease.
+const (
+	reopenAfter  = 500 * time.Millisecond
+	reopenWithin = 10 * time.Second
+)
 
 func (b *bench) taken() bool { return b.voter != nil || b.trouble != nil }
 
@@ -146,12 +150,7 @@ func (b *bench) step(now time.Duration) time.Duration {
 		if b.trouble == nil || b.lost {
 			return forever
 		}
-		if now < b.retryAt {
-			return b.retryAt
-		}
-		if err := b.open(now, false); err != nil || b.voter == nil {
-			// Opening blocks this node's leases, so a disk that is slow to fail is tried less often.
-			b.retryAt = now + max(reopenAfter, 20*(b.keeper.now()-now))
+		if !b.reopen(now) {
 			return b.retryAt
 		}
 	}
@@ -183,6 +182,26 @@ func (b *bench) step(now time.Duration) time.Duration {
 		b.compare()
 	}
 	return b.nextRun
+}
+
+// reopen tries the disk again if that is due, and reports whether the voter runs. Opening blocks this node's leases, so
+// a disk that is slow to fail is tried less often. Without a lease to protect, the others may be waiting for this voter.
+func (b *bench) reopen(now time.Duration) bool {
+	if now < b.retryAt {
+		return false
+	}
+	holds := func(w *Want) bool { return w.lease.Holds(now) }
+	if now < b.spareTo && slices.ContainsFunc(b.keeper.wants, holds) {
+		b.retryAt = now + reopenAfter
+		return false
+	}
+	if err := b.open(now, false); err == nil && b.voter != nil {
+		return true
+	}
+	end := b.keeper.now()
+	pause := max(reopenAfter, 20*(end-now))
+	b.retryAt, b.spareTo = end+min(pause, reopenWithin), now+pause
+	return false
 }
 
 // post gossips the voters when their configuration has changed.
