@@ -200,7 +200,7 @@ func (c *Copies) Adopt(now time.Time, h *Handed, sender Flags) *Handed {
 		o.gone = now
 	}
 	outdated := c.heardTooLately(now, o)
-	if !outdated {
+	if !outdated && !c.CatchesUp() { // after a stall, the message may be minutes old; the sender repeats a current one
 		o.dead, o.overdue = true, o.overdue || sender&FlagQueue != 0 // earlier releases know no grace
 	}
 	answer := &Handed{Owner: h.Owner, Run: h.Run}

@@ -21,6 +21,24 @@ func TestWhatIsHandedOverIsReleasedAtOnce(t *testing.T) {
 	}
 }
 
+// A node that resumes reads handovers that have waited in its socket. The owner may have returned since.
+func TestHandoverFromBeforeAStallSkipsNoGrace(t *testing.T) {
+	c, keepers, page := keeper()
+	now, handed := time.Now(), &Handed{Owner: "n3", Run: 1, Copies: []Copy{page}}
+	c.CutOff()
+	c.Adopt(now, handed, FlagQueue)
+	for ; c.CatchesUp(); now = now.Add(seeOthers) {
+		c.CatchUp(now, []string{"n1"}, nil)
+	}
+	if changes, _, _ := c.Lose(now, keepers); len(changes) > 0 {
+		t.Errorf("released %+v without a wait", changes)
+	}
+	c.Adopt(now, handed, FlagQueue)
+	if changes, _, _ := c.Lose(now, keepers); len(changes) != 1 {
+		t.Errorf("a repeated handover released %+v, want one session", changes)
+	}
+}
+
 // An owner who is taken for gone by mistake may tell his pages anew before he is seen to be up: he takes it that they are kept then.
 func TestPagesThatAreToldAnewAreKept(t *testing.T) {
 	c, keepers, page := keeper()
