@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -212,6 +213,33 @@ func TestNewcomersGossipRevivesNoMemberAtRestartedNodes(t *testing.T) {
 			})
 		}); revived {
 			t.Error("n4 is alive again")
+		}
+	})
+}
+
+// The others' memberlist has forgotten n4's leave when it returns, but the stale node's has not.
+func TestStaleNodeAppliesNoOldLeaveToANewProcess(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 4, nil)
+		sleeper := f.addSleeper()
+		net.Heal()
+		f.retire()
+		f.awaitState(5*time.Second, "n4", membership.Left)
+		time.Sleep(5 * time.Second)
+		net.Partition(f.host(3))
+		time.Sleep(90 * time.Second)
+		f.started = 3
+		f.add(false)
+		time.Sleep(5 * time.Second)
+		events := f.nodes[0].Watch(0)
+		net.Heal()
+		f.join(sleeper)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		for e, err := events.Next(ctx); err == nil; e, err = events.Next(ctx) {
+			if m := e.Change.Member; m.Name == "n4" && m.State == membership.Left {
+				t.Fatalf("the running n4 was listed as left: %+v", e)
+			}
 		}
 	})
 }

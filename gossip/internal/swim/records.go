@@ -24,6 +24,9 @@ func (d *Detector) mergeRecords(records []wire.Record, news func(r wire.Record) 
 		if peers.CheckName(r.Name) != nil || r.State == wire.StateFailed && d.repeatDeparture(r.Name, r.Life) {
 			continue
 		}
+		if r.Name == d.cfg.Name {
+			d.outrankPredecessor(r)
+		}
 		local := r
 		if r.Life != 0 {
 			local.Incarnation = d.matchRestored(r)
@@ -33,6 +36,14 @@ func (d *Detector) mergeRecords(records []wire.Record, news func(r wire.Record) 
 			}
 		}
 		d.inbox.Offer(coreRecord(local))
+	}
+}
+
+// outrankPredecessor raises a new process's incarnation above that of its record, as memberlist does only while it
+// remembers the earlier process. Otherwise a node that has slept since could apply the old leave to this process.
+func (d *Detector) outrankPredecessor(r wire.Record) {
+	if d.cfg.Verdicts != nil && d.running.Load() && d.newcomer() && r.Incarnation > 0 {
+		d.tap.TellEngine(wire.EncodeSuspect(r.Name, r.Name, r.Incarnation)) // ignored if the incarnation is higher already
 	}
 }
 
