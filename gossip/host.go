@@ -28,7 +28,7 @@ func (h componentHost) About() []byte           { return h.n.about() }
 func (h componentHost) Slots() *boards.Snapshot { return h.n.boards.Snapshot() }
 
 func (h componentHost) Incomplete() bool {
-	return h.n.boards.Incomplete() || h.n.awaitsCluster() || h.HasDoubts()
+	return h.n.boards.Incomplete() || h.n.awaitsCluster() || h.StartsInDoubt()
 }
 
 func (h componentHost) Post(key string, kind uint8, body []byte) error {

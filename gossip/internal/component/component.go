@@ -31,6 +31,8 @@ type Host interface {
 	Known() int
 	// Lives maps members to a number that changes with each restart; 0 if unknown.
 	Lives(names []string) map[string]uint32
+	// Doubts reports whether this node knows the member only from a list that may be outdated, and is still probing it.
+	Doubts(member string) bool
 	// Understands reports whether the member at addr runs heartbeat rather than plain memberlist.
 	Understands(addr netip.AddrPort) bool
 

@@ -24,6 +24,7 @@ type members struct {
 
 func (m *members) View() *membership.View         { return m.core.View(time.Now()) }
 func (*members) Lives([]string) map[string]uint32 { return nil }
+func (*members) Doubts(string) bool               { return false }
 func (*members) Reborn() uint64                   { return 0 }
 func (*members) About() []byte                    { return []byte("about") }
 func (*members) Go(func(context.Context)) bool    { return true }

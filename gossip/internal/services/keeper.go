@@ -119,7 +119,7 @@ func (k *Catalog) Now() *Seen {
 	next := &Seen{Incomplete: incomplete, Frozen: before.Frozen, Changes: view.Changes(), List: service.Find(service.Facts{
 		Before: before.List, Residents: k.residents.byIP, Networks: k.networks, Newcomer: incomplete || before.Incomplete,
 		Now: now, Condition: view.Condition(), Member: member, Slots: k.readLocked(slots, member), Answer: k.asks.answer,
-		Referenced: k.references.has,
+		Referenced: k.references.has, Doubted: k.node.Doubts,
 	})}
 	k.awaitFirstProbes(next, now)
 	switch cutOff := service.CutOff(view.Condition()); {

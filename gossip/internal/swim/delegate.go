@@ -100,6 +100,7 @@ func (o delegate) NotifyLeave(m *memberlist.Node) {
 		d.table.Rejected(m.Name)
 	}
 	why, incarnation := d.table.Gone(m.Name, time.Now())
+	d.noteAwake()
 	failed := why == membership.Failed && m.Name != d.cfg.Name
 	d.table.Departed.Remove(m.Name)
 	d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: peers.PeerAddr(m), Failed: failed})

@@ -39,7 +39,7 @@ type Detector struct {
 	tie     atomic.Pointer[tie]                // see breakTie
 
 	doubts doubts
-	sleep  lastSleep
+	pauses pauses
 
 	scheduler *budget.Scheduler
 	inbox     *inbox
@@ -169,7 +169,7 @@ func (d *Detector) buildParts() {
 		PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Logger: c.Log,
 		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
 		PacketSize: c.UDPBufferSize, Disowned: disowned, Excluded: d.hooks.Excluded, StreamTimeout: c.TCPTimeout,
-		Doubts: d.doubtsMember,
+		Withholds: d.withholds, OnAlive: d.noteAlive,
 	})
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,

@@ -2,69 +2,79 @@ package swim
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
 )
 
-// A node that has just started knows members only from its seeds. It doubts a member if one seed lists it and another
-// has it as gone, or if a seed has just resumed from a long pause. The node verifies each such member (missed.go), and
-// its view is not trustworthy until they have all answered or failed. Meanwhile it does not gossip that they are alive.
+// A node doubts a member that it knows only from a list that may be outdated: that of a peer which has just resumed
+// (resume.go), or that of one seed while another has the member as gone. It verifies each such member (missed.go).
+// Until then it does not gossip that the member is alive, and lists the member's instances only if it reaches them.
 
-// doubtFor is the uptime, in probe intervals, at which all doubts end. It is also how long a pause is recent.
+// doubtFor is how long a doubt lasts at most, in probe intervals. It is also the uptime until which a node is starting.
 const doubtFor = 15
 
-// doubts has the members that were doubted. Its zero value is ready.
+// doubts has the members that were doubted recently. Its zero value is ready.
 type doubts struct {
-	mu       sync.Mutex
-	answered map[string]bool // false while the doubt lasts
+	mu sync.Mutex
+	of map[string]doubt
 }
 
-func (d *Detector) mayDoubt() bool { return time.Since(d.started) < doubtFor*d.cfg.ProbeInterval }
+type doubt struct {
+	until    time.Time
+	answered bool
+}
 
-// doubtMembers verifies the named members and, with all, then the others. Each is probed once, whatever later seeds say.
-func (d *Detector) doubtMembers(names []string, all bool) {
-	if all {
-		for m := range d.View().All() {
-			if listed(m) && !m.Local {
-				names = append(names, m.Name)
-			}
+func (d doubt) open() bool { return !d.answered && time.Now().Before(d.until) }
+
+func (d *Detector) starting() bool { return time.Since(d.started) < doubtFor*d.cfg.ProbeInterval }
+
+// learnedWithin returns the listed members that this node first heard of within that time.
+func (d *Detector) learnedWithin(period time.Duration) (names []string) {
+	for m := range d.View().All() {
+		if listed(m) && !m.Local && time.Since(m.FirstSeen) <= period {
+			names = append(names, m.Name)
 		}
 	}
-	names = d.doubts.add(names)
+	return names
+}
+
+// doubtMembers verifies the members in turn. Each is probed once, whatever further peers say. It does not block.
+func (d *Detector) doubtMembers(names []string) {
+	until := time.Now().Add(doubtFor * d.cfg.ProbeInterval)
+	names = d.doubts.add(names, until)
 	if len(names) == 0 {
 		return
 	}
 	d.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithDeadline(ctx, until)
+		defer cancel()
 		for _, name := range names {
-			if !d.scheduler.Wait(ctx, budget.Repair, 2) || !d.mayVerify() {
+			if !d.scheduler.Wait(ctx, budget.Repair, 2) || ctx.Err() != nil || !d.mayVerify() {
 				return
 			}
-			if !d.verify(name) {
-				continue
-			}
-			d.doubts.resolve(name)
-			if !d.mayDoubt() {
-				return
+			if d.verify(name) {
+				d.doubts.resolve(name)
 			}
 		}
 	})
 }
 
-// add returns the names that were not doubted before.
-func (all *doubts) add(names []string) []string {
+// add returns the names that were not doubted recently.
+func (all *doubts) add(names []string, until time.Time) []string {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	if all.of == nil {
+		all.of = map[string]doubt{}
+	}
+	maps.DeleteFunc(all.of, func(_ string, d doubt) bool { return time.Now().After(d.until) })
 	return slices.DeleteFunc(names, func(name string) bool {
-		_, known := all.answered[name]
-		if all.answered == nil {
-			all.answered = map[string]bool{}
-		}
+		_, known := all.of[name]
 		if !known {
-			all.answered[name] = false
+			all.of[name] = doubt{until: until}
 		}
 		return known
 	})
@@ -73,59 +83,27 @@ func (all *doubts) add(names []string) []string {
 func (all *doubts) resolve(name string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	all.answered[name] = true
+	all.of[name] = doubt{until: all.of[name].until, answered: true}
 }
 
-func (d *Detector) doubtsMember(name string) bool {
-	if !d.mayDoubt() {
-		return false
-	}
+// Doubts reports whether this node has yet to verify that the member is alive. It takes only a leaf lock.
+func (d *Detector) Doubts(name string) bool {
 	d.doubts.mu.Lock()
 	defer d.doubts.mu.Unlock()
-	answered, doubted := d.doubts.answered[name]
-	return doubted && !answered
+	entry, doubted := d.doubts.of[name]
+	return doubted && entry.open()
 }
 
-// HasDoubts reports whether this node has just started, and still lists a doubted member that has not answered.
-func (d *Detector) HasDoubts() bool {
-	if !d.mayDoubt() {
+// StartsInDoubt reports whether this node has just started, and still lists a member that it doubts.
+func (d *Detector) StartsInDoubt() bool {
+	if !d.starting() {
 		return false
 	}
 	view := d.View()
 	d.doubts.mu.Lock()
 	defer d.doubts.mu.Unlock()
-	for name, answered := range d.doubts.answered {
-		if m, _ := view.Member(name); !answered && listed(m) {
-			return true
-		}
-	}
-	return false
-}
-
-// lastSleep tracks long gaps in gossip. It uses the wall clock, because the monotonic one may stop with the host.
-type lastSleep struct {
-	awake    atomic.Int64 // the last gossip round, in Unix nanoseconds
-	from, to atomic.Int64 // the last long gap
-}
-
-func (d *Detector) noteAwake() {
-	now := time.Now().UnixNano()
-	before := d.sleep.awake.Swap(now)
-	if before != 0 && time.Duration(now-before) > settledAfter*max(d.cfg.ProbeInterval, d.cfg.GossipInterval) {
-		d.sleep.from.Store(before)
-		d.sleep.to.Store(now)
-	}
-}
-
-// justResumed is wire.StateSync.Stale. A node that is alone does not gossip either, but lists no member from before.
-func (d *Detector) justResumed() bool {
-	d.noteAwake() // the request may have waited in the kernel, and precede the first gossip round
-	if time.Since(time.Unix(0, d.sleep.to.Load())) > doubtFor*d.cfg.ProbeInterval {
-		return false
-	}
-	from := time.Unix(0, d.sleep.from.Load())
-	for m := range d.View().All() {
-		if listed(m) && !m.Local && m.Since.Before(from) {
+	for name, entry := range d.doubts.of {
+		if m, _ := view.Member(name); entry.open() && listed(m) {
 			return true
 		}
 	}

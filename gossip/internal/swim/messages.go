@@ -113,7 +113,7 @@ func (d *Detector) LocalState() []byte { return d.encodeState(wire.StateSync{}) 
 func (d *Detector) JoinState() []byte {
 	var stable []uint32
 	d.Sequence(func(c *membership.Core) { stable = c.Stable() })
-	return d.encodeState(wire.StateSync{Stable: stable, Suspects: d.suspects(), Stale: d.justResumed()})
+	return d.encodeState(wire.StateSync{Stable: stable, Suspects: d.suspects()})
 }
 
 func (d *Detector) encodeState(state wire.StateSync) []byte {
@@ -136,10 +136,10 @@ func (d *Detector) encodeState(state wire.StateSync) []byte {
 			AgeMillis: r.Age.Milliseconds(), ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: life,
 		})
 	}
-	state.Records = wire.Fit(out)
+	state.Records, state.Stale = wire.Fit(out), d.justResumed()
 	buf, err := wire.Encode(&state)
 	if err != nil { // the records may leave no room
-		buf, err = wire.Encode(&wire.StateSync{Records: state.Records})
+		buf, err = wire.Encode(&wire.StateSync{Records: state.Records, Stale: state.Stale})
 	}
 	if err != nil {
 		d.cfg.Log.Warn().Err(err).Msg("cannot encode the records of failed members; this state exchange omits them")

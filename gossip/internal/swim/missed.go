@@ -22,7 +22,7 @@ func (d *Detector) verifyMissed(view func() *membership.View, state *wire.StateS
 	if d.cfg.Verdicts == nil || !d.running.Load() {
 		return
 	}
-	starting := d.Joining() && d.mayDoubt()
+	starting := d.Joining() && d.starting()
 	var names []string
 	for _, r := range state.Records {
 		settled := time.Duration(r.AgeMillis)*time.Millisecond >= settledAfter*d.cfg.ProbeInterval
@@ -32,8 +32,14 @@ func (d *Detector) verifyMissed(view func() *membership.View, state *wire.StateS
 	}
 	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	if starting {
-		d.doubtMembers(names, state.Stale)
+		if state.Stale {
+			names = append(names, d.learnedWithin(time.Since(d.started))...)
+		}
+		d.doubtMembers(names)
 		return
+	}
+	if state.Stale {
+		d.doubtMembers(d.learnedWithin(d.cfg.ProbeInterval)) // from this exchange
 	}
 	if len(names) == 0 || !d.verifying.CompareAndSwap(false, true) {
 		return

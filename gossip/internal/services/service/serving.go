@@ -67,6 +67,8 @@ type Facts struct {
 
 	// Referenced reports whether another member has said that the instance still serves without its agent. It may be nil.
 	Referenced func(*Instance) bool
+	// Doubted reports whether a member may have died before this node heard of it. It may be nil.
+	Doubted func(member string) bool
 }
 
 // Instance is one instance of a service as this node sees it. What it points to is never changed.
@@ -86,6 +88,7 @@ type Instance struct {
 	seenLost  time.Time // when this node saw it become lost; zero if it did not see that
 	hostDown  bool      // probes outweigh the state of its member: see alarm
 	unproven  bool      // no running agent has vouched for it here, and no probe has succeeded
+	hearsay   bool      // see Facts.Doubted
 	abandoned bool      // only its own agent can bring it back
 	inquiry   time.Time // until when a reference can end abandoned
 	takenBy   string    // the member that has its address now
@@ -146,6 +149,8 @@ func Find(f Facts) *List {
 				}
 			}
 			i.remember(before, &f)
+			i.hearsay = f.Doubted != nil && !gone(i.Member) && f.Doubted(i.Member.Name)
+			i.unproven = i.unproven || i.hearsay
 			l.inquire(i, &f)
 			if i.takenBy == "" {
 				i.takenBy = i.successor(&f, claims)
@@ -264,7 +269,7 @@ func (i *Instance) target(networks []netip.Prefix) (Target, bool) {
 		slices.ContainsFunc(networks, func(p netip.Prefix) bool { return p.Contains(addr.Addr()) })
 	ok := allowed && addr.IsValid() && i.Port != 0 && !i.UDP && i.Body.State.Serves() &&
 		(!m.Local || i.old) && !m.ForcedOut && !i.abandoned && i.takenBy == ""
-	trusted := m.State == membership.Alive && !i.old
+	trusted := m.State == membership.Alive && !i.old && !i.hearsay
 	return Target{Probe: Probe{addr, m.Addr}, Member: m.Name, Trusted: trusted, Gone: gone(m)}, ok
 }
 
@@ -309,6 +314,8 @@ func (i *Instance) Reason() string {
 		return "this node cannot connect to it"
 	case m.State == membership.Suspect:
 		about = "its node is suspected"
+	case i.hearsay:
+		about = "this node has not reached its node yet"
 	default:
 		about = "its agent has just started"
 	}

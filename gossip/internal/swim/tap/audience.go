@@ -68,7 +68,7 @@ type outgoing struct {
 	acks  bool // it answers a ping of another node's detector
 	ended bool // it asks a relay on behalf of a probe that has been taken over
 	news  bool // it has gossip about a member
-	doubt bool // it says that a member is alive which this node doubts
+	doubt bool // it has a message that is unverified
 	probe bool // it has a part of a probe
 	visit func(wire.Seen)
 }
@@ -135,10 +135,9 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) (rest []byte, gossip b
 	return b, gossip
 }
 
-// unverified reports whether a message repeats what a seed may have wrong. memberlist gossips all that a join has told
-// it, and a receiver cannot tell an older process of a dead member from a newer one.
+// unverified reports whether a message may be outdated news of a member that has died since.
 func (t *Tap) unverified(s wire.Seen) bool {
-	return s.Kind == wire.Alive && t.cfg.Doubts != nil && t.cfg.Doubts(s.Node)
+	return s.Kind == wire.Alive && t.cfg.Withholds != nil && t.cfg.Withholds(s.Node)
 }
 
 // fitFor filters a memberlist packet for its audience, and returns nil if nothing remains. Removed messages that have

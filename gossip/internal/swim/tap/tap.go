@@ -85,8 +85,10 @@ type Config struct {
 	Disowned      func(membership.Target) bool
 	StreamTimeout time.Duration
 	Excluded      func(name string) bool // see swim.Hooks
-	// Doubts, if set, reports whether this node has yet to verify that a member is alive. It must not block.
-	Doubts func(member string) bool
+	// Withholds, if set, reports whether this node must not gossip that the member is alive. It must not block.
+	Withholds func(member string) bool
+	// OnAlive, if set, is called for each inbound message that a member is alive. It must not block.
+	OnAlive func(member string)
 }
 
 // Tap inspects one node's packets. It is safe for concurrent use.
@@ -315,6 +317,9 @@ func (t *Tap) seeAlive(s wire.Seen, inbound bool) {
 	}
 	if !t.engineTakes(s) {
 		return
+	}
+	if inbound && t.cfg.OnAlive != nil {
+		t.cfg.OnAlive(s.Node)
 	}
 	book := t.cfg.PeerTable
 	if inbound && book.Departed.Get(s.Node).Failed && t.senderHasChecked(s) {
