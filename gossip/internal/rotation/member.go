@@ -166,7 +166,9 @@ func (m *Manager) handle(from string, request message) message {
 		}
 	}
 	reply.Seeds, reply.New = m.cfg.SilentSeeds()
-	reply.Down, reply.Seeds = reply.Down[:min(len(reply.Down), maxDown)], reply.Seeds[:min(len(reply.Seeds), maxDown)]
+	if from != m.host.Name() { // a forced rotation names all hosts that it skips
+		reply.Down, reply.Seeds = reply.Down[:min(len(reply.Down), maxDown)], reply.Seeds[:min(len(reply.Seeds), maxDown)]
+	}
 	return reply
 }
 

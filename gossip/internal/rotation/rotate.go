@@ -166,7 +166,6 @@ func (m *Manager) List(ctx context.Context) ([]Member, error) {
 // survey asks all members for their keys. A member that has left counts as missing, because a restart or a reboot
 // looks the same.
 func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known rings, missing []Member, err error) {
-	missingBefore := m.cfg.Missing() // before the view, which gains them when the wait ends
 	var names []string
 	for member := range m.host.View().All() {
 		if !goneForGood(member) {
@@ -179,19 +178,17 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 	}
 	view := m.host.View()
 	known, absent := rings{}, map[string]Member{}
-	for _, name := range missingBefore {
-		if _, listed := view.Member(name); !listed {
-			absent[name] = Member{Name: name, Down: true, Problem: "has not been seen since this node restarted"}
-		}
-	}
 	for name, reply := range replies {
 		known[name] = reply.Ring
 		room := view.Len() // for the members that the responder lists as live, which may exclude this node
 		for _, down := range reply.Down {
-			if _, listed := view.Member(down); !listed {
-				absent[down] = Member{Name: down, Down: true, Problem: "is down, according to " + name}
-			} else {
+			switch _, listed := view.Member(down); {
+			case listed:
 				room--
+			case slices.Contains(replies[m.host.Name()].Down, down):
+				absent[down] = Member{Name: down, Down: true, Problem: "has not been seen since this node restarted"}
+			default:
+				absent[down] = Member{Name: down, Down: true, Problem: "is down, according to " + name}
 			}
 		}
 		if reply.Live > room {
