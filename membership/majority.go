@@ -52,9 +52,9 @@ func (s side) minority() bool {
 	return s.rest().majority() && (s.ofPermanent == 0 || 2*s.permanent < s.ofPermanent)
 }
 
-// losesTie decides between two sides of which neither is a minority: it is true for exactly one of them. The exception is
-// a majority of only ephemeral members, which may just have vanished, against one or two permanent ones. hasFirst says
-// whether the side has the member whose name sorts first.
+// losesTie decides between two sides of which neither is a minority: it is true for exactly one of them. The exception
+// is a majority of only ephemeral members, which may just have vanished, against one or two permanent ones. hasFirst
+// says whether the side has the member whose name sorts first.
 func (s side) losesTie(hasFirst bool) bool {
 	switch {
 	case s.majority() || s.minority() || s.rest().minority():

@@ -90,8 +90,8 @@ func (v *View) Condition() Condition { return v.condition }
 func (v *View) MayBeMinority() bool { return v.doubtful }
 
 // LosesTie reports whether this node reaches half of the last stable view, with or without the newcomers, and the other
-// half takes precedence. Members that are suspect or on probation count for the other half. The half with more permanent
-// members wins, then the one with more members, and then the one with the member whose name is first in byte order.
+// half takes precedence. Members that are suspect or on probation count for the other half. The half with more
+// permanent members wins, then the one with more members, and then the one with the first name in byte order.
 func (v *View) LosesTie() bool { return v.losesTie }
 
 // Len returns the number of members in all states, this node included.

@@ -185,7 +185,8 @@ func (b *bench) step(now time.Duration) time.Duration {
 }
 
 // reopen tries the disk again if that is due, and reports whether the voter runs. Opening blocks this node's leases, so
-// a disk that is slow to fail is tried less often. Without a lease to protect, the others may be waiting for this voter.
+// a disk that is slow to fail is tried less often. Without a lease to protect, the wait is short, because the
+// others may need this voter.
 func (b *bench) reopen(now time.Duration) bool {
 	if now < b.retryAt {
 		return false
