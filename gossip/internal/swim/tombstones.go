@@ -75,6 +75,9 @@ var errDeparted = errors.New("that process has failed, left or was forced out, a
 
 // contradicted reports whether only a tombstone keeps an alive message from reviving the member.
 func (d *Detector) contradicted(m *memberlist.Node) bool {
+	if !d.table.Departed.Has(m.Name) { // as for most alive messages, whose metadata then need not be decoded
+		return false
+	}
 	stone, life := d.table.Departed.Get(m.Name), d.hooks.Identify(m).Life
 	// A failure that is known only from a saved list may be that of any process. A joining node does not insist on it,
 	// because it may have been the one that was cut off.
