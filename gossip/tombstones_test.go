@@ -38,6 +38,18 @@ func (f *fleet) awaitState(limit time.Duration, name string, want membership.Sta
 	}
 }
 
+// staysGone fails if one of the nodes lists the member as alive within 5 s.
+func (f *fleet) staysGone(name string, nodes []*gossip.Node) {
+	f.t.Helper()
+	lists := func(n *gossip.Node) bool {
+		m, _ := n.View().Member(name)
+		return m.State == membership.Alive
+	}
+	if _, revived := f.net.Await(5*time.Second, func() bool { return slices.ContainsFunc(nodes, lists) }); revived {
+		f.t.Errorf("%s is alive again", name)
+	}
+}
+
 func TestStaleNodeRevivesNoMember(t *testing.T) {
 	for _, name := range []string{"left", "pruned", "failed"} {
 		t.Run(name, func(t *testing.T) {
@@ -206,14 +218,7 @@ func TestNewcomersGossipRevivesNoMemberAtRestartedNodes(t *testing.T) {
 		if _, err := newcomer.Join(t.Context(), []string{sleeper.Self().Addr.String()}); err != nil {
 			t.Fatal(err)
 		}
-		if _, revived := net.Await(5*time.Second, func() bool {
-			return slices.ContainsFunc(f.nodes[:3], func(n *gossip.Node) bool {
-				m, _ := n.View().Member("n4")
-				return m.State == membership.Alive
-			})
-		}); revived {
-			t.Error("n4 is alive again")
-		}
+		f.staysGone("n4", f.nodes[:3])
 	})
 }
 
@@ -258,12 +263,7 @@ func TestStaleNodeRevivesNoMemberAtTheLastSurvivor(t *testing.T) {
 		time.Sleep(90 * time.Second)
 		net.Heal()
 		f.join(sleeper)
-		if _, revived := net.Await(5*time.Second, func() bool {
-			m, _ := f.nodes[0].View().Member("n2")
-			return m.State == membership.Alive
-		}); revived {
-			t.Error("n2 is alive again")
-		}
+		f.staysGone("n2", f.nodes[:1])
 	})
 }
 
