@@ -268,8 +268,8 @@ demo-traffic: build ## count failed requests to the tutorial's shop while hosts 
 		-workloads shop -faults 'power-loss stop-balancer')
 
 .PHONY: compare
-compare: simulator ## heartbeat beside memberlist: the table in reports/compare/table.md and the plots in docs/images (FLAGS="-more 5")
-	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(FLAGS)
+compare: simulator ## heartbeat beside an earlier build (AGAINST=REVISION or BINARY), or else beside memberlist, for docs/measurements.md (FLAGS="-more 5")
+	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(if $(AGAINST),-against '$(AGAINST)') $(FLAGS)
 
 .PHONY: topologies
 topologies: simulator ## heartbeat beside memberlist on all 131 partial partitions of 5 and 6 nodes (FLAGS="-seeds 4-6")

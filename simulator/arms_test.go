@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"maps"
 	"testing"
 
 	"heartbeat/simulator/oracle"
@@ -32,4 +33,21 @@ network: {latency: 1ms}
 timeline: [{at: 1s, kill: {node: n3}}]
 duration: 10s
 expect: [{detected: {max: 4s}}, {false_positives: {max: 0}}]`)
+}
+
+func TestMixedCluster(t *testing.T) {
+	run := runOnce(t, `cluster: {nodes: 6, upstream: n4..n6, encryption: true, join: {converged: true}}
+network: {latency: 1ms}
+timeline: [{at: 1s, for: 25s, pause: {node: n2, machine: true}}, {at: 40s, restart: {node: n6, down: 20s}}]
+duration: 80s
+expect: [{detected: {max: 20s}}, {converged: 15s}]`)
+	plain := map[string]bool{}
+	for _, e := range run.Examples {
+		if e.Subject == "n2" {
+			plain[e.Observer] = e.Reason == "memberlist declared it dead"
+		}
+	}
+	if want := map[string]bool{"n1": false, "n3": false, "n4": true, "n5": true, "n6": true}; !maps.Equal(plain, want) {
+		t.Errorf("verdicts by memberlist alone: %v, want %v", plain, want)
+	}
 }

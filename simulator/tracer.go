@@ -84,6 +84,9 @@ func (t *tracer) observed(at time.Duration, observer int, c membership.Change, f
 	if c.Cause == "quorum" {
 		l.Timeout = timeoutOf(oracle.Example{Evidence: c.CauseArgs["evidence"]})
 	}
+	if c.Kind == membership.ChangeCondition {
+		l.Condition = c.Condition.String()
+	}
 	switch c.Kind {
 	case membership.ChangeCondition, membership.ChangeConflict, membership.ChangeFailed, membership.ChangeMerged:
 		l.Text = c.Reason

@@ -1,6 +1,8 @@
 // Command compare is "make compare". It runs heartbeat, memberlist and memberlist-fast on the same seeds in virtual
 // time, prints the comparison table as Markdown and draws the plots. Results are saved by build, so an interrupted run
 // continues, and a new build measures again.
+//
+// With -against, it runs this build beside an earlier one instead: see paired.go.
 package main
 
 import (
@@ -46,6 +48,7 @@ func main() {
 	out := flag.String("out", "reports/compare", "`directory` for results, scenarios and table.md")
 	images := flag.String("images", "docs/images", "`directory` for the plots")
 	jobs := flag.Int("jobs", 0, "`number` of concurrent runs (default: one per core)")
+	against := flag.String("against", "", "compare with this earlier `build`, a Git revision or an executable, instead of memberlist")
 	flag.Parse()
 
 	self, err := os.Executable()
@@ -61,6 +64,20 @@ func main() {
 	check(os.MkdirAll(c.dir, 0o777))
 	c.only, err = regexp.Compile(*only)
 	check(err)
+	if *against != "" {
+		if c.opts.Replayer == "" {
+			log.Fatalf("-against needs %s: build it with make simulator", *replayer)
+		}
+		earlier, err := findBuild(*against, *out)
+		check(err)
+		p := paired{before: newBuild(earlier, *out, *jobs), after: newBuild(*replayer, *out, *jobs), more: c.more}
+		differs, err := p.compare(os.Stdout, trialsNamed(c.only))
+		check(err)
+		if differs {
+			os.Exit(1)
+		}
+		return
+	}
 	for text := range strings.SplitSeq(*nodes, ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil || n < 2 {

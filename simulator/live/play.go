@@ -19,6 +19,9 @@ func Check(sc *scenario.Scenario) error {
 	if len(sc.Cluster.Leads.Candidates) > 0 {
 		return fmt.Errorf("the scenario %s has leads, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
+	if !sc.Cluster.Upstream.IsZero() {
+		return fmt.Errorf("the scenario %s has upstream nodes, which only the virtual engine supports: run it without --engine", sc.Name)
+	}
 	if sc.Network.Proxy > 0 {
 		return fmt.Errorf("the scenario %s has a proxy, which only the virtual engine supports: run it without --engine", sc.Name)
 	}

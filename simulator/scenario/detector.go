@@ -1,6 +1,9 @@
 package scenario
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // Upstream is the value of cluster.detector that replaces heartbeat by hashicorp/memberlist alone. Only virtual time
 // can run that. Such a cluster has no services, leads or sessions.
@@ -11,6 +14,25 @@ const Replacement = "replacement"
 
 // IsLibrary reports whether a detector is a memberlist package alone, without a heartbeat node around it.
 func IsLibrary(detector string) bool { return detector == Upstream || detector == Replacement }
+
+// DetectorOf returns the detector of the node with that index.
+func (c *Cluster) DetectorOf(node int) string {
+	if slices.Contains(c.Upstream.fixed(c.Nodes), node) {
+		return Upstream
+	}
+	return c.Detector
+}
+
+// HasLibrary reports whether any node is a memberlist package alone.
+func (c *Cluster) HasLibrary() bool { return IsLibrary(c.Detector) || !c.Upstream.IsZero() }
+
+func (v *validator) upstream() {
+	c := &v.s.Cluster
+	v.named("cluster.upstream", c.Upstream)
+	if !c.Upstream.IsZero() && (len(c.Services) > 0 || c.Leads.given() || c.Sessions.Each > 0) {
+		v.report("cluster.upstream", "cannot be combined with services, leads or sessions: memberlist alone has none")
+	}
+}
 
 // AgentSettings returns the settings of real agents, including the detector. For Upstream, they come as close to
 // memberlist alone as an agent can.

@@ -45,6 +45,9 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 		b.WriteString(", encrypted")
 	}
 	b.WriteString(".\n")
+	if !c.Upstream.IsZero() {
+		fmt.Fprintf(b, "Upstream memberlist alone runs on %s.\n", briefly(c.Upstream, c.Nodes))
+	}
 	for _, key := range slices.Sorted(maps.Keys(c.Settings)) {
 		fmt.Fprintf(b, "Setting: %s = %s.\n", key, c.Settings[key])
 	}
@@ -61,7 +64,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 		start = "within " + formatDuration(c.Join.Within)
 	}
 	switch {
-	case c.Join.Converged && c.Detector != Upstream:
+	case c.Join.Converged && !c.HasLibrary():
 		fmt.Fprintf(b, "In virtual time they start as a converged cluster; real agents join as usual.\n")
 	case c.Join.Seeds == c.Nodes:
 		fmt.Fprintf(b, "They start at once, all of them seeds.\n")

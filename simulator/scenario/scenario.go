@@ -69,6 +69,9 @@ type Cluster struct {
 	// Detector is the failure detector: verdicts, memberlist (a heartbeat node that leaves the decision to memberlist),
 	// upstream (memberlist alone) or replacement (heartbeat's drop-in replacement for it). Default: verdicts.
 	Detector string `yaml:"detector"`
+	// Upstream names the nodes that run memberlist alone whatever the detector, as during a migration. Such a cluster
+	// has no services, leads or sessions. Only the virtual engine has it. Default: none.
+	Upstream Targets `yaml:"upstream"`
 	// Encryption encrypts gossip with a key that all nodes share.
 	Encryption bool `yaml:"encryption"`
 	// CPU is the share of one core that each node has for its traffic, such as 1%. Every packet, byte and connection

@@ -37,6 +37,7 @@ func (s *Scenario) validate(p *problems) {
 		return
 	}
 	v.zones()
+	v.upstream()
 	v.capacity()
 	v.services()
 	v.leads()

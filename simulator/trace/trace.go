@@ -42,6 +42,8 @@ type Line struct {
 	Nodes []string `json:"nodes,omitempty"`
 	// FalsePositive marks a verdict about a node that was running and reachable.
 	FalsePositive bool `json:"false_positive,omitempty"`
+	// Condition is the observer's own, from this line on: connected, degraded, minority or isolated.
+	Condition string `json:"condition,omitempty"`
 	// Timeout names the setting whose time had run out at a verdict.
 	Timeout string `json:"timeout,omitempty"`
 }

@@ -35,7 +35,7 @@ func (e *Engine) RealTime() bool { return e.Window != nil }
 
 // Check implements engine.Engine.
 func (e *Engine) Check(sc *scenario.Scenario) error {
-	if e.Window != nil && scenario.IsLibrary(sc.Cluster.Detector) {
+	if e.Window != nil && sc.Cluster.HasLibrary() {
 		return errors.New("memberlist alone has no API to watch: use --set detector=memberlist")
 	}
 	for _, expected := range sc.Expect {

@@ -22,11 +22,12 @@ const leaveTimeout = 10 * time.Second
 
 // node is one node of the plan through all its lives.
 type node struct {
-	play    *play
-	index   int
-	clock   func() time.Duration // its machine's, which goes on while the node is stopped
-	sampled engine.Load          // the traffic up to the last sample; the timeline's own
-	noted   time.Time            // up to when the journal was read; the timeline's own
+	play     *play
+	index    int
+	detector string
+	clock    func() time.Duration // its machine's, which goes on while the node is stopped
+	sampled  engine.Load          // the traffic up to the last sample; the timeline's own
+	noted    time.Time            // up to when the journal was read; the timeline's own
 
 	list atomic.Pointer[upstream.Node] // the newest life, if that is memberlist alone
 
@@ -65,7 +66,7 @@ func (n *node) start(ctx context.Context) error {
 		return fmt.Errorf("start %s: %w", n.name(), err)
 	}
 	endpoint.LimitCPU(n.cpu())
-	if n.play.upstream != nil {
+	if scenario.IsLibrary(n.detector) {
 		return n.startUpstream(ctx, endpoint)
 	}
 	cfg := n.play.template

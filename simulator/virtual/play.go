@@ -4,6 +4,7 @@ package virtual
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"sync"
@@ -50,15 +51,14 @@ func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Wi
 	p.capacity = newCapacity(sc, plan)
 	p.converged = sc.Cluster.Join.Converged
 	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
-	if c := &sc.Cluster; scenario.IsLibrary(c.Detector) {
-		p.upstream = new(upstream.Configure(cfg, c.Settings, c.Encryption))
-		p.upstream.Replacement = c.Detector == scenario.Replacement
+	if c := &sc.Cluster; c.HasLibrary() {
+		p.upstream = upstream.Configure(cfg, c.Settings, keyOf(sc))
 		p.converged, network.Tap = false, p.showPacket
 	}
 	p.net = fabric.New(network)
 	p.nodes = make([]*node, len(plan.Nodes))
 	for i := range p.nodes {
-		p.nodes[i] = &node{play: p, index: i, clock: machineClock(i)}
+		p.nodes[i] = &node{play: p, index: i, detector: sc.Cluster.DetectorOf(i), clock: machineClock(i)}
 	}
 	return p, nil
 }
@@ -105,16 +105,18 @@ func NodeConfig(sc *scenario.Scenario) (gossip.Config, error) {
 	if err := errors.Join(errs...); err != nil {
 		return cfg, fmt.Errorf("the scenario's settings: %w", err)
 	}
-	if sc.Cluster.Encryption {
-		key, err := gossip.GenerateKey(256)
-		if err != nil {
-			return cfg, err
-		}
-		if cfg.Keyring, err = gossip.NewKeyring(key); err != nil {
-			return cfg, err
-		}
+	if key := keyOf(sc); key != nil {
+		cfg.Keyring, err = gossip.NewKeyring(base64.StdEncoding.EncodeToString(key))
 	}
-	return cfg, nil
+	return cfg, err
+}
+
+// keyOf returns the gossip key of all nodes, or nil. It is no secret, because no packet leaves the process.
+func keyOf(sc *scenario.Scenario) []byte {
+	if !sc.Cluster.Encryption {
+		return nil
+	}
+	return []byte("the key of all simulated members")
 }
 
 // play is one run.
@@ -122,7 +124,7 @@ type play struct {
 	window   *Window // nil without
 	plan     *scenario.Plan
 	template gossip.Config
-	upstream *upstream.Config // not nil if the nodes are memberlist alone
+	upstream upstream.Config // of the nodes that are memberlist alone
 	net      *fabric.Network
 	capacity capacity
 	fail     context.CancelCauseFunc // ends the run with an error

@@ -10,9 +10,10 @@ import (
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/fabric"
 	"heartbeat/simulator/internal/upstream"
+	"heartbeat/simulator/scenario"
 )
 
-// startUpstream is start for a scenario whose nodes are memberlist alone.
+// startUpstream is start for a node that is memberlist alone.
 func (n *node) startUpstream(ctx context.Context, endpoint *fabric.Endpoint) error {
 	p, killed := n.play, new(atomic.Bool)
 	record := func(f func(engine.Recorder, time.Duration)) {
@@ -20,7 +21,9 @@ func (n *node) startUpstream(ctx context.Context, endpoint *fabric.Endpoint) err
 			p.record(f)
 		}
 	}
-	list, err := upstream.Start(*p.upstream, n.name(), endpoint, upstream.Hooks{
+	cfg := p.upstream
+	cfg.Replacement = n.detector == scenario.Replacement
+	list, err := upstream.Start(cfg, n.name(), endpoint, upstream.Hooks{
 		Changed: func(c membership.Change) {
 			record(func(rec engine.Recorder, at time.Duration) { rec.Observed(at, n.index, c) })
 		},

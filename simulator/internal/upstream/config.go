@@ -40,8 +40,8 @@ type Config struct {
 }
 
 // Configure returns memberlist's own defaults for c's profile, with c's values for the changed settings that memberlist
-// has too.
-func Configure(c gossip.Config, changed map[string]string, encrypted bool) Config {
+// has too. A nil key means no encryption.
+func Configure(c gossip.Config, changed map[string]string, key []byte) Config {
 	m := memberlist.DefaultLANConfig()
 	switch c.Profile {
 	case "wan":
@@ -49,13 +49,11 @@ func Configure(c gossip.Config, changed map[string]string, encrypted bool) Confi
 	case "local":
 		m = memberlist.DefaultLocalConfig()
 	}
-	for key := range changed {
-		if apply := settings[key]; apply != nil {
+	for name := range changed {
+		if apply := settings[name]; apply != nil {
 			apply(m, &c)
 		}
 	}
-	if encrypted {
-		m.SecretKey = make([]byte, 32)
-	}
+	m.SecretKey = key
 	return Config{base: *m}
 }
