@@ -38,6 +38,9 @@ func (a *agent) declare(text string) {
 	a.t.Cleanup(func() { stop(syscall.SIGTERM) })
 }
 
+// notDue returns a yearly schedule whose runs are months away from now, in any time zone.
+func notDue() string { return fmt.Sprintf("0 0 1 %d *", time.Now().AddDate(0, 6, 0).Month()) }
+
 func (a *agent) runner(args ...string) []string {
 	return slices.Concat([]string{"tasks"}, args, []string{"--control", filepath.Join(a.home, "control")})
 }
@@ -186,12 +189,13 @@ func TestAFailedRunIsOneProblem(t *testing.T) {
 		eventually(t, a.shows("scheduled", a.runner()...))
 	}
 
-	n1.declare(job("0 0 1 1 *"))
+	rare := notDue()
+	n1.declare(job(rare))
 	eventually(t, n2.reports("task_conflict"))
 	// The last run promises the next one within a second, as one under an earlier, denser schedule would.
 	n1.succeed("lead", "run", "report", "--run", "old", "--overdue", "1ms", "--", "true")
 	for _, a := range agents[1:] {
-		a.declare(job("0 0 1 1 *"))
+		a.declare(job(rare))
 	}
 	eventually(t, n2.reports())
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // directory creates a directory with these files, which no other user can change.
@@ -101,13 +102,18 @@ func TestJobHostsAreComparedByRunTimes(t *testing.T) {
 			return nil
 		}
 	}
+	// No run is due during the test: in either zone, this hour is at least six hours away.
+	hour := (time.Now().UTC().Hour() + 16) % 24
+	job := func(hour int, more string) string {
+		return fmt.Sprintf(`jobs: {nightly: {command: ["true"], schedule: "0 %d * * *"%s}}`, hour%24, more)
+	}
 	for i, zone := range []string{"UTC", tokyo} {
 		t.Setenv("TZ", zone)
-		agents[i].declare(`jobs: {nightly: {command: ["true"], schedule: "0 2 * * *"}}`)
+		agents[i].declare(job(hour, ""))
 	}
 	eventually(t, conflict(true, "on "+agents[0].name, "on "+agents[1].name, "UTC+00:00", "UTC+09:00", "timezone is not set"))
 
-	agents[0].declare(`jobs: {nightly: {command: ["true"], schedule: "@daily", timezone: UTC}}`)
-	agents[1].declare(`jobs: {nightly: {command: ["true"], schedule: "0 9 * * *"}}`)
+	agents[0].declare(job(hour, ", timezone: UTC"))
+	agents[1].declare(job(hour+9, ""))
 	eventually(t, conflict(false))
 }

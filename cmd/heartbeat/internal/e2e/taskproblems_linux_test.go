@@ -51,7 +51,7 @@ func TestTaskProblems(t *testing.T) {
 		},
 		"empty keys": func(t *testing.T) {
 			a := voter(t, "9s")
-			const job = `jobs: {j: {command: ["true"], schedule: "@yearly", dir: }}`
+			job := `jobs: {j: {command: ["true"], schedule: "` + notDue() + `", dir: }}`
 			_, file, control := startRunner(t, a, job)
 			reload := func(text string) {
 				atOnce(t, func() error { return os.WriteFile(file, []byte(text), 0o600) })
@@ -74,7 +74,7 @@ func TestTaskProblems(t *testing.T) {
 		"paused in a job": func(t *testing.T) {
 			a := voter(t, "9s")
 			runner, _, control := startRunner(t, a,
-				`jobs: {j: {schedule: "@yearly", command: [sh, -c, 'kill -STOP $(cat $HOME/runner)']}}`)
+				`jobs: {j: {schedule: "`+notDue()+`", command: [sh, -c, 'kill -STOP $(cat $HOME/runner)']}}`)
 			atOnce(t, func() error { return os.WriteFile(a.home+"/runner", fmt.Append(nil, runner.Process.Pid), 0o600) })
 			eventually(t, a.says(0, "tasks"+control))
 			atOnce(t, a.says(3, "tasks start j"+control, "paused or hangs; start may still take effect"))

@@ -141,9 +141,10 @@ func TestOldRenderMarker(t *testing.T) {
 func TestOldTasksOutput(t *testing.T) {
 	a := startOn(t, nil)
 	dir, control := filepath.Join(a.home, "tasks"), filepath.Join(a.home, "tasks.sock")
-	write(t, filepath.Join(dir, "a.yaml"), fmt.Appendf(nil, `jobs: {nightly: {schedule: "0 2 * * *", command: ["true"], %[1]s}}
+	notDue := time.Now().Add(12 * time.Hour).Format("0 15 * * *") // a job that is due has no next_run
+	write(t, filepath.Join(dir, "a.yaml"), fmt.Appendf(nil, `jobs: {nightly: {schedule: %[3]q, command: ["true"], %[1]s}}
 hooks: {log: {command: ["true"], %[1]s}}
-templates: {broken: {text: x, file: %s/x, check: "false", %[1]s}}`, "env: {"+asProgram+": x}", a.home))
+templates: {broken: {text: x, file: %s/x, check: "false", %[1]s}}`, "env: {"+asProgram+": x}", a.home, notDue))
 	write(t, filepath.Join(dir, "b.yaml"), []byte("jobs: 7"))
 	if err := os.Chmod(a.home, 0o755); err != nil { // the runner refuses a group-writable directory
 		t.Fatal(err)
