@@ -272,10 +272,6 @@ func TestEphemeralMembersVanishWithoutAProblem(t *testing.T) {
 		for len(f.nodes) > 2 {
 			f.powerOff(2)
 		}
-		result, err := f.nodes[0].Component(rotation.Name).(*rotation.Manager).Rotate(t.Context(), false)
-		if err != nil || result.Step != rotation.Done {
-			t.Errorf("rotation: %+v, %v", result, err)
-		}
 		for failed := 0; failed < 5; {
 			if e, _ := events.Next(t.Context()); e.Change.Kind == membership.ChangeFailed {
 				failed++
@@ -291,6 +287,9 @@ func TestEphemeralMembersVanishWithoutAProblem(t *testing.T) {
 		time.Sleep(membership.EphemeralRetention)
 		if listed, journal := f.nodes[0].View().Len(), f.nodes[0].Journal("n3"); listed != 2 || len(journal) > 0 {
 			t.Errorf("%d members are listed, and the journal has %v", listed, journal)
+		}
+		if result := f.rotate(); result.Step != rotation.Done {
+			t.Errorf("the rotation waits for members that are forgotten: %+v", result)
 		}
 	})
 }

@@ -161,7 +161,7 @@ func (m *Manager) handle(from string, request message) message {
 	for member := range view.All() {
 		if isLive(member) {
 			reply.Live++
-		} else if !goneForGood(member) {
+		} else if !member.ForcedOut {
 			reply.Down = append(reply.Down, member.Name)
 		}
 	}
@@ -170,11 +170,6 @@ func (m *Manager) handle(from string, request message) message {
 		reply.Down, reply.Seeds = reply.Down[:min(len(reply.Down), maxDown)], reply.Seeds[:min(len(reply.Seeds), maxDown)]
 	}
 	return reply
-}
-
-// goneForGood reports whether a member is not expected back, so that it needs no new key.
-func goneForGood(m membership.Member) bool {
-	return m.ForcedOut || m.Ephemeral() && !isLive(m) && !m.Probation
 }
 
 func isLive(m membership.Member) bool {

@@ -47,7 +47,7 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 	}
 	defer m.rotating.Unlock()
 	var key []byte
-	for round, waits := 0, 0; round < maxSteps+waits; round++ {
+	for range maxSteps {
 		known, missing, err := m.survey(ctx, changeTimeout)
 		if err != nil {
 			return result, err
@@ -64,10 +64,6 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 			} else {
 				result.Blocked = append(result.Blocked, member)
 			}
-		}
-		if result.Blocked != nil && step != Install && waits < maxWaits && m.onlyEphemeral(result.Blocked) {
-			waits++
-			continue
 		}
 		if result.Blocked != nil && step != Install {
 			// The missing members may not have finished the step before this one.
@@ -109,18 +105,9 @@ func (m *Manager) Rotate(ctx context.Context, force bool) (result Result, err er
 
 const (
 	maxSteps      = 10 // four are needed, and more if members join meanwhile
-	maxWaits      = 12 // surveys that await the verdict on ephemeral members, which is slow if most have vanished
 	changeTimeout = 5 * time.Second
 	listTimeout   = 2 * time.Second
 )
-
-func (m *Manager) onlyEphemeral(blocking []Member) bool {
-	view := m.host.View()
-	return !slices.ContainsFunc(blocking, func(b Member) bool {
-		member, _ := view.Member(b.Name)
-		return !member.Ephemeral()
-	})
-}
 
 func byName(a, b Member) int { return strings.Compare(a.Name, b.Name) }
 
@@ -164,11 +151,11 @@ func (m *Manager) List(ctx context.Context) ([]Member, error) {
 }
 
 // survey asks all members for their keys. A member that has left counts as missing, because a restart or a reboot
-// looks the same.
+// looks the same. So does an ephemeral member, which may only be cut off.
 func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known rings, missing []Member, err error) {
 	var names []string
 	for member := range m.host.View().All() {
-		if !goneForGood(member) {
+		if !member.ForcedOut {
 			names = append(names, member.Name)
 		}
 	}
@@ -196,7 +183,7 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 		}
 	}
 	for member := range view.All() {
-		if known[member.Name] != nil || goneForGood(member) {
+		if known[member.Name] != nil || member.ForcedOut {
 			continue
 		}
 		problem := "does not respond; it may be starting, or too old to rotate keys"
@@ -204,6 +191,10 @@ func (m *Manager) survey(ctx context.Context, timeout time.Duration) (known ring
 			problem = "has failed"
 		} else if member.State == membership.Left {
 			problem = "is stopped or has left"
+		}
+		if member.Ephemeral() && !isLive(member) && !member.Probation {
+			left := membership.EphemeralRetention - time.Since(member.Since)
+			problem += fmt.Sprintf("; it is ephemeral, and is forgotten within %s unless it returns", max(left.Round(time.Second), time.Second))
 		}
 		absent[member.Name] = Member{Name: member.Name, Down: !isLive(member), Problem: problem}
 	}
