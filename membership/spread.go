@@ -200,11 +200,12 @@ func (c *Core) askForQuorum(r *row, j jury) {
 	if !s.stalled() && !c.isHeard(s) { // without a sign of life, the quorum is overdue much sooner
 		wait = min(wait, c.cfg.Verdicts.Patience)
 	}
+	condemned := j.quorum != nil || r.fact.unreachable()
 	var to []Target
 	switch {
 	case c.now >= s.since+wait && j.quorum == nil && j.standing == majority:
 		to = c.helpers(r, s.inc, c.now, askedAtATime)
-	case r.fact.unreachable() && c.now >= c.verdictAt(r)-c.cfg.Verdicts.Patience: // relays drop a slow member's answer
+	case condemned && c.now >= c.verdictAt(r)-c.cfg.Verdicts.Patience:
 		to = c.mayHaveRefutation(r)
 	}
 	if len(to) > 0 {
@@ -214,8 +215,8 @@ func (c *Core) askForQuorum(r *row, j jury) {
 	}
 }
 
-// mayHaveRefutation returns the members to ask before a verdict on a suspect that shows life. Hearers stop reporting
-// when they get the refutation, so a node that gossip has missed may know of none. Any member will then do.
+// mayHaveRefutation returns the members to ask before a verdict. A node that gossip has missed, and whose probes do not
+// reach the suspect, sees no sign of life and knows of no hearer. Any member will then do.
 func (c *Core) mayHaveRefutation(r *row) (to []Target) {
 	s := r.suspicion
 	for _, name := range s.hearers {
@@ -223,7 +224,7 @@ func (c *Core) mayHaveRefutation(r *row) (to []Target) {
 			to = append(to, hearer.target())
 		}
 	}
-	if len(to) == 0 && (s.showsLife() || s.stalled()) {
+	if len(to) == 0 {
 		return c.helpers(r, s.inc, c.now, 1)
 	}
 	return to
