@@ -47,6 +47,9 @@ func (d *Detector) Probed(member string, rtt time.Duration, answered bool) {
 		d.prober.AnsweredDirectly(member)
 		d.contact.AnsweredBy(member)
 	}
+	if rtt > d.cfg.ProbeTimeout { // memberlist reports only timely answers
+		d.table.Answered(member, rtt)
+	}
 	if d.hooks.OnProbe != nil {
 		d.hooks.OnProbe(member, rtt, answered)
 	}

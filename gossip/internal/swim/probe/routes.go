@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/random"
-	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
@@ -27,7 +26,7 @@ type route struct {
 	refusedSince time.Time // the first refusal by the member's host; zero if there was none
 	refusedLife  uint32    // the member's process at that time
 
-	assisted time.Time // when a relay was last asked on behalf of memberlist
+	assisted time.Time // when this node last probed it on behalf of memberlist
 	waiting  []uint32  // memberlist's pings that its answer will complete
 }
 
@@ -239,59 +238,4 @@ func (e *Prober) TestRoute(ctx context.Context, m membership.Member) (direct, cu
 		e.node.Tell(membership.Routed{Subject: m.Name, Via: p.via})
 	}
 	return p.direct > 0, cut
-}
-
-// maxWaiting bounds memberlist's pings of one member that wait for a relay.
-const maxWaiting = 16
-
-// Assist completes one of memberlist's pings if a remembered relay reaches the member. memberlist picks its relays at
-// random, and a single member may connect two sides. Assist does not block.
-//
-// A node asks on behalf of memberlist at most once per probe timeout and member while there is no answer. So relays
-// that point at each other cannot multiply requests, and they stop when the member fails.
-func (e *Prober) Assist(member membership.Target, seqNo uint32) {
-	if len(e.routes.remembered(member.Name)) == 0 {
-		return
-	}
-	e.node.Go(func(ctx context.Context) {
-		if e.routes.via(member.Name) == "" {
-			wait.For(ctx, e.atLeast(e.cfg.ProbeTimeout/2, member.Name))
-		}
-		if !e.cfg.Tap.Pings.Waits(seqNo) || !e.cfg.PeerTable.Trusts(member.Name) {
-			return
-		}
-		route := e.routes.enqueue(member.Name, seqNo, e.cfg.ProbeTimeout)
-		if route == nil {
-			return
-		}
-		p := e.start(ctx, member, plan{})
-		p.await(2*e.cfg.ProbeTimeout, p.isAnswered)
-		if p.close(); p.answered {
-			for _, seqNo := range e.routes.dequeue(route) {
-				e.cfg.Tap.Complete(seqNo)
-			}
-		}
-	})
-}
-
-// enqueue returns nil if the ping has joined a request in progress.
-func (r *routes) enqueue(member string, seqNo uint32, every time.Duration) *route {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	route := r.entryLocked(member)
-	if time.Since(route.assisted) >= every {
-		route.assisted, route.waiting = time.Now(), []uint32{seqNo}
-		return route
-	}
-	if len(route.waiting) < maxWaiting {
-		route.waiting = append(route.waiting, seqNo)
-	}
-	return nil
-}
-
-func (r *routes) dequeue(route *route) (seqNos []uint32) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	seqNos, route.waiting, route.assisted = route.waiting, nil, time.Time{}
-	return seqNos
 }
