@@ -2,6 +2,7 @@ package gossip_test
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -47,18 +48,21 @@ func TestMinorityOfAYoungClusterSaysSo(t *testing.T) {
 	})
 }
 
+// The newcomer injects the suspect into its memberlist, which checks network.allowed against a message's source.
 func TestNewcomerLearnsOfItsSeedsSuspects(t *testing.T) {
-	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
-		f := newFleet(t, net, 4, nil)
-		time.Sleep(10 * time.Second)
-		f.powerOff(3)
-		f.awaitState(10*time.Second, "n4", membership.Suspect)
-		f.add(false)
-		if m, known := f.nodes[3].View().Member("n4"); !known || m.State == membership.Alive {
-			t.Errorf("the newcomer has n4 as %v", m.State)
-		}
-		f.awaitState(30*time.Second, "n4", membership.Failed)
-	})
+	for _, allowed := range [][]netip.Prefix{nil, {netip.MustParsePrefix("10.0.0.0/24")}} {
+		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+			f := newFleet(t, net, 4, func(c *gossip.Config) { c.AllowedNetworks = allowed })
+			time.Sleep(10 * time.Second)
+			f.powerOff(3)
+			f.awaitState(10*time.Second, "n4", membership.Suspect)
+			f.add(false)
+			if m, known := f.nodes[3].View().Member("n4"); !known || m.State == membership.Alive {
+				t.Errorf("with the networks %v, the newcomer has n4 as %v", allowed, m.State)
+			}
+			f.awaitState(30*time.Second, "n4", membership.Failed)
+		})
+	}
 }
 
 func TestRestartedNodeThatMeetsNobodyIsIsolated(t *testing.T) {

@@ -103,8 +103,15 @@ func (t *Tap) TellEngine(message []byte) {
 	if err != nil {
 		return // counts as a lost packet; its cause will recur
 	}
-	t.Inject(&memberlist.Packet{Buf: buf, From: &net.UDPAddr{}, Timestamp: time.Now()})
+	t.Inject(&memberlist.Packet{Buf: buf, From: inProcess{}, Timestamp: time.Now()})
 }
+
+// inProcess is the source of injected messages. It has the form of a net.Pipe's address, which memberlist exempts from
+// CIDRsAllowed.
+type inProcess struct{}
+
+func (inProcess) Network() string { return "pipe" }
+func (inProcess) String() string  { return "pipe" }
 
 // FinishProbes ends memberlist's outstanding probes by injecting their acks. memberlist's shutdown neither cancels nor
 // awaits them, and a probe may run for ProbeInterval*AwarenessMax.
