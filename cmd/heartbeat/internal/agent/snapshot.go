@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -52,7 +53,7 @@ func (m knownMember) member() membership.Member {
 		member.Tags = map[string]string{membership.TagEphemeral: "true"}
 	}
 	for _, gone := range []membership.State{membership.Failed, membership.Left} {
-		if m.State == gone.String() && m.Since > 0 {
+		if m.State == gone.String() && m.Since != 0 {
 			member.State, member.Since = gone, time.Unix(m.Since, 0)
 		}
 	}
@@ -105,7 +106,7 @@ func snapshotOf(view *membership.View, cluster string, earlier []knownMember) sn
 			known := knownMember{Name: m.Name, Addr: m.Addr, State: m.State.String(), ForcedOut: m.ForcedOut}
 			known.Ephemeral = m.Ephemeral()
 			if m.State == membership.Failed || m.State == membership.Left {
-				known.Since = m.Since.Unix()
+				known.Since = cmp.Or(m.Since.Unix(), 1) // 0 is a list without times
 			}
 			s.add(known)
 		}
