@@ -190,7 +190,10 @@ func (a *app) changeTasks(c *cli.Context, command, name string) error {
 	for _, part := range []struct {
 		verb  string
 		names []string
-	}{{"stopped", changes.Stopped}, {"restarted", changes.Restarted}, {"started", changes.Started}} {
+	}{
+		{"stopped", changes.Stopped}, {"restarted", changes.Restarted}, {"started", changes.Started},
+		{"changed after the current run", changes.Deferred},
+	} {
 		if len(part.names) > 0 {
 			text += part.verb + ": " + clean(strings.Join(part.names, ", ")) + "\n"
 		}

@@ -63,7 +63,7 @@ func (t *Task) String() string { return t.kind.name + " " + t.name }
 func (r *runner) supervisors() []*supervisor {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.SortedFunc(maps.Values(r.tasks), func(a, b *supervisor) int { return strings.Compare(a.task.name, b.task.name) })
+	return slices.SortedFunc(maps.Values(r.tasks), func(a, b *supervisor) int { return strings.Compare(a.task().name, b.task().name) })
 }
 
 // report describes all tasks for the cluster.
@@ -81,16 +81,16 @@ func (r *runner) report(now time.Time) httpapi.TaskReport {
 	}
 	for _, s := range all {
 		s.update(func(h *history) {
-			t := h.describe(s.task.declaration(), now)
-			h.timing.update(s.task, now.UTC().Year())
+			t := h.describe(s.task().declaration(), now)
+			h.timing.update(s.task(), now.UTC().Year())
 			t.RunTimes, t.HostZone = h.timing.runTimes, h.timing.hostZone
 			if !h.due.IsZero() {
 				t.Due = new(h.due)
 			}
 			if h.unknown != "" {
-				t.Blocked, t.UnknownService = h.unknown, s.task.flag("service")
+				t.Blocked, t.UnknownService = h.unknown, s.task().flag("service")
 			}
-			if s.task.kind != hook && s.task.kind != releaser || t.Failure != "" {
+			if s.task().kind != hook && s.task().kind != releaser || t.Failure != "" {
 				report.Tasks = append(report.Tasks, t)
 			}
 		})
@@ -103,10 +103,10 @@ func (r *runner) reviewJobs(ctx context.Context, api *httpapi.Client) {
 	var open []*supervisor
 	unknown := map[string]string{}
 	for _, s := range r.supervisors() {
-		if s.task.kind != job {
+		if s.task().kind != job {
 			continue
 		}
-		service := s.task.flag("service")
+		service := s.task().flag("service")
 		if _, asked := unknown[service]; !asked && service != "" {
 			if answer, err := api.ServesHere(ctx, service); err == nil && answer.State == leadrun.StateUnknown {
 				unknown[service] = "service " + service + " " + leadrun.NotDefined(ctx, api, service)
@@ -127,10 +127,10 @@ func (r *runner) reviewJobs(ctx context.Context, api *httpapi.Client) {
 	}
 	for _, s := range open {
 		var run *httpapi.LeadRun
-		if i := slices.IndexFunc(all.Leads, func(l httpapi.Lead) bool { return l.Name == s.task.name }); i >= 0 {
+		if i := slices.IndexFunc(all.Leads, func(l httpapi.Lead) bool { return l.Name == s.task().name }); i >= 0 {
 			run = all.Leads[i].Run
 		}
-		if plan, err := parseSchedule(s.task.cron, s.task.timezone); err == nil {
+		if plan, err := parseSchedule(s.task().cron, s.task().timezone); err == nil {
 			s.update(func(h *history) { h.consult(plan, run) })
 		}
 	}

@@ -84,7 +84,7 @@ type RunResult struct {
 // runNow runs a job once outside its schedule, and waits for its end.
 func (s *supervisor) runNow() (RunResult, error) {
 	if !s.running.TryLock() {
-		return RunResult{}, fmt.Errorf("a run of %s is in progress on this host", s.task.name)
+		return RunResult{}, fmt.Errorf("a run of %s is in progress on this host", s.task().name)
 	}
 	defer s.running.Unlock()
 	if s.ctx.Err() != nil {
@@ -92,7 +92,7 @@ func (s *supervisor) runNow() (RunResult, error) {
 	}
 	s.log.Info().Msg("running the job on request")
 	now := wallClock().Truncate(time.Microsecond) // no other request has the same ID
-	manual := *s.task
+	manual := *s.task()
 	manual.runPrefix = manualPrefix
 	err := s.runOnce(s.ctx, &manual, now)
 	if s.finishRun(now, err); err != nil {
@@ -106,8 +106,8 @@ func (r *runner) startJob(_ context.Context, name string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.task.kind != job {
-		return nil, fmt.Errorf("%s is a %s, not a job; to restart it, run heartbeat tasks restart %[1]s", name, s.task.kind.name)
+	if s.task().kind != job {
+		return nil, fmt.Errorf("%s is a %s, not a job; to restart it, run heartbeat tasks restart %[1]s", name, s.task().kind.name)
 	}
 	return s.runNow()
 }

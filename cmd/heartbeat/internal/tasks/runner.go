@@ -60,6 +60,8 @@ type Changes struct {
 	Started   []string `json:"started,omitempty"`
 	Restarted []string `json:"restarted,omitempty"`
 	Stopped   []string `json:"stopped,omitempty"`
+	// Deferred are changed jobs whose current run continues. The change applies to their next one.
+	Deferred []string `json:"deferred,omitempty"`
 }
 
 // Daemon is what Run needs beside the Options.
@@ -160,10 +162,10 @@ func (r *runner) finishJobs() {
 	for began, told := time.Now(), false; time.Since(began) < leadrun.JobWait; told = true {
 		var busy []string
 		for _, s := range r.supervisors() {
-			s.update(func(h *history) {
-				if h.report.Busy && s.ctx.Err() == nil {
-					busy = append(busy, s.task.name)
-				} else if s.task.kind == job {
+			s.update(func(*history) {
+				if s.busy() {
+					busy = append(busy, s.task().name)
+				} else if s.task().kind == job {
 					s.cancel()
 				}
 			})
@@ -214,7 +216,7 @@ func (r *runner) reload(ctx context.Context) (Changes, error) {
 
 func (r *runner) runs(t *Task) bool {
 	s := r.tasks[t.name]
-	return s != nil && s.task.same(t)
+	return s != nil && s.task().same(t)
 }
 
 // apply stops tasks before it starts any, because a renamed task may use the same address or file. New jobs
@@ -227,10 +229,13 @@ func (r *runner) apply(ctx context.Context, declared Declarations, since time.Ti
 		switch {
 		case r.runs(t):
 			continue
-		case r.tasks[t.name] != nil:
-			c.Restarted = append(c.Restarted, t.name)
-		default:
+		case r.tasks[t.name] == nil:
 			c.Started = append(c.Started, t.name)
+		case r.tasks[t.name].redeclare(t):
+			c.Deferred = append(c.Deferred, t.name)
+			continue
+		default:
+			c.Restarted = append(c.Restarted, t.name)
 		}
 		start = append(start, t)
 	}
@@ -249,7 +254,8 @@ func (r *runner) apply(ctx context.Context, declared Declarations, since time.Ti
 	if len(declared.Ignored) > 0 {
 		r.log.Info().Strs("files", declared.Ignored).Msg("ignoring files that do not end in .yaml, .yml or .json")
 	}
-	r.log.Info().Strs("started", c.Started).Strs("restarted", c.Restarted).Strs("stopped", c.Stopped).Msg("loaded the tasks")
+	r.log.Info().Strs("started", c.Started).Strs("restarted", c.Restarted).Strs("stopped", c.Stopped).
+		Strs("after_current_run", c.Deferred).Msg("loaded the tasks")
 	return c
 }
 
@@ -274,7 +280,7 @@ func (r *runner) restart(ctx context.Context, name string) (Changes, error) {
 	if ctx.Err() != nil {
 		return Changes{}, errors.New("the runner is stopping")
 	}
-	r.start(ctx, s.task, wallClock())
+	r.start(ctx, s.task(), wallClock())
 	return Changes{Restarted: []string{name}}, nil
 }
 
@@ -282,7 +288,7 @@ func (r *runner) restart(ctx context.Context, name string) (Changes, error) {
 // the two is not skipped.
 func (r *runner) start(ctx context.Context, t *Task, since time.Time) {
 	var h history
-	if old := r.tasks[t.name]; old != nil && t.kind == job && old.task.cron == t.cron && old.task.timezone == t.timezone {
+	if old := r.tasks[t.name]; old != nil && t.kind == job && old.task().sameSchedule(t) {
 		old.update(func(before *history) { h.due = before.due })
 		if since = wallClock().Add(-catchUp); old.handled.After(since) {
 			since = old.handled
@@ -290,9 +296,11 @@ func (r *runner) start(ctx context.Context, t *Task, since time.Time) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	s := &supervisor{
-		task: t, opts: r.opts, log: r.log.With().Str("task", t.name).Logger(), output: r.output,
+		opts: r.opts, log: r.log.With().Str("task", t.name).Logger(), output: r.output,
 		ctx: ctx, cancel: cancel, done: make(chan struct{}), handled: since, h: h, loop: r.loops.Loop("job " + t.name),
+		reschedule: func() {},
 	}
+	s.declared.Store(t)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.tasks[t.name] = s

@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -33,7 +34,7 @@ const (
 	maxStable = 30 * time.Minute
 	// failingAfter is how long a reported problem must last, so that an agent's restart does not count.
 	failingAfter = 10 * time.Second
-	// MinRun is how long a run of a job is safe from a reload or stop. One that is interrupted just after the voters
+	// MinRun is how long a run of a job is safe from a removal or stop. One that is interrupted just after the voters
 	// have recorded it would be lost without having done anything. The job's process enforces it.
 	MinRun = 3 * time.Second
 )
@@ -121,14 +122,14 @@ func (h *history) state(isJob bool, now time.Time) (state, problem string) {
 
 // supervisor keeps one task running.
 type supervisor struct {
-	task   *Task
-	opts   *Options
-	log    zerolog.Logger
-	output io.Writer
-	loop   *watchdog.Loop  // of a job that waits for its time
-	ctx    context.Context // ends when the task must stop
-	cancel context.CancelFunc
-	done   chan struct{}
+	declared atomic.Pointer[Task] // changes only in redeclare, which keeps the name and kind
+	opts     *Options
+	log      zerolog.Logger
+	output   io.Writer
+	loop     *watchdog.Loop  // of a job that waits for its time
+	ctx      context.Context // ends when the task must stop
+	cancel   context.CancelFunc
+	done     chan struct{}
 	// handled is the time up to which a job's runs need no attention. Others may read it once done is closed.
 	handled time.Time
 
@@ -136,6 +137,32 @@ type supervisor struct {
 
 	mu sync.Mutex
 	h  history
+	// reschedule ends a job's wait for the times of its former schedule.
+	reschedule context.CancelFunc
+}
+
+func (s *supervisor) task() *Task { return s.declared.Load() }
+
+// busy reports whether a job's command is running. The caller holds s.mu.
+func (s *supervisor) busy() bool {
+	return s.task().kind == job && s.h.report.Busy && s.ctx.Err() == nil
+}
+
+// redeclare applies a changed declaration to the next run of a busy job. It returns false for any other task, which
+// the caller must restart instead.
+func (s *supervisor) redeclare(t *Task) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	plan, err := parseSchedule(t.cron, t.timezone)
+	if t.kind != job || err != nil || !s.busy() {
+		return false
+	}
+	if old := s.declared.Swap(t); !old.sameSchedule(t) {
+		s.h.nextRun = plan.next(wallClock())
+		s.h.due = s.h.nextRun
+		s.reschedule()
+	}
+	return true
 }
 
 func (s *supervisor) update(change func(*history)) {
@@ -147,16 +174,16 @@ func (s *supervisor) update(change func(*history)) {
 func (s *supervisor) status(now time.Time) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	state, problem := s.h.state(s.task.kind == job, now)
+	state, problem := s.h.state(s.task().kind == job, now)
 	return Status{
-		Name: s.task.name, Kind: s.task.kind.name, User: s.task.user, State: state, Problem: problem,
+		Name: s.task().name, Kind: s.task().kind.name, User: s.task().user, State: state, Problem: problem,
 		Started: s.h.started, NextRun: s.h.nextRun, Restarts: s.h.restarts,
 	}
 }
 
 func (s *supervisor) supervise(ctx context.Context) {
 	defer close(s.done)
-	if s.task.kind == job {
+	if s.task().kind == job {
 		s.runOnSchedule(ctx)
 		s.running.Lock() // a run that an operator has started must end too
 		defer s.running.Unlock()
@@ -167,7 +194,7 @@ func (s *supervisor) supervise(ctx context.Context) {
 
 func (s *supervisor) keepRunning(ctx context.Context) {
 	for {
-		err := cmp.Or(s.runOnce(ctx, s.task, time.Time{}), errors.New("the command exited with code 0, but must keep running"))
+		err := cmp.Or(s.runOnce(ctx, s.task(), time.Time{}), errors.New("the command exited with code 0, but must keep running"))
 		if ctx.Err() != nil {
 			return
 		}
@@ -182,7 +209,23 @@ func (s *supervisor) keepRunning(ctx context.Context) {
 }
 
 func (s *supervisor) runOnSchedule(ctx context.Context) {
-	plan, err := parseSchedule(s.task.cron, s.task.timezone)
+	for {
+		scheduled, cancel := context.WithCancel(ctx)
+		s.update(func(*history) { s.reschedule = cancel })
+		s.followSchedule(ctx, scheduled)
+		rescheduled := scheduled.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !rescheduled {
+			return
+		}
+		s.handled = wallClock()
+	}
+}
+
+// followSchedule starts runs until scheduled ends. Only the end of ctx interrupts a run.
+func (s *supervisor) followSchedule(ctx, scheduled context.Context) {
+	t := s.task()
+	plan, err := parseSchedule(t.cron, t.timezone)
 	if err != nil { // the time zone was removed after the file was read
 		s.finishRun(time.Now(), err)
 		return
@@ -199,14 +242,14 @@ func (s *supervisor) runOnSchedule(ctx context.Context) {
 		s.log.Warn().Time("scheduled", due).Msg("skipping a run: the host was asleep, or its clock was set forward")
 	}
 	for {
-		due := times.wait(ctx, waiting, skipped)
+		due := times.wait(scheduled, waiting, skipped)
 		if due.IsZero() {
 			return
 		}
 		waiting(plan.next(wallClock()))
 		began := time.Now()
 		s.running.Lock()
-		err := s.runOnce(ctx, s.task, due)
+		err := s.runOnce(ctx, s.task(), due)
 		if ctx.Err() != nil {
 			// It may not have begun, so a successor offers it again.
 			s.running.Unlock()
@@ -255,7 +298,7 @@ func (s *supervisor) print(line string) {
 	if line != "" {
 		s.update(func(h *history) { h.tail = [2]string{h.tail[1], line} })
 	}
-	_, _ = io.WriteString(s.output, daemonlog.Relay(s.output, s.task.name+": ", line)) // there is nowhere to report a broken log
+	_, _ = io.WriteString(s.output, daemonlog.Relay(s.output, s.task().name+": ", line)) // there is nowhere to report a broken log
 }
 
 func (s *supervisor) report(r Report) {

@@ -8,7 +8,7 @@
 //
 //   - It reads only files that no other user can create, change or replace (readTrusted).
 //   - Nothing that the agent sends decides what runs, or as whom.
-//   - A reload changes nothing unless all declarations are valid, and leaves unchanged tasks running.
+//   - A reload changes nothing unless all declarations are valid, and leaves unchanged tasks and busy jobs running.
 package tasks
 
 import (
@@ -113,6 +113,10 @@ func (t *Task) Interfaces() (names []string) {
 }
 
 func (t *Task) same(other *Task) bool { return reflect.DeepEqual(t.spec, other.spec) }
+
+func (t *Task) sameSchedule(other *Task) bool {
+	return t.cron == other.cron && t.timezone == other.timezone
+}
 
 // args is the heartbeat command line of the task. For a job, due is the scheduled time of the run.
 func (t *Task) args(self string, due time.Time) []string {
