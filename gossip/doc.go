@@ -15,7 +15,7 @@
 //   - Discover services: [Node.Services], [Services.Of], [Services.For].
 //   - Set up leader election: [Node.OpenVoter], [Node.BootstrapVoters], [Node.SetVoters].
 //   - Become the leader: [Node.Campaign], [Lead]. To run a job once: [Lead.StartRun].
-//   - Track client sessions: [Node.OpenSession], [Node.KeepAliveSessions], [Node.ClaimReleases].
+//   - Track client sessions: [Node.OpenSession], [Node.RenewSessions], [Node.ClaimReleases].
 //   - Gossip your own data: [Node.Announce], [Node.Post], [Node.Boards], [Node.AwaitBoard].
 //   - Encrypt traffic: [GenerateKey], [NewKeyring], [LoadKeyring], [Config.Keyring].
 //   - Keep state across restarts: [Node.Stores], [Node.OpenSessionStore], [Node.Expect].

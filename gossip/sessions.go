@@ -88,14 +88,27 @@ func (n *Node) CloseSessions(ids []string) (unknown []string, err error) {
 	return n.sessions().CloseAll(ids), nil
 }
 
-// KeepAliveSessions renews the sessions in ids and marks those in active as not idle. Call it every third of the TTL.
-// It returns the IDs that are not open at this node; open them again if their clients are still connected.
-func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err error) {
+// SessionRenewal lists the sessions to open again after a keepalive, if their clients are still connected.
+type SessionRenewal struct {
+	Unknown []string // are not open at this node
+	// Reopen were renewed, but their clients may have had a higher epoch at a member that is now silent. Opening them
+	// again gives them one that fences that member's release.
+	Reopen []string
+}
+
+// RenewSessions renews the sessions in ids and marks those in active as not idle. Call it every third of the TTL.
+func (n *Node) RenewSessions(ids, active []string) (SessionRenewal, error) {
 	if err := n.detector.Begin(); err != nil {
-		return nil, err
+		return SessionRenewal{}, err
 	}
 	defer n.detector.End()
-	return n.sessions().Beat(ids, active), nil
+	return SessionRenewal(n.sessions().Beat(ids, active)), nil
+}
+
+// KeepAliveSessions is RenewSessions for a program that does not use epochs. It returns SessionRenewal.Unknown.
+func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err error) {
+	renewal, err := n.RenewSessions(ids, active)
+	return renewal.Unknown, err
 }
 
 // CloseSession ends a session of this node without a release.

@@ -38,24 +38,25 @@ func TestClientThatReturnsBeforeAnySuspicionIsReopened(t *testing.T) {
 			}
 			return s.Epoch
 		}
-		wantUnknown := func(want ...string) {
+		wantReopen := func(want ...string) {
 			t.Helper()
 			time.Sleep(20 * time.Second)
-			if got, err := f.nodes[0].KeepAliveSessions([]string{"moves", "stays"}, nil); !slices.Equal(got, want) {
-				t.Fatalf("unknown are %v, want %v: %v", got, want, err)
+			got, err := f.nodes[0].RenewSessions([]string{"moves", "stays"}, nil)
+			if err != nil || got.Unknown != nil || !slices.Equal(got.Reopen, want) {
+				t.Fatalf("the keepalive gave %+v and %v; want only %v to need a new epoch", got, err, want)
 			}
 		}
 		open(0, "moves")
 		open(0, "stays")
 		open(0, "stays")
-		wantUnknown()
+		wantReopen()
 		net.Partition(f.host(2))
 		away := open(2, "moves")
 		open(0, "moves")
-		wantUnknown("moves")
+		wantReopen("moves")
 		if back := open(0, "moves"); back <= away {
 			t.Errorf("the epoch is %d after %d", back, away)
 		}
-		wantUnknown()
+		wantReopen()
 	})
 }

@@ -1452,7 +1452,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/SessionsUnknown'
+                $ref: '#/components/schemas/SessionRenewal'
           description: Success.
         default:
           $ref: '#/components/responses/Problem'
@@ -4355,6 +4355,22 @@ components:
       required:
       - ids
       type: object
+    SessionRenewal:
+      properties:
+        reopen:
+          description: IDs that were renewed, but need a new epoch. Open them again if you fence releases by their
+            epoch.
+          items:
+            type: string
+          type: array
+        unknown:
+          description: IDs that are not open on this node. Open them again.
+          items:
+            type: string
+          type: array
+      required:
+      - unknown
+      type: object
     SessionRequest:
       example:
         id: user-42
@@ -4400,7 +4416,7 @@ components:
     SessionsUnknown:
       properties:
         unknown:
-          description: IDs that are not open on this node. After a keepalive, open them again.
+          description: IDs that are not open on this node.
           items:
             type: string
           type: array

@@ -56,24 +56,35 @@ func hasProblem(err error, problem string) bool {
 	return errors.As(err, &refused) && refused.Type == problem
 }
 
-// BeatSessions sends keepalives for any number of sessions. It returns those that are not open at the agent's node.
-func (c *Client) BeatSessions(ctx context.Context, beats SessionBeats) (unknown []string, err error) {
-	unknown = []string{}
+// RenewSessions sends keepalives for any number of sessions, and returns those that should be opened again.
+func (c *Client) RenewSessions(ctx context.Context, beats SessionBeats) (*SessionRenewal, error) {
+	all := &SessionRenewal{Unknown: []string{}}
 	seen, inactive := map[string]bool{}, len(beats.IDs)
+	repeated := func(id string) bool {
+		before := seen[id]
+		seen[id] = true
+		return before
+	}
 	for ids := range batches(slices.Concat(beats.IDs, beats.Active), textSize) {
 		first := min(inactive, len(ids))
 		inactive -= first
-		var out SessionsUnknown
+		var out SessionRenewal
 		if err := c.post(ctx, "/v1/sessions/beat", SessionBeats{IDs: ids[:first], Active: ids[first:]}, &out); err != nil {
 			return nil, err
 		}
-		for _, id := range out.Unknown {
-			if !seen[id] {
-				seen[id], unknown = true, append(unknown, id)
-			}
-		}
+		all.Unknown = append(all.Unknown, slices.DeleteFunc(out.Unknown, repeated)...)
+		all.Reopen = append(all.Reopen, slices.DeleteFunc(out.Reopen, repeated)...)
 	}
-	return unknown, nil
+	return all, nil
+}
+
+// BeatSessions is RenewSessions for a program that does not use epochs. It returns SessionRenewal.Unknown.
+func (c *Client) BeatSessions(ctx context.Context, beats SessionBeats) (unknown []string, err error) {
+	renewal, err := c.RenewSessions(ctx, beats)
+	if err != nil {
+		return nil, err
+	}
+	return renewal.Unknown, nil
 }
 
 // OpenSessions opens any number of sessions and returns their epochs, in order. After an error, the epochs are those of

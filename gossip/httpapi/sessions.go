@@ -21,7 +21,7 @@ func (s *Server) sessionsAPI() capability {
 		routes: []route{
 			get[SessionsAnswer]("/v1/sessions", accessRead, s.getSessions, "after", "limit"),
 			post[SessionRequest, Session]("/v1/sessions", accessApp, s.postSession),
-			post[SessionBeats, SessionsUnknown]("/v1/sessions/beat", accessApp, s.postSessionBeats),
+			post[SessionBeats, SessionRenewal]("/v1/sessions/beat", accessApp, s.postSessionBeats),
 			get[SessionEvent]("/v1/sessions/events", accessRead, s.getSessionEvents, "since").streaming(),
 			get[Session]("/v1/sessions/{id}/owner", accessRead, s.getSession),
 			post[struct{}, struct{}]("/v1/sessions/{id}/close", accessApp, s.postSessionClose),
@@ -176,7 +176,8 @@ func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error 
 	var req SessionBeats
 	k, err := s.sessionRequest(r, &req)
 	if err == nil {
-		WriteJSON(w, SessionsUnknown{append([]string{}, k.Beat(req.IDs, req.Active)...)})
+		result := k.Beat(req.IDs, req.Active)
+		WriteJSON(w, SessionRenewal{Unknown: append([]string{}, result.Unknown...), Reopen: result.Reopen})
 	}
 	return err
 }

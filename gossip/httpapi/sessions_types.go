@@ -47,9 +47,17 @@ type SessionBeats struct {
 	Active []string `json:"active,omitempty"`
 }
 
-// SessionsUnknown is the response to POST /v1/sessions/beat and /v1/sessions/close.
+// SessionRenewal is the response to POST /v1/sessions/beat. Open the sessions of both lists again.
+type SessionRenewal struct {
+	// Unknown are sessions that are not open at this node.
+	Unknown []string `json:"unknown"`
+	// Reopen are sessions that were renewed, but need a new epoch.
+	Reopen []string `json:"reopen,omitempty"`
+}
+
+// SessionsUnknown is the response to POST /v1/sessions/close.
 type SessionsUnknown struct {
-	// Unknown are sessions that are not open at this node, or that need a new epoch: open them again.
+	// Unknown are sessions that are not open at this node.
 	Unknown []string `json:"unknown"`
 }
 

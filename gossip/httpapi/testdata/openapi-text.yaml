@@ -731,8 +731,11 @@ fields:
   SessionBeats:
     ids: Sessions to keep alive.
     active: Those whose clients were active.
+  SessionRenewal:
+    unknown: IDs that are not open on this node. Open them again.
+    reopen: IDs that were renewed, but need a new epoch. Open them again if you fence releases by their epoch.
   SessionsUnknown:
-    unknown: IDs that are not open on this node. After a keepalive, open them again.
+    unknown: IDs that are not open on this node.
   SessionBatch:
     sessions: The sessions to open or update.
   SessionEpochs:

@@ -305,7 +305,7 @@ func TestExpiryIsExact(t *testing.T) {
 		began := time.Now()
 		open(t, n1, "a", 30*time.Second)
 		time.Sleep(20 * time.Second)
-		if unknown := n1.Beat([]string{"a", "b"}, nil); !slices.Equal(unknown, []string{"b"}) {
+		if unknown := n1.Beat([]string{"a", "b"}, nil).Unknown; !slices.Equal(unknown, []string{"b"}) {
 			t.Errorf("unknown are %v, want b", unknown)
 		}
 		ev, err := n1.Next(t.Context(), 2)

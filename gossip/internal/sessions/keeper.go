@@ -213,13 +213,13 @@ func (k *Manager) noticeStall(now time.Time) {
 	}
 }
 
-// Beat takes a sign of life of many sessions of this node, and returns those that it does not know. active are those whose clients did something.
-func (k *Manager) Beat(ids, active []string) (unknown []string) {
+// Beat renews many sessions of this node; active are those whose clients did something.
+func (k *Manager) Beat(ids, active []string) session.Keepalives {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	unknown, changes := k.own.Beat(time.Now(), ids, active)
+	result, changes := k.own.Beat(time.Now(), ids, active)
 	k.happened(changes)
-	return unknown
+	return result
 }
 
 // Close ends a session of this node. It says whether there was one.

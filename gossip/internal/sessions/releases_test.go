@@ -308,7 +308,7 @@ func TestGrace(t *testing.T) {
 					}
 				})
 				time.Sleep(1100 * time.Millisecond)
-				unknown := n1.Beat(ids, nil)
+				unknown := n1.Beat(ids, nil).Unknown
 				if len(unknown) != tt.released {
 					t.Errorf("the keepalive reports %d sessions as unknown, want %d", len(unknown), tt.released)
 				}

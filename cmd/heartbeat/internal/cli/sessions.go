@@ -46,11 +46,17 @@ func (a *app) sessionsCmd() *cli.Command {
 					if c.Bool("active") {
 						beats = httpapi.SessionBeats{Active: beats.IDs}
 					}
-					unknown, err := api.BeatSessions(c.Context, beats)
-					if err == nil && len(unknown) > 0 {
-						return fmt.Errorf("not open at this node: %s; open them again", clean(strings.Join(unknown, ", ")))
+					renewal, err := api.RenewSessions(c.Context, beats)
+					if err != nil {
+						return err
 					}
-					return err
+					if len(renewal.Reopen) > 0 {
+						a.note("renewed, but in need of a new epoch: %s; open them again if you use epochs", someIDs(renewal.Reopen))
+					}
+					if len(renewal.Unknown) > 0 {
+						return fmt.Errorf("not open at this node: %s; open them again", clean(strings.Join(renewal.Unknown, ", ")))
+					}
+					return nil
 				}),
 			},
 			{

@@ -29,7 +29,7 @@ type entry struct {
 	place        int32         // in the heap
 	idle         bool
 	unsure       bool // other nodes may have released this epoch, so the next Open raises it
-	reopen       bool // keepalives report it as unknown until then; see DoubtReopened
+	reopen       bool // keepalives ask for that Open; see DoubtReopened
 }
 
 // next is when the session expires or becomes idle.
@@ -222,23 +222,31 @@ func (t *Table) reschedule(e *entry) {
 	}
 }
 
-// Beat takes a sign of life of many sessions; active are those whose clients did something. It returns those that must be opened again.
-func (t *Table) Beat(now time.Time, ids, active []string) (unknown []string, changes []Change) {
-	missing, at := map[string]bool{}, now.Sub(t.base)
+// Keepalives is the result of a batch of keepalives. No ID appears twice.
+type Keepalives struct {
+	Unknown []string // not open
+	Reopen  []string // renewed, but in need of a new epoch; see DoubtReopened
+}
+
+// Beat renews many sessions; active are those whose clients did something.
+func (t *Table) Beat(now time.Time, ids, active []string) (result Keepalives, changes []Change) {
+	listed, at := map[string]bool{}, now.Sub(t.base)
 	for i, list := range [][]string{ids, active} {
 		for _, id := range list {
 			e := t.byID[id]
 			if e != nil {
 				changes = t.beat(at, e, i == 1, changes)
 			}
-			mustOpen := e == nil || e.reopen
-			if mustOpen && !missing[id] {
-				missing[id] = true
-				unknown = append(unknown, id)
+			switch {
+			case e != nil && !e.reopen, listed[id]:
+			case e == nil:
+				listed[id], result.Unknown = true, append(result.Unknown, id)
+			default:
+				listed[id], result.Reopen = true, append(result.Reopen, id)
 			}
 		}
 	}
-	return unknown, changes
+	return result, changes
 }
 
 // beat moves no deadline in the heap: it looks again when the old one has come, once each ttl instead of once each beat.
