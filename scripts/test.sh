@@ -127,7 +127,13 @@ race)
 	packages=$(echo "$packages" | grep -Ev "/($e2e|election/lead|cron|deptest|internal/search|oracle|stats)\$")
 	TEST_SKIP_SYSTEM=1 CGO_ENABLED=1 "$go" test -count=1 -vet=off -timeout 15m -p $((cores + 1)) -race $packages "$@"
 	;;
-long) system_tests | grep -Ev "^($e2e|$kernel) " | run_listed "$@" ;;
+long)
+	status=0
+	system_tests | grep -Ev "^($e2e|$kernel|${agentsim#./}) " | run_listed "$@" || status=1
+	prepare_seeded
+	TEST_SKIP_SYSTEM= "$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -run '^TestCostly' $agentsim "$@" || status=1
+	exit $status
+	;;
 kernel)
 	export CGO_ENABLED=1
 	system_tests | grep -E "^($kernel) " | run_listed -race "$@"

@@ -4,10 +4,7 @@ package agentsim
 
 import (
 	"fmt"
-	"slices"
 	"time"
-
-	"heartbeat/simulator/fabric"
 )
 
 type check string
@@ -15,16 +12,21 @@ type check string
 const (
 	agentRuns         check = "agent-runs"
 	crashSeen         check = "crash-seen"
+	verdictTimely     check = "verdict-timely"
+	verdictRight      check = "verdict-wrong"
 	viewsConverge     check = "views-converge"
 	minorityKnown     check = "minority-known"
 	staysGone         check = "member-stays-gone"
 	readyInformed     check = "ready-informed"
+	readySoon         check = "ready-soon"
 	trafficIdle       check = "traffic-idle"
 	statusHonest      check = "status-honest"
 	stateConverges    check = "state-converges"
 	writesSurvive     check = "writes-survive"
 	deadUnlisted      check = "service-dead"
 	unhealthyUnlisted check = "service-unhealthy"
+	drainedUnlisted   check = "service-drained"
+	healthyListed     check = "service-healthy"
 	restartUnseen     check = "service-restart"
 	oneLeader         check = "lead-exclusive"
 	tokensGrow        check = "lead-token"
@@ -35,6 +37,8 @@ const (
 	runsOnce          check = "job-once"
 	jobRuns           check = "job-runs"
 	keysRetired       check = "keys-retired"
+	keysRotate        check = "keys-rotate"
+	sessionTimely     check = "session-timely"
 	sessionReleased   check = "session-released"
 	sessionKept       check = "session-kept"
 	sessionRevoked    check = "session-revoked"
@@ -45,16 +49,21 @@ const (
 var guarantees = map[check]string{
 	agentRuns:         "Network, disk and power faults do not make an agent exit",
 	crashSeen:         "Every node learns of a crashed member",
+	verdictTimely:     "A killed process is declared failed within a second",
+	verdictRight:      "A host that freezes for up to 4.5 s, or a group that is cut off for up to 4 s",
 	viewsConverge:     "Views converge after a partition heals",
 	minorityKnown:     "A node on the smaller side of a partition says so",
 	staysGone:         "No node revives a member whose process is gone",
 	readyInformed:     "A node that marks its answers complete knows every instance",
+	readySoon:         "the node counts as synchronized once each has succeeded or reached its limit",
 	trafficIdle:       "Traffic returns to its idle rate",
 	statusHonest:      "`status` is not clean while a node's answers stay wrong",
 	stateConverges:    "A node that gossip misses learns seconds later",
 	writesSurvive:     "an acknowledged change [survives a crash",
 	deadUnlisted:      "The instances of a dead host get no traffic",
 	unhealthyUnlisted: "An instance that fails its check or is drained gets no traffic",
+	drainedUnlisted:   "which never includes a drained instance",
+	healthyListed:     "A healthy instance gets traffic",
 	restartUnseen:     "Restarting an agent does not change which instances get traffic",
 	oneLeader:         "At most one node holds a lead",
 	tokensGrow:        "Each new leader gets a higher fencing token",
@@ -65,6 +74,8 @@ var guarantees = map[check]string{
 	runsOnce:          "a run is executed at most once",
 	jobRuns:           "A job runs if a healthy host calls",
 	keysRetired:       "exits 0 only if every member has removed the old key",
+	keysRotate:        "A key rotation succeeds once the faults have ended",
+	sessionTimely:     "A session is released soon after its TTL or its owner's grace",
 	sessionReleased:   "stays pending until a releaser acknowledges it",
 	sessionKept:       "Neither an agent restart within 30 s nor an outage within `sessions.grace`",
 	sessionRevoked:    "the server learns of the release from a keepalive",
@@ -83,6 +94,38 @@ func (w *world) expect(c check, ok bool, format string, args ...any) {
 	}
 }
 
+// deadline is the time that a check allows for a result.
+type deadline struct {
+	since     float64 // when the cause of the result occurred
+	disturbed float64 // when a fault last excused the agent, which then gets the whole limit again
+	limit     float64 // with the lan profile
+}
+
+// timing shows how strict a check with a deadline was.
+type timing struct {
+	Due, Armed int     // samples during faults that were past the limit; and those that no fault excused
+	Slowest    float64 // the largest share of its limit that a result has needed
+}
+
+// expectBy is expect once the deadline has passed.
+func (w *world) expectBy(c check, d deadline, ok bool, format string, args ...any) {
+	limit, waited := d.limit*w.slowness(), w.now()-max(d.since, d.disturbed)
+	t := w.result.Timings[c]
+	if !ok {
+		t.Slowest = max(t.Slowest, waited/limit)
+	}
+	if w.inProgress > 0 && w.now()-d.since > limit {
+		t.Due++
+		if waited > limit {
+			t.Armed++
+		}
+	}
+	w.result.Timings[c] = t
+	if waited > limit {
+		w.expect(c, ok, format, args...)
+	}
+}
+
 // logJournals shows the evidence behind each agent's recent decisions, which its log omits.
 func (w *world) logJournals() {
 	for _, p := range w.running() {
@@ -93,121 +136,4 @@ func (w *world) logJournals() {
 			}
 		}
 	}
-}
-
-// history is the ground truth about a host: the last time at which it was in each condition.
-type history struct {
-	lastOn, lastAlive        float64 // the host had power; it had an agent's process
-	lastDown, lastPaused     float64 // its agent did not serve; and was paused
-	lastBadLink, lastBadDisk float64
-	lastStart                float64 // of its agent
-	hasLeft                  bool    // its agent has been stopped cleanly
-	amongStrangers           bool    // its agent has had peers, but none that remembered the cluster
-	outages                  []outage
-}
-
-// outage is a time in which the majority could not reach an agent.
-type outage struct {
-	from, to float64
-	silent   bool // nor its host
-}
-
-// healTime is allowed for members to notice the end of an outage. A second outage within it continues the first.
-const healTime = 10
-
-// steady reports whether the agent has run on a perfect network for that long.
-func (h *host) steady(period float64) bool { return h.w.now()-max(h.lastDown, h.lastBadLink) > period }
-
-func (w *world) monitor() {
-	for tick := 0; ; tick++ {
-		sleep(.1)
-		for _, h := range w.hosts {
-			h.record(w.now())
-		}
-		if tick%5 == 0 {
-			for _, load := range w.workloads {
-				load.observe()
-			}
-		}
-	}
-}
-
-func (h *host) record(now float64) {
-	note := func(last *float64, condition bool) {
-		if condition {
-			*last = now
-		}
-	}
-	down := h.running() == nil
-	badLink := slices.ContainsFunc(h.w.hosts, func(other *host) bool { return !h.linked(other) })
-	note(&h.lastOn, h.on)
-	note(&h.lastAlive, h.agent != nil)
-	note(&h.lastDown, down)
-	note(&h.lastPaused, h.agent != nil && h.agent.resume > time.Now().UnixNano())
-	note(&h.lastBadLink, badLink)
-	note(&h.lastBadDisk, h.fullDisk > 0 || h.slowDisk > 0)
-	silent := !h.on || badLink && h.separated()
-	if !down && !silent {
-		return
-	}
-	if len(h.outages) == 0 || now-h.outages[len(h.outages)-1].to > healTime {
-		h.outages = append(h.outages, outage{from: now})
-	}
-	last := &h.outages[len(h.outages)-1]
-	last.to, last.silent = now, last.silent || silent
-}
-
-// linked reports whether the path between two hosts is perfect in both directions.
-func (h *host) linked(other *host) bool {
-	perfect := func(a, b *host) bool { return a.slowCPU == 0 && h.w.link(a.index, b.index, fabric.UDP) == perfectLink }
-	return h == other || perfect(h, other) && perfect(other, h)
-}
-
-// separated reports whether the host is in a minority, or no single relay connects it to some host that is not.
-func (h *host) separated() bool {
-	return h.inMinority() || h.outvoted() || slices.ContainsFunc(h.w.present(), func(other *host) bool {
-		relayed := slices.ContainsFunc(h.w.hosts, func(relay *host) bool {
-			return h.w.now()-relay.lastDown > 5 && h.linked(relay) && relay.linked(other)
-		})
-		return !relayed && !h.linked(other) && !other.inMinority()
-	})
-}
-
-// inMinority reports whether the host's side of the network must yield to the other hosts.
-func (h *host) inMinority() bool { return yields(h.side(), h.w.present()) }
-
-// yields reports whether a side has fewer than half of all hosts, or half without the first.
-func yields(side, all []*host) bool {
-	return 2*len(side) < len(all) || len(all) > 0 && 2*len(side) == len(all) && !slices.Contains(side, all[0])
-}
-
-// outvoted reports whether the host's side lacks a majority of the first hosts that run an agent: newcomers and members
-// that have left may not count. For another side, neither do those of which it cannot know.
-func (h *host) outvoted() bool {
-	uncounted := func(other *host) bool { return other.agent == nil || other.index >= h.w.Hosts }
-	side, all := h.side(), slices.DeleteFunc(h.w.present(), uncounted)
-	for _, p := range h.w.running() {
-		if slices.Contains(side, p.host) {
-			continue
-		}
-		known := slices.DeleteFunc(h.w.present(), p.cannotKnow)
-		if len(known) < len(h.w.present()) && !yields(p.host.side(), known) {
-			return true
-		}
-	}
-	return yields(slices.DeleteFunc(side, uncounted), all)
-}
-
-// side returns the hosts that this one reaches, over any number of hops.
-func (h *host) side() []*host {
-	side, all := []*host{h}, h.w.present()
-	cut := func(a, b *host) bool { return h.w.link(a.index, b.index, fabric.UDP).Cut }
-	for i := 0; i < len(side); i++ {
-		for _, other := range all {
-			if !slices.Contains(side, other) && !(cut(side[i], other) && cut(other, side[i])) {
-				side = append(side, other)
-			}
-		}
-	}
-	return side
 }

@@ -4,6 +4,7 @@
 //   - plan: a seed becomes a plan of workloads and faults.
 //   - search: each plan runs in a child process, and a failing one is shrunk.
 //   - world, host, process, faults: the simulated cluster.
-//   - checks: the guarantees, and the ground truth that decides when they apply.
-//   - members, sessions, state, leads: one workload each, with its checks.
+//   - checks: the guarantees and their deadlines.
+//   - truth: the ground truth that decides when a check applies.
+//   - members with verdicts, state with services, leads with leadrules, sessions, keys: the workloads and their checks.
 package agentsim

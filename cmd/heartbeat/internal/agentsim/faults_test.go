@@ -3,20 +3,25 @@
 package agentsim
 
 import (
-	"context"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
-	"heartbeat/gossip"
-	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/fabric"
 )
 
 var perfectLink = fabric.Link{Delay: time.Millisecond, Jitter: time.Millisecond / 2}
 
-func (w *world) link(from, to int, _ fabric.Proto) fabric.Link {
+func (w *world) link(from, to int, proto fabric.Proto) fabric.Link {
+	l := w.faultyLink(from, to, proto)
+	if w.option(wan) && from != to {
+		l.Delay += 30 * time.Millisecond
+	}
+	return l
+}
+
+func (w *world) faultyLink(from, to int, proto fabric.Proto) fabric.Link {
 	l := perfectLink
 	l.Cut = w.hosts[from].asleep || w.hosts[to].asleep
 	for _, f := range w.active {
@@ -34,6 +39,8 @@ func (w *world) link(from, to int, _ fabric.Proto) fabric.Link {
 			l.Loss = max(l.Loss, f.Amount)
 		case f.Kind == "delay" && receiver:
 			l.Delay, l.Jitter, l.Duplicate = seconds(f.Amount), seconds(f.Amount/2), .05
+		case f.Kind == "noudp" && proto == fabric.UDP, f.Kind == "notcp" && proto == fabric.TCP:
+			l.Cut = l.Cut || sender != receiver
 		case f.Kind == "narrow" && sender != receiver:
 			l.MaxPayload = 1200
 		}
@@ -41,16 +48,26 @@ func (w *world) link(from, to int, _ fabric.Proto) fabric.Link {
 	return l
 }
 
+// calm is the time after which the agents have recovered from a fault.
+const calm = 30
+
 // inject waits for the fault's time, and returns when it has ended.
 func (w *world) inject(f *fault) {
 	sleep(f.At - w.now())
 	w.logf("== fault %+v", *f)
+	w.lone = nil
+	if w.inProgress == 0 && w.now()-w.lastFault > calm*w.slowness() {
+		w.lone = f
+	}
+	w.inProgress++
 	applied := false
 	switch {
 	case slices.Contains(networkFaults, f.Kind):
 		w.active, applied = append(w.active, f), true
+		w.rewire()
 		sleep(f.For)
 		w.active = slices.DeleteFunc(w.active, func(other *fault) bool { return other == f })
+		w.rewire()
 	case f.Kind == "voters":
 		applied = w.reconfigure(f.Hosts)
 	default:
@@ -63,6 +80,11 @@ func (w *world) inject(f *fault) {
 			})
 		}
 		hosts.Wait()
+	}
+	w.inProgress--
+	w.lastFault = w.now()
+	if !slices.ContainsFunc(f.Hosts, func(i int) bool { return w.hosts[i].absent }) { // or its effect lasts
+		w.lone = nil
 	}
 	w.workloads[0].observe() // the members: the next fault may begin before the monitor sees that this one has ended
 	if applied {
@@ -82,11 +104,18 @@ func (h *host) inject(f *fault) (applied bool) {
 		sleep(f.For)
 		h.slowDisk = 0
 	case "slow":
-		h.setSlowCPU(f.Amount)
+		h.setCPU(f.Amount, h.cpuShare)
 		sleep(f.For)
-		h.setSlowCPU(0)
+		h.setCPU(0, h.cpuShare)
+	case "cpu":
+		h.setCPU(h.slowCPU, f.Amount/100)
+		sleep(f.For)
+		h.setCPU(h.slowCPU, 0)
 	case "rotate":
-		return h.rotateKey()
+		if h.running() == nil {
+			return false
+		}
+		_ = h.agent.rotateKey() // other faults may prevent it
 	case "join":
 		must(0, os.WriteFile(h.keyring(), must(os.ReadFile(h.w.present()[0].keyring())), 0o600))
 		h.absent = false
@@ -102,6 +131,8 @@ func (h *host) inject(f *fault) (applied bool) {
 	return true
 }
 
+func (f fault) leaves() bool { return f.Kind == "restart" || f.Kind == "reboot" || f.Kind == "retire" }
+
 // interrupt applies a fault that stops the agent.
 func (h *host) interrupt(f *fault) {
 	if f.losesPower() {
@@ -111,8 +142,10 @@ func (h *host) interrupt(f *fault) {
 	case "pause", "sleep":
 		p.resume, h.asleep = time.Now().Add(seconds(f.For)).UnixNano(), f.Kind == "sleep"
 		p.endpoint.Freeze()
+		h.w.rewire()
 		sleep(f.For)
 		h.asleep = false
+		h.w.rewire()
 		p.endpoint.Thaw()
 		return
 	case "kill":
@@ -131,6 +164,7 @@ func (h *host) interrupt(f *fault) {
 		panic("the plan has an unknown fault: " + f.Kind)
 	}
 	h.absent = f.Kind == "lose" || f.Kind == "retire"
+	h.w.rewire()
 	if h.absent || f.Kind == "wipe" {
 		must(0, os.RemoveAll(h.name))
 		h.wipes++
@@ -140,22 +174,4 @@ func (h *host) interrupt(f *fault) {
 		sleep(f.For)
 		h.boot()
 	}
-}
-
-func (h *host) rotateKey() (applied bool) {
-	p, hosts := h.running(), h.w.present()
-	if p == nil {
-		return false
-	}
-	done, err := p.api.RotateKey(context.Background(), httpapi.RotateRequest{})
-	h.w.logf("== rotation: %+v, %v", done, err)
-	if err != nil {
-		return true
-	}
-	for _, other := range hosts {
-		for _, key := range must(gossip.LoadKeyring(other.keyring())).List() {
-			h.w.expect(keysRetired, other.absent || !slices.Contains(done.Retired, key.ID), "%s still has the key %s", other, key.ID)
-		}
-	}
-	return true
 }

@@ -40,13 +40,29 @@ type host struct {
 	boots, moves, wipes int
 	fullDisk            int // faults in progress
 	slowDisk, slowCPU   float64
+	cpuShare            float64 // of one core; 0 is no limit
 	webSince            float64
+	webStops            int
 	unsynced            []write // oldest first
 	history
 }
 
 func (h *host) String() string  { return h.name }
 func (h *host) keyring() string { return h.name + ".keys" }
+
+// firstEphemeral leaves enough permanent hosts to decide the majority alone.
+const firstEphemeral = 3
+
+func (h *host) ephemeral() bool { return h.index >= firstEphemeral && h.w.option(ephemeral) }
+
+// clock measures the host's leases. With drift, the rates of neighbors differ by 2.8%, and the guarantee allows 3%.
+func (h *host) clock() time.Duration {
+	rate := 1.0
+	if h.w.option(drift) {
+		rate = []float64{.986, 1.014}[(uint64(h.index)+h.w.Seed/16)%2]
+	}
+	return time.Duration(1+h.index)*time.Hour + seconds(h.w.now()*rate)
+}
 
 func (h *host) addr(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(h.moves), byte(h.index + 1)}), port)
@@ -71,13 +87,26 @@ func (h *host) running() *process {
 	return nil
 }
 
-func (h *host) settings() *config.Settings {
-	var seeds []string
+func (h *host) seeds() (seeds []string) {
 	for _, seed := range h.w.present() {
-		seeds = append(seeds, seed.addr(gossipPort).String())
+		if seed.index == 0 || !h.w.option(oneSeed) {
+			seeds = append(seeds, seed.addr(gossipPort).String())
+		}
 	}
-	pairs := []string{"node.name=" + h.name, "data_dir=" + h.name, "api.address=", "services.dir=services",
-		"log.format=json", "cluster.seeds=" + strings.Join(seeds, ","), fmt.Sprint("leave.rejoin=", h.w.Rejoin)}
+	return seeds
+}
+
+func (h *host) settings() *config.Settings {
+	dataDir := h.name
+	if h.w.option(noDataDir) {
+		dataDir = ""
+	}
+	pairs := []string{"node.name=" + h.name, "data_dir=" + dataDir, "api.address=", "services.dir=services",
+		"log.format=json", "cluster.seeds=" + strings.Join(h.seeds(), ","), fmt.Sprint("leave.rejoin=", h.w.Rejoin),
+		fmt.Sprint("node.ephemeral=", h.ephemeral())}
+	if h.w.option(wan) {
+		pairs = append(pairs, "profile=wan")
+	}
 	if h.w.has("keys") {
 		pairs = append(pairs, "encryption.keyring="+h.keyring())
 	}
@@ -111,13 +140,14 @@ func (h *host) boot() {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &process{host: h, stop: stop, endpoint: must(w.net.Listen(h.index, h.addr(gossipPort)))}
+	p.seeds, p.met = h.seeds(), make([]*process, len(w.hosts))
 	p.handle, h.agent = scheduler.NewProcess(&p.resume, h.disk), p
 	h.lastAlive = h.w.now()
-	h.setSlowCPU(h.slowCPU)
+	h.setCPU(h.slowCPU, h.cpuShare)
 	listener, settings := newLoopback(), h.settings()
 	p.api = must(httpapi.NewClient(httpapi.ClientConfig{Address: listener.Addr().String(), Dialer: listener}))
 	settings.Gossip.Transport = socket{p.endpoint, p}
-	settings.Gossip.Clock = func() time.Duration { return time.Since(w.began) + uptime }
+	settings.Gossip.Clock = h.clock
 	simulation := &agent.Simulation{API: listener, Started: func(node *gossip.Node, synchronized func() bool) {
 		p.node, p.synchronized = node, synchronized
 		for _, load := range w.workloads {
@@ -140,6 +170,9 @@ func (h *host) kill() {
 		return
 	}
 	h.agent, h.lastDown, h.lastAlive = nil, h.w.now(), h.w.now()
+	if h.w.option(noDataDir) {
+		h.wipes++
+	}
 	p.dead, p.resume = true, h.w.began.Add(1000*time.Hour).UnixNano()
 	if h.on {
 		p.endpoint.Kill()
@@ -156,6 +189,9 @@ func (h *host) kill() {
 // terminate is systemctl stop.
 func (h *host) terminate() {
 	p := h.agent
+	if h.w.beforeStop != nil && h.running() != nil {
+		h.w.beforeStop(p)
+	}
 	p.stopping, h.hasLeft = true, true
 	p.do(p.stop)
 	for deadline := h.w.now() + 30; !p.dead && h.w.now() < deadline; {
@@ -174,16 +210,20 @@ func (h *host) powerOff() {
 	h.client.Crash()
 }
 
-func (h *host) setSlowCPU(delay float64) {
-	h.slowCPU = delay
+// setCPU makes the agent read its input late, and limits its share of a core.
+func (h *host) setCPU(delay, share float64) {
+	h.slowCPU, h.cpuShare = delay, share
 	if h.agent != nil {
 		h.agent.endpoint.Stall(0, seconds(delay))
+		h.agent.endpoint.LimitCPU(share)
 	}
+	h.w.rewire()
 }
 
 func (h *host) setWeb(up bool) {
 	if h.web != nil {
 		h.web.Kill()
+		h.webStops++
 	}
 	h.web, h.webSince = nil, h.w.now()
 	if !up {

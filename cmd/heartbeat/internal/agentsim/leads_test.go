@@ -17,13 +17,14 @@ import (
 // leads makes every agent a candidate for three leads and a scheduled job.
 type leads struct {
 	*world
-	holders   map[string]*holder
-	filled    map[string]float64 // when each lead last had a leader, or no healthy majority
-	runs      map[string]*host
-	lastRun   float64
-	repaired  bool
-	eligible  []*eligibleSet // by token
-	displaced bool           // see displaceRuns
+	holders    map[string]*holder
+	filled     map[string]float64 // when each lead last had a leader
+	noMajority float64            // when the voters last had no healthy majority
+	runs       map[string]*host
+	lastRun    float64
+	repaired   bool
+	eligible   []*eligibleSet // by token
+	displaced  bool           // see displaceRuns
 }
 
 type holder struct {
@@ -32,15 +33,12 @@ type holder struct {
 	released bool
 }
 
-const (
-	uptime    = time.Hour // of every host's clock, at the start
-	jobPeriod = 15 * time.Second
-)
+const jobPeriod = 15 * time.Second
 
 // holds reports whether the lease is valid. lead run keeps its command alive that long, even if the agent is dead.
 func (h *holder) holds() bool {
 	until := reflect.ValueOf(h.lead).Elem().FieldByName("until").FieldByName("v").Int() // Lead does not export it
-	return !h.released && time.Duration(until)-uptime > time.Since(h.host.w.began)
+	return !h.released && time.Duration(until) > h.host.clock()
 }
 
 func newLeads(w *world) *leads {
@@ -184,21 +182,36 @@ func (l *leads) healthyMajority() bool {
 	return false
 }
 
+// electionLimit is how long a lead may be vacant after its lease has ended.
+func (l *leads) electionLimit() float64 {
+	if l.lone != nil && slices.Contains(silencing, l.lone.Kind) && !l.regrouped {
+		return 15 // a new Raft leader waits for a whole lease
+	}
+	return 40
+}
+
 func (l *leads) observe() {
-	const electionLimit = 40
+	if !l.healthyMajority() {
+		l.noMajority = l.now()
+	}
 	for _, name := range []string{"default", "short"} {
 		held := l.holders[name] != nil && l.holders[name].holds()
-		if held || !l.healthyMajority() {
+		if held {
 			l.filled[name] = l.now()
-			continue
 		}
-		l.expect(leaderElected, l.now()-l.filled[name] < electionLimit, "%s has no leader since %.1f", name, l.filled[name])
+		if !held && l.noMajority < l.now() {
+			waited := l.now() - max(l.filled[name], l.noMajority)
+			l.expect(leaderElected, waited < l.electionLimit(), "%s has no leader since %.1f", name, l.filled[name])
+		}
 	}
 }
 
 func (l *leads) recovered(expect expectation) {
-	if l.regrouped && !l.repaired && len(l.running()) >= voterCount { // as status tells the operator
+	if l.regrouped && !l.repaired && !l.option(unattended) && len(l.running()) >= voterCount { // as status tells the operator
 		l.repaired = l.nameVoters(l.present()[:voterCount], false) == nil
+	}
+	if l.option(unattended) && !l.healthyMajority() {
+		return
 	}
 	if agents := l.running(); len(agents) > 0 {
 		l.checkOrphan(agents[len(agents)-1], expect)

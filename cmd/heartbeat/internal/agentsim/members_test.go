@@ -4,7 +4,7 @@ package agentsim
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"heartbeat/membership"
 )
@@ -12,9 +12,16 @@ import (
 // members checks each agent's member list. It is part of every run.
 type members struct {
 	*world
-	gone        map[sighting]float64 // when an agent last listed a host as failed or left
-	upToDate    map[sighting]float64 // and as alive, at its current incarnation
-	lastReached [][]float64          // when one host last had a path to another, by their indexes
+	seen        map[sighting]listing
+	lastReached [][]float64 // when one host last had a path to another, by their indexes
+}
+
+// listing is how an agent has listed a host.
+type listing struct {
+	live     bool    // as alive or suspect, at the last observation
+	first    float64 // when it first knew the host
+	gone     float64 // when it last listed it as failed or left
+	upToDate float64 // and as alive, at its current incarnation
 }
 
 type sighting struct {
@@ -23,7 +30,7 @@ type sighting struct {
 }
 
 func newMembers(w *world) members {
-	m := members{world: w, gone: map[sighting]float64{}, upToDate: map[sighting]float64{}}
+	m := members{world: w, seen: map[sighting]listing{}}
 	for range w.hosts {
 		m.lastReached = append(m.lastReached, make([]float64, len(w.hosts)))
 	}
@@ -35,26 +42,80 @@ func (p *process) member(h *host) (m membership.Member, known bool) {
 	return m, known
 }
 
+func (p *process) ready() (synchronized bool) {
+	p.do(func() { synchronized = p.synchronized() })
+	return synchronized
+}
+
+func (p *process) condition() (c membership.Condition) {
+	p.do(func() { c = p.node.View().Condition() })
+	return c
+}
+
 func (members) attach(context.Context, *process) {}
 
 func (w members) observe() {
-	const detectionLimit = 45
 	w.notePaths()
 	for _, p := range w.running() {
 		w.noteStrangers(p)
 		w.checkCondition(p)
+		w.checkReady(p)
 		for _, h := range w.hosts {
-			w.checkRevival(p, h)
-			if w.now()-h.lastAlive > detectionLimit && p.host.steady(detectionLimit) {
-				m, known := p.member(h)
-				gone := !known || m.State == membership.Failed || m.State == membership.Left
-				// A node that was alone can first hear of the member from a host that slept through the crash.
-				justHeardOf := time.Since(m.FirstSeen).Seconds() < detectionLimit
-				w.expect(crashSeen, gone || justHeardOf,
-					"%s lists %s as %v, which stopped at %.1f", p.host, h, m.State, h.lastAlive)
+			m, known := p.member(h)
+			seen := w.seen[sighting{p, h}]
+			if seen.live {
+				w.checkVerdict(p, h, m)
 			}
+			seen.live = !isGone(m, known)
+			if known && seen.first == 0 {
+				seen.first = w.now()
+			}
+			w.checkRevival(p, h, m, &seen)
+			w.seen[sighting{p, h}] = seen
+			w.checkDetection(p, h, m, known)
+			w.checkListed(p, h, m, known)
 		}
 	}
+}
+
+// healLimit is the time in which two agents with a perfect link must agree again.
+const healLimit = 20
+
+// checkListed requires that an agent lists the hosts that it can talk to.
+func (w members) checkListed(p *process, h *host, m membership.Member, known bool) {
+	if h.running() == nil || h == p.host {
+		return
+	}
+	d := deadline{h.lastStart, max(p.host.lastApart(h), h.probationEnd(m)), healLimit}
+	w.expectBy(viewsConverge, d, !isGone(m, known) && m.Addr == h.addr(gossipPort),
+		"%s lists %s as %v at %v", p.host, h, m.State, m.Addr)
+}
+
+// probationEnd returns when a probation must end, given when the host last gave anybody a reason to accuse it.
+func (h *host) probationEnd(m membership.Member) float64 {
+	const longest = 60
+	if !m.Probation {
+		return 0
+	}
+	return max(h.lastBadLink, h.lastDown) + longest*h.w.slowness()
+}
+
+// checkReady bounds each period in which an agent that reaches its seed marks its answers incomplete.
+func (w members) checkReady(p *process) {
+	const limit = 45
+	disturbed := w.now()
+	for _, peer := range w.hosts {
+		if peer != p.host && (len(p.seeds) == 1 && p.host.index == 0 || slices.Contains(p.seeds, peer.addr(gossipPort).String())) {
+			disturbed = min(disturbed, p.host.lastApart(peer))
+		}
+	}
+	since := p.host.lastStart
+	if p.ready() {
+		p.lastReady = w.now()
+	} else {
+		since = max(since, p.lastReady)
+	}
+	w.expectBy(readySoon, deadline{since, disturbed, limit}, p.ready(), "%s is not synchronized since %.1f", p.host, since)
 }
 
 // notePaths updates lastReached. A host also learns of those that its side has reached without it. A paused
@@ -70,7 +131,7 @@ func (w members) notePaths() {
 		reached[h.index] = w.now()
 	}
 	for _, h := range w.present() {
-		for _, peer := range h.side() {
+		for _, peer := range h.side {
 			for i, at := range w.lastReached[peer.index] {
 				w.lastReached[h.index][i] = max(w.lastReached[h.index][i], at)
 			}
@@ -99,9 +160,9 @@ func (w members) noteStrangers(p *process) {
 
 // checkCondition compares the agent's side of the network with the first hosts, which all count when the faults begin.
 func (w members) checkCondition(p *process) {
-	const limit = 45
+	limit := 45 * w.slowness()
 	h, reached, lost := p.host, 0, 0
-	for _, other := range w.hosts {
+	for _, other := range permanent(w.hosts) {
 		switch {
 		case w.now()-w.lastReached[h.index][other.index] <= limit: // each loss takes time to notice
 			reached++
@@ -111,32 +172,29 @@ func (w members) checkCondition(p *process) {
 	}
 	// A node without its disk, or one that left, may know nobody.
 	remembers := h.index < w.Hosts && h.wipes == 0 && !h.amongStrangers && (w.Rejoin || !h.hasLeft)
-	if remembers && reached < lost && w.now()-h.lastDown > limit {
-		var c membership.Condition
-		p.do(func() { c = p.node.View().Condition() })
-		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, h.side())
+	if remembers && reached < lost && w.now()-max(h.lastDown, h.lastStarved) > limit {
+		c := p.condition()
+		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, h.side)
 	}
 }
 
-func (w members) checkRevival(p *process, h *host) {
+func (w members) checkRevival(p *process, h *host, m membership.Member, seen *listing) {
 	const inFlight = 10 // for the last messages of its process
-	key := sighting{p, h}
-	m, _ := p.member(h)
 	if subject := h.running(); subject != nil {
 		own, _ := subject.member(h)
 		if m.State == membership.Alive && m.Incarnation == own.Incarnation && w.now()-h.lastDown > 2 {
-			w.upToDate[key] = w.now()
+			seen.upToDate, p.met[h.index] = w.now(), subject
 		}
 	}
 	if w.now()-h.lastAlive <= inFlight {
 		return
 	}
-	if w.gone[key] > h.lastAlive {
+	if seen.gone > h.lastAlive {
 		w.expect(staysGone, m.State != membership.Alive, "%s revived %s, which stopped at %.1f", p.host, h, h.lastAlive)
 	}
 	// An earlier verdict may be about an earlier process or incarnation.
-	if w.upToDate[key] > max(0, h.lastAlive-1) && (m.State == membership.Failed || m.State == membership.Left) {
-		w.gone[key] = w.now()
+	if seen.upToDate > max(0, h.lastAlive-1) && (m.State == membership.Failed || m.State == membership.Left) {
+		seen.gone = w.now()
 	}
 }
 
@@ -145,13 +203,14 @@ func (w members) recovered(expect expectation) {
 		expect(agentRuns, h.running() != nil, "%s does not serve", h)
 	}
 	for _, p := range w.running() {
+		expect(viewsConverge, p.condition() == membership.Connected, "%s is %v", p.host, p.condition())
 		for _, h := range w.hosts {
 			m, known := p.member(h)
 			right := known && m.State == membership.Alive && m.Addr == h.addr(gossipPort)
 			if h.absent {
-				right = !known || m.State == membership.Left
+				right = !known || m.State == membership.Left || m.State == membership.Failed && w.option(unattended)
 			}
-			expect(viewsConverge, right || m.Probation, "%s lists %s as %v at %v", p.host, h, m.State, m.Addr)
+			expect(viewsConverge, right, "%s lists %s as %v at %v", p.host, h, m.State, m.Addr)
 		}
 	}
 }

@@ -16,52 +16,163 @@ type plan struct {
 	Hosts     int  // at the start; join faults add more
 	Rejoin    bool // leave.rejoin
 	Workloads []string
+	Options   []string `json:",omitempty"`
 	Faults    []fault
 }
+
+// The options of a plan.
+const (
+	oneSeed    = "oneseed"    // the first host is the only seed; otherwise each start gets all current addresses
+	unattended = "unattended" // no operator removes lost hosts or names new voters
+	ephemeral  = "ephemeral"  // all hosts but the first three are
+	drift      = "drift"      // the clocks that measure leases run at different rates
+	wan        = "wan"        // that profile, and 30 ms of latency
+	noDataDir  = "nodir"
+)
+
+var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir}
 
 type fault struct {
 	Kind   string
 	At     float64
 	For    float64 `json:",omitempty"`
-	Amount float64 `json:",omitempty"` // a probability or a delay
+	Amount float64 `json:",omitempty"` // a probability, a delay or a percentage of a core
 	Hosts  []int
 	Peers  []int `json:",omitempty"` // the other end of a link
 }
 
 func (p *plan) has(workload string) bool { return slices.Contains(p.Workloads, workload) }
+func (p *plan) option(name string) bool  { return slices.Contains(p.Options, name) }
+
+// slowness is how much longer than with the lan profile the agents may take. It is the ratio of the probe intervals.
+func (p *plan) slowness() float64 {
+	if p.option(wan) {
+		return 5
+	}
+	return 1
+}
 
 var (
-	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow")
-	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow full slowdisk move wipe lose "+
-		"retire join rotate voters rolling-restart rolling-replace shutdown missed"), networkFaults...)
+	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow noudp notcp")
+	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow cpu full slowdisk move wipe lose "+
+		"retire join rotate voters rolling-restart rolling-replace shutdown missed flap"), networkFaults...)
+	// silencing are the kinds for which the guarantees state the time of a verdict, or that there is none.
+	silencing = strings.Fields("kill restart power pause sleep isolate split lose retire")
 )
 
 const (
-	firstFault = 50.0 // the idle traffic is measured before
-	voterCount = 3
+	firstFault   = 50.0 // the idle traffic is measured before
+	voterCount   = 3
+	largeCluster = 13 // hosts, of which a minority is enough for a mass failure
 )
 
 // planner draws a plan.
 type planner struct {
 	plan
 	*rand.Rand
+	kinds    []string // that it may use
 	joined   int
 	diskLost bool // most guarantees allow for only one
 
-	missedUntil float64 // see missFailure
+	missedUntil, flapsUntil float64 // see missFailure and flap
 }
 
-// newPlan enables a random subset of the given kinds of fault.
+// newPlan draws a cluster, and faults of the given kinds. Consecutive seeds take turns in the style of their plans, so
+// that a short search has all.
 func newPlan(seed uint64, kinds []string) plan {
-	p := &planner{plan: plan{Seed: seed}, Rand: rand.New(rand.NewPCG(seed, 0))}
-	p.Hosts, p.Rejoin = oneOf(p.Rand, 3, 3, 4, 5, 5, 7), p.IntN(3) > 0
-	p.Workloads = strings.Fields(oneOf(p.Rand, "sessions state", "sessions moves", "sessions backlog state", "leads"))
-	slowDisks := slices.Contains(kinds, "slowdisk")
-	kinds = slices.Clone(kinds)
+	p := &planner{plan: plan{Seed: seed}, Rand: rand.New(rand.NewPCG(seed, 0)), kinds: kinds}
+	p.Hosts, p.Rejoin = oneOf(p.Rand, 3, 3, 4, 4, 5, 5, 7), p.IntN(3) > 0
+	p.Workloads = strings.Fields(oneOf(p.Rand, "sessions state", "sessions moves", "sessions backlog state", "state",
+		"leads", "leads"))
+	large := seed%16 == 15
+	if large {
+		p.Hosts, p.Workloads = oneOf(p.Rand, largeCluster, 14, 16, 20), []string{oneOf(p.Rand, "state", "sessions")}
+	}
+	if p.IntN(5) == 0 {
+		p.Workloads = append(p.Workloads, "keys")
+	}
+	p.drawOptions()
+	switch {
+	case large:
+		p.drawMassFailures()
+	case seed%3 == 0:
+		p.drawLoneFaults()
+	default:
+		p.drawOverlappingFaults()
+	}
+	slices.SortStableFunc(p.Faults, func(a, b fault) int { return cmp.Compare(a.At, b.At) })
+	return p.plan
+}
+
+func (p *planner) drawOptions() {
+	enable := func(option string, probability float64, possible bool) {
+		if p.Float64() < probability && possible {
+			p.Options = append(p.Options, option)
+		}
+	}
+	enable(oneSeed, .8, true)
+	enable(unattended, .8, true)
+	enable(ephemeral, .25, p.Hosts > firstEphemeral)
+	enable(drift, .75, p.has("leads"))
+	enable(wan, .1, !p.has("leads") && p.Hosts < largeCluster)
+	enable(noDataDir, .5, !p.has("sessions") && !p.has("leads"))
+}
+
+// pick returns one of the preferred kinds that it may use, or else any other.
+func (p *planner) pick(preferred []string) string {
+	both := slices.DeleteFunc(slices.Clone(preferred), func(kind string) bool { return !slices.Contains(p.kinds, kind) })
+	if len(both) == 0 {
+		both = p.kinds
+	}
+	return oneOf(p.Rand, both...)
+}
+
+// drawLoneFaults lets the cluster recover from each fault. Half are just short enough to cause no verdict. The first is
+// the closest split, for long enough that each side decides whether it is the majority.
+func (p *planner) drawLoneFaults() {
+	at, rest := firstFault, 33*p.slowness()
+	if slices.Contains(p.kinds, "split") {
+		p.add(fault{Kind: "split", At: at, For: 55 * p.slowness(), Hosts: p.Perm(p.Hosts)[:p.Hosts/2]})
+		at += 55*p.slowness() + rest
+	}
+	for range 5 {
+		before := len(p.Faults)
+		p.draw(p.pick(silencing), at, p.Perm(p.Hosts))
+		if len(p.Faults) == before {
+			continue
+		}
+		f := &p.Faults[len(p.Faults)-1]
+		brief := cmp.Or(map[string]float64{"pause": 4.7, "sleep": 4.2}[f.Kind], 3.7)
+		f.For = oneOf(p.Rand, brief, 26*p.slowness())
+		at = math.Round(f.At + f.For + rest)
+	}
+}
+
+// drawMassFailures hits many hosts at once, in half of the plans while they are short of CPU.
+func (p *planner) drawMassFailures() {
+	at, massive := firstFault, strings.Fields("split split power power kill pause sleep")
+	if slices.Contains(p.kinds, "cpu") && p.IntN(2) == 0 {
+		p.add(fault{Kind: "cpu", At: at, For: p.between(20, 60), Amount: p.between(.05, .6), Hosts: p.Perm(p.Hosts)})
+	}
+	for range 3 {
+		kind, hosts, length := p.pick(massive), p.Perm(p.Hosts), oneOf(p.Rand, 3.0, 20, 20)
+		if slices.Contains(massive, kind) {
+			p.add(fault{Kind: kind, At: at, For: length, Hosts: hosts[:6+p.IntN(p.Hosts/2-5)]})
+		} else {
+			p.draw(kind, at, hosts)
+		}
+		at += length + oneOf(p.Rand, p.between(0, 10), 32)
+	}
+}
+
+// drawOverlappingFaults enables a random subset of the kinds.
+func (p *planner) drawOverlappingFaults() {
+	slowDisks, flaps := slices.Contains(p.kinds, "slowdisk"), slices.Contains(p.kinds, "flap")
+	kinds := slices.Clone(p.kinds)
 	p.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 	kinds = kinds[:min(len(kinds), 2+p.IntN(5))]
-	if slices.Contains(kinds, "rotate") {
-		p.Workloads = append(p.Workloads, "keys")
+	if p.has("leads") && flaps && p.IntN(2) == 0 { // only many failovers find a lease that ends a moment late
+		kinds = append(kinds, "flap")
 	}
 	at, gap := firstFault, oneOf(p.Rand, 2.0, 5, 12)
 	if p.has("leads") && slowDisks && p.IntN(2) == 0 { // its guarantee holds only without other faults
@@ -80,11 +191,10 @@ func newPlan(seed uint64, kinds []string) plan {
 		}
 		p.draw(oneOf(p.Rand, kinds...), start, hosts)
 	}
-	if slices.Contains(kinds, "rolling-replace") && !p.has("leads") {
+	if slices.Contains(kinds, "rolling-replace") && !p.has("leads") && !p.option(ephemeral) {
+		p.Options = slices.DeleteFunc(p.Options, func(option string) bool { return option == oneSeed })
 		p.replaceAll()
 	}
-	slices.SortStableFunc(p.Faults, func(a, b fault) int { return cmp.Compare(a.At, b.At) })
-	return p.plan
 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -116,6 +226,21 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 		}
 	case "sleep", "narrow":
 		f.For = p.between(40, 180)
+	case "noudp", "notcp":
+		f.For = p.between(20, 120)
+	case "cpu":
+		f.Amount, f.Hosts = p.between(.05, .6), hosts[:1+p.IntN(p.Hosts)]
+	case "rotate":
+		if !p.has("keys") {
+			p.Workloads = append(p.Workloads, "keys")
+		}
+	case "move":
+		if p.indispensable(hosts[0]) {
+			return
+		}
+	case "flap":
+		p.flap(at, hosts[:1])
+		return
 	case "loss":
 		f.Amount = p.between(.05, .4)
 	case "delay", "slow", "slowdisk":
@@ -123,13 +248,16 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 	case "voters":
 		f.Hosts = hosts[:voterCount]
 	case "wipe", "lose", "retire":
-		if p.diskLost || kind != "wipe" && p.Hosts < 4 {
+		if p.diskLost || kind != "wipe" && (p.Hosts < 4 || p.indispensable(hosts[0])) {
 			return
 		}
 		p.diskLost = true
+		if kind == "retire" && slices.Contains(p.kinds, "isolate") && p.IntN(2) == 0 { // its last messages need repeating
+			p.add(fault{Kind: "isolate", At: at - .1, For: p.between(.2, briefCut), Hosts: f.Hosts})
+		}
 	case "shutdown": // of the whole cluster, from which the last host may not return
 		last := fault{Kind: "restart", At: at + p.between(0, 3), For: f.For, Hosts: hosts[:1]}
-		if !p.diskLost && p.Hosts >= 4 {
+		if !p.diskLost && p.Hosts >= 4 && !p.indispensable(hosts[0]) {
 			last.Kind, p.diskLost = "retire", true
 		}
 		p.add(last)
@@ -152,6 +280,27 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 		return
 	}
 	p.add(f)
+}
+
+// indispensable reports whether the cluster needs the host at its address: as the only seed, or for its majority.
+func (p *planner) indispensable(host int) bool {
+	return p.option(oneSeed) && host == 0 || p.option(ephemeral) && host < firstEphemeral
+}
+
+// flap repeats an outage that outlasts a lease. In half of the cases, the host also gets its packets late.
+func (p *planner) flap(at float64, host []int) {
+	if at < p.flapsUntil {
+		return
+	}
+	kind, length, period := oneOf(p.Rand, "kill", "kill", "pause", "isolate"), p.between(11, 14), p.between(20, 30)
+	const times = 4
+	p.flapsUntil = at + times*period
+	if p.IntN(2) == 0 {
+		p.add(fault{Kind: "delay", At: at, For: times * period, Amount: p.between(.2, .5), Hosts: host})
+	}
+	for i := range times {
+		p.add(fault{Kind: kind, At: at + float64(i+1)*period - length, For: length, Hosts: host})
+	}
 }
 
 // missFailure stops one host while another is absent, and starts an agent just as the absent one returns. Independent

@@ -35,6 +35,9 @@ type process struct {
 	node           *gossip.Node // nil until it serves
 	synchronized   func() bool
 	stopping, dead bool
+	lastReady      float64 // when it was last synchronized
+	seeds          []string
+	met            []*process // the last process of each host that it has listed as alive
 }
 
 // do calls into the process, so that goroutines and timers that start there belong to it. f must not block.

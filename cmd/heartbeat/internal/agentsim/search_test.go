@@ -19,11 +19,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 var (
 	seedFlag     = flag.Uint64("sim.seed", 0, "the first seed of TestSearch; 0 draws one")
 	durationFlag = flag.Duration("sim.duration", 0, "how long TestSearch starts new seeds")
+	cpuFlag      = flag.Duration("sim.cpu", 0, "the CPU time after which TestSearch stops; it then also stops at a failure")
 	faultsFlag   = flag.String("sim.faults", "", "the kinds of fault, separated by commas; all by default")
 	checksFlag   = flag.String("sim.checks", "", "a regular expression for the checks that count; all by default")
 	planFlag     = flag.String("sim.plan", "", "a plan `file` that TestSearch runs instead, with the agents' logs")
@@ -37,7 +40,21 @@ type result struct {
 	Faults     int    // that took effect
 	Applied    map[check]int
 	Violations map[check]string // the first of each check
+	Timings    map[check]timing
 	cpu        time.Duration
+}
+
+func newResult() result {
+	return result{Applied: map[check]int{}, Violations: map[check]string{}, Timings: map[check]timing{}}
+}
+
+func (r *result) add(other result) {
+	r.Faults, r.cpu = r.Faults+other.Faults, r.cpu+other.cpu
+	for c := range guarantees {
+		r.Applied[c] += other.Applied[c]
+		sum, t := r.Timings[c], other.Timings[c]
+		r.Timings[c] = timing{sum.Due + t.Due, sum.Armed + t.Armed, max(sum.Slowest, t.Slowest)}
+	}
 }
 
 // play runs a plan in a child process, because the goroutines of killed agents never end.
@@ -61,9 +78,11 @@ func play(t *testing.T, p plan, verbose bool) result {
 	var r result
 	data, readErr := os.ReadFile(filepath.Join(dir, resultFile))
 	if err := cmp.Or(err, readErr, json.Unmarshal(data, &r)); err != nil {
-		return result{Violations: map[check]string{agentRuns: fmt.Sprintf("%v: %.3000s", err, output)}}
+		r = result{Violations: map[check]string{agentRuns: fmt.Sprintf("%v: %.3000s", err, output)}}
 	}
-	r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	if state := cmd.ProcessState; state != nil {
+		r.cpu = state.UserTime() + state.SystemTime()
+	}
 	return r
 }
 
@@ -97,8 +116,8 @@ func shrink(t *testing.T, p plan, c check) plan {
 func report(t *testing.T, p plan, c check, violation string) {
 	path := filepath.Join(*outFlag, fmt.Sprintf("%s-%d.json", c, p.Seed))
 	data := bytes.ReplaceAll(must(json.Marshal(p)), []byte(`{"Kind"`), []byte("\n  {\"Kind\""))
-	t.Errorf("seed %d: %s: %s\nguarantee: %s\nreplay with: GOTOOLCHAIN=%s make simulate-agents PLAN=%s",
-		p.Seed, c, violation, guarantees[c], strings.Fields(runtime.Version())[0], path)
+	t.Errorf("VIOLATION of %s with seed %d: %s\nguarantee: %s\nreplay with: GOTOOLCHAIN=%s make simulate-agents PLAN=%s",
+		c, p.Seed, violation, guarantees[c], strings.Fields(runtime.Version())[0], path)
 	if err := cmp.Or(os.MkdirAll(*outFlag, 0o777), os.WriteFile(path, append(data, '\n'), 0o666)); err != nil {
 		t.Errorf("cannot save the plan: %v", err)
 	}
@@ -134,22 +153,23 @@ func TestSearch(t *testing.T) {
 		}
 		return
 	}
-	if *durationFlag == 0 {
+	if *durationFlag == 0 && *cpuFlag == 0 {
 		t.Skip("run make simulate-agents")
 	}
 	kinds, checks := selection(t)
 	first := cmp.Or(*seedFlag, uint64(uint32(time.Now().UnixMicro()))) // the seeded runtime would always draw the same
 	fmt.Println("first seed:", first)
-	total, failed, seed := result{Applied: map[check]int{}}, map[check][]uint64{}, first
-	for began := time.Now(); seed == first || time.Since(began) < *durationFlag; seed++ {
+	total, failed, seed := newResult(), map[check][]uint64{}, first
+	began := time.Now()
+	goOn := func() bool { return time.Since(began) < *durationFlag || total.cpu < *cpuFlag && !t.Failed() }
+	for ; seed == first || goOn(); seed++ {
 		p := newPlan(seed, kinds)
 		r := play(t, p, false)
-		total.Faults, total.cpu = total.Faults+r.Faults, total.cpu+r.cpu
+		total.add(r)
 		if done := seed - first + 1; done%25 == 0 {
 			fmt.Printf("%d seeds and %d faults so far\n", done, total.Faults)
 		}
 		for _, c := range checks {
-			total.Applied[c] += r.Applied[c]
 			if r.Violations[c] == "" {
 				continue
 			}
@@ -162,9 +182,13 @@ func TestSearch(t *testing.T) {
 		}
 	}
 	fmt.Printf("%d seeds, %d faults, %.0f per CPU minute\n", seed-first, total.Faults, float64(total.Faults)/total.cpu.Minutes())
-	fmt.Printf("%-22s %9s  %s\n", "CHECK", "APPLIED", "FAILING SEEDS")
+	fmt.Printf("%-22s %9s %6s %8s  %s\n", "CHECK", "APPLIED", "ARMED", "SLOWEST", "FAILING SEEDS")
 	for _, c := range checks {
-		fmt.Printf("%-22s %9d  %s\n", c, total.Applied[c], strings.Trim(fmt.Sprint(failed[c]), "[]"))
+		armed, slowest := "", ""
+		if times := total.Timings[c]; times.Due > 0 {
+			armed, slowest = fmt.Sprint(100*times.Armed/times.Due, "%"), fmt.Sprintf("%.0f%%", 100*times.Slowest)
+		}
+		fmt.Printf("%-22s %9d %6s %8s  %s\n", c, total.Applied[c], armed, slowest, strings.Trim(fmt.Sprint(failed[c]), "[]"))
 	}
 }
 
@@ -177,20 +201,31 @@ func TestFixedSeeds(t *testing.T) {
 	}
 }
 
-// The name of each file begins with the check that once failed.
-func TestRegressions(t *testing.T) {
-	for _, path := range must(filepath.Glob("testdata/*.json")) {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			r, applied := play(t, readPlan(t, path), false), 0
-			for c := range guarantees {
-				if strings.HasPrefix(filepath.Base(path), string(c)) {
-					applied += r.Applied[c]
-				}
+func TestRegressions(t *testing.T) { playSaved(t, "testdata/*.json") }
+
+func TestCostlyRegressions(t *testing.T) {
+	testtier.System(t)
+	playSaved(t, "testdata/costly/*.json")
+}
+
+// playSaved runs plans whose names begin with the check that once failed, or that a mutation makes fail.
+func playSaved(t *testing.T, pattern string) {
+	_, checks := selection(t)
+	for _, path := range must(filepath.Glob(pattern)) {
+		name := filepath.Base(path)
+		t.Run(name, func(t *testing.T) {
+			r, applied := play(t, readPlan(t, path), false), false
+			t.Logf("%.1f CPU seconds", r.cpu.Seconds())
+			for _, c := range checks {
 				if r.Violations[c] != "" {
-					t.Errorf("%s: %s\nreplay with: make simulate-agents PLAN=%s", c, r.Violations[c], must(filepath.Abs(path)))
+					t.Errorf("VIOLATION of %s with %s: %s\nreplay with: make simulate-agents PLAN=%s",
+						c, name, r.Violations[c], must(filepath.Abs(path)))
 				}
 			}
-			if applied == 0 {
+			for c := range guarantees {
+				applied = applied || strings.HasPrefix(name, string(c)) && (r.Applied[c] > 0 || r.Violations[c] != "")
+			}
+			if !applied {
 				t.Error("the check in the file's name never applied")
 			}
 		})

@@ -29,13 +29,14 @@ type client struct {
 	owner *process // that opened its session
 	epoch uint64
 
-	boot, disk        int // the host's counts of boots and wipes at that time
-	opened, closed    float64
-	row, left         bool
-	saved, replicated bool
-	closeSaved        bool // on the owner's disk
-	closeReplicated   bool // and on its replicas
-	staleCopies       bool // former replicas may have missed it
+	boot, disk         int // the host's counts of boots and wipes at that time
+	opened, closed     float64
+	vanished, released float64 // when it last sent a keepalive; when its row was deleted
+	row, left          bool
+	saved, replicated  bool
+	closeSaved         bool // on the owner's disk
+	closeReplicated    bool // and on its replicas
+	staleCopies        bool // former replicas may have missed it
 }
 
 func (c *client) connected() bool { return !c.left && c.owner.host.on && c.owner.host.boots == c.boot }
@@ -45,6 +46,7 @@ func newSessions(w *world) *sessions {
 	for _, h := range w.hosts {
 		go s.serve(h)
 	}
+	w.beforeStop = s.openLast
 	return s
 }
 
@@ -68,12 +70,14 @@ func (s *sessions) serve(h *host) {
 		}
 		switch {
 		case s.quiet:
+		case s.Hosts >= largeCluster && len(ids) >= 10 && n%4 != 1: // saves CPU time
 		case action < 4 || len(ids) < 10:
 			s.open(p, fmt.Sprint(h, "-", n), []float64{15, 60}[pick%2])
 		case action < 6:
 			s.close(p, s.byID[ids[pick%len(ids)]])
 		case action == 6:
-			s.byID[ids[pick%len(ids)]].left = true
+			c := s.byID[ids[pick%len(ids)]]
+			c.left, c.vanished = true, s.now()
 		case action == 7 && s.has("moves"):
 			if c := s.all[pick%len(s.all)]; c.row && c.owner.host != h {
 				s.open(p, c.id, c.ttl)
@@ -100,6 +104,31 @@ func (s *sessions) open(p *process, id string, ttl float64) {
 	h := p.host
 	*s.byID[id] = client{id: id, ttl: ttl, owner: p, epoch: opened.Epoch, boot: h.boots, disk: h.wipes, opened: s.now(), row: true}
 	s.logf("== %s opens %s, epoch %d", h, id, opened.Epoch)
+}
+
+// briefCut ends before a stopping agent repeats its messages.
+const briefCut = .8
+
+// openLast opens a session just before a clean stop. The agent must replicate it, also if the first attempt is lost,
+// because the disk may never return.
+func (s *sessions) openLast(p *process) {
+	id, at := fmt.Sprintf("%s-last-%.2f", p.host, s.now()), s.now()
+	s.open(p, id, 15)
+	if s.lastUnlisted > at-healTime || p.host.lastImpaired > at-healTime {
+		return
+	}
+	go func() {
+		for !p.dead {
+			sleep(.5)
+		}
+		sleep(2) // for the replicas to save it
+		disturbed := slices.ContainsFunc(s.present(), func(h *host) bool {
+			return h != p.host && max(h.lastDown, h.lastBadDisk+diskRecovery) >= at-healTime
+		})
+		if c := s.byID[id]; c.owner == p && p.host.lastBadLink < at+briefCut && !disturbed {
+			c.replicated = true
+		}
+	}()
 }
 
 func (s *sessions) close(p *process, c *client) {
@@ -157,7 +186,7 @@ func (s *sessions) release(by *host, r gossip.SessionRelease) {
 	if c.row && c.connected() {
 		s.expect(sessionKept, c.owner.host.longOutage(at), "%s released the connected %s as %s at %.1f", by, c.id, r.Kind, at)
 	}
-	c.row = false
+	c.row, c.released = false, s.now()
 }
 
 // staysClosed reports whether the node that would cause such a release must know of the close.
@@ -169,16 +198,19 @@ func (c *client) staysClosed(kind string) bool {
 	return c.closeReplicated && corrected || c.closeSaved && kind == "expired" && c.owner.host.wipes == c.disk
 }
 
+// The waits for a lost owner: sessions.grace, and the wait if its host responds.
+const grace, restartTime = 10, 30
+
 // longOutage reports whether an outage justifies a release at that time.
 func (h *host) longOutage(at float64) bool {
-	const grace, restartTime, rejoinTime = 10, 30, 1
+	const rejoinTime = 1
 	return slices.ContainsFunc(h.outages, func(o outage) bool {
 		length := min(at, o.to) - o.from + rejoinTime
-		return at < o.to+healTime && (length > restartTime || o.silent && length > grace)
+		return at < o.to+healTime*h.w.slowness() && (length > restartTime || o.silent && length > grace)
 	})
 }
 
-// observe notes which sessions have become durable.
+// observe notes which sessions have become durable, and checks the times of releases.
 func (s *sessions) observe() {
 	now := s.now()
 	for _, p := range s.running() {
@@ -194,6 +226,26 @@ func (s *sessions) observe() {
 			c.saved = c.saved || now-h.lastBadDisk > diskRecovery
 			c.replicated = c.replicated || s.replicatingSince(max(c.opened, now-healTime))
 		}
+		s.checkTimes(c)
+	}
+}
+
+func (s *sessions) checkTimes(c *client) {
+	h := c.owner.host
+	switch {
+	case c.connected() && c.released > 0:
+		s.expectBy(sessionRevoked, deadline{c.released, max(h.lastDown, h.lastBadLink), healLimit}, false,
+			"keepalives of %s succeed on %s, although it was released at %.1f", c.id, h, c.released)
+	case s.has("backlog") || c.closed > 0 || c.released > 0 && s.now()-c.released > 30: // nothing is left to check
+	case c.vanished > 0 && h.agent == c.owner:
+		d := deadline{c.vanished + c.ttl, max(h.lastDown+c.ttl, h.lastBadLink, h.lastBadDisk), 5}
+		s.expectBy(sessionTimely, d, !c.row, "%s is not released, although it expired on %s at %.1f", c.id, h, d.since)
+	case c.replicated && !h.on && slices.ContainsFunc(s.hosts, h.hitByLoneFault) && len(s.lone.Hosts) == 1:
+		d := deadline{since: h.lastOn + grace, limit: 12}
+		if s.lone.leaves() { // its host may still have responded
+			d.since = h.lastOn + restartTime
+		}
+		s.expectBy(sessionTimely, d, !c.row, "%s is not released, although %s is off since %.1f", c.id, h, h.lastOn)
 	}
 }
 

@@ -3,11 +3,11 @@
 package agentsim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -19,6 +19,10 @@ type state struct {
 	*world
 	of    []hostState
 	stale map[[2]int]staleAnswer // by the indexes of observer and subject
+	// informed is the time before which an agent must have received all that a host published.
+	informed  map[sighting]float64
+	drainSeen map[sighting]float64 // when it last showed the host's current drain
+	alive     map[sighting]float64 // since when it has listed the host as alive
 }
 
 // The values that a host publishes.
@@ -51,7 +55,8 @@ type staleAnswer struct {
 }
 
 func newState(w *world) *state {
-	s := &state{world: w, of: make([]hostState, len(w.hosts)), stale: map[[2]int]staleAnswer{}}
+	s := &state{world: w, of: make([]hostState, len(w.hosts)), stale: map[[2]int]staleAnswer{},
+		informed: map[sighting]float64{}, drainSeen: map[sighting]float64{}, alive: map[sighting]float64{}}
 	for _, h := range w.hosts {
 		go func() {
 			random := h.random(2)
@@ -76,12 +81,16 @@ func (s *state) change(p *process, action int, rare bool) {
 	ctx, h, text := context.Background(), p.host, fmt.Sprintf("%.2f", s.now())
 	write := func(which int, value string, call func() (any, error)) {
 		r := &s.of[h.index].values[which]
+		unchanged := r.is(value)
 		if r.possible != nil {
 			r.possible = append(r.possible, value)
 		}
+		r.since = cmp.Or(r.since, s.now())
 		_, err := call()
 		s.logf("== %s sets value %d to %s: %v", h, which, value, err)
-		r.since = s.now()
+		if !unchanged || err != nil {
+			r.since = s.now()
+		}
 		if err == nil && !p.dead {
 			r.possible = []string{value}
 		}
@@ -103,118 +112,120 @@ func (s *state) change(p *process, action int, rare bool) {
 	}
 }
 
-func (p *process) instance(h *host) (found gossip.Instance) {
-	p.do(func() {
-		for _, i := range p.node.Services().Of("web") {
-			if i.Node == h.name {
-				found = i
-			}
-		}
-	})
-	return found
+// answer is what an agent says about a host.
+type answer struct {
+	member   membership.Member
+	instance gossip.Instance
+	values   [valueCount]string
 }
 
-// read returns the agent's answers about a host.
-func (p *process) read(h *host) (values [valueCount]string) {
-	m, _ := p.member(h)
-	i := p.instance(h)
-	values[tag] = m.Tags["v"]
-	values[registered], values[drained] = strconv.FormatBool(i.Node != ""), strconv.FormatBool(i.State.String() == "draining")
+// answers returns the agent's answers about all hosts, by their indexes.
+func (p *process) answers() []answer {
+	hosts := p.host.w.hosts
+	all := make([]answer, len(hosts))
+	about := func(name string) *answer { return &all[must(strconv.Atoi(name[1:]))] }
 	p.do(func() {
+		for _, i := range p.node.Services().Of("web") {
+			about(i.Node).instance = i
+		}
 		for _, a := range p.node.Announcements() {
-			if a.Node == h.name {
-				values[announcement] = a.Text
-			}
+			about(a.Node).values[announcement] = a.Text
 		}
 	})
-	return values
+	for _, h := range hosts {
+		a := &all[h.index]
+		a.member, _ = p.member(h)
+		a.values[tag] = a.member.Tags["v"]
+		a.values[registered] = strconv.FormatBool(a.instance.Node != "")
+		a.values[drained] = strconv.FormatBool(a.instance.State.String() == "draining")
+	}
+	return all
+}
+
+func (p *process) read(h *host) [valueCount]string { return p.answers()[h.index].values }
+
+// The times in which a change must cross a perfect link: by gossip, and by anti-entropy if gossip can miss a node.
+const gossipLimit, spreadLimit = 2, 30
+
+// lastBehind returns when a fault last kept the other host's changes from this one. A link that was only impaired gets
+// more time: its repair revives no member, so anti-entropy keeps its idle pace.
+func (h *host) lastBehind(other *host) float64 {
+	c := h.contacts[other.index]
+	return max(c.lastApart, c.lastImpaired+healTime*h.w.slowness())
+}
+
+// gossipReachesAll reports whether a change of that time met no fault, in a cluster that one round of gossip covers.
+func (s *state) gossipReachesAll(at float64) bool {
+	const fanout = 3
+	return len(s.hosts) <= 1+fanout && s.inProgress == 0 && at-s.lastFault > calm*s.slowness()
 }
 
 func (s *state) observe() {
-	agents := slices.DeleteFunc(s.running(), func(p *process) (waiting bool) {
-		p.do(func() { waiting = !p.synchronized() })
-		return waiting
-	})
-	for _, h := range s.hosts {
-		listing := 0
-		for _, p := range agents {
-			i := p.instance(h)
-			s.checkTraffic(p.host, h, i)
-			s.checkInformed(p, h, i)
-			if i.Serving && !i.FailOpen {
-				listing++
+	listing := make([]int, len(s.hosts))
+	for _, p := range s.running() {
+		if !p.ready() { // checkReady bounds this
+			continue
+		}
+		answers := p.answers()
+		mayFailOpen := !slices.ContainsFunc(s.hosts, func(h *host) bool { return s.mustServe(p, h, answers[h.index]) })
+		for _, h := range s.hosts {
+			a := answers[h.index]
+			if limit := spreadLimit * s.slowness(); s.now()-p.host.lastBehind(h) > limit {
+				s.informed[sighting{p, h}] = s.now() - limit
+			}
+			s.checkValues(p, h, a)
+			s.checkTraffic(p, h, a, mayFailOpen)
+			s.checkInformed(p, h, a)
+			if a.instance.Serving && !a.instance.FailOpen {
+				listing[h.index]++
 			}
 			if int(2*s.now())%10 == 0 {
-				s.checkStatus(p, h)
+				s.checkStatus(p, h, a.values)
 			}
 		}
-		if listing == len(s.present()) {
-			s.of[h.index].agreed = s.now()
+	}
+	for i, agents := range listing {
+		if agents == len(s.present()) {
+			s.of[i].agreed = s.now()
 		}
 	}
 }
 
-func (s *state) checkTraffic(observer, h *host, i gossip.Instance) {
-	const limit = 30 // for checks, verdicts and gossip
-	now, drain, listed := s.now(), s.of[h.index].values[drained], i.Serving && !i.FailOpen
-	unhealthy := h.web == nil && now-h.webSince > limit || drain.is("true") && now-drain.since > limit
-	m, _ := observer.agent.member(h)
-	looksFrozen := m.State == membership.Failed && h.lastPaused > s.of[h.index].agreed // see reference/services.md
-	switch {
-	case now-max(h.lastOn, observer.lastBadLink, observer.lastPaused) > limit:
-		s.expect(deadUnlisted, !listed, "%s lists %s, which is off since %.1f", observer, h, h.lastOn)
-	case unhealthy && observer.steady(limit) && h.steady(limit):
-		s.expect(unhealthyUnlisted, !listed, "%s lists %s as %v", observer, h, i.State)
-	case s.onlyAgentsRestarted(h) && !looksFrozen:
-		s.expect(restartUnseen, i.Serving, "%s omits %s: %v %s", observer, h, i.State, i.Reason)
+// checkValues compares an agent's answers with the acknowledged writes.
+func (s *state) checkValues(p *process, h *host, a answer) {
+	if h.running() == nil {
+		return
+	}
+	for which, r := range s.of[h.index].values {
+		if len(r.possible) == 1 {
+			d := deadline{r.since, max(p.host.lastBehind(h), h.probationEnd(a.member)), spreadLimit}
+			if s.gossipReachesAll(r.since) {
+				d.limit = gossipLimit
+			}
+			s.expectBy(stateConverges, d, a.values[which] == r.possible[0], "%s says %q of %s, and value %d is %q since %.1f",
+				p.host, a.values, h, which, r.possible[0], r.since)
+		}
 	}
 }
 
-// checkInformed covers the instances of the members that an agent has long listed as alive, on any network.
-func (s *state) checkInformed(p *process, h *host, i gossip.Instance) {
-	const limit = 45
-	m, _ := p.member(h)
-	r := s.of[h.index].values[registered]
-	published := r.is("true") && r.since < firstFault && s.now()-max(r.since, h.lastDown, p.host.lastDown) > limit
-	if published && m.State == membership.Alive && time.Since(m.Since).Seconds() > limit {
-		s.expect(readyInformed, i.Node != "", "%s does not know the instance of %s", p.host, h)
+func (s *state) checkStatus(p *process, h *host, seen [valueCount]string) {
+	limit, key := 60*s.slowness(), [2]int{p.host.index, h.index}
+	right := func() bool {
+		vanished := h.ephemeral() && !slices.Contains(p.host.side, h) // which is no problem
+		return h.running() == nil || vanished || p.cannotKnow(h) || h.agent.read(h) == p.read(h)
 	}
-}
-
-// onlyAgentsRestarted reports whether nothing else has happened to an instance since all agents listed it.
-func (s *state) onlyAgentsRestarted(h *host) bool {
-	own := &s.of[h.index]
-	unchanged := h.web != nil && own.values[drained].is("false") && max(h.webSince, own.values[drained].since)+5 < own.agreed
-	// A known defect: it is "forgotten if all other agents restart at once".
-	remembered := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastDown < own.agreed })
-	disturbed := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastBadLink > max(0, own.agreed-60) })
-	return unchanged && remembered && !disturbed
-}
-
-func (s *state) checkStatus(p *process, h *host) {
-	const limit = 60
-	key, seen := [2]int{p.host.index, h.index}, p.read(h)
-	right := func() bool { return h.running() == nil || h.agent.read(h) == p.read(h) || p.cannotKnow(h) }
 	last := s.stale[key]
-	if right() || seen != last.values || p.host.lastDown > last.since {
+	if seen != last.values || p.host.lastDown > last.since || right() {
 		s.stale[key] = staleAnswer{seen, s.now()}
 	} else if s.now()-last.since > limit {
 		go func() {
 			status, err := p.api.Status(context.Background())
-			sleep(healTime) // the cause may just have ended, and anti-entropy takes a moment
+			sleep(healTime * s.slowness()) // the cause may just have ended, and anti-entropy takes a moment
 			if err == nil && p.host.running() == p && !right() && p.read(h) == seen {
 				s.expect(statusHonest, !status.OK, "%s says %q of %s since %.1f, and finds no problem", p.host, seen, h, last.since)
 			}
 		}()
 	}
-}
-
-// cannotKnow reports whether a host runs beyond a partition, and no agent in this one's place could tell: either the
-// host had left, or this agent has found only strangers, which may be a new cluster.
-func (p *process) cannotKnow(h *host) bool {
-	m, known := p.member(h)
-	restarted := h.hasLeft && (!known || m.State == membership.Left)
-	return (restarted || !known && p.host.amongStrangers) && !slices.Contains(p.host.side(), h)
 }
 
 func (s *state) recovered(expect expectation) {

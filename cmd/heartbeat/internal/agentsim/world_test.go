@@ -19,32 +19,36 @@ import (
 
 	healthcheck "heartbeat/cmd/heartbeat/internal/services/check"
 	"heartbeat/gossip"
+	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
 )
 
 const (
 	planVariable = "HEARTBEAT_SIMULATED_PLAN"
 	resultFile   = "result.json"
-	// recoveryLimit covers the longest documented wait, that of a restarted node for a majority.
-	recoveryLimit = 720.0
-	// cpuLimit, in seconds, kills a run in which an agent spins. Most runs take one or two.
-	cpuLimit = 60
+	// cpuLimit, in seconds, kills a run in which an agent spins. Most runs take one or two, and large ones twenty.
+	cpuLimit = 120
 )
 
 // world is one run. It needs no locks: the seeded runtime switches goroutines only where they block.
 type world struct {
 	plan
-	result    result
-	began     time.Time
-	net       *fabric.Network
-	hosts     []*host
-	active    []*fault // network faults
-	workloads []workload
-	quiet     bool // clients make no changes
-	packets   int
-	regrouped bool            // the voters were reconfigured, or one may have lost its state
-	voters    []map[*host]int // the sets that may be in effect, with each host's count of wipes
-	naming    int             // changes of the voters in progress
+	result              result
+	began               time.Time
+	net                 *fabric.Network
+	hosts               []*host
+	active              []*fault // network faults
+	workloads           []workload
+	inProgress          int            // faults
+	lastFault           float64        // when one last ended
+	lone                *fault         // the only recent one, or nil
+	beforeStop          func(*process) // is called just before SIGTERM
+	rotations, rotating int            // of the key: begun, and in progress
+	quiet               bool           // clients make no changes
+	packets             int
+	regrouped           bool            // the voters were reconfigured, or one may have lost its state
+	voters              []map[*host]int // the sets that may be in effect, with each host's count of wipes
+	naming              int             // changes of the voters in progress
 }
 
 // workload is a set of clients with the checks of what they observe.
@@ -82,7 +86,7 @@ func TestChild(t *testing.T) {
 	if text == "" {
 		t.Skip("the other tests start this one")
 	}
-	w := &world{result: result{Applied: map[check]int{}, Violations: map[check]string{}}}
+	w := &world{result: newResult()}
 	if err := cmp.Or(json.Unmarshal([]byte(text), &w.plan), os.Mkdir("services", 0o700)); err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +129,9 @@ func (w *world) start() {
 	}
 	for i := range count {
 		w.hosts = append(w.hosts, &host{w: w, index: i, name: fmt.Sprint("n", i), absent: i >= w.Hosts})
+		w.hosts[i].contacts = make([]contact, count)
 	}
+	w.rewire()
 	w.workloads = []workload{newMembers(w)}
 	for _, name := range w.Workloads {
 		switch name {
@@ -135,9 +141,16 @@ func (w *world) start() {
 			w.workloads = append(w.workloads, newState(w))
 		case "leads":
 			w.workloads = append(w.workloads, newLeads(w))
-		case "moves", "backlog", "keys": // options of the others
+		case "keys":
+			w.workloads = append(w.workloads, &keys{world: w})
+		case "moves", "backlog": // options of the others
 		default:
 			panic("the plan has an unknown workload: " + name)
+		}
+	}
+	for _, name := range w.Options {
+		if !slices.Contains(allOptions, name) {
+			panic("the plan has an unknown option: " + name)
 		}
 	}
 	key := must(gossip.GenerateKey(256))
@@ -176,34 +189,50 @@ func (w *world) running() (all []*process) {
 	return all
 }
 
-// awaitRecovery checks liveness. Only its last round counts.
+// recoveryLimit is the time after the last fault by which a check must hold.
+func (w *world) recoveryLimit(c check) float64 {
+	const usual, majorityWait = 120, 600 // the first covers a probation, and a session's TTL
+	if c == sessionReleased && slices.ContainsFunc(w.hosts, func(h *host) bool { return h.absent }) {
+		return usual*w.slowness() + majorityWait // a restarted node may never see most of its former cluster
+	}
+	return usual * w.slowness()
+}
+
+// awaitRecovery checks liveness, in rounds until each check holds or has reached its limit.
 func (w *world) awaitRecovery(idle float64) {
-	deadline := w.now() + recoveryLimit
-	for sleep(45); ; {
-		for _, h := range w.hosts {
-			if agents := w.running(); h.absent && len(agents) > 0 { // as an operator would; it may be forgotten already
-				_ = agents[rand.N(len(agents))].api.ForceLeave(context.Background(), h.name, false)
-			}
-		}
-		var round []func()
-		recovered := true
+	began := w.now()
+	sleep(30 * w.slowness())
+	for waiting := true; waiting; {
+		waiting = false
+		w.removeLostHosts()
 		expect := func(c check, ok bool, format string, args ...any) {
-			if !ok && recovered {
+			if ok || w.now()-began > w.recoveryLimit(c) {
+				w.expect(c, ok, format, args...)
+			} else if !waiting {
 				w.logf("== not recovered: "+format, args...)
-				recovered = false
+				waiting = true
 			}
-			round = append(round, func() { w.expect(c, ok, format, args...) })
 		}
 		rate := w.packetRate()
 		expect(trafficIdle, rate <= 2*idle, "a host sends %.1f packets per second, and sent %.1f before", rate, idle)
 		for _, load := range w.workloads {
 			load.recovered(expect)
 		}
-		if recovered || w.now() > deadline {
-			for _, record := range round {
-				record()
-			}
-			return
+	}
+}
+
+// removeLostHosts is the operator's force-leave, on one agent that lists the host as failed.
+func (w *world) removeLostHosts() {
+	for _, h := range w.hosts {
+		if !h.absent || w.option(unattended) {
+			continue
+		}
+		agents := slices.DeleteFunc(w.running(), func(p *process) bool {
+			m, _ := p.member(h)
+			return m.State != membership.Failed
+		})
+		if len(agents) > 0 {
+			_ = agents[rand.N(len(agents))].api.ForceLeave(context.Background(), h.name, false) // or in the next round
 		}
 	}
 }

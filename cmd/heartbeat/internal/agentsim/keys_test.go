@@ -1,0 +1,69 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"context"
+	"slices"
+
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+)
+
+// keys encrypts the gossip, and rotates the key once more after the faults.
+type keys struct {
+	*world
+	rotated bool
+}
+
+func (*keys) attach(context.Context, *process) {}
+func (*keys) observe()                         {}
+
+func (k *keys) recovered(expect expectation) {
+	lost := slices.ContainsFunc(k.hosts, func(h *host) bool { return h.absent }) // which rightly blocks it
+	if agents := k.running(); !k.rotated && !lost && len(agents) > 0 {
+		err := agents[0].rotateKey()
+		k.rotated = err == nil
+		expect(keysRotate, k.rotated, "the rotation on %s failed: %v", agents[0].host, err)
+	}
+}
+
+// keyIDs reads the keyring from the host's disk. The primary key is first.
+func (h *host) keyIDs() (ids []string) {
+	for _, key := range must(gossip.LoadKeyring(h.keyring())).List() {
+		if key.Primary {
+			ids = slices.Insert(ids, 0, key.ID)
+		} else {
+			ids = append(ids, key.ID)
+		}
+	}
+	return ids
+}
+
+// rotateKey checks a successful rotation against the keyrings. A rotation that overlaps another may leave that one's key.
+func (p *process) rotateKey() error {
+	w := p.host.w
+	hosts, before := w.present(), p.host.keyIDs()
+	w.rotations++
+	w.rotating++
+	number, alone := w.rotations, w.rotating == 1
+	done, err := p.api.RotateKey(context.Background(), httpapi.RotateRequest{})
+	w.rotating--
+	w.logf("== rotation: %+v, %v", done, err)
+	if err != nil {
+		return err
+	}
+	old := done.Retired
+	if len(before) == 1 && !done.Resumed {
+		old = append(old, before[0])
+	}
+	for _, h := range slices.DeleteFunc(hosts, func(h *host) bool { return h.absent }) {
+		ids := h.keyIDs()
+		retired := !slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(old, id) })
+		if alone && w.rotations == number {
+			retired = retired && slices.Equal(ids, []string{done.ID})
+		}
+		w.expect(keysRetired, retired, "%s has the keys %v after the rotation from %v to %s", h, ids, before, done.ID)
+	}
+	return nil
+}
