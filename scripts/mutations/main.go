@@ -1,5 +1,6 @@
 // Mutations builds heartbeat with each patch in scripts/mutations/patches, and fails unless chaos catches every one.
-// Arguments select patches by name or by path. docs/chaos.md describes its use.
+// With -agents, the simulation of whole agents must catch those in the subdirectory agents. Arguments select patches by
+// name or by path. docs/chaos.md and docs/agent-simulation.md describe its use.
 package main
 
 import (
@@ -8,24 +9,31 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 )
 
-const patches = "scripts/mutations/patches"
+const (
+	patches      = "scripts/mutations/patches"
+	agentPatches = patches + "/agents"
+)
 
 var (
 	goCommand  = flag.String("go", "go", "the go `command`")
 	parallel   = flag.Int("parallel", 2, "how many runs share the machine; each needs about half a core")
 	limit      = flag.Duration("limit", 40*time.Minute, "how long chaos may take to catch a mutation")
 	chaosFlags = flag.String("chaos", "", "space-separated `flags` for chaos, such as -seed=7")
+	agents     = flag.Bool("agents", false, "use the simulation of whole agents instead of chaos")
+	cpuLimit   = flag.Duration("cpu", 2*time.Minute, "with -agents, the CPU time in which a mutation must be caught")
+	savedPlans = flag.Bool("saved", true, "with -agents, run the saved plans before the search")
+	firstSeed  = flag.Uint64("seed", 0, "with -agents, the first seed of the search; 0 draws one")
 	reports    = flag.String("out", "reports/mutations", "`directory` for the logs")
 )
 
@@ -43,7 +51,11 @@ func run(ctx context.Context, names []string) error {
 	if *parallel < 1 {
 		return errors.New("-parallel must be at least 1")
 	}
-	mutations, err := choose(names)
+	judge, dir, prepare := "chaos", patches, prepareChaos
+	if *agents {
+		judge, dir, prepare = "the simulation", agentPatches, prepareSimulation
+	}
+	mutations, err := choose(dir, names)
 	if err != nil {
 		return err
 	}
@@ -52,8 +64,8 @@ func run(ctx context.Context, names []string) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	chaos := filepath.Join(work, "chaos")
-	if err := errors.Join(os.MkdirAll(*reports, 0o755), build(ctx, "-o", chaos, "./scripts/chaos")); err != nil {
+	try, err := prepare(ctx, work)
+	if err := errors.Join(err, os.MkdirAll(*reports, 0o755)); err != nil {
 		return err
 	}
 	var mu sync.Mutex
@@ -66,7 +78,9 @@ func run(ctx context.Context, names []string) error {
 		}
 		runs.Go(func() {
 			defer func() { <-slots }()
-			result, err := m.try(ctx, chaos, filepath.Join(work, m.name+".d"))
+			dir := filepath.Join(work, m.name+".d")
+			defer os.RemoveAll(dir)
+			result, err := try(ctx, m, dir)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -80,22 +94,25 @@ func run(ctx context.Context, names []string) error {
 		return context.Cause(ctx)
 	}
 	if len(missed) > 0 {
-		return fmt.Errorf("chaos did not catch %s; logs are in %s", strings.Join(missed, ", "), *reports)
+		return fmt.Errorf("%s did not catch %s; logs are in %s", judge, strings.Join(missed, ", "), *reports)
 	}
-	fmt.Printf("mutations: PASS: chaos caught %d of %[1]d\n", len(mutations))
+	fmt.Printf("mutations: PASS: %s caught %d of %[2]d\n", judge, len(mutations))
 	return nil
 }
 
-// choose reads the named patches, or all, and checks that they apply before any time is spent on a run.
-func choose(names []string) (mutations []*mutation, err error) {
+// trial builds a mutation in a new directory, runs it, and returns how it was caught.
+type trial func(ctx context.Context, m *mutation, dir string) (string, error)
+
+// choose reads the named patches, or all in dir, and checks that they apply before any time is spent on a run.
+func choose(dir string, names []string) (mutations []*mutation, err error) {
 	if len(names) == 0 {
-		if names, _ = filepath.Glob(patches + "/*.patch"); len(names) == 0 {
-			return nil, errors.New("found no patch in " + patches + "; run this from the repository's root")
+		if names, _ = filepath.Glob(dir + "/*.patch"); len(names) == 0 {
+			return nil, errors.New("found no patch in " + dir + "; run this from the repository's root")
 		}
 	}
 	for _, path := range names {
 		if filepath.Ext(path) == "" {
-			path = filepath.Join(patches, path+".patch")
+			path = filepath.Join(dir, path+".patch")
 		}
 		m, err := readMutation(path)
 		if err == nil {
@@ -109,81 +126,31 @@ func choose(names []string) (mutations []*mutation, err error) {
 	return mutations, nil
 }
 
-func build(ctx context.Context, args ...string) error {
-	if output, err := exec.CommandContext(ctx, *goCommand, append([]string{"build"}, args...)...).CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, output)
+func build(ctx context.Context, command string, args ...string) error {
+	if output, err := exec.CommandContext(ctx, command, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot build: %w\n%s", err, output)
 	}
 	return nil
 }
 
-// build compiles the mutated program in dir, through an overlay, and returns its path.
-func (m *mutation) build(ctx context.Context, dir string) (program string, err error) {
+// overlay is the file that the go command's flag -overlay takes.
+type overlay struct{ Replace map[string]string }
+
+// writeOverlay creates dir with the mutated files, and returns the path of an overlay that adds them to base.
+func (m *mutation) writeOverlay(dir string, base overlay) (string, error) {
 	files, err := m.apply(".")
 	if err := errors.Join(err, os.Mkdir(dir, 0o755)); err != nil {
 		return "", err
 	}
 	replace := map[string]string{}
+	maps.Copy(replace, base.Replace)
 	for path, text := range files {
 		replace[path] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
 		if err := os.WriteFile(replace[path], []byte(text), 0o644); err != nil {
 			return "", err
 		}
 	}
-	overlay, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "heartbeat")
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err := errors.Join(err, os.WriteFile(overlay, text, 0o644)); err != nil {
-		return "", err
-	}
-	return program, build(ctx, "-overlay", overlay, "-ldflags=-s -w", "-o", program, "./cmd/heartbeat")
-}
-
-// try runs chaos on the mutated program, and returns how it was caught.
-func (m *mutation) try(ctx context.Context, chaos, dir string) (string, error) {
-	defer os.RemoveAll(dir)
-	program, err := m.build(ctx, dir)
-	if err != nil {
-		return "", err
-	}
-	ctx, cancel := context.WithTimeout(ctx, *limit)
-	defer cancel()
-	path := filepath.Join(*reports, m.name+".txt")
-	log, err := os.Create(path)
-	if err != nil {
-		return "", err
-	}
-	defer log.Close()
-	cmd := exec.CommandContext(ctx, chaos, slices.Concat(
-		[]string{"-heartbeat", program, "-out", filepath.Join(*reports, m.name)}, m.flags, strings.Fields(*chaosFlags))...)
-	cmd.Stdout, cmd.Stderr = log, log
-	began := time.Now()
-	if err := cmd.Start(); err != nil {
-		return "", err
-	}
-	_ = cmd.Wait() // the exit code and the output say it all
-	if ctx.Err() != nil {
-		return "", fmt.Errorf("stopped after %v", time.Since(began).Round(time.Second))
-	}
-	output, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	violation, err := m.verdict(cmd.ProcessState.ExitCode(), string(output))
-	return fmt.Sprintf("caught after %v: %s", time.Since(began).Round(time.Second), violation), err
-}
-
-// verdict returns the violation that reveals the mutation. Any other failure of the run proves nothing.
-func (m *mutation) verdict(code int, output string) (string, error) {
-	const exitViolation = 1
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	problem := errors.New(lines[len(lines)-1])
-	for _, line := range lines {
-		if _, line, _ = strings.Cut(line, "] "); code != exitViolation || !strings.Contains(line, ": VIOLATION: ") {
-			continue
-		}
-		if m.expect.MatchString(line) {
-			return line, nil
-		}
-		problem = fmt.Errorf("no violation matches %q, but there was: %s", m.expect, line)
-	}
-	return "", problem
+	path := filepath.Join(dir, "overlay.json")
+	text, err := json.Marshal(overlay{replace})
+	return path, errors.Join(err, os.WriteFile(path, text, 0o644))
 }

@@ -6,13 +6,33 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A change to mutated lines must update the patch. Otherwise only the next `make mutations` would notice.
 func TestPatchesApply(t *testing.T) {
 	t.Chdir("../..")
-	if _, err := choose(nil); err != nil {
-		t.Error(err)
+	for _, dir := range []string{patches, agentPatches} {
+		if _, err := choose(dir, nil); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestOnlyATimelyViolationCountsInTheSimulation(t *testing.T) {
+	const found = "    search_test.go:9: VIOLATION of job-once with seed 7: at 60.0 s, n1 and n2 executed the run\n"
+	for _, c := range []struct {
+		output string
+		cpu    time.Duration
+		caught bool
+	}{
+		{found, time.Minute, true},
+		{found, 3 * time.Minute, false},
+		{"the check in the file's name never applied", time.Second, false},
+	} {
+		if _, err := judgeSimulation([]byte(c.output), c.cpu); (err == nil) != c.caught {
+			t.Errorf("%q after %v: got %v", c.output, c.cpu, err)
+		}
 	}
 }
 

@@ -11,11 +11,13 @@ import (
 
 // mutation is a unified diff that breaks one guarantee, below a description and these optional headers:
 //
-//	Expect: a regular expression for the line that reports the violation
+//	Expect: a regular expression for the line in which chaos reports the violation
+//	Checks: a regular expression for the checks that count in the simulation of whole agents
 //	Flags: the flags that chaos needs, for a workload that runs only when named
 type mutation struct {
 	name   string
 	expect *regexp.Regexp
+	checks string
 	flags  []string
 	hunks  []hunk
 }
@@ -39,6 +41,8 @@ func readMutation(path string) (*mutation, error) {
 			if m.expect, err = regexp.Compile(value); err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
 			}
+		case key == "Checks:" && file == "":
+			m.checks = value
 		case key == "Flags:" && file == "":
 			m.flags = strings.Fields(value)
 		case strings.HasPrefix(line, "--- "), strings.HasPrefix(line, "diff "):
