@@ -57,10 +57,15 @@ func (n *Node) Problems() (problems []Problem) {
 }
 
 // dispatch ignores unknown topics, which belong to later releases.
-func (n *Node) dispatch(l *wire.Letter) {
-	for _, c := range n.components {
-		if c.OnMessage != nil && c.Topic == l.About {
-			c.OnMessage(l.From, l.Body)
+func (n *Node) dispatch(msg wire.Message, size int) {
+	switch msg := msg.(type) {
+	case *wire.Boards, *wire.AskBoards, *wire.BoardsSum:
+		n.boards.Hear(msg, size)
+	case *wire.Letter:
+		for _, c := range n.components {
+			if c.OnMessage != nil && c.Topic == msg.About {
+				c.OnMessage(msg.From, msg.Body)
+			}
 		}
 	}
 }
@@ -111,6 +116,7 @@ func (n *Node) awake() {
 }
 
 func (n *Node) probed(member string, rtt time.Duration, answered bool) {
+	n.channel.Probed(member, answered)
 	for i := range n.components {
 		if f := n.components[i].OnProbe; f != nil {
 			f(member, rtt, answered)

@@ -31,11 +31,8 @@ func identify(m *memberlist.Node) swim.Identity {
 }
 
 func (d delegate) NotifyMsg(b []byte) {
-	switch msg := d.n.detector.Receive(b).(type) {
-	case *wire.Boards, *wire.AskBoards, *wire.BoardsSum:
-		d.n.boards.Hear(msg, len(b))
-	case *wire.Letter:
-		d.n.dispatch(msg)
+	if msg := d.n.detector.Receive(b); msg != nil {
+		d.n.channel.Receive(msg, b)
 	}
 }
 

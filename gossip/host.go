@@ -8,7 +8,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/swim"
@@ -47,40 +46,34 @@ func (h componentHost) Emit(e component.Event) {
 	h.Sequence(func(*membership.Core) { h.n.appendOptIn(e) })
 }
 
-// Unicast uses a packet if the message fits into one, and otherwise a stream.
-func (h componentHost) Unicast(to string, topic uint8, body []byte) {
-	switch m, message := h.addressed(to, topic, body); {
-	case message == nil:
-	case len(message) <= h.n.cfg.packetSize()-packet.MaxFrame:
-		h.Send(m.Addr, wire.EncodeUsers([][]byte{message}))
-	default:
-		h.Go(func(context.Context) { h.stream(m, message) })
+func (h componentHost) Send(to string, topic uint8, body []byte) {
+	if m, known := h.View().Member(to); known {
+		h.SendMessage(m, &wire.Letter{About: topic, From: h.Name(), Body: body}, nil)
 	}
 }
 
-func (h componentHost) UnicastTCP(to string, topic uint8, body []byte) {
-	if m, message := h.addressed(to, topic, body); message != nil {
-		h.stream(m, message)
+func (h componentHost) SendMessage(to membership.Member, msg wire.Message, undelivered func()) {
+	h.n.channel.Send(to, msg, undelivered)
+}
+
+func (h componentHost) ExpectAnswer(member string) (overdue bool) {
+	m, known := h.View().Member(member)
+	return known && h.n.channel.ExpectAnswer(m)
+}
+
+func (h componentHost) Overdue(member string) {
+	if m, known := h.View().Member(member); known {
+		h.n.channel.Overdue(m)
 	}
 }
 
-// addressed returns a nil message if it cannot be sent to that member.
-func (h componentHost) addressed(to string, topic uint8, body []byte) (membership.Member, []byte) {
+func (h componentHost) Unreached() []membership.Member { return h.n.channel.Unreached() }
+
+func (h componentHost) SendTestPacket(to string, topic uint8, body []byte) {
 	m, known := h.View().Member(to)
-	if !known || m.State == membership.Left || h.Plain(m.Addr) {
-		return m, nil
-	}
-	message, err := wire.Encode(&wire.Letter{About: topic, From: h.n.cfg.Name, Body: body})
-	if err != nil {
-		h.n.cfg.Logger.Debug().Err(err).Str("member", to).Msg("a message was not sent")
-		return m, nil
-	}
-	return m, message
-}
-
-func (h componentHost) stream(m membership.Member, message []byte) {
-	if err := h.SendOnStream(m, message); err != nil {
-		h.n.cfg.Logger.Debug().Err(err).Str("member", m.Name).Msg("a message was not sent; it is sent again when it is needed")
+	message, err := wire.Encode(&wire.Letter{About: topic, From: h.Name(), Body: body})
+	if known && err == nil && m.State != membership.Left && !h.Plain(m.Addr) {
+		h.Detector.Send(m.Addr, wire.EncodeUsers([][]byte{message}))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/channel"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/doctor"
 	"heartbeat/gossip/internal/election"
@@ -45,6 +46,7 @@ type Node struct {
 	optIn   *eventlog.Log[Event] // separate, so that the IDs of events have no gaps
 	logging sync.WaitGroup       // the goroutine that logs events
 
+	channel       *channel.Channel
 	boards        *boards.Replicator
 	components    []component.Component // fixed before the network starts
 	servicesEnded atomic.Bool           // the node has withdrawn its services for good
@@ -53,9 +55,7 @@ type Node struct {
 	summary       atomic.Pointer[[]byte]   // for wire.About.Links
 	expected      atomic.Pointer[lastRun]  // nil without Expect
 	missedSeeds   atomic.Pointer[[]string] // see noteMissedSeeds
-	detours       detours
-	relayStreams  atomic.Int32 // see maxRelayStreams
-	sharing       *wait.Worker // runs shareWithAll
+	sharing       *wait.Worker             // runs shareWithAll
 
 	joining   *joining.Watcher
 	joins     *joining.Attempts
@@ -129,6 +129,11 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 
 func (n *Node) buildComponents() {
 	cfg, h := n.cfg, componentHost{n.detector, n}
+	n.channel = channel.New(n.detector, channel.Config{
+		Name: cfg.Name, ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout,
+		MaxPacket: cfg.packetSize() - packet.MaxFrame, Framing: packet.Framing(cfg.Cluster, cfg.Keyring != nil),
+		Logger: cfg.Logger, Deliver: n.dispatch,
+	})
 	n.boards = boards.New(h, boards.Config{
 		Name: cfg.Name, Life: n.life, MaxBytes: cfg.MaxBoardBytes, MaxMessage: cfg.packetSize() - packet.MaxFrame,
 		GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, Nodes: h.Known, Logger: cfg.Logger,
@@ -164,7 +169,6 @@ func (n *Node) buildComponents() {
 		rotation.Component(h, n.rotationConfig()),
 		monitor,
 		watcher,
-		{Topic: wire.AboutRelay, OnMessage: h.receiveRelayed},
 	}
 	n.boards.OnChange(n.stateChanged)
 }

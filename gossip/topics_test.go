@@ -1,12 +1,16 @@
 package gossip
 
-import "testing"
+import (
+	"testing"
+
+	"heartbeat/gossip/wire"
+)
 
 // Each capability chooses its own topic, and two with the same one would receive each other's messages.
 func TestTopicsAreUnique(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		n := start(t, quick("n1"))
-		owners := make(map[uint8]string)
+		owners := map[uint8]string{wire.AboutRelay: "the channel", wire.AboutChannel: "the channel"}
 		for _, c := range n.components {
 			if c.OnMessage == nil {
 				continue

@@ -13,6 +13,7 @@ const (
 	AboutLinks    = 5  // see package gossip/internal/links
 	AboutKeys     = 9  // see package gossip/internal/rotation
 	AboutRelay    = 15 // a message for another member, or one that a relay has forwarded
+	AboutChannel  = 16 // see package gossip/internal/channel
 )
 
 // Letter is a unicast message to one component of a member. About is its topic. A node ignores unknown topics, and

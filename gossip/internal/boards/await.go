@@ -85,11 +85,9 @@ func (k *Replicator) lackedBy(write uint64) (written bool, lacking []membership.
 
 // askWhetherTheyHave asks members for what they have of this node's board.
 func (k *Replicator) askWhetherTheyHave(members []membership.Member) {
-	message, err := wire.Encode(k.question(wire.WantListed))
-	if err != nil {
-		return // a name and a sum are always encoded
-	}
+	question := k.question(wire.WantListed)
 	for _, m := range members[:min(len(members), maxQuestions)] {
-		k.node.Send(m.Addr, wire.EncodeUsers([][]byte{message}))
+		k.node.ExpectAnswer(m.Name)
+		k.node.SendMessage(m, question, nil)
 	}
 }

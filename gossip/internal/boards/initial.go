@@ -57,7 +57,7 @@ func (k *Replicator) AskForAll(seed netip.AddrPort) {
 	}
 	k.initial.seed.Store(&seed)
 	k.Met()
-	k.requestAll(membership.Member{Addr: seed})
+	k.requestAll(k.memberAt(seed))
 }
 
 // AskAgain repeats a finished initial sync with a member that its responder did not know.
@@ -97,8 +97,11 @@ func (k *Replicator) retryInitial() {
 		defer k.initial.retrying.Store(false)
 		for try := 0; try < retries && wait.For(ctx, firstRetry<<try) && k.initial.done.Load() == 0; try++ {
 			if seed := k.initial.seed.Load(); seed != nil && try < seedRetries && k.node.Understands(*seed) {
-				k.requestAll(membership.Member{Addr: *seed})
+				k.requestAll(k.memberAt(*seed))
 			} else if peer, ok := k.randomPeer(); ok {
+				if k.initial.heard.Load() { // so the peer has boards, and silence is no response
+					k.node.Overdue(peer.Name)
+				}
 				k.requestAll(peer)
 			}
 		}
@@ -110,9 +113,17 @@ func (k *Replicator) requestAll(peer membership.Member) {
 	if k.worker.Running() { // the marker would start the peer's worker in a cluster without state
 		request.Have = request.Have.Add(marker, 0)
 	}
-	if message, err := wire.Encode(request); err == nil {
-		k.send(peer, message)
+	k.node.SendMessage(peer, request, nil)
+}
+
+// memberAt returns a member without a name for a seed that advertises another address.
+func (k *Replicator) memberAt(addr netip.AddrPort) membership.Member {
+	for _, m := range k.node.Others() {
+		if m.Addr == addr {
+			return m
+		}
 	}
+	return membership.Member{Addr: addr}
 }
 
 // noteResponse ends the initial sync. A board whose owner is not known yet was dropped and must be requested again, but

@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/broadcast"
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/wire"
@@ -34,9 +35,11 @@ type Node interface {
 	Understands(addr netip.AddrPort) bool
 	// About is what the node tells of itself in slot 0.
 	About() []byte
-	// Send sends one of the engine's messages in a packet of its own, and SendOnStream a message of ours by a stream, which may take long.
-	Send(to netip.AddrPort, message []byte) bool
-	SendOnStream(to membership.Member, message []byte) error
+	// SendMessage, Overdue, ExpectAnswer and Unreached are those of the node's channel.
+	SendMessage(to membership.Member, msg wire.Message, undelivered func())
+	Overdue(member string)
+	ExpectAnswer(member string) (overdue bool)
+	Unreached() []membership.Member
 	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
 	Go(f func(context.Context)) bool
 }
@@ -82,12 +85,12 @@ type Replicator struct {
 	sums      [64]uint32        // guarded by mu; of this node's board after its latest writes, a ring indexed by writes
 
 	// For the goroutine alone.
-	repair board.Repair
-	looked whom
-	alive  int // members at the last look
-	sent   posting
-	pushed posting
-	due    time.Time // of the next scheduled step
+	repair       board.Repair
+	looked       whom
+	alive        int // members at the last look
+	sent, pushed budget.Budget
+	summed       time.Time // see tellUnreached
+	due          time.Time // of the next scheduled step
 
 	departed    departed
 	failed      failedLives
@@ -275,6 +278,7 @@ type look struct {
 	view    *membership.View
 	known   map[string]board.Member // whose boards were told
 	news    []owned                 // to be gossiped
+	fetched []owned                 // by anti-entropy, which is not gossiped
 	letters []letter                // to be sent
 	changed bool
 }
@@ -353,6 +357,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	for _, news := range s.news {
 		k.spread(news)
 	}
+	k.tellUnreached(&s)
 	k.sendLetters(view, s.letters)
 	if notify {
 		for _, f := range listeners {
@@ -449,7 +454,9 @@ func (k *Replicator) takeLocked(s *look, owner string, told board.Board, answers
 	}
 	k.counts.taken.Add(uint64(len(fresh)))
 	s.changed = true
-	if answers == "" {
-		s.news = append(s.news, owned{owner, board.Board{Run: told.Run, Slots: fresh}})
+	if change := (owned{owner, board.Board{Run: told.Run, Slots: fresh}}); answers == "" {
+		s.news = append(s.news, change)
+	} else {
+		s.fetched = append(s.fetched, change)
 	}
 }

@@ -80,13 +80,13 @@ func (*member) Lives([]string) map[string]uint32 { return nil }
 func (*member) Reborn() uint64                   { return 0 }
 func (*member) Understands(netip.AddrPort) bool  { return true }
 func (*member) About() []byte                    { return []byte("about") }
-func (m *member) Send(to netip.AddrPort, message []byte) bool {
-	m.deliver(to, message[1:]) // behind the type of a user message
-	return true
-}
-func (m *member) SendOnStream(to membership.Member, message []byte) error {
-	m.deliver(to.Addr, message)
-	return nil
+func (*member) Overdue(string)                   {}
+func (*member) ExpectAnswer(string) bool         { return false }
+func (*member) Unreached() []membership.Member   { return nil }
+func (m *member) SendMessage(to membership.Member, msg wire.Message, _ func()) {
+	if message, err := wire.Encode(msg); err == nil {
+		m.deliver(to.Addr, message)
+	}
 }
 func (m *member) Go(f func(context.Context)) bool {
 	m.routines.Go(func() { f(m.ctx) })

@@ -25,14 +25,16 @@ func newQueue(size func() int) *broadcast.Queue {
 // spread passes a change on to other members.
 func (k *Replicator) spread(news owned) {
 	message, err := news.encode()
-	if err != nil || len(message) <= k.cfg.MaxMessage || !k.push(news, message) {
+	if err != nil || len(message) <= k.cfg.MaxMessage || !k.push(news, len(message)) {
 		k.queue(news)
 	}
 }
 
-func (o owned) encode() ([]byte, error) {
-	return wire.Encode(&wire.Boards{Boards: []wire.Board{onWire(o.owner, o.Board)}})
+func (o owned) message() *wire.Boards {
+	return &wire.Boards{Boards: []wire.Board{onWire(o.owner, o.Board)}}
 }
+
+func (o owned) encode() ([]byte, error) { return wire.Encode(o.message()) }
 
 // queue queues the slots for gossip: in one message if that is not too long, else in several.
 func (k *Replicator) queue(news owned) {

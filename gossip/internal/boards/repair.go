@@ -53,15 +53,18 @@ const sumSize = 16
 
 // Sum returns the message with the sum of all boards when it is time to tell it and there is that much room; else nil.
 func (k *Replicator) Sum(room int) []byte {
-	sum := k.told.sum.Load()
-	if sum == 0 || room < sumSize || !k.told.due(time.Now(), k.cfg.ProbeInterval) {
+	if k.told.sum.Load() == 0 || room < sumSize || !k.told.due(time.Now(), k.cfg.ProbeInterval) {
 		return nil
 	}
-	message, err := wire.Encode(&wire.BoardsSum{From: uint32(board.HashName(k.cfg.Name)), Sum: sum})
+	message, err := wire.Encode(k.sumMessage())
 	if err != nil {
 		return nil // two numbers are always encoded
 	}
 	return message
+}
+
+func (k *Replicator) sumMessage() *wire.BoardsSum {
+	return &wire.BoardsSum{From: uint32(board.HashName(k.cfg.Name)), Sum: k.told.sum.Load()}
 }
 
 // compare takes the sum that somebody has told, and asks him for the boards that differ if it is worth it.

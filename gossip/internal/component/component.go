@@ -39,19 +39,16 @@ type Host interface {
 	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
 	Go(f func(context.Context)) bool
 
-	// Unicast sends a message to the component with that Topic on a member, even a failed one. It may be lost.
-	Unicast(member string, topic uint8, body []byte)
-	// UnicastTCP is Unicast over a connection of its own. It blocks for up to the stream timeout.
-	UnicastTCP(member string, topic uint8, body []byte)
-	// UnicastViaRelay is Unicast through the member that is known to relay for that one. With search, it tries a few.
-	UnicastViaRelay(member string, topic uint8, body []byte, search bool)
-	// Deliver is Unicast that finds its way around a cut link: through the known relay, or through a few possible ones
-	// while an answer is overdue in either direction. The message may arrive more than once.
-	Deliver(member string, topic uint8, body []byte)
-	// ExpectAnswer precedes each request, which should tell the member whether an earlier answer is overdue.
+	// Send sends a message to the component with that Topic on a member, even a failed one. It does not block. Package
+	// channel picks UDP, a relay or TCP. The message may be lost, or arrive more than once.
+	Send(member string, topic uint8, body []byte)
+	// ExpectAnswer precedes a request, so that a silent path is noticed before failure detection probes it. Overdue
+	// makes Send try every path at once: a request is being repeated, by this node or by the member.
 	ExpectAnswer(member string) (overdue bool)
-	// Received notes a message. Only an answer proves the link, because requests also cross one that is cut one way.
-	Received(member string, answer, overdue bool)
+	Overdue(member string)
+
+	// SendTestPacket is Send by direct UDP alone, for measuring that link.
+	SendTestPacket(member string, topic uint8, body []byte)
 	// Dial connects to a member's gossip port. Connect tests whether the host at any TCP address accepts a connection.
 	// So does the kernel of a frozen host, and a proxy for an absent one.
 	Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error)

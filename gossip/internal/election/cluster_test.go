@@ -130,7 +130,8 @@ func (n *node) Up() []string {
 	return slices.Sorted(maps.Keys(n.cluster.nodes))
 }
 
-func (n *node) SendLetter(to string, letter []byte) {
+func (n *node) SendLetter(to string, l *lead.Letter) {
+	letter := l.Encode()
 	c := n.cluster
 	c.mu.Lock()
 	other := c.nodes[to]

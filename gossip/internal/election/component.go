@@ -9,6 +9,7 @@ import (
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/election/lead"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -50,10 +51,11 @@ func (h *hostNode) Up() (names []string) {
 	return names
 }
 
-// SendLetter also uses the failure detector's relay, if it has found the direct link cut.
-func (h *hostNode) SendLetter(to string, letter []byte) {
-	h.Unicast(to, wire.AboutLeads, letter)
-	h.UnicastViaRelay(to, wire.AboutLeads, letter, false)
+func (h *hostNode) SendLetter(to string, l *lead.Letter) {
+	if l.WantsAnswer() {
+		h.ExpectAnswer(to)
+	}
+	h.Send(to, wire.AboutLeads, l.Encode())
 }
 
 func (h *hostNode) PostNotice(key string, notice []byte) error { return h.Post(key, h.kind, notice) }

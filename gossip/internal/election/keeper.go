@@ -25,7 +25,7 @@ type Node interface {
 	// Up returns the names of the live members, including this node.
 	Up() []string
 	// SendLetter sends a message to a member. It may be lost.
-	SendLetter(to string, letter []byte)
+	SendLetter(to string, l *lead.Letter)
 	// PostNotice sets an entry of the node's gossiped state. A nil notice removes it.
 	PostNotice(key string, notice []byte) error
 	// Notices calls f with each gossiped election entry and its owner, if any has changed since the last call.
@@ -169,7 +169,7 @@ func (k *Manager) send(out []lead.Out) (own bool) {
 			own = true
 			continue
 		}
-		k.node.SendLetter(o.To, o.Letter.Encode())
+		k.node.SendLetter(o.To, &o.Letter)
 	}
 	return own
 }

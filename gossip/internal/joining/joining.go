@@ -54,7 +54,7 @@ type Detector interface {
 	IsSelf() func(netip.AddrPort) bool
 	Allowed(netip.Addr) bool
 	Send(to netip.AddrPort, message []byte) bool
-	SendOnStream(to membership.Member, message []byte) error
+	SendOnStream(ctx context.Context, to membership.Member, message []byte) error
 	Ping(ctx context.Context, m membership.Member, timeout time.Duration) (time.Duration, bool)
 	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
 	PingVia(ctx context.Context, m membership.Member, via []netip.AddrPort, timeout time.Duration) bool
@@ -136,7 +136,7 @@ func (w *Watcher) notify(context.Context) (pause time.Duration, idle bool) {
 		live = failed
 	}
 	for _, member := range random.Some(live, noticeFanout) { // an empty reason withdraws the notice
-		w.host.Unicast(member, topic, pack.Encode(message{Unreachable: reason}))
+		w.host.Send(member, topic, pack.Encode(message{Unreachable: reason}))
 	}
 	return noticeEvery * w.cfg.ProbeInterval, reason == ""
 }

@@ -69,7 +69,7 @@ func (w *Watcher) Met(theirs []string, byOperator bool) {
 		if byOperator {
 			w.detector.AnnounceMerge(wire.Merged{Sought: ours[0], Found: theirs[0], Size: size, By: self, Via: wire.ViaCommand})
 		} else if wait.For(ctx, gossipProbes*w.cfg.ProbeInterval/2) {
-			w.host.UnicastTCP(ours[0], topic, pack.Encode(message{Merge: &claim{By: self, Other: theirs[0], Size: size}}))
+			w.sendClaim(ours[0], claim{By: self, Other: theirs[0], Size: size})
 		}
 	})
 }
@@ -106,7 +106,12 @@ func (w *Watcher) confirm(ctx context.Context, c claim) {
 	case c.Confirmed:
 		w.detector.AnnounceMerge(wire.Merged{Sought: c.Other, Found: self, Size: c.Size, By: c.By, Via: wire.ViaSeed})
 	default:
-		next := claim{By: c.By, Other: self, Size: c.Size, Confirmed: true}
-		w.host.UnicastTCP(c.Other, topic, pack.Encode(message{Merge: &next}))
+		w.sendClaim(c.Other, claim{By: c.By, Other: self, Size: c.Size, Confirmed: true})
 	}
+}
+
+// sendClaim tries every path, because a claim is sent only once.
+func (w *Watcher) sendClaim(to string, c claim) {
+	w.host.Overdue(to)
+	w.host.Send(to, topic, pack.Encode(message{Merge: &c}))
 }

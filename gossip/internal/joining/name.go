@@ -163,7 +163,7 @@ func (w *Watcher) runs(ctx context.Context, r *refusal) bool {
 func (w *Watcher) yield(ctx context.Context, owner netip.AddrPort) {
 	notice := w.encode(message{Yield: w.detector.Address().String()})
 	w.detector.Send(owner, wire.EncodeUsers([][]byte{notice}))
-	_ = w.detector.SendOnStream(membership.Member{Name: w.host.Name(), Addr: owner}, notice) // either one is enough
+	_ = w.detector.SendOnStream(ctx, membership.Member{Name: w.host.Name(), Addr: owner}, notice) // either one is enough
 	w.cfg.Yield(ctx, owner)
 }
 
@@ -175,7 +175,7 @@ func (w *Watcher) yielded(name string, addr netip.AddrPort) {
 	}
 }
 
-// encode is for a recipient that is not in the view, which Host.Unicast cannot address.
+// encode is for a recipient that is not in the view, which Host.Send cannot address.
 func (w *Watcher) encode(m message) []byte {
 	encoded, _ := wire.Encode(&wire.Letter{About: topic, From: w.host.Name(), Body: pack.Encode(m)}) // it is small
 	return encoded

@@ -14,21 +14,23 @@ import (
 	"heartbeat/membership"
 )
 
-// Requests matter most when the network is broken, so they have three paths: UDP, TCP, and UDP through a relay. A
-// response takes the path of its request.
+// Surveys and all responses use the node's channel. A test of a link chooses its own paths, within its budget: echoes
+// go by direct UDP, and its question to a silent member through relays of its choice. Releases up to 0.6.0 send their
+// surveys that way too.
 
 const knownRelays = 3
 
-func (m *Monitor) send(to string, msg message) { m.host.Unicast(to, wire.AboutLinks, pack.Encode(msg)) }
+func (m *Monitor) send(to string, msg message) {
+	if msg.Type == typeEcho {
+		m.host.SendTestPacket(to, wire.AboutLinks, pack.Encode(msg))
+	} else {
+		m.host.Send(to, wire.AboutLinks, pack.Encode(msg))
+	}
+}
 
 func (m *Monitor) relay(via, to string, msg message) {
 	msg.To = to
 	m.send(via, msg)
-}
-
-func (m *Monitor) sendTCP(to string, msg message) {
-	msg.TCP = true
-	m.queries.Send(to, pack.Encode(msg), true)
 }
 
 // chooseRelays adds the relays that worked recently to a random sample: a single member may connect two sides.
@@ -98,14 +100,15 @@ func (m *Monitor) respond(context.Context) (pause time.Duration, idle bool) {
 			}
 			continue
 		}
+		if request.Overdue {
+			m.host.Overdue(in.From)
+		}
 		for _, response := range m.responses(cmp.Or(request.Origin, in.From), request) {
 			response.Type, response.ID, response.Response = request.Type, request.ID, true
-			switch {
-			case request.Origin != "":
+			response.Overdue = request.Overdue
+			if request.Origin != "" {
 				m.relay(in.From, request.Origin, response)
-			case request.TCP:
-				m.sendTCP(in.From, response)
-			default:
+			} else {
 				m.send(in.From, response)
 			}
 		}

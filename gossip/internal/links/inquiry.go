@@ -107,7 +107,7 @@ func (m *Monitor) inquire(ctx context.Context, silent []string) inquiry {
 		if len(tests) == 0 {
 			break
 		}
-		_, responses = m.collect(ctx, poll{kind: typeCheck, tests: tests, paths: first})
+		_, responses = m.collect(ctx, poll{kind: typeCheck, tests: tests})
 	}
 	result.cuts, result.expires = q.Conclude(live), time.Now()
 	if len(result.cuts.Found) > 0 {

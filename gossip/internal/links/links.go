@@ -105,7 +105,7 @@ func Component(h component.Host, cfg Config) component.Component {
 	for _, kind := range []uint8{typeLinks, typeProbe, typeMeasurements} {
 		m.surveyors[kind] = &surveyor{turn: make(chan struct{}, 1)}
 	}
-	m.queries.Host, m.queries.Topic = h, wire.AboutLinks
+	m.queries.Host = h
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{
 		Name: Name, API: m, Topic: wire.AboutLinks, OnMessage: m.receive, OnProbe: m.noteProbe, Run: m.run,

@@ -31,9 +31,9 @@ type message struct {
 	Seq      int    `codec:"n,omitempty"`
 
 	// A relay passes a message on to To, and names its sender in Origin.
-	To     string `codec:"d,omitempty"`
-	Origin string `codec:"o,omitempty"`
-	TCP    bool   `codec:"c,omitempty"` // respond by TCP
+	To      string `codec:"d,omitempty"`
+	Origin  string `codec:"o,omitempty"`
+	Overdue bool   `codec:"c,omitempty"` // see query.Round; a response repeats it
 
 	// Age is that of the survey in a request, and that of the requester's last packet in the response to a query.
 	Age   int64 `codec:"a,omitempty"`

@@ -15,8 +15,6 @@ import (
 const (
 	reportTimeout = 3 * time.Second  // for a member's first response
 	probeTimeout  = 40 * time.Second // the budget allows about two tests per second
-	// maxRelayed bounds the requests that one round sends through relays.
-	maxRelayed = 512
 )
 
 // response is a member's latest response in a survey.
@@ -66,13 +64,12 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 type poll struct {
 	kind  uint8
 	tests map[string][]string // of a check: the members to ask, and the peers that each tests
-	paths map[string]response // earlier responses, whose paths are tried first
 }
 
 // collect sends a request to every member that has not left. Failed members are asked too, because they may be running
 // behind a broken link.
 func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map[string]response) {
-	var members, reached []membership.Member
+	var members []membership.Member
 	for member := range m.host.View().All() {
 		if _, asked := p.tests[member.Name]; p.kind == typeCheck && !asked {
 			continue
@@ -81,11 +78,7 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 			members = append(members, member)
 		}
 	}
-	var (
-		responses map[string]response
-		pending   []string
-		relayed   = map[int]int{} // by round
-	)
+	var responses map[string]response
 	started, timeout := time.Now(), reportTimeout+time.Duration(len(members))*500*time.Microsecond
 	busyTimeout, ownID := probeTimeout, rand.Uint64()
 	if p.kind == typeCheck {
@@ -94,7 +87,7 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 	request := func(round query.Round, member string) message {
 		return message{
 			Type: p.kind, ID: round.ID, Age: time.Since(started).Milliseconds(), Short: round.Number >= 2,
-			Peers: p.tests[member],
+			Peers: p.tests[member], Overdue: round.Overdue || responses[member].Overdue,
 		}
 	}
 	m.queries.Run(ctx, query.Query[response]{
@@ -105,44 +98,21 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 		Pending: func(received map[string]response) ([]string, bool) {
 			own := m.responses(m.host.Name(), request(query.Round{ID: ownID}, m.host.Name()))[0]
 			own.Response = true
-			responses, pending, reached = received, nil, nil
+			var pending []string
+			responses = received
 			responses[m.host.Name()] = response{own, time.Now()}
 			for _, member := range members {
 				r := responses[member.Name]
 				if r.Busy && time.Since(started) < busyTimeout || !r.Response && time.Since(started) < timeout {
 					pending = append(pending, member.Name)
 				}
-				if r.Response && r.Origin == "" && !r.TCP && !member.Local {
-					reached = append(reached, member)
-				}
 			}
 			return pending, len(pending) == 0
 		},
-		// It repeats the path that has worked for a member, and tries all paths to the others.
 		Send: func(round query.Round, member string) {
-			r := responses[member]
-			if !r.Response && round.Number%2 == 0 {
-				r = p.paths[member]
-			}
-			switch {
-			case member == m.host.Name():
-			case r.Busy && p.kind == typeProbe && round.Number%3 != 0: // a probe takes many rounds
-			case r.Origin != "":
-				m.relay(r.Origin, member, request(round, member))
+			rests := responses[member].Busy && p.kind == typeProbe && round.Number%3 != 0 // a probe takes many rounds
+			if member != m.host.Name() && !rests {
 				m.send(member, request(round, member))
-			case r.TCP:
-				m.sendTCP(member, request(round, member))
-			default:
-				m.send(member, request(round, member))
-				if !r.Response && round.TryTCP() {
-					m.sendTCP(member, request(round, member))
-				}
-				if !r.Response && round.Number > 0 && relayed[round.Number] < maxRelayed {
-					for _, relay := range m.chooseRelays(reached, min(maxFanOut, 1+maxRelayed/len(pending))) {
-						m.relay(relay, member, request(round, member))
-						relayed[round.Number]++
-					}
-				}
 			}
 		},
 	})

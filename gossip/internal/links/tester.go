@@ -222,7 +222,8 @@ func (m *Monitor) query(ctx context.Context, member membership.Member, since tim
 	query, others := message{Type: typeQuery, ID: id}, m.others(member.Name)
 	steps := [][]string{m.chooseRelays(others, 3), m.chooseRelays(others, maxFanOut)}
 	if !paced {
-		m.sendTCP(member.Name, query)
+		m.host.Overdue(member.Name)
+		m.send(member.Name, message{Type: typeQuery, ID: id, Overdue: true})
 	} else if relay := m.likelyRelay(member, others); relay != "" {
 		steps = [][]string{{relay}, append(steps[0], relay), steps[1]}
 	}

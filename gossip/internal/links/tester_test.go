@@ -20,7 +20,8 @@ func (udpOnlyHost) Name() string                                                
 func (udpOnlyHost) PaceRequested(context.Context, int) bool                        { return true }
 func (udpOnlyHost) Known() int                                                     { return 2 }
 func (udpOnlyHost) Emit(component.Event)                                           {}
-func (udpOnlyHost) Unicast(string, uint8, []byte)                                  {}
+func (udpOnlyHost) SendTestPacket(string, uint8, []byte)                           {}
+func (udpOnlyHost) Send(string, uint8, []byte)                                     {}
 func (udpOnlyHost) PingTCP(context.Context, membership.Member, time.Duration) bool { return false }
 
 func (udpOnlyHost) Ping(context.Context, membership.Member, time.Duration) (time.Duration, bool) {
@@ -88,7 +89,7 @@ type muteHost struct {
 	heard time.Time
 }
 
-func (muteHost) UnicastTCP(string, uint8, []byte)          {}
+func (muteHost) Overdue(string)                            {}
 func (muteHost) Refused(membership.Member, time.Time) bool { return false }
 func (h muteHost) LastHeard(membership.Member) time.Time   { return h.heard }
 

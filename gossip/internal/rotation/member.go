@@ -71,16 +71,16 @@ type Manager struct {
 // Component adds key rotation to a node.
 func Component(h component.Host, cfg Config) component.Component {
 	m := &Manager{host: h, cfg: cfg, listing: make(chan struct{}, 1)}
-	m.queries.Host, m.queries.Topic, m.queries.Relay = h, wire.AboutKeys, h.UnicastViaRelay
+	m.queries.Host = h
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{Name: Name, API: m, Topic: wire.AboutKeys, OnMessage: m.receive}
 }
 
 // message is a request or a reply. A request without a step only asks for the reply.
 type message struct {
-	ID    uint64 `codec:"i"`
-	Reply bool   `codec:"r,omitempty"`
-	TCP   bool   `codec:"c,omitempty"` // reply by TCP
+	ID      uint64 `codec:"i"`
+	Reply   bool   `codec:"r,omitempty"`
+	Overdue bool   `codec:"c,omitempty"` // see query.Round
 
 	Step   Step     `codec:"s,omitempty"`
 	Target string   `codec:"t,omitempty"`
@@ -123,7 +123,7 @@ func (m *Manager) receive(from string, body []byte) {
 	}
 	m.mu.Lock()
 	if len(m.requests) < maxRequests &&
-		!slices.ContainsFunc(m.requests, func(e envelope) bool { return e.ID == msg.ID && e.TCP == msg.TCP }) {
+		!slices.ContainsFunc(m.requests, func(e envelope) bool { return e.ID == msg.ID && e.Overdue == msg.Overdue }) {
 		m.requests = append(m.requests, envelope{from, msg})
 	}
 	m.mu.Unlock()
@@ -136,8 +136,11 @@ func (m *Manager) respond(ctx context.Context) (pause time.Duration, idle bool) 
 	m.requests = nil
 	m.mu.Unlock()
 	for _, r := range requests {
+		if r.Overdue {
+			m.host.Overdue(r.from)
+		}
 		if ctx.Err() == nil {
-			m.queries.Send(r.from, pack.Encode(m.handle(r.from, r.message)), r.TCP)
+			m.host.Send(r.from, wire.AboutKeys, pack.Encode(m.handle(r.from, r.message)))
 		}
 	}
 	return 0, true

@@ -13,6 +13,7 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -240,8 +241,8 @@ func (m *Manager) ask(ctx context.Context, request message, members []string, ti
 			return waiting, done
 		},
 		Send: func(round query.Round, member string) {
-			request.ID, request.TCP = round.ID, round.TryTCP()
-			m.queries.Send(member, pack.Encode(request), request.TCP)
+			request.ID, request.Overdue = round.ID, round.Overdue
+			m.host.Send(member, wire.AboutKeys, pack.Encode(request))
 		},
 	})
 	if ctx.Err() != nil {

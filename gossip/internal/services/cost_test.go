@@ -31,6 +31,9 @@ func (*members) Go(func(context.Context)) bool    { return true }
 func (m *members) Slots() *boards.Snapshot        { return m.boards.Snapshot() }
 func (*members) Incomplete() bool                 { return false }
 func (*members) Known() int                       { return 1 }
+func (*members) Unreached() []membership.Member   { return nil }
+func (*members) ExpectAnswer(string) bool         { return false }
+func (*members) Overdue(string)                   {}
 func (*members) Understands(netip.AddrPort) bool  { return true }
 func (*members) Connect(context.Context, netip.AddrPort, time.Duration) error {
 	return nil

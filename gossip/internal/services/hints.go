@@ -62,7 +62,7 @@ func (k *Catalog) sendHints(now time.Time) {
 		return
 	}
 	for _, name := range random.Some(k.peers(), hintFanout) {
-		k.node.Unicast(name, wire.AboutServices, hints)
+		k.node.Send(name, wire.AboutServices, hints)
 	}
 }
 

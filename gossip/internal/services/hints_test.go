@@ -20,7 +20,7 @@ type hintHost struct {
 
 func (*hintHost) Understands(netip.AddrPort) bool { return true }
 
-func (h *hintHost) Unicast(to string, _ uint8, hints []byte) {
+func (h *hintHost) Send(to string, _ uint8, hints []byte) {
 	h.sent++
 	i, _ := strconv.Atoi(to)
 	h.cluster[i].asks.hint(hints, len(h.cluster))

@@ -90,7 +90,7 @@ func (k *Catalog) exchangeReferences(list *service.List, now time.Time) {
 	if list.Unreferenced && now.Sub(k.references.asked) >= referenceRetry {
 		k.references.asked = now
 		for _, name := range random.Some(k.peers(), referees) {
-			k.node.Unicast(name, wire.AboutServices, []byte{referenceMark})
+			k.node.Send(name, wire.AboutServices, []byte{referenceMark})
 		}
 	}
 }
@@ -114,6 +114,6 @@ func (k *Catalog) giveReferences(list *service.List, requesters []string) {
 		if needsStream && !k.node.MayConnect() {
 			return // they ask other members too
 		}
-		k.node.Unicast(name, wire.AboutServices, response)
+		k.node.Send(name, wire.AboutServices, response)
 	}
 }

@@ -16,7 +16,7 @@ type refereeHost struct {
 	connections, sent int
 }
 
-func (h *refereeHost) Unicast(string, uint8, []byte) { h.sent++ }
+func (h *refereeHost) Send(string, uint8, []byte) { h.sent++ }
 
 func (h *refereeHost) MayConnect() bool {
 	h.connections--

@@ -55,7 +55,7 @@ func (k *Catalog) sweepIfCut(ctx context.Context) (pause time.Duration, idle boo
 		return 0, true
 	}
 	if hosts := k.servingHosts(); len(hosts) > 0 {
-		k.node.UnicastViaRelay(fresh[0], wire.AboutServices, []byte(cutNotice), false)
+		k.node.Send(fresh[0], wire.AboutServices, []byte(cutNotice))
 		sortByLikeness(hosts, fresh[0], k.node.View())
 		k.sweep(ctx, hosts)
 		wait.For(ctx, askTick) // for the view to show the last results
@@ -138,7 +138,7 @@ func (k *Catalog) sweep(ctx context.Context, hosts []string) {
 			}
 			clean.Store(0)
 			if cuts.Add(1) < sweepNotices {
-				k.node.UnicastViaRelay(name, wire.AboutServices, []byte(cutNotice), false)
+				k.node.Send(name, wire.AboutServices, []byte(cutNotice))
 			}
 		})
 	}

@@ -158,8 +158,8 @@ func (n *node) Process(name string) uint32 {
 	return 0
 }
 
-func (*node) ExpectAnswer(string) bool    { return false }
-func (*node) Received(string, bool, bool) {}
+func (*node) ExpectAnswer(string) bool { return false }
+func (*node) Overdue(string)           {}
 
 func (n *node) SendLetter(to string, letter []byte) {
 	c := n.cluster

@@ -86,7 +86,7 @@ func (v hostNode) Peers() Peers {
 
 func (v hostNode) Process(name string) uint32 { return v.Lives([]string{name})[name] }
 
-func (v hostNode) SendLetter(to string, letter []byte) { v.Deliver(to, wire.AboutSessions, letter) }
+func (v hostNode) SendLetter(to string, letter []byte) { v.Send(to, wire.AboutSessions, letter) }
 
 // MachineAnswers believes a handshake, even if it may be a proxy's: a paused agent looks the same, and a late release
 // does less harm than an early one.

@@ -30,9 +30,9 @@ type Node interface {
 	Process(name string) uint32
 	// SendLetter sends a member a letter. It may be lost.
 	SendLetter(to string, letter []byte)
-	// ExpectAnswer and Received are those of component.Host.
+	// ExpectAnswer and Overdue are those of component.Host.
 	ExpectAnswer(member string) (overdue bool)
-	Received(member string, answer, overdue bool)
+	Overdue(member string)
 	// MachineAnswers says whether the machine of a member answers, if only by refusing. It takes a second at most.
 	MachineAnswers(ctx context.Context, name string) bool
 }
@@ -316,7 +316,9 @@ func (k *Manager) Hear(from string, letter []byte) {
 
 func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 	if k.keepers.Up(from) {
-		k.node.Received(from, l.Answers(), l.Flags&session.FlagUnanswered != 0)
+		if l.Flags&session.FlagUnanswered != 0 {
+			k.node.Overdue(from)
+		}
 		k.old[from] = l.Flags&session.FlagDeposits == 0
 	}
 	k.noteLeaving(from, l.Flags)

@@ -18,7 +18,7 @@ func (s *still) Go(func(context.Context)) bool                   { return false 
 func (s *still) Peers() Peers                                    { return s.peers }
 func (s *still) Process(string) uint32                           { return 1 }
 func (s *still) ExpectAnswer(string) bool                        { return false }
-func (s *still) Received(string, bool, bool)                     {}
+func (s *still) Overdue(string)                                  {}
 func (s *still) SendLetter(string, []byte)                       {}
 func (s *still) MachineAnswers(_ context.Context, _ string) bool { return false }
 func (s *still) setPeers(version uint64, down map[string]time.Time, up ...string) {
@@ -81,12 +81,4 @@ func FuzzDecodeLetter(f *testing.F) {
 		n.setPeers(2, map[string]time.Time{"n2": now}, "n1", "n3")
 		k.step(t.Context(), now.Add(time.Hour))
 	})
-}
-
-func TestOnlyAnAnswerPreventsTheRelaySearch(t *testing.T) {
-	request, answer := session.Letter{Deltas: []byte{1}}, session.Letter{Taken: []session.Taken{{}}}
-	both := session.Letter{Deltas: request.Deltas, Taken: answer.Taken}
-	if got := [...]bool{request.Answers(), answer.Answers(), both.Answers()}; got != [...]bool{false, true, true} {
-		t.Errorf("a request, an answer and both in one count as answers: %v", got)
-	}
 }

@@ -18,9 +18,9 @@ const (
 
 // message is a request or a report. It is encoded as a map, so that releases can add fields.
 type message struct {
-	ID     uint64 `codec:"i"`
-	Report bool   `codec:"r,omitempty"`
-	TCP    bool   `codec:"t,omitempty"` // the request asks for a response by TCP, or the report is one
+	ID      uint64 `codec:"i"`
+	Report  bool   `codec:"r,omitempty"`
+	Overdue bool   `codec:"t,omitempty"` // see query.Round; a report repeats it
 	// Derived is a checksum of the sender's derived problems. A report lists them only if the request had another one.
 	Derived uint64 `codec:"d,omitempty"`
 

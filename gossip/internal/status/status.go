@@ -54,7 +54,7 @@ type Reporter struct {
 func Component(h component.Host, probeInterval time.Duration, facts func() Facts) component.Component {
 	r := &Reporter{host: h, facts: facts, turn: make(chan struct{}, 1)}
 	r.timeout = min(max(2*probeInterval, 2*time.Second), 4*time.Second)
-	r.queries.Host, r.queries.Topic, r.queries.Relay = h, wire.AboutStatus, h.UnicastViaRelay
+	r.queries.Host = h
 	r.responder = wait.NewWorker(h.Go, r.respond, nil)
 	return component.Component{Name: Name, API: r, Topic: wire.AboutStatus, OnMessage: r.receive}
 }
@@ -103,8 +103,8 @@ func (r *Reporter) receive(from string, body []byte) {
 	if r.requests == nil {
 		r.requests = make(map[string]message)
 	}
-	if earlier := r.requests[from]; len(r.requests) < maxRequests {
-		r.requests[from] = message{ID: m.ID, Derived: m.Derived, TCP: m.TCP || earlier.ID == m.ID && earlier.TCP}
+	if len(r.requests) < maxRequests {
+		r.requests[from] = message{ID: m.ID, Derived: m.Derived, Overdue: m.Overdue}
 	}
 	r.mu.Unlock()
 	r.responder.WakeUp()
@@ -129,11 +129,14 @@ func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool)
 	}
 	short, long := toReported(own), toReported(all)
 	for member, request := range requests {
-		report.ID, report.TCP, report.Problems = request.ID, request.TCP, short
+		report.ID, report.Overdue, report.Problems = request.ID, request.Overdue, short
 		if request.Derived != report.Derived {
 			report.Problems = long
 		}
-		r.queries.Send(member, pack.Encode(report), request.TCP)
+		if request.Overdue {
+			r.host.Overdue(member)
+		}
+		r.host.Send(member, wire.AboutStatus, pack.Encode(report))
 	}
 	wait.For(ctx, 20*time.Millisecond) // bounds the work that a flood of requests causes
 	return 0, true

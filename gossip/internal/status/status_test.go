@@ -50,7 +50,7 @@ func (n *node) Go(f func(context.Context)) bool {
 	return true
 }
 
-func (n *node) Unicast(to string, _ uint8, body []byte) {
+func (n *node) Send(to string, _ uint8, body []byte) {
 	c := n.cluster
 	c.mu.Lock()
 	c.sent++
@@ -61,8 +61,7 @@ func (n *node) Unicast(to string, _ uint8, body []byte) {
 	}
 }
 
-func (n *node) UnicastViaRelay(string, uint8, []byte, bool)    {}
-func (n *node) UnicastTCP(to string, topic uint8, body []byte) { n.Unicast(to, topic, body) }
+func (n *node) Overdue(string) {}
 
 // newCluster makes nodes n1 to nSIZE. Only n1 has a view, so only it can run a survey.
 func newCluster(t *testing.T, size int) *cluster {

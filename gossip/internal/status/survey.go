@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -105,8 +106,8 @@ func (r *Reporter) collect(ctx context.Context) (p progress) {
 		},
 		Send: func(round query.Round, member string) {
 			report := p.reports[member]
-			tcp := report == nil && round.TryTCP() || report != nil && report.TCP
-			r.queries.Send(member, pack.Encode(message{ID: round.ID, Derived: p.derived, TCP: tcp}), tcp)
+			overdue := round.Overdue || report != nil && report.Overdue
+			r.host.Send(member, wire.AboutStatus, pack.Encode(message{ID: round.ID, Derived: p.derived, Overdue: overdue}))
 		},
 	})
 	return p

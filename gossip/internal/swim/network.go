@@ -1,8 +1,10 @@
 package swim
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -19,10 +22,37 @@ func (d *Detector) Send(to netip.AddrPort, message []byte) bool {
 	return d.ctx.Err() == nil && d.tap.Send(to, message)
 }
 
-// SendOnStream sends a user message over a TCP connection of its own.
-func (d *Detector) SendOnStream(to membership.Member, message []byte) error {
-	return d.list.SendReliable(&memberlist.Node{Name: to.Name, Addr: to.Addr.Addr().AsSlice(), Port: to.Addr.Port()}, message)
+// receiptTimeout is less than the time after which an agent closes a stalled stream, which would look like a receipt.
+const receiptTimeout = 2500 * time.Millisecond
+
+// SendOnStream sends a user message over a TCP connection of its own. memberlist closes that when it has read the
+// message, which serves as a receipt. Its own SendReliable has neither a receipt nor a deadline.
+func (d *Detector) SendOnStream(ctx context.Context, to membership.Member, message []byte) error {
+	stream, err := d.tap.WrapStream(wire.EncodeUserStream(message, d.cfg.EnableCompression))
+	if err != nil {
+		return err
+	}
+	conn, err := d.dial(membership.Target{Name: to.Name, Addr: to.Addr}, min(d.cfg.TCPTimeout, 7*d.cfg.ProbeTimeout))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	began := time.Now()
+	err = errors.Join(conn.SetWriteDeadline(began.Add(d.cfg.TCPTimeout)), conn.SetReadDeadline(began.Add(receiptTimeout)))
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Write(stream); err != nil {
+		return err
+	}
+	if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
+		return cmp.Or(err, errRejected)
+	}
+	return nil
 }
+
+var errRejected = errors.New("the member rejected the message")
 
 // Dial opens a stream through the transport.
 func (d *Detector) Dial(addr netip.AddrPort, timeout time.Duration) (net.Conn, error) {

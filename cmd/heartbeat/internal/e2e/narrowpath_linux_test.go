@@ -4,6 +4,7 @@ import (
 	"crypto/sha512"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"heartbeat/simulator/testtier"
@@ -36,4 +37,20 @@ func TestNodeWithoutTheClustersStateIsNotReady(t *testing.T) {
 	eventually(t, agents[0].says(1, "status", "the gossiped state on n3"))
 	h.do("nft", "delete table ip f")
 	eventually(t, n3.says(0, "health --ready"))
+}
+
+// The third voter misses many grants, and is then needed for the majority.
+func TestVoterCatchesUpBehindASmallMTU(t *testing.T) {
+	testtier.System(t)
+	hosts, agents := newLAN(t).launchAll(3)
+	eventually(t, agents[0].says(0, "lead voters n1 n2 n3 --new"))
+	agents[2].crash()
+	for i := range 8 {
+		agents[0].succeed("lead", "run", fmt.Sprint(strings.Repeat("job", 16), i), "--", "true")
+	}
+	hosts[2].do("nft", `add table ip f; add chain ip f p { type filter hook prerouting priority -450; }
+		add rule ip f p iif eth0 meta length > 576 drop`)
+	agents[1].crash()
+	agents[2].start()
+	agents[0].succeed("lead", "run", "db", "--", "true")
 }

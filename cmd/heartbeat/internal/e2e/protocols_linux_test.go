@@ -91,3 +91,16 @@ func TestAdviceOnMistakesInJoining(t *testing.T) {
 		eventually(t, a.says(0, "status -o json", "timing_differs", "the timing on n3 (profile wan"))
 	}
 }
+
+func TestDrainAndElectionWithTCPAlone(t *testing.T) {
+	testtier.System(t)
+	hosts, agents := newLAN(t).launchAll(3, "SERVICES_DIR="+serviceFile(t, "{name: web, port: 80}"))
+	eventually(t, agents[0].says(0, "lead voters n1 n2 n3 --new"))
+	eventually(t, agents[0].says(0, "services", "3 of 3"))
+	for _, h := range hosts {
+		h.filterInput("meta l4proto udp drop")
+	}
+	agents[2].succeed("drain", "web")
+	agents[0].succeed("lead", "run", "db", "--", "true")
+	eventually(t, agents[0].says(0, "services web", "draining"))
+}

@@ -37,6 +37,9 @@ func Room(size int, cluster string, encrypted bool) int {
 	return room
 }
 
+// Framing is what a packet adds to a single message.
+func Framing(cluster string, encrypted bool) int { return Message - Room(0, cluster, encrypted) }
+
 // Size is what messages take in a packet where each has that overhead.
 func Size(messages [][]byte, overhead int) int {
 	sum := 0

@@ -1,7 +1,7 @@
 // Package query sends a request to many members and collects their responses.
 //
-// Requests are paced, repeated until they are answered, and sent by TCP and through relays to members that UDP does not
-// reach. The caller owns the message format, so each capability stays compatible with its older releases.
+// Requests are paced, and repeated until they are answered.
+// The caller owns the message format, so each capability stays compatible with its older releases.
 package query
 
 import (
@@ -9,7 +9,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -20,24 +19,17 @@ const (
 	burst      = 32
 	perRequest = 500 * time.Microsecond
 	retryAfter = 300 * time.Millisecond
-	maxStreams = 128
 )
 
 // Host is the part of component.Host that a Client needs.
 type Host interface {
-	Go(f func(context.Context)) bool
-	Unicast(member string, topic uint8, body []byte)
-	UnicastTCP(member string, topic uint8, body []byte)
+	Overdue(member string)
 }
 
 // Client runs the queries of one capability, whose responses have the type M. It is safe for concurrent use.
 type Client[M any] struct {
-	Host  Host
-	Topic uint8
-	// Relay is component.Host.UnicastViaRelay, or nil for a capability that chooses its own paths.
-	Relay func(member string, topic uint8, body []byte, search bool)
+	Host Host
 
-	streams atomic.Int32
 	mu      sync.Mutex
 	running map[uint64]*collector[M] // guarded by mu
 }
@@ -49,7 +41,7 @@ type Query[M any] struct {
 	// Pending returns the members to ask again, given the responses so far, and whether the query is finished. The
 	// first round is sent in any case.
 	Pending func(responses map[string]M) (members []string, done bool)
-	// Send sends the request to one member, usually with Client.Send.
+	// Send sends the request to one member.
 	Send func(round Round, member string)
 	// Replaces reports whether a member's later response replaces its earlier one. If it is nil, every one does.
 	Replaces func(earlier, later M) bool
@@ -61,10 +53,9 @@ type Query[M any] struct {
 type Round struct {
 	ID     uint64
 	Number int // from 0
+	// Overdue says that the member has not responded to the earlier rounds, so its response should try every path.
+	Overdue bool
 }
-
-// TryTCP reports whether a member that has not responded by UDP should be asked by TCP in this round.
-func (r Round) TryTCP() bool { return r.Number%3 == 1 }
 
 type collector[M any] struct {
 	Query[M]
@@ -72,22 +63,6 @@ type collector[M any] struct {
 	responses map[string]M
 	bytes     int
 	arrived   chan struct{}
-}
-
-// Send sends a request or a response. It does not block, and drops a TCP message while too many are in progress.
-// A member that needs TCP may also be behind a cut link, so that is when relays are searched.
-func (c *Client[M]) Send(to string, body []byte, tcp bool) {
-	if c.Relay != nil {
-		c.Relay(to, c.Topic, body, tcp)
-	}
-	if !tcp {
-		c.Host.Unicast(to, c.Topic, body)
-	} else if c.streams.Add(1) > maxStreams || !c.Host.Go(func(context.Context) {
-		defer c.streams.Add(-1)
-		c.Host.UnicastTCP(to, c.Topic, body)
-	}) {
-		c.streams.Add(-1)
-	}
 }
 
 // Deliver passes on a response of that size, and reports whether its query is running and has asked the member.
@@ -136,7 +111,14 @@ func (c *Client[M]) Run(ctx context.Context, query Query[M]) (responses map[stri
 				if i%burst == burst-1 && (!wait.For(ctx, burst*perRequest) || time.Now().After(deadline)) {
 					break
 				}
-				c.locked(func() { q.asked[member] = true })
+				c.locked(func() {
+					_, responded := q.responses[member]
+					round.Overdue = q.asked[member] && !responded
+					q.asked[member] = true
+				})
+				if round.Overdue {
+					c.Host.Overdue(member)
+				}
 				q.Send(round, member)
 			}
 			round.Number, retry = round.Number+1, time.Now().Add(retryAfter)

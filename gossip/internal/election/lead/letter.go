@@ -108,6 +108,9 @@ type Yield struct {
 	To      string // empty: to any candidate
 }
 
+// WantsAnswer reports whether silence after the message suggests a broken path. Followers do not answer first claims.
+func (l *Letter) WantsAnswer() bool { return len(l.Raft) > 0 || l.Ask != 0 || l.Retry }
+
 // Encode returns the message's wire format.
 func (l *Letter) Encode() []byte {
 	extended := slices.ContainsFunc(l.Claims, Claim.Extended) ||

@@ -87,9 +87,6 @@ func (l *Letter) WantsAnswer() bool {
 	return len(l.Copies)+len(l.Deltas)+len(l.Recall)+len(l.Revoke) > 0 || l.Compare != nil || l.Forward != nil
 }
 
-// Answers reports whether the message shows that its sender has received one.
-func (l *Letter) Answers() bool { return !l.WantsAnswer() || len(l.Taken) > 0 }
-
 // Replicates reports whether the letter is from an owner to a keeper.
 func (l *Letter) Replicates() bool { return len(l.Copies)+len(l.Deltas) > 0 || l.Check || l.Whole }
 
