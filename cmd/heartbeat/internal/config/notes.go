@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -36,12 +37,22 @@ func (s *Settings) Notes() []Problem {
 			add("cluster.seeds", "%s", note)
 		}
 	}
+	if listensBeyondLoopback(s.DNS.Address) && s.Origin("dns.allowed") == "default" {
+		add("dns.address", "%s is open to other hosts, but their queries are refused: set dns.allowed to their networks",
+			s.DNS.Address)
+	}
 	for _, err := range split(s.Gossip.Warnings()) {
 		p := s.origin[keyOf(err)].problem(err)
 		p.Key = keyOf(err)
 		notes = append(notes, p)
 	}
 	return notes
+}
+
+func listensBeyondLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	ip, _ := netip.ParseAddr(host)
+	return err == nil && !ip.IsLoopback() && !strings.EqualFold(host, "localhost")
 }
 
 // SeedNote says what an IPv6 address is taken for that may have been meant to end

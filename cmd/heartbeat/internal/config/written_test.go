@@ -155,6 +155,11 @@ func TestNotesNameWhatMayNotBeMeant(t *testing.T) {
 		"HEARTBEAT_NODE_TAGS=role=web,rack=1":                                                       "",
 		"HEARTBEAT_CLUSTER_NAME=\"prod\"":                                                           `cluster.name: the quotation marks around "prod" are part of it`,
 		"HEARTBEAT_GOSSIP_PACKET_SIZE=65507":                                                        "gossip.packet_size: 65507 is reduced to 7915",
+		"HEARTBEAT_DNS_ADDRESS=0.0.0.0:8600":                                                        "dns.address: 0.0.0.0:8600 is open to other hosts, but their queries are refused",
+		"HEARTBEAT_DNS_ADDRESS=:8600":                                                               "dns.address: :8600 is open to other hosts",
+		"HEARTBEAT_DNS_ADDRESS=10.0.0.5:53":                                                         "dns.address: 10.0.0.5:53 is open to other hosts",
+		"HEARTBEAT_DNS_ADDRESS=[::1]:8600":                                                          "",
+		"HEARTBEAT_DNS_ADDRESS=localhost:8600":                                                      "",
 		"HEARTBEAT_GOSSIP_PACKET_SIZE=7915":                                                         "",
 	} {
 		s, err := Resolve(Sources{Env: []string{pair}})
