@@ -148,3 +148,27 @@ func TestChoose(t *testing.T) {
 		}
 	}
 }
+
+func TestFacingMembers(t *testing.T) {
+	const host = "mgmt 10.8.0.2 default, data 10.9.0.2, "
+	const onData, onMgmt = "10.9.0.1 10.9.0.2, ", "10.8.0.3 10.8.0.2, "
+	for text, want := range map[string]string{
+		"seed " + onData + "member " + onData:                      "10.9.0.2",
+		"seed " + onData + "member " + onData + "member " + onMgmt: "10.9.0.2",
+		"member " + onData:                                 "10.9.0.2",
+		"member " + onData + "member " + onMgmt:            "",
+		"seed " + onMgmt + "member " + onData:              "",
+		"seed " + onData + "member " + onMgmt:              "",
+		"seed " + onData:                                   "",
+		"allowed 10.8.0.0/24, member " + onData:            "",
+		"bind mgmt, member " + onData:                      "",
+		"docker0 172.17.0.1, member 172.17.0.2 172.17.0.1": "",
+	} {
+		var s situation
+		s.read(host + text)
+		s.last.hostAddr = s.host[0]
+		if wanted, _ := netip.ParseAddr(want); s.facingMembers() != wanted {
+			t.Errorf("%s: got %v, want %q", text, s.facingMembers(), want)
+		}
+	}
+}

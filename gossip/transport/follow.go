@@ -32,6 +32,7 @@ type selection struct {
 	seeds, members []netip.AddrPort
 	seen           []hostAddr // the host's addresses when last was chosen; nil if it must be chosen again
 	seenAt         time.Time
+	facing         netip.Addr // see FacingMembers
 }
 
 // routesLast is how long interfaces and routes, which cost more to read than addresses, are assumed to be unchanged.
@@ -104,10 +105,19 @@ func (t *Transport) Follow() (netip.Addr, error) {
 	} else {
 		t.source.Store(nil)
 	}
+	s.facing = now.facingMembers()
 	if s.last, s.seen = next, nil; next.routable() && next.iface == next.home { // a stand-in may only lack a route
 		s.seen, s.seenAt = addrs, time.Now()
 	}
 	return next.addr, nil
+}
+
+// FacingMembers returns this host's address on the cluster's network, if Follow has kept one on another network, and
+// otherwise the zero Addr. That happens if the host got the better one only after it had joined.
+func (t *Transport) FacingMembers() netip.Addr {
+	t.selection.mu.Lock()
+	defer t.selection.mu.Unlock()
+	return t.selection.facing
 }
 
 // situation reads the routes. t.selection.mu is held.

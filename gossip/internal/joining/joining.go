@@ -34,6 +34,12 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Command: "heartbeat why $member"},
 	"member_unreachable": {Severity: component.Critical, Subject: "member",
 		Message: "member $member is running, and reports: $reason", Command: "heartbeat doctor", RunOn: "$member"},
+	"address_behind_nat": {Severity: component.Warning, PerNode: true,
+		Message: "the advertised address of $nodes, $address, is not reachable from $peer, beyond a NAT; " +
+			"set network.advertise to $better there and restart the agent"},
+	"address_on_other_network": {Severity: component.Warning, PerNode: true,
+		Message: "the advertised address of $nodes, $address, is not on the members' network; " +
+			"set network.advertise to $better there, or to $address if that is intended, and restart the agent"},
 	"members_full": {Severity: component.Warning, Subject: "limit",
 		Message: "the member list is full on $nodes, so $member was not admitted; raise members.max ($limit) on all nodes",
 		Command: "heartbeat members"},
@@ -45,6 +51,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 // Detector is what the component needs beyond component.Host.
 type Detector interface {
 	AddressProblem() string
+	AddressAdvice() (better netip.Addr, peer netip.AddrPort)
 	AnnounceMerge(wire.Merged)
 	LastMerge() (notice wire.Merged, reason string, at time.Time)
 	LastRefused() (name string, at time.Time)
@@ -187,6 +194,12 @@ func (w *Watcher) problems() []component.Problem {
 		if _, admitted := view.Member(name); !admitted {
 			add("members_full", map[string]string{"member": name, "limit": strconv.Itoa(w.cfg.MaxMembers)})
 		}
+	}
+	own := view.Self().Addr.Addr().String()
+	if better, peer := w.detector.AddressAdvice(); peer.IsValid() {
+		add("address_behind_nat", map[string]string{"address": own, "better": better.String(), "peer": peer.String()})
+	} else if better.IsValid() {
+		add("address_on_other_network", map[string]string{"address": own, "better": better.String()})
 	}
 	if w.cfg.Renaming != "" {
 		add("rename_unfinished", map[string]string{"setting": w.cfg.Renaming})

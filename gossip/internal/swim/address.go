@@ -179,6 +179,7 @@ func (d *Detector) Move(to netip.AddrPort) error {
 	d.own.next.Store(&to)
 	_ = d.list.UpdateNode(time.Nanosecond) // stops in changeEntry
 	d.own.told.Store(&to)
+	d.reach.behindNAT.Store(nil)
 	d.table.Moved(d.cfg.Name, to)
 	id := d.hooks.Identify(&memberlist.Node{Meta: d.cfg.Delegate.NodeMeta(memberlist.MetaMaxSize)})
 	d.inbox.Put(membership.Updated{Name: d.cfg.Name, Addr: to, Tags: id.Tags, Life: id.Life})
@@ -208,6 +209,7 @@ const (
 // watchAddress follows the host's address, and tests whether the other members can reach it.
 func (d *Detector) watchAddress() {
 	var looked time.Time
+	incarnation := d.table.Incarnation(d.cfg.Name)
 	tick := time.NewTicker(addressEvery) // in step with the gossip of every profile, so that the process wakes once for both
 	defer tick.Stop()
 	for {
@@ -218,6 +220,11 @@ func (d *Detector) watchAddress() {
 			due = true
 		case <-d.ctx.Done():
 			return
+		}
+		// Members that cannot reach this node accuse it, while the pings of its neighbors keep arriving.
+		if now := d.table.Incarnation(d.cfg.Name); now != incarnation {
+			incarnation = now
+			d.doubtNAT()
 		}
 		recent := time.Since(looked) < reachedAddressEvery && time.Since(d.started) > bootTime
 		if due = due || d.own.problem.Load() != nil; !due && recent && d.contact.Reached(addressEvery) {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/outbox"
@@ -101,6 +102,7 @@ func New(cfg Config) (*Detector, error) {
 func (d *Detector) Start(hooks Hooks) error {
 	d.hooks = hooks
 	d.buildParts()
+	d.reach.nat = wait.NewWorker(d.Go, d.watchNAT, nil)
 	if err := d.startMemberlist(); err != nil {
 		d.cancel()
 		return err

@@ -104,7 +104,11 @@ func (d *Detector) Joining() bool { return d.joining.Load() > 0 }
 // Exchange exchanges state with the node at addr. The view has the result when it returns.
 func (d *Detector) Exchange(addr netip.AddrPort) error {
 	defer d.Drain()
-	return d.exchange(addr)
+	err := d.exchange(addr)
+	if err == nil && !d.table.Has(addr) { // a seed that leads to a member through NAT
+		d.Met(addr)
+	}
+	return err
 }
 
 func (d *Detector) exchange(addr netip.AddrPort) error {

@@ -7,9 +7,11 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
@@ -29,6 +31,9 @@ const (
 // reachability is the state of those tests.
 type reachability struct {
 	doubt chan struct{} // holds a token when a test is due
+
+	nat       *wait.Worker // runs watchNAT
+	behindNAT atomic.Pointer[translation]
 
 	testing sync.Mutex // held during a test
 	failure error      // guarded by testing; of the last test that had a result
@@ -125,6 +130,7 @@ func (d *Detector) TestAddress() {
 	switch {
 	case reached:
 		r.failure, r.closed = d.inboundProblem(helpers, r.failure), false
+		d.doubtNAT()
 	case !known && len(others) == 0:
 		r.failure, r.closed = nil, false
 	case known:
