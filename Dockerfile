@@ -16,7 +16,9 @@ FROM scratch
 COPY --from=directories --chown=65532:65532 /empty /data
 COPY --from=directories --chown=65532:65532 /empty /keys
 USER 65532:65532
-ENV HEARTBEAT_DATA_DIR=/data PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
+# A recreated container has a new host name, and must stay the node whose state is in its volume.
+ENV HEARTBEAT_DATA_DIR=/data HEARTBEAT_NODE_KEEP_NAME=true
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
 EXPOSE 7946/tcp 7946/udp 7980/tcp
 HEALTHCHECK --interval=5s --timeout=3s --start-period=5s --retries=3 CMD ["/heartbeat", "health", "--ready"]
 ENTRYPOINT ["/heartbeat"]

@@ -57,6 +57,10 @@ func (n *Node) HandOverLeads(ctx context.Context) (unreleased []string) {
 // After an error the node cannot vote; the error says what to do.
 func (n *Node) OpenVoter(file string) error { return n.election().Open(election.File(file)) }
 
+// VoteSetAside returns the name of another node whose voter OpenVoter has found and not used. It is empty if there is
+// none, or if that vote is not missed: its node is alive, or is no longer a voter.
+func (n *Node) VoteSetAside() string { return n.election().SetAside() }
+
 func (n *Node) election() *election.Manager { return n.Component(election.Name).(*election.Manager) }
 
 // BootstrapVoters creates the Raft group for leader election and waits until it is ready. Call it once per cluster,

@@ -42,6 +42,12 @@ node:
   # see it as the tag heartbeat.ephemeral=true.
   #ephemeral: false
 
+  # Unless node.name is set, use the name that is saved in data_dir instead of
+  # the host's name. A recreated container then keeps its vote and its state, so
+  # the container image turns this on. Leave it off where data_dir is copied, as
+  # in a machine image: all copies would claim one name.
+  #keep_name: false
+
   # Keep tags that were set through the API across restarts. If false, every
   # start begins with node.tags alone. Use false for tags such as role=primary,
   # which must not outlive a crash.
@@ -471,8 +477,9 @@ dns:
   # Allowed: 1s to 1h.
   #ttl: 1s
 
-  # Networks that may query the DNS server; others are refused. Responses reveal
-  # the names, addresses and ports that "heartbeat services" shows.
+  # Networks that may query the DNS server; others are refused, whatever
+  # dns.address is. Responses reveal the names, addresses and ports that
+  # "heartbeat services" shows.
   # Allowed: networks such as 10.0.0.0/8 and fd00::/8.
   #allowed: 127.0.0.0/8,::1/128
 

@@ -60,7 +60,8 @@ type StatusProblem struct {
 	// Nodes are the members that have or report the problem.
 	Nodes   []string `json:"nodes"`
 	Message string   `json:"message"`
-	// Command is the shell command to run next, on the member RunOn if that is set.
+	// Command is the shell command to run next, on the member RunOn if that is set. It is empty if the remedy is a
+	// setting, which Message names.
 	Command string `json:"command"`
 	RunOn   string `json:"run_on,omitempty"`
 }

@@ -33,7 +33,9 @@ type ProblemType struct {
 	// Causes are codes that replace this one in a survey if they have the same subject.
 	Causes  []string
 	Message string
-	Command string // what to run next; the argument "command" replaces it if status.plainCommand allows
+	// Command is what to run next. The argument "command" replaces it if status.plainCommand allows. It is empty if the
+	// remedy is a setting, which Message names.
+	Command string
 	RunOn   string // where to run the command; empty: anywhere
 }
 

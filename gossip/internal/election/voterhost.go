@@ -21,6 +21,7 @@ type bench struct {
 	retryAt time.Duration
 	spareTo time.Duration // until then, a lease of this node postpones the retry
 	lost    bool          // the Raft state is lost: this voter must not vote again, but a new one may replace it
+	foreign string        // the owner of a voter that is on disk and not used; see checkOwner
 	posted  *lead.Voters  // the configuration in the node's gossiped state
 
 	saver   saver
@@ -37,7 +38,7 @@ func (b *bench) taken() bool { return b.voter != nil || b.trouble != nil }
 
 // open reads the voter from disk. If there is none and anew is set, it creates one.
 func (b *bench) open(now time.Duration, anew bool) error {
-	b.rests = false
+	b.rests, b.foreign = false, ""
 	saved, err := b.disk.Open()
 	if err != nil {
 		return b.fail(now, err)
@@ -50,6 +51,9 @@ func (b *bench) open(now time.Duration, anew bool) error {
 	}
 	if saved == nil || others != nil {
 		if !anew { // the file was removed, or copied from another host
+			if others != nil {
+				b.foreign = b.voter.Owner()
+			}
 			b.close()
 			b.trouble = nil
 			return others
@@ -73,6 +77,18 @@ func (b *bench) checkOwner() error {
 	}
 	return fmt.Errorf("%s belongs to the voter %s, so this host was renamed or its disk was copied; to make %s a voter in place of %s, run: %s; %s",
 		b.disk, owner, self, owner, votersCommand(b.voter.Standing().Members, owner, self), withoutMajority)
+}
+
+// SetAside returns the owner of a voter that checkOwner has rejected, while the voters may miss it.
+func (k *Manager) SetAside() string {
+	k.mu.Lock()
+	owner, voters := k.bench.foreign, k.voters.Current
+	replaced := voters != nil && !slices.ContainsFunc(voters.Members, func(m lead.Member) bool { return m.Name == owner })
+	k.mu.Unlock()
+	if owner == "" || replaced || slices.Contains(k.node.Up(), owner) {
+		return ""
+	}
+	return owner
 }
 
 // votersCommand returns the command that makes these members the voters, with other in place of old.
@@ -104,7 +120,7 @@ func (b *bench) close() {
 // forget stops the voter and deletes its state.
 func (b *bench) forget() {
 	b.close()
-	b.rests, b.trouble, b.lost = false, nil, false
+	b.rests, b.trouble, b.lost, b.foreign = false, nil, false, ""
 	if err := b.disk.Remove(); err != nil {
 		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot remove the former voter's Raft state; remove the file by hand")
 	}

@@ -55,6 +55,10 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "$file could not be restored on $nodes, which lost its $lost; " +
 			"create them again if needed, then $acknowledge",
 		Command: component.ReadLog, RunOn: "$node"},
+	"vote_set_aside": {Severity: component.Warning, Subject: "voter", PerNode: true,
+		Message: "the data_dir of $nodes has the vote of $voter; if this is the same node under a new host name, set " +
+			"$setting and restart the agent, which restores its state from before the change; if it is a copy, " +
+			"remove the file voter and restart the agent"},
 	"rotation_unfinished": {Severity: component.Advice, PerNode: true,
 		Message: "an old or unused gossip key is still accepted on $nodes; unless a key rotation is running, finish it",
 		Command: "heartbeat keys rotate", RunOn: "$node"},

@@ -234,7 +234,8 @@ func FuzzMessage(f *testing.F) {
 		var s Survey
 		s.merge("n1", progress{reports: map[string]*message{"n2": &m}})
 		for _, f := range s.Findings {
-			if f.Message == "" || f.Command == "" || f.Severity.Rank() < 0 {
+			advised := f.Command != "" || strings.Contains(f.Message, "restart the agent")
+			if f.Message == "" || !advised || f.Severity.Rank() < 0 {
 				t.Errorf("incomplete finding: %+v", f)
 			}
 		}

@@ -152,6 +152,7 @@ func (a *agent) start(ctx context.Context) error {
 	s := a.settings
 	cfg := s.Gossip
 	cfg.Logger, cfg.IPv4Only = a.log, s.Origin("network.bind") != "default"
+	cfg.Name = nodeName(s)
 	var err error
 	if cfg.Keyring, err = loadKeyring(s); err != nil {
 		return err

@@ -39,6 +39,10 @@ type identity struct {
 	Beside []netip.Addr `json:"beside,omitempty"`
 	// Names are the current names and then former ones, which files that have not changed since still have.
 	Names []storeHeader `json:"names"`
+	// Displaced are the Names of earlier runs whose state was set aside, oldest first.
+	Displaced [][]storeHeader `json:"displaced,omitempty"`
+	// Voter is the name that node.keep_name returns to, while status advises that: its vote was set aside.
+	Voter string `json:"voter,omitempty"`
 }
 
 // lineage decides which saved state belongs to this agent, and keeps the identity file.
@@ -49,6 +53,7 @@ type lineage struct {
 	last      identity                  // zero if no file was found, as after an earlier release
 	sameDir   bool                      // nothing shows that the directory is a copy
 	sameHost  bool                      // it is the same directory, at the same address
+	returned  bool                      // the agent has one of the names in last.Displaced again
 	automatic bool                      // no setting names the address
 
 	mu  sync.Mutex
@@ -79,12 +84,41 @@ func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config, seeds []s
 		node.KeepAddress(l.last.Addr.Addr())
 	}
 	l.sameHost = l.last.Place != "" && l.sameDir && l.last.Addr == node.Self().Addr
-	if len(l.last.Names) > 0 && l.continues(l.last.Names[0]) {
-		for _, former := range l.last.Names {
-			l.adopt(former)
+	l.succeed()
+	return l
+}
+
+// succeed decides which earlier run this one continues: the last one, a displaced one of the same name, or none.
+func (l *lineage) succeed() {
+	runs, continued := slices.Clone(l.last.Displaced), -1
+	for i, names := range runs {
+		if slices.Contains(names, l.self) {
+			continued, l.returned = i, true
 		}
 	}
-	return l
+	if len(l.last.Names) > 0 {
+		if !l.returned && l.continues(l.last.Names[0]) {
+			continued = len(runs)
+		}
+		runs = append(runs, l.last.Names)
+	}
+	if continued >= 0 {
+		for _, former := range runs[continued] {
+			l.adopt(former)
+		}
+		runs = slices.Delete(runs, continued, continued+1)
+	}
+	l.now.Displaced = runs[max(0, len(runs)-maxFormerNames):]
+}
+
+// displace records that the state of that node was set aside, which an earlier release may have done.
+func (l *lineage) displace(node string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	was := storeHeader{Node: node, Cluster: l.self.Cluster}
+	if node != "" && !slices.Contains(slices.Concat(l.now.Names, slices.Concat(l.now.Displaced...)), was) {
+		l.now.Displaced = append(l.now.Displaced, []storeHeader{was})
+	}
 }
 
 // strayed reports whether a saved IPv6 address only stood in for a late IPv4 lease, as IPv4 seeds show. After a power
@@ -142,8 +176,9 @@ func (l *lineage) owns(node, cluster string) bool {
 	return true
 }
 
-func (l *lineage) save(view *membership.View) bool {
+func (l *lineage) save(view *membership.View, voter string) bool {
 	l.mu.Lock()
+	l.now.Voter = voter
 	addr := view.Self().Addr
 	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr
 	l.now.Addr, l.now.Member = addr, wasMember || view.Count(membership.Alive) > 1

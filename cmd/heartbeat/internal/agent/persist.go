@@ -62,7 +62,9 @@ func (a *agent) recall(cfg gossip.Config) {
 		file.replace = gossip.WriteFileAtomic
 	}
 	names := loadLineage(file, a.node, cfg, a.settings.Seeds)
-	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node.View()) })
+	remedy := newNameRemedy(a.node, a.settings)
+	a.node.ReportProblems(remedy.problems)
+	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node.View(), remedy.voter()) })
 	file.lineage = names
 	a.history = newHistory(file, cluster)
 	a.history.load()
@@ -106,6 +108,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	if a.dir != nil {
 		if err := a.node.OpenVoter(a.dir.file("voter")); err != nil {
 			a.log.Error().Err(err).Msg("this node cannot vote in leader elections")
+			names.displace(a.node.VoteSetAside())
 		}
 	}
 	a.savers.events = a.openEvents(file)

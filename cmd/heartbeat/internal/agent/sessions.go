@@ -23,7 +23,7 @@ func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader
 		a.node.AcceptSessionsOf(func(cluster string) bool {
 			return file.belongsTo(owner, storeHeader{Node: owner.Node, Cluster: cluster})
 		})
-		if err := a.node.OpenSessionStore(path); err != nil {
+		if err := db.reclaim(func() error { return a.node.OpenSessionStore(path) }); err != nil {
 			db.setAside(path, err)
 			if err := a.node.OpenSessionStore(path); err != nil {
 				a.log.Error().Err(err).Msg("sessions and pending releases will not survive a restart of this agent")

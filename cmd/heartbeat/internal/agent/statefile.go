@@ -71,22 +71,20 @@ func (f *stateFile) load(decode func([]byte) error) {
 	defer f.noteLoss()
 	path := f.dir.file(f.name)
 	f.prune("."+f.name+".[0-9]*", 0) // temporary files of writes that a crash interrupted
-	data, err := readBounded(path, f.maxBytes()+1)
-	if errors.Is(err, fs.ErrNotExist) {
-		return
-	}
-	if err != nil && f.lost != "" {
-		f.setAside(path, err) // or the next save would replace it without a trace
-		return
-	}
-	if err != nil {
+	unreadable := false
+	err := f.reclaim(func() error {
+		data, err := readBounded(path, f.maxBytes()+1)
+		unreadable = err != nil
+		if err := cmp.Or(err, f.checkSize(data)); err != nil {
+			return err
+		}
+		return decode(data)
+	})
+	switch {
+	case err == nil, unreadable && errors.Is(err, fs.ErrNotExist):
+	case unreadable && f.lost == "":
 		f.log.Warn().Err(err).Msgf("cannot read %s: %s", f.ofLastRun, f.without)
-		return
-	}
-	if err = f.checkSize(data); err == nil {
-		err = decode(data)
-	}
-	if err != nil {
+	default: // even if it is only unreadable, or the next save would replace it without a trace
 		f.setAside(path, err)
 	}
 }

@@ -68,7 +68,9 @@ func statusText(term *terminal, s *httpapi.Status) string {
 				where = " on " + clean(p.RunOn)
 			}
 			writeProblem(&b, term, clean(p.Severity), clean(p.Message))
-			fmt.Fprintf(&b, "%*snext%s: %s\n", severityWidth, "", where, clean(p.Command)) // unwrapped, for pasting
+			if p.Command != "" {
+				fmt.Fprintf(&b, "%*snext%s: %s\n", severityWidth, "", where, clean(p.Command)) // unwrapped, for pasting
+			}
 		} else if i+1 == len(s.Problems) || s.Problems[i+1].Code != p.Code {
 			more := fmt.Sprintf("%d more like this; --format json lists all", shown[p.Code]-shownPerCode)
 			writeProblem(&b, term, clean(p.Severity), more)

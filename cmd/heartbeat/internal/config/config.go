@@ -25,6 +25,8 @@ import (
 type Settings struct {
 	// Gossip configures the node. Its Logger and its Keyring are not set here.
 	Gossip gossip.Config
+	// KeepName prefers the node name that is saved in DataDir to the host's name.
+	KeepName bool
 	// SaveTags keeps tags that were set through the API across restarts.
 	SaveTags bool
 	// Seeds are the addresses to join through: as gossip.ParseSeed reads them.

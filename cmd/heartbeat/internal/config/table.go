@@ -32,6 +32,11 @@ var table = bySection(slices.Concat(
 	}},
 	ofNode(),
 	[]Setting{
+		{Key: "node.keep_name", Kind: "bool", Default: "false",
+			Field: func(s *Settings) any { return &s.KeepName },
+			Text: `Unless node.name is set, use the name that is saved in data_dir instead of the host's name. A
+				recreated container then keeps its vote and its state, so the container image turns this on. Leave it
+				off where data_dir is copied, as in a machine image: all copies would claim one name.`},
 		{Key: "node.save_tags", Kind: "bool", Default: "true",
 			Field: func(s *Settings) any { return &s.SaveTags },
 			Text: `Keep tags that were set through the API across restarts. If false, every start begins with
@@ -104,8 +109,8 @@ var table = bySection(slices.Concat(
 				servers for that much longer.`},
 		{Key: "dns.allowed", Kind: "networks", Bounds: "networks such as 10.0.0.0/8 and fd00::/8", Default: "127.0.0.0/8,::1/128",
 			Field: func(s *Settings) any { return (*setting.Networks)(&s.DNS.Allowed) },
-			Text: `Networks that may query the DNS server; others are refused. Responses reveal the names, addresses
-				and ports that "heartbeat services" shows.`},
+			Text: `Networks that may query the DNS server; others are refused, whatever dns.address is. Responses
+				reveal the names, addresses and ports that "heartbeat services" shows.`},
 		{Key: "dns.prefer_tag", Kind: "string", Bounds: "a tag key",
 			Field: func(s *Settings) any { return &s.DNS.PreferTag },
 			Text: `Tag for zone preference, such as "zone"; empty disables it. DNS responses prefer instances that
