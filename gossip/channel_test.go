@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"heartbeat/gossip/internal/sessions/session"
 	"heartbeat/gossip/internal/status"
+	"heartbeat/gossip/wire"
 	"heartbeat/simulator/fabric"
 )
 
@@ -23,6 +25,7 @@ type filtered struct {
 	nodes     []*Node
 	dir       string
 	configure func(*Config)
+	overhead  atomic.Int32 // the channel's own messages
 }
 
 type filter = func(from, to int, proto fabric.Proto) fabric.Link
@@ -30,7 +33,13 @@ type filter = func(from, to int, proto fabric.Proto) fabric.Link
 func inFilteredCluster(t *testing.T, name string, size int, configure func(*Config), test func(*testing.T, *filtered)) {
 	dir := t.TempDir()
 	runVirtual(t, name, func(t *testing.T) {
-		c := &filtered{t: t, network: fabric.New(fabric.Config{Seed: 1}), dir: dir, configure: configure}
+		c := &filtered{t: t, dir: dir, configure: configure}
+		c.network = fabric.New(fabric.Config{Seed: 1, Tap: func(_, _ int, _ fabric.Proto, sent []byte) {
+			msg, _ := wire.Decode(sent[min(1, len(sent)):]) // behind the type of a user message
+			if l, ok := msg.(*wire.Letter); ok && (l.About == wire.AboutChannel || l.About == wire.AboutRelay) {
+				c.overhead.Add(1)
+			}
+		}})
 		c.filter(func(int, int, fabric.Proto) fabric.Link { return fabric.Link{} })
 		for range size {
 			c.add()
@@ -237,6 +246,21 @@ func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
 			c.spreads(0, strings.Repeat("x", 800), 30*time.Second)
 		})
 	}
+}
+
+func TestChannelAddsNothingToAnIdleCluster(t *testing.T) {
+	inFilteredCluster(t, "4 nodes", 4, nil, func(t *testing.T, c *filtered) {
+		c.bootstrap()
+		c.lead(3, "db", 10*time.Second)
+		c.replicatesSessions(0)
+		time.Sleep(time.Minute)
+		c.overhead.Store(0)
+		before := c.network.Stats().DialAttempts
+		time.Sleep(3 * time.Minute)
+		if sent, dials := c.overhead.Load(), c.network.Stats().DialAttempts-before; sent > 0 || dials > 30 { // for state exchanges
+			t.Errorf("the channel sent %d messages of its own, and there were %d dials", sent, dials)
+		}
+	})
 }
 
 func TestDeadVoterIsNotDialed(t *testing.T) {

@@ -182,6 +182,24 @@ func TestSilentMemberIsDialedAtDoublingIntervals(t *testing.T) {
 	}
 }
 
+// Each side's next message comes long after the other's notice.
+func TestOneAlarmDoesNotEcho(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newPair(t)
+		a.readsTCP, b.readsTCP = true, true
+		a.Overdue(a.member(1))
+		for range 10 {
+			a.send(1, nil)
+			time.Sleep(10 * time.Second)
+			b.send(0, nil)
+			time.Sleep(10 * time.Second)
+		}
+		if dials := a.counts.dials + b.counts.dials; dials > 2 {
+			t.Errorf("%d dials, want those of one message and its notice", dials)
+		}
+	})
+}
+
 func TestConnectionsAndQueueAreBounded(t *testing.T) {
 	for members, want := range map[int]int{2: maxBusy, 500: maxWorkers} {
 		synctest.Test(t, func(t *testing.T) {

@@ -44,14 +44,17 @@ type path struct {
 	used        time.Time
 	incarnation uint32
 
-	asked  time.Time // the oldest request since the member's last message
-	missed time.Time // the last lost probe since the last answered ping
-	urged  time.Time // the last overdue answer since then
-	cut    bool      // UDP counts as not working
+	asked time.Time // the oldest request since the member's last message
 
-	testing        bool
-	passed, failed time.Time // the last test with that result; failed is zero unless cut
-	notified       time.Time
+	// The latest signs of each kind, since the last answered ping.
+	missed  time.Time // a lost probe
+	urged   time.Time // any overdue answer
+	alarmed time.Time // one that does not wait for the test
+	failed  time.Time // a failed test
+
+	testing  bool
+	passed   time.Time // the last test with that result
+	notified time.Time
 
 	lanes [sizes]lane
 	wide  int       // packets of this size arrive
@@ -107,8 +110,12 @@ func (p *path) udpWorks() {
 	if !p.failed.IsZero() { // the fault that has ended may have stopped TCP too
 		p.redial()
 	}
-	p.cut, p.missed, p.urged, p.failed = false, time.Time{}, time.Time{}, time.Time{}
+	p.missed, p.urged, p.alarmed, p.failed = time.Time{}, time.Time{}, time.Time{}, time.Time{}
+	p.lanes[small].works = false // the next fault may be of another kind
 }
+
+// cut reports whether UDP counts as not working. An alarm expires, or two members could keep notifying each other.
+func (c *Channel) cut(p *path) bool { return !p.failed.IsZero() || c.within(p.alarmed, retestAfter) }
 
 // route has the paths of one message, beside UDP.
 type route struct {
@@ -140,7 +147,7 @@ func (c *Channel) needsTCP(to membership.Member) (tcp bool) {
 
 // detours spares a failed member, which Raft keeps sending to, unless somebody is waiting for its answer.
 func (c *Channel) detours(p *path, to membership.Member) bool {
-	return p.cut && (to.State != membership.Failed || c.within(p.urged, searchFor))
+	return c.cut(p) && (to.State != membership.Failed || c.within(p.urged, searchFor))
 }
 
 // ExpectAnswer precedes a request. It reports whether an earlier one is unanswered, or UDP is in doubt anyway.
@@ -154,8 +161,9 @@ func (c *Channel) ExpectAnswer(from membership.Member) (overdue bool) {
 			p.asked = time.Now()
 		case time.Since(p.asked) > c.cfg.ProbeTimeout/2 && !c.within(p.passed, trustFor):
 			p.urged, overdue = time.Now(), true
+			p.lanes[small].works = false // if TCP is in use, it has not brought an answer either
 		}
-		overdue = overdue || p.cut
+		overdue = overdue || c.cut(p)
 	})
 	return overdue
 }
@@ -170,12 +178,12 @@ func (c *Channel) heard(from string) {
 
 // Overdue makes the next messages to the member take every path, until a ping shows that UDP works.
 func (c *Channel) Overdue(m membership.Member) {
-	c.edit(m, func(p *path) { p.cut, p.urged, p.wide = true, time.Now(), 0 })
+	c.edit(m, func(p *path) { p.alarmed, p.urged, p.wide = time.Now(), time.Now(), 0 })
 }
 
 // peerDetours handles the member's notice, which needs no notice in return.
 func (c *Channel) peerDetours(m membership.Member) {
-	c.edit(m, func(p *path) { p.cut, p.urged, p.notified = true, time.Now(), time.Now() })
+	c.edit(m, func(p *path) { p.alarmed, p.urged, p.notified = time.Now(), time.Now(), time.Now() })
 }
 
 // Probed takes the outcome of a routine ping. It does not block.
@@ -224,7 +232,7 @@ func (c *Channel) Unreached() (members []membership.Member) {
 func (c *Channel) testIfDue(m membership.Member) {
 	var due *path
 	c.edit(m, func(p *path) {
-		doubted := p.cut || !p.missed.IsZero() || !p.urged.IsZero()
+		doubted := !p.failed.IsZero() || !p.missed.IsZero() || !p.urged.IsZero()
 		if doubted && !p.testing && !c.within(p.failed, retestAfter) && m.State != membership.Failed {
 			p.testing, due = true, p
 		}
@@ -241,7 +249,7 @@ func (c *Channel) testIfDue(m membership.Member) {
 			due.udpWorks()
 			due.passed = time.Now()
 		} else {
-			due.cut, due.failed = true, time.Now()
+			due.failed = time.Now()
 		}
 	})
 }
