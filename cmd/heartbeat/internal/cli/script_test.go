@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 )
 
 func TestMain(m *testing.M) {
@@ -35,6 +36,12 @@ func TestMain(m *testing.M) {
 //	advertised VARIABLE COMMAND... wait for `info` and keep the gossip address
 //	show FILE COMMAND...           keep stdout and stderr, without what varies
 func TestScripts(t *testing.T) { runScripts(t, "script") }
+
+// TestLongScripts runs many simulations through the command line. Package simulator tests their results.
+func TestLongScripts(t *testing.T) {
+	testtier.System(t)
+	runScripts(t, "script-long")
+}
 
 // runScripts plays a directory below testdata.
 func runScripts(t *testing.T, dir string) {

@@ -215,6 +215,7 @@ var seed = flag.Uint64("cron.seed", 1, "the seed of the random expressions")
 
 // Every transition from 1973, when the last offset became whole minutes, to 2045. Go computes those after 2037 by rule.
 func TestNextAgreesWithMinuteByMinuteReference(t *testing.T) {
+	testtier.System(t)
 	r := rand.New(rand.NewPCG(*seed, 0))
 	zones, windows, total := allZones(t), 0, 0
 	for _, zone := range zones {
@@ -229,7 +230,7 @@ func TestNextAgreesWithMinuteByMinuteReference(t *testing.T) {
 		}
 		for _, center := range centers {
 			_, before := center.Add(-time.Second).Zone()
-			if before%60 != 0 || testing.Short() && r.IntN(8) > 0 {
+			if before%60 != 0 {
 				continue
 			}
 			m := randomModel(r, center.UTC().Add(time.Duration(before+60*(r.IntN(180)-90))*time.Second))

@@ -28,6 +28,7 @@ func (a *agent) linksSay(code int, pattern string, flags ...string) func() error
 }
 
 func TestPausesAndCrashesAreNotLinkProblems(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3)
 	n1, n3 := agents[0], agents[2]

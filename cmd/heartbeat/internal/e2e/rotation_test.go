@@ -139,6 +139,7 @@ func TestRotationWaitsForAStoppedMember(t *testing.T) {
 }
 
 func TestRotationDoesNotCutOffARunningMember(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := encryptedCluster(t, 2, "PROFILE=local")
 	n1, n2 := agents[0], agents[1]
@@ -257,6 +258,7 @@ func TestSeedFileIsReadAgain(t *testing.T) {
 }
 
 func TestRestartedClusterMissesAHost(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := encryptedCluster(t, 4, "PROFILE=local", "PROBE_INTERVAL=200ms", "PROBE_TIMEOUT=100ms")
 	n1, n2, n3, n4 := agents[0], agents[1], agents[2], agents[3]
@@ -301,6 +303,7 @@ func (a *agent) wipe() {
 
 // n3 is out of reach, and the node that rotates has lost its disk.
 func TestRotationOnANewNodeMissesNoHost(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := encryptedCluster(t, 3, "PROFILE=local")
 	n1, n2, n3 := agents[0], agents[1], agents[2]
@@ -359,6 +362,7 @@ func TestRotationStopsBesideAnOldAgent(t *testing.T) {
 
 // A node that left gracefully and has no other seed is alone after a restart, while its cluster may be running.
 func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := encryptedCluster(t, 3)
 	n1 := agents[0]

@@ -209,6 +209,7 @@ func await(t *testing.T, agents []*agent, service string, serving bool) (took ti
 // An agent that is killed, or stopped, and started again moves no traffic, whether it
 // keeps anything or not.
 func TestRestartMovesNoTraffic(t *testing.T) {
+	testtier.System(t)
 	ln := accepting(t) // at the agents' own address, where others ask when nobody vouches for it
 	dir := t.TempDir()
 	text := fmt.Sprintf("name: web\nport: %d\nchecks: [{tcp: %q, every: 1s}]\n", ln.Addr().(*net.TCPAddr).Port, ln.Addr())

@@ -125,6 +125,7 @@ func (c *sessionCluster) commit(a *agent) {
 }
 
 func TestPendingReleasesSurviveRestarts(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	c := newSessionCluster(t, 3)
 	n1 := c.agents[0]

@@ -58,6 +58,7 @@ func runAsPrinted(t *testing.T, command string) string {
 }
 
 func TestTuneOnAHealthyCluster(t *testing.T) {
+	testtier.System(t)
 	agents := startCluster(t, 3, "VERDICT_SILENCE=4s")
 	if r, status := agents[0].tune(); status != 1 || len(r.Advice) > 0 || !strings.HasPrefix(r.Summary, "Too little data") {
 		t.Errorf("exit code %d: %+v", status, r)

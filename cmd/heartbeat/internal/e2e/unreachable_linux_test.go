@@ -9,6 +9,7 @@ import (
 )
 
 func TestUnreachableIsShownAndTakenBack(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3, "VERDICT_STALL=10m")
 	n1, n3 := agents[0], agents[2]
