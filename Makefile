@@ -170,7 +170,7 @@ test-e2e: build ## end-to-end system tests: containers, packages, upgrades, thir
 .PHONY: test-replay
 test-replay: build ## only the system tests of exact replay, which depends on the Go release
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -vet=off ./simulator ./simulator/internal/seedtest \
-		-run '^(TestExactReplay|TestAFailureReplays|TestTheAgentHasTheStockRuntime)$$' $(TESTFLAGS)
+		-run '^(TestExactReplay|TestEqualSettingsReplayEqually|TestAFailureReplays|TestTheAgentHasTheStockRuntime)$$' $(TESTFLAGS)
 
 .PHONY: e2e
 e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"

@@ -20,6 +20,9 @@ var builtinSeeds = flag.String("builtin-seeds", "", "the seeds with which every 
 // that percentile would be the maximum, and one update that gossip leaves to anti-entropy would fail the test.
 var percentileSeeds = map[string]string{"unwell": "1-13"}
 
+// demonstration is the built-in scenario that expects nothing. simulate_screen.txtar checks what it shows.
+const demonstration = "false-positive"
+
 // TestBuiltinScenariosHold runs every built-in scenario as it is. What they
 // expect was measured over many more seeds: see docs/reference/scenario.md.
 func TestBuiltinScenariosHold(t *testing.T) {
@@ -30,7 +33,7 @@ func TestBuiltinScenariosHold(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if e.Scenario.Name != b.Name || len(e.Scenario.Expect) == 0 || b.Teaches == "" {
+			if e.Scenario.Name != b.Name || (len(e.Scenario.Expect) == 0) != (b.Name == demonstration) || b.Teaches == "" {
 				t.Errorf("the name is %q, with %d expectations; it teaches %q", e.Scenario.Name, len(e.Scenario.Expect), b.Teaches)
 			}
 			holds(t, e)
@@ -70,7 +73,7 @@ var badArms = map[string]string{
 	"crash":              "probe.interval=1m",
 	"flapping-link":      hasty,
 	"flapping-node":      "memberlist",
-	"frozen-minority":    "swim",
+	"frozen-minority":    hasty,
 	"halves":             "memberlist",
 	"hard-of-hearing":    "verdict.probation=0s",
 	"host-freeze":        "probe.interval=400ms,probe.timeout=200ms,verdict.silence=1s",
@@ -101,6 +104,9 @@ var badArms = map[string]string{
 func TestBuiltinScenariosFailWithBadSettings(t *testing.T) {
 	testtier.System(t)
 	for _, b := range scenario.Builtins() {
+		if b.Name == demonstration {
+			continue
+		}
 		t.Run(b.Name, func(t *testing.T) {
 			arm, err := ParseArm(badArms[b.Name])
 			if err != nil {

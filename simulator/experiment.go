@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/virtual"
 )
@@ -18,6 +19,8 @@ type Experiment struct {
 	source string
 	set    []string
 	extra  extra
+	// timing is derived here, because reading the settings during a run would draw from its seed.
+	timing oracle.Timing
 }
 
 // options are what this program knows about scenarios.
@@ -73,6 +76,8 @@ func (e *Experiment) override(set []string) error {
 	if err != nil {
 		return err
 	}
+	e.timing = oracle.LifeguardTiming(e.Scenario.Cluster.Nodes, cfg.ProbeInterval, cfg.AwarenessMax, cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult)
+	e.timing.Grace = cfg.SessionGrace
 	cfg.Name = scenario.NodeName(0)
 	if err := cfg.Validate(); err != nil {
 		return fmt.Errorf("%s: invalid node settings:\n%w", e.name, err)

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"heartbeat/membership"
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/trace"
 )
@@ -118,7 +118,10 @@ func occurrencesOf(sc *scenario.Scenario) (all occurrences) {
 		case st.For == 0:
 			length = time.Hour
 		case st.Flap != nil:
-			length -= max(0, (length-1)%(st.Flap.Down+st.Flap.Up)+1-st.Flap.Down)
+			for from := st.At; from < st.At+length; from += st.Flap.Down + st.Flap.Up {
+				all = append(all, &occurrence{st, i, from, min(from+st.Flap.Down, st.At+length)})
+			}
+			continue
 		}
 		for k := range max(1, st.Times) {
 			from := st.At + time.Duration(k)*st.Every
@@ -137,6 +140,18 @@ func (all occurrences) down(node int, from, to time.Duration) *occurrence {
 		}
 	}
 	return nil
+}
+
+// excused reports whether the observer of a crash has been stopped, paused or cut off since. No drawn fault cuts a
+// node off together with one that crashes. A partition of two nodes is a minority unless three others are down.
+func (all occurrences) excused(observer, subject int, now time.Duration) bool {
+	crash := all.down(subject, now, now)
+	if crash == nil || crash.Leave != nil {
+		return false
+	}
+	return slices.ContainsFunc(all, func(o *occurrence) bool {
+		return o.victim(observer) && o.Stall == nil && o.from <= now && crash.from < o.to
+	})
 }
 
 var noFault = &occurrence{step: oracle.NoFault, to: time.Hour}
@@ -166,7 +181,7 @@ func (all occurrences) cause(e traced, suspected time.Duration) *occurrence {
 	return noFault
 }
 
-// recompute returns the sides of each step, except for Listed, Inherited and Interrupted.
+// recompute returns the sides of each step, except for Listed, Spared, Inherited and Interrupted.
 func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 	all, sides := occurrencesOf(sc), map[[2]int]*oracle.Side{}
 	for step := oracle.NoFault; step < len(sc.Timeline); step++ {
@@ -174,7 +189,7 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 			sides[[2]int{step, side}] = &oracle.Side{}
 		}
 	}
-	times := map[*oracle.Delays][]time.Duration{}
+	times, counted := map[*oracle.Delays][]time.Duration{}, map[string]bool{}
 	for pair := range drawnNodes * drawnNodes {
 		observer, subject := pair/drawnNodes, pair%drawnNodes
 		var state, lost traced // the last change, and the one that removed the subject
@@ -184,6 +199,25 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 			stopped := all.down(subject, lost.at, now)
 			return lostTo != nil && all.down(observer, lost.at, now) == nil && (stopped == nil || stopped.from <= lost.at)
 		}
+		// spells has the current ones, by the kind of line that began them.
+		type spell struct {
+			since time.Duration
+			in    *oracle.Spells
+		}
+		spells := map[string]spell{}
+		end := func(kind string, now time.Duration, last bool) {
+			s, open := spells[kind]
+			if !open {
+				return
+			}
+			if stop := all.down(observer, s.since, now); stop != nil {
+				now = stop.from
+			} else if last {
+				s.in.Open++
+			}
+			times[&s.in.Delays] = append(times[&s.in.Delays], now-s.since)
+			delete(spells, kind)
+		}
 		seen := map[string]bool{}
 		for _, e := range events {
 			if e.observer != observer || e.subject != subject || all.down(observer, e.at, e.at) != nil {
@@ -191,6 +225,14 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 			}
 			if all.down(observer, state.at, e.at) != nil {
 				state = traced{}
+			}
+			for kind, s := range spells {
+				if all.down(observer, s.since, e.at) != nil {
+					end(kind, e.at, false)
+				}
+			}
+			if _, changes := changeKinds[e.Kind]; changes && e.Kind != "suspected" || e.Kind == trace.KindReachable {
+				end(trace.KindUnreachable, e.at, false)
 			}
 			before, suspected := state.Kind, e.at
 			if before == "suspected" {
@@ -205,6 +247,7 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 					times[&lostIn.Back] = append(times[&lostIn.Back], max(0, e.at-lostTo.to))
 				}
 				lostTo = nil
+				end("failed", e.at, false)
 			case "failed", "left", trace.KindUnreachable:
 				if before == "failed" && e.Kind != "left" {
 					continue
@@ -223,16 +266,37 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				if which == 2 && !runs {
 					continue
 				}
-				if key := fmt.Sprint(o.step, o.from, e.Kind); !seen[key] {
-					seen[key] = true
-					d := map[string]*oracle.Delays{"failed": &s.Failed, "left": &s.Left, trace.KindUnreachable: &s.Unreachable}[e.Kind]
-					times[d] = append(times[d], e.at-o.from)
-				}
 				if e.Kind != trace.KindUnreachable {
 					lost, lostTo, lostIn = e, o, s
 				}
+				key := fmt.Sprint(o.step, o.from, e.Kind)
+				first := !seen[key]
+				seen[key] = true
+				if all.excused(observer, subject, e.at) {
+					continue
+				}
+				if first {
+					d := map[string]*oracle.Delays{"failed": &s.Failed, "left": &s.Left, trace.KindUnreachable: &s.Unreachable}[e.Kind]
+					times[d] = append(times[d], e.at-o.from)
+				}
+				if e.Kind == "left" {
+					continue
+				}
+				in, lengths := &s.FailedIn, &s.FailedFor
+				if e.Kind == trace.KindUnreachable {
+					in, lengths = &s.UnreachableIn, &s.UnreachableFor
+				}
+				if key += fmt.Sprint(which); first && !counted[key] {
+					counted[key] = true
+					*in++
+				}
+				if _, open := spells[e.Kind]; !open {
+					spells[e.Kind] = spell{e.at, lengths}
+				}
 			}
 		}
+		end("failed", sc.End(), true)
+		end(trace.KindUnreachable, sc.End(), true)
 		if waiting(sc.End()) && all.down(subject, sc.End(), sc.End()) == nil {
 			lostIn.Stuck++
 		}
@@ -271,8 +335,9 @@ func withoutLateFault(t *testing.T, e *Experiment, seed uint64, events []traced)
 		case e.at >= lateFault:
 		case changes:
 			check(judge.Observe(oracle.Observation{At: e.at, Observer: e.observer, Subject: e.subject, Kind: kind}))
-		case e.Kind == trace.KindUnreachable:
-			check(judge.Reach(oracle.Reachability{At: e.at, Observer: e.observer, Subject: e.subject, Unreachable: true}))
+		case e.Kind == trace.KindUnreachable, e.Kind == trace.KindReachable:
+			unreachable := e.Kind == trace.KindUnreachable
+			check(judge.Reach(oracle.Reachability{At: e.at, Observer: e.observer, Subject: e.subject, Unreachable: unreachable}))
 		}
 	}
 	run, err := judge.Finish()
@@ -298,7 +363,8 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 			for _, f := range res.Runs[0].Faults {
 				for i, got := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders} {
 					want := *sides[[2]int{f.Step, i}]
-					verdicts, running, got.Listed = verdicts+got.Verdicts, running+want.Running, 0
+					verdicts, running = verdicts+got.Verdicts, running+want.Running
+					got.Listed, got.Spared = 0, 0         // see TestTableAgreesWithTheExpectation
 					got.Inherited, got.Interrupted = 0, 0 // see TestFaultLinesOfRecoveries
 					if got != want {
 						t.Errorf("step %d, side %d:\n got %+v\nwant %+v", f.Step, i, got, want)
@@ -306,16 +372,7 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 				}
 			}
 			for _, line := range res.Faults {
-				said := strings.Join(line.Result, "; ")
-				for _, m := range statedVerdicts.FindAllStringSubmatch(said, -1) {
-					n, _ := strconv.Atoi(m[1])
-					running -= n
-				}
-				for _, step := range line.Steps {
-					if d := sides[[2]int{step, 0}].Failed; d.Count > 0 && !strings.Contains(said, "failed after "+span(d.Median)) {
-						t.Errorf("%s: %q lacks the time %v", line.Fault, said, d.Median)
-					}
-				}
+				running -= checkRows(t, e.Scenario, line, sides)
 			}
 			if all := res.Runs[0].Verdicts.Sum(); verdicts != all || running != 0 {
 				t.Errorf("the lines have %d of %d verdicts, and omit %d on running nodes: %v", verdicts, all, running, res.Faults)
@@ -324,14 +381,95 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 			if run.Convergence.Settled.Never() {
 				return
 			}
-			if before := faultLines(shorter, []oracle.RunResult{run}); !reflect.DeepEqual(before[:3], res.Faults[:3]) {
-				t.Errorf("a later fault changed settled lines:\nfrom %v\n  to %v", before, res.Faults)
+			before, err := faultLines(shorter, []oracle.RunResult{run})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, line := range before[:3] {
+				if !reflect.DeepEqual(line.Result, res.Faults[i].Result) {
+					t.Errorf("a later fault changed a settled line:\nfrom %q\n  to %q", line.Result, res.Faults[i].Result)
+				}
 			}
 		})
 	}
 }
 
-var statedVerdicts = regexp.MustCompile(`(?:\(|, )(\d+) (?:verdict|false positive)`)
+// checkRows compares the cells of a line with the recomputed sides, and returns its verdicts on running nodes.
+func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map[[2]int]*oracle.Side) (running int) {
+	step, occurrences := append(slices.Clone(line.Steps), oracle.NoFault)[0], 0
+	for _, o := range append(occurrencesOf(sc), noFault) {
+		if o.step == step {
+			occurrences++
+		}
+	}
+	if line.Occurrences != occurrences {
+		t.Errorf("%s: %d occurrences, want %d", line.Fault, line.Occurrences, occurrences)
+	}
+	cell := func(d oracle.Delays, open int) result.Times {
+		if open > 0 {
+			d.Max = never
+		}
+		if 2*open > d.Count {
+			d.Median = never
+		}
+		return result.Times{Count: min(d.Count, 1), Median: d.Median, Max: d.Max}
+	}
+	after := func(d oracle.Delays) result.Times {
+		if step == oracle.NoFault {
+			return result.Times{}
+		}
+		return cell(d, 0)
+	}
+	var want, got []result.Row
+	for side := range 3 {
+		s := sides[[2]int{step, side}]
+		want = append(want, result.Row{
+			Unreachable: result.State{In: s.UnreachableIn, After: after(s.Unreachable), For: cell(s.UnreachableFor.Delays, s.UnreachableFor.Open)},
+			Failed:      result.State{In: s.FailedIn, After: after(s.Failed), For: cell(s.FailedFor.Delays, s.FailedFor.Open)},
+			Left:        after(s.Left), Back: after(oracle.Delays{Count: s.Back.Count, Median: s.Back.Max, Max: s.Back.Max}),
+			Running: s.Running, FalsePositives: s.False,
+		})
+		if s.Stuck > 0 && step != oracle.NoFault {
+			want[side].Back = result.Times{Count: 1, Median: never, Max: never}
+		}
+	}
+	for _, row := range line.Rows {
+		row.ViewOf, row.FailedBy, running = "", 0, running+row.Running
+		got = append(got, row)
+	}
+	empty := func(r result.Row) bool { return r == result.Row{} }
+	if got, want = slices.DeleteFunc(got, empty), slices.DeleteFunc(want, empty); !slices.Equal(got, want) {
+		t.Errorf("%s:\n got %+v\nwant %+v", line.Fault, got, want)
+	}
+	return running
+}
+
+// A death on the smaller side of a split is seen only by the node beside it. One that nobody can see is not measured.
+func TestTableAgreesWithTheExpectation(t *testing.T) {
+	for group, observers := range map[string]int{"n1..n2": 1, "n1": 0} {
+		e, err := Parse("a.yaml", []byte(`version: 1
+name: a
+cluster: {nodes: 5}
+network: {latency: 1ms}
+duration: 90s
+timeline: [{at: 1s, for: 89s, partition: {groups: [`+group+`]}}, {at: 40s, kill: {node: n1, machine: true}}]
+expect: [{detected: {max: 45s}}]`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		res, err := Run(t.Context(), e, Options{T: t})
+		if err != nil {
+			t.Fatal(err)
+		}
+		line, crash, measured := res.Faults[1], res.Runs[0].Crashes[0], observers > 0
+		if len(crash.Times) != observers || res.Checks[0].Holds != measured || line.Unobserved == measured {
+			t.Fatalf("%s cut off: %+v, %+v and %q", group, line, crash, res.Checks[0].Text)
+		}
+		if measured && (line.Rows[0].Failed.After.Max != crash.Full || line.Rows[0].FailedBy != 1) {
+			t.Errorf("the table has %+v, and the expectation %s", line.Rows[0], crash.Full)
+		}
+	}
+}
 
 func TestFaultLinesOfRecoveries(t *testing.T) {
 	saw := func(second time.Duration, kind membership.ChangeKind) oracle.Observation {
@@ -341,13 +479,15 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 	for _, tt := range []struct {
 		timeline     string
 		failed, back time.Duration // in seconds; the run ends at 60
-		want         string
+		view         string
+		by           float64
+		backAfter    oracle.Number
 		running      int
 	}{
-		{pause, 7, 10, "back no later than the repair", 1},
-		{pause + ", {at: 20s, kill: n1}", 7, 99, "not back between the repair and its next stop", 1},
-		{restart, 10, 12, "from old records (1 verdict), for up to 2 s", 0},
-		{restart, 10, 99, "not all back by the end", 1},
+		{pause, 7, 10, "n1", 1.0 / 3, 0, 1},
+		{pause + ", {at: 20s, kill: n1}", 7, 99, "n1", 1.0 / 3, never, 1},
+		{restart, 10, 12, "old records", 0, 2, 0},
+		{restart, 10, 99, "others", 0, never, 1},
 	} {
 		check := func(err error) {
 			if err != nil {
@@ -364,16 +504,18 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		check(judge.Observe(saw(tt.back, membership.ChangeJoined)))
 		run, err := judge.Finish()
 		check(err)
-		line := faultLines(e.Scenario, []oracle.RunResult{run})[0]
-		if !strings.Contains(strings.Join(line.Result, "; "), tt.want) || line.Running != tt.running {
-			t.Errorf("got %+v, want %q and %d verdicts on running nodes", line, tt.want, tt.running)
+		lines, err := faultLines(e.Scenario, []oracle.RunResult{run})
+		check(err)
+		row := lines[0].Rows[0]
+		if row.ViewOf != tt.view || row.FailedBy != tt.by || row.Back.Max != tt.backAfter || lines[0].Running != tt.running {
+			t.Errorf("got %+v, want %+v", lines[0], tt)
 		}
 	}
 }
 
 func TestMedianOfRuns(t *testing.T) {
 	for want, runs := range map[oracle.Number][]oracle.Number{5: {5}, 6: {7, 5}, 7: {9, 5, 7}} {
-		if got := (&timeSum{typical: runs, views: len(runs)}).median(); got != want {
+		if got := (&timeSum{medians: runs}).times().Median; got != want {
 			t.Errorf("the median of %v is %v, want %v", runs, got, want)
 		}
 	}

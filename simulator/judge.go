@@ -10,7 +10,6 @@ import (
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/virtual"
 )
 
 // recorder hands what an engine reports to the oracle and to the trace.
@@ -30,13 +29,7 @@ var _ engine.Recorder = (*recorder)(nil)
 
 // judge follows a run of the plan.
 func (e *Experiment) judge(plan *scenario.Plan) (*oracle.Judge, error) {
-	cfg, err := virtual.NodeConfig(e.Scenario)
-	if err != nil {
-		return nil, err
-	}
-	timing := oracle.LifeguardTiming(len(plan.Nodes), cfg.ProbeInterval, cfg.AwarenessMax, cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult)
-	timing.Grace = cfg.SessionGrace
-	return oracle.New(plan, timing)
+	return oracle.New(plan, e.timing)
 }
 
 // note keeps the first error: a history that the oracle refuses makes the
@@ -135,9 +128,7 @@ func (r *recorder) Linked(at time.Duration, observer int, peer string, fields ma
 
 // Reached implements engine.SignalRecorder.
 func (r *recorder) Reached(at time.Duration, observer int, subject string, unreachable bool) {
-	if unreachable {
-		r.trace.unreachable(at, observer, subject)
-	}
+	r.trace.reached(at, observer, subject, unreachable)
 	if i, known := r.index[subject]; known {
 		r.note(r.judge.Reach(oracle.Reachability{At: at, Observer: observer, Subject: i, Unreachable: unreachable}))
 	}

@@ -11,6 +11,7 @@ import (
 	"heartbeat/simulator"
 	"heartbeat/simulator/internal/replay"
 	"heartbeat/simulator/internal/search"
+	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
 )
@@ -73,6 +74,37 @@ func TestExactReplay(t *testing.T) {
 	check("crowded", "{version: 1, name: crowded, cluster: {nodes: 60, join: {converged: true}}, duration: 15s, "+
 		"timeline: [{at: 1s, for: 10s, partition: {shape: halves}}]}")
 	check("upstream", sources["halves"], "detector=upstream", "encryption=true")
+}
+
+func TestEqualSettingsReplayEqually(t *testing.T) {
+	testtier.System(t)
+	opts := simulator.Options{Replayer: filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)}
+	run := func(set ...string) *result.Result {
+		e, err := simulator.Load("three-faults", append(set, "seeds=11"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		res, err := simulator.Run(t.Context(), e, opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return res
+	}
+	plain := run()
+	var all []string
+	for key, value := range plain.Settings {
+		if value != "" && key != "profile" {
+			all = append(all, key+"="+value)
+		}
+	}
+	for _, set := range [][]string{all, {"probe.interval=1000ms"}, {"nodes=5", "loss=0", "zones.left.loss=0", "timeline[0].for=25s"}} {
+		if got, want := run(set...).Runs[0].TraceHash, plain.Runs[0].TraceHash; got != want {
+			t.Errorf("with %q the hash is %s instead of %s", set, got, want)
+		}
+	}
+	if run("detector=upstream").Runs[0].TraceHash != run("detector=upstream", "probe.indirect=3").Runs[0].TraceHash {
+		t.Error("a default value changes a run of upstream memberlist")
+	}
 }
 
 func TestTheAgentHasTheStockRuntime(t *testing.T) {

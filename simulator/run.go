@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,7 +101,6 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 	}
 	res.Partial = len(res.Runs) < seeds.Len()
 	res.Summary = oracle.Summarize(res.Runs)
-	res.Faults = faultLines(e.Scenario, res.Runs)
 	res.Checks = oracle.Evaluate(e.Scenario.Expect, res.Runs)
 	for i, expected := range e.Scenario.Expect {
 		if scenario.IsLibrary(e.Scenario.Cluster.Detector) && expected.NeedsHeartbeat() {
@@ -114,7 +114,16 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return res, err
+	return res, cmp.Or(err, addOverview(e.Scenario, res))
+}
+
+// addOverview adds the table of faults and the timeline to a result that has its checks.
+func addOverview(sc *scenario.Scenario, res *result.Result) (err error) {
+	if res.Faults, err = faultLines(sc, res.Runs); err != nil {
+		return err
+	}
+	res.Timeline, err = timeline(sc, res)
+	return err
 }
 
 // describe fills in what is known before the first run.

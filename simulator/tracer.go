@@ -100,10 +100,15 @@ func (t *tracer) accused(at time.Duration, observer int, subject string, incarna
 	}
 }
 
-func (t *tracer) unreachable(at time.Duration, observer int, subject string) {
-	if t != nil {
-		t.add(at, trace.Line{Kind: trace.KindUnreachable, Observer: scenario.NodeName(observer), Subject: subject})
+func (t *tracer) reached(at time.Duration, observer int, subject string, unreachable bool) {
+	if t == nil {
+		return
 	}
+	l := trace.Line{Kind: trace.KindReachable, Observer: scenario.NodeName(observer), Subject: subject}
+	if unreachable {
+		l.Kind = trace.KindUnreachable
+	}
+	t.add(at, l)
 }
 
 func (t *tracer) held(at time.Duration, node int, lead string, holds bool) {

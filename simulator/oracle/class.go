@@ -63,6 +63,7 @@ type node struct {
 	held       mark // runs, and a pause or a stall holds it
 	hostFrozen mark // a pause holds its whole host
 	cut        mark // runs, and has a path to fewer than half of the running nodes
+	idle       mark // stopped or paused
 	away       mark // could not be expected to notice anything: stopped, paused or cut off
 
 	leaving   bool          // it was stopped with a goodbye, which takes a while

@@ -10,7 +10,8 @@ import (
 
 // Crash is one kill, and how it was noticed. It lasts until the node starts again or the run ends. Each node
 // that could be expected to notice, because it ran, was not paused and was not cut off from the kill until it
-// noticed (or until the end of the crash), counts once: in Times, Already or Undetected.
+// noticed (or until the end of the crash), counts once: in Times, Already or Undetected. So does a node that was cut off
+// together with the victim.
 type Crash struct {
 	Node string `json:"node"`
 	// Machine is true if the host died, and not only the process.
@@ -67,8 +68,30 @@ type openCrash struct {
 	at      time.Duration
 	place   int    // in the result
 	decided []bool // observers that had their verdict
+	beside  []bool // observers that were cut off before the kill, but had a path to the victim
 	times   []time.Duration
 	early   []Number // see Crash.Unreachable
+}
+
+// beside returns openCrash.beside for a node that is being killed.
+func (j *Judge) beside(victim int) []bool {
+	beside := make([]bool, len(j.nodes))
+	for i := range beside {
+		beside[i] = j.nodes[i].cut.on && j.net.now().path(i, victim)
+	}
+	return beside
+}
+
+// excused reports whether the subject has crashed, and the observer cannot be expected to notice in time.
+func (j *Judge) excused(observer, subject int) bool {
+	c, o := j.crashes[subject], &j.nodes[observer]
+	switch {
+	case c == nil:
+		return false
+	case c.beside[observer]:
+		return o.idle.since(c.at)
+	}
+	return o.away.since(c.at)
 }
 
 // noticed notes a verdict about a node that has crashed.
@@ -78,7 +101,7 @@ func (j *Judge) noticed(observer, subject int) {
 		return
 	}
 	c.decided[observer] = true
-	if !j.nodes[observer].away.since(c.at) {
+	if !j.excused(observer, subject) {
 		c.times = append(c.times, j.now-c.at)
 		c.early = append(c.early, j.unreachableAfter(c.at, observer, subject))
 	}
@@ -98,7 +121,6 @@ func (j *Judge) endCrash(at time.Duration, subject int) {
 	if c == nil {
 		return
 	}
-	j.crashes[subject] = nil
 	slices.Sort(c.times)
 	out := Crash{
 		Node: scenario.NodeName(subject), Machine: j.result.Crashes[c.place].Machine,
@@ -109,7 +131,7 @@ func (j *Judge) endCrash(at time.Duration, subject int) {
 	}
 	for o := range j.nodes {
 		switch {
-		case o == subject || c.decided[o] || j.nodes[o].away.since(c.at):
+		case o == subject || c.decided[o] || j.excused(o, subject):
 		case j.views.get(o, subject).listed():
 			out.Undetected++
 			c.early = append(c.early, j.unreachableAfter(c.at, o, subject))
@@ -128,5 +150,5 @@ func (j *Judge) endCrash(at time.Duration, subject int) {
 	if !out.Full.Never() {
 		out.Spread = seconds(c.times[len(c.times)-1] - c.times[0])
 	}
-	j.result.Crashes[c.place] = out
+	j.result.Crashes[c.place], j.crashes[subject] = out, nil
 }

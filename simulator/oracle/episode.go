@@ -14,7 +14,7 @@ const NoFault = -1
 // forever is the repair time of a node that stays down.
 const forever = time.Duration(math.MaxInt64)
 
-// episode is one occurrence of a fault: a lasting fault with all its flaps, or the time that one node is down.
+// episode is one occurrence of a fault: the time that a lasting fault is on, or the time that one node is down.
 type episode struct {
 	step       int
 	at, repair time.Duration
@@ -24,6 +24,8 @@ type episode struct {
 	busy time.Duration
 	// seen has the pairs that count already: each gives one time, however often its view flaps.
 	seen map[sighting]bool
+	// had says, by side and signal, whether any view gave a time.
+	had [3][4]bool
 }
 
 // episodesOf returns the episodes of a plan, in the order in which they begin.
@@ -38,9 +40,7 @@ func episodesOf(plan *scenario.Plan) (all []*episode) {
 		var ended *episode
 		switch a.Verb {
 		case scenario.On:
-			if lasting[a.Fault] == nil {
-				lasting[a.Fault] = begin(a, a.Fault.Victims())
-			}
+			lasting[a.Fault] = begin(a, a.Fault.Victims())
 		case scenario.Kill, scenario.Leave:
 			down[a.Node] = begin(a, []int{a.Node})
 		case scenario.Off:

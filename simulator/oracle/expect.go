@@ -31,16 +31,41 @@ type Outcome struct {
 	Advice *Advice `json:"advice,omitempty"`
 }
 
-// Advice is the result of running failing seeds again with other settings.
+// Advice is the result of trying other settings: first on failing seeds, and then on fresh ones.
 type Advice struct {
-	// Seeds are the seeds that were run again.
+	// Seeds are the failing seeds that were run again.
 	Seeds []uint64 `json:"seeds"`
-	// Tried lists the overrides that did not help, as key=value.
+	// Tried lists the overrides that were not shown to help, as key=value.
 	Tried []string `json:"tried,omitempty"`
-	// Helps is an override with which the expectation holds on those seeds, and no other expectation starts to fail.
+	// Helps is an override with which significantly fewer runs miss the expectation, and no other expectation starts to
+	// fail.
 	Helps string `json:"helps,omitempty"`
+	// Test is the evidence for Helps.
+	Test *AdviceTest `json:"test,omitempty"`
 	// Untried lists the overrides that were left out because the runs would have taken too long.
 	Untried []string `json:"untried,omitempty"`
+	// Compare is an override that a longer comparison may show to help.
+	Compare string `json:"compare,omitempty"`
+}
+
+// AdviceTest compares the scenario with and without an override, on seeds that the result does not have.
+type AdviceTest struct {
+	Seeds string `json:"seeds"`
+	Runs  int    `json:"runs"`
+	// Before and After count the runs that miss the expectation, without and with the override.
+	Before int `json:"before"`
+	After  int `json:"after"`
+	// P is the one-sided p-value of the sign test.
+	P float64 `json:"p"`
+	// Costs lists what the override makes worse, among detection times, false positives and packets.
+	Costs []Cost `json:"costs,omitempty"`
+}
+
+// Cost is one metric of a comparison, without and with an override.
+type Cost struct {
+	Name   string `json:"name"`
+	Before Number `json:"before"`
+	After  Number `json:"after"`
 }
 
 // Evaluate holds the results of all runs of a scenario against its expectations, in their order. Counts and loads

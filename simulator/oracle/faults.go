@@ -13,6 +13,8 @@ import (
 type FaultResult struct {
 	// Step is the index in the timeline, or -1 for what no fault accounts for.
 	Step int `json:"step"`
+	// Occurrences counts how often the fault began. Each cut of a flapping fault counts, and each node that stops.
+	Occurrences int `json:"occurrences,omitempty"`
 	// Lasted is the shortest time from the fault to its repair, or to the end of the run.
 	Lasted Number `json:"lasted_s"`
 	// Repaired is true if every occurrence was repaired before the run ended.
@@ -47,6 +49,14 @@ type Side struct {
 	Unreachable Delays `json:"unreachable,omitzero"`
 	Failed      Delays `json:"failed,omitzero"`
 	Left        Delays `json:"left,omitzero"`
+	// UnreachableIn and FailedIn count the occurrences in which any view had that state.
+	UnreachableIn int `json:"unreachable_in,omitempty"`
+	FailedIn      int `json:"failed_in,omitempty"`
+	// UnreachableFor and FailedFor are the times for which a view kept that state.
+	UnreachableFor Spells `json:"unreachable_for,omitzero"`
+	FailedFor      Spells `json:"failed_for,omitzero"`
+	// Spared counts the views of Listed whose occurrence is among FailedIn.
+	Spared int `json:"spared,omitempty"`
 	// Listed counts the views that listed the subject throughout.
 	Listed int `json:"listed,omitempty"`
 	// Back are the times from the repair until a view listed the subject again, or 0 if it did so earlier.
@@ -62,6 +72,13 @@ type Delays struct {
 	Count  int    `json:"count"`
 	Median Number `json:"median_s"`
 	Max    Number `json:"max_s"`
+}
+
+// Spells sums up the lengths of periods.
+type Spells struct {
+	Delays Delays `json:"lengths"`
+	// Open counts those that lasted until the end of the run.
+	Open int `json:"open,omitempty"`
 }
 
 // Gap is the longest of some periods.
@@ -102,17 +119,21 @@ type ledger struct {
 	accounts   map[int]*account  // by step
 	absent     map[view]*episode // why an observer does not list a subject
 	listed     map[*episode]bits // at the repair, by observer*n + subject, or by observer if a node was down
+	// A spell ends when the view changes or its observer stops.
+	unreachable, failed *spells
 }
 
 type account struct {
 	FaultResult
-	times [3][4][]time.Duration // by side and signal
+	times  [3][4][]time.Duration // by side and signal
+	spells [3][2]spellTally      // by side, for sawUnreachable and sawFailed
 }
 
 func newLedger(plan *scenario.Plan, timing Timing) *ledger {
 	l := &ledger{
 		round: timing.Round, end: plan.End, episodes: episodesOf(plan), background: &episode{step: NoFault, repair: forever},
 		accounts: map[int]*account{}, absent: map[view]*episode{}, listed: map[*episode]bits{},
+		unreachable: newSpells(plan, newHeat(len(plan.Nodes), plan.End)), failed: newSpells(plan, nil),
 	}
 	for _, e := range append([]*episode{l.background}, l.episodes...) {
 		e.seen = map[sighting]bool{}
@@ -120,6 +141,7 @@ func newLedger(plan *scenario.Plan, timing Timing) *ledger {
 			l.accounts[e.step] = &account{FaultResult: FaultResult{Step: e.step, Lasted: never, Repaired: true}}
 		}
 		a, until := l.accounts[e.step], min(e.repair, plan.End)
+		a.Occurrences++
 		a.Lasted, a.Repaired = min(a.Lasted, seconds(until-e.at)), a.Repaired && until < plan.End
 		if until < plan.End {
 			a.Watched = seconds(plan.End - until)
@@ -139,21 +161,34 @@ func (j *Judge) book(s signal, observer, subject int) *Side {
 	if side == bystanders && !j.truth.Running(subject) {
 		return a.sides()[side] // old news for a new process
 	}
-	if key := (sighting{int32(observer), int32(subject), s}); !e.seen[key] {
-		e.seen[key] = true
+	if s != sawUnreachable {
+		l.absent[view{observer, subject}] = e
+	}
+	key := sighting{int32(observer), int32(subject), s}
+	first := !e.seen[key]
+	e.seen[key] = true
+	if j.excused(observer, subject) {
+		return a.sides()[side] // as for the expectation detected
+	}
+	if first {
 		a.times[side][s] = append(a.times[side][s], j.now-e.at)
+		e.had[side][s] = true
 		if side != bystanders {
 			e.busy = max(e.busy, j.now)
 		}
 	}
-	if s != sawUnreachable {
-		l.absent[view{observer, subject}] = e
+	switch s {
+	case sawUnreachable:
+		l.unreachable.begin(j.now, view{observer, subject}, &a.spells[side][s])
+	case sawFailed:
+		l.failed.begin(j.now, view{observer, subject}, &a.spells[side][s])
 	}
 	return a.sides()[side]
 }
 
 // relisted records that an observer lists a subject.
 func (l *ledger) relisted(now time.Duration, observer, subject int) {
+	l.failed.end(now, view{observer, subject})
 	e := l.absent[view{observer, subject}]
 	if e == nil {
 		return
@@ -173,6 +208,8 @@ func (l *ledger) stop(now time.Duration, node, nodes int) {
 		if e := l.absent[view{other, node}]; e != nil && e.repair < now {
 			l.accounts[e.step].sides()[e.side(other, node)].Interrupted++
 		}
+		l.unreachable.end(now, view{node, other})
+		l.failed.end(now, view{node, other})
 		delete(l.absent, view{node, other})
 		delete(l.absent, view{other, node})
 	}
@@ -205,7 +242,8 @@ func (j *Judge) closeEpisodes(at time.Duration) {
 		listed := newBits(size)
 		e.eachView(n, func(i, observer, subject int) {
 			present := observer != subject && (e.fault == nil || j.truth.Running(subject))
-			if present && !j.nodes[observer].stopped.since(e.at) && j.views.get(observer, subject).listed() {
+			watching := !j.nodes[observer].stopped.since(e.at) && !j.excused(observer, subject)
+			if present && watching && j.views.get(observer, subject).listed() {
 				listed.set(i)
 			}
 		})
@@ -226,6 +264,7 @@ func (l *ledger) countListed(e *episode, nodes int) {
 		}
 		if side := e.side(observer, subject); side != bystanders {
 			a.sides()[side].Listed++
+			a.sides()[side].Spared += one(e.had[side][sawFailed])
 			e.busy = max(e.busy, min(e.repair, l.end))
 		}
 	})
@@ -234,7 +273,14 @@ func (l *ledger) countListed(e *episode, nodes int) {
 // faultResults returns the accounts in the order of the steps.
 func (j *Judge) faultResults() (results []FaultResult) {
 	l := j.ledger
-	j.closeEpisodes(l.end)
+	l.unreachable.finish(l.end)
+	l.failed.finish(l.end)
+	for _, e := range append([]*episode{l.background}, l.episodes...) {
+		for i, s := range l.accounts[e.step].sides() {
+			s.UnreachableIn += one(e.had[i][sawUnreachable])
+			s.FailedIn += one(e.had[i][sawFailed])
+		}
+	}
 	for v, e := range l.absent {
 		if j.truth.Running(v.subject) {
 			l.accounts[e.step].sides()[e.side(v.observer, v.subject)].Stuck++
@@ -257,6 +303,7 @@ func (j *Judge) faultResults() (results []FaultResult) {
 		for i, s := range a.sides() {
 			t := a.times[i]
 			s.Unreachable, s.Failed = delays(t[sawUnreachable]), delays(t[sawFailed])
+			s.UnreachableFor, s.FailedFor = a.spells[i][sawUnreachable].result(), a.spells[i][sawFailed].result()
 			s.Left, s.Back = delays(t[sawLeft]), delays(t[sawBack])
 		}
 		slices.Sort(a.Overlaps)

@@ -19,6 +19,8 @@ type Heat struct {
 	Buckets int `json:"buckets"`
 	// Rows has one entry for each node that any observer considered failed at some time.
 	Rows []HeatRow `json:"rows"`
+	// Unreachable is the same for the observers that had a node as unreachable.
+	Unreachable []HeatRow `json:"unreachable,omitempty"`
 }
 
 // HeatRow is one node's line in the heatmap.

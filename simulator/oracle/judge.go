@@ -86,7 +86,7 @@ func New(plan *scenario.Plan, timing Timing) (*Judge, error) {
 		},
 	}
 	for i := range j.nodes {
-		j.nodes[i] = node{stopped: unmarked, held: unmarked, hostFrozen: unmarked, cut: unmarked, away: unmarked}
+		j.nodes[i] = node{stopped: unmarked, held: unmarked, hostFrozen: unmarked, cut: unmarked, idle: unmarked, away: unmarked}
 	}
 	for _, r := range j.routes {
 		r.ledger = j.ledger
@@ -146,7 +146,7 @@ func (j *Judge) apply(a scenario.Action) {
 		j.ledger.stop(a.At, a.Node, len(j.nodes))
 		j.ran += a.At // its end; the beginning is taken off at the start
 		if a.Verb == scenario.Kill {
-			j.crashes[a.Node] = &openCrash{at: a.At, place: len(j.result.Crashes), decided: make([]bool, len(j.nodes))}
+			j.crashes[a.Node] = &openCrash{at: a.At, place: len(j.result.Crashes), decided: make([]bool, len(j.nodes)), beside: j.beside(a.Node)}
 			j.result.Crashes = append(j.result.Crashes, Crash{Machine: a.Machine})
 		}
 		if a.Machine {
@@ -177,7 +177,8 @@ func (j *Judge) look(at time.Duration) {
 		n.held.update(at, running && !j.truth.Healthy(i))
 		n.hostFrozen.update(at, j.truth.MachineFrozen(i))
 		n.cut.update(at, isCut)
-		n.away.update(at, !running || isCut || j.truth.Frozen(i))
+		n.idle.update(at, !running || j.truth.Frozen(i))
+		n.away.update(at, n.idle.on || isCut)
 		if !n.away.on {
 			j.clients.well(i)
 		}
@@ -247,7 +248,7 @@ func (j *Judge) Observe(o Observation) error {
 		j.book(sawLeft, o.Observer, o.Subject)
 	}
 	if o.Kind != membership.ChangeSuspected {
-		delete(j.unreachable, j.pairOf(o.Observer, o.Subject))
+		j.reached(o.Observer, o.Subject)
 	}
 	wrong := j.views.wrong
 	if j.views.put(o.At, o.Observer, o.Subject, now) {
@@ -366,6 +367,7 @@ func (j *Judge) Finish() (RunResult, error) {
 		return RunResult{}, ErrFinished
 	}
 	j.advance(j.plan.End)
+	j.closeEpisodes(j.plan.End)
 	for i := range j.nodes {
 		j.endCrash(j.plan.End, i)
 		if j.truth.Running(i) {
@@ -396,6 +398,9 @@ func (j *Judge) Finish() (RunResult, error) {
 	r.Faults, r.NodeTime = j.faultResults(), seconds(j.ran)
 	r.Sessions = j.clients.result()
 	r.Heat, j.heat = j.heat.finish(), nil
+	if rows := j.ledger.unreachable.heat.finish().Rows; len(rows) > 0 {
+		r.Heat.Unreachable = rows
+	}
 	r.Bands = Bands(j.plan)
 	j.converge()
 	r.HeldFailed = j.views.heldFailed()

@@ -113,10 +113,6 @@ func (w *twin) cutOff(t *scenario.Truth, x int) bool {
 	return t.Running(x) && reached*2 < running
 }
 
-func (w *twin) away(t *scenario.Truth, x int) bool {
-	return !t.Running(x) || t.Frozen(x) || w.cutOff(t, x)
-}
-
 func held(t *scenario.Truth, x int) bool { return t.Running(x) && !t.Healthy(x) }
 
 func (w *twin) classify(o, s int, at, suspected time.Duration) (class, by string, late bool) {
@@ -333,8 +329,11 @@ func (w *twin) crashes(r *RunResult) {
 		c := Crash{Node: scenario.NodeName(node), At: seconds(from), Until: seconds(until), Times: []Number{}}
 		var times []time.Duration
 		for o := range w.plan.Nodes {
+			beside := w.everHolds(from-1, from-1, func(x *scenario.Truth) bool { return w.cutOff(x, o) && w.path(x, o, node) })
 			awayUntil := func(t time.Duration) bool {
-				return w.everHolds(from, t, func(x *scenario.Truth) bool { return w.away(x, o) })
+				return w.everHolds(from, t, func(x *scenario.Truth) bool {
+					return !x.Running(o) || x.Frozen(o) || !beside && w.cutOff(x, o)
+				})
 			}
 			v := slices.IndexFunc(verdicts, func(v verdict) bool {
 				return v.observer == o && v.subject == node && v.k > k && v.k < final

@@ -29,12 +29,18 @@ func (j *Judge) Reach(r Reachability) error {
 	}
 	switch {
 	case !r.Unreachable:
-		delete(j.unreachable, j.pairOf(r.Observer, r.Subject))
+		j.reached(r.Observer, r.Subject)
 	case r.At >= 0 && j.views.get(r.Observer, r.Subject) != believe(membership.Failed): // the two have separate event logs
 		j.book(sawUnreachable, r.Observer, r.Subject)
 		j.withdraw(r.Observer, r.Subject)
 	}
 	return nil
+}
+
+// reached ends the early signal.
+func (j *Judge) reached(observer, subject int) {
+	delete(j.unreachable, j.pairOf(observer, subject))
+	j.ledger.unreachable.end(j.now, view{observer, subject})
 }
 
 // pair is one process's relation to a member.

@@ -11,12 +11,16 @@ import (
 	"heartbeat/simulator/result"
 )
 
-// finding is one sentence of a conclusion. Kind is good, bad or empty.
-type finding struct {
-	Kind, Word, Text string
+// difference is one metric in which an arm differs from the first.
+type difference struct {
+	title, was, is string
+	// kind is good, bad or empty, and word says that in a table.
+	kind, word string
 	// lean is the sign of a change in verdicts or their speed, significant or not.
 	lean int
 }
+
+const wordDifferent = "different"
 
 // armName names an arm in a sentence.
 func armName(a *result.Arm) string {
@@ -28,45 +32,57 @@ func armName(a *result.Arm) string {
 
 // headline is a metric that decides whether an arm is better. Less is better for all of them.
 type headline struct {
-	row      string
-	sentence string // with the value as its argument
-	unit     string
+	row   string
+	title string
+	unit  string
 	// count is set for a share of runs. It names the row that counts the events.
 	count string
+	// minor marks the forerunners of false positives.
+	minor bool
 }
+
+const packetsTitle = "packets/s per node"
 
 var headlines = []headline{
-	{row: "runs_with_false_death", sentence: "%s had a false positive", count: "false_alarms"},
-	{row: "runs_with_undetected_crash", sentence: "%s missed a crash", count: "undetected"},
-	{row: "runs_not_settled", sentence: "%s ended with a wrong view", count: "runs_not_settled"},
-	{row: "false_alarms", sentence: "a run had %s false positives"},
-	{row: "brief_outage_verdicts", sentence: "a run had %s verdicts about brief outages"},
-	{row: "process_detection_p50", sentence: "a killed process failed after %s", unit: " s"},
-	{row: "host_detection_p50", sentence: "a dead host failed after %s", unit: " s"},
-	{row: "justified", sentence: "a run had %s verdicts on nodes that were cut off"},
-	{row: "recovery_max", sentence: "the slowest recovery after a repair took %s", unit: " s"},
-	{row: "needless_withdrawals", sentence: "a run had %s needless withdrawals"},
-	{row: "false_suspicions", sentence: "a run had %s suspicions of reachable nodes"},
-	{row: "packets_out", sentence: "a node sent %s packets per second"},
-	{row: "wire_bytes_out", sentence: "a node sent %s bytes per second"},
+	{row: "runs_with_false_death", title: "runs with a false positive", count: "false_alarms"},
+	{row: "runs_with_undetected_crash", title: "runs that missed a crash", count: "undetected"},
+	{row: "runs_not_settled", title: "runs with a wrong view at the end", count: "runs_not_settled"},
+	{row: "false_alarms", title: "false positives per run"},
+	{row: "brief_outage_verdicts", title: "brief-outage verdicts per run"},
+	{row: "process_detection_p50", title: "killed process failed after", unit: "s"},
+	{row: "host_detection_p50", title: "dead host failed after", unit: "s"},
+	{row: "justified", title: "justified verdicts per run"},
+	{row: "recovery_max", title: "back after a repair, slowest", unit: "s"},
+	{row: "needless_withdrawals", title: "needless withdrawals per run", minor: true},
+	{row: "false_suspicions", title: "false suspicions per run", minor: true},
+	{row: "packets_out", title: packetsTitle},
+	{row: "wire_bytes_out", title: "bytes/s per node"},
 }
 
-// negligible is the relative change below which even a significant difference is not worth a sentence.
+// negligible is the relative change below which even a significant difference is not worth a row.
 const negligible = 0.05
 
 // differences returns the headline metrics in which arm b differs from a. Differences in wrong results are listed even
 // if they may be chance.
-func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
+func differences(a, b *result.Arm, c *oracle.Comparison) (found []difference) {
 	rowOf := func(name string) oracle.Row {
 		row, _ := find(c.Rows, name, func(r *oracle.Row) string { return r.Name })
 		return row
 	}
+	alarms := rowOf("false_alarms")
+	fewer, more := alarms.Real && alarms.B < alarms.A, alarms.Real && alarms.B > alarms.A
 	for _, h := range headlines {
 		row := rowOf(h.row)
 		switch {
 		case math.Abs(float64(row.B-row.A)) <= negligible*float64(max(row.A, row.B)):
 			continue
 		case h.row == "false_suspicions" && fewNote(c) != "": // they come in bursts, whose size a few seeds cannot show
+			continue
+		case h.minor && (fewer || more) && fewer == (row.B < row.A): // false positives say it
+			continue
+		case h.row == "wire_bytes_out" && slices.ContainsFunc(found, func(d difference) bool {
+			return d.title == packetsTitle && (d.kind == "good") == (row.B < row.A)
+		}):
 			continue
 		case h.row == "false_alarms" && min(row.A, row.B) == 0: // the share of runs says it
 			continue
@@ -83,17 +99,17 @@ func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
 			events := rowOf(h.count)
 			row.Real = row.Real || events.Real && (events.B > events.A) == (row.B > row.A)
 		}
-		f := finding{Text: fmt.Sprintf("With %s, %s; with %s, %s.", armName(b), fmt.Sprintf(h.sentence, is), armName(a), was)}
+		f := difference{title: h.title, was: was, is: is}
 		switch {
 		case row.Real && h.row == "justified": // a lasting partition calls for verdicts, and a short one does not
-			f.Word = "Different:"
+			f.word = wordDifferent
 		case row.Real && row.B < row.A:
-			f.Kind, f.Word = "good", "Better:"
+			f.kind, f.word = "good", "better"
 		case row.Real:
-			f.Kind, f.Word = "bad", "Worse:"
+			f.kind, f.word = "bad", "worse"
 		case h.count != "", h.row == "brief_outage_verdicts",
 			h.row == "host_detection_p50" && max(row.A, row.B) > 1.25*min(row.A, row.B):
-			f.Word = "May be chance:"
+			f.word = "may be chance"
 		default:
 			continue
 		}
@@ -107,7 +123,7 @@ func differences(a, b *result.Arm, c *oracle.Comparison) (found []finding) {
 }
 
 // armDifferences returns how arm i+1 differs from the first, including the verdicts in the added faults.
-func armDifferences(c *result.Comparison, i int) []finding {
+func armDifferences(c *result.Comparison, i int) []difference {
 	a, b := c.Arms[0], c.Arms[i+1]
 	found := differences(&a, &b, &c.Against[i])
 	if i >= len(c.AgainstExtra) {
@@ -116,7 +132,7 @@ func armDifferences(c *result.Comparison, i int) []finding {
 	a.Result, b.Result = a.Extra, b.Extra
 	for _, f := range differences(&a, &b, &c.AgainstExtra[i]) {
 		if f.lean != 0 {
-			f.Text = strings.TrimSuffix(f.Text, ".") + " (added faults)."
+			f.title += " (+)"
 			found = append(found, f)
 		}
 	}
@@ -125,18 +141,7 @@ func armDifferences(c *result.Comparison, i int) []finding {
 
 // runCount writes a share of runs as a count.
 func runCount(share oracle.Number, runs int) string {
-	if n := int(math.Round(float64(share) * float64(runs))); n > 0 {
-		return fmt.Sprintf("%d of %s", n, many(runs, "run"))
-	}
-	return "no run"
-}
-
-// comparisonPoints returns the differences of all arms from the first.
-func comparisonPoints(c *result.Comparison) (points []finding) {
-	for i := range min(len(c.Against), len(c.Arms)-1) {
-		points = append(points, armDifferences(c, i)...)
-	}
-	return points
+	return fmt.Sprintf("%.0f/%d", float64(share)*float64(runs), runs)
 }
 
 // direction says how a row of a comparison has changed, and whether that is good or bad.
@@ -221,38 +226,6 @@ func labelList(labels []string) string {
 	return strings.Join(shown, ", ")
 }
 
-// sweepPoints says why the first failing point fails, and what goes wrong in the added faults.
-func sweepPoints(s *result.Sweep) (points []finding) {
-	if i := slices.IndexFunc(s.Points, func(p result.Arm) bool { return !p.Result.Holds() && !p.Result.Partial }); i >= 0 {
-		checks := s.Points[i].Result.Checks
-		if k := slices.IndexFunc(checks, func(c oracle.Outcome) bool { return !c.Holds }); k >= 0 {
-			text := fmt.Sprintf("%s misses \"%s\". %s", s.Points[i].Label, checks[k].Expected, checks[k].Text)
-			if allAborted(s.Points[i].Result) {
-				text = fmt.Sprintf("With %s, no run finished. %s", s.Points[i].Label, checks[k].Text)
-			}
-			points = append(points, finding{Kind: "bad", Word: "Fails:", Text: text})
-		}
-	}
-	for _, cost := range []struct{ metric, text string }{
-		{"undetected", "With %s, the added dead host is not always detected."},
-		{"false_alarms", "With %s, the added faults cause false positives."},
-	} {
-		var labels []string
-		for _, p := range s.Points {
-			if p.Extra == nil {
-				continue
-			}
-			if c, _ := countOf(&p.Extra.Summary, cost.metric); c.Total > 0 {
-				labels = append(labels, p.Label)
-			}
-		}
-		if len(labels) > 0 {
-			points = append(points, finding{Kind: "bad", Word: "Cost:", Text: fmt.Sprintf(cost.text, labelList(labels))})
-		}
-	}
-	return points
-}
-
 // flatness is the ratio between the largest and the smallest load up to which it is called flat.
 const flatness = 1.25
 
@@ -281,18 +254,4 @@ func loadBanner(c *result.LoadCurve) *banner {
 		b.Kind, b.Text = "warn", b.Text+" (interrupted)"
 	}
 	return b
-}
-
-// answer writes a conclusion.
-func (s *sheet) answer(b *banner, points []finding) {
-	s.line()
-	s.words(0, new(bannerStyle(b.Kind).Bold(true)), strings.ToUpper(b.Word)+": "+b.Text)
-	for _, p := range points {
-		if p.Kind == "" {
-			s.words(2, nil, p.Word+" "+p.Text)
-		} else {
-			s.words(2, new(bannerStyle(p.Kind)), p.Word+" "+p.Text)
-		}
-	}
-	s.line()
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"strings"
 	"testing"
 
 	"heartbeat/simulator/oracle"
@@ -19,17 +20,17 @@ func TestBetterAndWorseLookDifferent(t *testing.T) {
 	}
 	good, bad := arm("relays", 0), arm("direct", 10)
 	for _, tt := range []struct {
-		a, b        result.Arm
-		kind, point string
+		a, b          result.Arm
+		kind, figures string
 	}{
-		{good, bad, "bad", "With direct, 10 of 12 runs had a false positive; with relays, no run."},
-		{bad, good, "good", "With relays, no run had a false positive; with direct, 10 of 12 runs."},
+		{good, bad, "bad", "0/12 10/12"},
+		{bad, good, "good", "10/12 0/12"},
 	} {
 		c := &result.Comparison{
 			Arms: []result.Arm{tt.a, tt.b}, Against: []oracle.Comparison{oracle.Compare(tt.a.Result.Runs, tt.b.Result.Runs)},
 		}
-		if b, points := comparisonBanner(c), comparisonPoints(c); b.Kind != tt.kind || len(points) != 1 || points[0].Text != tt.point {
-			t.Errorf("got %+v and %+v, want %s and %q", b, points, tt.kind, tt.point)
+		if b, points := comparisonBanner(c), armDifferences(c, 0); b.Kind != tt.kind || len(points) != 1 || points[0].was+" "+points[0].is != tt.figures {
+			t.Errorf("got %+v and %+v, want %s and %q", b, points, tt.kind, tt.figures)
 		}
 	}
 }
@@ -72,9 +73,8 @@ func TestLoadSaysWhetherItIsFlat(t *testing.T) {
 
 func TestAbortedRunsMeasureNothing(t *testing.T) {
 	r := &result.Result{Summary: oracle.Summary{Runs: 1, BrokenOff: 1}, Checks: []oracle.Outcome{{Text: "Aborted."}}}
-	points := sweepPoints(&result.Sweep{Points: []result.Arm{{Label: "cpu=0.05%", Result: r}}})
-	if len(points) != 1 || points[0].Text != "With cpu=0.05%, no run finished. Aborted." {
-		t.Errorf("got %+v", points)
+	if b := resultBanner(r); b.Kind != "bad" || !strings.HasPrefix(b.Text, "1 run aborted; nothing was measured") {
+		t.Errorf("got %+v", b)
 	}
 	if got := exposureText(r); got != "not measured" {
 		t.Errorf("false positives: %s", got)

@@ -37,7 +37,7 @@ func aboutArms(arms []result.Arm) []string {
 		head += ", " + nodes
 	}
 	if runs := common(runsText); runs != "" {
-		head += "; each arm " + runs
+		head += "; " + runs
 	}
 	lines := []string{head}
 	for _, text := range []func(*result.Result) string{changedText, overridesText, machineText, tookText, clockText, pauseText} {

@@ -23,7 +23,7 @@ func TestAboutArms(t *testing.T) {
 		}}
 	}
 	alike := []result.Arm{arm("a", "swim", 1, "loss=1%"), arm("b", "swim", 1, "loss=1%")}
-	want := []string{"virtual engine, 5 nodes, detector swim; each arm 3 runs of 60 s, seeds 1-3", "overrides: loss=1%", "linux/amd64, 2 CPUs, go1", "1 s, 2 s of CPU time"}
+	want := []string{"virtual engine, 5 nodes, detector swim; 3 runs of 60 s, seeds 1-3", "overrides: loss=1%", "linux/amd64, 2 CPUs, go1", "1 s, 2 s of CPU time"}
 	if got := aboutArms(alike); !slices.Equal(got, want) {
 		t.Errorf("(-want +got):\n%s", cmp.Diff(want, got))
 	}

@@ -28,23 +28,23 @@ func comparisonBanner(c *result.Comparison) *banner {
 	kinds := map[string]bool{}
 	for i := range min(len(c.Against), len(c.Arms)-1) {
 		found := armDifferences(c, i)
-		has := func(is func(finding) bool) bool { return slices.ContainsFunc(found, is) }
-		better := has(func(f finding) bool { return f.Kind == "good" })
-		worse := has(func(f finding) bool { return f.Kind == "bad" })
+		has := func(is func(difference) bool) bool { return slices.ContainsFunc(found, is) }
+		better := has(func(f difference) bool { return f.kind == "good" })
+		worse := has(func(f difference) bool { return f.kind == "bad" })
 		kinds["good"], kinds["bad"] = kinds["good"] || better, kinds["bad"] || worse
 		relation := "does not clearly differ from"
 		switch {
 		case better && worse:
 			relation = "is partly better and partly worse than"
-		case better && has(func(f finding) bool { return f.lean > 0 }):
+		case better && has(func(f difference) bool { return f.lean > 0 }):
 			relation, kinds["bad"] = "is partly better, and may be partly worse, than", true
-		case worse && has(func(f finding) bool { return f.lean < 0 }):
+		case worse && has(func(f difference) bool { return f.lean < 0 }):
 			relation, kinds["good"] = "is partly worse, and may be partly better, than", true
 		case better:
 			relation = "is better than"
 		case worse:
 			relation = "is worse than"
-		case has(func(f finding) bool { return f.Word == "Different:" }):
+		case has(func(f difference) bool { return f.word == wordDifferent }):
 			relation = "is neither better nor worse than"
 		}
 		sentences = append(sentences, armName(&c.Arms[i+1])+" "+relation+" "+armName(&c.Arms[0]))

@@ -14,19 +14,6 @@ import (
 
 var seedsFlag = regexp.MustCompile(` --seeds ('[^']*'|\S+)`)
 
-// failingSeed returns a seed that broke an expectation or was aborted.
-func failingSeed(r *result.Result) (uint64, bool) {
-	for _, c := range r.Checks {
-		if len(c.Seeds) > 0 {
-			return c.Seeds[0], true
-		}
-	}
-	if i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return run.BrokenOff != "" }); i >= 0 {
-		return r.Runs[i].Seed, true
-	}
-	return 0, false
-}
-
 // repeatCommand returns the command that runs only that seed, or "" if the result has no command.
 func repeatCommand(r *result.Result, seed uint64) string {
 	if r.Command == "" {
@@ -38,7 +25,7 @@ func repeatCommand(r *result.Result, seed uint64) string {
 // repeatFailing returns the command that repeats the first failing seed of any arm, or "".
 func repeatFailing(arms []result.Arm) string {
 	for _, arm := range arms {
-		if seed, ok := failingSeed(arm.Result); ok {
+		if seed, ok := arm.Result.FailingSeed(); ok {
 			return repeatCommand(arm.Result, seed)
 		}
 	}
@@ -51,20 +38,36 @@ func advice(r *result.Result, c oracle.Outcome) []step {
 	switch {
 	case a == nil:
 		return nil
-	case a.Helps != "":
-		next := step{Text: fmt.Sprintf("With %s it holds on %s.", a.Helps, seedList(a.Seeds))}
-		if r.Command != "" {
-			key, _, _ := strings.Cut(a.Helps, "=")
-			command := regexp.MustCompile(` --set `+regexp.QuoteMeta(clean(key))+`=\S+`).ReplaceAllString(r.Command, "")
-			next.Text, next.Command = next.Text+" Check all seeds, and the cost:", command+" --set "+a.Helps
+	case a.Test != nil:
+		text := fmt.Sprintf("%s helps: %d of %d fresh runs fail with it, and %d without. Cost: %s.",
+			a.Helps, a.Test.After, a.Test.Runs, a.Test.Before, costText(a.Test.Costs))
+		return []step{{Text: text}}
+	case a.Compare != "" && r.Command != "":
+		command := strings.Replace(seedsFlag.ReplaceAllString(r.Command, ""), " simulate run ", " simulate compare ", 1)
+		command = strings.Replace(command, " --engine virtual", "", 1)
+		seeds := "1-300" // the failure is rare
+		if slices.Contains(a.Untried, a.Compare) {
+			seeds = "1-30"
 		}
-		return []step{next}
-	case len(a.Untried) > 0:
-		return []step{{Text: "No setting is known to help. These would take too long to try: " + strings.Join(a.Untried, ", ") + "."}}
+		return []step{{"No setting was shown to help. This takes longer:", command + " --arm " + a.Compare + " --seeds " + seeds}}
 	case len(a.Tried) > 0:
-		return []step{{Text: fmt.Sprintf("None of these helped on %s: %s.", seedList(a.Seeds), strings.Join(a.Tried, ", "))}}
+		return []step{{Text: "No setting was shown to help. Tried: " + strings.Join(a.Tried, ", ") + "."}}
 	}
 	return nil
+}
+
+func costText(costs []oracle.Cost) string {
+	formats := map[string]string{
+		"host_detection_p50":    "a dead host fails after %s s instead of %s s",
+		"process_detection_p50": "a killed process fails after %s s instead of %s s",
+		"false_alarms":          "%s false positives per run instead of %s",
+		"packets_out":           "%s packets/s per node instead of %s",
+	}
+	var parts []string
+	for _, c := range costs {
+		parts = append(parts, fmt.Sprintf(formats[c.Name], figure(c.After), figure(c.Before)))
+	}
+	return cmp.Or(strings.Join(parts, "; "), "none seen in detection times, false positives or packets")
 }
 
 // step is a command with its purpose.

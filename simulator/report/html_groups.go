@@ -17,7 +17,8 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
 		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", description(c.Arms...), aboutArms(c.Arms)
 		p.Seconds = armSeconds(c.Arms)
-		p.Banner, p.Points = comparisonBanner(c), comparisonPoints(c)
+		p.Banner = comparisonBanner(c)
+		p.differences(c)
 		p.armTable(c.Arms)
 		for i := range min(len(c.Against), len(c.Arms)-1) {
 			p.against(i, c.Arms[0].Label, c.Arms[i+1].Label, &c.Against[i])
@@ -31,6 +32,25 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 		p.setup("Configuration of the first arm", first)
 	}
 	return p.write(w)
+}
+
+// differences adds the figures behind the banner.
+func (p *page) differences(c *result.Comparison) {
+	s := section{ID: "differences", Title: "Differences"}
+	for i := range min(len(c.Against), len(c.Arms)-1) {
+		t := &grid{Head: []string{"", c.Arms[0].Label, c.Arms[i+1].Label, "<"}}
+		for _, d := range armDifferences(c, i) {
+			line := row(d.title, d.was, d.is, d.word)
+			line.Cells[3].Kind = d.kind
+			t.Rows = append(t.Rows, line)
+		}
+		if len(t.Rows) > 0 {
+			s.Parts = append(s.Parts, part{Table: t})
+		}
+	}
+	if len(s.Parts) > 0 {
+		p.Sections = append(p.Sections, s)
+	}
 }
 
 // against adds the differences between two arms.
@@ -90,7 +110,7 @@ func (p *page) armDetection(arms []result.Arm) {
 
 // armTable puts the arms' faults and totals beside each other.
 func (p *page) armTable(arms []result.Arm) {
-	p.faults(armRows(arms))
+	p.faults(arms...)
 	t := &grid{Caption: "Totals of the scenario's own runs", Head: armHeader}
 	for _, arm := range arms {
 		line := row(armCells(arm)...)
@@ -133,7 +153,7 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 		}
 		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), description(s.Points...)
 		p.About = []string{sweepText(s)}
-		p.Banner, p.Points = sweepBanner(s), sweepPoints(s)
+		p.Banner = sweepBanner(s)
 		p.armTable(s.Points)
 		if c := tradeOff(s); len(c.Lines) > 0 {
 			p.Sections = append(p.Sections, section{ID: "trade-off", Title: "Trade-off", Parts: []part{p.chart("trade-off", c)}})

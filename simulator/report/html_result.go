@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
@@ -22,15 +21,15 @@ func HTML(w io.Writer, r *result.Result) error {
 		Title: r.Scenario.Name, Description: description(result.Arm{Result: r}), Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
 		Data: data{Heat: heatOf(r.Runs), Charts: map[string]chart{}},
 	}
-	if seed, ok := failingSeed(r); ok {
+	if seed, ok := r.FailingSeed(); ok {
 		p.Failing = repeatCommand(r, seed)
 	}
-	p.faults(rowsOf(r, ""))
+	p.faults(result.Arm{Result: r})
 	if len(r.Checks) > 0 {
 		p.Sections = append(p.Sections, section{ID: "expectations", Title: "Expectations", Parts: []part{{Checks: checksOf(r)}}})
 	}
 	if r.Summary.Runs > r.Summary.BrokenOff {
-		p.Points = []finding{{Text: totalsText(r)}}
+		p.Points = []string{"Load per node: " + loadText(r)}
 		p.heat("Nodes declared failed over time")
 		p.declared(r)
 		p.links(r)
@@ -46,19 +45,6 @@ func HTML(w io.Writer, r *result.Result) error {
 		p.withoutIntervals()
 	}
 	return p.write(w)
-}
-
-func resultBanner(r *result.Result) *banner {
-	text, style := standing(r)
-	word, rest, _ := strings.Cut(text, ": ")
-	b := &banner{Kind: "good", Word: strings.ToLower(word), Text: rest}
-	switch {
-	case style == &styleWarn:
-		b.Kind = "warn"
-	case !r.Holds():
-		b.Kind = "bad"
-	}
-	return b
 }
 
 // untested says that nothing was there to hold expectations against.

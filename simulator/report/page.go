@@ -55,7 +55,7 @@ type page struct {
 	Title, Description string
 	Banner             *banner
 	// Points follow the banner and support it.
-	Points   []finding
+	Points   []string
 	About    []string
 	Sections []section
 	Command  string

@@ -59,7 +59,7 @@ expect:
 const sampleCompare = `version: 1
 name: crash
 description: One node of eight is killed.
-cluster: {nodes: 8}
+cluster: {nodes: 8, detector: memberlist}
 network: {latency: 2ms, jitter: 1ms, loss: 2%}
 seeds: 1-12
 timeline:
@@ -88,7 +88,7 @@ func TestMakeSamples(t *testing.T) {
 		Version: 1,
 		Arms: []result.Arm{
 			{Label: "as it is", Set: []string{}, Result: a},
-			{Label: "suspicion.mult=2", Set: []string{"suspicion.mult=2"}, Result: b},
+			{Label: "hasty", Set: []string{"suspicion.mult=2"}, Result: b},
 		},
 		Against: []oracle.Comparison{oracle.Compare(a.Runs, b.Runs)},
 	})

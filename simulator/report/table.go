@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,11 +26,26 @@ const width = 100
 type sheet struct {
 	strings.Builder
 	color    bool
+	ascii    bool
 	oneRun   bool // confidence intervals say nothing
 	terminal int  // its width, 0 for none
 }
 
-func newSheet(opts Options) *sheet { return &sheet{color: opts.Color, terminal: opts.Width} }
+func newSheet(opts Options) *sheet {
+	return &sheet{color: opts.Color, ascii: opts.ASCII, terminal: opts.Width}
+}
+
+// asciiMarks replaces each of the report's own marks by one of the same width.
+var asciiMarks = strings.NewReplacer("█", "#", "▒", "~", "·", ".", "✓", "+", "✗", "x", "…", ".", "µ", "u")
+
+func (s *sheet) width() int { return min(width, cmp.Or(s.terminal, width)) }
+
+// tableWidth lets a table use a wider terminal than text does.
+func (s *sheet) tableWidth() int { return cmp.Or(s.terminal, width) }
+
+func pad(text string, cells int) string {
+	return text + strings.Repeat(" ", max(0, cells-ansi.StringWidth(text)))
+}
 
 func (s *sheet) paint(style lipgloss.Style, text string) string {
 	if !s.color || text == "" {
@@ -49,11 +65,7 @@ func (s *sheet) heading(text string) { s.line("\n", s.paint(styleTitle, text)) }
 // words writes text in lines of at most width cells, or of the terminal's, each
 // behind an indent.
 func (s *sheet) words(indent int, style *lipgloss.Style, text string) {
-	most := width
-	if s.terminal > 0 {
-		most = min(most, s.terminal)
-	}
-	for part := range strings.Lines(ansi.Wordwrap(clean(text), max(most-indent, 1), "")) {
+	for part := range strings.Lines(ansi.Wordwrap(clean(text), max(s.width()-indent, 1), "")) {
 		part = strings.TrimSuffix(part, "\n")
 		if style != nil {
 			part = s.paint(*style, part)

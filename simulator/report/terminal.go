@@ -10,8 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"charm.land/lipgloss/v2"
+	"github.com/charmbracelet/x/ansi"
 
+	"heartbeat/gossip"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
@@ -21,28 +22,27 @@ import (
 type Options struct {
 	// Color allows escape sequences for colours.
 	Color bool
+	// ASCII replaces the marks of timelines and expectations, for a locale without UTF-8.
+	ASCII bool
 	// Width is how many cells the terminal has in a line; 0 when there is none. Text
 	// never takes more than 100.
 	Width int
 	// Explain returns the command that explains the verdicts about a node in a seed's run. It is nil if no result is
 	// saved.
 	Explain func(seed uint64, node string) string
-	// Details adds all tables to the conclusion.
+	// Details adds all tables to the first screen.
 	Details bool
 }
 
-// Terminal writes the conclusion of a result, its expectations and the next command.
+// Terminal writes a result's headline, timeline, table of faults and expectations, and the next command.
 func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s := newSheet(opts)
 	s.oneRun = len(r.Runs) == 1
-	s.identity(r, opts.Details)
 	measured := r.Summary.Runs > r.Summary.BrokenOff
-	s.verdict(r)
-	if measured {
-		s.line()
-		s.faults(rowsOf(r, ""))
-		s.words(2, &styleDim, totalsText(r))
-	}
+	s.headline(resultBanner(r))
+	s.identity(r, opts.Details)
+	s.timelines(result.Arm{Result: r})
+	s.faults(opts.Details, result.Arm{Result: r})
 	if len(r.Checks) > 0 {
 		s.line()
 		s.checks(r)
@@ -74,13 +74,17 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 
 // next shows the first false positive of a failing seed, and the command that looks into it.
 func (s *sheet) next(r *result.Result, opts Options) {
-	seed, failed := failingSeed(r)
-	i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 && (!failed || run.Seed == seed) })
+	seed, failed := r.FailingSeed()
+	if !failed && r.Timeline != nil {
+		seed = r.Timeline.Seed
+	}
+	i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 && run.Seed == seed })
 	switch {
 	case i >= 0:
 		run := &r.Runs[i]
 		s.line()
-		s.words(0, nil, fmt.Sprintf("First false positive, in seed %d: %s.", run.Seed, exampleText(&run.Examples[0])))
+		e := &run.Examples[0]
+		s.words(0, nil, fmt.Sprintf("First false positive, in seed %d: %s declared %s failed at %s.", run.Seed, e.Observer, e.Subject, span(e.At)))
 		if opts.Explain != nil {
 			s.line("Next: ", clean(opts.Explain(run.Seed, run.Examples[0].Subject)))
 		} else if r.Command != "" {
@@ -96,17 +100,20 @@ func (s *sheet) next(r *result.Result, opts Options) {
 
 // more says where the rest of a report is.
 func (s *sheet) more(opts Options) {
-	text := "Add --details for all tables, or --out DIR for an HTML report and for simulate explain."
+	text := "Add --details for all tables, or --out DIR for an HTML report."
 	if opts.Explain != nil { // the report is saved
 		text = "Add --details for all tables."
 	}
-	s.line()
 	s.words(0, &styleDim, text)
 }
 
 // flush writes what was collected.
 func (s *sheet) flush(w io.Writer) error {
-	if _, err := io.WriteString(w, s.String()); err != nil {
+	text := s.String()
+	if s.ascii {
+		text = asciiMarks.Replace(text)
+	}
+	if _, err := io.WriteString(w, text); err != nil {
 		return fmt.Errorf("write the report: %w", err)
 	}
 	return nil
@@ -114,30 +121,39 @@ func (s *sheet) flush(w io.Writer) error {
 
 // identity says what was run.
 func (s *sheet) identity(r *result.Result, details bool) {
-	if details {
-		s.identityOf(about(r), result.Arm{Result: r})
-		return
-	}
 	lines := []string{setupText(r), changedText(r), pauseText(r)}
-	s.identityOf(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), result.Arm{Result: r})
+	if details {
+		lines = append(about(r), description(result.Arm{Result: r}))
+	}
+	s.identityOf(r, lines...)
 }
 
-// setupText says in one line what was run.
+// setupText says in one line what was run, and how much a node sent.
 func setupText(r *result.Result) string {
-	text := r.Engine + " engine, " + nodesText(r) + "; " + runsText(r)
+	parts := []string{r.Engine + " engine"}
 	if r.Engine == virtualEngine && len(r.Runs) > 0 && !r.Runs[0].Exact {
-		text += " (statistical)"
+		parts[0] += " (statistical)"
+	}
+	if r.Scenario.Profile != string(scenario.LAN) {
+		parts = append(parts, profileText(r))
+	}
+	if r.Scenario.Detector != gossip.DetectorVerdicts {
+		parts = append(parts, detectorText(r))
+	}
+	text := strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
+	if r.Summary.Runs > r.Summary.BrokenOff {
+		text += "; per node " + loadText(r)
 	}
 	return text
 }
 
-func (s *sheet) identityOf(about []string, arms ...result.Arm) {
-	s.line(s.paint(styleTitle, clean(arms[0].Result.Scenario.Name)))
-	if text := description(arms...); text != "" {
-		s.words(2, nil, text)
-	}
-	for _, text := range about {
-		s.words(2, &styleDim, text)
+// identityOf writes the scenario's name and the lines that are not empty.
+func (s *sheet) identityOf(r *result.Result, lines ...string) {
+	lines[0] = r.Scenario.Name + ": " + lines[0]
+	for _, text := range lines {
+		if text != "" {
+			s.words(0, &styleDim, text)
+		}
 	}
 }
 
@@ -154,21 +170,29 @@ func about(r *result.Result) []string {
 
 // nodesText says which nodes there were.
 func nodesText(r *result.Result) string {
-	nodes := many(r.Scenario.Nodes, "node")
-	if r.Scenario.Profile != "" {
-		nodes += ", " + r.Scenario.Profile + " profile"
+	parts := []string{many(r.Scenario.Nodes, "node"), profileText(r), detectorText(r)}
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
+}
+
+func profileText(r *result.Result) string {
+	if r.Scenario.Profile == "" {
+		return ""
 	}
+	return r.Scenario.Profile + " profile"
+}
+
+func detectorText(r *result.Result) string {
 	switch {
 	case r.Scenario.Detector == scenario.Upstream && r.Engine == virtualEngine:
-		nodes += ", upstream memberlist alone"
+		return "upstream memberlist alone"
 	case r.Scenario.Detector == scenario.Upstream:
-		nodes += ", heartbeat agents that leave detection to memberlist (not upstream memberlist alone)"
+		return "heartbeat agents that leave detection to memberlist (not upstream memberlist alone)"
 	case r.Scenario.Detector == scenario.Replacement:
-		nodes += ", heartbeat's replacement for memberlist"
+		return "heartbeat's replacement for memberlist"
 	case r.Scenario.Detector != "":
-		nodes += ", detector " + r.Scenario.Detector
+		return "detector " + r.Scenario.Detector
 	}
-	return nodes
+	return ""
 }
 
 // runsText says how often and how long they ran.
@@ -264,68 +288,61 @@ func lasted(n oracle.Number) string {
 	return time.Duration(float64(n) * float64(time.Second)).Round(time.Second).String()
 }
 
-// standing is the verdict on a result as a whole.
-func standing(r *result.Result) (text string, style *lipgloss.Style) {
-	held, skipped := 0, 0
-	for _, c := range r.Checks {
-		switch {
-		case c.Untested:
-			skipped++
-		case c.Holds:
-			held++
-		}
-	}
-	counted := fmt.Sprintf("%d of %s met", held, many(len(r.Checks), "expectation"))
-	if skipped > 0 {
-		counted += fmt.Sprintf(", %d not tested", skipped)
-	}
-	running, style := "", &styleGood
-	if n := runningVerdicts(r); n > 0 {
-		running, style = "; "+many(n, "verdict")+" on running nodes", &styleWarn
-	}
+// resultBanner is the headline of a result.
+func resultBanner(r *result.Result) *banner {
+	b := &banner{Kind: "good", Word: "holds", Text: headlineText(r)}
 	switch {
 	case r.Partial:
-		return fmt.Sprintf("PARTIAL: interrupted after %s of seeds %s", many(len(r.Runs), "run"), r.Seeds), &styleWarn
+		b.Kind, b.Word = "warn", "partial"
+		b.Text = fmt.Sprintf("interrupted after %s of seeds %s", many(len(r.Runs), "run"), r.Seeds)
+	case r.Summary.BrokenOff > 0:
+		b.Kind, b.Word, b.Text = "bad", "does not hold", many(r.Summary.BrokenOff, "run")+" aborted; "+b.Text
 	case !r.Holds():
-		if r.Summary.BrokenOff > 0 {
-			return fmt.Sprintf("DOES NOT HOLD: %s aborted", many(r.Summary.BrokenOff, "run")), &styleBad
-		}
-		return "DOES NOT HOLD: " + counted + running, &styleBad
+		b.Kind, b.Word = "bad", "does not hold"
 	case len(r.Checks) == 0:
-		return "DONE: the scenario has no expectations" + running, style
-	case held == 0:
-		return "NOT TESTED: nothing in the scenario can break its expectations" + running, &styleWarn
+		b.Kind, b.Word = "warn", "done"
+	case !slices.ContainsFunc(r.Checks, func(c oracle.Outcome) bool { return !c.Untested }):
+		b.Kind, b.Word = "warn", "not tested"
 	}
-	return "HOLDS: " + counted + running, style
+	return b
 }
 
-func (s *sheet) verdict(r *result.Result) {
-	text, style := standing(r)
-	s.line()
-	s.words(0, new(style.Bold(true)), text)
+// headline writes the first line of a report.
+func (s *sheet) headline(b *banner) {
+	s.words(0, new(bannerStyle(b.Kind).Bold(true)), strings.ToUpper(b.Word)+"   "+b.Text)
 }
 
+// checks gives a passing expectation one line, with the measurement if there is room.
 func (s *sheet) checks(r *result.Result) {
 	for _, c := range checksOf(r) {
-		mark, style := "✓", styleGood
+		mark, style, text := "✓", styleGood, c.Text
 		switch {
 		case c.Untested:
 			mark, style = "·", styleDim
 		case !c.Holds:
 			mark, style = "✗", styleBad
 		}
-		lines := sheet{terminal: s.terminal}
-		lines.words(4, nil, c.Expected)
-		s.line("  ", s.paint(style, mark), " ", strings.TrimSpace(lines.String()))
-		text := c.Text
 		if c.Seeds != "" {
 			text += " (" + c.Seeds + ")"
 		}
-		s.words(4, &styleDim, text)
+		lines := sheet{terminal: s.terminal}
+		lines.words(2, nil, strings.Replace(c.Expected, "; time from the kill:", ":", 1))
+		expected := strings.TrimSpace(lines.String())
+		if c.Holds && !c.Untested {
+			measured, _, _ := strings.Cut(strings.TrimSuffix(clean(text), "."), "; based on")
+			repeats := strings.HasPrefix(measured, "No ") || strings.HasPrefix(measured, "This held")
+			if !repeats && ansi.StringWidth(expected+measured)+4 <= s.tableWidth() {
+				expected += "  " + s.paint(styleDim, measured)
+			}
+			s.line(s.paint(style, mark), " ", expected)
+			continue
+		}
+		s.line(s.paint(style, mark), " ", expected)
+		s.words(2, &styleDim, text)
 		for _, next := range c.Steps {
-			s.words(4, nil, next.Text)
+			s.words(2, nil, next.Text)
 			if next.Command != "" {
-				s.line("      ", clean(next.Command))
+				s.line("    ", clean(next.Command))
 			}
 		}
 	}

@@ -21,15 +21,18 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 		s.line("There is nothing to compare.")
 		return s.flush(w)
 	}
-	about := aboutArms(c.Arms)
+	about := append(aboutArms(c.Arms), description(c.Arms...))
 	if !opts.Details {
 		about = about[:1]
 	}
-	s.identityOf(about, c.Arms...)
-	s.answer(comparisonBanner(c), comparisonPoints(c))
+	s.headline(comparisonBanner(c))
+	s.identityOf(c.Arms[0].Result, about...)
 	if tooFew(c) && !opts.Details && len(c.FinalViews) == 0 {
-		s.words(2, &styleWarn, fewNote(&c.Against[0]))
+		s.words(0, &styleWarn, fewNote(&c.Against[0]))
 	}
+	s.timelines(c.Arms...)
+	s.faults(opts.Details, c.Arms...)
+	s.differences(c)
 	s.arms(c.Arms, opts)
 	for i, against := range c.Against {
 		if i+1 >= len(c.Arms) {
@@ -47,6 +50,23 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 		}
 	}
 	return s.flush(w)
+}
+
+// differences writes the figures behind the headline.
+func (s *sheet) differences(c *result.Comparison) {
+	for i := range min(len(c.Against), len(c.Arms)-1) {
+		t := newTable("", c.Arms[0].Label, c.Arms[i+1].Label, "<")
+		for _, d := range armDifferences(c, i) {
+			t.add(d.title, d.was, d.is, d.word)
+			if d.kind != "" {
+				t.last()[3].style = new(bannerStyle(d.kind))
+			}
+		}
+		if len(t.rows) > 0 {
+			s.line()
+			t.write(s)
+		}
+	}
 }
 
 // enginesOf names the engines of the arms, each once.
@@ -108,14 +128,14 @@ func finalViews(f *oracle.FinalViews) (text string, differences []string, style 
 
 // arms shows what the runs of each arm came to.
 func (s *sheet) arms(arms []result.Arm, opts Options) {
-	s.faults(armRows(arms))
 	s.line()
 	t := newTable(armHeader...)
 	for _, arm := range arms {
 		t.add(armCells(arm)...)
-		_, t.last()[1].style = standing(arm.Result)
+		t.last()[1].style = new(bannerStyle(resultBanner(arm.Result).Kind))
 	}
 	t.write(s)
+	s.missed(arms)
 	for i := range arms {
 		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
 	}
@@ -137,19 +157,25 @@ func (s *sheet) arms(arms []result.Arm, opts Options) {
 	s.words(2, &styleDim, againNote(arms[0].Result))
 }
 
+// missed names each expectation that any arm misses, with the measurement of the first such arm.
+func (s *sheet) missed(arms []result.Arm) {
+	seen := map[string]bool{}
+	for _, arm := range arms {
+		for _, c := range arm.Result.Checks {
+			if c.Holds || seen[c.Expected] || arm.Result.Summary.BrokenOff > 0 || arm.Result.Partial {
+				continue
+			}
+			seen[c.Expected] = true
+			s.words(0, nil, "✗ "+c.Expected)
+			s.words(2, &styleDim, arm.Label+": "+c.Text)
+		}
+	}
+}
+
 var armHeader = []string{"", "<", "<false positives", "<load per node"}
 
 func armCells(a result.Arm) []string {
-	return []string{a.Label, armVerdict(a.Result), exposureText(a.Result), loadText(a.Result)}
-}
-
-func armVerdict(r *result.Result) string {
-	text, _ := standing(r)
-	word, _, _ := strings.Cut(text, ":")
-	if n := runningVerdicts(r); n > 0 && r.Holds() {
-		word += ", " + many(n, "verdict")
-	}
-	return strings.ToLower(word)
+	return []string{a.Label, resultBanner(a.Result).Word, exposureText(a.Result), loadText(a.Result)}
 }
 
 // against shows how two arms differ, what is real first.
@@ -235,12 +261,9 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 		return s.flush(w)
 	}
 	r := sw.Points[0].Result
-	s.line(s.paint(styleTitle, clean(r.Scenario.Name)))
-	s.words(2, &styleDim, sweepText(sw))
-	if text := pauseText(r); text != "" {
-		s.words(2, &styleDim, text)
-	}
-	s.answer(sweepBanner(sw), sweepPoints(sw))
+	s.headline(sweepBanner(sw))
+	s.identityOf(r, sweepText(sw), pauseText(r))
+	s.faults(opts.Details, sw.Points...)
 	s.arms(sw.Points, opts)
 	for _, p := range sw.Points {
 		if opts.Details && len(p.Result.Checks) > 0 {
@@ -273,7 +296,9 @@ func sweepText(s *result.Sweep) string {
 func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 	s := newSheet(opts)
 	s.line(s.paint(styleTitle, "Load per node in an idle cluster, by cluster size"))
-	s.answer(loadBanner(c), nil)
+	s.line()
+	s.headline(loadBanner(c))
+	s.line()
 	t := newTable("nodes", "packets\nper s", "bytes per s,\nwith headers", "all-to-all\npackets per s")
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(oracle.WireBytes(p.UDP, p.TCP)), figure(p.AllToAll))

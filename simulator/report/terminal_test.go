@@ -80,13 +80,16 @@ func TestTerminalInColorSaysTheSame(t *testing.T) {
 
 // On a terminal nothing wraps.
 func TestTerminalKeepsToItsWidth(t *testing.T) {
-	var b bytes.Buffer
-	if err := Terminal(&b, sample(t, "frozen-minority"), Options{Width: 80}); err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(b.String()) {
-		if w := ansi.StringWidth(strings.TrimSuffix(line, "\n")); w > 80 {
-			t.Errorf("%d cells: %q", w, line)
+	for _, name := range []string{"frozen-minority", "mass-crash", "comparison", "sweep"} {
+		var b bytes.Buffer
+		if err := reports(t, Options{Width: 80, ASCII: true, Explain: explain})[name](&b); err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(b.String()) {
+			line = strings.TrimSuffix(line, "\n")
+			if len(line) > 80 || strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII }) {
+				t.Errorf("%s: too wide, or not ASCII: %q", name, line)
+			}
 		}
 	}
 }

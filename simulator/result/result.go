@@ -45,22 +45,10 @@ type Result struct {
 	Summary oracle.Summary `json:"summary"`
 	// Faults has one line for each fault, in the order of time.
 	Faults []Fault `json:"faults,omitempty"`
+	// Timeline shows one of the runs over time.
+	Timeline *Timeline `json:"timeline,omitempty"`
 	// Checks reports whether each expectation holds.
 	Checks []oracle.Outcome `json:"checks"`
-}
-
-// Fault says in words what one fault led to in all runs. The figures are in each run's Faults.
-type Fault struct {
-	// Steps are the indexes of the timeline's steps with this fault. The line for what no fault accounts for has none.
-	Steps []int `json:"steps"`
-	// At is when the fault first began.
-	At oracle.Number `json:"at_s"`
-	// Fault names the fault.
-	Fault string `json:"fault"`
-	// Result has a phrase for each side that differs, and for each other effect.
-	Result []string `json:"result"`
-	// Running counts the verdicts on running nodes, justified or not.
-	Running int `json:"running"`
 }
 
 // Scenario identifies what was run, overrides included.
@@ -113,6 +101,21 @@ func (r *Result) Holds() bool {
 		}
 	}
 	return true
+}
+
+// FailingSeed returns a seed that broke an expectation or was aborted.
+func (r *Result) FailingSeed() (uint64, bool) {
+	for _, c := range r.Checks {
+		if len(c.Seeds) > 0 {
+			return c.Seeds[0], true
+		}
+	}
+	for i := range r.Runs {
+		if r.Runs[i].BrokenOff != "" {
+			return r.Runs[i].Seed, true
+		}
+	}
+	return 0, false
 }
 
 // Write writes the result as indented JSON.

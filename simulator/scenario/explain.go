@@ -46,7 +46,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	}
 	b.WriteString(".\n")
 	if !c.Upstream.IsZero() {
-		fmt.Fprintf(b, "Upstream memberlist alone runs on %s.\n", briefly(c.Upstream, c.Nodes))
+		fmt.Fprintf(b, "Upstream memberlist alone runs on %s.\n", s.briefly(c.Upstream))
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Settings)) {
 		fmt.Fprintf(b, "Setting: %s = %s.\n", key, c.Settings[key])

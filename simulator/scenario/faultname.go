@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -10,7 +11,7 @@ import (
 // FaultName names a step's fault in a few words that hold for every seed. It leaves out when and how often it happens.
 func (s *Scenario) FaultName(step int) string {
 	st := &s.Timeline[step]
-	name := faultName(st, s.Cluster.Nodes)
+	name := s.faultName(st)
 	if st.lasting() {
 		name += " for " + formatDuration(st.For)
 	}
@@ -23,26 +24,29 @@ func (s *Scenario) FaultName(step int) string {
 	return name
 }
 
-func faultName(st *Step, n int) string {
+func (s *Scenario) faultName(st *Step) string {
 	nodes, _, _, _ := st.change()
 	does := func(singular, plural string) string {
-		_, verb := subject(nodes, n, singular, plural)
-		return briefly(nodes, n) + " " + verb
+		name := s.asSubject(s.briefly(nodes))
+		if strings.HasPrefix(name, "zone ") && !strings.Contains(name, ",") || nodes.Size(s.Cluster.Nodes) == 1 {
+			return name + " " + singular
+		}
+		return name + " " + plural
 	}
 	switch {
 	case st.Partition != nil:
 		p := st.Partition
-		return partitionName(p, n) + remarks(Link{Reject: p.Reject, Reset: p.Reset}.String(), onlyName(p.Only))
+		return s.partitionName(p) + remarks(Link{Reject: p.Reject, Reset: p.Reset}.String(), onlyName(p.Only))
 	case st.Link != nil:
-		return linkName(st.Link, n)
+		return s.linkName(st.Link)
 	case st.Pause != nil && st.Pause.Machine:
-		return briefly(st.Pause.Nodes, n) + " frozen"
+		return s.briefly(st.Pause.Nodes) + " frozen"
 	case st.Pause != nil:
-		return briefly(st.Pause.Nodes, n) + " paused"
+		return s.briefly(st.Pause.Nodes) + " paused"
 	case st.Stall != nil:
-		return fmt.Sprintf("%s slow by %s", briefly(st.Stall.Nodes, n), st.Stall.Late)
+		return fmt.Sprintf("%s slow by %s", s.briefly(st.Stall.Nodes), st.Stall.Late)
 	case st.Unwell != nil:
-		return st.Unwell.Service + " unhealthy on " + briefly(st.Unwell.Nodes, n)
+		return st.Unwell.Service + " unhealthy on " + s.briefly(st.Unwell.Nodes)
 	case st.Kill != nil && st.Kill.Machine:
 		return does("loses power", "lose power")
 	case st.Leave != nil, st.Restart != nil && st.Restart.Graceful:
@@ -53,8 +57,9 @@ func faultName(st *Step, n int) string {
 	return does("is killed", "are killed")
 }
 
-func partitionName(p *Partition, n int) string {
-	count := func(k int) string { return briefly(Targets{Pick: PickCount, Count: k}, n) }
+func (s *Scenario) partitionName(p *Partition) string {
+	n := s.Cluster.Nodes
+	count := func(k int) string { return s.briefly(Targets{Pick: PickCount, Count: k}) }
 	switch p.Shape {
 	case Halves:
 		return count(n/2) + " cut off"
@@ -68,7 +73,7 @@ func partitionName(p *Partition, n int) string {
 		if p.Nodes.IsZero() {
 			return count(1) + " isolated"
 		}
-		return briefly(p.Nodes, n) + " isolated"
+		return s.briefly(p.Nodes) + " isolated"
 	}
 	if len(p.Groups) == 0 {
 		return "two sides bridged by one node"
@@ -80,28 +85,28 @@ func partitionName(p *Partition, n int) string {
 	}
 	var sides []string
 	for _, part := range f.Parts {
-		sides = append(sides, bare(part))
+		sides = append(sides, s.GroupName(part))
 	}
 	switch {
 	case p.Shape == Bridge:
-		return strings.Join(sides, " | ") + " bridged by " + briefly(p.Via, n)
+		return strings.Join(sides, " | ") + " bridged by " + s.briefly(p.Via)
 	case len(sides) > 2:
 		return "split into " + strings.Join(sides, " | ")
 	}
-	return bare(f.Victims()) + " cut off"
+	return s.asSubject(s.GroupName(f.Victims())) + " cut off"
 }
 
-func linkName(l *LinkFault, n int) string {
+func (s *Scenario) linkName(l *LinkFault) string {
 	effect := Link{
 		Cut: l.Cut, Reject: l.Reject, Reset: l.Reset, Loss: float64(l.Loss), Delay: l.Delay, Jitter: l.Jitter,
 		Duplicate: float64(l.Duplicate), Reorder: float64(l.Reorder), Rate: l.Rate,
 	}.String()
-	where := fmt.Sprintf(" from %s to %s", briefly(l.From, n), briefly(l.To, n))
+	where := fmt.Sprintf(" from %s to %s", s.briefly(l.From), s.briefly(l.To))
 	switch {
 	case l.From.Pick == PickAll && l.To.Pick == PickAll:
 		where = " on all links"
 	case l.Both:
-		where = fmt.Sprintf(" between %s and %s", briefly(l.From, n), briefly(l.To, n))
+		where = fmt.Sprintf(" between %s and %s", s.briefly(l.From), s.briefly(l.To))
 	}
 	return cmp.Or(effect, "loss 0%") + where + remarks(onlyName(l.Only))
 }
@@ -122,10 +127,11 @@ func remarks(texts ...string) string {
 	return " (" + strings.Join(texts, ", ") + ")"
 }
 
-func briefly(t Targets, n int) string {
+func (s *Scenario) briefly(t Targets) string {
+	n := s.Cluster.Nodes
 	switch {
 	case len(t.Spans) > 0:
-		return bare(t.fixed(n))
+		return s.GroupName(t.fixed(n))
 	case t.Pick == PickAll:
 		return "all nodes"
 	case t.Size(n) == 1:
@@ -134,4 +140,39 @@ func briefly(t Targets, n int) string {
 	return fmt.Sprintf("%d of %d nodes", t.Size(n), n)
 }
 
-func bare(nodes []int) string { return strings.Trim(nodeSet(nodes), "{}") }
+// asSubject marks the name of a zone as such.
+func (s *Scenario) asSubject(name string) string {
+	if _, isZone := s.Zones[name]; isZone {
+		return "zone " + name
+	}
+	return name
+}
+
+// GroupName names sorted nodes: whole zones by their names, and the others by theirs.
+func (s *Scenario) GroupName(nodes []int) string {
+	if len(nodes) == s.Cluster.Nodes {
+		return "all nodes"
+	}
+	has := make([]bool, s.Cluster.Nodes)
+	for _, node := range nodes {
+		has[node] = true
+	}
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(s.Zones)) {
+		members := s.Zones[name].Nodes.fixed(len(has))
+		if slices.ContainsFunc(members, func(node int) bool { return !has[node] }) {
+			continue
+		}
+		if len(name) < 3 { // a letter would read like a fault's label, or like an article
+			name = "zone " + name
+		}
+		parts = append(parts, name)
+		for _, node := range members {
+			has[node] = false
+		}
+	}
+	if rest := slices.DeleteFunc(slices.Clone(nodes), func(node int) bool { return !has[node] }); len(rest) > 0 {
+		parts = append(parts, strings.Trim(nodeSet(rest), "{}"))
+	}
+	return strings.Join(parts, ", ")
+}

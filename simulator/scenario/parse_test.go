@@ -169,7 +169,7 @@ func TestAliasesOfBuiltins(t *testing.T) {
 
 func TestBuiltins(t *testing.T) {
 	want := []string{
-		"bridge", "churn", "crash", "flapping-link", "flapping-node", "frozen-minority", "halves", "hard-of-hearing", "host-freeze", "idle", "late-readers", "lossy-lan", "lost-sessions",
+		"bridge", "churn", "crash", "false-positive", "flapping-link", "flapping-node", "frozen-minority", "halves", "hard-of-hearing", "host-freeze", "idle", "late-readers", "lossy-lan", "lost-sessions",
 		"lost-zone", "majorities-ring", "mass-crash", "minority-isolated", "one-way-deaf", "one-way-mute", "rolling-restart", "simultaneous-start",
 		"switch-restart", "takeover", "takeover-cut-off", "takeover-frozen", "three-faults", "tolerance", "udp-blocked", "unwell", "wan-latency",
 	}
@@ -178,11 +178,11 @@ func TestBuiltins(t *testing.T) {
 	}
 	for _, b := range Builtins() {
 		t.Run(b.Name, func(t *testing.T) {
-			s, err := Load(b.Name, Options{})
+			s, err := Load(b.Name, Options{Detectors: []string{"verdicts", Upstream}})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.Name != b.Name || s.Description == "" || len(b.Teaches) < 40 || len(s.Expect) == 0 {
+			if s.Name != b.Name || s.Description == "" || len(b.Teaches) < 40 || len(s.Expect) == 0 && b.Name != "false-positive" {
 				t.Errorf("called %q, described as %q, teaches %q, %d expectations", s.Name, s.Description, b.Teaches, len(s.Expect))
 			}
 			if s.Cluster.Nodes > 32 || s.End() > 10*time.Minute {

@@ -135,6 +135,8 @@ func verb(kind string) string {
 		return "got no response to direct or indirect probes of"
 	case KindUnreachable:
 		return "marked unreachable:"
+	case KindReachable:
+		return "no longer marked unreachable:"
 	case "suspected":
 		return "began to suspect"
 	case "refuted":

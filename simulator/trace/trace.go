@@ -18,7 +18,7 @@ import (
 type Line struct {
 	// T is when, in seconds from time 0; the joining before it has no lines.
 	T float64 `json:"t"`
-	// Kind is begin, action, probe-failed, marked-unreachable, truncated, lead, released, unreleased,
+	// Kind is begin, action, probe-failed, marked-unreachable, marked-reachable, truncated, lead, released, unreleased,
 	// or the kind of a change
 	// of a view: joined, updated, suspected, refuted, lapsed, failed, left,
 	// removed, condition, conflict; or what led to a verdict: testified,
@@ -54,6 +54,7 @@ const (
 	KindAction      = "action"
 	KindProbeFailed = "probe-failed"
 	KindUnreachable = "marked-unreachable"
+	KindReachable   = "marked-reachable"
 	KindTruncated   = "truncated"
 	KindLead        = "lead"       // the observer has one from now on, or has it no more
 	KindReleased    = "released"   // the observer was told to release the session of a client; the text says whether rightly

@@ -110,7 +110,7 @@ func runSimulated(t *testing.T, seed uint64, results *baseline) {
 		t.Fatal(err)
 	}
 	rec := baselineRecorder{&notes{t: t, accused: map[string]int{}}, results}
-	if err := bubble.Run(t, func(ctx context.Context) error { return Play(ctx, sc, seed, rec) }); err != nil {
+	if err := bubble.Run(t, func(ctx context.Context) error { return playThrough(ctx, nil, sc, seed, rec) }); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -32,7 +32,7 @@ func withBoards(t *testing.T, seed uint64, text string, alongside func(ctx conte
 	n := &notes{t: t, changes: make(map[string]int), accused: make(map[string]int), load: make([]engine.Load, sc.Cluster.Nodes)}
 	err = bubble.Run(t, func(ctx context.Context) error {
 		rec := &beginning{notes: n, begun: make(chan struct{})}
-		p, err := newPlay(sc, seed, rec, nil)
+		p, err := newPlay(sc, seed, rec)
 		if err != nil {
 			return err
 		}

@@ -49,16 +49,18 @@ func (e *Engine) Check(sc *scenario.Scenario) error {
 // Play implements engine.Engine. The context, the recorder and passed belong to the
 // world outside of the bubble.
 func (e *Engine) Play(ctx context.Context, sc *scenario.Scenario, seed uint64, rec engine.Recorder, passed func(time.Duration)) (engine.Measures, error) {
-	play := Play
+	s, err := newSetup(sc)
+	if err != nil {
+		return engine.Measures{}, err
+	}
 	if e.Window != nil {
-		play = e.Window.Play
 		defer e.Window.EndWith(ctx)()
 	}
 	cpu := engine.CPUTime()
-	err := bubble.Run(e.T, func(inner context.Context) error {
+	err = bubble.Run(e.T, func(inner context.Context) error {
 		inner, cancel := context.WithCancel(inner)
 		defer cancel()
-		return play(inner, sc, seed, milestones{rec, func(at time.Duration) {
+		return s.play(inner, seed, milestones{rec, func(at time.Duration) {
 			// To wait for the outer context in here would stop virtual time, so it is
 			// asked once a virtual second.
 			if ctx.Err() != nil {
@@ -66,7 +68,7 @@ func (e *Engine) Play(ctx context.Context, sc *scenario.Scenario, seed uint64, r
 			} else if passed != nil {
 				passed(at)
 			}
-		}})
+		}}, e.Window)
 	})
 	return engine.Measures{CPU: engine.CPUTime() - cpu}, err
 }

@@ -53,7 +53,7 @@ type leads struct {
 
 // takePart lets a new life of the node vote, and want the leads that it wants until ctx ends. It is called under mu.
 func (n *node) takePart(ctx context.Context, g *gossip.Node) {
-	before, killed := n.leads.node, n.killed
+	before, killed := n.leads.node, &n.endpoint.killed
 	n.leads = leads{g, map[string]*gossip.Lead{}}
 	if slices.Contains(n.play.plan.Voters, n.index) {
 		n.play.running.Go(func() {

@@ -62,7 +62,7 @@ func runLinkScenario(t *testing.T, text string, nodes int, seed uint64, f func(l
 	n := &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, nodes)}
 	err = bubble.Run(t, func(ctx context.Context) error {
 		rec := began{n, make(chan struct{})}
-		p, err := newPlay(sc, seed, rec, nil)
+		p, err := newPlay(sc, seed, rec)
 		if err != nil {
 			return err
 		}

@@ -58,7 +58,7 @@ func TestMemoryPerPair(t *testing.T) {
 	}
 	m := &heapMeter{notes: &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, nodes)}}
 	heap, stacks := liveMemory()
-	if err := bubble.Run(t, func(ctx context.Context) error { return Play(ctx, sc, 1, m) }); err != nil {
+	if err := bubble.Run(t, func(ctx context.Context) error { return playThrough(ctx, nil, sc, 1, m) }); err != nil {
 		t.Fatal(err)
 	}
 	perPair := (m.heap - heap) / (nodes * nodes)

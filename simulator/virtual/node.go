@@ -25,6 +25,7 @@ type node struct {
 	play     *play
 	index    int
 	detector string
+	restarts bool                 // the plan starts it again
 	clock    func() time.Duration // its machine's, which goes on while the node is stopped
 	sampled  engine.Load          // the traffic up to the last sample; the timeline's own
 	noted    time.Time            // up to when the journal was read; the timeline's own
@@ -32,15 +33,15 @@ type node struct {
 	list atomic.Pointer[upstream.Node] // the newest life, if that is memberlist alone
 
 	mu       sync.Mutex
-	process  io.Closer        // guarded by mu; a *gossip.Node or an *upstream.Node, nil while it is stopped
-	gossip   *gossip.Node     // guarded by mu; process, if that is one
-	endpoint *fabric.Endpoint // guarded by mu; the newest one
-	servers  servers          // beside it; used by whoever starts and stops the node
-	killed   *atomic.Bool     // guarded by mu; whether the newest life was ended by a kill
-	leads    leads            // guarded by mu; of the newest life
-	disk     disk             // its machine's; used by the newest life that votes
-	served   lifeAPI          // guarded by mu; of the last life that was asked for something
-	ended    engine.Load      // guarded by mu; the traffic of earlier lives
+	process  io.Closer    // guarded by mu; a *gossip.Node or an *upstream.Node, nil while it is stopped
+	gossip   *gossip.Node // guarded by mu; process, if that is one
+	endpoint *life        // guarded by mu; the newest one
+	servers  servers      // beside it; used by whoever starts and stops the node
+	saved    saved        // its machine's; used by whoever starts and stops the node
+	leads    leads        // guarded by mu; of the newest life
+	disk     disk         // its machine's; used by the newest life that votes
+	served   lifeAPI      // guarded by mu; of the last life that was asked for something
+	ended    engine.Load  // guarded by mu; the traffic of earlier lives
 	cancel   context.CancelFunc
 	// endedByType is the UDP traffic of earlier lives; guarded by mu.
 	endedByType map[string]uint64
@@ -59,13 +60,15 @@ func (n *node) start(ctx context.Context) error {
 	n.mu.Lock()
 	if n.endpoint != nil {
 		n.endpoint.Kill() // it may still be saying goodbye
+		n.endpoint.forget()
 	}
 	n.mu.Unlock()
-	endpoint, err := n.play.net.Listen(n.index, address(n.index))
+	socket, err := n.play.net.Listen(n.index, address(n.index))
 	if err != nil {
 		return fmt.Errorf("start %s: %w", n.name(), err)
 	}
-	endpoint.LimitCPU(n.cpu())
+	socket.LimitCPU(n.cpu())
+	endpoint := &life{Endpoint: socket, play: n.play}
 	if scenario.IsLibrary(n.detector) {
 		return n.startUpstream(ctx, endpoint)
 	}
@@ -82,27 +85,28 @@ func (n *node) start(ctx context.Context) error {
 		_ = g.Close()
 		return err
 	}
+	known := n.saved.restore(g)
 	joining, cancel := context.WithCancel(ctx)
 	n.mu.Lock()
-	n.begin(g, endpoint, new(atomic.Bool), cancel)
+	n.begin(g, endpoint, cancel)
 	n.gossip = g
 	n.takePart(joining, g)
 	n.mu.Unlock()
 	n.release(joining, g)
 	if seeds := n.seeds(); len(seeds) > 0 && !(n.play.converged && n.first()) {
 		n.play.running.Go(func() {
-			_, _ = g.JoinUntil(joining, seeds, func(int, time.Duration, error) { n.play.joinFailed() })
+			_, _ = g.Rejoin(joining, seeds, known, func(int, time.Duration, error) { n.play.joinFailed() })
 		})
 	}
 	return nil
 }
 
 // begin makes a process the node's newest life. It is called under mu.
-func (n *node) begin(process io.Closer, endpoint *fabric.Endpoint, killed *atomic.Bool, cancel context.CancelFunc) {
+func (n *node) begin(process io.Closer, endpoint *life, cancel context.CancelFunc) {
 	if n.endpoint != nil {
 		n.ended = plus(n.ended, n.endpoint.Stats())
 	}
-	n.process, n.endpoint, n.killed, n.cancel = process, endpoint, killed, cancel
+	n.process, n.endpoint, n.cancel = process, endpoint, cancel
 }
 
 // addSent adds the UDP bytes that a process, if any, has sent.
@@ -121,12 +125,14 @@ func addSent(sum map[string]uint64, process io.Closer) {
 
 // probeFailed reports a probe of this node that stayed unanswered.
 func (n *node) probeFailed(subject string) {
-	g := n.current()
+	n.mu.Lock()
+	g, endpoint := n.gossip, n.endpoint
+	n.mu.Unlock()
 	if g == nil {
 		return // it was killed meanwhile
 	}
 	m, _ := g.View().Member(subject)
-	n.play.record(func(rec engine.Recorder, at time.Duration) { rec.Accused(at, n.index, subject, m.Incarnation) })
+	endpoint.record(func(rec engine.Recorder, at time.Duration) { rec.Accused(at, n.index, subject, m.Incarnation) })
 }
 
 // seeds are the addresses that the node joins through: the plan's seed nodes
@@ -175,11 +181,10 @@ func (n *node) alive() int {
 
 func (n *node) seesAll(size int) bool { return n.alive() == size }
 
-// watch reports the node's events, from the given one on, until its life ends. What
-// a killed one still sees while its goroutines end, no process would have seen.
+// watch reports the node's events, from the given one on, until its life ends.
 func (n *node) watch(from uint64) {
 	n.mu.Lock()
-	g, killed := n.gossip, n.killed
+	g, endpoint := n.gossip, n.endpoint
 	n.mu.Unlock()
 	if g == nil {
 		return // memberlist alone reports by callbacks
@@ -191,10 +196,7 @@ func (n *node) watch(from uint64) {
 			if err != nil {
 				return
 			}
-			if killed.Load() {
-				return
-			}
-			n.play.record(func(rec engine.Recorder, at time.Duration) {
+			endpoint.record(func(rec engine.Recorder, at time.Duration) {
 				if s := ev.Service; s != nil {
 					n.routed(rec, at, s.Instance, s.Instance.Serving && !s.Gone)
 				} else if ev.AboutMembers() {
@@ -225,7 +227,10 @@ func (n *node) notes() {
 
 // take ends the node's life for the others to see and returns what has to be
 // closed, or nil when it is stopped already.
-func (n *node) take() (io.Closer, *fabric.Endpoint) {
+func (n *node) take() (io.Closer, *life) {
+	if g := n.current(); g != nil && n.restarts {
+		n.saved.update(g)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	process := n.process
@@ -246,9 +251,7 @@ func (n *node) kill(machine bool) {
 	if g == nil {
 		return
 	}
-	n.mu.Lock()
-	n.killed.Store(true)
-	n.mu.Unlock()
+	endpoint.forget()
 	if machine {
 		endpoint.Crash()
 		n.powerOff()
@@ -264,6 +267,7 @@ func (n *node) leave() {
 	if g == nil {
 		return
 	}
+	endpoint.release() // no later action resumes a node that has stopped
 	n.play.running.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 		defer cancel()
@@ -287,9 +291,9 @@ func (n *node) hold(frozen bool, late scenario.DurationRange) {
 		return
 	}
 	if frozen {
-		n.endpoint.Freeze()
+		n.endpoint.pause()
 	} else {
-		n.endpoint.Thaw()
+		n.endpoint.resume()
 	}
 	n.endpoint.Stall(late.Min, late.Max)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/wire"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/fabric"
 	"heartbeat/simulator/internal/replay"
@@ -18,16 +19,30 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-// Play plays one seed of a scenario. It must run inside a bubble, and returns
-// when the run is over, an error when the cluster does not come together, or
-// ctx ends. ctx must belong to the bubble.
-func Play(ctx context.Context, sc *scenario.Scenario, seed uint64, rec engine.Recorder) error {
-	return playThrough(ctx, sc, seed, rec, nil)
+// setup is what a run takes from a scenario's settings. It is made outside the bubble: inside, every new map and every
+// range over one draws from the seed, so that a setting at its default would give another run.
+type setup struct {
+	scenario scenario.Scenario // without settings
+	template gossip.Config
+	upstream upstream.Config
 }
 
-// playThrough is Play; through a window if there is one.
-func playThrough(ctx context.Context, sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Window) error {
-	p, err := newPlay(sc, seed, rec, window)
+func newSetup(sc *scenario.Scenario) (*setup, error) {
+	cfg, err := NodeConfig(sc)
+	s := &setup{scenario: *sc, template: cfg, upstream: upstream.Configure(cfg, sc.Cluster.Settings, keyOf(sc))}
+	s.scenario.Cluster.Settings = nil
+	return s, err
+}
+
+// play runs one seed, through a window if there is one. It must run inside a bubble, and returns when the run is over,
+// an error when the cluster does not come together, or ctx ends. ctx must belong to the bubble.
+func (s *setup) play(ctx context.Context, seed uint64, rec engine.Recorder, window *Window) error {
+	if window != nil {
+		ctx, window.end = context.WithCancel(ctx)
+		defer window.end()
+		defer close(window.closed)
+	}
+	p, err := s.newPlay(seed, rec, window)
 	if err != nil {
 		return err
 	}
@@ -35,30 +50,36 @@ func playThrough(ctx context.Context, sc *scenario.Scenario, seed uint64, rec en
 		seedCrypto(seed)
 		defer p.collectGarbage()()
 	}
-	return p.run(ctx, sc.Cluster)
+	return p.run(ctx, s.scenario.Cluster)
 }
 
-func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder, window *Window) (*play, error) {
+func (s *setup) newPlay(seed uint64, rec engine.Recorder, window *Window) (*play, error) {
+	sc := &s.scenario
 	plan, err := sc.Resolve(seed)
 	if err != nil {
 		return nil, err
 	}
-	cfg, err := NodeConfig(sc)
-	if err != nil {
-		return nil, err
+	p := &play{window: window, plan: plan, template: s.template, upstream: s.upstream, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
+	var keys func() [][]byte
+	if key := keyOf(sc); key != nil {
+		keys = func() [][]byte { return [][]byte{key} }
 	}
-	p := &play{window: window, plan: plan, template: cfg, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
+	p.peeker = wire.NewPeeker(s.template.Cluster, keys)
 	p.capacity = newCapacity(sc, plan)
 	p.converged = sc.Cluster.Join.Converged
 	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
-	if c := &sc.Cluster; c.HasLibrary() {
-		p.upstream = upstream.Configure(cfg, c.Settings, keyOf(sc))
+	if sc.Cluster.HasLibrary() {
 		p.converged, network.Tap = false, p.showPacket
 	}
 	p.net = fabric.New(network)
 	p.nodes = make([]*node, len(plan.Nodes))
 	for i := range p.nodes {
 		p.nodes[i] = &node{play: p, index: i, detector: sc.Cluster.DetectorOf(i), clock: machineClock(i)}
+	}
+	for _, a := range plan.Actions {
+		if a.Verb == scenario.Start {
+			p.nodes[a.Node].restarts = true
+		}
 	}
 	return p, nil
 }
@@ -125,6 +146,7 @@ type play struct {
 	plan     *scenario.Plan
 	template gossip.Config
 	upstream upstream.Config // of the nodes that are memberlist alone
+	peeker   *wire.Peeker
 	net      *fabric.Network
 	capacity capacity
 	fail     context.CancelCauseFunc // ends the run with an error

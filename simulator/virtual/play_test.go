@@ -86,7 +86,7 @@ func playYAML(t *testing.T, seed uint64, text string) (*notes, error) {
 		t.Fatal(err)
 	}
 	n := &notes{t: t, changes: make(map[string]int), accused: make(map[string]int), load: make([]engine.Load, sc.Cluster.Nodes)}
-	return n, bubble.Run(t, func(ctx context.Context) error { return Play(ctx, sc, seed, n) })
+	return n, bubble.Run(t, func(ctx context.Context) error { return playThrough(ctx, nil, sc, seed, n) })
 }
 
 // What witnesses found is told once by each, and their testimonies by those who heard them.
@@ -97,7 +97,7 @@ func TestNotesOfWitnesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, 12), noted: map[string]int{}}
-	if err := bubble.Run(t, func(ctx context.Context) error { return Play(ctx, sc, 1, n) }); err != nil {
+	if err := bubble.Run(t, func(ctx context.Context) error { return playThrough(ctx, nil, sc, 1, n) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, subject := range []string{"n4", "n7"} {
@@ -257,7 +257,7 @@ func TestRunsCanBeCanceled(t *testing.T) {
 	err = bubble.Run(t, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 		defer cancel()
-		return Play(ctx, sc, 1, &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, sc.Cluster.Nodes)})
+		return playThrough(ctx, nil, sc, 1, &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, sc.Cluster.Nodes)})
 	})
 	if err == nil || !strings.Contains(err.Error(), "deadline") {
 		t.Errorf("got %v", err)
@@ -306,4 +306,20 @@ func TestLongProbesOutlastARun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func playThrough(ctx context.Context, w *Window, sc *scenario.Scenario, seed uint64, rec engine.Recorder) error {
+	s, err := newSetup(sc)
+	if err != nil {
+		return err
+	}
+	return s.play(ctx, seed, rec, w)
+}
+
+func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder) (*play, error) {
+	s, err := newSetup(sc)
+	if err != nil {
+		return nil, err
+	}
+	return s.newPlay(seed, rec, nil)
 }

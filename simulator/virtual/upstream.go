@@ -3,7 +3,6 @@ package virtual
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"heartbeat/membership"
@@ -14,21 +13,16 @@ import (
 )
 
 // startUpstream is start for a node that is memberlist alone.
-func (n *node) startUpstream(ctx context.Context, endpoint *fabric.Endpoint) error {
-	p, killed := n.play, new(atomic.Bool)
-	record := func(f func(engine.Recorder, time.Duration)) {
-		if !killed.Load() {
-			p.record(f)
-		}
-	}
+func (n *node) startUpstream(ctx context.Context, endpoint *life) error {
+	p := n.play
 	cfg := p.upstream
 	cfg.Replacement = n.detector == scenario.Replacement
 	list, err := upstream.Start(cfg, n.name(), endpoint, upstream.Hooks{
 		Changed: func(c membership.Change) {
-			record(func(rec engine.Recorder, at time.Duration) { rec.Observed(at, n.index, c) })
+			endpoint.record(func(rec engine.Recorder, at time.Duration) { rec.Observed(at, n.index, c) })
 		},
 		ProbeFailed: func(subject string, incarnation uint32) {
-			record(func(rec engine.Recorder, at time.Duration) { rec.Accused(at, n.index, subject, incarnation) })
+			endpoint.record(func(rec engine.Recorder, at time.Duration) { rec.Accused(at, n.index, subject, incarnation) })
 		},
 		Left: func(name string) bool {
 			p.truthMu.RLock()
@@ -41,7 +35,7 @@ func (n *node) startUpstream(ctx context.Context, endpoint *fabric.Endpoint) err
 	}
 	joining, cancel := context.WithCancel(ctx)
 	n.mu.Lock()
-	n.begin(list, endpoint, killed, cancel)
+	n.begin(list, endpoint, cancel)
 	n.mu.Unlock()
 	n.list.Store(list)
 	if seeds := n.seeds(); len(seeds) > 0 {

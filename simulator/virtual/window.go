@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/engine"
 	"heartbeat/simulator/scenario"
 )
 
@@ -40,14 +39,6 @@ type Window struct {
 // as real time, or slower if the machine does not keep up.
 func NewWindow(speed float64) *Window {
 	return &Window{speed: speed, tasks: make(chan func()), closed: make(chan struct{})}
-}
-
-// Play is the function Play, seen through the window.
-func (w *Window) Play(ctx context.Context, sc *scenario.Scenario, seed uint64, rec engine.Recorder) error {
-	ctx, w.end = context.WithCancel(ctx)
-	defer w.end()
-	defer close(w.closed)
-	return playThrough(ctx, sc, seed, rec, w)
 }
 
 // EndWith ends the run when ctx does, which lives outside of the bubble, as must the

@@ -31,7 +31,7 @@ func lookThrough(t *testing.T, speed float64, text string) (panes []Pane, end fu
 	done := make(chan error, 1)
 	go func() {
 		done <- bubble.Run(t, func(ctx context.Context) error {
-			return w.Play(ctx, sc, 1, &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, sc.Cluster.Nodes)})
+			return playThrough(ctx, w, sc, 1, &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, sc.Cluster.Nodes)})
 		})
 	}()
 	return w.Panes(sc, 3), func() error { cancel(); return <-done }

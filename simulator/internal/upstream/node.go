@@ -51,7 +51,7 @@ type peer struct {
 }
 
 // Start creates a memberlist on the endpoint.
-func Start(c Config, name string, endpoint *fabric.Endpoint, hooks Hooks) (*Node, error) {
+func Start(c Config, name string, endpoint memberlist.Transport, hooks Hooks) (*Node, error) {
 	n := &Node{name: name, hooks: hooks, peers: map[string]peer{}}
 	cfg := c.base
 	var keys func() [][]byte

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites tests="5" failures="3" errors="1" time="0.451">
-  <testsuite name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" tests="5" failures="3" errors="1" time="0.451" skipped="0" timestamp="2026-11-23T03:38:05" hostname="localhost">
+<testsuites tests="5" failures="0" errors="1" time="3.360">
+  <testsuite name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" tests="5" failures="0" errors="1" time="3.360" skipped="0" timestamp="2026-12-31T05:04:13" hostname="localhost">
     <properties>
       <property name="engine" value="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}"></property>
       <property name="nodes" value="12"></property>
@@ -11,15 +11,9 @@
     <testcase name="all runs finished" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
       <error message="1 run aborted" type="broken-off">seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</error>
     </testcase>
-    <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
-      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 2, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;Repeat seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}} --seeds 1</failure>
-    </testcase>
-    <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
-      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</failure>
-    </testcase>
-    <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000">
-      <failure message="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" type="expectation">&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;seeds 1, 3, 4&#xA;&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}&#xA;Repeat seed 1: &lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}} --seeds 1</failure>
-    </testcase>
+    <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000"></testcase>
+    <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000"></testcase>
+    <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000"></testcase>
     <testcase name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" classname="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" time="0.000"></testcase>
     <system-out>&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}</system-out>
     <system-err></system-err>

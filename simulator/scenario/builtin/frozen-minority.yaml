@@ -2,9 +2,8 @@
 # running, they accuse healthy nodes whose responses they missed. The metric is how often healthy nodes are declared
 # failed.
 #
-# Measured with memberlist over 180 seeds: 27 such false positives per run (maximum 72), 8 of them by healthy
-# observers (maximum 28). The limits leave a margin because runs vary. Without Lifeguard (probe.awareness_max=1,
-# suspicion.max_timeout_mult=1), the counts are 1,760 and 1,195.
+# Measured over 6 seeds: heartbeat has no such false positive, memberlist 13 to 36 per run, and memberlist without
+# Lifeguard (probe.awareness_max=1, suspicion.max_timeout_mult=1) 33 to 67.
 version: 1
 name: frozen-minority
 description: Six of twenty nodes pause repeatedly for 16 s, for two minutes.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,7 +168,7 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 			return nil, usagef("cannot create the report directory: %w", err)
 		}
 	}
-	s.report.Color, s.report.Details = a.stdout.colour, c.Bool("details")
+	s.report.Color, s.report.ASCII, s.report.Details = a.stdout.colour, !utf8Locale(), c.Bool("details")
 	if s.out != "" {
 		s.report.Explain = func(seed uint64, _ string) string {
 			return fmt.Sprintf("heartbeat simulate explain %s --seed %d", quoted(s.out), seed)
@@ -185,6 +186,12 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 	}
 	s.opts.Jobs, s.opts.Progress, s.opts.Command = c.Int("jobs"), s.show, command
 	return s, nil
+}
+
+// utf8Locale reports whether the locale's character set is UTF-8.
+func utf8Locale() bool {
+	locale := strings.ToLower(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG")))
+	return strings.Contains(locale, "utf-8") || strings.Contains(locale, "utf8")
 }
 
 // runners returns the options that say which executables run the seeds.

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/simulator/virtual"
 )
 
 func agentConfigFlag() cli.Flag {
@@ -24,6 +26,9 @@ var simulatedSections = []string{
 // configuration names, and shows only the keys of the other settings.
 func agentOverrides(c *cli.Context) (set []string, note string, err error) {
 	file := c.String("config")
+	if file == "" && c.IsSet("config") {
+		return nil, "", usagef("--config is empty: specify the agent's configuration file, or omit the flag to simulate the defaults")
+	}
 	if file == "" {
 		return nil, "", nil
 	}
@@ -57,6 +62,9 @@ func agentOverrides(c *cli.Context) (set []string, note string, err error) {
 	note = "applied from " + file + ": " + strings.Join(set, ", ")
 	if len(ignored) > 0 {
 		note += "\nnot simulated: " + strings.Join(ignored, ", ")
+	}
+	if settings.DataDir == "" && cmp.Or(c.String("engine"), virtual.Name) == virtual.Name {
+		note += "\nthe file sets no data_dir, but a simulated node keeps its members across a restart"
 	}
 	return set, note, nil
 }

@@ -27,7 +27,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
 		Description: "With heartbeat-simulator installed next to heartbeat, a seed replays exactly in\n" +
 			"virtual time. Otherwise it fixes the faults and the network, but not goroutine\n" +
-			"scheduling. If an expectation fails, other settings are tried on the failing seeds.\n" +
+			"scheduling. If an expectation fails, other settings are tested on fresh seeds.\n" +
 			"After Ctrl-C, the report covers the finished runs.\n" +
 			"The netns and compose engines run in real time, one seed at a time, so five\n" +
 			"seeds of three minutes take 15 minutes. Without --out, the compose engine writes to\n" +
@@ -97,7 +97,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 	}
 	adjustable := slices.ContainsFunc(res.Checks, func(o oracle.Outcome) bool { return o.Vary != "" })
 	if err == nil && adjustable && !res.Partial && !on.RealTime() && !c.Bool("watch") {
-		fmt.Fprintln(a.stderr, "trying other settings on the failing seeds; Ctrl-C skips that")
+		fmt.Fprintln(a.stderr, "testing other settings; Ctrl-C skips that")
 		err = simulator.Advise(c.Context, e, res, s.opts)
 	}
 	if len(res.Runs) == 0 && s.out != "" {

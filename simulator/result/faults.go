@@ -1,0 +1,91 @@
+package result
+
+import "heartbeat/simulator/oracle"
+
+// Fault is what one fault led to in all runs. Each run's own figures are in its Faults.
+type Fault struct {
+	// Label is the fault's letter in the timeline. The line for what no fault accounts for has none.
+	Label string `json:"label,omitempty"`
+	// Steps are the indexes of the timeline's steps with this fault. The line for what no fault accounts for has none.
+	Steps []int `json:"steps"`
+	// At is when the fault first began.
+	At oracle.Number `json:"at_s"`
+	// Fault names the fault.
+	Fault string `json:"fault"`
+	// Occurrences counts how often it began, in all runs. Each cut of a flapping fault counts, and each node that stops.
+	Occurrences int `json:"occurrences,omitempty"`
+	// Unobserved is true if nodes stopped, but every observer was stopped, paused or cut off, or no longer listed them.
+	Unobserved bool `json:"unobserved,omitempty"`
+	// Rows has the views of each group of nodes that the fault changed.
+	Rows []Row `json:"rows,omitempty"`
+	// Leaderless, Misrouted and Missing are the longest of any run.
+	Leaderless oracle.Gap `json:"leaderless,omitzero"`
+	Misrouted  oracle.Gap `json:"misrouted,omitzero"`
+	Missing    oracle.Gap `json:"missing,omitzero"`
+	// Result gives the main figures as phrases.
+	Result []string `json:"result"`
+	// Running counts the verdicts on running nodes, justified or not.
+	Running int `json:"running"`
+}
+
+// Row sums up the views of one group of nodes.
+type Row struct {
+	// ViewOf names the group.
+	ViewOf      string `json:"view_of"`
+	Unreachable State  `json:"unreachable,omitzero"`
+	Failed      State  `json:"failed,omitzero"`
+	// FailedBy is the share of the views that had a verdict, in the occurrences that had any. It is 0 for nodes that the
+	// fault did not touch.
+	FailedBy float64 `json:"failed_by,omitempty"`
+	// Left is the time until a view saw a graceful leave.
+	Left Times `json:"left,omitzero"`
+	// Back is the time from the repair until the last view listed the node again.
+	Back Times `json:"back,omitzero"`
+	// Running counts the verdicts on running nodes, and FalsePositives the wrong ones among them.
+	Running        int `json:"running"`
+	FalsePositives int `json:"false_positives"`
+}
+
+// State says how often, how soon and for how long views had a node in one state.
+type State struct {
+	// In counts the occurrences in which any view had the state.
+	In int `json:"in"`
+	// After counts from the start of the occurrence.
+	After Times `json:"after,omitzero"`
+	// For is null where the state lasted until the end of the run.
+	For Times `json:"for,omitzero"`
+}
+
+// Times sums up times over all runs. A null value means never.
+type Times struct {
+	// Count is the number of runs that have such a time, added up over the steps.
+	Count int `json:"count"`
+	// Median is the median of the runs' medians.
+	Median oracle.Number `json:"median_s"`
+	Max    oracle.Number `json:"max_s"`
+}
+
+// Timeline is one run over time: the first that missed an expectation, or else the one with the most false positives.
+type Timeline struct {
+	Seed uint64 `json:"seed"`
+	// Faults says when each labeled fault was active. A node that stays down has a span without length.
+	Faults []Lane `json:"faults,omitempty"`
+	// Groups has the nodes that any view had as unreachable or failed.
+	Groups []Group `json:"groups,omitempty"`
+}
+
+// Span is a start and an end time.
+type Span = [2]oracle.Number
+
+// Lane is one fault in a timeline.
+type Lane struct {
+	Label string `json:"label"`
+	Spans []Span `json:"spans_s"`
+}
+
+// Group is some nodes in a timeline, with the periods in which any view had any of them in each state.
+type Group struct {
+	Name        string `json:"name"`
+	Unreachable []Span `json:"unreachable_s,omitempty"`
+	Failed      []Span `json:"failed_s,omitempty"`
+}

@@ -1,0 +1,198 @@
+package simulator
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
+	"heartbeat/simulator/scenario"
+)
+
+const (
+	// maxNameWidth bounds the name of a group of nodes. A longer one is replaced by their number.
+	maxNameWidth = 16
+	// maxGroups bounds the rows of a timeline. The last one takes all remaining nodes.
+	maxGroups = 6
+)
+
+func groupName(sc *scenario.Scenario, nodes []int) string {
+	if name := sc.GroupName(nodes); len(name) <= maxNameWidth {
+		return name
+	}
+	return fmt.Sprintf("%d nodes", len(nodes))
+}
+
+// sidesOf returns the nodes that some steps hit, and those at the other end of a fault in the network.
+func sidesOf(plan *scenario.Plan, steps []int) (victims, others []int) {
+	hit, across := make([]bool, len(plan.Nodes)), make([]bool, len(plan.Nodes))
+	for _, a := range plan.Actions {
+		if a.Fault == nil && a.Verb != scenario.Start && slices.Contains(steps, a.Step) {
+			hit[a.Node] = true
+		}
+	}
+	for _, f := range plan.Faults {
+		if !slices.Contains(steps, f.Step) {
+			continue
+		}
+		own := f.Victims()
+		for _, node := range own {
+			hit[node] = true
+		}
+		for node := range across {
+			across[node] = across[node] || slices.ContainsFunc(own, func(victim int) bool { return f.Between(victim, node) })
+		}
+	}
+	for node := range hit {
+		if hit[node] {
+			victims = append(victims, node)
+		} else if across[node] {
+			others = append(others, node)
+		}
+	}
+	return victims, others
+}
+
+// sideNames names the three sides of each line. Nodes that differ between the runs have no names.
+func sideNames(sc *scenario.Scenario, runs []oracle.RunResult, lines []result.Fault) ([][3]string, error) {
+	names := make([][3]string, len(lines))
+	first := make([][2][]int, len(lines))
+	for k := range runs {
+		plan, err := sc.Resolve(runs[k].Seed)
+		if err != nil {
+			return nil, err
+		}
+		for i, line := range lines {
+			victims, others := sidesOf(plan, line.Steps)
+			if k == 0 {
+				first[i], names[i] = [2][]int{victims, others}, [3]string{groupName(sc, victims), sc.GroupName(others), "others"}
+			}
+			if !slices.Equal(victims, first[i][0]) {
+				names[i][0] = "those nodes"
+				if len(victims) == 1 {
+					names[i][0] = "that node"
+				}
+			}
+			if len(others) == 0 || len(names[i][1]) > maxNameWidth || !slices.Equal(others, first[i][1]) {
+				names[i][1] = "the rest"
+			}
+		}
+	}
+	return names, nil
+}
+
+// timeline returns Result.Timeline, or nil if no run has finished.
+func timeline(sc *scenario.Scenario, res *result.Result) (*result.Timeline, error) {
+	runs := finished(res.Runs)
+	if len(runs) == 0 {
+		return nil, nil
+	}
+	run := slices.MaxFunc(runs, func(a, b oracle.RunResult) int { return a.Verdicts.False() - b.Verdicts.False() })
+	if seed, failed := res.FailingSeed(); failed {
+		if i := slices.IndexFunc(runs, func(r oracle.RunResult) bool { return r.Seed == seed }); i >= 0 {
+			run = runs[i]
+		}
+	}
+	plan, err := sc.Resolve(run.Seed)
+	if err != nil {
+		return nil, err
+	}
+	t := &result.Timeline{Seed: run.Seed}
+	faultsOf := make([]string, len(plan.Nodes)) // the labels of those that hit each node
+	for _, line := range res.Faults {
+		if spans := activeSpans(plan, line.Steps); len(spans) > 0 {
+			t.Faults = append(t.Faults, result.Lane{Label: line.Label, Spans: spans})
+		}
+		if !slices.ContainsFunc(line.Rows, func(r result.Row) bool { return r.Unreachable.In+r.Failed.In > 0 }) {
+			continue
+		}
+		victims, _ := sidesOf(plan, line.Steps)
+		for _, node := range victims {
+			faultsOf[node] += line.Label
+		}
+	}
+	t.Groups = groupsOf(sc, run.Heat, faultsOf)
+	return t, nil
+}
+
+// activeSpans returns when the steps' faults were on, or their nodes down.
+func activeSpans(plan *scenario.Plan, steps []int) (spans []result.Span) {
+	type subject struct {
+		fault *scenario.Fault
+		node  int
+	}
+	seconds := func(d time.Duration) oracle.Number { return oracle.Number(d.Seconds()) }
+	open := map[subject]int{}
+	for _, a := range plan.Actions {
+		key := subject{a.Fault, a.Node}
+		i, isOpen := open[key]
+		switch ends := a.Verb == scenario.Off || a.Verb == scenario.Start; {
+		case ends && isOpen:
+			spans[i][1] = seconds(a.At)
+			delete(open, key)
+		case !ends && slices.Contains(steps, a.Step):
+			open[key], spans = len(spans), append(spans, result.Span{seconds(a.At), seconds(a.At)})
+		}
+	}
+	return merged(spans)
+}
+
+func merged(spans []result.Span) (out []result.Span) {
+	slices.SortFunc(spans, func(a, b result.Span) int { return cmp.Compare(a[0], b[0]) })
+	for _, s := range spans {
+		if last := len(out) - 1; last >= 0 && s[0] <= out[last][1] {
+			out[last][1] = max(out[last][1], s[1])
+		} else {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// groupsOf puts nodes together that the same faults hit, and that got as far: unreachable, or failed.
+func groupsOf(sc *scenario.Scenario, heat oracle.Heat, faultsOf []string) []result.Group {
+	unreachable, failed := heatSpans(heat, heat.Unreachable), heatSpans(heat, heat.Rows)
+	var groups []result.Group
+	var keys []string
+	var members [][]int
+	for node, labels := range faultsOf {
+		name := scenario.NodeName(node)
+		if len(unreachable[name])+len(failed[name]) == 0 {
+			continue
+		}
+		key := fmt.Sprint(labels, len(failed[name]) > 0)
+		i := slices.Index(keys, key)
+		if i < 0 && len(keys) < maxGroups {
+			keys, groups, members = append(keys, key), append(groups, result.Group{}), append(members, nil)
+		}
+		if i < 0 {
+			i = len(keys) - 1
+		}
+		members[i] = append(members[i], node)
+		groups[i].Unreachable = merged(append(groups[i].Unreachable, unreachable[name]...))
+		groups[i].Failed = merged(append(groups[i].Failed, failed[name]...))
+	}
+	for i := range groups {
+		groups[i].Name = groupName(sc, members[i])
+	}
+	return groups
+}
+
+// heatSpans returns, by node, the periods in which a row's count is not 0.
+func heatSpans(heat oracle.Heat, rows []oracle.HeatRow) map[string][]result.Span {
+	spans := map[string][]result.Span{}
+	for _, row := range rows {
+		for i, step := range row.Steps {
+			until := heat.Buckets
+			if i+1 < len(row.Steps) {
+				until = row.Steps[i+1][0]
+			}
+			if step[1] > 0 {
+				spans[row.Node] = append(spans[row.Node], result.Span{oracle.Number(step[0]) * heat.Bucket, oracle.Number(until) * heat.Bucket})
+			}
+		}
+	}
+	return spans
+}
