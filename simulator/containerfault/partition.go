@@ -5,7 +5,8 @@
 // effect and reports its namespace's addresses. Only then is each one sent its faults, so all sides start together, and
 // a failure in the first phase affects no packet. A failure in the second phase is rolled back.
 //
-// Helpers outlive the command that started them. The only record of a partition is a label on each of its helpers.
+// Helpers outlive the process that started them, unless the request is Tied. The only record of a partition is a label
+// on each of its helpers.
 package containerfault
 
 import (
@@ -21,6 +22,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/usertext"
 	"heartbeat/simulator/internal/docker"
 	"heartbeat/simulator/kernelfault"
 )
@@ -35,6 +37,32 @@ type Request struct {
 	Only   kernelfault.Protocol `json:"only"`
 	Effect kernelfault.Effect   `json:"effect"`
 	TTL    time.Duration        `json:"ttl_ns"`
+	Flap   Flap                 `json:"flap,omitzero"`
+	// Tied ends the partition with the process that applies it, even if that is killed.
+	Tied bool `json:"tied,omitempty"`
+}
+
+// Flap turns a fault on and off, starting with on. The zero value leaves it on.
+type Flap struct {
+	On  time.Duration `json:"on_ns"`
+	Off time.Duration `json:"off_ns"`
+}
+
+// minFlap keeps each period well above the difference between the helpers' starts.
+const minFlap = 100 * time.Millisecond
+
+// ParseFlap reads two durations, as in 8s/12s.
+func ParseFlap(text string) (Flap, error) {
+	first, second, _ := strings.Cut(text, "/")
+	on, onErr := usertext.Duration(first)
+	off, offErr := usertext.Duration(second)
+	if onErr != nil || offErr != nil {
+		return Flap{}, fmt.Errorf("%q is not two durations: give the time on and the time off, such as 8s/12s", text)
+	}
+	if min(on, off) < minFlap {
+		return Flap{}, fmt.Errorf("both times of %q must be at least %v", text, minFlap)
+	}
+	return Flap{on, off}, nil
 }
 
 // Validate checks the request without Docker.
@@ -44,6 +72,9 @@ func (r Request) Validate() error {
 	}
 	if r.OneWay && r.Effect.Duplicate > 0 {
 		return errors.New("duplication cannot be limited to one direction")
+	}
+	if r.Flap.On > 0 && r.Flap.On >= r.TTL {
+		return fmt.Errorf("the fault would not flap: it is on for %v, and ends after %v", r.Flap.On, r.TTL)
 	}
 	return r.faults("partition", unusedAddresses)[0].Validate()
 }
@@ -70,8 +101,12 @@ type Partition struct {
 	Targets []Target `json:"containers"`
 	// Isolates says that the second group is the rest of the project.
 	Isolates bool `json:"isolates,omitempty"`
+	// OnHost names the services of that rest which use the host's network, and so are not cut off.
+	OnHost []string `json:"on_host,omitempty"`
 	// Ends is the earliest time at which a side can expire. Only Apply sets it.
 	Ends time.Time `json:"-"`
+
+	attached []helper // of a tied partition, which ends when they are detached
 }
 
 // Target is a container that owns a network namespace, as it was when the partition started.
@@ -124,14 +159,10 @@ func (h *Host) Apply(ctx context.Context, r Request, image string) (*Partition, 
 	}
 	helpers := make([]helper, len(p.Targets))
 	addresses := make([][]netip.Addr, len(p.Targets))
-	defer func() {
-		for _, helper := range helpers {
-			helper.detach()
-		}
-	}()
+	defer func() { detach(helpers) }()
 	if err := p.each(func(i int) (err error) {
 		if helpers[i], err = h.startHelper(ctx, p, i, p.helperName(i)); err == nil {
-			addresses[i], err = helpers[i].send(ctx, order{Step: stepPrepare, ID: p.ID, Request: p.Request})
+			addresses[i], err = helpers[i].send(ctx, order{Step: r.prepareStep(), ID: p.ID, Request: p.Request})
 		}
 		return err
 	}); err != nil {
@@ -146,7 +177,16 @@ func (h *Host) Apply(ctx context.Context, r Request, image string) (*Partition, 
 	}); err != nil {
 		return nil, errors.Join(fmt.Errorf("the partition was rolled back: %w", err), h.Heal(ctx, p))
 	}
+	if r.Tied {
+		p.attached, helpers = helpers, nil
+	}
 	return p, nil
+}
+
+func detach(helpers []helper) {
+	for _, helper := range helpers {
+		helper.detach()
+	}
 }
 
 // peers returns the addresses whose packets are affected at target i.
@@ -165,6 +205,7 @@ func (p *Partition) peers(i int, addresses [][]netip.Addr) (peers []netip.Addr) 
 // Heal ends a partition, even if ctx is canceled, and returns when no container has its rules.
 func (h *Host) Heal(ctx context.Context, p *Partition) error {
 	ctx = context.WithoutCancel(ctx)
+	defer detach(p.attached)
 	return p.each(func(i int) error {
 		if h.docker.Stop(ctx, p.helperName(i)) == nil {
 			return nil

@@ -78,12 +78,41 @@ func (h *Host) addRest(ctx context.Context, p *Partition) error {
 		}
 		rest = append(rest, other.Labels[docker.ServiceLabel])
 	}
+	if p.OnHost, err = h.servicesOnHost(ctx, project); err != nil {
+		return err
+	}
+	if len(rest) == 0 && len(p.OnHost) > 0 {
+		return fmt.Errorf("the rest of the project %s (%s) uses the host's network, so it cannot be cut off: give it a network of its own",
+			project, strings.Join(p.OnHost, ", "))
+	}
 	if len(rest) == 0 {
 		return fmt.Errorf("the project %s has no other running service with a network: name a second group", project)
 	}
 	slices.SortFunc(rest, words.Compare)
 	p.Groups, p.Isolates = [][]string{p.Groups[0], slices.Compact(rest)}, true
 	return nil
+}
+
+// servicesOnHost returns the project's running services that use the host's network, directly or through a container.
+func (h *Host) servicesOnHost(ctx context.Context, project string) (names []string, err error) {
+	all, err := h.docker.List(ctx, docker.ProjectLabel+"="+project)
+	for _, s := range all {
+		if s.State != "running" || !s.IsService() || len(addressesOf(docker.Container{NetworkSettings: s.NetworkSettings})) > 0 {
+			continue
+		}
+		c, err := h.docker.Inspect(ctx, s.ID)
+		if id, shared := strings.CutPrefix(c.HostConfig.NetworkMode, "container:"); shared {
+			c, err = h.docker.Inspect(ctx, id)
+		}
+		if err != nil && !errors.Is(err, docker.ErrNotFound) {
+			return nil, err
+		}
+		if _, onHost := c.NetworkSettings.Networks["host"]; onHost {
+			names = append(names, s.Labels[docker.ServiceLabel])
+		}
+	}
+	slices.SortFunc(names, words.Compare)
+	return slices.Compact(names), err
 }
 
 // outsiders returns the running containers of the partition's project that have addresses and are in no group.

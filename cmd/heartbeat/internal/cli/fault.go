@@ -149,25 +149,36 @@ func (a *app) faultClearCommand() *cli.Command {
 	return &cli.Command{
 		Name: "clear", Usage: "remove all faults, including those of other processes",
 		ArgsUsage: "[PARTITION]",
-		Description: "Removes the faults of a network namespace. To heal partitions between containers\n" +
-			"instead, pass the ID of one, or --containers for all.",
-		Flags: scopeFlags(),
-		Action: func(c *cli.Context) error {
-			if c.Bool("containers") || c.Args().Present() {
-				return a.clearPartitions(c)
-			}
-			if hasPartitions(c) {
-				a.note("containers stay partitioned: heal them with `heartbeat fault clear --containers`")
-			}
-			return inNamespace(c, func(fd int) error {
-				faults, tables, err := kernelfault.Clear(fd)
-				if err != nil {
-					return cannotFault(err)
-				}
-				return a.print(fmt.Sprintf("removed %s and %s\n", plural(faults, "fault"), plural(tables, "table")))
-			})
-		},
+		Description: "Removes all that `heartbeat fault list` shows: this host's faults, and the partitions\n" +
+			"between its containers. --netns, --pid, --containers or a partition's ID limit that.",
+		Flags:  scopeFlags(),
+		Action: a.clearFaults,
 	}
+}
+
+func (a *app) clearFaults(c *cli.Context) error {
+	if c.Bool("containers") || c.Args().Present() {
+		return a.clearPartitions(c)
+	}
+	partitioned := hasPartitions(c)
+	var healing error
+	if partitioned {
+		healing = a.clearPartitions(c)
+	}
+	return errors.Join(healing, inNamespace(c, func(fd int) error {
+		faults, tables, err := kernelfault.Clear(fd)
+		if partitioned && errors.Is(err, kernelfault.ErrUnsupported) { // Docker needs no root
+			a.note("the host's own faults are not removed: %s", clean(err.Error()))
+			return nil
+		}
+		if err != nil {
+			return cannotFault(err)
+		}
+		if partitioned && faults+tables == 0 {
+			return nil
+		}
+		return a.print(fmt.Sprintf("removed %s and %s\n", plural(faults, "fault"), plural(tables, "table")))
+	}))
 }
 
 func (a *app) faultDoctorCommand() *cli.Command {

@@ -54,12 +54,14 @@ func effectFlags() []cli.Flag {
 	}
 }
 
-// readEffectFlags returns a fault without an ID and peers.
-func readEffectFlags(c *cli.Context) (base kernelfault.Fault, err error) {
-	if !c.IsSet("for") {
+// readEffectFlags returns a fault without an ID and peers. ttl is the default of --for, or 0 if that is required.
+func readEffectFlags(c *cli.Context, ttl time.Duration) (base kernelfault.Fault, err error) {
+	if c.IsSet("for") {
+		ttl = c.Duration("for")
+	} else if ttl == 0 {
 		return base, usagef("--for is required: specify how long the fault lasts, such as --for 30s")
 	}
-	base = kernelfault.Fault{TTL: c.Duration("for"), Only: kernelfault.Protocol(c.String("only"))}
+	base = kernelfault.Fault{TTL: ttl, Only: kernelfault.Protocol(c.String("only"))}
 	if c.IsSet("only") {
 		// Without a guess at what was meant: icmp is no typo.
 		if base.Only != kernelfault.UDP && base.Only != kernelfault.TCP {
@@ -73,7 +75,7 @@ func readEffectFlags(c *cli.Context) (base kernelfault.Fault, err error) {
 // readFaults makes the faults that the flags ask for: one, or one for each
 // family of addresses.
 func readFaults(c *cli.Context) ([]kernelfault.Fault, error) {
-	base, err := readEffectFlags(c)
+	base, err := readEffectFlags(c, 0)
 	if err != nil {
 		return nil, err
 	}

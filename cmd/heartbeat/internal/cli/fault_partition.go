@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
@@ -17,16 +18,22 @@ import (
 
 func (a *app) faultPartitionCommand() *cli.Command {
 	return &cli.Command{
-		Name: "partition", Usage: "cut the network between groups of Docker containers", ArgsUsage: "GROUP...",
+		Name: "partition", Usage: "cut the network between groups of Docker containers", ArgsUsage: "GROUP... [-- COMMAND...]",
 		Description: "A group is a comma-separated list of Compose services or container names:\n" +
 			"  heartbeat fault partition n1,n2 n3,n4,n5 --for 30s\n" +
 			"A single group is cut off from the other services of its Compose project.\n" +
 			"A container in no group reaches all groups. The default effect is --cut. The command\n" +
 			"needs access to Docker, but neither root nor anything in the containers' images.\n" +
 			"It waits until the time is up, and Ctrl-C heals the partition early. If a container\n" +
-			"restarts and so loses its rules, the command heals the rest and exits with 1.",
+			"restarts and so loses its rules, the command heals the rest and exits with 1.\n" +
+			"\n" +
+			"A COMMAND starts once the partition is active:\n" +
+			"  heartbeat fault partition db -- ./test.sh\n" +
+			"The partition ends when COMMAND exits, or after --for (default: 1h). The exit code is\n" +
+			"that of COMMAND, or 1 if that is 0 but the partition did not hold.",
 		Flags: append(effectFlags(),
 			&cli.BoolFlag{Name: "one-way", Usage: "affect only the packets from a group to the groups after it"},
+			&cli.StringFlag{Name: "flap", Usage: "turn the fault on and off for these `ON/OFF` times, such as 8s/12s"},
 			&cli.BoolFlag{Name: "detach", Usage: "exit as soon as the partition is active"},
 			&cli.StringFlag{Name: "image", Usage: "run the helper containers from this local heartbeat `IMAGE`", DefaultText: "this executable"},
 			projectFlag()),
@@ -51,21 +58,57 @@ func scopeFlags() []cli.Flag {
 		Usage: "use the partitions between Docker containers instead of a namespace"}, projectFlag())
 }
 
-func (a *app) faultPartition(c *cli.Context) error {
-	f, err := readEffectFlags(c)
-	if err != nil {
-		return err
+// readPartition returns the request, and the command to run during it, if any.
+func readPartition(c *cli.Context) (r containerfault.Request, command []string, err error) {
+	groups, limit := c.Args().Slice(), time.Duration(0)
+	if i := slices.Index(groups, "--"); i >= 0 {
+		groups, command, limit = groups[:i], groups[i+1:], commandLimit
+		if err := checkCommand(c, command); err != nil {
+			return r, nil, err
+		}
 	}
-	r := containerfault.Request{OneWay: c.Bool("one-way"), TTL: f.TTL, Only: cmp.Or(f.Only, kernelfault.All), Effect: f.Effect}
+	f, err := readEffectFlags(c, limit)
+	if err != nil {
+		return r, nil, err
+	}
+	r = containerfault.Request{
+		OneWay: c.Bool("one-way"), TTL: f.TTL, Only: cmp.Or(f.Only, kernelfault.All), Effect: f.Effect, Tied: len(command) > 0,
+	}
 	// An explicit --loss 0% must not become a cut.
 	if !slices.ContainsFunc([]string{"cut", "reject", "reset", "loss", "duplicate", "delay", "jitter", "reorder", "rate"}, c.IsSet) {
 		r.Effect.Cut = true
 	}
-	for _, group := range c.Args().Slice() {
+	if c.IsSet("flap") {
+		if r.Flap, err = containerfault.ParseFlap(c.String("flap")); err != nil {
+			return r, nil, usagef("--flap: %w", err)
+		}
+	}
+	for _, group := range groups {
 		r.Groups = append(r.Groups, strings.Split(strings.ReplaceAll(group, ", ", ","), ","))
 	}
 	if err := r.Validate(); err != nil {
-		return usagef("%w", err)
+		return r, nil, usagef("%w", err)
+	}
+	return r, command, nil
+}
+
+func checkCommand(c *cli.Context, command []string) error {
+	if len(command) == 0 {
+		return usagef("there is no command after --: add one, or omit the dashes")
+	}
+	if c.Bool("detach") {
+		return usagef("--detach cannot be used with a command, because the partition ends with it")
+	}
+	if _, err := exec.LookPath(command[0]); err != nil {
+		return usagef("cannot run the command: %w", err)
+	}
+	return nil
+}
+
+func (a *app) faultPartition(c *cli.Context) error {
+	r, command, err := readPartition(c)
+	if err != nil {
+		return err
 	}
 	host, err := containerfault.Connect(c.Context, c.String("project"))
 	if err != nil {
@@ -75,16 +118,22 @@ func (a *app) faultPartition(c *cli.Context) error {
 	if err != nil {
 		return &failure{code: exitUsage, err: err}
 	}
+	for _, name := range p.OnHost {
+		a.note("%s is not cut off, because it uses the host's network: give it a network of its own", clean(name))
+	}
+	text := fmt.Sprintf("partition %s: %s: %s", p.ID, groupsText(p), partitionEffect(p))
+	if p.Project != "" {
+		text += ", in the Compose project " + clean(p.Project)
+	}
+	if len(command) > 0 { // standard output is the command's
+		fmt.Fprintf(a.stderr, "%s\nactive while the command runs, at most until %s\n", text, stamp(p.Ends))
+		return a.partitionDuring(c.Context, host, p, command, c.IsSet("for"))
+	}
 	early := "`heartbeat fault clear " + p.ID + "`"
 	if !c.Bool("detach") {
 		early = "Ctrl-C or " + early
 	}
-	project := ""
-	if p.Project != "" {
-		project = ", in the Compose project " + clean(p.Project)
-	}
-	if err := a.print(fmt.Sprintf("partition %s: %s: %s%s\nactive until %s; %s heals it earlier\n",
-		p.ID, groupsText(p), partitionEffect(p), project, stamp(p.Ends), early)); err != nil {
+	if err := a.print(fmt.Sprintf("%s\nactive until %s; %s heals it earlier\n", text, stamp(p.Ends), early)); err != nil {
 		return errors.Join(err, host.Heal(c.Context, p))
 	}
 	if c.Bool("detach") {
@@ -114,14 +163,12 @@ func (a *app) watchPartition(ctx context.Context, host *containerfault.Host, p *
 	defer cancel()
 	var escaped []string
 	for {
-		status, err := host.Check(ctx, p)
+		status, err := checkPartition(ctx, host, p)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
 			return err
-		case len(status.Problems) > 0:
-			return fmt.Errorf("the partition ended early: %s", strings.Join(status.Problems, "; "))
 		}
 		a.noteEscaped(status.Escaped, escaped)
 		escaped = status.Escaped
@@ -130,6 +177,15 @@ func (a *app) watchPartition(ctx context.Context, host *containerfault.Host, p *
 		case <-time.After(500 * time.Millisecond):
 		}
 	}
+}
+
+// checkPartition fails if the partition no longer holds.
+func checkPartition(ctx context.Context, host *containerfault.Host, p *containerfault.Partition) (containerfault.Status, error) {
+	status, err := host.Check(ctx, p)
+	if err == nil && len(status.Problems) > 0 && time.Now().Before(p.Ends) {
+		err = fmt.Errorf("the partition ended early: %s", strings.Join(status.Problems, "; "))
+	}
+	return status, err
 }
 
 func groupsText(p *containerfault.Partition) string {
@@ -144,7 +200,11 @@ func groupsText(p *containerfault.Partition) string {
 }
 
 func partitionEffect(p *containerfault.Partition) string {
-	return effectText(kernelfault.Fault{Only: p.Only, Effect: p.Effect})
+	text := effectText(kernelfault.Fault{Only: p.Only, Effect: p.Effect})
+	if p.Flap.On > 0 {
+		text += fmt.Sprintf(" (%v on, %v off)", p.Flap.On, p.Flap.Off)
+	}
+	return text
 }
 
 func activePartitions(c *cli.Context) (*containerfault.Host, []*containerfault.Partition, error) {
@@ -189,8 +249,8 @@ func (a *app) listPartitions(c *cli.Context) error {
 			return err
 		}
 		state := "active"
-		if len(s.Escaped) > 0 {
-			state = "active, but misses " + someNames(s.Escaped)
+		if missed := slices.Concat(p.OnHost, s.Escaped); len(missed) > 0 {
+			state = "active, but misses " + someNames(missed)
 		}
 		if len(s.Problems) > 0 {
 			state = "broken"

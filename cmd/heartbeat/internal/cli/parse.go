@@ -59,6 +59,9 @@ func (a *app) parse(words []string) (*invocation, error) {
 		words = words[1:]
 		switch {
 		case word == "--":
+			if c := inv.command(); c != nil && len(inv.args) > 0 && strings.Contains(c.ArgsUsage, "[-- ") {
+				inv.args = append(inv.args, word) // it ends a list of any length
+			}
 			inv.args = append(inv.args, words...)
 			words = nil
 		case word == "--version" && len(inv.path) == 0:

@@ -2,10 +2,12 @@ package e2e
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -108,6 +110,46 @@ func (p *busyboxes) helpers(output string) []string {
 	return strings.Fields(p.docker("ps", "-aq", "--filter", "name="+helperPrefix(output)))
 }
 
+func (p *busyboxes) partitionsDuringCommands() {
+	t, address := p.t, p.addresses["b"][0]
+	during := func(flags, script string) []string {
+		return append(p.command("partition @a @b "+flags+" -- sh -c"), script)
+	}
+	ping := fmt.Sprintf("docker exec %sa /busybox ping -c1 -W1 %s >/dev/null", p.name, address)
+
+	t.Log("a command runs during the cut, and has the output and the exit code")
+	if out, err := p.run(time.Minute, during("", ping+" || { echo cut; exit 7; }")...); out != "cut\n" || exitCode(err) != 7 {
+		t.Fatalf("the output is %q: %v", out, err)
+	}
+	p.must(time.Minute, "sh", "-c", ping)
+
+	t.Log("its success does not count if the cut has not held")
+	if _, err := p.run(time.Minute, during("", program+" fault clear --containers")...); exitCode(err) != 1 {
+		t.Fatalf("after the partition was cleared: %v", err)
+	}
+
+	for signal, code := range map[syscall.Signal]int{syscall.SIGTERM: 130, syscall.SIGKILL: -1} {
+		t.Log("the cut and the command end after", signal)
+		process, out, wait := p.background(during("", "echo pid $$; exec sleep 1h")...)
+		command := "/proc/" + strings.Fields(awaitMatch(t, out, `pid \d+\n`))[1] + "/exe"
+		_ = process.Signal(signal)
+		if err := wait(); exitCode(err) != code {
+			t.Errorf("%v\n%s", err, out.String())
+		}
+		eventually(t, func() error {
+			if _, err := os.Stat(command); err == nil || len(p.helpers(out.String())) > 0 {
+				return errors.New("the command or a helper still runs")
+			}
+			return nil
+		})
+		p.must(time.Minute, "sh", "-c", ping)
+	}
+
+	t.Log("a flapping cut goes and comes back")
+	cycle := fmt.Sprintf("until %[1]s; do :; done; while %[1]s; do :; done; ", ping)
+	p.must(time.Minute, during("--flap 2s/1s", cycle+cycle)...)
+}
+
 func TestPartitionOfOtherContainers(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
@@ -130,11 +172,21 @@ func TestPartitionOfOtherContainers(t *testing.T) {
 			label+"service="+c[1], label+"oneoff="+c[2], p.name, "/busybox", "sleep", "1h")
 		t.Cleanup(func() { p.docker("rm", "--force", p.name+c[0]) })
 	}
-	wantIn(t, p.fault("partition db --for 5m --detach"), "db | app", "in the Compose project "+p.name)
+	p.docker("run", "-d", "--pull=never", "--name", p.name+"edge", "--network", "host", "--label=com.docker.compose.project="+p.name,
+		"--label=com.docker.compose.service=edge", "--label=com.docker.compose.oneoff=False",
+		p.name, "/busybox", "sleep", "1h")
+	t.Cleanup(func() { p.docker("rm", "--force", p.name+"edge") })
+	_, said, detached := p.background(p.command("partition db --for 5m --detach")...)
+	if err := detached(); err != nil {
+		t.Fatal(err, said.String())
+	}
+	wantIn(t, said.String(), "db | app", "in the Compose project "+p.name, "edge is not cut off, because it uses the host's network")
 	p.shell("app", "", "! /busybox ping -c1 -W1 "+p.name+"db")
 	p.shell("run", "", "/busybox ping -c1 "+p.name+"db")
-	wantIn(t, p.fault("list"), "misses "+p.name+"run")
-	p.fault("clear --containers")
+	wantIn(t, p.fault("list"), "misses edge", p.name+"run")
+	// In a network namespace of its own, clear leaves the faults of this host alone.
+	wantIn(t, p.must(time.Minute, append([]string{"unshare", "-rn"}, p.command("clear")...)...), "healed db | app")
+	p.shell("app", "", "/busybox ping -c1 "+p.name+"db")
 
 	t.Log("a cut, which c bridges, until Ctrl-C")
 	process, out, wait := p.background(p.command("partition @a @b --for 5m")...)
@@ -149,6 +201,8 @@ func TestPartitionOfOtherContainers(t *testing.T) {
 		t.Fatalf("after Ctrl-C: %v, helpers %v\n%s", err, p.helpers(out.String()), out.String())
 	}
 	p.reaches("a", "b", all)
+
+	p.partitionsDuringCommands()
 
 	t.Log("one direction, rejection and delay")
 	oneWay := p.fault("partition @a @b --one-way --only udp --for 5m --detach")

@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"golang.org/x/term"
+
+	"heartbeat/cmd/heartbeat/internal/childproc"
+	"heartbeat/simulator/containerfault"
+)
+
+const (
+	// commandLimit is how long a partition lasts at most while a command runs, unless --for says otherwise.
+	commandLimit = time.Hour
+	// commandGrace is how long an interrupted command may take to exit.
+	commandGrace = 10 * time.Second
+)
+
+// partitionDuring runs a command while the partition is active, and heals it afterward. A command that succeeds
+// although the partition has not held does not count as a success. With timed, the user has chosen when it ends.
+func (a *app) partitionDuring(ctx context.Context, host *containerfault.Host, p *containerfault.Partition, command []string, timed bool) error {
+	running, exited := context.WithCancel(ctx)
+	result := make(chan error, 1)
+	go func() {
+		defer exited()
+		result <- a.runCommand(ctx, command)
+	}()
+	broken := a.watchPartition(running, host, p)
+	switch expired := !time.Now().Before(p.Ends); {
+	case broken == nil && expired && !timed:
+		broken = fmt.Errorf("the partition ended before the command, at its limit of %v: set a longer one with --for", commandLimit)
+	case broken == nil && !expired && ctx.Err() == nil:
+		_, broken = checkPartition(ctx, host, p) // it may have broken since the last poll
+	}
+	healing := host.Heal(ctx, p)
+	if healing == nil {
+		fmt.Fprintln(a.stderr, "healed "+groupsText(p))
+	}
+	if broken != nil && running.Err() == nil {
+		a.note("%s; the command is still running", clean(broken.Error()))
+	}
+	outcome := <-result
+	problem := errors.Join(broken, healing)
+	exit, failed := errors.AsType[*exec.ExitError](outcome)
+	switch {
+	case ctx.Err() != nil && problem == nil:
+		return ctx.Err()
+	case failed && problem == nil:
+		return status(shellCode(exit))
+	case failed:
+		return &failure{code: shellCode(exit), err: problem}
+	}
+	return errors.Join(outcome, problem)
+}
+
+// runCommand runs a command with this process's input and output. It is stopped when ctx ends.
+func (a *app) runCommand(ctx context.Context, command []string) error {
+	cmd := childproc.Command(ctx, commandGrace, command[0], command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.stdin, a.stdout.Writer, a.stderr
+	if in, ok := a.stdin.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		// Only the foreground process group may read the terminal, and Ctrl-C reaches all of it.
+		cmd.SysProcAttr = nil
+		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	}
+	return cmd.Run(ctx)
+}
+
+// shellCode is the exit code that a shell reports.
+func shellCode(exit *exec.ExitError) int {
+	if s, ok := exit.Sys().(syscall.WaitStatus); ok && s.Signaled() {
+		return 128 + int(s.Signal())
+	}
+	return exit.ExitCode()
+}
