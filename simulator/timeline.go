@@ -22,6 +22,14 @@ func groupName(sc *scenario.Scenario, nodes []int) string {
 	if name := sc.GroupName(nodes); len(name) <= maxNameWidth {
 		return name
 	}
+	for name, zone := range sc.Zones {
+		outside := func(node int) bool {
+			return !slices.ContainsFunc(zone.Nodes.Spans, func(s scenario.Span) bool { return s.First <= node+1 && node+1 <= s.Last })
+		}
+		if len(name) <= maxNameWidth && !slices.ContainsFunc(nodes, outside) {
+			return fmt.Sprintf("%d of %s", len(nodes), name)
+		}
+	}
 	return fmt.Sprintf("%d nodes", len(nodes))
 }
 
