@@ -437,7 +437,8 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 		row.ViewOf, row.FailedBy, running = "", 0, running+row.Running
 		got = append(got, row)
 	}
-	empty := func(r result.Row) bool { return r == result.Row{} }
+	// Only the views of excused observers can come back without having given another figure.
+	empty := func(r result.Row) bool { return r == result.Row{Back: r.Back} }
 	if got, want = slices.DeleteFunc(got, empty), slices.DeleteFunc(want, empty); !slices.Equal(got, want) {
 		t.Errorf("%s:\n got %+v\nwant %+v", line.Fault, got, want)
 	}

@@ -167,7 +167,7 @@ func TestPageCanBeUsed(t *testing.T) {
 		t.Errorf("the button does not change back: %s", after)
 	}
 
-	b.Do(chromedp.Click(chromedp.CSS("a.seed[data-seed='2']")))
+	browsertest.Eval[bool](b, `(document.querySelector("#runs details").open = true, document.querySelector("a.seed[data-seed='2']").click(), true)`)
 	if got := browsertest.Eval[string](b, "heartbeatReport.view()"); got != "seed 2" {
 		t.Errorf("the link to seed 2 shows %s", got)
 	}
