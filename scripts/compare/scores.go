@@ -33,6 +33,7 @@ var scores = []score{
 	{title: "seconds to failed, median", least: 0.05, of: overCrashes(0.5, failedTimes)},
 	{title: "seconds to failed, slowest", least: 0.05, of: overCrashes(1, failedTimes)},
 	{title: "seconds to report the minority", least: 0.5, of: timeToMinority},
+	{title: "seconds that a lost node stays listed", least: 0.5, of: timeListed},
 	{title: "seconds until all views are right", least: 0.5, of: func(_ trial, o *observation) float64 {
 		return float64(min(o.Run.Convergence.Settled, o.Run.End-o.Run.Convergence.LastAction))
 	}},
@@ -91,4 +92,19 @@ func timeToMinority(t trial, o *observation) float64 {
 		each = append(each, min(at, float64(cut[1]))-float64(cut[0]))
 	}
 	return stats.Mean(each)
+}
+
+// timeListed is how long another node lists n1 while the first step cuts that off, on average.
+func timeListed(t trial, o *observation) float64 {
+	if t.minority == 0 && !t.deaf {
+		return math.NaN()
+	}
+	heat, cut := o.Run.Heat, o.Run.Bands[0].Spans[0]
+	listed := cut[1] - cut[0]
+	for _, row := range heat.Rows {
+		for at := cut[0]; at < cut[1] && row.Node == scenario.NodeName(0); at += heat.Bucket {
+			listed -= heat.Bucket * oracle.Number(row.At(int(at/heat.Bucket))) / oracle.Number(t.nodes-max(1, t.minority))
+		}
+	}
+	return float64(listed)
 }

@@ -16,6 +16,8 @@ type trial struct {
 	steps            []string
 	// minority is the number of nodes, from n1, that the first step cuts off for long enough to notice.
 	minority int
+	// deaf says that the first step makes n1 useless to the others, although it still hears from them.
+	deaf bool
 }
 
 func steps(all ...string) []string { return all }
@@ -48,7 +50,7 @@ var trials = []trial{
 		steps: steps("at: 0s, for: 45s, link: {from: n1..n10, to: n11..n20, cut: true, both: true}", powerOff(25, "n30"))},
 	{name: "relay", nodes: 11, seconds: 60,
 		steps: steps("at: 0s, for: 60s, link: {from: n11, to: n2..n10, cut: true, both: true}", powerOff(40, "n10"))},
-	{name: "deaf", nodes: 30, seconds: 60, steps: steps("at: 0s, for: 60s, link: {from: all, to: n2, loss: 80%}")},
+	{name: "deaf", nodes: 20, seconds: 150, deaf: true, steps: steps("at: 0s, for: 150s, link: {from: all, to: n1, loss: 80%}")},
 	{name: "half", nodes: 30, seconds: 35, steps: steps(powerOff(1, "n16..n30"))},
 	{name: "most-cut", nodes: 30, seconds: 40,
 		steps: steps("at: 0s, for: 40s, link: {from: n1, to: n4..n30, cut: true, both: true}")},
