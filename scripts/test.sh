@@ -94,7 +94,7 @@ replay)
 	packages=$(directories "${PACKAGE:?name a package, as in PACKAGE=./gossip}")
 	require_test $packages
 	prepare_seeded
-	TEST_SKIP_SYSTEM=1 run_seeded "-seed ${SEED:-1}" -run "^${TEST:-.*}\$" $packages "$@"
+	TEST_SKIP_SYSTEM=1 run_seeded "-seed ${SEED:-1}" ${TEST:+-run "^$TEST\$"} $packages "$@"
 	;;
 explore)
 	prepare_seeded
@@ -104,7 +104,7 @@ explore)
 	share=$((${MINUTES:-10} * 60000 / $(echo "$packages" | wc -l)))
 	[ "$share" -gt 0 ] || { echo "$0: MINUTES must be a positive whole number" >&2; exit 2; }
 	status=0
-	TEST_SKIP_SYSTEM=1 run_seeded "-explore ${share}ms" -timeout $((share + 600000))ms -p 1 -run "^${TEST:-.*}\$" \
+	TEST_SKIP_SYSTEM=1 run_seeded "-explore ${share}ms" -timeout $((share + 600000))ms -p 1 ${TEST:+-run "^$TEST\$"} \
 		$packages "$@" || status=1
 	if [ -z "${PACKAGE:-}${TEST:-}" ]; then
 		"$go" test -count=1 -vet=off -run '^TestModel$' ./membership \
