@@ -20,7 +20,8 @@ USER 65532:65532
 ENV HEARTBEAT_DATA_DIR=/data HEARTBEAT_NODE_KEEP_NAME=true
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
 EXPOSE 7946/tcp 7946/udp 7980/tcp
-HEALTHCHECK --interval=5s --timeout=3s --start-period=5s --retries=3 CMD ["/heartbeat", "health", "--ready"]
+# Not --ready: Swarm lists only healthy containers under a service's name, and an agent needs that list to become ready.
+HEALTHCHECK --interval=5s --timeout=3s --start-period=5s --retries=3 CMD ["/heartbeat", "health"]
 ENTRYPOINT ["/heartbeat"]
 CMD ["agent"]
 COPY --from=build /heartbeat /THIRD_PARTY_* /

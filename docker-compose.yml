@@ -16,6 +16,7 @@ x-node: &node
   restart: unless-stopped
   depends_on: {keys: {condition: service_completed_successfully}}
   volumes: ["keys:/keys:ro"]
+  healthcheck: {test: [CMD, /heartbeat, health, --ready]} # Compose resolves a seed's name whatever its health
   environment:
     HEARTBEAT_CLUSTER_NAME: compose
     HEARTBEAT_CLUSTER_SEEDS: n1,n2

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/boards/board"
@@ -105,11 +106,12 @@ func (n *Node) write(key string, change func() error) error {
 // Boards returns this node's snapshot of all members' gossiped state. It returns the same pointer until that changes.
 func (n *Node) Boards() *Boards { return (*Boards)(n.boards.Snapshot()) }
 
-// SaveBoard returns this node's own gossiped state, for RecallBoard after a restart. It returns nil if this run has
-// written nothing, in which case the previously saved state is still valid.
-func (n *Node) SaveBoard() []byte { return n.boards.Save() }
+// SaveBoard returns this node's own gossiped state, and that of failed and left members whose instances still serve,
+// for RecallBoard after a restart. It returns nil if the previously saved state is still valid.
+func (n *Node) SaveBoard() []byte { return n.boards.Save(n.services().References()) }
 
-// RecallBoard restores the state that SaveBoard returned in an earlier run of this node. Call it before Post. Boards
+// RecallBoard restores the state that SaveBoard returned in an earlier run of this node. Call it after Expect and
+// before Post. Boards
 // shows the restored entries as Old until this run posts its own, for at most 5 s, so that a service can resume from
 // its last state. Without it, the node gets its earlier entries from the member that it joins through. Restored
 // announcements stay posted regardless of what other members remember, so save the board after each Announce.
@@ -121,8 +123,24 @@ func (n *Node) RecallBoard(saved []byte) error {
 	err = n.write("the saved entries", func() error { return n.boards.Recall(earlier, uint8(SlotAnnouncement)) })
 	if err == nil {
 		n.announced().Restored()
+		n.recallReferences(earlier.Departed)
 	}
 	return err
+}
+
+// referencesLast is the minute for which a lost instance may come back, and the minute by which the end of the last run
+// may be known too early.
+const referencesLast = 2 * time.Minute
+
+func (n *Node) recallReferences(departed []board.Departed) {
+	if last := n.expected.Load(); last == nil || time.Since(last.asOf) > referencesLast {
+		return
+	}
+	var all []uint64
+	for _, d := range departed {
+		all = append(all, d.References...)
+	}
+	n.services().RecallReferences(all)
 }
 
 // AwaitBoard waits until every live member has all that this node has posted so far. Use it after a drain, before

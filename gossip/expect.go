@@ -83,6 +83,8 @@ func (n *Node) awaitPeer(ctx context.Context, last *lastRun) bool {
 		_, err := events.Next(until)
 		cancel()
 		if errors.Is(err, context.DeadlineExceeded) {
+			n.restoreBoardOwners()
+			n.inherit(last)
 			n.await(last, n.absent())
 			due = time.Now().Add(period)
 		} else if err != nil {
@@ -104,6 +106,10 @@ func (n *Node) awaitRest(ctx context.Context, last *lastRun) {
 		if !wait.For(ctx, n.cfg.GossipInterval) {
 			return
 		}
+	}
+	if n.restoreBoardOwners() {
+		n.inherit(last)
+		n.shareRecords()
 	}
 	for _, name := range random.Some(late, len(late)) {
 		if m, _ := n.View().Member(name); m.State == membership.Alive {
@@ -129,10 +135,10 @@ func (n *Node) unheardOf(last *lastRun) (names []string) {
 
 // StableView identifies the members among which this node counts its majority. Save it with the list for Expect.
 func (n *Node) StableView() (view []uint32) {
-	if last := n.expected.Load(); last != nil && !last.restored.Load() {
+	if last := n.expected.Load(); last != nil && (!last.restored.Load() || n.AwaitsReadmission()) {
 		view = slices.Clone(n.savedStableView(last))
 	}
-	n.detector.Sequence(func(c *membership.Core) { view = append(view, c.Stable()...) })
+	n.detector.Read(func(c *membership.Core) { view = append(view, c.Stable()...) })
 	slices.Sort(view)
 	return slices.Compact(view)
 }
@@ -196,13 +202,17 @@ func (n *Node) inherit(last *lastRun) {
 
 // await counts absent members as unreachable before they are recorded as failed.
 func (n *Node) await(last *lastRun, absent []membership.Record) {
+	n.detector.Tell(n.awaited(last, absent))
+}
+
+func (n *Node) awaited(last *lastRun, absent []membership.Record) membership.Awaited {
 	awaited := membership.Awaited{Stable: n.savedStableView(last)}
 	for _, r := range absent {
 		if r.State == membership.Failed {
 			awaited.Names = append(awaited.Names, r.Name)
 		}
 	}
-	n.detector.Tell(awaited)
+	return awaited
 }
 
 // restore adds records to the view, and reports whether there were any.
@@ -212,6 +222,13 @@ func (n *Node) restore(records []membership.Record) bool {
 	}
 	n.detector.Drain()
 	return len(records) > 0
+}
+
+// restoreBoardOwners restores the records of the absent members whose gossiped state this node has saved. They were
+// already gone in the last run, and their instances must not be missing while the others get time to return.
+func (n *Node) restoreBoardOwners() bool {
+	owners := n.boards.RecalledOwners()
+	return n.restore(slices.DeleteFunc(n.absent(), func(r membership.Record) bool { return !owners[r.Name] }))
 }
 
 // shareRecords follows a restore. Gossip does not carry records, and nodes that stopped at different times have
@@ -244,11 +261,17 @@ func (n *Node) unseen() (names []string) {
 	return names
 }
 
+// RestartWaitIsOver reports whether the node has run for the 30 probe intervals that a restarted one waits for its
+// cluster. A former member that is still alone should then serve what it can verify, as an isolated one does.
+func (n *Node) RestartWaitIsOver() bool {
+	return time.Since(n.detector.Started()) > returnProbes*n.cfg.ProbeInterval
+}
+
 // awaitsCluster reports whether the node has just restarted and its running peers have yet to find it. An empty list
 // of services would be wrong then.
 func (n *Node) awaitsCluster() bool {
 	last := n.expected.Load()
-	if last == nil || time.Since(n.detector.Started()) > returnProbes*n.cfg.ProbeInterval || last.met.Load() {
+	if last == nil || n.RestartWaitIsOver() || last.met.Load() {
 		return false
 	}
 	return !n.outdated(last) &&

@@ -27,6 +27,9 @@ func (h componentHost) About() []byte           { return h.n.about() }
 func (h componentHost) Slots() *boards.Snapshot { return h.n.boards.Snapshot() }
 
 func (h componentHost) Incomplete() bool {
+	if h.Held() == 1 && h.n.RestartWaitIsOver() { // each further attempt to join would begin a wait for state
+		return false
+	}
 	return h.n.boards.Incomplete() || h.n.awaitsCluster() || h.StartsInDoubt()
 }
 

@@ -41,6 +41,14 @@ func (e *SeedError) Error() string {
 // Unwrap returns the cause.
 func (e *SeedError) Unwrap() error { return e.Err }
 
+// Advice returns what an operator of a node that has never joined should check first, or "".
+func (e *SeedError) Advice() string {
+	if seeds.IsUnlisted(e.Err) {
+		return seeds.UnlistedAdvice
+	}
+	return ""
+}
+
 // JoinResult reports the outcome for each seed.
 type JoinResult struct {
 	Joined []string     // addresses that answered, in the order of the answers

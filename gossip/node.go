@@ -29,7 +29,6 @@ import (
 	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/internal/tasks"
 	"heartbeat/gossip/transport"
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -61,7 +60,7 @@ type Node struct {
 	joins     *joining.Attempts
 	displaced chan struct{}
 
-	turn    sync.Mutex // serializes UpdateTags
+	turn    wait.Mutex // serializes changes of tags
 	leaving sync.Mutex // serializes Leave
 	tags    atomic.Pointer[localTags]
 	life    uint32      // distinguishes this process from earlier ones of the same name
@@ -72,6 +71,8 @@ type Node struct {
 type localTags struct {
 	tags map[string]string
 	meta []byte
+
+	returning membership.Readmission
 }
 
 // Start opens the sockets and starts a node that is alone until it joins
@@ -92,11 +93,11 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		events: eventlog.New[Event](cfg.EventBuffer),
 		optIn:  eventlog.New[Event](cfg.EventBuffer),
 	}
-	meta, err := wire.EncodeMeta(cfg.ownTags(), n.life)
+	tags, err := n.encodeTags(cfg.ownTags(), membership.Readmitted)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the tags: %w", err)
 	}
-	n.tags.Store(&localTags{tags: cfg.ownTags(), meta: meta})
+	n.tags.Store(tags)
 	if err := n.openSockets(); err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/random"
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -132,11 +131,11 @@ func (n *Node) UpdateTags(ctx context.Context, set map[string]string, remove []s
 		delete(tags, k)
 	}
 	maps.Copy(tags, set)
-	meta, err := wire.EncodeMeta(tags, n.life)
+	encoded, err := n.encodeTags(tags, n.tags.Load().returning)
 	if err != nil {
 		return nil, fmt.Errorf("the tags are unchanged: %w", err)
 	}
-	n.tags.Store(&localTags{tags: tags, meta: meta})
+	n.tags.Store(encoded)
 	defer n.detector.Drain() // so that the caller finds the tags in the view
 	if err := n.detector.Announce(timeoutOf(ctx) / 2); err != nil {
 		return maps.Clone(tags), fmt.Errorf("the tags are set here but other members may learn them late: %w", err)

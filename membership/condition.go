@@ -12,7 +12,8 @@ import "heartbeat/membership/internal/reason"
 //
 // A node starts with the stable view of its seed and of its last run: see [Inherited]. The wait keeps newcomers that die
 // from counting as a loss. Most members do not die at once, so all enter the view when this node finds most silent.
-// A member that returns after its own leave does not wait either, or a rolling restart would empty the view.
+// A member that returns after its own leave counts as soon as it is readmitted (readmission.go), or a rolling restart
+// would empty the view.
 //
 // Suspects count as reachable. A suspicion is only one node's claim, and a slow node may accuse everyone, which would
 // make all other nodes believe that they were cut off. A suspect counts as lost only if this node itself finds it
@@ -58,9 +59,10 @@ func (c *Core) lostToMinority(r *row, j jury) bool {
 
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.
 func (c *Core) judgeCondition() {
-	if c.condition == Connected && c.local.health < c.cfg.DegradedScore && !c.local.slow &&
-		c.table.counts[Suspect]+c.table.counts[Failed]+len(c.table.awaited) == 0 {
-		return // no member is missing
+	healthy := c.local.health < c.cfg.DegradedScore && !c.local.slow
+	complete := c.table.counts[Suspect]+c.table.counts[Failed]+len(c.table.awaited) == 0 && !c.Returning()
+	if c.condition == Connected && healthy && complete {
+		return
 	}
 	c.stabilizeIfCutOff()
 	now, why := c.conditionNow()
@@ -90,8 +92,13 @@ func (c *Core) stabilizeIfCutOff() {
 	if reachable := c.census().others + 1; 2*reachable >= c.heldCount() {
 		return
 	}
+	c.stabilize()
+}
+
+// stabilize puts all held members into the stable view. This node must still earn its own readmission.
+func (c *Core) stabilize() {
 	for _, r := range c.table.rows {
-		if r.fact.state.held() && !r.stable {
+		if r.fact.state.held() && !r.stable && r != c.self {
 			r.stable = true
 			if r.phase == phaseAlive {
 				c.table.arm(r, never)
@@ -107,6 +114,8 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 		return Isolated, reason.Isolated{Others: n.stableOthers}
 	case n.reachable.minority():
 		return Minority, reason.Minority{Reachable: n.reachable.members, Stable: n.reachable.of}
+	case c.readmissionOverdue():
+		return Minority, reason.NotReadmitted
 	case c.local.health >= c.cfg.DegradedScore:
 		return Degraded, reason.Degraded{Score: c.local.health}
 	case c.local.slow:

@@ -183,9 +183,10 @@ const (
 	maxTagBytes = 1024
 )
 
-// boundedTags returns tags, or nil when they are over a bound.
+// boundedTags returns the tags that subscribers see, or nil when they are over a bound.
 func (c *Core) boundedTags(tags map[string]string) map[string]string {
 	size := 0
+	tags = withoutReturning(tags)
 	for key, value := range tags {
 		size += len(key) + len(value)
 	}

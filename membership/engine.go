@@ -26,6 +26,7 @@ func (c *Core) joined(in Joined) {
 		c.update(r, Updated(in))
 		return
 	}
+	c.noteReturn(r, in.Tags)
 	f := c.newFact(r, in.Addr, in.Tags, cmp.Or(in.Incarnation, r.rumour))
 	if f.local = in.Name == c.cfg.Self; f.local {
 		c.self = r
@@ -89,6 +90,9 @@ func (c *Core) update(r *row, in Updated) {
 	// memberlist reports an update only after it has received an alive message from the member.
 	c.heardAlive(r, in.Incarnation, SourceEngine)
 
+	if c.noteReturn(r, in.Tags) {
+		c.become(r, r.phase, *r.fact)
+	}
 	f := *r.fact
 	f.addr, f.tags = in.Addr, c.boundedTags(in.Tags)
 	what := reason.Updated{From: r.fact.addr, To: f.addr, Tags: !maps.Equal(f.tags, r.fact.tags)}
@@ -105,6 +109,9 @@ func (c *Core) engineGone(name string, claim Claim) {
 	r := c.table.get(name)
 	if r == nil || r.fact.state == 0 || r.fact.local && claim.State == Failed {
 		return
+	}
+	if r.fact.local { // its next run must know who has stayed, even in a young cluster
+		c.stabilize()
 	}
 	if r.fact.state.gone() && r.phase.engineHolds() { // it was gone for this node already
 		if r.phase == phaseProbation {

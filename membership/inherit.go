@@ -19,7 +19,7 @@ func (in Inherited) input(c *Core) {
 	}
 	for _, r := range c.table.rows {
 		member := r.fact.state.held() || r.fact.state == Failed
-		if member && !r.stable && stable[uint32(r.hash)] {
+		if member && !r.stable && !r.awaitsReadmission() && stable[uint32(r.hash)] {
 			r.stable = true
 			c.touch(r)
 		}
@@ -47,16 +47,21 @@ type Awaited struct {
 }
 
 func (in Awaited) input(c *Core) {
-	stable := slices.Sorted(slices.Values(in.Stable))
-	c.table.awaited = nil
-	for _, name := range in.Names {
-		if _, found := slices.BinarySearch(stable, uint32(hashName(name))); found {
-			c.table.awaited = append(c.table.awaited, name)
-		}
-	}
+	c.table.awaited = in.stable()
 	if c.self != nil {
 		c.touch(c.self)
 	}
+}
+
+// stable returns those of Names that are in Stable.
+func (in Awaited) stable() (names []string) {
+	stable := slices.Sorted(slices.Values(in.Stable))
+	for _, name := range in.Names {
+		if _, found := slices.BinarySearch(stable, uint32(hashName(name))); found {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // withAwaited adds the awaited members to the reachable side's count, unless they have entered the stable view.
@@ -64,7 +69,7 @@ func (c *Core) withAwaited(s side) side {
 	for _, name := range c.table.awaited {
 		switch r := c.table.get(name); {
 		case r == nil:
-		case r.stable, r.fact.state == Left, r.fact.state == 0:
+		case r.stable, r.awaitsReadmission(), r.fact.state == Left, r.fact.state == 0:
 			continue
 		case r.phase.counts() && !r.lost:
 			s.members, s.permanent = s.members+1, s.permanent+1

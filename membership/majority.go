@@ -72,7 +72,7 @@ func (s side) losesTie(hasFirst bool) bool {
 func (c *Core) mayBeMinority() bool {
 	onProbation := func(r *row) bool { return r.phase == phaseProbation }
 	inDoubt := c.table.counts[Suspect] > 0 || c.table.counts[Failed] > 0 && c.side(onProbation).members > 0
-	return inDoubt && c.withAwaited(c.side(c.certain)).minority()
+	return c.Returning() || inDoubt && c.withAwaited(c.side(c.certain)).minority()
 }
 
 func (c *Core) certain(r *row) bool { return r == c.self || r.phase == phaseAlive }

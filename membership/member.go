@@ -49,6 +49,8 @@ type row struct {
 	phase  phase
 	stable bool // it is in the last stable view
 	lost   bool // it is missed, or it is held back and was silent in this node's last probe
+
+	returning Readmission
 }
 
 // trouble is the state of a member that is or was under suspicion. Rows without any share table.untroubled, which must
@@ -100,7 +102,7 @@ func (c *Core) become(r *row, p phase, f fact) {
 	r.phase, r.fact = p, &f
 	c.table.tally(r, +1)
 	if f.state.held() {
-		r.stable = r.stable || f.local || restarted
+		r.stable = (r.stable || f.local || restarted) && r.returning == Readmitted
 	} else {
 		r.stable = r.stable && f.state == Failed
 	}

@@ -45,7 +45,7 @@ func (c *Core) conclude(r *row) {
 		}
 	case r.phase == phaseAlive && !due:
 		c.doubtful(r)
-	case !due:
+	case !due, r.awaitsReadmission():
 
 	case r.phase == phaseAlive:
 		r.stable = true
@@ -69,6 +69,10 @@ func (c *Core) conclude(r *row) {
 func (c *Core) deadline(r *row) time.Duration {
 	f := r.fact
 	switch {
+	case r.phase == phaseAlive && r.awaitsReadmission():
+		if r == c.self && !c.readmissionOverdue() {
+			return f.since + c.cfg.StableAfter
+		}
 	case r.phase == phaseAlive && !r.stable:
 		// Rounded up to an eighth, so that a thousand joins need a handful of wakes.
 		step := max(c.cfg.StableAfter/8, 1)

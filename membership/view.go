@@ -86,7 +86,8 @@ func (v *View) Self() Member { return v.self.member(v.epoch) }
 func (v *View) Condition() Condition { return v.condition }
 
 // MayBeMinority reports whether there are members that are suspect or on probation, and this node would be in a
-// minority without them. A decision that only the majority may take must wait meanwhile.
+// minority without them, or whether it awaits its [Readmission]. A decision that only the majority may take must wait
+// meanwhile.
 func (v *View) MayBeMinority() bool { return v.doubtful }
 
 // LosesTie reports whether this node reaches half of the last stable view, with or without the newcomers, and the other

@@ -524,8 +524,10 @@ leave:
   # Allowed: 100ms to 1m.
   #timeout: 5s
 
-  # Rejoin through the persisted members even after a graceful leave. If false,
-  # the next start uses only the seeds. Set it on an agent that has no seeds.
+  # Rejoin through the persisted members even after "heartbeat leave". Without
+  # this setting, an agent does so only after a stop or a crash. If it is set to
+  # false, a stop ends the membership too, and the next start uses only the
+  # seeds.
   #rejoin: false
 
 log:

@@ -6,7 +6,6 @@ package boards
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"net/netip"
 	"slices"
 	"sync"
@@ -78,6 +77,7 @@ type Replicator struct {
 	own       *board.Writer     // guarded by mu
 	shown     *Snapshot         // guarded by mu; nil when something has changed
 	listeners []func()          // guarded by mu
+	recalled  recalled          // guarded by mu
 	posted    bool              // guarded by mu; entries changed outside Step since the listeners were last called
 	awaiting  int               // guarded by mu; calls of Await
 	confirmed map[string]uint32 // guarded by mu; the sum of this node's board that a member had last; nil while nobody waits for that
@@ -183,18 +183,6 @@ func (k *Replicator) Clear(key string) {
 	_ = k.write(func(w *board.Writer) error { w.Clear(key, time.Now()); return nil })
 }
 
-// Recall takes the board that an earlier process of this node has saved.
-// Slots of the kind carried stay posted.
-func (k *Replicator) Recall(saved board.Saved, carried uint8) error {
-	return k.write(func(w *board.Writer) error {
-		err := w.Recall(saved, time.Now())
-		if err == nil {
-			w.Carry(carried)
-		}
-		return err
-	})
-}
-
 func (k *Replicator) write(change func(*board.Writer) error) error {
 	k.mu.Lock()
 	before := k.own.Show()
@@ -207,21 +195,6 @@ func (k *Replicator) write(change func(*board.Writer) error) error {
 	k.mu.Unlock()
 	k.worker.WakeUp()
 	return err
-}
-
-// Save returns what this process has on its board, for Recall; nil while it has written nothing.
-func (k *Replicator) Save() []byte {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	saved, ok := k.own.Save()
-	if !ok {
-		return nil
-	}
-	data, err := json.Marshal(saved)
-	if err != nil {
-		return nil // numbers, text and bytes are always encoded
-	}
-	return data
 }
 
 // OnChange has f called after each change of any board, by a goroutine that waits for it. f must not be slow.
@@ -299,6 +272,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	if looks != k.looked {
 		k.looked = looks
 		s.changed = k.refreshOwners(view)
+		s.changed = k.adoptRecalled(view, now) || s.changed
 		k.fetchRejoined(&s)
 	}
 	k.hurryAfterPartition(now)

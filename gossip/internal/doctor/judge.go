@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/keyring"
+	"heartbeat/gossip/internal/seeds"
 	"heartbeat/gossip/wire"
 )
 
@@ -101,8 +102,11 @@ func (e *evidence) judgeSeeds(h *Host, r *report) {
 	}
 	for _, seed := range h.Seeds {
 		if err := e.unresolved[seed]; err != nil {
-			r.add("", "seeds", result, fmt.Sprintf("seed %s does not resolve: %v", seed, err),
-				"correct it in cluster.seeds, or repair the DNS record or file that it names")
+			fix := "correct it in cluster.seeds, or repair the DNS record or file that it names"
+			if seeds.IsUnlisted(err) && !e.hasListing() {
+				fix += "; " + seeds.UnlistedAdvice
+			}
+			r.add("", "seeds", result, fmt.Sprintf("seed %s does not resolve: %v", seed, err), fix)
 		}
 	}
 	const fix = "add the address of another member to cluster.seeds; only the first node of a new cluster needs none"

@@ -49,7 +49,9 @@ func resolveFile(ctx context.Context, by Resolver, file Seed, own netip.Addr, fo
 	addrs, failures := resolveAll(ctx, by, random.Some(entries, Most), own, found)
 	errs = append(errs, failures...)
 	if len(addrs) == 0 && len(errs) == 0 {
-		return nil, errors.New("the seed file lists no address")
+		return nil, errEmptyFile
 	}
 	return random.Some(addrs, Most), errors.Join(errs[:min(len(errs), 3)]...)
 }
+
+var errEmptyFile = errors.New("the seed file lists no address")

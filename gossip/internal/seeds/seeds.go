@@ -166,6 +166,16 @@ var ErrOtherFamily = errors.New("no address of the family of this node's own")
 
 var errNoRecords = errors.New("no SRV record gives an address")
 
+// IsUnlisted reports whether a lookup has worked, and found no host.
+func IsUnlisted(err error) bool {
+	dns, ok := errors.AsType[*net.DNSError](err)
+	return ok && dns.IsNotFound || errors.Is(err, errNoRecords) || errors.Is(err, errEmptyFile)
+}
+
+// UnlistedAdvice names the deadlock of a new cluster whose seeds depend on its readiness.
+const UnlistedAdvice = "if a seed lists only ready agents, none can ever become ready: set publishNotReadyAddresses on " +
+	"the Kubernetes Service, or remove --ready from the container's health check"
+
 // resolveHost returns the addresses of a host.
 func resolveHost(ctx context.Context, by Resolver, own netip.Addr, host string, port uint16) ([]netip.AddrPort, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {

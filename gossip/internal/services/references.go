@@ -15,6 +15,7 @@ import (
 
 // A node that starts long after a member's agent stopped cannot tell that member's instance from a stranger at its
 // address. The members that have probed it all along can. A reference is such a member's word that it still serves.
+// After a quick restart, the node's own last run is such a member.
 const (
 	// referenceMark alone is a request. After a list of hashes it is a response, whose length no hints have.
 	referenceMark = 'r'
@@ -31,6 +32,7 @@ type references struct {
 	mu         sync.Mutex
 	requesters []string
 	received   map[uint64]bool // nil unless this node is asking
+	own        map[uint64]bool // of the last run
 	version    int             // counts the changes of received
 }
 
@@ -39,6 +41,32 @@ func isReference(message []byte) bool {
 }
 
 func referenceTo(i *service.Instance) uint64 { return board.HashName(i.Member.Name + "\x00" + i.Key()) }
+
+// References returns this node's references, by member.
+func (k *Catalog) References() map[string][]uint64 { return referencesIn(k.Now().List) }
+
+func referencesIn(list *service.List) map[string][]uint64 {
+	all := map[string][]uint64{}
+	for _, name := range list.Names {
+		for _, i := range list.Of(name) {
+			if i.State == service.Unwatched && i.Member.State != membership.Alive {
+				all[i.Member.Name] = append(all[i.Member.Name], referenceTo(&i))
+			}
+		}
+	}
+	return all
+}
+
+// RecallReferences takes those of a run that has just ended.
+func (k *Catalog) RecallReferences(references []uint64) {
+	r := &k.references
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.own = map[uint64]bool{}
+	for _, reference := range references {
+		r.own[reference] = true
+	}
+}
 
 // receive takes a request or a response.
 func (r *references) receive(from string, message []byte) {
@@ -60,7 +88,7 @@ func (r *references) receive(from string, message []byte) {
 func (r *references) has(i *service.Instance) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.received[referenceTo(i)]
+	return r.received[referenceTo(i)] || r.own[referenceTo(i)]
 }
 
 func (r *references) changes() int {
@@ -97,12 +125,9 @@ func (k *Catalog) exchangeReferences(list *service.List, now time.Time) {
 
 func (k *Catalog) giveReferences(list *service.List, requesters []string) {
 	var response []byte
-	for _, name := range list.Names {
-		for _, i := range list.Of(name) {
-			orphan := i.State == service.Unwatched && i.Member.State != membership.Alive
-			if orphan && len(response) < 8*maxReferences {
-				response = binary.BigEndian.AppendUint64(response, referenceTo(&i))
-			}
+	for _, references := range referencesIn(list) {
+		for _, reference := range references[:min(len(references), maxReferences-len(response)/8)] {
+			response = binary.BigEndian.AppendUint64(response, reference)
 		}
 	}
 	if response == nil {

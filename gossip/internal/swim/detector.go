@@ -62,7 +62,7 @@ type Detector struct {
 
 	// turn serializes memberlist's UpdateNode and Shutdown. An update would wait for packets that a node sends neither
 	// after leaving nor during its shutdown.
-	turn sync.Mutex
+	turn wait.Mutex
 	// leaving serializes its Leave and Shutdown, because it panics on a Leave during its shutdown.
 	leaving sync.Mutex
 

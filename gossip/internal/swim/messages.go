@@ -160,7 +160,13 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
 	d.adoptSuspects(state.Suspects)
 	d.verifyMissed(view, state)
-	if len(state.Stable) > 0 && d.newcomer() {
+	if len(state.Stable) > 0 && (d.newcomer() || d.Returning()) {
 		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
 	}
+}
+
+// Returning reports whether this node awaits its readmission after a leave.
+func (d *Detector) Returning() (returning bool) {
+	d.Read(func(c *membership.Core) { returning = c.Returning() })
+	return returning
 }

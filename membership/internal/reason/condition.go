@@ -40,3 +40,6 @@ func (r Condition) String() string {
 
 // ReadsLate is why a node is degraded although its probes succeed.
 const ReadsLate Plain = "this node is slow: it reads most answers after the probe timeout, and other members have accused it"
+
+// NotReadmitted is why a node that has returned after a leave is in a minority.
+const NotReadmitted = Plain("it has returned after a leave, and too few of the members that stayed are reachable to readmit it")

@@ -57,8 +57,8 @@ type Simulation struct {
 
 // Run runs an agent until ctx ends or a client of the API makes it leave; both
 // are no error, and the agent then leaves its cluster gracefully, within
-// leave.timeout. The caller ties ctx to SIGINT and SIGTERM, and lets a second
-// signal end the process at once. Run itself handles SIGHUP and SIGPIPE, for the
+// leave.timeout. It hands over its leads first, unless ctx has the cause ErrRestart. The caller ties ctx to SIGINT
+// and SIGTERM, and lets a second signal end the process at once. Run itself handles SIGHUP and SIGPIPE, for the
 // process as a whole.
 //
 // An *config.Error says that the settings, or files that they name, cannot be
@@ -129,14 +129,18 @@ type agent struct {
 	// the last look.
 	joined, accompanied atomic.Bool
 	known               []membership.Member // of the last run
+	// formerMember says that an earlier run was in a cluster, so this one need not wait for a seed without end.
+	formerMember bool
 	// fallback replaces known after a clean stop: see rejoin. Owned by serve.
 	fallback []membership.Member
 	// stopped says that the agent ends without having been told to leave its cluster.
 	stopped atomic.Bool
+	// restarting says that the supervisor starts the agent again at once. Owned by serve.
+	restarting bool
 	// failed says that an error stops the agent, so its next run rejoins.
 	failed atomic.Bool
 	// refusals are why the last attempt to join failed; nil before one has.
-	refusals atomic.Pointer[[]string]
+	refusals atomic.Pointer[refusals]
 	// seeds are those of the latest join; nil before the first.
 	seeds atomic.Pointer[[]string]
 
@@ -290,6 +294,7 @@ func (a *agent) serve(ctx context.Context) error {
 		case err := <-a.ended:
 			return a.end(err)
 		case <-ctx.Done():
+			a.restarting = errors.Is(context.Cause(ctx), ErrRestart)
 			return a.end(nil)
 		}
 	}
@@ -350,6 +355,10 @@ const handOverTime = 10 * time.Second
 
 // handOver spares the clients of this node's leads the wait for their leases to expire.
 func (a *agent) handOver() {
+	if a.restarting {
+		a.log.Info().Msg("stopping for a restart: leads stay on this host if the agent is back within their leases")
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
 	defer cancel()
 	if held := a.node.HandOverLeads(ctx); len(held) > 0 {

@@ -183,7 +183,9 @@ func (a *agent) ready() (bool, string) {
 
 func (a *agent) takenIn() bool {
 	info := a.node.Info()
-	return (a.joined.Load() || a.accompanied.Load() && !info.Confirming) && info.Refusal == ""
+	met := a.joined.Load() || a.accompanied.Load() && !info.Confirming
+	isolated := a.formerMember && a.node.RestartWaitIsOver()
+	return (met || isolated) && info.Refusal == ""
 }
 
 // synchronized reports whether the node has joined its cluster and received the services of the other members.
@@ -198,14 +200,17 @@ func (a *agent) whyNotReady() string {
 	if a.takenIn() {
 		return a.node.Info().AddressProblem
 	}
-	failed := a.refusals.Load()
-	if failed == nil {
+	refused := a.refusals.Load()
+	if refused == nil {
 		return ""
 	}
-	shown := (*failed)[:min(len(*failed), maxRefusalsShown)]
+	shown := refused.failed[:min(len(refused.failed), maxRefusalsShown)]
 	text := strings.Join(shown, "; ")
-	if more := len(*failed) - len(shown); more > 0 {
+	if more := len(refused.failed) - len(shown); more > 0 {
 		text += fmt.Sprintf("; %d more are in the log", more)
+	}
+	if refused.advice != "" {
+		text += "; " + refused.advice
 	}
 	return text
 }

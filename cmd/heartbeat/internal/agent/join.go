@@ -49,7 +49,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 	result, err := a.rejoin(ctx, seeds, known, fallback, func(attempt int, wait time.Duration, err error) {
 		settled()
 		failed := describeFailures(err, seeds, len(known))
-		a.refusals.Store(&failed)
+		a.refusals.Store(&refusals{failed: failed, advice: adviceOn(err)})
 		a.log.Warn().Int("attempt", attempt).Stringer("next_try_in", wait.Round(time.Millisecond)).Strs("failed", failed).
 			Msg("no seed has accepted this node")
 	})
@@ -72,6 +72,28 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 		line = line.Strs("failed", failures)
 	}
 	line.Msg("joined the cluster")
+}
+
+// refusals are why an attempt to join has failed.
+type refusals struct {
+	failed []string
+	advice string
+}
+
+// adviceOn returns advice only if no seed has an address.
+func adviceOn(err error) (advice string) {
+	all, ok := err.(interface{ Unwrap() []error }) // as Join returns it
+	if !ok {
+		return ""
+	}
+	for _, e := range all.Unwrap() {
+		seed, ok := errors.AsType[*gossip.SeedError](e)
+		if !ok || seed.Advice() == "" {
+			return ""
+		}
+		advice = seed.Advice()
+	}
+	return advice
 }
 
 // seedsHeadStart is how long only the seeds are tried after a clean stop.

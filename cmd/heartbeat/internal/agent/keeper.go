@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )
@@ -31,7 +32,30 @@ type keeper struct {
 
 	seeds      []string // sorted; those of the start for load, and the current ones for save
 	stopped    bool     // this run leaves only because the agent is stopped
-	seedsFirst bool     // the last run did so with the same seeds, so its members are used if those do not answer
+	seedsFirst bool     // the last run did so, and its members are used if the seeds do not answer
+	member     bool     // the node has been in a cluster, and has not ended its membership
+
+	// returning is not nil from a leave until the readmission, which may take several runs.
+	returning *returning
+}
+
+// rejoinPolicy is leave.rejoin.
+type rejoinPolicy int
+
+const (
+	rejoinAfterStop rejoinPolicy = iota // the default
+	rejoinAlways
+	rejoinNever
+)
+
+func rejoinPolicyOf(s *config.Settings) rejoinPolicy {
+	switch {
+	case s.Leave.Rejoin:
+		return rejoinAlways
+	case s.Origin("leave.rejoin") == "default":
+		return rejoinAfterStop
+	}
+	return rejoinNever
 }
 
 func newKeeper(file stateFile, cluster string) *keeper {
@@ -42,7 +66,7 @@ func newKeeper(file stateFile, cluster string) *keeper {
 
 // load reads the snapshot of the last run and returns its members, also if they are not used to rejoin. The file is
 // written only on a change, so lastRun says until when it was current.
-func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []membership.Member) {
+func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (members []membership.Member) {
 	k.stateFile.load(func(data []byte) error {
 		s, err := decodeSnapshot(data)
 		k.owner = storeHeader{Node: s.Node, Cluster: s.Cluster}
@@ -52,8 +76,10 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		case s.Cluster != k.cluster && (k.lineage == nil || !k.lineage.accepted(s.Cluster)):
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		}
-		k.seedsFirst = s.Left && !rejoin && len(k.seeds) > 0 && slices.Equal(s.StoppedWith, k.seeds)
-		ended := s.Left && !rejoin && !k.seedsFirst
+		continues := !s.Left || rejoin == rejoinAlways
+		resumes := !continues && k.stoppedInThisCluster(s)
+		ended := !continues && (!resumes || rejoin == rejoinNever)
+		k.seedsFirst = resumes && len(k.seeds) > 0
 		k.departures = map[string]uint32{}
 		maps.Copy(k.departures, s.Pruned)
 		for i, m := range slices.Concat(s.Members, s.Departed) {
@@ -63,8 +89,12 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 				k.earlier, members = append(k.earlier, m), append(members, m.member())
 			}
 		}
-		if !ended {
-			k.stable = s.Stable
+		k.member = !ended && (s.Joined || len(k.earlier) > 0)
+		if !ended || k.seedsFirst { // the same seeds lead to the same cluster, which must not get a second majority
+			k.stable, k.returning = s.Stable, s.Returning
+			if s.Left && s.Returning == nil { // saved by 0.6.0 or earlier
+				k.returning = s.afterLeave()
+			}
 		}
 		if k.asOf = s.AsOf; k.asOf.IsZero() {
 			k.asOf = slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
@@ -75,6 +105,15 @@ func (k *keeper) load(self string, rejoin bool, lastRun time.Time) (members []me
 		return nil
 	})
 	return members
+}
+
+// stoppedInThisCluster reports whether the last run was only stopped. Entirely different seeds are taken to mean
+// another cluster.
+func (k *keeper) stoppedInThisCluster(s snapshot) bool {
+	if len(s.StoppedWith) == 0 {
+		return s.Stopped
+	}
+	return slices.ContainsFunc(k.seeds, func(seed string) bool { return slices.Contains(s.StoppedWith, seed) })
 }
 
 // joined tells that this run has found its cluster.
@@ -104,7 +143,12 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 		delete(s.Pruned, m.Name)
 	}
 	if left && k.stopped {
-		s.StoppedWith = k.seeds
+		s.Stopped, s.StoppedWith = true, k.seeds
+	}
+	k.member = k.member || view.Len() > 1
+	s.Joined, s.Returning = k.member, k.returning
+	if s.Returning == nil && view.Self().State == membership.Left {
+		s.Returning = s.afterLeave()
 	}
 	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { _, known := view.Member(m.Name); return !known }) {
 		s.AsOf = k.asOf

@@ -137,7 +137,7 @@ func TestAfterALeaveOnlyTheSeedsCount(t *testing.T) {
 	b = begin(t, "b", "data_dir="+dir, "leave.rejoin=true")
 	waitState(t, b.api, "a", "alive")
 	leave(b)
-	b = begin(t, "b", "data_dir="+dir)
+	b = begin(t, "b", "data_dir="+dir, "leave.rejoin=false")
 	b.log.wait(t, "the last run left the cluster gracefully")
 	b.log.wait(t, "no seeds are set and no members are known")
 }

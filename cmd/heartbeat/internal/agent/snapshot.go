@@ -3,8 +3,8 @@ package agent
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"time"
 
@@ -26,10 +26,32 @@ type snapshot struct {
 	Pruned map[string]uint32 `json:"pruned,omitempty"`
 	// StoppedWith are the seeds of an agent that left only because it was stopped, and is expected back.
 	StoppedWith []string `json:"stopped_with,omitempty"`
+	// Stopped says that the agent left only because it was stopped. Releases up to 0.6.0 have only StoppedWith.
+	Stopped bool `json:"stopped,omitempty"`
+	// Joined says that the node has been in a cluster with others, even if it remembers none of them.
+	Joined bool `json:"joined,omitempty"`
+	// Returning is set from the node's leave until its readmission.
+	Returning *returning `json:"returning,omitempty"`
 	// Stable is gossip.Node.StableView.
 	Stable []uint32 `json:"stable,omitempty"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
+}
+
+// returning has the argument of gossip.Node.ExpectReadmission.
+type returning struct {
+	Unaware []string `json:"unaware,omitempty"`
+}
+
+// afterLeave returns the state of a node that has left with these members.
+func (s snapshot) afterLeave() *returning {
+	r := &returning{}
+	for _, m := range s.Members {
+		if m.State == membership.Failed.String() {
+			r.Unaware = append(r.Unaware, m.Name)
+		}
+	}
+	return r
 }
 
 // knownMember is a member that could be joined through.
@@ -131,7 +153,6 @@ func (s *snapshot) add(m knownMember) {
 
 // sameMembers tells whether saving b over a would change nothing.
 func sameMembers(a, b snapshot) bool {
-	return a.Node == b.Node && a.Cluster == b.Cluster && a.Left == b.Left && a.AsOf.Equal(b.AsOf) &&
-		slices.Equal(a.Members, b.Members) && slices.Equal(a.Departed, b.Departed) &&
-		slices.Equal(a.StoppedWith, b.StoppedWith) && slices.Equal(a.Stable, b.Stable) && maps.Equal(a.Pruned, b.Pruned)
+	a.Saved = b.Saved
+	return reflect.DeepEqual(a, b)
 }

@@ -184,7 +184,7 @@ func TestEarlierMembersStayUntilJoined(t *testing.T) {
 	k.dir.close()
 
 	k = testKeeper(t, dir, &logLines{})
-	k.load("self", false, time.Time{})
+	k.load("self", rejoinAfterStop, time.Time{})
 	if got := len(k.rejoinThrough()); got != 2 {
 		t.Fatalf("%d addresses to rejoin through, want 2", got)
 	}
@@ -204,15 +204,32 @@ func TestEarlierMembersStayUntilJoined(t *testing.T) {
 }
 
 func TestAGracefulLeaveIsRemembered(t *testing.T) {
-	for _, rejoin := range []bool{false, true} {
+	for _, c := range []struct {
+		name            string
+		stopped         bool
+		before, after   []string // seeds
+		policy          rejoinPolicy
+		rejoins, awaits bool
+	}{
+		{name: "leave"},
+		{name: "leave with leave.rejoin", policy: rejoinAlways, rejoins: true, awaits: true},
+		{name: "stop without seeds", stopped: true, rejoins: true, awaits: true},
+		{name: "stop and a further seed", stopped: true, before: []string{"x"}, after: []string{"w", "x"}, rejoins: true, awaits: true},
+		{name: "stop and other seeds", stopped: true, before: []string{"x"}, after: []string{"y"}},
+		{name: "stop and no more seeds", stopped: true, before: []string{"x"}},
+		{name: "stop with leave.rejoin false", stopped: true, policy: rejoinNever},
+		{name: "the same with seeds", stopped: true, before: []string{"x"}, after: []string{"x"}, policy: rejoinNever, awaits: true},
+	} {
 		dir := t.TempDir()
 		k := testKeeper(t, dir, &logLines{})
+		k.stopped, k.seeds = c.stopped, c.before
 		k.save(testView(t, "a"), true)
 		k.dir.close()
 		k = testKeeper(t, dir, &logLines{})
-		k.load("self", rejoin, time.Time{})
-		if got := len(k.rejoinThrough()) > 0; got != rejoin {
-			t.Errorf("leave.rejoin %v: rejoins: %v", rejoin, got)
+		k.seeds = c.after
+		k.load("self", c.policy, time.Time{})
+		if rejoins := len(k.rejoinThrough()) > 0; rejoins != c.rejoins || k.member != c.rejoins || (k.returning != nil) != c.awaits {
+			t.Errorf("%s: rejoins: %v, is a member: %v, awaits readmission: %v", c.name, rejoins, k.member, k.returning != nil)
 		}
 	}
 }
@@ -248,7 +265,7 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 				if err := os.WriteFile(path, data, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				k.load("self", false, time.Time{})
+				k.load("self", rejoinAfterStop, time.Time{})
 			}
 			if len(k.rejoinThrough()) != 0 {
 				t.Error("its members are used")

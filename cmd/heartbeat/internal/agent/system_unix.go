@@ -4,6 +4,7 @@ package agent
 
 import (
 	"os"
+	"os/signal"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -11,6 +12,8 @@ import (
 
 // Supported says whether an agent can run on this system, and if not, what to do instead.
 func Supported() error { return nil }
+
+func notifyOfRestart(c chan<- os.Signal) { signal.Notify(c, syscall.SIGUSR2) }
 
 // lockFile locks a file for this process alone. It fails with syscall.EWOULDBLOCK when another process has it.
 func lockFile(f *os.File) error { return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) }

@@ -11,6 +11,8 @@ func Supported() error {
 		"The other commands work here against a remote agent: heartbeat --address HOST:PORT members")
 }
 
+func notifyOfRestart(chan<- os.Signal) {}
+
 func lockFile(*os.File) error { return errors.ErrUnsupported }
 
 func monotonicMicros() (int64, error) { return 0, errors.ErrUnsupported }

@@ -18,7 +18,8 @@ func (a *app) agentCmd() *cli.Command {
 			"override the configuration file. `heartbeat config sample` explains every setting, and\n" +
 			"`heartbeat config show` prints the effective values. The log goes to stderr. Ctrl-C or\n" +
 			"SIGTERM leaves the cluster gracefully, and a second signal stops the agent immediately.\n" +
-			"SIGHUP reloads the configuration.",
+			"SIGUSR2 stops it for a restart: it leaves, but does not hand over its leads. SIGHUP reloads\n" +
+			"the configuration.",
 		Flags: settingFlags(),
 		Action: func(c *cli.Context) error {
 			if err := agent.Supported(); err != nil {
@@ -28,7 +29,9 @@ func (a *app) agentCmd() *cli.Command {
 			if err != nil {
 				return err
 			}
-			err = agent.Run(c.Context, agent.Options{
+			ctx, stop := agent.WithRestartSignal(c.Context)
+			defer stop()
+			err = agent.Run(ctx, agent.Options{
 				Settings: settings,
 				Reload:   func() (*config.Settings, error) { return resolve(c) },
 				Version:  currentBuild().Version,

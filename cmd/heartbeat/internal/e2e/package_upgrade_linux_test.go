@@ -12,15 +12,16 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three hosts run the tutorial of 0.5.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
-// client sends requests to the virtual IP. The agent that stops hands over the address. No host can continue another's
-// TCP connection, so the one that is open at that moment may be lost. No other request may fail.
+// Three hosts run the tutorial of 0.6.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
+// client sends requests to the virtual IP. An agent of 0.6.0 hands over the address when it stops. No host can continue
+// another's TCP connection, so the one that is open at that moment may be lost. No other request may fail. After that,
+// neither a restart nor a further upgrade may move the address or fail any request.
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
-	const previous = "ddfbeb0"
+	const previous = "f580952"
 	source, old := buildCommit(t, previous)
 	oldPackages := t.TempDir()
-	buildPackagesFrom(t, source, old, oldPackages, "0.5.0")
+	buildPackagesFrom(t, source, old, oldPackages, "0.6.0")
 	tutorial, err := os.ReadFile(filepath.Join(source, "docs/tutorial.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -49,21 +50,24 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 
 	moves := watchMoves(t, client, "10.0.0.9")
 	responses := startRequests(t, client, "http://10.0.0.9:8080/")
-	for _, h := range hosts {
-		h.sh("apt install --yes /root/new/*.deb")
-		if info := h.sh("heartbeat info -o json"); strings.Contains(info, previous) {
-			t.Fatalf("%s still runs the old agent:\n%s", h.name, info)
-		}
-		h.shows("heartbeat health --ready && heartbeat members --state alive -o names | tr -d '\\n'", "n1n2n3")
-		h.shows("heartbeat leads", "3 of 3")
-		sent := len(responses())
-		eventually(t, func() error {
-			if more := len(responses()) - sent; more < 100 {
-				return fmt.Errorf("only %d requests have ended since the upgrade of %s", more, h.name)
+	onEachHost := func(command string) {
+		for _, h := range hosts {
+			h.sh(command)
+			if info := h.sh("heartbeat info -o json"); strings.Contains(info, previous) {
+				t.Fatalf("%s still runs the old agent:\n%s", h.name, info)
 			}
-			return nil
-		})
+			h.shows("heartbeat health --ready && heartbeat members --state alive -o names | tr -d '\\n'", "n1n2n3")
+			h.shows("heartbeat leads", "3 of 3")
+			sent := len(responses())
+			eventually(t, func() error {
+				if more := len(responses()) - sent; more < 100 {
+					return fmt.Errorf("only %d requests have ended since %q on %s", more, command, h.name)
+				}
+				return nil
+			})
+		}
 	}
+	onEachHost("apt install --yes /root/new/*.deb")
 	all, moved := responses(), moves()
 	failed := slices.DeleteFunc(slices.Clone(all), func(r clientRequest) bool { return r.result == "200 " })
 	t.Logf("%d of %d requests failed, and the address moved %d times", len(failed), len(all), len(moved))
@@ -75,6 +79,24 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	}
 	for _, r := range failed[:min(len(failed), 5)] {
 		t.Errorf("a request failed: %+v; the address moved at %v", r, moved)
+	}
+
+	leaderCommands := func() (pids []string) {
+		for _, h := range hosts {
+			pids = append(pids, h.sh("grep -lxz address /proc/[0-9]*/cmdline 2>/dev/null | while read f; do grep -lz '^--dev' $f 2>/dev/null; done || true"))
+		}
+		return pids
+	}
+	before := leaderCommands()
+	onEachHost("systemctl restart heartbeat")
+	onEachHost("dpkg --install /root/new/*.deb")
+	for _, r := range responses()[len(all):] {
+		if r.result != "200 " {
+			t.Errorf("a request failed during a restart: %+v", r)
+		}
+	}
+	if later, after := moves()[len(moved):], leaderCommands(); len(later) > 0 || !slices.Equal(before, after) {
+		t.Errorf("restarts moved the address at %v; its processes were %q and are %q", later, before, after)
 	}
 
 	for _, h := range hosts {

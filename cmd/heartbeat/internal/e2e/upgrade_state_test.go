@@ -21,7 +21,7 @@ import (
 // downgraded again. Each version adds state that the other must read, from the network and from disk.
 func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 	testtier.System(t)
-	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0"} {
+	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0", "f580952"} {
 		_, old := buildCommit(t, commit)
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()

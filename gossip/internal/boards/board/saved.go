@@ -12,6 +12,54 @@ import (
 type Saved struct {
 	Run   uint64      `json:"run"`
 	Slots []SavedSlot `json:"slots"`
+	// Departed are boards that their failed or left owners cannot gossip again.
+	Departed []Departed `json:"departed,omitempty"`
+}
+
+// Departed is another member's board.
+type Departed struct {
+	Owner string         `json:"owner"`
+	Run   uint64         `json:"run"`
+	Slots []DepartedSlot `json:"slots"`
+	// References identify the instances that still served.
+	References []uint64 `json:"references"`
+}
+
+// DepartedSlot is a Slot as it is saved.
+type DepartedSlot struct {
+	Number  uint8  `json:"number"`
+	Version uint32 `json:"version"`
+	Kind    uint8  `json:"kind"`
+	Body    []byte `json:"body"`
+}
+
+// Departed returns the board in its saved form.
+func (b Board) Departed(owner string) Departed {
+	d := Departed{Owner: owner, Run: b.Run}
+	for _, s := range b.Slots {
+		d.Slots = append(d.Slots, DepartedSlot(s))
+	}
+	return d
+}
+
+// Board is the inverse of Board.Departed.
+func (d Departed) Board() Board {
+	b := Board{Run: d.Run}
+	for _, s := range d.Slots {
+		b.Slots = append(b.Slots, Slot(s))
+	}
+	return b
+}
+
+func (d Departed) valid() bool {
+	last := -1
+	for _, s := range d.Slots {
+		if int(s.Number) <= last || s.Number >= MaxSlots || len(s.Body) > MaxBody {
+			return false
+		}
+		last = int(s.Number)
+	}
+	return true
 }
 
 // SavedSlot is a slot that is not empty.
@@ -57,6 +105,11 @@ func DecodeSaved(data []byte) (Saved, error) {
 			return Saved{}, fmt.Errorf("saved entry %d (key %.40q) is not valid", slot.Number, slot.Key)
 		}
 		last, keys[slot.Key] = int(slot.Number), true
+	}
+	for _, d := range s.Departed {
+		if !d.valid() {
+			return Saved{}, fmt.Errorf("the saved entries of member %.40q are not valid", d.Owner)
+		}
 	}
 	return s, nil
 }

@@ -1,0 +1,105 @@
+package gossip
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
+)
+
+// readmissionSample is how many members must answer before a readmission. It covers a cluster of nine, and misses the
+// loss of half of a larger one once in 256 times.
+const readmissionSample = 8
+
+// readmissionRounds of gossip suffice to send a change of the metadata.
+const readmissionRounds = 8
+
+// ExpectReadmission follows ExpectStableView if the last run has left the cluster, or still awaited its readmission.
+// Call it before the node joins. The node then counts toward no majority until it reaches most of the members that
+// stayed, or all that can know of its leave. unaware names the members that had failed before that leave.
+//
+// Without it, nodes that leave and start again beyond a partition form a second majority.
+func (n *Node) ExpectReadmission(unaware []string) {
+	last := n.expected.Load()
+	if last == nil || n.outdated(last) {
+		return
+	}
+	unaware = slices.Clone(unaware)
+	n.advertiseReadmission(membership.MissesStayers)
+	n.detector.Go(func(ctx context.Context) {
+		for pause := n.cfg.GossipInterval; n.AwaitsReadmission() && wait.For(ctx, pause); {
+			earned := n.earnedReadmission(last, unaware)
+			if earned == membership.MissesStayers || n.viewIsCurrent() {
+				n.advertiseReadmission(earned)
+			}
+			if time.Since(n.detector.Started()) > aloneProbes*n.cfg.ProbeInterval {
+				pause = n.cfg.ProbeInterval
+			}
+		}
+	})
+}
+
+// AwaitsReadmission reports whether the next run needs ExpectReadmission even if this one does not leave.
+func (n *Node) AwaitsReadmission() bool { return n.tags.Load().returning != membership.Readmitted }
+
+func (n *Node) earnedReadmission(last *lastRun, unaware []string) (earned membership.Readmission) {
+	absent := n.awaited(last, n.absent())
+	n.inherit(last)
+	n.detector.Sequence(func(c *membership.Core) { earned = c.Readmission(absent, unaware) })
+	return earned
+}
+
+// viewIsCurrent reports whether a sample of the alive members answers. A partition may have begun too recently for the
+// seed to suspect anybody.
+func (n *Node) viewIsCurrent() bool {
+	alive := slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
+	var silent atomic.Bool
+	var probes sync.WaitGroup
+	for _, m := range random.Some(alive, readmissionSample) {
+		probes.Go(func() {
+			if !n.detector.Answers(m, n.cfg.ProbeInterval) {
+				silent.Store(true)
+			}
+		})
+	}
+	probes.Wait()
+	return !silent.Load() && n.detector.Context().Err() == nil
+}
+
+// advertiseReadmission does nothing once the node leaves, so that its next run finds the step that the others know.
+func (n *Node) advertiseReadmission(step membership.Readmission) {
+	n.turn.Lock()
+	defer n.turn.Unlock()
+	before := n.tags.Load()
+	if before.returning == step || n.detector.Left() {
+		return
+	}
+	tags, _ := n.encodeTags(before.tags, step) // they have been encoded before
+	n.tags.Store(tags)
+	_ = n.detector.Announce(readmissionRounds * n.cfg.GossipInterval) // gossip goes on after the timeout
+	n.detector.Drain()
+}
+
+// encodeTags adds the step of a readmission to the metadata, unless the tags leave no room for it.
+func (n *Node) encodeTags(tags map[string]string, returning membership.Readmission) (*localTags, error) {
+	meta, err := wire.EncodeMeta(tags, n.life)
+	if err != nil {
+		return nil, err
+	}
+	if returning != membership.Readmitted {
+		marked := map[string]string{membership.TagReturning: returning.Tag()}
+		maps.Copy(marked, tags)
+		fuller, _ := wire.EncodeMeta(marked, n.life)
+		if _, life, _ := wire.DecodeMeta(fuller); life == n.life {
+			meta = fuller
+		}
+	}
+	return &localTags{tags: tags, meta: meta, returning: returning}, nil
+}

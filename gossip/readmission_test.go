@@ -1,0 +1,285 @@
+package gossip_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+var restartOrders = flag.Int("restart-orders", 12, "seeds of TestOneMajorityInAnyOrderOfRestarts")
+
+// restarts is a cluster whose nodes stop and start with the state that an agent saves.
+type restarts struct {
+	*fleet
+	all   []*gossip.Node // by host; nil while it is stopped
+	saved []savedRun
+	steps []string
+}
+
+type savedRun struct {
+	members []membership.Member
+	stable  []uint32
+	unaware []string
+	board   []byte
+	at      time.Time
+}
+
+func newRestarts(t *testing.T, net *gossiptest.Network, size int, age time.Duration) *restarts {
+	f := newFleet(t, net, size, nil)
+	f.converge()
+	time.Sleep(age)
+	return &restarts{fleet: f, all: slices.Clone(f.nodes), saved: make([]savedRun, size)}
+}
+
+func hostAddr(i int) string { return fmt.Sprintf("10.0.0.%d:7946", i+1) }
+
+func (r *restarts) note(format string, args ...any) {
+	r.steps = append(r.steps, fmt.Sprintf(format, args...))
+}
+
+func (r *restarts) stop(hosts ...int) {
+	for _, i := range hosts {
+		r.note("stop n%d", i+1)
+		n, before := r.all[i], r.saved[i]
+		_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
+		now := savedRun{stable: n.StableView(), board: n.SaveBoard(), at: time.Now()}
+		for m := range n.View().All() {
+			if !m.Local {
+				now.members = append(now.members, m)
+			}
+			if m.State == membership.Failed {
+				now.unaware = append(now.unaware, m.Name)
+			}
+		}
+		for _, m := range before.members {
+			if _, listed := n.View().Member(m.Name); !listed {
+				now.members = append(now.members, m)
+			}
+		}
+		if n.AwaitsReadmission() {
+			now.unaware = before.unaware
+		}
+		n.Close()
+		r.all[i], r.saved[i] = nil, now
+	}
+}
+
+func (r *restarts) run(hosts ...int) {
+	for _, i := range hosts {
+		r.note("start n%d", i+1)
+		n, saved := r.start(fmt.Sprint("n", i+1), hostAddr(i), false), r.saved[i]
+		n.Expect(saved.members, saved.at)
+		n.ExpectStableView(saved.stable)
+		n.ExpectReadmission(saved.unaware)
+		if saved.board != nil {
+			if err := n.RecallBoard(saved.board); err != nil {
+				r.t.Fatal(err)
+			}
+		}
+		r.all[i], r.nodes = n, append(r.nodes, n)
+		var seeds []string
+		for j := range r.all {
+			seeds = append(seeds, hostAddr(j))
+		}
+		go func() {
+			_, _ = n.Rejoin(context.Background(), seeds, saved.members, nil) // it ends with the node
+			n.SetSeeds(seeds)
+		}()
+	}
+}
+
+func (r *restarts) cut(side ...int) {
+	r.note("cut off %v", side)
+	var hosts []*gossiptest.Host
+	for _, i := range side {
+		hosts = append(hosts, r.net.Host(hostAddr(i)))
+	}
+	r.net.Partition(hosts...)
+}
+
+// deciding lists the running nodes that would release other nodes' sessions.
+func (r *restarts) deciding() (hosts []int) {
+	for i, n := range r.all {
+		if n == nil {
+			continue
+		}
+		view := n.View()
+		if cutOff := view.Condition() >= membership.Minority; !cutOff && !view.MayBeMinority() && !view.LosesTie() {
+			hosts = append(hosts, i)
+		}
+	}
+	return hosts
+}
+
+func (r *restarts) awaitDeciding(within time.Duration, want ...int) {
+	r.t.Helper()
+	if _, ok := r.net.Await(within, func() bool { return slices.Equal(r.deciding(), want) }); !ok {
+		r.t.Fatalf("after %q, the hosts %v take themselves for the majority, want %v", r.steps, r.deciding(), want)
+	}
+}
+
+// wantDeciding also checks that the other running nodes report their condition.
+func (r *restarts) wantDeciding(want ...int) {
+	r.t.Helper()
+	time.Sleep(70 * time.Second)
+	r.awaitDeciding(0, want...)
+	for i, n := range r.all {
+		if n != nil && !slices.Contains(want, i) && n.View().Condition() < membership.Minority {
+			r.t.Errorf("after %q, n%d is %v", r.steps, i+1, n.View().Condition())
+		}
+	}
+}
+
+func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
+	const settled = time.Minute
+	for _, c := range []struct {
+		name string
+		size int
+		age  time.Duration
+		run  func(*restarts)
+	}{
+		{"three of five return beyond a partition", 5, settled, func(r *restarts) {
+			r.stop(2, 3, 4)
+			r.cut(2, 3, 4)
+			r.run(2, 3, 4)
+			r.wantDeciding(0, 1)
+			r.net.Heal()
+			r.awaitDeciding(40*time.Second, 0, 1, 2, 3, 4)
+		}},
+		{"the same in a young cluster", 5, 0, func(r *restarts) {
+			r.stop(2, 3, 4)
+			r.cut(2, 3, 4)
+			r.run(2, 3, 4)
+			r.wantDeciding(0, 1)
+		}},
+		{"two join a stayer that has not noticed the partition", 5, settled, func(r *restarts) {
+			r.stop(3, 4)
+			r.cut(0, 3, 4)
+			r.run(3, 4)
+			r.wantDeciding(1, 2)
+		}},
+		{"two join a side that has missed their leave", 7, settled, func(r *restarts) {
+			r.cut(5, 6)
+			time.Sleep(time.Minute)
+			r.stop(3, 4)
+			r.net.Heal()
+			r.cut(3, 4, 5, 6)
+			r.run(3, 4)
+			r.wantDeciding(0, 1, 2)
+		}},
+		{"the only stayer has returned since the first stop", 3, settled, func(r *restarts) {
+			r.stop(2, 0)
+			r.run(2)
+			time.Sleep(20 * time.Second)
+			r.stop(1)
+			r.cut(2)
+			r.run(0, 1)
+			r.wantDeciding(2)
+		}},
+		{"one of them remembers an earlier leave of the stayer", 3, settled, func(r *restarts) {
+			r.stop(2, 1)
+			time.Sleep(20 * time.Second)
+			r.run(2)
+			time.Sleep(20 * time.Second)
+			r.stop(0)
+			r.cut(2)
+			r.run(1)
+			time.Sleep(5 * time.Second)
+			r.run(0)
+			r.wantDeciding(2)
+		}},
+		{"a second restart is no readmission", 5, settled, func(r *restarts) {
+			r.stop(2, 3, 4)
+			r.cut(2, 3, 4)
+			r.run(2, 3, 4)
+			time.Sleep(time.Minute)
+			r.stop(2, 3, 4)
+			r.run(2, 3, 4)
+			r.wantDeciding(0, 1)
+		}},
+		{"force-leave ends the wait", 3, settled, func(r *restarts) {
+			r.stop(0, 1)
+			r.cut(2)
+			r.run(0, 1)
+			r.wantDeciding(2)
+			if err := r.all[0].ForceLeave(r.t.Context(), "n3", false); err != nil {
+				r.t.Fatal(err)
+			}
+			r.awaitDeciding(10*time.Second, 0, 1, 2)
+		}},
+		{"a rolling restart keeps the majority", 3, settled, func(r *restarts) {
+			for i := range 2 {
+				r.stop(i)
+				r.run(i)
+				r.awaitDeciding(3*time.Second, 0, 1, 2)
+			}
+			r.cut(2)
+			r.wantDeciding(0, 1)
+		}},
+		{"one of three dies while another is stopped", 3, settled, func(r *restarts) {
+			r.stop(2)
+			r.cut(0)
+			r.run(2)
+			r.wantDeciding(1, 2)
+		}},
+		{"all restart beside a host that is long dead", 4, settled, func(r *restarts) {
+			r.cut(0)
+			time.Sleep(time.Minute)
+			r.stop(1, 2, 3)
+			r.run(1, 2, 3)
+			r.wantDeciding(1, 2, 3)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { c.run(newRestarts(t, net, c.size, c.age)) })
+		})
+	}
+}
+
+func TestOneMajorityInAnyOrderOfRestarts(t *testing.T) {
+	for seed := range uint64(*restartOrders) {
+		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
+			rng := rand.New(rand.NewPCG(seed, 0))
+			r := newRestarts(t, net, 3+rng.IntN(4), 40*time.Second)
+			side := rng.Perm(len(r.all))[:1+rng.IntN(len(r.all)-1)]
+			const steps = 10
+			cutAt := rng.IntN(steps)
+			for step := range steps {
+				if step == cutAt {
+					r.cut(side...)
+				}
+				if i := rng.IntN(len(r.all)); r.all[i] == nil {
+					r.run(i)
+				} else {
+					r.stop(i)
+				}
+				pause := []time.Duration{time.Second, 3 * time.Second, 15 * time.Second, 40 * time.Second}[rng.IntN(4)]
+				r.note("wait %s", pause)
+				time.Sleep(pause)
+			}
+			var everybody []int
+			for i, n := range r.all {
+				if everybody = append(everybody, i); n == nil {
+					r.run(i)
+				}
+			}
+			time.Sleep(70 * time.Second)
+			deciding := r.deciding()
+			inside := slices.DeleteFunc(slices.Clone(deciding), func(i int) bool { return !slices.Contains(side, i) })
+			if len(inside) > 0 && len(inside) < len(deciding) {
+				t.Errorf("seed %d: after %q, the hosts %v on both sides take themselves for the majority", seed, r.steps, deciding)
+			}
+			r.net.Heal()
+			r.note("heal with seed %d", seed)
+			r.awaitDeciding(2*time.Minute, everybody...)
+		})
+	}
+}
