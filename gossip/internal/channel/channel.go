@@ -111,15 +111,17 @@ func (c *Channel) Send(to membership.Member, msg wire.Message, undelivered func(
 		l = c.letter(control{Message: encoded})
 	}
 	for _, relay := range c.node.RelaysTo(to.Name, r.search) {
-		c.sendRelayed(relay, relayed{To: to.Name, Origin: c.cfg.Name, Topic: l.About, Body: l.Body})
+		c.sendRelayed(relay, relayed{To: to.Name, Origin: c.cfg.Name, Topic: l.About, Body: l.Body}, r.search)
 	}
 }
 
 // sendHop is Send without relays.
-func (c *Channel) sendHop(to membership.Member, l *wire.Letter) {
+func (c *Channel) sendHop(to membership.Member, l *wire.Letter) { c.sendLetter(to, l, c.needsTCP(to)) }
+
+func (c *Channel) sendLetter(to membership.Member, l *wire.Letter, tcp bool) {
 	encoded, err := wire.Encode(l)
 	if err == nil && to.State != membership.Left && !c.node.Plain(to.Addr) {
-		c.sendDirect(to, encoded, c.needsTCP(to), nil)
+		c.sendDirect(to, encoded, tcp, nil)
 	}
 }
 

@@ -19,9 +19,12 @@ type relayed struct {
 // maxRelayHops ends a loop among relays.
 const maxRelayHops = 4
 
-func (c *Channel) sendRelayed(next string, l relayed) {
+// sendRelayed takes no detour to a relay that is only a guess: where only TCP passes, every search would cost several
+// connections.
+func (c *Channel) sendRelayed(next string, l relayed, guessed bool) {
 	if m, known := c.node.View().Member(next); known {
-		c.sendHop(m, &wire.Letter{About: wire.AboutRelay, From: c.cfg.Name, Body: pack.Encode(l)})
+		letter := &wire.Letter{About: wire.AboutRelay, From: c.cfg.Name, Body: pack.Encode(l)}
+		c.sendLetter(m, letter, !guessed && c.needsTCP(m))
 	}
 }
 
@@ -38,6 +41,6 @@ func (c *Channel) receiveRelayed(from string, body []byte) {
 	case l.Hops < maxRelayHops:
 		to, _ := c.node.View().Member(l.To)
 		l.Hops++
-		c.sendRelayed(cmp.Or(to.Via, l.To), l)
+		c.sendRelayed(cmp.Or(to.Via, l.To), l, false)
 	}
 }

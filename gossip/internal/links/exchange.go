@@ -14,14 +14,14 @@ import (
 	"heartbeat/membership"
 )
 
-// Surveys and all responses use the node's channel. A test of a link chooses its own paths, within its budget: echoes
-// go by direct UDP, and its question to a silent member through relays of its choice. Releases up to 0.6.0 send their
-// surveys that way too.
+// Surveys use the node's channel. A test of a link sends packets on paths of its own choice, within its budget: echoes
+// directly, and its question to a silent member through relays too. Releases up to 0.6.0 relay their surveys that way.
 
 const knownRelays = 3
 
 func (m *Monitor) send(to string, msg message) {
-	if msg.Type == typeEcho {
+	relayed := msg.To != "" || msg.Origin != ""
+	if msg.Type == typeEcho || msg.Type == typeQuery && relayed {
 		m.host.SendTestPacket(to, wire.AboutLinks, pack.Encode(msg))
 	} else {
 		m.host.Send(to, wire.AboutLinks, pack.Encode(msg))
