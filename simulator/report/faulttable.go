@@ -195,7 +195,7 @@ func faultNote(rows []faultRow) string {
 	add(has(func(r faultRow) bool { return r.FailedBy > 0 && r.FailedBy < 1 }), "BY: share of views.")
 	add(has(func(r faultRow) bool { return r.ViewOf != "" }), "Times: median..max.")
 	add(has(func(r faultRow) bool { return r.Back.Count > 0 }), "BACK: from repair.")
-	add(has(func(r faultRow) bool { return r.fault.Unobserved }), unobserved+": no observer could notice.")
+	add(has(func(r faultRow) bool { return r.fault.Unobserved }), unobserved+": no observer both listed it and stayed connected.")
 	add(has(func(r faultRow) bool { return r.added }), "+: added fault.")
 	return strings.Join(notes, " ")
 }

@@ -312,6 +312,13 @@ func (s *sheet) headline(b *banner) {
 	s.words(0, new(bannerStyle(b.Kind).Bold(true)), strings.ToUpper(b.Word)+"   "+b.Text)
 }
 
+// terse shortens expectations and their measurements for a line of 80 columns. Their full texts name JUnit's test cases.
+var terse = strings.NewReplacer(
+	"; time from the kill:", ":", "every running node's view is correct", "all views are correct", "last step ends", "last step",
+	"99th percentile at most", "p99 at most", "The slowest convergence took", "slowest", "The maximum is", "maximum",
+	"; the maximum is", ", maximum", "The median is", "median", "The 99th percentile is", "p99", "; the 99th percentile is", ", p99",
+)
+
 // checks gives a passing expectation one line, with the measurement if there is room.
 func (s *sheet) checks(r *result.Result) {
 	for _, c := range checksOf(r) {
@@ -326,10 +333,10 @@ func (s *sheet) checks(r *result.Result) {
 			text += " (" + c.Seeds + ")"
 		}
 		lines := sheet{terminal: s.terminal}
-		lines.words(2, nil, strings.Replace(c.Expected, "; time from the kill:", ":", 1))
+		lines.words(2, nil, terse.Replace(c.Expected))
 		expected := strings.TrimSpace(lines.String())
 		if c.Holds && !c.Untested {
-			measured, _, _ := strings.Cut(strings.TrimSuffix(clean(text), "."), "; based on")
+			measured, _, _ := strings.Cut(strings.TrimSuffix(terse.Replace(clean(text)), "."), "; based on")
 			repeats := strings.HasPrefix(measured, "No ") || strings.HasPrefix(measured, "This held")
 			if !repeats && ansi.StringWidth(expected+measured)+4 <= s.tableWidth() {
 				expected += "  " + s.paint(styleDim, measured)
