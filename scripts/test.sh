@@ -130,8 +130,13 @@ race)
 long)
 	status=0
 	system_tests | grep -Ev "^($e2e|$kernel|${agentsim#./}) " | run_listed "$@" || status=1
-	prepare_seeded
-	TEST_SKIP_SYSTEM= "$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -run '^TestCostly' $agentsim "$@" || status=1
+	if prepare_seeded; then
+		TEST_SKIP_SYSTEM= "$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -run '^TestCostly' $agentsim "$@" ||
+			status=1
+	else
+		echo "$0: SKIPPED the costly plans of $agentsim, which need the seeded runtime" >&2
+		[ "${CI:-}" != true ] || status=1
+	fi
 	exit $status
 	;;
 kernel)

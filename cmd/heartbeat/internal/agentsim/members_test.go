@@ -103,9 +103,10 @@ func (h *host) probationEnd(m membership.Member) float64 {
 // checkReady bounds each period in which an agent that reaches its seed marks its answers incomplete.
 func (w members) checkReady(p *process) {
 	const limit = 45
-	disturbed := w.now()
+	disturbed, needsNoSeed := w.now(), w.option(oneSeed) && p.host.index == 0
 	for _, peer := range w.hosts {
-		if peer != p.host && (len(p.seeds) == 1 && p.host.index == 0 || slices.Contains(p.seeds, peer.addr(gossipPort).String())) {
+		isSeed := slices.Contains(p.seeds, peer.addr(gossipPort).String())
+		if peer != p.host && (isSeed || needsNoSeed) {
 			disturbed = min(disturbed, p.host.lastApart(peer))
 		}
 	}

@@ -212,7 +212,7 @@ func (h *host) longOutage(at float64) bool {
 
 // observe notes which sessions have become durable, and checks the times of releases.
 func (s *sessions) observe() {
-	now := s.now()
+	now, hasReplicas := s.now(), len(s.running()) >= 3
 	for _, p := range s.running() {
 		for _, h := range s.hosts {
 			m, _ := p.member(h)
@@ -225,6 +225,8 @@ func (s *sessions) observe() {
 		if h := c.owner.host; !c.owner.dead && now-max(c.opened, h.lastDown) > 1 {
 			c.saved = c.saved || now-h.lastBadDisk > diskRecovery
 			c.replicated = c.replicated || s.replicatingSince(max(c.opened, now-healTime))
+			// Faults elsewhere only delay replication: the owner chooses other replicas, or uses a relay.
+			c.replicated = c.replicated || hasReplicas && now-max(c.opened, h.lastDown, h.lastSeparated) > 15*s.slowness()
 		}
 		s.checkTimes(c)
 	}
