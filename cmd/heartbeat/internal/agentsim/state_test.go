@@ -176,7 +176,8 @@ func (s *state) observe() {
 			s.checkValues(p, h, a)
 			s.checkTraffic(p, h, a, mayFailOpen)
 			s.checkInformed(p, h, a)
-			if a.instance.Serving && !a.instance.FailOpen {
+			current := s.now()-p.host.lastPaused > healTime // or it may still have older news to read
+			if a.instance.Serving && !a.instance.FailOpen && current {
 				listing[h.index]++
 			}
 			if int(2*s.now())%10 == 0 {

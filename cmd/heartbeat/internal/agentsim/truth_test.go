@@ -185,13 +185,25 @@ func (h *host) recordContact(other *host, now float64) {
 	c.silence.to, c.silence.tolerated = now, min(c.silence.tolerated, tolerated)
 }
 
-// canFind reports whether two agents have met, or reach a common seed.
+// canFind reports whether two running agents have met, or reach a common seed.
 func (h *host) canFind(other *host) bool {
-	if !h.w.option(oneSeed) || h == other || h.agent.met[other.index] == other.agent {
+	if h == other || h.agent.met[other.index] == other.agent {
 		return true
 	}
 	seed := h.w.hosts[0]
-	return seed.running() != nil && h.linked(seed) && other.linked(seed)
+	shareSeed := !h.w.option(oneSeed) || seed.running() != nil && h.linked(seed) && other.linked(seed)
+	return shareSeed && !h.backsOff() && !other.backsOff()
+}
+
+// backsOff reports whether the agent has met nobody, and may be waiting to repeat a join that a fault made fail.
+func (h *host) backsOff() bool {
+	const longest = 30
+	failed := h.lastBadLink
+	if h.w.option(oneSeed) {
+		failed = max(failed, h.w.hosts[0].lastDown)
+	}
+	return failed > h.lastStart && h.w.now()-failed < longest &&
+		!slices.ContainsFunc(h.agent.met, func(p *process) bool { return p != nil && p.host != h })
 }
 
 // relayed reports whether a responsive agent has a perfect link to both hosts.
