@@ -227,9 +227,9 @@ func (n *node) notes() {
 
 // take ends the node's life for the others to see and returns what has to be
 // closed, or nil when it is stopped already.
-func (n *node) take() (io.Closer, *life) {
+func (n *node) take(leaving bool) (io.Closer, *life) {
 	if g := n.current(); g != nil && n.restarts {
-		n.saved.update(g)
+		n.saved.update(g, leaving)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -247,7 +247,7 @@ func (n *node) take() (io.Closer, *life) {
 
 // kill stops the node as SIGKILL does, or as its machine does when that goes off.
 func (n *node) kill(machine bool) {
-	g, endpoint := n.take()
+	g, endpoint := n.take(false)
 	if g == nil {
 		return
 	}
@@ -263,7 +263,7 @@ func (n *node) kill(machine bool) {
 
 // leave lets the node say goodbye, then stops it.
 func (n *node) leave() {
-	g, endpoint := n.take()
+	g, endpoint := n.take(true)
 	if g == nil {
 		return
 	}

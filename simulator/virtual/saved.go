@@ -15,10 +15,13 @@ type saved struct {
 	asOf       time.Time
 	stable     []uint32
 	departures map[string]uint32
+	// returning holds from a leave until the readmission, and unaware names the members that had failed before it.
+	returning bool
+	unaware   []string
 }
 
 // update takes the view of a node that stops. Members that it has not met since its start stay.
-func (s *saved) update(g *gossip.Node) {
+func (s *saved) update(g *gossip.Node, leaving bool) {
 	view := g.View()
 	s.members = slices.DeleteFunc(s.members, func(m membership.Member) bool {
 		_, listed := view.Member(m.Name)
@@ -33,6 +36,15 @@ func (s *saved) update(g *gossip.Node) {
 		}
 	}
 	s.asOf, s.stable, s.departures = time.Now(), g.StableView(), g.Departures()
+	if g.AwaitsReadmission() {
+		return
+	}
+	s.returning, s.unaware = leaving, nil
+	for _, m := range s.members {
+		if m.State == membership.Failed {
+			s.unaware = append(s.unaware, m.Name)
+		}
+	}
 }
 
 // restore gives a new process the saved state, and returns the members to rejoin through: those that were alive first.
@@ -43,6 +55,9 @@ func (s *saved) restore(g *gossip.Node) []membership.Member {
 	g.Expect(slices.Clone(s.members), s.asOf)
 	g.ExpectStableView(s.stable)
 	g.ExpectDepartures(s.departures)
+	if s.returning {
+		g.ExpectReadmission(s.unaware)
+	}
 	known := slices.DeleteFunc(slices.Clone(s.members), func(m membership.Member) bool { return m.State == membership.Left })
 	rand.Shuffle(len(known), func(i, j int) { known[i], known[j] = known[j], known[i] })
 	slices.SortStableFunc(known, func(a, b membership.Member) int { return int(a.State) - int(b.State) })
