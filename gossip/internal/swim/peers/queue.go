@@ -29,7 +29,7 @@ func ProtectBroadcasts(m *memberlist.Memberlist) error {
 	return err
 }
 
-// DropBroadcasts empties memberlist's gossip queue. Agents never call it.
+// DropBroadcasts empties memberlist's gossip queue.
 func DropBroadcasts(m *memberlist.Memberlist) error {
 	queue, err := gossipQueue(m)
 	if err == nil {

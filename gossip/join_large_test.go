@@ -1,0 +1,38 @@
+package gossip_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
+)
+
+func TestNewcomerDoesNotGossipALargeListBack(t *testing.T) {
+	testtier.System(t)
+	const size = 300
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 0, nil)
+		for f.started < size {
+			f.started++
+			addr := fmt.Sprintf("10.0.%d.%d:7946", f.started/256, f.started%256)
+			f.nodes = append(f.nodes, f.start(fmt.Sprint("n", f.started), addr, false))
+		}
+		if err := gossip.Converge(t.Context(), f.nodes); err != nil {
+			t.Fatal(err)
+		}
+		f.add(false)
+		time.Sleep(8 * time.Second)
+		newcomer := f.nodes[size]
+		if sent := newcomer.Stats().SentBytes["alive"]; sent > 3000 {
+			t.Errorf("the newcomer has gossiped %d bytes of alive messages", sent)
+		}
+		if slices.ContainsFunc(f.nodes, func(n *gossip.Node) bool { return n.View().Count(membership.Alive) != size+1 }) {
+			t.Error("not every member lists the newcomer")
+		}
+	})
+}
