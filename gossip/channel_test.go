@@ -257,7 +257,8 @@ func TestChannelAddsNothingToAnIdleCluster(t *testing.T) {
 		c.overhead.Store(0)
 		before := c.network.Stats().DialAttempts
 		time.Sleep(3 * time.Minute)
-		if sent, dials := c.overhead.Load(), c.network.Stats().DialAttempts-before; sent > 0 || dials > 30 { // for state exchanges
+		sent, dials := c.overhead.Load(), c.network.Stats().DialAttempts-before
+		if sent > 0 || dials > 30 { // for state exchanges
 			t.Errorf("the channel sent %d messages of its own, and there were %d dials", sent, dials)
 		}
 	})
