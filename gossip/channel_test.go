@@ -107,16 +107,13 @@ func (c *filtered) spreads(node int, body string, limit time.Duration) {
 	c.t.Helper()
 	owner, began := c.nodes[node], time.Now()
 	c.must(owner.Post("web", SlotCustom, []byte(body)))
-	eventually(c.t, func() error {
-		for _, n := range c.nodes {
-			if !slices.ContainsFunc(n.Boards().Of(owner.cfg.Name), func(s Slot) bool { return string(s.Body) == body }) {
-				return fmt.Errorf("%s lacks the entry of %s", n.cfg.Name, owner.cfg.Name)
+	for _, n := range c.nodes {
+		for !slices.ContainsFunc(n.Boards().Of(owner.cfg.Name), func(s Slot) bool { return string(s.Body) == body }) {
+			if time.Since(began) > limit {
+				c.t.Fatalf("%s lacks the entry of %s after %v", n.cfg.Name, owner.cfg.Name, limit)
 			}
+			time.Sleep(10 * time.Millisecond)
 		}
-		return nil
-	})
-	if took := time.Since(began); took > limit {
-		c.t.Errorf("the entry of %s took %v to spread, want at most %v", owner.cfg.Name, took, limit)
 	}
 	c.t.Logf("the entry of %s spread in %v", owner.cfg.Name, time.Since(began))
 }
@@ -243,7 +240,8 @@ func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
 			})
 			c.lead(0, "db", 30*time.Second)
 			c.nodes = slices.Delete(c.nodes, 1, 2)
-			c.spreads(0, strings.Repeat("x", 800), 30*time.Second)
+			// Gossip about this entry vanishes too. Anti-entropy fetches it, after a sum that comes every 16 s and may be lost.
+			c.spreads(0, strings.Repeat("x", 800), 3*time.Minute)
 		})
 	}
 }
