@@ -88,6 +88,9 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 		return pids
 	}
 	before := leaderCommands()
+	if !strings.Contains(strings.Join(before, ""), "/proc/") {
+		t.Fatal("found no process of the virtual IP")
+	}
 	onEachHost("systemctl restart heartbeat")
 	onEachHost("dpkg --install /root/new/*.deb")
 	for _, r := range responses()[len(all):] {

@@ -62,10 +62,13 @@ func (e *Prober) Assist(member membership.Target, seqNo uint32) {
 }
 
 // mayHaveLostPing reports whether chance is the likely reason for an unanswered ping. More pings would only fill the
-// buffer of a member that answers late, and would not reach one that is suspect or behind a cut link.
+// buffer of a member that answers late, and would not reach one that is suspect or behind a cut link. One that keeps
+// refuting may lose most packets, and must be accused to stay on probation (rule 11).
 func (e *Prober) mayHaveLostPing(member string) bool {
-	rtt, _ := e.cfg.PeerTable.RTT(member)
-	return rtt < e.cfg.ProbeTimeout/2 && !e.cfg.PeerTable.Accused(member) && e.routes.via(member) == ""
+	table := e.cfg.PeerTable
+	rtt, _ := table.RTT(member)
+	troubled := table.Accused(member) || table.RefutedWithin(member, refutationMemory*e.cfg.ProbeInterval)
+	return rtt < e.cfg.ProbeTimeout/2 && !troubled && e.routes.via(member) == ""
 }
 
 // enqueue returns nil if the ping has joined a request in progress.

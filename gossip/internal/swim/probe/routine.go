@@ -73,10 +73,13 @@ func (p *probe) conclude(m membership.Member) {
 // insistentPings reach a member that loses four packets in five in nine probes of ten.
 const insistentPings = 10
 
+// refutationMemory is for how many probe intervals a member counts as having just refuted.
+const refutationMemory = 60
+
 // insist schedules more pings for a member that has just refuted. Another wrong accusation would cost every node more
 // than they cost this one. They are left out if the host accepts a connection, because a slow process loses none.
 func (p *probe) insist() {
-	if !p.cfg.PeerTable.RefutedWithin(p.subject.Name, 60*p.cfg.ProbeInterval) {
+	if !p.cfg.PeerTable.RefutedWithin(p.subject.Name, refutationMemory*p.cfg.ProbeInterval) {
 		return
 	}
 	for i := range time.Duration(insistentPings) {
