@@ -234,7 +234,8 @@ var enginesOwners = []string{
 	module + "/gossip/internal/swim", module + "/gossip/internal/swim/peers", module + "/gossip/internal/swim/tap",
 	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric", module + "/simulator/internal/upstream",
 	module + "/gossip/memberlist",
-	module + "/scripts/overload", // runs plain memberlist members beside the agents
+	module + "/scripts/overload",  // runs plain memberlist members beside the agents
+	module + "/simulator/virtual", // wraps the transport of a paused node
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {
