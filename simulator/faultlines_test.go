@@ -181,7 +181,7 @@ func (all occurrences) cause(e traced, suspected time.Duration) *occurrence {
 	return noFault
 }
 
-// recompute returns the sides of each step, except for Listed, Spared, Inherited and Interrupted.
+// recompute returns the sides of each step, except for Listed, Spared and Inherited.
 func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 	all, sides := occurrencesOf(sc), map[[2]int]*oracle.Side{}
 	for step := oracle.NoFault; step < len(sc.Timeline); step++ {
@@ -198,6 +198,13 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 		waiting := func(now time.Duration) bool {
 			stopped := all.down(subject, lost.at, now)
 			return lostTo != nil && all.down(observer, lost.at, now) == nil && (stopped == nil || stopped.from <= lost.at)
+		}
+		// giveUp notes whether the subject has stopped after the repair, while this view still lacked it.
+		giveUp := func(now time.Duration) {
+			stop := all.down(subject, lost.at, now)
+			if lostTo != nil && stop != nil && stop.from > max(lost.at, lostTo.to) && all.down(observer, lost.at, stop.from) == nil {
+				lostIn.Interrupted++
+			}
 		}
 		// spells has the current ones, by the kind of line that began them.
 		type spell struct {
@@ -246,6 +253,7 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				if waiting(e.at) {
 					times[&lostIn.Back] = append(times[&lostIn.Back], max(0, e.at-lostTo.to))
 				}
+				giveUp(e.at)
 				lostTo = nil
 				end("failed", e.at, false)
 			case "failed", "left", trace.KindUnreachable:
@@ -267,6 +275,7 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 					continue
 				}
 				if e.Kind != trace.KindUnreachable {
+					giveUp(e.at)
 					lost, lostTo, lostIn = e, o, s
 				}
 				key := fmt.Sprint(o.step, o.from, e.Kind)
@@ -295,6 +304,7 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				}
 			}
 		}
+		giveUp(sc.End())
 		end("failed", sc.End(), true)
 		end(trace.KindUnreachable, sc.End(), true)
 		if waiting(sc.End()) && all.down(subject, sc.End(), sc.End()) == nil {
@@ -364,8 +374,8 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 				for i, got := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders} {
 					want := *sides[[2]int{f.Step, i}]
 					verdicts, running = verdicts+got.Verdicts, running+want.Running
-					got.Listed, got.Spared = 0, 0         // see TestTableAgreesWithTheExpectation
-					got.Inherited, got.Interrupted = 0, 0 // see TestFaultLinesOfRecoveries
+					got.Listed, got.Spared = 0, 0 // see TestTableAgreesWithTheExpectation
+					got.Inherited = 0             // see TestFaultLinesOfRecoveries
 					if got != want {
 						t.Errorf("step %d, side %d:\n got %+v\nwant %+v", f.Step, i, got, want)
 					}
@@ -397,9 +407,11 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 // checkRows compares the cells of a line with the recomputed sides, and returns its verdicts on running nodes.
 func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map[[2]int]*oracle.Side) (running int) {
 	step, occurrences := append(slices.Clone(line.Steps), oracle.NoFault)[0], 0
+	repaired := true
 	for _, o := range append(occurrencesOf(sc), noFault) {
 		if o.step == step {
 			occurrences++
+			repaired = repaired && o.to < sc.End()
 		}
 	}
 	if line.Occurrences != occurrences {
@@ -429,7 +441,7 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 			Left:        after(s.Left), Back: after(oracle.Delays{Count: s.Back.Count, Median: s.Back.Max, Max: s.Back.Max}),
 			Running: s.Running, FalsePositives: s.False,
 		})
-		if s.Stuck > 0 && step != oracle.NoFault {
+		if s.Interrupted > 0 || s.Stuck > 0 && repaired {
 			want[side].Back = result.Times{Count: 1, Median: never, Max: never}
 		}
 	}
