@@ -135,6 +135,8 @@ type agent struct {
 	fallback []membership.Member
 	// stopped says that the agent ends without having been told to leave its cluster.
 	stopped atomic.Bool
+	// stayers is nil until the agent leaves because it stops.
+	stayers atomic.Pointer[stayers]
 	// restarting says that the supervisor starts the agent again at once. Owned by serve.
 	restarting bool
 	// failed says that an error stops the agent, so its next run rejoins.
@@ -377,6 +379,7 @@ func (a *agent) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	a.awaitJoin(ctx)
+	a.stayers.Store(&stayers{view: a.node.View(), stable: a.node.StableView()})
 	if err := a.node.Leave(ctx); err != nil {
 		a.log.Warn().Err(err).Msg("other members did not confirm the leave")
 	}

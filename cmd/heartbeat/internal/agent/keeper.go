@@ -37,6 +37,14 @@ type keeper struct {
 
 	// returning is not nil from a leave until the readmission, which may take several runs.
 	returning *returning
+	stayers   *stayers
+}
+
+// stayers are the members just before this node left. Later leaves are not saved. Otherwise agents that stop together
+// would each record the others as gone, and then neither look for them nor wait for them.
+type stayers struct {
+	view   *membership.View
+	stable []uint32
 }
 
 // rejoinPolicy is leave.rejoin.
@@ -132,8 +140,12 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 // save writes the members of the view unless they are as they were. It reports
 // whether the file is up to date.
 func (k *keeper) save(view *membership.View, left bool) bool {
+	stable, hasLeft := k.stable, view.Self().State == membership.Left
+	if k.stayers != nil {
+		view, stable = k.stayers.view, k.stayers.stable
+	}
 	s := snapshotOf(view, k.cluster, k.earlier)
-	s.Left, s.Stable = left, k.stable[:min(len(k.stable), maxSnapshotMembers)]
+	s.Left, s.Stable = left, stable[:min(len(stable), maxSnapshotMembers)]
 	for i, m := range s.Departed {
 		s.Departed[i].Process = k.departures[m.Name]
 	}
@@ -147,7 +159,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	}
 	k.member = k.member || view.Len() > 1
 	s.Joined, s.Returning = k.member, k.returning
-	if s.Returning == nil && view.Self().State == membership.Left {
+	if s.Returning == nil && hasLeft {
 		s.Returning = s.afterLeave()
 	}
 	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { _, known := view.Member(m.Name); return !known }) {

@@ -100,6 +100,7 @@ func (a *agent) recall(cfg gossip.Config) {
 			members.returning = nil
 		}
 		members.stable, members.departures = a.node.StableView(), a.node.Departures()
+		members.stayers = a.stayers.Load()
 		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
 	})
 	a.history.begin(a.node.View())
