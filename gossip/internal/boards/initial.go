@@ -142,7 +142,11 @@ func (k *Replicator) noteResponse(s *look, response *wire.Boards) {
 	if slices.Contains(response.Lacks, partialMarker) && k.expectsMore(s.view) {
 		return
 	}
-	k.initial.done.CompareAndSwap(0, stamp(s.now))
+	done := s.now
+	if !k.Incomplete() { // the wait has timed out, so the node already serves, and must not stop for the other parts
+		done = done.Add(-responseParts)
+	}
+	k.initial.done.CompareAndSwap(0, stamp(done))
 }
 
 // syncing reports whether this node's own responses are partial.

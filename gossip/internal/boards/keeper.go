@@ -94,7 +94,8 @@ type Replicator struct {
 
 	departed    departed
 	failed      failedLives
-	partitioned bool // see hurryAfterPartition
+	cutOff      []string // see noteReconnected
+	partitioned bool     // see hurryAfterPartition
 }
 
 // whom tells what this node knew of the members when it looked at those with a board: while neither changes, nothing about them does.
@@ -274,6 +275,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 		s.changed = k.refreshOwners(view)
 		s.changed = k.adoptRecalled(view, now) || s.changed
 		k.fetchRejoined(&s)
+		k.noteReconnected(view)
 	}
 	k.hurryAfterPartition(now)
 	k.mu.Lock()

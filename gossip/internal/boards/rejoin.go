@@ -59,6 +59,24 @@ func (k *Replicator) fetchRejoined(s *look) {
 	}
 }
 
+// noteReconnected treats a member that answers again as the end of a partition. An outage that is too short for a
+// verdict still outlasts the gossip about a change.
+func (k *Replicator) noteReconnected(view *membership.View) {
+	for _, name := range k.cutOff {
+		m, _ := view.Member(name)
+		k.partitioned = k.partitioned || m.State == membership.Alive && m.Via == ""
+	}
+	k.cutOff = slices.AppendSeq(k.cutOff[:0], view.Relayed())
+	if view.Count(membership.Suspect) == 0 {
+		return
+	}
+	for m := range view.All() {
+		if m.Unreachable {
+			k.cutOff = append(k.cutOff, m.Name)
+		}
+	}
+}
+
 func (k *Replicator) congested() bool { return k.cfg.Congested != nil && k.cfg.Congested() }
 
 // hurryAfterPartition keeps a busy cluster, whose gossip never settles, from taking ten seconds for each round of
