@@ -16,6 +16,9 @@ const (
 	verdictRight      check = "verdict-wrong"
 	viewsConverge     check = "views-converge"
 	minorityKnown     check = "minority-known"
+	oneMajority       check = "one-majority"
+	readmitted        check = "readmitted"
+	readyAlone        check = "ready-alone"
 	staysGone         check = "member-stays-gone"
 	readyInformed     check = "ready-informed"
 	readySoon         check = "ready-soon"
@@ -32,6 +35,7 @@ const (
 	tokensGrow        check = "lead-token"
 	leaderElected     check = "lead-elected"
 	leaderEligible    check = "lead-eligible"
+	leaderStays       check = "lead-restart"
 	leaderKept        check = "lead-slow-disk"
 	vacancyReported   check = "status-declared"
 	runsOnce          check = "job-once"
@@ -41,6 +45,7 @@ const (
 	sessionTimely     check = "session-timely"
 	sessionReleased   check = "session-released"
 	sessionKept       check = "session-kept"
+	sessionOneSide    check = "session-one-side"
 	sessionRevoked    check = "session-revoked"
 	sessionClosed     check = "session-closed"
 )
@@ -53,6 +58,9 @@ var guarantees = map[check]string{
 	verdictRight:      "A host that freezes for up to 4.5 s, or a group that is cut off for up to 4 s",
 	viewsConverge:     "Views converge after a partition heals",
 	minorityKnown:     "A node on the smaller side of a partition says so",
+	oneMajority:       "Whatever the order of stops, starts and cuts, a member that has stopped forms no second majority",
+	readmitted:        "It is readmitted once it reaches most of the members that stayed",
+	readyAlone:        "If it reaches nobody, it is ready after 30 probe intervals",
 	staysGone:         "No node revives a member whose process is gone",
 	readyInformed:     "A node that marks its answers complete knows every instance",
 	readySoon:         "the node counts as synchronized once each has succeeded or reached its limit",
@@ -69,6 +77,7 @@ var guarantees = map[check]string{
 	tokensGrow:        "Each new leader gets a higher fencing token",
 	leaderElected:     "A candidate becomes leader while a majority of the voters is healthy",
 	leaderEligible:    "Only members of a lead's eligible set become its leader",
+	leaderStays:       "or package upgrade of an agent moves no lead or virtual IP",
 	leaderKept:        "One voter's slow disk interrupts no leader",
 	vacancyReported:   "`status` reports a declared lead that has no candidate",
 	runsOnce:          "a run is executed at most once",
@@ -78,6 +87,7 @@ var guarantees = map[check]string{
 	sessionTimely:     "A session is released soon after its TTL or its owner's grace",
 	sessionReleased:   "stays pending until a releaser acknowledges it",
 	sessionKept:       "Neither an agent restart within 30 s nor an outage within `sessions.grace`",
+	sessionOneSide:    "A node in a minority releases no other node's sessions",
 	sessionRevoked:    "the server learns of the release from a keepalive",
 	sessionClosed:     "A closed session can be released** only",
 }

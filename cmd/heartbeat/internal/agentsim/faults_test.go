@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/simulator/fabric"
 )
 
@@ -131,7 +132,9 @@ func (h *host) inject(f *fault) (applied bool) {
 	return true
 }
 
-func (f fault) leaves() bool { return f.Kind == "restart" || f.Kind == "reboot" || f.Kind == "retire" }
+func (f fault) leaves() bool {
+	return slices.Contains([]string{"restart", "upgrade", "reboot", "retire"}, f.Kind)
+}
 
 // interrupt applies a fault that stops the agent.
 func (h *host) interrupt(f *fault) {
@@ -151,9 +154,11 @@ func (h *host) interrupt(f *fault) {
 	case "kill":
 		h.kill()
 	case "restart":
-		h.terminate()
+		h.terminate(nil)
+	case "upgrade":
+		h.terminate(agent.ErrRestart)
 	case "reboot", "retire":
-		h.terminate()
+		h.terminate(nil)
 		h.powerOff()
 	case "power", "wipe", "lose":
 		h.powerOff()
@@ -170,8 +175,10 @@ func (h *host) interrupt(f *fault) {
 		h.wipes++
 		h.w.regrouped = true
 	}
-	if !h.absent {
-		sleep(f.For)
-		h.boot()
+	if h.absent {
+		go h.noteAwaited(f)
+		return
 	}
+	sleep(f.For)
+	h.boot()
 }

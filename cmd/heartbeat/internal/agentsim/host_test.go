@@ -88,6 +88,9 @@ func (h *host) running() *process {
 }
 
 func (h *host) seeds() (seeds []string) {
+	if h.w.option(byHand) {
+		return nil
+	}
 	for _, seed := range h.w.present() {
 		if seed.index == 0 || !h.w.option(oneSeed) {
 			seeds = append(seeds, seed.addr(gossipPort).String())
@@ -102,8 +105,10 @@ func (h *host) settings() *config.Settings {
 		dataDir = ""
 	}
 	pairs := []string{"node.name=" + h.name, "data_dir=" + dataDir, "api.address=", "services.dir=services",
-		"log.format=json", "cluster.seeds=" + strings.Join(h.seeds(), ","), fmt.Sprint("leave.rejoin=", h.w.Rejoin),
-		fmt.Sprint("node.ephemeral=", h.ephemeral())}
+		"log.format=json", "cluster.seeds=" + strings.Join(h.seeds(), ","), fmt.Sprint("node.ephemeral=", h.ephemeral())}
+	if h.w.Rejoin || h.w.option(noRejoin) {
+		pairs = append(pairs, fmt.Sprint("leave.rejoin=", h.w.Rejoin))
+	}
 	if h.w.option(wan) {
 		pairs = append(pairs, "profile=wan")
 	}
@@ -138,7 +143,7 @@ func (h *host) boot() {
 		h.boots++
 		h.setWeb(true)
 	}
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := context.WithCancelCause(context.Background())
 	p := &process{host: h, stop: stop, endpoint: must(w.net.Listen(h.index, h.addr(gossipPort)))}
 	p.seeds, p.met = h.seeds(), make([]*process, len(w.hosts))
 	p.handle, h.agent = scheduler.NewProcess(&p.resume, h.disk), p
@@ -186,14 +191,15 @@ func (h *host) kill() {
 	}
 }
 
-// terminate is systemctl stop.
-func (h *host) terminate() {
+// terminate is systemctl stop, or the first half of systemctl restart if cause is agent.ErrRestart.
+func (h *host) terminate(cause error) {
 	p := h.agent
 	if h.w.beforeStop != nil && h.running() != nil {
 		h.w.beforeStop(p)
 	}
 	p.stopping, h.hasLeft = true, true
-	p.do(p.stop)
+	h.lostStop = h.lostStop || h.w.option(noRejoin) || h.fullDisk > 0 || h.slowDisk > 0
+	p.do(func() { p.stop(cause) })
 	for deadline := h.w.now() + 30; !p.dead && h.w.now() < deadline; {
 		sleep(.05)
 	}

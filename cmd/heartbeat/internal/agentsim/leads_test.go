@@ -14,7 +14,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-// leads makes every agent a candidate for three leads and a scheduled job.
+// leads makes every agent a candidate for four leads and a scheduled job.
 type leads struct {
 	*world
 	holders    map[string]*holder
@@ -25,6 +25,8 @@ type leads struct {
 	repaired   bool
 	eligible   []*eligibleSet // by token
 	displaced  bool           // see displaceRuns
+
+	lasting, incumbent *lease // the latest of holdLasting; and as of the last observation
 }
 
 type holder struct {
@@ -97,6 +99,7 @@ func (l *leads) attach(ctx context.Context, p *process) {
 	}
 	go repeat(func() { l.campaign(ctx, p, "default", 0, hold) })
 	go repeat(func() { l.campaign(ctx, p, "short", 3*time.Second, hold) })
+	go repeat(func() { l.holdLasting(p) })
 	go repeat(func() { l.declareOrphan(ctx, p) })
 	go repeat(func() {
 		sleep(rand.Float64() * 40)
@@ -175,7 +178,7 @@ func (l *leads) healthyMajority() bool {
 		return len(healthy) == voterCount*len(l.voters) && !slices.ContainsFunc(healthy, func(h *host) bool { return !h.steady(1) })
 	}
 	for i, h := range healthy {
-		if slices.ContainsFunc(healthy[:i], h.linked) {
+		if slices.ContainsFunc(healthy[:i], func(other *host) bool { return h.contacts[other.index].streams }) {
 			return true
 		}
 	}
@@ -191,6 +194,7 @@ func (l *leads) electionLimit() float64 {
 }
 
 func (l *leads) observe() {
+	l.checkRestarts()
 	if !l.healthyMajority() {
 		l.noMajority = l.now()
 	}

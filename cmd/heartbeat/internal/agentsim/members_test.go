@@ -56,10 +56,14 @@ func (members) attach(context.Context, *process) {}
 
 func (w members) observe() {
 	w.notePaths()
+	w.noteSettled()
 	for _, p := range w.running() {
 		w.noteStrangers(p)
 		w.checkCondition(p)
 		w.checkReady(p)
+		w.checkReadyAlone(p)
+		w.checkReadmitted(p)
+		w.checkOneMajority(p)
 		for _, h := range w.hosts {
 			m, known := p.member(h)
 			seen := w.seen[sighting{p, h}]
@@ -103,7 +107,7 @@ func (h *host) probationEnd(m membership.Member) float64 {
 // checkReady bounds each period in which an agent that reaches its seed marks its answers incomplete.
 func (w members) checkReady(p *process) {
 	const limit = 45
-	disturbed, needsNoSeed := w.now(), w.option(oneSeed) && p.host.index == 0
+	disturbed, needsNoSeed := w.now(), w.option(oneSeed) && p.host.index == 0 || w.option(byHand)
 	for _, peer := range w.hosts {
 		isSeed := slices.Contains(p.seeds, peer.addr(gossipPort).String())
 		if peer != p.host && (isSeed || needsNoSeed) {
@@ -113,7 +117,7 @@ func (w members) checkReady(p *process) {
 	since := p.host.lastStart
 	if p.ready() {
 		p.lastReady = w.now()
-	} else {
+	} else if since > firstFault { // it may have become ready while its join was still pending
 		since = max(since, p.lastReady)
 	}
 	w.expectBy(readySoon, deadline{since, disturbed, limit}, p.ready(), "%s is not synchronized since %.1f", p.host, since)
@@ -171,9 +175,7 @@ func (w members) checkCondition(p *process) {
 			lost++
 		}
 	}
-	// A node without its disk, or one that left, may know nobody.
-	remembers := h.index < w.Hosts && h.wipes == 0 && !h.amongStrangers && (w.Rejoin || !h.hasLeft)
-	if remembers && reached < lost && w.now()-max(h.lastDown, h.lastStarved) > limit {
+	if h.remembers() && reached < lost && w.now()-max(h.lastDown, h.lastStarved) > limit {
 		c := p.condition()
 		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, h.side)
 	}

@@ -14,7 +14,7 @@ import (
 type plan struct {
 	Seed      uint64
 	Hosts     int  // at the start; join faults add more
-	Rejoin    bool // leave.rejoin
+	Rejoin    bool // leave.rejoin is true; otherwise it is unset, or false with the option noRejoin
 	Workloads []string
 	Options   []string `json:",omitempty"`
 	Faults    []fault
@@ -28,9 +28,11 @@ const (
 	drift      = "drift"      // the clocks that measure leases run at different rates
 	wan        = "wan"        // that profile, and 30 ms of latency
 	noDataDir  = "nodir"
+	noRejoin   = "norejoin" // leave.rejoin is false, so a stop ends the membership
+	byHand     = "byhand"   // there are no seeds: an operator joins each host once
 )
 
-var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir}
+var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir, noRejoin, byHand}
 
 type fault struct {
 	Kind   string
@@ -55,7 +57,8 @@ func (p *plan) slowness() float64 {
 var (
 	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow noudp notcp")
 	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow cpu full slowdisk move wipe lose "+
-		"retire join rotate voters rolling-restart rolling-replace shutdown missed flap"), networkFaults...)
+		"retire join rotate voters rolling-restart rolling-replace shutdown missed flap upgrade rolling-upgrade "+
+		"return-apart straggler"), networkFaults...)
 	// silencing are the kinds for which the guarantees state the time of a verdict, or that there is none.
 	silencing = strings.Fields("kill restart power pause sleep isolate split lose retire")
 )
@@ -63,6 +66,7 @@ var (
 const (
 	firstFault   = 50.0 // the idle traffic is measured before
 	voterCount   = 3
+	maxJoins     = 2
 	largeCluster = 13 // hosts, of which a minority is enough for a mass failure
 )
 
@@ -81,7 +85,7 @@ type planner struct {
 // that a short search has all.
 func newPlan(seed uint64, kinds []string) plan {
 	p := &planner{plan: plan{Seed: seed}, Rand: rand.New(rand.NewPCG(seed, 0)), kinds: kinds}
-	p.Hosts, p.Rejoin = oneOf(p.Rand, 3, 3, 4, 4, 5, 5, 7), p.IntN(3) > 0
+	p.Hosts, p.Rejoin = oneOf(p.Rand, 3, 3, 4, 4, 5, 5, 7), p.IntN(4) == 0
 	p.Workloads = strings.Fields(oneOf(p.Rand, "sessions state", "sessions moves", "sessions backlog state", "state",
 		"leads", "leads"))
 	large := seed%16 == 15
@@ -116,6 +120,12 @@ func (p *planner) drawOptions() {
 	enable(drift, .75, p.has("leads"))
 	enable(wan, .1, !p.has("leads") && p.Hosts < largeCluster)
 	enable(noDataDir, .5, !p.has("sessions") && !p.has("leads"))
+	enable(noRejoin, .15, !p.Rejoin)
+	enable(byHand, .2, !p.option(noDataDir) && !p.option(noRejoin) && !p.option(ephemeral))
+	if p.option(byHand) { // without seeds, a host needs its disk, and its peers need their addresses
+		p.Options = slices.DeleteFunc(p.Options, func(option string) bool { return option == oneSeed })
+		p.joined = maxJoins
+	}
 }
 
 // pick returns one of the preferred kinds that it may use, or else any other.
@@ -134,6 +144,11 @@ func (p *planner) drawLoneFaults() {
 	if slices.Contains(p.kinds, "split") {
 		p.add(fault{Kind: "split", At: at, For: 55 * p.slowness(), Hosts: p.Perm(p.Hosts)[:p.Hosts/2]})
 		at += 55*p.slowness() + rest
+	}
+	if p.has("leads") && slices.Contains(p.kinds, "rolling-upgrade") {
+		at += 15 // see onlyUpgrades
+		p.draw("rolling-upgrade", at, p.Perm(p.Hosts))
+		at = math.Round(p.Faults[len(p.Faults)-1].At + 5 + rest)
 	}
 	for range 5 {
 		before := len(p.Faults)
@@ -191,7 +206,7 @@ func (p *planner) drawOverlappingFaults() {
 		}
 		p.draw(oneOf(p.Rand, kinds...), start, hosts)
 	}
-	if slices.Contains(kinds, "rolling-replace") && !p.has("leads") && !p.option(ephemeral) {
+	if slices.Contains(kinds, "rolling-replace") && !p.has("leads") && !p.option(ephemeral) && !p.option(byHand) {
 		p.Options = slices.DeleteFunc(p.Options, func(option string) bool { return option == oneSeed })
 		p.replaceAll()
 	}
@@ -212,7 +227,7 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 	f := fault{Kind: kind, At: at, Hosts: hosts[:1]}
 	f.For = oneOf(p.Rand, p.between(.1, 4), p.between(4, 25), p.between(4, 25), p.between(25, 70))
 	switch kind {
-	case "kill", "restart", "reboot", "power":
+	case "kill", "restart", "upgrade", "reboot", "power":
 		if p.IntN(7) == 0 {
 			f.Hosts = hosts[:2+p.IntN(p.Hosts-1)]
 		}
@@ -235,7 +250,7 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 			p.Workloads = append(p.Workloads, "keys")
 		}
 	case "move":
-		if p.indispensable(hosts[0]) {
+		if p.indispensable(hosts[0]) || p.option(byHand) {
 			return
 		}
 	case "flap":
@@ -248,7 +263,7 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 	case "voters":
 		f.Hosts = hosts[:voterCount]
 	case "wipe", "lose", "retire":
-		if p.diskLost || kind != "wipe" && (p.Hosts < 4 || p.indispensable(hosts[0])) {
+		if p.diskLost || kind == "wipe" && p.option(byHand) || kind != "wipe" && (p.Hosts < 4 || p.indispensable(hosts[0])) {
 			return
 		}
 		p.diskLost = true
@@ -263,7 +278,7 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 		p.add(last)
 		f.Kind, f.Hosts = "restart", hosts[1:]
 	case "join":
-		if p.joined < 2 {
+		if p.joined < maxJoins {
 			p.join(at)
 		}
 		return
@@ -272,6 +287,18 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 		for i, h := range hosts {
 			p.add(fault{Kind: "restart", At: at + float64(i)*gap, For: p.between(.2, 2), Hosts: []int{h}})
 		}
+		return
+	case "rolling-upgrade":
+		gap := p.between(upgradeGap+briefUpgrade+.1, 12)
+		for i, h := range hosts {
+			p.add(fault{Kind: "upgrade", At: at + float64(i)*gap, For: p.between(.2, briefUpgrade), Hosts: []int{h}})
+		}
+		return
+	case "return-apart":
+		p.returnApart(at, hosts[:2+p.IntN(p.Hosts-2)])
+		return
+	case "straggler":
+		p.leaveStraggler(at, hosts)
 		return
 	case "missed":
 		p.missFailure(at, hosts)
@@ -315,10 +342,32 @@ func (p *planner) missFailure(at float64, hosts []int) {
 	stop := oneOf(p.Rand, "power", "kill", "reboot")
 	p.add(fault{Kind: stop, At: at + p.between(0, 15), For: absence + 35, Hosts: hosts[1:2]})
 	start, down := at+absence+p.between(-.5, 1), p.between(.1, 4)
-	if p.joined < 2 && p.IntN(2) == 0 {
+	if p.joined < maxJoins && p.IntN(2) == 0 {
 		p.join(start)
 	} else {
 		p.add(fault{Kind: oneOf(p.Rand, "kill", "restart"), At: start - down, For: down, Hosts: hosts[2:3]})
+	}
+}
+
+// returnApart stops several agents cleanly, and starts them again beyond a partition that begins meanwhile.
+func (p *planner) returnApart(at float64, hosts []int) {
+	kind, gap := oneOf(p.Rand, "restart", "restart", "upgrade"), oneOf(p.Rand, 0, p.between(0, 3))
+	cut := at + gap*float64(len(hosts)) + p.between(0, 5)
+	for i, h := range hosts {
+		stop := at + gap*float64(i)
+		p.add(fault{Kind: kind, At: stop, For: cut - stop + p.between(.1, 5), Hosts: []int{h}})
+	}
+	p.add(fault{Kind: "split", At: cut, For: p.between(60, 100), Hosts: hosts})
+}
+
+// leaveStraggler keeps one agent stopped while all others restart, at once or in turn.
+func (p *planner) leaveStraggler(at float64, hosts []int) {
+	gap := oneOf(p.Rand, 0, p.between(0, 5))
+	p.add(fault{Kind: "restart", At: at, For: 60 + gap*float64(len(hosts)), Hosts: hosts[:1]})
+	at += p.between(6, 20)
+	for i, h := range hosts[1:] {
+		kind := oneOf(p.Rand, "restart", "upgrade", "kill")
+		p.add(fault{Kind: kind, At: at + gap*float64(i), For: p.between(.2, 4), Hosts: []int{h}})
 	}
 }
 

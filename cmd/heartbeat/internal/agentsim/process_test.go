@@ -30,13 +30,14 @@ type process struct {
 	resume   int64 // none of its goroutines runs before this Unix time in nanoseconds
 	endpoint *fabric.Endpoint
 	api      *httpapi.Client
-	stop     context.CancelFunc
+	stop     context.CancelCauseFunc
 
 	node           *gossip.Node // nil until it serves
 	synchronized   func() bool
 	stopping, dead bool
 	lastReady      float64 // when it was last synchronized
 	seeds          []string
+	hadCompany     bool       // another agent has run on its side of the network
 	met            []*process // the last process of each host that it has listed as alive
 }
 

@@ -68,7 +68,7 @@ func (s *state) mustServe(p *process, h *host, a answer) bool {
 	return healthy && s.now()-max(d.since, d.disturbed) > d.limit*s.slowness()
 }
 
-// checkInformed covers the instances of the members that an agent has long listed as alive, on any network with UDP.
+// checkInformed covers the instances of the members that an agent has long listed as alive, on any network.
 func (s *state) checkInformed(p *process, h *host, a answer) {
 	key, r := sighting{p, h}, s.of[h.index].values[registered]
 	if a.member.State != membership.Alive || s.alive[key] == 0 {
@@ -76,7 +76,6 @@ func (s *state) checkInformed(p *process, h *host, a answer) {
 	}
 	if r.is("true") && r.since < firstFault {
 		d := deadline{max(r.since, s.alive[key]), max(h.lastDown, p.host.lastDown), 45}
-		d.disturbed = max(d.disturbed, p.host.contacts[h.index].lastNoUDP) // a known defect: anti-entropy needs UDP
 		s.expectBy(readyInformed, d, a.instance.Node != "", "%s does not know the instance of %s", p.host, h)
 	}
 }
@@ -85,8 +84,9 @@ func (s *state) checkInformed(p *process, h *host, a answer) {
 func (s *state) onlyAgentsRestarted(h *host, a answer) bool {
 	own := &s.of[h.index]
 	unchanged := h.web != nil && own.values[drained].is("false") && max(h.webSince, own.values[drained].since)+5 < own.agreed
-	// A known defect: it is "forgotten if all other agents restart at once".
-	remembered := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastDown < own.agreed })
+	// Some agent must have kept running, unless the others have had time to save the instance of a stopped agent.
+	remembered := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastDown < own.agreed }) ||
+		s.savedByOthers(h)
 	disturbed := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastBadLink > max(0, own.agreed-60) })
 	looksFrozen := a.member.State == membership.Failed && h.lastPaused > own.agreed // see reference/services.md
 	// The only seed starts a new cluster if it remembers no peer.

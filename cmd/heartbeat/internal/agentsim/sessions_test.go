@@ -19,7 +19,8 @@ type sessions struct {
 	byID map[string]*client
 	all  []*client
 
-	lastUnlisted float64 // when some member list was last wrong
+	lastUnlisted float64              // when some member list was last wrong
+	crossed      map[[2]*host]float64 // when one host last released a connected session of another, beyond a partition
 }
 
 // client has a row in the application's database, as in docs/sessions.md.
@@ -42,7 +43,7 @@ type client struct {
 func (c *client) connected() bool { return !c.left && c.owner.host.on && c.owner.host.boots == c.boot }
 
 func newSessions(w *world) *sessions {
-	s := &sessions{world: w, byID: map[string]*client{}}
+	s := &sessions{world: w, byID: map[string]*client{}, crossed: map[[2]*host]float64{}}
 	for _, h := range w.hosts {
 		go s.serve(h)
 	}
@@ -185,6 +186,7 @@ func (s *sessions) release(by *host, r gossip.SessionRelease) {
 	}
 	if c.row && c.connected() {
 		s.expect(sessionKept, c.owner.host.longOutage(at), "%s released the connected %s as %s at %.1f", by, c.id, r.Kind, at)
+		s.checkOneSide(by, c.owner.host, at)
 	}
 	c.row, c.released = false, s.now()
 }

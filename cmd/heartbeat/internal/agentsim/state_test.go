@@ -38,6 +38,7 @@ type hostState struct {
 	disk   int // the host's count of wipes
 	values [valueCount]register
 	agreed float64 // when all agents last ran and listed its instance
+	saved  float64 // when all others last did so, while its agent had long been down
 }
 
 // register is a value that a client writes. After an error, several are possible.
@@ -189,6 +190,9 @@ func (s *state) observe() {
 		if agents == len(s.present()) {
 			s.of[i].agreed = s.now()
 		}
+		if h := s.hosts[i]; agents == len(s.present())-1 && s.now()-h.lastAlive > saveTime*s.slowness() {
+			s.of[i].saved = s.now()
+		}
 	}
 }
 
@@ -213,7 +217,10 @@ func (s *state) checkStatus(p *process, h *host, seen [valueCount]string) {
 	limit, key := 60*s.slowness(), [2]int{p.host.index, h.index}
 	right := func() bool {
 		vanished := h.ephemeral() && !slices.Contains(p.host.side, h) // which is no problem
-		return h.running() == nil || vanished || p.cannotKnow(h) || h.agent.read(h) == p.read(h)
+		if h.running() == nil || h.wipes > 0 && h.backsOff() { // a new node that has yet to contact anybody
+			return true
+		}
+		return vanished || p.cannotKnow(h) || h.agent.read(h) == p.read(h)
 	}
 	last := s.stale[key]
 	if seen != last.values || p.host.lastDown > last.since || right() {

@@ -21,7 +21,9 @@ type history struct {
 	lastStarved              float64 // its CPU was limited
 	lastSeparated            float64 // see separated
 	lastStart                float64 // of its agent
-	hasLeft                  bool    // its agent has been stopped cleanly
+	hasLeft                  bool    // its agent has been stopped cleanly, and the cluster has not settled since
+	lostStop                 bool    // such a stop ended its membership, or the disk may have failed to record it
+	awaited                  bool    // see noteAwaited
 	amongStrangers           bool    // its agent has had peers, but none that remembered the cluster
 	outages                  []outage
 
@@ -31,13 +33,14 @@ type history struct {
 
 // contact is the ground truth about another host, as seen from one.
 type contact struct {
-	perfect, severed        bool    // the direct link, in both directions and for both protocols
-	impaired                bool    // it is slow or lossy, or passes only some kinds of packet
-	noUDP, noTCP            bool    // it passes only the other protocol
-	rejects                 bool    // it answers as if the process were gone
-	lastApart               float64 // one of the agents did not serve or could not find the other, or the link was not perfect
-	lastImpaired, lastNoUDP float64
-	silence                 silence // the latest
+	perfect, severed bool    // the direct link, in both directions and for both protocols
+	impaired         bool    // it is slow or lossy, or passes only some kinds of packet
+	noTCP            bool    // it passes only UDP
+	streams          bool    // TCP is perfect, and UDP is perfect or blocked
+	rejects          bool    // it answers as if the process were gone
+	lastApart        float64 // one of the agents did not serve or could not find the other, or the link was not perfect
+	lastImpaired     float64
+	silence          silence // the latest
 }
 
 // silence is a time in which an agent could not be reached, directly or through one relay.
@@ -78,7 +81,7 @@ func (w *world) rewire() {
 			c := &h.contacts[other.index]
 			starved := h.slowCPU > 0 || h.cpuShare > 0 || other.slowCPU > 0 || other.cpuShare > 0
 			c.perfect, c.severed, c.impaired = !starved, h != other, starved
-			c.noUDP, c.noTCP, c.rejects = false, false, false
+			c.streams, c.noTCP, c.rejects = !starved, false, false
 			if h == other {
 				c.perfect = true
 				continue
@@ -88,7 +91,8 @@ func (w *world) rewire() {
 				c.perfect = c.perfect && udp == perfectLink && tcp == perfectLink
 				c.severed = c.severed && udp.Cut && tcp.Cut
 				c.impaired = c.impaired || udp != tcp || !udp.Cut && udp != perfectLink
-				c.noUDP, c.noTCP = c.noUDP || udp.Cut && !tcp.Cut, c.noTCP || tcp.Cut && !udp.Cut
+				c.streams = c.streams && tcp == perfectLink && (udp == perfectLink || udp.Cut)
+				c.noTCP = c.noTCP || tcp.Cut && !udp.Cut
 				c.rejects = c.rejects || udp.Reject
 			}
 		}
@@ -163,9 +167,6 @@ func (h *host) recordContact(other *host, now float64) {
 	}
 	if c.impaired {
 		c.lastImpaired = now
-	}
-	if c.noUDP {
-		c.lastNoUDP = now
 	}
 	if !down && (c.perfect || h.relayed(other)) {
 		return

@@ -158,6 +158,9 @@ func (w *world) start() {
 		must(gossip.CreateKeyring(h.keyring(), key))
 		h.boot()
 		sleep(.2)
+		if w.option(byHand) && h.index > 0 {
+			must(h.agent.api.Join(context.Background(), []string{w.hosts[h.index-1].addr(gossipPort).String()}))
+		}
 	}
 }
 
@@ -224,7 +227,7 @@ func (w *world) awaitRecovery(idle float64) {
 // removeLostHosts is the operator's force-leave, on one agent that lists the host as failed.
 func (w *world) removeLostHosts() {
 	for _, h := range w.hosts {
-		if !h.absent || w.option(unattended) {
+		if !h.absent || w.option(unattended) && !h.awaited {
 			continue
 		}
 		agents := slices.DeleteFunc(w.running(), func(p *process) bool {

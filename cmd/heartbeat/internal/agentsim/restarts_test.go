@@ -1,0 +1,231 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/httpapi"
+	"heartbeat/membership"
+)
+
+// Each workload also checks that a stop is not a departure.
+
+// remembers reports whether the host's agent must know its cluster.
+func (h *host) remembers() bool {
+	return h.index < h.w.Hosts && h.wipes == 0 && !h.amongStrangers && !h.lostStop
+}
+
+// noteSettled ends the effect of earlier stops once all hosts have long been together.
+func (w members) noteSettled() {
+	const period = 60
+	if slices.ContainsFunc(w.present(), func(h *host) bool { return !h.steady(period) || w.now()-h.lastBadDisk < period }) {
+		return
+	}
+	for _, h := range w.present() {
+		h.hasLeft, h.lostStop = false, false
+	}
+}
+
+// noteAwaited follows the removal of a host. If half of the others stopped before they could know of that, they may wait
+// for it until a force-leave: "If all members had stopped, all must return".
+func (h *host) noteAwaited(f *fault) {
+	w := h.w
+	if !f.leaves() || w.now()-h.lastBadLink < healLimit*w.slowness() {
+		sleep(healLimit * w.slowness())
+	}
+	rest := permanent(w.present())
+	stayed := slices.DeleteFunc(slices.Clone(rest), func(other *host) bool { return other.hasLeft })
+	h.awaited = 2*len(stayed) <= len(rest)
+}
+
+// claimsMajority reports whether the agent neither reports a minority nor yields in a tie.
+func (p *process) claimsMajority() (claims bool) {
+	p.do(func() {
+		view := p.node.View()
+		claims = view.Condition() != membership.Minority && view.Condition() != membership.Isolated && !view.LosesTie()
+	})
+	return claims
+}
+
+// decidable reports whether the guarantee of one majority covers the cluster. A side that has a host without a memory
+// of it can be a second majority, and so can ephemeral members beside fewer than three permanent ones.
+func (w *world) decidable() bool {
+	if w.option(ephemeral) && slices.ContainsFunc(w.hosts[:firstEphemeral], func(h *host) bool { return h.hasLeft }) {
+		return false
+	}
+	return !slices.ContainsFunc(w.present(), func(h *host) bool { return !h.remembers() })
+}
+
+// checkOneMajority requires that of two agents without a path between them, at least one yields.
+func (w members) checkOneMajority(p *process) {
+	h := p.host
+	for _, q := range w.running() {
+		other := q.host
+		if other.index <= h.index || slices.Contains(h.side, other) || !w.decidable() {
+			continue
+		}
+		// Each further loss takes time to notice.
+		d := deadline{since: w.lastReached[h.index][other.index], limit: 45}
+		for _, end := range []*host{h, other} {
+			d.disturbed = max(d.disturbed, end.lastDown, end.lastStarved)
+			for _, lost := range w.hosts {
+				if !slices.Contains(end.side, lost) {
+					d.disturbed = max(d.disturbed, w.lastReached[end.index][lost.index])
+				}
+			}
+		}
+		w.expectBy(oneMajority, d, !p.claimsMajority() || !q.claimsMajority(),
+			"%s is %v among %v, and %s is %v among %v", h, p.condition(), h.side, other, q.condition(), other.side)
+	}
+}
+
+// checkOneSide follows the release of a connected session. Two sides of one partition must not release each other's.
+func (s *sessions) checkOneSide(by, owner *host, at float64) {
+	if slices.Contains(by.side, owner) || !s.decidable() {
+		return
+	}
+	began := 0.0 // the present state of the network
+	for _, f := range s.Faults {
+		for _, change := range []float64{f.At, f.At + f.For} {
+			if change <= s.now() && (slices.Contains(networkFaults, f.Kind) || f.Kind == "sleep") {
+				began = max(began, change)
+			}
+		}
+	}
+	if at < began+grace { // an earlier state may have caused it
+		return
+	}
+	s.crossed[[2]*host{by, owner}] = at
+	for _, a := range owner.side {
+		for _, b := range by.side {
+			reverse := s.crossed[[2]*host{a, b}]
+			s.expect(sessionOneSide, reverse < began, "%s released a session of %s at %.1f, and %s one of %s at %.1f",
+				by, owner, at, a, b, reverse)
+		}
+	}
+}
+
+// checkReadmitted bounds the wait of a member that reaches all others. That is short if only it has restarted.
+func (w members) checkReadmitted(p *process) {
+	h := p.host
+	if !h.hasLeft {
+		return
+	}
+	d := deadline{since: h.lastStart, limit: healLimit}
+	alone := true
+	for _, other := range w.hosts {
+		if other == h || other.boots == 0 {
+			continue
+		}
+		d.disturbed = max(d.disturbed, h.lastApart(other), other.lastBadLink)
+		alone = alone && max(other.lastDown, other.lastBadLink, other.lastBadDisk) < h.lastStart-calm*w.slowness()
+		if m, _ := p.member(other); m.Probation {
+			d.disturbed = max(d.disturbed, other.probationEnd(m))
+		}
+	}
+	if alone && h.lastBadDisk < h.lastStart && h.lastPaused < h.lastStart {
+		d.limit = 4
+	}
+	w.expectBy(readmitted, d, !p.node.AwaitsReadmission(), "%s awaits its readmission since %.1f", h, h.lastStart)
+}
+
+// checkReadyAlone bounds the wait of a former member that has had no other agent to talk to.
+func (w members) checkReadyAlone(p *process) {
+	h := p.host
+	p.hadCompany = p.hadCompany || slices.ContainsFunc(w.hosts, func(other *host) bool {
+		return other != h && other.lastAlive >= h.lastStart && w.lastReached[h.index][other.index] >= h.lastStart-.5
+	})
+	if !p.hadCompany && h.remembers() {
+		d := deadline{h.lastStart, max(h.lastDown, h.lastStarved), 31}
+		w.expectBy(readyAlone, d, p.ready(), "%s is alone and not ready since %.1f", h, h.lastStart)
+	}
+}
+
+// saveTime is allowed for the others to notice that an agent is down, and to save its instances.
+const saveTime = 5
+
+// savedByOthers reports whether the instance of an agent that stays down must survive a restart of all others.
+func (s *state) savedByOthers(h *host) bool {
+	own := &s.of[h.index]
+	if h.agent != nil || own.saved < h.lastAlive || s.option(noDataDir) {
+		return false
+	}
+	return !slices.ContainsFunc(s.present(), func(other *host) bool {
+		return other != h && (!other.remembers() || other.lastBadDisk+diskRecovery > own.agreed)
+	})
+}
+
+// lease is what a client of the API has last heard of the lead that it holds.
+type lease struct {
+	httpapi.LeadEvent
+	host *host
+	boot int
+}
+
+func (l *lease) valid() bool { return l != nil && time.Duration(l.Until) > l.host.clock() }
+
+// holdLasting acts as lead run does. It resumes its lease with the host's next agent, and releases it only on request.
+func (l *leads) holdLasting(p *process) {
+	const name = "lasting"
+	h, ctx := p.host, context.Background()
+	var request httpapi.HoldRequest
+	if last := l.lasting; last.valid() && last.host == h && last.boot == h.boots {
+		request = httpapi.HoldRequest{Number: last.Number, Term: last.Term, Stamp: last.Stamp, Until: last.Until}
+	}
+	_ = p.api.HoldLead(ctx, name, request, func(e httpapi.LeadEvent) error { // the caller repeats it
+		switch e.State {
+		case httpapi.LeadHeld, httpapi.LeadRenewed:
+			if next := (&lease{e, h, h.boots}); next.valid() { // or the process was paused since the grant
+				if old := l.lasting; old != nil && old.host != h {
+					l.expect(oneLeader, !old.valid(), "%s and %s hold %s", old.host, h, name)
+				}
+				l.lasting = next
+			}
+		case httpapi.LeadAsked, httpapi.LeadLost:
+			if l.lasting != nil && l.lasting.host == h {
+				l.lasting = nil
+			}
+			_ = p.api.ReleaseLead(ctx, name, httpapi.ReleaseRequest{Number: e.Number, To: e.To}) // or it expires
+			return context.Canceled
+		}
+		return nil
+	})
+}
+
+// An agent that is down for at most briefUpgrade is back in time, if upgradeGap separates it from the previous one.
+const briefUpgrade, upgradeGap = 2, 3
+
+// onlyUpgrades reports whether the only recent faults were brief restarts with the restart signal, one at a time.
+func (l *leads) onlyUpgrades() (only bool) {
+	const period = 45
+	last := 0.0 // the end of the previous fault
+	for _, f := range l.Faults {
+		if f.At > l.now() || f.At+f.For < l.now()-period {
+			continue
+		}
+		if f.Kind != "upgrade" || len(f.Hosts) > 1 || f.For > briefUpgrade || f.At < last+upgradeGap {
+			return false
+		}
+		only, last = true, f.At+f.For
+	}
+	return only && !l.regrouped
+}
+
+// checkRestarts requires that a lead stays on its host with its token. lead run stops its command when only a third of
+// the lease is left.
+func (l *leads) checkRestarts() {
+	const grace = 10 * time.Second / 3
+	before, now := l.incumbent, l.lasting
+	if before != nil && l.onlyUpgrades() {
+		kept := now != nil && now.host == before.host && now.Term == before.Term &&
+			time.Duration(now.Until)-now.host.clock() > grace
+		l.expect(leaderStays, kept, "%s lost the lead with token %d", before.host, before.Term)
+	}
+	l.incumbent = nil
+	if now.valid() {
+		l.incumbent = now
+	}
+}
