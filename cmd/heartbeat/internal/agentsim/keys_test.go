@@ -4,6 +4,7 @@ package agentsim
 
 import (
 	"context"
+	"os"
 	"slices"
 
 	"heartbeat/gossip"
@@ -58,6 +59,12 @@ func (p *process) rotateKey() error {
 		old = append(old, before[0])
 	}
 	for _, h := range slices.DeleteFunc(hosts, func(h *host) bool { return h.absent }) {
+		if newcomer := h.running(); newcomer != nil && h.index >= w.Hosts && newcomer.node.View().Len() == 1 {
+			h.kill() // it is no member yet, so the operator must give it the new keyring
+			must(0, os.WriteFile(h.keyring(), must(os.ReadFile(p.host.keyring())), 0o600))
+			h.boot()
+			continue
+		}
 		ids := h.keyIDs()
 		retired := !slices.ContainsFunc(ids, func(id string) bool { return slices.Contains(old, id) })
 		if alone && w.rotations == number {

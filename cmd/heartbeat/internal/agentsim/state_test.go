@@ -217,7 +217,7 @@ func (s *state) checkStatus(p *process, h *host, seen [valueCount]string) {
 	limit, key := 60*s.slowness(), [2]int{p.host.index, h.index}
 	right := func() bool {
 		vanished := h.ephemeral() && !slices.Contains(p.host.side, h) // which is no problem
-		if h.running() == nil || h.wipes > 0 && h.backsOff() { // a new node that has yet to contact anybody
+		if h.running() == nil || h.wipes > 0 && h.backsOff() {        // a new node that has yet to contact anybody
 			return true
 		}
 		return vanished || p.cannotKnow(h) || h.agent.read(h) == p.read(h)
