@@ -123,7 +123,7 @@ func (n *Node) RecallBoard(saved []byte) error {
 	err = n.write("the saved entries", func() error { return n.boards.Recall(earlier, uint8(SlotAnnouncement)) })
 	if err == nil {
 		n.announced().Restored()
-		n.recallReferences(earlier.Departed)
+		n.recallDeparted(earlier.Departed)
 	}
 	return err
 }
@@ -132,15 +132,22 @@ func (n *Node) RecallBoard(saved []byte) error {
 // may be known too early.
 const referencesLast = 2 * time.Minute
 
-func (n *Node) recallReferences(departed []board.Departed) {
-	if last := n.expected.Load(); last == nil || time.Since(last.asOf) > referencesLast {
+func (n *Node) recallDeparted(departed []board.Departed) {
+	last := n.expected.Load()
+	if last == nil || len(departed) == 0 {
 		return
 	}
-	var all []uint64
-	for _, d := range departed {
-		all = append(all, d.References...)
+	if time.Since(last.asOf) <= referencesLast {
+		var all []uint64
+		for _, d := range departed {
+			all = append(all, d.References...)
+		}
+		n.services().RecallReferences(all)
 	}
-	n.services().RecallReferences(all)
+	if !last.hadPeers() { // it waits for nobody, and serves at once
+		last.hasBoards.Store(true)
+		n.restoreBoardOwners()
+	}
 }
 
 // AwaitBoard waits until every live member has all that this node has posted so far. Use it after a drain, before

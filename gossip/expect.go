@@ -33,6 +33,8 @@ type lastRun struct {
 	seeds    atomic.Pointer[[]string] // of this run
 	met      atomic.Bool              // this run has found its cluster; see awaitRest
 	restored atomic.Bool
+
+	hasBoards atomic.Bool // of departed members, whose instances take a moment to appear
 }
 
 // Expect gives the node the member list of its last run, which was current at asOf. Without it, a cluster whose nodes
@@ -271,11 +273,43 @@ func (n *Node) RestartWaitIsOver() bool {
 // of services would be wrong then.
 func (n *Node) awaitsCluster() bool {
 	last := n.expected.Load()
-	if last == nil || n.RestartWaitIsOver() || last.met.Load() {
+	if last == nil || n.RestartWaitIsOver() || last.met.Load() || n.outdated(last) {
 		return false
 	}
-	return !n.outdated(last) &&
-		slices.ContainsFunc(last.members, func(m membership.Member) bool { return m.State == membership.Alive })
+	return last.hadPeers() || last.hasBoards.Load() && time.Since(n.detector.Started()) < n.cfg.ProbeInterval
+}
+
+func (last *lastRun) hadPeers() bool {
+	return slices.ContainsFunc(last.members, func(m membership.Member) bool { return m.State == membership.Alive })
+}
+
+// missesNobody reports whether a restarted node knows that each former member runs or has left.
+func (n *Node) missesNobody() bool {
+	last := n.expected.Load()
+	if last == nil || n.outdated(last) || !n.RestartWaitIsOver() || n.AwaitsReadmission() {
+		return false
+	}
+	failed := func(r membership.Record) bool { return r.State == membership.Failed }
+	return !slices.ContainsFunc(n.absent(), failed) && n.View().Count(membership.Failed) == 0
+}
+
+// mayReturn is unseen with the ephemeral members of the last run that a running node would still remember.
+func (n *Node) mayReturn() []string {
+	names, last := n.unseen(), n.expected.Load()
+	if last == nil {
+		return names
+	}
+	for _, m := range last.members {
+		since := last.asOf
+		if !m.Since.IsZero() && (m.State == membership.Failed || m.State == membership.Left) {
+			since = m.Since
+		}
+		_, listed := n.View().Member(m.Name)
+		if m.Ephemeral() && !listed && !m.ForcedOut && time.Since(since) < membership.EphemeralRetention {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // outdated leaves a margin, because nodes stop sharing a record a little before they forget it.

@@ -165,7 +165,7 @@ func (n *Node) buildComponents() {
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
 		election.Component(h, uint8(SlotLead), cfg.Clock, n.unseen, declared.All),
 		declared.Component(),
-		sessions.Component(h, cfg.sessions()),
+		sessions.Component(h, n.sessionsConfig()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, n.rotationConfig()),
 		monitor,

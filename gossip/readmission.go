@@ -23,7 +23,8 @@ const readmissionRounds = 8
 
 // ExpectReadmission follows ExpectStableView if the last run has left the cluster, or still awaited its readmission.
 // Call it before the node joins. The node then counts toward no majority until it reaches most of the members that
-// stayed, or all that can know of its leave. unaware names the members that had failed before that leave.
+// stayed, or all that can know of its leave. unaware names the members that had failed before that leave. Save the
+// members just before Leave, or nodes that leave together each take the others for gone.
 //
 // Without it, nodes that leave and start again beyond a partition form a second majority.
 func (n *Node) ExpectReadmission(unaware []string) {
@@ -32,6 +33,13 @@ func (n *Node) ExpectReadmission(unaware []string) {
 		return
 	}
 	unaware = slices.Clone(unaware)
+	stable := slices.Clone(n.savedStableView(last))
+	for _, m := range last.members {
+		if m.State == membership.Alive || m.State == membership.Suspect { // it may have stayed, however new it was
+			stable = append(stable, membership.StableHash(m.Name))
+		}
+	}
+	last.stable.Store(&stable)
 	n.advertiseReadmission(membership.MissesStayers)
 	n.detector.Go(func(ctx context.Context) {
 		for pause := n.cfg.GossipInterval; n.AwaitsReadmission() && wait.For(ctx, pause); {

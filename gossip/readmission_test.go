@@ -49,7 +49,6 @@ func (r *restarts) stop(hosts ...int) {
 	for _, i := range hosts {
 		r.note("stop n%d", i+1)
 		n, before := r.all[i], r.saved[i]
-		_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
 		now := savedRun{stable: n.StableView(), board: n.SaveBoard(), at: time.Now()}
 		for m := range n.View().All() {
 			if !m.Local {
@@ -67,6 +66,7 @@ func (r *restarts) stop(hosts ...int) {
 		if n.AwaitsReadmission() {
 			now.unaware = before.unaware
 		}
+		_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
 		n.Close()
 		r.all[i], r.saved[i] = nil, now
 	}
@@ -159,6 +159,12 @@ func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
 			r.cut(2, 3, 4)
 			r.run(2, 3, 4)
 			r.wantDeciding(0, 1)
+		}},
+		{"one stays in a young cluster", 3, 0, func(r *restarts) {
+			r.stop(2, 1)
+			r.cut(0)
+			r.run(1, 2)
+			r.wantDeciding(0)
 		}},
 		{"two join a stayer that has not noticed the partition", 5, settled, func(r *restarts) {
 			r.stop(3, 4)

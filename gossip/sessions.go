@@ -13,9 +13,10 @@ import (
 
 func (n *Node) sessions() *sessions.Manager { return n.Component(sessions.Name).(*sessions.Manager) }
 
-func (c *Config) sessions() sessions.Config {
+func (n *Node) sessionsConfig() sessions.Config {
+	c := n.cfg
 	limits := session.Limits{Sessions: c.MaxSessions, Pending: c.MaxPendingReleases, Retention: c.ReleaseRetention}
-	return sessions.Config{Limits: limits, Grace: c.SessionGrace}
+	return sessions.Config{Limits: limits, Grace: c.SessionGrace, MissesNobody: n.missesNobody}
 }
 
 // SaveSessions returns this node's sessions, for RestoreSessions after a clean restart, or nil if it never had any.

@@ -92,13 +92,8 @@ func (c *Core) stabilizeIfCutOff() {
 	if reachable := c.census().others + 1; 2*reachable >= c.heldCount() {
 		return
 	}
-	c.stabilize()
-}
-
-// stabilize puts all held members into the stable view. This node must still earn its own readmission.
-func (c *Core) stabilize() {
 	for _, r := range c.table.rows {
-		if r.fact.state.held() && !r.stable && r != c.self {
+		if r.fact.state.held() && !r.stable && r != c.self { // this node must earn its readmission
 			r.stable = true
 			if r.phase == phaseAlive {
 				c.table.arm(r, never)

@@ -110,9 +110,6 @@ func (c *Core) engineGone(name string, claim Claim) {
 	if r == nil || r.fact.state == 0 || r.fact.local && claim.State == Failed {
 		return
 	}
-	if r.fact.local { // its next run must know who has stayed, even in a young cluster
-		c.stabilize()
-	}
 	if r.fact.state.gone() && r.phase.engineHolds() { // it was gone for this node already
 		if r.phase == phaseProbation {
 			r.past.fellAt = r.trial.clean

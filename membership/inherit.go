@@ -15,7 +15,7 @@ func (in Inherited) input(c *Core) {
 		stable[hash] = true
 	}
 	for _, name := range in.Stopped {
-		stable[uint32(hashName(name))] = true
+		stable[StableHash(name)] = true
 	}
 	for _, r := range c.table.rows {
 		member := r.fact.state.held() || r.fact.state == Failed
@@ -25,6 +25,9 @@ func (in Inherited) input(c *Core) {
 		}
 	}
 }
+
+// StableHash returns the entry of a member in the result of [Core.Stable].
+func StableHash(name string) uint32 { return uint32(hashName(name)) }
 
 // Stable returns hashes of the names in the last stable view, or nil while a new node knows of no such view.
 func (c *Core) Stable() (hashes []uint32) {
@@ -57,7 +60,7 @@ func (in Awaited) input(c *Core) {
 func (in Awaited) stable() (names []string) {
 	stable := slices.Sorted(slices.Values(in.Stable))
 	for _, name := range in.Names {
-		if _, found := slices.BinarySearch(stable, uint32(hashName(name))); found {
+		if _, found := slices.BinarySearch(stable, StableHash(name)); found {
 			names = append(names, name)
 		}
 	}

@@ -102,6 +102,7 @@ type Manager struct {
 	stoppedCleanly bool
 	members        int // that were up when this node was last in a majority, and not alone
 	quorum         int // members that must be up before restored copies are judged
+	missesNobody   func() bool
 
 	// See releases.go.
 	claimable                                  chan struct{} // closed when a release may have become due
@@ -113,6 +114,8 @@ type Manager struct {
 type Config struct {
 	session.Limits
 	Grace time.Duration // from the verdict on an unreachable host until its sessions are released
+	// MissesNobody, if set, reports whether a restarted node knows that each former member runs or has left.
+	MissesNobody func() bool
 }
 
 // collect is for how long changes wait for others that go to the same keeper.
@@ -136,6 +139,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
 		leavers: map[string]uint32{}, old: map[string]bool{}, holders: &session.Placement{},
+		missesNobody: cfg.MissesNobody,
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())

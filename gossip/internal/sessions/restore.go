@@ -92,6 +92,9 @@ func (k *Manager) rejoining(up int) bool {
 	if up >= k.quorum || up > 1 && time.Since(time.UnixMilli(int64(k.run))) > quorumTime {
 		k.quorum = 0
 	}
+	if k.quorum > 0 && k.missesNobody != nil && k.missesNobody() { // the cluster has shrunk, perhaps to this node
+		k.quorum = 0
+	}
 	return k.quorum > 0
 }
 

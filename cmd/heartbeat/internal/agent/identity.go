@@ -53,7 +53,7 @@ type lineage struct {
 	last      identity                  // zero if no file was found, as after an earlier release
 	sameDir   bool                      // nothing shows that the directory is a copy
 	sameHost  bool                      // it is the same directory, at the same address
-	returned  bool                      // the agent has one of the names in last.Displaced again
+	returned  bool                      // the agent has a former or displaced name again
 	automatic bool                      // no setting names the address
 
 	mu  sync.Mutex
@@ -101,6 +101,7 @@ func (l *lineage) succeed() {
 			continued = len(runs)
 		}
 		runs = append(runs, l.last.Names)
+		l.returned = l.returned || slices.Contains(l.last.Names[1:], l.self) // a rename sets the sessions aside
 	}
 	if continued >= 0 {
 		for _, former := range runs[continued] {

@@ -84,6 +84,7 @@ func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (memb
 		case s.Cluster != k.cluster && (k.lineage == nil || !k.lineage.accepted(s.Cluster)):
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		}
+		s.Left = s.Left || s.Stopped
 		continues := !s.Left || rejoin == rejoinAlways
 		resumes := !continues && k.stoppedInThisCluster(s)
 		ended := !continues && (!resumes || rejoin == rejoinNever)
@@ -156,6 +157,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	}
 	if left && k.stopped {
 		s.Stopped, s.StoppedWith = true, k.seeds
+		s.Left = len(k.seeds) > 0 // or a node without seeds would stay alone after a downgrade to 0.6.0
 	}
 	k.member = k.member || view.Len() > 1
 	s.Joined, s.Returning = k.member, k.returning

@@ -17,7 +17,7 @@ type snapshot struct {
 	Node    string    `json:"node"`
 	Cluster string    `json:"cluster"`
 	Saved   time.Time `json:"saved"`
-	// Left tells that the node left gracefully after this.
+	// Left tells that the node left gracefully after this. So does Stopped.
 	Left    bool          `json:"left"`
 	Members []knownMember `json:"members"`
 	// Departed are not used to rejoin, because they or this node left. Earlier releases try all Members.

@@ -183,3 +183,17 @@ func TestRestartSignalKeepsTheLead(t *testing.T) {
 		t.Errorf("the command has started on %q: %v", text, err)
 	}
 }
+
+func TestRenamingAHostBackRestoresItsSessionStore(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents, _ := webHosts(t, 1)
+	a := agents[0]
+	a.start()
+	a.succeed("sessions", "open", "user", "--ttl", "1h")
+	a.restartWith("NODE_NAME=renamed")
+	eventually(t, a.says(1, "status", "sessions.db"))
+	a.restartWith("NODE_NAME=n1")
+	atOnce(t, a.says(0, "sessions list", "user"))
+	eventually(t, a.says(0, "status"))
+}
