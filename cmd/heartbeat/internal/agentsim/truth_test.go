@@ -210,6 +210,9 @@ func (h *host) backsOff() bool {
 // relayed reports whether a responsive agent has a perfect link to both hosts.
 func (h *host) relayed(other *host) bool {
 	return slices.ContainsFunc(h.w.hosts, func(relay *host) bool {
+		if relay.index >= h.w.Hosts && h.agent != nil && h.agent.met[relay.index] == nil {
+			return false // a newcomer that the agent has not heard of
+		}
 		return h.linked(relay) && relay.linked(other) && h.w.now()-relay.lastDown > 5*h.w.slowness()
 	})
 }
