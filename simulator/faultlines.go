@@ -216,7 +216,7 @@ func phrases(line *result.Fault) (texts []string) {
 		add("failed after %s", row.Failed.After)
 		add("seen as left after %s", row.Left)
 		add("back after the repair: %s", row.Back)
-		parts = append(parts, fmt.Sprintf("verdicts in %d of %d occurrences", row.Failed.In, line.Occurrences))
+		parts = append(parts, fmt.Sprintf("failed in %d of %d occurrences", row.Failed.In, line.Occurrences))
 		texts = append(texts, row.ViewOf+": "+strings.Join(parts, ", "))
 	}
 	if len(texts) == 0 {

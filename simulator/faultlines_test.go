@@ -210,6 +210,8 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 		type spell struct {
 			since time.Duration
 			in    *oracle.Spells
+			step  int
+			count func(*occurrence) // counts an occurrence that had the state
 		}
 		spells := map[string]spell{}
 		end := func(kind string, now time.Duration, last bool) {
@@ -221,6 +223,11 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				now = stop.from
 			} else if last {
 				s.in.Open++
+			}
+			for _, o := range all {
+				if o.step == s.step && s.since < o.from && o.from < now && o.explains(traced{observer: observer, subject: subject}) > 0 {
+					s.count(o)
+				}
 			}
 			times[&s.in.Delays] = append(times[&s.in.Delays], now-s.since)
 			delete(spells, kind)
@@ -251,7 +258,13 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 			switch e.Kind {
 			case "joined", "refuted", "lapsed", "suspected":
 				if waiting(e.at) {
-					times[&lostIn.Back] = append(times[&lostIn.Back], max(0, e.at-lostTo.to))
+					repair := lostTo.to
+					for _, o := range all {
+						if o.step == lostTo.step && o.to <= e.at && o.explains(e) > 0 {
+							repair = max(repair, o.to)
+						}
+					}
+					times[&lostIn.Back] = append(times[&lostIn.Back], max(0, e.at-repair))
 				}
 				giveUp(e.at)
 				lostTo = nil
@@ -295,12 +308,18 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				if e.Kind == trace.KindUnreachable {
 					in, lengths = &s.UnreachableIn, &s.UnreachableFor
 				}
-				if key += fmt.Sprint(which); first && !counted[key] {
-					counted[key] = true
-					*in++
+				count := func(o *occurrence) {
+					key := fmt.Sprint(o.step, o.from, e.Kind, which)
+					if !counted[key] {
+						counted[key] = true
+						*in++
+					}
+				}
+				if first {
+					count(o)
 				}
 				if _, open := spells[e.Kind]; !open {
-					spells[e.Kind] = spell{e.at, lengths}
+					spells[e.Kind] = spell{e.at, lengths, o.step, count}
 				}
 			}
 		}
@@ -489,6 +508,7 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		return oracle.Observation{At: second * time.Second, Observer: 1, Subject: 0, Kind: kind}
 	}
 	const pause, restart = "{at: 1s, for: 9s, pause: n1}", "{at: 1s, restart: {nodes: n1..n2, down: 9s}}"
+	const flap = "{at: 1s, for: 50s, flap: {down: 8s, up: 12s}, partition: {groups: [n1]}}" // repaired at 9, 29 and 49 s
 	for _, tt := range []struct {
 		timeline     string
 		failed, back time.Duration // in seconds; the run ends at 60
@@ -499,6 +519,8 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 	}{
 		{pause, 7, 10, "n1", 1.0 / 3, 0, 1},
 		{pause + ", {at: 20s, kill: n1}", 7, 99, "n1", 1.0 / 3, never, 1},
+		{flap, 7, 57, "n1", 1.0 / 3, 8, 1},
+		{flap, 7, 25, "n1", 1.0 / 3, 16, 1},
 		{restart, 10, 12, "old records", 0, 2, 0},
 		{restart, 10, 99, "others", 0, never, 1},
 	} {
@@ -522,6 +544,9 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		row := lines[0].Rows[0]
 		if row.ViewOf != tt.view || row.FailedBy != tt.by || row.Back.Max != tt.backAfter || lines[0].Running != tt.running {
 			t.Errorf("got %+v, want %+v", lines[0], tt)
+		}
+		if cuts := int(tt.back-1)/20 + 1; tt.timeline == flap && row.Failed.In != cuts {
+			t.Errorf("failed until %d s, but in %d cuts, want %d", tt.back, row.Failed.In, cuts)
 		}
 	}
 }

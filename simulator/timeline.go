@@ -3,6 +3,7 @@ package simulator
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -122,7 +123,27 @@ func timeline(sc *scenario.Scenario, res *result.Result) (*result.Timeline, erro
 		}
 	}
 	t.Groups = groupsOf(sc, run.Heat, faultsOf)
+	t.Leaders = leadersOf(run.Leads)
 	return t, nil
+}
+
+// leadersOf returns a lane for each lead and each node that had it, or an empty one if none did.
+func leadersOf(leads []oracle.Led) (lanes []result.Lane) {
+	for _, led := range leads {
+		if len(led.Terms) == 0 {
+			lanes = append(lanes, result.Lane{Label: "nobody leads " + led.Lead})
+		}
+		nodes := slices.Sorted(maps.Keys(led.Terms))
+		slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(led.Terms[a][0][0], led.Terms[b][0][0]) })
+		for _, node := range nodes {
+			lanes = append(lanes, result.Lane{Label: node + " leads " + led.Lead, Spans: slices.Clone(led.Terms[node])})
+		}
+	}
+	for len(lanes) > maxGroups {
+		last := len(lanes) - 2
+		lanes = append(lanes[:last], result.Lane{Label: "other leaders", Spans: merged(append(lanes[last].Spans, lanes[last+1].Spans...))})
+	}
+	return lanes
 }
 
 // activeSpans returns when the steps' faults were on, or their nodes down.

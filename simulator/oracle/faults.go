@@ -55,11 +55,11 @@ type Side struct {
 	// UnreachableFor and FailedFor are the times for which a view kept that state.
 	UnreachableFor Spells `json:"unreachable_for,omitzero"`
 	FailedFor      Spells `json:"failed_for,omitzero"`
-	// Spared counts the views of Listed whose occurrence is among FailedIn.
+	// Spared counts the views of Listed whose occurrence had a verdict.
 	Spared int `json:"spared,omitempty"`
 	// Listed counts the views that listed the subject throughout.
 	Listed int `json:"listed,omitempty"`
-	// Back are the times from the repair until a view listed the subject again, or 0 if it did so earlier.
+	// Back are the times from the last repair until a view listed the subject again, or 0 if it did so earlier.
 	Back Delays `json:"back,omitzero"`
 	// Stuck counts the views that still lacked a running subject at the end of the run.
 	Stuck int `json:"stuck,omitempty"`
@@ -196,10 +196,21 @@ func (l *ledger) relisted(now time.Duration, observer, subject int) {
 	delete(l.absent, view{observer, subject})
 	side := e.side(observer, subject)
 	times := &l.accounts[e.step].times[side][sawBack]
-	*times = append(*times, max(0, now-e.repair))
+	*times = append(*times, max(0, now-l.lastRepair(e, now, observer, subject)))
 	if side != bystanders {
 		e.busy = max(e.busy, now)
 	}
+}
+
+// lastRepair returns the repair of an episode, or the latest one by now if its step has hit the same view again.
+func (l *ledger) lastRepair(e *episode, now time.Duration, observer, subject int) time.Duration {
+	repair := e.repair
+	for _, again := range l.episodes {
+		if again.step == e.step && again.repair <= now && again.involves(observer, subject) != uninvolved {
+			repair = max(repair, again.repair)
+		}
+	}
+	return repair
 }
 
 // stop gives up waiting for the views of a node that stops, and for the views of it.
@@ -276,9 +287,10 @@ func (j *Judge) faultResults() (results []FaultResult) {
 	l.unreachable.finish(l.end)
 	l.failed.finish(l.end)
 	for _, e := range append([]*episode{l.background}, l.episodes...) {
-		for i, s := range l.accounts[e.step].sides() {
-			s.UnreachableIn += one(e.had[i][sawUnreachable])
-			s.FailedIn += one(e.had[i][sawFailed])
+		a := l.accounts[e.step]
+		for i, s := range a.sides() {
+			s.UnreachableIn += one(e.had[i][sawUnreachable] || a.spells[i][sawUnreachable].lastsInto(e, side(i)))
+			s.FailedIn += one(e.had[i][sawFailed] || a.spells[i][sawFailed].lastsInto(e, side(i)))
 		}
 	}
 	for v, e := range l.absent {

@@ -31,6 +31,8 @@ type Led struct {
 	Unheld []Number `json:"unheld_s"`
 	// Leaderless is like Unheld, but a leader that is paused or has no path to most voters does not count.
 	Leaderless []Number `json:"leaderless_s,omitempty"`
+	// Terms has the periods in which each node was a leader, by its name.
+	Terms map[string][][2]Number `json:"terms_s,omitempty"`
 }
 
 // tenure is who has one lead.
@@ -133,7 +135,22 @@ func (t *tenure) pass(at time.Duration) {
 			t.result.Holders = append(t.result.Holders, scenario.NodeName(node))
 		}
 	}
+	for _, node := range t.holders {
+		t.result.addTerm(scenario.NodeName(node), seconds(t.since), seconds(at))
+	}
 	t.since = at
+}
+
+func (l *Led) addTerm(node string, from, until Number) {
+	if l.Terms == nil {
+		l.Terms = map[string][][2]Number{}
+	}
+	terms := l.Terms[node]
+	if last := len(terms) - 1; last >= 0 && terms[last][1] == from {
+		terms[last][1] = until
+		return
+	}
+	l.Terms[node] = append(terms, [2]Number{from, until})
 }
 
 // finish counts a vacancy that has not ended up to the end.

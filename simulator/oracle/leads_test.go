@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"heartbeat/simulator/scenario"
 )
@@ -62,10 +63,19 @@ func TestHoldersAndVacanciesAreCounted(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.want.Lead = "db"
-			if diff := cmp.Diff([]Led{tt.want}, judgeLead(t, tt.beliefs).Leads); diff != "" {
+			if diff := cmp.Diff([]Led{tt.want}, judgeLead(t, tt.beliefs).Leads, cmpopts.IgnoreFields(Led{}, "Terms")); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+func TestTermsOfLeaders(t *testing.T) {
+	const s = time.Second
+	run := judgeLead(t, []believing{{0, 1, true}, {38 * s, 2, true}, {65 * s, 1, true}, {66 * s, 2, false}})
+	want := map[string][][2]Number{"n2": {{0, 30}, {65, 100}}, "n3": {{38, 66}}}
+	if diff := cmp.Diff(want, run.Leads[0].Terms); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

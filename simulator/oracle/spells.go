@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"slices"
 	"time"
 
 	"heartbeat/simulator/scenario"
@@ -14,11 +15,29 @@ type spell struct {
 
 // spellTally collects the spells of one side of a step.
 type spellTally struct {
-	lengths []time.Duration
-	open    int // those that lasted until the end of the run
+	past []pastSpell
+	open int // those that lasted until the end of the run
 }
 
-func (t *spellTally) result() Spells { return Spells{Delays: delays(t.lengths), Open: t.open} }
+type pastSpell struct {
+	view
+	since, until time.Duration
+}
+
+func (t *spellTally) result() Spells {
+	lengths := make([]time.Duration, len(t.past))
+	for i, p := range t.past {
+		lengths[i] = p.until - p.since
+	}
+	return Spells{Delays: delays(lengths), Open: t.open}
+}
+
+// lastsInto reports whether a view on one side of an episode still had the state when the episode began.
+func (t *spellTally) lastsInto(e *episode, s side) bool {
+	return s != bystanders && slices.ContainsFunc(t.past, func(p pastSpell) bool {
+		return p.since < e.at && e.at < p.until && e.side(p.observer, p.subject) == s
+	})
+}
 
 // spells follows the spells of one state.
 type spells struct {
@@ -40,7 +59,7 @@ func (s *spells) begin(now time.Duration, v view, tally *spellTally) {
 
 func (s *spells) end(now time.Duration, v view) {
 	if current, ok := s.current[v]; ok {
-		current.tally.lengths = append(current.tally.lengths, now-current.since)
+		current.tally.past = append(current.tally.past, pastSpell{v, current.since, now})
 		delete(s.current, v)
 		s.recount(now, v.subject, -1)
 	}
@@ -54,8 +73,8 @@ func (s *spells) recount(now time.Duration, subject, change int) {
 }
 
 func (s *spells) finish(end time.Duration) {
-	for _, current := range s.current {
-		current.tally.lengths = append(current.tally.lengths, end-current.since)
+	for v, current := range s.current {
+		current.tally.past = append(current.tally.past, pastSpell{v, current.since, end})
 		current.tally.open++
 	}
 }

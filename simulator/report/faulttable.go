@@ -159,7 +159,7 @@ func span(n oracle.Number) string {
 	return strconv.FormatFloat(float64(n), 'f', decimals, 64) + "s"
 }
 
-// timesText gives the median, and the largest time if that is much longer.
+// timesText gives the median and the largest time. To keep tables narrow, it omits one that is at most a second longer.
 func timesText(t result.Times, never string) string {
 	switch {
 	case t.Count == 0:
@@ -170,7 +170,7 @@ func timesText(t result.Times, never string) string {
 		return never
 	case t.Max.Never():
 		return span(t.Median) + ".." + never
-	case t.Max > 1.25*t.Median+0.5:
+	case t.Max > min(1.25*t.Median+0.5, t.Median+1):
 		return strings.TrimSuffix(span(t.Median), "s") + ".." + span(t.Max)
 	}
 	return span(t.Median)
@@ -193,8 +193,8 @@ func faultNote(rows []faultRow) string {
 		}
 	}
 	add(has(func(r faultRow) bool { return r.FailedBy > 0 && r.FailedBy < 1 }), "BY: share of views.")
-	add(has(func(r faultRow) bool { return r.ViewOf != "" }), "Times: median..max.")
-	add(has(func(r faultRow) bool { return r.Back.Count > 0 }), "BACK: from repair.")
+	add(has(func(r faultRow) bool { return r.ViewOf != "" }), "Times: median of run medians..max.")
+	add(has(func(r faultRow) bool { return r.Back.Count > 0 }), "BACK: from last repair.")
 	add(has(func(r faultRow) bool { return r.fault.Unobserved }), unobserved+": no observer both listed it and stayed connected.")
 	add(has(func(r faultRow) bool { return r.added }), "+: added fault.")
 	return strings.Join(notes, " ")
@@ -253,6 +253,14 @@ func (w widths) width() int {
 	return total
 }
 
+// leadingEmpty counts the empty columns with which a row begins, and their cells. Its name may run on into them.
+func (w widths) leadingEmpty(r *faultRow, columns []faultColumn) (empty, cells int) {
+	for empty < len(columns) && columns[empty].text(r) == "" {
+		empty, cells = empty+1, cells+w[empty]
+	}
+	return empty, cells
+}
+
 func layOut(rows []faultRow, columns []faultColumn) widths {
 	w, inGroup := make(widths, len(columns)), 0
 	for i, c := range columns {
@@ -277,7 +285,12 @@ func (s *sheet) faultTable(rows []faultRow, columns []faultColumn) {
 	w := layOut(rows, columns)
 	room, beside := s.tableWidth()-w.width(), 0
 	for _, r := range rows {
-		if cells := ansi.StringWidth(r.name()) + 2; cells <= room {
+		cells := ansi.StringWidth(r.name()) + 2
+		if cells > room {
+			_, free := w.leadingEmpty(&r, columns)
+			cells -= free
+		}
+		if 0 < cells && cells <= room && len("FAULT")+2 <= room {
 			beside = max(beside, cells, len("FAULT")+2)
 		}
 	}
@@ -309,11 +322,8 @@ func (s *sheet) faultTable(rows []faultRow, columns []faultColumn) {
 		if !continues(rows, i) || r.arm != rows[i-1].arm {
 			name = r.name()
 		}
-		// A name may run on into empty cells.
-		space, empty := beside, 0
-		for empty < len(columns) && columns[empty].text(&r) == "" {
-			space, empty = space+w[empty], empty+1
-		}
+		empty, free := w.leadingEmpty(&r, columns)
+		space := beside + free
 		if name != "" && ansi.StringWidth(name)+2 > space {
 			s.hanging(label, name)
 			label, name = "", ""

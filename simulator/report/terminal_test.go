@@ -106,6 +106,14 @@ type brokenWriter struct{}
 
 func (brokenWriter) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
+func TestTimesShowTheirMaximum(t *testing.T) {
+	for want, times := range map[string][2]oracle.Number{"11.6..14.6s": {11.608, 14.609}, "90.0..91.1s": {90, 91.1}, "6.1s": {6.1, 6.2}} {
+		if got := timesText(result.Times{Count: 2, Median: times[0], Max: times[1]}, ""); got != want {
+			t.Errorf("%v is written %q, want %q", times, got, want)
+		}
+	}
+}
+
 func TestFigures(t *testing.T) {
 	never := never()
 	for value, want := range map[float64]string{

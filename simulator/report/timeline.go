@@ -18,6 +18,8 @@ const (
 	maxTimelines = 3
 	// maxLanes bounds the rows of faults. Further overlapping faults cover those in the last row.
 	maxLanes = 3
+	// maxLeaderWidth keeps a lead with a long name from crowding out the timeline.
+	maxLeaderWidth = 24
 )
 
 // ruler maps a run's time to the cells of a line.
@@ -89,6 +91,8 @@ func (r ruler) lanes(faults []result.Lane) (lanes [][]rune) {
 	return lanes
 }
 
+func leaderName(l result.Lane) string { return ansi.Truncate(clean(l.Label), maxLeaderWidth, "...") }
+
 // timelines draws one run of each arm. Arms with the same faults share the axis.
 func (s *sheet) timelines(arms ...result.Arm) {
 	arms = slices.DeleteFunc(slices.Clone(arms), func(a result.Arm) bool { return a.Result.Timeline == nil })
@@ -99,6 +103,9 @@ func (s *sheet) timelines(arms ...result.Arm) {
 	for _, arm := range arms {
 		for _, g := range arm.Result.Timeline.Groups {
 			indent = max(indent, ansi.StringWidth(clean(g.Name)))
+		}
+		for _, l := range arm.Result.Timeline.Leaders {
+			indent = max(indent, ansi.StringWidth(leaderName(l)))
 		}
 	}
 	row := func(name, cells string) { s.line(pad(clean(name), indent+2), cells) }
@@ -126,6 +133,11 @@ func (s *sheet) timelines(arms ...result.Arm) {
 			r.paint(line, g.Unreachable, '▒')
 			r.paint(line, g.Failed, '█')
 			row(g.Name, string(line))
+		}
+		for _, l := range t.Leaders {
+			line := r.blank('·')
+			r.paint(line, l.Spans, '=')
+			row(leaderName(l), string(line))
 		}
 	}
 	legend := "█ failed  ▒ unreachable, in any node's view"

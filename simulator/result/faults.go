@@ -39,7 +39,7 @@ type Row struct {
 	FailedBy float64 `json:"failed_by,omitempty"`
 	// Left is the time until a view saw a graceful leave.
 	Left Times `json:"left,omitzero"`
-	// Back is the time from the repair until the last view listed the node again.
+	// Back is the time from the last repair until the last view listed the node again.
 	Back Times `json:"back,omitzero"`
 	// Running counts the verdicts on running nodes, and FalsePositives the wrong ones among them.
 	Running        int `json:"running"`
@@ -72,12 +72,14 @@ type Timeline struct {
 	Faults []Lane `json:"faults,omitempty"`
 	// Groups has the nodes that any view had as unreachable or failed.
 	Groups []Group `json:"groups,omitempty"`
+	// Leaders says when each node had each lead.
+	Leaders []Lane `json:"leaders,omitempty"`
 }
 
 // Span is a start and an end time.
 type Span = [2]oracle.Number
 
-// Lane is one fault in a timeline.
+// Lane is one fault or one leader in a timeline.
 type Lane struct {
 	Label string `json:"label"`
 	Spans []Span `json:"spans_s"`
