@@ -360,14 +360,14 @@ func TestRotationStopsBesideAnOldAgent(t *testing.T) {
 	awaitAllAlive(t, agents)
 }
 
-// A node that left gracefully and has no other seed is alone after a restart, while its cluster may be running.
+// A node that has ended its membership and has no other seed is alone after a restart, while its cluster may be running.
 func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
 	agents := encryptedCluster(t, 3)
 	n1 := agents[0]
 	resolver := testport.Address(t)
-	n1.env = append(n1.env, "HEARTBEAT_CLUSTER_SEEDS=", "HEARTBEAT_DNS_ADDRESS="+resolver)
+	n1.env = append(n1.env, "HEARTBEAT_CLUSTER_SEEDS=", "HEARTBEAT_LEAVE_REJOIN=false", "HEARTBEAT_DNS_ADDRESS="+resolver)
 	eventually(t, func() error {
 		if !n1.hasSnapshotOf(2) {
 			return fmt.Errorf("n1 has not saved all members")
