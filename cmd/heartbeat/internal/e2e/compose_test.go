@@ -165,6 +165,9 @@ func repository(t *testing.T) string {
 	return strings.TrimSpace(string(out))
 }
 
+// testSubnets lie outside the default address pools of Docker, which hands those to the networks of parallel tests.
+const testSubnets = "10.231.%d"
+
 // TestCompose goes from the source code to nothing left, by the commands that people use.
 func TestCompose(t *testing.T) {
 	testtier.System(t)
@@ -172,7 +175,7 @@ func TestCompose(t *testing.T) {
 	projects := map[string]*project{}
 	for name, compose := range all { // before t.Parallel, because builds would disturb the other tests
 		p := &project{t: t, name: fmt.Sprint("heartbeat-e2e-", name, os.Getpid()), root: repository(t), compose: compose, ports: freePorts(t)}
-		subnet := fmt.Sprintf("172.31.%d", 100+50*len(projects)+rand.IntN(50))
+		subnet := fmt.Sprintf(testSubnets, 100+50*len(projects)+rand.IntN(50))
 		p.env = []string{"HB_IMAGE=" + p.name, "HB_GO_IMAGE=" + toolchain, "HB_SUBNET=" + subnet, "HB_PORTS=" + p.ports,
 			"WAIT=120", "DOCKER_BUILDKIT=0"}
 		t.Cleanup(func() {
