@@ -289,3 +289,19 @@ func TestOneMajorityInAnyOrderOfRestarts(t *testing.T) {
 		})
 	}
 }
+
+// The restarted member counts at once, and the others only when they are 30 s old. No member's state changes then.
+func TestTieEndsWhenAYoungClusterBecomesStable(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 3, 0)
+		r.stop(0)
+		r.run(0)
+		r.awaitDeciding(3*time.Second, 0, 1, 2)
+		time.Sleep(time.Second)
+		r.net.Host(hostAddr(0)).Kill()
+		r.all[0].Close()
+		r.all[0] = nil
+		time.Sleep(20 * time.Second)
+		r.awaitDeciding(15*time.Second, 1, 2)
+	})
+}

@@ -22,6 +22,7 @@ func (in Inherited) input(c *Core) {
 		if member && !r.stable && !r.awaitsReadmission() && stable[uint32(r.hash)] {
 			r.stable = true
 			c.touch(r)
+			c.forgetMajority()
 		}
 	}
 }

@@ -67,6 +67,13 @@ func (s side) losesTie(hasFirst bool) bool {
 	return !hasFirst
 }
 
+// forgetMajority follows a change of the stable view alone, which does not change the version of views.
+func (c *Core) forgetMajority() {
+	if c.shared.doubtful || c.shared.losesTie || c.table.counts[Suspect]+c.table.counts[Failed] > 0 {
+		c.shared.version = 0
+	}
+}
+
 // mayBeMinority is [View.MayBeMinority]. A member on probation is in doubt because it never becomes suspect, however
 // silent it is. It costs O(n) while members are suspect or failed.
 func (c *Core) mayBeMinority() bool {

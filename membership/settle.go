@@ -50,6 +50,7 @@ func (c *Core) conclude(r *row) {
 	case r.phase == phaseAlive:
 		r.stable = true
 		c.supersede()
+		c.forgetMajority()
 	case r.phase == phaseProbation:
 		c.turn(r, phaseAlive, r.fact.inc, EntryJoined, SourceRule, reason.Passed{Took: r.trial.takes})
 	case r.phase.engineHolds(): // memberlist should have declared it dead long ago, so this node missed a refutation

@@ -609,7 +609,8 @@ func (k *Manager) look() {
 	if !peers.CutOff && len(peers.Up) > 1 {
 		k.members = len(peers.Up)
 	}
-	if peers.Version == k.peers.Version && peers.CutOff == k.peers.CutOff && k.peers.Up != nil {
+	unchanged := peers.Version == k.peers.Version && peers.CutOff == k.peers.CutOff && peers.Doubtful == k.peers.Doubtful
+	if unchanged && k.peers.Up != nil {
 		return
 	}
 	same := slices.Equal(peers.Up, k.peers.Up) && peers.CutOff == k.peers.CutOff

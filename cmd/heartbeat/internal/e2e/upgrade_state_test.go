@@ -17,7 +17,7 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three voters with services, open sessions and a held lead are upgraded from 0.2.0, 0.4.0 or 0.5.0 one at a time, and
+// Three voters with services, open sessions and a held lead are upgraded from each of four releases one at a time, and
 // downgraded again. Each version adds state that the other must read, from the network and from disk.
 func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 	testtier.System(t)
@@ -33,6 +33,7 @@ func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 func upgradeAndDowngrade(t *testing.T, old string) {
 	c := &mixedCluster{upgrading: startOld(t, old, 3), old: old, sessions: map[string]*httpapi.Session{}}
 	n1, n2, n3 := c.agents[0], c.agents[1], c.agents[2]
+	formed := time.Now()
 	c.run(n1, "lead voters --new --lease 20s n1 n2 n3") // a restart fits into the lease on a busy machine too
 	c.compete(n2, old)
 	c.expectLeader(n2)
@@ -47,6 +48,13 @@ func upgradeAndDowngrade(t *testing.T, old string) {
 		c.check()
 	}
 
+	// In a younger cluster, 0.6.0 takes the crash of a member that has just restarted for a tie, and waits ten minutes.
+	eventually(t, func() error {
+		if c.version == "f580952" && time.Since(formed) < 35*time.Second {
+			return errors.New("the cluster is too young")
+		}
+		return nil
+	})
 	switchTo(n1, program)
 	c.loseSessions(n1) // reported by old agents
 	c.compete(n1, program)

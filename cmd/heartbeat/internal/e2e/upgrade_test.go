@@ -16,6 +16,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/membership"
 	"heartbeat/simulator/testtier"
 )
 
@@ -218,6 +219,14 @@ func (c *upgrading) noFalseAlarm(a *agent) {
 // askEachOther lets each version's command line ask an agent of the other one.
 func (c *upgrading) askEachOther(old string) {
 	c.t.Helper()
+	for _, a := range c.agents { // old agents show a tag on a member until its readmission
+		eventually(c.t, func() error {
+			if a.shows(membership.TagReturning, "members")() == nil {
+				return errors.New(a.name + " lists a member that awaits its readmission")
+			}
+			return nil
+		})
+	}
 	for _, pair := range []struct {
 		cli   string
 		agent *agent
