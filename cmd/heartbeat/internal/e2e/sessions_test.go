@@ -156,6 +156,9 @@ func TestReplicasSurviveACleanShutdown(t *testing.T) {
 	for _, a := range replicas {
 		c.releaser(a)
 	}
+	// The owner outlived both, so it may still run beyond a partition, with the majority.
+	eventually(t, replicas[0].shows(`"condition": "minority"`, "info", "--format", "json"))
+	replicas[0].succeed("force-leave", owner.name)
 	c.awaitReleased(100)
 }
 
