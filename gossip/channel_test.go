@@ -240,7 +240,8 @@ func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
 			})
 			c.lead(0, "db", 30*time.Second)
 			c.nodes = slices.Delete(c.nodes, 1, 2)
-			// Gossip about this entry vanishes too. Anti-entropy fetches it, after a sum that comes every 16 s and may be lost.
+			// Gossip about this entry vanishes too. Anti-entropy fetches it, after a sum that comes every 16 s and may
+			// be lost.
 			c.spreads(0, strings.Repeat("x", 800), 3*time.Minute)
 		})
 	}

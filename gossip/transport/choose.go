@@ -121,9 +121,9 @@ func (s situation) facingFirstMembers(list []hostAddr) hostAddr {
 	return a
 }
 
-// facingMembers returns the address on another interface whose subnet has members, if the last choice has no such claim.
-// The seeds show which network is meant, because other members may have made the same mistake. Without seeds, the
-// subnet must have all members.
+// facingMembers returns the address on another interface whose subnet has members, if the last choice has no such
+// claim. The seeds show which network is meant, because other members may have made the same mistake. Without seeds,
+// the subnet must have all members.
 func (s situation) facingMembers() netip.Addr {
 	remote := func(r route) bool { return !find(s.host, r.to).addr.IsValid() }
 	seeds, members := filter(s.seeds, remote), filter(s.members, remote)

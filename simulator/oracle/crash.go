@@ -10,8 +10,8 @@ import (
 
 // Crash is one kill, and how it was noticed. It lasts until the node starts again or the run ends. Each node
 // that could be expected to notice, because it ran, was not paused and was not cut off from the kill until it
-// noticed (or until the end of the crash), counts once: in Times, Already or Undetected. So does a node that was cut off
-// together with the victim.
+// noticed (or until the end of the crash), counts once: in Times, Already or Undetected. So does a node that was cut
+// off together with the victim.
 type Crash struct {
 	Node string `json:"node"`
 	// Machine is true if the host died, and not only the process.

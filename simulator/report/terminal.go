@@ -312,7 +312,8 @@ func (s *sheet) headline(b *banner) {
 	s.words(0, new(bannerStyle(b.Kind).Bold(true)), strings.ToUpper(b.Word)+"   "+b.Text)
 }
 
-// terse shortens expectations and their measurements for a line of 80 columns. Their full texts name JUnit's test cases.
+// terse shortens expectations and their measurements for a line of 80 columns. Their full texts name JUnit's test
+// cases.
 var terse = strings.NewReplacer(
 	"; time from the kill:", ":", "every running node's view is correct", "all views are correct", "last step ends", "last step",
 	"99th percentile at most", "p99 at most", "The slowest convergence took", "slowest", "The maximum is", "maximum",

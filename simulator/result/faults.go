@@ -12,7 +12,8 @@ type Fault struct {
 	At oracle.Number `json:"at_s"`
 	// Fault names the fault.
 	Fault string `json:"fault"`
-	// Occurrences counts how often it began, in all runs. Each cut of a flapping fault counts, and each node that stops.
+	// Occurrences counts how often it began, in all runs. Each cut of a flapping fault counts, and each node that
+	// stops.
 	Occurrences int `json:"occurrences,omitempty"`
 	// Unobserved is true if nodes stopped, but every observer was stopped, paused or cut off, or no longer listed them.
 	Unobserved bool `json:"unobserved,omitempty"`
@@ -34,8 +35,8 @@ type Row struct {
 	ViewOf      string `json:"view_of"`
 	Unreachable State  `json:"unreachable,omitzero"`
 	Failed      State  `json:"failed,omitzero"`
-	// FailedBy is the share of the views that had a verdict, in the occurrences that had any. It is 0 for nodes that the
-	// fault did not touch.
+	// FailedBy is the share of the views that had a verdict, in the occurrences that had any. It is 0 for nodes that
+	// the fault did not touch.
 	FailedBy float64 `json:"failed_by,omitempty"`
 	// Left is the time until a view saw a graceful leave.
 	Left Times `json:"left,omitzero"`

@@ -41,7 +41,8 @@ func (h *host) keyIDs() (ids []string) {
 	return ids
 }
 
-// rotateKey checks a successful rotation against the keyrings. A rotation that overlaps another may leave that one's key.
+// rotateKey checks a successful rotation against the keyrings. A rotation that overlaps another may leave that one's
+// key.
 func (p *process) rotateKey() error {
 	w := p.host.w
 	hosts, before := w.present(), p.host.keyIDs()

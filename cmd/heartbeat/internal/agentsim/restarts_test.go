@@ -29,8 +29,8 @@ func (w members) noteSettled() {
 	}
 }
 
-// noteAwaited follows the removal of a host. If half of the others stopped before they could know of that, they may wait
-// for it until a force-leave: "If all members had stopped, all must return".
+// noteAwaited follows the removal of a host. If half of the others stopped before they could know of that, they may
+// wait for it until a force-leave: "If all members had stopped, all must return".
 func (h *host) noteAwaited(f *fault) {
 	w := h.w
 	if !f.leaves() || w.now()-h.lastBadLink < healLimit*w.slowness() {

@@ -360,7 +360,8 @@ func TestRotationStopsBesideAnOldAgent(t *testing.T) {
 	awaitAllAlive(t, agents)
 }
 
-// A node that has ended its membership and has no other seed is alone after a restart, while its cluster may be running.
+// A node that has ended its membership and has no other seed is alone after a restart, while its cluster may be
+// running.
 func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
