@@ -65,11 +65,11 @@ func playJob(ctx context.Context, j job, passed func(time.Duration)) (oracle.Run
 	return playSeed(ctx, &virtual.Engine{}, e.withExtra(j.Extra), j, passed)
 }
 
-// hugeCluster is the size from which one run needs most of a machine's memory. Seeds then take turns, with all cores.
+// hugeCluster is the size from which one run needs most of a machine's memory. Seeds then take turns.
 const hugeCluster = 2000
 
-// runtimeEnv tunes the Go runtime of a child. Its heap may grow a lot between collections, because it lives briefly,
-// unless the member tables of all nodes fill the machine. Without joins their size is predictable.
+// runtimeEnv tunes the stock Go runtime of a child. Its heap may grow a lot between collections, because it lives
+// briefly, unless the member tables of all nodes fill the machine. Without joins their size is predictable.
 func runtimeEnv(c scenario.Cluster) (env []string) {
 	if c.Nodes < hugeCluster {
 		env = append(env, "GOMAXPROCS=1") // its siblings have the other cores

@@ -48,16 +48,13 @@ func Fingerprint(path string) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)[:6]), err
 }
 
-// replays reports whether the experiment's seeds run in the replayer. A huge cluster needs all cores and a collector
-// that follows the heap.
-func (o Options) replays(e *Experiment) bool {
-	return o.Replayer != "" && !o.Engine.RealTime() && e.Scenario.Cluster.Nodes < hugeCluster
-}
+// replays reports whether seeds run in the replayer.
+func (o Options) replays() bool { return o.Replayer != "" && !o.Engine.RealTime() }
 
-// build names the executable that runs the experiment's seeds.
-func (o Options) build(e *Experiment) string {
+// build names the executable that runs the seeds.
+func (o Options) build() string {
 	path, _ := os.Executable()
-	if o.replays(e) {
+	if o.replays() {
 		path = o.Replayer
 	} else if len(o.Child) > 0 {
 		path = o.Child[0]

@@ -148,7 +148,7 @@ func describe(e *Experiment, seeds scenario.Seeds, opts Options) (*result.Result
 		Settings: make(map[string]string),
 		Seeds:    seeds.String(),
 		Command:  opts.Command,
-		Machine:  result.Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Go: runtime.Version(), Version: opts.Version, Build: opts.build(e)},
+		Machine:  result.Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Go: runtime.Version(), Version: opts.Version, Build: opts.build()},
 	}
 	for _, s := range gossip.Settings() {
 		if strings.HasPrefix(s.Key, "node.") || strings.HasPrefix(s.Key, "network.bind") {
@@ -179,7 +179,7 @@ func runAll(ctx context.Context, e *Experiment, seeds []uint64, opts Options) ([
 			jobs = 1
 		}
 	}
-	if len(opts.Child) == 0 && !opts.replays(e) || opts.Engine.RealTime() {
+	if len(opts.Child) == 0 && !opts.replays() || opts.Engine.RealTime() {
 		jobs = 1 // runs in one process, or on one machine's real clock, take turns
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -258,7 +258,7 @@ const TraceSuffix = ".trace.jsonl"
 func TraceName(seed uint64) string { return fmt.Sprintf("seed-%d%s", seed, TraceSuffix) }
 
 func play(ctx context.Context, e *Experiment, j job, opts Options, passed func(time.Duration)) (oracle.RunResult, error) {
-	if opts.replays(e) {
+	if opts.replays() {
 		return spawn(ctx, []string{opts.Replayer, "child"}, replay.Env(j.Seed), j, passed)
 	}
 	if len(opts.Child) > 0 && !opts.Engine.RealTime() {

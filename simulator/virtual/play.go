@@ -14,7 +14,6 @@ import (
 	"heartbeat/gossip/wire"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/fabric"
-	"heartbeat/simulator/internal/replay"
 	"heartbeat/simulator/internal/upstream"
 	"heartbeat/simulator/scenario"
 )
@@ -45,10 +44,6 @@ func (s *setup) play(ctx context.Context, seed uint64, rec engine.Recorder, wind
 	p, err := s.newPlay(seed, rec, window)
 	if err != nil {
 		return err
-	}
-	if replay.Active(seed) && window == nil {
-		seedCrypto(seed)
-		defer p.collectGarbage()()
 	}
 	return p.run(ctx, s.scenario.Cluster)
 }

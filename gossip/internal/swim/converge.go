@@ -1,13 +1,13 @@
 package swim
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
-	"sync"
+	"strings"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/peers"
@@ -19,57 +19,38 @@ const firstIncarnation = 1
 
 // Converge makes new detectors one cluster without sending a packet. They must not run on Config.Sockets.
 func Converge(ctx context.Context, nodes []*Detector) error {
-	alive := make(map[*Detector][]byte, len(nodes))
-	for _, d := range nodes {
+	members := make([]memberlist.Node, len(nodes))
+	for i, d := range nodes {
 		if d.cfg.Sockets != nil || d.table.Size() != 1 {
 			return fmt.Errorf("cannot converge %s: it must be a new node on a Config.Transport; use Join", d.cfg.Name)
 		}
-		message, err := peers.EncodeAlive(d.list.LocalNode(), firstIncarnation)
-		if err != nil {
+		members[i] = *d.list.LocalNode()
+	}
+	// The tables are sorted by name, and appending to them is cheapest.
+	slices.SortFunc(members, func(a, b memberlist.Node) int { return strings.Compare(a.Name, b.Name) })
+	for _, d := range nodes {
+		if err := d.preload(members); err != nil {
 			return fmt.Errorf("cannot converge %s: %w", d.cfg.Name, err)
 		}
-		alive[d] = message
+		if !wait.For(ctx, time.Nanosecond) { // a simulation collects garbage only when virtual time advances
+			return context.Cause(ctx)
+		}
 	}
-	errs := make([]error, runtime.GOMAXPROCS(0))
-	var workers sync.WaitGroup
-	for w := range errs {
-		workers.Go(func() {
-			for i := w; i < len(nodes); i += len(errs) {
-				// Batches fit into the queues of the transport and of memberlist, which drop what exceeds them.
-				for batch := range slices.Chunk(nodes, min(nodes[i].cfg.HandoffQueueDepth, 256)) {
-					if err := nodes[i].preload(ctx, batch, alive); err != nil {
-						errs[w] = fmt.Errorf("cannot converge %s: %w", nodes[i].cfg.Name, err)
-						return
-					}
-				}
-			}
-		})
-	}
-	workers.Wait()
-	return cmp.Or(errs...)
+	return nil
 }
 
-// preload adds the peers to this node's tables and discards the gossip that this causes.
-func (d *Detector) preload(ctx context.Context, others []*Detector, alive map[*Detector][]byte) error {
-	for _, p := range others {
-		if p != d {
-			d.tap.TellEngine(alive[p])
+// preload adds the members to this node's tables and discards the node's own announcement.
+func (d *Detector) preload(members []memberlist.Node) error {
+	for batch := range slices.Chunk(members, 256) { // the inbox keeps the capacity of its largest batch
+		if err := peers.Preload(d.list, batch, firstIncarnation); err != nil {
+			return err
 		}
-	}
-	for _, p := range others {
-		for pause := time.Nanosecond; !d.table.Holds(p.cfg.Name); pause *= 2 {
-			if pause > d.cfg.TCPTimeout {
-				return fmt.Errorf("it does not admit %s; check members.max and the allowed networks", p.cfg.Name)
-			}
-			if !wait.For(ctx, pause) {
-				return context.Cause(ctx)
-			}
+		for i := range batch { // memberlist reports no incarnations; the tap would have read them from gossip
+			m := &batch[i]
+			d.table.Alive(m.Name, firstIncarnation, peers.AddrOf(m))
+			d.inbox.Put(membership.Refuted{Subject: m.Name, Incarnation: firstIncarnation})
 		}
-	}
-	d.list.LocalNode()         // takes memberlist's lock, so the last join has been reported
-	for _, p := range others { // memberlist reports no incarnations; the tap would have read them from gossip
-		d.table.Alive(p.cfg.Name, firstIncarnation, peers.AddrOf(p.list.LocalNode()))
-		d.inbox.Put(membership.Refuted{Subject: p.cfg.Name, Incarnation: firstIncarnation})
+		d.Drain()
 	}
 	return peers.DropBroadcasts(d.list)
 }

@@ -6,7 +6,7 @@
 // Without a go command, it prints the file to pass to -overlay. That form needs a toolchain outside the module cache.
 // The exit status is 3 if the edits do not fit this Go release.
 //
-// If GOMEMLIMIT is set too, garbage is collected between instants of virtual time, where that changes no result.
+// With GOGC=off, garbage is collected between instants of virtual time, where that changes no result.
 //
 // Code that ranges over a map with pointers as keys still depends on heap addresses, and does not replay.
 //
@@ -36,11 +36,13 @@ type edit struct{ file, old, new string }
 // state is the generator of all bubbles. The runtime clears this seed at startup and does not use it again.
 const state = "(*uint64)(unsafe.Pointer(&globalRand.seed))"
 
-// Conditions in the runtime. With the collector on nothing replays, so real-time tests keep the usual time slices.
-const (
-	replaying  = "(gcController.gcPercent.Load() < 0)"
-	collecting = "(" + replaying + " && gcController.memoryLimit.Load() != 1<<63-1)"
-)
+// replaying is a condition in the runtime. With the collector on nothing replays, so real-time tests keep the usual
+// time slices.
+const replaying = "(gcController.gcPercent.Load() < 0)"
+
+// heapGoal is the size of the heap at which garbage is collected. A small heap may double. A large one fills much of
+// the machine, so it may grow by 1.5 GiB or by a quarter.
+const heapGoal = "gcController.heapMarked + min(gcController.heapMarked+16<<20, max(1536<<20, gcController.heapMarked/4))"
 
 var edits = append(replayEdits, processEdits...)
 
@@ -73,9 +75,9 @@ var replayEdits = []edit{
 	// Garbage is collected while the whole bubble is blocked. The moment follows the heap, so it must leave no trace:
 	// pools keep their items, and the collector's goroutines finish first.
 	{"runtime/synctest.go", "waitReasonSynctestRun, traceBlockSynctest, 0)\n", "waitReasonSynctestRun, traceBlockSynctest, 0); if " +
-		collecting + " && gcController.heapLive.Load() > 2*gcController.heapMarked+16<<20 " +
-		"{ gp.bubble = nil; GC(); Gosched(); gp.bubble = bubble }\n"},
-	{"runtime/mgc.go", "if poolcleanup != nil {", "if poolcleanup != nil && !" + collecting + " {"},
+		replaying + " && gcController.heapLive.Load() > " + heapGoal +
+		" { gp.bubble = nil; GC(); Gosched(); gp.bubble = bubble }\n"},
+	{"runtime/mgc.go", "if poolcleanup != nil {", "if poolcleanup != nil && !" + replaying + " {"},
 	// crypto/rand, from which Raft draws its election timeouts. With one P and no time slices, it needs no lock.
 	{"testing/synctest/synctest.go", "\t\"testing\"\n", `crand "crypto/rand"; "math/rand/v2"; "os"; "testing"` + "\n"},
 	{"testing/synctest/synctest.go", "\nfunc Wait() {", "\nfunc init() { var key [32]byte; " +

@@ -1,6 +1,6 @@
 // Package replay controls the seeded Go runtime that simulator/cmd/overlay writes for exact replay. On that runtime, a
-// bubble of virtual time is a function of its seed, provided that the process has one P and collects garbage only when
-// told to.
+// bubble of virtual time is a function of its seed, provided that the process has one P and collects garbage only
+// between instants of virtual time.
 package replay
 
 import (

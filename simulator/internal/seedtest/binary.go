@@ -18,8 +18,8 @@ import (
 	"heartbeat/simulator/internal/replay"
 )
 
-// memoryLimit makes the overlay collect garbage between instants of virtual time. A test that reaches the limit all
-// the same is collected as usual, and may not replay.
+// memoryLimit bounds a test that allocates much within one instant of virtual time, or outside its bubble. A test that
+// reaches the limit is collected as usual, and may not replay.
 const memoryLimit = "GOMEMLIMIT=2GiB"
 
 // noTests is how package testing tells the go command that the flags selected nothing.
