@@ -254,7 +254,7 @@ bench-sessions: build ## sessions per CPU second against Redis, the cost of a re
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: overload
-overload: build ## real agents in three zones through a brief cut and a split (root; NODES, SERF=BINARY, FLAGS)
+overload: build ## real agents in three zones through brief faults, a split and a power loss (root; NODES, SERF=BINARY, FLAGS)
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/overload -heartbeat $(BIN) $(if $(NODES),-nodes $(NODES)) $(if $(SERF),-serf '$(SERF)') $(FLAGS)
 
 .PHONY: takeovers

@@ -5,10 +5,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,16 +64,32 @@ func startCluster(ctx context.Context, label string, sw software, hosts []*host)
 }
 
 func (c *cluster) close() {
-	for _, a := range c.agents {
-		_ = unix.Kill(a.pid, unix.SIGSTOP) // or the survivors would be busy with the first kills
-		_ = a.log.Close()
-	}
+	_ = c.signal(unix.SIGSTOP) // or the survivors would be busy with the first kills
+	c.kill(func(*agent) bool { return true })
 	if *logs != "" {
 		if err := os.CopyFS(filepath.Join(*logs, c.label), os.DirFS(c.group.Dir)); err != nil {
 			fmt.Fprintln(os.Stderr, "overload: cannot keep the logs:", err)
 		}
 	}
 	c.group.Close()
+}
+
+func (c *cluster) signal(signal unix.Signal) (err error) {
+	for _, a := range c.agents {
+		err = errors.Join(err, unix.Kill(a.pid, signal))
+	}
+	return err
+}
+
+// kill kills the chosen agents and removes them from the cluster.
+func (c *cluster) kill(chosen func(*agent) bool) {
+	for _, a := range c.agents {
+		if chosen(a) {
+			c.group.Kill(a.name)
+			_ = a.log.Close()
+		}
+	}
+	c.agents = slices.DeleteFunc(c.agents, chosen)
 }
 
 // follow applies the new lines of the log to the view, and returns the members that they removed.

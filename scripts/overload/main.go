@@ -8,6 +8,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,13 +29,21 @@ var (
 	serfPath  = flag.String("serf", "", "a Serf `binary`, which runs once for comparison")
 	nodes     = flag.Int("nodes", 150, "number of agents")
 	runs      = flag.Int("runs", 3, "number of runs of heartbeat, each on a new cluster")
-	phaseList = flag.String("phases", "blip,idle,split,subnet", `the phases that follow start and a first idle phase:
+	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die", `the phases that follow start and a first idle phase:
 blip    a zone is cut off for 3 s
-split   a zone is cut off for 45 s, and then reconnected
+flap    a zone is cut off for 2 s and reconnected for 3 s, four times
+stop    all agents are paused for 12 s
+split   a zone is cut off for 45 s
+heal    it is reconnected; follows every split, even if it is not named
+die     the hosts of a zone lose power; must be last
 bridge  two zones are apart for 45 s, but both reach the third
 idle    no fault for 20 s
 subnet  five agents lose the other hosts of their subnet; runs once, on its own cluster
 `)
+	steady = flag.Duration("steady", 10*time.Second,
+		"end a phase early when all views have been right for this long; 0 gives every phase its full length")
+	starved = flag.Bool("starved", false,
+		"apply the targets for more agents than the machine can serve: views recover, with at most 20 wrong verdicts")
 	lost       = flag.Int("lost", 240, "number of hosts that vanish in the phase subnet")
 	settle     = flag.Duration("settle", 40*time.Second, "time for a new cluster to become idle")
 	agentFlags = flag.String("flags", "", "further flags for heartbeat agents, such as '--set detector=memberlist'")
@@ -48,17 +57,17 @@ const insideVariable = "OVERLOAD_INSIDE"
 func main() {
 	flag.Parse()
 	phases := strings.Split(strings.ReplaceAll(*phaseList, " ", ""), ",")
-	if err := checkFlags(phases); err != nil {
+	planned, err := plan(phases)
+	if err := cmp.Or(err, checkFlags()); err != nil {
 		fmt.Fprintln(os.Stderr, "overload:", err)
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	var code int
-	var err error
 	if os.Getenv(insideVariable) == "" {
 		code, err = rig.RunSandbox(ctx, insideVariable+"=1", os.Args[1:]...)
 	} else {
-		err = measure(ctx, phases)
+		err = measure(ctx, planned, slices.Contains(phases, "subnet"))
 	}
 	stop()
 	if err != nil {
@@ -68,7 +77,7 @@ func main() {
 	os.Exit(code)
 }
 
-func checkFlags(phases []string) error {
+func checkFlags() error {
 	switch {
 	case flag.NArg() > 0:
 		return fmt.Errorf("unexpected argument %q: select phases with -phases", flag.Arg(0))
@@ -80,11 +89,8 @@ func checkFlags(phases []string) error {
 		return errors.New("-runs must be positive")
 	case *settle < time.Second:
 		return errors.New("-settle must be at least 1s")
-	}
-	for _, name := range phases {
-		if phasesByName[name] == nil && name != "subnet" {
-			return fmt.Errorf("unknown phase %q: use blip, split, bridge, idle or subnet", name)
-		}
+	case *steady < 0:
+		return errors.New("-steady must not be negative")
 	}
 	needed := []string{*program, "ip", "nft"}
 	if *serfPath != "" {
@@ -98,7 +104,7 @@ func checkFlags(phases []string) error {
 	return nil
 }
 
-func measure(ctx context.Context, phases []string) error {
+func measure(ctx context.Context, planned []phase, subnet bool) error {
 	if err := rig.EnterSandbox(); err != nil {
 		return err
 	}
@@ -113,15 +119,11 @@ func measure(ctx context.Context, phases []string) error {
 	if *calibrate {
 		return measureCosts(ctx)
 	}
-	var planned []phase
-	for _, name := range phases {
-		planned = append(planned, phasesByName[name]...)
-	}
 	var err error
 	if len(planned) > 0 {
 		err = compareFleets(ctx, planned)
 	}
-	if slices.Contains(phases, "subnet") && ctx.Err() == nil {
+	if subnet && ctx.Err() == nil {
 		err = errors.Join(err, loseSubnet(ctx))
 	}
 	if err == nil && ctx.Err() == nil {
@@ -138,13 +140,16 @@ func compareFleets(ctx context.Context, planned []phase) error {
 	}
 	planned = append([]phase{{name: "start", length: *settle}, idle}, planned...)
 	printHeader()
-	toBeat := recordedSerfVerdicts(*nodes, planned)
+	toBeat := recordedSerf(*nodes, planned)
 	if *serfPath != "" {
 		rows, err := runFleet(ctx, "serf", serf, hosts, planned)
 		if err != nil {
 			return err
 		}
-		toBeat = splitVerdicts(rows)
+		toBeat = scoreOf(rows)
+	}
+	if toBeat.dieBytes == 0 && planned[len(planned)-1].name == "die" {
+		defer fmt.Println("The bytes of the phase die were not judged: at this size, that needs -serf.")
 	}
 	var missed error
 	for run := range *runs {
@@ -153,7 +158,11 @@ func compareFleets(ctx context.Context, planned []phase) error {
 		if err != nil {
 			return errors.Join(missed, err)
 		}
-		for _, miss := range misses(rows, toBeat) {
+		found := misses(rows, toBeat)
+		if *starved {
+			found = starvedMisses(rows)
+		}
+		for _, miss := range found {
 			missed = errors.Join(missed, fmt.Errorf("%s: %s", label, miss))
 		}
 	}

@@ -4,37 +4,112 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"heartbeat/scripts/internal/rig"
 )
 
-// phase is a state of the network, and how long the cluster is watched in it.
+// phase is a fault, and the time for which the cluster is watched after it.
 type phase struct {
 	name   string
-	cut    [][2]int      // pairs of zones
-	cutFor time.Duration // if positive, the cut ends after this time, and length counts from then
+	fault  func(context.Context, *cluster) error // nil if there is none
+	brief  bool                                  // fault returns when it is over, and times count from then
 	length time.Duration
+	end    ending
 	apart  bool // the last zone and the others should declare each other failed
 }
 
-const lastZone = zones - 1
+// ending says what lets a phase end before its length, once all views have been right for the time of -steady.
+type ending int
+
+const (
+	whenIdle  ending = iota // the packet rate is low too, so no suspicion or gossip is left for the next phase
+	whenRight               // nothing else: the fault lasts, and may keep the agents busy
+	atLength                // nothing: the phase tests that views stay right
+)
+
+const (
+	lastZone = zones - 1
+
+	// idlePackets is a little above the packet rate of an idle agent, which is 2.1 for Serf and 2.4 for heartbeat.
+	idlePackets = 3
+)
 
 var (
-	idle         = phase{name: "idle", length: 20 * time.Second}
-	isolation    = [][2]int{{0, lastZone}, {1, lastZone}}
-	phasesByName = map[string][]phase{
-		"idle":   {idle},
-		"blip":   {{name: "blip", cut: isolation, cutFor: 3 * time.Second, length: 25 * time.Second}},
-		"bridge": {{name: "bridge", cut: [][2]int{{1, lastZone}}, length: 45 * time.Second}},
-		"split": {
-			{name: "split", cut: isolation, length: 45 * time.Second, apart: true},
-			{name: "heal", length: 40 * time.Second},
-		},
+	isolation = [][2]int{{0, lastZone}, {1, lastZone}}
+
+	idle      = phase{name: "idle", length: 20 * time.Second}
+	heal      = phase{name: "heal", fault: cut(nil), length: 40 * time.Second}
+	allPhases = []phase{
+		idle,
+		{name: "blip", fault: outages(1, 3*time.Second, 0), brief: true, length: 25 * time.Second},
+		{name: "flap", fault: outages(4, 2*time.Second, 3*time.Second), brief: true, length: 30 * time.Second},
+		{name: "stop", fault: pauseAll(12 * time.Second), brief: true, length: 25 * time.Second},
+		{name: "bridge", fault: cut([][2]int{{1, lastZone}}), length: 45 * time.Second, end: atLength},
+		{name: "split", fault: cut(isolation), length: 45 * time.Second, end: whenRight, apart: true},
+		{name: "die", fault: powerOffZone, length: 30 * time.Second},
 	}
 )
+
+// plan returns the phases of a fleet for the names in -phases.
+func plan(names []string) (phases []phase, err error) {
+	for i, name := range names {
+		known := slices.IndexFunc(allPhases, func(p phase) bool { return p.name == name })
+		switch {
+		case name == "subnet": // it has its own cluster
+		case name == "heal":
+			if i == 0 || names[i-1] != "split" {
+				return nil, errors.New("the phase heal must follow split")
+			}
+		case known < 0:
+			return nil, fmt.Errorf("unknown phase %q: use blip, flap, stop, split, heal, bridge, die, idle or subnet", name)
+		case slices.Contains(names[:i], "die"):
+			return nil, fmt.Errorf("the phase %s cannot follow die, which leaves only two zones", name)
+		case name == "split":
+			phases = append(phases, allPhases[known], heal)
+		default:
+			phases = append(phases, allPhases[known])
+		}
+	}
+	return phases, nil
+}
+
+func cut(pairs [][2]int) func(context.Context, *cluster) error {
+	return func(context.Context, *cluster) error { return cutZones(pairs) }
+}
+
+// outages cuts the last zone off several times.
+func outages(count int, down, up time.Duration) func(context.Context, *cluster) error {
+	return func(ctx context.Context, _ *cluster) error {
+		for range count {
+			if err := errors.Join(cutZones(isolation), rig.Sleep(ctx, down), cutZones(nil), rig.Sleep(ctx, up)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func pauseAll(d time.Duration) func(context.Context, *cluster) error {
+	return func(ctx context.Context, c *cluster) error {
+		return errors.Join(c.signal(unix.SIGSTOP), rig.Sleep(ctx, d), c.signal(unix.SIGCONT))
+	}
+}
+
+// powerOffZone cuts the last zone off before it kills its agents, so that their hosts refuse nothing.
+func powerOffZone(_ context.Context, c *cluster) error {
+	if err := cutZones(isolation); err != nil {
+		return err
+	}
+	c.kill(func(a *agent) bool { return a.zone == lastZone })
+	return nil
+}
 
 // shouldList reports whether one agent should list another.
 func (p *phase) shouldList(observer, member *agent) bool {
@@ -44,37 +119,43 @@ func (p *phase) shouldList(observer, member *agent) bool {
 const (
 	never = time.Duration(math.MaxInt64)
 
-	// finalSamples is the number of seconds at the end of a phase over which its final packet rate is taken.
-	finalSamples = 5
+	sampleInterval = 250 * time.Millisecond
+	// finalWindow is the time at the end of a phase over which its final rates are taken.
+	finalWindow = 5 * time.Second
 )
 
 // row is the result of a phase. Rates are per agent and second.
 type row struct {
 	phase                string
+	watched              time.Duration
 	rightAfter           time.Duration // from when on all views were right
 	wrong                int           // verdicts about members that should have stayed listed
 	packets, peak, final float64
 	bytes, cpuMillis     float64
-	megabytes            float64
+	// fullBytes is the rate over the phase's full length, so that runs which end at different times can be compared.
+	// The time after an early end counts at the final rate.
+	fullBytes float64
+	megabytes float64
 }
 
 func printHeader() {
-	fmt.Printf("%d agents. Rates are per agent and second, and include headers, TCP and ARP.\n\n", *nodes)
-	fmt.Println("run          phase   views right  wrong verdicts  packets  busiest s  last 5 s    bytes  CPU ms     MB")
+	fmt.Printf("%d agents. Rates are per agent and second, and include headers, TCP and ARP. kB is an agent's total.\n\n", *nodes)
+	fmt.Println("run          phase   watched  views right  wrong verdicts  packets  busiest s  last 5 s    bytes      kB  CPU ms     MB")
 }
 
 func (r *row) print(label string) {
 	right := "never"
 	if r.rightAfter != never {
-		right = fmt.Sprintf("%.0f s", r.rightAfter.Seconds())
+		right = fmt.Sprintf("%.1f s", r.rightAfter.Seconds())
 	}
-	fmt.Printf("%-12s %-7s %11s %15d %8.1f %10.1f %9.1f %8.0f %7.1f %6.1f\n",
-		label, r.phase, right, r.wrong, r.packets, r.peak, r.final, r.bytes, r.cpuMillis, r.megabytes)
+	seconds := r.watched.Seconds()
+	fmt.Printf("%-12s %-7s %5.0f s %12s %15d %8.1f %10.1f %9.1f %8.0f %7.1f %7.1f %6.1f\n", label, r.phase, seconds, right,
+		r.wrong, r.packets, r.peak, r.final, r.bytes, r.bytes*seconds/1000, r.cpuMillis, r.megabytes)
 }
 
 // runFleet takes a new cluster through the phases, and prints their rows.
 func runFleet(ctx context.Context, label string, sw software, hosts []*host, phases []phase) ([]row, error) {
-	if err := cutZones(nil); err != nil {
+	if err := cutZones(nil); err != nil { // the previous run may have ended with a cut
 		return nil, err
 	}
 	c, err := startCluster(ctx, label, sw, hosts)
@@ -84,10 +165,11 @@ func runFleet(ctx context.Context, label string, sw software, hosts []*host, pha
 	}
 	var rows []row
 	for _, p := range phases {
-		if err := p.begin(ctx); err != nil {
+		began, err := p.begin(ctx, c)
+		if err != nil {
 			return nil, err
 		}
-		r, err := p.watch(ctx, c)
+		r, err := p.watch(ctx, c, began)
 		if err != nil {
 			return nil, err
 		}
@@ -97,31 +179,44 @@ func runFleet(ctx context.Context, label string, sw software, hosts []*host, pha
 	return rows, nil
 }
 
-func (p *phase) begin(ctx context.Context) error {
-	if err := cutZones(p.cut); err != nil || p.cutFor == 0 {
-		return err
+// begin ends the cuts of the previous phase and causes the fault. It returns the moment from which times count.
+func (p *phase) begin(ctx context.Context, c *cluster) (time.Time, error) {
+	began := time.Now()
+	if err := cutZones(nil); err != nil || p.fault == nil {
+		return began, err
 	}
-	if err := rig.Sleep(ctx, p.cutFor); err != nil {
-		return err
+	err := p.fault(ctx, c)
+	if p.brief {
+		began = time.Now()
 	}
-	return cutZones(nil)
+	return began, err
 }
 
-// watch samples the views and the traffic once per second.
-func (p *phase) watch(ctx context.Context, c *cluster) (row, error) {
+// history has samples of the traffic, oldest first.
+type history []usage
+
+// rate returns the traffic per second over the last window, or over all samples if they span less.
+func (h history) rate(window time.Duration) traffic {
+	first, last := h[0], h[len(h)-1]
+	for _, sample := range h {
+		if last.at.Sub(sample.at) >= window {
+			first = sample
+		}
+	}
+	seconds := last.at.Sub(first.at).Seconds()
+	return traffic{(last.packets - first.packets) / seconds, (last.bytes - first.bytes) / seconds}
+}
+
+// watch samples the views and the traffic until the phase is over.
+func (p *phase) watch(ctx context.Context, c *cluster, began time.Time) (row, error) {
 	r := row{phase: p.name, rightAfter: never}
-	began := time.Now()
 	first, err := c.usage()
 	if err != nil {
 		return r, err
 	}
-	samples := []usage{first}
-	packetRate := func(count int) float64 {
-		from, to := samples[max(0, len(samples)-1-count)], samples[len(samples)-1]
-		return (to.packets - from.packets) / to.at.Sub(from.at).Seconds()
-	}
-	for len(samples) == 1 || time.Since(began) < p.length {
-		if err := rig.Sleep(ctx, time.Second); err != nil {
+	samples := history{first}
+	for !p.over(&r, *steady) {
+		if err := rig.Sleep(ctx, sampleInterval); err != nil {
 			return r, err
 		}
 		sent, err := c.sent()
@@ -129,23 +224,37 @@ func (p *phase) watch(ctx context.Context, c *cluster) (row, error) {
 			return r, err
 		}
 		samples = append(samples, usage{traffic: sent, at: time.Now()})
-		r.peak = max(r.peak, packetRate(1))
 		right, wrong, err := p.judgeViews(c.agents)
 		if err != nil {
 			return r, err
 		}
+		r.watched, r.final = time.Since(began), samples.rate(finalWindow).packets
+		if time.Since(first.at) >= time.Second {
+			r.peak = max(r.peak, samples.rate(time.Second).packets)
+		}
 		r.wrong += wrong
-		r.rightAfter = min(r.rightAfter, time.Since(began))
+		r.rightAfter = min(r.rightAfter, r.watched)
 		if !right {
 			r.rightAfter = never
 		}
 	}
+	mean, skipped := samples.rate(never), max(0, 1-r.watched.Seconds()/p.length.Seconds())
+	r.packets, r.bytes = mean.packets, mean.bytes
+	r.fullBytes = (1-skipped)*mean.bytes + skipped*samples.rate(finalWindow).bytes
 	last, err := c.usage()
-	seconds := last.at.Sub(first.at).Seconds()
-	r.packets, r.final = packetRate(len(samples)), packetRate(finalSamples)
-	r.bytes, r.megabytes = (last.bytes-first.bytes)/seconds, last.megabytes
-	r.cpuMillis = 1000 * (last.cpu - first.cpu).Seconds() / seconds
+	r.cpuMillis, r.megabytes = 1000*(last.cpu-first.cpu).Seconds()/last.at.Sub(first.at).Seconds(), last.megabytes
 	return r, err
+}
+
+// over reports whether the phase ends with this result. If steady is zero, no phase ends early.
+func (p *phase) over(r *row, steady time.Duration) bool {
+	if r.watched >= p.length {
+		return true
+	}
+	if steady == 0 || r.watched-r.rightAfter < steady {
+		return false
+	}
+	return p.end == whenRight || p.end == whenIdle && r.final < idlePackets
 }
 
 // judgeViews reports whether all views are right now, and counts the wrong verdicts since the previous call.
@@ -160,13 +269,15 @@ func (p *phase) judgeViews(agents []*agent) (right bool, wrong int, err error) {
 		for _, name := range removed {
 			verdicts[name]++
 		}
+		wanted := 0
 		for _, member := range agents {
-			wanted := p.shouldList(observer, member)
-			right = right && observer.view[member.name] == wanted
-			if wanted {
+			if p.shouldList(observer, member) {
+				wanted++
+				right = right && observer.view[member.name]
 				wrong += verdicts[member.name]
 			}
 		}
+		right = right && len(observer.view) == wanted // it lists nobody who is dead or cut off
 	}
 	return right, wrong, nil
 }
