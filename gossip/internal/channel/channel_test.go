@@ -209,8 +209,12 @@ func TestConnectionsAndQueueAreBounded(t *testing.T) {
 				a.send(1+i%(members-1), make([]byte, 20_000))
 			}
 			synctest.Wait()
-			if a.counts.peak != want || a.queue.bytes > maxQueuedBytes || len(a.queue.jobs) > maxWaiting*(members-1) {
-				t.Errorf("%d connections, want %d; %d bytes in %d jobs", a.counts.peak, want, a.queue.bytes, len(a.queue.jobs))
+			var peak int
+			var q queue
+			a.count(func() { peak = a.counts.peak }) // the workers resume when their timers fire
+			a.locked(func() { q = a.queue })
+			if peak != want || q.bytes > maxQueuedBytes || len(q.jobs) > maxWaiting*(members-1) {
+				t.Errorf("%d connections, want %d; %d bytes in %d jobs", peak, want, q.bytes, len(q.jobs))
 			}
 			time.Sleep(time.Minute)
 			synctest.Wait()

@@ -85,7 +85,8 @@ func TestLeadRunInASandbox(t *testing.T) {
 	}
 }
 
-func TestJobRunsAlthoughTheFirstHostGetsNoUDP(t *testing.T) {
+// The first host is granted the lease and never learns of that. The grant would reach it by TCP, so that is cut too.
+func TestJobRunsAlthoughTheFirstHostGetsNoReplies(t *testing.T) {
 	testtier.System(t)
 	testtier.NeedProgram(t, "nft")
 	const job = `heartbeat lead run job --keep 8s %s -- sh -c 'echo "%s after [$HEARTBEAT_LEAD_BEFORE]" >>runs' 2>>log`
@@ -93,7 +94,7 @@ func TestJobRunsAlthoughTheFirstHostGetsNoUDP(t *testing.T) {
 		`heartbeat agent --name n2 --bind 127.0.0.2 --set api.address=127.0.0.2:7980 --join 127.0.0.1 >n2.log 2>&1 &`, "",
 		`heartbeat lead run other --address 127.0.0.2:7980 -- true 2>/dev/null; echo $?`, "0",
 		`nft 'add table ip t; add chain ip t in { type filter hook input priority 0; }; `+
-			`add rule ip t in ip daddr 127.0.0.2 meta l4proto udp drop'`, "",
+			`add rule ip t in ip daddr 127.0.0.2 th dport 7946 drop'`, "",
 		fmt.Sprintf(job, "--address 127.0.0.2:7980", "n2")+" &", "",
 		`heartbeat leads | grep -c '^job .*n2' || true`, "1",
 		fmt.Sprintf(job, "", "n1")+" &", "",

@@ -10,8 +10,8 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// The interfaces have an MTU of 1500, but the path to the newcomer drops large packets. Its limit for UDP is below
-// the size of one service, or gossip that is still circulating could deliver them all.
+// The interfaces have an MTU of 1500, but the path to the newcomer drops large packets. The limit for its gossip port
+// is below the size of one service and of the channel's pieces, which would otherwise arrive by UDP or TCP.
 func TestNodeWithoutTheClustersStateIsNotReady(t *testing.T) {
 	testtier.System(t)
 	l := newLAN(t)
@@ -31,7 +31,8 @@ func TestNodeWithoutTheClustersStateIsNotReady(t *testing.T) {
 	h := l.host("10.9.0.3/24")
 	h.do("nft", `add table ip f; add chain ip f p { type filter hook prerouting priority -450; }
 		add rule ip f p iif eth0 meta length > 1200 drop
-		add rule ip f p iif eth0 udp length > 320 drop`)
+		add rule ip f p iif eth0 udp length > 320 drop
+		add rule ip f p iif eth0 tcp dport 7946 meta length > 340 drop`)
 	n3 := h.launch("n3", seed1)
 	eventually(t, n3.says(1, "health --ready", "gossiped state does not arrive"))
 	eventually(t, agents[0].says(1, "status", "the gossiped state on n3"))
