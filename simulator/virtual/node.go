@@ -209,17 +209,16 @@ func (n *node) watch(from uint64) {
 	})
 }
 
-// notes tells what the node has written into its journal since it was read last.
-// What it writes at this very moment is told the next time.
-func (n *node) notes() {
-	now, from := time.Now(), n.noted
-	n.noted = now
+// notes reports the node's journal entries from the end of the previous call until just before the given moment.
+func (n *node) notes(until time.Time) {
+	from := n.noted
+	n.noted = until
 	g := n.current()
 	if g == nil {
 		return
 	}
 	for _, e := range g.JournalSince(from) {
-		if engine.NotedKind(e.Kind) && e.At.Before(now) {
+		if engine.NotedKind(e.Kind) && e.At.Before(until) {
 			n.play.recordAt(e.At, func(rec engine.Recorder, at time.Duration) { rec.Noted(at, n.index, e) })
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"testing/synctest"
 	"time"
 
 	"heartbeat/gossip"
@@ -105,15 +106,18 @@ func (p *play) run(ctx context.Context, cluster scenario.Cluster) error {
 	return p.timeline(ctx)
 }
 
+// keptHistory is the number of events and of journal entries that a node may keep once the engine has read them. All
+// nodes share this process's memory.
+const keptHistory = 512
+
 // NodeConfig is the configuration that all nodes of a scenario share.
 func NodeConfig(sc *scenario.Scenario) (gossip.Config, error) {
 	cfg, err := gossip.Profile(string(sc.Cluster.Profile))
 	if err != nil {
 		return cfg, err
 	}
-	// A thousand nodes share this process's memory, and the engine reads the
-	// events as they happen.
-	cfg.EventBuffer, cfg.JournalSize = 512, 512
+	// A mass failure or its healing can cause several events for each member before the engine gets to read one.
+	cfg.EventBuffer, cfg.JournalSize = max(keptHistory, 4*sc.Cluster.Nodes), keptHistory
 	var errs []error
 	for key, value := range sc.Cluster.AgentSettings() {
 		errs = append(errs, cfg.Set(key, value))
@@ -329,9 +333,17 @@ func (p *play) timeline(ctx context.Context) error {
 
 // sample tells the traffic since the last sample, and what was noted.
 func (p *play) sample(from, to time.Duration) {
-	if p.notes {
-		for _, n := range p.nodes {
-			n.notes()
+	discard, until := p.window == nil && p.template.EventBuffer > keptHistory, time.Now()
+	if discard {
+		synctest.Wait() // every event of this instant has happened and been read
+		until = until.Add(time.Nanosecond)
+	}
+	for _, n := range p.nodes {
+		if p.notes {
+			n.notes(until)
+		}
+		if g := n.current(); discard && g != nil {
+			g.DiscardHistory()
 		}
 	}
 	p.record(func(rec engine.Recorder, at time.Duration) {
@@ -356,7 +368,7 @@ func (p *play) act(ctx context.Context, a scenario.Action) error {
 	p.truthMu.Unlock()
 	p.record(func(rec engine.Recorder, _ time.Duration) { rec.Acted(a) })
 	if p.notes && (a.Verb == scenario.Kill || a.Verb == scenario.Leave) {
-		p.nodes[a.Node].notes() // it cannot tell them later
+		p.nodes[a.Node].notes(time.Now()) // it cannot tell them later
 	}
 	switch a.Verb {
 	case scenario.Kill:

@@ -121,6 +121,23 @@ func TestNotesOfWitnesses(t *testing.T) {
 	}
 }
 
+// Nodes with a large event buffer discard their history every second, which must cost the recorder nothing.
+func TestDiscardedHistoryWasRecorded(t *testing.T) {
+	sc, err := scenario.Parse("test.yaml", []byte("version: 1\nname: test\nduration: 20s\n"+
+		"cluster: {nodes: 12, settings: {events.buffer: '1024'}}\n"+
+		"timeline: [{at: 5s, kill: {node: n4}}, {at: 10s, kill: {node: n7}}]\n"), scenario.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &notes{t: t, changes: map[string]int{}, accused: map[string]int{}, load: make([]engine.Load, 12), noted: map[string]int{}}
+	if err := bubble.Run(t, func(ctx context.Context) error { return playThrough(ctx, nil, sc, 1, n) }); err != nil {
+		t.Fatal(err)
+	}
+	if n.changes["failed n4"] != 11 || n.changes["failed n7"] != 10 || len(n.noted) == 0 {
+		t.Errorf("changes: %v; journal entries: %v", n.changes, n.noted)
+	}
+}
+
 // A node that has nobody to say goodbye to takes its time, but is gone when it is to start again.
 func TestRestartDuringAGoodbye(t *testing.T) {
 	n, err := playYAML(t, 1, "version: 1\nname: test\ncluster: {nodes: 4}\ntimeline:\n"+
