@@ -97,6 +97,28 @@ func newEngine(t *testing.T) *Engine {
 	return e
 }
 
+// clusters runs subtests that mostly wait, a few at a time. They share one engine, because newEngine checks the whole
+// process for leftovers.
+type clusters struct {
+	t       *testing.T
+	engine  *Engine
+	slots   chan struct{}
+	running sync.WaitGroup
+}
+
+func newClusters(t *testing.T) *clusters {
+	return &clusters{t: t, engine: newEngine(t), slots: make(chan struct{}, 5)} // 35 idle agents need a tenth of a core
+}
+
+// start starts a subtest. The test must wait for running before it returns.
+func (c *clusters) start(name string, test func(*testing.T)) {
+	c.slots <- struct{}{}
+	c.running.Go(func() {
+		defer func() { <-c.slots }()
+		c.t.Run(name, test)
+	})
+}
+
 // interfaces are the names of those in this process's own namespace.
 func interfaces(t *testing.T) string {
 	t.Helper()

@@ -51,6 +51,8 @@ func cuts(plan *scenario.Plan) string {
 
 func TestLinksOnRealKernels(t *testing.T) {
 	testtier.System(t)
+	all := newClusters(t)
+	defer all.running.Wait()
 	for _, c := range []struct {
 		name, fault string
 		ask         int
@@ -65,7 +67,7 @@ func TestLinksOnRealKernels(t *testing.T) {
 		{"lossy", "link: {from: n2, to: n3, loss: 30%}", 0, "lossy n2 n3"},
 		{"healthy", "link: {from: all, to: all, loss: 2%}", 0, ""},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		all.start(c.name, func(t *testing.T) {
 			sc := parse(t, "cluster: {nodes: 7, encryption: true, warmup: 0s, join: {within: 100ms}}\nduration: 5m\n"+
 				"timeline: [{at: 0s, for: 4m, "+c.fault+"}]")
 			plan, err := sc.Resolve(1)
@@ -76,7 +78,7 @@ func TestLinksOnRealKernels(t *testing.T) {
 			if pairs {
 				want = cuts(plan)
 			}
-			api := playInBackground(t, sc, plan).API(c.ask)
+			api := playInBackground(t, all.engine, sc, plan).API(c.ask)
 			ask, began := api.ProbeLinks, time.Now()
 			if *passiveLinks && c.name != "lossy" {
 				ask = api.Links
@@ -102,10 +104,10 @@ func TestLinksOnRealKernels(t *testing.T) {
 }
 
 // playInBackground returns one second into the run, which ends with the test.
-func playInBackground(t *testing.T, sc *scenario.Scenario, plan *scenario.Plan) live.Cluster {
+func playInBackground(t *testing.T, e *Engine, sc *scenario.Scenario, plan *scenario.Plan) live.Cluster {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	c, err := newCluster(ctx, newEngine(t), sc)
+	c, err := newCluster(ctx, e, sc)
 	if err != nil {
 		t.Fatal(err)
 	}

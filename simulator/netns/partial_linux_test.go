@@ -16,6 +16,8 @@ import (
 // members that it cannot reach, and status gets a report from everybody.
 func TestPartialPartitionsOnRealAgents(t *testing.T) {
 	testtier.System(t)
+	all := newClusters(t)
+	defer all.running.Wait()
 	for name, c := range map[string]struct {
 		nodes int
 		fault string
@@ -27,7 +29,7 @@ func TestPartialPartitionsOnRealAgents(t *testing.T) {
 		"three of five":    {6, "reject", []string{"n1 n2", "n1 n3", "n1 n4"}},
 		"only through one": {6, "cut", []string{"n2 n6", "n3 n6", "n4 n6", "n5 n6"}},
 	} {
-		t.Run(name, func(t *testing.T) {
+		all.start(name, func(t *testing.T) {
 			var steps []string
 			for _, cut := range c.cuts {
 				from, to, _ := strings.Cut(cut, " ")
@@ -39,7 +41,7 @@ func TestPartialPartitionsOnRealAgents(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cluster := playInBackground(t, sc, plan)
+			cluster := playInBackground(t, all.engine, sc, plan)
 			// A verdict on a silent host takes about 6 s, so the views are watched for at least twice as long.
 			for began := time.Now(); ; _ = live.Sleep(t.Context(), 250*time.Millisecond) {
 				relayed := relayedPairs(t, cluster, c.nodes)

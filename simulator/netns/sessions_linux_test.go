@@ -23,7 +23,7 @@ timeline:
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := playInBackground(t, sc, plan)
+	cluster := playInBackground(t, newEngine(t), sc, plan)
 	const sessions = 30
 	for i := range sessions {
 		request := httpapi.SessionRequest{ID: fmt.Sprint(i), TTLMS: time.Hour.Milliseconds()}

@@ -37,6 +37,7 @@ func TestAgentRefusesReadOnlyDataDirectory(t *testing.T) {
 // A full disk costs the memory of the cluster, not the node.
 func TestFullDisk(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	dir := tmpfs(t, 0, "64k")
 	filler := filepath.Join(dir, "filler")
 	fill := func() {

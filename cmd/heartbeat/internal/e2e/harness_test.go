@@ -31,20 +31,23 @@ import (
 // program is the binary under test.
 var program = os.Getenv("HEARTBEAT_BIN")
 
+// builds is the directory of the binaries that the tests build once and share.
+var builds string
+
 func TestMain(m *testing.M) {
 	testtier.ShortenTempDir()
 	flag.Parse()
+	if program == "" && testing.Short() {
+		fmt.Println("SKIPPED: with -short, end-to-end tests run only if HEARTBEAT_BIN names a built binary")
+		return
+	}
+	var err error
+	if builds, err = os.MkdirTemp("", "heartbeat-e2e-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(builds)
 	if program == "" {
-		if testing.Short() {
-			fmt.Println("SKIPPED: with -short, end-to-end tests run only if HEARTBEAT_BIN names a built binary")
-			return
-		}
-		dir, err := os.MkdirTemp("", "heartbeat-e2e-")
-		if err != nil {
-			panic(err)
-		}
-		defer os.RemoveAll(dir)
-		if program, err = racefree.Build(dir); err != nil {
+		if program, err = racefree.Build(builds); err != nil {
 			panic(err)
 		}
 	}

@@ -87,7 +87,7 @@ func watchWorkers(t *testing.T, leadRun []string) *workerWatch {
 func TestStatefulSetRollout(t *testing.T) {
 	testtier.System(t)
 	k := newKubelet(t, "StatefulSet")
-	// Not parallel: Chromium aborts its requests whenever a container adds an interface to the host.
+	t.Parallel()
 	workers, pods := watchWorkers(t, k.pod.Containers[0].Command), make([]*runningPod, 3)
 	start := func(i int) {
 		pods[i] = k.start(fmt.Sprint("heartbeat-", i), true)

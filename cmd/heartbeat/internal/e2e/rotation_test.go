@@ -35,12 +35,12 @@ func encryptedCluster(t *testing.T, size int, env ...string) (agents []*agent) {
 		if _, err := gossip.CreateKeyring(a.keyringFile(), key); err != nil {
 			t.Fatal(err)
 		}
-		a.env = append(a.env, "HEARTBEAT_ENCRYPTION_KEYRING="+a.keyringFile())
+		port := fmt.Sprint(testport.Reserve(t, "127.0.0.1"))
+		a.env = append(a.env, "HEARTBEAT_ENCRYPTION_KEYRING="+a.keyringFile(), "HEARTBEAT_NETWORK_PORT="+port)
 		seeds, agents = append(seeds, a.start().Advertise), append(agents, a)
 	}
-	for i, a := range agents {
-		_, port, _ := strings.Cut(seeds[i], ":")
-		a.env = append(a.env, "HEARTBEAT_NETWORK_PORT="+port, "HEARTBEAT_CLUSTER_SEEDS="+strings.Join(seeds, ","))
+	for _, a := range agents {
+		a.env = append(a.env, "HEARTBEAT_CLUSTER_SEEDS="+strings.Join(seeds, ","))
 		eventually(t, a.sees(size, 0, 0))
 	}
 	return agents
@@ -180,6 +180,7 @@ func TestRotationDoesNotCutOffARunningMember(t *testing.T) {
 // and kills that one as soon as a member has activated the key. `make key-rotations` runs 20.
 func TestKeyRotations(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	agents := encryptedCluster(t, 5)
 	for round := range *rotations {
 		role := func(i int) *agent { return agents[(round+i)%len(agents)] }
@@ -344,6 +345,7 @@ func TestRotationOnANewNodeMissesNoHost(t *testing.T) {
 
 func TestRotationStopsBesideAnOldAgent(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	agents := encryptedCluster(t, 2)
 	n1, n2 := agents[0], agents[1]
 	old := n1.savedKeys()[0]

@@ -129,6 +129,7 @@ func TestStatusOfANodeThatHasNotJoined(t *testing.T) {
 
 func TestStatusIsIncompleteBesideAnOldAgent(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	n1 := newAgent(t, "n1")
 	n2 := newAgent(t, "n2", "CLUSTER_SEEDS="+n1.start().Advertise)
 	_, n2.binary = buildCommit(t, firstWithServices)
@@ -149,6 +150,7 @@ func TestStatusIsIncompleteBesideAnOldAgent(t *testing.T) {
 
 func TestStatusOnBothSidesOfAPartition(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	here, away := twoIslands(t)
 	n1 := here.newAgent("n1", "PROFILE=local")
 	n2 := away.newAgent("n2", "PROFILE=local", "CLUSTER_SEEDS="+n1.start().Advertise)

@@ -82,6 +82,7 @@ func TestTuneOnAHealthyCluster(t *testing.T) {
 
 func TestTuneIsIncompleteDuringProbation(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	agents := startCluster(t, 4, "VERDICT_STALL=2s", "VERDICT_PROBATION=5m")
 	observer, flapping := agents[0], agents[3]
 	for range 2 {
@@ -106,6 +107,7 @@ func TestTuneIsIncompleteDuringProbation(t *testing.T) {
 // The verdict on a host that rejects packets does not wait for verdict.silence, so tune must not recommend it.
 func TestTuneDoesNotWaitForARejectingHost(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	there, here := twoIslands(t)
 	env := []string{"NETWORK_PORT=7946", "VERDICT_SILENCE=10m", "CLUSTER_SEEDS=" + there.address}
 	observer, host := there.newAgent("n1", env...), here.newAgent("n2", env...)

@@ -15,6 +15,7 @@ import (
 // The table of docs/upgrade.md: n1 has the instances, n2 stays on f3e54e8, and n3 is upgraded.
 func TestOldAgentsBesideNewInstances(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	_, old := buildCommit(t, firstWithServices)
 	c := &mixedCluster{upgrading: startOld(t, old, 3), old: old}
 	n1, n2, n3 := c.agents[0], c.agents[1], c.agents[2]

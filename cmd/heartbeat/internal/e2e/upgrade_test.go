@@ -11,9 +11,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
@@ -33,10 +35,13 @@ func oldProgram(t *testing.T) string {
 	return binary
 }
 
-// buildCommit unpacks a commit from the repository's history and builds it.
+// oldBuilds has a func() (string, error) for each commit, which builds its program once for all tests.
+var oldBuilds sync.Map
+
+// buildCommit unpacks a commit from the repository's history and builds it. Tests share the binary, but not the source.
 func buildCommit(t *testing.T, commit string) (source, binary string) {
 	t.Helper()
-	source, binary = t.TempDir(), filepath.Join(t.TempDir(), "heartbeat")
+	source = t.TempDir()
 	var archive, problem bytes.Buffer
 	git := exec.Command("git", "archive", commit)
 	git.Dir, git.Stdout, git.Stderr = "../../../..", &archive, &problem
@@ -45,15 +50,27 @@ func buildCommit(t *testing.T, commit string) (source, binary string) {
 	}
 	unpack := exec.Command("tar", "-x", "-C", source)
 	unpack.Stdin = &archive
-	// As make build compiles it, so that the build cache serves both.
-	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w -X heartbeat/cmd/heartbeat/internal/cli.version="+commit, "-o", binary, "./cmd/heartbeat")
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
-	for _, cmd := range []*exec.Cmd{unpack, build} {
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
-		}
+	if out, err := unpack.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", unpack.Args, err, out)
+	}
+	once, _ := oldBuilds.LoadOrStore(commit, sync.OnceValues(func() (string, error) { return buildSource(source, commit) }))
+	binary, err := once.(func() (string, error))()
+	if err != nil {
+		t.Fatal(err)
 	}
 	return source, binary
+}
+
+// buildSource compiles as make build does, so that the build cache serves both.
+func buildSource(source, commit string) (string, error) {
+	binary := filepath.Join(builds, commit, "heartbeat")
+	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs",
+		"-ldflags", "-s -w -X heartbeat/cmd/heartbeat/internal/cli.version="+commit, "-o", binary, "./cmd/heartbeat")
+	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%v: %w\n%s", build.Args, err, out)
+	}
+	return binary, nil
 }
 
 // A running cluster is upgraded agent by agent, as docs/upgrade.md says, and back.
@@ -61,6 +78,7 @@ func buildCommit(t *testing.T, commit string) (source, binary string) {
 // has saved.
 func TestUpgrade(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	old := oldProgram(t)
 	c := startOld(t, old, 5)
 	c.restart(c.agents[0], program)
@@ -104,10 +122,10 @@ func startOld(t *testing.T, old string, size int) *upgrading {
 			t.Fatal(err)
 		}
 		a.binary, a.env = old, append(a.env, "HEARTBEAT_ENCRYPTION_KEYRING="+ring)
+		a.env = append(a.env, fmt.Sprint("HEARTBEAT_NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")))
 		info := a.start()
 		address := info.Advertise
 		c.version = info.Version
-		a.env = append(a.env, "HEARTBEAT_NETWORK_PORT="+address[strings.LastIndex(address, ":")+1:])
 		if seed == nil {
 			seed = []string{address}
 		} else if _, err := a.client.Join(t.Context(), seed); err != nil {
