@@ -230,16 +230,8 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 		}
 	}
 	if p.converged {
-		nodes := make([]*gossip.Node, len(p.nodes))
-		for i, n := range p.nodes {
-			nodes[i] = n.current()
-		}
-		if err := gossip.Converge(ctx, nodes); err != nil {
+		if err := p.converge(ctx); err != nil {
 			return err
-		}
-		for i, n := range p.nodes {
-			nodes[i].SetSeeds(n.seeds())
-			nodes[i].DiscardHistory() // it has only the joins that Converge made up
 		}
 	}
 	for i := 0; i < len(p.nodes); {
@@ -264,6 +256,31 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 		p.start.Samples = meter.samples
 	}
 	return nil
+}
+
+// converge gives every node the member list. The joins that this makes up would take as much memory as the tables, so
+// they are discarded along the way. Converge takes a nanosecond of virtual time for each node.
+func (p *play) converge(ctx context.Context) error {
+	nodes := make([]*gossip.Node, len(p.nodes))
+	for i, n := range p.nodes {
+		nodes[i] = n.current()
+	}
+	done := make(chan error, 1)
+	p.running.Go(func() { done <- gossip.Converge(ctx, nodes) })
+	for {
+		select {
+		case <-time.After(100 * time.Nanosecond):
+			for _, g := range nodes {
+				g.DiscardHistory()
+			}
+		case err := <-done:
+			for i, g := range nodes {
+				g.SetSeeds(p.nodes[i].seeds())
+				g.DiscardHistory()
+			}
+			return err
+		}
+	}
 }
 
 // timeline carries out the plan from time 0 to its end.
