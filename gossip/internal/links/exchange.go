@@ -75,6 +75,9 @@ func (m *Monitor) receive(from string, body []byte) {
 		m.responder.WakeUp()
 		return
 	}
+	if share := m.shareOfSurvey(); msg.Type != typeCheck && len(msg.Links) > share {
+		msg.Links = slices.Clone(msg.Links[:share])
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if msg.Origin != "" {
@@ -89,6 +92,12 @@ func (m *Monitor) receive(from string, body []byte) {
 		m.relays = append(m.relays[max(0, len(m.relays)-knownRelays+1):], msg.Origin)
 	}
 }
+
+// maxSurveyed bounds the links in a survey, and so its memory.
+const maxSurveyed = 20_000
+
+// shareOfSurvey is how many links of one report are kept. Reports list their problems first.
+func (m *Monitor) shareOfSurvey() int { return max(1, maxSurveyed/max(m.host.Known(), 1)) }
 
 func (m *Monitor) respond(context.Context) (pause time.Duration, idle bool) {
 	for _, in := range m.inbox.Take() {

@@ -156,3 +156,24 @@ func TestSummaryWaitsOutAnOverload(t *testing.T) {
 		t.Errorf("%d summaries after the overload, want 1", len(h.posts))
 	}
 }
+
+type crowdedHost struct{ *host }
+
+func (crowdedHost) Known() int { return 10_000 }
+
+func TestLargeSurveyKeepsOnlyTheWorstLinks(t *testing.T) {
+	m, inner := newMonitor()
+	m.host = crowdedHost{inner}
+	var kept []wireLink
+	id, done := m.await(func(_ string, response message) { kept = response.Links })
+	defer done()
+	links := make([]link.Observation, maxPeers)
+	for i := range links {
+		links[i] = link.Observation{Peer: "fine", State: link.OK}
+	}
+	links[40] = link.Observation{Peer: "cut", State: link.Broken}
+	m.receive("n2", pack.Encode(linkReports(message{Type: typeLinks, ID: id, Response: true}, links, false, time.Now())[0]))
+	if len(kept) != 2 || kept[0].Peer != "cut" {
+		t.Errorf("kept %+v", kept)
+	}
+}
