@@ -4,6 +4,7 @@
 //
 // Invariants:
 //   - While UDP works, a small message costs one packet and nothing else. The channel starts no traffic by itself.
+//   - A congested node takes no answer that is merely late for a broken path. Detours would sustain the overload.
 //   - Sending never blocks. Connections, queued messages and reassembly are bounded (queue.go, pieces.go).
 //   - A member that accepts no messages by TCP is dialed at doubling intervals.
 //   - Packets and streams are understood by every release, and relayed messages since 0.5.0. Releases up to 0.6.0
@@ -32,6 +33,10 @@ type Node interface {
 	Plain(netip.AddrPort) bool
 	// Strained reports a mass failure or congestion.
 	Strained() bool
+	// AtFloor reports acute congestion, which explains late answers.
+	AtFloor() bool
+	// RTT returns the round trip of the member's last answer.
+	RTT(name string) (time.Duration, bool)
 	Go(f func(context.Context)) bool
 
 	// Send sends a memberlist message in a packet of its own.

@@ -27,6 +27,7 @@ type peer struct {
 	mtu        int           // larger packets vanish
 	streamTime time.Duration // until a stream ends
 	readsTCP   bool
+	lateness   time.Duration // of the answers to pings; the node is congested unless it is 0
 
 	counts struct {
 		sync.Mutex
@@ -86,8 +87,11 @@ func (n node) View() *membership.View       { return n.view }
 func (node) Holds(string) bool              { return true }
 func (node) Plain(netip.AddrPort) bool      { return false }
 func (node) Strained() bool                 { return false }
+func (n node) AtFloor() bool                { return n.lateness > 0 }
 func (node) RelaysTo(string, bool) []string { return nil }
 func (node) OfferRelay(string, string)      {}
+
+func (n node) RTT(string) (time.Duration, bool) { return 0, false }
 
 func (n node) Go(f func(context.Context)) bool {
 	go f(n.ctx)
@@ -115,6 +119,9 @@ func (n node) SendOnStream(ctx context.Context, _ membership.Member, message []b
 
 func (n node) Ping(ctx context.Context, _ membership.Member, timeout time.Duration) (time.Duration, bool) {
 	n.count(func() { n.counts.pings++ })
+	if n.lateness > 0 {
+		return n.lateness, wait.For(ctx, min(n.lateness, timeout)) && n.lateness < timeout
+	}
 	return 0, n.far != nil || !wait.For(ctx, timeout)
 }
 
@@ -138,6 +145,24 @@ func TestAnsweredRequestsCostOnePacketEach(t *testing.T) {
 		if c := &a.counts; c.packets != 1000 || c.pings+c.dials > 0 {
 			t.Errorf("%d packets, %d pings and %d dials for 1000 requests", c.packets, c.pings, c.dials)
 		}
+	})
+}
+
+func TestCongestionCausesNoDetours(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := newPair(t)
+		a.lateness = 2 * time.Second
+		for range 100 {
+			a.Probed("n1", false)
+			a.Overdue(a.member(1))
+			a.send(1, patterned(1000))
+			time.Sleep(300 * time.Millisecond)
+		}
+		a.count(func() {
+			if c := &a.counts; c.packets != 100 || c.dials > 0 {
+				t.Errorf("%d packets and %d dials for 100 messages", c.packets, c.dials)
+			}
+		})
 	})
 }
 

@@ -33,6 +33,8 @@ const (
 
 const (
 	testPings = 3
+	// lateTimeouts is for how many probe timeouts the answer to a test counts during congestion, or from a slow member.
+	lateTimeouts = 10
 	// maxSearched is the largest message that is sent through several relays. Bulk transfers need a known one.
 	maxSearched = 16 << 10
 	// maxUnreached bounds the result of Unreached.
@@ -43,6 +45,7 @@ const (
 type path struct {
 	used        time.Time
 	incarnation uint32
+	aliveSince  time.Time
 
 	asked time.Time // the oldest request since the member's last message
 
@@ -93,7 +96,11 @@ func (c *Channel) edit(m membership.Member, f func(*path)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.pathLocked(key(m))
-	if m.Incarnation != p.incarnation { // it has restarted or returned, and may accept connections again
+	returned := m.State == membership.Alive && m.Since.After(p.aliveSince) // a roll raises no incarnation
+	if returned {
+		p.aliveSince = m.Since
+	}
+	if returned || m.Incarnation != p.incarnation { // it may accept connections again
 		p.incarnation = m.Incarnation
 		p.redial()
 	}
@@ -127,10 +134,11 @@ type route struct {
 // route also starts a test of the path if one is due.
 func (c *Channel) route(to membership.Member, size int) (r route) {
 	c.testIfDue(to)
+	mayGuess := to.Via == "" && size <= maxSearched && !c.node.AtFloor()
 	c.edit(to, func(p *path) {
 		r.tcp = c.detours(p, to)
 		r.relay = !r.tcp || !p.lanes[small].works
-		r.search = (r.tcp || c.within(p.urged, searchFor)) && to.Via == "" && size <= maxSearched
+		r.search = (r.tcp || c.within(p.urged, searchFor)) && mayGuess
 		r.notify = r.tcp && !c.within(p.notified, retestAfter)
 		if r.notify {
 			p.notified = time.Now()
@@ -178,12 +186,22 @@ func (c *Channel) heard(from string) {
 
 // Overdue makes the next messages to the member take every path, until a ping shows that UDP works.
 func (c *Channel) Overdue(m membership.Member) {
-	c.edit(m, func(p *path) { p.alarmed, p.urged, p.wide = time.Now(), time.Now(), 0 })
+	c.alarm(m)
+	c.edit(m, func(p *path) { p.wide = 0 })
+}
+
+func (c *Channel) alarm(m membership.Member) {
+	if c.node.AtFloor() {
+		c.Probed(key(m), false) // the detour waits for a test
+		return
+	}
+	c.edit(m, func(p *path) { p.alarmed, p.urged = time.Now(), time.Now() })
 }
 
 // peerDetours handles the member's notice, which needs no notice in return.
 func (c *Channel) peerDetours(m membership.Member) {
-	c.edit(m, func(p *path) { p.alarmed, p.urged, p.notified = time.Now(), time.Now(), time.Now() })
+	c.alarm(m)
+	c.edit(m, func(p *path) { p.notified = time.Now() })
 }
 
 // Probed takes the outcome of a routine ping. It does not block.
@@ -200,18 +218,21 @@ func (c *Channel) Probed(member string, answered bool) {
 // Unreached returns a few live members that UDP is known not to reach, so that gossip misses them. Those whose probes
 // were lost last come first. Every node probes its successor in a ring, so some node returns each such member.
 func (c *Channel) Unreached() (members []membership.Member) {
-	missed := map[string]time.Time{}
+	missed, strained := map[string]time.Time{}, c.node.Strained()
 	c.mu.Lock()
 	for name, p := range c.paths {
+		if strained && p.failed.IsZero() { // that explains the lost probe, and tests just after it would bring it back
+			p.missed = time.Time{}
+		}
 		if c.within(p.missed, forgetAfter) {
 			missed[name] = p.missed
 		}
 	}
 	c.mu.Unlock()
-	if len(missed) == 0 {
+	if len(missed) == 0 || c.node.AtFloor() {
 		return nil
 	}
-	view, strained := c.node.View(), c.node.Strained()
+	view := c.node.View()
 	for name := range missed {
 		if m, known := view.Member(name); known && m.State == membership.Alive && !c.node.Plain(m.Addr) {
 			members = append(members, m)
@@ -222,7 +243,7 @@ func (c *Channel) Unreached() (members []membership.Member) {
 	})
 	return slices.DeleteFunc(members[:min(len(members), maxUnreached)], func(m membership.Member) (reached bool) {
 		c.edit(m, func(p *path) { reached = p.failed.IsZero() })
-		if reached && !strained { // otherwise overload explains the lost probes
+		if reached {
 			c.testIfDue(m)
 		}
 		return reached
@@ -258,13 +279,17 @@ func (c *Channel) testIfDue(m membership.Member) {
 func (c *Channel) answersPing(ctx context.Context, m membership.Member) bool {
 	unanswered, answer := context.WithCancel(ctx)
 	defer answer()
+	timeout := c.cfg.ProbeTimeout
+	if rtt, _ := c.node.RTT(m.Name); c.node.AtFloor() || rtt > timeout/2 {
+		timeout *= lateTimeouts
+	}
 	var pings sync.WaitGroup
 	for i := range time.Duration(testPings) {
 		pings.Go(func() {
-			if i > 0 && !wait.For(unanswered, i*c.cfg.ProbeTimeout/4) {
+			if i > 0 && !wait.For(unanswered, i*timeout/4) {
 				return
 			}
-			if _, ok := c.node.Ping(unanswered, m, c.cfg.ProbeTimeout); ok {
+			if _, ok := c.node.Ping(unanswered, m, timeout); ok {
 				answer()
 			}
 		})

@@ -175,7 +175,7 @@ func (c *Channel) confirmPacket(ctx context.Context, j job) bool {
 	var needless bool
 	wait.For(ctx, time.Until(j.queued.Add(c.cfg.ProbeTimeout/10))) // memberlist handles the newest packet first
 	c.locked(func() { needless = j.needless() })
-	if needless || j.to.Via != "" {
+	if needless || j.to.Via != "" || c.node.AtFloor() {
 		return true
 	}
 	outcome := c.transfer(ctx, j.to, j.message)

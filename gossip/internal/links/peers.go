@@ -214,6 +214,9 @@ func (m *Monitor) startDueTest(now time.Time) {
 		case member.Via != "" && p.reported.Silent(): // the detector's probes will notice when the link works again
 		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
 		case m.inTrouble(member, now) && p.reported == 0 && !m.sampledFor(member.Name, view.Len()):
+			if m.host.Strained() { // or all such tests would begin just after the recovery, and undo it
+				m.excuse(member)
+			}
 		case member.Via != "" && !p.State.Silent() && now.Sub(m.cutTestedAt) < spacing:
 		default:
 			if member.Via != "" {
@@ -234,7 +237,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 
 // inTrouble reports whether the member is failed, or has just been suspect although no cut link explains that.
 func (m *Monitor) inTrouble(member membership.Member, now time.Time) bool {
-	accused := member.Incarnation > 1 && now.Sub(member.Since) < 30*m.cfg.ProbeInterval
+	accused := (member.Incarnation > 1 || member.Since.After(member.FirstSeen)) && now.Sub(member.Since) < 30*m.cfg.ProbeInterval
 	return member.State == membership.Failed || accused && member.Via == ""
 }
 

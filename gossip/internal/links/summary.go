@@ -52,6 +52,9 @@ func (m *Monitor) shareSummaries(now time.Time) {
 	for _, p := range m.pauses.take() {
 		if p.Length >= materialPause {
 			m.emitPause(m.host.Name(), p)
+			if !s.unsent && m.host.Known() > smallCluster { // all may have paused, and the first summaries stop the rest
+				s.postedAt = now.Add(-rand.N(min(summaryEvery, max(now.Sub(s.postedAt), 1))))
+			}
 			s.own.Pauses = append(s.own.Pauses, [2]int64{p.At.UnixMilli(), p.Length.Milliseconds()})
 			s.own.Pauses, s.unsent = s.own.Pauses[max(0, len(s.own.Pauses)-summaryPauses):], true
 		}
