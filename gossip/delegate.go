@@ -20,10 +20,14 @@ func (d delegate) NodeMeta(int) []byte { return d.n.tags.Load().meta }
 // transport.Transport.Watch). The version in use stays 0, so older releases accept the node.
 const watchProtocol = 1
 
+// rollProtocol replaces watchProtocol at a node that also takes part in the rounds of a mass failure.
+const rollProtocol = 2
+
 // identify reads the metadata of any member. A plain memberlist node has neither tags nor a life.
 func identify(m *memberlist.Node) swim.Identity {
 	id := swim.Identity{Agent: wire.IsOurs(m.Meta)}
 	id.Watch = id.Agent && m.DMax >= watchProtocol
+	id.Rolls = id.Agent && m.DMax >= rollProtocol
 	if tags, life, err := wire.DecodeMeta(m.Meta); err == nil {
 		id.Tags, id.Life = tags, life
 	}

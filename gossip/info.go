@@ -86,16 +86,7 @@ func (n *Node) Info() Info {
 	if refusal := n.joins.Refusal(); refusal != nil {
 		info.Refusal = refusal.Error()
 	}
-	if counts[membership.Suspect]+counts[membership.Failed] > 0 {
-		for m := range view.All() {
-			if m.Unreachable {
-				info.Unreachable++
-			}
-			if m.State == membership.Failed && m.Ephemeral() {
-				info.Vanished++
-			}
-		}
-	}
+	info.Unreachable, info.Vanished = view.CountAbsent()
 	if own, ok := n.detector.Digests().Own(); ok {
 		counts := n.detector.Digests().Counts()
 		info.Digest, info.LastAgreed, info.LastDiffered = &own, counts.LastAgree, counts.LastDiffer

@@ -64,6 +64,13 @@ func (c *Core) judgeCondition() {
 	if c.condition == Connected && healthy && complete {
 		return
 	}
+	// Not for each of many accusations, but at the round's pace.
+	if c.rounds.due != never && len(c.table.rows) > batchSize {
+		if c.rounds.judgedFor == c.rounds.due {
+			return
+		}
+		c.rounds.judgedFor = c.rounds.due
+	}
 	c.stabilizeIfCutOff()
 	now, why := c.conditionNow()
 	before, self := c.condition, c.selfFact()

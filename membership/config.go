@@ -55,6 +55,9 @@ type Config struct {
 
 	// Verdicts enables and configures failure detection by witnesses. If it is nil, memberlist alone decides.
 	Verdicts *Verdicts
+
+	// RollPageBytes is the room for one page of [SendRoll] in a packet. Default 1200, at most 2^24.
+	RollPageBytes int
 }
 
 // Upper bounds that keep sums of durations and indices of the journal from overflowing.
@@ -73,6 +76,7 @@ func (cfg Config) withDefaults() (Config, error) {
 	cfg.JournalPerMember = cmp.Or(cfg.JournalPerMember, 64)
 	cfg.JournalTotal = cmp.Or(cfg.JournalTotal, 8192)
 	cfg.DegradedScore = cmp.Or(cfg.DegradedScore, 3)
+	cfg.RollPageBytes = cmp.Or(cfg.RollPageBytes, 1200)
 
 	if cfg.Verdicts != nil {
 		v := cfg.Verdicts.withDefaults()
@@ -106,6 +110,7 @@ func (cfg Config) check() error {
 	counts := []bounded[int]{
 		{"MaxMembers", cfg.MaxMembers, maxCount}, {"JournalPerMember", cfg.JournalPerMember, maxCount},
 		{"JournalTotal", cfg.JournalTotal, maxCount}, {"DegradedScore", cfg.DegradedScore, maxCount},
+		{"RollPageBytes", cfg.RollPageBytes, maxCount},
 	}
 	if v := cfg.Verdicts; v != nil {
 		durations = append(durations, []bounded[time.Duration]{

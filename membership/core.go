@@ -20,17 +20,23 @@ type Core struct {
 	local     localHealth
 	condition Condition
 	version   uint64
-	effects   []Effect       // of the Step in progress
-	touched   []*row         // members with input from this Step that is not settled yet
-	probing   []pendingProbe // this node's probes in progress; begin limits their number
-	mass      massFailure
-	totals    totals
-	shared    struct { // by views; valid while version is the core's
+	currentStep
+	probing []pendingProbe // this node's probes in progress; begin limits their number
+	mass    massFailure
+	rounds  rounds
+	totals  totals
+	shared  struct { // by views; valid while version is the core's
 		facts    []*fact
 		doubtful bool
 		losesTie bool
 		version  uint64
 	}
+}
+
+// currentStep is the state of the Step in progress.
+type currentStep struct {
+	effects []Effect
+	touched []*row // members with input that is not settled yet
 }
 
 // localHealth is what the owner has reported about this node.
@@ -60,6 +66,7 @@ func New(cfg Config, now time.Time) (*Core, error) {
 		journal:   newJournal(cfg.JournalPerMember, cfg.JournalTotal),
 		condition: Connected,
 		version:   1,
+		rounds:    rounds{due: never},
 	}, nil
 }
 
@@ -103,10 +110,14 @@ func (c *Core) JournalSince(from time.Time) []Entry { return c.journal.since(fro
 // retention ends. It returns false if no timer is set. A Tick at that time always makes progress, so the next NextWake
 // is later. It costs O(1).
 func (c *Core) NextWake() (time.Time, bool) {
-	if len(c.table.alarms) == 0 {
+	due := c.rounds.due
+	if len(c.table.alarms) > 0 {
+		due = min(due, c.table.alarms[0].due)
+	}
+	if due == never {
 		return time.Time{}, false
 	}
-	return c.epoch.Add(c.table.alarms[0].due), true
+	return c.epoch.Add(due), true
 }
 
 // Ignored returns how many inputs, or tags of an input, were refused because they were over a

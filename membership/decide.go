@@ -6,7 +6,8 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// This file alone marks a member unreachable or declares it failed by this node's own judgment (rules 4, 8 to 11, 14).
+// This file alone marks a member unreachable or declares it failed by this node's own judgment (rules 4, 8 to 11).
+// absence.go says when a mass failure calls for that (rule 14).
 
 // follow acts on new evidence against a suspect, or on its expired timer.
 func (c *Core) follow(r *row, due bool) {
@@ -29,13 +30,7 @@ func (c *Core) follow(r *row, due bool) {
 	}
 	s.refused = (s.refused || c.refusedQuorum(s)) && !s.openOnSomePath()
 	c.noteSuspects()
-	s.grouped = s.grouped || c.inMassFailure()
-	if s.grouped {
-		c.sampleRound()
-		if c.decideInMass(r) {
-			return
-		}
-	}
+	s.grouped = s.grouped || c.manySuspects() || c.inWave()
 	if c.judgedAlone(s) {
 		c.followAlone(r, due)
 	} else {
@@ -43,37 +38,29 @@ func (c *Core) follow(r *row, due bool) {
 	}
 }
 
-// followInMass handles a suspect of a mass failure in a time that does not grow with the cluster (rule 14).
+// followInMass handles a suspect of a mass failure in a time that does not grow with the cluster. The rounds decide on
+// it (rule 14), unless they bring no result for as long as a report is held back (rule 9).
 func (c *Core) followInMass(r *row) {
-	j := jury{panel: panel{standing: c.mass.sample.standing, needs: c.cfg.Verdicts.quorumOf(c.table.counts[Alive])}}
-	c.spreadInMass(r)
-	c.witnessInMass(r)
-	c.decideUnreachable(r, j)
-	if c.needsThoroughProbe(r) && c.roomForThoroughProbe() {
-		c.probeFinally(r, j)
+	s := r.suspicion
+	c.setUnreachable(r, r.fact.unreachable() && s.own.silent)
+	j := jury{panel: panel{needs: c.cfg.Verdicts.quorumOf(c.table.counts[Alive])}}
+	if r.phase == phaseHeldBack && c.now >= c.verdictAt(r) && c.holdIsOver(r, j) {
+		c.gone(r, Claim{r.fact.inc, Failed})
 	}
-	c.decideFailed(r, j)
 }
 
-// decideInMass declares a suspect of a mass failure failed if the sample allows it, and reports whether it did.
-func (c *Core) decideInMass(r *row) bool {
-	s, sample := r.suspicion, &c.mass.sample
-	if !c.sampleCovers(s) || c.now < c.verdictAt(r) {
-		return false
+// convictAbsent marks r failed on the evidence of the rounds.
+func (c *Core) convictAbsent(r *row, a *absence) {
+	p := phaseFailed
+	if r.phase.engineHolds() {
+		p = phaseConvicted
 	}
-	mayBeStalled := sample.stalls && !s.stalled() && c.now < s.since+c.longestStall(r)
-	switch {
-	case r.phase == phaseHeldBack && (c.isSilent(r) || !mayBeStalled):
-		c.gone(r, Claim{r.fact.inc, Failed})
-	case sample.standing == majority && c.isSilent(r):
-		by := s.finders()
-		c.turn(r, phaseConvicted, r.fact.inc, EntryVerdict, SourceRule, reason.MassVerdict{By: by, Stalled: s.stalled()}, by...)
-		r.outSince = max(s.since, 1)
-		c.totals.tally.Verdicts++
-	default:
-		return false
+	c.turn(r, p, r.fact.inc, EntryVerdict, SourceRule, reason.MassVerdict{Rounds: a.rounds, Stalled: a.stalled}, c.cfg.Self)
+	r.outSince = max(a.since, 1)
+	c.totals.tally.Verdicts++
+	if p == phaseConvicted && c.rounds.open.uniform {
+		c.effects = append(c.effects, Evict{r.fact.name, r.fact.inc})
 	}
-	return true
 }
 
 // followAlone handles a suspect that has its own witnesses.
@@ -88,7 +75,9 @@ func (c *Core) followAlone(r *row, due bool) {
 	c.probeFinally(r, j)
 	if !c.decideFailed(r, j) && due {
 		c.askForQuorum(r, j)
-		if s.heardBy(c.cfg.Self) && c.repeatsPrompt() { // the accusation or the refutation may have been lost
+		// The accusation or the refutation may have been lost, or a round may have kept it from being gossiped.
+		unaware := s.heardBy(c.cfg.Self) || s.grouped && len(s.testimonies) == 0
+		if unaware && c.repeatsPrompt() {
 			c.prompt(r)
 		}
 	}
@@ -114,14 +103,14 @@ func (c *Core) expire(r *row) bool {
 // decideUnreachable sets or clears a suspect's unreachable flag (rule 4). Only an answer takes it back, not the loss of
 // a witness.
 func (c *Core) decideUnreachable(r *row, j jury) {
-	s, f := r.suspicion, *r.fact
-	bySample := s.grouped && j.standing == majority && c.sampleCovers(s) && !c.inWave()
-	if bySample {
-		s.own.presumeSilent()
-	}
-	agreed := j.quorum != nil || bySample || j.standing == pair && s.own.witnessed
-	unreachable := s.own.silent && (f.unreachable() || agreed && !c.mayBeSlow(r))
-	if unreachable != f.unreachable() {
+	s := r.suspicion
+	agreed := j.quorum != nil || j.standing == pair && s.own.witnessed
+	c.setUnreachable(r, s.own.silent && (r.fact.unreachable() || agreed && !c.mayBeSlow(r)))
+}
+
+func (c *Core) setUnreachable(r *row, unreachable bool) {
+	if unreachable != r.fact.unreachable() {
+		f := *r.fact
 		f.marked = unreachable
 		c.become(r, r.phase, f)
 	}
@@ -166,9 +155,6 @@ func (c *Core) convictable(r *row, j jury) bool {
 }
 
 // confirmsReport reports whether a failure that memberlist reported stands without a quorum (rule 9).
-//
-// The last case bounds the time for which a member that memberlist rejects, and that therefore cannot refute, is
-// listed. It spares a member that answers through a relay, because older relays do not pass on its refutation.
 func (c *Core) confirmsReport(r *row, j jury) bool {
 	switch s := r.suspicion; {
 	case j.standing == pair && s.own.witnessed && !s.stalled() && r.missedAt == 0: // there is no witness to wait for
@@ -178,6 +164,12 @@ func (c *Core) confirmsReport(r *row, j jury) bool {
 	case c.isSilent(r) && (j.standing != majority || s.own.silences >= c.finalProbes(r)):
 		return true
 	}
+	return c.holdIsOver(r, j)
+}
+
+// holdIsOver bounds the time for which a member that memberlist rejects, and that therefore cannot refute, is listed.
+// It spares a member that answers through a relay, because older relays do not pass on its refutation.
+func (c *Core) holdIsOver(r *row, j jury) bool {
 	return c.now >= c.holdEnd(r, j) && !(c.relayed(r) && r.suspicion.own.final == foundAnswering)
 }
 

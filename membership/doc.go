@@ -37,7 +37,7 @@
 //  11. A quorum of witnesses puts a member on probation if it refutes but answers few pings.
 //  12. A member that fails again soon after its return comes back on probation.
 //  13. One scheduler, the owner's, bounds the packets and sockets of all this. Congestion lowers the bound.
-//  14. Six suspects at once are one event: accusers stand in for witnesses, and a sample for some of this node's probes.
+//  14. Six suspects at once are one event: the rounds of a gossiped roll stand in for witnesses and refutations.
 //  15. A probe that was postponed or dropped is no evidence. During congestion, accusations and verdicts wait longer.
 //
 // # From an input to a verdict
@@ -46,7 +46,7 @@
 // then handles one member at a time. For a suspect, standing.go selects the witnesses and counts their testimonies,
 // timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go alone says unreachable or
 // failed. member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into
-// text. During a mass failure, mass.go and sample.go take the place of the witnesses.
+// text. During a mass failure (mass.go), round.go, roundprobe.go and absence.go take the place of the witnesses.
 //
 // # Who decides what
 //

@@ -20,6 +20,8 @@ type Probe struct {
 	Wait        time.Duration // for how long after Verdicts.ProbeTimeout an answer of the subject still counts
 	Connect     bool          // also open a TCP connection to the subject, and report [Accepted] if it gets no reply
 	Shared      bool          // one of many in a mass failure: it may use fewer pings, and share its control with the others
+	// It replaces memberlist's probes and gossip, and is outside the owner's budget; at most 24 per round.
+	Reserved bool
 }
 
 // Confirm asks the owner to add this node to the subject's accusers in memberlist's gossip.

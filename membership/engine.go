@@ -26,6 +26,7 @@ func (c *Core) joined(in Joined) {
 		c.update(r, Updated(in))
 		return
 	}
+	r.rolls = in.Rolls
 	c.noteReturn(r, in.Tags)
 	f := c.newFact(r, in.Addr, in.Tags, cmp.Or(in.Incarnation, r.rumour))
 	if f.local = in.Name == c.cfg.Self; f.local {
@@ -40,6 +41,11 @@ func (c *Core) joined(in Joined) {
 	if r.phase == phaseHeldBack {
 		c.totals.tally.Spared++
 		c.spared(r)
+		if r.suspicion.present && in.Incarnation != 0 { // restored
+			c.become(r, phaseAlive, f)
+			c.report(r.fact, before, EntryLapsed, SourceRule, reason.PresentInRoll)
+			return
+		}
 		f.inc = max(f.inc, r.hold.inc+1) // an accusation may have raised r.fact.inc in the meantime
 		c.become(r, phaseAlive, f)
 		c.report(r.fact, before, EntryRefuted, SourceEngine, reason.RefutedWhileHeld, f.name)
@@ -87,6 +93,10 @@ func (c *Core) updated(in Updated) {
 // update applies the address, tags and incarnation of a held member.
 func (c *Core) update(r *row, in Updated) {
 	defer r.meet(in.Life) // this code, or the tap, may mistake a restart for the end of a stall
+	r.rolls = in.Rolls
+	if r.another(in.Life) {
+		c.outdateMark(r)
+	}
 	// memberlist reports an update only after it has received an alive message from the member.
 	c.heardAlive(r, in.Incarnation, SourceEngine)
 

@@ -26,6 +26,8 @@ type suspicion struct {
 	shared  sharing   // written only in spread.go
 	own     ownProbes // written only in ownprobe.go
 	grouped bool      // it was open during a mass failure
+	absent  bool      // a round has it as silent or stalled
+	present bool      // a round has ended it, so that it needs no refutation
 	gaveUp  bool      // memberlist's suspicion needs no more help from this node
 }
 
@@ -127,6 +129,9 @@ func (c *Core) evidence(r *row, inc uint32) *suspicion {
 	if before := r.suspicion; before == nil || inc > before.inc {
 		r.suspicion = &suspicion{inc: inc, since: c.now, heardOf: neverHeard}
 		r.past.hostUp = r.past.hostUp && before != nil
+		if before != nil && before.absent { // it has refuted since
+			c.outdateMark(r)
+		}
 		if r.phase == phaseHeldBack { // any node can accuse at any incarnation, which must not erase this node's results
 			r.suspicion.own.inherit(before.own)
 		}
@@ -298,6 +303,7 @@ func (c *Core) heardFrom(in Heard) {
 		return
 	}
 	c.addHearer(r, c.self, SourceRule)
+	c.heardInRound(r)
 }
 
 func (c *Core) addHearer(r, by *row, via Source) {
@@ -305,10 +311,9 @@ func (c *Core) addHearer(r, by *row, via Source) {
 	if len(s.hearers) >= maxHearers || s.heardBy(by.fact.name) || by != c.self && !c.spend(by) {
 		return
 	}
-	c.disprove(r)
 	s.hearers = append(s.hearers, by.fact.name)
 	c.write(EntryHeard, r.fact, s.inc, by.fact.name, via, reason.StillHeard)
-	if by == c.self && (c.judgedAlone(s) || c.overdue(s)) {
+	if by == c.self && (c.judgedAlone(s) || c.overdue(s) && !c.rollReplacesGossip()) {
 		c.prompt(r)
 		c.offerRelay(r)
 	}
@@ -343,6 +348,9 @@ func (c *Core) isHeard(s *suspicion) bool {
 
 // accepted records that the suspect's host accepted this node's connection, and that the process did not reply.
 func (c *Core) accepted(in Accepted) {
+	if i := c.roundProbe(in.Subject, in.Incarnation); i >= 0 {
+		c.probing[i].accepted = true
+	}
 	if r := c.table.get(in.Subject); c.judges(r) && r.suspicion.inc == in.Incarnation {
 		c.addAccepted(r, c.self, c.now-r.suspicion.since, SourceRule)
 	}

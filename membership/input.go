@@ -18,6 +18,8 @@ type Joined struct {
 	Tags        map[string]string
 	Incarnation uint32 // 0 when not known
 	Life        uint32 // distinguishes the process from earlier ones with the same name; 0 when not known
+	// It takes part in the rounds of a mass failure; for this node, the owner executes [Evict] and [Restore].
+	Rolls bool
 }
 
 // Updated reports that memberlist has a new address or new tags for a member (NotifyUpdate). For a member that is not
@@ -28,6 +30,7 @@ type Updated struct {
 	Tags        map[string]string
 	Incarnation uint32 // 0 when not known
 	Life        uint32 // as in Joined
+	Rolls       bool   // as in Joined
 }
 
 // Accused reports that Accuser suspects Subject at the given incarnation. The tap produces it for every suspect
@@ -95,6 +98,7 @@ type Record struct {
 	ForcedOut   bool
 	Pruned      bool
 	By          string // the sender, set by the receiver; empty in the result of Core.Records
+	Life        uint32 // as in Joined, set by the receiver
 }
 
 // Conflict reports that two nodes use one name (memberlist's NotifyConflict). Ours is the address that memberlist

@@ -6,8 +6,7 @@ import (
 )
 
 // Witnesses cost every node about ten packets per suspect, which no node can afford for a whole zone. So a node treats
-// many suspects as one event (rule 14). It sends no evidence of its own: memberlist gossips up to three accusers per
-// suspect anyway, and packs dozens of them into a packet. It probes the suspects at a fixed rate (sample.go).
+// many suspects as one event, which the rounds of a roll decide (rule 14, round.go).
 //
 // Many refutations mean that the accusations were wrong, and that more refutations are queued. The node then treats
 // its suspects in the same way, and its verdicts wait (rule 15).
@@ -20,21 +19,15 @@ const (
 	massKills = 16
 	// massLinger is for how many probe intervals either one outlasts its cause.
 	massLinger = 2
-	// massWitnesses probe each suspect of a mass failure, to confirm the accusation and to find a stalled process.
-	massWitnesses = 3
-	// massAccusers is how many members must have accused a suspect before a sample or a single probe can decide.
-	massAccusers = 2
-	// gossipedAccusers is how many accusers of one suspect memberlist passes on with its default settings.
-	gossipedAccusers = 3
 )
 
 // massFailure is the state that all suspects share.
 type massFailure struct {
-	began, until   time.Duration
+	until          time.Duration
 	killsUntil     time.Duration // a witness has recently been refused
 	waveUntil      time.Duration
-	returns        []comeback // of different members, latest last; at most massSize
-	sample         sample
+	returns        []comeback    // of different members, latest last; at most massSize
+	refusing       int           // suspects whose hosts have refused a witness, as of the open round
 	congestedUntil time.Duration // never while the owner is congested; 0 if it has not been
 }
 
@@ -48,11 +41,27 @@ type comeback struct {
 type Pressure struct {
 	MassFailureUntil time.Time // many members are suspect or are refuting
 	RefutationsUntil time.Time // many members are refuting
+
+	// RollReplacesGossip says that all members take part in the open round. The owner then need not accuse silent members,
+	// or gossip accusations and failures.
+	RollReplacesGossip bool
+	// RollCoversAll adds that enough members are present to probe all others, so that no [RollCall] is needed.
+	RollCoversAll bool
 }
 
 // Pressure returns the state of rules 14 and 15 as of the last Step.
 func (c *Core) Pressure() Pressure {
-	return Pressure{c.epoch.Add(c.mass.until), c.epoch.Add(c.mass.waveUntil)}
+	p := Pressure{MassFailureUntil: c.epoch.Add(c.mass.until), RefutationsUntil: c.epoch.Add(c.mass.waveUntil)}
+	if o := c.rounds.open; c.rollReplacesGossip() {
+		p.RollReplacesGossip = true
+		p.RollCoversAll = probesAtOnce*o.mostPresent() >= c.heldCount()
+	}
+	return p
+}
+
+func (c *Core) rollReplacesGossip() bool {
+	o := c.rounds.open
+	return o != nil && o.uniform && o.joined
 }
 
 func (c *Core) inMassFailure() bool { return c.now < c.mass.until }
@@ -74,30 +83,32 @@ func (c *Core) afterCongestion(deadline time.Duration) time.Duration {
 	return max(deadline, min(c.mass.congestedUntil, c.now)+c.longestSuspicion()/2)
 }
 
+// manySuspects is the test for a mass failure.
+func (c *Core) manySuspects() bool {
+	if c.now < c.mass.killsUntil {
+		return c.table.counts[Suspect] >= massKills
+	}
+	return c.table.counts[Suspect] >= massSize
+}
+
 // noteSuspects begins or prolongs a mass failure.
 func (c *Core) noteSuspects() {
-	least := massSize
-	if c.now < c.mass.killsUntil {
-		least = massKills
-	}
-	if c.table.counts[Suspect] >= least {
+	if c.manySuspects() {
 		c.prolongMassFailure()
+		c.requestRound()
 	}
 }
 
 func (c *Core) prolongMassFailure() {
-	if !c.inMassFailure() {
-		c.mass.began, c.mass.sample.deaf = c.now, 0
-	}
-	c.mass.until = c.now + massLinger*c.cfg.Verdicts.ProbeInterval
+	c.mass.until = max(c.mass.until, c.now+massLinger*c.cfg.Verdicts.ProbeInterval)
 }
 
-// noteComeback records that a suspect is about to be alive again. One whose host refused packets has restarted.
+// noteComeback records that a suspect is about to be alive again. One whose host refused packets has restarted. The
+// end of a cut that a round has seen causes no traffic, but stalled members that return show an overload.
 func (c *Core) noteComeback(r *row) {
-	if c.cfg.Verdicts == nil || r.suspicion.refused {
+	if c.cfg.Verdicts == nil || r.suspicion.refused || r.suspicion.present && !r.past.hostUp {
 		return
 	}
-	c.disprove(r)
 	m, window := &c.mass, massLinger*c.cfg.Verdicts.ProbeInterval
 	m.returns = slices.DeleteFunc(m.returns, func(b comeback) bool { return b.member == r.fact.name || c.now-b.at > window })
 	m.returns = append(m.returns[max(0, len(m.returns)-massSize+1):], comeback{r.fact.name, c.now})
@@ -110,11 +121,13 @@ func (c *Core) noteComeback(r *row) {
 // judgedAlone reports whether a suspect gets its own witnesses and probes. During a mass failure, that is left to a
 // few whose hosts refuse packets: neither congestion nor a partition causes that, and their verdicts are quick.
 func (c *Core) judgedAlone(s *suspicion) bool {
-	if !c.inMassFailure() || s.refused {
+	switch {
+	case s.refused, s.anyRefusal() && c.mass.refusing < massSize:
 		return true
+	case s.absent, c.manySuspects():
+		return false
 	}
-	fewKills := c.now < c.mass.killsUntil && c.table.counts[Suspect] < massKills
-	return fewKills || s.anyRefusal() && c.mass.sample.refusing < massSize
+	return !c.inMassFailure() || !s.grouped && !c.inWave() || c.now < c.mass.killsUntil
 }
 
 func (c *Core) noteRefusal() { c.mass.killsUntil = c.now + c.cfg.Verdicts.ProbeInterval }
@@ -123,71 +136,7 @@ func (s *suspicion) anyRefusal() bool {
 	return slices.ContainsFunc(s.testimonies, func(t testimony) bool { return t.refused })
 }
 
-// corroborated reports whether several members have found the suspect silent.
-func (s *suspicion) corroborated() bool {
-	return len(s.accusers) >= massAccusers || len(s.testimonies) >= massAccusers
-}
-
-// finders returns the members that corroborate the suspicion.
-func (s *suspicion) finders() []string {
-	names := slices.Clone(s.accusers)
-	for _, t := range s.testimonies {
-		if !slices.Contains(names, t.witness) {
-			names = append(names, t.witness)
-		}
-	}
-	return names
-}
-
-// witnessInMass probes a suspect of a mass failure if this node is one of its first witnesses. It waits a probe
-// interval first, and longer while members refute, because most brief outages are over by then.
-func (c *Core) witnessInMass(r *row) {
-	s, delay := r.suspicion, c.cfg.Verdicts.ProbeInterval
-	if c.inWave() {
-		delay = c.lateWait()
-	}
-	wanted := s.by(c.cfg.Self) == nil && s.own.final != foundAnswering && len(s.accusers) > 0
-	if !wanted && !c.needsRenewal(r) {
-		return
-	}
-	if c.now < max(s.since+delay, s.own.witnessAt+delay, c.mass.sample.rests) || !c.ranksAmong(r, massWitnesses) {
-		return
-	}
-	if c.begin(r, asWitness, probeKind{shared: true}) {
-		s.own.probedAsWitness(c.now)
-	}
-}
-
-// ranksAmong reports whether this node is among r's first witnesses. It looks at O(log n) members on average.
-func (c *Core) ranksAmong(r *row, first int) bool {
-	seed := seedOf(r, r.suspicion.inc)
-	own, better := lot(seed, c.self), 0
-	for _, m := range c.table.rows {
-		if m.phase == phaseAlive && lot(seed, m) < own {
-			better++
-		}
-		if better == first {
-			return false
-		}
-	}
-	return true
-}
-
-// spreadInMass passes on what memberlist's gossip lacks: this node's testimony while there are few accusers, and
-// evidence of a stall.
-func (c *Core) spreadInMass(r *row) {
-	s := r.suspicion
-	if !s.shared.confirmed && s.by(c.cfg.Self) != nil {
-		s.shared.confirmed = true
-		if len(s.accusers) < gossipedAccusers {
-			c.effects = append(c.effects, Confirm{Subject: r.fact.name, Incarnation: s.inc})
-		}
-	}
-	if s.accepted != s.shared.gossiped.accepted && len(s.testimonies) > 0 {
-		s.shared.gossiped.accepted = s.accepted
-		c.gossipSigns(r)
-	}
-}
+func (s *suspicion) showsLife() bool { return len(s.hearers) > 0 || s.own.final == foundAnswering }
 
 // overdue reports whether gossip should have brought the refutation of a running suspect by now.
 func (c *Core) overdue(s *suspicion) bool { return c.now >= s.since+c.lateWait() }

@@ -1,149 +1,296 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
+
+	"heartbeat/membership/internal/roll"
 )
 
-// zone is a core whose members n1 to nK have just been accused by two others.
+// zone is the core of n0, whose members n1 to nK have just gone silent. It plays the owner and the other nodes.
 type zone struct {
-	core   *Core
-	now    time.Time
-	size   int
-	result func(*Probed) // edits the result of a probe, which is silence with answering controls
-	probes []Probe       // in progress
+	core    *Core
+	now     time.Time
+	size    int
+	members int
 
-	probed                 map[string]bool
-	begun, dials, messages int
+	mark   roll.Mark      // of the zone in the peers' pages
+	mute   bool           // the peers send none
+	lives  map[int]uint32 // where the peers know another process than the first
+	result func(*Probed)  // edits the result of a probe of the zone, which is silence with answering controls
+	probes []Probe        // in progress
+
+	begun, sends, messages, evicted, restored, largestStep int
 }
 
-func loseZone(t *testing.T, size int) *zone {
-	cfg := Config{Self: "n0", SuspicionLapse: 10 * time.Minute, Verdicts: &Verdicts{Silence: 6 * time.Second}}
-	z := &zone{core: newCore(t, cfg), size: size, result: func(*Probed) {}, probed: map[string]bool{}}
-	z.now = joinAll(z.core, 3*size, epoch).Add(time.Minute)
-	for by := range 2 {
-		z.each(func(name string) Input {
-			return Accused{Subject: name, Incarnation: 1, Accuser: fmt.Sprint("n", 2*size+by), Source: SourceInbound}
-		})
+func member(i int) string { return "n" + strconv.Itoa(i) }
+
+func loseThird(t *testing.T, size int) *zone { return loseZone(t, size, 3*size, true) }
+
+// loseZone accuses just enough members for a round.
+func loseZone(t *testing.T, size, members int, rolls bool) *zone {
+	cfg := Config{Self: "n0", SuspicionLapse: 10 * time.Minute, Verdicts: &Verdicts{Silence: 6200 * time.Millisecond}}
+	z := &zone{core: newCore(t, cfg), size: size, members: members, mark: roll.Silent, result: func(*Probed) {}}
+	for i := range members {
+		z.core.Step(epoch, Joined{Name: member(i), Incarnation: 1, Life: 1, Rolls: rolls})
 	}
+	z.now = epoch.Add(time.Minute)
+	z.accuse(massSize, members-1)
+	z.messages = 0
 	return z
 }
 
-func (z *zone) each(input func(name string) Input) {
-	for i := range z.size {
-		z.step(input(fmt.Sprint("n", i+1)))
+func (z *zone) accuse(count, by int) {
+	for i := range count {
+		z.step(Accused{Subject: member(i + 1), Incarnation: 1, Accuser: member(by), Source: SourceInbound})
 	}
 }
 
-func (z *zone) report() {
-	z.each(func(name string) Input { return EngineFailed{Name: name, Incarnation: 1} })
-}
+func (z *zone) has(i int) bool { return 1 <= i && i <= z.size }
 
 func (z *zone) step(in Input) {
+	changes := 0
 	for _, effect := range z.core.Step(z.now, in) {
 		switch e := effect.(type) {
+		case Changed:
+			changes++
 		case Probe:
-			z.probes, z.probed[e.Subject.Name] = append(z.probes, e), true
+			z.probes = append(z.probes, e)
 			z.begun++
-			if e.Connect {
-				z.dials++
-			}
-		case Testify, Summon, Check:
+		case SendRoll:
+			z.sends += len(e.To)
+		case Testify, Summon, Check, Confirm:
 			z.messages++
+		case Evict:
+			z.evicted++
+			z.step(EngineFailed{e.Subject, e.Incarnation})
+		case Restore:
+			if m, _ := z.core.View(z.now).Member(e.Subject); m.State == Failed {
+				z.restored++
+				z.step(Joined{Name: e.Subject, Incarnation: 1, Life: e.Life, Rolls: true})
+			}
 		}
+	}
+	z.largestStep = max(z.largestStep, changes)
+}
+
+// deliver sends a peer's complete sheet.
+func (z *zone) deliver(number roll.Round) {
+	var roster []roll.Process
+	lost := map[uint64]bool{}
+	for i := range z.members {
+		roster = append(roster, roll.Process{Hash: hashName(member(i)), Life: cmp.Or(z.lives[i], 1)})
+		lost[roster[i].Hash] = z.has(i)
+	}
+	slices.SortFunc(roster, func(a, b roll.Process) int { return cmp.Compare(a.Hash, b.Hash) })
+	sheet := roll.NewSheet(number, roster)
+	for i, p := range roster {
+		if lost[p.Hash] {
+			sheet.Raise(i, z.mark)
+		} else {
+			sheet.Raise(i, roll.Present)
+		}
+	}
+	for _, page := range sheet.Pages(member(z.members-1), 1200) {
+		z.step(RollReceived{page})
 	}
 }
 
+// pass ends the probes and delivers pages every half second.
 func (z *zone) pass(span time.Duration) {
 	for end := z.now.Add(span); z.now.Before(end); {
-		z.now = z.now.Add(250 * time.Millisecond)
-		ended := z.probes
+		next, ended := z.now.Add(time.Second/2), z.probes
 		z.probes = nil
+		for wake, ok := z.core.NextWake(); ok && wake.Before(next); wake, ok = z.core.NextWake() {
+			z.now = slices.MaxFunc([]time.Time{z.now, wake}, time.Time.Compare)
+			z.step(Tick{})
+		}
+		z.now = next
+		if z.core.rounds.open != nil && !z.mute {
+			z.deliver(z.core.rounds.latest)
+		}
 		for _, p := range ended {
-			in := Probed{Subject: p.Subject.Name, Incarnation: p.Incarnation, Last: p.Last, ControlsAsked: 1, ControlsAnswered: 1}
+			i, _ := strconv.Atoi(p.Subject.Name[1:])
+			in := Probed{Subject: p.Subject.Name, Incarnation: p.Incarnation, Last: p.Last, Answered: !z.has(i),
+				ControlsAsked: 1, ControlsAnswered: 1}
 			z.result(&in)
 			z.step(in)
 		}
-		z.step(Tick{})
 	}
 }
 
-func (z *zone) failed() int { return z.core.View(z.now).Count(Failed) }
+func (z *zone) count(s State) int { return z.core.View(z.now).Count(s) }
+func (z *zone) failed() int       { return z.count(Failed) }
+
+func (z *zone) unreachable() (n int) {
+	for m := range z.core.View(z.now).All() {
+		if m.Unreachable {
+			n++
+		}
+	}
+	return n
+}
+
+func answer(p *Probed) { p.Answered = true }
 
 // Rule 14.
 func TestWorkDoesNotGrowWithAMassFailure(t *testing.T) {
 	for _, size := range []int{10, 100, 1000} {
-		z := loseZone(t, size)
-		z.pass(10 * time.Second)
-		if z.begun > 10*roundsPerInterval*roundWidth || z.dials > 10 || z.messages > 0 {
-			t.Errorf("%d suspects: %d probes, %d connections and %d messages in 10 s", size, z.begun, z.dials, z.messages)
+		z := loseThird(t, size)
+		z.pass(2500 * time.Millisecond)
+		if z.unreachable() != size || z.failed() != 0 {
+			t.Errorf("%d of %d are unreachable after half a round, and %d failed", z.unreachable(), size, z.failed())
 		}
-		if z.failed() < min(size, 50) {
-			t.Errorf("%d of %d suspects have failed before memberlist's report", z.failed(), size)
+		z.pass(time.Minute)
+		if z.failed() != size || z.evicted != size {
+			t.Errorf("%d of %d have failed, and %d in memberlist", z.failed(), size, z.evicted)
 		}
-		for m := range z.core.View(z.now).All() {
-			if m.State == Failed && !z.probed[m.Name] || m.State == Suspect && !m.Unreachable {
-				t.Fatalf("%d suspects: probed %v: %+v", size, z.probed[m.Name], m)
-			}
+		if z.begun > 16 || z.sends > 100 || z.messages > 0 || z.largestStep > 2*batchSize {
+			t.Errorf("%d suspects: %d probes, %d sends, %d other messages, %d changes at once",
+				size, z.begun, z.sends, z.messages, z.largestStep)
 		}
-		z.report()
-		if z.failed() != size {
-			t.Errorf("the sample confirms %d of %d reports", z.failed(), size)
+	}
+}
+
+// Rules 6, 10, 14 and 15.
+func TestTimeoutsOfAMassFailure(t *testing.T) {
+	for _, tc := range []struct {
+		name            string
+		members         int
+		mark            roll.Mark
+		congested       bool
+		notBefore, upTo time.Duration // in seconds
+	}{
+		{"silent", 100, roll.Silent, false, 5, 7},
+		{"in the minority", 40, roll.Silent, false, 5, 7},
+		{"stalled", 100, roll.Stalled, false, 10, 13},
+		{"stalled during congestion", 100, roll.Stalled, true, 30, 34},
+	} {
+		z := loseZone(t, 30, tc.members, true)
+		z.mark = tc.mark
+		z.step(Congested{tc.congested})
+		z.pass(tc.notBefore * time.Second)
+		early, condition, unreachable := z.failed(), z.core.View(z.now).Condition(), z.unreachable()
+		z.pass((tc.upTo - tc.notBefore) * time.Second)
+		if early != 0 || z.failed() != 30 {
+			t.Errorf("%s: %d have failed after %d s, and %d after %d s", tc.name, early, tc.notBefore, z.failed(), tc.upTo)
+		}
+		if smaller := tc.members < 60; (condition == Minority) != smaller || (unreachable == 30) == tc.congested {
+			t.Errorf("%s: before the verdicts, the node is %v and %d are unreachable", tc.name, condition, unreachable)
 		}
 	}
 }
 
 // Rules 3, 14 and 15.
-func TestASampleNeedsRealSilence(t *testing.T) {
+func TestMarksNeedTheNodesOwnProbes(t *testing.T) {
 	for name, result := range map[string]func(*Probed){
 		"postponed":      func(p *Probed) { p.Postponed = true },
 		"silent control": func(p *Probed) { p.ControlsAnswered = 0 },
-		"answered":       func(p *Probed) { p.Answered = true },
+		"answered":       answer,
 	} {
-		z := loseZone(t, 50)
+		z := loseThird(t, 50)
 		z.result = result
-		z.pass(10 * time.Second)
-		z.report()
-		z.pass(20 * time.Second)
+		z.pass(30 * time.Second)
 		if z.failed() > 0 {
 			t.Errorf("%s: %d have failed", name, z.failed())
 		}
 	}
 }
 
-// Rule 15.
-func TestNobodyFailsWhileRefutationsArrive(t *testing.T) {
-	z := loseZone(t, 100)
-	z.report()
-	for i := range 80 {
-		z.step(Joined{Name: fmt.Sprint("n", i+1), Incarnation: 2})
-		z.pass(250 * time.Millisecond)
-	}
-	if z.failed() > 0 || !z.core.Pressure().RefutationsUntil.After(z.now) {
-		t.Errorf("%d have failed; %+v", z.failed(), z.core.Pressure())
-	}
-	z.pass(5 * time.Second)
-	if z.failed() != 20 {
-		t.Errorf("%d have failed after the last refutation, want the other 20", z.failed())
+// Rule 14: the members may be starved, or their marks unread.
+func TestAMissingMarkFailsNobody(t *testing.T) {
+	z := loseThird(t, 50)
+	z.mark = roll.Unknown
+	z.result = func(p *Probed) { p.Answered = p.Subject != "n1" }
+	z.pass(30 * time.Second)
+	if z.failed() != 1 || z.count(Suspect) != 0 || z.core.rounds.open != nil {
+		t.Errorf("%d have failed and %d are suspect, want only n1 failed and no more rounds", z.failed(), z.count(Suspect))
 	}
 }
 
-// Rule 15: the first refutations may be unread.
-func TestCongestedNodeIsNoFasterThanMemberlist(t *testing.T) {
-	z := loseZone(t, 50)
-	z.step(Congested{true})
-	z.pass(z.core.engineTimeout() - time.Second)
+// Rule 14.
+func TestBriefOutageNeedsNoRefutations(t *testing.T) {
+	z := loseThird(t, 50)
+	for range 4 {
+		z.mark, z.result = roll.Silent, func(*Probed) {}
+		z.accuse(massSize, z.members-1)
+		z.pass(4 * time.Second)
+		z.mark, z.result = roll.Present, answer
+		z.pass(time.Second)
+		if z.count(Alive) != z.members || z.evicted > 0 || z.core.Pressure().RefutationsUntil.After(z.now) {
+			t.Fatalf("%d of %d are alive, and %d were failed; %+v", z.count(Alive), z.members, z.evicted, z.core.Pressure())
+		}
+	}
+}
+
+// Rule 14: the members may have been present while this node slept.
+func TestPauseRestartsTheRounds(t *testing.T) {
+	z := loseThird(t, 50)
+	z.pass(5 * time.Second)
+	z.now = z.now.Add(10 * time.Second)
+	z.pass(4 * time.Second)
 	early := z.failed()
-	z.pass(10 * time.Second)
+	z.pass(4 * time.Second)
 	if early != 0 || z.failed() != 50 {
-		t.Errorf("%d have failed before memberlist's timeout and %d after it, want 0 and 50", early, z.failed())
+		t.Errorf("%d have failed 4 s after the pause and %d after 8 s, want 0 and 50", early, z.failed())
+	}
+}
+
+// Rule 14.
+func TestRoundEndsAPartition(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		answers bool
+		lives   map[int]uint32
+		want    int
+	}{
+		{"healed", true, nil, 20},
+		{"in one direction", false, nil, 0},
+		{"with another process", true, map[int]uint32{3: 2}, 0},
+	} {
+		z := loseThird(t, 20)
+		z.pass(time.Minute)
+		z.mark, z.lives, z.result = roll.Present, tc.lives, func(p *Probed) { p.Answered = p.Answered || tc.answers }
+		z.step(Reached{"n1"})
+		z.pass(2 * time.Second)
+		if z.restored != tc.want || z.failed() != 20-tc.want {
+			t.Errorf("%s: %d are restored and %d failed, want %d restored", tc.name, z.restored, z.failed(), tc.want)
+		}
+	}
+}
+
+// Rule 14.
+func TestAnotherRosterOnlyDelaysVerdicts(t *testing.T) {
+	z := loseThird(t, 20)
+	z.members++ // the peers know of a newcomer
+	z.step(Record{Name: member(z.members - 1), State: Failed, Life: 7})
+	z.pass(30 * time.Second)
+	for i := range z.members - 1 {
+		if m, _ := z.core.View(z.now).Member(member(i)); (m.State == Failed) != z.has(i) {
+			t.Errorf("%s is %v", m.Name, m.State)
+		}
+	}
+}
+
+// Rule 14.
+func TestNodeAmongOlderAgentsProbesForItself(t *testing.T) {
+	z := loseZone(t, 20, 60, false)
+	z.mute = true
+	z.accuse(20, 58)
+	z.accuse(20, 59)
+	z.pass(12 * time.Second)
+	if z.failed() != 20 || z.evicted > 0 {
+		t.Errorf("%d of 20 have failed, and %d were hidden from memberlist's gossip", z.failed(), z.evicted)
 	}
 }
 
 // Rules 13 and 14.
-func TestSampleSucceedsOnASmallBudget(t *testing.T) {
-	z := loseZone(t, 50)
+func TestRoundsSucceedOnASmallBudget(t *testing.T) {
+	z := loseThird(t, 50)
 	var next time.Time
 	z.result = func(p *Probed) {
 		p.Postponed = z.now.Before(next)
@@ -152,33 +299,51 @@ func TestSampleSucceedsOnASmallBudget(t *testing.T) {
 		}
 	}
 	z.step(Congested{true})
-	z.report()
 	z.pass(20 * time.Second)
 	if z.failed() != 50 {
 		t.Errorf("%d of 50 have failed", z.failed())
 	}
 }
 
-// Rules 6 and 15.
-func TestStalledSuspectGetsLongerAfterCongestion(t *testing.T) {
-	for _, congested := range []bool{false, true} {
-		z := loseZone(t, 20)
-		z.step(Congested{congested})
-		z.step(Congested{false})
-		z.each(func(name string) Input { return Accepted{Subject: name, Incarnation: 1} })
-		z.report()
-		z.pass(15 * time.Second)
-		early := z.failed()
-		z.pass(15 * time.Second)
-		if (early == 0) != congested || z.failed() != 20 {
-			t.Errorf("congested %v: %d have failed after 15 s, and %d after 30 s", congested, early, z.failed())
-		}
+// Rule 14.
+func TestRoundsHaveABoundedRate(t *testing.T) {
+	z := loseThird(t, 10)
+	z.mark = roll.Present
+	rounds := map[roll.Round]bool{}
+	for i := range uint64(3000) {
+		z.now = z.now.Add(10 * time.Millisecond)
+		z.deliver(roll.Round(mix(i)).Fresh(z.members))
+		rounds[z.core.rounds.latest] = true
+	}
+	if len(rounds) < 10 || len(rounds) > 32 || z.sends > 15*30 {
+		t.Errorf("%d rounds and %d sends in 30 s", len(rounds), z.sends)
+	}
+}
+
+// Rule 15.
+func TestNobodyFailsWhileRefutationsArrive(t *testing.T) {
+	z := loseZone(t, 100, 300, false)
+	z.mute, z.result = true, func(p *Probed) { p.Postponed = true }
+	for i := range 100 {
+		z.step(EngineFailed{Name: member(i + 1), Incarnation: 1})
+	}
+	for i := range 80 {
+		z.step(Joined{Name: fmt.Sprint("n", i+1), Incarnation: 2})
+		z.pass(time.Duration(i%2) * time.Second / 2)
+	}
+	if z.failed() > 0 || !z.core.Pressure().RefutationsUntil.After(z.now) {
+		t.Errorf("%d have failed; %+v", z.failed(), z.core.Pressure())
+	}
+	z.result = func(*Probed) {}
+	z.pass(15 * time.Second)
+	if z.failed() != 20 {
+		t.Errorf("%d have failed after the last refutation, want the other 20", z.failed())
 	}
 }
 
 // Rules 10 and 15.
 func TestCongestionStopsTheClockOfARollCall(t *testing.T) {
-	z := &zone{core: newCore(t, Config{Self: "n0", Verdicts: &Verdicts{}})}
+	z := &zone{core: newCore(t, Config{Self: "n0", Verdicts: &Verdicts{}}), size: 2, result: func(*Probed) {}}
 	z.now = joinAll(z.core, 3, epoch).Add(time.Minute)
 	z.step(RollCall{Silent: []string{"n1", "n2"}})
 	z.step(Congested{true})

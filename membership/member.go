@@ -51,6 +51,7 @@ type row struct {
 	lost   bool // it is missed, or it is held back and was silent in this node's last probe
 
 	returning Readmission
+	rolls     bool // it takes part in rounds
 }
 
 // trouble is the state of a member that is or was under suspicion. Rows without any share table.untroubled, which must
@@ -87,6 +88,9 @@ func (c *Core) become(r *row, p phase, f fact) {
 	f.state, f.marked = p.state(), p == phaseProbation || f.unreachable() && p.state() == Suspect
 	if f.state == Alive && before == Suspect {
 		c.noteComeback(r)
+	}
+	if f.state != before && f.state != Suspect {
+		c.outdateMark(r)
 	}
 	accused := c.now
 	if r.suspicion != nil {

@@ -97,6 +97,7 @@ func (c *Core) remember(r *row, in Record, since time.Duration) {
 	if !f.addr.IsValid() { // a leave that was only overheard names no address
 		f.addr, f.tags = r.fact.addr, r.fact.tags
 	}
+	r.meet(in.Life)
 	p, kind := ended(in.State)
 	c.become(r, p, f)
 	if in.State == before {
@@ -193,6 +194,7 @@ func (c *Core) prune(name string, inc uint32, at time.Duration, by string, via S
 // forget removes a member that is gone.
 func (c *Core) forget(r *row, why reason.Reason) {
 	f := r.fact
+	c.outdateMark(r)
 	c.table.remove(r)
 	c.version++
 	c.report(f, f.state, EntryRemoved, SourceRule, why)

@@ -74,7 +74,7 @@ func (n *node) start() {
 	n.status, n.changed, n.process = running, n.now, process{core: core}
 	self := rumor{about: n, state: Alive, inc: 1, life: n.life, port: uint16(7946 + n.rand.IntN(2))}
 	n.peers[n.id] = self
-	n.step(Joined{Name: n.name, Addr: self.addr(), Incarnation: 1, Life: n.life})
+	n.step(Joined{Name: n.name, Addr: self.addr(), Incarnation: 1, Life: n.life, Rolls: n.rolls})
 	for _, other := range n.others(nil) {
 		n.after(time.Millisecond, func() { n.pushPull(other) })
 	}
@@ -106,6 +106,9 @@ func (n *node) pause(d time.Duration) {
 			return
 		}
 		n.status, n.changed = running, n.now
+		if d > 10*time.Second {
+			n.step(Resumed{epoch.Add(n.now)})
+		}
 		n.step(Slow{true})
 		for _, do := range n.backlog {
 			n.after(0, do)
@@ -212,7 +215,7 @@ func (n *node) merge(m rumor) {
 		return
 	case m.state == Alive && m.inc > known.inc:
 		n.peers[id], n.accusers[id] = m, nil
-		if in := (Joined{Name: name, Addr: m.addr(), Incarnation: m.inc, Life: m.life}); known.state.held() {
+		if in := (Joined{Name: name, Addr: m.addr(), Incarnation: m.inc, Life: m.life, Rolls: n.rolls}); known.state.held() {
 			n.step(Updated(in))
 		} else {
 			n.step(in)
@@ -244,6 +247,17 @@ func (n *node) merge(m rumor) {
 		}
 	}
 	n.gossip(m)
+}
+
+func (n *node) restore(o *node, life uint32) {
+	m, before := &n.peers[o.id], n.peers[o.id].state
+	if m.life != life || before != Suspect && before != Failed {
+		return
+	}
+	m.state, n.accusers[o.id] = Alive, nil
+	if before == Failed {
+		n.step(Joined{Name: o.name, Addr: m.addr(), Incarnation: m.inc, Life: life, Rolls: true})
+	}
 }
 
 func (n *node) refute(inc uint32) {
@@ -297,7 +311,7 @@ func (n *node) pushPull(o *node) {
 
 func (n *node) heal() {
 	for _, o := range n.others(func(o *node) bool { return !n.holds(o) }) {
-		n.ping(o, func() { n.pushPull(o); n.step(Healed{Name: o.name}) })
+		n.ping(o, func() { n.step(Reached{o.name}); n.pushPull(o); n.step(Healed{Name: o.name}) })
 	}
 }
 
@@ -509,6 +523,17 @@ func (n *node) execute(e Effect) {
 		n.accusedBy(n, n.named(e.Subject), e.Incarnation)
 	case GiveUp:
 		n.merge(rumor{about: n.named(e.Subject), state: Failed, inc: e.Incarnation})
+	case SendRoll:
+		for _, page := range e.Pages {
+			n.sendAll(e.To, func(o *node) { o.step(RollReceived{page}) })
+		}
+	case Evict:
+		if m := &n.peers[n.named(e.Subject).id]; m.state.held() && m.inc <= e.Incarnation {
+			m.state = Failed
+			n.step(EngineFailed{e.Subject, m.inc})
+		}
+	case Restore:
+		n.restore(n.named(e.Subject), e.Life)
 	case Reconcile:
 		n.pushPull(n.named(e.Subject.Name))
 	default:

@@ -13,11 +13,9 @@ import (
 // with the rules.
 
 type oracle struct {
-	members             [maxNodes]observed
-	massAt              time.Duration // when six members were last suspect, or had come back within two intervals
-	congested           bool
-	congestedAt         time.Duration   // when that was last true
-	comebacks, silences []time.Duration // of any member
+	members   [maxNodes]observed
+	pageAt    time.Duration // the latest page of a roll
+	silenceAt time.Duration // the latest unanswered probe of any member
 }
 
 // observed is what one node has been told, and has said, about a member. A time of 0 means never.
@@ -104,7 +102,6 @@ func (n *node) observe(in Input, effects []Effect) {
 	}
 	n.reached["input "+reflect.TypeOf(in).Name()]++
 	n.record(in)
-	n.noteMassFailure()
 	n.countRefusals()
 	for _, e := range effects {
 		n.reached["effect "+reflect.TypeOf(e).Name()]++
@@ -129,11 +126,8 @@ func (n *node) record(in Input) {
 	case EngineFailed:
 		n.about(in.Name).reportedAt = n.now
 		n.about(in.Name).accusation(in.Incarnation, n.now)
-	case Congested:
-		if n.oracle.congested {
-			n.oracle.congestedAt = n.now
-		}
-		n.oracle.congested = in.Congested
+	case RollReceived:
+		n.oracle.pageAt = n.now
 	case Probed:
 		m := n.about(in.Subject)
 		a := m.accusation(in.Incarnation, n.now)
@@ -143,7 +137,7 @@ func (n *node) record(in Input) {
 		}
 		m.probed(in.Answered, n.now)
 		if !in.Answered {
-			n.oracle.silences = append(n.oracle.silences, n.now)
+			n.oracle.silenceAt = n.now
 		}
 		switch {
 		case in.Answered:
@@ -235,34 +229,16 @@ func (n *node) checkQuorum(name string, a *accusation, witnesses nameSet) {
 	n.reach("quorum of five", n.quorum() == 5)
 }
 
-// lately reports whether that many of the times lie within the last probe intervals.
-func (n *node) lately(times []time.Duration, count int, intervals time.Duration) bool {
-	return len(times) >= count && n.now-times[len(times)-count] <= intervals*n.cfg.Verdicts.ProbeInterval
-}
-
-func (n *node) noteMassFailure() {
-	if n.count(Suspect) >= 6 || n.lately(n.oracle.comebacks, 6, 2) {
-		n.oracle.massAt = n.now
-	}
-}
-
-// sampled reports whether rule 14 covers a suspect: it is one of many, two members found it silent, this node does not
-// hear it, and three probes of this node have just gone unanswered.
-func (n *node) sampled(m *observed, a *accusation) bool {
-	inMass := n.oracle.massAt != 0 && n.oracle.massAt+2*n.cfg.Verdicts.ProbeInterval >= m.suspectedAt
-	corroborated := len(a.accusers) >= 2 || len(a.witnesses) >= 2
-	silent := n.lately(n.oracle.silences, 3, 3)
-	recovering := n.oracle.congestedAt != 0 && n.now < n.oracle.congestedAt+n.core.longestSuspicion()/2
-	if n.oracle.congested || recovering {
-		silent = n.lately(n.oracle.silences, 3, 12) && n.lately(n.oracle.silences, 1, 3)
-	}
-	return inMass && corroborated && !a.slow && silent
+// marked reports whether a round can have marked the member: a page has just come, or this node has found it silent.
+func (n *node) marked(m *observed) bool {
+	latest := max(n.oracle.pageAt, m.silentAt)
+	return latest != 0 && n.now-latest <= 4*n.cfg.Verdicts.ProbeInterval
 }
 
 func (n *node) checkUnreachable(member Member) {
 	m := n.about(member.Name)
 	n.reached[n.profile+": unreachable"]++
-	if n.inMajority() && n.sampled(m, m.accusation(member.Incarnation, n.now)) {
+	if n.marked(m) {
 		return
 	}
 	n.require(m.silentAt != 0, "rule 4: %s is unreachable without a silent probe", member.Name)
@@ -286,6 +262,9 @@ func (n *node) checkEffect(e Effect) {
 		switch e.Kind {
 		case ChangeSuspected:
 			m.suspectedAt, m.finals = n.now, 0
+			if e.By == nil { // a roll has no accuser
+				m.accusation(e.Member.Incarnation, n.now)
+			}
 		case ChangeFailed:
 			n.checkVerdict(m, e.Change)
 		case ChangeJoined:
@@ -293,12 +272,8 @@ func (n *node) checkEffect(e Effect) {
 		}
 		if m.state != Alive && e.Member.State == Alive { // a new suspicion may come at the same incarnation
 			clear(m.accusations)
-			if m.state == Suspect {
-				n.oracle.comebacks = append(n.oracle.comebacks, n.now)
-			}
 		}
 		m.state = e.Member.State
-		n.noteMassFailure()
 		n.countRefusals()
 	case Reachability:
 		if e.Member.Unreachable {
@@ -334,12 +309,11 @@ func (n *node) checkVerdict(m *observed, c Change) {
 		n.checkTimeout(name, a, max(m.suspectedAt, a.at))
 		n.require(m.finalAt != 0, "rules 2 and 8: no final probe found %s silent after its answer at %v", name, m.answeredAt)
 		n.require(n.now-m.finalAt <= v.Patience, "rule 8: the final probe of %s ended long ago, at %v", name, m.finalAt)
-		if strings.Contains(c.Reason, "together with many") {
-			kind = "mass verdict"
-			n.require(n.inMajority() && n.sampled(m, a), "rule 14: no sample covers %s", name)
-			break
-		}
 		n.checkQuorum(name, a, c.By)
+	case "mass_failure":
+		n.require(n.marked(m), "rule 14: no round has marked %s", name)
+		n.require(n.now-n.oracle.silenceAt <= v.ProbeInterval, "rule 14: no probe of this node confirms the roll")
+		n.require(n.now-m.answeredAt >= v.Silence-2*v.ProbeInterval, "rules 2 and 14: %s answered at %v", name, m.answeredAt)
 	case "suspicion_timeout":
 		n.require(m.reportedAt != 0, "rule 9: memberlist did not report %s", name)
 		heldSince := m.reportedAt
@@ -351,9 +325,6 @@ func (n *node) checkVerdict(m *observed, c Change) {
 			kind = "report at the end of the hold"
 		case n.inPair() && m.silentAt != 0 && !a.stalled:
 			kind = "report in a pair"
-		case n.sampled(m, a):
-			kind = "report confirmed by a sample"
-			n.checkTimeout(name, a, m.suspectedAt)
 		default:
 			kind = "report confirmed"
 			n.checkTimeout(name, a, m.suspectedAt)

@@ -39,6 +39,7 @@ func TestModel(t *testing.T) {
 		"short silence: slow process")
 	for _, config := range []string{"agent", "replacement"} {
 		for _, verdict := range []string{"unreachable", "quorum silent", "quorum refused", "quorum stalled", "cut_off",
+			"mass_failure",
 			"report in a pair", "report confirmed", "report at the end of the hold",
 			"eight witnesses", "quorum of five", "refusals beside an open path"} {
 			want = append(want, config+": "+verdict)
@@ -87,6 +88,7 @@ type world struct {
 	reached map[string]int
 	profile string
 	cfg     Config
+	rolls   bool // the nodes know that all take part in rounds
 
 	now    time.Duration
 	events []event // latest first
@@ -113,6 +115,7 @@ func newWorld(t *testing.T, seed int, reached map[string]int) *world {
 	case 2: // the default silence outlasts the timeout of a slow process, and would hide it
 		w.profile, v.Silence = "short silence", 2500*time.Millisecond
 	}
+	w.rolls = w.profile != "replacement"
 	sizes := []int{2, 3, 4, 5, 3, 5, 7, maxNodes}
 	size := sizes[seed/3%len(sizes)]
 	w.cfg = Config{Verdicts: &v, LongestSuspicion: 24 * time.Second, SuspicionLapse: 100 * time.Second,

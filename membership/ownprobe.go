@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"heartbeat/membership/internal/reason"
+	"heartbeat/membership/internal/roll"
 )
 
 // This file starts this node's own probes of a suspect and records their results. Nothing else writes ownProbes.
@@ -16,6 +17,11 @@ const (
 	asWitness purpose = iota // in order to testify (rule 3)
 	asCheck                  // briefly, before it marks the suspect unreachable (rule 4)
 	asFinal                  // before it declares the suspect failed (rules 8 and 9)
+
+	// In a round (rule 14, roundprobe.go):
+	forMark
+	beforeVerdicts
+	beforeReturns
 )
 
 // maxProbes bounds the memory for probes in progress. The owner limits their traffic (rule 13).
@@ -26,7 +32,6 @@ const probeLife = 16
 
 // probeKind says how thorough a probe is.
 type probeKind struct {
-	shared     bool // see Probe.Shared
 	controlled bool // most of its controls must answer
 	waits      bool // it waits for late answers
 }
@@ -39,6 +44,9 @@ type pendingProbe struct {
 	kind    probeKind
 	alone   bool          // every other member was accused or gone when it began
 	expires time.Duration // when its result is no longer awaited
+
+	life     uint32 // of the subject of a round's probe
+	accepted bool   // its host has accepted that probe's connection
 }
 
 // finding is the result of a probe.
@@ -66,14 +74,13 @@ type ownProbes struct {
 	rests     bool          // it has had no reason since to do so again
 	abstained int           // how often the controls were silent too
 
-	sampledAt time.Duration // when a round last probed it; 0 = never
-	retryAt   time.Duration // no probe begins earlier, because the owner has postponed one
+	retryAt time.Duration // no probe begins earlier, because the owner has postponed one
 }
 
-func (o *ownProbes) sampled(now time.Duration)         { o.sampledAt = now }
 func (o *ownProbes) presumeSilent()                    { o.silent = true }
 func (o *ownProbes) postponed(now time.Duration)       { o.retryAt, o.rests = now+recheckEvery/2, false }
 func (o *ownProbes) answeredRollCall()                 { o.recalled = true }
+func (o *ownProbes) outdate()                          { o.witnessed, o.silences, o.rests = false, 0, false }
 func (o *ownProbes) rearm()                            { o.rests = false }
 func (o *ownProbes) probedAsWitness(now time.Duration) { o.witnessAt, o.rests = now, true }
 
@@ -92,13 +99,17 @@ func (o *ownProbes) clear(found finding, now time.Duration) {
 // begin requests a probe from the owner, unless the same probe is in progress or was just postponed.
 func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
 	s, v := r.suspicion, c.cfg.Verdicts
-	if c.inProgress(func(probeKind) bool { return true }) >= maxProbes || c.pending(r.fact.name, s.inc, why) >= 0 {
+	c.abandonProbes()
+	if len(c.probing) >= maxProbes || c.pending(r.fact.name, s.inc, why) >= 0 {
 		return false
 	}
 	if c.self.fact.state != Alive || c.now < s.own.retryAt {
 		return false
 	}
-	probe := Probe{Subject: r.target(), Incarnation: s.inc, Last: why == asFinal, Shared: kind.shared}
+	if why == asFinal && c.roundProbe(r.fact.name, s.inc) >= 0 { // their results look alike
+		return false
+	}
+	probe := Probe{Subject: r.target(), Incarnation: s.inc, Last: why == asFinal}
 	if kind.waits {
 		probe.Wait = c.lateWait()
 	}
@@ -111,7 +122,7 @@ func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
 		c.effects = append(c.effects, Check{r.target(), s.inc})
 		return true
 	case !s.refused:
-		probe.Connect = c.connects(r, why, kind)
+		probe.Connect = c.connects(r, why)
 		fallthrough
 	case kind.controlled: // a node that is cut off has missed the refutation and finds everybody silent
 		probe.Controls, probe.AnyControl = c.controls(r, s.inc), !kind.controlled
@@ -121,7 +132,7 @@ func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
 }
 
 // connects reports whether a probe also tries TCP. Other nodes leave that to the witnesses if they can.
-func (c *Core) connects(r *row, why purpose, kind probeKind) bool {
+func (c *Core) connects(r *row, why purpose) bool {
 	switch s := r.suspicion; {
 	case c.heldCount() == 2: // one silent probe decides
 		return true
@@ -129,18 +140,20 @@ func (c *Core) connects(r *row, why purpose, kind probeKind) bool {
 		return c.needsRenewal(r)
 	case why == asWitness:
 		return true
-	case kind.shared: // the witnesses' evidence of many stalls may be queued, which matters only for a verdict
-		return c.mass.sample.stalls && c.now >= c.verdictAt(r)-2*c.cfg.Verdicts.Patience
 	default:
 		return s.own.witnessAt != 0 || !c.fullQuorum(s)
 	}
 }
 
-// inProgress counts the probes of some kinds, after it has dropped the abandoned ones.
-func (c *Core) inProgress(counts func(probeKind) bool) (n int) {
+func (c *Core) abandonProbes() {
 	c.probing = slices.DeleteFunc(c.probing, func(p pendingProbe) bool { return c.now >= p.expires })
+}
+
+// inProgress counts the probes with that purpose.
+func (c *Core) inProgress(why purpose) (n int) {
+	c.abandonProbes()
 	for _, p := range c.probing {
-		if counts(p.kind) {
+		if p.purpose == why {
 			n++
 		}
 	}
@@ -187,7 +200,6 @@ func (c *Core) probeFinally(r *row, j jury) {
 	kind := probeKind{waits: c.waitsForLateAnswers(r)}
 	othersHear := slices.ContainsFunc(s.hearers, func(hearer string) bool { return hearer != c.cfg.Self })
 	kind.controlled = j.quorum == nil && !own.witnessed && !r.fact.unreachable() || kind.waits && othersHear
-	kind.controlled = kind.controlled || !c.judgedAlone(s)
 	if c.begin(r, asFinal, kind) && kind.waits && !own.waits {
 		own.waits, own.final, own.silences = true, notProbed, 0
 	}
@@ -275,6 +287,10 @@ func (c *Core) probed(in Probed) {
 	if in.Early && !in.Refused {
 		return
 	}
+	if i := c.roundProbe(in.Subject, in.Incarnation); i >= 0 && in.Last {
+		c.probedInRound(i, in)
+		return
+	}
 	why := asWitness
 	if in.Last {
 		why = asFinal
@@ -282,9 +298,6 @@ func (c *Core) probed(in Probed) {
 	r, p := c.end(in.Subject, in.Incarnation, why)
 	if r == nil {
 		return
-	}
-	if p.kind.shared && !in.Postponed {
-		c.noteControl(in.Answered || in.Refused || !in.Deaf())
 	}
 	own := &r.suspicion.own
 	switch {
@@ -316,7 +329,9 @@ func (c *Core) probed(in Probed) {
 
 // answered records that the suspect answered a probe of this node.
 func (c *Core) answered(r *row) {
-	c.disprove(r)
+	if c.rounds.open != nil {
+		c.mark(r, roll.Present)
+	}
 	r.suspicion.own.answered(c.now)
 	c.write(EntryAnswered, r.fact, r.suspicion.inc, c.cfg.Self, SourceRule, reason.Answered)
 	c.prompt(r)
@@ -329,9 +344,6 @@ func (c *Core) answered(r *row) {
 func (c *Core) foundSilent(r *row, p pendingProbe, in Probed) {
 	s := r.suspicion
 	s.own.silent = true
-	if s.grouped && !s.showsLife() {
-		c.mass.sample.addSilence(c.now)
-	}
 	if p.purpose == asFinal {
 		if p.kind.waits || !s.own.waits || s.refused {
 			s.own.final, s.own.finalAt = foundSilent, c.now

@@ -72,12 +72,13 @@ func verdictWithFlappingHearer(t *testing.T, tick, period, out, phase, bound tim
 	return bound + 1
 }
 
-// lastLooks are those that a core asks for in ten seconds when the engine holds 40 of 200 members failed that others still hear.
+// lastLooks are those that a core asks for in ten seconds when the engine holds 5 of 200 members failed that others
+// still hear.
 func lastLooks(t *testing.T, v Verdicts) []Probe {
 	core := newCore(t, Config{Self: "n0", Verdicts: &v})
 	now := joinAll(core, 200, epoch).Add(time.Minute)
 	var looks []Probe
-	for i := 1; i <= 40; i++ {
+	for i := 1; i < massSize; i++ {
 		name := fmt.Sprint("n", i)
 		core.Step(now, Accused{Subject: name, Incarnation: 1, Accuser: "n100", Source: SourceInbound})
 		core.Step(now, Testified{Findings{Subject: name, Incarnation: 1, Hearers: []string{fmt.Sprint("n", 150+i)}, Before: -1}})
@@ -90,7 +91,7 @@ func lastLooks(t *testing.T, v Verdicts) []Probe {
 }
 
 // A look that waits for late answers does so for verdict.silence, but no longer than the engine's suspicion takes in a small
-// cluster, and only a few are in progress at a time (rule 14).
+// cluster.
 func TestLooksThatWait(t *testing.T) {
 	for silence, want := range map[time.Duration]time.Duration{2 * time.Second: 2 * time.Second, 10 * time.Second: 4 * time.Second} {
 		subjects := map[string]bool{}
@@ -100,8 +101,8 @@ func TestLooksThatWait(t *testing.T) {
 				t.Errorf("with a silence of %v a last look waits %v and has %d controls, want %v and some", silence, l.Wait, len(l.Controls), want)
 			}
 		}
-		if len(subjects) != thoroughAtOnce {
-			t.Errorf("with a silence of %v %d members are looked at, want %d", silence, len(subjects), thoroughAtOnce)
+		if len(subjects) != massSize-1 {
+			t.Errorf("with a silence of %v %d members are looked at, want %d", silence, len(subjects), massSize-1)
 		}
 	}
 }

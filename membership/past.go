@@ -120,7 +120,7 @@ func (c *Core) stallOf(r *row) time.Duration {
 // one.
 func (c *Core) allowance(r *row) time.Duration {
 	stall := c.stallOf(r)
-	if stall >= outageFrom && c.cameBackLately(r) && !c.manyFell(c.now, true) {
+	if stall >= outageFrom && c.cameBackLately(r) && !c.manySuspects() && !c.manyFell(c.now, true) {
 		return 0
 	}
 	return min(2*stall, c.cfg.Verdicts.PatienceMax)

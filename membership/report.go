@@ -91,7 +91,7 @@ type Entry struct {
 	Via         Source
 	Note        string // one plain sentence for people; may be empty
 	Refused     bool   // for a verdict: the member's host refused packets, so only Verdicts.Restart applied
-	NoQuorum    bool   // for a verdict: this node was alone, or accusers stood in for the witnesses
+	NoQuorum    bool   // for a verdict: this node was alone, or a roll stood in for the witnesses
 }
 
 // changes maps journal entry kinds to the changes that subscribers receive.

@@ -26,6 +26,8 @@ func (c *Core) settle() (concluded bool) {
 			}
 		case len(c.table.alarms) > 0 && c.table.alarms[0].due <= c.now:
 			c.conclude(c.table.alarms[0])
+		case c.rounds.due <= c.now:
+			c.advanceRound()
 		default:
 			c.touched = nil
 			return concluded
@@ -40,7 +42,7 @@ func (c *Core) conclude(r *row) {
 	case r.phase == phaseAccused, r.phase == phaseHeldBack:
 		c.follow(r, due)
 	case r.phase == phaseConvicted && !due:
-		if c.judgedAlone(r.suspicion) {
+		if len(r.suspicion.testimonies) > 0 && c.judgedAlone(r.suspicion) {
 			c.spread(r, c.jury(r))
 		}
 	case r.phase == phaseAlive && !due:

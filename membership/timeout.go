@@ -24,7 +24,7 @@ func (c *Core) timeout(r *row) time.Duration {
 		wait = max(wait, min(c.longestStall(r), s.accepted.after+c.usualStall()))
 	}
 	if s.grouped { // nodes do not gossip its last packet, which may have come just before the first accusations
-		wait = max(wait, min(c.mass.began-s.since, 0)+c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
+		wait = max(wait, c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
 	}
 	if (s.stalled() || c.isHeard(s)) && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
 		wait = max(wait, c.longestSuspicion()/2)
@@ -42,13 +42,36 @@ func (c *Core) waveWait() time.Duration {
 	if c.now < c.mass.congestedUntil {
 		pause = c.engineTimeout()
 	}
-	switch {
-	case c.mass.waveUntil == 0 || c.now >= c.mass.waveUntil+pause:
-		return pause
-	case c.now < c.mass.sample.distrusts+pause: // even members that seemed dead return
+	if c.mass.waveUntil != 0 && c.now < c.mass.waveUntil+pause {
 		return c.longestSuspicion()
 	}
-	return c.engineTimeout()
+	return pause
+}
+
+// absenceTimeout is how long after absence.since this node's confirming probes begin (rule 14). A round begins at least
+// a probe interval after the failure.
+func (c *Core) absenceTimeout(r *row, a *absence, inMajority bool) time.Duration {
+	s := r.suspicion
+	wait := c.silenceWait(-c.cfg.Verdicts.ProbeInterval)
+	if allowance := c.outageAllowance(r); allowance >= r.past.stall { // or it would not cover another such outage either
+		wait = max(wait, allowance)
+	}
+	stalled := a.stalled || s.stalled()
+	mayReturn := len(s.hearers) > 0 || c.now < c.rounds.returnsUntil
+	if len(s.hearers) > 0 {
+		wait = max(wait, c.engineTimeout())
+	}
+	if (stalled || mayReturn) && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
+		wait = max(wait, c.longestSuspicion()/2)
+	}
+	if !stalled {
+		return wait
+	}
+	stall := c.longestStall(r)
+	if !inMajority {
+		stall = min(stall, c.longestSuspicion())
+	}
+	return max(wait, stall+c.roundLength()/2) // the mark of a process that resumes must spread
 }
 
 // verdictAt returns the earliest time for a verdict on a suspect.
@@ -132,7 +155,11 @@ const recheckEvery = 500 * time.Millisecond
 // reviewAt returns when a suspect's timer should next expire.
 func (c *Core) reviewAt(r *row) time.Duration {
 	if !c.judgedAlone(r.suspicion) {
-		return c.nextRound()
+		every := recheckEvery
+		if r.suspicion.absent && r.phase == phaseAccused && r.missedAt == 0 { // only the rounds can decide
+			every = 4 * c.roundLength()
+		}
+		return (c.now/every + 1) * every // all at once, to save wakeups
 	}
 	due := max(r.suspicion.next, c.now+1)
 	for _, at := range []time.Duration{c.finalProbesAt(r), c.verdictAt(r), r.suspicion.since + c.cfg.SuspicionLapse} {

@@ -501,6 +501,12 @@ func formatEffects(effects []Effect) string {
 		case Listen:
 			fmt.Fprintf(&out, "listen for %s\n", e.Subject.Name)
 			continue
+		case SendRoll:
+			fmt.Fprintf(&out, "send the roll to %v\n", e.To)
+			continue
+		case Evict, Restore:
+			fmt.Fprintf(&out, "%T%+v\n", e, e)
+			continue
 		case Refute:
 			fmt.Fprintf(&out, "refute inc=%d, said by %s\n", e.Incarnation, e.Witness)
 			continue

@@ -140,6 +140,7 @@ type Change struct {
 	// release.
 	//
 	//	quorum             witnesses confirmed the failure; "evidence" is silent, refused or stalled
+	//	mass_failure       it was absent from the rounds of a roll; "evidence" is silent or stalled
 	//	suspicion_timeout  memberlist declared it without a quorum; "evidence" is silent or stalled
 	//	cut_off            most members do not answer this node
 	//	unreliable         it refutes, but answers few pings

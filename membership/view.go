@@ -136,3 +136,19 @@ func (v *View) Count(s State) int {
 	}
 	return v.counts[s]
 }
+
+// CountAbsent returns how many suspects are unreachable, and how many failed members are ephemeral. It copies nothing.
+func (v *View) CountAbsent() (unreachable, vanished int) {
+	if v.counts[Suspect]+v.counts[Failed] == 0 {
+		return 0, 0
+	}
+	for _, f := range v.facts {
+		if f.unreachable() {
+			unreachable++
+		}
+		if f.state == Failed && ephemeral(f.tags) {
+			vanished++
+		}
+	}
+	return unreachable, vanished
+}

@@ -2102,14 +2102,15 @@ components:
             type: string
           type: array
         cause:
-          description: Why the member failed (`quorum`, `suspicion_timeout`, `cut_off`, `unreliable`, `record`)
-            or is alive again (`probation_passed`). Absent for other changes, and in events stored by 0.3.0.
+          description: Why the member failed (`quorum`, `mass_failure`, `suspicion_timeout`, `cut_off`, `unreliable`,
+            `record`) or is alive again (`probation_passed`). Absent for other changes, and in events stored by
+            0.3.0.
           type: string
         cause_args:
           additionalProperties:
             type: string
-          description: '`evidence` (`silent`, `refused` or `stalled`) for `quorum` and `suspicion_timeout`; `duration`
-            for `probation_passed`.'
+          description: '`evidence` (`silent`, `refused` or `stalled`) for `quorum`, `mass_failure` and `suspicion_timeout`;
+            `duration` for `probation_passed`.'
           type: object
         condition:
           description: The node's own condition after the change. Always present for `condition`.

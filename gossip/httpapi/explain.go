@@ -129,6 +129,10 @@ func (s *story) accusation(c *caseInJournal) {
 		}
 	}
 	at := moment(c.Began)
+	if c.absent != nil {
+		s.say("At %s %s noted: %s.", moment(c.absent.At), s.why.Node, inWords(c.absent))
+		return
+	}
 	if len(first) == 0 {
 		if len(c.Testimonies) == 0 {
 			s.say("No accusation reached %s.", s.why.Node)
@@ -286,7 +290,7 @@ func (s *story) rescue(c *caseInJournal) {
 	case c.Outcome == kindRefuted:
 		s.say("It refuted that %s later with incarnation %d.", span(c.end.At.Sub(c.Began)), c.end.Incarnation)
 	case c.Outcome == kindLapsed:
-		if c.silence != nil {
+		if c.silence != nil || c.end.Note == membership.PresentInRoll {
 			s.say("%s later %s noted: %s.", span(c.end.At.Sub(c.Began)), s.why.Node, inWords(c.end))
 			return
 		}

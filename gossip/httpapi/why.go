@@ -78,6 +78,7 @@ type caseInJournal struct {
 	stalled  *JournalEntry // why a verdict waits longer, or nil
 	accepted *JournalEntry // the evidence that the process is stalled, or nil
 	silence  *JournalEntry // this node missed it together with most others, or nil
+	absent   *JournalEntry // the roll of a mass failure made it suspect, or nil
 	back     bool          // the member was held alive again after it had ended
 }
 
@@ -154,6 +155,10 @@ func (c *caseInJournal) add(e *JournalEntry) {
 	said := Statement{By: e.By, At: e.At, AfterMS: millis(e.At.Sub(c.Began)), Late: c.end != nil}
 	switch e.Kind {
 	case kindAccused:
+		if e.By == "" && e.Via == membership.SourceRule.String() {
+			c.absent = e
+			break
+		}
 		c.Accusers = append(c.Accusers, said)
 		if e.Via == membership.SourceRule.String() && c.end == nil {
 			c.silence = e

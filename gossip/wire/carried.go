@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/binary"
 	"net/netip"
 )
@@ -8,6 +9,8 @@ import (
 const (
 	// carriedKey is a field that memberlist's ack does not have, and that its decoder skips.
 	carriedKey = "hb"
+	// CarriedRoll begins a carried message whose rest is a page of a roll.
+	CarriedRoll = 'r'
 	// CarriedOverhead is the most that EncodeCarried adds to each message.
 	CarriedOverhead = 2 + len("\x02\x82\xa2"+carriedKey) + 3 + len("\xa5SeqNo\x00")
 )
@@ -21,6 +24,18 @@ func EncodeCarried(messages [][]byte) []byte {
 		framed[i] = append(appendRaw(ack, "SeqNo"), 0)
 	}
 	return compoundOf(framed)
+}
+
+// isRoll reports whether a message is an ack that carries a page of a roll.
+func isRoll(message []byte) bool {
+	rest, carried := bytes.CutPrefix(message, []byte("\x02\x82\xa2"+carriedKey))
+	if !carried || len(rest) < 4 {
+		return false
+	}
+	if rest[0] == mpStr16 {
+		return rest[3] == CarriedRoll
+	}
+	return rest[1] == CarriedRoll
 }
 
 // WithReplyAddress returns a result of EncodePing, EncodePingTo or EncodeIndirectPing that asks for the answer at the

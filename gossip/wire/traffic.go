@@ -71,6 +71,8 @@ type messageSizes [trafficTypes]int
 func (s *messageSizes) add(message []byte) {
 	which := int(User)
 	switch kind := Kind(message[0]); {
+	case isRoll(message):
+		which = trafficTestimony
 	case kind != User && kind < kindEnd && trafficNames[kind] != "":
 		which = int(kind)
 	case kind != User || len(message) < 4 || !IsOurs(message[1:]):

@@ -402,9 +402,9 @@ fields:
     before: The member's previous state; absent for a new member.
     by: Accusers or witnesses.
     reason: A human-readable description, which may be reworded in any release.
-    cause: Why the member failed (`quorum`, `suspicion_timeout`, `cut_off`, `unreliable`, `record`) or is alive again
+    cause: Why the member failed (`quorum`, `mass_failure`, `suspicion_timeout`, `cut_off`, `unreliable`, `record`) or is alive again
       (`probation_passed`). Absent for other changes, and in events stored by 0.3.0.
-    cause_args: '`evidence` (`silent`, `refused` or `stalled`) for `quorum` and `suspicion_timeout`; `duration` for
+    cause_args: '`evidence` (`silent`, `refused` or `stalled`) for `quorum`, `mass_failure` and `suspicion_timeout`; `duration` for
       `probation_passed`.'
     condition: The node's own condition after the change. Always present for `condition`.
     condition_before: The previous condition, for `condition`.

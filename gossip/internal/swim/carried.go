@@ -9,10 +9,12 @@ import (
 
 	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
-// With Config.CarryInAcks, two kinds of message travel in acks: testimonies, and the question whether a member accepts
-// a watch. The question replaces Identity.Watch, for which the owner's metadata has no room.
+// The pages of a roll travel in acks, which any other program at a failed member's address ignores. With
+// Config.CarryInAcks, so do testimonies, and the question whether a member accepts a watch.
+// That question replaces Identity.Watch, for which the owner's metadata has no room.
 
 // A watch question is this byte and a sequence number. The answer is an ordinary ack with that number.
 const (
@@ -22,6 +24,13 @@ const (
 
 // Carried handles a message that arrived in an ack. The tap calls it, so it does not block.
 func (d *Detector) Carried(from netip.AddrPort, message []byte) {
+	if len(message) > 0 && message[0] == wire.CarriedRoll {
+		d.Offer(membership.RollReceived{Page: message[1:]})
+		return
+	}
+	if !d.cfg.CarryInAcks {
+		return
+	}
 	if len(message) == watchQuestionSize && message[0] == watchQuestion {
 		if _, ok := d.cfg.Transport.(probe.Watcher); ok && from.IsValid() {
 			d.Send(from, wire.EncodeAck(binary.BigEndian.Uint32(message[1:])))

@@ -96,6 +96,7 @@ type Identity struct {
 	Life  uint32 // distinguishes this process from earlier ones of the same name; 0 if unknown
 	Agent bool   // the member understands the detector's messages
 	Watch bool   // its transport accepts a connection that stays open (transport.Transport.Watch)
+	Rolls bool   // it takes part in the rounds of a mass failure, so it needs no gossip about each member
 }
 
 // Seeds interprets seed addresses for healing.

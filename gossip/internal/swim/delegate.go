@@ -57,7 +57,10 @@ func (o delegate) NotifyAlive(m *memberlist.Node) error {
 	return nil
 }
 
-func (o delegate) NotifyJoin(m *memberlist.Node) {
+func (o delegate) NotifyJoin(m *memberlist.Node) { o.joined(m, 0) }
+
+// joined takes the incarnation if no alive message has carried it.
+func (o delegate) joined(m *memberlist.Node, incarnation uint32) {
 	d, id := o.d, o.d.hooks.Identify(m)
 	if m.Name == d.cfg.Name && m.Port == 0 {
 		d.own.adopt(m)
@@ -73,7 +76,9 @@ func (o delegate) NotifyJoin(m *memberlist.Node) {
 	}
 	d.table.Live(m.Name, id.Life)
 	d.table.SetAcceptsWatch(m.Name, id.Watch)
-	d.inbox.Put(membership.Joined{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life})
+	d.inbox.Put(membership.Joined{
+		Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life, Incarnation: incarnation, Rolls: id.Rolls,
+	})
 	d.table.Retell(m.Name)
 	if d.cfg.Events != nil {
 		d.cfg.Events.NotifyJoin(m)
@@ -84,7 +89,7 @@ func (o delegate) NotifyUpdate(m *memberlist.Node) {
 	d, id := o.d, o.d.hooks.Identify(m)
 	d.table.Live(m.Name, id.Life)
 	d.table.SetAcceptsWatch(m.Name, id.Watch)
-	d.inbox.Put(membership.Updated{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life})
+	d.inbox.Put(membership.Updated{Name: m.Name, Addr: peers.PeerAddr(m), Tags: id.Tags, Life: id.Life, Rolls: id.Rolls})
 	d.table.Retell(m.Name)
 	if d.cfg.Events != nil {
 		d.cfg.Events.NotifyUpdate(m)
@@ -105,6 +110,7 @@ func (o delegate) NotifyLeave(m *memberlist.Node) {
 	d.table.Departed.Remove(m.Name)
 	d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: peers.PeerAddr(m), Failed: failed})
 	if failed {
+		d.table.KeepEntry(m)
 		d.inbox.Put(membership.EngineFailed{Name: m.Name, Incarnation: incarnation})
 	} else {
 		d.inbox.Put(membership.EngineLeft{Name: m.Name, Incarnation: incarnation})

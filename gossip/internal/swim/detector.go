@@ -41,6 +41,7 @@ type Detector struct {
 
 	doubts doubts
 	pauses pauses
+	edits  tableEdits
 
 	scheduler *budget.Scheduler
 	inbox     *inbox
@@ -89,6 +90,7 @@ func New(cfg Config) (*Detector, error) {
 		MaxMembers:       cfg.MaxMembers,
 		JournalTotal:     cfg.JournalSize,
 		Verdicts:         cfg.Verdicts,
+		RollPageBytes:    cfg.rollPageBytes(),
 	}, d.started)
 	if err != nil {
 		return nil, fmt.Errorf("cannot set up the membership table: %w", err)
@@ -102,6 +104,7 @@ func New(cfg Config) (*Detector, error) {
 func (d *Detector) Start(hooks Hooks) error {
 	d.hooks = hooks
 	d.buildParts()
+	d.edits.worker = wait.NewWorker(d.Go, d.editTable, nil)
 	d.reach.nat = wait.NewWorker(d.Go, d.watchNAT, nil)
 	if err := d.startMemberlist(); err != nil {
 		d.cancel()
@@ -155,6 +158,7 @@ func (d *Detector) buildParts() {
 		d.digests = heal.NewComparer(pacedExchanges{d}, heal.DigestConfig{
 			GossipInterval: c.GossipInterval, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout,
 			SyncInterval: c.SyncInterval, MaxMembers: c.MaxMembers,
+			InFlux: d.inFlux,
 			MayAsk: func() bool { return d.scheduler.Calm() && d.scheduler.Try(budget.Repair, 1) },
 		}, d.started)
 	}
@@ -266,16 +270,24 @@ func (d *Detector) Drain() time.Duration {
 func (d *Detector) drainLocked() {
 	for batch := d.inbox.Take(); len(batch) > 0; batch = d.inbox.Take() {
 		now := time.Now()
+		d.noteAwake()
+		if d.pauses.takeNew() {
+			d.stepLocked(d.started, membership.Resumed{At: now})
+		}
 		for _, in := range batch {
-			for _, effect := range d.core.Step(now, in) {
-				d.apply(effect)
-			}
+			d.stepLocked(now, in)
 		}
 		d.inbox.Recycle(batch)
 		d.notePressureLocked(now)
 		if d.digests != nil {
 			d.digests.Publish(d.core.Digest(), now)
 		}
+	}
+}
+
+func (d *Detector) stepLocked(now time.Time, in membership.Input) {
+	for _, effect := range d.core.Step(now, in) {
+		d.apply(effect)
 	}
 }
 

@@ -19,7 +19,7 @@
 //     core returns membership.Changed with the verdict. Hooks.OnChange gets it under mu.
 //
 // Every probe and message in these steps is charged to the detector's budget.Scheduler, and so are healing and background
-// diagnosis (paced.go). With many suspects, the core skips most of steps 2 to 5 (membership/mass.go).
+// diagnosis (paced.go). With many suspects, the rounds of a roll replace steps 2 to 6 (roll.go).
 //
 // # Lock order
 //

@@ -39,7 +39,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.tap.Suspects.Note(m)
 		}
 	case membership.Reachability:
-		if !e.Member.Unreachable || d.scheduler.Calm() { // in a mass failure, memberlist's gossip is the evidence
+		if !e.Member.Unreachable || d.scheduler.Calm() { // in a mass failure, no quorum replaces memberlist's gossip
 			d.tap.Settle(e.Member)
 		}
 		if d.cfg.VerifyNames {
@@ -51,8 +51,15 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Check:
 		ctx := d.inquiryInto(e.Subject.Name)
 		d.Go(func(context.Context) { d.Tell(d.prober.Check(ctx, e)) })
+	case membership.SendRoll:
+		d.sendRoll(e)
+	case membership.Evict, membership.Restore:
+		d.edits.add(e)
 	case membership.Probe:
-		ctx := d.inquiryInto(e.Subject.Name)
+		ctx := d.ctx
+		if !e.Shared { // a round also probes members that are not suspect
+			ctx = d.inquiryInto(e.Subject.Name)
+		}
 		d.Go(func(context.Context) { d.Tell(d.prober.ProbeSuspect(ctx, e)) })
 	case membership.Confirm:
 		d.tap.TellEngine(wire.EncodeSuspect(e.Subject, d.cfg.Name, e.Incarnation))

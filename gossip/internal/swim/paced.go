@@ -17,6 +17,7 @@ import (
 type pacedExchanges struct{ *Detector }
 
 func (d pacedExchanges) Exchange(addr netip.AddrPort) error {
+	d.awaitRound()
 	if !d.scheduler.Wait(d.ctx, budget.Repair, d.exchangeCost()) {
 		return ErrClosed
 	}
@@ -28,6 +29,11 @@ func (d *Detector) exchangeCost() int { return 2*budget.DialCost + d.Known()/6 }
 
 // pacedHealing is the detector for the healer: everything that it sends waits for the scheduler.
 type pacedHealing struct{ pacedExchanges }
+
+func (d pacedHealing) Exchange(addr netip.AddrPort) error {
+	d.healByRoll(addr)
+	return d.pacedExchanges.Exchange(addr)
+}
 
 // Ask charges each ping twice, for the accusation that can follow its answer.
 func (d pacedHealing) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
@@ -89,6 +95,8 @@ func (d *Detector) Lateness() time.Duration { return d.scheduler.Lateness() }
 // notePressureLocked passes the core's signs of overload to the scheduler, and its state back.
 func (d *Detector) notePressureLocked(now time.Time) {
 	pressure := d.core.Pressure()
+	d.tap.RollReplacesGossip.Store(pressure.RollReplacesGossip)
+	d.contact.Covered.Store(pressure.RollCoversAll)
 	if pressure.MassFailureUntil.After(now) {
 		d.scheduler.NoteMassFailure(pressure.MassFailureUntil, d.table.Held())
 	}

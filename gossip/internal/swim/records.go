@@ -51,7 +51,7 @@ func coreRecord(r wire.Record) membership.Record {
 	tags, _ := wire.DecodeTags(r.Meta)
 	return membership.Record{
 		Name: r.Name, Addr: r.Addr, Tags: tags, Incarnation: r.Incarnation, State: membership.State(r.State),
-		Age: time.Duration(r.AgeMillis) * time.Millisecond, ForcedOut: r.ForcedOut, Pruned: r.Pruned,
+		Age: time.Duration(r.AgeMillis) * time.Millisecond, ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: r.Life,
 	}
 }
 

@@ -22,6 +22,18 @@ type pauses struct {
 type resumption struct {
 	at    time.Time
 	heard map[string]bool // the members that gossip has called alive since then
+	told  bool            // the core knows
+}
+
+// takeNew reports each pause once.
+func (p *pauses) takeNew() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.resumed == nil || p.resumed.told {
+		return false
+	}
+	p.resumed.told = true
+	return true
 }
 
 // note records that the process runs. An interval longer than gap since the last call is a pause.

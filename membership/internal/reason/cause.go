@@ -7,7 +7,7 @@ func Cause(r Reason) (code string, args map[string]string) {
 	case Verdict:
 		return "quorum", map[string]string{"evidence": evidence(r.Refused, r.Stalled)}
 	case MassVerdict:
-		return "quorum", map[string]string{"evidence": evidence(false, r.Stalled)}
+		return "mass_failure", map[string]string{"evidence": evidence(false, r.Stalled)}
 	case GivenUp:
 		return "suspicion_timeout", map[string]string{"evidence": evidence(false, r.Stalled)}
 	case Unheard:

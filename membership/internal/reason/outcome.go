@@ -44,14 +44,15 @@ func (r Verdict) String() string {
 	return s
 }
 
-// MassVerdict is a verdict on one of many suspects, for which accusers stand in for the witnesses.
+// MassVerdict is a verdict on one of many suspects, for which the rounds of a roll stand in for the witnesses.
 type MassVerdict struct {
-	By      []string
+	Rounds  int
 	Stalled bool
 }
 
 func (r MassVerdict) String() string {
-	s := fmt.Sprintf("accused by %s together with many other members, and did not answer this node's probe", briefly(r.By))
+	s := fmt.Sprintf("absent from %d rounds of the roll in a mass failure: it did not answer the node that probed it, "+
+		"and a sample of the absent members did not answer this node", r.Rounds)
 	if r.Stalled {
 		s += "; " + ProcessStalled
 	}

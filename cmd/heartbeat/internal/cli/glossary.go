@@ -18,6 +18,8 @@ const glossaryTopic = `Membership
   verdict        a node's decision that an unreachable member has failed
   probation      flap damping: a member that fails again soon after recovering
                  stays failed until nobody has accused it for a while
+  roll, round    in a mass failure, the gossiped list of the members that are
+                 present, and one period in which it is collected
   roll call      a probe of all members by a node that gets few answers
   condition      a node's opinion of itself: connected, degraded (slow), in a
                  minority, or isolated

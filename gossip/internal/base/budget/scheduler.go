@@ -346,6 +346,13 @@ func (s *Scheduler) Lateness() time.Duration {
 	return s.delays.peak
 }
 
+// Backlogged reports whether the rate is at its floor, and answers take several probe timeouts.
+func (s *Scheduler) Backlogged() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.atFloorLocked(time.Now()) && s.delays.peak > 3*s.delays.timeout
+}
+
 // Congested reports whether there has just been a sign of congestion.
 func (s *Scheduler) Congested() bool {
 	s.mu.Lock()

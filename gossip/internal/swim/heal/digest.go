@@ -40,6 +40,7 @@ type DigestConfig struct {
 	SyncInterval   time.Duration // the period of unconditional exchanges; 0 for never
 	MaxMembers     int
 	MayAsk         func() bool // if set, it can refuse a ping that asks another peer for its digest
+	InFlux         func() bool // if set, it reports that views differ for a moment, as in a round of a mass failure
 }
 
 // times derives the policy's timeouts. Gossip reaches all of 1000 members within about 10 rounds: for Serf, which also
@@ -131,7 +132,7 @@ func (c *Comparer) Hear(name string, addr netip.AddrPort, theirs wire.Digest, to
 		return
 	}
 	c.note(name, theirs, told)
-	if told {
+	if told && (c.cfg.InFlux == nil || !c.cfg.InFlux()) {
 		c.judge(name, addr, decoded(theirs))
 	}
 }

@@ -115,16 +115,24 @@ func (h *Healer) concerned(seen signs) surroundings {
 // running member refutes it. The pings may have to wait for the scheduler, so they go in batches,
 // which skip the members that have returned meanwhile.
 func (h *Healer) accuseAll(failed []Target, within time.Duration) {
-	const atOnce = 16
-	for rest := slices.Clone(failed); len(rest) > 0; {
+	const atOnce, few = 16, 5
+	rest := slices.Clone(failed)
+	if len(rest) > few { // a roll has probably brought them back, on every node
+		rest = h.stillFailed(rest)
+	}
+	for len(rest) > 0 {
 		batch := rest[:min(len(rest), atOnce)]
 		h.accuse(batch, within)
-		view := h.node.View()
-		rest = slices.DeleteFunc(rest[len(batch):], func(t Target) bool {
-			m, _ := view.Member(t.Name)
-			return held(m)
-		})
+		rest = h.stillFailed(rest[len(batch):])
 	}
+}
+
+func (h *Healer) stillFailed(targets []Target) []Target {
+	view := h.node.View()
+	return slices.DeleteFunc(targets, func(t Target) bool {
+		m, _ := view.Member(t.Name)
+		return held(m)
+	})
 }
 
 func (h *Healer) accuse(failed []Target, within time.Duration) {

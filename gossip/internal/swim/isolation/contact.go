@@ -42,6 +42,8 @@ type Node interface {
 
 // Contact tracks when a node last got an ack and a ping. It is safe for concurrent use, and only Unreached blocks.
 type Contact struct {
+	Covered atomic.Bool // the rounds of a mass failure probe all members
+
 	node          Node
 	probeInterval time.Duration
 	probeTimeout  time.Duration

@@ -74,7 +74,7 @@ func (c *Contact) beginRollCall() {
 // callRoll reports and returns the silent members other than those in known, while fewer than half of all members seem
 // reachable.
 func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (reported []membership.Member) {
-	if c.node.AtFloor() {
+	if c.rests() {
 		return nil
 	}
 	others := without(c.node.Others(), known)
@@ -92,7 +92,7 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 	began, asked := time.Now(), min(len(others), rollCallSample)
 	silent := c.askSample(ctx, others)
 	if asked < len(others) {
-		if 2*len(silent) < asked && len(known) == 0 || c.node.AtFloor() {
+		if 2*len(silent) < asked && len(known) == 0 || c.rests() {
 			return nil
 		}
 		batch := others[asked:min(len(others), asked+firstBatch)]
@@ -102,7 +102,7 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
-	if 2*reachable >= members || c.node.AtFloor() {
+	if 2*reachable >= members || c.rests() {
 		return nil
 	}
 	if len(silent) == asked && c.unanswered() >= time.Since(began) {
@@ -112,6 +112,9 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 	c.tellSilent(silent)
 	return append(silent, c.callRest(ctx, others[asked:])...)
 }
+
+// rests reports whether congestion explains the missing answers, or the rounds of a mass failure will.
+func (c *Contact) rests() bool { return c.node.AtFloor() || c.Covered.Load() }
 
 // outageIsOver reports whether members that have just been silent answer again. After a brief outage, that saves a
 // large batch of pings when the cluster is busiest.

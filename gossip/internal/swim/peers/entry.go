@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 )
 
 // entry is a name that memberlist may hold. A simulation has millions, so it has only what every member needs, and the
@@ -40,6 +42,8 @@ type departure struct {
 	leftAt     time.Time // zero after a failure
 	remindedAt time.Time // when an accuser was last told of the leave
 	forgotten  bool      // the view no longer has the member
+
+	last *memberlist.Node // of a failed member; memberlist drops it soon
 }
 
 // troubles returns a copy of the entry's trouble.

@@ -7,8 +7,8 @@ import (
 	"heartbeat/membership"
 )
 
-// Every packet and connection of a probe is charged to the node's scheduler (rule 13). A probe that was denied a step
-// of its plan is incomplete: an answer still counts, but silence does not.
+// Every packet and connection of a probe is charged to the node's scheduler (rule 13), unless a round has reserved it.
+// A probe that was denied a step of its plan is incomplete: an answer still counts, but silence does not.
 
 // cost is the charge for a probe whose subject stays silent, without retries.
 func (pl plan) cost() int {
@@ -24,6 +24,9 @@ func (pl plan) cost() int {
 
 // admit waits until the scheduler has room for the whole probe, and starts it. It returns nil if queued ends first.
 func (e *Prober) admit(ctx, queued context.Context, subject membership.Target, pl plan) *probe {
+	if pl.reserved {
+		return e.start(ctx, subject, pl)
+	}
 	credit := pl.cost()
 	if pl.relaysAt != never {
 		credit += max(0, len(e.routes.remembered(subject.Name))-pl.relays)
@@ -55,6 +58,7 @@ func (p *probe) spend(packets int) bool {
 	switch {
 	case p.optional:
 		return p.cfg.Scheduler.Calm() && p.cfg.Scheduler.Try(budget.Evidence, packets)
+	case p.reserved:
 	case p.credit >= packets:
 		p.credit -= packets
 	case p.admitted: // a probe that is cut short wastes what it has sent, and its successor would fare no better

@@ -55,9 +55,13 @@ func (p *probe) scheduleControls() {
 		case !p.anyControl:
 			p.at(0, func() { p.pingControl(control) })
 		default: // one at a time, and only while no packet arrives anyway
-			p.at(time.Duration(i+1)*p.cfg.ProbeTimeout/10, func() {
+			at := time.Duration(i+1) * p.cfg.ProbeTimeout / 10
+			if p.shared {
+				at *= 2
+			}
+			p.at(at, func() {
 				p.hearAnyPacket()
-				if p.deaf() && (!p.shared || p.control.due(p.cfg.ProbeTimeout/20)) {
+				if p.deaf() && (!p.shared || p.control.due(p.cfg.ProbeTimeout/10)) {
 					p.pingControl(control)
 				}
 			})
@@ -127,7 +131,7 @@ func (p *probe) deaf() bool {
 // may be slow. It tries them and the subject again, also by TCP.
 func (p *probe) awaitControls(over func() bool) {
 	p.hearAnyPacket()
-	if p.shared && !p.ownControl() { // a thorough probe follows if one is needed
+	if p.shared && !p.ownControl() { // the core repeats it, with a longer wait if need be
 		return
 	}
 	if p.deaf() && !over() {

@@ -19,6 +19,9 @@ const (
 // ProbePatiently continues one of memberlist's probes during congestion (rule 15). It accuses the member only if that
 // stays silent for several probe intervals, while others answer later pings. It does not block.
 func (e *Prober) ProbePatiently(t membership.Target) {
+	if e.cfg.Tap.RollReplacesGossip.Load() {
+		return
+	}
 	if e.patient.Add(1) > maxPatient {
 		e.patient.Add(-1)
 		return
@@ -26,7 +29,7 @@ func (e *Prober) ProbePatiently(t membership.Target) {
 	e.node.Go(func(ctx context.Context) { // it fails only when the node has stopped probing for good
 		defer e.patient.Add(-1)
 		m, _ := e.node.View().Member(t.Name)
-		if !e.staysSilent(ctx, t) {
+		if !e.staysSilent(ctx, t) || e.cfg.Tap.RollReplacesGossip.Load() {
 			return
 		}
 		if m.State == membership.Alive {

@@ -30,6 +30,7 @@ type plan struct {
 	anyControl bool // one answer is enough, and so is any packet
 	shared     bool // see sharedControl
 
+	reserved   bool   // see membership.Probe.Reserved
 	background bool   // no verdict waits for it
 	urgent     bool   // it still goes first: a small cluster's roll call is cheaper than the probes that it ends
 	routine    bool   // the first ping measures the link, and relays report their failure

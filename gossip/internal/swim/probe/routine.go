@@ -37,10 +37,11 @@ func (e *Prober) startRoutine(ctx context.Context, m membership.Member) *probe {
 	if rtt, known := e.cfg.PeerTable.RTT(m.Name); known {
 		escalate = min(escalate, max(e.cfg.ProbeTimeout/2, 3*rtt))
 	}
-	return e.start(ctx, target(m), plan{
-		routine: true, pings: 2, spacing: e.atLeast(escalate/2, m.Name),
-		relaysAt: escalate, relays: e.cfg.IndirectProbes, dialAt: escalate, dials: 2,
-	})
+	pl := plan{routine: true, pings: 2, spacing: e.atLeast(escalate/2, m.Name), relaysAt: escalate}
+	if !e.cfg.Tap.RollReplacesGossip.Load() { // otherwise it accuses nobody
+		pl.relays, pl.dialAt, pl.dials = e.cfg.IndirectProbes, escalate, 2
+	}
+	return e.start(ctx, target(m), pl)
 }
 
 // conclude finishes a routine probe that has no direct answer yet. An accusation needs a nack from a relay. Without
@@ -63,6 +64,9 @@ func (p *probe) conclude(m membership.Member) {
 		p.await(latest+p.cfg.Tap.Grace(m.Name), func() bool { return p.answered || !p.tcp.open })
 	}
 	if p.answered || p.ctx.Err() != nil || p.incomplete() {
+		return
+	}
+	if p.dials == 0 || p.cfg.Tap.RollReplacesGossip.Load() {
 		return
 	}
 	if p.nacked() || len(p.asked) < 2 && p.soleSurvivor() {

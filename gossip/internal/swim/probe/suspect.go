@@ -18,6 +18,11 @@ const (
 // refuses, and otherwise after probe.timeout plus the request's Wait, or when the controls have answered.
 func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) membership.Probed {
 	result := membership.Probed{Subject: r.Subject.Name, Incarnation: r.Incarnation, Last: r.Last, Postponed: true}
+	var late time.Duration
+	if r.Shared { // its control may be near, and its subject behind the congested link
+		late = min(e.cfg.Scheduler.Lateness(), e.longest())
+		r.Reserved = r.Reserved && !e.cfg.Scheduler.Backlogged()
+	}
 	p := e.admitSoon(ctx, r.Subject, e.planFor(r))
 	if p == nil {
 		return result
@@ -33,7 +38,7 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) membershi
 	p.watchRefusals()
 	over := func() bool { return p.answered || p.refused() }
 	margin := e.cfg.ProbeTimeout / 50 // a process that resumes at the timeout must still read its backlog
-	p.await(e.timeout(r.Subject.Name)+r.Wait+margin, over)
+	p.await(e.timeout(r.Subject.Name)+max(r.Wait, late)+margin, over)
 	p.awaitControls(over)
 	if p.tcp.open { // evidence of a stall must reach the core before the silence does
 		p.await(p.tcp.replyBy, over)
@@ -47,6 +52,7 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) membershi
 
 func (e *Prober) planFor(r membership.Probe) plan {
 	pl := plan{pings: finalPings, relaysAt: r.Wait, controls: r.Controls, anyControl: r.AnyControl, shared: r.Shared}
+	pl.reserved = r.Reserved
 	pl.extra = int((r.Wait + e.cfg.ProbeInterval - 1) / e.cfg.ProbeInterval)
 	if e.routes.inUse() && !r.Shared { // the accuser has asked relays, which is enough unless links are known to be cut
 		pl.relays = e.cfg.IndirectProbes + 1
@@ -62,7 +68,8 @@ func (e *Prober) planFor(r membership.Probe) plan {
 		pl.dialAt, pl.dials = e.cfg.ProbeTimeout/10, pl.pings // a healthy member has answered by then
 	}
 	if r.Shared {
-		pl.dials = min(pl.dials, 1)
+		// Many subjects are merely busy.
+		pl.dials, pl.dialAt = min(pl.dials, 1), e.cfg.ProbeTimeout/2+min(e.cfg.Scheduler.Lateness(), e.longest())/2
 	}
 	return pl
 }

@@ -35,13 +35,16 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 	stop := func() {}
 	defer func() { stop() }()
 	for {
-		next, ok := Successor(r.name, r.node.View().All())
+		next, ok, calm := watched, false, r.scheduler.Calm()
+		if calm {
+			next, ok = Successor(r.name, r.node.View().All())
+		}
 		restarted := next.Incarnation != watched.Incarnation && r.backingOff.Load()
 		var retry <-chan time.Time
 		switch {
-		case next.Name == watched.Name && next.Addr == watched.Addr && !restarted:
-		case !r.scheduler.Calm(): // the successor changes with every accusation and refutation
+		case !calm: // the successor changes with every accusation and refutation
 			retry = time.After(r.interval)
+		case next.Name == watched.Name && next.Addr == watched.Addr && !restarted:
 		default:
 			stop()
 			if watched = next; ok && accepts(next.Name) {

@@ -65,10 +65,10 @@ func (t *Tap) takesOver(seqNo uint32) bool {
 }
 
 // unreliable reports whether a ping that has just timed out may have done so because of this node's load. A starved
-// process notices the timeout late, and leaves the relays little of their time.
+// process notices the timeout late, and leaves the relays little of their time. During a round, the roll decides.
 func (t *Tap) unreliable(ping sentPing) bool {
 	starved := time.Since(ping.at) > t.cfg.ProbeTimeout+max(t.cfg.ProbeTimeout/4, minStarvation)
-	return ping.congested || starved || t.cfg.Scheduler.Congested()
+	return t.RollReplacesGossip.Load() || ping.congested || starved || t.cfg.Scheduler.Congested()
 }
 
 // minStarvation is above the timer delays of a host that is merely busy.

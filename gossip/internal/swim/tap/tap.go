@@ -101,6 +101,8 @@ type Tap struct {
 	Sent     wire.Traffic
 	Hush     peers.Hush // withholds the user state from other programs
 
+	RollReplacesGossip atomic.Bool // see membership.Pressure
+
 	node   Node
 	cfg    Config
 	peeker *wire.Peeker
@@ -248,7 +250,7 @@ func (t *Tap) see(s wire.Seen, source membership.Source) {
 		}
 		switch {
 		case !inbound:
-		case s.Carried != nil && t.cfg.CarryInAcks:
+		case s.Carried != nil:
 			from, _ := t.from.(*net.UDPAddr)
 			t.node.Carried(peers.PlainAddr(from.AddrPort()), s.Carried)
 		case s.SeqNo >= wire.OwnPings:

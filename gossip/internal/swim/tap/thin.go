@@ -38,7 +38,7 @@ func (t *Tap) thin(to string, packet []byte) []byte {
 	transmissions := t.cfg.RetransmitMult * int(math.Ceil(math.Log10(float64(t.cfg.PeerTable.Size()+1))))
 	dropped := false
 	rest, _, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
-		redundant := (s.Kind == wire.Suspect || s.Kind == wire.Dead && s.From != s.Node) && s.Node != to &&
+		redundant := accuses(s) && s.Node != to &&
 			t.cfg.PeerTable.Confirmed(s.Node, s.Incarnation) && rand.IntN(max(transmissions, 1)) >= keptTransmissions
 		dropped = dropped || redundant
 		return !redundant
@@ -47,4 +47,25 @@ func (t *Tap) thin(to string, packet []byte) []byte {
 		return packet
 	}
 	return rest
+}
+
+// withoutAccusations returns one of memberlist's packets without its suspicions and failures, which the roll replaces,
+// or nil if nothing is left. The tap still reads them, because they explain memberlist's events.
+func (t *Tap) withoutAccusations(packet []byte) []byte {
+	dropped := false
+	rest, _, err := t.peeker.Cut(packet, t.sendKey(), func(s wire.Seen) bool {
+		if accuses(s) {
+			dropped = true
+			t.see(s, membership.SourceOutbound)
+		}
+		return !accuses(s)
+	})
+	if err != nil || !dropped {
+		return packet
+	}
+	return rest
+}
+
+func accuses(s wire.Seen) bool {
+	return s.Kind == wire.Suspect || s.Kind == wire.Dead && s.From != s.Node
 }

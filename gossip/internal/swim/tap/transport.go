@@ -156,6 +156,12 @@ func (w *tapped) WriteTo(b []byte, addr string) (time.Time, error) {
 }
 
 func (w *tapped) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
+	if w.tap.RollReplacesGossip.Load() {
+		b = w.tap.withoutAccusations(b)
+	}
+	if b == nil {
+		return time.Now(), nil
+	}
 	b, gossip := w.tap.outboundTo(addr, b)
 	if gossip {
 		defer w.tap.paceGossip()

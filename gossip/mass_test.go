@@ -1,0 +1,91 @@
+package gossip_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+// withZone runs a stable cluster of 24, and passes the hosts of the last 8.
+func withZone(t *testing.T, edit func(*gossip.Config), run func(t *testing.T, f *fleet, zone []*gossiptest.Host)) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 24, edit)
+		f.converge()
+		time.Sleep(40 * time.Second)
+		var zone []*gossiptest.Host
+		for i := 16; i < 24; i++ {
+			zone = append(zone, f.host(i))
+		}
+		run(t, f, zone)
+	})
+}
+
+func (f *fleet) awaitFailed(nodes []*gossip.Node, want int, within time.Duration) {
+	f.t.Helper()
+	differs := func(n *gossip.Node) bool { return n.View().Count(membership.Failed) != want }
+	if _, ok := f.net.Await(within, func() bool { return !slices.ContainsFunc(nodes, differs) }); !ok {
+		n := nodes[slices.IndexFunc(nodes, differs)]
+		f.t.Fatalf("after %v, %s has %v, want %d failed", within, n.Self().Name, n.Info().Members, want)
+	}
+}
+
+// memberlist still has its dead members after the short split, and has dropped them after the long one.
+func TestSplitHealsWithoutRefutations(t *testing.T) {
+	for _, lasts := range []time.Duration{10 * time.Second, 3 * time.Minute} {
+		t.Run(fmt.Sprint(lasts), func(t *testing.T) {
+			withZone(t, nil, func(t *testing.T, f *fleet, zone []*gossiptest.Host) {
+				f.net.Partition(zone...)
+				f.awaitFailed(f.nodes[:16], 8, 20*time.Second)
+				f.awaitFailed(f.nodes[16:], 16, 10*time.Second)
+				time.Sleep(lasts)
+				f.net.Heal()
+				f.awaitFailed(f.nodes, 0, 20*time.Second)
+				refuted := slices.DeleteFunc(f.nodes[0].View().Members(), func(m membership.Member) bool { return m.Incarnation <= 1 })
+				if len(refuted) > len(f.nodes)/2 {
+					t.Errorf("%d members had to refute", len(refuted))
+				}
+				time.Sleep(10 * time.Second)
+				f.powerOff(23) // memberlist probes a restored member again
+				f.awaitFailed(f.nodes, 1, 20*time.Second)
+			})
+		})
+	}
+}
+
+func TestHealingRevivesNoDeadMember(t *testing.T) {
+	withZone(t, nil, func(t *testing.T, f *fleet, zone []*gossiptest.Host) {
+		f.net.Partition(zone...)
+		time.Sleep(30 * time.Second)
+		f.add(false) // the sides' rosters now differ
+		f.powerOff(23)
+		time.Sleep(time.Minute)
+		f.net.Heal()
+		_, revived := f.net.Await(time.Minute, func() bool {
+			m, _ := f.nodes[0].View().Member("n24")
+			return m.State != membership.Failed
+		})
+		if revived {
+			t.Error("n24 came back")
+		}
+		f.converge()
+	})
+}
+
+func TestMemberThatTakesNoPartLearnsOfAMassFailure(t *testing.T) {
+	edit := func(c *gossip.Config) {
+		if c.Name == "n2" {
+			c.Detector = gossip.DetectorMemberlist
+		}
+	}
+	withZone(t, edit, func(t *testing.T, f *fleet, _ []*gossiptest.Host) {
+		for range 8 {
+			f.powerOff(16)
+		}
+		f.awaitFailed(f.nodes, 8, 45*time.Second)
+	})
+}

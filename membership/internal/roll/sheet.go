@@ -1,0 +1,96 @@
+// Package roll is the data that nodes gossip during a mass failure: one mark of two bits for each member.
+//
+// Marks only rise, so pages merge in any order, and a node's latest pages supersede all its earlier ones.
+//
+// Members have no assigned slots. Each node sorts its own roster by the hash of the names, and cuts it into segments by
+// the first bits of that hash. A segment travels with a checksum of its processes, and merges only where that is equal.
+// So a join or restart that some nodes have missed hides one segment's marks from them, but never moves a mark to
+// another process.
+package roll
+
+import (
+	"math/bits"
+	"sort"
+)
+
+// Mark is what a round has found out about a member. A higher mark overrides a lower one.
+type Mark uint8
+
+// The marks.
+const (
+	Unknown Mark = iota
+	Silent       // it did not answer a node whose control probe was answered
+	Stalled      // likewise, but its host accepted a connection
+	Present      // it takes part in the round, or has answered a probe
+)
+
+const (
+	marksPerByte = 4
+	// segmentSize is the most members that a segment has on average. Smaller segments cost more checksums, and larger
+	// ones more probes at a node whose roster differs.
+	segmentSize = 96
+)
+
+// Process identifies a member's process.
+type Process struct {
+	Hash uint64 // of its name
+	Life uint32
+}
+
+// Sheet is one node's marks in one round. It is not safe for concurrent use.
+type Sheet struct {
+	round    Round
+	marks    []Mark
+	segments []segment
+	counts   [Present + 1]int
+}
+
+type segment struct {
+	from, to         int    // its part of the roster
+	checksum         uint32 // 24 bits
+	merged, differed bool   // some peer's checksum was equal, or was not
+}
+
+// NewSheet returns a sheet without marks. The roster must be sorted by hash.
+func NewSheet(round Round, roster []Process) *Sheet {
+	s := &Sheet{round: round, marks: make([]Mark, len(roster)), segments: make([]segment, 1<<round.depth())}
+	s.counts[Unknown] = len(roster)
+	next := 0
+	for i := range s.segments {
+		from, sum := next, uint64(round) // a collision does not repeat in the next round
+		for ; next < len(roster) && roster[next].Hash>>(64-round.depth()) == uint64(i); next++ {
+			sum = fold(fold(sum, roster[next].Hash), uint64(roster[next].Life))
+		}
+		s.segments[i] = segment{from: from, to: next, checksum: uint32(sum >> 40)}
+	}
+	return s
+}
+
+func fold(sum, value uint64) uint64 {
+	high, low := bits.Mul64(sum^value, 0x9e3779b97f4a7c15)
+	return high ^ low
+}
+
+// Mark returns the mark of the member at that index of the roster.
+func (s *Sheet) Mark(i int) Mark { return s.marks[i] }
+
+// Count returns how many members have the mark.
+func (s *Sheet) Count(m Mark) int { return s.counts[m] }
+
+// Raise sets a member's mark unless it has that one or a higher one, and reports whether it did.
+func (s *Sheet) Raise(i int, m Mark) bool {
+	if m <= s.marks[i] {
+		return false
+	}
+	s.counts[s.marks[i]]--
+	s.counts[m]++
+	s.marks[i] = m
+	return true
+}
+
+// Agreed reports whether peers have sent the member's segment, and all with this node's roster. Only then does the lack
+// of a mark mean anything.
+func (s *Sheet) Agreed(i int) bool {
+	g := s.segments[sort.Search(len(s.segments), func(k int) bool { return s.segments[k].to > i })]
+	return g.merged && !g.differed
+}
