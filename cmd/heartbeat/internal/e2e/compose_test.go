@@ -168,6 +168,22 @@ func repository(t *testing.T) string {
 // testSubnets lie outside the default address pools of Docker, which hands those to the networks of parallel tests.
 const testSubnets = "10.231.%d"
 
+// freeSubnet returns one of count testSubnets that no interface has. Docker may have kept a network of an earlier run.
+func freeSubnet(t *testing.T, first, count int) string {
+	t.Helper()
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, i := range rand.Perm(count) {
+		if subnet := fmt.Sprintf(testSubnets, first+i); !strings.Contains(fmt.Sprint(addrs), subnet+".") {
+			return subnet
+		}
+	}
+	t.Fatal("all test subnets are in use; remove old networks with docker network prune")
+	return ""
+}
+
 // TestCompose goes from the source code to nothing left, by the commands that people use.
 func TestCompose(t *testing.T) {
 	testtier.System(t)
@@ -175,7 +191,7 @@ func TestCompose(t *testing.T) {
 	projects := map[string]*project{}
 	for name, compose := range all { // before t.Parallel, because builds would disturb the other tests
 		p := &project{t: t, name: fmt.Sprint("heartbeat-e2e-", name, os.Getpid()), root: repository(t), compose: compose, ports: freePorts(t)}
-		subnet := fmt.Sprintf(testSubnets, 100+50*len(projects)+rand.IntN(50))
+		subnet := freeSubnet(t, 100+50*len(projects), 50)
 		p.env = []string{"HB_IMAGE=" + p.name, "HB_GO_IMAGE=" + toolchain, "HB_SUBNET=" + subnet, "HB_PORTS=" + p.ports,
 			"WAIT=120", "DOCKER_BUILDKIT=0"}
 		t.Cleanup(func() {
