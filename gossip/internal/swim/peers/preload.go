@@ -27,8 +27,8 @@ func EncodeAlive(n *memberlist.Node, incarnation uint32) ([]byte, error) {
 // Preload adds members to memberlist's table and calls its delegates, as their alive messages would, but gossips
 // nothing. Members that it already has are skipped.
 //
-// A simulation has an entry for each pair of nodes. Messages would cost several kilobytes of garbage for each entry, and
-// give it copies of the name, address and metadata, which are shared here. memberlist never changes those in place.
+// A simulation has an entry for each pair of nodes. Messages would cost several kilobytes of garbage for each entry,
+// and give it copies of the name, address and metadata, which are shared here. memberlist never changes those in place.
 func Preload(m *memberlist.Memberlist, members []memberlist.Node, incarnation uint32) error {
 	t, err := openMemberTable(m)
 	if err != nil {
