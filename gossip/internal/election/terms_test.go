@@ -254,6 +254,40 @@ func TestFailedFenceOfAnUnknownLeaderIsPassedOn(t *testing.T) {
 	})
 }
 
+func TestLeaderWithoutAFencePassesTheDutyOn(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		for i, step := range []struct {
+			node    string
+			fences  bool
+			backlog []string
+			end     lead.End // 0: it crashes
+		}{
+			{"n5", false, nil, 0},
+			{"n6", false, nil, 0},
+			{"n4", true, nil, 0}, // fencing begins here
+			{"n5", false, nil, 0},
+			{"n6", false, []string{"n4"}, lead.Released},
+			{"n1", true, []string{"n4", "n5"}, lead.Released},
+			{"n6", true, nil, 0},
+		} {
+			n := c.nodes[step.node]
+			w := want(t, n, "db", Options{Terms: oneSecond, Fence: step.fences})
+			got := next(t, w, Got, 3*time.Second)
+			if !slices.Equal(got.Backlog.List(), step.backlog) || n.Holds("db") == step.fences {
+				t.Errorf("leader %d got %+v, want %+v", i, got, step)
+			}
+			if err := n.Fenced("db", got.Held.Number); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second) // it renews
+			if step.end != 0 {
+				c.release(w, got, step.end)
+			}
+			w.End()
+		}
+	})
+}
+
 func TestUnfinishedFenceIsInherited(t *testing.T) {
 	withVoters(t, func(t *testing.T, c *cluster) {
 		for i, step := range []struct {

@@ -9,6 +9,9 @@ import (
 
 // A leader that fences says so in its claims until it has finished. If it loses the lead before that, its successor
 // inherits the nodes that it had to fence. None of this bears on the lease, so voters of earlier releases may drop it.
+//
+// A leader that does not fence passes on all its predecessors. That begins with a lead's first leader that fences, or
+// turning fencing on would power off every host that has ever crashed with the lead.
 
 // Limits of backlogs. Further nodes are replaced by one unknown node.
 const (
@@ -44,10 +47,12 @@ func (t *Table) inherit(lead string, row *Row) {
 	old := t.Rows[lead]
 	var backlog []string
 	row.Previous, row.Clean = old.Node, old.End >= Released
+	row.Guarded = row.Fencing || old.Fencing || old.Guarded
+	row.Defers = row.Guarded && !row.Fencing
 	switch {
 	case old.End == Unfenced: // its work never started
 		row.Previous, row.Clean, backlog = old.Previous, old.Clean || old.Previous == "", old.Backlog.List()
-	case old.Fencing && !row.Clean: // it may have finished and started its work, so it is fenced too
+	case old.Defers, old.Fencing && !row.Clean: // it may have started its work, so it is fenced too unless it released
 		backlog = old.due()
 	}
 	room := maxBacklogBytes + len(old.Backlog)

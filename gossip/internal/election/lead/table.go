@@ -76,6 +76,8 @@ type Row struct {
 
 	Fencing bool  // Node has not reported that it has fenced its predecessors
 	Backlog Names // the leaders before Previous that nobody has fenced; see fence.go
+	Guarded bool  // Node or an earlier leader fences its predecessors
+	Defers  bool  // only an earlier one does, so Node leaves its predecessors to the next
 }
 
 // Claim is a node's request to acquire, renew or release a lead, or to write its record.
@@ -196,7 +198,7 @@ func (t *Table) Apply(c Claim) bool {
 		// Both stamps are of the holder's clock.
 		row.Extra = max(0, t.span(row)-time.Duration(c.Stamp-row.Stamp)-t.lease(c.Terms.Lease))
 		row.Stamp, row.Lease, row.Priority, row.Forgotten = c.Stamp, c.Terms.Lease, c.Terms.Priority, false
-		if !c.Fencing {
+		if !c.Fencing && !row.Defers {
 			row.Fencing, row.Backlog = false, ""
 		}
 	case !mine && c.Take && !c.Free && row.Term == c.SeenTerm && row.Stamp == c.Seen && t.eligible(c):
