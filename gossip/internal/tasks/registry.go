@@ -169,6 +169,9 @@ func (r *Registry) current(now time.Time) (tasks []task.Task) {
 				t.Blocked, t.Failure, t.Unknown = "", "its process is paused, hangs or was killed; restart it", ""
 			case t.IsLead() || t.Kind == task.Template:
 				t.Stopped, t.Blocked, t.Failure, t.Unknown = true, "the task runner is not running", "", ""
+				if t.Kind == task.Template && report.Stopped && age > TTL { // longer than a restart takes
+					t.Failure = "its file is not updated while the task runner is stopped; start heartbeat-tasks"
+				}
 			case t.Kind == task.Runner && !report.Stopped:
 				t.Failure = "the task runner has stopped reporting; see systemctl status heartbeat-tasks"
 			default:

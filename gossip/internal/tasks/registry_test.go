@@ -113,6 +113,24 @@ func TestACommandsReportExpires(t *testing.T) {
 	})
 }
 
+func TestAStoppedRunnersTemplateIsFailing(t *testing.T) {
+	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
+		template := Local{Task: task.Task{Name: "lb", Kind: task.Template}}
+		wantProblems := func(when string, want int) {
+			if got := problems(group([]task.Host{{Node: "n1", Task: h.tasks()["lb"]}}, nil)); len(got) != want {
+				t.Errorf("%s: %v", when, got)
+			}
+		}
+		set("r", true, runner, template)
+		time.Sleep(TTL)
+		wantProblems("during a restart", 0)
+		time.Sleep(3 * time.Second)
+		wantProblems("after a stop", 1)
+		set("r", false, runner, template)
+		wantProblems("after the next start", 0)
+	})
+}
+
 func TestASilentRenderIsFailing(t *testing.T) {
 	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
 		set("render", false, Local{Task: task.Task{Name: "lb", Kind: task.Template}})
