@@ -197,6 +197,23 @@ func TestDisputedMembersAreTriedAtOnce(t *testing.T) {
 	})
 }
 
+func TestDisputedMemberIsTriedBetweenBursts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, addrOf(2), addrOf(3))
+		cfg := testConfig
+		cfg.Interval = time.Hour
+		h := New(w, cfg)
+		h.Returned(time.Now()) // the burst finds neither
+		w.run(h, 10*time.Second)
+		w.there[addrOf(3)], w.names[addrOf(3)] = peers.Agent, "n3"
+		h.Disputed("n3")
+		w.run(h, 3*time.Second)
+		if m, _ := w.View().Member("n3"); m.State != membership.Alive {
+			t.Errorf("n3 is %v", m.State)
+		}
+	})
+}
+
 // informedWorld is a world in which every member's state lists all the others.
 type informedWorld struct{ *world }
 

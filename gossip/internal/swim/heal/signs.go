@@ -91,7 +91,11 @@ func (h *Healer) heed(ctx context.Context) {
 	h.signs = signs{}
 	h.mu.Unlock()
 	around := h.concerned(seen)
-	if open := h.plan.open(time.Now(), around.failed); len(open) > 0 && h.plan.mayBurst(time.Now()) {
+	open := h.plan.open(time.Now(), around.failed)
+	if !h.plan.mayBurst(time.Now()) { // a member that restarts just after a burst must not wait for the next
+		open = slices.DeleteFunc(open, func(t Target) bool { return !seen.disputed[t.Name] })
+	}
+	if len(open) > 0 {
 		_, _, strangers := h.tryAll(h.plan.batches(open)[0][:1])
 		h.shun(strangers, around.held)
 		around = h.concerned(seen)
