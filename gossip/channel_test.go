@@ -14,6 +14,7 @@ import (
 	"heartbeat/gossip/internal/sessions/session"
 	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
 )
 
@@ -211,6 +212,56 @@ func TestNodeJoinsWithoutUDP(t *testing.T) {
 	})
 }
 
+func TestMembershipChangesSpreadWithoutUDP(t *testing.T) {
+	for name, blocked := range map[string]func(from, to int) bool{
+		"anywhere": everywhere, "to one node": func(_, to int) bool { return to == 2 },
+	} {
+		inFilteredCluster(t, name, 10, nil, func(t *testing.T, c *filtered) {
+			c.filter(noUDP(blocked))
+			time.Sleep(20 * time.Second)
+			allShow := func(name, what string, limit time.Duration, shows func(membership.Member) bool) {
+				t.Helper()
+				began := time.Now()
+				for _, n := range c.nodes[:9] {
+					for m, _ := n.View().Member(name); !shows(m); m, _ = n.View().Member(name) {
+						if time.Since(began) > limit {
+							t.Fatalf("%s has missed the %s of %s for %v", n.cfg.Name, what, name, limit)
+						}
+						time.Sleep(100 * time.Millisecond)
+					}
+				}
+				t.Logf("the %s spread in %v", what, time.Since(began))
+			}
+			const limit = 6 * time.Second
+			in := func(state membership.State) func(membership.Member) bool {
+				return func(m membership.Member) bool { return m.State == state }
+			}
+			_, err := c.nodes[1].UpdateTags(t.Context(), map[string]string{"v": "2"}, nil)
+			c.must(err)
+			allShow("n2", "tag", limit, func(m membership.Member) bool { return m.Tags["v"] == "2" })
+			newcomer := c.add()
+			allShow("n11", "join", limit, in(membership.Alive))
+			c.must(newcomer.Leave(t.Context()))
+			allShow("n11", "leave", limit, in(membership.Left))
+			c.endpoints[9].Kill()
+			c.nodes[9].Close()
+			allShow("n10", "failure", 5*time.Minute, in(membership.Failed))
+			c.must(c.nodes[0].ForceLeave(t.Context(), "n10", false))
+			allShow("n10", "force-leave", limit, in(membership.Left))
+		})
+	}
+}
+
+func TestChangeAboveTheMTUDoesNotWaitForAntiEntropy(t *testing.T) {
+	inFilteredCluster(t, "8 nodes", 8, nil, func(t *testing.T, c *filtered) {
+		c.filter(func(int, int, fabric.Proto) fabric.Link { return fabric.Link{MaxPayload: 548, Loss: 0.05} })
+		for _, letter := range []string{"x", "y", "z"} {
+			c.spreads(0, strings.Repeat(letter, 800), 2*time.Second)
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
 // The third voter misses many grants, and is then needed for the majority.
 func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
 	for _, tc := range []struct {
@@ -240,9 +291,7 @@ func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
 			})
 			c.lead(0, "db", 30*time.Second)
 			c.nodes = slices.Delete(c.nodes, 1, 2)
-			// Gossip about this entry vanishes too. Anti-entropy fetches it, after a sum that comes every 16 s and may
-			// be lost.
-			c.spreads(0, strings.Repeat("x", 800), 3*time.Minute)
+			c.spreads(0, strings.Repeat("x", 800), 10*time.Second)
 		})
 	}
 }

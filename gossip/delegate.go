@@ -85,6 +85,10 @@ func (d delegate) NotifyMerge(others []*memberlist.Node) error {
 	if self && live == nil {
 		n.joins.MetSelf.Add(1)
 	}
+	first := len(live) > 0 && !n.joins.MetOthers.Swap(true)
+	if first && len(live) > 1 && n.detector.Held() == 1 { // a single peer is a newcomer, which checks for itself
+		n.detector.Go(n.confirmFound)
+	}
 	n.joining.Met(live, n.joins.ByOperator.Load() > 0)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"heartbeat/gossip/internal/keyring"
+	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/swim"
 )
 
@@ -12,6 +13,8 @@ var (
 	ErrClosed = swim.ErrClosed
 	// ErrLeft means that the node has left its cluster. Close it and start a new one.
 	ErrLeft = swim.ErrLeft
+	// ErrNotReplicated means that the node has left, but some of its sessions have reached no other member.
+	ErrNotReplicated = sessions.ErrNotReplicated
 	// ErrNoSuchMember means that this node knows no member with that name.
 	ErrNoSuchMember = errors.New("no such member")
 	// ErrNotFailed means that the member cannot be forced out, because it has not failed.

@@ -30,7 +30,8 @@ func (h componentHost) Incomplete() bool {
 	if h.Held() == 1 && h.n.RestartWaitIsOver() { // each further attempt to join would begin a wait for state
 		return false
 	}
-	return h.n.boards.Incomplete() || h.n.awaitsCluster() || h.StartsInDoubt()
+	doubtsMembers := h.StartsInDoubt() || h.ResumesInDoubt()
+	return h.n.boards.Incomplete() || h.n.awaitsCluster() || doubtsMembers
 }
 
 func (h componentHost) Post(key string, kind uint8, body []byte) error {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/internal/seeds"
@@ -128,7 +129,7 @@ func (n *Node) join(ctx, attempt context.Context, lookups *seeds.Lookups, seeds 
 		if len(result.Joined) > 0 && len(n.joins.MembersAt(result.Joined)) == 0 {
 			swim.JoinedThroughBalancer(n.detector)
 		}
-		if len(result.Failed) > 0 || len(result.Joined) < len(seeds) {
+		if len(result.Failed) > 0 || len(result.Joined) < len(seeds) || len(seeds) == 0 {
 			swim.MissedSeeds(n.detector)
 		}
 		return result, nil
@@ -142,6 +143,7 @@ func (n *Node) join(ctx, attempt context.Context, lookups *seeds.Lookups, seeds 
 
 // confirmJoin finds out whether the cluster lists this node and reaches it.
 func (n *Node) confirmJoin(ctx context.Context, joined []string) error {
+	n.joins.Checked.Store(true)
 	if err := n.joins.Check(ctx, joined); err != nil {
 		return err
 	}
@@ -156,6 +158,21 @@ func (n *Node) confirmJoin(ctx context.Context, joined []string) error {
 		n.detector.TestAddress()
 	}
 	return nil
+}
+
+// confirmFound is confirmJoin for a node that has met its cluster through healing, its own or the cluster's.
+func (n *Node) confirmFound(ctx context.Context) {
+	if !wait.For(ctx, n.cfg.ProbeInterval) { // for the merge, and for a join of its own to take over
+		return
+	}
+	if n.joins.Confirming() || n.joins.Checked.Load() {
+		return
+	}
+	n.joins.Found.Store(true)
+	defer n.joins.Found.Store(false)
+	if err := n.confirmJoin(ctx, nil); errors.Is(err, ErrNotAdmitted) {
+		n.cfg.Logger.Warn().Err(err).Msg("this node has met its cluster, but is not a member")
+	}
 }
 
 const (
@@ -224,7 +241,7 @@ func (n *Node) joinThrough(ctx context.Context, lookups *seeds.Lookups, seeds []
 	}
 	exchange := func(ctx context.Context, addr string) error {
 		if unverified[addr] {
-			if err := n.joins.CheckSaved(netip.MustParseAddrPort(addr), saved.names); err != nil {
+			if err := n.joins.CheckSaved(netip.MustParseAddrPort(addr), saved.state); err != nil {
 				return err
 			}
 		}
@@ -417,7 +434,8 @@ const (
 // from its upper half, so that nodes that start together do not retry together. After ErrNameConflict it is at most 2
 // s, because a node that restarted at another address only has to wait until its old process is declared failed. While
 // only other programs such as Serf respond, it grows to 5 min, because each attempt logs an error there. If report is
-// not nil, it is called with each failed attempt and the wait that follows.
+// not nil, it is called with each failed attempt and the wait that follows. A seed that begins to answer pings ends
+// that wait.
 func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attempt int, wait time.Duration, err error)) (JoinResult, error) {
 	return n.Rejoin(ctx, seeds, nil, report)
 }
@@ -425,29 +443,31 @@ func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attemp
 // savedMembers are the members of an earlier run.
 type savedMembers struct {
 	addrs []netip.AddrPort
-	names map[string]bool
+	state map[string]membership.State // by name
 }
 
 // maxSavedTried bounds the saved addresses that an attempt tries.
 const maxSavedTried = 32
 
 // Rejoin is JoinUntil that also tries the addresses of the first 32 of the members of an earlier run. An address may
-// have passed to another cluster, so it is used only if one of these members is there. In a SeedError, its Seed is the
-// address.
+// have passed to another cluster, so it is used only if one of these members is there. A member that had left must also
+// know of this node or of one that had not. In a SeedError, its Seed is the address.
 func (n *Node) Rejoin(ctx context.Context, seeds []string, members []membership.Member,
 	report func(attempt int, wait time.Duration, err error),
 ) (JoinResult, error) {
 	if last := n.expected.Load(); last != nil && len(seeds) > 0 {
 		last.seeds.Store(new(slices.Clone(seeds)))
 	}
-	saved := savedMembers{names: make(map[string]bool)}
+	saved := savedMembers{state: make(map[string]membership.State)}
 	for _, m := range members {
-		if saved.names[m.Name] = true; len(saved.addrs) < maxSavedTried && m.Addr.IsValid() {
+		saved.state[m.Name] = m.State
+		if len(saved.addrs) < maxSavedTried && m.Addr.IsValid() {
 			saved.addrs = append(saved.addrs, m.Addr)
 		}
 	}
 	lookups, began := n.newLookups(), time.Now()
 	defer lookups.Close()
+	answered := make(map[netip.AddrPort]bool)
 	for attempt := 1; ; attempt++ {
 		current := lookups.Begin(ctx)
 		result, err := n.join(ctx, current, lookups, seeds, saved)
@@ -460,15 +480,36 @@ func (n *Node) Rejoin(ctx context.Context, seeds []string, members []membership.
 		if report != nil && (!awaitsLookup || refusedByCluster(err)) {
 			report(attempt, pause, err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-current.Done():
-			if ctx.Err() == nil {
-				continue
-			}
+		n.awaitSeed(current, pause, result.Failed, answered)
+		if ctx.Err() != nil {
 			return result, fmt.Errorf("gave up joining after %d attempts: %w; the last error was: %w", attempt, context.Cause(ctx), err)
-		case <-n.detector.Context().Done():
+		}
+		if n.detector.Context().Err() != nil {
 			return result, ErrClosed
+		}
+	}
+}
+
+// maxSeedPings bounds the pings per probe interval between two attempts to join.
+const maxSeedPings = 4
+
+// awaitSeed waits for the pause, or until an agent answers at one of the failed addresses. An address that is in
+// answered has ended a pause before, so its joins fail for a reason that pings do not show.
+func (n *Node) awaitSeed(ctx context.Context, pause time.Duration, failed []*SeedError, answered map[netip.AddrPort]bool) {
+	ctx, cancel := context.WithTimeout(ctx, pause)
+	defer cancel()
+	defer context.AfterFunc(n.detector.Context(), cancel)()
+	var silent []netip.AddrPort
+	for _, f := range failed {
+		addr, err := netip.ParseAddrPort(f.Addr)
+		if err == nil && !answered[addr] && swim.Unanswered(f.Err) {
+			silent = append(silent, addr)
+		}
+	}
+	for wait.For(ctx, n.cfg.ProbeInterval) {
+		for _, addr := range n.detector.AgentsAt(ctx, random.Some(silent, maxSeedPings)) {
+			answered[addr] = true
+			cancel()
 		}
 	}
 }

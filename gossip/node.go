@@ -51,10 +51,12 @@ type Node struct {
 	servicesEnded atomic.Bool           // the node has withdrawn its services for good
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
-	summary       atomic.Pointer[[]byte]   // for wire.About.Links
-	expected      atomic.Pointer[lastRun]  // nil without Expect
-	missedSeeds   atomic.Pointer[[]string] // see noteMissedSeeds
-	sharing       *wait.Worker             // runs shareWithAll
+	summary       atomic.Pointer[[]byte]      // for wire.About.Links
+	expected      atomic.Pointer[lastRun]     // nil without Expect
+	missedSeeds   atomic.Pointer[[]string]    // see noteMissedSeeds
+	lastJoins     atomic.Pointer[JoinHistory] // never nil
+	detouring     *wait.Worker                // runs shareWithUnreached
+	sharing       *wait.Worker                // runs shareWithAll
 
 	joining   *joining.Watcher
 	joins     *joining.Attempts
@@ -98,11 +100,13 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("cannot encode the tags: %w", err)
 	}
 	n.tags.Store(tags)
+	n.lastJoins.Store(new(JoinHistory))
 	if err := n.openSockets(); err != nil {
 		return nil, err
 	}
 	if n.detector, err = swim.New(n.detectorConfig()); err == nil {
 		n.sharing = wait.NewWorker(n.detector.Go, n.shareWithAll, nil)
+		n.detouring = wait.NewWorker(n.detector.Go, n.shareWithUnreached, nil)
 		n.buildComponents()
 		err = n.detector.Start(swim.Hooks{
 			Identify: identify, OnChange: n.memberChanged, OnReachability: n.reachabilityChanged, OnProbe: n.probed,
@@ -138,7 +142,7 @@ func (n *Node) buildComponents() {
 	n.boards = boards.New(h, boards.Config{
 		Name: cfg.Name, Life: n.life, MaxBytes: cfg.MaxBoardBytes, MaxMessage: cfg.packetSize() - packet.MaxFrame,
 		GossipInterval: cfg.GossipInterval, ProbeInterval: cfg.ProbeInterval, Nodes: h.Known, Logger: cfg.Logger,
-		Congested: h.Congested,
+		Congested: h.Congested, MaxSmall: n.channel.MaxSmall(),
 	})
 	n.ownServices = services.NewPublisher(n.boards, cfg.Name, uint8(SlotService))
 	declared := tasks.New(h, tasks.Config{Kind: uint8(slotTasks), Leaders: n.leaders})

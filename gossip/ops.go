@@ -28,7 +28,8 @@ func timeoutOf(ctx context.Context) time.Duration {
 // message has been sent, until ctx's deadline or for 10 s if there is none. Afterward the node still responds to
 // probes, but can only be closed. Leaving twice is not an error.
 //
-// Leave first passes sessions on to their replicas. If some reach none in time, the node leaves and returns an error.
+// Leave first passes sessions on to their replicas. If some reach none in time, the node leaves and returns
+// ErrNotReplicated.
 func (n *Node) Leave(ctx context.Context) error {
 	n.leaving.Lock()
 	defer n.leaving.Unlock()

@@ -29,28 +29,51 @@ func (n *Node) noteMissedSeeds(tried []*SeedError, joined []string) {
 	n.missedSeeds.Store(&missed)
 }
 
-// silentSeeds is rotation.Config.SilentSeeds. A node stops being new when it would have forgotten a failed member.
-// It looks names up again, because a host often gets its name only when it starts, and waits a probe timeout for that.
-func (n *Node) silentSeeds() (silent []string, isNew bool) {
-	view := n.View()
-	if n.remembersCluster(view) || time.Since(n.detector.Started()) > n.cfg.ForgetFailed {
-		return nil, false
+// newSince reports whether the node is new, and since when. A restart does not end that: the node stops being new when
+// it would have forgotten a failed member.
+func (n *Node) newSince() (since time.Time, isNew bool) {
+	since = n.detector.Started()
+	if n.remembersCluster(n.View()) {
+		since = n.lastJoins.Load().NewSince
 	}
+	return since, time.Since(since) <= n.cfg.ForgetFailed
+}
+
+// unexplainedSeeds returns the missed seeds, without the addresses of known members.
+func (n *Node) unexplainedSeeds() []string {
 	missed := n.missedSeeds.Load()
-	if missed == nil {
-		return nil, true
+	answeredBefore := n.lastJoins.Load().SeedsAnswered && n.remembersCluster(n.View())
+	if missed == nil || answeredBefore {
+		return nil
 	}
+	explained := n.seedCheck()
+	return slices.DeleteFunc(slices.Clone(*missed), func(seed string) bool {
+		addr, err := netip.ParseAddrPort(seed)
+		return err == nil && explained(addr)
+	})
+}
+
+// seedCheck returns a test for the addresses of this node and of known members.
+func (n *Node) seedCheck() func(netip.AddrPort) bool {
 	known, isSelf := map[netip.AddrPort]bool{}, n.selfCheck()
-	for m := range view.All() {
+	for m := range n.View().All() {
 		known[m.Addr] = true
 	}
-	explained := func(addr netip.AddrPort) bool {
+	return func(addr netip.AddrPort) bool {
 		ownName := addr.Addr().IsLoopback() && !n.detector.Address().Addr().IsLoopback() // as in Debian's /etc/hosts
 		return known[addr] || isSelf(addr) || ownName
 	}
+}
+
+// silentSeeds is rotation.Config.SilentSeeds. It looks names up again, because a host often gets its name only when it
+// starts, and waits a probe timeout for that.
+func (n *Node) silentSeeds() (silent []string, isNew bool) {
+	if _, isNew := n.newSince(); !isNew {
+		return nil, false
+	}
+	silent, explained := n.unexplainedSeeds(), n.seedCheck()
 	lookups := n.newLookups()
 	defer lookups.Close()
-	silent = slices.Clone(*missed)
 	var wg sync.WaitGroup
 	for i, seed := range silent {
 		wg.Go(func() {

@@ -49,6 +49,7 @@ type Config struct {
 	Life           uint32 // of its process
 	MaxBytes       int    // of all boards
 	MaxMessage     int    // bytes that fit into a packet of their own
+	MaxSmall       int    // bytes that pass any path; 0 means MaxMessage
 	GossipInterval time.Duration
 	ProbeInterval  time.Duration
 	Nodes          func() int  // how many the cluster has

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 
@@ -25,9 +26,16 @@ func newQueue(size func() int) *broadcast.Queue {
 // spread passes a change on to other members.
 func (k *Replicator) spread(news owned) {
 	message, err := news.encode()
-	if err != nil || len(message) <= k.cfg.MaxMessage || !k.push(news, len(message)) {
-		k.queue(news)
+	switch size := len(message); {
+	case err != nil:
+	case size > k.cfg.MaxMessage:
+		if k.push(news, size) {
+			return
+		}
+	case size > cmp.Or(k.cfg.MaxSmall, k.cfg.MaxMessage) && !k.congested():
+		k.push(news, size) // its gossip may exceed a path's MTU, and only the channel cuts a message into pieces
 	}
+	k.queue(news)
 }
 
 func (o owned) message() *wire.Boards {

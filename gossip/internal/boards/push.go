@@ -16,7 +16,7 @@ const (
 	pushUnit   = 12 << 10 // bytes that cost one unit of the budget: at most 1.6 MB a second to all four together
 )
 
-// push forwards a change that is larger than a packet whole. In packets, a full board would take ten seconds,
+// push forwards a large change whole, through the channel. In packets, a full board would take ten seconds,
 // and readers would see parts of the change. It returns false if the caller has to use packets after all.
 func (k *Replicator) push(news owned, size int) bool {
 	if !k.pushed.Take(1+size/pushUnit, time.Now()) {

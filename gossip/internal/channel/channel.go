@@ -69,15 +69,16 @@ type Channel struct {
 	mu       sync.Mutex // guards the fields below, and all paths; never held during a call of node
 	paths    map[string]*path
 	pruned   time.Time
+	missed   time.Time // the last lost probe of any member
 	queue    queue
 	incoming reassembly
-	offers   map[transferID]chan []uint16 // each gets the recipient's list of missing pieces
+	offers   map[transferID]chan missing // each gets the recipient's list of missing pieces
 }
 
 // New returns the channel of a node.
 func New(node Node, cfg Config) *Channel {
 	return &Channel{
-		node: node, cfg: cfg, paths: map[string]*path{}, offers: map[transferID]chan []uint16{},
+		node: node, cfg: cfg, paths: map[string]*path{}, offers: map[transferID]chan missing{},
 		incoming: reassembly{partial: map[transferID]*partial{}},
 	}
 }
@@ -134,7 +135,7 @@ func (c *Channel) sendLetter(to membership.Member, l *wire.Letter, tcp bool) {
 // packet has arrived. With tcp, it sends a stream as well.
 func (c *Channel) sendDirect(to membership.Member, message []byte, tcp bool, undelivered func()) {
 	j := job{to: to, message: message, stream: true, undelivered: undelivered}
-	if len(message) > c.maxSmall() {
+	if len(message) > c.MaxSmall() {
 		j.size = large
 	}
 	if len(message) <= c.cfg.MaxPacket {
@@ -153,7 +154,7 @@ func (c *Channel) letter(body control) *wire.Letter {
 // Receive takes a message from the network, with its encoding. It does not block.
 func (c *Channel) Receive(msg wire.Message, encoded []byte) {
 	if len(encoded) > minPiece {
-		c.noteWhole(encoded)
+		c.noteWhole(encoded, false)
 	}
 	c.receive(msg, len(encoded))
 }

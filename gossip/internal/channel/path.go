@@ -209,10 +209,18 @@ func (c *Channel) Probed(member string, answered bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !answered {
-		c.pathLocked(member).missed = time.Now()
+		c.missed = time.Now()
+		c.pathLocked(member).missed = c.missed
 	} else if p := c.paths[member]; p != nil {
 		p.udpWorks()
 	}
+}
+
+// MissesProbes reports whether Unreached may return a member. It does not call the node.
+func (c *Channel) MissesProbes() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.within(c.missed, forgetAfter)
 }
 
 // Unreached returns a few live members that UDP is known not to reach, so that gossip misses them. Those whose probes

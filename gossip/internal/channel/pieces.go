@@ -44,6 +44,8 @@ type offer struct {
 type missing struct {
 	ID     uint64   `codec:"i"`
 	Pieces []uint16 `codec:"p"`
+	// Pieced says that the message has arrived in pieces, perhaps from another member. It proves nothing about the path.
+	Pieced bool `codec:"c,omitempty"`
 }
 
 type piece struct {
@@ -56,8 +58,8 @@ var crcTable = crc64.MakeTable(crc64.ECMA)
 
 func idOf(message []byte) uint64 { return crc64.Checksum(message, crcTable) }
 
-// maxSmall is the size up to which a message is assumed to pass any path. A piece's letter is that small.
-func (c *Channel) maxSmall() int { return c.pieceSize() + pieceFraming + len(c.cfg.Name) }
+// MaxSmall is the size up to which a message is assumed to pass any path. A piece's letter is that small.
+func (c *Channel) MaxSmall() int { return c.pieceSize() + pieceFraming + len(c.cfg.Name) }
 
 func (c *Channel) pieceSize() int {
 	return max(minPiece, smallPacket-c.cfg.Framing-pieceFraming-len(c.cfg.Name))
@@ -78,7 +80,7 @@ func (c *Channel) transfer(ctx context.Context, to membership.Member, message []
 		return unanswered
 	}
 	o := offer{ID: idOf(message), Size: len(message), Piece: c.pieceSize()}
-	answers, id := make(chan []uint16, 1), transferID{to.Name, o.ID}
+	answers, id := make(chan missing, 1), transferID{to.Name, o.ID}
 	c.locked(func() { c.offers[id] = answers })
 	defer c.locked(func() {
 		if c.offers[id] == answers { // else the caller has repeated the message, and that transfer has taken over
@@ -94,7 +96,11 @@ func (c *Channel) transfer(ctx context.Context, to membership.Member, message []
 			return unanswered
 		case <-time.After(c.cfg.ProbeTimeout):
 			tries++
-		case wanted := <-answers:
+		case answer := <-answers:
+			if answer.Pieced {
+				return inPieces
+			}
+			wanted := answer.Pieces[:min(len(answer.Pieces), window)]
 			if len(wanted) == 0 {
 				return result
 			}
@@ -123,7 +129,7 @@ func (c *Channel) receiveMissing(from string, m missing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	select {
-	case c.offers[transferID{from, m.ID}] <- m.Pieces[:min(len(m.Pieces), window)]:
+	case c.offers[transferID{from, m.ID}] <- m:
 	default:
 	}
 }
@@ -140,8 +146,9 @@ type reassembly struct {
 }
 
 type arrival struct {
-	id uint64
-	at time.Time
+	id     uint64
+	at     time.Time
+	pieced bool
 }
 
 type partial struct {
@@ -153,8 +160,8 @@ type partial struct {
 }
 
 // noteWhole remembers a large message, for an offer that may follow.
-func (c *Channel) noteWhole(message []byte) {
-	a := arrival{idOf(message), time.Now()}
+func (c *Channel) noteWhole(message []byte, pieced bool) {
+	a := arrival{idOf(message), time.Now(), pieced}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := &c.incoming
@@ -165,19 +172,32 @@ func (c *Channel) receiveOffer(from membership.Member, o offer) {
 	if o.Size <= 0 || o.Size > maxMessage || o.Piece < minPiece || o.Piece > smallPacket {
 		return
 	}
-	var wanted []uint16
+	answer := missing{ID: o.ID}
 	var room bool
-	c.locked(func() { wanted, room = c.incoming.wants(from.Name, o) })
+	c.locked(func() {
+		answer.Pieces, room = c.incoming.wants(from.Name, o)
+		answer.Pieced = c.incoming.recent(o.ID).pieced
+	})
 	if room {
-		c.sendHop(from, c.letter(control{Missing: &missing{ID: o.ID, Pieces: wanted}}))
+		c.sendHop(from, c.letter(control{Missing: &answer}))
 	}
+}
+
+// recent returns the zero value unless the message has just arrived.
+func (r *reassembly) recent(id uint64) arrival {
+	for _, a := range r.arrived {
+		if a.id == id && time.Since(a.at) < maxAge {
+			return a
+		}
+	}
+	return arrival{}
 }
 
 // wants returns the next pieces to ask for. It is false if there is no room for the message.
 func (r *reassembly) wants(from string, o offer) (wanted []uint16, room bool) {
 	maps.DeleteFunc(r.partial, func(_ transferID, p *partial) bool { return time.Since(p.progress) > transferIdle })
 	id := transferID{from, o.ID}
-	if slices.ContainsFunc(r.arrived, func(a arrival) bool { return a.id == o.ID && time.Since(a.at) < maxAge }) {
+	if !r.recent(o.ID).at.IsZero() {
 		delete(r.partial, id)
 		return nil, true
 	}
@@ -209,7 +229,8 @@ func (c *Channel) receivePiece(from string, p piece) {
 		return
 	}
 	if msg, err := wire.Decode(message); err == nil {
-		c.Receive(msg, message)
+		c.noteWhole(message, true)
+		c.receive(msg, len(message))
 	}
 }
 

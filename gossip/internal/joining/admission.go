@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // ErrNotAdmitted means that the cluster responds, but does not accept this node as a member.
@@ -79,11 +80,33 @@ func (a *Attempts) awaitAdmission(ctx context.Context) {
 
 var errStranger = errors.New("a node that was no member in the last run has this address now; not joining it")
 
-// CheckSaved returns an error unless a live member of the last run is at addr.
-func (a *Attempts) CheckSaved(addr netip.AddrPort, names map[string]bool) error {
+var errMovedOn = errors.New("it had left, and has not returned to this node's cluster; not joining it")
+
+// CheckSaved returns an error unless a live member of the last run is at addr. A member that had left may have ended
+// its membership, so it must also know of this node, or of a member that had stayed.
+func (a *Attempts) CheckSaved(addr netip.AddrPort, saved map[string]membership.State) error {
 	listed, err := a.detector.List(addr, a.cfg.StreamTimeout)
-	if err == nil && !slices.ContainsFunc(listed, func(m wire.Listed) bool { return m.Live && m.Addr == addr && names[m.Name] }) {
+	if err != nil {
+		return err
+	}
+	isSaved := func(m wire.Listed) bool {
+		_, known := saved[m.Name]
+		return known && m.Live && m.Addr == addr
+	}
+	if !slices.ContainsFunc(listed, isSaved) {
 		return errStranger
 	}
-	return err
+	stayed := func(name string) bool {
+		state, known := saved[name]
+		return known && state != membership.Left || name == a.cfg.Name
+	}
+	if slices.ContainsFunc(listed, func(m wire.Listed) bool { return stayed(m.Name) }) {
+		return nil
+	}
+	for _, r := range a.detector.ListDeparted(addr, a.cfg.StreamTimeout) {
+		if stayed(r.Name) && r.Incarnation > 0 { // any other record is from a saved list, perhaps of before the leave
+			return nil
+		}
+	}
+	return errMovedOn
 }

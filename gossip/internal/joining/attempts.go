@@ -17,6 +17,7 @@ type Cluster interface {
 	Held() int
 	Others() []membership.Member
 	List(addr netip.AddrPort, timeout time.Duration) ([]wire.Listed, error)
+	ListDeparted(addr netip.AddrPort, timeout time.Duration) []wire.Record
 	Go(func(context.Context)) bool
 }
 
@@ -33,6 +34,10 @@ type Attempts struct {
 	MetSelf atomic.Uint64
 	// ByOperator counts the joins in progress that began with other members in the view.
 	ByOperator atomic.Int32
+	// MetOthers is set by the first state exchange with another node, and Checked by the first confirmation of a join.
+	MetOthers, Checked atomic.Bool
+	// Found is set while the node confirms a membership that no join of its own has begun.
+	Found atomic.Bool
 
 	detector Cluster
 	cfg      Limits
@@ -65,7 +70,7 @@ func (a *Attempts) Answered() { a.stage.CompareAndSwap(dialing, confirming) }
 func (a *Attempts) End() { a.stage.Store(idle) }
 
 // Confirming reports whether a seed has responded to a newcomer whose join has not ended yet.
-func (a *Attempts) Confirming() bool { return a.stage.Load() == confirming }
+func (a *Attempts) Confirming() bool { return a.stage.Load() == confirming || a.Found.Load() }
 
 // Refuse records why this node is no longer a member.
 func (a *Attempts) Refuse(why error) { a.refusal.Store(&why) }

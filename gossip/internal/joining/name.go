@@ -34,7 +34,9 @@ type dispute struct {
 	mu       sync.Mutex
 	watching bool
 	latest   refusal        // not yet tested; zero if there is none
-	owner    netip.AddrPort // valid while this node must not join
+	owner    netip.AddrPort // valid while this node must yield to it
+	seen     time.Time      // when the owner last answered
+	waiting  bool           // this node must not join
 	yielder  netip.AddrPort // a rival that has acknowledged this node as the owner
 }
 
@@ -55,7 +57,33 @@ func (w *Watcher) Refused(rival netip.AddrPort, members []netip.AddrPort) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.latest = refusal{rival: rival, members: members, alone: w.detector.Held() == 1}
-	d.watching = d.watching || w.host.Go(w.watchRival)
+	d.watching = d.watching || w.host.Go(func(ctx context.Context) { w.watchRival(ctx, refusal{}, time.Time{}) })
+}
+
+// LastOwner returns the host to which this node would yield its name, if there is one, and when that last answered.
+func (w *Watcher) LastOwner() (owner netip.AddrPort, seen time.Time) {
+	d := &w.dispute
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.owner == d.yielder {
+		return netip.AddrPort{}, time.Time{}
+	}
+	return d.owner, d.seen
+}
+
+// RestoreOwner takes the result of LastOwner in an earlier run.
+func (w *Watcher) RestoreOwner(owner netip.AddrPort, seen time.Time) {
+	d := &w.dispute
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.watching || time.Since(seen) >= w.cfg.ForgetFailed {
+		return
+	}
+	if seen.After(time.Now()) { // the clock was set back
+		seen = time.Now()
+	}
+	d.owner, d.seen = owner, seen
+	d.watching = w.host.Go(func(ctx context.Context) { w.watchRival(ctx, refusal{rival: owner, alone: true}, seen) })
 }
 
 func (w *Watcher) mayContact(addr netip.AddrPort) bool {
@@ -68,14 +96,14 @@ func (w *Watcher) Owner() (netip.AddrPort, bool) {
 	d := &w.dispute
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.owner, d.owner.IsValid() && d.owner != d.yielder
+	return d.owner, d.waiting && d.owner != d.yielder
 }
 
-func (w *Watcher) watchRival(ctx context.Context) {
+// watchRival starts with the rival r, which last answered at seen. Both are zero unless they are from an earlier run.
+func (w *Watcher) watchRival(ctx context.Context, r refusal, seen time.Time) {
 	d := &w.dispute
-	var r refusal
-	var met, seen time.Time // when r.rival first and last answered
-	lost := 0               // polls in a row
+	var met time.Time // when r.rival first answered
+	lost := 0         // polls in a row
 	restart := max(restartProbes*w.cfg.ProbeInterval, minRestartTime)
 	for {
 		d.mu.Lock()
@@ -101,7 +129,8 @@ func (w *Watcher) watchRival(ctx context.Context) {
 		yielded := r.rival == d.yielder
 		owned := r.alone && !yielded && time.Since(seen) < w.cfg.ForgetFailed
 		waiting := owned && time.Since(seen) < restart
-		if d.owner = (netip.AddrPort{}); waiting {
+		d.owner, d.seen, d.waiting = netip.AddrPort{}, seen, waiting
+		if owned {
 			d.owner = r.rival
 		}
 		d.watching = runs || owned || d.latest.rival.IsValid()

@@ -12,6 +12,9 @@ import (
 	"heartbeat/gossip/internal/sessions/session"
 )
 
+// ErrNotReplicated is wrapped by the errors of Leave.
+var ErrNotReplicated = errors.New("start this node again with its data directory")
+
 // flushTime bounds the wait for a shard's second replica, which may be down.
 const flushTime = time.Second
 
@@ -59,12 +62,12 @@ func (k *Manager) leaveProgress() (incomplete bool, err error) {
 	shards += k.telling.Stranded(k.own)
 	if shards > 0 {
 		return true, fmt.Errorf("no other member confirmed %d session shards in time, so their sessions may never be "+
-			"released; start this node again with its data directory", shards)
+			"released; %w", shards, ErrNotReplicated)
 	}
 	owners, depositing := k.copies.Undeposited(k.holders, k.old)
 	if owners > 0 {
-		return true, errors.New("no other member confirmed the list of released sessions in time, so a host that " +
-			"returns may keep them open; start this node again with its data directory")
+		return true, fmt.Errorf("no other member confirmed the list of released sessions in time, so a host that "+
+			"returns may keep them open; %w", ErrNotReplicated)
 	}
 	replicating := k.own.HasDirty() || k.telling.Unconfirmed()
 	return forwarding || depositing || replicating, nil

@@ -2,6 +2,7 @@ package swim
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net/netip"
@@ -35,6 +36,28 @@ func (d *Detector) askForMembers(addr netip.AddrPort, timeout time.Duration) ([]
 	}
 	return members, err
 }
+
+// ListDeparted is List for the node's records of failed and left members. It returns nil if the node does not respond.
+func (d *Detector) ListDeparted(addr netip.AddrPort, timeout time.Duration) []wire.Record {
+	response, err := d.pull(membership.Target{Addr: addr}, timeout, wire.MaxListing)
+	if err != nil {
+		return nil
+	}
+	return wire.ReadListedRecords(response)
+}
+
+// AgentsAt pings the addresses, and returns those at which a possible member answers.
+func (d *Detector) AgentsAt(ctx context.Context, addrs []netip.AddrPort) (found []netip.AddrPort) {
+	d.prober.Ask(ctx, addrs, d.cfg.ProbeTimeout, func(a peers.Answer) {
+		if a.Who == peers.Agent || a.Who == peers.Somebody {
+			found = append(found, addrs[a.To])
+		}
+	})
+	return found
+}
+
+// Unanswered reports whether a state exchange may have failed because no node runs at the address.
+func Unanswered(err error) bool { return NobodyThere(err) || peers.RefusalOf(err) == peers.NotNow }
 
 // Describe returns a member's own entry in its table, without joining it.
 func (d *Detector) Describe(t membership.Target) (*memberlist.Node, error) {

@@ -135,7 +135,7 @@ type agent struct {
 	fallback []membership.Member
 	// stopped says that the agent ends without having been told to leave its cluster.
 	stopped atomic.Bool
-	// stayers is nil until the agent leaves because it stops.
+	// stayers is nil until the node is about to leave.
 	stayers atomic.Pointer[stayers]
 	// restarting says that the supervisor starts the agent again at once. Owned by serve.
 	restarting bool
@@ -339,7 +339,7 @@ func (a *agent) end(cause error) error {
 	if !leftByAPI {
 		a.stopped.Store(true)
 		a.handOver()
-		a.leave()
+		cause = errors.Join(cause, a.leave())
 	}
 	a.stopJoin()
 	a.cancelWork()
@@ -368,10 +368,11 @@ func (a *agent) handOver() {
 	}
 }
 
-func (a *agent) leave() {
+// leave returns an error if sessions may be lost with this host.
+func (a *agent) leave() error {
 	select {
 	case <-a.node.Displaced(): // members would apply the leave to the host that has the name now
-		return
+		return nil
 	default:
 	}
 	limit := a.settings.Leave.Timeout
@@ -379,10 +380,27 @@ func (a *agent) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	a.awaitJoin(ctx)
-	a.stayers.Store(&stayers{view: a.node.View(), stable: a.node.StableView()})
-	if err := a.node.Leave(ctx); err != nil {
+	err := a.saveAndLeave(ctx, min(limit/5, leaveSaveTime))
+	if err != nil {
 		a.log.Warn().Err(err).Msg("other members did not confirm the leave")
 	}
+	restoredAtOnce := a.restarting && a.dir != nil
+	if errors.Is(err, gossip.ErrNotReplicated) && !restoredAtOnce {
+		return err
+	}
+	return nil
+}
+
+// leaveSaveTime bounds how long a slow disk delays a leave.
+const leaveSaveTime = time.Second
+
+// saveAndLeave records that the next run needs a readmission before any member can hear of the leave.
+func (a *agent) saveAndLeave(ctx context.Context, saveTime time.Duration) error {
+	a.stayers.CompareAndSwap(nil, &stayers{view: a.node.View(), stable: a.node.StableView()})
+	saving, cancel := context.WithTimeout(ctx, saveTime)
+	defer cancel()
+	_ = a.savers.members.Flush(saving) // the last save tries again, and reports a failure
+	return a.node.Leave(ctx)
 }
 
 // awaitJoin gives a first attempt to join a moment to end. A seed may have taken

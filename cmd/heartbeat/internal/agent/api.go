@@ -15,6 +15,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/consul"
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -95,6 +96,14 @@ type api struct {
 	secrets   secrets // in effect; owned by agent.serve
 }
 
+// apiNode is the node with the agent's way to leave.
+type apiNode struct {
+	*gossip.Node
+	agent *agent
+}
+
+func (n apiNode) Leave(ctx context.Context) error { return n.agent.saveAndLeave(ctx, leaveSaveTime) }
+
 func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 	registry, err := newRegistry()
 	if err != nil {
@@ -106,7 +115,7 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 	}
 	p := &api{listeners: l, secrets: sec, registry: registry}
 	cfg := httpapi.ServerConfig{
-		Node: a.node, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services,
+		Node: apiNode{a.node, a}, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services,
 		Token: sec.Token, Grants: sec.Grants, TLS: sec.TLS,
 		OnLeave: func() { close(a.leaving) }, // called once
 		Persist: a.savers.flush, Registry: registry, Logger: a.log, Seeds: a.currentSeeds,

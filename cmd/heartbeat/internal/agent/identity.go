@@ -43,6 +43,8 @@ type identity struct {
 	Displaced [][]storeHeader `json:"displaced,omitempty"`
 	// Voter is the name that node.keep_name returns to, while status advises that: its vote was set aside.
 	Voter string `json:"voter,omitempty"`
+	// Files are those of durableFiles that this run has had, so that the next one notices a deletion.
+	Files []string `json:"files,omitempty"`
 }
 
 // lineage decides which saved state belongs to this agent, and keeps the identity file.
@@ -85,6 +87,7 @@ func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config, seeds []s
 	}
 	l.sameHost = l.last.Place != "" && l.sameDir && l.last.Addr == node.Self().Addr
 	l.succeed()
+	l.markDeleted()
 	return l
 }
 
@@ -178,8 +181,9 @@ func (l *lineage) owns(node, cluster string) bool {
 }
 
 func (l *lineage) save(view *membership.View, voter string) bool {
+	files := l.filesSoFar()
 	l.mu.Lock()
-	l.now.Voter = voter
+	l.now.Voter, l.now.Files = voter, files
 	addr := view.Self().Addr
 	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr
 	l.now.Addr, l.now.Member = addr, wasMember || view.Count(membership.Alive) > 1

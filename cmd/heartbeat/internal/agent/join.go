@@ -48,6 +48,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 	a.log.Info().Strs("seeds", seeds).Int("known_members", len(known)).Msg("joining the cluster")
 	result, err := a.rejoin(ctx, seeds, known, fallback, func(attempt int, wait time.Duration, err error) {
 		settled()
+		a.savers.members.Schedule() // for the JoinHistory
 		failed := describeFailures(err, seeds, len(known))
 		a.refusals.Store(&refusals{failed: failed, advice: adviceOn(err)})
 		a.log.Warn().Int("attempt", attempt).Stringer("next_try_in", wait.Round(time.Millisecond)).Strs("failed", failed).
@@ -104,30 +105,40 @@ const seedsHeadStart = 2 * time.Second
 func (a *agent) rejoin(ctx context.Context, seeds []string, known, fallback []membership.Member,
 	report func(attempt int, wait time.Duration, err error),
 ) (gossip.JoinResult, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	if len(fallback) == 0 {
+		return a.node.Rejoin(ctx, seeds, known, report)
+	}
+	search, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan gossip.JoinResult, 1)
-	if len(fallback) > 0 {
-		a.work.Go(func() {
-			select {
-			case <-time.After(seedsHeadStart):
-			case <-ctx.Done():
-				return
-			}
-			if a.node.View().Count(membership.Alive) > 1 { // a seed has answered, and the join is being confirmed
-				return
-			}
-			if result, err := a.node.Rejoin(ctx, nil, fallback, nil); err == nil && len(result.Joined) > 0 {
-				found <- result
-				cancel()
-			}
-		})
-	}
-	result, err := a.node.Rejoin(ctx, seeds, known, report)
+	a.work.Go(func() {
+		pause(search, seedsHeadStart)
+		if search.Err() != nil || a.node.View().Count(membership.Alive) > 1 { // a seed has answered
+			return
+		}
+		if result, err := a.node.Rejoin(search, nil, fallback, nil); err == nil && len(result.Joined) > 0 {
+			found <- result
+			cancel()
+		}
+	})
+	result, err := a.node.Rejoin(search, seeds, known, report)
 	if err != nil && len(found) > 0 {
 		return <-found, nil
 	}
+	if err == nil && len(result.Joined) == 0 {
+		a.work.Go(func() { a.tryOnce(ctx, fallback) })
+	}
 	return result, err
+}
+
+// tryOnce joins the members that have started before their seed. Those that start later come by themselves.
+func (a *agent) tryOnce(ctx context.Context, members []membership.Member) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	result, _ := a.node.Rejoin(ctx, nil, members, func(int, time.Duration, error) { cancel() })
+	if len(result.Joined) > 0 {
+		a.log.Info().Strs("through", result.Joined).Msg("joined the members of the last run")
+	}
 }
 
 // describeFailures says for each seed why it failed; the members of the last

@@ -28,7 +28,8 @@ type keeper struct {
 	last    snapshot // as of its last change
 	stable  []uint32 // the stable view: that of the last run after load, and the current one for save
 
-	departures map[string]uint32 // likewise
+	departures map[string]uint32  // likewise
+	joins      gossip.JoinHistory // likewise
 
 	seeds      []string // sorted; those of the start for load, and the current ones for save
 	stopped    bool     // this run leaves only because the agent is stopped
@@ -89,7 +90,7 @@ func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (memb
 		resumes := !continues && k.stoppedInThisCluster(s)
 		ended := !continues && (!resumes || rejoin == rejoinNever)
 		k.seedsFirst = resumes && len(k.seeds) > 0
-		k.departures = map[string]uint32{}
+		k.departures, k.joins = map[string]uint32{}, s.Joins
 		maps.Copy(k.departures, s.Pruned)
 		for i, m := range slices.Concat(s.Members, s.Departed) {
 			k.departures[m.Name] = m.Process
@@ -143,7 +144,7 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 func (k *keeper) save(view *membership.View, left bool) bool {
 	stable, hasLeft := k.stable, view.Self().State == membership.Left
 	if k.stayers != nil {
-		view, stable = k.stayers.view, k.stayers.stable
+		view, stable, hasLeft = k.stayers.view, k.stayers.stable, true
 	}
 	s := snapshotOf(view, k.cluster, k.earlier)
 	s.Left, s.Stable = left, stable[:min(len(stable), maxSnapshotMembers)]
@@ -160,7 +161,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 		s.Left = len(k.seeds) > 0 // or a node without seeds would stay alone after a downgrade to 0.6.0
 	}
 	k.member = k.member || view.Len() > 1
-	s.Joined, s.Returning = k.member, k.returning
+	s.Joined, s.Returning, s.Joins = k.member, k.returning, k.joins
 	if s.Returning == nil && hasLeft {
 		s.Returning = s.afterLeave()
 	}
@@ -181,6 +182,21 @@ func (k *keeper) rejoinThrough() (members []membership.Member) {
 	for _, m := range candidates {
 		members = append(members, m.member())
 	}
+	return members
+}
+
+// stoppedPeers returns the members that had left before the last run ended, latest first. They may be back, and the
+// only ones that run.
+func (k *keeper) stoppedPeers() (members []membership.Member) {
+	if !k.member {
+		return nil
+	}
+	for _, known := range k.earlier {
+		if m := known.member(); m.State == membership.Left && !m.ForcedOut {
+			members = append(members, m)
+		}
+	}
+	slices.SortStableFunc(members, func(a, b membership.Member) int { return b.Since.Compare(a.Since) })
 	return members
 }
 

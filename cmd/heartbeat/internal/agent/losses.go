@@ -25,6 +25,32 @@ type loss struct {
 	inPlace bool // it could not be set aside, so only this process knows of the loss
 }
 
+// durableFiles hold acknowledged changes, and no agent removes them.
+var durableFiles = []string{servicesName, "board", "tags", sessionsFile}
+
+// filesSoFar returns the value of identity.Files. Only its caller changes that.
+func (l *lineage) filesSoFar() []string {
+	return slices.DeleteFunc(slices.Clone(durableFiles), func(name string) bool {
+		f := stateFile{dir: l.file.dir, name: name}
+		return !slices.Contains(l.now.Files, name) && !f.isThere()
+	})
+}
+
+// markDeleted leaves a note for each file of the last run that is gone, under the name of a set-aside file.
+func (l *lineage) markDeleted() {
+	for _, name := range durableFiles {
+		f := stateFile{dir: l.file.dir, name: name}
+		if !slices.Contains(l.last.Files, name) || f.isThere() {
+			continue
+		}
+		err := gossip.WriteFileAtomic(asideName(f.dir.file(name)), []byte(name+" was deleted\n"), 0o600)
+		if err != nil {
+			l.now.Files = append(l.now.Files, name) // the next start tries again
+		}
+		l.file.log.Warn().Err(err).Str("file", f.dir.file(name)).Msg("a state file of the last run was deleted")
+	}
+}
+
 // noteLoss reports a loss if this run or an earlier one has set the file aside.
 func (f *stateFile) noteLoss() {
 	if f.lost == "" || f.losses == nil {

@@ -65,7 +65,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	remedy := newNameRemedy(a.node, a.settings)
 	a.node.ReportProblems(remedy.problems)
 	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node.View(), remedy.voter()) })
-	file.lineage = names
+	file.lineage, file.created = names, a.savers.identity.Schedule
 	a.history = newHistory(file, cluster)
 	a.history.load()
 	members := newKeeper(file, cluster)
@@ -83,10 +83,13 @@ func (a *agent) recall(cfg gossip.Config) {
 		}
 	}
 	a.formerMember = members.member
-	if members.seedsFirst {
-		a.fallback = members.rejoinThrough()
+	if members.owner.Node == self {
+		a.node.ExpectJoinHistory(members.joins)
+	}
+	if stayed := members.rejoinThrough(); members.seedsFirst || len(stayed) == 0 {
+		a.fallback = append(stayed, members.stoppedPeers()...)
 	} else {
-		a.known = members.rejoinThrough()
+		a.known = append(stayed, members.stoppedPeers()...)
 	}
 	a.savers.members = newSaver(&members.stateFile, func(final bool) bool {
 		select {
@@ -100,7 +103,7 @@ func (a *agent) recall(cfg gossip.Config) {
 			members.returning = nil
 		}
 		members.stable, members.departures = a.node.StableView(), a.node.Departures()
-		members.stayers = a.stayers.Load()
+		members.stayers, members.joins = a.stayers.Load(), a.node.JoinHistory()
 		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
 	})
 	a.history.begin(a.node.View())

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/membership"
 )
 
@@ -34,6 +35,8 @@ type snapshot struct {
 	Returning *returning `json:"returning,omitempty"`
 	// Stable is gossip.Node.StableView.
 	Stable []uint32 `json:"stable,omitempty"`
+	// Joins is gossip.Node.JoinHistory.
+	Joins gossip.JoinHistory `json:"joins,omitzero"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
 }

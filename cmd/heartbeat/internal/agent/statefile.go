@@ -36,6 +36,7 @@ type stateFile struct {
 	metrics *saveMetrics
 	losses  *losses
 	lineage *lineage // nil: only state under the current names is restored
+	created func()   // if set, it is called after the first save of a run
 	limit   int      // bytes; 0: maxKeptBytes
 
 	// For people, in the plural: what the file has, and what an agent does without it.
@@ -98,8 +99,12 @@ func readBounded(path string, limit int) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, int64(limit)))
 }
 
+func asideName(path string) string {
+	return fmt.Sprintf("%s.corrupt-%s", path, time.Now().UTC().Format("20060102T150405.000000000"))
+}
+
 func (f *stateFile) setAside(path string, cause error) {
-	aside := fmt.Sprintf("%s.corrupt-%s", path, time.Now().UTC().Format("20060102T150405.000000000"))
+	aside := asideName(path)
 	err := os.Rename(path, aside)
 	if err != nil && f.lost != "" && f.losses != nil {
 		f.losses.files.Store(f.name, loss{file: *f, inPlace: true})
@@ -157,6 +162,10 @@ func (f *stateFile) save(data []byte, err error) bool {
 		f.log.Warn().Err(err).Msgf("cannot save %s; keeping the previous file and retrying", f.content)
 	case err == nil && f.err != nil:
 		f.log.Info().Msgf("%s are saved again", f.content)
+	}
+	if err == nil && f.created != nil {
+		f.created()
+		f.created = nil
 	}
 	f.err, f.sum = err, sum
 	return err == nil

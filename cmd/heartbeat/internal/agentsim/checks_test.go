@@ -21,6 +21,7 @@ const (
 	readyAlone        check = "ready-alone"
 	staysGone         check = "member-stays-gone"
 	readyInformed     check = "ready-informed"
+	resumeInformed    check = "resume-informed"
 	readySoon         check = "ready-soon"
 	trafficIdle       check = "traffic-idle"
 	statusHonest      check = "status-honest"
@@ -63,6 +64,7 @@ var guarantees = map[check]string{
 	readyAlone:        "If it reaches nobody, it is ready after 30 probe intervals",
 	staysGone:         "No node revives a member whose process is gone",
 	readyInformed:     "A node that marks its answers complete knows every instance",
+	resumeInformed:    "A node that resumes marks its answers incomplete while it lists a host that died meanwhile",
 	readySoon:         "the node counts as synchronized once each has succeeded or reached its limit",
 	trafficIdle:       "Traffic returns to its idle rate",
 	statusHonest:      "`status` is not clean while a node's answers stay wrong",

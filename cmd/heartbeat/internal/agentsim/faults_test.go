@@ -144,6 +144,7 @@ func (h *host) interrupt(f *fault) {
 	switch p := h.agent; f.Kind {
 	case "pause", "sleep":
 		p.resume, h.asleep = time.Now().Add(seconds(f.For)).UnixNano(), f.Kind == "sleep"
+		p.pausedAt = h.w.now()
 		p.endpoint.Freeze()
 		h.w.rewire()
 		sleep(f.For)

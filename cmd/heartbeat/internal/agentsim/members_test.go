@@ -18,7 +18,8 @@ type members struct {
 
 // listing is how an agent has listed a host.
 type listing struct {
-	live     bool    // as alive or suspect, at the last observation
+	live     bool // as alive or suspect, at the last observation
+	lastLive float64
 	first    float64 // when it first knew the host
 	gone     float64 // when it last listed it as failed or left
 	upToDate float64 // and as alive, at its current incarnation
@@ -71,6 +72,9 @@ func (w members) observe() {
 				w.checkVerdict(p, h, m)
 			}
 			seen.live = !isGone(m, known)
+			if seen.live {
+				seen.lastLive = w.now()
+			}
 			if known && seen.first == 0 {
 				seen.first = w.now()
 			}
@@ -78,6 +82,7 @@ func (w members) observe() {
 			w.seen[sighting{p, h}] = seen
 			w.checkDetection(p, h, m, known)
 			w.checkListed(p, h, m, known)
+			w.checkResumed(p, h, m)
 		}
 	}
 }
@@ -121,6 +126,23 @@ func (w members) checkReady(p *process) {
 		since = max(since, p.lastReady)
 	}
 	w.expectBy(readySoon, deadline{since, disturbed, limit}, p.ready(), "%s is not synchronized since %.1f", p.host, since)
+}
+
+// checkResumed covers the first seconds after a pause, if all other agents have noticed a death during it.
+func (w members) checkResumed(p *process, h *host, m membership.Member) {
+	const longPause, period = 11, 5
+	observer := p.host
+	missed := p.pausedAt > 0 && p.pausedAt < h.lastAlive && observer.lastPaused-h.lastAlive > longPause*w.slowness()
+	if !missed || w.now()-observer.lastPaused > period {
+		return
+	}
+	mayConfirm := func(other *host) bool {
+		return other != observer && other != h && w.seen[sighting{other.agent, h}].lastLive > observer.lastPaused-1
+	}
+	disturbed := func(other *host) bool { return other != observer && other != h && other.lastDown > h.lastAlive }
+	if !slices.ContainsFunc(w.present(), mayConfirm) && !slices.ContainsFunc(w.present(), disturbed) {
+		w.expect(resumeInformed, m.State != membership.Alive || !p.ready(), "%s is ready and lists the dead %s", observer, h)
+	}
 }
 
 // notePaths updates lastReached. A host also learns of those that its side has reached without it. A paused

@@ -200,9 +200,6 @@ func (h *host) canFind(other *host) bool {
 func (h *host) backsOff() bool {
 	const longest = 30
 	failed := h.lastBadLink
-	if h.w.option(oneSeed) {
-		failed = max(failed, h.w.hosts[0].lastDown)
-	}
 	return failed > h.lastStart && h.w.now()-failed < longest &&
 		!slices.ContainsFunc(h.agent.met, func(p *process) bool { return p != nil && p.host != h })
 }

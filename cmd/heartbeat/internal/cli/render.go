@@ -159,7 +159,7 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 		return "", err
 	}
 	if all.Incomplete {
-		return "", &failure{code: exitFailed, err: errors.New("the agent has just joined and may not know all instances yet, so the file is unchanged")}
+		return "", &failure{code: exitFailed, err: errors.New("the agent has just joined or resumed and may not know all instances yet, so the file is unchanged")}
 	}
 	result, err := r.template.Render(templateSource(ctx, api, all))
 	r.state = lackedServices(result, all)

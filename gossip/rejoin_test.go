@@ -1,0 +1,116 @@
+package gossip_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+func TestLateSeedEndsTheBackoff(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 0, nil)
+		early := f.start("early", "10.0.1.1:7946", false)
+		defer early.Close()
+		var started time.Time
+		_, err := early.JoinUntil(t.Context(), []string{fleetSeed}, func(attempt int, _ time.Duration, _ error) {
+			if attempt == 8 {
+				f.add(false)
+				started = time.Now()
+			}
+		})
+		if took := time.Since(started); err != nil || took > 2*time.Second {
+			t.Errorf("it joined %v after the start of its seed: %v", took, err)
+		}
+	})
+}
+
+func TestRejoinThroughAMemberThatHadLeft(t *testing.T) {
+	for _, returned := range []bool{true, false} {
+		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+			f := newFleet(t, net, 3, nil)
+			f.converge()
+			stop := func(i int) {
+				if err := errors.Join(f.nodes[i].Leave(t.Context()), f.nodes[i].Close()); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(2 * time.Minute) // until memberlist has forgotten it
+			}
+			stop(1)
+			saved := slices.Collect(f.nodes[2].View().All())
+			stop(2)
+			f.nodes[1] = f.start("n2", "10.0.0.2:7946", false)
+			if returned {
+				if _, err := f.nodes[1].Join(t.Context(), []string{fleetSeed}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			stop(0)
+			f.nodes[2] = f.start("n3", "10.0.0.3:7946", false)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			if _, err := f.nodes[2].Rejoin(ctx, nil, saved, nil); (err == nil) != returned {
+				t.Errorf("n2 has returned to the cluster: %t; the join through it gave %v", returned, err)
+			}
+		})
+	}
+}
+
+func TestNodeFoundByHealingChecksItsAdmission(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 2, func(c *gossip.Config) { c.MaxMembers = 2 })
+		f.edit = nil
+		late := f.start("late", "10.0.1.1:7946", false)
+		defer late.Close()
+		f.nodes[0].SetSeeds([]string{"10.0.1.1:7946"})
+		if _, met := net.Await(10*time.Minute, func() bool { return late.View().Len() > 1 }); !met {
+			t.Fatal("healing has not found the node")
+		}
+		time.Sleep(6 * time.Second)
+		if refusal := late.Info().Refusal; !strings.Contains(refusal, "members.max") {
+			t.Errorf("the node that the cluster does not list reports %q", refusal)
+		}
+	})
+}
+
+func TestRestartedCloneYieldsToTheOwner(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 3, nil)
+		f.converge()
+		clone := f.start("n3", "10.0.1.1:7946", false)
+		if _, err := clone.Join(t.Context(), []string{fleetSeed}); !errors.Is(err, gossip.ErrNameConflict) {
+			t.Fatalf("the clone's join gave %v", err)
+		}
+		time.Sleep(time.Second)
+		history := clone.JoinHistory()
+		clone.Close()
+		f.powerOff(2)
+		time.Sleep(time.Minute)
+		join := func(addr string, history gossip.JoinHistory) *gossip.Node {
+			n := f.start("n3", addr, false)
+			f.nodes = append(f.nodes, n)
+			n.ExpectJoinHistory(history)
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			if _, err := n.JoinUntil(ctx, []string{fleetSeed}, nil); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+			return n
+		}
+		clone = join("10.0.1.1:7946", history)
+		owner := join("10.0.0.3:7946", gossip.JoinHistory{})
+		if m, _ := f.nodes[0].View().Member("n3"); m.State != membership.Alive || m.Addr != owner.Self().Addr {
+			t.Errorf("n3 is %v at %v", m.State, m.Addr)
+		}
+		if clone.Info().Refusal == "" || owner.JoinHistory().NameOwner.IsValid() {
+			t.Errorf("the clone reports %q, and the owner would save %+v", clone.Info().Refusal, owner.JoinHistory())
+		}
+	})
+}
