@@ -1,6 +1,7 @@
 package simulator_test
 
 import (
+	"cmp"
 	"flag"
 	"os"
 	"os/exec"
@@ -104,6 +105,39 @@ func TestEqualSettingsReplayEqually(t *testing.T) {
 	}
 	if run("detector=upstream").Runs[0].TraceHash != run("detector=upstream", "probe.indirect=3").Runs[0].TraceHash {
 		t.Error("a default value changes a run of upstream memberlist")
+	}
+}
+
+func TestSeedsAndExpectationsDoNotChangeARun(t *testing.T) {
+	testtier.System(t)
+	opts := simulator.Options{Replayer: filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)}
+	const base = `version: 1
+cluster: {nodes: 5, leads: {voters: n1..n3, candidates: {a: all, b: all, c: all, d: all}}}
+network: {latency: 1ms}
+timeline: [{at: 1s, kill: n4}, {at: 5s, leave: n5}]
+duration: 15s
+`
+	var want string
+	for _, edit := range []string{
+		"name: a\nseeds: 2",
+		"name: a\nseeds: 1-2",
+		"name: b\nseeds: 2\ndescription: Another text.",
+		"name: a\nseeds: 2\nexpect: [false_positives: 0, converged: 5s]",
+		"name: a\nseeds: 2\nexpect: [detected: {node: n4, max: 9s}, load: {bytes_per_node_second: {max: 1}}]",
+	} {
+		e, err := simulator.Parse("a.yaml", []byte(base+edit))
+		if err != nil {
+			t.Fatal(err)
+		}
+		res, err := simulator.Run(t.Context(), e, opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := res.Runs[len(res.Runs)-1].TraceHash
+		want = cmp.Or(want, got)
+		if got != want {
+			t.Errorf("with %q the hash is %s instead of %s", edit, got, want)
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func (e *Engine) Check(sc *scenario.Scenario) error {
 // Play implements engine.Engine. The context, the recorder and passed belong to the
 // world outside of the bubble.
 func (e *Engine) Play(ctx context.Context, sc *scenario.Scenario, seed uint64, rec engine.Recorder, passed func(time.Duration)) (engine.Measures, error) {
-	s, err := newSetup(sc)
+	s, err := newSetup(sc, seed)
 	if err != nil {
 		return engine.Measures{}, err
 	}
@@ -60,7 +60,7 @@ func (e *Engine) Play(ctx context.Context, sc *scenario.Scenario, seed uint64, r
 	err = bubble.Run(e.T, func(inner context.Context) error {
 		inner, cancel := context.WithCancel(inner)
 		defer cancel()
-		return s.play(inner, seed, milestones{rec, func(at time.Duration) {
+		return s.play(inner, milestones{rec, func(at time.Duration) {
 			// To wait for the outer context in here would stop virtual time, so it is
 			// asked once a virtual second.
 			if ctx.Err() != nil {

@@ -65,7 +65,8 @@ func (n *node) takePart(ctx context.Context, g *gossip.Node) {
 			}
 		})
 	}
-	for name, nodes := range n.play.plan.Candidates {
+	for _, name := range slices.Sorted(maps.Keys(n.play.plan.Candidates)) {
+		nodes := n.play.plan.Candidates[name]
 		if slices.Contains(nodes, n.index) {
 			n.play.running.Go(func() { n.want(ctx, g, killed, name) })
 		}
@@ -106,7 +107,7 @@ func (n *node) holds(name string) bool {
 // holdings tells which leads the node has at time 0.
 func (n *node) holdings() {
 	n.play.record(func(rec engine.Recorder, at time.Duration) {
-		for name := range n.play.plan.Candidates {
+		for _, name := range slices.Sorted(maps.Keys(n.play.plan.Candidates)) {
 			if n.holds(name) {
 				rec.Held(at, n.index, name, true)
 			}

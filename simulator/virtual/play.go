@@ -19,42 +19,39 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-// setup is what a run takes from a scenario's settings. It is made outside the bubble: inside, every new map and every
-// range over one draws from the seed, so that a setting at its default would give another run.
+// setup is what a run takes from a scenario. It is made outside the bubble: inside, every new map and every range over
+// one draws from the seed, so that reading a setting at its default or validating an expectation would give another run.
+// The order within its maps depends on all that the process did before, so a run must sort their keys.
 type setup struct {
-	scenario scenario.Scenario // without settings
+	scenario *scenario.Scenario
+	plan     *scenario.Plan
 	template gossip.Config
 	upstream upstream.Config
 }
 
-func newSetup(sc *scenario.Scenario) (*setup, error) {
+func newSetup(sc *scenario.Scenario, seed uint64) (*setup, error) {
 	cfg, err := NodeConfig(sc)
-	s := &setup{scenario: *sc, template: cfg, upstream: upstream.Configure(cfg, sc.Cluster.Settings, keyOf(sc))}
-	s.scenario.Cluster.Settings = nil
+	if err != nil {
+		return nil, err
+	}
+	s := &setup{scenario: sc, template: cfg, upstream: upstream.Configure(cfg, sc.Cluster.Settings, keyOf(sc))}
+	s.plan, err = sc.Resolve(seed)
 	return s, err
 }
 
 // play runs one seed, through a window if there is one. It must run inside a bubble, and returns when the run is over,
 // an error when the cluster does not come together, or ctx ends. ctx must belong to the bubble.
-func (s *setup) play(ctx context.Context, seed uint64, rec engine.Recorder, window *Window) error {
+func (s *setup) play(ctx context.Context, rec engine.Recorder, window *Window) error {
 	if window != nil {
 		ctx, window.end = context.WithCancel(ctx)
 		defer window.end()
 		defer close(window.closed)
 	}
-	p, err := s.newPlay(seed, rec, window)
-	if err != nil {
-		return err
-	}
-	return p.run(ctx, s.scenario.Cluster)
+	return s.newPlay(rec, window).run(ctx, s.scenario.Cluster)
 }
 
-func (s *setup) newPlay(seed uint64, rec engine.Recorder, window *Window) (*play, error) {
-	sc := &s.scenario
-	plan, err := sc.Resolve(seed)
-	if err != nil {
-		return nil, err
-	}
+func (s *setup) newPlay(rec engine.Recorder, window *Window) *play {
+	sc, plan := s.scenario, s.plan
 	p := &play{window: window, plan: plan, template: s.template, upstream: s.upstream, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
 	var keys func() [][]byte
 	if key := keyOf(sc); key != nil {
@@ -63,7 +60,7 @@ func (s *setup) newPlay(seed uint64, rec engine.Recorder, window *Window) (*play
 	p.peeker = wire.NewPeeker(s.template.Cluster, keys)
 	p.capacity = newCapacity(sc, plan)
 	p.converged = sc.Cluster.Join.Converged
-	network := fabric.Config{Seed: seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
+	network := fabric.Config{Seed: plan.Seed, Links: p.link, SmallChannels: true, Proxy: sc.Network.Proxy}
 	if sc.Cluster.HasLibrary() {
 		p.converged, network.Tap = false, p.showPacket
 	}
@@ -77,7 +74,7 @@ func (s *setup) newPlay(seed uint64, rec engine.Recorder, window *Window) (*play
 			p.nodes[a.Node].restarts = true
 		}
 	}
-	return p, nil
+	return p
 }
 
 func (p *play) run(ctx context.Context, cluster scenario.Cluster) error {

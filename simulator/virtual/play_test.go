@@ -326,17 +326,17 @@ func TestLongProbesOutlastARun(t *testing.T) {
 }
 
 func playThrough(ctx context.Context, w *Window, sc *scenario.Scenario, seed uint64, rec engine.Recorder) error {
-	s, err := newSetup(sc)
+	s, err := newSetup(sc, seed)
 	if err != nil {
 		return err
 	}
-	return s.play(ctx, seed, rec, w)
+	return s.play(ctx, rec, w)
 }
 
 func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder) (*play, error) {
-	s, err := newSetup(sc)
+	s, err := newSetup(sc, seed)
 	if err != nil {
 		return nil, err
 	}
-	return s.newPlay(seed, rec, nil)
+	return s.newPlay(rec, nil), nil
 }
