@@ -24,5 +24,6 @@ func (n *Node) DiscardHistory() {
 	n.detector.Read(func(c *membership.Core) {
 		c.ClearJournal()
 		n.events.Discard()
+		n.optIn.Discard()
 	})
 }

@@ -27,3 +27,15 @@ func TestSlowWatcherLearnsOfLostOptInEvents(t *testing.T) {
 		}
 	})
 }
+
+func TestDiscardHistoryFreesOptInEvents(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("a"))
+		w := n.Watch(0).Include("wanted")
+		componentHost{n.detector, n}.Emit(EventDetail{Kind: "wanted"})
+		n.DiscardHistory()
+		if ev, err := w.Next(t.Context()); err != nil || ev.Lost != 1 {
+			t.Errorf("got %+v, %v; want 1 lost", ev, err)
+		}
+	})
+}

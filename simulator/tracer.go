@@ -17,7 +17,7 @@ import (
 type tracer struct {
 	out   *trace.Writer
 	sc    *scenario.Scenario
-	lines []timedLine // since the time that passed last: notes come late
+	lines []*timedLine // since the time that passed last: notes come late
 }
 
 type timedLine struct {
@@ -26,7 +26,9 @@ type timedLine struct {
 }
 
 func (t *tracer) add(at time.Duration, l trace.Line) {
-	t.lines = append(t.lines, timedLine{at, l})
+	if !t.out.Full() {
+		t.lines = append(t.lines, &timedLine{at, l})
+	}
 }
 
 // passed writes what has been told up to now, in the order of time.
@@ -34,11 +36,11 @@ func (t *tracer) passed() {
 	if t == nil {
 		return
 	}
-	slices.SortStableFunc(t.lines, func(a, b timedLine) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(t.lines, func(a, b *timedLine) int { return cmp.Compare(a.at, b.at) })
 	for _, l := range t.lines {
 		t.out.Write(l.at, l.line)
 	}
-	t.lines = t.lines[:0]
+	t.lines = nil // one second of a mass failure has several lines for each pair of nodes
 }
 
 func newTracer(w io.Writer, sc *scenario.Scenario) *tracer {

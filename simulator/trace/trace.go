@@ -84,9 +84,12 @@ func NewWriter(w io.Writer, limit int64) *Writer {
 	return &Writer{out: bufio.NewWriter(w), left: limit}
 }
 
+// Full reports whether the trace has reached its bound.
+func (w *Writer) Full() bool { return w.left <= 0 }
+
 // Write adds a line at the given time.
 func (w *Writer) Write(at time.Duration, l Line) {
-	if w.err != nil || w.left <= 0 {
+	if w.err != nil || w.Full() {
 		return
 	}
 	l.T = at.Seconds()
