@@ -35,7 +35,7 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 		lines[k].At, lines[k].Steps = min(lines[k].At, at), append(lines[k].Steps, i)
 	}
 	slices.SortStableFunc(lines, func(a, b result.Fault) int { return cmp.Compare(a.At, b.At) })
-	sides, err := sideNames(sc, runs, lines)
+	drawn, err := drawnNames(sc, runs, lines)
 	if err != nil {
 		return nil, err
 	}
@@ -48,13 +48,13 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 			line.Fault += fmt.Sprintf(", %d times", times)
 		}
 		line.Label = label(i)
-		fill(line, accountsOf(runs, line.Steps...), sides[i], &sc.Timeline[line.Steps[0]])
+		fill(sc, line, accountsOf(runs, line.Steps...), drawn[i], &sc.Timeline[line.Steps[0]])
 	}
 	rest := result.Fault{Steps: []int{}, Fault: "no fault"}
 	if sc.Network.Loss > 0 {
 		rest.Fault += ", only " + sc.Network.Loss.String() + " loss"
 	}
-	fill(&rest, accountsOf(runs, oracle.NoFault), [3]string{2: "any node"}, nil)
+	fill(sc, &rest, accountsOf(runs, oracle.NoFault), "", nil)
 	if len(lines) == 0 || len(rest.Rows) > 0 || rest.Leaderless.Longest+rest.Misrouted.Longest+rest.Missing.Longest > 0 {
 		lines = append(lines, rest)
 	}
@@ -93,55 +93,70 @@ func accountsOf(runs []oracle.RunResult, steps ...int) (accounts []oracle.FaultR
 }
 
 // fill adds up the accounts of a line. The step is nil for what no fault accounts for.
-func fill(line *result.Fault, accounts []oracle.FaultResult, names [3]string, st *scenario.Step) {
+func fill(sc *scenario.Scenario, line *result.Fault, accounts []oracle.FaultResult, drawn string, st *scenario.Step) {
 	longer := func(a, b oracle.Gap) oracle.Gap {
 		return oracle.Gap{Longest: max(a.Longest, b.Longest), Open: a.Open || b.Open}
 	}
-	var victims, reverse, bystanders sideSum
+	var victims, reverse, bystanders, excused sideSum
 	for _, a := range accounts {
-		line.Occurrences += a.Occurrences
+		line.Occurrences += a.Occurrences - a.Unobserved
 		line.Leaderless = longer(line.Leaderless, a.Leaderless)
 		line.Misrouted, line.Missing = longer(line.Misrouted, a.Misrouted), longer(line.Missing, a.Missing)
 		victims.add(a.Victims, a.Repaired)
 		reverse.add(a.Reverse, a.Repaired)
+		excused.add(a.Excused, a.Repaired)
 		bystanders.add(a.Bystanders, a.Repaired)
 	}
 	line.Running = victims.Running + reverse.Running + bystanders.Running
+	for _, side := range []*sideSum{&victims, &reverse, &bystanders, &excused} {
+		side.ViewOf = nameBeside(sc, side.subjects, side.observers)
+		side.SeenBy = nameBeside(sc, side.observers, side.subjects)
+	}
+	if drawn != "" {
+		victims.ViewOf, reverse.SeenBy, excused.ViewOf = drawn, drawn, drawn
+		victims.SeenBy, reverse.ViewOf = theRest, theRest
+	}
 	if bystanders.stuck == 0 { // otherwise an inherited verdict may never have been corrected
 		line.Running -= bystanders.inherited
 		if bystanders.inherited > 0 && bystanders.inherited == bystanders.Running {
-			names[2] = "old records"
+			bystanders.SeenBy += " at start"
 		}
 	}
 	if victims.changed() {
-		line.Rows = append(line.Rows, victims.row(names[0]))
+		line.Rows = append(line.Rows, victims.row())
+	}
+	if len(excused.observers) > 0 {
+		excused.Excused = true
+		line.Rows = append(line.Rows, excused.row())
 	}
 	// That one side of a cut declares the other failed, but not the reverse, is worth a row.
 	network := st != nil && (st.Partition != nil || st.Link != nil)
 	if reverse.changed() || network && victims.Failed.In > 0 && reverse.listed > 0 {
-		line.Rows = append(line.Rows, reverse.row(names[1]))
+		line.Rows = append(line.Rows, reverse.row())
 	}
 	if bystanders.changed() {
-		row := bystanders.row(names[2])
+		row := bystanders.row()
 		row.FailedBy = 0
 		if st == nil { // there is no start to count from
 			row.Unreachable.After, row.Failed.After, row.Left, row.Back = result.Times{}, result.Times{}, result.Times{}, result.Times{}
 		}
 		line.Rows = append(line.Rows, row)
 	}
-	line.Unobserved = st != nil && st.For == 0 && len(accounts) > 0 && victims.views+victims.listed == 0
+	line.Unobserved = st != nil && line.Occurrences == 0
 	line.Result = phrases(line)
 }
 
-// sideSum adds up one side over runs and steps. Its Row has only the counts.
+// sideSum adds up one side over runs and steps. Its Row has only the names and counts.
 type sideSum struct {
 	result.Row
+	observers, subjects                                                  []int
 	unreachableAfter, unreachableFor, failedAfter, failedFor, left, back timeSum
 	// views counts those that saw a failure or a leave, and verdicts the former.
 	views, verdicts, listed, spared, inherited, stuck int
 }
 
 func (s *sideSum) add(side oracle.Side, repaired bool) {
+	s.observers, s.subjects = union(s.observers, side.Observers.Nodes()), union(s.subjects, side.Subjects.Nodes())
 	s.Running, s.FalsePositives = s.Running+side.Running, s.FalsePositives+side.False
 	s.Unreachable.In, s.Failed.In = s.Unreachable.In+side.UnreachableIn, s.Failed.In+side.FailedIn
 	s.views, s.verdicts = s.views+side.Failed.Count+side.Left.Count, s.verdicts+side.Failed.Count
@@ -162,9 +177,9 @@ func (s *sideSum) add(side oracle.Side, repaired bool) {
 
 func (s *sideSum) changed() bool { return s.Unreachable.In+s.views+s.Running > 0 }
 
-func (s *sideSum) row(name string) result.Row {
+func (s *sideSum) row() result.Row {
 	row := s.Row
-	row.ViewOf, row.Left, row.Back = name, s.left.times(), s.back.times()
+	row.Left, row.Back = s.left.times(), s.back.times()
 	row.Unreachable.After, row.Unreachable.For = s.unreachableAfter.times(), s.unreachableFor.times()
 	row.Failed.After, row.Failed.For = s.failedAfter.times(), s.failedFor.times()
 	if s.verdicts > 0 {
@@ -217,7 +232,7 @@ func phrases(line *result.Fault) (texts []string) {
 		add("seen as left after %s", row.Left)
 		add("back after the repair: %s", row.Back)
 		parts = append(parts, fmt.Sprintf("failed in %d of %d occurrences", row.Failed.In, line.Occurrences))
-		texts = append(texts, row.ViewOf+": "+strings.Join(parts, ", "))
+		texts = append(texts, row.ViewOf+" seen by "+row.SeenBy+": "+strings.Join(parts, ", "))
 	}
 	if len(texts) == 0 {
 		texts = []string{"no verdict"}

@@ -181,15 +181,16 @@ func (all occurrences) cause(e traced, suspected time.Duration) *occurrence {
 	return noFault
 }
 
-// recompute returns the sides of each step, except for Listed, Spared and Inherited.
-func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
+// recompute returns the sides of each step, except for Spared and Inherited, and how many of its occurrences had a view.
+func recompute(sc *scenario.Scenario, events []traced) (map[[2]int]*oracle.Side, map[int]int) {
 	all, sides := occurrencesOf(sc), map[[2]int]*oracle.Side{}
 	for step := oracle.NoFault; step < len(sc.Timeline); step++ {
-		for side := range 3 {
+		for side := range 4 {
 			sides[[2]int{step, side}] = &oracle.Side{}
 		}
 	}
 	times, counted := map[*oracle.Delays][]time.Duration{}, map[string]bool{}
+	observed := map[*occurrence]bool{noFault: true}
 	for pair := range drawnNodes * drawnNodes {
 		observer, subject := pair/drawnNodes, pair%drawnNodes
 		var state, lost traced // the last change, and the one that removed the subject
@@ -232,6 +233,9 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 			times[&s.in.Delays] = append(times[&s.in.Delays], now-s.since)
 			delete(spells, kind)
 		}
+		include := func(s *oracle.Side, o *occurrence) {
+			s.Observers, s.Subjects, observed[o] = withNode(s.Observers, observer), withNode(s.Subjects, subject), true
+		}
 		seen := map[string]bool{}
 		for _, e := range events {
 			if e.observer != observer || e.subject != subject || all.down(observer, e.at, e.at) != nil {
@@ -247,6 +251,9 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 			}
 			if _, changes := changeKinds[e.Kind]; changes && e.Kind != "suspected" || e.Kind == trace.KindReachable {
 				end(trace.KindUnreachable, e.at, false)
+			}
+			if e.Kind == "left" {
+				end("failed", e.at, false)
 			}
 			before, suspected := state.Kind, e.at
 			if before == "suspected" {
@@ -295,9 +302,10 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				first := !seen[key]
 				seen[key] = true
 				if all.excused(observer, subject, e.at) {
-					continue
+					s, which = sides[[2]int{o.step, 3}], 3
 				}
 				if first {
+					include(s, o)
 					d := map[string]*oracle.Delays{"failed": &s.Failed, "left": &s.Left, trace.KindUnreachable: &s.Unreachable}[e.Kind]
 					times[d] = append(times[d], e.at-o.from)
 				}
@@ -311,7 +319,7 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 				count := func(o *occurrence) {
 					key := fmt.Sprint(o.step, o.from, e.Kind, which)
 					if !counted[key] {
-						counted[key] = true
+						counted[key], observed[o] = true, true
 						*in++
 					}
 				}
@@ -322,6 +330,21 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 					spells[e.Kind] = spell{e.at, lengths, o.step, count}
 				}
 			}
+		}
+		for _, o := range all {
+			last := traced{at: min(o.to, sc.End()) - 1, observer: observer, subject: subject}
+			changed := seen[fmt.Sprint(o.step, o.from, "failed")] || seen[fmt.Sprint(o.step, o.from, "left")]
+			if changed || !all.listsThroughout(o, last, events) {
+				continue
+			}
+			which := 1
+			if all.excused(observer, subject, last.at) {
+				which = 3
+			} else if o.victim(subject) {
+				which = 0
+			}
+			sides[[2]int{o.step, which}].Listed++
+			include(sides[[2]int{o.step, which}], o)
 		}
 		giveUp(sc.End())
 		end("failed", sc.End(), true)
@@ -337,7 +360,35 @@ func recompute(sc *scenario.Scenario, events []traced) map[[2]int]*oracle.Side {
 		slices.Sort(list)
 		*d = oracle.Delays{Count: len(list), Median: seconds(list[len(list)/2]), Max: seconds(slices.Max(list))}
 	}
-	return sides
+	counts := map[int]int{}
+	for o := range observed {
+		counts[o.step]++
+	}
+	return sides, counts
+}
+
+func withNode(s oracle.NodeSet, node int) oracle.NodeSet {
+	padded := string(s) + strings.Repeat(".", drawnNodes)
+	return oracle.NodeSet(strings.TrimRight(padded[:node]+"x"+padded[node+1:], "."))
+}
+
+// listsThroughout reports whether a view that an occurrence concerns still lists its subject in the last instant.
+func (all occurrences) listsThroughout(o *occurrence, last traced, events []traced) bool {
+	if o.explains(last) == 0 || all.down(last.observer, o.from, last.at) != nil {
+		return false
+	}
+	if o.For > 0 && all.down(last.subject, last.at, last.at) != nil {
+		return false
+	}
+	var state traced
+	for _, e := range events {
+		same := e.observer == last.observer && e.subject == last.subject
+		if _, changes := changeKinds[e.Kind]; changes && same && e.at <= last.at {
+			state = e
+		}
+	}
+	restarted := all.down(last.observer, state.at, last.at) != nil
+	return !restarted && !slices.Contains([]string{"failed", "left", "removed"}, state.Kind)
 }
 
 var changeKinds = map[string]membership.ChangeKind{
@@ -388,20 +439,21 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 				t.Fatal(err)
 			}
 			events := readTraced(t, filepath.Join(dir, TraceName(seed)))
-			sides, verdicts, running := recompute(e.Scenario, events), 0, 0
+			sides, observed := recompute(e.Scenario, events)
+			verdicts, running := 0, 0
 			for _, f := range res.Runs[0].Faults {
-				for i, got := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders} {
+				for i, got := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders, f.Excused} {
 					want := *sides[[2]int{f.Step, i}]
 					verdicts, running = verdicts+got.Verdicts, running+want.Running
-					got.Listed, got.Spared = 0, 0 // see TestTableAgreesWithTheExpectation
-					got.Inherited = 0             // see TestFaultLinesOfRecoveries
+					got.Spared = 0    // see TestTableAgreesWithTheExpectation
+					got.Inherited = 0 // see TestFaultLinesOfRecoveries
 					if got != want {
 						t.Errorf("step %d, side %d:\n got %+v\nwant %+v", f.Step, i, got, want)
 					}
 				}
 			}
 			for _, line := range res.Faults {
-				running -= checkRows(t, e.Scenario, line, sides)
+				running -= checkRows(t, e.Scenario, line, sides, observed)
 			}
 			if all := res.Runs[0].Verdicts.Sum(); verdicts != all || running != 0 {
 				t.Errorf("the lines have %d of %d verdicts, and omit %d on running nodes: %v", verdicts, all, running, res.Faults)
@@ -424,12 +476,11 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 }
 
 // checkRows compares the cells of a line with the recomputed sides, and returns its verdicts on running nodes.
-func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map[[2]int]*oracle.Side) (running int) {
-	step, occurrences := append(slices.Clone(line.Steps), oracle.NoFault)[0], 0
-	repaired := true
+func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map[[2]int]*oracle.Side, observed map[int]int) (running int) {
+	step := append(slices.Clone(line.Steps), oracle.NoFault)[0]
+	occurrences, repaired := observed[step], true
 	for _, o := range append(occurrencesOf(sc), noFault) {
 		if o.step == step {
-			occurrences++
 			repaired = repaired && o.to < sc.End()
 		}
 	}
@@ -452,20 +503,20 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 		return cell(d, 0)
 	}
 	var want, got []result.Row
-	for side := range 3 {
+	for _, side := range []int{0, 3, 1, 2} {
 		s := sides[[2]int{step, side}]
 		want = append(want, result.Row{
 			Unreachable: result.State{In: s.UnreachableIn, After: after(s.Unreachable), For: cell(s.UnreachableFor.Delays, s.UnreachableFor.Open)},
 			Failed:      result.State{In: s.FailedIn, After: after(s.Failed), For: cell(s.FailedFor.Delays, s.FailedFor.Open)},
 			Left:        after(s.Left), Back: after(oracle.Delays{Count: s.Back.Count, Median: s.Back.Max, Max: s.Back.Max}),
-			Running: s.Running, FalsePositives: s.False,
+			Running: s.Running, FalsePositives: s.False, Excused: side == 3 && s.Observers != "",
 		})
 		if s.Interrupted > 0 || s.Stuck > 0 && repaired {
-			want[side].Back = result.Times{Count: 1, Median: never, Max: never}
+			want[len(want)-1].Back = result.Times{Count: 1, Median: never, Max: never}
 		}
 	}
 	for _, row := range line.Rows {
-		row.ViewOf, row.FailedBy, running = "", 0, running+row.Running
+		row.ViewOf, row.SeenBy, row.FailedBy, running = "", "", 0, running+row.Running
 		got = append(got, row)
 	}
 	// Only the views of excused observers can come back without having given another figure.
@@ -517,12 +568,12 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		backAfter    oracle.Number
 		running      int
 	}{
-		{pause, 7, 10, "n1", 1.0 / 3, 0, 1},
-		{pause + ", {at: 20s, kill: n1}", 7, 99, "n1", 1.0 / 3, never, 1},
-		{flap, 7, 57, "n1", 1.0 / 3, 8, 1},
-		{flap, 7, 25, "n1", 1.0 / 3, 16, 1},
-		{restart, 10, 12, "old records", 0, 2, 0},
-		{restart, 10, 99, "others", 0, never, 1},
+		{pause, 7, 10, "n1 by n2..n4", 1.0 / 3, 0, 1},
+		{pause + ", {at: 20s, kill: n1}", 7, 99, "n1 by n2..n4", 1.0 / 3, never, 1},
+		{flap, 7, 57, "n1 by n2..n4", 1.0 / 3, 8, 1},
+		{flap, 7, 25, "n1 by n2..n4", 1.0 / 3, 16, 1},
+		{restart, 10, 12, "n1 by n2 at start", 0, 2, 0},
+		{restart, 10, 99, "n1 by n2", 0, never, 1},
 	} {
 		check := func(err error) {
 			if err != nil {
@@ -542,7 +593,7 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		lines, err := faultLines(e.Scenario, []oracle.RunResult{run})
 		check(err)
 		row := lines[0].Rows[0]
-		if row.ViewOf != tt.view || row.FailedBy != tt.by || row.Back.Max != tt.backAfter || lines[0].Running != tt.running {
+		if row.ViewOf+" by "+row.SeenBy != tt.view || row.FailedBy != tt.by || row.Back.Max != tt.backAfter || lines[0].Running != tt.running {
 			t.Errorf("got %+v, want %+v", lines[0], tt)
 		}
 		if cuts := int(tt.back-1)/20 + 1; tt.timeline == flap && row.Failed.In != cuts {

@@ -34,58 +34,58 @@ func groupName(sc *scenario.Scenario, nodes []int) string {
 	return fmt.Sprintf("%d nodes", len(nodes))
 }
 
-// sidesOf returns the nodes that some steps hit, and those at the other end of a fault in the network.
-func sidesOf(plan *scenario.Plan, steps []int) (victims, others []int) {
-	hit, across := make([]bool, len(plan.Nodes)), make([]bool, len(plan.Nodes))
+// victimsOf returns the nodes that some steps hit.
+func victimsOf(plan *scenario.Plan, steps []int) (victims []int) {
 	for _, a := range plan.Actions {
-		if a.Fault == nil && a.Verb != scenario.Start && slices.Contains(steps, a.Step) {
-			hit[a.Node] = true
+		stops := a.Verb == scenario.Kill || a.Verb == scenario.Leave
+		if stops && slices.Contains(steps, a.Step) {
+			victims = append(victims, a.Node)
 		}
 	}
 	for _, f := range plan.Faults {
-		if !slices.Contains(steps, f.Step) {
-			continue
-		}
-		own := f.Victims()
-		for _, node := range own {
-			hit[node] = true
-		}
-		for node := range across {
-			across[node] = across[node] || slices.ContainsFunc(own, func(victim int) bool { return f.Between(victim, node) })
+		if slices.Contains(steps, f.Step) {
+			victims = append(victims, f.Victims()...)
 		}
 	}
-	for node := range hit {
-		if hit[node] {
-			victims = append(victims, node)
-		} else if across[node] {
-			others = append(others, node)
-		}
-	}
-	return victims, others
+	return union(victims)
 }
 
-// sideNames names the three sides of each line. Nodes that differ between the runs have no names.
-func sideNames(sc *scenario.Scenario, runs []oracle.RunResult, lines []result.Fault) ([][3]string, error) {
-	names := make([][3]string, len(lines))
-	first := make([][2][]int, len(lines))
+func union(sets ...[]int) []int {
+	nodes := slices.Concat(sets...)
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+const theRest = "the rest"
+
+// nameBeside names a group that shares a row with another.
+func nameBeside(sc *scenario.Scenario, nodes, other []int) string {
+	n := sc.Cluster.Nodes
+	complement := len(nodes)+len(other) == n && len(union(nodes, other)) == n
+	unwieldy := len(nodes) > len(other) && len(sc.GroupName(nodes)) > len(theRest)
+	if complement && unwieldy {
+		return theRest
+	}
+	return groupName(sc, nodes)
+}
+
+// drawnNames returns for each line what to call its victims if they differ between the runs, and otherwise nothing.
+func drawnNames(sc *scenario.Scenario, runs []oracle.RunResult, lines []result.Fault) ([]string, error) {
+	names, first := make([]string, len(lines)), make([][]int, len(lines))
 	for k := range runs {
 		plan, err := sc.Resolve(runs[k].Seed)
 		if err != nil {
 			return nil, err
 		}
 		for i, line := range lines {
-			victims, others := sidesOf(plan, line.Steps)
-			if k == 0 {
-				first[i], names[i] = [2][]int{victims, others}, [3]string{groupName(sc, victims), sc.GroupName(others), "others"}
-			}
-			if !slices.Equal(victims, first[i][0]) {
-				names[i][0] = "those nodes"
-				if len(victims) == 1 {
-					names[i][0] = "that node"
-				}
-			}
-			if len(others) == 0 || len(names[i][1]) > maxNameWidth || !slices.Equal(others, first[i][1]) {
-				names[i][1] = "the rest"
+			switch victims := victimsOf(plan, line.Steps); {
+			case k == 0:
+				first[i] = victims
+			case slices.Equal(victims, first[i]):
+			case len(victims) == 1:
+				names[i] = "that node"
+			default:
+				names[i] = "those nodes"
 			}
 		}
 	}
@@ -117,8 +117,7 @@ func timeline(sc *scenario.Scenario, res *result.Result) (*result.Timeline, erro
 		if !slices.ContainsFunc(line.Rows, func(r result.Row) bool { return r.Unreachable.In+r.Failed.In > 0 }) {
 			continue
 		}
-		victims, _ := sidesOf(plan, line.Steps)
-		for _, node := range victims {
+		for _, node := range victimsOf(plan, line.Steps) {
 			faultsOf[node] += line.Label
 		}
 	}

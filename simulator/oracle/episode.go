@@ -25,7 +25,11 @@ type episode struct {
 	// seen has the pairs that count already: each gives one time, however often its view flaps.
 	seen map[sighting]bool
 	// had says, by side and signal, whether any view gave a time.
-	had [3][4]bool
+	had [sideCount][4]bool
+	// observed is true if any view changed, or could have.
+	observed bool
+	// excused has the observers that still listed a crashed node at the end, but were not expected to notice.
+	excused bits
 }
 
 // episodesOf returns the episodes of a plan, in the order in which they begin.
@@ -93,13 +97,15 @@ func (e *episode) involves(observer, subject int) involvement {
 	return uninvolved
 }
 
-// side indexes the three kinds of pairs in a [FaultResult].
+// side indexes the kinds of pairs in a [FaultResult].
 type side int
 
 const (
 	aboutVictims side = iota
 	byVictims
 	bystanders
+	byExcused
+	sideCount
 )
 
 func (e *episode) side(observer, subject int) side {

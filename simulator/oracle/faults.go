@@ -15,6 +15,8 @@ type FaultResult struct {
 	Step int `json:"step"`
 	// Occurrences counts how often the fault began. Each cut of a flapping fault counts, and each node that stops.
 	Occurrences int `json:"occurrences,omitempty"`
+	// Unobserved counts the occurrences that had no view to change: the nodes were down, or no longer listed.
+	Unobserved int `json:"unobserved,omitempty"`
 	// Lasted is the shortest time from the fault to its repair, or to the end of the run.
 	Lasted Number `json:"lasted_s"`
 	// Repaired is true if every occurrence was repaired before the run ended.
@@ -29,6 +31,9 @@ type FaultResult struct {
 	Reverse Side `json:"reverse,omitzero"`
 	// Bystanders describes the views between nodes that the fault does not come between.
 	Bystanders Side `json:"bystanders,omitzero"`
+	// Excused has the times of the observers of a crash that were paused or cut off meanwhile. Their verdicts and
+	// recoveries count in Victims.
+	Excused Side `json:"excused,omitzero"`
 	// Leaderless is the longest time without a usable leader.
 	Leaderless Gap `json:"leaderless,omitzero"`
 	// Misrouted is the longest time that a node listed an unhealthy or unreachable instance.
@@ -39,6 +44,9 @@ type FaultResult struct {
 
 // Side sums up views. A view is one observer's opinion of one subject.
 type Side struct {
+	// Observers and Subjects are the nodes of the views that gave a time, or count in Listed.
+	Observers NodeSet `json:"observers,omitempty"`
+	Subjects  NodeSet `json:"subjects,omitempty"`
 	// Verdicts counts all verdicts, Running those about nodes that ran, and False the false positives among them.
 	Verdicts int `json:"verdicts,omitempty"`
 	Running  int `json:"running,omitempty"`
@@ -67,6 +75,11 @@ type Side struct {
 	Interrupted int `json:"interrupted,omitempty"`
 }
 
+func (s *Side) include(observer, subject int) {
+	s.Observers.add(observer)
+	s.Subjects.add(subject)
+}
+
 // Delays sums up times.
 type Delays struct {
 	Count  int    `json:"count"`
@@ -92,7 +105,9 @@ func (g *Gap) add(length time.Duration, open bool) {
 	g.Longest, g.Open = max(g.Longest, seconds(length)), g.Open || open
 }
 
-func (f *FaultResult) sides() [3]*Side { return [3]*Side{&f.Victims, &f.Reverse, &f.Bystanders} }
+func (f *FaultResult) sides() [sideCount]*Side {
+	return [...]*Side{&f.Victims, &f.Reverse, &f.Bystanders, &f.Excused}
+}
 
 // signal is a change of a view whose time is measured.
 type signal uint8
@@ -125,8 +140,8 @@ type ledger struct {
 
 type account struct {
 	FaultResult
-	times  [3][4][]time.Duration // by side and signal
-	spells [3][2]spellTally      // by side, for sawUnreachable and sawFailed
+	times  [sideCount][4][]time.Duration // by side and signal
+	spells [sideCount][2]spellTally      // by side, for sawUnreachable and sawFailed
 }
 
 func newLedger(plan *scenario.Plan, timing Timing) *ledger {
@@ -167,12 +182,14 @@ func (j *Judge) book(s signal, observer, subject int) *Side {
 	key := sighting{int32(observer), int32(subject), s}
 	first := !e.seen[key]
 	e.seen[key] = true
+	counted := a.sides()[side]
 	if j.excused(observer, subject) {
-		return a.sides()[side] // as for the expectation detected
+		side = byExcused // as for the expectation detected
 	}
 	if first {
+		a.sides()[side].include(observer, subject)
 		a.times[side][s] = append(a.times[side][s], j.now-e.at)
-		e.had[side][s] = true
+		e.had[side][s], e.observed = true, true
 		if side != bystanders {
 			e.busy = max(e.busy, j.now)
 		}
@@ -183,7 +200,7 @@ func (j *Judge) book(s signal, observer, subject int) *Side {
 	case sawFailed:
 		l.failed.begin(j.now, view{observer, subject}, &a.spells[side][s])
 	}
-	return a.sides()[side]
+	return counted
 }
 
 // relisted records that an observer lists a subject.
@@ -251,11 +268,16 @@ func (j *Judge) closeEpisodes(at time.Duration) {
 			size *= n
 		}
 		listed := newBits(size)
+		e.excused = newBits(n)
 		e.eachView(n, func(i, observer, subject int) {
 			present := observer != subject && (e.fault == nil || j.truth.Running(subject))
-			watching := !j.nodes[observer].stopped.since(e.at) && !j.excused(observer, subject)
-			if present && watching && j.views.get(observer, subject).listed() {
-				listed.set(i)
+			watching := present && !j.nodes[observer].stopped.since(e.at)
+			if !watching || !j.views.get(observer, subject).listed() {
+				return
+			}
+			listed.set(i)
+			if j.excused(observer, subject) {
+				e.excused.set(observer)
 			}
 		})
 		l.listed[e] = listed
@@ -273,7 +295,13 @@ func (l *ledger) countListed(e *episode, nodes int) {
 		if !listed.has(i) || e.seen[sighting{o, s, sawFailed}] || e.seen[sighting{o, s, sawLeft}] {
 			return
 		}
-		if side := e.side(observer, subject); side != bystanders {
+		side := e.side(observer, subject)
+		if e.excused.has(observer) {
+			side = byExcused
+		}
+		if side != bystanders {
+			e.observed = true
+			a.sides()[side].include(observer, subject)
 			a.sides()[side].Listed++
 			a.sides()[side].Spared += one(e.had[side][sawFailed])
 			e.busy = max(e.busy, min(e.repair, l.end))
@@ -289,8 +317,13 @@ func (j *Judge) faultResults() (results []FaultResult) {
 	for _, e := range append([]*episode{l.background}, l.episodes...) {
 		a := l.accounts[e.step]
 		for i, s := range a.sides() {
-			s.UnreachableIn += one(e.had[i][sawUnreachable] || a.spells[i][sawUnreachable].lastsInto(e, side(i)))
-			s.FailedIn += one(e.had[i][sawFailed] || a.spells[i][sawFailed].lastsInto(e, side(i)))
+			unreachable := e.had[i][sawUnreachable] || a.spells[i][sawUnreachable].lastsInto(e, side(i))
+			failed := e.had[i][sawFailed] || a.spells[i][sawFailed].lastsInto(e, side(i))
+			s.UnreachableIn += one(unreachable)
+			s.FailedIn += one(failed)
+			if unreachable || failed {
+				e.observed = true
+			}
 		}
 	}
 	for v, e := range l.absent {
@@ -301,6 +334,8 @@ func (j *Judge) faultResults() (results []FaultResult) {
 	}
 	for i, e := range l.episodes {
 		l.countListed(e, len(j.nodes))
+		ofService := e.fault != nil && e.fault.Kind == scenario.UnwellFault
+		l.accounts[e.step].Unobserved += one(!e.observed && !ofService)
 		for _, later := range l.episodes[i+1:] {
 			if later.at >= e.busy {
 				break

@@ -245,6 +245,7 @@ func (j *Judge) Observe(o Observation) error {
 	case now.listed():
 		j.ledger.relisted(o.At, o.Observer, o.Subject)
 	case o.Kind == membership.ChangeLeft && o.At >= 0:
+		j.ledger.failed.end(o.At, view{o.Observer, o.Subject})
 		j.book(sawLeft, o.Observer, o.Subject)
 	}
 	if o.Kind != membership.ChangeSuspected {

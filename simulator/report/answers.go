@@ -46,7 +46,7 @@ const packetsTitle = "packets/s per node"
 var headlines = []headline{
 	{row: "runs_with_false_death", title: "runs with a false positive", count: "false_alarms"},
 	{row: "runs_with_undetected_crash", title: "runs that missed a crash", count: "undetected"},
-	{row: "runs_not_settled", title: "runs with a wrong view at the end", count: "runs_not_settled"},
+	{row: "runs_not_settled", title: "runs that did not converge", count: "runs_not_settled"},
 	{row: "false_alarms", title: "false positives per run"},
 	{row: "brief_outage_verdicts", title: "brief-outage verdicts per run"},
 	{row: "process_detection_p50", title: "killed process failed after", unit: "s"},

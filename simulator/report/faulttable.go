@@ -86,7 +86,15 @@ type faultColumn struct {
 const falsePositivesGroup = "FALSE"
 
 var (
-	viewColumn         = []faultColumn{{"", "VIEW OF", func(r *faultRow) string { return r.ViewOf }}}
+	viewColumns = []faultColumn{
+		{"", "NODES", func(r *faultRow) string { return r.ViewOf }},
+		{"", "SEEN BY", func(r *faultRow) string {
+			if r.Excused {
+				return r.SeenBy + "*"
+			}
+			return r.SeenBy
+		}},
+	}
 	unreachableColumns = []faultColumn{
 		{"UNREACHABLE", "IN", func(r *faultRow) string {
 			if r.Unreachable.In == 0 {
@@ -99,12 +107,12 @@ var (
 	}
 	verdictColumns = []faultColumn{
 		{"FAILED", "IN", func(r *faultRow) string {
-			if r.fault.Unobserved && r.Failed.In == 0 {
-				return unobserved
+			if r.fault.Unobserved {
+				return ""
 			}
 			return r.share(r.Failed.In)
 		}},
-		{"FAILED", "BY", func(r *faultRow) string {
+		{"FAILED", "VIEWS", func(r *faultRow) string {
 			if r.FailedBy == 0 || r.FailedBy == 1 {
 				return ""
 			}
@@ -112,8 +120,14 @@ var (
 		}},
 		{"FAILED", "AFTER", func(r *faultRow) string { return timesText(r.Failed.After, "") }},
 		{"FAILED", "FOR", func(r *faultRow) string { return timesText(r.Failed.For, "end") }},
+	}
+	leftColumns = []faultColumn{
 		{"LEFT", "AFTER", func(r *faultRow) string { return timesText(r.Left, "") }},
+	}
+	backColumns = []faultColumn{
 		{"BACK", "AFTER", func(r *faultRow) string { return timesText(r.Back, "never") }},
+	}
+	falseColumns = []faultColumn{
 		{falsePositivesGroup, "POSITIVES", func(r *faultRow) string {
 			if r.Running == 0 {
 				return ""
@@ -127,8 +141,6 @@ var (
 		gapColumn("GOOD INSTANCE MISSING", func(f *result.Fault) oracle.Gap { return f.Missing }),
 	}
 )
-
-const unobserved = "n/a"
 
 func gapColumn(group string, of func(*result.Fault) oracle.Gap) faultColumn {
 	return faultColumn{group, "FOR UP TO", func(r *faultRow) string {
@@ -183,21 +195,22 @@ func filled(rows []faultRow, groups ...[]faultColumn) []faultColumn {
 	})
 }
 
-// faultNote explains the columns that the rows have.
-func faultNote(rows []faultRow) string {
+// faultNotes explains the columns that the rows have.
+func faultNotes(rows []faultRow) []string {
 	has := func(is func(faultRow) bool) bool { return slices.ContainsFunc(rows, is) }
-	notes := []string{"IN: occurrences."}
+	notes := []string{"IN: occurrences in all runs; each stopped node is one."}
 	add := func(wanted bool, note string) {
 		if wanted {
 			notes = append(notes, note)
 		}
 	}
-	add(has(func(r faultRow) bool { return r.FailedBy > 0 && r.FailedBy < 1 }), "BY: share of views.")
-	add(has(func(r faultRow) bool { return r.ViewOf != "" }), "Times: median of run medians..max.")
+	add(has(func(r faultRow) bool { return r.ViewOf != "" }), "Times: median..max.")
+	add(has(func(r faultRow) bool { return r.FailedBy > 0 && r.FailedBy < 1 }), "VIEWS: share of node pairs, if not all.")
 	add(has(func(r faultRow) bool { return r.Back.Count > 0 }), "BACK: from last repair.")
-	add(has(func(r faultRow) bool { return r.fault.Unobserved }), unobserved+": no observer both listed it and stayed connected.")
+	add(has(func(r faultRow) bool { return r.Back.Max.Never() }), "never: the run or node stopped first.")
+	add(has(func(r faultRow) bool { return r.Excused }), "*: frozen, paused or cut off meanwhile, so exempt from limits on detection.")
 	add(has(func(r faultRow) bool { return r.added }), "+: added fault.")
-	return strings.Join(notes, " ")
+	return notes
 }
 
 // manyFaults is the number of faults from which the first screen omits those without a verdict on a running node.
@@ -219,19 +232,37 @@ func (s *sheet) faults(details bool, arms ...result.Arm) {
 			}
 		}
 	}
-	main, second := filled(rows, viewColumn, unreachableColumns, verdictColumns), filled(rows, gapColumns)
-	if layOut(rows, main).width() > s.tableWidth() {
-		main = filled(rows, viewColumn, verdictColumns)
-		s.faultTable(rows, main)
-		s.faultTable(having(rows, unreachableColumns), filled(rows, viewColumn, unreachableColumns))
-	} else {
-		s.faultTable(rows, main)
+	main := filled(rows, viewColumns, unreachableColumns, verdictColumns, leftColumns, backColumns, falseColumns)
+	var moved []faultColumn
+	for _, columns := range [][]faultColumn{unreachableColumns, backColumns, leftColumns} {
+		if layOut(rows, main).width() > s.tableWidth() {
+			moved = append(moved, columns...)
+			main = slices.DeleteFunc(main, func(c faultColumn) bool {
+				return slices.ContainsFunc(columns, func(m faultColumn) bool { return m.group == c.group })
+			})
+		}
 	}
-	s.faultTable(having(rows, second), second)
+	s.faultTable(rows, main)
+	s.faultTable(having(rows, moved), filled(rows, viewColumns, moved))
+	s.faultTable(having(rows, gapColumns), filled(rows, gapColumns))
 	if omitted > 0 {
 		s.words(0, nil, many(omitted, "more fault")+" had no verdict on a running node: see --details.")
 	}
-	s.words(0, &styleDim, faultNote(rows))
+	s.notes(faultNotes(rows))
+}
+
+// notes fills lines with whole notes.
+func (s *sheet) notes(notes []string) {
+	line := notes[0]
+	for _, note := range notes[1:] {
+		if len(line)+2+len(note) > s.width() {
+			s.words(0, &styleDim, line)
+			line = note
+		} else {
+			line += "  " + note
+		}
+	}
+	s.words(0, &styleDim, line)
 }
 
 // having returns the rows with a figure in any of the columns.
@@ -305,8 +336,10 @@ func (s *sheet) faultTable(rows []faultRow, columns []faultColumn) {
 	}
 	head := strings.Repeat(" ", labelWidth+beside)
 	s.line()
-	s.line(head, s.paint(styleDim, strings.TrimRight(groups.String(), " ")))
-	if beside > 0 {
+	if len(columns) > 0 {
+		s.line(head, s.paint(styleDim, strings.TrimRight(groups.String(), " ")))
+	}
+	if beside > 0 || len(columns) == 0 {
 		head = pad("", labelWidth) + pad("FAULT", beside)
 	}
 	s.line(s.paint(styleDim, strings.TrimRight(head+names.String(), " ")))
@@ -343,9 +376,17 @@ func (s *sheet) faultTable(rows []faultRow, columns []faultColumn) {
 // name is that of the row's arm, or else of its fault.
 func (r *faultRow) name() string {
 	if r.arm != "" {
-		return " " + clean(r.arm)
+		return " " + clean(r.arm) + r.remark()
 	}
-	return clean(r.fault.Fault)
+	return clean(r.fault.Fault) + r.remark()
+}
+
+// remark stands in for the figures of a fault that has none.
+func (r *faultRow) remark() string {
+	if r.fault.Unobserved {
+		return ": not measured (nodes down or already failed)"
+	}
+	return ""
 }
 
 // hanging writes a name on lines of its own.
@@ -361,8 +402,8 @@ func (p *page) faults(arms ...result.Arm) {
 	if len(rows) == 0 {
 		return
 	}
-	columns := filled(rows, viewColumn, unreachableColumns, verdictColumns, gapColumns)
-	t := &grid{Caption: faultNote(rows), Head: []string{"", "<at", "<fault"}}
+	columns := filled(rows, viewColumns, unreachableColumns, verdictColumns, leftColumns, backColumns, falseColumns, gapColumns)
+	t := &grid{Caption: strings.Join(faultNotes(rows), " "), Head: []string{"", "<at", "<fault"}}
 	if rows[0].arm != "" {
 		t.Head = append(t.Head, "<with")
 	}
@@ -380,6 +421,7 @@ func (p *page) faults(arms ...result.Arm) {
 		if r.arm != "" {
 			line.Cells = append(line.Cells, gridCell{Text: r.arm})
 		}
+		line.Cells[len(line.Cells)-1].Text += r.remark()
 		for _, c := range columns {
 			cell := gridCell{Text: c.text(&r)}
 			if c.group == falsePositivesGroup && r.FalsePositives > 0 {

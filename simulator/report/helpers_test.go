@@ -111,7 +111,7 @@ func hostile(t testing.TB) *result.Result {
 	s := &r.Scenario
 	s.Name, s.Description, s.Source, s.Words, s.Profile, s.Detector = attack, attack, attack, attack, attack, attack
 	s.Set, s.Changed, r.Settings = []string{attack}, map[string]string{attack: attack}, map[string]string{attack: attack}
-	r.Faults = []result.Fault{{Label: attack, Steps: []int{0}, Fault: attack, Result: []string{attack}, Rows: []result.Row{{ViewOf: attack}}}}
+	r.Faults = []result.Fault{{Label: attack, Steps: []int{0}, Fault: attack, Result: []string{attack}, Rows: []result.Row{{ViewOf: attack, SeenBy: attack}}}}
 	r.Timeline.Faults[0].Label, r.Timeline.Groups[0].Name = attack, attack
 	r.Engine, r.Seeds, r.Command = attack, attack, attack
 	r.Machine = result.Machine{OS: attack, Arch: attack, Go: attack, Version: attack}

@@ -315,6 +315,7 @@ func (s *sheet) headline(b *banner) {
 // terse shortens expectations and their measurements for a line of 80 columns. Their full texts name JUnit's test
 // cases.
 var terse = strings.NewReplacer(
+	" by every live node; time from the kill:", ":",
 	"; time from the kill:", ":", "every running node's view is correct", "all views are correct", "last step ends", "last step",
 	"99th percentile at most", "p99 at most", "The slowest convergence took", "slowest", "The maximum is", "maximum",
 	"; the maximum is", ", maximum", "The median is", "median", "The 99th percentile is", "p99", "; the 99th percentile is", ", p99",

@@ -114,6 +114,17 @@ func TestTimesShowTheirMaximum(t *testing.T) {
 	}
 }
 
+func TestSuccessiveLeadersShareNoCell(t *testing.T) {
+	r := &result.Result{Scenario: result.Scenario{End: 10}, Timeline: &result.Timeline{Leaders: []result.Lane{
+		{Label: "old", Spans: []result.Span{{0, 4.2}}}, {Label: "new", Spans: []result.Span{{4.7, 10}}},
+	}}}
+	s := newSheet(Options{Width: 21})
+	s.timelines(result.Arm{Result: r})
+	if !strings.Contains(s.String(), "old        ====······\nnew        ····======\n") {
+		t.Error(s.String())
+	}
+}
+
 func TestFigures(t *testing.T) {
 	never := never()
 	for value, want := range map[float64]string{

@@ -20,6 +20,8 @@ const (
 	maxLanes = 3
 	// maxLeaderWidth keeps a lead with a long name from crowding out the timeline.
 	maxLeaderWidth = 24
+	// slack absorbs rounding errors at the edge of a cell.
+	slack = 1e-6
 )
 
 // ruler maps a run's time to the cells of a line.
@@ -35,7 +37,6 @@ func newRuler(end oracle.Number, most int) ruler {
 
 // paint marks every cell that a span touches, so that a short one stays visible.
 func (r ruler) paint(line []rune, spans []result.Span, mark rune) {
-	const slack = 1e-6
 	for _, s := range spans {
 		first := min(int(float64(s[0])/r.perCell+slack), r.cells-1)
 		last := min(int(float64(s[1])/r.perCell-slack), r.cells-1)
@@ -43,6 +44,15 @@ func (r ruler) paint(line []rune, spans []result.Span, mark rune) {
 			line[i] = mark
 		}
 	}
+}
+
+// trimmed ends each span at the start of its last cell, so that a leader and its successor do not seem to overlap.
+func (r ruler) trimmed(spans []result.Span) []result.Span {
+	spans = slices.Clone(spans)
+	for i, s := range spans {
+		spans[i][1] = oracle.Number(math.Floor(float64(s[1])/r.perCell+slack) * r.perCell)
+	}
+	return spans
 }
 
 func (r ruler) blank(mark rune) []rune { return slices.Repeat([]rune{mark}, r.cells) }
@@ -59,7 +69,7 @@ func (r ruler) axis() string {
 	}
 	line := r.blank(' ')
 	for i := 0.0; ; i++ {
-		text, at := strconv.FormatFloat(i*step, 'g', 6, 64)+"s", int(i*step/r.perCell+1e-6)
+		text, at := strconv.FormatFloat(i*step, 'g', 6, 64)+"s", int(i*step/r.perCell+slack)
 		if at+len(text) > r.cells {
 			return string(line)
 		}
@@ -136,11 +146,11 @@ func (s *sheet) timelines(arms ...result.Arm) {
 		}
 		for _, l := range t.Leaders {
 			line := r.blank('·')
-			r.paint(line, l.Spans, '=')
+			r.paint(line, r.trimmed(l.Spans), '=')
 			row(leaderName(l), string(line))
 		}
 	}
-	legend := "█ failed  ▒ unreachable, in any node's view"
+	legend := "█ failed  ▒ unreachable, as seen by any other node"
 	if arms[0].Label == "" {
 		legend += "; seed " + strconv.FormatUint(arms[0].Result.Timeline.Seed, 10)
 	}

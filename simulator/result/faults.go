@@ -13,9 +13,9 @@ type Fault struct {
 	// Fault names the fault.
 	Fault string `json:"fault"`
 	// Occurrences counts how often it began, in all runs. Each cut of a flapping fault counts, and each node that
-	// stops.
+	// stops, unless there was no view to change.
 	Occurrences int `json:"occurrences,omitempty"`
-	// Unobserved is true if nodes stopped, but every observer was stopped, paused or cut off, or no longer listed them.
+	// Unobserved is true if no occurrence had a view to change: the nodes were down, or no longer listed.
 	Unobserved bool `json:"unobserved,omitempty"`
 	// Rows has the views of each group of nodes that the fault changed.
 	Rows []Row `json:"rows,omitempty"`
@@ -29,12 +29,15 @@ type Fault struct {
 	Running int `json:"running"`
 }
 
-// Row sums up the views of one group of nodes.
+// Row sums up the views that one group of nodes has of another.
 type Row struct {
-	// ViewOf names the group.
-	ViewOf      string `json:"view_of"`
-	Unreachable State  `json:"unreachable,omitzero"`
-	Failed      State  `json:"failed,omitzero"`
+	// ViewOf names the subjects, and SeenBy the observers.
+	ViewOf string `json:"view_of"`
+	SeenBy string `json:"seen_by,omitempty"`
+	// Excused marks observers of a crash that were paused or cut off meanwhile. The expectation detected omits them.
+	Excused     bool  `json:"excused,omitempty"`
+	Unreachable State `json:"unreachable,omitzero"`
+	Failed      State `json:"failed,omitzero"`
 	// FailedBy is the share of the views that had a verdict, in the occurrences that had any. It is 0 for nodes that
 	// the fault did not touch.
 	FailedBy float64 `json:"failed_by,omitempty"`

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -155,6 +156,19 @@ func (p *progress) Started(seed uint64, end time.Duration) {
 	p.Progress.Started(seed, end)
 }
 
+// reportWidth returns the terminal's width, or COLUMNS in a pipe. It is 0 without either.
+func (a *app) reportWidth() int {
+	if a.stdout.tty {
+		width, _ := a.stdout.size()
+		return width
+	}
+	width, err := strconv.ParseUint(os.Getenv("COLUMNS"), 10, 16)
+	if err != nil {
+		return 0
+	}
+	return int(width)
+}
+
 // newSimulation prepares runs of a scenario, which last until end in virtual
 // time, with the seeds given.
 func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end time.Duration) (*simulation, error) {
@@ -174,9 +188,7 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 			return fmt.Sprintf("heartbeat simulate explain %s --seed %d", quoted(s.out), seed)
 		}
 	}
-	if a.stdout.tty {
-		s.report.Width, _ = a.stdout.size()
-	}
+	s.report.Width = a.reportWidth()
 	command := commandLine(c)
 	s.show = &progress{
 		report.NewProgress(a.stderr, runs, end, newTerminal(a.stderr).cells()),
