@@ -33,20 +33,24 @@ func newRoster(count int) (r roster) {
 
 // complete turns a page of n1 into one of n2 that has a mark for every member.
 func (r roster) complete(page []byte) []byte {
-	const header, segmentHeader, silent, present = 7, 4, 1, 3
+	const header, segmentHeader = 7, 4
 	shift, segment := 64-page[3]%16, uint64(binary.BigEndian.Uint16(page[4:]))
 	next := sort.Search(len(r), func(i int) bool { return r[i].hash>>shift >= segment })
-	for rest := page[header+copy(page[header:], name(2)):]; len(rest) > 0; segment++ {
-		marks := rest[segmentHeader:][:rest[0]]
-		clear(marks)
-		for k := 0; next < len(r) && r[next].hash>>shift == segment; k, next = k+1, next+1 {
-			mark := byte(present)
-			if r[next].lost {
-				mark = silent
-			}
-			marks[k/4] |= mark << (k % 4 * 2)
+	out := append(slices.Clone(page[:header]), name(2)...)
+	for rest := page[len(out):]; len(rest) > 0; segment++ {
+		plane := []bool{false, true, true, true} // a plain bitmap of the present members follows
+		for ; next < len(r) && r[next].hash>>shift == segment; next++ {
+			plane = append(plane, !r[next].lost)
 		}
-		rest = rest[segmentHeader+len(marks):]
+		plane = append(plane, true) // all others have a mark, and none is stalled
+		code := make([]byte, (len(plane)+7)/8)
+		for i, set := range plane {
+			if set {
+				code[i/8] |= 1 << (i % 8)
+			}
+		}
+		out = slices.Concat(out, []byte{byte(len(code))}, rest[1:segmentHeader], code)
+		rest = rest[segmentHeader+int(rest[0]):]
 	}
-	return page
+	return out
 }

@@ -3,6 +3,7 @@ package roll
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 // A page has consecutive segments of a sheet, and fits into one packet. Numbers are big-endian.
@@ -13,7 +14,7 @@ import (
 //	for each segment:
 //	  1 byte   the length of its marks in bytes
 //	  3 bytes  its checksum
-//	  its marks, four to a byte, the first in the lowest bits
+//	  its marks (code.go)
 const (
 	pageHeader    = 7
 	segmentHeader = 4
@@ -41,20 +42,27 @@ func Parse(b []byte) (Page, bool) {
 	return p, at == len(p.segments) && end <= 1<<p.Round.depth()
 }
 
-func (g segment) bytes() int { return (g.to - g.from + marksPerByte - 1) / marksPerByte }
+// code returns the coded marks of a segment.
+func (s *Sheet) code(g *segment) []byte {
+	if g.raised {
+		g.code, g.raised = encode(g.code[:0], s.marks[g.from:g.to]), false
+	}
+	return g.code
+}
 
-// Pages encodes the sheet in pages of at most size bytes. A segment that fits into no page is sent without marks, and
-// so merges nowhere.
+// Pages encodes the sheet in pages of at most size bytes. A segment that fits into no page is sent without marks and with
+// a wrong checksum, and so merges nowhere.
 func (s *Sheet) Pages(sender string, size int) (pages [][]byte) {
 	if len(sender) > math.MaxUint8 {
 		return nil
 	}
 	var page []byte
-	for i, g := range s.segments {
-		if g.bytes() > min(math.MaxUint8, size-pageHeader-len(sender)-segmentHeader) {
-			g.to = g.from
+	for i := range s.segments {
+		code, checksum := s.code(&s.segments[i]), s.segments[i].checksum
+		if len(code) > min(math.MaxUint8, size-pageHeader-len(sender)-segmentHeader) {
+			code, checksum = nil, checksum^1
 		}
-		if page != nil && len(page)+segmentHeader+g.bytes() > size {
+		if page != nil && len(page)+segmentHeader+len(code) > size {
 			pages, page = append(pages, page), nil
 		}
 		if page == nil {
@@ -62,12 +70,7 @@ func (s *Sheet) Pages(sender string, size int) (pages [][]byte) {
 			page = binary.BigEndian.AppendUint16(page, uint16(i))
 			page = append(append(page, byte(len(sender))), sender...)
 		}
-		page = binary.BigEndian.AppendUint32(page, uint32(g.bytes())<<24|g.checksum)
-		start := len(page)
-		page = append(page, make([]byte, g.bytes())...)
-		for k, m := range s.marks[g.from:g.to] {
-			page[start+k/marksPerByte] |= byte(m) << (k % marksPerByte * 2)
-		}
+		page = append(binary.BigEndian.AppendUint32(page, uint32(len(code))<<24|checksum), code...)
 	}
 	return append(pages, page)
 }
@@ -78,18 +81,23 @@ func (s *Sheet) Merge(p Page, present func(i int)) (behind bool) {
 	if p.Round != s.round {
 		return false
 	}
+	var marks []Mark
 	for i, rest := p.first, p.segments; len(rest) > 0; i++ {
-		g, header, marks := &s.segments[i], binary.BigEndian.Uint32(rest), rest[segmentHeader:][:rest[0]]
-		rest = rest[segmentHeader+len(marks):]
-		if len(marks) != g.bytes() || header&(1<<24-1) != g.checksum {
+		g, header, code := &s.segments[i], binary.BigEndian.Uint32(rest), rest[segmentHeader:][:rest[0]]
+		rest = rest[segmentHeader+len(code):]
+		if header&(1<<24-1) != g.checksum {
 			g.differed = true
 			continue
 		}
 		g.merged = true
-		for k := range g.to - g.from {
-			m := Mark(marks[k/marksPerByte]>>(k%marksPerByte*2)) & Present
+		if !g.raised && slices.Equal(code, g.code) {
+			continue
+		}
+		marks = slices.Grow(marks[:0], g.to-g.from)[:g.to-g.from]
+		decode(marks, code)
+		for k, m := range marks {
 			behind = behind || m < s.marks[g.from+k]
-			if s.Raise(g.from+k, m) && m == Present {
+			if s.raise(g, g.from+k, m) && m == Present {
 				present(g.from + k)
 			}
 		}

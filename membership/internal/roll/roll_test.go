@@ -29,7 +29,7 @@ func TestPageFormat(t *testing.T) {
 	for i, m := range []Mark{Silent, Unknown, Present, Stalled} {
 		s.Raise(i, m)
 	}
-	const want = "000000810000026e3101eee8b63101d39ac502"
+	const want = "000000810000026e310289f0e12c0f0299faaa2004"
 	if got := hex.EncodeToString(s.Pages("n1", 100)[0]); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -162,4 +162,25 @@ func FuzzPage(f *testing.F) {
 			t.Errorf("%d are present, and %d were reported", s.Count(Present), present)
 		}
 	})
+}
+
+func TestCodeKeepsAnyMarks(t *testing.T) {
+	for seed := range uint64(3000) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		marks, common, rarity := make([]Mark, rng.IntN(400)), Mark(seed%4), 1<<rng.IntN(10)
+		for i := range marks {
+			marks[i] = common
+			if rng.IntN(rarity) == 0 {
+				marks[i] = Mark(rng.IntN(4))
+			}
+		}
+		code, got := encode(nil, marks), make([]Mark, len(marks))
+		decode(got, code)
+		if !slices.Equal(got, marks) {
+			t.Fatalf("seed %d: %x decodes to %v, want %v", seed, code, got, marks)
+		}
+		if rarity >= 64 && len(code) > 8+len(marks)/12 {
+			t.Errorf("seed %d: %d nearly uniform marks take %d bytes", seed, len(marks), len(code))
+		}
+	}
 }

@@ -1,4 +1,4 @@
-// Package roll is the data that nodes gossip during a mass failure: one mark of two bits for each member.
+// Package roll is the data that nodes gossip during a mass failure: one mark for each member, in about a bit.
 //
 // Marks only rise, so pages merge in any order, and a node's latest pages supersede all its earlier ones.
 //
@@ -24,12 +24,9 @@ const (
 	Present      // it takes part in the round, or has answered a probe
 )
 
-const (
-	marksPerByte = 4
-	// segmentSize is the most members that a segment has on average. Smaller segments cost more checksums, and larger
-	// ones more probes at a node whose roster differs.
-	segmentSize = 96
-)
+// segmentSize is the most members that a segment has on average. Smaller segments cost more checksums, and larger ones
+// more probes at a node whose roster differs.
+const segmentSize = 96
 
 // Process identifies a member's process.
 type Process struct {
@@ -49,6 +46,8 @@ type segment struct {
 	from, to         int    // its part of the roster
 	checksum         uint32 // 24 bits
 	merged, differed bool   // some peer's checksum was equal, or was not
+	code             []byte // of its marks
+	raised           bool   // a mark has risen since
 }
 
 // NewSheet returns a sheet without marks. The roster must be sorted by hash.
@@ -57,7 +56,7 @@ func NewSheet(round Round, roster []Process) *Sheet {
 	s.counts[Unknown] = len(roster)
 	next := 0
 	for i := range s.segments {
-		from, sum := next, uint64(round) // a collision does not repeat in the next round
+		from, sum := next, ^uint64(round) // a collision does not repeat in the next round
 		for ; next < len(roster) && roster[next].Hash>>(64-round.depth()) == uint64(i); next++ {
 			sum = fold(fold(sum, roster[next].Hash), uint64(roster[next].Life))
 		}
@@ -78,19 +77,25 @@ func (s *Sheet) Mark(i int) Mark { return s.marks[i] }
 func (s *Sheet) Count(m Mark) int { return s.counts[m] }
 
 // Raise sets a member's mark unless it has that one or a higher one, and reports whether it did.
-func (s *Sheet) Raise(i int, m Mark) bool {
+func (s *Sheet) Raise(i int, m Mark) bool { return s.raise(s.segmentOf(i), i, m) }
+
+func (s *Sheet) segmentOf(i int) *segment {
+	return &s.segments[sort.Search(len(s.segments), func(k int) bool { return s.segments[k].to > i })]
+}
+
+func (s *Sheet) raise(g *segment, i int, m Mark) bool {
 	if m <= s.marks[i] {
 		return false
 	}
 	s.counts[s.marks[i]]--
 	s.counts[m]++
-	s.marks[i] = m
+	s.marks[i], g.raised = m, true
 	return true
 }
 
 // Agreed reports whether peers have sent the member's segment, and all with this node's roster. Only then does the lack
 // of a mark mean anything.
 func (s *Sheet) Agreed(i int) bool {
-	g := s.segments[sort.Search(len(s.segments), func(k int) bool { return s.segments[k].to > i })]
+	g := s.segmentOf(i)
 	return g.merged && !g.differed
 }
