@@ -53,7 +53,7 @@ func (a *absence) count(number roll.Round, since time.Duration) {
 	if a.rounds == 0 {
 		a.since = since
 	}
-	if a.rounds == 0 || a.counted != number {
+	if a.counted != number {
 		a.rounds, a.counted = a.rounds+1, number
 	}
 }
@@ -74,7 +74,7 @@ func (c *Core) wasSilent(r *row) bool {
 
 // outdateMark follows news of r from another source than the roll.
 func (c *Core) outdateMark(r *row) {
-	if o := c.rounds.open; o != nil && o.index(r) >= 0 {
+	if o := c.rounds.open; o != nil {
 		o.done[r] = true
 	}
 	c.endAbsence(r)
@@ -121,7 +121,7 @@ func (c *Core) applyMarks() (backlog bool) {
 		case mark == roll.Present:
 			c.clearSuspect(r)
 		default:
-			if spread && (mark != roll.Unknown || o.sheet.Agreed(i)) {
+			if mark != roll.Unknown || o.sheet.Agreed(i) {
 				outside++
 			}
 			if mark != roll.Unknown && spread {
@@ -217,7 +217,7 @@ func (c *Core) clearSuspect(r *row) {
 		c.endAbsence(r)
 		return
 	}
-	if a := c.rounds.missing[r]; a != nil && s.absent && !a.stalled {
+	if s.absent && !c.absenceOf(r).stalled {
 		c.rounds.returnsUntil = c.now + 4*c.roundLength()
 	}
 	c.outdateMark(r)
@@ -266,8 +266,8 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 	unaware := inMajority && 2*o.outside >= c.heldCount()
 	var due []*row
 	for _, r := range absent {
-		a := c.rounds.missing[r]
-		if a == nil || c.now-a.markedAt > c.cfg.Verdicts.ProbeInterval {
+		a := c.absenceOf(r)
+		if c.now-a.markedAt > c.cfg.Verdicts.ProbeInterval {
 			continue
 		}
 		if c.version-start >= batchSize {

@@ -1,10 +1,6 @@
 package membership
 
-import (
-	"time"
-
-	"heartbeat/membership/internal/reason"
-)
+import "heartbeat/membership/internal/reason"
 
 // This file alone marks a member unreachable or declares it failed by this node's own judgment (rules 4, 8 to 11).
 // absence.go says when a mass failure calls for that (rule 14).
@@ -30,6 +26,7 @@ func (c *Core) follow(r *row, due bool) {
 	}
 	s.refused = (s.refused || c.refusedQuorum(s)) && !s.openOnSomePath()
 	c.noteSuspects()
+	c.giveUp(r)
 	s.grouped = s.grouped || c.manySuspects() || c.inWave()
 	if c.judgedAlone(s) {
 		c.followAlone(r, due)
@@ -71,7 +68,6 @@ func (c *Core) followAlone(r *row, due bool) {
 	c.check(r, j)
 	c.decideUnreachable(r, j)
 	r.lost = r.lost || c.lostToMinority(r, j)
-	c.giveUpWithoutMajority(r, j)
 	c.probeFinally(r, j)
 	if !c.decideFailed(r, j) && due {
 		c.askForQuorum(r, j)
@@ -203,27 +199,18 @@ func (c *Core) holdBack(r *row, inc uint32) bool {
 	return true
 }
 
-// giveUpWithoutMajority ends memberlist's suspicion after its shortest timeout if there was a quorum, but this node
-// lacks the majority that a verdict needs. The witnesses stand in for memberlist's confirmations, which nodes hardly
-// gossip once there is a quorum.
-func (c *Core) giveUpWithoutMajority(r *row, j jury) {
-	if s := r.suspicion; c.now >= c.giveUpAt(r) {
-		if s.gaveUp = true; j.quorum == nil {
-			c.effects = append(c.effects, GiveUp{Subject: r.fact.name, Incarnation: s.inc})
-		}
-	}
-}
-
-// giveUpAt is when giveUpWithoutMajority is due, or never.
-func (c *Core) giveUpAt(r *row) time.Duration {
+// giveUp ends memberlist's suspicion of an unverified member after its shortest timeout (rule 16). No confirmations
+// would shorten it, because the other nodes have stopped probing the member.
+func (c *Core) giveUp(r *row) {
 	s := r.suspicion
-	if c.cfg.Verdicts == nil || s.gaveUp || r.phase != phaseAccused {
-		return never
+	if s.gaveUp || r.phase != phaseAccused {
+		return
 	}
-	if r.fact.unreachable() || c.fullQuorum(s) && s.own.final != foundAnswering {
-		return s.since + c.engineTimeout()
+	due := c.now >= s.since+c.engineTimeout() && c.now >= c.mass.congestedUntil
+	if due && c.failedVerification(r) {
+		s.gaveUp = true
+		c.effects = append(c.effects, GiveUp{Subject: r.fact.name, Incarnation: s.inc})
 	}
-	return never
 }
 
 // ProcessGone ends the reason of a verdict based on refused packets. It states only the observation: the process has

@@ -39,6 +39,7 @@
 //  13. One scheduler, the owner's, bounds the packets and sockets of all this. Congestion lowers the bound.
 //  14. Six suspects at once are one event: the rounds of a gossiped roll stand in for witnesses and refutations.
 //  15. A probe that was postponed or dropped is no evidence. During congestion, accusations and verdicts wait longer.
+//  16. A member that is listed by outdated news is unverified: it is probed, and not gossiped until it answers.
 //
 // # From an input to a verdict
 //

@@ -73,7 +73,7 @@ type Refute struct {
 }
 
 // GiveUp asks the owner to tell memberlist that the subject is dead. Either a node with its name has started at another
-// address after a verdict, or it has been unreachable for memberlist's suspicion timeout and no verdict is possible.
+// address after a verdict, or it is unverified and has been suspect for memberlist's shortest suspicion timeout.
 type GiveUp struct {
 	Subject     string
 	Incarnation uint32

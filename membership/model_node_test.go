@@ -297,6 +297,9 @@ func (n *node) pushPull(o *node) {
 					defer to.step(Awaited{})
 				}
 				to.step(r)
+				if r.State == Failed && r.Age > 10*time.Second {
+					to.step(Outdated{Contested: []string{r.Name}})
+				}
 			}
 			if to.core.now < time.Minute {
 				to.step(Inherited{Stable: stable})
@@ -498,6 +501,15 @@ func (n *node) execute(e Effect) {
 	case Check:
 		n.probe(n.named(e.Subject.Name), n.cfg.Verdicts.ProbeTimeout/3, func(r probeResult) {
 			n.step(Checked{Subject: e.Subject.Name, Incarnation: e.Incarnation, Answered: r.answered})
+		})
+	case Verify:
+		o := n.named(e.Subject.Name)
+		inc := n.peers[o.id].inc
+		n.probe(o, n.cfg.Verdicts.ProbeInterval, func(r probeResult) {
+			n.step(Verified{Subject: o.name, Answered: r.answered})
+			if !r.answered {
+				n.merge(rumor{about: o, state: Suspect, inc: inc, by: n.name})
+			}
 		})
 	case Listen:
 		if at := n.packetAt[n.named(e.Subject.Name).id]; at != 0 {

@@ -81,7 +81,7 @@ func (c *Core) deadline(r *row) time.Duration {
 		step := max(c.cfg.StableAfter/8, 1)
 		return (f.since + c.cfg.StableAfter + step - 1) / step * step
 	case r.phase == phaseAccused && r.missedAt != 0 && !r.suspicion.grouped:
-		return max(min(c.unheardAt(r), c.giveUpAt(r)), c.now+1)
+		return max(c.unheardAt(r), c.now+1)
 	case r.phase == phaseHeldBack, r.phase == phaseAccused && c.cfg.Verdicts != nil:
 		return c.reviewAt(r)
 	case r.phase == phaseAccused && c.cfg.SuspicionLapse > 0:

@@ -18,8 +18,9 @@ type table struct {
 	digest Digest
 	via    map[string]string // the relay of each member that only a relay reaches; shared by views, so never written
 
-	awaited    []string // see Awaited
-	untroubled trouble  // see trouble
+	awaited      []string // see Awaited
+	verification verification
+	untroubled   trouble // see trouble
 }
 
 // members returns the number of names that are members.

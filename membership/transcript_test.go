@@ -38,16 +38,19 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	record NAME state=failed|left [inc=N age=D addr= tags= by=NAME] [forced] [pruned]
 //	conflict NAME ours=IP:PORT theirs=IP:PORT [moved]
 //	silent|answering names=(NAME, ...)
+//	outdated [hearsay=(NAME, ...) contested=(NAME, ...)]; verified NAME [answered|postponed]; hearsay
+//	congested yes|no; reached NAME; missing: the members that keep the rounds going, and the rounds against each
+//	run +D [probes=silent|answered|refused|deaf|postponed] [roll=none|silent|stalled|present upto=N [differs] [late]]
 //	health score=N
 //	tick [+D]
 //	view, journal [NAME], records, wake, ignored, tally
-//	members N [inc=N]: n1 to nN join, and a minute passes
+//	members N [inc=N] [rolls]: n1 to nN join, and a minute passes
 //	witnesses NAME inc=N: who would be chosen, and who might be by another view
 //	case NAME: the evidence against it, and its timeout
 //	each FROM TO COMMAND[; COMMAND...]: in a block, repeats the commands with $ as the counter, and counts effects
 //
 // Every command takes at=+D: the clock advances by D before it. Times in the output count
-// from the start.
+// from the start. `do WORDS` shows only the lines that contain the words.
 func TestTranscripts(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
@@ -59,7 +62,11 @@ func TestTranscripts(t *testing.T) {
 			datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 				switch d.Cmd {
 				case "do":
-					return p.playAll(t, d.Input)
+					var words []string
+					for _, arg := range d.CmdArgs {
+						words = append(words, arg.Key)
+					}
+					return matching(p.playAll(t, d.Input), words)
 				case "given":
 					p.playAll(t, d.Input)
 					return "ok\n"
@@ -72,8 +79,9 @@ func TestTranscripts(t *testing.T) {
 
 // player holds the core of one transcript.
 type player struct {
-	core *Core
-	now  time.Time
+	core   *Core
+	now    time.Time
+	probes []Probe // that run has not ended
 }
 
 func (p *player) playAll(t *testing.T, lines string) string {
@@ -120,7 +128,7 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	t.Helper()
 	a := newArguments(t, cmd, list)
 	if cmd == "new" {
-		p.now = epoch
+		*p = player{now: epoch}
 		var err error
 		p.core, err = New(a.config(), p.now)
 		a.done()
@@ -131,6 +139,14 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	}
 	p.now = p.now.Add(a.duration("at"))
 	switch cmd {
+	case "run":
+		return p.run(a)
+	case "missing":
+		a.done()
+		return p.missing()
+	case "hearsay":
+		a.done()
+		return fmt.Sprintln(slices.Sorted(maps.Keys(p.core.Hearsay())))
 	case "view":
 		a.done()
 		return formatView(p.core.View(p.now))
@@ -176,7 +192,7 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	}
 	in := a.input(cmd, p.now)
 	a.done()
-	return formatEffects(p.core.Step(p.now, in))
+	return p.step(in)
 }
 
 // joinAll lets n1 to nN join at once, and become stable.
@@ -185,9 +201,9 @@ func (p *player) joinAll(a *arguments) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	inc := a.inc()
+	inc, rolls := a.inc(), a.flag("rolls")
 	for i := range n {
-		p.core.Step(p.now, Joined{Name: fmt.Sprint("n", i+1), Incarnation: inc,
+		p.core.Step(p.now, Joined{Name: fmt.Sprint("n", i+1), Incarnation: inc, Rolls: rolls,
 			Addr: netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1))})
 	}
 	p.now = p.now.Add(time.Minute)
@@ -417,6 +433,16 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 			Age: a.duration("age"), ForcedOut: a.flag("forced"), Pruned: a.flag("pruned"), By: a.text("by", "")}
 	case "conflict":
 		return Conflict{Name: a.name, Ours: a.addr("ours"), Theirs: a.addr("theirs"), Moved: a.flag("moved")}
+	case "outdated":
+		hearsay, _ := a.take("hearsay")
+		contested, _ := a.take("contested")
+		return Outdated{hearsay, contested}
+	case "verified":
+		return Verified{Subject: a.name, Answered: a.flag("answered"), Postponed: a.flag("postponed")}
+	case "congested":
+		return Congested{a.name == "yes"}
+	case "reached":
+		return Reached{a.name}
 	case "health":
 		return Health{Score: a.number("score")}
 	case "tick":
@@ -498,14 +524,20 @@ func formatEffects(effects []Effect) string {
 		case Reachability:
 			fmt.Fprintf(&out, "%s unreachable=%v: %s\n", e.Member.Name, e.Member.Unreachable, e.Reason)
 			continue
+		case Verify:
+			fmt.Fprintf(&out, "verify %s\n", e.Subject.Name)
+			continue
 		case Listen:
 			fmt.Fprintf(&out, "listen for %s\n", e.Subject.Name)
 			continue
 		case SendRoll:
-			fmt.Fprintf(&out, "send the roll to %v\n", e.To)
+			fmt.Fprintf(&out, "send the roll to %v\n", targetNames(e.To))
 			continue
-		case Evict, Restore:
-			fmt.Fprintf(&out, "%T%+v\n", e, e)
+		case Evict:
+			fmt.Fprintf(&out, "evict %s\n", e.Subject)
+			continue
+		case Restore:
+			fmt.Fprintf(&out, "restore %s\n", e.Subject)
 			continue
 		case Refute:
 			fmt.Fprintf(&out, "refute inc=%d, said by %s\n", e.Incarnation, e.Witness)

@@ -105,7 +105,7 @@ func (o delegate) NotifyLeave(m *memberlist.Node) {
 		d.table.Rejected(m.Name)
 	}
 	why, incarnation := d.table.Gone(m.Name, time.Now())
-	d.noteAwake()
+	d.health.Forget(m.Name)
 	failed := why == membership.Failed && m.Name != d.cfg.Name
 	d.table.Departed.Remove(m.Name)
 	d.table.Departed.Add(m.Name, peers.Tombstone{Life: d.lifeOf(m.Name), Addr: peers.PeerAddr(m), Failed: failed})
@@ -209,7 +209,7 @@ func (d *Detector) noteHealth() {
 	if !d.running.Load() {
 		return
 	}
-	if score, changed := d.health.Note(max(d.Health()-1, 0), d.cfg.AwarenessMaxMultiplier); changed {
+	if score, changed := d.score.Note(max(d.Health()-1, 0), d.cfg.AwarenessMaxMultiplier); changed {
 		d.inbox.Put(membership.Health{Score: score})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/internal/swim/isolation"
@@ -39,14 +40,16 @@ type Detector struct {
 	skipped atomic.Pointer[[]*memberlist.Node] // see noteSkipped
 	tie     atomic.Pointer[tie]                // see breakTie
 
-	doubts doubts
-	pauses pauses
-	edits  tableEdits
+	pauses     health.Pauses
+	resumption resumption
+	hearsay    atomic.Value // the result of Core.Hearsay, for readers that cannot take mu
+	edits      tableEdits
 
 	scheduler *budget.Scheduler
 	inbox     *inbox
 	table     *peers.PeerTable
-	health    peers.Health // as last reported to the core
+	health    *health.Local
+	score     peers.Health // as last reported to the core
 	slow      atomic.Bool  // likewise
 	tap       *tap.Tap
 	prober    *probe.Prober
@@ -60,6 +63,7 @@ type Detector struct {
 	core      *membership.Core   // guarded by mu
 	inquiries map[string]inquiry // guarded by mu; by suspect
 	congested bool               // guarded by mu; as last reported to the core
+	resumed   time.Time          // guarded by mu; likewise
 
 	// turn serializes memberlist's UpdateNode and Shutdown. An update would wait for packets that a node sends neither
 	// after leaving nor during its shutdown.
@@ -68,7 +72,6 @@ type Detector struct {
 	leaving sync.Mutex
 
 	reconciling atomic.Bool  // a state exchange that the core asked for is in progress
-	verifying   atomic.Bool  // verifyMissed is probing
 	following   sync.Map     // names of the members for which followMove runs
 	joining     atomic.Int32 // calls of Join in progress
 }
@@ -77,7 +80,9 @@ type Detector struct {
 // first callback arrives.
 func New(cfg Config) (*Detector, error) {
 	d := &Detector{cfg: cfg, started: time.Now(), inbox: newInbox()}
-	d.scheduler, d.inquiries = budget.NewScheduler(cfg.ProbeInterval, cfg.ProbeTimeout), make(map[string]inquiry)
+	d.health = health.New(cfg.ProbeInterval, cfg.ProbeTimeout)
+	d.pauses.Long = settledAfter * max(cfg.ProbeInterval, cfg.GossipInterval)
+	d.scheduler, d.inquiries = budget.NewScheduler(cfg.ProbeInterval, d.health), make(map[string]inquiry)
 	d.reach.doubt = make(chan struct{}, 1)
 	d.table = peers.NewPeerTable(cfg.MaxMembers, cfg.deadRetention)
 	var err error
@@ -111,6 +116,9 @@ func (d *Detector) Start(hooks Hooks) error {
 		return err
 	}
 	d.loop.Go(d.run)
+	if !d.cfg.CarryInAcks { // the replacement must wake no more often than memberlist
+		d.Go(d.pauses.Watch)
+	}
 	if d.cfg.Sockets != nil {
 		d.loop.Go(d.watchAddress)
 	}
@@ -150,7 +158,7 @@ func (d *Detector) buildParts() {
 		ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, StreamTimeout: c.TCPTimeout, Logger: c.Log,
 		ByName: c.VerifyNames,
 	})
-	d.contact = isolation.New(d, c.ProbeInterval, c.ProbeTimeout)
+	d.contact = isolation.New(d, d.health, c.ProbeInterval, c.ProbeTimeout)
 	if c.Verdicts == nil {
 		d.contact.DisableRollCall()
 	}
@@ -159,7 +167,7 @@ func (d *Detector) buildParts() {
 			GossipInterval: c.GossipInterval, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout,
 			SyncInterval: c.SyncInterval, MaxMembers: c.MaxMembers,
 			InFlux: d.inFlux,
-			MayAsk: func() bool { return d.scheduler.Calm() && d.scheduler.Try(budget.Repair, 1) },
+			MayAsk: func() bool { return d.health.Level() < health.Busy && d.scheduler.Try(budget.Repair, 1) },
 		}, d.started)
 	}
 	var disowned func(membership.Target) bool
@@ -172,7 +180,7 @@ func (d *Detector) buildParts() {
 		VouchFor: vouchedRounds * c.GossipInterval, ProbeTimeout: c.ProbeTimeout, ProbeInterval: c.ProbeInterval,
 		SuspicionTimeout: time.Duration(c.SuspicionMult) * c.ProbeInterval, RetransmitMult: c.RetransmitMult,
 		GossipInterval: c.GossipInterval, GossipNodes: c.GossipNodes,
-		PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Logger: c.Log,
+		PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Health: d.health, Logger: c.Log,
 		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
 		PacketSize: c.UDPBufferSize, Disowned: disowned, Excluded: d.hooks.Excluded, StreamTimeout: c.TCPTimeout,
 		Withholds: d.withholds, OnAlive: d.noteAlive,
@@ -180,7 +188,7 @@ func (d *Detector) buildParts() {
 	probing := probe.Config{
 		Name: c.Name, ProbeInterval: c.ProbeInterval, ProbeTimeout: c.ProbeTimeout, IndirectProbes: c.IndirectChecks,
 		DisableTCPProbes: c.DisableTcpPings, Address: d.Address, Loopback: d.loopback,
-		Tap: d.tap, PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler,
+		Tap: d.tap, PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Health: d.health,
 	}
 	if c.Verdicts != nil {
 		probing.Silence, probing.Relays = c.Verdicts.Silence, c.IndirectChecks > 0
@@ -207,7 +215,7 @@ func (d *Detector) startMemberlist() (err error) {
 	}
 	// The ring gets its turns by delaying memberlist in NotifyPingComplete.
 	if d.cfg.Verdicts != nil && mc.ProbeInterval > 0 && mc.Ping == memberlist.PingDelegate(observer) {
-		d.ring.Store(probe.NewRing(d, d.scheduler, d.cfg.Name, mc.ProbeInterval, mc.GossipInterval))
+		d.ring.Store(probe.NewRing(d, d.health, d.cfg.Name, mc.ProbeInterval, mc.GossipInterval))
 	}
 	if d.list, err = memberlist.Create(&mc); err != nil {
 		d.tap.Close()
@@ -245,7 +253,7 @@ func (d *Detector) run() {
 		case at := <-d.prober.Refusals:
 			d.prober.AccuseAt(at)
 		case <-timer.C:
-			d.scheduler.NoteTimer(time.Since(armed))
+			d.health.NoteTimer(time.Since(armed))
 			timer.Reset(maxIdle)
 			armed = time.Now().Add(maxIdle)
 			d.inbox.Put(membership.Tick{})
@@ -270,8 +278,8 @@ func (d *Detector) Drain() time.Duration {
 func (d *Detector) drainLocked() {
 	for batch := d.inbox.Take(); len(batch) > 0; batch = d.inbox.Take() {
 		now := time.Now()
-		d.noteAwake()
-		if d.pauses.takeNew() {
+		if resumed := d.pauses.Awake(now); !resumed.Equal(d.resumed) {
+			d.resumed = resumed
 			d.stepLocked(d.started, membership.Resumed{At: now})
 		}
 		for _, in := range batch {
@@ -279,6 +287,7 @@ func (d *Detector) drainLocked() {
 		}
 		d.inbox.Recycle(batch)
 		d.notePressureLocked(now)
+		d.publishHearsayLocked()
 		if d.digests != nil {
 			d.digests.Publish(d.core.Digest(), now)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -39,7 +40,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.tap.Suspects.Note(m)
 		}
 	case membership.Reachability:
-		if !e.Member.Unreachable || d.scheduler.Calm() { // in a mass failure, no quorum replaces memberlist's gossip
+		if !e.Member.Unreachable || d.health.Level() < health.Busy { // in a mass failure, no quorum replaces memberlist's gossip
 			d.tap.Settle(e.Member)
 		}
 		if d.cfg.VerifyNames {
@@ -51,6 +52,8 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Check:
 		ctx := d.inquiryInto(e.Subject.Name)
 		d.Go(func(context.Context) { d.Tell(d.prober.Check(ctx, e)) })
+	case membership.Verify:
+		d.Go(func(ctx context.Context) { d.Tell(d.verify(ctx, e.Subject)) })
 	case membership.SendRoll:
 		d.sendRoll(e)
 	case membership.Evict, membership.Restore:
@@ -76,7 +79,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.hooks.OnRoute()
 		}
 	case membership.Listen:
-		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() && d.HearsOthers() {
+		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() {
 			d.inbox.Put(membership.Heard{Subject: e.Subject.Name, At: at})
 		}
 	case membership.Testify:

@@ -98,7 +98,7 @@ func (d *Detector) ForceOut(m membership.Member, prune bool) error {
 
 // Broadcasts returns messages to gossip, like memberlist.Delegate.GetBroadcasts.
 func (d *Detector) Broadcasts(overhead, limit int) [][]byte {
-	d.noteAwake()
+	d.pauses.Awake(time.Now())
 	return d.outbox.Broadcasts(overhead, limit)
 }
 
@@ -159,7 +159,7 @@ func (d *Detector) MergeRemoteState(buf []byte) {
 	view := sync.OnceValue(d.View)
 	d.mergeRecords(state.Records, func(r wire.Record) bool { return d.missedDeparture(view(), r) })
 	d.adoptSuspects(state.Suspects)
-	d.verifyMissed(view, state)
+	d.reportOutdated(view, state)
 	if len(state.Stable) > 0 && (d.newcomer() || d.Returning()) {
 		d.inbox.Offer(membership.Inherited{Stable: state.Stable})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -67,7 +68,7 @@ func (d pacedHealing) List(addr netip.AddrPort, timeout time.Duration) ([]wire.L
 // PaceDiagnosis waits until background diagnosis may send that many packets. It returns false during a mass failure
 // and until congestion is well over, when a measurement would add to the load and describe no link.
 func (d *Detector) PaceDiagnosis(ctx context.Context, packets int) bool {
-	return d.scheduler.Recovered() && d.scheduler.Wait(ctx, budget.Diagnosis, packets)
+	return d.health.Level() == health.Calm && d.scheduler.Wait(ctx, budget.Diagnosis, packets)
 }
 
 // PaceRequested waits until a test that an operator has requested may send that many packets.
@@ -83,27 +84,24 @@ func (d *Detector) TestRoute(ctx context.Context, m membership.Member) (direct, 
 // MayConnect charges a connection to the scheduler, and reports whether there was room.
 func (d *Detector) MayConnect() bool { return d.scheduler.Try(budget.Repair, budget.DialCost) }
 
-// Strained reports whether there is a mass failure, or the scheduler is not back at its full rate.
-func (d *Detector) Strained() bool { return !d.scheduler.Recovered() }
+// Strained, Congested and AtFloor give the capabilities the node's health.Level.
+func (d *Detector) Strained() bool  { return d.health.Level() > health.Calm }
+func (d *Detector) Congested() bool { return d.health.Level() >= health.Delayed }
+func (d *Detector) AtFloor() bool   { return d.health.Level() >= health.Congested }
 
-// Congested reports whether the node has reduced its own traffic.
-func (d *Detector) Congested() bool { return d.scheduler.Congested() }
-
-func (d *Detector) AtFloor() bool           { return d.scheduler.AtFloor() }
-func (d *Detector) Lateness() time.Duration { return d.scheduler.Lateness() }
-
-// notePressureLocked passes the core's signs of overload to the scheduler, and its state back.
+// notePressureLocked passes the core's signs of overload to the node's health, and its level back.
 func (d *Detector) notePressureLocked(now time.Time) {
 	pressure := d.core.Pressure()
 	d.tap.RollReplacesGossip.Store(pressure.RollReplacesGossip)
 	d.contact.Covered.Store(pressure.RollCoversAll)
+	d.health.NoteSuspects(len(d.inquiries) > 0, pressure.MassFailureUntil)
 	if pressure.MassFailureUntil.After(now) {
-		d.scheduler.NoteMassFailure(pressure.MassFailureUntil, d.table.Held())
+		d.scheduler.SetMembers(d.table.Held())
 	}
 	if pressure.RefutationsUntil.After(now) {
-		d.scheduler.NoteCongestion(pressure.RefutationsUntil)
+		d.health.NoteRefutations(pressure.RefutationsUntil)
 	}
-	if congested := d.scheduler.AtFloor(); congested != d.congested {
+	if congested := d.health.Level() >= health.Congested; congested != d.congested {
 		d.congested = congested
 		d.inbox.Put(membership.Congested{Congested: congested})
 	}

@@ -69,10 +69,7 @@ func (d *Detector) AnswersPing(m membership.Member, timeout time.Duration) bool 
 	return d.prober.AnswersPing(d.ctx, m, timeout)
 }
 
-// Probe also returns true while this node is slow: every answer is late then, and more probes would add to its backlog.
-func (d *Detector) Probe(m membership.Member) bool {
-	return d.prober.Probe(d.ctx, m) || !d.HearsOthers()
-}
+func (d *Detector) Probe(m membership.Member) bool { return d.prober.Probe(d.ctx, m) }
 
 func (d *Detector) AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer)) {
 	d.prober.AskForPings(d.ctx, members, d.Address(), within, tell)

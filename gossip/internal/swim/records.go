@@ -116,7 +116,9 @@ func (d *Detector) verifyOrder(r wire.Record) {
 	}
 	d.Go(func(ctx context.Context) {
 		defer d.table.Departed.EndPing(r.Name)
-		if d.answersSomehow(m) || d.PingTCP(ctx, m, 2*d.cfg.ProbeTimeout) || r.Life != d.lifeOf(r.Name) {
+		result := d.prober.Verify(ctx, m)
+		silent := !result.Answered && !result.Postponed
+		if !silent || r.Life != d.lifeOf(r.Name) {
 			return
 		}
 		d.tap.TellEngine(wire.EncodeDead(r.Name, r.Name, max(r.Incarnation, 1)))

@@ -25,7 +25,7 @@ func (d *Detector) Replace(name string, addr netip.AddrPort) {
 			if old.Addr == addr || !old.Unreachable && old.State != membership.Failed {
 				return
 			}
-			if _, ok := d.Ping(ctx, membership.Member{Name: name, Addr: addr}, d.cfg.ProbeTimeout); !ok {
+			if !d.prober.Verify(ctx, membership.Member{Name: name, Addr: addr}).Answered {
 				continue
 			}
 			// Its refutation outranks all gossip about the old process.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/peers"
@@ -29,7 +30,7 @@ const backloggedShare = 3
 
 // sendRoll bypasses the scheduler. The roll takes the place of memberlist's gossip, and has a fixed rate of its own.
 func (d *Detector) sendRoll(e membership.SendRoll) {
-	if d.scheduler.Backlogged() && rand.N(backloggedShare) > 0 {
+	if d.health.Level() == health.Backlogged && rand.N(backloggedShare) > 0 {
 		return
 	}
 	d.Go(func(context.Context) {

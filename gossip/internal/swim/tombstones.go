@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
-	"heartbeat/gossip/internal/base/budget"
-	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
@@ -58,7 +55,7 @@ func (d *Detector) RestoreDeparture(m membership.Member, life uint32) {
 }
 
 // restoreFailure records a silent member as failed if it was before this node restarted, and reports whether it was.
-// The peer that still lists the member needs that record: see verifyMissed.
+// The peer that still lists the member needs that record: see reportOutdated.
 func (d *Detector) restoreFailure(name string) bool {
 	m := d.table.Departed.Get(name).Restored
 	if m == nil || m.State != membership.Failed || m.Since.IsZero() {
@@ -138,13 +135,12 @@ func (d *Detector) checkRevival(m *memberlist.Node) error {
 	if life := d.hooks.Identify(m).Life; d.table.Departed.BeginPing(m.Name) {
 		d.Go(func(ctx context.Context) {
 			defer d.table.Departed.EndPing(member.Name)
-			answers := d.answersSomehow(member)
-			if !answers {
-				d.repeatDeparture(member.Name, life)
-			}
-			if answers || d.PingTCP(ctx, member, d.cfg.TCPTimeout) {
+			switch result := d.prober.Verify(ctx, member); {
+			case result.Answered:
 				d.table.Departed.Revive(member.Name)
 				d.reconcile(membership.Target{Name: member.Name, Addr: member.Addr})
+			case !result.Postponed:
+				d.repeatDeparture(member.Name, life)
 			}
 		})
 	}
@@ -152,7 +148,7 @@ func (d *Detector) checkRevival(m *memberlist.Node) error {
 }
 
 // verifyReturns pings the absent members that a peer lists as alive, before memberlist merges that list, so that a
-// partition heals in one exchange. Pings after the first round need room in the budget. A member that gets none
+// partition heals in one exchange. A member for which the budget has no room
 // returns by gossip, through checkRevival or in a later exchange.
 func (d *Detector) verifyReturns(others []*memberlist.Node) {
 	claimed := d.needsAnswer(others)
@@ -167,30 +163,18 @@ func (d *Detector) verifyReturns(others []*memberlist.Node) {
 	for range min(len(claimed), peers.MaxRevivalPings) {
 		pings.Go(func() {
 			for m := range queue {
-				if d.answersSomehow(membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)}) {
+				result := d.prober.Verify(d.ctx, membership.Member{Name: m.Name, Addr: peers.PeerAddr(m)})
+				if result.Answered {
 					d.table.Departed.Revive(m.Name)
-				} else if d.otherProcess(m) {
+				} else if !result.Postponed && d.otherProcess(m) {
 					d.table.Departed.NoteSilent(m.Name, d.hooks.Identify(m).Life)
 					d.restoreFailure(m.Name)
 				}
-				done := len(queue) == 0 || time.Since(began) >= d.cfg.ProbeTimeout
-				if done || !d.scheduler.Try(budget.Repair, 1) {
+				if result.Postponed || time.Since(began) >= d.cfg.ProbeTimeout {
 					return
 				}
 			}
 		})
 	}
 	pings.Wait()
-}
-
-// answersSomehow pings a member directly, and then through relays. It is brief, because a state exchange waits.
-func (d *Detector) answersSomehow(m membership.Member) bool {
-	if _, answered := d.Ping(d.ctx, m, d.cfg.ProbeTimeout); answered {
-		return true
-	}
-	var relays []netip.AddrPort
-	for _, relay := range random.Some(d.Others(), d.cfg.IndirectChecks) {
-		relays = append(relays, relay.Addr)
-	}
-	return len(relays) > 0 && d.PingVia(d.ctx, m, relays, d.cfg.ProbeTimeout)
 }

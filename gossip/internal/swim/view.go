@@ -94,13 +94,6 @@ func (d *Detector) Refused(m membership.Member, since time.Time) bool {
 // Health returns memberlist's score of this node's health; 0 is best.
 func (d *Detector) Health() int { return d.list.GetHealthScore() }
 
-// maxHearerHealth tolerates probes that fail through another member's fault, each of which costs a point.
-const maxHearerHealth = 2
-
-// HearsOthers reports whether a packet counts as a sign of life here. A slow node may be reading packets that were sent
-// before a crash.
-func (d *Detector) HearsOthers() bool { return d.running.Load() && d.Health() <= maxHearerHealth }
-
 // Digests returns the anti-entropy state, or nil without Config.Digests.
 func (d *Detector) Digests() *heal.Comparer { return d.digests }
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/wait"
 )
 
@@ -38,52 +39,30 @@ const (
 	FloorRate = 4
 	// floorWeight divides the bursts during congestion.
 	floorWeight = 5
-	// floorIntervals is how long congestion outlasts its last sign.
-	floorIntervals = 3
-	// maxRelapses is how often that time doubles if congestion returns during the recovery.
-	maxRelapses = 3
-	// recoveryIntervals is how long the rate then takes to rise to Rate.
-	recoveryIntervals = 20
-	// chronicIntervals is how long the floor gets to end late answers.
-	chronicIntervals = 15
-	// trustIntervals is for how long a timely answer keeps the bucket draining at the full rate.
-	trustIntervals = 2
-	// smallCluster is the size up to which a node that is cut off sees a mass failure before its roll call has ended.
+	// smallCluster is the size up to which a node that is cut off sees a mass failure before it knows of its isolation.
 	smallCluster = 16
-	// lateIntervals is the longest that a late answer counts as a sign.
-	lateIntervals = 20
 )
 
 // Scheduler limits everything that failure detection, healing and background diagnosis send beyond memberlist's own
 // traffic (rule 13 of package membership). It is a leaky bucket that drains Rate packets per second, or FloorRate
-// during congestion. It is safe for concurrent use, and its lock is a leaf.
+// during congestion. It is safe for concurrent use, and takes only the lock of its health under its own.
 type Scheduler struct {
+	health   *health.Local
 	interval time.Duration
 	queues   [numClasses]chan struct{} // held by the first waiter of each class
 
 	mu        sync.Mutex
 	level     float64
 	at        time.Time // of level
-	congested time.Time // until then
-	firm      time.Time // until then, timely answers do not end the congestion
-	onset     time.Time // of the late answers, which have recurred since before the scheduler had recovered
-	busy      time.Time // until then, there is a mass failure
-	large     bool      // the cluster of that mass failure
-	dropped   time.Time // when this node last dropped a packet
-	answered  time.Time // the last timely answer
-	pinged    time.Time // when the ping of the last answer was sent
-	prompt    time.Time // the last answer that cannot have waited in a queue
-	relapses  int       // since the scheduler was last at its full rate
-	delays    delays
+	members   int
 	sockets   int
 	sent      [numClasses]uint64
 	postponed [numClasses]uint64
 }
 
 // NewScheduler returns the scheduler of a node. With a probe interval below a second, the rates are per interval.
-func NewScheduler(probeInterval, probeTimeout time.Duration) *Scheduler {
-	s := &Scheduler{interval: time.Second, at: time.Now(), answered: time.Now()}
-	s.delays = delays{timeout: probeTimeout, deviation: probeTimeout / 4}
+func NewScheduler(probeInterval time.Duration, local *health.Local) *Scheduler {
+	s := &Scheduler{health: local, interval: time.Second, at: time.Now()}
 	if probeInterval > 0 {
 		s.interval = probeInterval
 	}
@@ -93,48 +72,28 @@ func NewScheduler(probeInterval, probeTimeout time.Duration) *Scheduler {
 	return s
 }
 
+// SetMembers records the size of the cluster.
+func (s *Scheduler) SetMembers(members int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.members = members
+}
+
 // drainLocked updates the level. It returns the weight of a packet, and by how much the level falls per second.
 func (s *Scheduler) drainLocked() (weight, perSecond float64) {
-	now := time.Now()
-	weight, perSecond = 1, Rate
+	now, state := time.Now(), s.health.State()
 	switch {
-	case s.atFloorLocked(now):
-		weight, perSecond = floorWeight, floorWeight*FloorRate
-	case s.chronicLocked(now):
-		weight = 2
-	case s.unansweredLocked(now):
-		perSecond = FloorRate
-	case s.recoveringLocked(now): // a jump to the full rate would bring the congestion back
-		recovered := float64(now.Sub(s.congested)) / float64(recoveryIntervals*s.interval)
-		weight = floorWeight - recovered*(floorWeight-1)
-		perSecond = weight * (FloorRate + recovered*(Rate-FloorRate))
+	case state.Level == health.Delayed:
+		weight, perSecond = 2, Rate
+	case state.Level == health.Busy && state.Unanswered:
+		weight, perSecond = 1, FloorRate
+	default: // a jump from the floor to the full rate would bring the congestion back
+		weight = floorWeight - state.Recovery*(floorWeight-1)
+		perSecond = weight * (FloorRate + state.Recovery*(Rate-FloorRate))
 	}
 	perSecond /= min(s.interval, time.Second).Seconds()
 	s.level, s.at = max(0, s.level-perSecond*now.Sub(s.at).Seconds()), now
 	return weight, perSecond
-}
-
-// unansweredLocked reports whether this node may be too busy to read its answers in a mass failure. If not even a late
-// one comes for long, it is cut off instead.
-func (s *Scheduler) unansweredLocked(now time.Time) bool {
-	cutOff := now.Sub(later(s.answered, s.pinged)) > chronicIntervals*s.interval
-	return now.Before(s.busy) && now.Sub(s.answered) > trustIntervals*s.interval && !cutOff
-}
-
-// chronicLocked reports whether answers stay late although the floor has lasted a while, with no other sign of
-// congestion. This node's traffic is then not the cause, so it may use half of its budget for verdicts.
-func (s *Scheduler) chronicLocked(now time.Time) bool {
-	span := chronicIntervals * s.interval
-	quiet := now.Sub(later(s.onset, s.firm)) >= span && now.Sub(s.prompt) >= span
-	return quiet && now.Sub(s.pinged) < span && s.recoveringLocked(now) && s.congested.Sub(s.onset) >= span
-}
-
-func (s *Scheduler) atFloorLocked(now time.Time) bool {
-	return now.Before(s.congested) && !s.chronicLocked(now)
-}
-
-func (s *Scheduler) recoveringLocked(now time.Time) bool {
-	return now.Before(s.congested.Add(recoveryIntervals * s.interval))
 }
 
 // take charges the packets and returns 0, or returns the least time until that is possible.
@@ -144,7 +103,8 @@ func (s *Scheduler) take(class Class, packets int) time.Duration {
 	weight, perSecond := s.drainLocked()
 	ceiling := ceilings[class]
 	fullBurst := weight == 1 && class != Refutation
-	if fullBurst && s.large && s.unansweredLocked(s.at) { // it would make the answers later still
+	mayBeBusy := s.members > smallCluster && s.health.State().Unanswered
+	if fullBurst && mayBeBusy { // it would make the answers later still
 		ceiling = max(ceiling/4, ceilings[Diagnosis])
 	}
 	if over := s.level - ceiling; over >= 0 {
@@ -203,7 +163,7 @@ func (s *Scheduler) ChargeAck() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	weight, _ := s.drainLocked()
-	if s.atFloorLocked(s.at) && s.level+weight < ceilings[Refutation] {
+	if s.health.Level() >= health.Congested && s.level+weight < ceilings[Refutation] {
 		s.level += weight
 	}
 }
@@ -236,146 +196,6 @@ func (s *Scheduler) CloseSocket() {
 	s.sockets--
 }
 
-// NoteCongestion records a sign of congestion that lasts until that time.
-func (s *Scheduler) NoteCongestion(until time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.drainLocked()
-	s.firm = later(s.firm, until.Add(floorIntervals*s.interval))
-	s.congested = later(s.congested, s.firm)
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
-// NoteAnswer records the round trip of a direct ping.
-func (s *Scheduler) NoteAnswer(peer string, rtt time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.drainLocked()
-	now, peers := time.Now(), latePeers
-	if s.recoveringLocked(now) || now.Before(s.busy) { // congestion is likely, and every second counts
-		peers--
-	}
-	s.pinged = now.Add(-rtt)
-	soon := now.Add(floorIntervals * s.interval << s.relapses)
-	if rtt < s.delays.timeout/5 {
-		s.prompt = now
-	}
-	switch timely := s.delays.note(peer, rtt); {
-	case timely:
-		s.answered = now
-		if s.congested.After(soon) {
-			s.congested = later(soon, s.firm)
-		}
-	case len(s.delays.late) >= peers: // memberlist slows its probes down, so the next answer may be far off
-		switch {
-		case !s.recoveringLocked(now):
-			s.onset, s.relapses = now, 0
-		case now.After(s.congested) && s.prompt.After(s.onset): // the floor has helped, but ended too soon
-			s.onset, s.relapses = now, min(s.relapses+1, maxRelapses)
-		}
-		s.congested = later(s.congested, now.Add(lateIntervals*s.interval))
-	}
-}
-
-// NoteTimer records how late a timer has fired. During a mass failure few pings are answered, so this is the first sign
-// that the node is short of CPU.
-func (s *Scheduler) NoteTimer(late time.Duration) {
-	now := time.Now()
-	s.mu.Lock()
-	starved := late > s.delays.timeout/4 && now.Before(s.busy)
-	if starved {
-		s.delays.peak = max(s.delays.peak, 2*late) // a round trip waits at both ends
-	}
-	s.mu.Unlock()
-	if starved {
-		s.NoteCongestion(now)
-	}
-}
-
-// AnsweredSince reports whether the latest answer was to a ping from after that time. This node has then read the
-// answers to its earlier pings too.
-func (s *Scheduler) AnsweredSince(since time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.pinged.After(since)
-}
-
-// NoteDrop records that this node dropped a packet because one of its queues was full.
-func (s *Scheduler) NoteDrop() {
-	now := time.Now()
-	s.NoteCongestion(now)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.dropped = now
-}
-
-// NoteMassFailure records that many of the members are suspect until that time.
-func (s *Scheduler) NoteMassFailure(until time.Time, members int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.busy, s.large = until, members > smallCluster
-}
-
-// DroppedSince reports whether this node has dropped a packet at or after that time.
-func (s *Scheduler) DroppedSince(since time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !s.dropped.Before(since)
-}
-
-// AtFloor reports whether the rate is FloorRate because of congestion.
-func (s *Scheduler) AtFloor() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.atFloorLocked(time.Now())
-}
-
-// Lateness returns about the longest recent round trip during congestion, and otherwise 0.
-func (s *Scheduler) Lateness() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !time.Now().Before(s.congested) {
-		return 0
-	}
-	return s.delays.peak
-}
-
-// Backlogged reports whether the rate is at its floor, and answers take several probe timeouts.
-func (s *Scheduler) Backlogged() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.atFloorLocked(time.Now()) && s.delays.peak > 3*s.delays.timeout
-}
-
-// Congested reports whether there has just been a sign of congestion.
-func (s *Scheduler) Congested() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Now().Before(s.congested)
-}
-
-// Calm reports whether there is neither congestion nor a mass failure. Work that can wait runs only then.
-func (s *Scheduler) Calm() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := time.Now()
-	return !now.Before(s.congested) && !now.Before(s.busy)
-}
-
-// Recovered reports whether the scheduler is calm and back at its full rate.
-func (s *Scheduler) Recovered() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := time.Now()
-	return !s.recoveringLocked(now) && !now.Before(s.busy)
-}
-
 // Stats is the state of a Scheduler. The maps have the names of all classes.
 type Stats struct {
 	Granted, Postponed     map[string]uint64
@@ -387,10 +207,10 @@ type Stats struct {
 func (s *Scheduler) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
+	state := s.health.State()
 	stats := Stats{
 		Granted: make(map[string]uint64), Postponed: make(map[string]uint64),
-		Sockets: s.sockets, Congested: now.Before(s.congested), MassFailure: now.Before(s.busy),
+		Sockets: s.sockets, Congested: state.Level >= health.Delayed, MassFailure: state.MassFailure,
 	}
 	for class, name := range classNames {
 		stats.Granted[name], stats.Postponed[name] = s.sent[class], s.postponed[class]

@@ -7,9 +7,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"heartbeat/gossip/internal/base/health"
 )
 
-func newScheduler() *Scheduler { return NewScheduler(time.Second, 500*time.Millisecond) }
+func newScheduler() *Scheduler {
+	return NewScheduler(time.Second, health.New(time.Second, time.Second/2))
+}
 
 // flood asks for far more than the budget, in all classes, and returns the packets that were granted.
 func flood(s *Scheduler, seconds int, each func()) (granted int) {
@@ -28,11 +32,11 @@ func TestRateFollowsCongestion(t *testing.T) {
 	answers := func(rtt time.Duration, peers int) func(*Scheduler) {
 		return func(s *Scheduler) {
 			for i := range peers {
-				s.NoteAnswer(fmt.Sprint("n", i), rtt)
+				s.health.NoteAnswer(fmt.Sprint("n", i), rtt)
 			}
 		}
 	}
-	massFailure := func(s *Scheduler) { s.NoteMassFailure(time.Now().Add(time.Second), 100) }
+	massFailure := func(s *Scheduler) { s.health.NoteSuspects(true, time.Now().Add(time.Second)) }
 	for name, tc := range map[string]struct {
 		sign func(*Scheduler)
 		rate int
@@ -41,8 +45,8 @@ func TestRateFollowsCongestion(t *testing.T) {
 		"distant peers":                     {answers(300*time.Millisecond, 5), Rate},
 		"two slow peers":                    {answers(2*time.Second, 2), Rate},
 		"peers that stay late":              {answers(2*time.Second, 3), Rate / 2},
-		"dropped packets":                   {(*Scheduler).NoteDrop, FloorRate},
-		"refutations":                       {func(s *Scheduler) { s.NoteCongestion(time.Now()) }, FloorRate},
+		"dropped packets":                   {func(s *Scheduler) { s.health.NoteDrop() }, FloorRate},
+		"refutations":                       {func(s *Scheduler) { s.health.NoteRefutations(time.Now()) }, FloorRate},
 		"a mass failure with answers":       {func(s *Scheduler) { massFailure(s); answers(time.Millisecond, 1)(s) }, Rate},
 		"a mass failure with one late peer": {func(s *Scheduler) { massFailure(s); answers(2*time.Second, 1)(s) }, FloorRate},
 		"a node that stays cut off":         {massFailure, Rate},
@@ -53,7 +57,7 @@ func TestRateFollowsCongestion(t *testing.T) {
 			if first := flood(s, 5, sign); first > int(ceilings[Refutation])+MaxGrant+5*Rate {
 				t.Errorf("%s: %d packets in the first 5 s", name, first)
 			}
-			flood(s, chronicIntervals, sign)
+			flood(s, 15, sign)
 			if rate := (flood(s, 100, sign) + 50) / 100; rate != tc.rate {
 				t.Errorf("%s: %d packets per second, want %d", name, rate, tc.rate)
 			}
@@ -65,21 +69,21 @@ func TestQueueingIsCongestionLongBeforeTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScheduler()
 		for range 60 {
-			s.NoteAnswer("n0", time.Millisecond)
+			s.health.NoteAnswer("n0", time.Millisecond)
 		}
 		for _, peer := range []string{"n1", "n2", "n3"} {
-			s.NoteAnswer(peer, 200*time.Millisecond)
+			s.health.NoteAnswer(peer, 200*time.Millisecond)
 		}
-		if !s.AtFloor() {
+		if s.health.Level() != health.Congested {
 			t.Fatal("not congested")
 		}
-		s.NoteAnswer("n0", time.Millisecond)
-		flood(s, floorIntervals, func() {})
-		if early := flood(s, 5, func() {}); s.Congested() || s.Recovered() || early > 5*Rate/2 {
-			t.Errorf("after a timely answer: congested %v, recovered %v, %d packets in 5 s", s.Congested(), s.Recovered(), early)
+		s.health.NoteAnswer("n0", time.Millisecond)
+		flood(s, 3, func() {})
+		if early := flood(s, 5, func() {}); s.health.Level() != health.Recovering || early > 5*Rate/2 {
+			t.Errorf("after a timely answer: level %v, %d packets in 5 s", s.health.Level(), early)
 		}
-		time.Sleep(recoveryIntervals * time.Second)
-		if !s.Recovered() {
+		time.Sleep(20 * time.Second)
+		if s.health.Level() != health.Calm {
 			t.Error("it does not recover")
 		}
 	})
@@ -90,7 +94,7 @@ func TestAcksCountOnlyDuringCongestion(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, pings := newScheduler(), 0
 			if congested {
-				s.NoteCongestion(time.Now().Add(time.Hour))
+				s.health.NoteRefutations(time.Now().Add(time.Hour))
 			}
 			for range 10_000 {
 				for s.Try(Probe, 1) {
@@ -104,29 +108,6 @@ func TestAcksCountOnlyDuringCongestion(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestEachRelapseDoublesTheFloor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScheduler()
-		var lasted []time.Duration
-		for _, rest := range []time.Duration{0, time.Second, time.Second, time.Minute} {
-			time.Sleep(rest)
-			for _, peer := range []string{"n1", "n2", "n3"} {
-				s.NoteAnswer(peer, 2*time.Second)
-			}
-			time.Sleep(time.Second)
-			s.NoteAnswer("n1", time.Millisecond)
-			began := time.Now()
-			for s.AtFloor() {
-				time.Sleep(time.Second)
-			}
-			lasted = append(lasted, time.Since(began))
-		}
-		if got, want := fmt.Sprint(lasted), "[3s 6s 12s 3s]"; got != want {
-			t.Errorf("the floor outlasted the late answers by %s, want %s", got, want)
-		}
-	})
 }
 
 func TestHigherClassesGoFirst(t *testing.T) {
@@ -175,34 +156,13 @@ func TestSocketsAreBounded(t *testing.T) {
 	}
 }
 
-func TestLateTimerIsCongestionOnlyInAMassFailure(t *testing.T) {
-	for _, c := range []struct {
-		late       time.Duration
-		mass, want bool
-	}{
-		{300 * time.Millisecond, true, true},
-		{300 * time.Millisecond, false, false},
-		{50 * time.Millisecond, true, false},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			s := NewScheduler(time.Second, 500*time.Millisecond)
-			if c.mass {
-				s.NoteMassFailure(time.Now().Add(time.Second), 100)
-			}
-			s.NoteTimer(c.late)
-			if s.AtFloor() != c.want || (s.Lateness() >= c.late) != c.want {
-				t.Errorf("%+v: at the floor %v, lateness %v", c, s.AtFloor(), s.Lateness())
-			}
-		})
-	}
-}
-
 func TestBurstShrinksWithoutAnswersInALargeCluster(t *testing.T) {
 	for members, want := range map[int]float64{12: ceilings[Probe], 100: ceilings[Probe] / 4} {
 		synctest.Test(t, func(t *testing.T) {
 			s, burst := newScheduler(), 0.0
-			s.NoteMassFailure(time.Now().Add(time.Minute), members)
-			time.Sleep((trustIntervals + 1) * time.Second)
+			s.SetMembers(members)
+			s.health.NoteSuspects(true, time.Now().Add(time.Minute))
+			time.Sleep(3 * time.Second)
 			for s.Try(Probe, 1) {
 				burst++
 			}

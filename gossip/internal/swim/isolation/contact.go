@@ -1,4 +1,4 @@
-// Package isolation detects that a node is cut off from its cluster: the other members do not answer it (roll.go), or
+// Package isolation detects that a node is cut off from its cluster: the other members do not answer it (check.go), or
 // cannot reach it at its advertised address (address.go).
 package isolation
 
@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
@@ -21,7 +22,7 @@ type Node interface {
 	Others() []membership.Member
 	// Holds reports whether memberlist lists the member as alive or suspect.
 	Holds(name string) bool
-	// Answers reports whether the member answers on any path within patience, and calls AnsweredLate if it does
+	// Answers reports whether the member answers on any path within patience, and calls AnsweredBy if it does
 	// later. It also returns true if the node is closing.
 	Answers(m membership.Member, patience time.Duration) bool
 	// AnswersPing is a cheaper Answers, which tries fewer paths.
@@ -29,9 +30,6 @@ type Node interface {
 	// AskForPings asks the members to ping this node at its address, and calls tell with each result. peers.Nobody
 	// means that the member got no ack.
 	AskForPings(members []netip.AddrPort, within time.Duration, tell func(peers.Answer))
-	// AtFloor reports whether acute congestion explains missing answers. Lateness is how long they may take.
-	AtFloor() bool
-	Lateness() time.Duration
 	// Tell queues an input for the core.
 	Tell(membership.Input)
 	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.
@@ -45,6 +43,7 @@ type Contact struct {
 	Covered atomic.Bool // the rounds of a mass failure probe all members
 
 	node          Node
+	health        *health.Local
 	probeInterval time.Duration
 	probeTimeout  time.Duration
 	noRollCall    bool
@@ -55,16 +54,17 @@ type Contact struct {
 	calling  atomic.Bool  // a roll call, or the polling that follows it, is in progress
 	doubted  atomic.Int64 // the last roll call for silent controls, as time since began; 0 for never
 
-	late atomic.Pointer[lateAnswer] // the latest one; nil if there was none
-
 	answering sync.Map // names of the members that have answered during the current roll call
 
 	again chan struct{} // capacity 1; signals the first answer after a silence
 }
 
 // New returns the contact of a node that starts now.
-func New(node Node, probeInterval, probeTimeout time.Duration) *Contact {
-	return &Contact{node: node, probeInterval: probeInterval, probeTimeout: probeTimeout, began: time.Now(), again: make(chan struct{}, 1)}
+func New(node Node, local *health.Local, probeInterval, probeTimeout time.Duration) *Contact {
+	return &Contact{
+		node: node, health: local, probeInterval: probeInterval, probeTimeout: probeTimeout,
+		began: time.Now(), again: make(chan struct{}, 1),
+	}
 }
 
 // DisableRollCall leaves it to memberlist to notice that the node is cut off. Call it before the node starts.
@@ -86,27 +86,6 @@ func (c *Contact) AnsweredBy(member string) {
 		c.answering.Store(member, true)
 		c.node.Tell(membership.RollCall{Answering: []string{member}})
 	}
-}
-
-// lateAnswer is an answer to a roll call that came after its timeout.
-type lateAnswer struct {
-	at   time.Time
-	took time.Duration
-}
-
-// AnsweredLate notes such an answer. This node may be slow, so roll calls wait longer for a while.
-func (c *Contact) AnsweredLate(took time.Duration) {
-	if took > c.lateness() {
-		c.late.Store(&lateAnswer{time.Now(), took})
-	}
-}
-
-// lateness is how long recent answers have taken at most, or 0 if none was late.
-func (c *Contact) lateness() time.Duration {
-	if late := c.late.Load(); late != nil && time.Since(late.at) < doubtEvery*c.probeInterval {
-		return late.took
-	}
-	return 0
 }
 
 // Pinged records an inbound ping. During a roll call, the first ping after a silence makes the node probe a few members

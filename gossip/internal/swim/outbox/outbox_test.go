@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/packet"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/swim/peers"
@@ -42,7 +43,8 @@ func book() *peers.PeerTable {
 func newOutbox(node Node) *Outbox {
 	b := book()
 	return New(node, Config{Name: "n1", Cluster: "blue", PacketSize: 1400, RetransmitMult: 4, PeerTable: b,
-		Scheduler: budget.NewScheduler(time.Second, time.Second/2), State: boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
+		Scheduler: budget.NewScheduler(time.Second, health.New(time.Second, time.Second/2)),
+		State:     boards.New(struct{ boards.Node }{}, boards.Config{Nodes: b.Size})})
 }
 
 // What a node is told is what another one knew.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/membership"
 )
 
@@ -57,7 +58,7 @@ func (pl plan) class() budget.Class {
 func (p *probe) spend(packets int) bool {
 	switch {
 	case p.optional:
-		return p.cfg.Scheduler.Calm() && p.cfg.Scheduler.Try(budget.Evidence, packets)
+		return p.cfg.Health.Level() < health.Busy && p.cfg.Scheduler.Try(budget.Evidence, packets)
 	case p.reserved:
 	case p.credit >= packets:
 		p.credit -= packets
@@ -97,4 +98,4 @@ func (p *probe) ifAffordable(retry func()) func() {
 }
 
 // incomplete reports whether the subject's silence may be due to this node's limits.
-func (p *probe) incomplete() bool { return p.denied || p.cfg.Scheduler.DroppedSince(p.began) }
+func (p *probe) incomplete() bool { return p.denied || !p.cfg.Health.State().Dropped.Before(p.began) }

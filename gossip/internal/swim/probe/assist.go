@@ -18,6 +18,8 @@ const (
 	repeatedPings = 2
 	// maxWaiting bounds memberlist's pings of one member that wait for this node's probe.
 	maxWaiting = 16
+	// refutationMemory is for how many probe intervals a member counts as having just refuted.
+	refutationMemory = 60
 )
 
 // Assist completes one of memberlist's pings if a repeated ping or a remembered relay reaches the member. It does not

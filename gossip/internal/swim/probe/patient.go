@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -54,14 +55,14 @@ func (e *Prober) staysSilent(ctx context.Context, t membership.Target) bool {
 	p := e.start(ctx, t, pl)
 	defer p.close()
 	answered := p.await(patience, func() bool { return p.answered || heard() })
-	return !answered && ctx.Err() == nil && !p.incomplete() && e.cfg.Scheduler.AnsweredSince(p.began)
+	return !answered && ctx.Err() == nil && !p.incomplete() && e.cfg.Health.State().Read.After(p.began)
 }
 
 // patience is shorter if answers are only slightly late, and have been for a while.
 func (e *Prober) patience() time.Duration {
 	longest := patientIntervals * e.cfg.ProbeInterval
-	if e.cfg.Scheduler.AtFloor() {
+	if e.cfg.Health.Level() >= health.Congested {
 		return longest
 	}
-	return min(longest, e.cfg.ProbeInterval+e.cfg.Scheduler.Lateness())
+	return min(longest, e.cfg.ProbeInterval+e.cfg.Health.State().Lateness)
 }

@@ -246,11 +246,15 @@ func (p *probe) take(a peers.Answer) {
 	}
 	switch rtt := time.Since(r.at); {
 	case r.control != "":
-		if r.relay == "" {
-			p.cfg.Scheduler.NoteAnswer(r.control, rtt)
+		if r.control == p.cfg.Name {
+			p.cfg.Health.NoteEcho(rtt)
+		} else if r.relay == "" {
+			p.cfg.Health.NoteAnswer(r.control, rtt)
 		}
-		p.control.answered(r.at)
-		p.hearControl(r.control)
+		if len(p.controls) > 0 {
+			p.control.answered(r.at)
+			p.hearControl(r.control)
+		}
 	case r.relay != "":
 		if p.answered = true; p.via == "" {
 			p.via = r.relay
@@ -264,7 +268,7 @@ func (p *probe) take(a peers.Answer) {
 			p.node.Heard(p.subject, a)
 		}
 		if p.background { // the tap times routine pings, and a suspect is expected to be slow
-			p.cfg.Scheduler.NoteAnswer(p.subject.Name, rtt)
+			p.cfg.Health.NoteAnswer(p.subject.Name, rtt)
 		}
 	}
 }

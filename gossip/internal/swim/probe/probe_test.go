@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/tap"
@@ -64,14 +65,16 @@ func (n *network) start(t *testing.T, members byte) *network {
 		table.Joined(m.Name, m.Addr)
 		table.Settle(m.Name, true)
 	}
-	contact := isolation.New(nil, time.Second, probeTimeout)
+	local := health.New(time.Second, time.Second/2)
+	contact := isolation.New(nil, local, time.Second, probeTimeout)
 	contact.DisableRollCall()
-	packets := tap.New(tapHost{}, tap.Config{PeerTable: table, ProbeInterval: time.Hour})
+	packets := tap.New(tapHost{}, tap.Config{PeerTable: table, Health: local, ProbeInterval: time.Hour})
 	packets.Wrap(n)
 	n.pings = &packets.Pings
 	n.prober = New(n, Config{
 		Name: "n1", ProbeInterval: time.Second, ProbeTimeout: probeTimeout, Silence: 6 * time.Second, IndirectProbes: 3,
-		Relays: true, Tap: packets, PeerTable: table, Contact: contact, Scheduler: budget.NewScheduler(time.Second, time.Second/2),
+		Relays: true, Tap: packets, PeerTable: table, Contact: contact, Health: local,
+		Scheduler: budget.NewScheduler(time.Second, local), Loopback: func() netip.AddrPort { return member(1).Addr },
 	})
 	return n
 }
@@ -247,21 +250,25 @@ func TestFinalProbe(t *testing.T) {
 
 // Rule 15.
 func TestAProbeBeyondThisNodesLimitsIsNoEvidence(t *testing.T) {
-	for name, limit := range map[string]func(*budget.Scheduler){
-		"none":             func(*budget.Scheduler) {},
-		"no budget":        func(s *budget.Scheduler) { s.Charge(budget.Probe, 1000) },
-		"a dropped packet": func(s *budget.Scheduler) { time.AfterFunc(probeTimeout/2, s.NoteDrop) },
-		"no socket": func(s *budget.Scheduler) {
+	for name, limit := range map[string]func(Config){
+		"none":             func(Config) {},
+		"no budget":        func(c Config) { c.Scheduler.Charge(budget.Probe, 1000) },
+		"a dropped packet": func(c Config) { time.AfterFunc(probeTimeout/2, c.Health.NoteDrop) },
+		"no socket": func(c Config) {
 			for range budget.MaxSockets {
-				s.OpenSocket(budget.Probe)
+				c.Scheduler.OpenSocket(budget.Probe)
 			}
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := (&network{direct: lost, relayed: lost}).start(t, 4)
-			limit(n.prober.cfg.Scheduler)
+			limit(n.prober.cfg)
 			got := n.prober.ProbeSuspect(t.Context(), membership.Probe{Subject: target(member(2)), Connect: true})
 			if got.Postponed != (name != "none") {
+				t.Errorf("%s: %+v", name, got)
+			}
+			limit(n.prober.cfg)
+			if got := n.prober.Verify(t.Context(), member(2)); got.Answered || got.Postponed != (name != "none") {
 				t.Errorf("%s: %+v", name, got)
 			}
 		})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/tap"
@@ -61,6 +62,7 @@ type Config struct {
 	PeerTable        *peers.PeerTable
 	Contact          *isolation.Contact
 	Scheduler        *budget.Scheduler
+	Health           *health.Local
 }
 
 // Prober probes members for one node. It is safe for concurrent use.
@@ -72,6 +74,7 @@ type Prober struct {
 	routes    routes
 	patient   atomic.Int32 // patient probes in progress
 	control   sharedControl
+	echoes    sharedControl
 	verifying sync.Map // by name, the members whose refusal is being verified
 }
 

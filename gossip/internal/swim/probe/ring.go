@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/probewait"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
@@ -20,8 +20,8 @@ import (
 type RingNode interface {
 	// View returns the members.
 	View() *membership.View
-	// Probe pings the member and reports whether it answered within probe.timeout; it also returns true while this node
-	// is slow. After a timeout, the node probes indirectly, and accuses the member if that fails too.
+	// Probe pings the member and reports whether it answered within probe.timeout. After a timeout, the node probes
+	// indirectly, and accuses the member if that fails too.
 	Probe(m membership.Member) (answered bool)
 	// Left says whether the node has left its cluster.
 	Left() bool
@@ -29,18 +29,14 @@ type RingNode interface {
 	Go(f func(context.Context)) bool
 }
 
-// mostInTurn is how many silent members are probed in one turn, because ring neighbors may have failed together. With
-// half of all members down, one run in 16 is longer, and the next turn reaches the rest.
-const mostInTurn = 4
-
 // Ring alternates a node's probes between the ring and memberlist. It is safe for concurrent use, but Run must be
 // called only once. A node without a ring has a nil Ring, on which Yield and Pinged do nothing.
 type Ring struct {
-	node      RingNode
-	scheduler *budget.Scheduler
-	name      string
-	interval  time.Duration // between two turns
-	began     time.Time     // the ring's first turn
+	node     RingNode
+	health   *health.Local
+	name     string
+	interval time.Duration // between two turns
+	began    time.Time     // the ring's first turn
 
 	// The successor, cached for a version of the view. Only Run uses these.
 	next    membership.Member
@@ -58,8 +54,8 @@ type Ring struct {
 // NewRing returns the ring of the named node, which sends one probe per interval. memberlist starts now and wakes the
 // process in each gossip round. If rounds divide the interval, as in every profile, the ring's turns coincide with
 // them, because wakeups are most of an idle node's cost.
-func NewRing(node RingNode, scheduler *budget.Scheduler, name string, interval, round time.Duration) *Ring {
-	r := &Ring{node: node, scheduler: scheduler, name: name, interval: interval}
+func NewRing(node RingNode, local *health.Local, name string, interval, round time.Duration) *Ring {
+	r := &Ring{node: node, health: local, name: name, interval: interval}
 	r.began = time.Now().Add(rand.N(2 * interval).Truncate(round))
 	r.changed = make(chan struct{}, 1)
 	r.overdue = time.NewTimer(interval)
@@ -79,7 +75,7 @@ func (r *Ring) Run(ctx context.Context) {
 			r.probePredecessor()
 		case <-turn.C:
 			if !r.rests() {
-				r.turn(ctx)
+				r.turn()
 			}
 			turn.Reset(r.until(r.began))
 		}
@@ -87,7 +83,7 @@ func (r *Ring) Run(ctx context.Context) {
 }
 
 // rests reports whether the ring skips its probes. During congestion they would mostly add wrong accusations.
-func (r *Ring) rests() bool { return r.node.Left() || r.scheduler.Congested() }
+func (r *Ring) rests() bool { return r.node.Left() || r.health.Level() >= health.Delayed }
 
 // Pinged notes a ping from another node's ring. The predecessor's pings arrive every two intervals, so a missing one is
 // a second chance to notice its crash, and costs no packet while it runs. The allowance covers jitter.
@@ -101,7 +97,7 @@ func (r *Ring) Pinged(from netip.AddrPort) {
 }
 
 func (r *Ring) probePredecessor() {
-	if m := r.previous.Load(); m != nil && !r.node.Left() && r.scheduler.Calm() {
+	if m := r.previous.Load(); m != nil && !r.node.Left() && r.health.Level() < health.Busy {
 		if now, ok := r.node.View().Member(m.Name); ok && now.State == membership.Alive {
 			r.node.Probe(now)
 		}
@@ -128,8 +124,8 @@ func (r *Ring) until(one time.Time) time.Duration {
 	return period - since%period
 }
 
-// turn probes the successor, and those behind it until one answers or a mass failure is evident.
-func (r *Ring) turn(ctx context.Context) {
+// turn probes the successor.
+func (r *Ring) turn() {
 	view := r.node.View()
 	if !r.known || view.Version() != r.version {
 		r.next, r.known = Successor(r.name, view.All())
@@ -138,11 +134,7 @@ func (r *Ring) turn(ctx context.Context) {
 			r.previous.Store(&m)
 		}
 	}
-	var silent []string
-	for next, ok := r.next, r.known; ok && len(silent) < mostInTurn; next, ok = Successor(r.name, r.node.View().All(), silent...) {
-		if r.node.Probe(next) || ctx.Err() != nil || !r.scheduler.Calm() {
-			return
-		}
-		silent = append(silent, next.Name)
+	if r.known {
+		r.node.Probe(r.next)
 	}
 }

@@ -10,14 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/membership"
 )
 
-// prober is a node whose probes of some members are in vain.
+// prober is a node that records its probes.
 type prober struct {
-	view   *membership.View
-	silent map[string]bool
+	view *membership.View
 
 	mu     sync.Mutex
 	left   bool        // guarded by mu
@@ -52,7 +51,7 @@ func (p *prober) Probe(m membership.Member) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.probed, p.at = append(p.probed, m.Name), append(p.at, time.Now())
-	return !p.silent[m.Name]
+	return true
 }
 
 // run has the ring take its turns for that long, and returns whom it has probed.
@@ -68,7 +67,7 @@ func (p *prober) run(t *testing.T, r *Ring, during time.Duration) []string {
 func TestTurnsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 9)}
-		r := NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round)
+		r := NewRing(p, health.New(time.Second, time.Second/2), "n1", time.Second, round)
 		ctx, cancel := context.WithCancel(t.Context())
 		var engine []time.Time
 		go func() {
@@ -100,29 +99,6 @@ func TestTurnsAreShared(t *testing.T) {
 	})
 }
 
-// Who is silent does not hide those behind it, some of which are probed in the same turn.
-func TestSilentNeighbours(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		view := viewOf(t, 20)
-		order, at := []string{}, "n1"
-		for range 6 {
-			next, _ := Successor(at, view.All())
-			order, at = append(order, next.Name), next.Name
-		}
-		for _, silent := range []int{0, 1, 3, 4, 6} {
-			p := &prober{view: view, silent: map[string]bool{}}
-			for _, name := range order[:silent] {
-				p.silent[name] = true
-			}
-			r := NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round)
-			probed := p.run(t, r, r.until(r.began)+time.Millisecond)
-			if want := order[:min(silent+1, mostInTurn)]; !slices.Equal(probed, want) {
-				t.Errorf("%d are silent: %v are probed, want %v", silent, probed, want)
-			}
-		}
-	})
-}
-
 // The predecessor is probed once when its pings stop, and never while they arrive. Pings of others change nothing.
 func TestOverduePredecessorIsProbed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -132,7 +108,7 @@ func TestOverduePredecessorIsProbed(t *testing.T) {
 		if m, _ := Successor(previous.Name, p.view.All()); m.Name != "n1" {
 			t.Fatalf("the successor of n1's predecessor is %s", m.Name)
 		}
-		r, began := NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round), time.Now()
+		r, began := NewRing(p, health.New(time.Second, time.Second/2), "n1", time.Second, round), time.Now()
 		go func() {
 			for i := range 10 {
 				time.Sleep(2 * time.Second)
@@ -156,7 +132,7 @@ func TestOverduePredecessorIsProbed(t *testing.T) {
 func TestWhoHasLeftProbesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 5), left: true}
-		if probed := p.run(t, NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round), time.Minute); len(probed) != 0 {
+		if probed := p.run(t, NewRing(p, health.New(time.Second, time.Second/2), "n1", time.Second, round), time.Minute); len(probed) != 0 {
 			t.Errorf("%v are probed", probed)
 		}
 	})
@@ -182,7 +158,7 @@ func TestTurnsFallOnRoundsOfGossip(t *testing.T) {
 		firsts := map[time.Duration]bool{}
 		for range 50 {
 			p, began := &prober{view: viewOf(t, 3)}, time.Now()
-			p.run(t, NewRing(p, budget.NewScheduler(time.Second, time.Second/2), "n1", time.Second, round), 5*time.Second)
+			p.run(t, NewRing(p, health.New(time.Second, time.Second/2), "n1", time.Second, round), 5*time.Second)
 			firsts[p.at[0].Sub(began)] = true
 			for _, at := range p.at {
 				if since := at.Sub(began); since%round != 0 {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
@@ -218,7 +219,7 @@ func (e *Prober) TestRoute(ctx context.Context, m membership.Member) (direct, cu
 	}
 	spacing := e.cfg.ProbeTimeout / 4
 	pl := plan{pings: linkPings, spacing: spacing, relaysAt: linkPings*spacing + e.timeout(m.Name)/2, background: true}
-	if !e.cfg.Scheduler.Recovered() && e.routes.cuts() >= manyCuts {
+	if e.cfg.Health.Level() != health.Calm && e.routes.cuts() >= manyCuts {
 		pl.pings, pl.spacing = 2, 2*spacing
 	}
 	p := e.admit(ctx, ctx, target(m), pl)

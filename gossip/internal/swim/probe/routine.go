@@ -57,7 +57,6 @@ func (p *probe) conclude(m membership.Member) {
 	slowdown := time.Duration(1 + p.node.Health())
 	earliest := max(p.cfg.ProbeInterval*4/5, p.relaysAt+p.cfg.ProbeTimeout) * slowdown
 	latest := max(p.cfg.ProbeInterval, p.timeout(m.Name)+p.cfg.ProbeTimeout*3/2) * slowdown
-	p.insist()
 	p.await(earliest, p.isAnswered)
 	p.await(latest, func() bool { return p.answered || p.nacked() && !p.tcp.open })
 	if p.tcp.open { // the host is up, and the process may be slow
@@ -71,27 +70,6 @@ func (p *probe) conclude(m membership.Member) {
 	}
 	if p.nacked() || len(p.asked) < 2 && p.soleSurvivor() {
 		p.accuse(m)
-	}
-}
-
-// insistentPings reach a member that loses four packets in five in nine probes of ten.
-const insistentPings = 10
-
-// refutationMemory is for how many probe intervals a member counts as having just refuted.
-const refutationMemory = 60
-
-// insist schedules more pings for a member that has just refuted. Another wrong accusation would cost every node more
-// than they cost this one. They are left out if the host accepts a connection, because a slow process loses none.
-func (p *probe) insist() {
-	if !p.cfg.PeerTable.RefutedWithin(p.subject.Name, refutationMemory*p.cfg.ProbeInterval) {
-		return
-	}
-	for i := range time.Duration(insistentPings) {
-		p.at(p.elapsed()+i*p.cfg.ProbeTimeout/(2*insistentPings), p.ifAffordable(func() {
-			if !p.tcp.open {
-				p.ping()
-			}
-		}))
 	}
 }
 
@@ -134,6 +112,9 @@ func (e *Prober) answers(ctx context.Context, m membership.Member, timeout time.
 		if p == nil {
 			return true
 		}
+		if e.echoes.due(e.cfg.ProbeTimeout) { // a node that is too busy to read any answer has no other sign of that
+			p.echo()
+		}
 		answered := p.await(timeout, p.isAnswered) || ctx.Err() != nil
 		if !answered && !p.incomplete() {
 			e.listenOn(p, timeout)
@@ -150,14 +131,9 @@ func (e *Prober) answers(ctx context.Context, m membership.Member, timeout time.
 func (e *Prober) listenOn(p *probe, timeout time.Duration) {
 	listening := e.node.Go(func(context.Context) {
 		defer p.close()
-		limit := timeout + 3*e.longest()
-		if !p.await(limit, p.isAnswered) {
-			return
+		if p.await(timeout+3*e.longest(), p.isAnswered) {
+			e.cfg.Contact.AnsweredBy(p.subject.Name)
 		}
-		if took := p.elapsed(); took <= limit { // or this process was paused, which says nothing about later answers
-			e.cfg.Contact.AnsweredLate(took)
-		}
-		e.cfg.Contact.AnsweredBy(p.subject.Name)
 	})
 	if !listening {
 		p.close()

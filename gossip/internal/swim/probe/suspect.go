@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -20,8 +21,8 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) membershi
 	result := membership.Probed{Subject: r.Subject.Name, Incarnation: r.Incarnation, Last: r.Last, Postponed: true}
 	var late time.Duration
 	if r.Shared { // its control may be near, and its subject behind the congested link
-		late = min(e.cfg.Scheduler.Lateness(), e.longest())
-		r.Reserved = r.Reserved && !e.cfg.Scheduler.Backlogged()
+		late = min(e.cfg.Health.State().Lateness, e.longest())
+		r.Reserved = r.Reserved && e.cfg.Health.Level() != health.Backlogged
 	}
 	p := e.admitSoon(ctx, r.Subject, e.planFor(r))
 	if p == nil {
@@ -69,7 +70,7 @@ func (e *Prober) planFor(r membership.Probe) plan {
 	}
 	if r.Shared {
 		// Many subjects are merely busy.
-		pl.dials, pl.dialAt = min(pl.dials, 1), e.cfg.ProbeTimeout/2+min(e.cfg.Scheduler.Lateness(), e.longest())/2
+		pl.dials, pl.dialAt = min(pl.dials, 1), e.cfg.ProbeTimeout/2+min(e.cfg.Health.State().Lateness, e.longest())/2
 	}
 	return pl
 }

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
 )
@@ -35,7 +36,7 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 	stop := func() {}
 	defer func() { stop() }()
 	for {
-		next, ok, calm := watched, false, r.scheduler.Calm()
+		next, ok, calm := watched, false, r.health.Level() < health.Busy
 		if calm {
 			next, ok = Successor(r.name, r.node.View().All())
 		}

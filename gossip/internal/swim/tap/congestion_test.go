@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
@@ -62,13 +63,14 @@ func (b *backlogged) TakeOver(membership.Target)                           { b.t
 // start runs memberlist behind a tap, and gives it 200 new members to gossip about.
 func (b *backlogged) start(t *testing.T, cfg *memberlist.Config, congested bool) {
 	t.Helper()
-	scheduler := budget.NewScheduler(cfg.ProbeInterval, cfg.ProbeTimeout)
+	local := health.New(cfg.ProbeInterval, cfg.ProbeTimeout)
+	scheduler := budget.NewScheduler(cfg.ProbeInterval, local)
 	for i := 0; congested && i < 3; i++ {
-		scheduler.NoteAnswer(fmt.Sprint(i), 2*time.Second)
+		local.NoteAnswer(fmt.Sprint(i), 2*time.Second)
 	}
 	table := peers.NewPeerTable(1000, func(int) time.Duration { return time.Minute })
 	tapConfig := Config{
-		Name: "self", Cluster: cfg.Label, Verdicts: true, PeerTable: table, Scheduler: scheduler,
+		Name: "self", Cluster: cfg.Label, Verdicts: true, PeerTable: table, Scheduler: scheduler, Health: local,
 		Contact: new(isolation.Contact), Allowed: func(netip.Addr) bool { return true }, StreamTimeout: cfg.TCPTimeout,
 		ProbeTimeout: cfg.ProbeTimeout, ProbeInterval: cfg.ProbeInterval,
 		GossipInterval: cfg.GossipInterval, GossipNodes: cfg.GossipNodes,

@@ -25,7 +25,7 @@ func (t *Tap) Grace(member string) (grace time.Duration) {
 	if t.cfg.PeerTable.RefutedWithin(member, slowMemory*t.cfg.ProbeInterval) {
 		grace = time.Duration(float64(t.cfg.SuspicionTimeout*2/5) * math.Log10(float64(max(t.cfg.PeerTable.Held(), 1))))
 	}
-	if t.trips.slow() {
+	if t.cfg.Health.State().ReadsLate {
 		grace += lostAfter * t.cfg.ProbeInterval
 	}
 	return grace
@@ -34,11 +34,12 @@ func (t *Tap) Grace(member string) (grace time.Duration) {
 // Slow reports whether this node reads late: the answers of most members are late, and others have accused it. Their
 // grace can spare it every accusation, so a lasting delay that would otherwise have caused one counts too.
 func (t *Tap) Slow() bool {
-	if !t.trips.slow() || !t.trips.mostMembersLate(t.cfg.PeerTable.Holds) {
+	state := t.cfg.Health.State()
+	if !state.ReadsLate {
 		return false
 	}
 	accused := t.cfg.PeerTable.RefutedWithin(t.cfg.Name, 2*slowMemory*t.cfg.ProbeInterval)
-	return accused || t.trips.persistentlyLate(t.cfg.ProbeInterval)
+	return accused || state.Lasting
 }
 
 // DialProbe opens the connection of a probe. With a grace, the connection is all that prevents an accusation, and the

@@ -3,6 +3,8 @@ package tap
 import (
 	"sync"
 	"time"
+
+	"heartbeat/gossip/internal/base/health"
 )
 
 // memberlist gossips at its full rate while anything is queued, however late the packets are read. One accusation per
@@ -23,10 +25,10 @@ type rounds struct {
 // paceGossip follows each packet of a round. After the last one, it blocks memberlist's gossip goroutine, which holds
 // no lock and does nothing else, until the next round is due.
 func (t *Tap) paceGossip() {
-	if !t.cfg.Verdicts || !t.cfg.Scheduler.AtFloor() {
+	if !t.cfg.Verdicts || t.cfg.Health.Level() < health.Congested {
 		return
 	}
-	period := min(t.cfg.Scheduler.Lateness(), maxRoundStretch*t.cfg.GossipInterval)
+	period := min(t.cfg.Health.State().Lateness, maxRoundStretch*t.cfg.GossipInterval)
 	if period <= t.cfg.GossipInterval {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -37,7 +38,7 @@ func (t *Tap) notePing(seqNo uint32, member membership.Target) {
 	if !t.cfg.Verdicts {
 		return
 	}
-	ping := sentPing{seqNo, t.cfg.Scheduler.Congested(), member, time.Now()}
+	ping := sentPing{seqNo, t.cfg.Health.Level() >= health.Delayed, member, time.Now()}
 	k := &t.takeover
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -67,12 +68,10 @@ func (t *Tap) takesOver(seqNo uint32) bool {
 // unreliable reports whether a ping that has just timed out may have done so because of this node's load. A starved
 // process notices the timeout late, and leaves the relays little of their time. During a round, the roll decides.
 func (t *Tap) unreliable(ping sentPing) bool {
-	starved := time.Since(ping.at) > t.cfg.ProbeTimeout+max(t.cfg.ProbeTimeout/4, minStarvation)
-	return t.RollReplacesGossip.Load() || ping.congested || starved || t.cfg.Scheduler.Congested()
+	starved := t.cfg.Health.NoteTimer(time.Since(ping.at) - t.cfg.ProbeTimeout)
+	congested := ping.congested || t.cfg.Health.Level() >= health.Delayed
+	return t.RollReplacesGossip.Load() || starved || congested
 }
-
-// minStarvation is above the timer delays of a host that is merely busy.
-const minStarvation = 100 * time.Millisecond
 
 // answerTCPPing returns a connection that acks memberlist's current probe of the member, or nil unless that probe has
 // been taken over. The injected ack alone does not prevent an accusation: it waits behind other packets, and the

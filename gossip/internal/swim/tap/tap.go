@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
@@ -27,8 +28,6 @@ type Node interface {
 	Offer(membership.Input) bool
 	// Address is where the others reach this node.
 	Address() netip.AddrPort
-	// HearsOthers reports whether a packet counts as a sign of life here, which it does not while this node is slow.
-	HearsOthers() bool
 	// Disputed records that another node considers a member alive that is gone here.
 	Disputed(name string)
 	// Remind tells the accuser of a member that it has left, if it has.
@@ -74,7 +73,8 @@ type Config struct {
 	SuspicionTimeout       time.Duration      // memberlist's shortest, with up to ten members
 	PeerTable              *peers.PeerTable   // of the node's peers
 	Contact                *isolation.Contact // tracks the last ack and ping
-	Scheduler              *budget.Scheduler  // learns of congestion
+	Scheduler              *budget.Scheduler
+	Health                 *health.Local
 	Logger                 zerolog.Logger
 	PacketSize             int // memberlist's UDPBufferSize
 
@@ -175,7 +175,7 @@ func (t *Tap) Inbound(p *memberlist.Packet) *memberlist.Packet {
 	}
 	if err == nil && t.cfg.Verdicts {
 		name, addr := t.Suspects.Heard(source, p.Timestamp)
-		if name != "" && !t.Taken(addr, name) && t.node.HearsOthers() {
+		if name != "" && !t.Taken(addr, name) {
 			t.node.Offer(membership.Heard{Subject: name})
 		}
 	}

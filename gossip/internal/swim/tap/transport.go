@@ -64,7 +64,7 @@ func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 		r.SetRefused(t.hearRefusal)
 	}
 	if o, ok := inner.(overflowing); ok {
-		o.SetOverflowed(t.cfg.Scheduler.NoteDrop)
+		o.SetOverflowed(t.cfg.Health.NoteDrop)
 	}
 	if h, ok := inner.(hooked); ok {
 		h.SetInbound(t.Inbound)

@@ -1,8 +1,6 @@
 package tap
 
 import (
-	"math"
-	"math/bits"
 	"net/netip"
 	"slices"
 	"sync"
@@ -25,83 +23,14 @@ type trip struct {
 // trips times routine pings. memberlist reports neither those that are lost nor those that are answered late.
 type trips struct {
 	mu      sync.Mutex
-	open    []trip        // oldest first
-	overdue [8]trip       // the latest that were reported as lost, by sequence number; their acks still show congestion
-	late    uint16        // a bit for each recent answer, set if it came after the probe timeout
-	longest time.Duration // the longest round trip since the last timely answer
-
-	// latest has one answer per member, newest first. A single member can fill late: the ring successor gets every
-	// second probe, and a slow member also gets the pings that this node relays.
-	latest []answer
-}
-
-// maxLatest is how many members decide whether this node is slow.
-const maxLatest = 5
-
-type answer struct {
-	member string
-	late   bool
-}
-
-// record notes an answer. The caller holds mu.
-func (t *trips) record(a answer, took time.Duration) {
-	t.late <<= 1
-	if a.late {
-		t.late++
-		t.longest = max(t.longest, took)
-	} else {
-		t.longest = 0
-	}
-	t.setLatest(a)
-}
-
-// setLatest replaces the member's latest answer. The caller holds mu.
-func (t *trips) setLatest(a answer) {
-	t.forget(a.member)
-	t.latest = slices.Insert(t.latest[:min(len(t.latest), maxLatest-1)], 0, a)
-}
-
-// forget drops the member's latest answer. The caller holds mu.
-func (t *trips) forget(member string) {
-	t.latest = slices.DeleteFunc(t.latest, func(a answer) bool { return a.member == member })
+	open    []trip  // oldest first
+	overdue [8]trip // the latest that were reported as lost, by sequence number; their acks still show congestion
 }
 
 func (t *trips) overdueSlot(seqNo uint32) *trip { return &t.overdue[seqNo%uint32(len(t.overdue))] }
 
 // lostAfter is after how many probe intervals a routine ping counts as lost.
 const lostAfter = 3
-
-// slow reports whether most of the last five answers were late.
-func (t *trips) slow() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return bits.OnesCount16(t.late&0b11111) >= 3
-}
-
-// persistentlyLate reports whether 16 or more answers in a row were late, and one of them took longer than the limit.
-func (t *trips) persistentlyLate(limit time.Duration) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.late == math.MaxUint16 && t.longest > limit
-}
-
-// mostMembersLate reports whether over two thirds of the members that answered last were late. A single peer cannot
-// show which side is slow. Members that are no longer live have no vote.
-func (t *trips) mostMembersLate(live func(member string) bool) bool {
-	t.mu.Lock()
-	latest := slices.Clone(t.latest)
-	t.mu.Unlock()
-	members, late := 0, 0
-	for _, a := range latest {
-		if !live(a.member) {
-			continue
-		}
-		if members++; a.late {
-			late++
-		}
-	}
-	return late > 1 && 3*late > 2*members
-}
 
 // TimePing measures a ping that is being sent. Pings to a suspect say more about it than about the network, and are
 // left out. A lost ping is reported when a later one is sent, so that no timer is needed.
@@ -111,7 +40,6 @@ func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
 	t.trips.mu.Lock()
 	for len(t.trips.open) > 0 && now.Sub(t.trips.open[0].sent) > lostAfter*t.cfg.ProbeInterval {
 		lost = append(lost, t.trips.open[0].member)
-		t.trips.forget(t.trips.open[0].member)
 		*t.trips.overdueSlot(t.trips.open[0].seqNo) = t.trips.open[0]
 		t.trips.open = slices.Delete(t.trips.open, 0, 1)
 	}
@@ -132,12 +60,9 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 	if i < 0 {
 		p := *t.trips.overdueSlot(seqNo)
 		overdue := p.seqNo == seqNo && p.addr == from
-		if overdue && time.Since(p.sent) < 2*lostAfter*t.cfg.ProbeInterval { // a later ack shows a pause instead
-			t.trips.setLatest(answer{p.member, true})
-		}
 		t.trips.mu.Unlock()
 		if overdue {
-			t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
+			t.cfg.Health.NoteAnswer(p.member, time.Since(p.sent))
 		}
 		return
 	}
@@ -150,9 +75,8 @@ func (t *Tap) timeAck(seqNo uint32, from netip.AddrPort) {
 		return
 	}
 	t.trips.open = slices.Delete(t.trips.open, i, i+1)
-	t.trips.record(answer{p.member, time.Since(p.sent) > t.cfg.ProbeTimeout}, time.Since(p.sent))
 	t.trips.mu.Unlock()
-	t.cfg.Scheduler.NoteAnswer(p.member, time.Since(p.sent))
+	t.cfg.Health.NoteAnswer(p.member, time.Since(p.sent))
 	t.node.Probed(p.member, time.Since(p.sent), true)
 }
 

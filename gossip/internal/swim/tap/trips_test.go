@@ -2,41 +2,13 @@ package tap
 
 import (
 	"net/netip"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-	"unicode"
 
-	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/peers"
 )
-
-func TestEachMemberVotesOnceOnSlowness(t *testing.T) {
-	for _, tt := range []struct {
-		name    string
-		answers string // one letter per answer, oldest first; it names the member, in upper case if late
-		live    string
-		want    bool
-	}{
-		{"slow successor", "AbAcAdAeA", "abcdef", false},
-		{"one of two peers gives all recent answers", "bAAAAAAAAA", "ab", false},
-		{"slow node", "abcdefABACAD", "abcdef", true},
-		{"slow node after the cluster shrank", "abcdeAB", "ab", true},
-		{"recovered", "ABCDEabc", "abcdef", false},
-		{"two of three peers", "cABAB", "abc", false},
-		{"only peer", "AAA", "a", false},
-		{"alone", "AAA", "", false},
-	} {
-		var all trips
-		for _, r := range tt.answers {
-			all.record(answer{strings.ToLower(string(r)), unicode.IsUpper(r)}, 0)
-		}
-		if got := all.mostMembersLate(func(m string) bool { return strings.Contains(tt.live, m) }); got != tt.want {
-			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
-		}
-	}
-}
 
 func TestSlowWithoutAnAccusation(t *testing.T) {
 	const timely, distant, late, overdue = time.Millisecond, 600 * time.Millisecond, 2 * time.Second, 4 * time.Second
@@ -56,7 +28,7 @@ func TestSlowWithoutAnAccusation(t *testing.T) {
 			table := peers.NewPeerTable(10, func(int) time.Duration { return time.Minute })
 			tap := New(new(backlogged), Config{
 				Name: "self", PeerTable: table, ProbeInterval: time.Second, ProbeTimeout: time.Second / 2,
-				Scheduler: budget.NewScheduler(time.Second, time.Second/2),
+				Health: health.New(time.Second, time.Second/2),
 			})
 			for seqNo := range uint32(3 * tt.rounds) {
 				member := seqNo % 3

@@ -7,23 +7,23 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
 )
 
-// An isolated node would take minutes to notice its isolation, because it probes one member at a time and slows down
-// with each failure. So it starts a roll call if it sends a ping after a period without acks, or if most controls of a
-// probe were silent. It probes three members; if most are silent, a larger sample; and while fewer than half of its
-// members seem reachable, the rest in batches. A node that gets no answer at all reports the rest before it has asked.
-// It reports the silent members to the core only, and polls them until they answer or are declared failed. All these
-// probes wait for the scheduler (rule 13).
+// The rounds of a mass failure need peers to gossip with, and six suspects. A node without them would take minutes to
+// notice that it is cut off, because it probes one member at a time and slows down with each failure (rule 10). So it
+// checks if it sends a ping after a period without acks, or if most controls of a probe were silent. It probes three
+// members; if most are silent, a larger sample; and while fewer than half of its members seem reachable, the rest in
+// batches. A node that gets no answer at all reports the rest before it has asked. It reports the silent members to the
+// core only, as a membership.RollCall, and polls them until they answer or are declared failed. All these probes wait
+// for the scheduler (rule 13), and none is sent while a round covers all members.
 
 const (
 	// rollCallSample is how many members are asked with the full timeout.
 	rollCallSample = 8
-	// firstBatch more members are pinged at once, and decide whether this node is in the minority.
-	firstBatch = 48
 	// rollCallBatch of the rest are pinged at a time, which leaves a part of the budget to others.
 	rollCallBatch = 12
 	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
@@ -83,7 +83,7 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 		return nil
 	}
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	if few := others[:min(len(others), 3)]; 2*len(c.askBriefly(ctx, few, len(others))) < len(few) {
+	if few := others[:min(len(others), 3)]; 2*len(c.askBriefly(ctx, few)) < len(few) {
 		return nil
 	}
 	for _, m := range others {
@@ -95,10 +95,7 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 		if 2*len(silent) < asked && len(known) == 0 || c.rests() {
 			return nil
 		}
-		batch := others[asked:min(len(others), asked+firstBatch)]
-		if len(batch) > rollCallBatch && len(known) == 0 && c.outageIsOver(ctx, silent) {
-			return nil
-		}
+		batch := others[asked:min(len(others), asked+rollCallBatch)]
 		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
@@ -114,14 +111,7 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 }
 
 // rests reports whether congestion explains the missing answers, or the rounds of a mass failure will.
-func (c *Contact) rests() bool { return c.node.AtFloor() || c.Covered.Load() }
-
-// outageIsOver reports whether members that have just been silent answer again. After a brief outage, that saves a
-// large batch of pings when the cluster is busiest.
-func (c *Contact) outageIsOver(ctx context.Context, silent []membership.Member) bool {
-	few := random.Some(silent, 3)
-	return 2*len(c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout/2)) < len(few)
-}
+func (c *Contact) rests() bool { return c.health.Level() >= health.Congested || c.Covered.Load() }
 
 // callRest reports and returns the silent ones among the remaining members of a node that is in the minority. The
 // sample confirms those that are accused already. It stops when a whole batch answers, because the partition is over.
@@ -166,7 +156,7 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 		if len(silent) == 0 || c.node.Left() {
 			return
 		}
-		if few := random.Some(silent, 3); again || len(c.askBriefly(ctx, few, len(silent))) < len(few) {
+		if few := random.Some(silent, 3); again || len(c.askBriefly(ctx, few)) < len(few) {
 			silent = c.recall(ctx, silent, again)
 		}
 		if c.missesAnswers() {
@@ -254,12 +244,8 @@ func names(members []membership.Member) (names []string) {
 	return names
 }
 
-// askBriefly asks a few of that many members. It uses every path only if they are few too.
-func (c *Contact) askBriefly(ctx context.Context, few []membership.Member, of int) (silent []membership.Member) {
-	if of > rollCallSample {
-		return c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout)
-	}
-	return c.ask(ctx, few, c.node.Answers, c.probeTimeout)
+func (c *Contact) askBriefly(ctx context.Context, few []membership.Member) (silent []membership.Member) {
+	return c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout)
 }
 
 // askSample asks the first rollCallSample members. If there are more, it tries only one on every path.
@@ -289,7 +275,7 @@ func (c *Contact) ask(ctx context.Context, members []membership.Member,
 	)
 	for _, m := range members {
 		all.Go(func() {
-			if !answers(m, max(patience, c.lateness()*3/2, c.node.Lateness()*3/2)) {
+			if !answers(m, max(patience, c.health.State().Lateness*3/2)) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, m)

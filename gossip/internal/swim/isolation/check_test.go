@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
@@ -52,7 +53,7 @@ func (c *cluster) Answers(m membership.Member, patience time.Duration) bool {
 	answers, late := !c.silent[m.Name], c.late
 	c.mu.Unlock()
 	if answers && late > patience && c.contact != nil {
-		time.AfterFunc(late, func() { c.contact.AnsweredLate(late) })
+		time.AfterFunc(late, func() { c.contact.health.NoteAnswer(m.Name, late) })
 	}
 	if !answers || late > patience {
 		time.Sleep(patience)
@@ -89,9 +90,7 @@ func (c *cluster) Go(f func(context.Context)) bool {
 	return true
 }
 
-func (c *cluster) AtFloor() bool           { return false }
-func (c *cluster) Lateness() time.Duration { return 0 }
-func (c *cluster) Left() bool              { return false }
+func (c *cluster) Left() bool { return false }
 
 // silence makes members silent from the given one on, and the others answer.
 func (c *cluster) silence(from int) {
@@ -121,7 +120,7 @@ func TestRollCall(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				c := &cluster{ctx: ctx, members: tc.members}
 				c.silence(tc.silentFrom)
-				contact := New(c, time.Second, 400*time.Millisecond)
+				contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 				contact.Doubt()
 				time.Sleep(30 * time.Second)
 				c.silence(tc.members)
@@ -141,11 +140,11 @@ func TestRollCallEndsWithABriefOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 100}
 		c.silence(0)
-		New(c, time.Second, 400*time.Millisecond).Doubt()
+		New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond).Doubt()
 		time.Sleep(2 * time.Second)
 		c.silence(c.members)
 		c.routines.Wait()
-		if c.asked > 3+2*rollCallSample || len(c.told) > 0 {
+		if c.asked > 3+rollCallSample+rollCallBatch || len(c.told) > 0 {
 			t.Errorf("asked %d members, and reported %v", c.asked, c.told)
 		}
 	})
@@ -157,7 +156,7 @@ func TestSilenceAfterARefutationIsReportedAgain(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c := &cluster{ctx: ctx, members: 2}
 		c.silence(0)
-		contact := New(c, time.Second, 400*time.Millisecond)
+		contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 		for range 2 {
 			for range 10 {
 				time.Sleep(time.Second)
@@ -182,7 +181,7 @@ func TestEverySilenceIsTakenBack(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			c := &cluster{ctx: ctx, members: 2}
 			c.silence(0)
-			contact := New(c, time.Second, 400*time.Millisecond)
+			contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 			contact.Doubt()
 			time.Sleep(refutation)
 			c.mu.Lock()
@@ -208,7 +207,7 @@ func TestAnswersOfAMoment(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			c := &cluster{ctx: ctx, members: 9}
 			c.silence(0)
-			contact := New(c, time.Second, 400*time.Millisecond)
+			contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 			contact.Doubt()
 			time.Sleep(10*time.Second + phase)
 			c.mu.Lock()
@@ -234,7 +233,7 @@ func TestRollCallOfALateReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c := &cluster{ctx: ctx, members: 100, late: 2 * time.Second}
-		contact := New(c, time.Second, 400*time.Millisecond)
+		contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 		c.contact = contact
 		contact.Doubt()
 		for range 10 {
@@ -276,7 +275,7 @@ func TestRollCallOfALateReader(t *testing.T) {
 func TestMissedAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 5}
-		contact := New(c, time.Second, 400*time.Millisecond)
+		contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 		for range 10 {
 			time.Sleep(time.Second)
 			contact.PingSent()
@@ -313,7 +312,8 @@ func TestUnreached(t *testing.T) {
 		{"nobody says", 5, time.Hour, mute, [2]bool{false, true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			contact := New(&cluster{ctx: t.Context(), members: tc.members, pings: tc.pings}, time.Second, 400*time.Millisecond)
+			contact := New(&cluster{ctx: t.Context(), members: tc.members, pings: tc.pings},
+				health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 			time.Sleep(tc.unheard)
 			if got := [2]bool{contact.Unreached(false), contact.Unreached(true)}; got != tc.want {
 				t.Errorf("%s: %v, want %v", tc.name, got, tc.want)
@@ -329,7 +329,7 @@ func TestRareAnswersAreNoLull(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c := &cluster{ctx: ctx, members: 9}
 		c.silence(1)
-		contact := New(c, interval, 3*time.Second)
+		contact := New(c, health.New(time.Second, time.Second/2), interval, 3*time.Second)
 		contact.Doubt()
 		for range 30 {
 			time.Sleep(2 * interval)
@@ -358,7 +358,7 @@ func TestPingsAfterALull(t *testing.T) {
 				defer c.mu.Unlock()
 				return c.asked
 			}
-			contact := New(c, time.Second, 400*time.Millisecond)
+			contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 			contact.Doubt()
 			time.Sleep(10 * time.Second)
 			before := asked()
@@ -379,7 +379,7 @@ func TestRollCallOfWhoIsHeldBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 3, gone: map[string]bool{"m2": true}}
 		c.silence(0)
-		New(c, time.Second, 400*time.Millisecond).Doubt()
+		New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond).Doubt()
 		time.Sleep(time.Minute)
 		c.silence(c.members)
 		c.routines.Wait()
@@ -394,7 +394,7 @@ func TestRollCallEndsWithTheLastMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 2, gone: map[string]bool{"m0": true, "m1": true}}
 		c.silence(0)
-		contact := New(c, time.Second, 400*time.Millisecond)
+		contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
 		contact.Doubt()
 		time.Sleep(time.Minute)
 		c.mu.Lock()
@@ -409,7 +409,7 @@ func TestRollCallEndsWithTheLastMember(t *testing.T) {
 
 func TestReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		contact := New(&cluster{}, 5*time.Second, 400*time.Millisecond)
+		contact := New(&cluster{}, health.New(time.Second, time.Second/2), 5*time.Second, 400*time.Millisecond)
 		time.Sleep(time.Millisecond)
 		never := contact.Reached(time.Second)
 		contact.Pinged()
