@@ -204,6 +204,10 @@ chaos: build ## five real hosts under random faults (root; SEED, DURATION, WORKL
 mutations: ## check that chaos catches each of the broken builds in scripts/mutations/patches (root; MUTATIONS, FLAGS)
 	@$(TEST_ENV) $(GO) run ./scripts/mutations -go $(GO) $(FLAGS) $(MUTATIONS)
 
+.PHONY: terms
+terms: ## check that each term of a condition in the detector's rules is needed by some transcript
+	@$(TEST_ENV) $(GO) run ./scripts/terms
+
 .PHONY: lead-world
 lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
 	nice $(GO) test ./gossip/internal/election/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
