@@ -204,7 +204,7 @@ func (p *player) joinAll(a *arguments) {
 	inc, rolls := a.inc(), a.flag("rolls")
 	for i := range n {
 		p.core.Step(p.now, Joined{Name: fmt.Sprint("n", i+1), Incarnation: inc, Rolls: rolls,
-			Addr: netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1))})
+			Addr: netip.MustParseAddrPort(fmt.Sprintf("10.0.%d.%d:7946", (i+1)/256, (i+1)%256))})
 	}
 	p.now = p.now.Add(time.Minute)
 	p.core.Step(p.now, Tick{})
