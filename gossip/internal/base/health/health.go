@@ -6,6 +6,7 @@
 package health
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -74,6 +75,14 @@ func (l *Local) NoteEcho(took time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.estimator.echo(time.Now(), took)
+}
+
+// NoteLoss records a lost ping. The peer's last timely answer then says nothing about this node any more.
+func (l *Local) NoteLoss(peer string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	trips := &l.estimator.trips
+	trips.latest = slices.DeleteFunc(trips.latest, func(a answer) bool { return a.peer == peer && !a.queued })
 }
 
 // Forget drops the latest answer of a peer that is gone.

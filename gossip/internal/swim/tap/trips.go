@@ -48,6 +48,7 @@ func (t *Tap) TimePing(seqNo uint32, member string, addr netip.AddrPort) {
 	}
 	t.trips.mu.Unlock()
 	for _, name := range lost {
+		t.cfg.Health.NoteLoss(name)
 		t.node.Probed(name, 0, false)
 	}
 }
