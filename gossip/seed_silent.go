@@ -27,6 +27,27 @@ func (n *Node) noteMissedSeeds(tried []*SeedError, joined []string) {
 		}
 	}
 	n.missedSeeds.Store(&missed)
+	if len(missed) == 0 {
+		return
+	}
+	for m := range n.View().All() {
+		n.noteMemberAt(m.Addr)
+	}
+}
+
+// noteMemberAt drops a missed seed for good, because its member may later move or be pruned. It does not block.
+func (n *Node) noteMemberAt(addr netip.AddrPort) {
+	for {
+		missed := n.missedSeeds.Load()
+		if missed == nil || len(*missed) == 0 {
+			return
+		}
+		i := slices.Index(*missed, addr.String())
+		if i < 0 {
+			return
+		}
+		n.missedSeeds.CompareAndSwap(missed, new(slices.Delete(slices.Clone(*missed), i, i+1)))
+	}
 }
 
 // newSince reports whether the node is new, and since when. A restart does not end that: the node stops being new when
