@@ -41,6 +41,9 @@ const (
 	EventLink = links.EventLink
 	// EventPause reports that a member's process was paused. Its fields are began and duration_ms.
 	EventPause = links.EventPause
+	// EventIncident reports the start, a change or the end of a network fault or a failure. docs/reference/diagnosis.md
+	// lists its fields.
+	EventIncident = links.EventIncident
 	// EventUnreachable reports a change of [membership.Member.Unreachable]. Its field state is unreachable or
 	// reachable.
 	EventUnreachable = "unreachable"

@@ -159,6 +159,7 @@ func (n *Node) buildComponents() {
 	})
 	monitor := links.Component(h, links.Config{
 		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
+		MaxMessage: cfg.packetSize() - packet.Framing(cfg.Cluster, cfg.Keyring != nil),
 	})
 	if cfg.plainMemberlist() { // it answers queries, but starts no link tests
 		monitor.Run, monitor.OnProbe = nil, nil

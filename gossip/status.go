@@ -3,6 +3,7 @@ package gossip
 import (
 	"slices"
 
+	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/internal/tasks"
 	"heartbeat/membership"
@@ -67,6 +68,6 @@ func (n *Node) statusFacts() status.Facts {
 	stats := n.sessions().Stats()
 	facts.Sessions, facts.Pending = stats.Active+stats.Idle, stats.Pending
 	facts.Timing = "profile " + n.cfg.Profile + ", probe.interval " + n.cfg.ProbeInterval.String()
-	facts.AnyCut = len(slices.Collect(n.View().Relayed())) > 0
+	facts.HasHints = n.Component(links.Name).(*links.Monitor).HasHints()
 	return facts
 }

@@ -227,6 +227,16 @@ groups:
           summary: '{{ $labels.instance }} could not restore {{ $labels.subject }}'
           description: 'Acknowledged changes, such as drains, were lost. `heartbeat status` shows which kind, and how to clear this alert.'
 
+      # The failure of one or two members has its own alert.
+      - alert: HeartbeatIncident
+        expr: >-
+          max by (job, kind, group, peers) (heartbeat_incident_members{kind!="failed"} or heartbeat_incident_members > 2)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Incident in {{ $labels.job }}: {{ $labels.kind }} {{ $labels.group }} {{ $labels.peers }}'
+          description: '`heartbeat status` describes it, and `heartbeat events --since 1d --kind incident` shows its history.'
+
       - alert: HeartbeatLinkProblem
         expr: max by (job, code) (heartbeat_problem{code=~"link_broken|link_degraded"})
         for: 1m

@@ -349,8 +349,8 @@ paths:
         schema:
           type: string
       - description: Opt-in event kinds, separated by commas; `lead` for leader changes, `unreachable` for changes
-          of that field of a member, `link` for link problems, `pause` for pauses, or `all`. IDs then have the form
-          `epoch-number.cursor`.
+          of that field of a member, `link` for link problems, `pause` for pauses, `incident` for incidents, or
+          `all`. IDs then have the form `epoch-number.cursor`.
         in: query
         name: include
         schema:
@@ -2354,13 +2354,17 @@ components:
       type: object
     Incident:
       properties:
+        directed:
+          description: Only packets from `from` to `to` are affected.
+          type: boolean
         from:
-          description: One group of a cut, the failed members, or the members whose group is unknown.
+          description: One group of a link fault, the failed members, or the members whose group is unknown.
           items:
             type: string
           type: array
         kind:
-          description: One of `broken`, `one-way`, `udp-blocked`, `failed`, `unknown`.
+          description: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `large-lost`, `lossy`, `slow`,
+            `failed`, `unknown`.
           type: string
         measured:
           description: Number of links between the groups that were tested.
@@ -2374,7 +2378,7 @@ components:
             type: string
           type: array
         to:
-          description: The other group of a cut. In a one-way cut, it does not receive.
+          description: The other group of a link fault. The groups may overlap.
           items:
             type: string
           type: array
@@ -2921,7 +2925,7 @@ components:
           format: double
           type: number
         measured:
-          description: The same, plus the pairs between the two sides that were found healthy since it began.
+          description: The same. A pair that is found healthy is in no problem.
           type: integer
         message:
           description: The problem in words.
@@ -2938,7 +2942,7 @@ components:
           format: date-time
           type: string
         state:
-          description: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `lossy`, `slow`.
+          description: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `large-lost`, `lossy`, `slow`.
           type: string
         to:
           description: The other side, in the same form.
@@ -2988,10 +2992,10 @@ components:
           format: date-time
           type: string
         headline:
-          description: The incidents in one line. Absent unless links are cut or members have failed.
+          description: The incidents in one line. Absent unless links are faulty or members have failed.
           type: string
         incidents:
-          description: Cuts between groups, then groups of failed members, then what is still unknown.
+          description: Faults between groups, then groups of failed members, then what is still unknown.
           items:
             $ref: '#/components/schemas/Incident'
           type: array
@@ -4485,10 +4489,10 @@ components:
           description: The cluster's name; empty if it has none.
           type: string
         headline:
-          description: The incidents in one line. Absent unless links are cut or members have failed.
+          description: The incidents in one line. Absent unless links are faulty or members have failed.
           type: string
         incidents:
-          description: Cuts between groups, then groups of failed members, then what is still unknown.
+          description: Faults between groups, then groups of failed members, then what is still unknown.
           items:
             $ref: '#/components/schemas/Incident'
           type: array

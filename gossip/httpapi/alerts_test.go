@@ -68,6 +68,9 @@ func TestAlertsSpeakOfRealSeries(t *testing.T) {
 				}
 				continue
 			}
+			if strings.Contains(descIncident.String(), `"`+s[1]+`"`) { // likewise; see TestFirewallThatDropsUDP
+				continue
+			}
 			i := slices.IndexFunc(families, func(f *dto.MetricFamily) bool { return f.GetName() == s[1] })
 			if i < 0 {
 				t.Errorf("%s: no agent has a metric %s", path, s[1])

@@ -24,7 +24,7 @@ type contract struct {
 	stream, event string // empty for gossiped state, which is reported by the components that use it
 	metric        string
 	problem       string
-	restored      string // a metric after Restore of the sample that release f3e54e8 saved
+	restored      string // a metric after Restore of the sample that a release saved
 }
 
 var contracts = map[string]contract{
@@ -56,6 +56,7 @@ var contracts = map[string]contract{
 	},
 	FeatureLinks: {
 		use: func(*testing.T, *gossip.Node) error { return nil }, metric: `heartbeat_link_problems{state="broken"} 0`,
+		restored: `heartbeat_incident_members{group="n2",kind="broken",peers="n3"} 1`,
 	},
 	FeatureKeys: {use: func(*testing.T, *gossip.Node) error { return nil }, metric: "heartbeat_encryption_keys 0"},
 	FeatureAnnouncements: {

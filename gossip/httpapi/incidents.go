@@ -9,9 +9,9 @@ import (
 	"heartbeat/membership"
 )
 
-// Incident is one fault that explains cut links or failed members.
+// Incident is one fault that explains faulty links or failed members.
 type Incident struct {
-	// Kind is broken, one-way or udp-blocked for the links between From and To, failed for the members in From, or
+	// Kind is the State of a LinkProblem for the links between From and To, failed for the members in From, or
 	// unknown if the other incidents may be incomplete.
 	Kind string   `json:"kind"`
 	From []string `json:"from,omitempty"`
@@ -21,13 +21,32 @@ type Incident struct {
 	// Measured counts the links between From and To that were tested. The others are inferred.
 	Measured int    `json:"measured,omitempty"`
 	Message  string `json:"message"`
+	// Directed means that only packets from From to To are affected.
+	Directed bool `json:"directed,omitempty"`
 }
 
 func toIncidents(incidents []incident.Incident) (headline string, out []Incident) {
 	for _, i := range incidents {
-		out = append(out, Incident{i.Kind, i.From, i.To, i.Relays, i.Measured, i.Message})
+		out = append(out, Incident{i.Kind, i.From, i.To, i.Relays, i.Measured, i.Message, i.Directed})
 	}
 	return incident.Headline(incidents), out
+}
+
+var descIncident = describe("incident_members", "Size of the group that each current incident affects.",
+	"kind", "group", "peers")
+
+func collectIncidents(m *scrape, present []incident.Brief) {
+	sizes := make(map[[3]string]int) // abbreviated labels can coincide
+	for _, b := range present {
+		group, peers := b.From, b.To
+		if group.Label == incident.Others {
+			group, peers = peers, group
+		}
+		sizes[[3]string{b.Kind, group.Label, peers.Label}] += group.Size
+	}
+	for labels, size := range sizes {
+		m.gauge(descIncident, float64(size), labels[:]...)
+	}
 }
 
 // DescribeGroup names some of a cluster's members for people, as incidents do: by a tag or subnet that selects exactly

@@ -35,14 +35,14 @@ type Links struct {
 	// Pairs is the matrix. With more than 64 members it has only entries that are not ok, and at most 4096.
 	Pairs        []LinkPair `json:"pairs"`
 	PairsOmitted int        `json:"pairs_omitted"`
-	// Headline describes the Incidents in one line. Both are empty unless links are cut or members have failed.
+	// Headline describes the Incidents in one line. Both are empty unless links are faulty or members have failed.
 	Headline  string     `json:"headline,omitempty"`
 	Incidents []Incident `json:"incidents,omitempty"`
 }
 
 // LinkProblem is a problem that one or more links share.
 type LinkProblem struct {
-	// State is broken, one-way, udp-blocked, tcp-blocked, lossy or slow.
+	// State is broken, one-way, udp-blocked, tcp-blocked, large-lost, lossy or slow.
 	State string `json:"state"`
 	// From and To are for people: names, a tag as key=value, a subnet, or * for the other members.
 	From        string   `json:"from"`
@@ -130,7 +130,7 @@ func (c *Client) Measurements(ctx context.Context) (*Measurements, error) {
 func (s *Server) linksAPI() capability {
 	return capability{
 		feature: FeatureLinks,
-		events:  []string{EventLink, EventPause},
+		events:  []string{EventLink, EventPause, EventIncident},
 		routes: []route{
 			get[Links]("/v1/links", accessRead, s.surveying(s.getLinks)),
 			post[struct{}, Links]("/v1/links/probe", accessAdmin, s.surveying(s.getLinks)),
@@ -138,6 +138,7 @@ func (s *Server) linksAPI() capability {
 		},
 		metrics: []*prometheus.Desc{
 			descLinkProblems, descLinkProbes, descLinkLost, descLinkTests, descLinkRTT, descPauses, descPaused,
+			descIncident,
 		},
 		collect: s.collectLinks,
 	}
@@ -189,7 +190,7 @@ func (s *Server) getLinks(r *http.Request, monitor *links.Monitor) (any, error) 
 	for _, f := range d.Findings {
 		out.Problems = append(out.Problems, LinkProblem{
 			State: f.State.String(), From: f.From, To: f.To, FromMembers: f.FromMembers, ToMembers: f.ToMembers,
-			Directed: f.Directed, Pairs: f.Links, Measured: f.Measured, Loss: share(f.Loss), RTTMS: millis(f.RTT),
+			Directed: f.Directed, Pairs: f.Links, Measured: f.Links, Loss: share(f.Loss), RTTMS: millis(f.RTT),
 			Since: f.Since.UTC(), Checked: f.At.UTC(), Message: f.Message,
 		})
 	}
@@ -294,6 +295,7 @@ func (s *Server) collectLinks(m *scrape) {
 	for _, state := range link.Problems {
 		m.gauge(descLinkProblems, float64(counts[state]), state.String())
 	}
+	collectIncidents(m, monitor.Present())
 	own, totals := monitor.Own()
 	m.count(descLinkProbes, totals.Probes)
 	m.count(descLinkLost, totals.Lost)

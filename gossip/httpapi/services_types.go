@@ -14,7 +14,7 @@ type ServicesView struct {
 	// FrozenSince is when the node lost contact with most members, or null. From then on, it keeps listing every
 	// instance that it can connect to.
 	FrozenSince *time.Time `json:"frozen_since"`
-	// Incomplete means that the node has just joined and may not have all members' services yet.
+	// Incomplete means that the node has just joined or resumed and may not have all members' services yet.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 

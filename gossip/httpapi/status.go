@@ -44,7 +44,7 @@ type Status struct {
 	// Sessions and PendingReleases are totals over the reporting members.
 	Sessions        int `json:"sessions"`
 	PendingReleases int `json:"pending_releases"`
-	// Headline describes the Incidents in one line. Both are empty unless links are cut or members have failed.
+	// Headline describes the Incidents in one line. Both are empty unless links are faulty or members have failed.
 	Headline  string     `json:"headline,omitempty"`
 	Incidents []Incident `json:"incidents,omitempty"`
 }
@@ -169,7 +169,7 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	}
 	findings := survey.Findings
 	if monitor, err := componentOf[*links.Monitor](s, FeatureLinks); err == nil {
-		incidents := monitor.Incidents(ctx, survey.AnyCut, survey.Silent)
+		incidents := monitor.Incidents(ctx, survey.HasHints, survey.Silent)
 		out.Headline, out.Incidents = toIncidents(incidents)
 		findings = survey.Explained(incidents)
 	}

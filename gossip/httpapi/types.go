@@ -223,6 +223,7 @@ const (
 	EventLead        = gossip.EventLead        // a leader change
 	EventLink        = gossip.EventLink        // a link of the node broke or recovered
 	EventPause       = gossip.EventPause       // a member's process was paused
+	EventIncident    = gossip.EventIncident    // a network fault or a failure started, changed or ended
 	EventUnreachable = gossip.EventUnreachable // a suspect became unreachable, or reachable again
 	EventAll         = gossip.EventAll         // every opt-in kind
 )

@@ -1,21 +1,24 @@
 package virtual
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext/words"
 )
 
 var (
-	incidentNodes = flag.Int("incident-nodes", 12, "the cluster size in TestIncidents and TestUnreachableInstances")
+	incidentNodes = flag.Int("incident-nodes", 12, "the cluster size in the tests of this file")
 	incidentSeeds = flag.Uint64("incident-seeds", 1, "how many seeds they run")
 )
 
@@ -25,10 +28,15 @@ func sortedNames(names []string) string {
 
 func incidentKey(i httpapi.Incident) string {
 	sides := []string{sortedNames(i.From), sortedNames(i.To)}
-	if i.Kind != "one-way" {
+	if !i.Directed {
 		slices.Sort(sides)
 	}
 	return fmt.Sprint(i.Kind, sides)
+}
+
+var causes = map[string]string{
+	"broken": "cut: true", "one-way": "cut: true", "udp-blocked": "cut: true, only: udp", "tcp-blocked": "cut: true, only: tcp",
+	"lossy": "loss: 30%", "slow": "delay: 200ms",
 }
 
 // incidentScenario causes the incidents at time 0. Failed members are split off.
@@ -36,7 +44,7 @@ func incidentScenario(nodes int, cluster string, incidents ...httpapi.Incident) 
 	text := fmt.Sprintf("version: 1\nname: incidents\ncluster: {nodes: %d, join: {converged: true}, warmup: 35s, %s}\n"+
 		"network: {latency: 2ms, jitter: 1ms, loss: 0.5%%}\nduration: 5m\ntimeline:\n", nodes, cluster)
 	for _, i := range incidents {
-		fault := fmt.Sprintf("link: {from: %s, to: %s, cut: true, both: %t}", sortedNames(i.From), sortedNames(i.To), i.Kind == "broken")
+		fault := fmt.Sprintf("link: {from: %s, to: %s, %s, both: %t}", sortedNames(i.From), sortedNames(i.To), causes[i.Kind], !i.Directed)
 		if i.Kind == "failed" {
 			fault = fmt.Sprintf("partition: {groups: [%s]}", sortedNames(i.From))
 		}
@@ -45,51 +53,165 @@ func incidentScenario(nodes int, cluster string, incidents ...httpapi.Incident) 
 	return text
 }
 
-// Thirty seconds after a fault, the status has its true groups or says that something is unknown.
+func incidentKeys(incidents []httpapi.Incident) (keys []string) {
+	for _, i := range incidents {
+		keys = append(keys, incidentKey(i))
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+type incidentCase struct {
+	name   string
+	asked  int
+	faults []httpapi.Incident
+}
+
+func incidentCases(nodes int, seed uint64) []incidentCase {
+	rng := rand.New(rand.NewPCG(seed, uint64(nodes)))
+	order := rng.Perm(nodes)
+	var names []string
+	for _, i := range order {
+		names = append(names, fmt.Sprint("n", i+1))
+	}
+	x := 2 + rng.IntN(nodes/3-1)
+	y := x + 2 + rng.IntN(nodes/3-1)
+	a, b, rest, notA := names[:x], names[x:y], names[y:], names[x:]
+	inA, outside := order[0], order[nodes-1]
+	apart := httpapi.Incident{Kind: "broken", From: a, To: b}
+	type faults = []httpapi.Incident
+	return []incidentCase{
+		{"split", outside, faults{{Kind: "failed", From: b}}},
+		{"small side", inA, faults{{Kind: "failed", From: notA}}},
+		{"partial", outside, faults{apart}},
+		{"one-way", inA, faults{{Kind: "one-way", From: a, To: b, Directed: true}}},
+		{"deaf", outside, faults{{Kind: "one-way", From: notA, To: a, Directed: true}}},
+		{"mute", inA, faults{{Kind: "one-way", From: a, To: notA, Directed: true}}},
+		{"no UDP", outside, faults{{Kind: "udp-blocked", From: notA, To: a, Directed: true}}},
+		{"no TCP", inA, faults{{Kind: "tcp-blocked", From: notA, To: a}}},
+		{"lossy", outside, faults{{Kind: "lossy", From: notA, To: a}}},
+		{"slow", outside, faults{{Kind: "slow", From: notA, To: a}}},
+		{"bad host", inA, faults{{Kind: "broken", From: rest[:1], To: names[:y]}}},
+		{"cut and failure", inA, faults{apart, {Kind: "failed", From: rest[:1]}}},
+		{"cut and loss", inA, faults{apart, {Kind: "lossy", From: b, To: rest[:len(rest)/2]}}},
+		{"two cuts", inA, faults{apart, {Kind: "one-way", From: rest[:1], To: rest[1 : len(rest)*3/4], Directed: true}}},
+	}
+}
+
+func (r linkRun) status(t *testing.T, node int) (status httpapi.Status) {
+	if err := r.nodes[node].ask(r.ctx, http.MethodGet, "/v1/status", nil, &status); err != nil {
+		t.Error(err)
+	}
+	return status
+}
+
+// incidentsDuring returns the fields of a node's incident events.
+func (r linkRun) incidentsDuring(t *testing.T, node int, d time.Duration) (events []map[string]string) {
+	w, began := r.nodes[node].current().Watch(0).Include(gossip.EventIncident), time.Now()
+	ctx, cancel := context.WithTimeout(r.ctx, d)
+	defer cancel()
+	for ev, err := w.Next(ctx); err == nil; ev, err = w.Next(ctx) {
+		if ev.Detail != nil {
+			t.Logf("at %.0f s: %s", time.Since(began).Seconds(), ev.Detail.Message)
+			events = append(events, ev.Detail.Fields)
+		}
+	}
+	return events
+}
+
+// packetRates returns a function that gives the packets per second that the nodes have sent since the call.
+func (r linkRun) packetRates() func() (mean, most float64) {
+	before, began := r.loads(), time.Now()
+	return func() (mean, most float64) {
+		for i, load := range r.loads() {
+			rate := float64(load.PacketsOut-before[i].PacketsOut) / time.Since(began).Seconds()
+			mean, most = mean+rate/float64(len(before)), max(most, rate)
+		}
+		return mean, most
+	}
+}
+
+// A fault of a minute that nobody asks about is one incident in the events, with about its true times.
+func TestIncidentHistory(t *testing.T) {
+	nodes := *incidentNodes
+	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+		for _, c := range incidentCases(nodes, seed) {
+			if !slices.Contains([]string{"split", "partial", "deaf", "no UDP", "lossy"}, c.name) {
+				continue
+			}
+			t.Run(fmt.Sprint(c.name, "/", seed), func(t *testing.T) {
+				runLinkScenario(t, incidentScenario(nodes, "", c.faults...), nodes, seed, func(r linkRun) {
+					began, want := time.Now(), c.faults[0]
+					rates := r.packetRates()
+					events := r.incidentsDuring(t, c.asked, 100*time.Second)
+					mean, most := rates()
+					t.Logf("packets per second and node: %.1f, and at most %.1f", mean, most)
+					events = append(events, r.incidentsDuring(t, c.asked, 20*time.Second)...)
+					rates = r.packetRates()
+					events = append(events, r.incidentsDuring(t, c.asked, 20*time.Second)...)
+					if mean, _ := rates(); mean > 2.5 { // a ping and an ack, and the probes for lost ones
+						t.Errorf("%.1f packets per second and node after the incident", mean)
+					}
+					ends := slices.DeleteFunc(slices.Clone(events), func(e map[string]string) bool { return e["state"] != "ended" })
+					if len(ends) != 1 || events[0]["incident"] != events[len(events)-1]["incident"] {
+						t.Error("that is not one incident")
+						return
+					}
+					end := ends[0]
+					from, _ := strconv.Atoi(end["from_count"])
+					to, _ := strconv.Atoi(end["to_count"])
+					if end["fault"] != want.Kind || from+to != len(want.From)+len(want.To) {
+						t.Errorf("got %v, want %s", end, incidentKey(want))
+					}
+					for field, truth := range map[string]time.Time{"began": began, "ended": began.Add(time.Minute)} {
+						if at, _ := time.Parse(time.RFC3339, end[field]); at.Sub(truth).Abs() > 15*time.Second {
+							t.Errorf("%s is off by %v", field, at.Sub(truth))
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestFlappingLinkIsOneIncident(t *testing.T) {
+	runLinks(t, 5, 1, "", "for: 4m, flap: {down: 25s, up: 25s}, link: {from: n2, to: n3, cut: true, both: true}", func(r linkRun) {
+		events := r.incidentsDuring(t, 4, 7*time.Minute)
+		var got []string
+		for _, e := range events {
+			got = append(got, fmt.Sprint(e["state"], " ", e["incident"] == events[0]["incident"]))
+		}
+		if want := []string{"started true", "ended true", "resumed true", "ended true"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+// Thirty seconds after a fault, the status has its true groups or says that something is unknown. Twenty seconds after
+// the repair, it has no problem.
 func TestIncidents(t *testing.T) {
 	nodes, exact, runs := *incidentNodes, 0, 0
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
-		rng := rand.New(rand.NewPCG(seed, uint64(nodes)))
-		order := rng.Perm(nodes)
-		var names []string
-		for _, i := range order {
-			names = append(names, fmt.Sprint("n", i+1))
-		}
-		x := 2 + rng.IntN(nodes/3-1)
-		y := x + 2 + rng.IntN(nodes/3-1)
-		a, b, rest := names[:x], names[x:y], names[y:]
-		apart := httpapi.Incident{Kind: "broken", From: a, To: b}
-		for _, c := range []struct {
-			name string
-			want []httpapi.Incident
-		}{
-			{"split", []httpapi.Incident{{Kind: "failed", From: b}}},
-			{"partial", []httpapi.Incident{apart}},
-			{"one-way", []httpapi.Incident{{Kind: "one-way", From: a, To: b}}},
-			{"bad host", []httpapi.Incident{{Kind: "broken", From: rest[:1], To: names[:y]}}},
-			{"cut and failure", []httpapi.Incident{apart, {Kind: "failed", From: rest[:1]}}},
-			{"two cuts", []httpapi.Incident{apart, {Kind: "one-way", From: rest[:1], To: rest[1 : len(rest)*3/4]}}},
-		} {
+		for _, c := range incidentCases(nodes, seed) {
 			t.Run(fmt.Sprint(c.name, "/", seed), func(t *testing.T) {
-				runLinkScenario(t, incidentScenario(nodes, "", c.want...), nodes, seed, func(r linkRun) {
+				runLinkScenario(t, incidentScenario(nodes, "", c.faults...), nodes, seed, func(r linkRun) {
 					began := time.Now()
-					time.Sleep(20 * time.Second)
-					var status httpapi.Status
-					if err := r.nodes[order[0]].ask(r.ctx, http.MethodGet, "/v1/status", nil, &status); err != nil {
-						t.Error(err)
-					}
+					time.Sleep(18 * time.Second)
+					status := r.status(t, c.asked)
 					t.Logf("after %.1f s: %s", time.Since(began).Seconds(), status.Headline)
 					runs++
-					if strings.Contains(status.Headline, "still unknown") {
-						return
-					}
-					for _, got := range status.Incidents {
-						if !slices.ContainsFunc(c.want, func(i httpapi.Incident) bool { return incidentKey(i) == incidentKey(got) }) {
-							t.Errorf("wrong groups: %s, want %v", incidentKey(got), c.want)
-						}
-					}
-					if len(status.Incidents) == len(c.want) && time.Since(began) <= 30*time.Second {
+					got, want := incidentKeys(status.Incidents), incidentKeys(c.faults)
+					switch {
+					case strings.Contains(status.Headline, "still unknown"):
+					case len(got) == 0, slices.ContainsFunc(got, func(key string) bool { return !slices.Contains(want, key) }):
+						t.Errorf("got %v, want %v", got, want)
+					case len(got) < len(want): // no probe has met the few links of the second fault yet
+					case time.Since(began) <= 30*time.Second:
 						exact++
+					}
+					time.Sleep(time.Until(began.Add(time.Minute + 20*time.Second)))
+					if status := r.status(t, c.asked); !status.OK {
+						t.Errorf("20 s after the repair: %s %+v", status.Headline, status.Problems[0])
 					}
 				})
 			})

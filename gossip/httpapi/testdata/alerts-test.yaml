@@ -156,6 +156,8 @@ tests:
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="state_unsaved", severity="warning", subject="board"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="state_lost", severity="warning", subject="board"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="link_broken", severity="warning", subject="n2"}', values: '1+0x20'}
+      - {series: 'heartbeat_incident_members{job="heartbeat", instance="n1", kind="lossy", group="zone=a", peers="*"}', values: '8+0x20'}
+      - {series: 'heartbeat_incident_members{job="heartbeat", instance="n1", kind="failed", group="n9"}', values: '1+0x20'}
       - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="sessions_full", severity="warning", subject=""}', values: '1+0x20'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -177,6 +179,7 @@ tests:
           - {labels: '{alertname="HeartbeatReleaseBacklog"}', value: 1}
           - {labels: '{alertname="HeartbeatStateUnsaved"}', value: 1}
           - {labels: '{alertname="HeartbeatStateLost"}', value: 1}
+          - {labels: '{alertname="HeartbeatIncident"}', value: 1}
           - {labels: '{alertname="HeartbeatLinkProblem"}', value: 1}
           - {labels: '{alertname="HeartbeatOtherProblem"}', value: 1}
 

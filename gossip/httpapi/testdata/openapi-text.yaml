@@ -132,7 +132,7 @@ parameters:
     `1m`). They have no ID, and are sent when no other event is waiting. The first has all round-trip times.
   include: Opt-in event kinds, separated by commas; `lead` for leader changes, `unreachable` for changes of that
     field of a member, `link` for link problems, `pause` for
-    pauses, or `all`. IDs then have the form `epoch-number.cursor`.
+    pauses, `incident` for incidents, or `all`. IDs then have the form `epoch-number.cursor`.
   level: Minimum severity, one of `debug`, `info` (the default), `warn` or `error`. It is independent of `log.level`.
   port: List all members with this port. With `service`, it replaces the instances' ports.
   service: List the instances of this service. Then `name` matches their nodes, `tag` matches their own tags, and
@@ -557,8 +557,8 @@ fields:
   OverrideRequest:
     nodes: The 1 to 16 nodes that may lead.
   Status:
-    headline: The incidents in one line. Absent unless links are cut or members have failed.
-    incidents: Cuts between groups, then groups of failed members, then what is still unknown.
+    headline: The incidents in one line. Absent unless links are faulty or members have failed.
+    incidents: Faults between groups, then groups of failed members, then what is still unknown.
     cluster: The cluster's name; empty if it has none.
     ok: All live members have reported, and every problem is only advice.
     summary: One line for people.
@@ -572,15 +572,16 @@ fields:
     sessions: Open sessions on the reporting members.
     pending_releases: Ended sessions that no releaser has acknowledged, on the reporting members.
   Incident:
-    kind: One of `broken`, `one-way`, `udp-blocked`, `failed`, `unknown`.
-    from: One group of a cut, the failed members, or the members whose group is unknown.
-    to: The other group of a cut. In a one-way cut, it does not receive.
+    kind: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `large-lost`, `lossy`, `slow`, `failed`, `unknown`.
+    from: One group of a link fault, the failed members, or the members whose group is unknown.
+    to: The other group of a link fault. The groups may overlap.
+    directed: Only packets from `from` to `to` are affected.
     relays: The members that reach both groups.
     measured: Number of links between the groups that were tested.
     message: The incident in words.
   Links:
-    headline: The incidents in one line. Absent unless links are cut or members have failed.
-    incidents: Cuts between groups, then groups of failed members, then what is still unknown.
+    headline: The incidents in one line. Absent unless links are faulty or members have failed.
+    incidents: Faults between groups, then groups of failed members, then what is still unknown.
     probed: The members tested their links for this request.
     ok: No link has a problem, and nothing is unknown.
     summary: One line for people.
@@ -592,14 +593,14 @@ fields:
     pairs: The matrix. With more than 64 members, it has only the entries that are not `ok`, and at most 4096.
     pairs_omitted: Number of entries left out of `pairs`.
   LinkProblem:
-    state: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `lossy`, `slow`.
+    state: One of `broken`, `one-way`, `udp-blocked`, `tcp-blocked`, `large-lost`, `lossy`, `slow`.
     from: One side, for people. It is a list of names, a tag as `key=value`, or `*` for the other members.
     to: The other side, in the same form.
     from_members: The members on the `from` side that have the problem.
     to_members: The members on the `to` side that have the problem.
     directed: Only packets from `from` to `to` are affected.
     pairs: Number of pairs of members that have the problem.
-    measured: The same, plus the pairs between the two sides that were found healthy since it began.
+    measured: The same. A pair that is found healthy is in no problem.
     loss: Mean share of round trips lost, from 0 to 1.
     rtt_ms: Median round-trip time; 0 if no round trip succeeded.
     since: When a test first found the problem.

@@ -1,179 +1,199 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/incident"
-	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/membership"
 )
 
-// A check is the short test of an inquiry. It finds only whether a link is cut, and costs one packet if it is not.
+// A check is the short test of an inquiry. If it looks only for a cut, it costs one packet on a working link.
 
 const (
-	checkTimeout = 4 * time.Second
+	checkTimeout = 5 * time.Second
 	checkEchoes  = 3 // after the first
 	maxChecks    = 8 // requesters at a time
-	maxHints     = 12
 )
 
 // checkRun is the latest request of one member.
 type checkRun struct {
-	id      uint64
-	began   time.Time
-	done    bool
-	outcome []wireLink
-}
-
-// hints returns some of the live members that this node believes itself cut off from.
-func (m *Monitor) hints() (peers []string) {
-	confirmed := m.Confirmed()
-	for _, member := range m.others("") {
-		state := confirmed[member.Name]
-		if member.Via != "" || state == link.Broken || state == link.OneWay {
-			peers = append(peers, member.Name)
-		}
-	}
-	peers = random.Some(peers, maxHints)
-	size := 0
-	return slices.DeleteFunc(peers, func(name string) bool {
-		size += len(name)
-		return size > shortBytes/3
-	})
+	id, previous uint64
+	began        time.Time
+	replaced     chan struct{} // closed when the member's next request arrives
+	done         bool
+	outcome      []wireLink
 }
 
 // checkResponse returns the outcome of the requested checks. If there is none yet, it has them started.
 func (m *Monitor) checkResponse(from string, request message) message {
 	if len(request.Peers) == 0 {
-		return message{Peers: m.hints()}
+		return m.withHints(m.offer())
 	}
 	m.mu.Lock()
 	maps.DeleteFunc(m.checks, func(_ string, c *checkRun) bool { return time.Since(c.began) > 2*checkTimeout })
 	run := m.checks[from]
-	if run != nil && run.id == request.ID && run.done {
-		m.mu.Unlock()
-		return message{Links: run.outcome, Peers: m.hints()}
-	}
 	start := len(m.checks) < maxChecks
 	if run != nil {
-		start = run.done
+		start = run.id != request.ID && run.previous != request.ID // a copy by TCP may arrive late
+		if start {
+			close(run.replaced)
+		}
+		if run.done && run.id == request.ID {
+			m.mu.Unlock()
+			return m.withHints(message{Links: run.outcome, Thorough: true})
+		}
 	}
 	if start {
-		run = &checkRun{id: request.ID, began: time.Now()}
+		run = &checkRun{id: request.ID, previous: cmp.Or(run, new(checkRun)).id, began: time.Now(), replaced: make(chan struct{})}
 		m.checks[from], m.checkedAt = run, run.began
 	}
 	m.mu.Unlock()
 	if start {
-		m.host.Go(func(ctx context.Context) { m.runChecks(ctx, run, request.Peers) })
+		m.host.Go(func(ctx context.Context) { m.runChecks(ctx, from, run, request) })
 	}
 	return message{Busy: true}
 }
 
-func (m *Monitor) runChecks(ctx context.Context, run *checkRun, peers []string) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+func (m *Monitor) runChecks(ctx context.Context, from string, run *checkRun, request message) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, pauses, _ := m.pauses.list()
-	outcomes := make([]wireLink, min(len(peers), incident.MaxTests))
+	m.host.Go(func(context.Context) {
+		defer cancel()
+		wait.Unless(ctx, run.replaced, 2*checkTimeout)
+	})
+	outcomes := make([]wireLink, min(len(request.Peers), incident.MaxTests))
+	faults := make([]byte, len(outcomes))
+	copy(faults, request.Faults)
 	var all sync.WaitGroup
 	for i := range outcomes {
-		if member, known := m.host.View().Member(peers[i]); known && !member.Local {
-			all.Go(func() {
-				if o := m.check(ctx, member); ctx.Err() == nil {
-					o.Peer, o.Since, o.At = member.Name, run.began, time.Now()
-					outcomes[i] = encodeLink(o, o.At)
-				}
-			})
+		if member, known := m.host.View().Member(request.Peers[i]); known && !member.Local {
+			all.Go(func() { outcomes[i] = encodeLink(m.check(ctx, member, incident.Fault(faults[i])), time.Now()) })
 		}
 	}
 	all.Wait()
-	m.pauses.awake(time.Now())
-	_, after, _ := m.pauses.list()
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	run.outcome = slices.DeleteFunc(outcomes, func(w wireLink) bool { return w.State == 0 || after != pauses })
-	run.done = true
+	run.outcome, run.done = slices.DeleteFunc(outcomes, func(w wireLink) bool { return w.State == 0 }), true
+	m.mu.Unlock()
+	if from != m.host.Name() && ctx.Err() == nil { // saves the requester from asking again
+		m.send(from, m.withHints(message{Type: typeCheck, ID: run.id, Response: true, Links: run.outcome, Thorough: true}))
+	}
 }
 
-// check returns no state if the outcome is in doubt. A link is cut only if the peer says so through a relay, and a late
-// answer still counts until then. So a slow or paused peer is not taken for a cut.
-func (m *Monitor) check(ctx context.Context, member membership.Member) (o link.Observation) {
-	began := time.Now()
-	silence, answer := context.WithCancel(ctx)
-	defer answer()
-	id, done := m.await(func(from string, _ message) {
-		if from == member.Name {
-			answer()
-		}
-	})
+// check tests a link for cuts and for the given faults. It returns no state if the outcome is in doubt.
+func (m *Monitor) check(ctx context.Context, member membership.Member, faults incident.Fault) (o link.Observation) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	s, done := m.newSeries(member.Name)
 	defer done()
-	echo := func(count int, spacing time.Duration) {
-		for i := 0; i < count && silence.Err() == nil; i++ {
-			m.send(member.Name, message{Type: typeEcho, ID: id})
-			wait.For(silence, spacing)
-		}
+	began := time.Now()
+	_, pauses, _ := m.pauses.list()
+	first := 2 * pingSpacing
+	if faults == incident.Delay { // a late answer is expected, and a search for a cut would waste the budget
+		first = 2 * grace
 	}
-	if !m.host.PaceRequested(ctx, 1) {
-		return o
+	if s.sendPaced(ctx, nil) && !s.awaitNext(ctx, time.Now().Add(first)) {
+		o = m.checkSilent(ctx, member, s, faults)
 	}
-	sent := time.Now()
-	echo(1, 2*pingSpacing)
-	if silence.Err() == nil && m.host.PaceRequested(silence, checkEchoes+budget.DialCost) {
-		var t link.Test
-		var dialing sync.WaitGroup
-		dialing.Go(func() { t.TCPWorks = m.cfg.TCP && m.host.PingTCP(silence, member, grace) })
-		echo(checkEchoes, pingSpacing/2)
-		t.Replied, t.HearsUs = m.query(silence, member, began, true)
-		dialing.Wait()
-		t.HeardFrom = m.host.LastHeard(member).After(began)
-		if t.Replied && !(t.HearsUs && t.HeardFrom) {
-			o = link.Classify(t, m.cfg.slow())
-		}
+	if s.answered.Err() != nil {
+		o = m.checkAnswering(ctx, member, slices.Min(link.Answered(s.trips())), faults)
 	}
-	if silence.Err() == nil || ctx.Err() != nil {
-		return o
+	m.pauses.awake(time.Now())
+	if _, after, _ := m.pauses.list(); after != pauses || ctx.Err() != nil {
+		return link.Observation{}
 	}
-	if member.Via != "" {
-		m.retestRelayed()
-	}
-	return link.Observation{State: link.OK, RTT: time.Since(sent)}
+	o.Peer, o.Since, o.At = member.Name, began, time.Now()
+	m.noteCheck(member, o, faults)
+	return o
 }
 
-// retestRelayed follows the recovery of one cut link, because the others have probably recovered too. It stops at the
-// first that has not.
-func (m *Monitor) retestRelayed() {
-	if !m.retesting.CompareAndSwap(false, true) {
-		return
+// checkSilent calls a link cut only if the peer says so on another path, and stops if a late answer arrives. So a slow
+// or paused peer is not taken for a cut. If it looks for a delay, it waits longer and tries twice.
+func (m *Monitor) checkSilent(ctx context.Context, member membership.Member, s *series, faults incident.Fault) link.Observation {
+	silence, stop := context.WithCancel(ctx)
+	defer stop()
+	defer context.AfterFunc(s.answered, stop)()
+	attempts, least := 1, grace
+	if faults&incident.Delay != 0 {
+		attempts, least = 2, 3*grace
 	}
-	m.host.Go(func(ctx context.Context) {
-		defer m.retesting.Store(false)
-		relayed := slices.DeleteFunc(m.others(""), func(o membership.Member) bool { return o.Via == "" })
-		for _, member := range random.Shuffled(relayed) {
-			if direct, _ := m.host.TestRoute(ctx, member); !direct {
-				return
-			}
-			m.mu.Lock()
-			if p := m.peers[member.Name]; p != nil && p.State.Silent() {
-				p.testBy(time.Now())
-			}
-			m.mu.Unlock()
+	var tcpWorks atomic.Bool
+	var dialed time.Time
+	began := time.Now()
+	for range attempts {
+		if tcpWorks.Load() && faults&incident.Loss == 0 {
+			break
 		}
-	})
+		for i := 0; i < checkEchoes && s.sendPaced(silence, nil); i++ {
+			wait.For(silence, pingSpacing/2)
+		}
+		dials := m.cfg.TCP && !tcpWorks.Load()
+		if dials && m.paces(silence, budget.DialCost) {
+			dialed = time.Now()
+			m.host.Go(func(context.Context) { tcpWorks.CompareAndSwap(false, m.host.PingTCP(silence, member, grace)) })
+			wait.For(silence, pingSpacing/2)
+		}
+	}
+	path := byRelay
+	least = max(least, dialed.Add(grace).Sub(began))
+	if tcpWorks.Load() {
+		path, least = byChannel, 0
+	}
+	var t link.Test
+	t.Replied, t.HearsUs = m.query(silence, member, began, path)
+	if !t.Replied || !wait.For(silence, time.Until(began.Add(least))) {
+		return link.Observation{}
+	}
+	t.TCPWorks, t.HeardFrom = tcpWorks.Load(), m.host.LastHeard(member).After(began)
+	if t.HearsUs && t.HeardFrom {
+		s.awaitNext(silence, time.Now().Add(grace))
+		return link.Observation{}
+	}
+	return link.Classify(t, m.cfg.slow())
 }
 
-// followRoutes calls retestRelayed when a relayed member has answered directly.
-func (m *Monitor) followRoutes() {
-	view := m.host.View()
-	for _, name := range m.relayed {
-		if member, _ := view.Member(name); member.State == membership.Alive && member.Via == "" {
-			m.retestRelayed()
+// checkAnswering looks for the lesser faults of a link that has answered in that time.
+func (m *Monitor) checkAnswering(ctx context.Context, member membership.Member, rtt time.Duration, faults incident.Fault) link.Observation {
+	if rtt > m.cfg.slow() { // once may be a pause
+		rtt = m.quickestEcho(ctx, member.Name, 2*rtt)
+	}
+	o := link.Observation{State: link.OK, RTT: rtt}
+	switch {
+	case rtt == link.Lost:
+		return link.Observation{}
+	case rtt > m.cfg.slow():
+		o.State = link.Slow
+	case faults&incident.Loss != 0:
+		expected := faults != incident.AnyFault || m.Confirmed()[member.Name] == link.Lossy
+		o = m.measureLoss(ctx, member.Name, expected)
+	}
+	switch {
+	case o.State != link.OK:
+	case faults&incident.NoLarge != 0 && m.losesLarge(ctx, member.Name, rtt):
+		o.State, o.Out = link.LargeLost, true
+	case faults&incident.NoTCP != 0 && m.blocksTCP(ctx, member, rtt):
+		o.State, o.Out = link.TCPBlocked, true
+	}
+	return o
+}
+
+// blocksTCP reports whether connections fail both before and after an answered echo, which rules out a pause.
+func (m *Monitor) blocksTCP(ctx context.Context, member membership.Member, rtt time.Duration) bool {
+	for range 3 {
+		if !m.cfg.TCP || !m.host.PaceRequested(ctx, budget.DialCost) {
+			return false
+		}
+		if m.host.PingTCP(ctx, member, grace+3*rtt) || m.quickestEcho(ctx, member.Name, grace) == link.Lost {
+			return false
 		}
 	}
-	m.relayed = slices.Collect(view.Relayed())
+	return true
 }

@@ -67,7 +67,7 @@ func (m *Monitor) receive(from string, body []byte) {
 	if len(body) > maxMessageBytes || pack.Decode(body, &msg) != nil || len(msg.Links) > maxPeers {
 		return
 	}
-	if len(msg.Peers) > maxPeers || msg.Measured != nil && len(msg.Measured.Pauses) > maxPauses {
+	if max(len(msg.Peers), len(msg.Deaf), len(msg.Incidents)) > maxPeers || msg.Measured != nil && len(msg.Measured.Pauses) > maxPauses {
 		return
 	}
 	if !msg.Response || msg.To != "" {
@@ -136,18 +136,26 @@ func (m *Monitor) responses(from string, request message) []message {
 		if !known {
 			return nil
 		}
-		for range 4 { // lets the requester test the direction from here
-			m.send(from, message{Type: typeEcho, Response: true})
-		}
 		heard := m.host.LastHeard(member)
-		return []message{{Heard: !heard.IsZero(), Age: min(now.Sub(heard), heardFor).Milliseconds()}}
+		reply := message{Type: typeQuery, ID: request.ID, Response: true, Heard: !heard.IsZero()}
+		reply.Age = min(now.Sub(heard), heardFor).Milliseconds()
+		for range 4 { // lets the requester test the direction from here, which may also be the only way back
+			m.host.SendTestPacket(from, wire.AboutLinks, pack.Encode(reply))
+		}
+		return []message{reply}
 	case typeLinks:
-		return linkReports(message{AnyCut: len(m.hints()) > 0}, m.observations(), request.Short, now)
+		return linkReports(message{HasHints: m.HasHints()}, m.observations(), request.Short, now)
 	case typeCheck:
 		return []message{m.checkResponse(from, request)}
+	case typeAlert:
+		m.receiveAlert(from, request)
+		return []message{{}}
+	case typeNotice:
+		m.receiveNotice(from, request)
+		return []message{{}}
 	case typeProbe:
 		if links, unfinished, done := m.probeSince(now.Add(-fromMillis(request.Age))); done {
-			return linkReports(message{AnyCut: len(m.hints()) > 0, Unfinished: unfinished}, links, request.Short, now)
+			return linkReports(message{HasHints: m.HasHints(), Unfinished: unfinished}, links, request.Short, now)
 		}
 		return []message{{Busy: true}}
 	case typeMeasurements:

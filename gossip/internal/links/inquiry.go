@@ -4,114 +4,272 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/links/link"
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/membership"
 )
 
-// The node that is asked for the cuts has the members test the links that package incident selects. Records of earlier
-// tests are only hints, because most are minutes old in a large cluster.
+// The node that inquires has the members test the links that package incident selects. Records of earlier tests are
+// only hints, because most are minutes old in a large cluster.
 
 const (
 	// inquiryTimeout is the time after which no further round of tests begins.
 	inquiryTimeout = 15 * time.Second
-	// A result with cuts is reused for a time that grows with its cost, because dashboards ask again and again.
+	// answerWithin bounds an inquiry that somebody waits for, including its wait for other inquiries.
+	answerWithin = 22 * time.Second
+	// A result with incidents is reused for a time that grows with its cost, because dashboards ask again and again.
 	reusePerMember = 100 * time.Millisecond
 	longestReuse   = 10 * time.Second
+
+	spotChecks = 8
+	spotEvery  = 10 * time.Second
 )
 
-// inquiry is the result of one search for cuts. It is never changed.
+// inquiry is the result of one search for incidents. It is never changed.
 type inquiry struct {
-	cuts    incident.Cuts
+	incident.Conclusion
+	members []string                      // that took part, sorted by words.Compare
 	tested  map[string][]link.Observation // by member
-	expires time.Time
+	deaf    map[string]bool
 }
+
+// notBegun is the result if there was no time to test even the hint that called for the inquiry.
+var notBegun = inquiry{Conclusion: incident.Conclusion{Untested: 1}}
+
+func (q inquiry) isComplete() bool { return len(q.Unexplained)+len(q.Unplaced)+q.Untested == 0 }
 
 // inquirer runs one inquiry at a time.
 type inquirer struct {
-	turn chan struct{} // held during an inquiry; guards last
-	last inquiry
+	turn    chan struct{} // held while members run checks for this node; guards last and expires
+	last    inquiry
+	expires time.Time
+
+	searching atomic.Bool
+	offered   atomic.Pointer[offered]
+	spotted   atomic.Int64 // the latest period of spotEvery that had spot checks, from 1
 }
 
-// Incidents explains the failed members and, if some member has reported a cut link, the cuts. silent are the members
-// that have just failed to respond to the caller.
-func (m *Monitor) Incidents(ctx context.Context, anyCut bool, silent []string) []incident.Incident {
-	incidents, _ := m.incidents(ctx, anyCut, silent)
-	return incidents
-}
-
-func (m *Monitor) incidents(ctx context.Context, anyCut bool, silent []string) ([]incident.Incident, inquiry) {
-	var result inquiry
-	if anyCut {
-		result = m.sharedInquiry(ctx, silent)
-	}
-	var members []incident.Member
-	for member := range m.host.View().All() {
-		failed := member.State == membership.Failed
-		if member.State == membership.Left || failed && member.Ephemeral() {
-			continue
-		}
-		members = append(members, incident.Member{
-			Name: member.Name, Addr: member.Addr.Addr(), Tags: member.Tags, Since: member.Since,
-			Lost: failed || member.Unreachable, Doubted: slices.Contains(silent, member.Name),
-		})
-	}
-	return incident.Explain(members, result.cuts), result
-}
-
-func (m *Monitor) sharedInquiry(ctx context.Context, silent []string) inquiry {
-	called, s := time.Now(), &m.inquirer
+// inTurn runs f alone, unless ctx ends first.
+func (s *inquirer) inTurn(ctx context.Context, f func()) {
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
+		f()
 	case <-ctx.Done():
-		return inquiry{}
 	}
-	if called.Before(s.last.expires) {
-		return s.last
+}
+
+// Incidents explains the failed members and the faulty links. hinted says that some member has hints, and silent are
+// the members that have just failed to respond to the caller.
+func (m *Monitor) Incidents(ctx context.Context, hinted bool, silent []string) []incident.Incident {
+	incidents, _ := m.incidents(ctx, hinted, silent)
+	return incidents
+}
+
+func (m *Monitor) incidents(ctx context.Context, hinted bool, silent []string) ([]incident.Incident, inquiry) {
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	var result inquiry
+	if hinted || m.spotCheck(ctx, silent) {
+		result = m.sharedInquiry(ctx, silent)
 	}
-	result := m.inquire(ctx, silent)
-	if ctx.Err() == nil {
-		s.last = result
+	view := m.host.View()
+	members := membersOf(view, func(member membership.Member) (state incident.Member) {
+		state.Doubted, state.Heard = slices.Contains(silent, member.Name), result.deaf[member.Name]
+		if isAbsent(member) && !m.host.Understands(member.Addr) { // it was not asked
+			state.Doubted = true
+		}
+		overdue := state.Heard || isCutOff(view) // a node that is cut off doubts itself, and reaches its verdicts late
+		switch {
+		case slices.ContainsFunc(result.Found, func(i incident.Incident) bool { return i.Involves(member.Name) }):
+		case member.State == membership.Failed, member.Unreachable, overdue && state.Doubted:
+			state.Lost = true
+		}
+		return state
+	})
+	return incident.Explain(members, result.Conclusion), result
+}
+
+// membersOf lists the members that incidents can be about. judge sets their states.
+func membersOf(view *membership.View, judge func(membership.Member) incident.Member) (members []incident.Member) {
+	for member := range view.All() {
+		expendable := member.State == membership.Failed && member.Ephemeral()
+		if member.State != membership.Left && !expendable {
+			one := judge(member)
+			one.Name, one.Addr, one.Tags, one.Since = member.Name, member.Addr.Addr(), member.Tags, member.Since
+			members = append(members, one)
+		}
 	}
+	return members
+}
+
+// spotCheck tests a few links for the faults that routine probes cannot meet, and reports whether that gave hints.
+func (m *Monitor) spotCheck(ctx context.Context, silent []string) bool {
+	period := 1 + int64(time.Since(m.host.Started())/spotEvery)
+	previous := m.inquirer.spotted.Swap(period)
+	if previous == period || m.host.Strained() {
+		return false
+	}
+	peers := slices.DeleteFunc(m.others(""), func(member membership.Member) bool {
+		return !m.host.Understands(member.Addr) || slices.Contains(silent, member.Name)
+	})
+	var all sync.WaitGroup
+	for _, member := range random.Some(peers, spotChecks) {
+		all.Go(func() { m.check(ctx, member, incident.NoLarge|incident.NoTCP) })
+	}
+	all.Wait()
+	return m.HasHints()
+}
+
+// sharedInquiry lets callers that wait at the same time share a result.
+func (m *Monitor) sharedInquiry(ctx context.Context, silent []string) inquiry {
+	called, s := time.Now(), &m.inquirer
+	result := notBegun
+	s.inTurn(ctx, func() {
+		result = s.last
+		if called.Before(s.expires) {
+			return
+		}
+		result = m.inquire(ctx, silent)
+		s.offered.Store(&offered{result.encode(), time.Now()})
+		s.searching.Store(false)
+		if ctx.Err() == nil {
+			s.last, s.expires = result, time.Now()
+			if len(result.Found) > 0 {
+				s.expires = s.expires.Add(min(time.Duration(len(result.members))*reusePerMember, longestReuse))
+			}
+		}
+	})
 	return result
 }
 
-func (m *Monitor) inquire(ctx context.Context, silent []string) inquiry {
-	began, live := time.Now(), []string{m.host.Name()}
-	tests := map[string][]string{m.host.Name(): nil}
-	for _, member := range m.others("") {
-		live = append(live, member.Name)
-		if m.host.Understands(member.Addr) && !slices.Contains(silent, member.Name) {
-			tests[member.Name] = nil
+// reachable returns the members that are not lost, and a request to each of them that can respond.
+func (m *Monitor) reachable(request message) (names []string, requests map[string]message) {
+	requests = make(map[string]message)
+	for member := range m.host.View().All() {
+		if member.State == membership.Left || isLost(member) {
+			continue
+		}
+		names = append(names, member.Name)
+		if member.Local || m.host.Understands(member.Addr) {
+			requests[member.Name] = request
 		}
 	}
-	_, first := m.collect(ctx, poll{kind: typeCheck, tests: tests})
-	q := incident.NewInquiry(slices.Collect(maps.Keys(first)))
-	result := inquiry{tested: make(map[string][]link.Observation)}
-	for responses := first; ctx.Err() == nil; {
+	return names, requests
+}
+
+func (m *Monitor) inquire(ctx context.Context, silent []string) inquiry {
+	began := time.Now()
+	live, requests := m.reachable(message{})
+	maps.DeleteFunc(requests, func(name string, _ message) bool { return slices.Contains(silent, name) })
+	_, responses := m.collect(ctx, poll{kind: typeCheck, requests: requests})
+	result := inquiry{
+		members: slices.SortedFunc(maps.Keys(responses), words.Compare), tested: make(map[string][]link.Observation), deaf: make(map[string]bool),
+	}
+	if ctx.Err() != nil {
+		return notBegun
+	}
+	result.noteDeaf(responses)
+	known := m.knownIncidents(ctx, result.members, responses)
+	if len(known) > 0 {
+		confirmed, tested := m.confirm(ctx, known, responses)
+		if confirmed != nil {
+			result.noteTested(tested)
+			result.Found, result.Unplaced = confirmed, result.absentees(live)
+			return result
+		}
+	}
+	m.inquirer.searching.Store(true)
+	m.search(ctx, &result, live, responses, max(inquiryTimeout-time.Since(began), inquiryTimeout/2))
+	return result
+}
+
+// search runs rounds of tests, beginning with the hints in the responses.
+func (m *Monitor) search(ctx context.Context, result *inquiry, live []string, responses map[string]response, timeout time.Duration) {
+	began := time.Now()
+	q := incident.NewInquiry(result.members)
+	for {
 		for member, r := range responses {
 			q.Hint(member, r.Peers)
-			for _, w := range r.Links[:min(len(r.Links), incident.MaxTests)] {
-				o := w.decode(r.at)
-				q.Record(member, o.Peer, o.Reach())
-				result.tested[member] = append(result.tested[member], o)
-			}
 		}
-		if time.Since(began) > inquiryTimeout {
+		result.noteTested(responses)
+		if time.Since(began) > timeout || ctx.Err() != nil {
 			break
 		}
-		tests = q.Next()
+		tests := q.Next()
 		if len(tests) == 0 {
 			break
 		}
-		_, responses = m.collect(ctx, poll{kind: typeCheck, tests: tests})
+		var results []incident.Result
+		results, responses = m.runTests(ctx, tests)
+		for _, r := range results {
+			q.Record(r)
+		}
 	}
-	result.cuts, result.expires = q.Conclude(live), time.Now()
-	if len(result.cuts.Found) > 0 {
-		result.expires = result.expires.Add(min(time.Duration(len(live))*reusePerMember, longestReuse))
+	result.Conclusion = q.Conclude(live)
+	// A fault that ends during the inquiry leaves fragments, which look like several small incidents.
+	if len(result.Found) > 1 && m.anyEnded(ctx, result.Found) {
+		result.Conclusion = incident.Conclusion{Untested: result.Found[0].Measured}
 	}
-	return result
+}
+
+// absentees returns the live members that took no part.
+func (q inquiry) absentees(live []string) []string {
+	slices.SortFunc(live, words.Compare)
+	return slices.DeleteFunc(live, func(name string) bool { return slices.Contains(q.members, name) })
+}
+
+func (q *inquiry) noteTested(responses map[string]response) {
+	for member, r := range responses {
+		for _, w := range r.Links[:min(len(r.Links), incident.MaxTests)] {
+			q.tested[member] = append(q.tested[member], w.decode(r.at))
+		}
+	}
+}
+
+func (q *inquiry) noteDeaf(responses map[string]response) {
+	for member, r := range responses {
+		for _, peer := range r.Deaf[:min(len(r.Deaf), maxHints)] {
+			if _, responds := responses[peer]; !responds {
+				o := link.Observation{Peer: peer, State: link.OneWay, Out: true, Loss: 1, Since: r.at, At: r.at}
+				q.deaf[peer], q.tested[member] = true, append(q.tested[member], o)
+			}
+		}
+	}
+}
+
+// runTests has the members run the tests. Those whose outcome is in doubt have no result.
+func (m *Monitor) runTests(ctx context.Context, tests []incident.Test) ([]incident.Result, map[string]response) {
+	requests := make(map[string]message)
+	for _, t := range tests {
+		r := requests[t.From]
+		if i := slices.Index(r.Peers, t.To); i >= 0 {
+			r.Faults[i] |= byte(t.For)
+			continue
+		}
+		r.Peers, r.Faults = append(r.Peers, t.To), append(r.Faults, byte(t.For))
+		requests[t.From] = r
+	}
+	_, responses := m.collect(ctx, poll{kind: typeCheck, requests: requests, lenient: true})
+	var results []incident.Result
+	for _, t := range tests {
+		r := responses[t.From]
+		i := slices.IndexFunc(r.Links, func(w wireLink) bool { return w.Peer == t.To })
+		if i < 0 {
+			continue
+		}
+		if !r.Thorough {
+			t.For = incident.Cut | incident.NoUDP
+		}
+		if o := r.Links[i].decode(r.at); o.State == link.OK || o.State.Problem() {
+			results = append(results, incident.Result{Test: t, Found: o.State.Fault(), Out: o.Out, In: o.In, Loss: o.Loss, RTT: o.RTT})
+		}
+	}
+	return results, responses
 }

@@ -1,5 +1,5 @@
 // Package links measures a node's pauses and its links to other members, and collects these measurements from the
-// whole cluster. Package link draws the conclusions.
+// whole cluster. Package link judges single links, and package incident finds the groups.
 //
 // Invariants:
 //   - A healthy node sends nothing. It tests a link only after a routine probe was lost or slow, after another link
@@ -29,14 +29,16 @@ const Name = "links"
 
 // The opt-in event kinds.
 const (
-	EventLink  = "link"
-	EventPause = "pause"
+	EventLink     = "link"
+	EventPause    = "pause"
+	EventIncident = "incident"
 )
 
 // Config holds the node's settings that the component needs.
 type Config struct {
 	ProbeInterval, ProbeTimeout time.Duration
 	TCP                         bool // TCP probes are enabled
+	MaxMessage                  int  // the size of a message that fills a packet
 }
 
 // slow is the round-trip time above which a link is reported: half the margin to a failed probe is used up.
@@ -53,15 +55,21 @@ type Monitor struct {
 	queries   query.Client[response]
 	surveyors map[uint8]*surveyor
 	inquirer  inquirer
+	observer  observer
+	recorder  recorder
 
-	stateChanged atomic.Bool
-	retesting    atomic.Bool
+	stateChanged                               atomic.Bool
+	requests                                   atomic.Int64 // sent in polls
+	rechecking, listening, alerting, observing atomic.Bool  // see goAlone
 
 	// These are used only by run.
 	summaries   summaries
 	reviewed    uint64   // the view's version at the last review
 	relayed     []string // the members behind cut links at the last tick
 	reviewedAt  time.Time
+	absent      absentees
+	recheckAt   time.Time
+	alerts      alerts
 	cutTestedAt time.Time // when the last test of a relayed link began
 
 	mu         sync.Mutex // never held during a call of host
@@ -71,6 +79,8 @@ type Monitor struct {
 	testing    int       // background tests under way
 	restAt     time.Time // no background test begins before it
 	general    generalLoss
+	signs      signs
+	recovering link.State // links in this state are being tested again, because one of them has recovered
 	waiting    map[uint64]func(from string, m message)
 	relays     []string // members that recently relayed a response
 	probing    bool
@@ -110,7 +120,7 @@ func Component(h component.Host, cfg Config) component.Component {
 	return component.Component{
 		Name: Name, API: m, Topic: wire.AboutLinks, OnMessage: m.receive, OnProbe: m.noteProbe, Run: m.run,
 		OnAwake: func() { m.pauses.awake(time.Now()) }, OnState: func() { m.stateChanged.Store(true) },
-		Problems: m.problems,
+		Problems: m.problems, Store: &component.Store{Name: "incidents", Save: m.recorder.save, Restore: m.recorder.restore},
 	}
 }
 
@@ -134,8 +144,24 @@ func (m *Monitor) run(ctx context.Context) {
 			m.review(now)
 			m.sweep(now)
 		}
-		m.followRoutes()
+		m.watchRecovery(now)
 		m.startDueTest(now)
+		m.absent.update(m.host.View())
+		m.listenForDeaf(now)
+		m.alertIfDue(now)
+		m.observeIfDue(now)
+		m.recordIncidents(now)
+	}
+}
+
+// goAlone runs f in the background, unless an earlier call with that flag is still running.
+func (m *Monitor) goAlone(running *atomic.Bool, f func(context.Context)) {
+	busy := running.Swap(true)
+	if !busy {
+		m.host.Go(func(ctx context.Context) {
+			defer running.Store(false)
+			f(ctx)
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"heartbeat/gossip/internal/base/incident"
 	"heartbeat/gossip/internal/links/link"
 )
 
@@ -14,7 +15,9 @@ const (
 	typeLinks        = 3
 	typeProbe        = 4
 	typeMeasurements = 5
-	typeCheck        = 6 // which of these links are cut?
+	typeCheck        = 6 // which faults do these links have?
+	typeAlert        = 7 // to the observer: these links seem faulty
+	typeNotice       = 8 // from the observer: these are the incidents
 )
 
 const (
@@ -36,18 +39,35 @@ type message struct {
 	Overdue bool   `codec:"c,omitempty"` // see query.Round; a response repeats it
 
 	// Age is that of the survey in a request, and that of the requester's last packet in the response to a query.
+	// In an alert it is that of the first hint, and in a notice that of the last change.
 	Age   int64 `codec:"a,omitempty"`
 	Heard bool  `codec:"h,omitempty"`
 	Busy  bool  `codec:"b,omitempty"` // the probe is still running
 	Short bool  `codec:"s,omitempty"` // a request asks for a report that fits into a packet; a report was cut for that
 
 	Unfinished bool `codec:"u,omitempty"` // the probe ran out of time
-	AnyCut     bool `codec:"x,omitempty"` // the sender of a report has hints
+	HasHints   bool `codec:"x,omitempty"` // the sender of a report has hints
 	// Peers are the links to test in the request of a check, and the sender's hints in its response.
 	Peers []string `codec:"p,omitempty"`
+	// Faults has what to test each of the Peers for. Releases up to 0.6.0 test only for cuts, and do not set Thorough.
+	Faults   []byte `codec:"f,omitempty"`
+	Thorough bool   `codec:"g,omitempty"`
+	// Deaf are lost members whose packets arrive, although they answer none.
+	Deaf      []string       `codec:"e,omitempty"`
+	Incidents []wireIncident `codec:"k,omitempty"`
+	// The response to a check without Peers offers the sender's own result, or says that it will have one soon.
+	Result    *wireResult `codec:"q,omitempty"`
+	Searching bool        `codec:"w,omitempty"`
+
+	Padding []byte `codec:"z,omitempty"` // of a large echo request
 
 	Links    []wireLink `codec:"l,omitempty"`
 	Measured *wireStats `codec:"m,omitempty"`
+}
+
+type wireIncident struct {
+	Brief incident.Brief `codec:"b"`
+	Age   int64          `codec:"a"`
 }
 
 type wireLink struct {

@@ -86,7 +86,9 @@ func (m *Monitor) noteProbe(member string, rtt time.Duration, answered bool) {
 	if p == nil || !p.State.Silent() { // a broken link is not packet loss
 		m.trips.Add(rtt)
 	}
-	switch good := answered && rtt <= m.cfg.slow(); {
+	good := answered && rtt <= m.cfg.slow()
+	m.signs.noteProbe(member, good, now)
+	switch {
 	case p == nil:
 	case good && p.State <= link.OK:
 		p.State, p.RTT, p.At = link.OK, rtt, now
@@ -211,7 +213,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 		case !known || member.State == membership.Left:
 		// The failure detector is busy with a suspect, and a slow one needs no further load.
 		case member.State == membership.Suspect && now.Sub(p.due) < 30*m.cfg.ProbeInterval:
-		case member.Via != "" && p.reported.Silent(): // the detector's probes will notice when the link works again
+		case member.Via != "" && p.reported.Silent(): // watchRecovery notices when the link works again
 		case member.State == membership.Failed && !p.State.Problem() && !m.host.LastHeard(member).After(member.Since):
 		case m.inTrouble(member, now) && p.reported == 0 && !m.sampledFor(member.Name, view.Len()):
 			if m.host.Strained() { // or all such tests would begin just after the recovery, and undo it
@@ -289,7 +291,7 @@ func (m *Monitor) testInBackground(ctx context.Context, member membership.Member
 			return
 		}
 	}
-	if o, valid := m.test(ctx, member, before == link.TCPBlocked, true); valid {
+	if o, valid := m.test(ctx, member, before.Selective(), true); valid {
 		m.record(o, false)
 	}
 }
@@ -335,6 +337,9 @@ func (m *Monitor) record(o link.Observation, requested bool) link.Observation {
 	if changed {
 		m.emitLink(o)
 	}
+	if changed && o.State == link.OK {
+		m.recheckGroup(reported)
+	}
 	return o
 }
 
@@ -359,7 +364,7 @@ func (m *Monitor) observations() (all []link.Observation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range m.peers {
-		if p.State != 0 {
+		if p.State != 0 && !m.outdatedLocked(p.State) {
 			all = append(all, p.Observation)
 		}
 	}
@@ -372,7 +377,7 @@ func (m *Monitor) Confirmed() map[string]link.State {
 	defer m.mu.Unlock()
 	states := make(map[string]link.State)
 	for name, p := range m.peers {
-		if p.reported != 0 {
+		if p.reported != 0 && !m.outdatedLocked(p.reported) {
 			states[name] = p.reported
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,8 +14,11 @@ import (
 )
 
 const (
-	reportTimeout = 3 * time.Second  // for a member's first response
-	probeTimeout  = 40 * time.Second // the budget allows about two tests per second
+	reportTimeout   = 3 * time.Second         // for a member's first response
+	probeTimeout    = 40 * time.Second        // the budget allows about two tests per second
+	stragglersAfter = 2300 * time.Millisecond // longer than a check that does not wait for the budget
+	// busyRounds is how seldom a member that is running tests is asked again. It sends the outcome of a check unasked.
+	busyRounds = 4
 )
 
 // response is a member's latest response in a survey.
@@ -62,8 +66,9 @@ func (m *Monitor) survey(ctx context.Context, kind uint8) ([]membership.Member, 
 
 // poll is one request to many members.
 type poll struct {
-	kind  uint8
-	tests map[string][]string // of a check: the members to ask, and the peers that each tests
+	kind     uint8
+	requests map[string]message // by member; nil asks all members for the same
+	lenient  bool               // it need not wait for the last members
 }
 
 // collect sends a request to every member that has not left. Failed members are asked too, because they may be running
@@ -71,7 +76,7 @@ type poll struct {
 func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map[string]response) {
 	var members []membership.Member
 	for member := range m.host.View().All() {
-		if _, asked := p.tests[member.Name]; p.kind == typeCheck && !asked {
+		if _, asked := p.requests[member.Name]; p.requests != nil && !asked {
 			continue
 		}
 		if member.State != membership.Left || member.Local {
@@ -85,33 +90,40 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 		busyTimeout = checkTimeout + time.Second
 	}
 	request := func(round query.Round, member string) message {
-		return message{
-			Type: p.kind, ID: round.ID, Age: time.Since(started).Milliseconds(), Short: round.Number >= 2,
-			Peers: p.tests[member], Overdue: round.Overdue || responses[member].Overdue,
-		}
+		r := p.requests[member]
+		r.Type, r.ID, r.Age = p.kind, round.ID, r.Age+time.Since(started).Milliseconds()
+		r.Short, r.Overdue = round.Number >= 2, round.Overdue || responses[member].Overdue
+		return r
 	}
+	asksItself := slices.ContainsFunc(members, func(member membership.Member) bool { return member.Local })
 	m.queries.Run(ctx, query.Query[response]{
 		Timeout: max(busyTimeout, timeout),
 		Replaces: func(earlier, later response) bool {
 			return earlier.Busy || earlier.Short && !later.Short && !later.Busy
 		},
 		Pending: func(received map[string]response) ([]string, bool) {
-			own := m.responses(m.host.Name(), request(query.Round{ID: ownID}, m.host.Name()))[0]
-			own.Response = true
 			var pending []string
 			responses = received
-			responses[m.host.Name()] = response{own, time.Now()}
+			if asksItself {
+				own := m.responses(m.host.Name(), request(query.Round{ID: ownID}, m.host.Name()))[0]
+				own.Response = true
+				responses[m.host.Name()] = response{own, time.Now()}
+			}
 			for _, member := range members {
 				r := responses[member.Name]
 				if r.Busy && time.Since(started) < busyTimeout || !r.Response && time.Since(started) < timeout {
 					pending = append(pending, member.Name)
 				}
 			}
-			return pending, len(pending) == 0
+			// The next round of an inquiry makes up for a few members that are short of budget.
+			enough := p.lenient && time.Since(started) > stragglersAfter
+			enough = enough && len(pending) <= len(members)/4
+			return pending, len(pending) == 0 || enough
 		},
 		Send: func(round query.Round, member string) {
-			rests := responses[member].Busy && p.kind == typeProbe && round.Number%3 != 0 // a probe takes many rounds
+			rests := responses[member].Busy && round.Number%busyRounds != 0
 			if member != m.host.Name() && !rests {
+				m.requests.Add(1)
 				m.send(member, request(round, member))
 			}
 			// Releases up to 0.6.0 respond through a relay only if the request came that way.
@@ -136,20 +148,20 @@ func (m *Monitor) Diagnose(ctx context.Context, probe bool) (members []string, d
 	}
 	reports := make([]link.Member, len(asked))
 	var silent []string
-	anyCut := false
+	hinted := false
 	for _, member := range asked {
 		r, reported := responses[member.Name]
-		anyCut = anyCut || r.AnyCut
+		hinted = hinted || r.HasHints
 		if !reported && m.host.Understands(member.Addr) {
 			silent = append(silent, member.Name)
 		}
 	}
-	incidents, inquiry := m.incidents(ctx, anyCut, silent)
+	incidents, inquiry := m.incidents(ctx, hinted, silent)
 	for i, member := range asked {
 		r, reported := responses[member.Name]
 		reports[i] = link.Member{
-			Name: member.Name, Tags: member.Tags, Failed: member.State == membership.Failed, Reported: reported,
-			Addr: member.Addr.Addr(), Unfinished: r.Unfinished, Checks: inquiry.tested[member.Name],
+			Name: member.Name, Failed: member.State == membership.Failed, Reported: reported,
+			Unfinished: r.Unfinished, Checks: inquiry.tested[member.Name],
 		}
 		for _, w := range r.Links {
 			reports[i].Links = append(reports[i].Links, w.decode(r.at))

@@ -19,6 +19,7 @@ type idleHost struct {
 }
 
 func (h idleHost) View() *membership.View      { return h.view }
+func (h idleHost) Known() int                  { return h.view.Len() }
 func (idleHost) Started() time.Time            { return time.Now() }
 func (idleHost) Go(func(context.Context)) bool { return true }
 

@@ -95,6 +95,9 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 			}
 		}
 	}
+	if withTCP && len(link.Answered(t.Echoes)) > 0 {
+		t.LargeLost = m.losesLarge(ctx, member.Name, slices.Max(t.Echoes))
+	}
 	if t.TCPTested {
 		t.TCPWorks = <-tcpWorks
 	}
@@ -147,46 +150,22 @@ func (m *Monitor) ping(ctx context.Context, to membership.Member, count int, tim
 // echo sends echo requests and returns their round-trip times. After the last one it waits for the timeout, or less
 // once the answers show how long a round trip takes.
 func (m *Monitor) echo(ctx context.Context, member string, count int, timeout time.Duration) []time.Duration {
-	type arrival struct {
-		seq int
-		at  time.Time
-	}
-	arrivals := make(chan arrival, count)
-	id, done := m.await(func(from string, response message) {
-		if from == member && response.Seq >= 0 && response.Seq < count {
-			select {
-			case arrivals <- arrival{response.Seq, time.Now()}:
-			default:
-			}
-		}
-	})
+	s, done := m.newSeries(member)
 	defer done()
-	sent, trips := make([]time.Time, count), slices.Repeat([]time.Duration{link.Lost}, count)
-	for seq := 0; seq < count && ctx.Err() == nil; seq++ {
-		sent[seq] = time.Now()
-		m.send(member, message{Type: typeEcho, ID: id, Seq: seq})
+	for range count {
+		s.send(ctx, nil)
 		wait.For(ctx, echoSpacing)
 	}
 	last := time.Now()
-	end := time.NewTimer(timeout)
-	defer end.Stop()
-	for slices.Contains(trips, link.Lost) {
-		select {
-		case a := <-arrivals:
-			if trips[a.seq] == link.Lost && !a.at.Before(sent[a.seq]) {
-				trips[a.seq] = a.at.Sub(sent[a.seq])
-				end.Reset(time.Until(last.Add(min(timeout, 2*slices.Max(trips)+grace))))
-			}
-		case <-end.C:
-			if len(arrivals) == 0 {
-				return trips
-			}
-			end.Reset(0)
-		case <-ctx.Done():
-			return trips
+	for {
+		trips, patience := s.trips(), timeout
+		if longest := slices.Max(trips); longest != link.Lost {
+			patience = min(timeout, 2*longest+grace)
+		}
+		if !slices.Contains(trips, link.Lost) || !s.awaitNext(ctx, last.Add(patience)) {
+			return s.trips()
 		}
 	}
-	return trips
 }
 
 // pingTCP tries at least four connections, at most half a second apart, because a lost SYN delays one by a second or
@@ -209,9 +188,17 @@ func (m *Monitor) pingTCP(ctx context.Context, member membership.Member, timeout
 	return false
 }
 
-// query asks a silent member through relays whether it has heard from this node since that time. If paced, each step
-// waits for the scheduler. Otherwise the caller has paid for them, and for a query by TCP.
-func (m *Monitor) query(ctx context.Context, member membership.Member, since time.Time, paced bool) (replied, hearsUs bool) {
+// queryPath is how a query reaches a silent member.
+type queryPath int
+
+const (
+	everyPath queryPath = iota // the caller has paid for it; on the others, each step waits for the scheduler
+	byRelay
+	byChannel // which takes TCP
+)
+
+// query asks a silent member whether it has heard from this node since that time.
+func (m *Monitor) query(ctx context.Context, member membership.Member, since time.Time, by queryPath) (replied, hearsUs bool) {
 	reply := make(chan bool, 1)
 	id, done := m.await(func(from string, response message) {
 		if from == member.Name && len(reply) == 0 {
@@ -221,15 +208,26 @@ func (m *Monitor) query(ctx context.Context, member membership.Member, since tim
 	defer done()
 	query, others := message{Type: typeQuery, ID: id}, m.others(member.Name)
 	steps := [][]string{m.chooseRelays(others, 3), m.chooseRelays(others, maxFanOut)}
-	if !paced {
+	askDirectly := func() {
 		m.host.Overdue(member.Name)
 		m.send(member.Name, message{Type: typeQuery, ID: id, Overdue: true})
-	} else if relay := m.likelyRelay(member, others); relay != "" {
-		steps = [][]string{{relay}, append(steps[0], relay), steps[1]}
+	}
+	switch by {
+	case everyPath:
+		askDirectly()
+	case byChannel:
+		steps = [][]string{nil, nil, steps[0]}
+	case byRelay:
+		if relay := m.likelyRelay(member, others); relay != "" {
+			steps = [][]string{{relay}, append(steps[0], relay), steps[1]}
+		}
 	}
 	for _, relays := range steps {
-		if paced && !m.host.PaceRequested(ctx, len(relays)) {
+		if by != everyPath && !m.paces(ctx, max(len(relays), 1)) {
 			break
+		}
+		if by == byChannel {
+			askDirectly()
 		}
 		for _, relay := range relays {
 			m.relay(relay, member.Name, query)
@@ -261,7 +259,7 @@ func (m *Monitor) likelyRelay(member membership.Member, others []membership.Memb
 
 // investigate looks for signs that a silent member is running, and asks it when it last heard from this node.
 func (m *Monitor) investigate(ctx context.Context, member membership.Member, t *link.Test, began time.Time) {
-	t.Replied, t.HearsUs = m.query(ctx, member, began, false)
+	t.Replied, t.HearsUs = m.query(ctx, member, began, everyPath)
 	if !t.Replied {
 		var addrs []netip.AddrPort
 		for _, relay := range random.Some(m.others(member.Name), 4) {

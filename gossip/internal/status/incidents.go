@@ -7,54 +7,70 @@ import (
 	"heartbeat/gossip/internal/component"
 )
 
-// Explained returns the findings with one for each cut, and for each large group of failed members, in place of those
-// about their links and members.
+// leastFolded is the smallest group of failed members that is one finding.
+const leastFolded = 3
+
+// Explained returns the findings with one for each incident, in place of those about its links and members.
 func (s *Survey) Explained(incidents []incident.Incident) []Finding {
+	if len(incidents) == 0 {
+		return s.Findings
+	}
 	rest := slices.Clone(s.unfolded)
 	var grouped []Finding
 	for _, i := range incidents {
-		switch {
-		case i.IsCut():
-			rest = withoutLinks(rest, i)
-			few, many := i.To, i.From
-			if len(few) > len(many) {
-				few, many = many, few
-			}
-			args := map[string]string{"member": few[0], "state": i.Kind}
-			f := classify(component.Problem{Code: "link_broken", Args: args}, slices.Sorted(slices.Values(many))...)
-			f.describe(s.self)
-			f.Message = i.Message
-			grouped = append(grouped, f)
-		case i.Kind == incident.Failed && len(i.From) > maxOfKind && s.omitted["member_failed"] == 0:
-			var members []Finding
-			rest = slices.DeleteFunc(rest, func(f Finding) bool {
-				inGroup := f.Code == "member_failed" && slices.Contains(i.From, f.Subject)
-				if inGroup {
-					members = append(members, f)
-				}
-				return inGroup
-			})
-			if len(members) > 0 {
-				f := summarize(members, len(members), s.self)
-				f.Message = i.Message
-				grouped = append(grouped, f)
-			}
+		var failed []Finding
+		rest = withoutLinks(rest, i)
+		folds := len(i.Lost) >= leastFolded || i.OfLinks()
+		if folds && s.omitted["member_failed"] == 0 {
+			failed, rest = splitFailed(rest, i)
 		}
-	}
-	if len(grouped) == 0 {
-		return s.Findings
+		var f Finding
+		switch {
+		case len(failed) > 0:
+			f = summarize(failed, len(failed), s.self)
+		case i.OfLinks():
+			f = linkFinding(i, s.self)
+		default:
+			continue
+		}
+		f.Message = i.Message
+		grouped = append(grouped, f)
 	}
 	findings := append(grouped, s.shorten(rest)...)
 	Sort(findings)
 	return findings
 }
 
-func withoutLinks(findings []Finding, cut incident.Incident) (kept []Finding) {
+func linkFinding(i incident.Incident, self string) Finding {
+	few, many := i.To, i.From
+	if len(few) > len(many) {
+		few, many = many, few
+	}
+	p := component.Problem{Code: "link_broken", Args: map[string]string{"member": few[0], "state": i.Kind}}
+	if i.Kind == incident.Lossy || i.Kind == incident.Slow {
+		p.Code = "link_degraded"
+	}
+	f := classify(p, slices.Sorted(slices.Values(many))...)
+	f.describe(self)
+	return f
+}
+
+// splitFailed separates the findings about the members that the incident has cost.
+func splitFailed(findings []Finding, i incident.Incident) (failed, rest []Finding) {
 	for _, f := range findings {
-		if f.Code == "link_broken" {
-			f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(node string) bool {
-				return cut.Separates(node, f.Subject) || cut.Separates(f.Subject, node)
-			})
+		if f.Code == "member_failed" && slices.Contains(i.Lost, f.Subject) {
+			failed = append(failed, f)
+		} else {
+			rest = append(rest, f)
+		}
+	}
+	return failed, rest
+}
+
+func withoutLinks(findings []Finding, i incident.Incident) (kept []Finding) {
+	for _, f := range findings {
+		if f.Code == "link_broken" || f.Code == "link_degraded" {
+			f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(node string) bool { return i.Between(node, f.Subject) })
 		}
 		if len(f.Nodes) > 0 {
 			kept = append(kept, f)

@@ -31,7 +31,7 @@ type message struct {
 	Pending  int        `codec:"q,omitempty"`
 	Wall     int64      `codec:"w,omitempty"` // the sender's clock, in Unix milliseconds
 	Timing   string     `codec:"g,omitempty"`
-	AnyCut   bool       `codec:"x,omitempty"` // the sender reaches some member only through a relay
+	HasHints bool       `codec:"x,omitempty"` // some link of the sender seems faulty
 }
 
 // reported has a severity for receivers that do not know the code.

@@ -31,7 +31,7 @@ type Facts struct {
 	Digest            uint64 // of the member list; 0 if there is none
 	Sessions, Pending int
 	Timing            string // the settings that all members should share, as text
-	AnyCut            bool   // some member is reached only through a relay
+	HasHints          bool   // some link seems faulty
 }
 
 // Reporter responds to other members' requests and runs this node's surveys.
@@ -123,7 +123,7 @@ func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool)
 	report := message{
 		Report: true, Derived: checksumDerived(all), Digest: facts.Digest, Sessions: facts.Sessions, Pending: facts.Pending,
 	}
-	report.Wall, report.Timing, report.AnyCut = time.Now().UnixMilli(), facts.Timing, facts.AnyCut
+	report.Wall, report.Timing, report.HasHints = time.Now().UnixMilli(), facts.Timing, facts.HasHints
 	for _, entries := range r.host.Slots().All() {
 		report.HasState = report.HasState || len(entries) > 0
 	}

@@ -25,7 +25,7 @@ type Survey struct {
 	Findings []Finding // worst first
 	// Reporting counts the members that sent a report, and this node. Sessions and Pending are their totals.
 	Reporting, Sessions, Pending int
-	AnyCut                       bool     // some member has a cut link
+	HasHints                     bool     // some link seems faulty
 	Silent                       []string // the live members that sent no report
 
 	self     string
@@ -127,11 +127,11 @@ func (s *Survey) merge(self string, p progress) {
 		add(f)
 	}
 	s.Reporting, s.Sessions, s.Pending = 1+len(p.reports), p.facts.Sessions, p.facts.Pending
-	s.self, s.Silent, s.AnyCut, s.omitted = self, p.silent, p.facts.AnyCut, make(tally)
+	s.self, s.Silent, s.HasHints, s.omitted = self, p.silent, p.facts.HasHints, make(tally)
 	for _, member := range slices.Sorted(maps.Keys(p.reports)) {
 		report := p.reports[member]
 		s.Sessions, s.Pending = s.Sessions+max(report.Sessions, 0), s.Pending+max(report.Pending, 0)
-		s.AnyCut = s.AnyCut || report.AnyCut
+		s.HasHints = s.HasHints || report.HasHints
 		for _, problem := range s.omitted.add(report.Problems) {
 			add(problem.finding(member))
 		}
@@ -151,7 +151,7 @@ func (s *Survey) merge(self string, p progress) {
 	present := make(map[[2]string]bool)
 	for _, f := range byKey {
 		present[[2]string{f.Code, f.Subject}] = true
-		s.AnyCut = s.AnyCut || f.Code == "link_broken"
+		s.HasHints = s.HasHints || f.Code == "link_broken"
 	}
 	for _, f := range byKey {
 		if slices.ContainsFunc(lookup(f.Code).Causes, func(code string) bool { return present[[2]string{code, f.Subject}] }) {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/membership"
 )
 
@@ -24,7 +25,7 @@ const (
 // follow says that it has failed.
 func (a *agent) observe(ctx context.Context, follow func(*membership.View) bool) {
 	for {
-		events := a.node.Watch(0) // the view below includes what was before
+		events := a.node.Watch(0).Include(gossip.EventIncident) // the view below includes what was before
 		pause := checkTime
 		if !follow(a.node.View()) {
 			pause = jitter(retryTime, retryTime)

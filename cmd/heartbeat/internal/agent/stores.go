@@ -43,6 +43,9 @@ func newStoreFile(file stateFile, store gossip.Store, owner storeHeader) *storeF
 	file.name, file.limit, file.content = store.Name, maxStoreBytes, "the contents of the "+store.Name+" file"
 	file.ofLastRun, file.without = file.content, "only data that other members have replicated is restored"
 	file.lost = cmp.Or(lostWithStore[store.Name], file.content)
+	if store.Name == "incidents" { // it holds no acknowledged change
+		file.lost, file.without = "", "an incident that is still going on is recorded as a new one"
+	}
 	return &storeFile{stateFile: file, store: store, owner: owner}
 }
 

@@ -26,8 +26,8 @@ func (a *app) eventsCmd() *cli.Command {
 			"  heartbeat events --kind failed --failed-for 10m --run -- ./replace.sh\n\n" +
 			"Leader changes (kind lead) appear in the text output. --run and --format jsonl\n" +
 			"get them only with --kind lead. They set HEARTBEAT_EVENT_LEAD, _TERM, _STATE,\n" +
-			"_CAUSE and _PREVIOUS. The kinds unreachable, link and pause are selected in\n" +
-			"the same way.",
+			"_CAUSE and _PREVIOUS. The kinds incident, unreachable, link and pause are\n" +
+			"selected in the same way.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "start at `WHEN`: a duration ago (12h), a time (\"2026-03-01 22:00\"), or after an event ID"},
 			&cli.IntFlag{Name: "last", Usage: "start with the latest `N` events of the agent's current run, counted before any filter"},

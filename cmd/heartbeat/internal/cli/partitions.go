@@ -24,7 +24,7 @@ func (a *app) partitionsCmd() *cli.Command {
 			"The first agent also asks every live member (a random 512 in larger clusters) for a digest\n" +
 			"of its view. Equal digests mean equal names, addresses and tags. Digests differ for a second\n" +
 			"or two after every change.\n" +
-			"Exits with 1 if there is a partition, if views differ, or if a member does not respond.",
+			"Exits with 1 if there is or may be a partition, if views differ, or if a member does not respond.",
 		Flags:  []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.partitions,
 	}
@@ -64,6 +64,10 @@ func (a *app) partitions(c *cli.Context) error {
 		if status, err := apis[first].Status(c.Context); err == nil {
 			finding = finding.With(status)
 		}
+	}
+	if finding.Incomplete {
+		incomplete = &failure{code: exitFailed, err: errors.New("it is not known yet who reaches whom"),
+			hint: "retry in a few seconds, or query other nodes too by repeating --address"}
 	}
 	return cmp.Or(a.showPartitions(c, apis[first], finding), incomplete)
 }

@@ -277,6 +277,10 @@ func conditionNote(info *httpapi.Info, node, condition string) string {
 	seen := info.Members.Alive // who is suspect here may answer others, but not this node
 	all := seen + info.Members.Suspect + info.Members.Failed
 	node = clean(node)
+	cutOff := condition == "minority" || condition == "isolated"
+	if cutOff && seen == all { // after a restart, the missing members are not in its list
+		return node + " has not reached enough of the members that it knew before: it may be cut off itself"
+	}
 	switch condition {
 	case "degraded":
 		return fmt.Sprintf("%s itself is degraded (health score %d, 0 is best), so its view may be late or wrong", node, info.HealthScore)

@@ -119,10 +119,10 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 
 	far.do("nft", `add table ip storm; add chain ip storm in { type filter hook input priority 0; }; `+
 		`add rule ip storm in iifname "sea" meta l4proto udp drop`)
-	eventually(t, n1.linksSay(1, `\n\* +n5 .* UDP blocked, TCP works: check the firewall on n5 \(4 of 4 pairs\)`))
+	eventually(t, n1.linksSay(1, `\n\* +n5 .* UDP blocked, TCP works: check the firewall on n5 \(4 pairs measured\)`))
 	eventually(t, func() error {
 		out, _, code := heartbeat(t, nil, "--address", n1.api, "status")
-		if code != 1 || !strings.Contains(out, "the link between n5 and ") {
+		if code != 1 || !strings.HasPrefix(out, "UDP to n5 is blocked; TCP works") {
 			return fmt.Errorf("exit code %d:\n%s", code, out)
 		}
 		return nil
@@ -140,10 +140,25 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 		return err
 	})
 	looksRight(b, "links")
+	eventually(t, n1.shows("ago: UDP to n5 is blocked", "events", "--since", "1h", "--kind", "incident"))
+	if got := n1.metrics()[`heartbeat_incident_members{group="n5",kind="udp-blocked",peers="*"}`]; got != 1 {
+		t.Errorf("heartbeat_incident_members is %v, want 1", got)
+	}
+	eventually(t, b.lists(`.feed li:has(details) div > span`, "innerText", "UDP to n5 is blocked; TCP works"))
+	n2 := agents[1]
+	eventually(t, n2.shows("UDP to n5", "events", "--since", "1h", "--kind", "incident"))
+	if err := n2.stop(); err != nil {
+		t.Fatal(err)
+	}
+	n2.start()
 
 	far.reconnect()
 	eventually(t, n1.linksSay(0, `^no problems`))
 	eventually(t, n1.shows("link to n5: ok", "events", "--since", "1h", "--kind", "link"))
+	eventually(t, n2.shows("ended after", "events", "--since", "1h", "--kind", "incident"))
+	if history := n2.succeed("events", "--since", "1h", "--kind", "incident"); strings.Count(history, "ago: UDP to n5") != 1 {
+		t.Errorf("a restart split the incident:\n%s", history)
+	}
 }
 
 func TestClusterWideQueriesReachAMemberWithoutUDP(t *testing.T) {

@@ -33,6 +33,8 @@ type Finding struct {
 	Missing []string `json:"missing,omitempty"`
 	// Grouped says that Cuts has whole groups, and not only the links that the queried agents have met.
 	Grouped bool `json:"grouped,omitempty"`
+	// Incomplete says that the agent could not find out who reaches whom.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // Cut says that no member of From has a direct link to a member of To.
@@ -100,7 +102,8 @@ const askBothSides = "; this may be a partition, but a crash cannot be ruled out
 func (f Finding) With(status *httpapi.Status) Finding {
 	var cuts []Cut
 	for _, i := range status.Incidents {
-		if len(i.To) > 0 {
+		f.Incomplete = f.Incomplete || i.Kind == "unknown"
+		if slices.Contains([]string{"broken", "one-way", "udp-blocked"}, i.Kind) {
 			cuts = append(cuts, Cut{union(i.From), union(i.To), append([]string{}, union(i.Relays)...)})
 		}
 	}

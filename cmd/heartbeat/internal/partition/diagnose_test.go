@@ -53,11 +53,21 @@ func TestDiagnose(t *testing.T) {
 }
 
 func TestIncidentsReplaceTheLinksThatOneAgentKnows(t *testing.T) {
-	cut := httpapi.Incident{From: []string{"a", "b"}, To: []string{"d", "e"}, Relays: []string{"c"}}
+	cut := httpapi.Incident{Kind: "broken", From: []string{"a", "b"}, To: []string{"d", "e"}, Relays: []string{"c"}}
 	for _, views := range []string{"a b c d>b e", "c a b d e"} {
 		f := Diagnose(parseViews(views)).With(&httpapi.Status{Headline: "headline", Incidents: []httpapi.Incident{cut}})
 		if got := fmt.Sprintln(f.Kind, f.Summary, f.Cuts); got != "partial headline [{[a b] [d e] [c]}]\n" {
 			t.Errorf("%s: %s", views, got)
+		}
+	}
+}
+
+func TestLossIsNoPartitionAndUnknownNoSuccess(t *testing.T) {
+	for kind, incomplete := range map[string]bool{"lossy": false, "unknown": true} {
+		i := httpapi.Incident{Kind: kind, From: []string{"a"}, To: []string{"b"}}
+		f := Diagnose(parseViews("a b c")).With(&httpapi.Status{Headline: kind, Incidents: []httpapi.Incident{i}})
+		if f.Divided() || f.Incomplete != incomplete {
+			t.Errorf("%s: %+v", kind, f)
 		}
 	}
 }

@@ -1,9 +1,9 @@
 // ---- the matrix of links between members. The server puts this into page.html's script, after status.js.
 let linksReport = null, linksFailed = false, linksAsked = 0, linksWanted = null; // null: shown while there is a problem
-const LINK_MARKS = {broken: '×', 'one-way': '×', 'udp-blocked': 'U', 'tcp-blocked': 'T', lossy: 'L', slow: 'S', 'no-answer': '?'};
+const LINK_MARKS = {broken: '×', 'one-way': '×', 'udp-blocked': 'U', 'tcp-blocked': 'T', 'large-lost': 'M', lossy: 'L', slow: 'S', 'no-answer': '?'};
 const MATRIX_MEMBERS = 64;
 const hasLinks = () => can('links') && simulated === false;
-const linksShown = () => hasLinks() && (linksWanted ?? Boolean(report?.problems.some(p => p.code.startsWith('link_'))));
+const linksShown = () => hasLinks() && (linksWanted ?? Boolean(report?.problems.some(p => p.code.startsWith('link_')) || report?.incidents?.some(i => i.to)));
 
 // Each request makes the agent ask every member, so it is made only while the matrix is shown.
 async function pollLinks() {
@@ -15,8 +15,15 @@ async function pollLinks() {
 }
 $('links-toggle').onclick = () => { linksWanted = !linksShown(); linksAsked = 0; linksReport = null; draw(); };
 
+const leads = (incident, from, to) => incident.from.includes(from) && incident.to.includes(to);
 function linkCell(from, to, pair) {
   if (from === to) return el('td', 'self');
+  const implied = !pair && linksReport.incidents?.find(i => i.to && (leads(i, from, to) || !i.directed && i.kind !== 'one-way' && leads(i, to, from)));
+  if (implied) {
+    const cell = linkCell(from, to, {state: implied.kind});
+    cell.classList.add('inferred'); cell.title = plain(from + ' to ' + to + ': ' + implied.kind + ', inferred');
+    return cell;
+  }
   const state = pair?.state, mild = state === 'lossy' || state === 'slow';
   const cell = el('td', !pair ? '' : state === 'ok' ? 'ok' : state === 'no-answer' ? 'silent' : mild ? 'mild' : 'bad', !pair || state === 'ok' ? '' : LINK_MARKS[state] || '!');
   const facts = !pair ? [linksReport.pairs_omitted ? 'ok or not measured' : 'not measured'] : [state,
@@ -49,5 +56,5 @@ function links() {
     ...r.problems.map(p => { const li = el('li'); li.append(el('b', '', p.from + (p.directed ? ' → ' : ' ↔ ') + p.to), ' ', el('span', '', p.message)); return li; }),
     ...r.unknown.map(u => { const li = el('li'); li.append(el('b', 't-suspect', 'unknown'), ' ', el('span', '', u.message.replaceAll('`', ''))); return li; }),
     el('li', 'soft', (axis.length < r.members.length ? 'Only members with a problem are shown, ' + MATRIX_MEMBERS + ' at most. ' : '') +
-      'Rows send, columns receive. × broken, U UDP blocked, T TCP blocked, L lossy, S slow, ? no answer. An empty cell was not measured.'));
+      'Rows send, columns receive. × broken, U UDP blocked, T TCP blocked, M large packets lost, L lossy, S slow, ? no answer. A pale cell is inferred from its groups, and an empty one was not measured.'));
 }

@@ -32,8 +32,10 @@ var (
 	statusScript string
 	//go:embed links.js
 	linksScript string
+	//go:embed incidents.js
+	incidentsScript string
 
-	page = strings.Replace(markup, "// status.js\n", statusScript+linksScript, 1)
+	page = strings.Replace(markup, "// status.js\n", statusScript+linksScript+incidentsScript, 1)
 )
 
 // asked are the only routes of the agents' API that the page may use.

@@ -30,6 +30,7 @@ async function pollPartition() {
 function statusChanged() { reportDue ||= Math.max(Date.now(), reportAsked + Math.max(500, members.size * 5)); }
 
 function noteActivity(e) {
+  if (e.kind === 'incident') { noteIncident(e); return; }
   if (e.service && !serviceChange(e)) return;
   activity.set(e.id, e);
   if (activity.size > MAX_ACTIVITY) activity.delete(activity.keys().next().value);
@@ -38,10 +39,12 @@ function noteActivity(e) {
 const isActivity = e => Boolean(e.service || e.announcement || e.node);
 async function recallActivity() { // includes earlier runs of the agent
   if (!hasStatus()) return;
-  const r = await get('/agents/' + viewer + '/v1/events?since=1h&include=all&follow=false', AbortSignal.timeout(30000));
-  for (const line of (await r.text()).split('\n')) {
-    if (line.startsWith('data: ')) { const e = JSON.parse(line.slice(6)); if (isActivity(e)) noteActivity(e); }
-  }
+  const read = async query => {
+    const r = await get('/agents/' + viewer + '/v1/events?follow=false&' + query, AbortSignal.timeout(30000));
+    return (await r.text()).split('\n').filter(line => line.startsWith('data: ')).map(line => JSON.parse(line.slice(6)));
+  };
+  (await read('since=1h&include=all')).filter(isActivity).forEach(noteActivity);
+  (await read('since=24h&include=all')).filter(e => e.kind === 'incident').forEach(noteIncident);
 }
 const inOrder = () => [...activity.values()].sort((a, b) => when(a) - when(b));
 
@@ -180,7 +183,7 @@ function work() {
 }
 $('more-work').onclick = () => { allWork = true; draw(); };
 
-// Entries for the list of events, newest first: {to, mark, text, because}.
+// Entries for the list of events, newest first: {to, mark, text, because, about}.
 function activityFeed() {
   const list = [], latest = new Map(), acquired = new Map();
   for (const e of inOrder().reverse()) {
@@ -199,9 +202,9 @@ function activityFeed() {
     } else if (e.announcement) {
       list.push({to: t, mark: 'left', text: short(e.announcement.node) + ' announced ' + e.announcement.key, because: e.announcement.text});
     } else if (!(e.kind === 'lead' && acquired.get(e.fields.lead) - t < 8000)) { // else the next leader's entry says it
-      list.push({to: t, mark: 'left', text: e.reason});
+      list.push({to: t, mark: 'left', text: e.reason, about: ['link', 'unreachable'].includes(e.kind) && [e.node]});
     }
-    if (list.length > 40) break;
+    if (list.length > 400) break;
   }
   return list;
 }

@@ -1,194 +1,240 @@
 package incident
 
 import (
+	"maps"
 	"slices"
-
-	"heartbeat/gossip/usertext/words"
 )
 
-// class holds the members whose links to all pivots are alike.
-type class struct {
-	members  []string
-	toPivots []Reach
-	pivot    int // the index of a pivot among its members, or -1
-}
+// The model explains each fault by blocks: a group of senders and a group of receivers, between which every link has
+// that fault. The groups may overlap, as when some hosts drop UDP from everybody. Each pivot proposes the blocks that
+// it is in, and the widest proposals are taken until they cover the others.
 
-func (c *class) reach(to *class) Reach {
-	switch {
-	case to.pivot >= 0:
-		return c.toPivots[to.pivot]
-	case c.pivot >= 0:
-		return to.toPivots[c.pivot].reversed()
+// role is an end of a directed link.
+type role int
+
+const (
+	sender role = iota
+	receiver
+)
+
+var roles = []role{sender, receiver}
+
+func (r role) other() role { return 1 - r }
+
+// link returns the link in which the member has this role.
+func (r role) link(member, peer int) pair {
+	if r == sender {
+		return pair{member, peer}
 	}
-	return Open
+	return pair{peer, member}
 }
 
-// model predicts the links between the members that have tested all pivots.
+type pair struct{ from, to int }
+
+func (p pair) reversed() pair { return pair{p.to, p.from} }
+
+type block struct {
+	groups    [2]set // by role
+	undecided [2]set // members without evidence for or against that role
+	mutual    bool   // the opposite direction has the fault too
+}
+
+func (b block) covers(p pair) bool { return b.leads(p) || b.mutual && b.leads(p.reversed()) }
+func (b block) leads(p pair) bool {
+	return b.groups[sender].has(p.from) && b.groups[receiver].has(p.to)
+}
+func (b block) members() set { return b.groups[sender].with(b.groups[receiver]) }
+
+// opposite returns the members whose links show who has a role. Those in both groups may have the fault with everybody.
+func opposite(groups [2]set, r role) set {
+	if only := groups[r.other()].without(groups[r]); only.len() > 0 {
+		return only
+	}
+	return groups[r.other()]
+}
+
+// widened is the block that results if all undecided members turn out to belong to it.
+func (b block) widened() block {
+	for _, r := range roles {
+		b.groups[r] = b.groups[r].with(b.undecided[r])
+	}
+	return b
+}
+
+// model is the explanation of one fault.
 type model struct {
-	classes []*class
-	classOf map[string]*class
+	graph  graph
+	fault  Fault
+	pivots set
+	blocks []block // widest first
 }
 
-func (q *Inquiry) model() model {
-	m := model{classOf: make(map[string]*class)}
-	for _, member := range q.members {
-		toPivots := make([]Reach, len(q.pivots))
-		for i, pivot := range q.pivots {
-			toPivots[i] = q.reach(member, pivot)
+func (m *model) at(p pair) answer { return m.graph.has(m.fault, p.from, p.to) }
+
+// links returns the links with that answer, sorted.
+func (m *model) links(a answer) (links []pair) {
+	for from, peers := range m.graph {
+		for _, to := range slices.Sorted(maps.Keys(peers)) {
+			if m.at(pair{from, to}) == a {
+				links = append(links, pair{from, to})
+			}
 		}
-		if slices.Contains(toPivots, 0) {
+	}
+	return links
+}
+
+// toward sums up a member's links to a group. One link without the fault outweighs any number that have it.
+func (m *model) toward(member int, r role, group set) (sum answer) {
+	for peer := range m.graph[member] {
+		if !group.has(peer) {
 			continue
 		}
-		i := slices.IndexFunc(m.classes, func(c *class) bool { return slices.Equal(c.toPivots, toPivots) })
-		if i < 0 {
-			i, m.classes = len(m.classes), append(m.classes, &class{toPivots: toPivots, pivot: -1})
+		switch m.at(r.link(member, peer)) {
+		case absent:
+			return absent
+		case present:
+			sum = present
 		}
-		c := m.classes[i]
-		c.members, c.pivot = append(c.members, member), max(c.pivot, slices.Index(q.pivots, member))
-		m.classOf[member] = c
 	}
-	return m
+	return sum
 }
 
-func (m model) predict(p pair) Reach {
-	from, to := m.classOf[p.from], m.classOf[p.to]
-	if from == nil || to == nil {
-		return 0
+// pivotsToward returns the pivots that have the fault on all their links to a group.
+func (m *model) pivotsToward(r role, group set) (pivots set) {
+	for pivot := range m.pivots.all() {
+		if m.toward(pivot, r, group) == present {
+			pivots.add(pivot)
+		}
 	}
-	return from.reach(to)
+	return pivots
 }
 
-// sharing returns the classes that have such links to all of the others.
-func (m model) sharing(r Reach, others ...*class) []*class {
-	return slices.DeleteFunc(slices.Clone(m.classes), func(c *class) bool {
-		return slices.ContainsFunc(others, func(other *class) bool { return c.reach(other) != r })
-	})
-}
-
-// block says that all links between two sets of classes are cut in the same way.
-type block struct {
-	reach    Reach
-	from, to []*class
-}
-
-// widestBlock returns the block that explains most links that are not covered yet, and covers them. Of two that explain
-// the same, it takes the smaller, which keeps a fault apart from another that shares a member.
-func (m model) widestBlock(covered map[[2]*class]bool) (widest block, found bool) {
-	most, least := 0, 0
-	for _, c := range m.classes {
-		for r := CutBoth; r <= CutUDP && c.pivot >= 0; r++ {
-			b := block{reach: r, to: m.sharing(r.reversed(), c)}
-			b.from = m.sharing(r, b.to...)
-			fresh, total := 0, 0
-			for _, from := range b.from {
-				for _, to := range b.to {
-					total += len(from.members) * len(to.members)
-					if !covered[[2]*class{from, to}] {
-						fresh += len(from.members) * len(to.members)
-					}
-				}
+// propose returns the block in which a pivot has that role. Links to the pivots place a member, and failing those, its
+// links to the members that are placed already.
+func (m *model) propose(pivot int, r role) (b block) {
+	var anchors [2]set
+	anchors[r].add(pivot)
+	anchors[r.other()] = m.pivotsToward(r.other(), anchors[r])
+	anchors[r] = m.pivotsToward(r, anchors[r.other()])
+	place := func(r role, against [2]set) (grown bool) {
+		opposite := opposite(against, r)
+		var undecided set
+		for member := range b.undecided[r].all() {
+			evidence := m.toward(member, r, opposite)
+			if all := m.toward(member, r, against[r.other()]); all == absent || opposite.has(member) {
+				evidence = all
 			}
-			if fresh > most || fresh == most && total < least {
-				widest, most, least = b, fresh, total
+			switch evidence {
+			case present:
+				b.groups[r].add(member)
+				grown = true
+			case untested:
+				undecided.add(member)
 			}
 		}
+		b.undecided[r] = undecided
+		return grown
 	}
-	for _, from := range widest.from {
-		for _, to := range widest.to {
-			covered[[2]*class{from, to}], covered[[2]*class{to, from}] = true, true
+	for _, r := range roles {
+		for member := range m.graph {
+			b.undecided[r].add(member)
 		}
+		place(r, anchors)
 	}
-	if widest.reach == CutIn {
-		widest = block{CutOut, widest.to, widest.from}
+	for grown := true; grown; {
+		grown = place(sender, b.groups)
+		grown = place(receiver, b.groups) || grown
 	}
-	return widest, most > 0
+	b.mutual = m.isMutual(b)
+	return b
 }
 
-func membersOf(classes []*class) (members []string) {
-	for _, c := range classes {
-		members = append(members, c.members...)
+func (m *model) isMutual(b block) (mutual bool) {
+	for member := range b.groups[receiver].all() {
+		switch m.toward(member, sender, b.groups[sender]) {
+		case absent:
+			return false
+		case present:
+			mutual = true
+		}
 	}
-	slices.SortFunc(members, words.Compare)
-	return members
+	return mutual
 }
 
-// Cuts is the result of an Inquiry.
-type Cuts struct {
-	Found       []Incident // widest first, and without texts
-	Unplaced    []string   // members that may belong to any group, sorted by words.Compare
-	Unexplained int        // cut links that are in no incident
+// coverage has, for each sender, the receivers that the blocks so far account for.
+type coverage []set
+
+// remainder returns the block without the members to whose links it adds nothing, and how many links it adds.
+func (c coverage) remainder(b block) (rest block, links int) {
+	rest = block{undecided: b.undecided, mutual: b.mutual}
+	for from := range b.groups[sender].all() {
+		if fresh := b.groups[receiver].without(c[from]); fresh.len() > 0 {
+			rest.groups[sender].add(from)
+			rest.groups[receiver] = rest.groups[receiver].with(fresh)
+			links += fresh.len()
+		}
+	}
+	return rest, links
 }
 
-// maxCuts is the number of incidents above which groups explain nothing, as in a ring.
-const maxCuts = 6
-
-var kinds = map[Reach]string{CutBoth: Broken, CutOut: OneWay, CutUDP: UDPBlocked}
-
-// Conclude returns what the tests so far have shown about the live members.
-func (q *Inquiry) Conclude(live []string) (cuts Cuts) {
-	m, covered := q.model(), make(map[[2]*class]bool)
-	for blocks := 0; ; blocks++ {
-		b, found := m.widestBlock(covered)
-		if !found {
-			break
-		}
-		if blocks == maxCuts {
-			cuts.Found = nil
-			break
-		}
-		if cut, confirmed := q.confirm(m, b); confirmed {
-			cuts.Found = append(cuts.Found, cut)
-		}
-	}
-	unexplained := make(map[pair]bool)
-	note := func(a, b string) {
-		if !slices.ContainsFunc(cuts.Found, func(i Incident) bool { return i.Separates(a, b) || i.Separates(b, a) }) {
-			unexplained[pair{min(a, b), max(a, b)}] = true
-		}
-	}
-	for p, r := range q.links {
-		if r != Open {
-			note(p.from, p.to)
-		}
-	}
-	for _, member := range q.members {
-		for _, peer := range q.openHints(m, member) {
-			note(member, peer)
-		}
-	}
-	cuts.Unexplained = len(unexplained)
-	cuts.Unplaced = slices.DeleteFunc(slices.Clone(live), func(name string) bool { return m.classOf[name] != nil })
-	slices.SortFunc(cuts.Unplaced, words.Compare)
-	return cuts
-}
-
-// confirm compares a block with all measurements. Those of its two pivots are not enough, because they defined it.
-func (q *Inquiry) confirm(m model, b block) (cut Incident, confirmed bool) {
-	cut = Incident{Kind: kinds[b.reach], From: membersOf(b.from), To: membersOf(b.to)}
-	cut.Relays = membersOf(m.sharing(Open, slices.Concat(b.from, b.to)...))
-	for p, r := range q.links {
-		toGroup := has(cut.From, p.to) || has(cut.To, p.to)
-		switch separated := cut.Separates(p.from, p.to); {
-		case separated && r != b.reach:
-			return cut, false
-		case separated:
-			cut.Measured++
-		case r != Open && toGroup:
-			cut.Relays = slices.DeleteFunc(cut.Relays, func(name string) bool { return name == p.from })
-		}
-	}
-	return cut, q.sampled(cut.From, b.to) && q.sampled(cut.To, b.from)
-}
-
-// sampled reports whether each member has tested some of its sample of each class.
-func (q *Inquiry) sampled(members []string, classes []*class) bool {
-	for _, member := range members {
-		tested := func(peer string) bool { return q.reach(member, peer) != 0 }
-		for _, c := range classes {
-			if peers := q.sample(member, c); len(peers) > 0 && !slices.ContainsFunc(peers, tested) {
-				return false
+func (c coverage) add(b block) {
+	for _, r := range roles {
+		if r == sender || b.mutual {
+			for member := range b.groups[r].all() {
+				c[member] = c[member].with(b.groups[r.other()])
 			}
 		}
 	}
-	return true
+}
+
+// fit chooses the blocks for the current evidence.
+func (m *model) fit() {
+	var proposals []block
+	for pivot := range m.pivots.all() {
+		proposals = append(proposals, m.propose(pivot, sender), m.propose(pivot, receiver))
+	}
+	covered := make(coverage, len(m.graph))
+	for member := range covered {
+		covered[member].add(member)
+	}
+	m.blocks = nil
+	for {
+		widest, most := block{}, 0
+		for _, b := range proposals {
+			rest, links := covered.remainder(b)
+			if b.mutual && links > 0 { // first, or the two directions of one cut could end up in different blocks
+				links += len(m.graph) * len(m.graph)
+			}
+			if links > most {
+				widest, most = rest, links
+			}
+		}
+		if most == 0 {
+			return
+		}
+		covered.add(widest)
+		m.blocks = append(m.blocks, widest)
+	}
+}
+
+func anyCovers(blocks []block, p pair) bool {
+	return slices.ContainsFunc(blocks, func(b block) bool { return b.covers(p) })
+}
+
+// mayCover returns the test of whether a link is in some block, or would be with the undecided members.
+func mayCover(blocks []block) func(pair) bool {
+	var widened []block
+	for _, b := range blocks {
+		widened = append(widened, b.widened())
+	}
+	return func(p pair) bool { return anyCovers(widened, p) }
+}
+
+// surprises returns the measured links that the blocks get wrong.
+func (m *model) surprises() []pair {
+	missed := slices.DeleteFunc(m.links(present), mayCover(m.blocks))
+	if len(m.blocks) == 0 {
+		return missed
+	}
+	return append(missed, slices.DeleteFunc(m.links(absent), func(p pair) bool { return !anyCovers(m.blocks, p) })...)
 }

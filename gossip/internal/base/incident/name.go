@@ -35,12 +35,13 @@ type selector struct {
 
 // Namer names groups of a cluster's members. Groups must be sorted by words.Compare.
 type Namer struct {
+	size      int
 	selectors func() []*selector // largest first; lazy, because a healthy cluster needs none
 }
 
 // NewNamer returns the Namer for these members.
 func NewNamer(members []Member) *Namer {
-	return &Namer{sync.OnceValue(func() []*selector { return selectorsOf(members) })}
+	return &Namer{len(members), sync.OnceValue(func() []*selector { return selectorsOf(members) })}
 }
 
 func selectorsOf(members []Member) []*selector {
@@ -106,19 +107,32 @@ func (n *Namer) cover(group []string) (whole []*selector, rest []string) {
 func (n *Namer) Describe(group []string) string { return n.describe(group, " members") }
 
 func (n *Namer) describe(group []string, unit string) string {
-	name := n.exact(group)
-	if name == "" && len(group) <= listed {
+	if n.exact(group) == "" && len(group) <= listed {
 		return list(group)
 	}
-	if name == "" {
-		var parts []string
-		whole, rest := n.cover(group)
-		for _, s := range whole {
-			parts = append(parts, s.name)
-		}
-		name = list(append(parts, rest...))
+	return fmt.Sprintf("%s (%d%s)", list(n.parts(group)), len(group), unit)
+}
+
+// parts returns the tags, subnets and members that make up a group.
+func (n *Namer) parts(group []string) (parts []string) {
+	if name := n.exact(group); name != "" {
+		return []string{name}
 	}
-	return fmt.Sprintf("%s (%d%s)", name, len(group), unit)
+	whole, rest := n.cover(group)
+	for _, s := range whole {
+		parts = append(parts, s.name)
+	}
+	return append(parts, rest...)
+}
+
+func (n *Namer) label(group []string) string { return Label(n.parts(group)) }
+
+// Label abbreviates a list of names for a table or a metric.
+func Label(names []string) string {
+	if len(names) > listed {
+		return fmt.Sprintf("%s,+%d", strings.Join(names[:listed-1], ","), len(names)-listed+1)
+	}
+	return strings.Join(names, ",")
 }
 
 // list has no "and", which stands between two groups.

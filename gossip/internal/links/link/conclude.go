@@ -2,9 +2,7 @@ package link
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -16,13 +14,11 @@ import (
 // Member is a member that has not left, with its report.
 type Member struct {
 	Name     string
-	Tags     map[string]string
 	Failed   bool
 	Reported bool
 	Links    []Observation
 
-	Addr       netip.Addr
-	Checks     []Observation // of an inquiry, which tests only for cuts
+	Checks     []Observation // of an inquiry, which tests only for some faults
 	Unfinished bool          // its probe ran out of time
 }
 
@@ -100,8 +96,8 @@ func merge(x, y edge) edge {
 	case x.State == OK && y.State.Silent(): // it has recovered since
 	case !x.State.Problem() && y.State.Problem():
 		return y
-	case x.State == TCPBlocked && y.State == TCPBlocked:
-		x.Out, x.In = true, true
+	case x.State == y.State && x.State.Selective(): // each end tests its own direction
+		x.Out, x.In = x.Out || y.Out, x.In || y.In
 	case x.State == Broken && !x.Out && y.State == OneWay: // only one end could find the direction
 		return y
 	}
@@ -149,9 +145,9 @@ func Conclude(members []Member, probed bool, incidents ...incident.Incident) Dia
 		byName[members[i].Name] = &members[i]
 	}
 	edges := collect(members, byName, probed)
-	findings, cut, rest := byIncident(edges, incidents, len(members))
-	edges = slices.Concat(cut, rest)
-	findings = append(findings, group(rest, byName)...)
+	findings, explained, rest := byIncident(edges, incidents)
+	edges = slices.Concat(explained, rest)
+	findings = append(findings, singles(rest)...)
 	d := Diagnosis{Incidents: incidents, Findings: findings, Unknown: unknown(members, byName, edges)}
 	for _, e := range edges {
 		forth := Pair{e.a, e.b, e.State, e.Loss, e.RTT, e.At}
@@ -213,17 +209,8 @@ func unknown(members []Member, byName map[string]*Member, edges []edge) (all []U
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		slices.Sort(byReason[reason])
-		all = append(all, Unknown{reason, byReason[reason], label(byReason[reason]) + ": " + unknownTexts[reason]})
+		label := incident.Label(slices.SortedFunc(slices.Values(byReason[reason]), words.Compare))
+		all = append(all, Unknown{reason, byReason[reason], label + ": " + unknownTexts[reason]})
 	}
 	return all
-}
-
-// label abbreviates a list of names.
-func label(names []string) string {
-	const shown = 4
-	names = slices.SortedFunc(slices.Values(names), words.Compare)
-	if len(names) > shown+1 {
-		return fmt.Sprintf("%s,+%d", strings.Join(names[:shown], ","), len(names)-shown)
-	}
-	return strings.Join(names, ",")
 }

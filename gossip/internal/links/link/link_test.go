@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/gossip/internal/base/incident"
 )
 
 const (
@@ -75,14 +77,11 @@ func TestLossThreshold(t *testing.T) {
 
 var now = time.Unix(1e9, 0)
 
-// cluster has members n1 to n7, of which the first three are in zone a. see gives the observation of each link.
+// cluster has members n1 to n7. see gives the observation of each link.
 func cluster(see func(from, to int) Observation, edit func([]Member)) []Member {
 	members := make([]Member, 7)
 	for i := range members {
-		members[i] = Member{Name: fmt.Sprint("n", i+1), Reported: true, Tags: map[string]string{"zone": "b", "role": "web"}}
-		if i < 3 {
-			members[i].Tags["zone"] = "a"
-		}
+		members[i] = Member{Name: fmt.Sprint("n", i+1), Reported: true}
 		for j := range members {
 			if o := see(i+1, j+1); i != j && o.State != 0 {
 				o.Peer, o.Since, o.At = fmt.Sprint("n", j+1), now, now
@@ -124,12 +123,8 @@ func TestConclude(t *testing.T) {
 		"healthy": {cluster(healthy, nil), ""},
 		"one link": {cluster(faults(OneWay, func(a, b int) bool { return a == 4 && b == 1 }), nil),
 			"n4 n1 one-way: packets from n4 do not reach n1"},
-		"one host": {cluster(faults(UDPBlocked, func(_, b int) bool { return b == 6 }), nil),
-			"* n6 UDP blocked, TCP works: check the firewall on n6 (6 of 6 pairs)"},
-		"two zones": {cluster(faults(Lossy, func(a, b int) bool { return a <= 3 != (b <= 3) }), nil),
-			"zone=a zone=b 18% round-trip loss (12 of 12 pairs)"},
-		"no common tag": {cluster(faults(Broken, func(a, b int) bool { return a*b == 4 || a*b == 5 || a*b == 8 || a*b == 10 }), nil),
-			"n1,n2 n4,n5 broken in both directions, although both ends are running (4 of 4 pairs)"},
+		"many links": {cluster(faults(Lossy, func(a, b int) bool { return a <= 3 != (b <= 3) }), nil),
+			"some members others 18% round-trip loss (12 pairs measured)"},
 		"crashed":       {cluster(toN7(Observation{State: NoAnswer, Refused: true}), silent), "stopped n7"},
 		"powered off":   {cluster(toN7(Observation{State: NoAnswer}), silent), "unreachable n7"},
 		"older release": {cluster(healthy, silent), "no_report n7"},
@@ -157,6 +152,47 @@ func TestConclude(t *testing.T) {
 		}
 		if got := strings.Join(rows, "; "); got != c.want || d.OK() != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestIncidentIsOneFinding(t *testing.T) {
+	members := cluster(faults(UDPBlocked, func(a, b int) bool { return b == 7 && a != 1 }), nil) // n1's is outdated
+	d := Conclude(members, false, incident.Incident{
+		Kind: incident.UDPBlocked, Directed: true, FromLabel: All, ToLabel: "n7",
+		From: []string{"n1", "n2", "n3", "n4", "n5", "n6"}, To: []string{"n7"},
+	})
+	const want = "UDP blocked, TCP works: check the firewall on n7 (5 pairs measured)"
+	if len(d.Findings) != 1 || d.Findings[0].Message != want {
+		t.Errorf("findings: %+v", d.Findings)
+	}
+	if slices.ContainsFunc(d.Pairs, func(p Pair) bool { return p.From+p.To == "n1n7" }) {
+		t.Error("the matrix has evidence that the incident contradicts")
+	}
+}
+
+func TestJudgeSeries(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for _, c := range []struct {
+		loss        float64
+		expected    bool
+		least, most int // lossy links of 1000
+	}{{0.04, true, 0, 5}, {0.1, false, 0, 15}, {0.3, true, 998, 1000}, {0.3, false, 970, 1000}} {
+		lossy := 0
+		for range 1000 {
+			var echoes []time.Duration
+			for JudgeSeries(echoes, c.expected).State == 0 {
+				echoes = append(echoes, fast)
+				if rng.Float64() < c.loss {
+					echoes[len(echoes)-1] = Lost
+				}
+			}
+			if JudgeSeries(echoes, c.expected).State == Lossy {
+				lossy++
+			}
+		}
+		if lossy < c.least || lossy > c.most {
+			t.Errorf("%+v: %d links are lossy", c, lossy)
 		}
 	}
 }

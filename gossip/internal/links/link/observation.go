@@ -25,12 +25,19 @@ const (
 	TCPBlocked       // UDP works
 	Lossy
 	Slow
+	LargeLost // small packets pass
 )
 
-var stateNames = []string{"unknown", "ok", "no-answer", "broken", "one-way", "udp-blocked", "tcp-blocked", "lossy", "slow"}
+var stateNames = []string{
+	"unknown", "ok", "no-answer", incident.Broken, incident.OneWay, incident.UDPBlocked, incident.TCPBlocked,
+	incident.Lossy, incident.Slow, incident.LargeLost,
+}
+
+// StateOf returns the state with that name, or 0.
+func StateOf(name string) State { return State(max(slices.Index(stateNames, name), 0)) }
 
 // Problems are the states that are faults of the network, worst first.
-var Problems = []State{Broken, OneWay, UDPBlocked, TCPBlocked, Lossy, Slow}
+var Problems = []State{Broken, OneWay, UDPBlocked, TCPBlocked, LargeLost, Lossy, Slow}
 
 func (s State) String() string {
 	if int(s) >= len(stateNames) {
@@ -45,6 +52,17 @@ func (s State) Problem() bool { return slices.Contains(Problems, s) }
 // Silent reports whether the state means that no UDP round trip succeeded.
 func (s State) Silent() bool { return s >= NoAnswer && s <= UDPBlocked }
 
+// Selective reports whether the state is a problem that does not affect routine probes.
+func (s State) Selective() bool { return s == TCPBlocked || s == LargeLost }
+
+var faultOf = map[State]incident.Fault{
+	Broken: incident.Cut, OneWay: incident.Cut, UDPBlocked: incident.NoUDP, TCPBlocked: incident.NoTCP,
+	LargeLost: incident.NoLarge, Lossy: incident.Loss, Slow: incident.Delay,
+}
+
+// Fault returns 0 unless the state is a Problem.
+func (s State) Fault() incident.Fault { return faultOf[s] }
+
 // Observation is what a member knows about its link to Peer.
 type Observation struct {
 	Peer  string
@@ -58,23 +76,6 @@ type Observation struct {
 	At      time.Time     // when it was last observed
 }
 
-// Reach returns what the observation says about a cut, or 0.
-func (o Observation) Reach() incident.Reach {
-	switch {
-	case o.State == OK:
-		return incident.Open
-	case o.State == UDPBlocked:
-		return incident.CutUDP
-	case o.State == Broken:
-		return incident.CutBoth
-	case o.State == OneWay && o.Out:
-		return incident.CutOut
-	case o.State == OneWay:
-		return incident.CutIn
-	}
-	return 0
-}
-
 // Lost marks an unanswered packet in a list of round-trip times.
 const Lost = time.Duration(-1)
 
@@ -85,6 +86,7 @@ type Test struct {
 	Pings  []time.Duration // memberlist's pings, which every member answers
 
 	TCPTested, TCPWorks bool
+	LargeLost           bool
 
 	// The rest is filled in only if no echo and no ping was answered.
 	Failed    bool // the peer is listed as failed
@@ -130,6 +132,34 @@ func Conclusive(echoes []time.Duration, slow time.Duration) bool {
 	return answered == 0 || float64(len(echoes)-answered) < lossyShare/2*float64(len(echoes))
 }
 
+// maxSeries is the most echoes that JudgeSeries needs.
+const maxSeries = 96
+
+// JudgeSeries is a sequential probability ratio test for loss: it returns no state while it needs more echoes. If loss
+// is expected, the line is drawn lower, so that a group whose loss is near the threshold is not split by chance.
+func JudgeSeries(echoes []time.Duration, expected bool) Observation {
+	const least, lossyAbove, fineBelow = 20, 5, -3
+	share := lossyShare
+	if expected {
+		share = 0.1
+	}
+	trips := withoutOutage(echoes)
+	if len(trips) < least {
+		return Observation{}
+	}
+	lost := float64(len(trips) - len(Answered(trips)))
+	o := Observation{Loss: lost / float64(len(trips)), RTT: median(trips)}
+	excess, last := lost-share*float64(len(trips)), len(echoes) >= maxSeries
+	probable := expected && excess > 0
+	switch {
+	case excess >= lossyAbove, last && probable:
+		o.State = Lossy
+	case excess <= fineBelow, last:
+		o.State = OK
+	}
+	return o
+}
+
 // HeavyLoss reports whether at least half of the echoes were lost, and not in one outage. More would add nothing.
 func HeavyLoss(echoes []time.Duration) bool {
 	o := Classify(Test{Echoes: echoes}, time.Hour)
@@ -171,6 +201,8 @@ func Classify(t Test, slow time.Duration) Observation {
 		o.State, o.Loss = Lossy, 1-float64(len(trips)-lost)/float64(len(t.Echoes))
 	case percentile(trips, 10) > slow: // a pause can delay most of a test, but hardly all of it
 		o.State = Slow
+	case t.LargeLost:
+		o.State, o.Out = LargeLost, true
 	case t.TCPTested && !t.TCPWorks:
 		o.State, o.Out = TCPBlocked, true
 	}

@@ -1,0 +1,71 @@
+package links
+
+import (
+	"context"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/membership"
+)
+
+// A node with hints alerts the observer: the first running member, by name, that acknowledges. Each side of a partition
+// therefore has one, without an election. Releases up to 0.6.0 do not acknowledge, and are passed over.
+
+const alertAttempts = 3
+
+// alerts is the state of a node's alerts.
+type alerts struct {
+	since time.Time // of the hints; zero if there are none
+	next  time.Time
+}
+
+// alertEvery keeps the alerts of a whole cluster at eight per second.
+func alertEvery(members int) time.Duration {
+	return max(10*time.Second, time.Duration(members)*time.Second/8)
+}
+
+func (m *Monitor) alertIfDue(now time.Time) {
+	a := &m.alerts
+	switch {
+	case !m.HasHints():
+		a.since = time.Time{}
+	case a.since.IsZero(): // by the next tick, a member that has crashed is suspect and no hint
+		a.since = now
+	case !now.Before(a.next):
+		a.next = now.Add(alertEvery(m.host.Known()))
+		since := a.since
+		m.goAlone(&m.alerting, func(ctx context.Context) { m.alert(ctx, since) })
+	}
+}
+
+func (m *Monitor) alert(ctx context.Context, since time.Time) {
+	acknowledged, acknowledge := context.WithCancel(ctx)
+	defer acknowledge()
+	id, done := m.await(func(string, message) { acknowledge() })
+	defer done()
+	for candidate := range m.host.View().All() {
+		if candidate.Local {
+			m.receiveAlert(candidate.Name, m.withHints(message{Age: time.Since(since).Milliseconds()}))
+			return
+		}
+		if candidate.State != membership.Alive || !m.host.Understands(candidate.Addr) {
+			continue
+		}
+		for attempt := range alertAttempts {
+			if !m.HasHints() || !m.host.PaceRequested(ctx, 1) {
+				return
+			}
+			overdue := attempt > 0
+			if overdue {
+				m.host.Overdue(candidate.Name)
+			}
+			m.send(candidate.Name, m.withHints(message{Type: typeAlert, ID: id, Age: time.Since(since).Milliseconds(), Overdue: overdue}))
+			if !wait.For(acknowledged, tick<<attempt) {
+				return
+			}
+		}
+		if m.hasObserver() { // this node's own links may be too bad for the alert
+			return
+		}
+	}
+}

@@ -1,0 +1,237 @@
+package links
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/membership"
+)
+
+// The observer follows the incidents of links while nobody asks. It has a few hints from the alerts tested, and
+// inquires only if they are real and its last result does not explain them. It then samples each incident until that
+// ends. A notice tells all members of every change.
+
+const (
+	observeEvery = 3 * time.Second
+	// The rest between two inquiries doubles while they find nothing new.
+	shortestInquiryRest, longestInquiryRest = 5 * time.Second, 5 * time.Minute
+	// maxBackdating bounds the age of an alert, whose sender may have had other hints for hours.
+	maxBackdating = 10 * time.Second
+	maxNoticed    = 8 // incidents
+)
+
+// noticeEvery is how often an unchanged notice is repeated, for members that have missed it or restarted.
+func noticeEvery(members int) time.Duration { return 2 * alertEvery(members) }
+
+// observer is the state of that role.
+type observer struct {
+	mu     sync.Mutex
+	active bool                    // there are alerts, or incidents to follow
+	next   time.Time               // of the next step
+	hints  map[[2]string]time.Time // with their onsets
+	deaf   sightings
+	yield  bool // a member that comes first by name has sent a notice
+
+	watch // used only by observe
+}
+
+type watch struct {
+	result    inquiry
+	began     time.Time // the onset that led to the result
+	onset     time.Time // of a fault that the result does not explain; zero if there is none
+	rest      time.Duration
+	restUntil time.Time
+
+	briefs      []incident.Brief // in the last notice
+	deafNoticed int
+	changed     time.Time
+	noticed     time.Time
+}
+
+func (m *Monitor) receiveAlert(from string, alert message) {
+	o, now := &m.observer, time.Now()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.hints == nil {
+		o.hints = make(map[[2]string]time.Time)
+	}
+	o.active = true
+	for _, peer := range alert.Peers {
+		if len(o.hints) < maxPeers*maxHints {
+			o.hints[[2]string{from, peer}] = now.Add(-min(fromMillis(alert.Age), maxBackdating))
+		}
+	}
+	for _, peer := range alert.Deaf {
+		o.deaf.note(peer, now)
+	}
+}
+
+func (m *Monitor) observeIfDue(now time.Time) {
+	o := &m.observer
+	o.mu.Lock()
+	due := o.active && !now.Before(o.next)
+	o.mu.Unlock()
+	if due {
+		m.goAlone(&m.observing, m.observe)
+	}
+}
+
+func (m *Monitor) observe(ctx context.Context) {
+	o, view := &m.observer, m.host.View()
+	o.mu.Lock()
+	hints, yield := o.hints, o.yield
+	deaf := o.deaf.stillAbsent(view, 3*alertEvery(view.Len()))
+	o.hints, o.yield = nil, false
+	o.mu.Unlock()
+
+	w := &o.watch
+	if yield {
+		*w = watch{}
+	} else {
+		m.inquirer.inTurn(ctx, func() {
+			m.followIncidents(ctx, w)
+			m.testAlerts(ctx, w, hints)
+		})
+		m.inquireIfDue(ctx, w)
+		if len(w.briefs) > 0 && w.onset.IsZero() {
+			m.inquirer.offered.Store(&offered{w.result.encode(), time.Now().Add(-inquiryTimeout)}) // a sample is weaker
+		}
+		m.notify(ctx, w, someNames(deaf))
+	}
+
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.active = len(o.hints)+len(o.deaf)+len(w.briefs)+len(w.result.Unexplained) > 0 || !w.onset.IsZero()
+	o.next = time.Now().Add(observeEvery)
+}
+
+func (w *watch) needInquiry(onset time.Time) {
+	if w.onset.IsZero() || onset.Before(w.onset) {
+		w.onset = onset
+	}
+}
+
+// followIncidents drops the incidents that have ended.
+func (m *Monitor) followIncidents(ctx context.Context, w *watch) {
+	began := time.Now()
+	var present []incident.Incident
+	v := m.verify(ctx, w.result.Found, sampledLinks)
+	for k, one := range v.verdicts {
+		if one.ended() {
+			w.changed, w.rest = began, 0
+			continue
+		}
+		present = append(present, w.result.Found[k])
+		if one.refuting > 0 || v.exceeded {
+			w.needInquiry(began)
+		}
+	}
+	w.result.Found = present
+	if len(w.result.Unexplained) > 0 && len(m.faultsAmong(ctx, w.result.Unexplained)) == 0 {
+		w.result.Unexplained, w.changed = nil, began
+	}
+}
+
+// faultsAmong runs a sample of the tests, and returns the results that show a fault.
+func (m *Monitor) faultsAmong(ctx context.Context, tests []incident.Test) []incident.Result {
+	results, _ := m.runTests(ctx, random.Some(tests, sampledLinks))
+	// Overload explains late answers, and an inquiry would add to it.
+	overloaded := m.host.Strained() && m.host.View().Count(membership.Suspect) > 0
+	return slices.DeleteFunc(results, func(r incident.Result) bool {
+		excused := overloaded && r.Found == incident.Delay
+		return r.Found == 0 || excused
+	})
+}
+
+// testAlerts keeps chance losses from causing an inquiry, which involves every member.
+func (m *Monitor) testAlerts(ctx context.Context, w *watch, hints map[[2]string]time.Time) {
+	maps.DeleteFunc(hints, func(ends [2]string, _ time.Time) bool { return explains(w.result.Found, ends[0], ends[1]) })
+	if len(hints) == 0 || !w.onset.IsZero() {
+		return
+	}
+	var tests []incident.Test
+	for ends := range hints {
+		tests = append(tests, incident.Test{From: ends[0], To: ends[1], For: incident.AnyFault})
+	}
+	for _, r := range m.faultsAmong(ctx, tests) {
+		w.needInquiry(hints[[2]string{r.From, r.To}])
+	}
+}
+
+func (m *Monitor) inquireIfDue(ctx context.Context, w *watch) {
+	began, requests := time.Now(), m.requests.Load()
+	if w.onset.IsZero() || began.Before(w.restUntil.Add(w.rest)) {
+		return
+	}
+	result := m.sharedInquiry(ctx, nil)
+	// On average, the requests stay within the rate of the detector's budget.
+	w.restUntil = began.Add(time.Duration(m.requests.Load()-requests) * time.Second / budget.Rate)
+	w.rest = min(max(2*w.rest, shortestInquiryRest), longestInquiryRest)
+	if result.isComplete() || len(result.Found) >= len(w.result.Found) {
+		w.result, w.changed = inquiry{Conclusion: result.Conclusion, members: result.members}, began
+		w.began = w.onset
+	}
+	if result.isComplete() {
+		w.onset, w.rest = time.Time{}, 0
+	}
+}
+
+// measured returns the part of the result whose end the observer can see.
+func (w *watch) measured() incident.Conclusion {
+	c := incident.Conclusion{Found: w.result.Found, Unexplained: w.result.Unexplained}
+	if len(c.Found) > 0 {
+		c.Unplaced = w.result.Unplaced
+	}
+	return c
+}
+
+// notify sends a notice if the incidents have changed, or the last one is getting old.
+func (m *Monitor) notify(ctx context.Context, w *watch, deaf []string) {
+	members := membersOf(m.host.View(), func(member membership.Member) incident.Member {
+		return incident.Member{Lost: isLost(member)}
+	})
+	members = slices.DeleteFunc(members, func(member incident.Member) bool { return member.Lost })
+	var briefs []incident.Brief
+	notice := message{Deaf: deaf, Age: time.Since(w.changed).Milliseconds()}
+	incidents := incident.Explain(members, w.measured())
+	if found := len(w.result.Found); found > 0 && len(incidents) > found { // what is unknown is no incident of its own
+		for k := range found {
+			incidents[k].Message += "; " + incidents[found].Message
+		}
+		incidents = incidents[:found]
+	}
+	for _, i := range incidents[:min(len(incidents), maxNoticed)] {
+		b := i.Brief()
+		b.Since = w.began
+		if k := slices.IndexFunc(w.briefs, b.Same); k >= 0 {
+			b.Since = w.briefs[k].Since
+		}
+		briefs = append(briefs, b)
+		notice.Incidents = append(notice.Incidents, wireIncident{b, time.Since(b.Since).Milliseconds()})
+	}
+	deafCount := min(len(deaf), incident.EnoughHeard)
+	changed := !slices.EqualFunc(briefs, w.briefs, incident.Brief.Same) || deafCount > w.deafNoticed
+	aging := len(briefs)+len(deaf) > 0 && time.Since(w.noticed) > noticeEvery(len(members))
+	w.briefs, w.deafNoticed = briefs, deafCount
+	if changed || aging {
+		w.noticed = time.Now()
+		_, requests := m.reachable(notice)
+		m.collect(ctx, poll{kind: typeNotice, requests: requests})
+	}
+}
+
+// yieldTo ends this node's role if another observer comes first, as when a partition has healed.
+func (m *Monitor) yieldTo(other string) {
+	o, first := &m.observer, other < m.host.Name()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if first && o.active {
+		o.yield = true
+	}
+}

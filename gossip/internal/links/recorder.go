@@ -1,0 +1,211 @@
+package links
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/links/link"
+	"heartbeat/membership"
+)
+
+// Every node records the incidents as events: those of links from the observer's notices, and those of lost members
+// from its own view, which takes no messages.
+
+// Members fail and return one by one. They are recorded once none has for settleAfter, or after settleWithin.
+const settleAfter, settleWithin = 3 * time.Second, 15 * time.Second
+
+// recorder keeps the history of incidents.
+type recorder struct {
+	mu      sync.Mutex
+	history incident.History
+	notice  notice
+	// holdUntil gives a restarted node time to learn whether the members that it had lost are back.
+	holdUntil time.Time
+
+	// These are used only by run.
+	lost      []string
+	deaf      int       // how many of them are known to be deaf
+	unsettled time.Time // when they began to differ from failures; zero if they do not
+	changed   time.Time
+	failures  []incident.Brief
+}
+
+// notice is the observer's latest.
+type notice struct {
+	from        string
+	briefs      []incident.Brief
+	deaf        sightings
+	at, changed time.Time
+}
+
+// stands reports whether the notice has incidents, and its repetition is not overdue.
+func (n notice) stands(every time.Duration) bool {
+	return len(n.briefs) > 0 && time.Since(n.at) < every*3/2
+}
+
+// hasObserver reports whether some member is known to follow the incidents of links.
+func (m *Monitor) hasObserver() bool {
+	r, every := &m.recorder, noticeEvery(m.host.Known())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.notice.stands(every)
+}
+
+func (m *Monitor) receiveNotice(from string, msg message) {
+	r, now, every := &m.recorder, time.Now(), noticeEvery(m.host.Known())
+	n := notice{from: from, at: now, changed: now.Add(-min(fromMillis(msg.Age), every))}
+	for _, w := range msg.Incidents[:min(len(msg.Incidents), maxNoticed)] {
+		w.Brief.Since = now.Add(-fromMillis(w.Age))
+		n.briefs = append(n.briefs, w.Brief.Bounded())
+	}
+	for _, name := range msg.Deaf {
+		n.deaf.note(name, now)
+	}
+	m.yieldTo(from)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	outranked := r.notice.from != "" && r.notice.from < from
+	if !r.notice.stands(every) || !outranked {
+		r.notice = n
+	}
+}
+
+func (m *Monitor) recordIncidents(now time.Time) {
+	r, view := &m.recorder, m.host.View()
+	every := noticeEvery(view.Len())
+	r.mu.Lock()
+	if len(r.notice.briefs)+len(r.notice.deaf) > 0 && now.Sub(r.notice.at) > 3*every {
+		r.notice = notice{changed: r.notice.at} // the observer is gone, and no alert has made another
+	}
+	n := r.notice
+	r.mu.Unlock()
+	r.followFailures(view, m.absent, n.deaf.stillAbsent(view, 3*every), now)
+
+	asOf := n.changed
+	if r.changed.After(asOf) {
+		asOf = r.changed
+	}
+	r.mu.Lock()
+	if now.Before(r.holdUntil) {
+		r.mu.Unlock()
+		return
+	}
+	changes := r.history.Update(slices.Concat(n.briefs, r.failures), asOf, now)
+	r.mu.Unlock()
+	for _, c := range changes {
+		m.host.Emit(incidentEvent(m.host.Name(), c, now))
+		if state := link.StateOf(c.Kind); c.State == incident.Ended && state.Problem() {
+			m.recheckGroup(state)
+		}
+	}
+}
+
+// followFailures updates the incidents of lost members.
+func (r *recorder) followFailures(view *membership.View, absent absentees, deaf []string, now time.Time) {
+	var lost []string
+	for _, member := range absent.members {
+		if hasFailed(member) && !member.Ephemeral() {
+			lost = append(lost, member.Name)
+		}
+	}
+	deaf = those(view, deaf, hasFailed)
+	if !slices.Equal(lost, r.lost) || len(deaf) != r.deaf {
+		r.lost, r.deaf, r.changed = lost, len(deaf), now
+		if r.unsettled.IsZero() {
+			r.unsettled = now
+		}
+	}
+	quiet := now.Sub(r.changed) >= settleAfter && view.Count(membership.Suspect) == 0
+	settled := quiet || now.Sub(r.unsettled) >= settleWithin
+	if r.unsettled.IsZero() || !settled {
+		return
+	}
+	members := membersOf(view, func(member membership.Member) incident.Member {
+		return incident.Member{Lost: hasFailed(member), Heard: slices.Contains(deaf, member.Name)}
+	})
+	r.failures, r.unsettled = nil, time.Time{}
+	for _, i := range incident.Explain(members, incident.Conclusion{}) {
+		for _, name := range i.Lost {
+			if since, known := absent.since[name]; known && since.Before(i.Since) {
+				i.Since = since
+			}
+		}
+		r.failures = append(r.failures, i.Brief())
+	}
+}
+
+func incidentEvent(self string, c incident.Change, now time.Time) component.Event {
+	fields := map[string]string{
+		"incident": c.ID, "state": c.State, "fault": c.Kind, "summary": c.Message, "began": c.Since.UTC().Format(time.RFC3339Nano),
+	}
+	if c.State == incident.Ended {
+		now, fields["ended"] = c.Until, c.Until.UTC().Format(time.RFC3339Nano)
+	}
+	duration := max(now.Sub(c.Since), 0)
+	fields["duration_ms"], fields["returns"] = strconv.FormatInt(duration.Milliseconds(), 10), strconv.Itoa(c.Returns)
+	for name, group := range map[string]incident.Group{"from": c.From, "to": c.To} {
+		if group.Size > 0 {
+			fields[name], fields[name+"_count"] = group.Label, strconv.Itoa(group.Size)
+			fields[name+"_members"] = strings.Join(group.Names, " ")
+		}
+	}
+	text := fmt.Sprintf("%s after %v: %s", c.State, duration.Round(time.Second), c.Message)
+	if c.State == incident.Started {
+		text = fmt.Sprintf("started %v ago: %s", duration.Round(time.Second), c.Message)
+	}
+	return component.Event{Kind: EventIncident, Node: self, Message: text, Fields: fields}
+}
+
+// Present returns the incidents that have not ended, without asking any member.
+func (m *Monitor) Present() (present []incident.Brief) {
+	r := &m.recorder
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.history.Episodes {
+		if !e.Ended {
+			present = append(present, e.Brief)
+		}
+	}
+	return present
+}
+
+func (r *recorder) save() []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.history.LastID == 0 {
+		return nil
+	}
+	saved, _ := json.Marshal(r.history) // nil for a time beyond the year 9999
+	return saved
+}
+
+// restore continues the incidents of the last run. One that has ended meanwhile ends at the time of the restart.
+func (r *recorder) restore(saved []byte) error {
+	var history incident.History
+	if err := json.Unmarshal(saved, &history); err != nil {
+		return fmt.Errorf("cannot read the saved incidents: %w", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	r.history, r.notice = history, notice{at: now, changed: now}
+	for i := range history.Episodes {
+		e := &history.Episodes[i]
+		e.Brief = e.Bounded()
+		switch {
+		case !e.Until.IsZero():
+		case e.Lost.Size == 0:
+			r.notice.briefs = append(r.notice.briefs, e.Brief)
+		default:
+			r.holdUntil = now.Add(2 * settleWithin)
+		}
+	}
+	return nil
+}
