@@ -119,6 +119,9 @@ func (e *Prober) verifyRefusal(m membership.Member) {
 // accuse accuses a member as memberlist does after a failed probe, unless its state has changed since it was read.
 func (e *Prober) accuse(m membership.Member) {
 	now, _ := e.node.View().Member(m.Name)
+	if m.Incarnation == 0 { // a state exchange shows none, so the first one that gossip shows is no refutation
+		m.Incarnation = now.Incarnation
+	}
 	if e.node.Left() || now.State != membership.Alive || now.Incarnation != m.Incarnation {
 		return
 	}
