@@ -355,3 +355,16 @@ func TestCongestionStopsTheClockOfARollCall(t *testing.T) {
 		t.Errorf("%d failed during congestion and %d after it, want 0 and 2", during, z.failed())
 	}
 }
+
+// Rule 14: two nodes return from a partition, in which they have marked all others silent.
+func TestMarksOfASmallSideAreDiscarded(t *testing.T) {
+	z := loseZone(t, 97, 100, true)
+	z.mark, z.result = roll.Present, answer
+	z.pass(time.Minute)
+	z.mark, z.mute = roll.Silent, true
+	z.deliver(z.core.rounds.latest.Fresh(z.members))
+	z.pass(2500 * time.Millisecond)
+	if z.count(Suspect) > 0 || z.core.rounds.open == nil {
+		t.Errorf("%d members are suspect; want none, and a round that the small side can join", z.count(Suspect))
+	}
+}

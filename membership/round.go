@@ -146,16 +146,21 @@ func (c *Core) beginFreshRound() {
 	c.beginRound(c.rounds.latest.Fresh(len(roster)), roster)
 }
 
-// beginRound replaces the open round, if there is one.
-func (c *Core) beginRound(number roll.Round, roster []*row) {
+// newSheet sorts the roster.
+func newSheet(number roll.Round, roster []*row) *roll.Sheet {
 	slices.SortFunc(roster, byHash)
 	processes := make([]roll.Process, len(roster))
 	for i, r := range roster {
 		processes[i] = roll.Process{Hash: r.hash, Life: r.life}
 	}
+	return roll.NewSheet(number, processes)
+}
+
+// beginRound replaces the open round, if there is one.
+func (c *Core) beginRound(number roll.Round, roster []*row) {
 	before := c.rounds.open
 	o := &round{
-		sheet: roll.NewSheet(number, processes), roster: roster, began: c.now, uniform: allTakePart(roster),
+		sheet: newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
 		previous: before, roundProbes: roundProbes{probed: map[*row]bool{}}, done: map[*row]bool{},
 	}
 	o.self = o.index(c.self)
@@ -196,12 +201,13 @@ func (c *Core) rollReceived(in RollReceived) {
 			c.beginFreshRound()
 		}
 	case o == nil || c.now >= o.began+c.roundLength()/3:
-		c.joinRound(page.Round)
+		c.joinRound(page, sender)
 	}
 	if o := c.rounds.open; o != nil && page.Round == c.rounds.latest {
 		returned := false
 		behind := o.sheet.Merge(page, func(i int) { returned = returned || c.wasSilent(o.roster[i]) })
-		if behind {
+		heals := !o.gotPage && !sender.phase.counts() // without a reply, its healer falls back to refutations
+		if behind || heals {
 			o.behind = sender
 		}
 		o.gotPage, o.joined = true, true
@@ -209,9 +215,9 @@ func (c *Core) rollReceived(in RollReceived) {
 	}
 }
 
-func (c *Core) joinRound(number roll.Round) {
+func (c *Core) joinRound(page roll.Page, sender *row) {
 	roster := c.roster()
-	if !number.Fits(len(roster)) {
+	if !page.Round.Fits(len(roster)) {
 		c.totals.ignored++
 		return
 	}
@@ -219,7 +225,20 @@ func (c *Core) joinRound(number roll.Round) {
 		c.applyMarks()
 		c.noteUnmarked()
 	}
-	c.beginRound(number, roster)
+	// The smaller side of a partition that has just ended has marked this side silent. A new round discards those marks.
+	if page.Round != c.rounds.latest.Next() && mostlySilent(page, roster) {
+		c.beginRound(page.Round.Fresh(len(roster)), roster)
+		c.rounds.open.behind = sender
+		c.noteContact(true)
+		return
+	}
+	c.beginRound(page.Round, roster)
+}
+
+func mostlySilent(page roll.Page, roster []*row) bool {
+	sheet := newSheet(page.Round, roster)
+	sheet.Merge(page, func(int) {})
+	return sheet.Count(roll.Silent) > sheet.Count(roll.Present)
 }
 
 // noteContact follows a page or an answer. The start of an event and the first return in a round are passed on at once.
