@@ -47,6 +47,7 @@ type pendingProbe struct {
 
 	life     uint32 // of the subject of a round's probe
 	accepted bool   // its host has accepted that probe's connection
+	outdated bool   // its pings may have fallen into a cut that has ended since
 }
 
 // finding is the result of a probe.

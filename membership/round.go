@@ -247,6 +247,11 @@ func (c *Core) noteContact(returned bool) {
 	if returned && !o.returns || o.previous == nil && !o.connected {
 		c.sendRoll(c.recipients(roll.Burst))
 	}
+	if returned && !o.returns {
+		for i := range c.probing {
+			c.probing[i].outdated = c.probing[i].purpose == forMark
+		}
+	}
 	o.connected, o.returns = true, o.returns || returned
 }
 

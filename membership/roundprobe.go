@@ -219,7 +219,7 @@ func (c *Core) probedInRound(index int, in Probed) {
 		if r.phase.counts() { // a failed member may answer as another process
 			c.mark(r, roll.Present)
 		}
-	case in.Postponed:
+	case in.Postponed, p.outdated:
 		o.guesses = max(o.guesses-1, 0)
 		delete(o.probed, r)
 	case in.Deaf() && !in.Refused:
