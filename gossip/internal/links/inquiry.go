@@ -34,9 +34,9 @@ const (
 // inquiry is the result of one search for incidents. It is never changed.
 type inquiry struct {
 	incident.Conclusion
-	members []string                      // that took part, sorted by words.Compare
-	tested  map[string][]link.Observation // by member
-	deaf    map[string]bool
+	live   roster
+	tested map[string][]link.Observation // by member
+	deaf   map[string]bool
 }
 
 // notBegun is the result if there was no time to test even the hint that called for the inquiry.
@@ -137,12 +137,12 @@ func (m *Monitor) sharedInquiry(ctx context.Context, silent []string) inquiry {
 			return
 		}
 		result = m.inquire(ctx, silent)
-		s.offered.Store(&offered{result.encode(), time.Now()})
+		s.share(result, time.Now())
 		s.searching.Store(false)
 		if ctx.Err() == nil {
 			s.last, s.expires = result, time.Now()
 			if len(result.Found) > 0 {
-				s.expires = s.expires.Add(min(time.Duration(len(result.members))*reusePerMember, longestReuse))
+				s.expires = s.expires.Add(min(time.Duration(len(result.live))*reusePerMember, longestReuse))
 			}
 		}
 	})
@@ -169,31 +169,30 @@ func (m *Monitor) inquire(ctx context.Context, silent []string) inquiry {
 	live, requests := m.reachable(message{})
 	maps.DeleteFunc(requests, func(name string, _ message) bool { return slices.Contains(silent, name) })
 	_, responses := m.collect(ctx, poll{kind: typeCheck, requests: requests})
-	result := inquiry{
-		members: slices.SortedFunc(maps.Keys(responses), words.Compare), tested: make(map[string][]link.Observation), deaf: make(map[string]bool),
-	}
+	slices.SortFunc(live, words.Compare)
+	result := inquiry{live: live, tested: make(map[string][]link.Observation), deaf: make(map[string]bool)}
 	if ctx.Err() != nil {
 		return notBegun
 	}
 	result.noteDeaf(responses)
-	known := m.knownIncidents(ctx, result.members, responses)
-	if len(known) > 0 {
-		confirmed, tested := m.confirm(ctx, known, responses)
+	known := m.knownIncidents(ctx, live, responses)
+	if len(known.Found) > 0 {
+		confirmed, tested := m.confirm(ctx, known.Found, responses)
 		if confirmed != nil {
 			result.noteTested(tested)
-			result.Found, result.Unplaced = confirmed, result.absentees(live)
+			result.Found, result.Unplaced = confirmed, known.Unplaced
 			return result
 		}
 	}
 	m.inquirer.searching.Store(true)
-	m.search(ctx, &result, live, responses, max(inquiryTimeout-time.Since(began), inquiryTimeout/2))
+	m.search(ctx, &result, responses, max(inquiryTimeout-time.Since(began), inquiryTimeout/2))
 	return result
 }
 
 // search runs rounds of tests, beginning with the hints in the responses.
-func (m *Monitor) search(ctx context.Context, result *inquiry, live []string, responses map[string]response, timeout time.Duration) {
+func (m *Monitor) search(ctx context.Context, result *inquiry, responses map[string]response, timeout time.Duration) {
 	began := time.Now()
-	q := incident.NewInquiry(result.members)
+	q := incident.NewInquiry(slices.Collect(maps.Keys(responses)))
 	for {
 		for member, r := range responses {
 			q.Hint(member, r.Peers)
@@ -212,17 +211,12 @@ func (m *Monitor) search(ctx context.Context, result *inquiry, live []string, re
 			q.Record(r)
 		}
 	}
-	result.Conclusion = q.Conclude(live)
-	// A fault that ends during the inquiry leaves fragments, which look like several small incidents.
-	if len(result.Found) > 1 && m.anyEnded(ctx, result.Found) {
+	result.Conclusion = q.Conclude(result.live)
+	// A fault that ends during the inquiry leaves fragments, which look like small incidents.
+	fragmented := len(result.Found) > 1 || !result.isComplete()
+	if fragmented && m.anyEnded(ctx, result.Found) {
 		result.Conclusion = incident.Conclusion{Untested: result.Found[0].Measured}
 	}
-}
-
-// absentees returns the live members that took no part.
-func (q inquiry) absentees(live []string) []string {
-	slices.SortFunc(live, words.Compare)
-	return slices.DeleteFunc(live, func(name string) bool { return slices.Contains(q.members, name) })
 }
 
 func (q *inquiry) noteTested(responses map[string]response) {

@@ -99,9 +99,7 @@ func (m *Monitor) observe(ctx context.Context) {
 			m.testAlerts(ctx, w, hints)
 		})
 		m.inquireIfDue(ctx, w)
-		if len(w.briefs) > 0 && w.onset.IsZero() {
-			m.inquirer.offered.Store(&offered{w.result.encode(), time.Now().Add(-inquiryTimeout)}) // a sample is weaker
-		}
+		m.inquirer.share(w.result, time.Now().Add(-inquiryTimeout)) // a sample counts for less than a recent inquiry
 		m.notify(ctx, w, someNames(deaf))
 	}
 
@@ -174,7 +172,7 @@ func (m *Monitor) inquireIfDue(ctx context.Context, w *watch) {
 	w.restUntil = began.Add(time.Duration(m.requests.Load()-requests) * time.Second / budget.Rate)
 	w.rest = min(max(2*w.rest, shortestInquiryRest), longestInquiryRest)
 	if result.isComplete() || len(result.Found) >= len(w.result.Found) {
-		w.result, w.changed = inquiry{Conclusion: result.Conclusion, members: result.members}, began
+		w.result, w.changed = inquiry{Conclusion: result.Conclusion, live: result.live}, began
 		w.began = w.onset
 	}
 	if result.isComplete() {

@@ -116,6 +116,9 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 	if o.RTT > m.cfg.slow() { // every other node tests this member too
 		m.restAt = o.At.Add(rand.N(60 * m.cfg.ProbeInterval))
 	}
+	if o.State == link.UDPBlocked { // as cutSpacing does for relayed links, this leaves the budget to the inquiries
+		m.restAt = o.At.Add(10 * m.cfg.ProbeInterval)
+	}
 	return o, after == pauses && ctx.Err() == nil
 }
 

@@ -25,71 +25,77 @@ const (
 	offerFor     = time.Minute
 )
 
-// wireResult is the complete result of an inquiry. Groups are bitmaps over the members that took part.
+// wireResult is the result of an inquiry. Groups are bitmaps over the live members.
 type wireResult struct {
-	Members uint32       `codec:"m"` // their checksum
-	Found   []wireGroups `codec:"f"`
+	Live     uint32       `codec:"m"` // their checksum
+	Unplaced []byte       `codec:"u,omitempty"`
+	Found    []wireGroups `codec:"f"`
 }
 
 type wireGroups struct {
-	State    uint8    `codec:"s"`
-	Directed bool     `codec:"d,omitempty"`
-	Groups   [][]byte `codec:"g"` // From, To and Relays
+	State    uint8  `codec:"s"`
+	Directed bool   `codec:"d,omitempty"`
+	From     []byte `codec:"f"`
+	To       []byte `codec:"t"`
+	Relays   []byte `codec:"r,omitempty"`
 }
 
-func checksum(members []string) uint32 {
-	return crc32.ChecksumIEEE([]byte(strings.Join(members, "\x00")))
+// roster lists members in the order of words.Compare, as groups do.
+type roster []string
+
+func (r roster) checksum() uint32 { return crc32.ChecksumIEEE([]byte(strings.Join(r, "\x00"))) }
+
+func (r roster) encode(group []string) []byte {
+	var bitmap big.Int
+	for k, name := range r {
+		if len(group) > 0 && group[0] == name {
+			bitmap.SetBit(&bitmap, k, 1)
+			group = group[1:]
+		}
+	}
+	return bitmap.Bytes()
 }
 
-// encode returns nil unless the result is worth trying again.
-func (q inquiry) encode() *wireResult {
+func (r roster) decode(encoded []byte) (group []string) {
+	bitmap := new(big.Int).SetBytes(encoded)
+	for k, name := range r {
+		if bitmap.Bit(k) == 1 {
+			group = append(group, name)
+		}
+	}
+	return group
+}
+
+// share offers a result to later inquiries, if it is worth trying.
+func (s *inquirer) share(q inquiry, at time.Time) {
 	if len(q.Found) == 0 || len(q.Unexplained) > 0 {
-		return nil
+		return
 	}
-	if slices.ContainsFunc(q.Unplaced, func(name string) bool { return slices.Contains(q.members, name) }) {
-		return nil
-	}
-	w := &wireResult{Members: checksum(q.members)}
+	w := &wireResult{Live: q.live.checksum(), Unplaced: q.live.encode(q.Unplaced)}
 	for _, i := range q.Found {
-		one := wireGroups{State: uint8(link.StateOf(i.Kind)), Directed: i.Directed}
-		for _, group := range [][]string{i.From, i.To, i.Relays} {
-			var bitmap big.Int
-			for k, name := range q.members { // both are sorted
-				if len(group) > 0 && group[0] == name {
-					bitmap.SetBit(&bitmap, k, 1)
-					group = group[1:]
-				}
-			}
-			one.Groups = append(one.Groups, bitmap.Bytes())
-		}
-		w.Found = append(w.Found, one)
-	}
-	return w
-}
-
-func (w *wireResult) decode(members []string) (found []incident.Incident) {
-	if len(w.Found) > maxNoticed {
-		return nil
-	}
-	for _, one := range w.Found {
-		var groups [3][]string
-		state := link.State(one.State)
-		if !state.Problem() || len(one.Groups) < len(groups) {
-			return nil
-		}
-		for g := range groups {
-			bitmap := new(big.Int).SetBytes(one.Groups[g])
-			for k, name := range members {
-				if bitmap.Bit(k) == 1 {
-					groups[g] = append(groups[g], name)
-				}
-			}
-		}
-		found = append(found, incident.Incident{
-			Kind: state.String(), Fault: state.Fault(), Directed: one.Directed, From: groups[0], To: groups[1], Relays: groups[2],
+		w.Found = append(w.Found, wireGroups{
+			uint8(link.StateOf(i.Kind)), i.Directed, q.live.encode(i.From), q.live.encode(i.To), q.live.encode(i.Relays),
 		})
 	}
-	return found
+	s.offered.Store(&offered{w, at})
+}
+
+func (w *wireResult) decode(live roster) (c incident.Conclusion) {
+	if w.Live != live.checksum() || len(w.Found) > maxNoticed {
+		return c
+	}
+	c.Unplaced = live.decode(w.Unplaced)
+	for _, one := range w.Found {
+		state := link.State(one.State)
+		if !state.Problem() {
+			return incident.Conclusion{}
+		}
+		c.Found = append(c.Found, incident.Incident{
+			Kind: state.String(), Fault: state.Fault(), Directed: one.Directed,
+			From: live.decode(one.From), To: live.decode(one.To), Relays: live.decode(one.Relays),
+		})
+	}
+	return c
 }
 
 // offered is a result for other inquiries to try.
@@ -106,28 +112,28 @@ func (m *Monitor) offer() message {
 	return msg
 }
 
-// knownIncidents returns the latest result of an inquiry among the same members, or nil. It waits for a member that is
+// knownIncidents returns the latest result of an inquiry among the same members, if any. It waits for a member that is
 // still searching, because two searches would halve each other's budget.
-func (m *Monitor) knownIncidents(ctx context.Context, members []string, responses map[string]response) []incident.Incident {
+func (m *Monitor) knownIncidents(ctx context.Context, live roster, responses map[string]response) (latest incident.Conclusion) {
 	ctx, cancel := context.WithTimeout(ctx, inquiryTimeout)
 	defer cancel()
-	var latest response
-	for _, member := range members {
+	age := int64(math.MaxInt64)
+	for _, member := range live {
 		r := responses[member]
 		for r.Searching && wait.For(ctx, grace) {
 			_, again := m.collect(ctx, poll{kind: typeCheck, requests: map[string]message{member: {}}})
 			r = again[member]
 		}
-		usable := r.Result != nil && r.Result.Members == checksum(members)
-		newer := latest.Result == nil || r.Age < latest.Age
-		if usable && newer {
-			latest = r
+		if r.Result == nil || r.Age >= age {
+			continue
+		}
+		c := r.Result.decode(live)
+		improvable := slices.ContainsFunc(c.Unplaced, func(name string) bool { return responses[name].Response })
+		if len(c.Found) > 0 && !improvable {
+			latest, age = c, r.Age
 		}
 	}
-	if latest.Result == nil {
-		return nil
-	}
-	return latest.Result.decode(members)
+	return latest
 }
 
 // verdict is what some tests have shown about an incident.
@@ -196,7 +202,7 @@ func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints 
 	}
 	v := m.verify(ctx, known, math.MaxInt, random.Some(tests, maxFanOut)...)
 	for k, one := range v.verdicts {
-		holds := one.refuting == 0 && 2*len(one.faulty) > one.tests
+		holds := one.refuting == 0 && len(one.faulty) > 0 // members that are short of budget could not search either
 		if !holds || v.exceeded {
 			return nil, nil
 		}
