@@ -170,6 +170,12 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	findings := survey.Findings
 	if monitor, err := componentOf[*links.Monitor](s, FeatureLinks); err == nil {
 		incidents := monitor.Incidents(ctx, survey.HasHints, survey.Silent)
+		if survey.HasHints && len(incidents) == 0 { // the tests have replaced the evidence that the members reported
+			survey, err = reporter.Survey(ctx)
+			if err != nil {
+				return err
+			}
+		}
 		out.Headline, out.Incidents = toIncidents(incidents)
 		findings = survey.Explained(incidents)
 	}

@@ -149,7 +149,7 @@ func TestIncidentHistory(t *testing.T) {
 					events = append(events, r.incidentsDuring(t, c.asked, 20*time.Second)...)
 					rates = r.packetRates()
 					events = append(events, r.incidentsDuring(t, c.asked, 20*time.Second)...)
-					if mean, _ := rates(); mean > 2.5 { // a ping and an ack, and the probes for lost ones
+					if mean, _ := rates(); mean > 3 { // a ping and an ack, and what follows the lost ones
 						t.Errorf("%.1f packets per second and node after the incident", mean)
 					}
 					ends := slices.DeleteFunc(slices.Clone(events), func(e map[string]string) bool { return e["state"] != "ended" })

@@ -15,6 +15,7 @@ import (
 // packets still arrive. If so, they are deaf: the link is cut in the direction to them.
 
 const (
+	onsetMemory = 15 * time.Second
 	// A member that was heard from is deaf if it answers none of deafPings. That is tested again after deafRetest.
 	deafPings  = 5
 	deafRetest = heardFor / 3
@@ -46,6 +47,8 @@ type absentees struct {
 	version uint64
 	members []membership.Member
 	since   map[string]time.Time // the suspicion, which Member.Since forgets at the verdict
+	// onset is since, or an earlier suspicion within onsetMemory. That of a deaf member lapses while it is heard.
+	onset map[string]time.Time
 }
 
 func (a *absentees) update(view *membership.View) {
@@ -53,13 +56,20 @@ func (a *absentees) update(view *membership.View) {
 		return
 	}
 	before := a.since
-	*a = absentees{version: view.Version(), since: make(map[string]time.Time)}
+	onset := make(map[string]time.Time)
+	for name, at := range a.onset {
+		if _, absent := before[name]; absent || time.Since(at) < onsetMemory {
+			onset[name] = at
+		}
+	}
+	*a = absentees{version: view.Version(), since: make(map[string]time.Time), onset: onset}
 	if view.Count(membership.Suspect)+view.Count(membership.Failed) == 0 {
 		return
 	}
 	for member := range view.All() {
 		if isAbsent(member) {
 			a.members, a.since[member.Name] = append(a.members, member), cmp.Or(before[member.Name], member.Since)
+			onset[member.Name] = cmp.Or(onset[member.Name], member.Since)
 		}
 	}
 }

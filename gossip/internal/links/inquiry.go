@@ -19,10 +19,8 @@ import (
 // only hints, because most are minutes old in a large cluster.
 
 const (
-	// inquiryTimeout is the time after which no further round of tests begins.
-	inquiryTimeout = 15 * time.Second
-	// answerWithin bounds an inquiry that somebody waits for, including its wait for other inquiries.
-	answerWithin = 22 * time.Second
+	// answerWithin bounds an inquiry that somebody waits for, and observeWithin one of the observer.
+	answerWithin, observeWithin = 22 * time.Second, 40 * time.Second
 	// A result with incidents is reused for a time that grows with its cost, because dashboards ask again and again.
 	reusePerMember = 100 * time.Millisecond
 	longestReuse   = 10 * time.Second
@@ -165,7 +163,6 @@ func (m *Monitor) reachable(request message) (names []string, requests map[strin
 }
 
 func (m *Monitor) inquire(ctx context.Context, silent []string) inquiry {
-	began := time.Now()
 	live, requests := m.reachable(message{})
 	maps.DeleteFunc(requests, func(name string, _ message) bool { return slices.Contains(silent, name) })
 	_, responses := m.collect(ctx, poll{kind: typeCheck, requests: requests})
@@ -185,20 +182,25 @@ func (m *Monitor) inquire(ctx context.Context, silent []string) inquiry {
 		}
 	}
 	m.inquirer.searching.Store(true)
-	m.search(ctx, &result, responses, max(inquiryTimeout-time.Since(began), inquiryTimeout/2))
+	m.search(ctx, &result, responses)
 	return result
 }
 
+// hasTime reports whether another round of tests would end before the deadline of the inquiry.
+func hasTime(ctx context.Context) bool {
+	deadline, _ := ctx.Deadline()
+	return ctx.Err() == nil && time.Until(deadline) > checkTimeout
+}
+
 // search runs rounds of tests, beginning with the hints in the responses.
-func (m *Monitor) search(ctx context.Context, result *inquiry, responses map[string]response, timeout time.Duration) {
-	began := time.Now()
+func (m *Monitor) search(ctx context.Context, result *inquiry, responses map[string]response) {
 	q := incident.NewInquiry(slices.Collect(maps.Keys(responses)))
 	for {
 		for member, r := range responses {
 			q.Hint(member, r.Peers)
 		}
 		result.noteTested(responses)
-		if time.Since(began) > timeout || ctx.Err() != nil {
+		if !hasTime(ctx) {
 			break
 		}
 		tests := q.Next()

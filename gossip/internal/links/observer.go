@@ -99,7 +99,7 @@ func (m *Monitor) observe(ctx context.Context) {
 			m.testAlerts(ctx, w, hints)
 		})
 		m.inquireIfDue(ctx, w)
-		m.inquirer.share(w.result, time.Now().Add(-inquiryTimeout)) // a sample counts for less than a recent inquiry
+		m.inquirer.share(w.result, time.Now().Add(-longestReuse)) // a sample counts for less than a recent inquiry
 		m.notify(ctx, w, someNames(deaf))
 	}
 
@@ -167,6 +167,8 @@ func (m *Monitor) inquireIfDue(ctx context.Context, w *watch) {
 	if w.onset.IsZero() || began.Before(w.restUntil.Add(w.rest)) {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, observeWithin)
+	defer cancel()
 	result := m.sharedInquiry(ctx, nil)
 	// On average, the requests stay within the rate of the detector's budget.
 	w.restUntil = began.Add(time.Duration(m.requests.Load()-requests) * time.Second / budget.Rate)

@@ -133,7 +133,7 @@ func (r *recorder) followFailures(view *membership.View, absent absentees, deaf 
 	r.failures, r.unsettled = nil, time.Time{}
 	for _, i := range incident.Explain(members, incident.Conclusion{}) {
 		for _, name := range i.Lost {
-			if since, known := absent.since[name]; known && since.Before(i.Since) {
+			if since, known := absent.onset[name]; known && since.Before(i.Since) {
 				i.Since = since
 			}
 		}

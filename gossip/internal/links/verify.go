@@ -35,6 +35,7 @@ type wireResult struct {
 type wireGroups struct {
 	State    uint8  `codec:"s"`
 	Directed bool   `codec:"d,omitempty"`
+	Measured int    `codec:"n"`
 	From     []byte `codec:"f"`
 	To       []byte `codec:"t"`
 	Relays   []byte `codec:"r,omitempty"`
@@ -74,7 +75,8 @@ func (s *inquirer) share(q inquiry, at time.Time) {
 	w := &wireResult{Live: q.live.checksum(), Unplaced: q.live.encode(q.Unplaced)}
 	for _, i := range q.Found {
 		w.Found = append(w.Found, wireGroups{
-			uint8(link.StateOf(i.Kind)), i.Directed, q.live.encode(i.From), q.live.encode(i.To), q.live.encode(i.Relays),
+			State: uint8(link.StateOf(i.Kind)), Directed: i.Directed, Measured: i.Measured,
+			From: q.live.encode(i.From), To: q.live.encode(i.To), Relays: q.live.encode(i.Relays),
 		})
 	}
 	s.offered.Store(&offered{w, at})
@@ -91,7 +93,7 @@ func (w *wireResult) decode(live roster) (c incident.Conclusion) {
 			return incident.Conclusion{}
 		}
 		c.Found = append(c.Found, incident.Incident{
-			Kind: state.String(), Fault: state.Fault(), Directed: one.Directed,
+			Kind: state.String(), Fault: state.Fault(), Directed: one.Directed, Measured: one.Measured,
 			From: live.decode(one.From), To: live.decode(one.To), Relays: live.decode(one.Relays),
 		})
 	}
@@ -115,12 +117,11 @@ func (m *Monitor) offer() message {
 // knownIncidents returns the latest result of an inquiry among the same members, if any. It waits for a member that is
 // still searching, because two searches would halve each other's budget.
 func (m *Monitor) knownIncidents(ctx context.Context, live roster, responses map[string]response) (latest incident.Conclusion) {
-	ctx, cancel := context.WithTimeout(ctx, inquiryTimeout)
-	defer cancel()
 	age := int64(math.MaxInt64)
 	for _, member := range live {
 		r := responses[member]
-		for r.Searching && wait.For(ctx, grace) {
+		for r.Searching && hasTime(ctx) {
+			wait.For(ctx, grace)
 			_, again := m.collect(ctx, poll{kind: typeCheck, requests: map[string]message{member: {}}})
 			r = again[member]
 		}

@@ -92,7 +92,7 @@ func (q *Inquiry) incident(m *model, b block) Incident {
 
 // MeasuredBy returns the incident with the figures from these tests of its links.
 func (i Incident) MeasuredBy(results []Result) Incident {
-	i.Measured, i.Loss = len(results), 0
+	i.Measured, i.Loss = max(i.Measured, len(results)), 0
 	slices.SortFunc(results, func(a, b Result) int { return cmp.Compare(a.RTT, b.RTT) })
 	for _, r := range results {
 		i.Loss += r.Loss / float64(len(results))
