@@ -119,12 +119,20 @@ func (r linkRun) incidentsDuring(t *testing.T, node int, d time.Duration) (event
 	return events
 }
 
-// packetRates returns a function that gives the packets per second that the nodes have sent since the call.
-func (r linkRun) packetRates() func() (mean, most float64) {
-	before, began := r.loads(), time.Now()
+func pairOf(a, b float64) [2]float64 { return [2]float64{a, b} }
+
+func packetsSent(n *node) uint64 { return n.load().PacketsOut }
+func testPackets(n *node) uint64 { return n.current().Stats().Budget.Granted["diagnosis"] }
+
+// rates returns a function that gives the nodes' increase of a counter per second since the call.
+func (r linkRun) rates(counter func(*node) uint64) func() (mean, most float64) {
+	before, began := make([]uint64, len(r.nodes)), time.Now()
+	for i, n := range r.nodes {
+		before[i] = counter(n)
+	}
 	return func() (mean, most float64) {
-		for i, load := range r.loads() {
-			rate := float64(load.PacketsOut-before[i].PacketsOut) / time.Since(began).Seconds()
+		for i, n := range r.nodes {
+			rate := float64(counter(n)-before[i]) / time.Since(began).Seconds()
 			mean, most = mean+rate/float64(len(before)), max(most, rate)
 		}
 		return mean, most
@@ -142,15 +150,13 @@ func TestIncidentHistory(t *testing.T) {
 			t.Run(fmt.Sprint(c.name, "/", seed), func(t *testing.T) {
 				runLinkScenario(t, incidentScenario(nodes, "", c.faults...), nodes, seed, func(r linkRun) {
 					began, want := time.Now(), c.faults[0]
-					rates := r.packetRates()
+					all, tests := r.rates(packetsSent), r.rates(testPackets)
 					events := r.incidentsDuring(t, c.asked, 100*time.Second)
-					mean, most := rates()
-					t.Logf("packets per second and node: %.1f, and at most %.1f", mean, most)
+					t.Logf("packets per second, mean and most: %.1f in all, %.1f for tests", pairOf(all()), pairOf(tests()))
+					tests = r.rates(testPackets)
 					events = append(events, r.incidentsDuring(t, c.asked, 20*time.Second)...)
-					rates = r.packetRates()
-					events = append(events, r.incidentsDuring(t, c.asked, 20*time.Second)...)
-					if mean, _ := rates(); mean > 3 { // a ping and an ack, and what follows the lost ones
-						t.Errorf("%.1f packets per second and node after the incident", mean)
+					if mean, _ := tests(); mean > 0.5 { // a probe that is lost by chance costs two
+						t.Errorf("%.1f test packets per second and node after the incident", mean)
 					}
 					ends := slices.DeleteFunc(slices.Clone(events), func(e map[string]string) bool { return e["state"] != "ended" })
 					if len(ends) != 1 || events[0]["incident"] != events[len(events)-1]["incident"] {
