@@ -35,7 +35,7 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 		lines[k].At, lines[k].Steps = min(lines[k].At, at), append(lines[k].Steps, i)
 	}
 	slices.SortStableFunc(lines, func(a, b result.Fault) int { return cmp.Compare(a.At, b.At) })
-	drawn, err := drawnNames(sc, runs, lines)
+	nodes, err := rolesOf(sc, runs, lines)
 	if err != nil {
 		return nil, err
 	}
@@ -48,13 +48,13 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 			line.Fault += fmt.Sprintf(", %d times", times)
 		}
 		line.Label = label(i)
-		fill(sc, line, accountsOf(runs, line.Steps...), drawn[i], &sc.Timeline[line.Steps[0]])
+		fill(sc, line, runs, nodes[i])
 	}
 	rest := result.Fault{Steps: []int{}, Fault: "no fault"}
 	if sc.Network.Loss > 0 {
 		rest.Fault += ", only " + sc.Network.Loss.String() + " loss"
 	}
-	fill(sc, &rest, accountsOf(runs, oracle.NoFault), "", nil)
+	fill(sc, &rest, runs, roles{})
 	if len(lines) == 0 || len(rest.Rows) > 0 || rest.Leaderless.Longest+rest.Misrouted.Longest+rest.Missing.Longest > 0 {
 		lines = append(lines, rest)
 	}
@@ -92,29 +92,53 @@ func accountsOf(runs []oracle.RunResult, steps ...int) (accounts []oracle.FaultR
 	return accounts
 }
 
-// fill adds up the accounts of a line. The step is nil for what no fault accounts for.
-func fill(sc *scenario.Scenario, line *result.Fault, accounts []oracle.FaultResult, drawn string, st *scenario.Step) {
-	longer := func(a, b oracle.Gap) oracle.Gap {
-		return oracle.Gap{Longest: max(a.Longest, b.Longest), Open: a.Open || b.Open}
+// longestGap returns the longest gap of one kind that the steps led to, and the number of runs with any.
+func longestGap(runs []oracle.RunResult, steps []int, of func(oracle.FaultResult) oracle.Gap) (gap oracle.Gap, in int) {
+	for i := range runs {
+		var longest oracle.Number
+		for _, a := range accountsOf(runs[i:i+1], steps...) {
+			longest, gap.Open = max(longest, of(a).Longest), gap.Open || of(a).Open
+		}
+		if longest > 0 {
+			gap.Longest, in = max(gap.Longest, longest), in+1
+		}
 	}
+	return gap, in
+}
+
+// fill adds up the accounts of a line.
+func fill(sc *scenario.Scenario, line *result.Fault, runs []oracle.RunResult, nodes roles) {
+	var st *scenario.Step // nil for what no fault accounts for
+	steps := []int{oracle.NoFault}
+	if len(line.Steps) > 0 {
+		st, steps = &sc.Timeline[line.Steps[0]], line.Steps
+	}
+	line.Leaderless, line.LeaderlessIn = longestGap(runs, steps, func(a oracle.FaultResult) oracle.Gap { return a.Leaderless })
+	line.Misrouted, line.MisroutedIn = longestGap(runs, steps, func(a oracle.FaultResult) oracle.Gap { return a.Misrouted })
+	line.Missing, line.MissingIn = longestGap(runs, steps, func(a oracle.FaultResult) oracle.Gap { return a.Missing })
 	var victims, reverse, bystanders, excused sideSum
-	for _, a := range accounts {
+	for _, a := range accountsOf(runs, steps...) {
 		line.Occurrences += a.Occurrences - a.Unobserved
-		line.Leaderless = longer(line.Leaderless, a.Leaderless)
-		line.Misrouted, line.Missing = longer(line.Misrouted, a.Misrouted), longer(line.Missing, a.Missing)
 		victims.add(a.Victims, a.Repaired)
 		reverse.add(a.Reverse, a.Repaired)
 		excused.add(a.Excused, a.Repaired)
 		bystanders.add(a.Bystanders, a.Repaired)
 	}
 	line.Running = victims.Running + reverse.Running + bystanders.Running
-	for _, side := range []*sideSum{&victims, &reverse, &bystanders, &excused} {
-		side.ViewOf = nameBeside(sc, side.subjects, side.observers)
-		side.SeenBy = nameBeside(sc, side.observers, side.subjects)
-	}
-	if drawn != "" {
-		victims.ViewOf, reverse.SeenBy, excused.ViewOf = drawn, drawn, drawn
+	victims.ViewOf, victims.SeenBy = nodes.names(sc, victims.subjects, victims.observers)
+	excused.ViewOf, excused.SeenBy = nodes.names(sc, excused.subjects, excused.observers)
+	reverse.SeenBy, reverse.ViewOf = nodes.names(sc, reverse.observers, reverse.subjects)
+	if nodes.drawn != "" {
 		victims.SeenBy, reverse.ViewOf = theRest, theRest
+	}
+	bystanders.ViewOf = cmp.Or(shortName(sc, bystanders.subjects), theBystanders)
+	bystanders.SeenBy = cmp.Or(shortName(sc, bystanders.observers), theBystanders)
+	bystanders.size = len(bystanders.subjects)
+	if bystanders.ViewOf == theBystanders {
+		bystanders.size = sc.Cluster.Nodes
+		if len(bystanders.SeenBy) > len(theBystanders) {
+			bystanders.SeenBy = theBystanders
+		}
 	}
 	if bystanders.stuck == 0 { // otherwise an inherited verdict may never have been corrected
 		line.Running -= bystanders.inherited
@@ -153,12 +177,18 @@ type sideSum struct {
 	unreachableAfter, unreachableFor, failedAfter, failedFor, left, back timeSum
 	// views counts those that saw a failure or a leave, and verdicts the former.
 	views, verdicts, listed, spared, inherited, stuck int
+	// size is the number of nodes that ViewOf stands for in one run.
+	size int
 }
 
 func (s *sideSum) add(side oracle.Side, repaired bool) {
 	s.observers, s.subjects = union(s.observers, side.Observers.Nodes()), union(s.subjects, side.Subjects.Nodes())
 	s.Running, s.FalsePositives = s.Running+side.Running, s.FalsePositives+side.False
 	s.Unreachable.In, s.Failed.In = s.Unreachable.In+side.UnreachableIn, s.Failed.In+side.FailedIn
+	s.Late, s.Needless = s.Late+side.Late, s.Needless+side.Needless
+	s.size = max(s.size, len(side.Subjects.Nodes()))
+	s.Unreachable.Nodes = max(s.Unreachable.Nodes, len(side.UnreachableNodes.Nodes()))
+	s.Failed.Nodes = max(s.Failed.Nodes, len(side.FailedNodes.Nodes()))
 	s.views, s.verdicts = s.views+side.Failed.Count+side.Left.Count, s.verdicts+side.Failed.Count
 	s.listed, s.spared = s.listed+side.Listed, s.spared+side.Spared
 	s.inherited, s.stuck = s.inherited+side.Inherited, s.stuck+side.Stuck
@@ -182,6 +212,11 @@ func (s *sideSum) row() result.Row {
 	row.Left, row.Back = s.left.times(), s.back.times()
 	row.Unreachable.After, row.Unreachable.For = s.unreachableAfter.times(), s.unreachableFor.times()
 	row.Failed.After, row.Failed.For = s.failedAfter.times(), s.failedFor.times()
+	for _, state := range []*result.State{&row.Unreachable, &row.Failed} {
+		if state.Nodes == s.size {
+			state.Nodes = 0
+		}
+	}
 	if s.verdicts > 0 {
 		row.FailedBy = float64(s.verdicts) / float64(s.views+s.spared)
 	}

@@ -181,7 +181,8 @@ func (all occurrences) cause(e traced, suspected time.Duration) *occurrence {
 	return noFault
 }
 
-// recompute returns the sides of each step, except for Spared and Inherited, and how many of its occurrences had a view.
+// recompute returns the sides of each step, except for Spared, Inherited, Late and Needless, and how many of its
+// occurrences had a view.
 func recompute(sc *scenario.Scenario, events []traced) (map[[2]int]*oracle.Side, map[int]int) {
 	all, sides := occurrencesOf(sc), map[[2]int]*oracle.Side{}
 	for step := oracle.NoFault; step < len(sc.Timeline); step++ {
@@ -312,10 +313,11 @@ func recompute(sc *scenario.Scenario, events []traced) (map[[2]int]*oracle.Side,
 				if e.Kind == "left" {
 					continue
 				}
-				in, lengths := &s.FailedIn, &s.FailedFor
+				in, lengths, nodes := &s.FailedIn, &s.FailedFor, &s.FailedNodes
 				if e.Kind == trace.KindUnreachable {
-					in, lengths = &s.UnreachableIn, &s.UnreachableFor
+					in, lengths, nodes = &s.UnreachableIn, &s.UnreachableFor, &s.UnreachableNodes
 				}
+				*nodes = withNode(*nodes, subject)
 				count := func(o *occurrence) {
 					key := fmt.Sprint(o.step, o.from, e.Kind, which)
 					if !counted[key] {
@@ -445,15 +447,23 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 				for i, got := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders, f.Excused} {
 					want := *sides[[2]int{f.Step, i}]
 					verdicts, running = verdicts+got.Verdicts, running+want.Running
-					got.Spared = 0    // see TestTableAgreesWithTheExpectation
-					got.Inherited = 0 // see TestFaultLinesOfRecoveries
+					got.Spared = 0                // see TestTableAgreesWithTheExpectation
+					got.Inherited = 0             // see TestFaultLinesOfRecoveries
+					got.Late, got.Needless = 0, 0 // the rows must add up to the totals
 					if got != want {
 						t.Errorf("step %d, side %d:\n got %+v\nwant %+v", f.Step, i, got, want)
 					}
 				}
 			}
+			late, needless := res.Runs[0].Verdicts.Late, res.Runs[0].Withdrawals.Needless
 			for _, line := range res.Faults {
+				for _, row := range line.Rows {
+					late, needless = late-row.Late, needless-row.Needless
+				}
 				running -= checkRows(t, e.Scenario, line, sides, observed)
+			}
+			if late != 0 || needless != 0 {
+				t.Errorf("the rows omit %d late verdicts and %d needless withdrawals", late, needless)
 			}
 			if all := res.Runs[0].Verdicts.Sum(); verdicts != all || running != 0 {
 				t.Errorf("the lines have %d of %d verdicts, and omit %d on running nodes: %v", verdicts, all, running, res.Faults)
@@ -505,9 +515,16 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 	var want, got []result.Row
 	for _, side := range []int{0, 3, 1, 2} {
 		s := sides[[2]int{step, side}]
+		only := func(nodes oracle.NodeSet) int {
+			named := side != 2 || shortName(sc, nodes.Nodes()) != ""
+			if named && nodes == s.Subjects {
+				return 0
+			}
+			return len(nodes.Nodes())
+		}
 		want = append(want, result.Row{
-			Unreachable: result.State{In: s.UnreachableIn, After: after(s.Unreachable), For: cell(s.UnreachableFor.Delays, s.UnreachableFor.Open)},
-			Failed:      result.State{In: s.FailedIn, After: after(s.Failed), For: cell(s.FailedFor.Delays, s.FailedFor.Open)},
+			Unreachable: result.State{In: s.UnreachableIn, Nodes: only(s.UnreachableNodes), After: after(s.Unreachable), For: cell(s.UnreachableFor.Delays, s.UnreachableFor.Open)},
+			Failed:      result.State{In: s.FailedIn, Nodes: only(s.FailedNodes), After: after(s.Failed), For: cell(s.FailedFor.Delays, s.FailedFor.Open)},
 			Left:        after(s.Left), Back: after(oracle.Delays{Count: s.Back.Count, Median: s.Back.Max, Max: s.Back.Max}),
 			Running: s.Running, FalsePositives: s.False, Excused: side == 3 && s.Observers != "",
 		})
@@ -517,6 +534,7 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 	}
 	for _, row := range line.Rows {
 		row.ViewOf, row.SeenBy, row.FailedBy, running = "", "", 0, running+row.Running
+		row.Late, row.Needless = 0, 0
 		got = append(got, row)
 	}
 	// Only the views of excused observers can come back without having given another figure.

@@ -110,6 +110,7 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 		} else if why := whyUntested(e.Scenario, &expected, res.Runs); why != "" && res.Checks[i].Holds {
 			res.Checks[i].Untested, res.Checks[i].Text = true, "Not tested: "+why+"."
 		}
+		res.Checks[i].Measure = measureOf(&expected)
 	}
 	if ctx.Err() != nil {
 		err = nil

@@ -12,27 +12,8 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-const (
-	// maxNameWidth bounds the name of a group of nodes. A longer one is replaced by their number.
-	maxNameWidth = 16
-	// maxGroups bounds the rows of a timeline. The last one takes all remaining nodes.
-	maxGroups = 6
-)
-
-func groupName(sc *scenario.Scenario, nodes []int) string {
-	if name := sc.GroupName(nodes); len(name) <= maxNameWidth {
-		return name
-	}
-	for name, zone := range sc.Zones {
-		outside := func(node int) bool {
-			return !slices.ContainsFunc(zone.Nodes.Spans, func(s scenario.Span) bool { return s.First <= node+1 && node+1 <= s.Last })
-		}
-		if len(name) <= maxNameWidth && !slices.ContainsFunc(nodes, outside) {
-			return fmt.Sprintf("%d of %s", len(nodes), name)
-		}
-	}
-	return fmt.Sprintf("%d nodes", len(nodes))
-}
+// maxGroups bounds the rows of a timeline. The last one takes all remaining nodes.
+const maxGroups = 6
 
 // victimsOf returns the nodes that some steps hit.
 func victimsOf(plan *scenario.Plan, steps []int) (victims []int) {
@@ -56,40 +37,24 @@ func union(sets ...[]int) []int {
 	return slices.Compact(nodes)
 }
 
-const theRest = "the rest"
-
-// nameBeside names a group that shares a row with another.
-func nameBeside(sc *scenario.Scenario, nodes, other []int) string {
-	n := sc.Cluster.Nodes
-	complement := len(nodes)+len(other) == n && len(union(nodes, other)) == n
-	unwieldy := len(nodes) > len(other) && len(sc.GroupName(nodes)) > len(theRest)
-	if complement && unwieldy {
-		return theRest
-	}
-	return groupName(sc, nodes)
-}
-
-// drawnNames returns for each line what to call its victims if they differ between the runs, and otherwise nothing.
-func drawnNames(sc *scenario.Scenario, runs []oracle.RunResult, lines []result.Fault) ([]string, error) {
-	names, first := make([]string, len(lines)), make([][]int, len(lines))
-	for k := range runs {
-		plan, err := sc.Resolve(runs[k].Seed)
-		if err != nil {
-			return nil, err
-		}
-		for i, line := range lines {
-			switch victims := victimsOf(plan, line.Steps); {
-			case k == 0:
-				first[i] = victims
-			case slices.Equal(victims, first[i]):
-			case len(victims) == 1:
-				names[i] = "that node"
-			default:
-				names[i] = "those nodes"
-			}
+// severity ranks a run by its figures in the table, the most serious first.
+func severity(run *oracle.RunResult, checks []oracle.Outcome) []float64 {
+	var missed, leaderless, failed, unreachable, routing, slowest float64
+	for _, c := range checks {
+		if slices.Contains(c.Seeds, run.Seed) {
+			missed++
 		}
 	}
-	return names, nil
+	for _, f := range run.Faults {
+		leaderless = max(leaderless, float64(f.Leaderless.Longest))
+		routing = max(routing, float64(f.Misrouted.Longest), float64(f.Missing.Longest))
+		for _, s := range []oracle.Side{f.Victims, f.Reverse, f.Bystanders, f.Excused} {
+			failed += float64(s.FailedIn * len(s.FailedNodes.Nodes()))
+			unreachable += float64(s.UnreachableIn * len(s.UnreachableNodes.Nodes()))
+			slowest = max(slowest, float64(s.Failed.Max))
+		}
+	}
+	return []float64{missed, float64(run.Verdicts.False()), leaderless, failed, unreachable, routing, slowest}
 }
 
 // timeline returns Result.Timeline, or nil if no run has finished.
@@ -98,12 +63,9 @@ func timeline(sc *scenario.Scenario, res *result.Result) (*result.Timeline, erro
 	if len(runs) == 0 {
 		return nil, nil
 	}
-	run := slices.MaxFunc(runs, func(a, b oracle.RunResult) int { return a.Verdicts.False() - b.Verdicts.False() })
-	if seed, failed := res.FailingSeed(); failed {
-		if i := slices.IndexFunc(runs, func(r oracle.RunResult) bool { return r.Seed == seed }); i >= 0 {
-			run = runs[i]
-		}
-	}
+	run := slices.MaxFunc(runs, func(a, b oracle.RunResult) int {
+		return slices.Compare(severity(&a, res.Checks), severity(&b, res.Checks))
+	})
 	plan, err := sc.Resolve(run.Seed)
 	if err != nil {
 		return nil, err
@@ -179,6 +141,23 @@ func merged(spans []result.Span) (out []result.Span) {
 	return out
 }
 
+// common returns the periods in which all the nodes have a span.
+func common(spans map[string][]result.Span, nodes []int) []result.Span {
+	shared := []result.Span{{0, never}}
+	for _, node := range nodes {
+		var next []result.Span
+		for _, a := range shared {
+			for _, b := range spans[scenario.NodeName(node)] {
+				if from, to := max(a[0], b[0]), min(a[1], b[1]); from < to {
+					next = append(next, result.Span{from, to})
+				}
+			}
+		}
+		shared = merged(next)
+	}
+	return shared
+}
+
 // groupsOf puts nodes together that the same faults hit, and that got as far: unreachable, or failed.
 func groupsOf(sc *scenario.Scenario, heat oracle.Heat, faultsOf []string) []result.Group {
 	unreachable, failed := heatSpans(heat, heat.Unreachable), heatSpans(heat, heat.Rows)
@@ -202,8 +181,15 @@ func groupsOf(sc *scenario.Scenario, heat oracle.Heat, faultsOf []string) []resu
 		groups[i].Unreachable = merged(append(groups[i].Unreachable, unreachable[name]...))
 		groups[i].Failed = merged(append(groups[i].Failed, failed[name]...))
 	}
-	for i := range groups {
-		groups[i].Name = groupName(sc, members[i])
+	hit := func(labels string) bool { return labels != "" }
+	for i, nodes := range members {
+		g := &groups[i]
+		g.Name, g.Nodes = groupName(sc, nodes), len(nodes)
+		g.AllUnreachable, g.AllFailed = common(unreachable, nodes), common(failed, nodes)
+		spared := !slices.ContainsFunc(nodes, func(node int) bool { return hit(faultsOf[node]) })
+		if spared && slices.ContainsFunc(faultsOf, hit) {
+			g.Name = cmp.Or(shortName(sc, nodes), fmt.Sprintf("%d of %s", len(nodes), theRest))
+		}
 	}
 	return groups
 }

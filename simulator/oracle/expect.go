@@ -17,7 +17,9 @@ import (
 type Outcome struct {
 	// Expected describes the expectation.
 	Expected string `json:"expected"`
-	Holds    bool   `json:"holds"`
+	// Measure names what it bounds, such as "detection time".
+	Measure string `json:"measure,omitempty"`
+	Holds   bool   `json:"holds"`
 	// Untested is true if nothing in the scenario can break the expectation. Holds is then true as well.
 	Untested bool `json:"untested,omitempty"`
 	// Text describes the measured result in one sentence.

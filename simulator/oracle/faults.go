@@ -47,10 +47,17 @@ type Side struct {
 	// Observers and Subjects are the nodes of the views that gave a time, or count in Listed.
 	Observers NodeSet `json:"observers,omitempty"`
 	Subjects  NodeSet `json:"subjects,omitempty"`
+	// UnreachableNodes and FailedNodes are the subjects that any view had in that state.
+	UnreachableNodes NodeSet `json:"unreachable_nodes,omitempty"`
+	FailedNodes      NodeSet `json:"failed_nodes,omitempty"`
 	// Verdicts counts all verdicts, Running those about nodes that ran, and False the false positives among them.
 	Verdicts int `json:"verdicts,omitempty"`
 	Running  int `json:"running,omitempty"`
 	False    int `json:"false,omitempty"`
+	// Late counts those of Running whose cause had ended. They are not false positives.
+	Late int `json:"late,omitempty"`
+	// Needless counts the needless withdrawals.
+	Needless int `json:"needless,omitempty"`
 	// Inherited counts those of Running in which a new process first heard of the subject by its earlier, real failure.
 	Inherited int `json:"inherited,omitempty"`
 	// Unreachable, Failed and Left are the times from the fault until a view first had that state.
@@ -196,8 +203,10 @@ func (j *Judge) book(s signal, observer, subject int) *Side {
 	}
 	switch s {
 	case sawUnreachable:
+		a.sides()[side].UnreachableNodes.add(subject)
 		l.unreachable.begin(j.now, view{observer, subject}, &a.spells[side][s])
 	case sawFailed:
+		a.sides()[side].FailedNodes.add(subject)
 		l.failed.begin(j.now, view{observer, subject}, &a.spells[side][s])
 	}
 	return counted

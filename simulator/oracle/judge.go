@@ -314,8 +314,9 @@ func (j *Judge) verdict(o Observation) {
 	side.False += one(f.class >= FalseFrozen)
 	if f.late {
 		j.result.Verdicts.Late++
+		side.Late++
 	}
-	j.withdraw(observer, subject)
+	j.withdraw(side, observer, subject)
 	j.noticed(observer, subject)
 	j.declared.mark(observer, subject, [...]byte{True: markTrue, Justified: markJustified, FalseFrozen: markFalse, FalseHealthy: markFalse}[f.class])
 	if f.class == Justified {

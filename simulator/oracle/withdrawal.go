@@ -31,8 +31,8 @@ func (j *Judge) Reach(r Reachability) error {
 	case !r.Unreachable:
 		j.reached(r.Observer, r.Subject)
 	case r.At >= 0 && j.views.get(r.Observer, r.Subject) != believe(membership.Failed): // the two have separate event logs
-		j.book(sawUnreachable, r.Observer, r.Subject)
-		j.withdraw(r.Observer, r.Subject)
+		side := j.book(sawUnreachable, r.Observer, r.Subject)
+		j.withdraw(side, r.Observer, r.Subject)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func (j *Judge) pairOf(observer, subject int) pair {
 }
 
 // withdraw notes that the observer stops sending traffic to the subject, unless it has already.
-func (j *Judge) withdraw(observer, subject int) {
+func (j *Judge) withdraw(side *Side, observer, subject int) {
 	key := j.pairOf(observer, subject)
 	if _, already := j.unreachable[key]; already {
 		return
@@ -61,5 +61,6 @@ func (j *Judge) withdraw(observer, subject int) {
 	j.result.Withdrawals.Total++
 	if j.judge(observer, subject, suspected).class >= FalseFrozen && !j.nodes[subject].hostFrozen.since(j.cause(suspected)) {
 		j.result.Withdrawals.Needless++
+		side.Needless++
 	}
 }

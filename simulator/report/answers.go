@@ -162,8 +162,10 @@ func direction(r *oracle.Row) (word, kind string) {
 // an expectation can hold only because a worse fault justifies the verdicts.
 func sweepBanner(s *result.Sweep) *banner {
 	var holding, failing, evicting, idle []string
+	var results []*result.Result
 	testedPoints := 0
 	for _, p := range s.Points {
+		results = append(results, p.Result)
 		tested := slices.ContainsFunc(p.Result.Checks, func(c oracle.Outcome) bool { return !c.Untested })
 		if tested {
 			testedPoints++
@@ -201,6 +203,9 @@ func sweepBanner(s *result.Sweep) *banner {
 		parts, evicting = []string{"with every value: " + labelList(evicting), "running nodes are declared failed with each"}, nil
 	default:
 		b.Word = "done"
+	}
+	if missed := missedMeasures(results...); len(missed) > 0 {
+		parts[len(parts)-1] += " (" + strings.Join(missed, ", ") + ")"
 	}
 	add("with %s, no running node is declared failed, but no expectation is tested", idle)
 	add("with %s, running nodes are declared failed, although no expectation fails", evicting)

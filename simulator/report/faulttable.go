@@ -19,6 +19,7 @@ type faultRow struct {
 	fault *result.Fault
 	arm   string
 	added bool // the fault ran separately
+	runs  int  // those that finished
 	result.Row
 	// first marks the first row of the fault in its arm.
 	first bool
@@ -35,6 +36,7 @@ func (r *faultRow) label() string {
 func rowsOf(arms ...result.Arm) []faultRow {
 	var own, added []faultRow
 	add := func(rows []faultRow, r *result.Result, row faultRow) []faultRow {
+		row.runs = r.Summary.Runs - r.Summary.BrokenOff
 		for i := range r.Faults {
 			row.fault = &r.Faults[i]
 			groups := row.fault.Rows
@@ -69,7 +71,14 @@ func rowsOf(arms ...result.Arm) []faultRow {
 			return cmp.Or(cmp.Compare(at(a), at(b)), first[a.fault.Fault]-first[b.fault.Fault])
 		})
 	}
-	return append(own, added...)
+	rows := append(own, added...)
+	// A column that only repeats the false positives is not worth its room.
+	if !slices.ContainsFunc(rows, func(r faultRow) bool { return r.Needless > r.FalsePositives }) {
+		for i := range rows {
+			rows[i].Needless = 0
+		}
+	}
+	return rows
 }
 
 // continues reports whether row i is about the same fault as the row above.
@@ -102,6 +111,7 @@ var (
 			}
 			return r.share(r.Unreachable.In)
 		}},
+		{"UNREACHABLE", "ONLY", func(r *faultRow) string { return onlyText(r.Unreachable) }},
 		{"UNREACHABLE", "AFTER", func(r *faultRow) string { return timesText(r.Unreachable.After, "") }},
 		{"UNREACHABLE", "FOR", func(r *faultRow) string { return timesText(r.Unreachable.For, "end") }},
 	}
@@ -112,6 +122,7 @@ var (
 			}
 			return r.share(r.Failed.In)
 		}},
+		{"FAILED", "ONLY", func(r *faultRow) string { return onlyText(r.Failed) }},
 		{"FAILED", "VIEWS", func(r *faultRow) string {
 			if r.FailedBy == 0 || r.FailedBy == 1 {
 				return ""
@@ -135,24 +146,54 @@ var (
 			return count(r.FalsePositives)
 		}},
 	}
-	gapColumns = []faultColumn{
-		gapColumn("NO LEADER", func(f *result.Fault) oracle.Gap { return f.Leaderless }),
-		gapColumn("BAD INSTANCE LISTED", func(f *result.Fault) oracle.Gap { return f.Misrouted }),
-		gapColumn("GOOD INSTANCE MISSING", func(f *result.Fault) oracle.Gap { return f.Missing }),
-	}
+	lateColumns     = countColumns("LATE", "VERDICTS", func(r *faultRow) int { return r.Late })
+	needlessColumns = countColumns("NEEDLESS", "WITHDRAWALS", func(r *faultRow) int { return r.Needless })
+	// rowColumns are the figures of a row, and gapColumns those of a whole fault.
+	rowColumns = slices.Concat(unreachableColumns, needlessColumns, verdictColumns, leftColumns, backColumns,
+		lateColumns, falseColumns)
+	gapColumns = slices.Concat(
+		columnsOfGap("NO LEADER", func(f *result.Fault) (oracle.Gap, int) { return f.Leaderless, f.LeaderlessIn }),
+		columnsOfGap("BAD INSTANCE LISTED", func(f *result.Fault) (oracle.Gap, int) { return f.Misrouted, f.MisroutedIn }),
+		columnsOfGap("GOOD INSTANCE MISSING", func(f *result.Fault) (oracle.Gap, int) { return f.Missing, f.MissingIn }),
+	)
 )
 
-func gapColumn(group string, of func(*result.Fault) oracle.Gap) faultColumn {
-	return faultColumn{group, "FOR UP TO", func(r *faultRow) string {
-		switch gap := of(r.fault); {
-		case !r.first || gap.Longest == 0:
+func onlyText(s result.State) string {
+	if s.Nodes == 0 {
+		return ""
+	}
+	return many(s.Nodes, "node")
+}
+
+func countColumns(group, name string, of func(*faultRow) int) []faultColumn {
+	return []faultColumn{{group, name, func(r *faultRow) string {
+		if of(r) == 0 {
 			return ""
-		case gap.Open:
-			return span(gap.Longest) + ", to end"
-		default:
-			return span(gap.Longest)
 		}
-	}}
+		return count(of(r))
+	}}}
+}
+
+func columnsOfGap(group string, of func(*result.Fault) (gap oracle.Gap, runs int)) []faultColumn {
+	return []faultColumn{
+		{group, "IN RUNS", func(r *faultRow) string {
+			_, runs := of(r.fault)
+			if !r.first || runs == 0 {
+				return ""
+			}
+			return fmt.Sprintf("%d/%d", runs, r.runs)
+		}},
+		{group, "FOR UP TO", func(r *faultRow) string {
+			switch gap, _ := of(r.fault); {
+			case !r.first || gap.Longest == 0:
+				return ""
+			case gap.Open:
+				return span(gap.Longest) + ", to end"
+			default:
+				return span(gap.Longest)
+			}
+		}},
+	}
 }
 
 func (r *faultRow) share(occurrences int) string {
@@ -207,6 +248,9 @@ func faultNotes(rows []faultRow) []string {
 	add(has(func(r faultRow) bool { return r.ViewOf != "" }), "Times: median..max.")
 	add(has(func(r faultRow) bool { return r.FailedBy > 0 && r.FailedBy < 1 }), "VIEWS: share of node pairs, if not all.")
 	add(has(func(r faultRow) bool { return r.Back.Count > 0 }), "BACK: from last repair.")
+	add(has(func(r faultRow) bool { return r.Unreachable.Nodes+r.Failed.Nodes > 0 }), "ONLY: most in one run.")
+	add(has(func(r faultRow) bool { return r.Late > 0 }), "LATE: caused by the fault, but after its repair.")
+	add(has(func(r faultRow) bool { return r.Needless > 0 }), "NEEDLESS: the node ran and had a path.")
 	add(has(func(r faultRow) bool { return r.Back.Max.Never() }), "never: the run or node stopped first.")
 	add(has(func(r faultRow) bool { return r.Excused }), "*: frozen, paused or cut off meanwhile, so exempt from limits on detection.")
 	add(has(func(r faultRow) bool { return r.added }), "+: added fault.")
@@ -216,7 +260,7 @@ func faultNotes(rows []faultRow) []string {
 // manyFaults is the number of faults from which the first screen omits those without a verdict on a running node.
 const manyFaults = 13
 
-// faults writes the table of faults. The columns that do not fit, and those of services and leads, form a second one.
+// faults writes the table of faults. The columns that do not fit, and those of services and leads, form further ones.
 func (s *sheet) faults(details bool, arms ...result.Arm) {
 	rows := rowsOf(arms...)
 	if len(rows) == 0 {
@@ -232,23 +276,39 @@ func (s *sheet) faults(details bool, arms ...result.Arm) {
 			}
 		}
 	}
-	main := filled(rows, viewColumns, unreachableColumns, verdictColumns, leftColumns, backColumns, falseColumns)
-	var moved []faultColumn
-	for _, columns := range [][]faultColumn{unreachableColumns, backColumns, leftColumns} {
-		if layOut(rows, main).width() > s.tableWidth() {
-			moved = append(moved, columns...)
-			main = slices.DeleteFunc(main, func(c faultColumn) bool {
-				return slices.ContainsFunc(columns, func(m faultColumn) bool { return m.group == c.group })
-			})
-		}
+	main, moved := s.fit(rows, rowColumns)
+	s.faultTable(rows, filled(rows, viewColumns, main))
+	for len(moved) > 0 {
+		main, moved = s.fit(rows, moved)
+		s.faultTable(having(rows, main), filled(rows, viewColumns, main))
 	}
-	s.faultTable(rows, main)
-	s.faultTable(having(rows, moved), filled(rows, viewColumns, moved))
 	s.faultTable(having(rows, gapColumns), filled(rows, gapColumns))
 	if omitted > 0 {
 		s.words(0, nil, many(omitted, "more fault")+" had no verdict on a running node: see --details.")
 	}
 	s.notes(faultNotes(rows))
+}
+
+// fit moves groups of columns out of a table until it is narrow enough, or only one is left.
+func (s *sheet) fit(rows []faultRow, columns []faultColumn) (kept, moved []faultColumn) {
+	kept = filled(rows, columns)
+	// The least important come first. Withdrawals follow from the unreachable signal, so they stay beside it if they can.
+	for _, group := range [][]faultColumn{
+		slices.Concat(unreachableColumns, needlessColumns), needlessColumns, backColumns, leftColumns,
+		slices.Concat(lateColumns, falseColumns),
+	} {
+		tooWide := layOut(rows, filled(rows, viewColumns, kept)).width() > s.tableWidth()
+		if rest := without(kept, group); tooWide && len(rest) > 0 {
+			kept = rest
+		}
+	}
+	return kept, without(filled(rows, columns), kept)
+}
+
+func without(columns, groups []faultColumn) []faultColumn {
+	return slices.DeleteFunc(slices.Clone(columns), func(c faultColumn) bool {
+		return slices.ContainsFunc(groups, func(g faultColumn) bool { return g.group == c.group })
+	})
 }
 
 // notes fills lines with whole notes.
@@ -402,7 +462,7 @@ func (p *page) faults(arms ...result.Arm) {
 	if len(rows) == 0 {
 		return
 	}
-	columns := filled(rows, viewColumns, unreachableColumns, verdictColumns, leftColumns, backColumns, falseColumns, gapColumns)
+	columns := filled(rows, viewColumns, rowColumns, gapColumns)
 	t := &grid{Caption: strings.Join(faultNotes(rows), " "), Head: []string{"", "<at", "<fault"}}
 	if rows[0].arm != "" {
 		t.Head = append(t.Head, "<with")

@@ -36,7 +36,7 @@ func newSheet(opts Options) *sheet {
 }
 
 // asciiMarks replaces each of the report's own marks by one of the same width.
-var asciiMarks = strings.NewReplacer("█", "#", "▒", "~", "·", ".", "✓", "+", "✗", "x", "…", ".", "µ", "u")
+var asciiMarks = strings.NewReplacer("█", "#", "▄", "+", "▒", "~", "░", "-", "·", ".", "✓", "+", "✗", "x", "…", ".", "µ", "u")
 
 func (s *sheet) width() int { return min(width, cmp.Or(s.terminal, width)) }
 
@@ -105,7 +105,8 @@ func (t *table) add(texts ...string) {
 // last returns the row added last, to give its cells styles.
 func (t *table) last() []cell { return t.rows[len(t.rows)-1] }
 
-// write writes the header, unless all of it is empty, and the rows.
+// write writes the header, unless all of it is empty, and the rows. Columns that do not fit the terminal
+// continue below, beside the first one again.
 func (t *table) write(s *sheet) {
 	left := make([]bool, len(t.header))
 	head := make([]cell, len(t.header))
@@ -138,11 +139,30 @@ func (t *table) write(s *sheet) {
 	if strings.Trim(strings.Join(t.header, ""), "<") == "" {
 		all = t.rows
 	}
-	for _, row := range all {
+	blocks, used := [][]int{{0}}, 2+widths[0]
+	for i := 1; i < len(widths); i++ {
+		if noIntervals && t.header[i] == intervals {
+			continue
+		}
+		overflows := s.terminal > 0 && used+2+widths[i] > s.terminal
+		if overflows && i > 1 {
+			blocks, used = append(blocks, []int{0}), 2+widths[0]
+		}
+		last := len(blocks) - 1
+		blocks[last], used = append(blocks[last], i), used+2+widths[i]
+	}
+	for _, columns := range blocks {
+		s.cells(all, columns, widths, left)
+	}
+}
+
+// cells writes some columns of a table's rows.
+func (s *sheet) cells(rows [][]cell, columns, widths []int, left []bool) {
+	for _, row := range rows {
 		var b strings.Builder
 		b.WriteString("  ")
 		for i, c := range row {
-			if noIntervals && t.header[i] == intervals {
+			if !slices.Contains(columns, i) {
 				continue
 			}
 			if i > 0 {

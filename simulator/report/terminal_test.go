@@ -136,3 +136,12 @@ func TestFigures(t *testing.T) {
 		}
 	}
 }
+
+func TestWideTableContinuesBelow(t *testing.T) {
+	s, wide := newSheet(Options{Width: 20}), newTable("", "<first", "<second")
+	wide.add("a long arm", "1", "2")
+	wide.write(s)
+	if want := "              first\n  a long arm  1\n              second\n  a long arm  2\n"; s.String() != want {
+		t.Errorf("got\n%swant\n%s", s, want)
+	}
+}

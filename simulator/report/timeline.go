@@ -101,9 +101,22 @@ func (r ruler) lanes(faults []result.Lane) (lanes [][]rune) {
 	return lanes
 }
 
+// bar draws a group. A full mark means that all its nodes have the state.
+func (r ruler) bar(g result.Group) string {
+	if g.Nodes <= 1 {
+		g.AllUnreachable, g.AllFailed = g.Unreachable, g.Failed
+	}
+	line := r.blank('·')
+	r.paint(line, g.Unreachable, '░')
+	r.paint(line, g.AllUnreachable, '▒')
+	r.paint(line, g.Failed, '▄')
+	r.paint(line, g.AllFailed, '█')
+	return string(line)
+}
+
 func leaderName(l result.Lane) string { return ansi.Truncate(clean(l.Label), maxLeaderWidth, "...") }
 
-// timelines draws one run of each arm. Arms with the same faults share the axis.
+// timelines draws the worst run of each arm. Arms with the same faults share the axis.
 func (s *sheet) timelines(arms ...result.Arm) {
 	arms = slices.DeleteFunc(slices.Clone(arms), func(a result.Arm) bool { return a.Result.Timeline == nil })
 	if len(arms) == 0 || len(arms) > maxTimelines {
@@ -119,6 +132,7 @@ func (s *sheet) timelines(arms ...result.Arm) {
 		}
 	}
 	row := func(name, cells string) { s.line(pad(clean(name), indent+2), cells) }
+	partial := false
 	var above *result.Result
 	s.line()
 	for _, arm := range arms {
@@ -139,10 +153,9 @@ func (s *sheet) timelines(arms ...result.Arm) {
 			row("all nodes", string(r.blank('·')))
 		}
 		for _, g := range t.Groups {
-			line := r.blank('·')
-			r.paint(line, g.Unreachable, '▒')
-			r.paint(line, g.Failed, '█')
-			row(g.Name, string(line))
+			bar := r.bar(g)
+			partial = partial || strings.ContainsAny(bar, "▄░")
+			row(g.Name, bar)
 		}
 		for _, l := range t.Leaders {
 			line := r.blank('·')
@@ -150,9 +163,18 @@ func (s *sheet) timelines(arms ...result.Arm) {
 			row(leaderName(l), string(line))
 		}
 	}
-	legend := "█ failed  ▒ unreachable, as seen by any other node"
-	if arms[0].Label == "" {
-		legend += "; seed " + strconv.FormatUint(arms[0].Result.Timeline.Seed, 10)
+	legend := "█ failed  ▒ unreachable in any view"
+	if partial {
+		legend += "  ▄ ░ only some of the row"
 	}
-	row("", s.paint(styleDim, legend))
+	first := arms[0].Result
+	seed := "seed " + strconv.FormatUint(first.Timeline.Seed, 10)
+	switch {
+	case arms[0].Label != "":
+	case len(first.Runs) > 1:
+		legend += "; worst run: " + seed
+	default:
+		legend += "; " + seed
+	}
+	s.words(max(0, min(indent+2, s.width()-ansi.StringWidth(legend))), &styleDim, legend)
 }

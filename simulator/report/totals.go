@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,14 +46,35 @@ func loadText(r *result.Result) string {
 	return "not measured"
 }
 
-// headlineText gives the false positives with the time and the cluster in which they could occur.
+// missedMeasures names what the failed expectations bound, each once. Runs that did not finish fail all, and name none.
+func missedMeasures(results ...*result.Result) (names []string) {
+	for _, r := range results {
+		if r.Partial || r.Summary.BrokenOff > 0 {
+			continue
+		}
+		for _, c := range r.Checks {
+			name := cmp.Or(c.Measure, c.Expected)
+			if !c.Holds && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// headlineText names what failed, or else gives the false positives, with the time in which they could occur.
 func headlineText(r *result.Result) string {
 	size := fmt.Sprintf("%s of %s", many(len(r.Runs), "run"), many(r.Scenario.Nodes, "node"))
 	if len(r.Runs) == 0 || allAborted(r) {
 		return "nothing was measured (" + size + ")"
 	}
 	c, _ := countOf(&r.Summary, "false_alarms")
-	return fmt.Sprintf("%s in %s node-hours (%s)", many(c.Total, "false positive"), figure(oracle.NodeHours(r.Runs)), size)
+	exposure := fmt.Sprintf("%s in %s node-hours", many(c.Total, "false positive"), figure(oracle.NodeHours(r.Runs)))
+	names := missedMeasures(r)
+	if i := slices.Index(names, "false positives"); i >= 0 {
+		names[i] = exposure
+	}
+	return cmp.Or(strings.Join(names, ", "), exposure) + " (" + size + ")"
 }
 
 // description returns the scenario's own words, unless an override may have made them wrong.

@@ -23,6 +23,10 @@ type Fault struct {
 	Leaderless oracle.Gap `json:"leaderless,omitzero"`
 	Misrouted  oracle.Gap `json:"misrouted,omitzero"`
 	Missing    oracle.Gap `json:"missing,omitzero"`
+	// LeaderlessIn, MisroutedIn and MissingIn count the runs that had such a gap.
+	LeaderlessIn int `json:"leaderless_in,omitempty"`
+	MisroutedIn  int `json:"misrouted_in,omitempty"`
+	MissingIn    int `json:"missing_in,omitempty"`
 	// Result gives the main figures as phrases.
 	Result []string `json:"result"`
 	// Running counts the verdicts on running nodes, justified or not.
@@ -48,12 +52,17 @@ type Row struct {
 	// Running counts the verdicts on running nodes, and FalsePositives the wrong ones among them.
 	Running        int `json:"running"`
 	FalsePositives int `json:"false_positives"`
+	// Late counts the verdicts whose cause had ended, and Needless the needless withdrawals.
+	Late     int `json:"late,omitempty"`
+	Needless int `json:"needless,omitempty"`
 }
 
 // State says how often, how soon and for how long views had a node in one state.
 type State struct {
 	// In counts the occurrences in which any view had the state.
 	In int `json:"in"`
+	// Nodes is the most nodes that had the state in one run. It is 0 if that is all of the row's nodes.
+	Nodes int `json:"nodes,omitempty"`
 	// After counts from the start of the occurrence.
 	After Times `json:"after,omitzero"`
 	// For is null where the state lasted until the end of the run.
@@ -69,7 +78,7 @@ type Times struct {
 	Max    oracle.Number `json:"max_s"`
 }
 
-// Timeline is one run over time: the first that missed an expectation, or else the one with the most false positives.
+// Timeline is the worst run over time.
 type Timeline struct {
 	Seed uint64 `json:"seed"`
 	// Faults says when each labeled fault was active. A node that stays down has a span without length.
@@ -94,4 +103,9 @@ type Group struct {
 	Name        string `json:"name"`
 	Unreachable []Span `json:"unreachable_s,omitempty"`
 	Failed      []Span `json:"failed_s,omitempty"`
+	// Nodes is the size of the group.
+	Nodes int `json:"nodes,omitempty"`
+	// AllUnreachable and AllFailed are the periods in which every one of the nodes had that state in some view.
+	AllUnreachable []Span `json:"all_unreachable_s,omitempty"`
+	AllFailed      []Span `json:"all_failed_s,omitempty"`
 }
