@@ -77,6 +77,8 @@ func (v hostNode) Peers() Peers {
 			lostPermanent = lostPermanent || m.State == membership.Failed && !m.Ephemeral()
 		}
 	}
+	mayBeIsolated := well == 1 && len(p.Accused) > 0 // it may win a tie of two, but the other readmits members without it
+	p.Doubtful = p.Doubtful || mayBeIsolated
 	p.CutOff = p.CutOff || well < vanishing           // the condition will say so once they have all failed
 	if len(p.Up) == 1 && well == 1 && lostPermanent { // the condition ignores members that had only just joined
 		p.CutOff = true
