@@ -49,6 +49,9 @@ func (d delegate) LocalState(join bool) []byte {
 	if join {
 		return d.n.detector.JoinState()
 	}
+	if sought := d.n.joins.Sought.Load(); sought != nil && d.n.detector.Held() == 1 {
+		return d.n.detector.SeekingState(*sought)
+	}
 	return d.n.detector.LocalState()
 }
 

@@ -459,11 +459,15 @@ func (n *Node) Rejoin(ctx context.Context, seeds []string, members []membership.
 		last.seeds.Store(new(slices.Clone(seeds)))
 	}
 	saved := savedMembers{state: make(map[string]membership.State)}
+	var sought []uint32
 	for _, m := range members {
-		saved.state[m.Name] = m.State
+		saved.state[m.Name], sought = m.State, append(sought, membership.StableHash(m.Name))
 		if len(saved.addrs) < maxSavedTried && m.Addr.IsValid() {
 			saved.addrs = append(saved.addrs, m.Addr)
 		}
+	}
+	if sought != nil {
+		n.joins.Sought.Store(&sought)
 	}
 	lookups, began := n.newLookups(), time.Now()
 	defer lookups.Close()

@@ -139,19 +139,19 @@ func ReadListing(answer []byte) (members []Listed, refusal string, err error) {
 	return members, refusal, nil
 }
 
-// ReadListedRecords returns the records that follow the members in such an answer. It returns nil if there are none, or
+// ReadListedState returns the state that follows the members in such an answer. It is empty if there is none, or
 // the answer is malformed.
-func ReadListedRecords(answer []byte) []Record {
+func ReadListedState(answer []byte) StateSync {
 	c, kind, err := expandStream(answer)
 	if err != nil || kind != typePushPull {
-		return nil
+		return StateSync{}
 	}
 	for n := c.listLen(); n > 0 && c.err == nil; n-- {
 		c.listed()
 	}
 	msg, _ := Decode(c.b)
 	if state, ok := msg.(*StateSync); ok && c.err == nil {
-		return state.Records
+		return *state
 	}
-	return nil
+	return StateSync{}
 }

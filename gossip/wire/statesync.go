@@ -28,6 +28,8 @@ type StateSync struct {
 	Suspects map[uint32]uint32
 	// Stale means that the sender has just resumed from a long pause, so members that it lists may have died meanwhile.
 	Stale bool
+	// Sought are hashes of the members that a sender without peers has tried to rejoin.
+	Sought []uint32
 }
 
 // Record is a member that failed or left.
@@ -91,6 +93,7 @@ type syncHeader struct {
 	Stable   string `codec:"s,omitempty"` // four bytes each
 	Suspects string `codec:"u,omitempty"` // eight bytes each
 	Stale    bool   `codec:"z,omitempty"`
+	Sought   string `codec:"g,omitempty"` // like Stable
 }
 
 // wireRecord is a Record as it travels. Bytes are strings here, because go-msgpack decodes a string of any length in
@@ -111,15 +114,30 @@ type wireRecord struct {
 func (*StateSync) kind() byte { return typeStateSync }
 func (*StateSync) limit() int { return MaxStateSync }
 
-func (s *StateSync) encode(enc *codec.Encoder) error {
-	var stable, suspects []byte
-	for _, hash := range s.Stable {
-		stable = binary.BigEndian.AppendUint32(stable, hash)
+func encodeHashes(hashes []uint32) string {
+	var b []byte
+	for _, hash := range hashes {
+		b = binary.BigEndian.AppendUint32(b, hash)
 	}
+	return string(b)
+}
+
+func decodeHashes(text string) (hashes []uint32) {
+	for b := []byte(text); len(b) >= 4; b = b[4:] {
+		hashes = append(hashes, binary.BigEndian.Uint32(b))
+	}
+	return hashes
+}
+
+func (s *StateSync) encode(enc *codec.Encoder) error {
+	var suspects []byte
 	for _, hash := range slices.Sorted(maps.Keys(s.Suspects)) {
 		suspects = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(suspects, hash), s.Suspects[hash])
 	}
-	header := syncHeader{Count: uint(len(s.Records)), Stable: string(stable), Suspects: string(suspects), Stale: s.Stale}
+	header := syncHeader{
+		Count: uint(len(s.Records)), Stable: encodeHashes(s.Stable), Suspects: string(suspects), Stale: s.Stale,
+		Sought: encodeHashes(s.Sought),
+	}
 	if err := enc.Encode(header); err != nil {
 		return err
 	}
@@ -143,10 +161,7 @@ func (s *StateSync) decode(dec *codec.Decoder) error {
 	if header.Count > MaxRecords {
 		return fmt.Errorf("%d records, at most %d are allowed", header.Count, MaxRecords)
 	}
-	s.Stale = header.Stale
-	for b := []byte(header.Stable); len(b) >= 4; b = b[4:] {
-		s.Stable = append(s.Stable, binary.BigEndian.Uint32(b))
-	}
+	s.Stale, s.Stable, s.Sought = header.Stale, decodeHashes(header.Stable), decodeHashes(header.Sought)
 	for b := []byte(header.Suspects); len(b) >= 8 && len(s.Suspects) < MaxRecords; b = b[8:] {
 		if s.Suspects == nil {
 			s.Suspects = map[uint32]uint32{}

@@ -103,7 +103,11 @@ func (a *Attempts) CheckSaved(addr netip.AddrPort, saved map[string]membership.S
 	if slices.ContainsFunc(listed, func(m wire.Listed) bool { return stayed(m.Name) }) {
 		return nil
 	}
-	for _, r := range a.detector.ListDeparted(addr, a.cfg.StreamTimeout) {
+	state := a.detector.StateAt(addr, a.cfg.StreamTimeout)
+	if slices.Contains(state.Sought, membership.StableHash(a.cfg.Name)) {
+		return nil
+	}
+	for _, r := range state.Records {
 		if stayed(r.Name) && r.Incarnation > 0 { // any other record is from a saved list, perhaps of before the leave
 			return nil
 		}

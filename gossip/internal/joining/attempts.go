@@ -17,7 +17,7 @@ type Cluster interface {
 	Held() int
 	Others() []membership.Member
 	List(addr netip.AddrPort, timeout time.Duration) ([]wire.Listed, error)
-	ListDeparted(addr netip.AddrPort, timeout time.Duration) []wire.Record
+	StateAt(addr netip.AddrPort, timeout time.Duration) wire.StateSync
 	Go(func(context.Context)) bool
 }
 
@@ -38,6 +38,8 @@ type Attempts struct {
 	MetOthers, Checked atomic.Bool
 	// Found is set while the node confirms a membership that no join of its own has begun.
 	Found atomic.Bool
+	// Sought is wire.StateSync.Sought, or nil if the node has tried no saved members.
+	Sought atomic.Pointer[[]uint32]
 
 	detector Cluster
 	cfg      Limits

@@ -37,13 +37,18 @@ func (d *Detector) askForMembers(addr netip.AddrPort, timeout time.Duration) ([]
 	return members, err
 }
 
-// ListDeparted is List for the node's records of failed and left members. It returns nil if the node does not respond.
-func (d *Detector) ListDeparted(addr netip.AddrPort, timeout time.Duration) []wire.Record {
+// StateAt is List for the node's LocalState. It is empty if the node does not respond.
+func (d *Detector) StateAt(addr netip.AddrPort, timeout time.Duration) wire.StateSync {
 	response, err := d.pull(membership.Target{Addr: addr}, timeout, wire.MaxListing)
 	if err != nil {
-		return nil
+		return wire.StateSync{}
 	}
-	return wire.ReadListedRecords(response)
+	return wire.ReadListedState(response)
+}
+
+// SeekingState is LocalState with wire.StateSync.Sought.
+func (d *Detector) SeekingState(sought []uint32) []byte {
+	return d.encodeState(wire.StateSync{Sought: sought})
 }
 
 // AgentsAt pings the addresses, and returns those at which a possible member answers.

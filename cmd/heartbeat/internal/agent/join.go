@@ -23,15 +23,16 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 	if !a.joined.Load() { // afterwards they are in the view
 		known = a.known
 	}
+	fallback := a.fallback
+	a.fallback = nil // other seeds may be meant to lead to another cluster
 	if len(seeds)+len(known) == 0 {
+		a.tryOnce(ctx, fallback)
 		a.joined.Store(true)
 		a.log.Info().Msg("no seeds are set and no members are known: the node is alone until another one joins it (cluster.seeds)")
 		return
 	}
 	settled := make(chan struct{})
 	a.settled = settled
-	fallback := a.fallback
-	a.fallback = nil // other seeds may be meant to lead to another cluster
 	a.work.Go(func() { a.joinUntil(ctx, seeds, known, fallback, sync.OnceFunc(func() { close(settled) })) })
 }
 
@@ -126,19 +127,24 @@ func (a *agent) rejoin(ctx context.Context, seeds []string, known, fallback []me
 		return <-found, nil
 	}
 	if err == nil && len(result.Joined) == 0 {
-		a.work.Go(func() { a.tryOnce(ctx, fallback) })
+		a.tryOnce(ctx, fallback)
 	}
 	return result, err
 }
 
-// tryOnce joins the members that have started before their seed. Those that start later come by themselves.
+// tryOnce joins the members that have started before this node, in the background. Later ones come by themselves.
 func (a *agent) tryOnce(ctx context.Context, members []membership.Member) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	result, _ := a.node.Rejoin(ctx, nil, members, func(int, time.Duration, error) { cancel() })
-	if len(result.Joined) > 0 {
-		a.log.Info().Strs("through", result.Joined).Msg("joined the members of the last run")
+	if len(members) == 0 {
+		return
 	}
+	a.work.Go(func() {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		result, _ := a.node.Rejoin(ctx, nil, members, func(int, time.Duration, error) { cancel() })
+		if len(result.Joined) > 0 {
+			a.log.Info().Strs("through", result.Joined).Msg("joined the members of the last run")
+		}
+	})
 }
 
 // describeFailures says for each seed why it failed; the members of the last

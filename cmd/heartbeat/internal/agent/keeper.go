@@ -35,6 +35,7 @@ type keeper struct {
 	stopped    bool     // this run leaves only because the agent is stopped
 	seedsFirst bool     // the last run did so, and its members are used if the seeds do not answer
 	member     bool     // the node has been in a cluster, and has not ended its membership
+	ended      bool     // see snapshot.Ended
 
 	// returning is not nil from a leave until the readmission, which may take several runs.
 	returning *returning
@@ -99,6 +100,7 @@ func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (memb
 				k.earlier, members = append(k.earlier, m), append(members, m.member())
 			}
 		}
+		k.ended = ended || s.Ended
 		k.member = !ended && (s.Joined || len(k.earlier) > 0)
 		if !ended || k.seedsFirst { // the same seeds lead to the same cluster, which must not get a second majority
 			k.stable, k.returning = s.Stable, s.Returning
@@ -127,7 +129,7 @@ func (k *keeper) stoppedInThisCluster(s snapshot) bool {
 }
 
 // joined tells that this run has found its cluster.
-func (k *keeper) joined() { k.earlier = nil }
+func (k *keeper) joined() { k.earlier, k.ended = nil, false }
 
 // dropPruned removes the members of the last run that this run has listed and then removed.
 func (k *keeper) dropPruned(node *gossip.Node) {
@@ -161,6 +163,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 		s.Left = len(k.seeds) > 0 // or a node without seeds would stay alone after a downgrade to 0.6.0
 	}
 	k.member = k.member || view.Len() > 1
+	s.Ended = k.ended && len(k.earlier) > 0
 	s.Joined, s.Returning, s.Joins = k.member, k.returning, k.joins
 	if s.Returning == nil && hasLeft {
 		s.Returning = s.afterLeave()
@@ -188,7 +191,7 @@ func (k *keeper) rejoinThrough() (members []membership.Member) {
 // stoppedPeers returns the members that had left before the last run ended, latest first. They may be back, and the
 // only ones that run.
 func (k *keeper) stoppedPeers() (members []membership.Member) {
-	if !k.member {
+	if k.ended {
 		return nil
 	}
 	for _, known := range k.earlier {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -88,4 +89,28 @@ func TestRefusedCloneSavesTheOwnerOfItsName(t *testing.T) {
 	waitState(t, seed.api, "n", "alive")
 	begin(t, "n", "cluster.seeds="+seed.gossip, "data_dir="+dir)
 	awaitSaved(t, filepath.Join(dir, snapshotName), `"name_owner":"`+owner.gossip)
+}
+
+func TestEndedMembershipOutlastsFurtherStops(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n := begin(t, "n", "data_dir="+dir)
+	peer := begin(t, "peer", "cluster.seeds="+n.gossip)
+	waitState(t, n.api, "peer", "alive")
+	peer.stop()
+	waitState(t, n.api, "peer", "left")
+	noError(t, n.api.Leave(t.Context()))
+	noError(t, n.end(t))
+	for range 2 {
+		n = begin(t, "n", "data_dir="+dir)
+		n.stop()
+		noError(t, n.end(t))
+	}
+	held, err := openDataDir(dir)
+	noError(t, err)
+	defer held.close()
+	k := newKeeper(stateFile{dir: held}, "")
+	if saved := k.load("n", rejoinAfterStop, time.Now()); len(saved) != 1 || k.stoppedPeers() != nil {
+		t.Errorf("of the saved members %v, it would try %v", saved, k.stoppedPeers())
+	}
 }

@@ -31,6 +31,8 @@ type snapshot struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// Joined says that the node has been in a cluster with others, even if it remembers none of them.
 	Joined bool `json:"joined,omitempty"`
+	// Ended says that the node has ended its membership, and still lists the members that it had then.
+	Ended bool `json:"ended,omitempty"`
 	// Returning is set from the node's leave until its readmission.
 	Returning *returning `json:"returning,omitempty"`
 	// Stable is gossip.Node.StableView.
