@@ -48,7 +48,8 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 			m.receiveAlert(candidate.Name, m.withHints(message{Age: time.Since(since).Milliseconds()}))
 			return
 		}
-		if candidate.State != membership.Alive || !m.host.Understands(candidate.Addr) {
+		gone := candidate.State == membership.Left || isLost(candidate)
+		if gone || !m.host.Understands(candidate.Addr) {
 			continue
 		}
 		for attempt := range alertAttempts {
@@ -64,7 +65,8 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 				return
 			}
 		}
-		if m.hasObserver() { // this node's own links may be too bad for the alert
+		// The silence may be due to this node's own links, or to an overload that more observers would make worse.
+		if m.hasObserver() || m.host.Strained() {
 			return
 		}
 	}

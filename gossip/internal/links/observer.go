@@ -77,9 +77,15 @@ func (m *Monitor) observeIfDue(now time.Time) {
 	o.mu.Lock()
 	due := o.active && !now.Before(o.next)
 	o.mu.Unlock()
-	if due {
+	if due && !m.inMassFailure() {
 		m.goAlone(&m.observing, m.observe)
 	}
+}
+
+// inMassFailure reports whether so many members are suspect that the detector needs the network and the CPUs.
+func (m *Monitor) inMassFailure() bool {
+	view := m.host.View()
+	return view.Count(membership.Suspect) > max(3, view.Len()/10) && m.host.Strained()
 }
 
 func (m *Monitor) observe(ctx context.Context) {
