@@ -151,8 +151,7 @@ type Verdicts struct {
 
 	// Patience is the minimum wait from the first accusation by another node to a verdict, during which a slow member
 	// can refute. Only Restart shortens it. A shorter value detects crashes sooner but declares more pauses failed,
-	// because the accusation may come a second into the pause: 44 of 240 pauses of 2 s at 0.4 s, and none of 840 at 1 s
-	// or more. Default 1.2 s, at most 10 years.
+	// because the accusation may come a second into the pause. Default 1.2 s, at most 10 years.
 	Patience time.Duration
 
 	// Silence is how long a member must be silent before a verdict, counted from the last packet that any node received

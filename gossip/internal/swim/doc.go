@@ -24,7 +24,8 @@
 // # Lock order
 //
 // Detector.turn, Detector.leaving, memberlist's node lock, Detector.mu, the prober's routes, then the leaf locks
-// (inbox, peer table, healer, scheduler, lifetime.opsMu). Tap.reading is held while an inbound packet is inspected, and
+// (inbox, peer table, healer, scheduler and then health, lifetime.opsMu).
+// Tap.reading is held while an inbound packet is inspected, and
 // only the routes and leaf locks are taken under it. Nothing calls memberlist under mu, except for its health score,
 // which has a lock of its own. memberlist's event callbacks run under its node lock, so the detector only queues inputs
 // there. A caller that needs a current view drains the inbox itself, under mu, as the loop does.
