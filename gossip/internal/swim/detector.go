@@ -268,11 +268,15 @@ func (d *Detector) Drain() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.drainLocked()
+	idle := maxIdle
+	if d.congested { // no input reports its end, which the core would otherwise date at the next fault
+		idle = max(d.cfg.ProbeInterval, d.cfg.ProbeTimeout, time.Millisecond)
+	}
 	wake, ok := d.core.NextWake()
 	if !ok {
-		return maxIdle
+		return idle
 	}
-	return min(max(time.Until(wake), 0), maxIdle)
+	return min(max(time.Until(wake), 0), idle)
 }
 
 func (d *Detector) drainLocked() {
