@@ -129,6 +129,9 @@ func (o delegate) NotifyConflict(existing, other *memberlist.Node) {
 		Name: existing.Name, Ours: peers.PeerAddr(existing), Theirs: peers.PeerAddr(other), Moved: ours != 0 && ours == theirs,
 	}
 	d.inbox.Offer(conflict)
+	if !conflict.Moved && d.justResumed() { // it may have been replaced meanwhile, which leaves no record of its failure
+		d.inbox.Offer(membership.Outdated{Contested: []string{conflict.Name}})
+	}
 	if conflict.Moved && conflict.Name != d.cfg.Name {
 		d.followMove(conflict)
 	}
