@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,5 +133,19 @@ func Compare(ctx context.Context, e *Experiment, arms []Arm, opts Options) (*res
 			c.AgainstExtra = append(c.AgainstExtra, oracle.CompareVerdicts(done[0].Extra.Runs, done[i].Extra.Runs))
 		}
 	}
-	return c, err
+	return c, cmp.Or(err, alignTimelines(e, arms, done))
+}
+
+// alignTimelines shows the same seed in all arms that ran, which are the first ones.
+func alignTimelines(e *Experiment, arms []Arm, done []result.Arm) error {
+	var scenarios []*scenario.Scenario
+	var results []*result.Result
+	for i := range done {
+		exp, err := arms[i].of(e)
+		if err != nil {
+			return err
+		}
+		scenarios, results = append(scenarios, exp.Scenario), append(results, done[i].Result)
+	}
+	return setTimelines(scenarios, results...)
 }

@@ -48,5 +48,5 @@ func CompareEngines(ctx context.Context, e *Experiment, engines []engine.Engine,
 		c.Against = append(c.Against, oracle.CompareEngines(first, other))
 		c.FinalViews = append(c.FinalViews, oracle.CompareFinalViews(first, other))
 	}
-	return c, nil
+	return c, alignTimelines(e, make([]Arm, len(c.Arms)), c.Arms) // engines override nothing
 }

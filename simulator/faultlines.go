@@ -144,6 +144,7 @@ func fill(sc *scenario.Scenario, line *result.Fault, runs []oracle.RunResult, no
 		line.Running -= bystanders.inherited
 		if bystanders.inherited > 0 && bystanders.inherited == bystanders.Running {
 			bystanders.SeenBy += " at start"
+			bystanders.Inherited = bystanders.inherited >= bystanders.verdicts
 		}
 	}
 	if victims.changed() {

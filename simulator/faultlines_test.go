@@ -534,7 +534,7 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 	}
 	for _, row := range line.Rows {
 		row.ViewOf, row.SeenBy, row.FailedBy, running = "", "", 0, running+row.Running
-		row.Late, row.Needless = 0, 0
+		row.Late, row.Needless, row.Inherited = 0, 0, false
 		got = append(got, row)
 	}
 	// Only the views of excused observers can come back without having given another figure.

@@ -123,8 +123,7 @@ func addOverview(sc *scenario.Scenario, res *result.Result) (err error) {
 	if res.Faults, err = faultLines(sc, res.Runs); err != nil {
 		return err
 	}
-	res.Timeline, err = timeline(sc, res)
-	return err
+	return setTimelines([]*scenario.Scenario{sc}, res)
 }
 
 // describe fills in what is known before the first run.

@@ -102,8 +102,45 @@ func TestTimelineIsOfTheWorstRun(t *testing.T) {
 	e := thirtyNodes(t, "{at: 1s, for: 40s, partition: {groups: [[n5, n6]]}}")
 	runs := []oracle.RunResult{judged(t, e, 1), judged(t, e, 2), judged(t, e, 3, change(9, 0, 4, membership.ChangeFailed))}
 	wantScreen(t, e, runs, `worst run: seed 3$`)
+	runs[1].Leads = []oracle.Led{{Lead: "db"}}
 	runs[1].Faults[1].Leaderless.Longest = 10.2
 	wantScreen(t, e, runs, `worst run: seed 2$`, `NO LEADER\n.* IN RUNS +FOR UP TO\nA .* 1/3 +10\.2s$`)
+}
+
+func TestTimelinesOfArmsShareASeed(t *testing.T) {
+	e := thirtyNodes(t, "{at: 1s, for: 40s, partition: {groups: [[n5, n6]]}}")
+	a := &result.Result{Runs: []oracle.RunResult{judged(t, e, 1), judged(t, e, 2)}}
+	b := &result.Result{Runs: []oracle.RunResult{judged(t, e, 1), judged(t, e, 2, change(9, 0, 4, membership.ChangeFailed))}}
+	for brokenOff, want := range map[string]uint64{"": 2, "aborted": 1} {
+		a.Runs[1].BrokenOff = brokenOff
+		if err := alignTimelines(e, make([]Arm, 2), []result.Arm{{Result: a}, {Result: b}}); err != nil {
+			t.Fatal(err)
+		}
+		if a.Timeline.Seed != want || b.Timeline.Seed != want {
+			t.Errorf("got seeds %d and %d, want %d", a.Timeline.Seed, b.Timeline.Seed, want)
+		}
+	}
+}
+
+func TestScreenShowsReleases(t *testing.T) {
+	e := thirtyNodes(t, "{at: 1s, kill: n1}")
+	runs := []oracle.RunResult{judged(t, e, 1), judged(t, e, 2)}
+	runs[0].Sessions = &oracle.Released{Lost: 10, Again: 5, Slowest: 16, Unavoidable: 10}
+	runs[1].Sessions = &oracle.Released{Lost: 10, Never: 10, Slowest: never, Wrong: 1, Unavoidable: 3}
+	wantScreen(t, e, runs, `hosts: +10 of 20 within 16\.0s, 5 more than once$`, `clients: +1 wrong, 13 unavoidable`)
+}
+
+func TestScreenShowsMeasuredZeros(t *testing.T) {
+	e := thirtyNodes(t, "{at: 1s, kill: n1}")
+	run := judged(t, e, 1)
+	run.Services = []oracle.Routed{{Service: "web"}}
+	wantScreen(t, e, []oracle.RunResult{run}, `^ +BAD INSTANCE LISTED +GOOD INSTANCE MISSING\n.*\nA .* 0/1 +0/1$`)
+}
+
+func TestScreenGivesACopiedRecordNoDetectionTime(t *testing.T) {
+	e := thirtyNodes(t, "{at: 1s, restart: {nodes: n1..n2, down: 9s}}")
+	run := judged(t, e, 1, change(10, 1, 0, membership.ChangeFailed), change(12, 1, 0, membership.ChangeJoined))
+	wantScreen(t, e, []oracle.RunResult{run}, `n2 at start +1/2 +copied `, `copied: no detection`)
 }
 
 func TestEveryExpectationHasAMeasure(t *testing.T) {

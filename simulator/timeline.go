@@ -57,15 +57,43 @@ func severity(run *oracle.RunResult, checks []oracle.Outcome) []float64 {
 	return []float64{missed, float64(run.Verdicts.False()), leaderless, failed, unreachable, routing, slowest}
 }
 
-// timeline returns Result.Timeline, or nil if no run has finished.
-func timeline(sc *scenario.Scenario, res *result.Result) (*result.Timeline, error) {
-	runs := finished(res.Runs)
-	if len(runs) == 0 {
-		return nil, nil
+// worstSeed returns the seed of the worst run in any result, among the seeds that all of them finished.
+func worstSeed(results []*result.Result) (seed uint64, found bool) {
+	finishedIn := map[uint64]int{}
+	for _, res := range results {
+		for _, run := range finished(res.Runs) {
+			finishedIn[run.Seed]++
+		}
 	}
-	run := slices.MaxFunc(runs, func(a, b oracle.RunResult) int {
-		return slices.Compare(severity(&a, res.Checks), severity(&b, res.Checks))
-	})
+	var worst []float64
+	for _, res := range results {
+		for _, run := range finished(res.Runs) {
+			rank := severity(&run, res.Checks)
+			if finishedIn[run.Seed] >= len(results) && slices.Compare(rank, worst) > 0 {
+				seed, worst = run.Seed, rank
+			}
+		}
+	}
+	return seed, worst != nil
+}
+
+// setTimelines gives all results a timeline of the same seed, if they share one. Result i is of scenario i.
+func setTimelines(scenarios []*scenario.Scenario, results ...*result.Result) (err error) {
+	seed, found := worstSeed(results)
+	if !found {
+		return nil
+	}
+	for i, res := range results {
+		k := slices.IndexFunc(res.Runs, func(run oracle.RunResult) bool { return run.Seed == seed })
+		res.Timeline, err = timeline(scenarios[i], res, &res.Runs[k])
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func timeline(sc *scenario.Scenario, res *result.Result, run *oracle.RunResult) (*result.Timeline, error) {
 	plan, err := sc.Resolve(run.Seed)
 	if err != nil {
 		return nil, err

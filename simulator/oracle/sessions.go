@@ -33,6 +33,8 @@ type Released struct {
 	// Wrong counts releases of sessions whose clients were still connected, at a node that the other nodes had no
 	// reason to consider down.
 	Wrong int `json:"wrong"`
+	// Unavoidable counts the other releases of connected clients: their node was cut off, paused or stopped for too long.
+	Unavoidable int `json:"unavoidable,omitempty"`
 }
 
 // agentAway is for how long an agent may be stopped, on a machine that is up, before others release its sessions.
@@ -41,8 +43,8 @@ const agentAway = 30 * time.Second
 // sessions follows the releases of one run.
 type sessions struct {
 	scenario.Sessions
-	nodes []nodeSessions
-	wrong int
+	nodes              []nodeSessions
+	wrong, unavoidable int
 }
 
 // nodeSessions are those of a node's clients.
@@ -94,6 +96,8 @@ func (j *Judge) Release(r Release) (ruling string, err error) {
 		if excuse == "" {
 			s.wrong++
 			ruling = "wrong, because the client is connected and nothing kept " + j.name(r.Observer) + " from knowing"
+		} else {
+			s.unavoidable++
 		}
 		if !j.nodes[r.Owner].away.on {
 			return ruling, nil
@@ -161,7 +165,7 @@ func (s *sessions) result() *Released {
 	if s.Each == 0 {
 		return nil
 	}
-	r := &Released{Median: never, Slowest: never, Wrong: s.wrong}
+	r := &Released{Median: never, Slowest: never, Wrong: s.wrong, Unavoidable: s.unavoidable}
 	var times []float64
 	for i := range s.nodes {
 		n := &s.nodes[i]
@@ -193,6 +197,7 @@ func releasedWithin(e *scenario.Released, runs []RunResult) Outcome {
 			return Outcome{Text: fmt.Sprintf("No host with sessions failed in the run with seed %d.", runs[i].Seed), Seeds: []uint64{runs[i].Seed}}
 		}
 		all.Lost, all.Never, all.Again, all.Wrong = all.Lost+r.Lost, all.Never+r.Never, all.Again+r.Again, all.Wrong+r.Wrong
+		all.Unavoidable += r.Unavoidable
 		if r.Never < r.Lost {
 			all.Slowest = max(all.Slowest, r.Slowest)
 		}
@@ -220,6 +225,9 @@ func releasedWithin(e *scenario.Released, runs []RunResult) Outcome {
 		text += "; 1 release was of a connected client"
 	case all.Wrong > 1:
 		text += fmt.Sprintf("; %d releases were of connected clients", all.Wrong)
+	}
+	if all.Unavoidable > 0 {
+		text += "; not counted: " + plural(all.Unavoidable, "unavoidable release") + " of connected clients"
 	}
 	return Outcome{Holds: len(seeds) == 0, Text: text + ofRuns(len(seeds), len(runs)) + ".", Seeds: seeds}
 }

@@ -49,7 +49,7 @@ timeline:
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(&Released{Lost: 6, Never: 1, Again: 1, Median: 3, Slowest: 5, Wrong: 3}, result.Sessions); diff != "" {
+	if diff := cmp.Diff(&Released{Lost: 6, Never: 1, Again: 1, Median: 3, Slowest: 5, Wrong: 3, Unavoidable: 2}, result.Sessions); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
@@ -100,6 +100,8 @@ func TestReleasedIsExpected(t *testing.T) {
 		{"double, which is allowed", scenario.Released{Within: 5 * time.Second}, &Released{Lost: 50, Again: 2, Slowest: 5, Wrong: 1}, true,
 			"The slowest release took 5 s, of 50 sessions in 1 run; 2 released more than once; 1 release was of a connected client."},
 		{"wrong", soon, &Released{Lost: 50, Slowest: 5, Wrong: 3}, false, "The slowest release took 5 s, of 50 sessions in 1 run; 3 releases were of connected clients."},
+		{"unavoidable", soon, &Released{Lost: 50, Slowest: 5, Unavoidable: 2}, true,
+			"The slowest release took 5 s, of 50 sessions in 1 run; not counted: 2 unavoidable releases of connected clients."},
 		{"nothing to release", soon, &Released{Slowest: never}, false, "No host with sessions failed in the run with seed 7."},
 	} {
 		got := Evaluate([]scenario.Expectation{{Released: &tt.expect}}, []RunResult{{Seed: 7, Sessions: tt.got}})[0]

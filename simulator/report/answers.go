@@ -41,7 +41,10 @@ type headline struct {
 	minor bool
 }
 
-const packetsTitle = "packets/s per node"
+const (
+	packetsTitle    = "packets/s per node"
+	suspicionsTitle = "false suspicions per run"
+)
 
 var headlines = []headline{
 	{row: "runs_with_false_death", title: "runs with a false positive", count: "false_alarms"},
@@ -54,7 +57,7 @@ var headlines = []headline{
 	{row: "justified", title: "justified verdicts per run"},
 	{row: "recovery_max", title: "back after a repair, slowest", unit: "s"},
 	{row: "needless_withdrawals", title: "needless withdrawals per run", minor: true},
-	{row: "false_suspicions", title: "false suspicions per run", minor: true},
+	{row: "false_suspicions", title: suspicionsTitle, minor: true},
 	{row: "packets_out", title: packetsTitle},
 	{row: "wire_bytes_out", title: "bytes/s per node"},
 }

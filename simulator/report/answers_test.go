@@ -94,3 +94,13 @@ func TestSuspicionsInFewSeedsDecideNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestFalseSuspicionsAreDefined(t *testing.T) {
+	arm, s := result.Arm{Result: &result.Result{}}, newSheet(Options{})
+	s.differences(&result.Comparison{Arms: []result.Arm{arm, arm}, Against: []oracle.Comparison{
+		{RunsA: 12, RunsB: 12, Rows: []oracle.Row{{Name: "false_suspicions", A: 1, B: 9, Real: true}}},
+	}})
+	if !strings.Contains(s.String(), "worse\n  false suspicion: ") {
+		t.Errorf("no definition in:\n%s", s.String())
+	}
+}

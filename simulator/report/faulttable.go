@@ -23,6 +23,8 @@ type faultRow struct {
 	result.Row
 	// first marks the first row of the fault in its arm.
 	first bool
+	// services and leads say whether the runs measured the gaps of these.
+	services, leads bool
 }
 
 func (r *faultRow) label() string {
@@ -37,6 +39,8 @@ func rowsOf(arms ...result.Arm) []faultRow {
 	var own, added []faultRow
 	add := func(rows []faultRow, r *result.Result, row faultRow) []faultRow {
 		row.runs = r.Summary.Runs - r.Summary.BrokenOff
+		row.services = slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Services) > 0 })
+		row.leads = slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Leads) > 0 })
 		for i := range r.Faults {
 			row.fault = &r.Faults[i]
 			groups := row.fault.Rows
@@ -129,7 +133,12 @@ var (
 			}
 			return fmt.Sprintf("%.0f%%", min(max(100*r.FailedBy, 1), 99))
 		}},
-		{"FAILED", "AFTER", func(r *faultRow) string { return timesText(r.Failed.After, "") }},
+		{"FAILED", "AFTER", func(r *faultRow) string {
+			if r.Inherited {
+				return "copied"
+			}
+			return timesText(r.Failed.After, "")
+		}},
 		{"FAILED", "FOR", func(r *faultRow) string { return timesText(r.Failed.For, "end") }},
 	}
 	leftColumns = []faultColumn{
@@ -152,9 +161,15 @@ var (
 	rowColumns = slices.Concat(unreachableColumns, needlessColumns, verdictColumns, leftColumns, backColumns,
 		lateColumns, falseColumns)
 	gapColumns = slices.Concat(
-		columnsOfGap("NO LEADER", func(f *result.Fault) (oracle.Gap, int) { return f.Leaderless, f.LeaderlessIn }),
-		columnsOfGap("BAD INSTANCE LISTED", func(f *result.Fault) (oracle.Gap, int) { return f.Misrouted, f.MisroutedIn }),
-		columnsOfGap("GOOD INSTANCE MISSING", func(f *result.Fault) (oracle.Gap, int) { return f.Missing, f.MissingIn }),
+		columnsOfGap("NO LEADER", func(r *faultRow) (oracle.Gap, int, bool) {
+			return r.fault.Leaderless, r.fault.LeaderlessIn, r.leads
+		}),
+		columnsOfGap("BAD INSTANCE LISTED", func(r *faultRow) (oracle.Gap, int, bool) {
+			return r.fault.Misrouted, r.fault.MisroutedIn, r.services
+		}),
+		columnsOfGap("GOOD INSTANCE MISSING", func(r *faultRow) (oracle.Gap, int, bool) {
+			return r.fault.Missing, r.fault.MissingIn, r.services
+		}),
 	)
 )
 
@@ -174,17 +189,17 @@ func countColumns(group, name string, of func(*faultRow) int) []faultColumn {
 	}}}
 }
 
-func columnsOfGap(group string, of func(*result.Fault) (gap oracle.Gap, runs int)) []faultColumn {
+func columnsOfGap(group string, of func(*faultRow) (gap oracle.Gap, runs int, measured bool)) []faultColumn {
 	return []faultColumn{
 		{group, "IN RUNS", func(r *faultRow) string {
-			_, runs := of(r.fault)
-			if !r.first || runs == 0 {
+			_, runs, measured := of(r)
+			if !r.first || !measured {
 				return ""
 			}
 			return fmt.Sprintf("%d/%d", runs, r.runs)
 		}},
 		{group, "FOR UP TO", func(r *faultRow) string {
-			switch gap, _ := of(r.fault); {
+			switch gap, _, _ := of(r); {
 			case !r.first || gap.Longest == 0:
 				return ""
 			case gap.Open:
@@ -249,6 +264,7 @@ func faultNotes(rows []faultRow) []string {
 	add(has(func(r faultRow) bool { return r.FailedBy > 0 && r.FailedBy < 1 }), "VIEWS: share of node pairs, if not all.")
 	add(has(func(r faultRow) bool { return r.Back.Count > 0 }), "BACK: from last repair.")
 	add(has(func(r faultRow) bool { return r.Unreachable.Nodes+r.Failed.Nodes > 0 }), "ONLY: most in one run.")
+	add(has(func(r faultRow) bool { return r.Inherited }), "copied: no detection; a starting node read an old record.")
 	add(has(func(r faultRow) bool { return r.Late > 0 }), "LATE: caused by the fault, but after its repair.")
 	add(has(func(r faultRow) bool { return r.Needless > 0 }), "NEEDLESS: the node ran and had a path.")
 	add(has(func(r faultRow) bool { return r.Back.Max.Never() }), "never: the run or node stopped first.")

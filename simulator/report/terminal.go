@@ -43,6 +43,7 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s.identity(r, opts.Details)
 	s.timelines(result.Arm{Result: r})
 	s.faults(opts.Details, result.Arm{Result: r})
+	s.sessions(r.Runs)
 	if len(r.Checks) > 0 {
 		s.line()
 		s.checks(r)
@@ -319,6 +320,7 @@ var terse = strings.NewReplacer(
 	"; time from the kill:", ":", "every running node's view is correct", "all views are correct", "last step ends", "last step",
 	"99th percentile at most", "p99 at most", "The slowest convergence took", "slowest", "The maximum is", "maximum",
 	"; the maximum is", ", maximum", "The median is", "median", "The 99th percentile is", "p99", "; the 99th percentile is", ", p99",
+	"release of a connected client", "wrong release", "releases of a connected client", "wrong releases",
 )
 
 // checks gives a passing expectation one line, with the measurement if there is room.

@@ -54,10 +54,12 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 
 // differences writes the figures behind the headline.
 func (s *sheet) differences(c *result.Comparison) {
+	suspicions := false
 	for i := range min(len(c.Against), len(c.Arms)-1) {
 		t := newTable("", c.Arms[0].Label, c.Arms[i+1].Label, "<")
 		for _, d := range armDifferences(c, i) {
 			t.add(d.title, d.was, d.is, d.word)
+			suspicions = suspicions || d.title == suspicionsTitle
 			if d.kind != "" {
 				t.last()[3].style = new(bannerStyle(d.kind))
 			}
@@ -66,6 +68,9 @@ func (s *sheet) differences(c *result.Comparison) {
 			s.line()
 			t.write(s)
 		}
+	}
+	if suspicions {
+		s.words(2, &styleDim, "false suspicion: a node that ran and had a path was suspected; not a verdict.")
 	}
 }
 

@@ -39,7 +39,9 @@ type Row struct {
 	ViewOf string `json:"view_of"`
 	SeenBy string `json:"seen_by,omitempty"`
 	// Excused marks observers of a crash that were paused or cut off meanwhile. The expectation detected omits them.
-	Excused     bool  `json:"excused,omitempty"`
+	Excused bool `json:"excused,omitempty"`
+	// Inherited marks observers that detected nothing: they started, and copied the record of an earlier failure.
+	Inherited   bool  `json:"inherited,omitempty"`
 	Unreachable State `json:"unreachable,omitzero"`
 	Failed      State `json:"failed,omitzero"`
 	// FailedBy is the share of the views that had a verdict, in the occurrences that had any. It is 0 for nodes that
@@ -78,7 +80,7 @@ type Times struct {
 	Max    oracle.Number `json:"max_s"`
 }
 
-// Timeline is the worst run over time.
+// Timeline is the worst run over time. The arms of a comparison share the seed of the worst run in any of them.
 type Timeline struct {
 	Seed uint64 `json:"seed"`
 	// Faults says when each labeled fault was active. A node that stays down has a span without length.
