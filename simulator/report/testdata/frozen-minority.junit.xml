@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites tests="3" failures="0" errors="0" time="5.479">
-  <testsuite name="frozen-minority" tests="3" failures="0" errors="0" time="5.479" skipped="0" timestamp="2026-12-31T13:24:35" hostname="localhost">
+<testsuites tests="3" failures="0" errors="0" time="10.333">
+  <testsuite name="frozen-minority" tests="3" failures="0" errors="0" time="10.333" skipped="0" timestamp="2026-12-31T14:25:14" hostname="localhost">
     <properties>
       <property name="engine" value="virtual"></property>
       <property name="nodes" value="20"></property>

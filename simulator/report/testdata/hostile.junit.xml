@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites tests="5" failures="0" errors="1" time="1.764">
-  <testsuite name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" tests="5" failures="0" errors="1" time="1.764" skipped="0" timestamp="2026-12-31T13:24:33" hostname="localhost">
+<testsuites tests="5" failures="0" errors="1" time="2.022">
+  <testsuite name="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}" tests="5" failures="0" errors="1" time="2.022" skipped="0" timestamp="2026-12-31T14:25:12" hostname="localhost">
     <properties>
       <property name="engine" value="&lt;/script&gt;&lt;img src=x onerror=&#34;alert(1)&#34;&gt;�[31m‮�]]&gt;&#39;`${1}{{.}}"></property>
       <property name="nodes" value="12"></property>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites tests="5" failures="0" errors="1" time="1.764">
-  <testsuite name="mass-crash" tests="5" failures="0" errors="1" time="1.764" skipped="4" timestamp="2026-12-31T13:24:33" hostname="localhost">
+<testsuites tests="5" failures="0" errors="1" time="2.022">
+  <testsuite name="mass-crash" tests="5" failures="0" errors="1" time="2.022" skipped="4" timestamp="2026-12-31T14:25:12" hostname="localhost">
     <properties>
       <property name="engine" value="virtual"></property>
       <property name="nodes" value="12"></property>
