@@ -109,14 +109,6 @@ func (n *Node) stateChanged() {
 	}
 }
 
-func (n *Node) awake() {
-	for i := range n.components {
-		if f := n.components[i].OnAwake; f != nil {
-			f()
-		}
-	}
-}
-
 func (n *Node) probed(member string, rtt time.Duration, answered bool) {
 	n.channel.Probed(member, answered)
 	for i := range n.components {

@@ -41,7 +41,6 @@ func (d delegate) NotifyMsg(b []byte) {
 }
 
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
-	d.n.awake()
 	return d.n.detector.Broadcasts(overhead, limit)
 }
 

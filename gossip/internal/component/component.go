@@ -101,7 +101,6 @@ type Component struct {
 	OnState   func() // a member's gossiped state changed
 	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
 	OnProbe func(member string, rtt time.Duration, answered bool)
-	OnAwake func() // the process is running; called about once per gossip interval while there are other members
 
 	Run func(context.Context) // runs from the start of the network until Close
 

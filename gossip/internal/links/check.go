@@ -95,7 +95,7 @@ func (m *Monitor) check(ctx context.Context, member membership.Member, faults in
 	s, done := m.newSeries(member.Name)
 	defer done()
 	began := time.Now()
-	_, pauses, _ := m.pauses.list()
+	_, pauses, _ := m.pauses.List()
 	first := 2 * pingSpacing
 	if faults == incident.Delay { // a late answer is expected, and a search for a cut would waste the budget
 		first = 2 * grace
@@ -106,8 +106,8 @@ func (m *Monitor) check(ctx context.Context, member membership.Member, faults in
 	if s.answered.Err() != nil {
 		o = m.checkAnswering(ctx, member, slices.Min(link.Answered(s.trips())), faults)
 	}
-	m.pauses.awake(time.Now())
-	if _, after, _ := m.pauses.list(); after != pauses || ctx.Err() != nil {
+	m.pauses.Awake(time.Now())
+	if _, after, _ := m.pauses.List(); after != pauses || ctx.Err() != nil {
 		return link.Observation{}
 	}
 	o.Peer, o.Since, o.At = member.Name, began, time.Now()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/links/link"
@@ -67,7 +68,7 @@ func (m *Monitor) receive(from string, body []byte) {
 	if len(body) > maxMessageBytes || pack.Decode(body, &msg) != nil || len(msg.Links) > maxPeers {
 		return
 	}
-	if max(len(msg.Peers), len(msg.Deaf), len(msg.Incidents)) > maxPeers || msg.Measured != nil && len(msg.Measured.Pauses) > maxPauses {
+	if max(len(msg.Peers), len(msg.Deaf), len(msg.Incidents)) > maxPeers || msg.Measured != nil && len(msg.Measured.Pauses) > health.MaxPauses {
 		return
 	}
 	if !msg.Response || msg.To != "" {

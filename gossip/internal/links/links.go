@@ -11,11 +11,13 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/msgqueue"
 	"heartbeat/gossip/internal/base/query"
 	"heartbeat/gossip/internal/base/wait"
@@ -34,8 +36,12 @@ const (
 	EventIncident = "incident"
 )
 
+// Pause is a time during which a member's process did not run.
+type Pause = health.Pause
+
 // Config holds the node's settings that the component needs.
 type Config struct {
+	Pauses                      *health.Pauses // of the process; without it, none are reported
 	ProbeInterval, ProbeTimeout time.Duration
 	TCP                         bool // TCP probes are enabled
 	MaxMessage                  int  // the size of a message that fills a packet
@@ -48,7 +54,7 @@ func (c Config) slow() time.Duration { return c.ProbeTimeout / 2 }
 type Monitor struct {
 	host   component.Host
 	cfg    Config
-	pauses *pauses
+	pauses *health.Pauses
 
 	inbox     msgqueue.Box[message]
 	responder *wait.Worker
@@ -108,7 +114,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 // Component adds link and pause measurement to a node.
 func Component(h component.Host, cfg Config) component.Component {
 	m := &Monitor{
-		host: h, cfg: cfg, pauses: newPauses(h.Started()), surveyors: make(map[uint8]*surveyor),
+		host: h, cfg: cfg, pauses: cmp.Or(cfg.Pauses, new(health.Pauses)), surveyors: make(map[uint8]*surveyor),
 		peers: make(map[string]*peer), waiting: make(map[uint64]func(string, message)),
 		checks: make(map[string]*checkRun), inquirer: inquirer{turn: make(chan struct{}, 1)},
 	}
@@ -119,7 +125,7 @@ func Component(h component.Host, cfg Config) component.Component {
 	m.responder = wait.NewWorker(h.Go, m.respond, nil)
 	return component.Component{
 		Name: Name, API: m, Topic: wire.AboutLinks, OnMessage: m.receive, OnProbe: m.noteProbe, Run: m.run,
-		OnAwake: func() { m.pauses.awake(time.Now()) }, OnState: func() { m.stateChanged.Store(true) },
+		OnState:  func() { m.stateChanged.Store(true) },
 		Problems: m.problems, Store: &component.Store{Name: "incidents", Save: m.recorder.save, Restore: m.recorder.restore},
 	}
 }
@@ -131,14 +137,13 @@ func (m *Monitor) run(ctx context.Context) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	for round := 0; ; round++ {
-		m.pauses.expect(time.Now().Add(tick))
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
 		now := time.Now()
-		m.pauses.awake(now)
+		m.pauses.Awake(now)
 		m.shareSummaries(now)
 		if round%5 == 0 {
 			m.review(now)
@@ -179,7 +184,7 @@ type Measurements struct {
 // Own returns this node's measurements and counters.
 func (m *Monitor) Own() (Measurements, Totals) {
 	own := Measurements{Name: m.host.Name(), Since: m.host.Started()}
-	own.Pauses, own.PauseCount, own.Paused = m.pauses.list()
+	own.Pauses, own.PauseCount, own.Paused = m.pauses.List()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	own.Probes, own.Lost = m.trips.Probes, m.trips.Lost

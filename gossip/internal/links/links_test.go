@@ -6,36 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/pack"
 	"heartbeat/gossip/internal/boards/board"
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/gossip/wire"
 )
-
-func TestPauses(t *testing.T) {
-	start := time.Unix(1e9, 0)
-	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
-	p := newPauses(start)
-	p.expect(at(1000))
-	p.awake(at(1010)) // a node that is alone has only the timer
-	p.expect(at(2010))
-	p.awake(at(1800))
-	if fresh := p.take(); len(fresh) > 0 {
-		t.Fatalf("pauses while the timer is on time: %v", fresh)
-	}
-	p.awake(at(6900)) // gossip resumes before the timer fires
-	p.awake(at(6901))
-	if fresh := p.take(); len(fresh) != 1 || fresh[0] != (Pause{at(1800), 5100 * time.Millisecond}) {
-		t.Fatalf("pauses: %v, want one of 5.1 s", fresh)
-	}
-	for i := range 1000 {
-		p.awake(at(7901 + 1000*i))
-	}
-	if longest, count, _ := p.list(); count != 1001 || len(longest) != maxPauses || longest[0].At != at(1800) {
-		t.Errorf("%d of %d pauses are kept, and the first is %v", len(longest), count, longest[0])
-	}
-}
 
 // host is a node without a network.
 type host struct {
@@ -65,9 +42,10 @@ func TestSummaryIsGossipedOnlyOnMaterialChange(t *testing.T) {
 	now := h.Started()
 	run := func(seconds, lossPercent int, pause time.Duration) Summary {
 		for i := range seconds {
-			m.pauses.expect(now.Add(time.Second / 10))
-			m.pauses.awake(now)
-			m.pauses.awake(now.Add(pause))
+			m.pauses = new(health.Pauses)
+			m.pauses.Tick(now.Add(time.Second/10 - tick))
+			m.pauses.Awake(now)
+			m.pauses.Awake(now.Add(pause))
 			now = now.Add(pause + time.Second/4)
 			m.noteProbe("n2", time.Millisecond, i%100 >= lossPercent)
 			m.shareSummaries(now)
@@ -128,7 +106,7 @@ func FuzzMessages(f *testing.F) {
 		if link.Conclude(members, false).OK() {
 			t.Error("OK without the reports of two members")
 		}
-		if msg.Measured != nil && len(msg.Measured.decode("n2", now).Pauses) > maxPauses {
+		if msg.Measured != nil && len(msg.Measured.decode("n2", now).Pauses) > health.MaxPauses {
 			t.Error("too many pauses")
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/incident"
 	"heartbeat/gossip/internal/links/link"
 )
@@ -137,7 +138,7 @@ func (w *wireStats) decode(name string, now time.Time) Measurements {
 		P50: fromMicros(w.RTTMicros[0]), P90: fromMicros(w.RTTMicros[1]), P99: fromMicros(w.RTTMicros[2]),
 		PauseCount: int(w.PauseCount),
 	}
-	for _, p := range w.Pauses[:min(len(w.Pauses), maxPauses)] {
+	for _, p := range w.Pauses[:min(len(w.Pauses), health.MaxPauses)] {
 		m.Pauses = append(m.Pauses, Pause{now.Add(-fromMillis(p[0])), fromMillis(p[1])})
 	}
 	return m

@@ -49,7 +49,7 @@ type summaries struct {
 
 func (m *Monitor) shareSummaries(now time.Time) {
 	s := &m.summaries
-	for _, p := range m.pauses.take() {
+	for _, p := range m.pauses.Take() {
 		if p.Length >= materialPause {
 			m.emitPause(m.host.Name(), p)
 			if !s.unsent && m.host.Known() > smallCluster { // all may have paused, and the first summaries stop the rest

@@ -48,7 +48,7 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 		return o, false
 	}
 	began := time.Now()
-	_, pauses, _ := m.pauses.list()
+	_, pauses, _ := m.pauses.List()
 	var t link.Test
 	tcpWorks := make(chan bool, 1)
 	startTCP := func(timeout time.Duration) {
@@ -107,8 +107,8 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 	}
 	o = link.Classify(t, m.cfg.slow())
 	o.Peer, o.Since, o.At = member.Name, began, time.Now()
-	m.pauses.awake(o.At)
-	_, after, _ := m.pauses.list()
+	m.pauses.Awake(o.At)
+	_, after, _ := m.pauses.List()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.totals.Tests++

@@ -75,8 +75,7 @@ func TestPausedTesterReportsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := Config{ProbeInterval: time.Second, ProbeTimeout: time.Second, TCP: true}
 		m := Component(udpOnlyHost{idleHost{view: viewOf(t, "peer")}}, cfg).API.(*Monitor)
-		m.pauses = newPauses(time.Now())
-		m.pauses.expect(time.Now().Add(tick)) // the timer does not fire during the test
+		m.pauses.Tick(time.Now()) // the timer does not fire during the test
 		if m.probe(t.Context()); len(m.probed) > 0 || len(m.Confirmed()) > 0 {
 			t.Errorf("the probe found %+v", m.probed)
 		}

@@ -120,3 +120,26 @@ func TestPausesAtAnyDate(t *testing.T) {
 		}
 	}
 }
+
+func TestPauses(t *testing.T) {
+	start := time.Unix(1e9, 0)
+	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
+	var p Pauses
+	p.Tick(start)
+	p.Tick(at(1010)) // a node that is alone has only the timer
+	p.Awake(at(1800))
+	if fresh := p.Take(); len(fresh) > 0 {
+		t.Fatalf("pauses while the timer is on time: %v", fresh)
+	}
+	p.Awake(at(6900)) // gossip resumes before the timer fires
+	p.Awake(at(6901))
+	if fresh := p.Take(); len(fresh) != 1 || fresh[0] != (Pause{at(1800), 5100 * time.Millisecond}) {
+		t.Fatalf("pauses: %v, want one of 5.1 s", fresh)
+	}
+	for i := range 1000 {
+		p.Awake(at(7901 + 1000*i))
+	}
+	if longest, count, _ := p.List(); count != 1001 || len(longest) != MaxPauses || longest[0].At != at(1800) {
+		t.Errorf("%d of %d pauses are kept, and the first is %v", len(longest), count, longest[0])
+	}
+}
