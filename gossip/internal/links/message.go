@@ -139,7 +139,7 @@ func (w *wireStats) decode(name string, now time.Time) Measurements {
 		PauseCount: int(w.PauseCount),
 	}
 	for _, p := range w.Pauses[:min(len(w.Pauses), health.MaxPauses)] {
-		m.Pauses = append(m.Pauses, Pause{now.Add(-fromMillis(p[0])), fromMillis(p[1])})
+		m.Pauses = append(m.Pauses, Pause{At: now.Add(-fromMillis(p[0])), Length: fromMillis(p[1])})
 	}
 	return m
 }

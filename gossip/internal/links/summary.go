@@ -141,7 +141,7 @@ func decodeSummary(entries []board.Shown) (s Summary) {
 	s.Loss = min(max(w.Loss, 0), 100)
 	for _, p := range w.Pauses[max(0, len(w.Pauses)-summaryPauses):] {
 		if p[0] > 0 && p[0] < math.MaxInt64/int64(time.Millisecond) {
-			s.Pauses = append(s.Pauses, Pause{time.UnixMilli(p[0]), fromMillis(p[1])})
+			s.Pauses = append(s.Pauses, Pause{At: time.UnixMilli(p[0]), Length: fromMillis(p[1])})
 		}
 	}
 	slices.SortFunc(s.Pauses, func(a, b Pause) int { return a.At.Compare(b.At) })

@@ -26,7 +26,7 @@ func TestSamplesOfReleases(t *testing.T) {
 			return s.encode()
 		},
 	} {
-		releases := []string{"0.4.0", "0.6.0"}
+		releases := []string{"0.4.0", "0.6.0", "0.7.0"}
 		if file == snapshotName {
 			releases = append(releases, "0.6.0/pruned")
 		}

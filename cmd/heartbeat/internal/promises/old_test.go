@@ -96,7 +96,9 @@ func secret(t *testing.T, name string) string {
 
 // Together, the scenarios have every word of the format.
 func TestOldScenario(t *testing.T) {
-	for _, name := range []string{"scenario", "d3755a3/release/scenario", "0.4.0/scenario", "0.5.0/scenario", "0.6.0/scenario"} {
+	for _, name := range []string{
+		"scenario", "d3755a3/release/scenario", "0.4.0/scenario", "0.5.0/scenario", "0.6.0/scenario", "0.7.0/scenario",
+	} {
 		s, err := scenario.Load(old(name+".yaml"), scenario.Options{CheckSetting: simulator.CheckSetting, Detectors: gossip.Detectors()})
 		if err != nil {
 			t.Fatal(err)
@@ -142,7 +144,9 @@ func inWords(path string, v reflect.Value, into *[]string) {
 // One result is of the virtual engine and has false alarms, one of real agents
 // and has what their processes grew by.
 func TestOldResults(t *testing.T) {
-	for _, name := range []string{"result.json", "result-agents.json", "0.4.0/result.json", "0.5.0/result.json", "0.6.0/result.json"} {
+	for _, name := range []string{
+		"result.json", "result-agents.json", "0.4.0/result.json", "0.5.0/result.json", "0.6.0/result.json", "0.7.0/result.json",
+	} {
 		data := read(t, old(name))
 		r, err := result.Read(bytes.NewReader(data))
 		if err != nil {
