@@ -87,7 +87,7 @@ func TestRecordsAreBoundedAndKeepProblems(t *testing.T) {
 func FuzzMessages(f *testing.F) {
 	now := time.Now()
 	f.Add(pack.Encode(linkReports(message{}, []link.Observation{{Peer: "n2", State: link.OneWay, Out: true}}, false, now)[0]))
-	f.Add(pack.Encode(message{Measured: encodeStats(Measurements{Pauses: []Pause{{now, time.Second}}}, now)}))
+	f.Add(pack.Encode(message{Measured: encodeStats(Measurements{Pauses: []Pause{{At: now, Length: time.Second}}}, now)}))
 	f.Add(pack.Encode(wireSummary{Pauses: [][2]int64{{1 << 62, -1}}, Loss: 1000}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		m, _ := newMonitor()
