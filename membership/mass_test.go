@@ -368,3 +368,14 @@ func TestMarksOfASmallSideAreDiscarded(t *testing.T) {
 		t.Errorf("%d members are suspect; want none, and a round that the small side can join", z.count(Suspect))
 	}
 }
+
+// Rule 14: the other side's new round can have the number of this side's last one.
+func TestPageOfAFailedMemberIsNoEcho(t *testing.T) {
+	z := loseThird(t, 20)
+	z.pass(time.Minute)
+	z.sends = 0
+	z.step(RollReceived{roll.NewSheet(z.core.rounds.latest, nil).Pages("n1", 1200)[0]})
+	if z.sends == 0 {
+		t.Error("the page has begun no round")
+	}
+}

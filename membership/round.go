@@ -192,6 +192,9 @@ func (c *Core) rollReceived(in RollReceived) {
 		return
 	}
 	switch o := c.rounds.open; {
+	case o == nil && !sender.phase.counts() && !page.Round.After(c.rounds.latest): // its side has had fewer rounds
+		c.beginFreshRound()
+		c.invite(sender)
 	case page.Round.Echoes(c.rounds.latest):
 		if o != nil && o.previous != nil { // slow nodes lag by a round
 			o.previous.sheet.Merge(page, func(i int) { c.wasPresent(o.previous.roster[i]) })
@@ -228,11 +231,16 @@ func (c *Core) joinRound(page roll.Page, sender *row) {
 	// The smaller side of a partition that has just ended has marked this side silent. A new round discards those marks.
 	if page.Round != c.rounds.latest.Next() && mostlySilent(page, roster) {
 		c.beginRound(page.Round.Fresh(len(roster)), roster)
-		c.rounds.open.behind = sender
-		c.noteContact(true)
+		c.invite(sender)
 		return
 	}
 	c.beginRound(page.Round, roster)
+}
+
+// invite sends a new round at once to a member from the other side of a partition, and to a few others.
+func (c *Core) invite(r *row) {
+	c.rounds.open.behind = r
+	c.noteContact(true)
 }
 
 func mostlySilent(page roll.Page, roster []*row) bool {
