@@ -180,7 +180,7 @@ func (c *Core) beginRound(number roll.Round, roster []*row) {
 	c.mass.until = max(c.mass.until, c.now+c.roundLength())
 }
 
-// rollReceived merges a page. Whatever arrives, a node begins at most three rounds in the length of one.
+// rollReceived merges a page. Whatever arrives, a node joins at most three rounds in the length of one.
 func (c *Core) rollReceived(in RollReceived) {
 	page, ok := roll.Parse(in.Page)
 	if !ok {
@@ -203,7 +203,7 @@ func (c *Core) rollReceived(in RollReceived) {
 		if o == nil { // the sender is new, or was cut off
 			c.beginFreshRound()
 		}
-	case o == nil || c.now >= o.began+c.roundLength()/3:
+	case o == nil, !o.joined, c.now >= o.began+c.roundLength()/3:
 		c.joinRound(page, sender)
 	}
 	if o := c.rounds.open; o != nil && page.Round == c.rounds.latest {
@@ -239,7 +239,7 @@ func (c *Core) joinRound(page roll.Page, sender *row) {
 
 // invite sends a new round at once to a member from the other side of a partition, and to a few others.
 func (c *Core) invite(r *row) {
-	c.rounds.open.behind = r
+	c.rounds.open.behind, c.rounds.open.joined = r, true
 	c.noteContact(true)
 }
 
