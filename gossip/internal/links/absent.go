@@ -110,7 +110,7 @@ func (m *Monitor) listenForDeaf(now time.Time) {
 func (m *Monitor) testDeaf(ctx context.Context, member membership.Member) {
 	began := time.Now()
 	for range deafPings {
-		if m.answersPing(ctx, member) {
+		if m.answersPing(ctx, member, m.cfg.ProbeTimeout) {
 			return
 		}
 	}

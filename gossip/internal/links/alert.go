@@ -27,7 +27,7 @@ func alertEvery(members int) time.Duration {
 func (m *Monitor) alertIfDue(now time.Time) {
 	a := &m.alerts
 	switch {
-	case !m.HasHints():
+	case !m.HasHints(), m.readsLate():
 		a.since = time.Time{}
 	case a.since.IsZero(): // by the next tick, a member that has crashed is suspect and no hint
 		a.since = now
@@ -71,3 +71,7 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 		}
 	}
 }
+
+// readsLate reports whether this node is slow itself. All its links then seem faulty, so it sends no alerts, repeats no
+// tests, and is not the observer.
+func (m *Monitor) readsLate() bool { return m.cfg.ReadsLate != nil && m.cfg.ReadsLate() }

@@ -97,8 +97,9 @@ func (m *Monitor) check(ctx context.Context, member membership.Member, faults in
 	began := time.Now()
 	_, pauses, _ := m.pauses.List()
 	first := 2 * pingSpacing
-	if faults == incident.Delay { // a late answer is expected, and a search for a cut would waste the budget
-		first = 2 * grace
+	// A search for a cut would waste the budget, and flood a slow member with relayed queries.
+	if faults == incident.Delay || m.answersLate(member.Name) {
+		first = firstAnswer
 	}
 	if s.sendPaced(ctx, nil) && !s.awaitNext(ctx, time.Now().Add(first)) {
 		o = m.checkSilent(ctx, member, s, faults)
@@ -113,6 +114,15 @@ func (m *Monitor) check(ctx context.Context, member membership.Member, faults in
 	o.Peer, o.Since, o.At = member.Name, began, time.Now()
 	m.noteCheck(member, o, faults)
 	return o
+}
+
+// answersLate reports whether the member's link was slow in its latest test, or all are because this node is.
+func (m *Monitor) answersLate(member string) bool {
+	m.mu.Lock()
+	p := m.peers[member]
+	slow := p != nil && p.State == link.Slow
+	m.mu.Unlock()
+	return slow || m.readsLate()
 }
 
 // checkSilent calls a link cut only if the peer says so on another path, and stops if a late answer arrives. So a slow

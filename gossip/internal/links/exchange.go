@@ -149,6 +149,9 @@ func (m *Monitor) responses(from string, request message) []message {
 	case typeCheck:
 		return []message{m.checkResponse(from, request)}
 	case typeAlert:
+		if m.readsLate() { // the next member takes the role
+			return nil
+		}
 		m.receiveAlert(from, request)
 		return []message{{}}
 	case typeNotice:

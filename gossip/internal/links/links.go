@@ -41,6 +41,7 @@ type Pause = health.Pause
 
 // Config holds the node's settings that the component needs.
 type Config struct {
+	ReadsLate                   func() bool    // see health.State; nil means never
 	Pauses                      *health.Pauses // of the process; without it, none are reported
 	ProbeInterval, ProbeTimeout time.Duration
 	TCP                         bool // TCP probes are enabled

@@ -36,7 +36,8 @@ type observer struct {
 	next   time.Time               // of the next step
 	hints  map[[2]string]time.Time // with their onsets
 	deaf   sightings
-	yield  bool // a member that comes first by name has sent a notice
+	yield  bool               // a member that comes first by name has sent a notice, or this node is slow
+	abort  context.CancelFunc // ends the step in progress
 
 	watch // used only by observe
 }
@@ -73,8 +74,14 @@ func (m *Monitor) receiveAlert(from string, alert message) {
 }
 
 func (m *Monitor) observeIfDue(now time.Time) {
-	o := &m.observer
+	o, slow := &m.observer, m.readsLate()
 	o.mu.Lock()
+	if slow && o.active {
+		o.yield = true
+		if o.abort != nil {
+			o.abort()
+		}
+	}
 	due := o.active && !now.Before(o.next)
 	o.mu.Unlock()
 	if due && !m.inMassFailure() {
@@ -90,7 +97,10 @@ func (m *Monitor) inMassFailure() bool {
 
 func (m *Monitor) observe(ctx context.Context) {
 	o, view := &m.observer, m.host.View()
+	ctx, abort := context.WithCancel(ctx)
+	defer abort()
 	o.mu.Lock()
+	o.abort = abort
 	hints, yield := o.hints, o.yield
 	deaf := o.deaf.stillAbsent(view, 3*alertEvery(view.Len()))
 	o.hints, o.yield = nil, false
@@ -105,6 +115,9 @@ func (m *Monitor) observe(ctx context.Context) {
 			m.testAlerts(ctx, w, hints)
 		})
 		m.inquireIfDue(ctx, w)
+		if ctx.Err() != nil {
+			return
+		}
 		m.inquirer.share(w.result, time.Now().Add(-longestReuse)) // a sample counts for less than a recent inquiry
 		m.notify(ctx, w, someNames(deaf))
 	}

@@ -58,7 +58,7 @@ func (m *Monitor) watchRecovery(now time.Time) {
 		}
 	}
 	m.relayed = slices.Collect(view.Relayed())
-	if now.Before(m.recheckAt) {
+	if now.Before(m.recheckAt) || m.readsLate() {
 		return
 	}
 	m.recheckAt = now.Add(max(recheckEvery, time.Duration(view.Len())*recheckPerMember))
@@ -103,9 +103,11 @@ func (m *Monitor) recheck(ctx context.Context, name string, state link.State) bo
 	switch {
 	case !known:
 		return false
+	case state == link.Slow && !m.answersPing(ctx, member, m.cfg.slow()): // a check would flood a slow member
+		return false
 	case !state.Silent():
 		return m.check(ctx, member, state.Fault()).State == link.OK
-	case !m.answersPing(ctx, member):
+	case !m.answersPing(ctx, member, m.cfg.ProbeTimeout):
 		return false
 	}
 	if now, _ := m.host.View().Member(name); now.Via != "" {
@@ -115,9 +117,9 @@ func (m *Monitor) recheck(ctx context.Context, name string, state link.State) bo
 	return true
 }
 
-func (m *Monitor) answersPing(ctx context.Context, member membership.Member) (answered bool) {
+func (m *Monitor) answersPing(ctx context.Context, member membership.Member, timeout time.Duration) (answered bool) {
 	if m.host.PaceRequested(ctx, 1) {
-		_, answered = m.host.Ping(ctx, member, m.cfg.ProbeTimeout)
+		_, answered = m.host.Ping(ctx, member, timeout)
 	}
 	return answered
 }

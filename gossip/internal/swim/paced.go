@@ -89,6 +89,9 @@ func (d *Detector) Strained() bool  { return d.health.Level() > health.Calm }
 func (d *Detector) Congested() bool { return d.health.Level() >= health.Delayed }
 func (d *Detector) AtFloor() bool   { return d.health.Level() >= health.Congested }
 
+// ReadsLate is health.State.ReadsLate.
+func (d *Detector) ReadsLate() bool { return d.health.State().ReadsLate }
+
 // notePressureLocked passes the core's signs of overload to the node's health, and its level back.
 func (d *Detector) notePressureLocked(now time.Time) {
 	pressure := d.core.Pressure()
