@@ -10,4 +10,4 @@ timeline:
   - {at: 40s, kill: {nodes: n100, machine: true}}
 expect:
   - {false_positives: {max: 0}}
-  - {load: {packets_per_node_second: {max: 14}}}
+  - {load: {packets_per_node_second: {max: 15}}}

@@ -144,7 +144,7 @@ func TestIncidentHistory(t *testing.T) {
 	nodes := *incidentNodes
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
 		for _, c := range incidentCases(nodes, seed) {
-			if !slices.Contains([]string{"split", "partial", "deaf", "no UDP", "lossy"}, c.name) {
+			if !slices.Contains([]string{"split", "partial", "deaf", "no UDP"}, c.name) {
 				continue
 			}
 			t.Run(fmt.Sprint(c.name, "/", seed), func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/links/link"
 	"heartbeat/membership"
 )
 
@@ -27,7 +28,7 @@ func alertEvery(members int) time.Duration {
 func (m *Monitor) alertIfDue(now time.Time) {
 	a := &m.alerts
 	switch {
-	case !m.HasHints(), m.readsLate():
+	case !m.HasHints(), m.readsLate(), !m.worthAnAlert():
 		a.since = time.Time{}
 	case a.since.IsZero(): // by the next tick, a member that has crashed is suspect and no hint
 		a.since = now
@@ -75,3 +76,15 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 // readsLate reports whether this node is slow itself. All its links then seem faulty, so it sends no alerts, repeats no
 // tests, and is not the observer.
 func (m *Monitor) readsLate() bool { return m.cfg.ReadsLate != nil && m.cfg.ReadsLate() }
+
+// worthAnAlert reports whether the hints are more than lost packets. Measuring loss doubles the traffic of a lossy
+// cluster, so that waits until somebody asks.
+func (m *Monitor) worthAnAlert() bool {
+	for _, state := range m.faultyLinks() {
+		if state > link.NoAnswer && state != link.Lossy {
+			return !m.resting() && (state.Silent() || !m.host.Strained()) // overload explains delays and failed dials
+		}
+	}
+	_, deaf := m.hints()
+	return len(deaf) > 0
+}

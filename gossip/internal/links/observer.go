@@ -161,7 +161,7 @@ func (m *Monitor) faultsAmong(ctx context.Context, tests []incident.Test) []inci
 	// Overload explains late answers, and an inquiry would add to it.
 	overloaded := m.host.Strained() && m.host.View().Count(membership.Suspect) > 0
 	return slices.DeleteFunc(results, func(r incident.Result) bool {
-		excused := overloaded && r.Found == incident.Delay
+		excused := overloaded && r.Found == incident.Delay || r.Found == incident.Loss // see worthAnAlert
 		return r.Found == 0 || excused
 	})
 }

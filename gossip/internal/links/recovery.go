@@ -63,7 +63,10 @@ func (m *Monitor) watchRecovery(now time.Time) {
 	}
 	m.recheckAt = now.Add(max(recheckEvery, time.Duration(view.Len())*recheckPerMember))
 	faulty := m.faultyLinks()
-	if m.hasObserver() { // loss takes many packets to measure, and the observer's notice will report its end
+	m.mu.Lock()
+	watched := now.Sub(m.checkedAt) < time.Minute
+	m.mu.Unlock()
+	if !watched || m.hasObserver() { // loss takes many packets to measure, so only while somebody inquires
 		maps.DeleteFunc(faulty, func(_ string, s link.State) bool { return s == link.Lossy })
 	}
 	for _, name := range random.Some(slices.Collect(maps.Keys(faulty)), 1) {

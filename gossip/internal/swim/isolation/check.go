@@ -24,6 +24,8 @@ import (
 const (
 	// rollCallSample is how many members are asked with the full timeout.
 	rollCallSample = 8
+	// firstBatch more members are pinged at once, and decide whether this node is in the minority.
+	firstBatch = 48
 	// rollCallBatch of the rest are pinged at a time, which leaves a part of the budget to others.
 	rollCallBatch = 12
 	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
@@ -95,7 +97,10 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 		if 2*len(silent) < asked && len(known) == 0 || c.rests() {
 			return nil
 		}
-		batch := others[asked:min(len(others), asked+rollCallBatch)]
+		batch := others[asked:min(len(others), asked+firstBatch)]
+		if len(batch) > rollCallBatch && len(known) == 0 && c.outageIsOver(ctx, silent) {
+			return nil
+		}
 		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
 	}
 	reachable := (asked-len(silent))*len(others)/asked + 1 // with this node
@@ -112,6 +117,13 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 
 // rests reports whether congestion explains the missing answers, or the rounds of a mass failure will.
 func (c *Contact) rests() bool { return c.health.Level() >= health.Congested || c.Covered.Load() }
+
+// outageIsOver reports whether members that have just been silent answer again. After a brief outage, that saves a
+// large batch of pings when the cluster is busiest.
+func (c *Contact) outageIsOver(ctx context.Context, silent []membership.Member) bool {
+	few := random.Some(silent, 3)
+	return 2*len(c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout/2)) < len(few)
+}
 
 // callRest reports and returns the silent ones among the remaining members of a node that is in the minority. The
 // sample confirms those that are accused already. It stops when a whole batch answers, because the partition is over.

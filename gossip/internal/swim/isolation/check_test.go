@@ -144,7 +144,7 @@ func TestRollCallEndsWithABriefOutage(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		c.silence(c.members)
 		c.routines.Wait()
-		if c.asked > 3+rollCallSample+rollCallBatch || len(c.told) > 0 {
+		if c.asked > 3+2*rollCallSample || len(c.told) > 0 {
 			t.Errorf("asked %d members, and reported %v", c.asked, c.told)
 		}
 	})
