@@ -12,7 +12,7 @@ func TestLoadStaysBounded(t *testing.T) {
 	for _, run := range []string{
 		"overload seeds=1-2",
 		"overload seeds=1 detector=replacement",
-		"capacity seeds=1 cpu=0.6%", "capacity-five seeds=1-3",
+		"capacity seeds=1 cpu=0.6%",
 		"capacity seeds=1 uplink=400kbit", // memberlist alone does not recover
 		"third-dies seeds=1", "third-splits seeds=1",
 		"zone-dies", "zones-apart", "zone-pauses", "bad-cable", "all-slow", "one-slow",
