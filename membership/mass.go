@@ -54,7 +54,7 @@ func (c *Core) Pressure() Pressure {
 	p := Pressure{MassFailureUntil: c.epoch.Add(c.mass.until), RefutationsUntil: c.epoch.Add(c.mass.waveUntil)}
 	if o := c.rounds.open; c.rollReplacesGossip() {
 		p.RollReplacesGossip = true
-		p.RollCoversAll = probesAtOnce*o.mostPresent() >= c.heldCount()
+		p.RollCoversAll = o.mostPresent() > 2 && probesAtOnce*o.mostPresent() >= c.heldCount() // a pair takes too long
 	}
 	return p
 }
