@@ -72,7 +72,8 @@ func (s *Services) FrozenSince() time.Time { return s.seen.Frozen }
 // snapshot before you update a load balancer. That takes up to a second after a restart, and five seconds if no member
 // publishes services. If members have services and none responds, the node stops waiting after 30 seconds.
 //
-// It is also true after a pause of over 10 probe intervals, until a peer has the same members, for at most 15 intervals.
+// It is also true after a pause of over 10 probe intervals, until a peer has the same members, for at most 15
+// intervals.
 func (s *Services) Incomplete() bool { return s.seen.Incomplete }
 
 // Services returns a snapshot of all services as this node sees them. Calls normally return the same pointer until a

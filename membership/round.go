@@ -228,7 +228,8 @@ func (c *Core) joinRound(page roll.Page, sender *row) {
 		c.applyMarks()
 		c.noteUnmarked()
 	}
-	// The smaller side of a partition that has just ended has marked this side silent. A new round discards those marks.
+	// The smaller side of a partition that has just ended has marked this side silent. A new round discards those
+	// marks.
 	if page.Round != c.rounds.latest.Next() && mostlySilent(page, roster) {
 		c.beginRound(page.Round.Fresh(len(roster)), roster)
 		c.invite(sender)

@@ -33,7 +33,8 @@ type Released struct {
 	// Wrong counts releases of sessions whose clients were still connected, at a node that the other nodes had no
 	// reason to consider down.
 	Wrong int `json:"wrong"`
-	// Unavoidable counts the other releases of connected clients: their node was cut off, paused or stopped for too long.
+	// Unavoidable counts the other releases of connected clients: their node was cut off, paused or stopped for too
+	// long.
 	Unavoidable int `json:"unavoidable,omitempty"`
 }
 

@@ -308,7 +308,8 @@ func (s *sheet) faults(details bool, arms ...result.Arm) {
 // fit moves groups of columns out of a table until it is narrow enough, or only one is left.
 func (s *sheet) fit(rows []faultRow, columns []faultColumn) (kept, moved []faultColumn) {
 	kept = filled(rows, columns)
-	// The least important come first. Withdrawals follow from the unreachable signal, so they stay beside it if they can.
+	// The least important come first. Withdrawals follow from the unreachable signal, so they stay beside it if they
+	// can.
 	for _, group := range [][]faultColumn{
 		slices.Concat(unreachableColumns, needlessColumns), needlessColumns, backColumns, leftColumns,
 		slices.Concat(lateColumns, falseColumns),

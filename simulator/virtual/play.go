@@ -20,8 +20,8 @@ import (
 )
 
 // setup is what a run takes from a scenario. It is made outside the bubble: inside, every new map and every range over
-// one draws from the seed, so that reading a setting at its default or validating an expectation would give another run.
-// The order within its maps depends on all that the process did before, so a run must sort their keys.
+// one draws from the seed, so that reading a setting at its default or validating an expectation would give another
+// run. The order within its maps depends on all that the process did before, so a run must sort their keys.
 type setup struct {
 	scenario *scenario.Scenario
 	plan     *scenario.Plan

@@ -44,7 +44,8 @@ type offer struct {
 type missing struct {
 	ID     uint64   `codec:"i"`
 	Pieces []uint16 `codec:"p"`
-	// Pieced says that the message has arrived in pieces, perhaps from another member. It proves nothing about the path.
+	// Pieced says that the message has arrived in pieces, perhaps from another member. It proves nothing about the
+	// path.
 	Pieced bool `codec:"c,omitempty"`
 }
 

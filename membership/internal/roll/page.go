@@ -50,8 +50,8 @@ func (s *Sheet) code(g *segment) []byte {
 	return g.code
 }
 
-// Pages encodes the sheet in pages of at most size bytes. A segment that fits into no page is sent without marks and with
-// a wrong checksum, and so merges nowhere.
+// Pages encodes the sheet in pages of at most size bytes. A segment that fits into no page is sent without marks and
+// with a wrong checksum, and so merges nowhere.
 func (s *Sheet) Pages(sender string, size int) (pages [][]byte) {
 	if len(sender) > math.MaxUint8 {
 		return nil

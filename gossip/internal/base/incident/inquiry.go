@@ -201,7 +201,8 @@ func (r *round) retest(m *model, surprises []pair) {
 	}
 }
 
-// testPivots asks only as many members as a pivot can answer in a round, and those that surprise. Samples place the rest.
+// testPivots asks only as many members as a pivot can answer in a round, and those that surprise. Samples place the
+// rest.
 func (r *round) testPivots(m *model, surprises []pair) {
 	_, answers := limits(m.fault)
 	members := slices.Concat(slices.Collect(m.pivots.all()), r.shuffled[:min(len(r.shuffled), answers)])

@@ -14,7 +14,8 @@ const All = incident.Others
 // Finding is a problem that one or more links share.
 type Finding struct {
 	State State
-	// From and To are All, a tag as key=value, a subnet, or names. If Directed, only packets from From to To are affected.
+	// From and To are All, a tag as key=value, a subnet, or names. If Directed, only packets from From to To are
+	// affected.
 	From, To               string
 	Directed               bool
 	FromMembers, ToMembers []string
