@@ -136,3 +136,17 @@ func TestPeakSockets(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklogEndsWithTheCPULimit(t *testing.T) {
+	pair(t, fabric.Link{}, func(t *testing.T, _ *fabric.Network, a, b *fabric.Endpoint) {
+		b.LimitCPU(1.0 / slowdown)
+		for id := range 100 {
+			emit(t, b, 0, id, 1000)
+		}
+		emit(t, a, 1, 0, 1000)
+		time.Sleep(time.Millisecond)
+		b.LimitCPU(0)
+		wantAbout(t, "a stream", transfer(t, a, b, 4000), 0)
+		time.Sleep(time.Hour)
+	})
+}

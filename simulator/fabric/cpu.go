@@ -50,11 +50,17 @@ type work struct {
 
 // LimitCPU gives the endpoint's process a share of one core; 0 means unlimited. Every packet, byte and connection then
 // takes CPU time, so output leaves late and input is read late. Packets that do not fit into the socket's buffers
-// meanwhile are dropped. The node's timers still fire on time, and WriteTo does not block.
+// meanwhile are dropped. The node's timers still fire on time, and WriteTo does not block. When the limit ends,
+// waiting input is read at once. Waiting output keeps its times, but holds up no other packet or stream.
 func (e *Endpoint) LimitCPU(share float64) {
 	e.net.mu.Lock()
 	defer e.net.mu.Unlock()
+	ends := e.cpu.limited() && share == 0
 	e.cpu.share = share
+	if ends {
+		e.cpu = processor{input: e.cpu.input}
+		e.net.schedule(e.net.now(), &e.cpu)
+	}
 }
 
 func (p *processor) limited() bool { return p.share > 0 }
@@ -103,6 +109,9 @@ func (p *processor) receive(n *Network, cost time.Duration, done event) {
 
 // fire completes the input that has had its CPU time.
 func (p *processor) fire(n *Network) {
+	if len(p.input) == 0 { // the limit has ended meanwhile
+		return
+	}
 	for now := n.now(); p.busy <= now; {
 		p.input[0].done.fire(n)
 		p.input[0] = work{}

@@ -41,8 +41,8 @@ const state = "(*uint64)(unsafe.Pointer(&globalRand.seed))"
 const replaying = "(gcController.gcPercent.Load() < 0)"
 
 // heapGoal is the size of the heap at which garbage is collected. A small heap may double. A large one fills much of
-// the machine, so it may grow by 1.5 GiB or by a quarter.
-const heapGoal = "gcController.heapMarked + min(gcController.heapMarked+16<<20, max(1536<<20, gcController.heapMarked/4))"
+// the machine, so it may grow by 1 GiB or by a quarter.
+const heapGoal = "gcController.heapMarked + min(gcController.heapMarked+16<<20, max(1<<30, gcController.heapMarked/4))"
 
 var edits = append(replayEdits, processEdits...)
 
