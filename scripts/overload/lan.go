@@ -47,7 +47,7 @@ func withLAN(ctx context.Context, label string, agents, crowd int, f func(*lan) 
 		return err
 	}
 	defer socket.Close()
-	c, err := startCluster(ctx, label, heartbeat, hosts)
+	c, err := startCluster(ctx, label, heartbeat(*program), hosts)
 	defer c.close()
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 var (
 	program   = flag.String("heartbeat", "bin/heartbeat", "the heartbeat `binary`")
 	serfPath  = flag.String("serf", "", "a Serf `binary`, which runs once for comparison")
+	oldPath   = flag.String("old", "", "the `binary` of an earlier release, which runs once for comparison")
 	nodes     = flag.Int("nodes", 150, "number of agents")
 	runs      = flag.Int("runs", 3, "number of runs of heartbeat, each on a new cluster")
 	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die", `the phases that follow start and a first idle phase:
@@ -93,8 +94,10 @@ func checkFlags() error {
 		return errors.New("-steady must not be negative")
 	}
 	needed := []string{*program, "ip", "nft"}
-	if *serfPath != "" {
-		needed = append(needed, *serfPath)
+	for _, peer := range []string{*serfPath, *oldPath} {
+		if peer != "" {
+			needed = append(needed, peer)
+		}
 	}
 	for _, name := range needed {
 		if _, err := exec.LookPath(name); err != nil {
@@ -148,13 +151,18 @@ func compareFleets(ctx context.Context, planned []phase) error {
 		}
 		toBeat = scoreOf(rows)
 	}
+	if *oldPath != "" {
+		if _, err := runFleet(ctx, "old", heartbeat(*oldPath), hosts, planned); err != nil {
+			return err
+		}
+	}
 	if toBeat.dieBytes == 0 && planned[len(planned)-1].name == "die" {
 		defer fmt.Println("The bytes of the phase die were not judged: at this size, that needs -serf.")
 	}
 	var missed error
 	for run := range *runs {
 		label := fmt.Sprint("heartbeat-", run+1)
-		rows, err := runFleet(ctx, label, heartbeat, hosts, planned)
+		rows, err := runFleet(ctx, label, heartbeat(*program), hosts, planned)
 		if err != nil {
 			return errors.Join(missed, err)
 		}

@@ -30,14 +30,17 @@ type software struct {
 	event *regexp.Regexp
 }
 
-var heartbeat = software{
-	command: func(h, seed *host) []string {
-		return append([]string{
-			*program, "agent", "--name", h.name, "--bind", h.ip.String(), "--join", seed.ip.String(),
-			"--keyring", keyringPath,
-		}, strings.Fields(*agentFlags)...)
-	},
-	event: regexp.MustCompile(`"event":"(?:(joined|recovered)|failed|left)".*?"member":"(\w+)"`),
+// heartbeat returns that binary as a program under test.
+func heartbeat(binary string) software {
+	return software{
+		command: func(h, seed *host) []string {
+			return append([]string{
+				binary, "agent", "--name", h.name, "--bind", h.ip.String(), "--join", seed.ip.String(),
+				"--keyring", keyringPath,
+			}, strings.Fields(*agentFlags)...)
+		},
+		event: regexp.MustCompile(`"event":"(?:(joined|recovered)|failed|left)".*?"member":"(\w+)"`),
+	}
 }
 
 var serf = software{

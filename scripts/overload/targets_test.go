@@ -101,7 +101,7 @@ func TestViewsFollowALog(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	a := &agent{host: &host{name: "n10"}, log: log, event: heartbeat.event, view: map[string]bool{}}
+	a := &agent{host: &host{name: "n10"}, log: log, event: heartbeat("").event, view: map[string]bool{}}
 	for _, step := range []struct {
 		text  string
 		right bool
