@@ -16,12 +16,19 @@ type question struct {
 	told    map[string]lead.Standing
 	answers []lead.Answer // from the Raft leader, or else from the first voter that responded
 	rank    int           // of the answers' source: 1 for a voter, 2 for the Raft leader
+	saving  []string      // voters whose responses wait for their disks
 	until   time.Duration
 	more    chan struct{} // capacity 1
 }
 
 func (q *question) hear(from string, l *lead.Letter) {
-	if l.Reply != q.number || l.Standing == nil {
+	if l.Reply != q.number {
+		return
+	}
+	if l.Standing == nil {
+		if !slices.Contains(q.saving, from) {
+			q.saving = append(q.saving, from)
+		}
 		return
 	}
 	q.told[from] = *l.Standing
@@ -36,6 +43,17 @@ func (q *question) hear(from string, l *lead.Letter) {
 	case q.more <- struct{}{}:
 	default:
 	}
+}
+
+const waitsForDisk = "it is reachable, but is waiting for its disk"
+
+func (q *question) result(voters *lead.Voters) List {
+	for _, name := range q.saving {
+		if _, responded := q.told[name]; !responded {
+			q.told[name] = lead.Standing{Trouble: waitsForDisk}
+		}
+	}
+	return List{voters, q.told, q.answers, q.rank == 2}
 }
 
 // dropQuestions removes expired requests, and returns when the next one expires.
@@ -115,7 +133,7 @@ func (k *Manager) List(ctx context.Context) List {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.asked = slices.DeleteFunc(k.asked, func(other *question) bool { return other == q })
-		return List{voters, q.told, q.answers, q.rank == 2}
+		return q.result(voters)
 	}
 }
 

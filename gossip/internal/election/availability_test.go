@@ -251,3 +251,87 @@ func TestEveryPartitionWithAConnectedMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestListTellsASlowDiskFromASilentVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, roles := threeVoters(t)
+		n, slow := roles["non-voter"], roles["follower"].name
+		next(t, want(t, n, "db", Options{}), Got, shortLease)
+		slowDown(t, c.nodes[slow], 5*time.Second, nil)
+		time.Sleep(shortLease)
+		list := n.List(t.Context())
+		if told := list.Told[slow]; told.Trouble != waitsForDisk || !list.Decided || len(list.Answers) != 1 {
+			t.Errorf("with a slow disk on %s, the list is %+v", slow, list)
+		}
+		c.mu.Lock()
+		c.cutLinks = map[[2]string]bool{{n.name, slow}: true}
+		c.mu.Unlock()
+		if told, responds := n.List(t.Context()).Told[slow]; responds {
+			t.Errorf("an unreachable voter is listed as %+v", told)
+		}
+	})
+}
+
+func TestListWaitsForAShortSave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, roles := threeVoters(t)
+		n, slow := roles["non-voter"], roles["follower"]
+		next(t, want(t, n, "db", Options{}), Got, shortLease)
+		slowDown(t, slow, 400*time.Millisecond, nil)
+		for range 30 {
+			time.Sleep(100 * time.Millisecond)
+			if told := n.List(t.Context()).Told[slow.name]; told.ID == 0 || told.Trouble != "" {
+				t.Fatalf("the voter is listed as %+v", told)
+			}
+		}
+	})
+}
+
+// hangingDisk fails its saves and blocks in Open until it is repaired.
+type hangingDisk struct {
+	Disk
+	opening  func()
+	repaired context.Context
+}
+
+func (d hangingDisk) Open() ([]byte, error) {
+	d.opening()
+	<-d.repaired.Done()
+	return d.Disk.Open()
+}
+
+func (d hangingDisk) Save(state []byte) error {
+	if d.repaired.Err() == nil {
+		return errors.New("disk failed")
+	}
+	return d.Disk.Save(state)
+}
+
+func TestReopeningAFailedDiskCostsNoLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, roles := threeVoters(t)
+		n := roles["follower"]
+		next(t, want(t, n, "db", Options{}), Got, shortLease)
+		opened, opening := context.WithCancel(t.Context())
+		repaired, repair := context.WithCancel(t.Context())
+		defer repair()
+		n.mu.Lock()
+		n.bench.disk = hangingDisk{n.bench.disk, opening, repaired}
+		n.mu.Unlock()
+		<-opened.Done()
+		synctest.Wait()
+		if !n.mu.TryLock() { // waiting for it would stop virtual time
+			t.Fatal("the manager is locked while the disk opens")
+		}
+		n.mu.Unlock()
+		keepsLead(t, n)
+		if told := n.List(t.Context()).Told[n.name]; told.Trouble != "disk failed" {
+			t.Errorf("the voter is listed as %+v", told)
+		}
+		repair()
+		keepsLead(t, n)
+		if ready, reason := n.VoterReady(); !ready {
+			t.Errorf("after the repair: %s", reason)
+		}
+	})
+}

@@ -46,6 +46,8 @@ type node struct {
 	deaf    bool         // guarded by cluster.mu; nothing reaches it
 	skew    atomic.Int64 // of its time of day
 	uplink  atomic.Int64 // the delay of what it sends
+
+	starting sync.Mutex // keeps Go from adding to done once kill waits for it
 }
 
 func newCluster(t *testing.T, names ...string) *cluster {
@@ -91,7 +93,9 @@ func (c *cluster) kill(name string) {
 	n := c.nodes[name]
 	delete(c.nodes, name)
 	c.mu.Unlock()
+	n.starting.Lock()
 	n.cancel()
+	n.starting.Unlock()
 	n.done.Wait()
 }
 
@@ -117,6 +121,8 @@ func (c *cluster) end() {
 }
 
 func (n *node) Go(f func(context.Context)) bool {
+	n.starting.Lock()
+	defer n.starting.Unlock()
 	if n.ctx.Err() != nil {
 		return false
 	}

@@ -51,7 +51,7 @@ type Manager struct {
 	worker *wait.Worker // calls step
 	heard  msgqueue.Box[*lead.Letter]
 
-	// mu is held while the voter's file is opened, closed or removed, but not during saves: see saver.
+	// mu is held while the voter's file is opened, closed or removed, but not during saves (saver) or retries (reopen).
 	mu        sync.Mutex
 	bench     bench            // this node's voter; guarded by mu, like all fields below
 	voters    lead.Directory   // which group this node follows

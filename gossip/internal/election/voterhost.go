@@ -1,6 +1,7 @@
 package election
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,27 +20,36 @@ type bench struct {
 	rests   bool          // the voter was removed, but stays on disk in case the others need it
 	trouble error         // why the voter is not running although it should be
 	retryAt time.Duration
-	spareTo time.Duration // until then, a lease of this node postpones the retry
-	lost    bool          // the Raft state is lost: this voter must not vote again, but a new one may replace it
-	foreign string        // the owner of a voter that is on disk and not used; see checkOwner
-	posted  *lead.Voters  // the configuration in the node's gossiped state
+	opening chan opened  // nil unless a retry is using the disk
+	lost    bool         // the Raft state is lost: this voter must not vote again, but a new one may replace it
+	foreign string       // the owner of a voter that is on disk and not used; see checkOwner
+	posted  *lead.Voters // the configuration in the node's gossiped state
 
 	saver   saver
 	leaving bool // the voter was removed, and rests once its state is saved
 }
 
-// These bound the time between attempts to use a disk that has failed, unless this node holds a lease.
-const (
-	reopenAfter  = 500 * time.Millisecond
-	reopenWithin = 10 * time.Second
-)
+// opened is the result of Disk.Open.
+type opened struct {
+	saved []byte
+	err   error
+}
+
+// reopenAfter is the time between attempts to use a disk that has failed.
+const reopenAfter = 500 * time.Millisecond
 
 func (b *bench) taken() bool { return b.voter != nil || b.trouble != nil }
 
 // open reads the voter from disk. If there is none and anew is set, it creates one.
 func (b *bench) open(now time.Duration, anew bool) error {
-	b.rests, b.foreign = false, ""
 	saved, err := b.disk.Open()
+	return b.load(now, opened{saved, err}, anew)
+}
+
+// load is the part of open that follows the disk's response.
+func (b *bench) load(now time.Duration, result opened, anew bool) error {
+	b.rests, b.foreign = false, ""
+	saved, err := result.saved, result.err
 	if err != nil {
 		return b.fail(now, err)
 	}
@@ -111,6 +121,10 @@ func (b *bench) fail(now time.Duration, err error) error {
 
 func (b *bench) close() {
 	b.saver.discard()
+	if b.opening != nil {
+		<-b.opening
+		b.opening = nil
+	}
 	if b.disk != nil {
 		_ = b.disk.Close() // everything that was acknowledged is already synced
 	}
@@ -200,24 +214,31 @@ func (b *bench) step(now time.Duration) time.Duration {
 	return b.nextRun
 }
 
-// reopen tries the disk again if that is due, and reports whether the voter runs. Opening blocks this node's leases, so
-// a disk that is slow to fail is tried less often. Without a lease to protect, the wait is short, because the
-// others may need this voter.
+// reopen tries a failed disk again if that is due, and reports whether the voter runs. The disk may hang, so it opens
+// in the background, where it cannot block this node's leases. Meanwhile, trouble keeps summon from using it.
 func (b *bench) reopen(now time.Duration) bool {
+	select {
+	case result := <-b.opening:
+		b.opening, b.retryAt = nil, now
+		return b.load(now, result, false) == nil && b.voter != nil
+	default:
+	}
 	if now < b.retryAt {
 		return false
 	}
-	holds := func(w *Want) bool { return w.lease.Holds(now) }
-	if now < b.spareTo && slices.ContainsFunc(b.keeper.wants, holds) {
-		b.retryAt = now + reopenAfter
+	b.retryAt = now + reopenAfter
+	if b.opening != nil {
 		return false
 	}
-	if err := b.open(now, false); err == nil && b.voter != nil {
-		return true
+	k, disk, done := b.keeper, b.disk, make(chan opened, 1)
+	started := k.node.Go(func(context.Context) {
+		saved, err := disk.Open()
+		done <- opened{saved, err}
+		k.worker.Nudge()
+	})
+	if started {
+		b.opening = done
 	}
-	end := b.keeper.now()
-	pause := max(reopenAfter, 20*(end-now))
-	b.retryAt, b.spareTo = end+min(pause, reopenWithin), now+pause
 	return false
 }
 
@@ -313,6 +334,10 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 	if b.voter == nil {
 		b.keeper.reply(from, b.standing(now, l))
 		return
+	}
+	if l.List && b.saver.done != nil {
+		// The response may come too late. This receipt reveals no unsaved state, and earlier releases ignore it.
+		b.keeper.reply(from, lead.Letter{Reply: l.Ask})
 	}
 	b.saver.next.hold(lead.Out{To: from, Letter: b.standing(now, l)})
 }

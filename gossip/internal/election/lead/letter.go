@@ -28,7 +28,7 @@ type Letter struct {
 	Forget   uint64    // asks it to discard its state of that group, which is permanently lost
 	Found    *Founding // asks it to bootstrap a group with the other members
 	Want     []Member  // asks the Raft leader to reconfigure the voters to these
-	Reply    uint64    // the request ID that Standing answers
+	Reply    uint64    // the request ID that Standing answers; without one, the response waits for a save
 	Standing *Standing
 	Yield    *Yield
 
