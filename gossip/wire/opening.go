@@ -18,8 +18,20 @@ const (
 	maxOpening = 2 << 10
 )
 
-// syncBegins is how each StateSync begins: its header, and the map whose key is the count of records.
-var syncBegins = []byte{magic, version, typeStateSync, 0x81, 0xa1, 'n'}
+// A StateSync begins with its header, a small map, and that map's first key of one letter.
+var syncHeaderBytes = []byte{magic, version, typeStateSync}
+
+const syncBeginsSize = 5
+
+func containsSync(p []byte) bool {
+	for found := true; found; {
+		_, p, found = bytes.Cut(p, syncHeaderBytes)
+		if len(p) >= 2 && p[0]&0xf0 == 0x80 && p[1] == 0xa1 {
+			return true
+		}
+	}
+	return false
+}
 
 // Write takes the next bytes of the stream. It never fails.
 func (o *Opening) Write(p []byte) (int, error) {
@@ -27,9 +39,9 @@ func (o *Opening) Write(p []byte) (int, error) {
 		o.head = append(o.head, p[:min(room, len(p))]...)
 	}
 	if !o.told {
-		keep := len(syncBegins) - 1
+		keep := syncBeginsSize - 1
 		seam := append(o.tail, p[:min(keep, len(p))]...)
-		o.told = bytes.Contains(seam, syncBegins) || bytes.Contains(p, syncBegins)
+		o.told = containsSync(seam) || containsSync(p)
 		if len(p) >= keep {
 			seam = p
 		}

@@ -94,3 +94,22 @@ func FuzzOpening(f *testing.F) {
 		o.FromAgent()
 	})
 }
+
+// Without a key, a peer that is not recognized gets no records in the response.
+func TestEveryStateSyncIdentifiesAnAgent(t *testing.T) {
+	for _, state := range []StateSync{
+		{}, {Stable: []uint32{1}}, {Sought: []uint32{1}}, {Stable: []uint32{1}, Suspects: map[uint32]uint32{1: 2}, Stale: true},
+	} {
+		encoded, err := Encode(&state)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var opening Opening
+		for _, b := range append([]byte{typePushPull}, encoded...) {
+			_, _ = opening.Write([]byte{b})
+		}
+		if !opening.FromAgent() {
+			t.Errorf("%+v is taken for another program's state", state)
+		}
+	}
+}
