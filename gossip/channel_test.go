@@ -212,6 +212,25 @@ func TestNodeJoinsWithoutUDP(t *testing.T) {
 	})
 }
 
+func TestNodeRestartsWithoutUDP(t *testing.T) {
+	inFilteredCluster(t, "3 nodes", 3, nil, func(t *testing.T, c *filtered) {
+		c.filter(noUDP(everywhere))
+		for restart := range 4 {
+			time.Sleep(12 * time.Second)
+			_ = c.nodes[2].Leave(t.Context()) // it is not confirmed without UDP
+			c.nodes[2].Close()
+			c.nodes, c.endpoints = c.nodes[:2], c.endpoints[:2]
+			c.add()
+			time.Sleep(4 * time.Second)
+			for _, n := range c.nodes {
+				if m, _ := n.View().Member("n3"); m.State == membership.Left || m.State == membership.Failed {
+					t.Errorf("after restart %d, %s lists n3 as %v", restart, n.cfg.Name, m.State)
+				}
+			}
+		}
+	})
+}
+
 func TestMembershipChangesSpreadWithoutUDP(t *testing.T) {
 	for name, blocked := range map[string]func(from, to int) bool{
 		"anywhere": everywhere, "to one node": func(_, to int) bool { return to == 2 },

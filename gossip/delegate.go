@@ -48,7 +48,7 @@ func (d delegate) LocalState(join bool) []byte {
 	if join {
 		return d.n.detector.JoinState()
 	}
-	if sought := d.n.joins.Sought.Load(); sought != nil && d.n.detector.Held() == 1 {
+	if sought := d.n.joins.Sought.Load(); sought != nil && d.n.seeksFormerMembers() {
 		return d.n.detector.SeekingState(*sought)
 	}
 	return d.n.detector.LocalState()

@@ -24,6 +24,9 @@ const (
 	sharePeers = 8
 	// saveLag exceeds the time by which a saved member list trails the cluster.
 	saveLag = 10 * time.Second
+	// savedPrecision is that of its times. A member that some node listed any later than its leave may have returned,
+	// and must count as failed: as left, it could be a second majority that nobody looks for.
+	savedPrecision = time.Second
 )
 
 type lastRun struct {
@@ -263,6 +266,10 @@ func (n *Node) unseen() (names []string) {
 	return names
 }
 
+// seeksFormerMembers reports whether the node still waits for members of its last run. Finding some does not end that,
+// or the groups that stopped and started together would stay apart.
+func (n *Node) seeksFormerMembers() bool { return n.detector.Held() == 1 || len(n.absent()) > 0 }
+
 // RestartWaitIsOver reports whether the node has run for the 30 probe intervals that a restarted one waits for its
 // cluster. A former member that is still alone should then serve what it can verify, as an isolated one does.
 func (n *Node) RestartWaitIsOver() bool {
@@ -341,18 +348,22 @@ func (n *Node) absent() (absent []membership.Record) {
 		if m.State == membership.Left {
 			r.State, r.ForcedOut, retention = membership.Left, m.ForcedOut, n.cfg.ForgetLeft
 		}
-		if m.State == r.State && !m.Since.IsZero() {
+		listedLater := m.Since.After(since) // asOf is that of the list's oldest entry
+		if m.State == r.State && !m.Since.IsZero() || listedLater {
 			since = m.Since
 		}
 		// Another node may have restored an older state. Left overrides failed, except at a higher incarnation.
 		switch restored := known.Incarnation == 0; {
 		case !ok:
 		case (restored || r.ForcedOut) && known.State == membership.Failed && r.State == membership.Left:
-			if known.Since.Sub(since) > saveLag { // it came back after this node saw it leave
+			if outlastsLeave(known.Since, since, r.ForcedOut) {
 				continue
 			}
 			r.Incarnation = known.Incarnation // this node may have crashed before its order reached anyone
-		case restored && known.State == membership.Left && r.State != known.State && since.Sub(known.Since) > saveLag:
+		case restored && known.State == membership.Left && r.State != known.State:
+			if !outlastsLeave(since, known.Since, known.ForcedOut) {
+				continue
+			}
 			r.Incarnation = 1
 		default:
 			continue
@@ -365,6 +376,15 @@ func (n *Node) absent() (absent []membership.Record) {
 		return nil
 	}
 	return absent
+}
+
+// outlastsLeave reports whether a member that one node listed until that time may have returned from the leave that
+// another node saved. An operator's order is not doubted so soon.
+func outlastsLeave(listed, left time.Time, forced bool) bool {
+	if forced {
+		return listed.Sub(left) > saveLag
+	}
+	return listed.Sub(left) > savedPrecision
 }
 
 // amongSeeds reports whether a member of the last run is still a seed, and no stranger has taken the place of one. The

@@ -49,13 +49,19 @@ func TestExpectRestoresOnlyWhatTheClusterLost(t *testing.T) {
 
 // Two nodes stopped at different times. The later state of each absent member wins, whichever node restores first.
 func TestRestoredRecordsConverge(t *testing.T) {
+	for _, gap := range []time.Duration{2 * time.Second, time.Hour} {
+		t.Run(gap.String(), func(t *testing.T) { testRestoredRecords(t, gap) })
+	}
+}
+
+func testRestoredRecords(t *testing.T, gap time.Duration) {
 	inVirtualTime(t, func(t *testing.T) {
 		for first := range 2 {
 			nodes, now := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour }), time.Now()
-			addr, hourAgo := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-time.Hour)
-			nodes[0].expected.Store(&lastRun{asOf: hourAgo, members: []membership.Member{
+			addr, before := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-gap)
+			nodes[0].expected.Store(&lastRun{asOf: before, members: []membership.Member{
 				nodes[1].Self(), {Name: "retired", Addr: addr, State: membership.Alive},
-				{Name: "crashed", Addr: addr, State: membership.Left, Since: hourAgo},
+				{Name: "crashed", Addr: addr, State: membership.Left, Since: before},
 			}})
 			nodes[1].expected.Store(&lastRun{asOf: now, members: []membership.Member{
 				nodes[0].Self(), {Name: "retired", Addr: addr, State: membership.Left, Since: now},

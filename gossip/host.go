@@ -72,6 +72,7 @@ func (h componentHost) Overdue(member string) {
 }
 
 func (h componentHost) Unreached() []membership.Member { return h.n.channel.Unreached() }
+func (h componentHost) MissesProbes() bool             { return h.n.channel.MissesProbes() }
 
 func (h componentHost) SendTestPacket(to string, topic uint8, body []byte) {
 	m, known := h.View().Member(to)

@@ -129,7 +129,8 @@ func (n *Node) join(ctx, attempt context.Context, lookups *seeds.Lookups, seeds 
 		if len(result.Joined) > 0 && len(n.joins.MembersAt(result.Joined)) == 0 {
 			swim.JoinedThroughBalancer(n.detector)
 		}
-		if len(result.Failed) > 0 || len(result.Joined) < len(seeds) || len(seeds) == 0 {
+		// Saved members may have answered in place of the seeds.
+		if len(result.Failed) > 0 || len(result.Joined) < len(seeds)+len(saved.addrs) || len(seeds) == 0 {
 			swim.MissedSeeds(n.detector)
 		}
 		return result, nil

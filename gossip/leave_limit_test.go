@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
 )
 
@@ -28,4 +29,23 @@ func TestPendingTagUpdateDoesNotDelayALeave(t *testing.T) {
 			t.Errorf("both ended after %v, and the update with %v; want 1s and ErrLeft", time.Since(began), err)
 		}
 	})
+}
+
+// With the default retransmissions, gossip alone misses a member in about one of a hundred such leaves.
+func TestLeaveReachesEveryMemberOfASmallCluster(t *testing.T) {
+	for seed := range uint64(10) {
+		gossiptest.Run(t, seed, func(t *testing.T, net *gossiptest.Network) {
+			f := newFleet(t, net, 9, func(c *gossip.Config) { c.RetransmitMult = 2 })
+			time.Sleep(time.Minute)
+			if err := f.nodes[0].Leave(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(500 * time.Millisecond)
+			for _, n := range f.nodes {
+				if m, _ := n.View().Member("n1"); m.State != membership.Left {
+					t.Errorf("%s lists n1 as %v", n.View().Self().Name, m.State)
+				}
+			}
+		})
+	}
 }

@@ -41,7 +41,7 @@ func TestSplitHealsWithoutRefutations(t *testing.T) {
 			withZone(t, nil, func(t *testing.T, f *fleet, zone []*gossiptest.Host) {
 				f.net.Partition(zone...)
 				f.awaitFailed(f.nodes[:16], 8, 20*time.Second)
-				f.awaitFailed(f.nodes[16:], 16, 10*time.Second)
+				f.awaitFailed(f.nodes[16:], 16, 40*time.Second) // rule 10 allows the longest suspicion timeout
 				time.Sleep(lasts)
 				f.net.Heal()
 				f.awaitFailed(f.nodes, 0, 20*time.Second)

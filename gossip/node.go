@@ -158,7 +158,7 @@ func (n *Node) buildComponents() {
 		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, StreamTimeout: cfg.StreamTimeout,
 	})
 	monitor := links.Component(h, links.Config{
-		Pauses: h.Pauses(), ReadsLate: h.ReadsLate,
+		Pauses: h.Pauses(), Health: h.LocalHealth,
 		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, TCP: !cfg.DisableTCPProbes,
 		MaxMessage: cfg.packetSize() - packet.Framing(cfg.Cluster, cfg.Keyring != nil),
 	})

@@ -54,6 +54,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	if errors.Is(err, ErrClosed) {
 		return err
 	}
+	n.detector.RepeatLeave()
 	if n.confide(ctx, others) || len(n.detector.Others()) == 0 {
 		return stranded
 	}

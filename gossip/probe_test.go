@@ -44,3 +44,27 @@ func TestStreamPing(t *testing.T) {
 		}
 	}
 }
+
+// TCP must not count as working where a key is missing, or the fault would be reported as a firewall that blocks UDP.
+func TestStreamPingNeedsTheKey(t *testing.T) {
+	runVirtual(t, "one node uses a key that the other lacks", func(t *testing.T) {
+		begin := func(name string, keys ...string) *Node {
+			c := quick(name)
+			restful(&c)
+			var err error
+			c.Keyring, err = NewKeyring(keys[0], keys[1:]...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return start(t, c)
+		}
+		shared := newKey(t, 128)
+		nodes := []*Node{begin("n1", newKey(t, 128), shared), begin("n2", shared)}
+		for i, n := range nodes {
+			peer := nodes[1-i].Self()
+			if n.parts().Prober.AnswersStream(t.Context(), peer, time.Now().Add(time.Second)) {
+				t.Errorf("the reply of %s counts as an ack", peer.Name)
+			}
+		}
+	})
+}

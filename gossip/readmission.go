@@ -4,19 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
-
-// readmissionSample is how many members must answer before a readmission. It covers a cluster of nine, and misses the
-// loss of half of a larger one once in 256 times.
-const readmissionSample = 8
 
 // readmissionRounds of gossip suffice to send a change of the metadata.
 const readmissionRounds = 8
@@ -62,23 +55,6 @@ func (n *Node) earnedReadmission(last *lastRun, unaware []string) (earned member
 	n.inherit(last)
 	n.detector.Sequence(func(c *membership.Core) { earned = c.Readmission(absent, unaware) })
 	return earned
-}
-
-// viewIsCurrent reports whether a sample of the alive members answers. A partition may have begun too recently for the
-// seed to suspect anybody.
-func (n *Node) viewIsCurrent() bool {
-	alive := slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
-	var silent atomic.Bool
-	var probes sync.WaitGroup
-	for _, m := range random.Some(alive, readmissionSample) {
-		probes.Go(func() {
-			if !n.detector.Answers(m, n.cfg.ProbeInterval) {
-				silent.Store(true)
-			}
-		})
-	}
-	probes.Wait()
-	return !silent.Load() && n.detector.Context().Err() == nil
 }
 
 // advertiseReadmission does nothing once the node leaves, so that its next run finds the step that the others know.

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/internal/status"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
 )
 
-var restartOrders = flag.Int("restart-orders", 12, "seeds of TestOneMajorityInAnyOrderOfRestarts")
+var restartOrders = flag.Int("restart-orders", 12, "seeds of the tests with random restarts")
 
 // restarts is a cluster whose nodes stop and start with the state that an agent saves.
 type restarts struct {
@@ -122,6 +123,13 @@ func (r *restarts) deciding() (hosts []int) {
 func (r *restarts) awaitDeciding(within time.Duration, want ...int) {
 	r.t.Helper()
 	if _, ok := r.net.Await(within, func() bool { return slices.Equal(r.deciding(), want) }); !ok {
+		for _, n := range r.all {
+			if n != nil {
+				for m := range n.View().All() {
+					r.t.Logf("%s lists %s as %v at incarnation %d", n.Self().Name, m.Name, m.State, m.Incarnation)
+				}
+			}
+		}
 		r.t.Fatalf("after %q, the hosts %v take themselves for the majority, want %v", r.steps, r.deciding(), want)
 	}
 }
@@ -202,6 +210,14 @@ func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
 			r.run(0)
 			r.wantDeciding(2)
 		}},
+		{"it breaks no tie in a young cluster", 5, 10 * time.Second, func(r *restarts) {
+			r.stop(4)
+			time.Sleep(time.Second)
+			r.cut(0, 1)
+			r.run(4)
+			time.Sleep(time.Minute)
+			r.awaitDeciding(0, 0, 1)
+		}},
 		{"a second restart is no readmission", 5, settled, func(r *restarts) {
 			r.stop(2, 3, 4)
 			r.cut(2, 3, 4)
@@ -216,6 +232,11 @@ func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
 			r.cut(2)
 			r.run(0, 1)
 			r.wantDeciding(2)
+			survey, err := r.all[0].Component(status.Name).(*status.Reporter).Survey(r.t.Context())
+			explains := func(f status.Finding) bool { return f.Code == "readmission_pending" }
+			if err != nil || !slices.ContainsFunc(survey.Findings, explains) {
+				r.t.Errorf("the status does not name the wait: %+v, %v", survey, err)
+			}
 			if err := r.all[0].ForceLeave(r.t.Context(), "n3", false); err != nil {
 				r.t.Fatal(err)
 			}
@@ -246,6 +267,31 @@ func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { c.run(newRestarts(t, net, c.size, c.age)) })
+		})
+	}
+}
+
+// n3 is cut off while n4 and n5 return. It then meets n1, which has just lost the others or was isolated too.
+func TestStayerThatMissedAReadmissionIsNoMajority(t *testing.T) {
+	for seed := range uint64(*restartOrders) {
+		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
+			rng := rand.New(rand.NewPCG(seed, 0))
+			upTo := func(d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
+			r := newRestarts(t, net, 5, 35*time.Second)
+			r.stop(3, 4)
+			time.Sleep(time.Second)
+			r.cut(2)
+			r.run(3, 4)
+			time.Sleep(12*time.Second + upTo(30*time.Second))
+			if seed%2 == 1 {
+				for _, other := range []int{1, 3, 4} {
+					net.Cut(net.Host(hostAddr(0)), net.Host(hostAddr(other)))
+				}
+				time.Sleep(upTo(25 * time.Second))
+			}
+			net.Heal()
+			r.cut(0, 2)
+			r.wantDeciding(1, 3, 4)
 		})
 	}
 }

@@ -16,7 +16,9 @@ func (n *Node) sessions() *sessions.Manager { return n.Component(sessions.Name).
 func (n *Node) sessionsConfig() sessions.Config {
 	c := n.cfg
 	limits := session.Limits{Sessions: c.MaxSessions, Pending: c.MaxPendingReleases, Retention: c.ReleaseRetention}
-	return sessions.Config{Limits: limits, Grace: c.SessionGrace, MissesNobody: n.missesNobody}
+	return sessions.Config{
+		Limits: limits, Grace: c.SessionGrace, MissesNobody: n.missesNobody, ConfirmMajority: n.confirmMajority,
+	}
 }
 
 // SaveSessions returns this node's sessions, for RestoreSessions after a clean restart, or nil if it never had any.

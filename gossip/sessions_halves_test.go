@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"heartbeat/membership"
 )
 
 // inHalves runs a test on four nodes, of which n1 and n4 own sessions. Their IDs begin with the owner's name.
@@ -74,4 +76,32 @@ func TestHalfThatLosesTheTieReleasesInTheEnd(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The owner's verdict precedes the split, and its grace ends before the smaller side suspects anybody.
+func TestSideThatHasNotNoticedASplitReleasesNothing(t *testing.T) {
+	inCutCluster(t, 7, time.Minute, func(t *testing.T, c *cutCluster) {
+		c.open()
+		c.owner.PowerOff()
+		c.all[0].Close()
+		var owner membership.Member
+		for range 200 {
+			if owner, _ = c.all[1].View().Member("n1"); owner.State == membership.Failed {
+				break
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(time.Until(owner.Since.Add(c.all[1].cfg.SessionGrace - time.Second)))
+		network := networkOf(t)
+		network.Partition(network.hostOf(c.all[1]), network.hostOf(c.all[2]))
+		time.Sleep(4 * time.Second)
+		if smaller, larger := pendingOn(c.all[1:3]), pendingOn(c.all[3:]); smaller > 0 || larger == 0 {
+			t.Errorf("the smaller side has queued %d releases, and the larger one %d", smaller, larger)
+		}
+		network.Heal()
+		time.Sleep(2 * time.Minute)
+		if got := c.released(); got < cutSessions {
+			t.Errorf("%d of %d sessions were released after the repair", got, cutSessions)
+		}
+	})
 }

@@ -33,6 +33,9 @@ func (n *Node) membershipProblems() (problems []Problem) {
 	switch view.Condition() {
 	case membership.Minority, membership.Isolated:
 		problems = append(problems, Problem{Code: "partitioned"})
+		if n.AwaitsReadmission() {
+			problems = append(problems, Problem{Code: "readmission_pending"})
+		}
 	case membership.Degraded:
 		problems = append(problems, Problem{Code: "degraded"})
 	}

@@ -139,6 +139,11 @@ func TestManyReturnsReviveNoDeadMember(t *testing.T) {
 		for range stale + dead {
 			f.add(false)
 		}
+		for _, n := range f.nodes[current:] { // without probes they have no anti-entropy for a join that gossip has missed
+			if _, err := n.Join(t.Context(), []string{fleetSeed}); err != nil {
+				t.Fatal(err)
+			}
+		}
 		f.converge()
 		time.Sleep(5 * time.Second)
 		net.Partition(f.host(0), f.host(1), f.host(2))

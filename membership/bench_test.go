@@ -33,6 +33,21 @@ func BenchmarkJoin(b *testing.B) {
 	}
 }
 
+// BenchmarkStabilize is n members entering the stable view beside a recent failure.
+func BenchmarkStabilize(b *testing.B) {
+	for _, n := range []int{1000, 10000} {
+		b.Run(fmt.Sprint("n=", n), func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				core, names := filled(b, n)
+				core.Step(epoch, EngineFailed{Name: names[1]})
+				b.StartTimer()
+				core.Step(epoch.Add(time.Minute), Tick{})
+			}
+		})
+	}
+}
+
 // BenchmarkSuspicion is an accusation, nine repetitions of it, and its refutation.
 func BenchmarkSuspicion(b *testing.B) {
 	for _, n := range []int{100, 1000} {

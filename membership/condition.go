@@ -60,7 +60,7 @@ func (c *Core) lostToMinority(r *row, j jury) bool {
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.
 func (c *Core) judgeCondition() {
 	healthy := c.local.health < c.cfg.DegradedScore && !c.local.slow
-	complete := c.table.counts[Suspect]+c.table.counts[Failed]+len(c.table.awaited) == 0 && !c.Returning()
+	complete := c.missing() == 0 && !c.Returning()
 	if c.condition == Connected && healthy && complete {
 		return
 	}
@@ -135,10 +135,14 @@ func (c *Core) supersede() {
 	if c.condition == Minority || c.condition == Isolated || c.table.counts[Failed] == 0 {
 		return
 	}
+	if c.noneToSupersede {
+		return
+	}
 	oldest := c.table.oldest(func(r *row) bool {
 		age := c.now - r.fact.since
 		return r.phase == phaseFailed && r.stable && !r.fact.local && age >= supersededAfter*c.cfg.StableAfter && age < c.retention(Failed, r.fact.tags)
 	})
+	c.noneToSupersede = oldest == nil
 	if oldest != nil {
 		oldest.stable = false
 	}

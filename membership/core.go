@@ -37,6 +37,8 @@ type Core struct {
 type currentStep struct {
 	effects []Effect
 	touched []*row // members with input that is not settled yet
+
+	noneToSupersede bool // thousands of members become stable in one step, and must not each search the table
 }
 
 // localHealth is what the owner has reported about this node.

@@ -75,6 +75,7 @@ func (c *Core) followAlone(r *row, due bool) {
 		unaware := s.heardBy(c.cfg.Self) || s.grouped && len(s.testimonies) == 0
 		if unaware && c.repeatsPrompt() {
 			c.prompt(r)
+			c.promptThroughHearer(r)
 		}
 	}
 }

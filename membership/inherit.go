@@ -52,6 +52,7 @@ type Awaited struct {
 
 func (in Awaited) input(c *Core) {
 	c.table.awaited = in.stable()
+	c.forgetMajority()
 	if c.self != nil {
 		c.touch(c.self)
 	}
@@ -81,4 +82,12 @@ func (c *Core) withAwaited(s side) side {
 		s.of, s.ofPermanent = s.of+1, s.ofPermanent+1
 	}
 	return s
+}
+
+// stillAwaited returns the awaited members that have neither returned nor left, and that are not counted otherwise.
+func (c *Core) stillAwaited(counted func(*row) bool) []string {
+	return slices.DeleteFunc(slices.Clone(c.table.awaited), func(name string) bool {
+		r := c.table.get(name)
+		return r != nil && (r.fact.state != Failed || counted(r))
+	})
 }

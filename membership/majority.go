@@ -67,9 +67,14 @@ func (s side) losesTie(hasFirst bool) bool {
 	return !hasFirst
 }
 
+// missing counts the members that may be on another side.
+func (c *Core) missing() int {
+	return c.table.counts[Suspect] + c.table.counts[Failed] + len(c.table.awaited)
+}
+
 // forgetMajority follows a change of the stable view alone, which does not change the version of views.
 func (c *Core) forgetMajority() {
-	if c.shared.doubtful || c.shared.losesTie || c.table.counts[Suspect]+c.table.counts[Failed] > 0 {
+	if c.shared.doubtful || c.shared.losesTie || c.missing() > 0 {
 		c.shared.version = 0
 	}
 }
@@ -84,20 +89,39 @@ func (c *Core) mayBeMinority() bool {
 
 func (c *Core) certain(r *row) bool { return r == c.self || r.phase == phaseAlive }
 
-// losesTie is [View.LosesTie]. It costs O(n) while members are suspect or failed.
+// losesTie is [View.LosesTie]. It costs O(n) while members are missing.
 func (c *Core) losesTie() bool {
-	if c.table.counts[Suspect]+c.table.counts[Failed] == 0 {
+	if c.missing() == 0 {
 		return false
 	}
-	// Newcomers that are cut off become stable only on their own side, so they must count from the start.
-	stableOrNew := func(r *row) bool {
-		failedLately := r.fact.state == Failed && c.now-r.fact.since < supersededAfter*c.cfg.StableAfter
-		return r.stable || r.fact.state.held() || failedLately
-	}
-	return c.losesTieAmong(isStable) || c.losesTieAmong(stableOrNew)
+	return c.losesTieAmong(isStable) || c.losesTieAmong(c.stableOrNew)
+}
+
+// stableOrNew counts newcomers from the start, because those that are cut off become stable only on their own side.
+func (c *Core) stableOrNew(r *row) bool {
+	failedLately := r.fact.state == Failed && c.now-r.fact.since < supersededAfter*c.cfg.StableAfter
+	running := r.fact.state.held() && !r.awaitsReadmission()
+	return r.stable || running || failedLately
+}
+
+// MajorityWith reports whether this node and a few named members are a majority, with and without the newcomers. It
+// costs O(n).
+func (c *Core) MajorityWith(names []string) bool {
+	named := func(r *row) bool { return r == c.self || slices.Contains(names, r.fact.name) }
+	return c.withAwaited(c.side(named)).majority() && c.sideAmong(c.stableOrNew, named).majority()
 }
 
 func (c *Core) losesTieAmong(counts func(*row) bool) bool {
 	first := slices.IndexFunc(c.table.rows, counts) // rows are sorted by name
-	return first >= 0 && c.sideAmong(counts, c.certain).losesTie(c.certain(c.table.rows[first]))
+	if first < 0 {
+		return false
+	}
+	s, hasFirst := c.sideAmong(counts, c.certain), c.certain(c.table.rows[first])
+	for _, name := range c.stillAwaited(counts) {
+		s.of, s.ofPermanent = s.of+1, s.ofPermanent+1
+		if name < c.table.rows[first].fact.name {
+			hasFirst = false
+		}
+	}
+	return s.losesTie(hasFirst)
 }

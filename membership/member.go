@@ -50,8 +50,9 @@ type row struct {
 	stable bool // it is in the last stable view
 	lost   bool // it is missed, or it is held back and was silent in this node's last probe
 
-	returning Readmission
-	rolls     bool // it takes part in rounds
+	returning   Readmission
+	printedStep Readmission // the value of returning that print includes
+	rolls       bool        // it takes part in rounds
 }
 
 // trouble is the state of a member that is or was under suspicion. Rows without any share table.untroubled, which must
@@ -100,15 +101,16 @@ func (c *Core) become(r *row, p phase, f fact) {
 		}
 	}
 	c.table.tally(r, -1)
-	if p.counts() && (!r.phase.counts() || !sameDigest(r.fact, &f)) {
-		r.print = f.print()
+	printed := r.phase.counts() && r.printedStep == r.returning
+	if p.counts() && (!printed || !sameDigest(r.fact, &f)) {
+		r.print, r.printedStep = f.advertised(r.returning).print(), r.returning
 	}
 	r.phase, r.fact = p, &f
 	c.table.tally(r, +1)
 	if f.state.held() {
 		r.stable = (r.stable || f.local || restarted) && r.returning == Readmitted
 	} else {
-		r.stable = r.stable && f.state == Failed
+		r.stable = (r.stable || restarted) && f.state == Failed // this node may have missed its readmission
 	}
 	r.lost = r.lost && f.state == Suspect
 	if f.state != Suspect && p != phaseConvicted {

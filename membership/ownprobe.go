@@ -137,7 +137,7 @@ func (c *Core) connects(r *row, why purpose) bool {
 	switch s := r.suspicion; {
 	case c.heldCount() == 2: // one silent probe decides
 		return true
-	case s.stalled(): // spare its accept queue
+	case s.stalled() && !c.isHeard(s): // spare its accept queue; one that still sends may only have lost a segment
 		return c.needsRenewal(r)
 	case why == asWitness:
 		return true

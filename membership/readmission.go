@@ -49,6 +49,17 @@ func withoutReturning(tags map[string]string) map[string]string {
 	return tags
 }
 
+// advertised returns the fact with the tag of that step, for the digest. Anti-entropy then repairs a lost readmission,
+// and releases that do not hide the tag have the same digest.
+func (f fact) advertised(step Readmission) *fact {
+	if step != Readmitted {
+		tags := map[string]string{TagReturning: step.Tag()}
+		maps.Copy(tags, f.tags)
+		f.tags = tags
+	}
+	return &f
+}
+
 // awaitsReadmission reports whether the member runs, but does not count.
 func (r *row) awaitsReadmission() bool { return r.returning != Readmitted && r.fact.state.held() }
 

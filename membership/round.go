@@ -264,10 +264,12 @@ func (c *Core) noteContact(returned bool) {
 	o.connected, o.returns = true, o.returns || returned
 }
 
-// reached begins a round that can end a partition.
+// reached begins a round that can end a partition, or repeats its first page.
 func (c *Core) reached(in Reached) {
 	r := c.table.get(in.Subject)
-	if !c.takesPart() || r == nil || c.now < c.rounds.healsAt {
+	unanswered := c.rounds.open != nil && !c.rounds.open.joined
+	rests := c.now < c.rounds.healsAt && !unanswered
+	if !c.takesPart() || r == nil || rests {
 		return
 	}
 	roster, together := c.roster(), 0

@@ -29,7 +29,7 @@ func (c *Core) settle() (concluded bool) {
 		case c.rounds.due <= c.now:
 			c.advanceRound()
 		default:
-			c.touched = nil
+			c.touched, c.noneToSupersede = nil, false
 			return concluded
 		}
 	}

@@ -136,6 +136,21 @@ func (c *Core) prompt(r *row) {
 	c.effects = append(c.effects, Summon{r.fact.name, r.suspicion.inc, []Target{r.target()}})
 }
 
+// promptThroughHearer sends a prompt to a member that hears a held-back suspect, and so has its refutation. A slow node
+// behind a cut may know no relay, and have no budget for askForQuorum (slow-behind-a-cut.yaml).
+func (c *Core) promptThroughHearer(r *row) {
+	if r.phase != phaseHeldBack {
+		return
+	}
+	for _, name := range r.suspicion.hearers {
+		if hearer := c.witness(r, name); hearer != nil {
+			via := Target{Name: r.fact.name, Addr: hearer.fact.addr}
+			c.effects = append(c.effects, Summon{r.fact.name, r.suspicion.inc, []Target{via}})
+			return
+		}
+	}
+}
+
 // prompters is about how many nodes repeat a prompt at a time. A slow suspect must not get one from every member.
 const prompters = 20
 

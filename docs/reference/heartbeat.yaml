@@ -525,9 +525,9 @@ leave:
   #timeout: 5s
 
   # Rejoin through the persisted members even after "heartbeat leave". Without
-  # this setting, an agent does so only after a stop or a crash. If it is set to
-  # false, a stop ends the membership too, and the next start uses only the
-  # seeds.
+  # this setting, an agent does so only after a stop or a crash. An explicit
+  # false differs from the default: a stop then ends the membership too, and the
+  # next start uses only the seeds.
   #rejoin: false
 
 log:

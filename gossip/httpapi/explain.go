@@ -91,6 +91,8 @@ func (s *story) failure() {
 		s.say("%s's journal no longer covers the failure.", s.why.Node)
 	case end.Kind == kindUnreliable:
 		s.say("It is running but unreliable: %s.", inWords(end))
+	case end.Via == membership.SourceMemory.String() && end.By == s.why.Node:
+		s.say("It was a member before %s restarted, and has not come back.", s.why.Node)
 	case end.Via == membership.SourceMemory.String():
 		s.say("%s did not observe the failure: it learned of it from %s records, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), whom(end.By))
 	case c == nil || c.end != end:

@@ -28,7 +28,7 @@ type StateSync struct {
 	Suspects map[uint32]uint32
 	// Stale means that the sender has just resumed from a long pause, so members that it lists may have died meanwhile.
 	Stale bool
-	// Sought are hashes of the members that a sender without peers has tried to rejoin.
+	// Sought are hashes of the members of its last run, while a restarted sender still misses some.
 	Sought []uint32
 }
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"compress/lzw"
 	"encoding/binary"
+	"errors"
+	"io"
 )
 
 // EncodeUserStream returns a user message in the form that memberlist reads from a stream, for WrapStream.
@@ -19,4 +21,28 @@ func EncodeUserStream(message []byte, compress bool) []byte {
 	_ = w.Close()
 	head := appendRaw(append(appendRaw([]byte{typeCompress, 0x82}, "Algo"), 0), "Buf")
 	return append(binary.BigEndian.AppendUint32(append(head, mpStr32), uint32(packed.Len())), packed.Bytes()...)
+}
+
+// maxPingReply is far above the size of an ack or an error.
+const maxPingReply = 4096
+
+// ReadPingReply reads the reply to a TCP ping, and returns an error unless it is an ack. A node that cannot decrypt the
+// ping replies too, with an error message.
+func ReadPingReply(stream io.Reader, label string, keys [][]byte) error {
+	reply := make([]byte, maxPingReply)
+	for size := 0; size < len(reply); {
+		more, err := io.ReadAtLeast(stream, reply[size:], 1)
+		if err != nil {
+			return err
+		}
+		size += more
+		message, _, err := UnwrapStream(reply[:size], label, keys)
+		if err != nil {
+			continue // it may be incomplete
+		}
+		if _, kind, err := expandStream(message); err == nil && kind == byte(Ack) {
+			return nil
+		}
+	}
+	return errors.New("the reply to a ping is too long")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -42,6 +43,12 @@ var commonFaults = []fault{
 			powerOn[i] = h.shutDown()
 		}
 		all(powerOn[:last])()
+		// The last host may have stayed, so the others await their readmission until the operator says otherwise.
+		poll(time.Minute, func() bool {
+			failed, _ := hosts[0].run(hosts[0].program, "members", "--state", "failed", "-o", "names")
+			return slices.Contains(strings.Split(failed, "\n"), hosts[last].name)
+		})
+		c.operate(hosts[0], "force-leave", hosts[last].name)
 		return hosts[last].name + " stays down until healing", powerOn[last]
 	}},
 	{"kill-agent", terminateAgent(syscall.SIGKILL)},

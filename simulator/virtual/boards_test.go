@@ -86,7 +86,7 @@ func posted(at *gossip.Node, owner string) string {
 // A change reaches the last of 100 nodes in about a second, though one packet in a hundred is lost, and costs each node at most 1 kB.
 func TestChangeOfABoardReachesAll(t *testing.T) {
 	testtier.System(t)
-	const nodes, changes = 100, 30
+	const nodes, changes = 100, 120 // gossip misses a node in 6% of them; a small sample can reach a fifth by chance
 	text := fmt.Sprintf("version: 1\nname: test\ncluster: {nodes: %d, warmup: 20s}\nnetwork: {latency: 1ms, jitter: 500us, loss: 1%%}\nduration: %ds\n", nodes, 2*changes+20)
 	var last []time.Duration
 	missed := 0

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -180,6 +181,53 @@ func TestIncidentHistory(t *testing.T) {
 	}
 }
 
+// Loss takes longer than a cut to confirm, so this fault lasts for three minutes.
+func TestLossIsRecorded(t *testing.T) {
+	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+		runLinks(t, 12, seed, "", "for: 3m, link: {from: n1..n9, to: n10..n12, loss: 30%, both: true}", func(r linkRun) {
+			var ended []string
+			for _, e := range r.incidentsDuring(t, 4, 210*time.Second) {
+				if e["state"] == "ended" {
+					ended = append(ended, e["fault"]+" "+e["to_members"])
+				}
+			}
+			if want := []string{"lossy n10 n11 n12"}; !slices.Equal(ended, want) {
+				t.Errorf("seed %d: got %q, want %q", seed, ended, want)
+			}
+		})
+	}
+}
+
+// Routine probes do not meet blocked TCP, so the history depends on what the status has found.
+func TestFaultThatStatusFindsIsRecorded(t *testing.T) {
+	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+		runLinks(t, 9, seed, "", "for: 1m, link: {from: n1..n6, to: n7..n9, cut: true, only: tcp, both: true}", func(r linkRun) {
+			time.Sleep(time.Second)
+			var asking sync.WaitGroup
+			defer asking.Wait()
+			asking.Go(func() { r.status(t, 3) })
+			if events := r.incidentsDuring(t, 4, 35*time.Second); len(events) == 0 || events[0]["fault"] != "tcp-blocked" {
+				t.Errorf("seed %d: the events are %v", seed, events)
+			}
+		})
+	}
+}
+
+// A few lost echoes in a row must not make some of a bad host's links a cut, with groups drawn by chance.
+func TestHeavyLossIsNoCut(t *testing.T) {
+	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+		runLinks(t, 20, seed, "", "for: 1m, link: {from: n3..n14, to: n2, loss: 70%}", func(r linkRun) {
+			time.Sleep(25 * time.Second)
+			status := r.status(t, 19)
+			t.Log(status.Headline)
+			wrong := func(i httpapi.Incident) bool { return i.Kind != "lossy" && i.Kind != "unknown" }
+			if len(status.Incidents) == 0 || slices.ContainsFunc(status.Incidents, wrong) {
+				t.Errorf("seed %d: that is not packet loss", seed)
+			}
+		})
+	}
+}
+
 func TestFlappingLinkIsOneIncident(t *testing.T) {
 	runLinks(t, 5, 1, "", "for: 4m, flap: {down: 25s, up: 25s}, link: {from: n2, to: n3, cut: true, both: true}", func(r linkRun) {
 		events := r.incidentsDuring(t, 4, 7*time.Minute)
@@ -204,6 +252,11 @@ func TestIncidents(t *testing.T) {
 					began := time.Now()
 					time.Sleep(18 * time.Second)
 					status := r.status(t, c.asked)
+					if c.name == "deaf" && !strings.Contains(status.Headline, "can still send") {
+						// The direction shows only once packets arrive from members that have stopped refuting.
+						time.Sleep(time.Until(began.Add(30 * time.Second)))
+						status = r.status(t, c.asked)
+					}
 					t.Logf("after %.1f s: %s", time.Since(began).Seconds(), status.Headline)
 					runs++
 					got, want := incidentKeys(status.Incidents), incidentKeys(c.faults)

@@ -304,7 +304,10 @@ func (p *play) timeline(ctx context.Context) error {
 		p.running.Go(func() { p.window.open(ctx, p) })
 	}
 
-	actions := p.plan.Actions
+	actions, step := p.plan.Actions, time.Second
+	if p.discards() { // all nodes log the events of a mass failure within one second
+		step /= 10
+	}
 	for sampled := time.Duration(0); ; {
 		now := time.Since(zero)
 		for len(actions) > 0 && actions[0].At <= now {
@@ -316,11 +319,13 @@ func (p *play) timeline(ctx context.Context) error {
 		if second := now.Truncate(time.Second); second > sampled || now >= p.plan.End {
 			p.sample(sampled, now)
 			sampled = now
+		} else if p.discards() {
+			p.readHistory()
 		}
 		if now >= p.plan.End {
 			break
 		}
-		next := min(p.plan.End, now.Truncate(time.Second)+time.Second)
+		next := min(p.plan.End, now.Truncate(step)+step)
 		if len(actions) > 0 {
 			next = min(next, actions[0].At)
 		}
@@ -345,9 +350,12 @@ func (p *play) timeline(ctx context.Context) error {
 	return nil
 }
 
-// sample tells the traffic since the last sample, and what was noted.
-func (p *play) sample(from, to time.Duration) {
-	discard, until := p.window == nil && p.template.EventBuffer > keptHistory, time.Now()
+// discards reports whether the nodes' events and journals are too large to keep.
+func (p *play) discards() bool { return p.window == nil && p.template.EventBuffer > keptHistory }
+
+// readHistory reports the new journal entries.
+func (p *play) readHistory() {
+	discard, until := p.discards(), time.Now()
 	if discard {
 		synctest.Wait() // every event of this instant has happened and been read
 		until = until.Add(time.Nanosecond)
@@ -360,6 +368,11 @@ func (p *play) sample(from, to time.Duration) {
 			g.DiscardHistory()
 		}
 	}
+}
+
+// sample reports the traffic and the journal entries since the last sample.
+func (p *play) sample(from, to time.Duration) {
+	p.readHistory()
 	p.record(func(rec engine.Recorder, at time.Duration) {
 		for i, n := range p.nodes {
 			since := n.sample()

@@ -21,6 +21,7 @@ type initialSync struct {
 	seed         atomic.Pointer[netip.AddrPort]
 	heard        atomic.Bool  // a peer has gossiped state, so a response will come
 	differs      atomic.Int64 // stamp since when the sums of peers differ; 0 if they do not
+	partial      atomic.Bool  // a partial response has arrived
 	retrying     atomic.Bool
 }
 
@@ -105,7 +106,21 @@ func (k *Replicator) retryInitial() {
 				k.requestAll(peer)
 			}
 		}
+		k.retryOnEveryPath(ctx)
 	})
+}
+
+// retryOnEveryPath asks the seed again while probes are lost. Without UDP, the first requests did not arrive, and the
+// later ones went to members that may not know this node yet.
+func (k *Replicator) retryOnEveryPath(ctx context.Context) {
+	pending := func() bool { return k.initial.done.Load() == 0 }
+	for try := 0; try < retries && pending() && wait.For(ctx, k.cfg.ProbeInterval); try++ {
+		if seed := k.initial.seed.Load(); seed != nil && pending() && k.node.MissesProbes() {
+			peer := k.memberAt(*seed)
+			k.node.Overdue(peer.Name)
+			k.requestAll(peer)
+		}
+	}
 }
 
 func (k *Replicator) requestAll(peer membership.Member) {
@@ -156,7 +171,8 @@ func (k *Replicator) syncing() bool { return k.initial.done.Load() == 0 && k.Inc
 // board is missing. It needs k.mu.
 func (k *Replicator) expectsMore(view *membership.View) bool {
 	waited := since(k.initial.joined.Load())
-	if waited >= partialTimeout {
+	again := k.initial.partial.Swap(true) // the first response comes late if the seed has just restarted too
+	if again && waited >= partialTimeout || waited >= statelessTimeout {
 		return false
 	}
 	var missing []netip.AddrPort

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -45,6 +46,21 @@ func TestStateThatPrecedesItsOwnerIsRequestedAgain(t *testing.T) {
 		time.Sleep(time.Second)
 		if got := joiner.Snapshot().Of("n2"); joiner.Incomplete() || len(got) == 0 {
 			t.Errorf("incomplete is %v with %d entries", joiner.Incomplete(), len(got))
+		}
+	})
+}
+
+func TestFirstPartialResponseDoesNotEndTheSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, t.Context(), 3)
+		k := c.keepers[netip.MustParseAddrPort("10.0.0.0:7946")]
+		k.Joining()
+		time.Sleep(partialTimeout)
+		for _, wantSyncing := range []bool{true, false} {
+			k.noteResponse(&look{now: time.Now(), view: c.view}, &wire.Boards{Lacks: []uint64{marker, partialMarker}})
+			if k.syncing() != wantSyncing {
+				t.Errorf("syncing is %v", k.syncing())
+			}
 		}
 	})
 }

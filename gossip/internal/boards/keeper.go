@@ -34,9 +34,10 @@ type Node interface {
 	Understands(addr netip.AddrPort) bool
 	// About is what the node tells of itself in slot 0.
 	About() []byte
-	// SendMessage, Overdue, ExpectAnswer and Unreached are those of the node's channel.
+	// SendMessage, Overdue, MissesProbes, ExpectAnswer and Unreached are those of the node's channel.
 	SendMessage(to membership.Member, msg wire.Message, undelivered func())
 	Overdue(member string)
+	MissesProbes() bool
 	ExpectAnswer(member string) (overdue bool)
 	Unreached() []membership.Member
 	// Go runs f in a goroutine that Close awaits, with a context that ends when Close begins. It does not when the node has left or is being closed.
@@ -91,11 +92,13 @@ type Replicator struct {
 	alive        int // members at the last look
 	sent, pushed budget.Budget
 	summed       time.Time // see tellUnreached
+	fetchedAt    time.Time // see fetchUnfinished
 	due          time.Time // of the next scheduled step
 
 	departed    departed
 	failed      failedLives
 	cutOff      []string // see noteReconnected
+	fewest      lowMark  // see noteGrowth
 	partitioned bool     // see hurryAfterPartition
 }
 
@@ -278,6 +281,8 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 		k.fetchRejoined(&s)
 		k.noteReconnected(view)
 	}
+	alive := view.Count(membership.Alive)
+	k.noteGrowth(now, alive)
 	k.hurryAfterPartition(now)
 	k.mu.Lock()
 	k.own.Describe(about, now)
@@ -308,7 +313,6 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 	if s.changed && settled.After(now) {
 		k.told.need(settled, sumAfterChange, k.cfg.ProbeInterval)
 	}
-	alive := view.Count(membership.Alive)
 	if alive > k.alive {
 		if settled.Before(now) {
 			settled = now
@@ -331,6 +335,7 @@ func (k *Replicator) Step(now time.Time) time.Duration {
 		k.retryInitial()
 	}
 	k.compareDeparted(&s, view)
+	k.fetchUnfinished(&s)
 	for _, news := range s.news {
 		k.spread(news)
 	}

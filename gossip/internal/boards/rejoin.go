@@ -59,6 +59,21 @@ func (k *Replicator) fetchRejoined(s *look) {
 	}
 }
 
+// fetchUnfinished requests the boards of restarted members of which gossip has missed a part. In a busy cluster, the
+// previous run's instances would otherwise expire before anti-entropy replaces them.
+func (k *Replicator) fetchUnfinished(s *look) {
+	k.mu.Lock()
+	names := k.store.Unfinished(s.now)
+	k.mu.Unlock()
+	if len(names) == 0 || s.now.Sub(k.fetchedAt) < k.cfg.ProbeInterval || k.congested() {
+		return
+	}
+	if peer, ok := k.randomPeer(); ok {
+		k.fetchedAt = s.now
+		k.requestListed(s, peer.Name, names[:min(len(names), maxCompared)])
+	}
+}
+
 // noteReconnected treats a member that answers again as the end of a partition. An outage that is too short for a
 // verdict still outlasts the gossip about a change.
 func (k *Replicator) noteReconnected(view *membership.View) {
@@ -74,6 +89,24 @@ func (k *Replicator) noteReconnected(view *membership.View) {
 		if m.Unreachable {
 			k.cutOff = append(k.cutOff, m.Name)
 		}
+	}
+}
+
+// lowMark is the least number of alive members in the recent past.
+type lowMark struct {
+	alive int
+	at    time.Time
+}
+
+// noteGrowth treats the sudden arrival of a tenth more members as the end of a partition. The sides of a split of a few
+// seconds were only suspect, and groups that restarted without their state did not know each other.
+func (k *Replicator) noteGrowth(now time.Time, alive int) {
+	joins := k.fewest.alive <= 1 // the node then requests all boards anyway
+	grown := !joins && alive-k.fewest.alive >= max(2, alive/10)
+	k.partitioned = k.partitioned || grown
+	expired := now.Sub(k.fewest.at) > urgentIntervals*k.cfg.ProbeInterval
+	if joins || grown || expired || alive <= k.fewest.alive {
+		k.fewest = lowMark{alive, now}
 	}
 }
 

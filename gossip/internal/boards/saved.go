@@ -20,8 +20,11 @@ const maxDepartedBytes = 256 << 10
 type recalled struct {
 	own      board.Saved
 	departed map[string]board.Departed // until the view lists the owner, or recallFor has passed
-	at       time.Time
-	rewrite  bool // the saved state has had departed boards, so it may be outdated without a post
+	// references keep an adopted board in the saved state until its instances have been tested again, or a crash just
+	// after the start would lose it.
+	references map[string][]uint64
+	at         time.Time
+	rewrite    bool // the saved state has had departed boards, so it may be outdated without a post
 }
 
 // recallFor is how many probe intervals the owner of a recalled board may take to enter the view.
@@ -37,8 +40,9 @@ func (k *Replicator) Recall(saved board.Saved, carried uint8) error {
 			w.Carry(carried)
 		}
 		k.recalled = recalled{own: saved, departed: map[string]board.Departed{}, at: time.Now(), rewrite: saved.Departed != nil}
+		k.recalled.references = map[string][]uint64{}
 		for _, d := range saved.Departed {
-			k.recalled.departed[d.Owner] = d
+			k.recalled.departed[d.Owner], k.recalled.references[d.Owner] = d, d.References
 		}
 		return nil
 	})
@@ -89,10 +93,18 @@ func (k *Replicator) Save(references map[string][]uint64) []byte {
 	return data
 }
 
-func (k *Replicator) departedLocked(view *membership.View, references map[string][]uint64) (all []board.Departed) {
+func (k *Replicator) departedLocked(view *membership.View, tested map[string][]uint64) (all []board.Departed) {
 	if time.Since(k.recalled.at) > recallFor*k.cfg.ProbeInterval {
 		clear(k.recalled.departed)
+		clear(k.recalled.references)
 	}
+	maps.DeleteFunc(k.recalled.references, func(name string, _ []uint64) bool {
+		m, _ := view.Member(name)
+		return tested[name] != nil || m.State == membership.Alive
+	})
+	references := map[string][]uint64{}
+	maps.Copy(references, k.recalled.references)
+	maps.Copy(references, tested)
 	for _, name := range slices.Sorted(maps.Keys(k.recalled.departed)) {
 		all = append(all, k.recalled.departed[name])
 	}

@@ -59,7 +59,7 @@ type Host interface {
 	Ping(ctx context.Context, m membership.Member, timeout time.Duration) (rtt time.Duration, answered bool)
 	PingVia(ctx context.Context, m membership.Member, relays []netip.AddrPort, timeout time.Duration) bool
 	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
-	// PingOn is PingTCP on a connection from Dial, which it closes.
+	// PingOn reports whether a process replies to a ping on a connection from Dial, which it closes.
 	PingOn(ctx context.Context, conn net.Conn, member string, timeout time.Duration) bool
 	// MayConnect charges a connection to the detector's budget, and reports whether there was room. It does not block.
 	MayConnect() bool
@@ -73,6 +73,8 @@ type Host interface {
 	// TestRoute has the detector test its direct link to a member, within its budget, and update Member.Via. Neither
 	// result is true if the member answers on no path.
 	TestRoute(ctx context.Context, m membership.Member) (direct, cut bool)
+	// RelaysTo returns the member's relay if it has one, or with search a few likely ones.
+	RelaysTo(member string, search bool) []string
 	// LastHeard is when the member's last UDP packet arrived. It may be zero if that was more than 90 s ago.
 	LastHeard(membership.Member) time.Time
 	// Refused reports whether the member's host has said, since that time, that nothing listens on its UDP port.

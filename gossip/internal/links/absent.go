@@ -56,16 +56,18 @@ func (a *absentees) update(view *membership.View) {
 		return
 	}
 	before := a.since
-	onset := make(map[string]time.Time)
+	count := view.Count(membership.Suspect) + view.Count(membership.Failed)
+	onset := make(map[string]time.Time, count)
 	for name, at := range a.onset {
 		if _, absent := before[name]; absent || time.Since(at) < onsetMemory {
 			onset[name] = at
 		}
 	}
-	*a = absentees{version: view.Version(), since: make(map[string]time.Time), onset: onset}
-	if view.Count(membership.Suspect)+view.Count(membership.Failed) == 0 {
+	*a = absentees{version: view.Version(), since: make(map[string]time.Time, count), onset: onset}
+	if count == 0 {
 		return
 	}
+	a.members = make([]membership.Member, 0, count)
 	for member := range view.All() {
 		if isAbsent(member) {
 			a.members, a.since[member.Name] = append(a.members, member), cmp.Or(before[member.Name], member.Since)

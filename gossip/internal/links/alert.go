@@ -2,8 +2,10 @@ package links
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/membership"
@@ -28,11 +30,11 @@ func alertEvery(members int) time.Duration {
 func (m *Monitor) alertIfDue(now time.Time) {
 	a := &m.alerts
 	switch {
-	case !m.HasHints(), m.readsLate(), !m.worthAnAlert():
+	case !m.HasHints(), m.overloaded():
 		a.since = time.Time{}
 	case a.since.IsZero(): // by the next tick, a member that has crashed is suspect and no hint
 		a.since = now
-	case !now.Before(a.next):
+	case !now.Before(a.next) && m.newAlert(a.since) != nil:
 		a.next = now.Add(alertEvery(m.host.Known()))
 		since := a.since
 		m.goAlone(&m.alerting, func(ctx context.Context) { m.alert(ctx, since) })
@@ -46,22 +48,25 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 	defer done()
 	for candidate := range m.host.View().All() {
 		if candidate.Local {
-			m.receiveAlert(candidate.Name, m.withHints(message{Age: time.Since(since).Milliseconds()}))
+			if alert := m.newAlert(since); alert != nil {
+				m.receiveAlert(candidate.Name, *alert)
+			}
 			return
 		}
-		gone := candidate.State == membership.Left || isLost(candidate)
-		if gone || !m.host.Understands(candidate.Addr) {
+		unfit := candidate.State == membership.Left || isLost(candidate) || candidate.Probation
+		if unfit || !m.host.Understands(candidate.Addr) {
 			continue
 		}
 		for attempt := range alertAttempts {
-			if !m.HasHints() || !m.host.PaceRequested(ctx, 1) {
+			alert := m.newAlert(since)
+			if alert == nil || !m.host.PaceRequested(ctx, 1) {
 				return
 			}
-			overdue := attempt > 0
-			if overdue {
+			alert.ID, alert.Overdue = id, attempt > 0
+			if alert.Overdue {
 				m.host.Overdue(candidate.Name)
 			}
-			m.send(candidate.Name, m.withHints(message{Type: typeAlert, ID: id, Age: time.Since(since).Milliseconds(), Overdue: overdue}))
+			m.send(candidate.Name, *alert)
 			if !wait.For(acknowledged, tick<<attempt) {
 				return
 			}
@@ -73,18 +78,39 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 	}
 }
 
-// readsLate reports whether this node is slow itself. All its links then seem faulty, so it sends no alerts, repeats no
-// tests, and is not the observer.
-func (m *Monitor) readsLate() bool { return m.cfg.ReadsLate != nil && m.cfg.ReadsLate() }
+// readsLate reports whether this node is slow itself. All its links then seem faulty, so it is not the observer.
+func (m *Monitor) readsLate() bool { return m.cfg.Health().ReadsLate }
 
-// worthAnAlert reports whether the hints are more than lost packets. Measuring loss doubles the traffic of a lossy
-// cluster, so that waits until somebody asks.
-func (m *Monitor) worthAnAlert() bool {
-	for _, state := range m.faultyLinks() {
-		if state > link.NoAnswer && state != link.Lossy {
-			return !m.resting() && (state.Silent() || !m.host.Strained()) // overload explains delays and failed dials
+// overloaded reports whether the tests that nobody has asked for must wait. They would keep a starved cluster from
+// recovering, as in capacity-five.yaml.
+func (m *Monitor) overloaded() bool {
+	state := m.cfg.Health()
+	return state.ReadsLate || state.Level >= health.Congested
+}
+
+// newAlert returns the hints that a test has confirmed, or nil if there are none. A node that loses packets on most
+// links leaves the alert to its peers. If they all do, there is no group to name, and an inquiry would double their
+// traffic (steady-loss.yaml).
+func (m *Monitor) newAlert(since time.Time) *message {
+	peers, deaf := m.hints()
+	states, strained, resting := m.faultyLinks(), m.host.Strained(), m.resting()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	peers = slices.DeleteFunc(peers, func(name string) bool {
+		excused := strained && !states[name].Silent() // overload explains delays and failed dials
+		if p := m.peers[name]; p != nil && states[name] == link.Slow {
+			// Such a member could not run the tests of an inquiry in time, and reports itself as slow.
+			excused = excused || p.RTT > m.cfg.ProbeTimeout
+		}
+		return resting || excused || !states[name].Problem()
+	})
+	if len(peers)+len(deaf) == 0 {
+		return nil
+	}
+	for _, name := range peers {
+		if p := m.peers[name]; p != nil && p.State.Problem() && p.Since.Before(since) {
+			since = p.Since.Add(-m.confirmAfter()) // the lost probe that caused the test
 		}
 	}
-	_, deaf := m.hints()
-	return len(deaf) > 0
+	return &message{Type: typeAlert, Peers: someNames(peers), Deaf: someNames(deaf), Age: time.Since(since).Milliseconds()}
 }

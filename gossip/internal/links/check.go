@@ -21,7 +21,9 @@ import (
 const (
 	checkTimeout = 5 * time.Second
 	checkEchoes  = 3 // after the first
-	maxChecks    = 8 // requesters at a time
+	// lossEchoes more tell a cut from heavy loss. At 80% loss, all echoes of a check vanish once in a thousand.
+	lossEchoes = 24
+	maxChecks  = 8 // requesters at a time
 )
 
 // checkRun is the latest request of one member.
@@ -35,10 +37,12 @@ type checkRun struct {
 
 // checkResponse returns the outcome of the requested checks. If there is none yet, it has them started.
 func (m *Monitor) checkResponse(from string, request message) message {
+	m.mu.Lock()
 	if len(request.Peers) == 0 {
+		m.inquiredAt = time.Now()
+		m.mu.Unlock()
 		return m.withHints(m.offer())
 	}
-	m.mu.Lock()
 	maps.DeleteFunc(m.checks, func(_ string, c *checkRun) bool { return time.Since(c.began) > 2*checkTimeout })
 	run := m.checks[from]
 	start := len(m.checks) < maxChecks
@@ -167,7 +171,13 @@ func (m *Monitor) checkSilent(ctx context.Context, member membership.Member, s *
 		s.awaitNext(silence, time.Now().Add(grace))
 		return link.Observation{}
 	}
-	return link.Classify(t, m.cfg.slow())
+	o := link.Classify(t, m.cfg.slow())
+	if faults&incident.Loss != 0 && o.State != link.Broken { // some packet has passed
+		for i := 0; i < lossEchoes && s.sendPaced(silence, nil); i++ {
+			wait.For(silence, echoSpacing)
+		}
+	}
+	return o
 }
 
 // checkAnswering looks for the lesser faults of a link that has answered in that time.

@@ -95,12 +95,16 @@ func (m *Monitor) incidents(ctx context.Context, hinted bool, silent []string) (
 }
 
 // membersOf lists the members that incidents can be about. judge sets their states.
-func membersOf(view *membership.View, judge func(membership.Member) incident.Member) (members []incident.Member) {
+func membersOf(view *membership.View, judge func(membership.Member) incident.Member) []incident.Member {
+	members := make([]incident.Member, 0, view.Len())
 	for member := range view.All() {
 		expendable := member.State == membership.Failed && member.Ephemeral()
 		if member.State != membership.Left && !expendable {
 			one := judge(member)
 			one.Name, one.Addr, one.Tags, one.Since = member.Name, member.Addr.Addr(), member.Tags, member.Since
+			if member.State == membership.Alive { // if it is lost, it has not even been accused yet
+				one.Since = view.At()
+			}
 			members = append(members, one)
 		}
 	}
@@ -119,7 +123,11 @@ func (m *Monitor) spotCheck(ctx context.Context, silent []string) bool {
 	})
 	var all sync.WaitGroup
 	for _, member := range random.Some(peers, spotChecks) {
-		all.Go(func() { m.check(ctx, member, incident.NoLarge|incident.NoTCP) })
+		all.Go(func() {
+			if o := m.check(ctx, member, incident.NoLarge|incident.NoTCP); o.State.Selective() {
+				m.record(o, false) // so that the observer learns of it
+			}
+		})
 	}
 	all.Wait()
 	return m.HasHints()

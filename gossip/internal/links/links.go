@@ -41,8 +41,8 @@ type Pause = health.Pause
 
 // Config holds the node's settings that the component needs.
 type Config struct {
-	ReadsLate                   func() bool    // see health.State; nil means never
-	Pauses                      *health.Pauses // of the process; without it, none are reported
+	Health                      func() health.State // of this node; nil means calm
+	Pauses                      *health.Pauses      // of the process; without it, none are reported
 	ProbeInterval, ProbeTimeout time.Duration
 	TCP                         bool // TCP probes are enabled
 	MaxMessage                  int  // the size of a message that fills a packet
@@ -97,6 +97,8 @@ type Monitor struct {
 
 	checks    map[string]*checkRun // by requester
 	checkedAt time.Time            // when the last of them began
+
+	inquiredAt time.Time // when an inquiry last asked for hints; the observer's samples do not
 }
 
 // Totals are counters since the start.
@@ -114,6 +116,9 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 
 // Component adds link and pause measurement to a node.
 func Component(h component.Host, cfg Config) component.Component {
+	if cfg.Health == nil {
+		cfg.Health = func() health.State { return health.State{} }
+	}
 	m := &Monitor{
 		host: h, cfg: cfg, pauses: cmp.Or(cfg.Pauses, new(health.Pauses)), surveyors: make(map[uint8]*surveyor),
 		peers: make(map[string]*peer), waiting: make(map[uint64]func(string, message)),

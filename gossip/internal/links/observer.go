@@ -19,7 +19,10 @@ import (
 
 const (
 	observeEvery = 3 * time.Second
-	// The rest between two inquiries doubles while they find nothing new.
+	// sampleEvery bounds how late the end of an incident is dated. A small cluster has few nodes to share that traffic.
+	sampleEvery = 6 * time.Second
+	// The rest between two inquiries doubles until an incident ends, or none has been needed for calmAfter.
+	calmAfter                               = time.Minute
 	shortestInquiryRest, longestInquiryRest = 5 * time.Second, 5 * time.Minute
 	// maxBackdating bounds the age of an alert, whose sender may have had other hints for hours.
 	maxBackdating = 10 * time.Second
@@ -48,6 +51,8 @@ type watch struct {
 	onset     time.Time // of a fault that the result does not explain; zero if there is none
 	rest      time.Duration
 	restUntil time.Time
+	sampled   time.Time
+	loss      lossSuspects
 
 	briefs      []incident.Brief // in the last notice
 	deafNoticed int
@@ -74,8 +79,11 @@ func (m *Monitor) receiveAlert(from string, alert message) {
 }
 
 func (m *Monitor) observeIfDue(now time.Time) {
-	o, slow := &m.observer, m.readsLate()
+	o, slow, overloaded := &m.observer, m.readsLate(), m.overloaded()
 	o.mu.Lock()
+	if overloaded {
+		o.hints = nil // those that outlast the overload will be sent again
+	}
 	if slow && o.active {
 		o.yield = true
 		if o.abort != nil {
@@ -83,8 +91,9 @@ func (m *Monitor) observeIfDue(now time.Time) {
 		}
 	}
 	due := o.active && !now.Before(o.next)
+	waits := overloaded && !o.yield
 	o.mu.Unlock()
-	if due && !m.inMassFailure() {
+	if due && !waits && !m.inMassFailure() {
 		m.goAlone(&m.observing, m.observe)
 	}
 }
@@ -137,15 +146,23 @@ func (w *watch) needInquiry(onset time.Time) {
 // followIncidents drops the incidents that have ended.
 func (m *Monitor) followIncidents(ctx context.Context, w *watch) {
 	began := time.Now()
+	if began.Sub(w.sampled) < sampleEvery {
+		return
+	}
+	defer func() { w.sampled = time.Now() }()
 	var present []incident.Incident
-	v := m.verify(ctx, w.result.Found, sampledLinks)
+	first := m.verify(ctx, w.result.Found, 1) // while nothing changes, one link of each is enough
+	v := first
+	if slices.ContainsFunc(first.verdicts, func(one verdict) bool { return len(one.faulty) == 0 }) {
+		v = m.verify(ctx, w.result.Found, sampledLinks)
+	}
 	for k, one := range v.verdicts {
 		if one.ended() {
 			w.changed, w.rest = began, 0
 			continue
 		}
 		present = append(present, w.result.Found[k])
-		if one.refuting > 0 || v.exceeded {
+		if first.verdicts[k].refuting+one.refuting > 0 || v.exceeded {
 			w.needInquiry(began)
 		}
 	}
@@ -161,14 +178,16 @@ func (m *Monitor) faultsAmong(ctx context.Context, tests []incident.Test) []inci
 	// Overload explains late answers, and an inquiry would add to it.
 	overloaded := m.host.Strained() && m.host.View().Count(membership.Suspect) > 0
 	return slices.DeleteFunc(results, func(r incident.Result) bool {
-		excused := overloaded && r.Found == incident.Delay || r.Found == incident.Loss // see worthAnAlert
+		excused := r.Found == incident.Delay && (overloaded || r.RTT > m.cfg.ProbeTimeout) // as in newAlert
 		return r.Found == 0 || excused
 	})
 }
 
 // testAlerts keeps chance losses from causing an inquiry, which involves every member.
 func (m *Monitor) testAlerts(ctx context.Context, w *watch, hints map[[2]string]time.Time) {
-	maps.DeleteFunc(hints, func(ends [2]string, _ time.Time) bool { return explains(w.result.Found, ends[0], ends[1]) })
+	maps.DeleteFunc(hints, func(ends [2]string, _ time.Time) bool {
+		return explains(w.result.Found, ends[0], ends[1]) || w.loss.explains(ends)
+	})
 	if len(hints) == 0 || !w.onset.IsZero() {
 		return
 	}
@@ -177,14 +196,44 @@ func (m *Monitor) testAlerts(ctx context.Context, w *watch, hints map[[2]string]
 		tests = append(tests, incident.Test{From: ends[0], To: ends[1], For: incident.AnyFault})
 	}
 	for _, r := range m.faultsAmong(ctx, tests) {
-		w.needInquiry(hints[[2]string{r.From, r.To}])
+		ends := [2]string{r.From, r.To}
+		if r.Found != incident.Loss {
+			w.needInquiry(hints[ends])
+			continue
+		}
+		w.loss.note(ends, hints[ends])
+		if len(w.loss.hosts) == 0 {
+			w.needInquiry(w.loss.onset)
+		}
 	}
+}
+
+// lossSuspects are the hosts that could each explain all recent lossy links. While there is one, the events of those
+// links name it, and an inquiry would only flood it and delay its verdict (bad-cable.yaml).
+type lossSuspects struct {
+	hosts     []string
+	onset, at time.Time
+}
+
+func (l *lossSuspects) note(ends [2]string, onset time.Time) {
+	if time.Since(l.at) > calmAfter {
+		*l = lossSuspects{hosts: slices.Clone(ends[:]), onset: onset, at: time.Now()}
+	}
+	l.hosts = slices.DeleteFunc(l.hosts, func(host string) bool { return !slices.Contains(ends[:], host) })
+}
+
+func (l *lossSuspects) explains(ends [2]string) bool {
+	identified := len(l.hosts) == 1 && time.Since(l.at) <= calmAfter
+	return identified && slices.Contains(ends[:], l.hosts[0])
 }
 
 func (m *Monitor) inquireIfDue(ctx context.Context, w *watch) {
 	began, requests := time.Now(), m.requests.Load()
 	if w.onset.IsZero() || began.Before(w.restUntil.Add(w.rest)) {
 		return
+	}
+	if began.Sub(w.restUntil) > w.rest+calmAfter {
+		w.rest = 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, observeWithin)
 	defer cancel()
@@ -197,7 +246,7 @@ func (m *Monitor) inquireIfDue(ctx context.Context, w *watch) {
 		w.began = w.onset
 	}
 	if result.isComplete() {
-		w.onset, w.rest = time.Time{}, 0
+		w.onset = time.Time{}
 	}
 }
 

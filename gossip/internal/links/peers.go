@@ -254,10 +254,8 @@ func (m *Monitor) sampledFor(member string, members int) bool {
 func (m *Monitor) cutSpacing(view *membership.View) time.Duration {
 	const free, longest = 3, 60
 	cut := 0
-	for member := range view.All() {
-		if member.Via != "" {
-			cut++
-		}
+	for range view.Relayed() {
+		cut++
 	}
 	return time.Duration(min(max(cut-free, 0)*view.Len()/10, longest)) * m.cfg.ProbeInterval
 }

@@ -58,13 +58,13 @@ func (m *Monitor) watchRecovery(now time.Time) {
 		}
 	}
 	m.relayed = slices.Collect(view.Relayed())
-	if now.Before(m.recheckAt) || m.readsLate() {
+	if now.Before(m.recheckAt) || m.overloaded() {
 		return
 	}
 	m.recheckAt = now.Add(max(recheckEvery, time.Duration(view.Len())*recheckPerMember))
 	faulty := m.faultyLinks()
 	m.mu.Lock()
-	watched := now.Sub(m.checkedAt) < time.Minute
+	watched := now.Sub(m.inquiredAt) < time.Minute
 	m.mu.Unlock()
 	if !watched || m.hasObserver() { // loss takes many packets to measure, so only while somebody inquires
 		maps.DeleteFunc(faulty, func(_ string, s link.State) bool { return s == link.Lossy })

@@ -21,6 +21,7 @@ type idleHost struct {
 func (h idleHost) View() *membership.View      { return h.view }
 func (h idleHost) Known() int                  { return h.view.Len() }
 func (idleHost) Started() time.Time            { return time.Now() }
+func (idleHost) Strained() bool                { return false }
 func (idleHost) Go(func(context.Context)) bool { return true }
 
 // viewOf returns the view of the node "self" after the peers have joined.

@@ -66,8 +66,12 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 		}
 		startTCP(tcpTimeout / 2)
 		m.investigate(ctx, member, &t, began)
-		// The signs of life count only if the peer is still silent after them. Otherwise it was paused.
-		answered = m.firstRound(ctx, member, &t, grace)
+		// The signs of life count only if the peer is still silent after them. Otherwise it was paused, and
+		// would now be heard.
+		cutBothWays := t.Replied && !t.HearsUs && !t.HeardFrom
+		if !cutBothWays {
+			answered = m.firstRound(ctx, member, &t, grace)
+		}
 	}
 	wasLossy := m.Confirmed()[member.Name] == link.Lossy // one lucky round must not clear that
 	for i, count := range link.Rounds[1:] {
@@ -210,27 +214,25 @@ func (m *Monitor) query(ctx context.Context, member membership.Member, since tim
 	})
 	defer done()
 	query, others := message{Type: typeQuery, ID: id}, m.others(member.Name)
-	steps := [][]string{m.chooseRelays(others, 3), m.chooseRelays(others, maxFanOut)}
+	steps := [][]string{m.host.RelaysTo(member.Name, true), m.chooseRelays(others, maxFanOut)}
 	askDirectly := func() {
 		m.host.Overdue(member.Name)
 		m.send(member.Name, message{Type: typeQuery, ID: id, Overdue: true})
 	}
-	switch by {
-	case everyPath:
-		askDirectly()
-	case byChannel:
+	searchFrom := 0 // the channel's search for a path costs both ends dozens of packets, so a likely relay goes first
+	if by == byChannel {
 		steps = [][]string{nil, nil, steps[0]}
-	case byRelay:
-		if relay := m.likelyRelay(member, others); relay != "" {
-			steps = [][]string{{relay}, append(steps[0], relay), steps[1]}
-		}
+	} else if relay := m.likelyRelay(member, others); relay != "" {
+		steps, searchFrom = [][]string{{relay}, append(steps[0], relay), steps[1]}, 1
 	}
-	for _, relays := range steps {
+	for step, relays := range steps {
 		if by != everyPath && !m.paces(ctx, max(len(relays), 1)) {
 			break
 		}
-		if by == byChannel {
+		if by == byChannel || by == everyPath && step == searchFrom {
 			askDirectly()
+		} else if step > 0 && member.Via != "" { // only the channel follows a chain of relays
+			m.send(member.Name, query)
 		}
 		for _, relay := range relays {
 			m.relay(relay, member.Name, query)

@@ -88,6 +88,7 @@ type muteHost struct {
 	heard time.Time
 }
 
+func (muteHost) RelaysTo(string, bool) []string            { return nil }
 func (muteHost) Overdue(string)                            {}
 func (muteHost) Refused(membership.Member, time.Time) bool { return false }
 func (h muteHost) LastHeard(membership.Member) time.Time   { return h.heard }

@@ -32,6 +32,7 @@ func (m *members) Slots() *boards.Snapshot        { return m.boards.Snapshot() }
 func (*members) Incomplete() bool                 { return false }
 func (*members) Known() int                       { return 1 }
 func (*members) Unreached() []membership.Member   { return nil }
+func (*members) MissesProbes() bool               { return false }
 func (*members) ExpectAnswer(string) bool         { return false }
 func (*members) Overdue(string)                   {}
 func (*members) Understands(netip.AddrPort) bool  { return true }

@@ -46,6 +46,8 @@ type node struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
+
+	starting sync.Mutex // keeps Go from adding to done once kill waits for it
 }
 
 var testConfig = Config{Limits: session.Limits{Sessions: 100000, Pending: 100000}}
@@ -89,7 +91,9 @@ func (c *cluster) kill(name string, off bool) {
 	c.down[name], c.off[name] = time.Now(), off
 	c.version++
 	c.mu.Unlock()
+	n.starting.Lock()
 	n.cancel()
+	n.starting.Unlock()
 	n.done.Wait()
 	if c.dir != "" { // a crash: the last commit does not happen
 		synctest.Wait()
@@ -128,6 +132,8 @@ func (c *cluster) end() {
 }
 
 func (n *node) Go(f func(context.Context)) bool {
+	n.starting.Lock()
+	defer n.starting.Unlock()
 	if n.ctx.Err() != nil {
 		return false
 	}

@@ -94,6 +94,8 @@ type Manager struct {
 	askHostsAt time.Time
 	hostAskers map[string][]string // by host, the members that wait for its test
 
+	majority majorityCheck
+
 	// See restore.go.
 	storeErr       error     // why OpenStore failed
 	storedAt       time.Time // of the store's last commit before this process; zero without one
@@ -116,6 +118,8 @@ type Config struct {
 	Grace time.Duration // from the verdict on an unreachable host until its sessions are released
 	// MissesNobody, if set, reports whether a restarted node knows that each former member runs or has left.
 	MissesNobody func() bool
+	// ConfirmMajority, if set, probes members and reports whether the view's majority still holds. It blocks.
+	ConfirmMajority func() bool
 }
 
 // collect is for how long changes wait for others that go to the same keeper.
@@ -139,7 +143,7 @@ func New(node Node, self string, cfg Config, started time.Time, logger zerolog.L
 		keepers: &session.Placement{}, ends: map[session.Kind]uint64{}, finding: map[uint64]chan session.Found{},
 		taken: map[string][]session.Taken{}, origins: session.Origins{}, hostAskers: map[string][]string{},
 		leavers: map[string]uint32{}, old: map[string]bool{}, holders: &session.Placement{},
-		missesNobody: cfg.MissesNobody,
+		missesNobody: cfg.MissesNobody, majority: majorityCheck{confirm: cfg.ConfirmMajority},
 	}
 	k.worker = wait.NewWorker(node.Go, func(ctx context.Context) (time.Duration, bool) {
 		next := k.step(ctx, time.Now())
@@ -357,7 +361,7 @@ func (k *Manager) read(now time.Time, from string, l *session.Letter) {
 		k.copies.Adopted(now, from, h, l.Flags)
 		if len(h.Copies) > 0 && !k.keepers.Up(h.Owner) {
 			// A node that confirms must release the sessions now.
-			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && k.mayRelease() {
+			if answer := k.copies.Adopt(now, h, l.Flags); answer != nil && k.mayRelease(now) {
 				k.confirmAdopted(from, answer)
 			}
 		}
@@ -429,14 +433,12 @@ func (k *Manager) revoke(from string, releases []uint64) {
 // settle ends sessions whose clients are at another node by now.
 func (k *Manager) settle(l *session.Letter) {
 	now := time.Now()
-	for _, d := range l.Raise {
-		k.happened(k.own.Dispute(now, d, true))
+	for i, d := range slices.Concat(l.Raise, l.Moved) {
+		isNew := i < len(l.Raise)
+		k.happened(k.own.Dispute(now, d, isNew))
 		if own, open := k.own.Get(d.ID); open {
 			k.copies.Here(own.Session)
 		}
-	}
-	for _, d := range l.Moved {
-		k.happened(k.own.Dispute(now, d, false))
 	}
 }
 
@@ -502,6 +504,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	}
 	next := k.expire(now)
 	down := k.watchOwners(now)
+	k.out = append(k.out, k.copies.Recall(now, k.keepers)...)
 	k.out = append(k.out, k.copies.Compare(now, k.holders)...)
 	next = sooner(next, k.askAboutHosts(now))
 	if !k.peers.CutOff {
@@ -509,8 +512,9 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 		k.out = append(k.out, ask...)
 		next = sooner(next, again)
 	}
+	k.checkMajority(now)
 	backlog := k.own.Backlog()
-	if k.mayRelease() {
+	if k.mayRelease(now) {
 		lost, hand, again := k.copies.Lose(now, k.keepers)
 		k.happened(lost)
 		k.out = append(k.out, hand...)
@@ -555,9 +559,6 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	}
 	return next
 }
-
-// mayRelease reports whether this node's view is good enough to release other nodes' sessions.
-func (k *Manager) mayRelease() bool { return !k.copies.CatchesUp() && !k.peers.Doubtful }
 
 // replicate sends changes to this node's keepers and confirmations to owners, once they have been collected. Urgent
 // changes are sent and confirmed at once, because revocations wait for them.
@@ -661,6 +662,5 @@ func (k *Manager) watchOwners(now time.Time) (down []string) {
 		}
 		k.copies.Up(now, name, k.node.Process(name))
 	}
-	k.out = append(k.out, k.copies.Recall(now)...)
 	return down
 }

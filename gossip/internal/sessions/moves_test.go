@@ -270,3 +270,45 @@ func TestRestartTakesNoClientsFromOthers(t *testing.T) {
 		})
 	}
 }
+
+// The client is faster than replication, so each node still has the session when the client returns to it.
+func TestClientThatMovesAndReturns(t *testing.T) {
+	for _, nodes := range []int{2, 3, 9} {
+		for _, path := range [][]string{{"n2", "n1"}, {"n1", "n2"}, {"n2", "n1", "n2"}} {
+			t.Run(fmt.Sprint(nodes, path), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := newCluster(nodes)
+					defer c.end()
+					openMany(t, c.nodes["n1"], many, time.Hour)
+					time.Sleep(time.Minute)
+					var last *node
+					for _, name := range path {
+						time.Sleep(50 * time.Millisecond)
+						last = c.nodes[name]
+						openMany(t, last, many, time.Hour)
+					}
+					connected, opened := uint64(time.Now().UnixMilli()), last.All()
+					time.Sleep(10 * time.Second)
+					for _, before := range opened {
+						own, open := last.Get(before.ID)
+						if !open || own.Epoch != connected {
+							t.Fatalf("%s: open %t with epoch %d, want %d", before.ID, open, own.Epoch, connected)
+						}
+						reopen := len(last.Beat([]string{own.ID}, nil).Reopen) > 0
+						if reopen != (own.Epoch != before.Epoch) {
+							t.Fatalf("the epoch went from %d to %d, and reopen is %t", before.Epoch, own.Epoch, reopen)
+						}
+					}
+					if all := len(c.nodes["n1"].All()) + len(c.nodes["n2"].All()); all != many {
+						t.Errorf("%d sessions are open, want %d", all, many)
+					}
+					c.kill(last.name, true)
+					time.Sleep(time.Minute)
+					if lost := len(c.released(session.Lost)); lost != many {
+						t.Errorf("%d sessions were released with their owner, want %d", lost, many)
+					}
+				})
+			})
+		}
+	}
+}

@@ -87,6 +87,20 @@ func TestRule2RunsAreNotMerged(t *testing.T) {
 	}
 }
 
+// Restarted members are a minority for as long as one of them stays down.
+func TestRule2CopiesAreReturnedInAMinority(t *testing.T) {
+	withSessions(t, "the owner closes sessions and is lost", func(t *testing.T, c *cluster) {
+		c.see(func() { c.cutOff = true })
+		c.crashAndRestart("n3", 5*time.Second)
+		closeMany(c.nodes["n3"], many/2)
+		time.Sleep(2 * time.Second)
+		c.kill("n3", true)
+		c.see(func() { c.cutOff = false })
+		time.Sleep(time.Minute)
+		wantReleased(t, c, many/2, many)
+	})
+}
+
 func TestRule3CopiesFollowThePlacement(t *testing.T) {
 	for _, gap := range []time.Duration{0, 10 * time.Second} {
 		withSessions(t, fmt.Sprint("a leave every ", gap), func(t *testing.T, c *cluster) {

@@ -22,8 +22,12 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "member $member has not been seen since $nodes restarted; start it, unless it is gone for good",
 		Command: "heartbeat force-leave $member", RunOn: "$node"},
 	"partitioned": {Severity: component.Critical, PerNode: true,
-		Message: "most members are unreachable from $nodes, so the rest of this view may be wrong",
+		Message: "too many members are unreachable from $nodes, so the rest of this view may be wrong",
 		Command: "heartbeat partitions"},
+	"readmission_pending": {Severity: component.Advice, PerNode: true,
+		Message: "since a stop, readmission is pending for $nodes; start the missing members, " +
+			"or force-leave those that are gone for good",
+		Command: "heartbeat members --state failed", RunOn: "$node"},
 	"address_unreachable": {Severity: component.Critical, PerNode: true,
 		Message: "gossip with $nodes does not work: $reason", Command: "heartbeat info", RunOn: "$node"},
 	"degraded": {Severity: component.Advice, PerNode: true,

@@ -143,6 +143,9 @@ func (o delegate) NotifyConflict(existing, other *memberlist.Node) {
 // NotifyMerge shows the other side's members during a join.
 func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 	d := o.d
+	if d.predatesRound(others) {
+		return errPredatesRound
+	}
 	d.digests.Exchanged()
 	d.healer.Met(func(yield func(string, netip.AddrPort) bool) {
 		for _, p := range others {
@@ -159,6 +162,8 @@ func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 	d.verifyReturns(others)
 	d.noteSkipped(others)
 	d.breakTie(others)
+	d.confirmReturn(others)
+	d.undoOldLeaves(others)
 	// The first node of a cluster has had no seed to show it the way.
 	first := d.Held() == 1 && !d.Joining() && d.AddressMayBeWrong()
 	for _, p := range others {

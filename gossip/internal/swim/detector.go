@@ -20,6 +20,7 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/gossip/internal/swim/tap"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -71,6 +72,7 @@ type Detector struct {
 	// leaving serializes its Leave and Shutdown, because it panics on a Leave during its shutdown.
 	leaving sync.Mutex
 
+	fetching    atomic.Bool  // fetchReturns is in progress
 	reconciling atomic.Bool  // a state exchange that the core asked for is in progress
 	following   sync.Map     // names of the members for which followMove runs
 	joining     atomic.Int32 // calls of Join in progress
@@ -348,6 +350,22 @@ func (d *Detector) Leave(timeout time.Duration) error {
 		timeout -= pause
 	}
 	return d.list.Leave(timeout)
+}
+
+// thinGossip is the largest cluster in which memberlist repeats a message only RetransmitMult times.
+const thinGossip = 9
+
+// RepeatLeave follows Leave, and sends it to each member of a small cluster. Gossip misses one too often there, which
+// would then learn of a stop later than of a crash.
+func (d *Detector) RepeatLeave() {
+	others := d.Others()
+	if len(others) > thinGossip {
+		return
+	}
+	leave := wire.EncodeDead(d.cfg.Name, d.cfg.Name, max(d.table.Incarnation(d.cfg.Name), firstIncarnation))
+	for _, m := range others {
+		d.Send(m.Addr, leave)
+	}
 }
 
 // Close stops memberlist and its transport, and waits for every goroutine and operation. Call it once.

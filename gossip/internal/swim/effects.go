@@ -20,6 +20,8 @@ func (d *Detector) apply(effect membership.Effect) {
 		switch kind := e.Change.Kind; {
 		case kind == membership.ChangeRemoved:
 			d.table.Forget(m.Name, e.Change.At)
+		case e.Change.ConditionBefore >= membership.Minority && e.Change.Condition < membership.Minority:
+			d.fetchReturns()
 		case kind == membership.ChangeFailed && m.Ephemeral():
 			d.healer.Failed()
 		case kind == membership.ChangeFailed, kind == membership.ChangeLeft && !m.Ephemeral() && !m.ForcedOut:
@@ -92,6 +94,7 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Reconcile:
 		d.reconcile(e.Subject)
 	case membership.GiveUp:
+		d.table.Dead(e.Subject, e.Incarnation, false) // the tap does not see it, and it would pass for a leave
 		d.tap.TellEngine(wire.EncodeDead(e.Subject, d.cfg.Name, e.Incarnation))
 	case membership.Refute: // memberlist refutes, unless the incarnation is older than its own
 		d.tap.TellEngine(wire.EncodeSuspect(d.cfg.Name, e.Witness, e.Incarnation))

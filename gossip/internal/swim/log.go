@@ -92,7 +92,8 @@ func (b *logBridge) Write(line []byte) (int, error) {
 // has closed.
 func misleading(line string) bool {
 	failure := strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Marking ")
-	return failure || strings.HasPrefix(line, "Was able to connect ") || strings.Contains(line, net.ErrClosed.Error())
+	intended := strings.Contains(line, net.ErrClosed.Error()) || strings.Contains(line, errPredatesRound.Error())
+	return failure || intended || strings.HasPrefix(line, "Was able to connect ")
 }
 
 func (b *logBridge) admit() (suppressed int, pass bool) {

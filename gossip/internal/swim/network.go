@@ -85,7 +85,7 @@ func (d *Detector) PingTCP(ctx context.Context, m membership.Member, timeout tim
 	return d.prober.AnswersStream(ctx, m, time.Now().Add(timeout))
 }
 
-// PingOn is PingTCP on a connection from Dial, which it closes.
+// PingOn reports whether a process replies to a ping on a connection from Dial, which it closes.
 func (d *Detector) PingOn(ctx context.Context, conn net.Conn, member string, timeout time.Duration) bool {
 	return d.prober.AnswersOn(ctx, conn, member, time.Now().Add(timeout))
 }

@@ -18,7 +18,7 @@ import (
 type pacedExchanges struct{ *Detector }
 
 func (d pacedExchanges) Exchange(addr netip.AddrPort) error {
-	d.awaitRound()
+	d.AwaitRound()
 	if !d.scheduler.Wait(d.ctx, budget.Repair, d.exchangeCost()) {
 		return ErrClosed
 	}
@@ -89,8 +89,8 @@ func (d *Detector) Strained() bool  { return d.health.Level() > health.Calm }
 func (d *Detector) Congested() bool { return d.health.Level() >= health.Delayed }
 func (d *Detector) AtFloor() bool   { return d.health.Level() >= health.Congested }
 
-// ReadsLate is health.State.ReadsLate.
-func (d *Detector) ReadsLate() bool { return d.health.State().ReadsLate }
+// LocalHealth returns the whole estimate.
+func (d *Detector) LocalHealth() health.State { return d.health.State() }
 
 // notePressureLocked passes the core's signs of overload to the node's health, and its level back.
 func (d *Detector) notePressureLocked(now time.Time) {

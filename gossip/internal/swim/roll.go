@@ -2,10 +2,13 @@ package swim
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/packet"
@@ -98,14 +101,28 @@ func (d *Detector) healByRoll(addr netip.AddrPort) {
 		if m.Addr != addr || m.State != membership.Failed {
 			continue
 		}
-		d.Tell(membership.Reached{Subject: m.Name})
-		var until time.Time
-		d.Read(func(c *membership.Core) { until = c.Pressure().MassFailureUntil })
-		if until.After(time.Now()) {
-			wait.For(d.ctx, d.cfg.ProbeTimeout)
+		before := d.massFailureUntil()
+		for range invitations {
+			d.Tell(membership.Reached{Subject: m.Name})
+			until := d.massFailureUntil()
+			if until.After(time.Now()) {
+				wait.For(d.ctx, d.cfg.ProbeTimeout)
+			}
+			if began := until.After(before); !began || d.tap.RollReplacesGossip.Load() {
+				break
+			}
 		}
 		return
 	}
+}
+
+// invitations is how often a round's first page is sent without a reply. A side that has just begun a round of its own
+// ignores other rounds for a probe interval, and the healer would then make all its members refute.
+const invitations = 3
+
+func (d *Detector) massFailureUntil() (until time.Time) {
+	d.Read(func(c *membership.Core) { until = c.Pressure().MassFailureUntil })
+	return until
 }
 
 // roundIntervals is somewhat longer than two rounds, in probe intervals.
@@ -114,9 +131,9 @@ const roundIntervals = 7
 // inFlux reports whether a round has just changed this node's members, and so is changing those of its peers.
 func (d *Detector) inFlux() bool { return d.edits.within(3 * d.cfg.ProbeInterval) }
 
-// awaitRound delays a state exchange while a round changes the views. Each side would suspect all members that the
+// AwaitRound delays a state exchange while a round changes the views. Each side would suspect all members that the
 // other has as failed.
-func (d *Detector) awaitRound() {
+func (d *Detector) AwaitRound() {
 	longest := roundIntervals * d.cfg.ProbeInterval
 	if !d.edits.within(longest) && d.View().Count(membership.Failed) == 0 { // as in a cluster that is forming
 		return
@@ -124,4 +141,22 @@ func (d *Detector) awaitRound() {
 	end := time.Now().Add(longest)
 	for d.tap.RollReplacesGossip.Load() && time.Now().Before(end) && wait.For(d.ctx, d.cfg.ProbeInterval/4) {
 	}
+}
+
+var errPredatesRound = errors.New("the peer has yet to apply the latest roll")
+
+// predatesRound is AwaitRound for a peer that began the exchange before it heard of the round. Among 2,000 nodes, one
+// such list makes hundreds of members refute.
+func (d *Detector) predatesRound(others []*memberlist.Node) bool {
+	const few = 5
+	if !d.inFlux() || d.Joining() {
+		return false
+	}
+	disputed := 0
+	for _, m := range others {
+		if m.State == memberlist.StateDead && d.table.Holds(m.Name) {
+			disputed++
+		}
+	}
+	return disputed > few
 }

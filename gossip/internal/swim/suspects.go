@@ -40,12 +40,15 @@ func (d *Detector) suspects() map[uint32]uint32 {
 
 // noteSkipped keeps the entries that memberlist is about to skip, until the rest of the exchange is merged.
 func (d *Detector) noteSkipped(others []*memberlist.Node) {
-	if !d.newcomer() {
+	fetching := d.fetching.Load()
+	if !d.newcomer() && !fetching {
 		return
 	}
 	var skipped []*memberlist.Node
 	for _, m := range others {
-		if m.State == memberlist.StateSuspect || m.State == memberlist.StateDead { // the core may hold a failure back
+		// The peer's core may hold a failure back, or suspect a member that its memberlist still has as alive.
+		accused := m.State == memberlist.StateSuspect || m.State == memberlist.StateDead
+		if accused || fetching && d.otherProcess(m) {
 			skipped = append(skipped, m)
 		}
 	}
@@ -62,6 +65,11 @@ func (d *Detector) adoptSuspects(suspects map[uint32]uint32) {
 	skipped, view := d.skipped.Swap(nil), d.View()
 	if skipped == nil {
 		return
+	}
+	if d.fetching.Load() {
+		for _, m := range *skipped {
+			d.noteMissedReturn(view, m, suspects[nameHash(m.Name)])
+		}
 	}
 	unknown := slices.DeleteFunc(*skipped, func(m *memberlist.Node) bool {
 		_, known := view.Member(m.Name)

@@ -49,6 +49,26 @@ type stayers struct {
 	stable []uint32
 }
 
+// addLatecomers lists the members that have run during the leave as alive. They may have heard of it, and would then
+// be a majority without this node.
+func (st *stayers) addLatecomers(s *snapshot, now *membership.View) {
+	for m := range now.All() {
+		before, _ := st.view.Member(m.Name)
+		leftAgain := m.State == membership.Left && !m.ForcedOut && m.Since.After(st.view.At())
+		hasRun := isRunning(m) || leftAgain
+		if m.Local || isRunning(before) || !hasRun || !m.Addr.IsValid() {
+			continue
+		}
+		same := func(known knownMember) bool { return known.Name == m.Name }
+		s.Members, s.Departed = slices.DeleteFunc(s.Members, same), slices.DeleteFunc(s.Departed, same)
+		s.add(knownMember{Name: m.Name, Addr: m.Addr, State: membership.Alive.String(), Ephemeral: m.Ephemeral()})
+	}
+}
+
+func isRunning(m membership.Member) bool {
+	return m.State == membership.Alive || m.State == membership.Suspect
+}
+
 // rejoinPolicy is leave.rejoin.
 type rejoinPolicy int
 
@@ -93,8 +113,12 @@ func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (memb
 		k.seedsFirst = resumes && len(k.seeds) > 0
 		k.departures, k.joins = map[string]uint32{}, s.Joins
 		maps.Copy(k.departures, s.Pruned)
+		end := slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
 		for i, m := range slices.Concat(s.Members, s.Departed) {
 			k.departures[m.Name] = m.Process
+			if m.wasRunning() && m.Since == 0 {
+				m.Since = end.Unix()
+			}
 			if m.Name != self {
 				m.Departed = i >= len(s.Members) || ended
 				k.earlier, members = append(k.earlier, m), append(members, m.member())
@@ -109,7 +133,7 @@ func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (memb
 			}
 		}
 		if k.asOf = s.AsOf; k.asOf.IsZero() {
-			k.asOf = slices.MaxFunc([]time.Time{s.Saved, lastRun}, time.Time.Compare)
+			k.asOf = end
 		}
 		if ended {
 			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully: its members are not used to rejoin (leave.rejoin)")
@@ -145,10 +169,14 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 // whether the file is up to date.
 func (k *keeper) save(view *membership.View, left bool) bool {
 	stable, hasLeft := k.stable, view.Self().State == membership.Left
+	var s snapshot
 	if k.stayers != nil {
+		s = snapshotOf(k.stayers.view, k.cluster, k.earlier)
+		k.stayers.addLatecomers(&s, view)
 		view, stable, hasLeft = k.stayers.view, k.stayers.stable, true
+	} else {
+		s = snapshotOf(view, k.cluster, k.earlier)
 	}
-	s := snapshotOf(view, k.cluster, k.earlier)
 	s.Left, s.Stable = left, stable[:min(len(stable), maxSnapshotMembers)]
 	for i, m := range s.Departed {
 		s.Departed[i].Process = k.departures[m.Name]
@@ -168,7 +196,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	if s.Returning == nil && hasLeft {
 		s.Returning = s.afterLeave()
 	}
-	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { _, known := view.Member(m.Name); return !known }) {
+	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { return m.isNewerThan(view) }) {
 		s.AsOf = k.asOf
 	}
 	if !sameMembers(k.last, s) { // or the new time alone would have the file written

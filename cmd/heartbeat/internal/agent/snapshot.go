@@ -64,7 +64,7 @@ type knownMember struct {
 	Name  string         `json:"name"`
 	Addr  netip.AddrPort `json:"addr"`
 	State string         `json:"state"` // alive, suspect or failed
-	// Since is when a member failed or left, in Unix seconds.
+	// Since is when a member failed or left, or else when an earlier run last listed it, in Unix seconds.
 	Since     int64 `json:"since,omitempty"`
 	ForcedOut bool  `json:"forced_out,omitempty"`
 	Ephemeral bool  `json:"ephemeral,omitempty"`
@@ -79,12 +79,27 @@ func (m knownMember) member() membership.Member {
 	if m.Ephemeral {
 		member.Tags = map[string]string{membership.TagEphemeral: "true"}
 	}
+	if m.Since == 0 {
+		return member
+	}
+	member.Since = time.Unix(m.Since, 0)
 	for _, gone := range []membership.State{membership.Failed, membership.Left} {
-		if m.State == gone.String() && m.Since != 0 {
-			member.State, member.Since = gone, time.Unix(m.Since, 0)
+		if m.State == gone.String() {
+			member.State = gone
 		}
 	}
 	return member
+}
+
+func (m knownMember) wasRunning() bool {
+	return m.State == membership.Alive.String() || m.State == membership.Suspect.String()
+}
+
+// isNewerThan reports whether the view lacks the member, or has only an earlier leave that another node has restored.
+func (m knownMember) isNewerThan(view *membership.View) bool {
+	listed, known := view.Member(m.Name)
+	restoredLeave := listed.State == membership.Left && listed.Incarnation == 0 && !listed.ForcedOut
+	return !known || restoredLeave && listed.Since.Unix() < m.Since
 }
 
 const (
@@ -121,13 +136,18 @@ func (s snapshot) check() error {
 }
 
 // snapshotOf takes all members but the node itself from a view. Alive ones come first, so that the bound costs the
-// others. Members of earlier that the view does not know are kept behind them.
+// others. Members of earlier of which the view has no news are kept behind them.
 func snapshotOf(view *membership.View, cluster string, earlier []knownMember) snapshot {
 	self := view.Self()
 	s := snapshot{Node: self.Name, Cluster: cluster, Saved: time.Now().UTC().Truncate(time.Second), Members: []knownMember{}}
+	kept := make(map[string]bool, len(earlier))
+	for _, m := range earlier {
+		kept[m.Name] = m.isNewerThan(view)
+	}
 	for _, live := range []bool{true, false} {
 		for m := range view.All() {
-			if m.Local || !m.Addr.IsValid() || (m.State == membership.Alive) != live {
+			saved := !m.Local && m.Addr.IsValid() && !kept[m.Name]
+			if !saved || (m.State == membership.Alive) != live {
 				continue
 			}
 			known := knownMember{Name: m.Name, Addr: m.Addr, State: m.State.String(), ForcedOut: m.ForcedOut}
@@ -139,7 +159,7 @@ func snapshotOf(view *membership.View, cluster string, earlier []knownMember) sn
 		}
 	}
 	for _, m := range earlier {
-		if _, known := view.Member(m.Name); !known {
+		if kept[m.Name] {
 			s.add(m)
 		}
 	}

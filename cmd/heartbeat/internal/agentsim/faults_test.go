@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
+	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/fabric"
 )
 
@@ -84,7 +85,8 @@ func (w *world) inject(f *fault) {
 	}
 	w.inProgress--
 	w.lastFault = w.now()
-	if !slices.ContainsFunc(f.Hosts, func(i int) bool { return w.hosts[i].absent }) { // or its effect lasts
+	lasts := slices.ContainsFunc(f.Hosts, func(i int) bool { return w.hosts[i].absent })
+	if !lasts || slices.Contains(networkFaults, f.Kind) {
 		w.lone = nil
 	}
 	w.workloads[0].observe() // the members: the next fault may begin before the monitor sees that this one has ended
@@ -113,10 +115,10 @@ func (h *host) inject(f *fault) (applied bool) {
 		sleep(f.For)
 		h.setCPU(h.slowCPU, 0)
 	case "rotate":
-		if h.running() == nil {
+		if h.running() == nil || slices.ContainsFunc(h.w.present(), h.agent.hasForgotten) {
 			return false
 		}
-		_ = h.agent.rotateKey() // other faults may prevent it
+		_ = h.agent.rotateKey(httpapi.RotateRequest{}) // other faults may prevent it
 	case "join":
 		must(0, os.WriteFile(h.keyring(), must(os.ReadFile(h.w.present()[0].keyring())), 0o600))
 		h.absent = false

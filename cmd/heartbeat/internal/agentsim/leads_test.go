@@ -178,7 +178,10 @@ func (l *leads) healthyMajority() bool {
 		return len(healthy) == voterCount*len(l.voters) && !slices.ContainsFunc(healthy, func(h *host) bool { return !h.steady(1) })
 	}
 	for i, h := range healthy {
-		if slices.ContainsFunc(healthy[:i], func(other *host) bool { return h.contacts[other.index].streams }) {
+		reaches := func(other *host) bool { // a voter that has ended its membership needs a seed
+			return h.contacts[other.index].streams && (!l.option(noRejoin) || h.canFind(other))
+		}
+		if slices.ContainsFunc(healthy[:i], reaches) {
 			return true
 		}
 	}

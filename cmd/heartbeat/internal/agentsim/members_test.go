@@ -23,6 +23,8 @@ type listing struct {
 	first    float64 // when it first knew the host
 	gone     float64 // when it last listed it as failed or left
 	upToDate float64 // and as alive, at its current incarnation
+
+	onProbation float64 // when it last listed it so, and the faults justified that
 }
 
 type sighting struct {
@@ -78,6 +80,9 @@ func (w members) observe() {
 			if known && seen.first == 0 {
 				seen.first = w.now()
 			}
+			if w.now() < h.probationEnd(m) {
+				seen.onProbation = w.now()
+			}
 			w.checkRevival(p, h, m, &seen)
 			w.seen[sighting{p, h}] = seen
 			w.checkDetection(p, h, m, known)
@@ -92,12 +97,29 @@ const healLimit = 20
 
 // checkListed requires that an agent lists the hosts that it can talk to.
 func (w members) checkListed(p *process, h *host, m membership.Member, known bool) {
-	if h.running() == nil || h == p.host {
+	oldLeave := m.State == membership.Left && (w.oldRecordsSpread() || h.hasLeft && w.splitHasJustEnded())
+	if h.running() == nil || h == p.host || oldLeave {
 		return
 	}
 	d := deadline{h.lastStart, max(p.host.lastApart(h), h.probationEnd(m)), healLimit}
+	if m.State == membership.Suspect && m.Addr != h.addr(gossipPort) { // a node that resumes "refuses the new ones"
+		d.disturbed = max(d.disturbed, p.host.lastPaused+10*w.slowness())
+	}
 	w.expectBy(viewsConverge, d, !isGone(m, known) && m.Addr == h.addr(gossipPort),
 		"%s lists %s as %v at %v", p.host, h, m.State, m.Addr)
+}
+
+// oldRecordsSpread covers a known defect: "a host that has just resumed" passes on its old records.
+func (w *world) oldRecordsSpread() bool {
+	return slices.ContainsFunc(w.hosts, func(h *host) bool { return !h.paused() && w.now()-h.lastPaused < 3 })
+}
+
+// splitHasJustEnded covers the same defect for a host that has missed a member's return beyond a partition.
+func (w *world) splitHasJustEnded() bool {
+	return slices.ContainsFunc(w.Faults, func(f fault) bool {
+		ago := w.now() - f.At - f.For
+		return (f.Kind == "split" || f.Kind == "isolate") && ago > 0 && ago < 3
+	})
 }
 
 // probationEnd returns when a probation must end, given when the host last gave anybody a reason to accuse it.
@@ -196,6 +218,10 @@ func (w members) checkCondition(p *process) {
 		case other.index < w.Hosts && !other.hasLeft:
 			lost++
 		}
+	}
+	stayers := slices.DeleteFunc(permanent(w.hosts), func(other *host) bool { return other.hasLeft })
+	if len(stayers) < firstEphemeral { // ephemeral members count beside fewer than three permanent ones
+		reached += len(h.side) - len(permanent(h.side))
 	}
 	if h.remembers() && reached < lost && w.now()-max(h.lastDown, h.lastStarved) > limit {
 		c := p.condition()

@@ -45,7 +45,8 @@ func (h *host) noteAwaited(f *fault) {
 func (p *process) claimsMajority() (claims bool) {
 	p.do(func() {
 		view := p.node.View()
-		claims = view.Condition() != membership.Minority && view.Condition() != membership.Isolated && !view.LosesTie()
+		yields := view.LosesTie() || view.Count(membership.Suspect) > 0 && view.MayBeMinority() // its half has a suspect
+		claims = view.Condition() != membership.Minority && view.Condition() != membership.Isolated && !yields
 	})
 	return claims
 }
@@ -122,8 +123,10 @@ func (w members) checkReadmitted(p *process) {
 		}
 		d.disturbed = max(d.disturbed, h.lastApart(other), other.lastBadLink)
 		alone = alone && max(other.lastDown, other.lastBadLink, other.lastBadDisk) < h.lastStart-calm*w.slowness()
-		if m, _ := p.member(other); m.Probation {
-			d.disturbed = max(d.disturbed, other.probationEnd(m))
+	}
+	if p.node.AwaitsReadmission() { // members that return together wait for each other, so any probation counts
+		for _, seen := range w.seen {
+			d.disturbed = max(d.disturbed, seen.onProbation)
 		}
 	}
 	if alone && h.lastBadDisk < h.lastStart && h.lastPaused < h.lastStart {

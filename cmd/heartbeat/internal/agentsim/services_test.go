@@ -25,7 +25,8 @@ func (s *state) checkTraffic(p *process, h *host, a answer, mayFailOpen bool) {
 	}
 	if drain.is("true") {
 		key, d := sighting{p, h}, badNews(drain.since)
-		if a.values[drained] == "true" && s.now()-max(drain.since, observer.lastApart(h)) > 1 {
+		current := i.Since.Sub(s.began).Seconds() > drain.since-1 // an earlier drain may still be followed by its undrain
+		if a.values[drained] == "true" && current && s.now()-max(drain.since, observer.lastApart(h)) > 1 {
 			s.drainSeen[key] = s.now()
 		}
 		if s.drainSeen[key] > drain.since {

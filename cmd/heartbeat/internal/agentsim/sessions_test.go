@@ -3,6 +3,7 @@
 package agentsim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,6 +21,7 @@ type sessions struct {
 	all  []*client
 
 	lastUnlisted float64              // when some member list was last wrong
+	lastInDoubt  float64              // when some agent last lacked a majority without a member on probation
 	crossed      map[[2]*host]float64 // when one host last released a connected session of another, beyond a partition
 }
 
@@ -29,6 +31,8 @@ type client struct {
 	ttl   float64
 	owner *process // that opened its session
 	epoch uint64
+
+	informed []*host // the host that released the session, and those that it could tell then
 
 	boot, disk         int // the host's counts of boots and wipes at that time
 	opened, closed     float64
@@ -185,10 +189,17 @@ func (s *sessions) release(by *host, r gossip.SessionRelease) {
 		s.expect(sessionClosed, false, "%s released %s as %s, which was closed at %.1f", by, c.id, r.Kind, c.closed)
 	}
 	if c.row && c.connected() {
-		s.expect(sessionKept, c.owner.host.longOutage(at), "%s released the connected %s as %s at %.1f", by, c.id, r.Kind, at)
+		justified := c.owner.host.longOutage(at) || c.owner.host.lackedSeed(at)
+		s.expect(sessionKept, justified, "%s released the connected %s as %s at %.1f", by, c.id, r.Kind, at)
 		s.checkOneSide(by, c.owner.host, at)
 	}
 	c.row, c.released = false, s.now()
+	c.informed = []*host{by}
+	for _, p := range s.running() {
+		if m, _ := p.member(by); m.State == membership.Alive && slices.Contains(by.side, p.host) {
+			c.informed = append(c.informed, p.host)
+		}
+	}
 }
 
 // staysClosed reports whether the node that would cause such a release must know of the close.
@@ -212,6 +223,12 @@ func (h *host) longOutage(at float64) bool {
 	})
 }
 
+// lackedSeed reports whether the host has ended its membership during a long outage of its only seed.
+func (h *host) lackedSeed(at float64) bool {
+	needsSeed := h.w.option(noRejoin) && h.w.option(oneSeed) && h.hasLeft
+	return needsSeed && h.w.hosts[0].longOutage(at)
+}
+
 // observe notes which sessions have become durable, and checks the times of releases.
 func (s *sessions) observe() {
 	now, hasReplicas := s.now(), len(s.running()) >= 3
@@ -220,6 +237,9 @@ func (s *sessions) observe() {
 			m, _ := p.member(h)
 			if listed := m.State == membership.Alive || m.State == membership.Suspect; listed == h.absent {
 				s.lastUnlisted = now
+			}
+			if m.Probation && p.node.View().MayBeMinority() {
+				s.lastInDoubt = now
 			}
 		}
 	}
@@ -238,14 +258,17 @@ func (s *sessions) checkTimes(c *client) {
 	h := c.owner.host
 	switch {
 	case c.connected() && c.released > 0:
-		s.expectBy(sessionRevoked, deadline{c.released, max(h.lastDown, h.lastBadLink), healLimit}, false,
+		d := deadline{c.released, max(h.lastDown, h.lastBadLink, h.lastBackoff), healLimit}
+		steadiest := slices.MinFunc(c.informed, func(a, b *host) int { return cmp.Compare(a.lastDown, b.lastDown) })
+		d.disturbed = max(d.disturbed, steadiest.lastDown) // "only when a node that knows of it is running"
+		s.expectBy(sessionRevoked, d, false,
 			"keepalives of %s succeed on %s, although it was released at %.1f", c.id, h, c.released)
 	case s.has("backlog") || c.closed > 0 || c.released > 0 && s.now()-c.released > 30: // nothing is left to check
 	case c.vanished > 0 && h.agent == c.owner:
 		d := deadline{c.vanished + c.ttl, max(h.lastDown+c.ttl, h.lastBadLink, h.lastBadDisk), 5}
 		s.expectBy(sessionTimely, d, !c.row, "%s is not released, although it expired on %s at %.1f", c.id, h, d.since)
 	case c.replicated && !h.on && slices.ContainsFunc(s.hosts, h.hitByLoneFault) && len(s.lone.Hosts) == 1:
-		d := deadline{since: h.lastOn + grace, limit: 12}
+		d := deadline{since: h.lastOn + grace, disturbed: s.lastInDoubt, limit: 12}
 		if s.lone.leaves() { // its host may still have responded
 			d.since = h.lastOn + restartTime
 		}

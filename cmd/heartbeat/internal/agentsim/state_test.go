@@ -202,7 +202,8 @@ func (s *state) checkValues(p *process, h *host, a answer) {
 		return
 	}
 	for which, r := range s.of[h.index].values {
-		if len(r.possible) == 1 {
+		oldTag := which == tag && s.oldRecordsSpread()
+		if len(r.possible) == 1 && !oldTag {
 			d := deadline{r.since, max(p.host.lastBehind(h), h.probationEnd(a.member)), spreadLimit}
 			if s.gossipReachesAll(r.since) {
 				d.limit = gossipLimit

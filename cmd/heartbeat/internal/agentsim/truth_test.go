@@ -20,6 +20,8 @@ type history struct {
 	lastImpaired             float64 // it had a link that was neither perfect nor cleanly cut
 	lastStarved              float64 // its CPU was limited
 	lastSeparated            float64 // see separated
+	lastInMinority           float64
+	lastBackoff              float64 // see backsOff
 	lastStart                float64 // of its agent
 	hasLeft                  bool    // its agent has been stopped cleanly, and the cluster has not settled since
 	lostStop                 bool    // such a stop ended its membership, or the disk may have failed to record it
@@ -146,6 +148,8 @@ func (h *host) record(now float64) {
 	note(&h.lastBadLink, badLink)
 	note(&h.lastImpaired, slices.ContainsFunc(h.contacts, func(c contact) bool { return c.impaired }))
 	note(&h.lastStarved, h.cpuShare > 0)
+	note(&h.lastInMinority, badLink && h.inMinority())
+	note(&h.lastBackoff, !down && h.backsOff())
 	note(&h.lastSeparated, silent)
 	note(&h.lastBadDisk, h.fullDisk > 0 || h.slowDisk > 0)
 	if !down && !silent {
@@ -210,7 +214,11 @@ func (h *host) relayed(other *host) bool {
 		if relay.index >= h.w.Hosts && h.agent != nil && h.agent.met[relay.index] == nil {
 			return false // a newcomer that the agent has not heard of
 		}
-		return h.linked(relay) && relay.linked(other) && h.w.now()-relay.lastDown > 5*h.w.slowness()
+		away := relay.lastDown
+		if relay.lastInMinority > h.lastInMinority+2*tick { // the agent may still list it as failed
+			away = max(away, relay.lastInMinority)
+		}
+		return h.linked(relay) && relay.linked(other) && h.w.now()-away > 5*h.w.slowness()
 	})
 }
 
@@ -256,11 +264,14 @@ func (h *host) outvoted() bool {
 	return yields(slices.DeleteFunc(slices.Clone(h.side), uncounted), slices.DeleteFunc(h.w.present(), uncounted))
 }
 
-// cannotKnow reports whether a host runs beyond a partition or a block of TCP, and no agent in this one's place could
-// tell: either the host had left, or this agent has found only strangers, which may be a new cluster.
+// cannotKnow reports whether a host runs beyond a partition or a block of TCP, or lacks its only seed, and no agent in
+// this one's place could tell: either the host had left, or this agent has found only strangers, which may be a new
+// cluster.
 func (p *process) cannotKnow(h *host) bool {
 	canJoin := slices.Contains(p.host.side, h) && !p.host.contacts[h.index].noTCP
-	if canJoin || !h.hasLeft && !p.host.amongStrangers {
+	seedIsAway := h.w.option(oneSeed) && !slices.Contains(p.host.side, h.w.hosts[0])
+	seemsNew := p.host.amongStrangers || p.hasForgotten(h)
+	if canJoin && !seedIsAway || !h.hasLeft && !seemsNew {
 		return false
 	}
 	m, known := p.member(h)

@@ -22,6 +22,9 @@ func (w members) checkVerdict(p *process, h *host, m membership.Member) {
 		s := peer.contacts[h.index].silence
 		return recent(s) && s.to-s.from > s.tolerated-2*tick
 	}
+	if m.Addr != h.addr(gossipPort) { // the process at the host's former address is dead
+		return
+	}
 	own := p.host.contacts[h.index].silence
 	if recent(own) && slices.ContainsFunc(p.host.side, tooLong) {
 		return
@@ -42,21 +45,33 @@ func (w members) checkDetection(p *process, h *host, m membership.Member, known 
 	if !h.hitByLoneFault(observer) {
 		return
 	}
-	if since, limit := w.detectionTime(h); limit > 0 {
+	if since, limit := w.detectionTime(observer, h); limit > 0 && !w.probationSince(since) {
 		w.expectBy(verdictTimely, deadline{since: since, limit: limit}, gone,
 			"%s lists %s as %v after the %s at %.1f", observer, h, m.State, w.lone.Kind, since)
 	}
 }
 
+// probationSince reports whether any agent has had a member on probation since then, which delays verdicts.
+func (w members) probationSince(at float64) bool {
+	for _, seen := range w.seen {
+		if seen.onProbation >= at {
+			return true
+		}
+	}
+	return false
+}
+
 // detectionTime returns when a lone fault silenced the host, and the time until its verdict. That is 0 if none is due.
-func (w members) detectionTime(h *host) (since, limit float64) {
+func (w members) detectionTime(observer, h *host) (since, limit float64) {
 	f := w.lone
+	earlier := func(o outage) bool { return o.from > firstFault/2 && o.from < f.At }
+	cutOffEarlier := func(o outage) bool { return earlier(o) && o.silent }
 	switch {
 	case h.agent == nil && (h.on || f.leaves()):
 		since, limit = h.lastAlive, 1
 	case h.agent == nil, h.asleep, f.Kind == "isolate", f.Kind == "split":
 		since, limit = f.At, 8
-	case h.paused() && !slices.ContainsFunc(h.outages, func(o outage) bool { return o.from > firstFault/2 && o.from < f.At }):
+	case h.paused() && !slices.ContainsFunc(h.outages, earlier) && !slices.ContainsFunc(observer.outages, cutOffEarlier):
 		since, limit = f.At, 10 // an earlier silence would earn it more
 	default:
 		return 0, 0

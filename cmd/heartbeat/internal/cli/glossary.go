@@ -24,6 +24,8 @@ const glossaryTopic = `Membership
   condition      a node's opinion of itself: connected, degraded (slow), in a
                  minority, or isolated
   healing        probing failed members and seeds to end a partition
+  readmission    the step by which a member that had stopped counts toward the
+                 majority again
   frozen host    a host that is suspended, kernel included, as in a VM snapshot
   stalled        a paused process on a host that still accepts connections
   journal        a node's record of the evidence behind its view
@@ -58,6 +60,7 @@ Client sessions
 
 Monitoring
   problem        a line of heartbeat status: critical, warning or advice
+  incident       one fault between groups of members, from its start to its end
 
 Simulator
   scenario       a file with a cluster, a timeline of faults and expectations

@@ -24,7 +24,8 @@ func (a *app) partitionsCmd() *cli.Command {
 			"The first agent also asks every live member (a random 512 in larger clusters) for a digest\n" +
 			"of its view. Equal digests mean equal names, addresses and tags. Digests differ for a second\n" +
 			"or two after every change.\n" +
-			"Exits with 1 if there is or may be a partition, if views differ, or if a member does not respond.",
+			"Exits with 1 if running members do not or may not reach each other, if views differ, or if a\n" +
+			"live member does not respond. Failed members alone do not cause that.",
 		Flags:  []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.partitions,
 	}

@@ -154,8 +154,8 @@ var table = bySection(slices.Concat(
 		{Key: "leave.rejoin", Kind: "bool", Default: "false",
 			Field: func(s *Settings) any { return &s.Leave.Rejoin },
 			Text: `Rejoin through the persisted members even after "heartbeat leave". Without this setting, an agent
-				does so only after a stop or a crash. If it is set to false, a stop ends the membership too, and the next
-				start uses only the seeds.`},
+				does so only after a stop or a crash. An explicit false differs from the default: a stop then ends the
+				membership too, and the next start uses only the seeds.`},
 		{Key: "log.level", Kind: "choice", Bounds: "trace, debug, info, warn or error", Default: "info", Reload: true,
 			Field: func(s *Settings) any { return &s.Log.Level },
 			Text: `Minimum severity to log. The debug level logs individual messages; "heartbeat monitor" can show

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -108,9 +107,9 @@ func testComposeSimulate(t *testing.T, compose []string) {
 	if err == nil || !strings.Contains(err.Error(), "n7 does not exist: the cluster has 5 nodes") || exitCode(err) != 2 {
 		t.Fatalf("a node that the cluster does not have: %v\n%s", err, out)
 	}
-	pids := p.processes()
-	if len(pids) != 10 {
-		t.Fatalf("%d containers run, want five sidecars and five agents", len(pids))
+	seen := p.processes()
+	if len(seen) != 10 {
+		t.Fatalf("%d containers run, want five sidecars and five agents", len(seen))
 	}
 	t.Run("nothing without the token", p.testTokens)
 	t.Run("eight nodes", p.testEightNodes)
@@ -118,7 +117,7 @@ func testComposeSimulate(t *testing.T, compose []string) {
 		t.Run(name, func(t *testing.T) { p.testScenario(t, name) })
 	}
 	t.Run("interrupted", p.testInterrupted)
-	pids = append(pids, p.processes()...)
+	seen = append(seen, p.processes()...)
 	for k := 1; k <= 5; k++ { // else Docker waits longer before each
 		if n := p.must(time.Minute, "docker", "inspect", "--format", "{{.RestartCount}}", p.container(fmt.Sprintf("sim%d", k))); strings.TrimSpace(n) != "0" {
 			t.Errorf("the container of n%d was restarted %s times, want its agents killed and started in one", k, strings.TrimSpace(n))
@@ -126,9 +125,9 @@ func testComposeSimulate(t *testing.T, compose []string) {
 	}
 
 	p.removeAll()
-	for _, pid := range pids {
-		if _, err := os.Stat("/proc/" + pid + "/ns"); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("process %s of a container is still there (%v)", pid, err)
+	for _, process := range seen {
+		if process.exists() {
+			t.Errorf("process %s of a container is still there", process.pid)
 		}
 	}
 }
@@ -162,15 +161,18 @@ func exitCode(err error) int {
 	return -1
 }
 
-// processes are the ids, on this machine, of the first processes of the
-// project's containers.
-func (p *simulated) processes() []string {
+// processes are the first processes of the project's containers.
+func (p *simulated) processes() (all []processID) {
 	p.t.Helper()
 	ids := strings.Fields(p.must(time.Minute, "docker", "ps", "-q", "--filter", "label=com.docker.compose.project="+p.name))
 	if len(ids) == 0 {
 		return nil
 	}
-	return strings.Fields(p.must(time.Minute, append([]string{"docker", "inspect", "--format", "{{.State.Pid}}"}, ids...)...))
+	pids := p.must(time.Minute, append([]string{"docker", "inspect", "--format", "{{.State.Pid}}"}, ids...)...)
+	for pid := range strings.FieldsSeq(pids) {
+		all = append(all, identify(pid))
+	}
+	return all
 }
 
 // testScenario plays a scenario, which must hold, and looks at the reports.

@@ -28,7 +28,7 @@ type losses struct {
 // failures returns the incidents of the lost members, largest first.
 func failures(members []Member) (all []Incident) {
 	l := losses{Namer: NewNamer(members), byName: make(map[string]Member)}
-	var lost, scattered []string
+	var lost, beyond, scattered []string
 	for _, m := range members {
 		if m.Lost {
 			lost, l.byName[m.Name] = append(lost, m.Name), m
@@ -38,10 +38,13 @@ func failures(members []Member) (all []Incident) {
 	}
 	for _, group := range l.byTime(lost) {
 		if len(group) > len(members)-len(lost) { // one cut is likelier than a fault in each of the other zones
-			all = append(all, l.describeSide(group))
+			beyond = append(beyond, group...)
 		} else {
 			scattered = append(scattered, group...)
 		}
+	}
+	if len(beyond) > 0 {
+		all = append(all, l.describeSide(sorted(beyond)))
 	}
 	whole, rest := l.cover(sorted(scattered))
 	for _, s := range whole {

@@ -215,3 +215,14 @@ func TestFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestSideThatLosesTheOthersInStepsIsOneIncident(t *testing.T) {
+	var members []Member
+	for i := range 10 {
+		members = append(members, Member{Name: fmt.Sprint("n", i), Lost: i >= 2, Since: time.Unix(int64(i/6*100), 0)})
+	}
+	const want = "this side (2 of 10: n0, n1) is cut off, unless the other 8 members have all failed"
+	if got := Headline(Explain(members, Conclusion{})); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -52,8 +53,11 @@ func selectorsOf(members []Member) []*selector {
 		}
 		byName[name].members = append(byName[name].members, m.Name)
 	}
+	subnets := make(map[netip.Prefix]string) // every node names a lost zone at once, and formatting is most of that
 	inOrder := func(a, b Member) int { return words.Compare(a.Name, b.Name) }
-	for _, m := range slices.SortedFunc(slices.Values(members), inOrder) {
+	members = slices.Clone(members)
+	slices.SortFunc(members, inOrder)
+	for _, m := range members {
 		for key, value := range m.Tags {
 			add(key+"="+value, 0, m)
 		}
@@ -63,7 +67,10 @@ func selectorsOf(members []Member) []*selector {
 		}
 		for i, bits := range lengths {
 			if subnet, _ := addr.Prefix(bits); subnet.IsValid() {
-				add(subnet.String(), 1+i, m)
+				if subnets[subnet] == "" {
+					subnets[subnet] = subnet.String()
+				}
+				add(subnets[subnet], 1+i, m)
 			}
 		}
 	}

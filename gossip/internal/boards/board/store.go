@@ -182,6 +182,19 @@ func (s *Store) Expire(now time.Time) (changed bool) {
 	return changed
 }
 
+// Unfinished returns the restarted members whose new board has lacked slots for half of formerLasts.
+func (s *Store) Unfinished(now time.Time) (owners []string) {
+	if s.expire.IsZero() {
+		return nil
+	}
+	for _, e := range s.sorted() {
+		if e.former.Run != 0 && e.until.Sub(now) < formerLasts/2 {
+			owners = append(owners, e.member.Name)
+		}
+	}
+	return owners
+}
+
 // expireFrom has Expire look when an entry needs it.
 func (s *Store) expireFrom(e *entry) {
 	if e.former.Run != 0 && (s.expire.IsZero() || e.until.Before(s.expire)) {

@@ -41,6 +41,8 @@ func TestWhoServesOverTime(t *testing.T) {
 			{0, []place{unprobed}, nil, ""}, {1, []place{unprobed}, nil, ""}, {2, []place{accepting}, nil, "n1"}},
 		"a node that saw it healthy does not": {
 			{0, []place{passing}, nil, "n1"}, {1, []place{unprobed}, nil, "n1"}},
+		"an undrain that arrives after the verdict waits too": {
+			{0, []place{draining}, nil, ""}, {1, []place{unprobed}, nil, ""}, {2, []place{accepting}, nil, "n1"}},
 		"after a minute only the agent brings it back": {
 			{0, []place{silent}, nil, ""}, {61, []place{accepting}, nil, ""}, {62, []place{passing}, nil, "n1"}},
 		"a successor takes the address before the verdict": {

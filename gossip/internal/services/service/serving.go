@@ -213,7 +213,7 @@ func (i *Instance) remember(before *Instance, f *Facts) {
 	if before != nil && !before.doubted.IsZero() {
 		i.doubted = before.doubted
 	}
-	if before == nil {
+	if before == nil || !before.Body.State.Serves() { // good news can be older than the member's absence
 		i.unproven = gone(m) || m.Unreachable || f.Newcomer
 	} else {
 		i.unproven = before.unproven && before.answer != Accepts

@@ -73,3 +73,18 @@ func TestClientComesToTheKeeper(t *testing.T) {
 		t.Errorf("n1 is told %+v, want that a has moved", out)
 	}
 }
+
+// A client reconnects to n1 and then moves for good, to a node whose clock is behind.
+func TestSlowClockDoesNotLookLikeAReturn(t *testing.T) {
+	now := time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC)
+	for _, age := range []time.Duration{5 * time.Second, time.Hour} {
+		s, n1 := Session{ID: "a", TTL: time.Minute}, newTable("n1")
+		first, _ := n1.Open(now.Add(-age), s, 0, nil)
+		n1.Open(now.Add(-time.Second), s, 0, nil)
+		moved, _ := newTable("n2").Open(now.Add(-time.Minute), s, first.Epoch, nil)
+		n1.Dispute(now, Dispute{ID: "a", Epoch: moved.Epoch}, false)
+		if n1.Len() != 0 {
+			t.Errorf("n1 keeps a session of age %v", age)
+		}
+	}
+}

@@ -84,6 +84,16 @@ func (c *Copies) Lose(now time.Time, keepers *Placement) (changes []Change, out 
 	return changes, out, next
 }
 
+// Due reports whether Lose would find an owner lost by this node's own judgment, and not by another replica's.
+func (c *Copies) Due(now time.Time) bool {
+	for _, o := range c.owners {
+		if o.awaited() && !o.overdue && !o.gone.Add(c.patience(o)).After(now) {
+			return true
+		}
+	}
+	return false
+}
+
 // patience is how long after an owner's verdict its sessions are released.
 func (c *Copies) patience(o *owner) time.Duration {
 	switch {

@@ -85,7 +85,7 @@ func TestHandedCopyKeepsItsRunAndVersion(t *testing.T) {
 
 	for name, c := range map[string]*Copies{"receiver": receiver, "restarted sender": restarted} {
 		c.Up(now, "n3", 3)
-		out := c.Recall(now)
+		out := c.Recall(now, NewKeepers([]string{c.self, "n3"}))
 		if len(out) != 1 || out[0].Letter.RecallRun != 1 || out[0].Letter.Recall[0].Version != page.Version {
 			t.Errorf("the %s returns %+v, want version %d of run 1", name, out, page.Version)
 		}

@@ -37,11 +37,15 @@ type recall struct {
 }
 
 // Recall returns the letters that give owners back what earlier processes of theirs had, until they have confirmed it.
-func (c *Copies) Recall(now time.Time) (out []Out) {
+// A minority does so too: until then, an earlier run's copy would be released even after its sessions were closed.
+func (c *Copies) Recall(now time.Time, members *Placement) (out []Out) {
+	if !members.Up(c.self) { // a node that has left keeps its copies
+		return nil
+	}
 	for _, name := range c.Owners() {
 		o := c.owners[name]
 		r := &o.recall
-		if len(o.earlier) == 0 || !o.gone.IsZero() || now.Before(r.asked.Add(recallAgain)) {
+		if len(o.earlier) == 0 || !members.Up(name) || now.Before(r.asked.Add(recallAgain)) {
 			continue
 		}
 		r.asked, r.waiting = now, 0

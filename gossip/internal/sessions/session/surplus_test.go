@@ -22,7 +22,7 @@ func checkOf(pages ...Copy) *Letter {
 // recalled returns the sessions that a replica gives back to n3 after n3 has lost its disk.
 func recalled(c *Copies, now time.Time) (ids []string) {
 	c.Up(now, "n3", 2)
-	for _, out := range c.Recall(now) {
+	for _, out := range c.Recall(now, NewKeepers([]string{c.self, "n3"})) {
 		for _, page := range out.Letter.Recall {
 			for _, s := range page.Sessions {
 				ids = append(ids, s.ID)

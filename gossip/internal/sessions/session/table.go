@@ -29,7 +29,7 @@ type entry struct {
 	place        int32         // in the heap
 	idle         bool
 	unsure       bool // other nodes may have released this epoch, so the next Open raises it
-	reopen       bool // keepalives ask for that Open; see DoubtReopened
+	reopen       bool // keepalives ask for an Open; see DoubtReopened and Dispute
 }
 
 // next is when the session expires or becomes idle.
@@ -225,7 +225,7 @@ func (t *Table) reschedule(e *entry) {
 // Keepalives is the result of a batch of keepalives. No ID appears twice.
 type Keepalives struct {
 	Unknown []string // not open
-	Reopen  []string // renewed, but in need of a new epoch; see DoubtReopened
+	Reopen  []string // renewed, but in need of a new epoch; see DoubtReopened and Dispute
 }
 
 // Beat renews many sessions; active are those whose clients did something.
@@ -286,21 +286,46 @@ func (t *Table) remove(e *entry) {
 	sh.removed(Key{ID: e.ID})
 }
 
-// Dispute settles that another owner has a session with that epoch, and returns what has become of the one here. Who has the lower epoch does not have the client any longer,
-// unless this one is new and the other epoch lies in the future: then a clock is wrong, and this one gets a higher epoch.
+// Dispute handles the news that another owner has the session with that epoch, and returns what became of the one here.
+// The owner with the lower epoch has lost the client. In two cases, this session gets a higher epoch instead: it is new
+// and the other epoch lies in the future, so a clock is wrong; or the client has returned since.
 func (t *Table) Dispute(now time.Time, d Dispute, isNew bool) []Change {
 	e := t.byID[d.ID]
 	if e == nil || e.Epoch > d.Epoch {
 		return nil
 	}
 	if isNew && !e.unsure && d.Epoch > millis(now) && d.Epoch < maxEpoch {
-		e.Before += d.Epoch + 1 - e.Epoch
-		e.Epoch = d.Epoch + 1
-		t.changed(e)
+		t.raise(e, d.Epoch+1)
+		return nil
+	}
+	if epoch, returned := t.returnedAfter(now, e, d.Epoch); returned {
+		t.raise(e, epoch)
+		e.reopen = true
 		return nil
 	}
 	change, _ := t.Close(d.ID, Moved)
 	return []Change{change}
+}
+
+func (t *Table) raise(e *entry, epoch uint64) {
+	e.Before += epoch - e.Epoch
+	e.Epoch = epoch
+	t.changed(e)
+}
+
+// returnedAfter reports whether the client came back after it got the other epoch elsewhere, and returns the epoch
+// that Open would have assigned if it had known of the move.
+func (t *Table) returnedAfter(now time.Time, e *entry, other uint64) (epoch uint64, returned bool) {
+	at, reopened := t.kept[e]
+	if !reopened || e.unsure {
+		return 0, false
+	}
+	// An epoch that was only raised above this one, or is old on arrival, may come from a clock that is behind.
+	if other <= e.Epoch+1 || other < millis(now.Add(-noticeTime)) {
+		return 0, false
+	}
+	epoch = millis(now.Add(at - now.Sub(t.base))) // the wall clock may have been set since base
+	return epoch, epoch > other
 }
 
 // Stood gives clients back the time for which this process stood still, for they could not beat. When that was long, others have told that the sessions are lost, and they

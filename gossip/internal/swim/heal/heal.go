@@ -41,6 +41,8 @@ type Node interface {
 	Exchange(addr netip.AddrPort) error
 	// Accuse sends a suspect message about the member to that member only.
 	Accuse(name string, addr netip.AddrPort, incarnation uint32)
+	// AwaitRound waits for a few seconds at most while a roll changes the views.
+	AwaitRound()
 	// AnnounceMerge reports to all members that two clusters have merged.
 	AnnounceMerge(wire.Merged)
 	// Tell queues an input for the core.

@@ -125,6 +125,7 @@ func (w *world) Tell(in membership.Input) {
 	w.notes = append(w.notes, in.(membership.Healed))
 }
 
+func (*world) AwaitRound()               {}
 func (*world) AnnounceMerge(wire.Merged) {}
 func (*world) Left() bool                { return false }
 func (*world) IsSelf() func(netip.AddrPort) bool {
@@ -224,6 +225,25 @@ func (w informedWorld) Exchange(netip.AddrPort) error {
 		w.join(name, addr)
 	}
 	return nil
+}
+
+// rollingWorld is a world in which a round is about to bring all members back.
+type rollingWorld struct{ informedWorld }
+
+func (w rollingWorld) AwaitRound() { _ = w.Exchange(self) }
+
+func TestMembersThatARoundRestoresAreNotAccused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, addrOf(2), addrOf(3), addrOf(4), addrOf(5), addrOf(6), addrOf(7))
+		for i := 2; i <= 7; i++ {
+			w.there[addrOf(i)], w.names[addrOf(i)] = peers.Agent, fmt.Sprint("n", i)
+		}
+		h := New(rollingWorld{informedWorld{w}}, testConfig)
+		h.accuseAll(h.look().failed, time.Second)
+		if len(w.accused) > 0 {
+			t.Errorf("accused are %v", w.accused)
+		}
+	})
 }
 
 func TestHealingCountsMembersThatHadLeft(t *testing.T) {

@@ -121,7 +121,8 @@ func (h *Healer) concerned(seen signs) surroundings {
 func (h *Healer) accuseAll(failed []Target, within time.Duration) {
 	const atOnce, few = 16, 5
 	rest := slices.Clone(failed)
-	if len(rest) > few { // a roll has probably brought them back, on every node
+	if len(rest) > few { // a roll probably brings them back, on every node
+		h.node.AwaitRound()
 		rest = h.stillFailed(rest)
 	}
 	for len(rest) > 0 {

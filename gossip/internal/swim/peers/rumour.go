@@ -185,7 +185,10 @@ func (b *PeerTable) Farewell(name string, incarnation uint32, now time.Time, rem
 	if t.gone == nil || now.Sub(t.gone.leftAt) >= remembered || now.Sub(t.gone.remindedAt) < between {
 		return 0, false
 	}
-	left := max(t.endedAt, t.deadAt)
+	left := t.endedAt
+	if t.left { // otherwise deadAt is the failure of a later run
+		left = max(left, t.deadAt)
+	}
 	if left == 0 || incarnation > left {
 		return 0, false
 	}

@@ -166,6 +166,7 @@ func TestFarewell(t *testing.T) {
 		{"it left, and an older life is accused", func(b *PeerTable) { b.Dead("n2", 3, true); b.Gone("n2", now) }, 2, time.Second, true},
 		{"it left, which is known by an exchange", func(b *PeerTable) { b.Gone("n2", now) }, 3, time.Second, true},
 		{"it left before", func(b *PeerTable) { b.Dead("n2", 3, true); b.Gone("n2", now) }, 4, time.Second, false},
+		{"a later run has failed", func(b *PeerTable) { b.Gone("n2", now); b.Dead("n2", 5, false) }, 5, time.Second, false},
 		{"it left long ago", func(b *PeerTable) { b.Dead("n2", 3, true); b.Gone("n2", now) }, 3, remembered, false},
 		{"it failed", func(b *PeerTable) { b.Dead("n2", 3, false); b.Gone("n2", now) }, 3, time.Second, false},
 		{"it is here", func(*PeerTable) {}, 3, time.Second, false},

@@ -15,23 +15,24 @@ import (
 // AnswersStream reports whether the member answers a TCP ping before until. It may if only UDP is blocked.
 func (e *Prober) AnswersStream(ctx context.Context, m membership.Member, until time.Time) bool {
 	conn, err := e.node.Dial(m.Addr, time.Until(until))
-	return err == nil && e.AnswersOn(ctx, conn, m.Name, until)
+	return err == nil && e.pingStream(ctx, conn, m.Name, until, e.cfg.Tap.ReadPingReply) == nil
 }
 
-// AnswersOn is AnswersStream on an open connection, which it closes.
+// AnswersOn reports whether a process replies to a ping on an open connection, which it closes.
 func (e *Prober) AnswersOn(ctx context.Context, conn net.Conn, name string, until time.Time) bool {
-	return e.pingStream(ctx, conn, name, until) == nil
+	return e.pingStream(ctx, conn, name, until, anyReply) == nil
 }
 
 // Disowned reports whether the process at the member's address rejects a TCP ping with the member's name. A paused
 // member does not: it only stays silent.
 func (e *Prober) Disowned(ctx context.Context, t membership.Target) bool {
 	conn, err := e.node.Dial(t.Addr, e.cfg.ProbeTimeout)
-	return err == nil && errors.Is(e.pingStream(ctx, conn, t.Name, time.Now().Add(e.cfg.ProbeTimeout)), io.EOF)
+	until := time.Now().Add(e.cfg.ProbeTimeout)
+	return err == nil && errors.Is(e.pingStream(ctx, conn, t.Name, until, anyReply), io.EOF)
 }
 
 // pingStream sends memberlist's TCP ping, which no version logs as an error, awaits the reply and closes conn.
-func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, until time.Time) error {
+func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, until time.Time, read func(io.Reader) error) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	ping, err := e.cfg.Tap.WrapStream(wire.EncodePingTo(wire.OwnPings, name, e.cfg.Name))
@@ -44,7 +45,12 @@ func (e *Prober) pingStream(ctx context.Context, conn net.Conn, name string, unt
 	if _, err := conn.Write(ping); err != nil {
 		return err
 	}
-	_, err = io.ReadFull(conn, make([]byte, 1))
+	return read(conn)
+}
+
+// anyReply shows that a process runs, even if it lacks this node's key.
+func anyReply(stream io.Reader) error {
+	_, err := io.ReadFull(stream, make([]byte, 1))
 	return err
 }
 
@@ -118,7 +124,7 @@ func (p *probe) dial() {
 			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), p.cfg.ProbeTimeout/10)
 			defer cancel()
 		}
-		if p.pingStream(ctx, conn, p.subject.Name, time.Time{}) == nil {
+		if p.pingStream(ctx, conn, p.subject.Name, time.Time{}, anyReply) == nil {
 			report(streamEvent{kind: streamAnswered})
 		} else {
 			report(streamEvent{kind: streamClosed})

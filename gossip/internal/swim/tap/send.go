@@ -2,6 +2,7 @@ package tap
 
 import (
 	"cmp"
+	"io"
 	"net"
 	"net/netip"
 	"time"
@@ -134,6 +135,15 @@ func (t *Tap) Complete(seqNo uint32) {
 // WrapStream frames a memberlist message as the start of a stream.
 func (t *Tap) WrapStream(message []byte) ([]byte, error) {
 	return wire.WrapStream(message, t.cfg.Cluster, t.sendKey())
+}
+
+// ReadPingReply returns an error unless the stream has an ack that this node can read.
+func (t *Tap) ReadPingReply(stream io.Reader) error {
+	var keys [][]byte
+	if t.cfg.Keys != nil {
+		keys = t.cfg.Keys()
+	}
+	return wire.ReadPingReply(stream, t.cfg.Cluster, keys)
 }
 
 // sendKey is what packets to others are encrypted with; nil for plain text.

@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"time"
@@ -49,13 +50,11 @@ func (t *Tap) LastSender() netip.AddrPort {
 // LastHeard returns when the member's last packet arrived. It is zero if that was long ago, or if another member has
 // the address too.
 func (t *Tap) LastHeard(member string, addr netip.AddrPort) time.Time {
-	if t.Taken(addr, member) {
+	t.senders.mu.Lock()
+	at := cmp.Or(t.senders.latest[addr], t.senders.older[addr])
+	t.senders.mu.Unlock()
+	if at.IsZero() || t.Taken(addr, member) {
 		return time.Time{}
 	}
-	t.senders.mu.Lock()
-	defer t.senders.mu.Unlock()
-	if at, ok := t.senders.latest[addr]; ok {
-		return at
-	}
-	return t.senders.older[addr]
+	return at
 }
