@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Package agent opens identity and members.snapshot of 0.7.0.
+// Package agent opens identity and members.snapshot of 0.7.0, and package board its board.
 
 func TestStoredIncidentContinues(t *testing.T) {
 	a := startOn(t, map[string][]byte{

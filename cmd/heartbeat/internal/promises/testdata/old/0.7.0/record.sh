@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Wrote this directory, given a prerelease build of 0.7.0: record.sh PROGRAM. It needs Linux, root, nft and Python.
+# Wrote this directory, given a build of 0.7.0: record.sh PROGRAM. It needs Linux, root, nft and Python.
 # scenario.yaml is an input, and scenario.txt is how that build reads its new keys.
 set -euo pipefail
 [ -n "${ISOLATED:-}" ] || ISOLATED=1 exec unshare --net "$0" "$@"
