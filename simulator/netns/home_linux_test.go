@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"slices"
 	"strings"
 	"testing"
 
@@ -130,5 +131,19 @@ func TestTail(t *testing.T) {
 	_, _ = log.Write(make([]byte, 3*tailBytes))
 	if len(log.buf) != tailBytes {
 		t.Errorf("%d bytes after a large write", len(log.buf))
+	}
+}
+
+func TestTailKeepsTheCauseOfALongCrash(t *testing.T) {
+	const cause = "SIGSEGV: segmentation violation\n"
+	output := []byte("12:00:00 INF ready\n" + cause + strings.Repeat("goroutine\n", tailBytes/5))
+	for _, size := range []int{3, 4096, len(output)} {
+		log := new(tail)
+		for piece := range slices.Chunk(output, size) {
+			_, _ = log.Write(piece)
+		}
+		if got := log.String(); !strings.HasPrefix(got, cause) || len(log.buf) > tailBytes {
+			t.Errorf("in writes of %d bytes, %d are kept: %q", size, len(log.buf), got)
+		}
 	}
 }

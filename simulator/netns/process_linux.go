@@ -123,11 +123,12 @@ const (
 	tailLines = 20
 )
 
-// tail keeps the end of what is written to it.
+// tail keeps the end of what is written to it, or the beginning of a crash, whose stacks can exceed any bound.
 type tail struct {
-	mu    sync.Mutex
-	buf   []byte // guarded by mu
-	fatal string // guarded by mu; the first line about a panic
+	mu      sync.Mutex
+	buf     []byte // guarded by mu
+	crashed bool   // guarded by mu; buf begins with the crash
+	fatal   string // guarded by mu; the first line about a panic
 }
 
 func (t *tail) Write(p []byte) (int, error) {
@@ -136,8 +137,14 @@ func (t *tail) Write(p []byte) (int, error) {
 	if t.fatal == "" {
 		t.fatal = string(panics.Find(p))
 	}
-	t.buf = append(t.buf, p[max(0, len(p)-tailBytes):]...)
-	if over := len(t.buf) - tailBytes; over > 0 {
+	line := bytes.LastIndexByte(t.buf, '\n') + 1 // the runtime writes a line in pieces
+	t.buf = append(t.buf, p...)
+	if at := crash.FindIndex(t.buf[line:]); at != nil && !t.crashed {
+		t.buf, t.crashed = t.buf[line+at[0]:], true
+	}
+	if t.crashed {
+		t.buf = t.buf[:min(len(t.buf), tailBytes)]
+	} else if over := len(t.buf) - tailBytes; over > 0 {
 		t.buf = append(t.buf[:0], t.buf[over:]...)
 	}
 	return len(p), nil
@@ -162,11 +169,9 @@ func (t *tail) panic() string {
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	text := strings.TrimSpace(string(t.buf))
-	if at := crash.FindStringIndex(text); at != nil {
-		lines := strings.Split(text[at[0]:], "\n")
+	lines := strings.Split(strings.TrimSpace(string(t.buf)), "\n")
+	if t.crashed {
 		return strings.Join(lines[:min(len(lines), tailLines)], "\n")
 	}
-	lines := strings.Split(text, "\n")
 	return strings.Join(lines[max(0, len(lines)-tailLines):], "\n")
 }
