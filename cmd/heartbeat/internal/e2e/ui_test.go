@@ -65,9 +65,7 @@ func openedPage(t *testing.T, args ...string) (file, address string) {
 		file = strings.TrimSpace(string(opened))
 		return err
 	})
-	if _, address, _ = strings.Cut(out.String(), "http://"); address != "" {
-		address, _, _ = strings.Cut("http://"+address, "\n")
-	}
+	address = strings.TrimSpace(awaitMatch(t, &out, `http://.*\n`)) // the pipe can lag behind the browser's start
 	if line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", cmd.Process.Pid)); err == nil && strings.Contains(string(line), "token") || strings.Contains(file, "token") {
 		t.Errorf("the token shows in a command line: %q, %q", line, file)
 	}
