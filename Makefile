@@ -134,11 +134,7 @@ SYSTEM_PARTS := vet lint race test-long test-kernel test-e2e
 
 .PHONY: test-system
 test-system: ## run everything that `make test` omits (root, Docker, Chromium and more); reports every part that fails
-	@status=0; summary=; for part in $(SYSTEM_PARTS); do \
-		printf '\n=== make %s\n' $$part; start=$$(date +%s); \
-		if $(MAKE) --no-print-directory $$part; then result=passed; else result=FAILED; status=1; fi; \
-		summary="$$summary$$result  make $$part ($$(($$(date +%s) - start)) s)\n"; \
-	done; printf '\n=== summary\n%b' "$$summary"; exit $$status
+	@MAKE='$(MAKE)' scripts/parts.sh $(SYSTEM_PARTS)
 
 .PHONY: vet
 vet: ## go vet and gofmt

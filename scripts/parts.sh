@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# Runs the given make targets one at a time, and ends with a summary. The summary repeats the first line of each failure,
+# because a crash names no test, and a long log may be cut.
+set -uo pipefail
+log=$(mktemp) || exit
+trap 'rm -f "$log"' EXIT
+failure='^( *--- FAIL|FAIL.|panic: |fatal error: |SIG[A-Z]+: |signal: |ThreadSanitizer|WARNING: DATA RACE)'
+
+status=0 summary=()
+for part in "$@"; do
+	printf '\n=== make %s\n' "$part"
+	SECONDS=0
+	if "${MAKE:-make}" --no-print-directory "$part" 2>&1 | tee "$log"; then
+		summary+=("passed  make $part ($SECONDS s)")
+	else
+		status=1
+		summary+=("FAILED  make $part ($SECONDS s)" "$(grep -aE -m 10 "$failure" "$log" | sed 's/^/        /')")
+	fi
+done
+printf '\n=== summary\n'
+printf '%s\n' "${summary[@]}"
+exit $status
