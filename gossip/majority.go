@@ -18,11 +18,12 @@ const viewSample = 8
 func (n *Node) probeSample() (answering []string, all bool) {
 	alive := slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
 	sample := random.Some(alive, viewSample)
+	timeout := n.detector.LocalHealth().Timeout(n.cfg.ProbeInterval)
 	var mu sync.Mutex
 	var probes sync.WaitGroup
 	for _, m := range sample {
 		probes.Go(func() {
-			if n.detector.Answers(m, n.cfg.ProbeInterval) {
+			if n.detector.Answers(m, timeout) {
 				mu.Lock()
 				defer mu.Unlock()
 				answering = append(answering, m.Name)

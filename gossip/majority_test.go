@@ -23,3 +23,26 @@ func TestConfirmMajority(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise, releases of sessions and readmissions would wait for as long as the network is slow.
+func TestLateAnswersConfirmTheView(t *testing.T) {
+	inCutCluster(t, 5, time.Minute, func(t *testing.T, c *cutCluster) {
+		networkOf(t).SetDelay(700 * time.Millisecond)
+		time.Sleep(time.Minute)
+		confirmed := 0
+		for range 10 { // the delay varies, so a single answer can be later than all recent ones
+			if c.all[4].viewIsCurrent() {
+				confirmed++
+			}
+		}
+		if confirmed < 7 {
+			t.Errorf("all members answer, but only %d of 10 checks confirm the view", confirmed)
+		}
+		for _, n := range c.all[:3] {
+			networkOf(t).hostOf(n).PowerOff()
+		}
+		if c.all[4].confirmMajority() {
+			t.Error("two of five confirm a majority")
+		}
+	})
+}

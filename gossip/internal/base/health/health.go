@@ -42,6 +42,9 @@ type State struct {
 	Read    time.Time // the answers to pings from before that time have been read
 }
 
+// Timeout returns how long a probe must wait for silence to mean more than a late answer.
+func (s State) Timeout(least time.Duration) time.Duration { return max(least, s.Lateness*3/2) }
+
 // Local is the estimator of a running node. It is safe for concurrent use, and its lock is a leaf.
 type Local struct {
 	mu        sync.Mutex

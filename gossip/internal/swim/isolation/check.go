@@ -287,7 +287,7 @@ func (c *Contact) ask(ctx context.Context, members []membership.Member,
 	)
 	for _, m := range members {
 		all.Go(func() {
-			if !answers(m, max(patience, c.health.State().Lateness*3/2)) {
+			if !answers(m, c.health.State().Timeout(patience)) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, m)
