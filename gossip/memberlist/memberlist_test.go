@@ -101,21 +101,24 @@ func TestHostTimeout(t *testing.T) {
 		name        string
 		size, mult  int
 		option      time.Duration
-		least, most float64
+		least, most float64 // from the missed probe, and from the power loss
 	}{
-		{"default", 5, 4, 0, 5, 8},
-		{"SuspicionMult", 5, 10, 0, 11, 14},
-		{"grows with the cluster", 30, 10, 0, 15.7, 19}, // upstream: 10 s * log10(30) after a probe of 1 s
-		{"option", 5, 10, 3 * time.Second, 2, 5},
+		{"default", 5, 4, 0, 4, 8},
+		{"SuspicionMult", 5, 10, 0, 10, 14},
+		{"grows with the cluster", 30, 10, 0, 14.7, 19}, // upstream: 10 s * log10(30)
+		{"option", 5, 10, 3 * time.Second, 1.2, 5},
 	} {
 		simulate(t, 1, ours, func(t *testing.T, c *cluster) {
 			c.options.HostTimeout = tc.option
 			c.configure = func(conf *memberlist.Config) { conf.SuspicionMult, conf.EnableCompression = tc.mult, false }
 			c.form(tc.size)
 			c.nodes[0].powerOff()
-			first := c.seconds(func() bool { return !count(c.nodes[1:], tc.size)() })
-			if first < tc.least || first > tc.most {
-				t.Errorf("%s: the first leave came after %.1f s, want %v to %v", tc.name, first, tc.least, tc.most)
+			suspects := func(p *program) bool { return p.ours().Stats().Suspect > 0 }
+			missed := c.seconds(func() bool { return slices.ContainsFunc(c.nodes[1:], suspects) })
+			waited := c.seconds(func() bool { return !count(c.nodes[1:], tc.size)() })
+			if waited < tc.least || missed+waited > tc.most {
+				t.Errorf("%s: suspected after %.2f s and left %.2f s later, want a wait of %v s and at most %v s in all",
+					tc.name, missed, waited, tc.least, tc.most)
 			}
 		})
 	}
