@@ -73,7 +73,11 @@ func TestAllSessionsAreStreamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	held := heap() - before // while the server waits for this reader
+	// A sample includes the server's garbage until the socket is full. A buffered response would be in every sample.
+	held := heap() - before
+	for range 20 {
+		held = min(held, heap()-before)
+	}
 	body, err := io.ReadAll(resp.Body)
 	if err != nil || held > len(body)/2 {
 		t.Errorf("a response of %d bytes held %d: %v", len(body), held, err)
