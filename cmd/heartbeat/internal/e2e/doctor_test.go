@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -58,7 +57,7 @@ func (a *agent) doctor(want ...string) (text string) {
 // wrap makes the agent's commands run after a line of shell.
 func (a *agent) wrap(line string) {
 	script := filepath.Join(a.t.TempDir(), "heartbeat")
-	if err := os.WriteFile(script, fmt.Appendf(nil, "%s\nexec '%s' \"$@\"\n", "#!/bin/sh\n"+line, a.binary), 0o755); err != nil {
+	if err := writeExecutable(script, fmt.Appendf(nil, "%s\nexec '%s' \"$@\"\n", "#!/bin/sh\n"+line, a.binary)); err != nil {
 		a.t.Fatal(err)
 	}
 	a.binary = script
@@ -79,7 +78,6 @@ func TestDoctor(t *testing.T) {
 	plain := newAgent(t, "plain").start()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
-	// Parallel subtests would fork while wrap has a script open for writing.
 	limited, limitedAgent := host(t, "new"), newAgent(t, "limited", "CLUSTER_SEEDS="+plain.Advertise)
 	limited.wrap("ulimit -n 200")
 	limitedAgent.wrap("ulimit -n 200")

@@ -59,6 +59,14 @@ func need(t *testing.T, ok bool, what string) {
 	testtier.Need(t, ok, what)
 }
 
+// writeExecutable blocks forks while the file is open. Otherwise another test's child could inherit the descriptor, and
+// running the file would fail with "text file busy".
+func writeExecutable(path string, data []byte) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	return os.WriteFile(path, data, 0o755)
+}
+
 // agent is one running `heartbeat agent`.
 type agent struct {
 	t      *testing.T

@@ -16,7 +16,7 @@ func (l *lan) container(hostname, address string) string {
 	path := filepath.Join(l.t.TempDir(), "heartbeat")
 	script := fmt.Sprintf("#!/bin/sh\nexec unshare --uts sh -ec 'echo %s >/proc/sys/kernel/hostname; exec \"$@\"' sh '%s' \"$@\"\n",
 		hostname, l.host(address+"/24").program)
-	if err := os.WriteFile(path, []byte(script), 0o755); err != nil {
+	if err := writeExecutable(path, []byte(script)); err != nil {
 		l.t.Fatal(err)
 	}
 	return path

@@ -5,7 +5,6 @@ package e2e
 import (
 	"bufio"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -63,7 +62,7 @@ func newIsland(t *testing.T, address string) island {
 	}
 	i := island{t: t, pid: fmt.Sprint(keeper.Process.Pid), address: address, program: filepath.Join(t.TempDir(), "heartbeat")}
 	script := fmt.Sprintf("#!/bin/sh\nexec nsenter --target %s --net '%s' \"$@\"\n", i.pid, program)
-	if err := os.WriteFile(i.program, []byte(script), 0o755); err != nil {
+	if err := writeExecutable(i.program, []byte(script)); err != nil {
 		t.Fatal(err)
 	}
 	return i

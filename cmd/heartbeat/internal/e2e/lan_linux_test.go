@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -91,7 +90,7 @@ func (i island) wrap(binary string) string {
 	i.t.Helper()
 	path := filepath.Join(i.t.TempDir(), "heartbeat")
 	script := fmt.Sprintf("#!/bin/sh\nexec nsenter --target %s --net '%s' \"$@\"\n", i.pid, binary)
-	if err := os.WriteFile(path, []byte(script), 0o755); err != nil {
+	if err := writeExecutable(path, []byte(script)); err != nil {
 		i.t.Fatal(err)
 	}
 	return path

@@ -32,9 +32,7 @@ func dbPair(t *testing.T) (primary, standby *dbHost) {
 	t.Parallel()
 	for name, source := range map[string]string{"heartbeat": program, "postgres.sh": "../../../../docs/postgres.sh"} {
 		data, err := os.ReadFile(source)
-		syscall.ForkLock.RLock() // or another test's child inherits the open file, and it cannot be executed
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o755))
-		syscall.ForkLock.RUnlock()
+		err = errors.Join(err, writeExecutable(filepath.Join(dir, name), data))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ func (l *lan) hostWithDeadDNS(prefix, more string) island {
 	script := fmt.Sprintf("#!/bin/sh\nexec nsenter --target %s --net unshare --mount "+
 		`sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' '%s' '%s' "$@"`+"\n", h.pid, conf, program)
 	for path, text := range map[string]string{conf: "nameserver 10.9.0.53\n" + more + "\n", h.program: script} {
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+		if err := writeExecutable(path, []byte(text)); err != nil {
 			l.t.Fatal(err)
 		}
 	}

@@ -41,7 +41,7 @@ func showPage(t *testing.T, agents []*agent, args ...string) (file, address stri
 func openedPage(t *testing.T, args ...string) (file, address string) {
 	t.Helper()
 	home := t.TempDir()
-	if err := os.WriteFile(filepath.Join(home, "xdg-open"), []byte(openedBy), 0o755); err != nil {
+	if err := writeExecutable(filepath.Join(home, "xdg-open"), []byte(openedBy)); err != nil {
 		t.Fatal(err)
 	}
 	var out, errs syncBuffer
