@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
@@ -301,12 +302,28 @@ func awaitExit(t *testing.T, name string, done <-chan struct{}) {
 // startCluster starts agents n1..nN that join through n1.
 func startCluster(t *testing.T, size int, env ...string) []*agent {
 	t.Helper()
-	agents := make([]*agent, size)
+	return startClusterOn(t, make([]int, size), env...)
+}
+
+// startClusterOnFixedPorts is startCluster for agents that restart at the same address.
+func startClusterOnFixedPorts(t *testing.T, size int, env ...string) []*agent {
+	t.Helper()
+	ports := make([]int, size)
+	for i := range ports {
+		ports[i] = testport.Reserve(t, "127.0.0.1")
+	}
+	return startClusterOn(t, ports, env...)
+}
+
+// startClusterOn starts an agent for each port. Port 0 picks a free one at every start.
+func startClusterOn(t *testing.T, ports []int, env ...string) []*agent {
+	t.Helper()
+	agents := make([]*agent, len(ports))
 	seed := ""
 	for i := range agents {
-		extra := env
+		extra := append([]string{fmt.Sprint("NETWORK_PORT=", ports[i])}, env...)
 		if seed != "" {
-			extra = append([]string{"CLUSTER_SEEDS=" + seed}, env...)
+			extra = append([]string{"CLUSTER_SEEDS=" + seed}, extra...)
 		}
 		agents[i] = newAgent(t, fmt.Sprintf("n%d", i+1), extra...)
 		info := agents[i].start()
@@ -315,7 +332,7 @@ func startCluster(t *testing.T, size int, env ...string) []*agent {
 		}
 	}
 	for _, a := range agents {
-		eventually(t, a.sees(size, 0, 0))
+		eventually(t, a.sees(len(agents), 0, 0))
 	}
 	return agents
 }

@@ -268,13 +268,8 @@ func TestCrashDuringAFence(t *testing.T) {
 func TestBootstrapAfterAWipe(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	agents := startCluster(t, 2)
+	agents := startClusterOnFixedPorts(t, 2)
 	n1, n2 := agents[0], agents[1]
-	info, err := n1.client.Info(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	n1.env = append(n1.env, "HEARTBEAT_NETWORK_PORT="+info.Advertise[strings.LastIndex(info.Advertise, ":")+1:])
 	wipe := func() {
 		n1.signal(syscall.SIGKILL)
 		<-n1.done

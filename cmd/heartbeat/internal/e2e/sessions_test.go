@@ -27,15 +27,7 @@ type sessionCluster struct {
 }
 
 func newSessionCluster(t *testing.T, size int) *sessionCluster {
-	c := &sessionCluster{t: t, agents: startCluster(t, size, "LEAVE_REJOIN=true"), dir: t.TempDir()}
-	for _, a := range c.agents {
-		info, err := a.client.Info(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		a.env = append(a.env, "HEARTBEAT_NETWORK_PORT="+info.Advertise[strings.LastIndex(info.Advertise, ":")+1:])
-	}
-	return c
+	return &sessionCluster{t: t, agents: startClusterOnFixedPorts(t, size, "LEAVE_REJOIN=true"), dir: t.TempDir()}
 }
 
 // recordRelease is the documented releaser, whose database is down while the file "down" exists.
