@@ -79,9 +79,7 @@ func TestBoardsBesideOldAgents(t *testing.T) {
 			}
 			return nil
 		})
-		if err := o.sees(5, 0, 0)(); err != nil {
-			t.Error(err)
-		}
+		eventually(t, o.sees(5, 0, 0))
 		for line := range strings.Lines(o.output()) {
 			if strings.Contains(line, "WRN") || strings.Contains(line, "ERR") || strings.Contains(line, `"warn"`) || strings.Contains(line, `"error"`) {
 				t.Errorf("%s complains: %s", o.name, line)

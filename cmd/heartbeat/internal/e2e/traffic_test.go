@@ -155,10 +155,13 @@ func TestTrafficFollowsServers(t *testing.T) {
 		return err
 	})
 	n1.throughout("n2")()
-	out, _, status := heartbeat(t, []string{"HEARTBEAT_ADDRESS=" + n1.api}, "services", "web")
-	if status != 0 || !strings.Contains(out, "unwatched") || strings.Count(out, "lost") != 2 {
-		t.Errorf("heartbeat services web ends with %d and says\n%s", status, out)
-	}
+	eventually(t, func() error { // n1 can be in a minority before it suspects n2
+		out, _, status := heartbeat(t, []string{"HEARTBEAT_ADDRESS=" + n1.api}, "services", "web")
+		if status != 0 || !strings.Contains(out, "unwatched") || strings.Count(out, "lost") != 2 {
+			return fmt.Errorf("heartbeat services web ends with %d and says\n%s", status, out)
+		}
+		return nil
+	})
 }
 
 // holds checks in which state the agent has a member.

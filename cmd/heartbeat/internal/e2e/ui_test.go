@@ -385,9 +385,10 @@ func TestPageInABrowser(t *testing.T) {
 	if hash := browsertest.Eval[string](b.Page, "location.hash"); strings.Contains(hash, "token") {
 		t.Errorf("the address still shows the token: %s", hash)
 	}
-	if text := browsertest.Eval[string](b.Page, "document.querySelector('#rows').textContent"); !strings.Contains(text, "<img src=x onerror=alert(1)>\"'\ufffdback") {
-		t.Errorf("the tag is not shown as text: %s", text)
-	}
+	eventually(t, func() error { // the tag reaches n1 by gossip
+		text := browsertest.Eval[string](b.Page, "document.querySelector('#rows').textContent")
+		return contains(text, "<img src=x onerror=alert(1)>\"'\ufffdback")
+	})
 
 	agents[1].signal(syscall.SIGKILL)
 	agents[2].signal(syscall.SIGSTOP)
