@@ -72,7 +72,7 @@ func newSimulated(t *testing.T, compose []string) *simulated {
 	id := fmt.Sprintf("%d%03d", os.Getpid(), rand.IntN(1000))
 	p := &simulated{
 		project: project{t: t, name: "heartbeat-simulate-" + id, root: repository(t), compose: compose},
-		subnet:  fmt.Sprintf(testSubnets, 200+rand.IntN(50)), reports: t.TempDir(), image: "heartbeat:simulate-" + id,
+		subnet:  freeSubnet(t, 200, 50), reports: t.TempDir(), image: "heartbeat:simulate-" + id,
 		probe: filepath.Join(t.TempDir(), "probe"),
 	}
 	uid, gid := owner()
