@@ -18,12 +18,13 @@ const viewSample = 8
 func (n *Node) probeSample() (answering []string, all bool) {
 	alive := slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
 	sample := random.Some(alive, viewSample)
-	timeout := n.detector.LocalHealth().Timeout(n.cfg.ProbeInterval)
+	health := n.detector.LocalHealth()
 	var mu sync.Mutex
 	var probes sync.WaitGroup
 	for _, m := range sample {
 		probes.Go(func() {
-			if n.detector.Answers(m, timeout) {
+			rtt, _ := n.detector.RTT(m.Name) // the late answers of a single peer do not show in local health
+			if n.detector.Answers(m, health.Timeout(max(n.cfg.ProbeInterval, rtt*3/2))) {
 				mu.Lock()
 				defer mu.Unlock()
 				answering = append(answering, m.Name)

@@ -184,7 +184,7 @@ func (n *node) SendLetter(to string, letter []byte) {
 	}
 }
 
-func (n *node) MachineAnswers(_ context.Context, name string) bool {
+func (n *node) MachineAnswers(name string, _ time.Duration) bool {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
 	return !n.cluster.off[name]

@@ -1,7 +1,6 @@
 package sessions
 
 import (
-	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -92,16 +91,16 @@ func (v hostNode) SendLetter(to string, letter []byte) { v.Send(to, wire.AboutSe
 
 // MachineAnswers believes a handshake, even if it may be a proxy's: a paused agent looks the same, and a late release
 // does less harm than an early one.
-func (v hostNode) MachineAnswers(_ context.Context, name string) bool {
+func (v hostNode) MachineAnswers(name string, timeout time.Duration) bool {
 	m, known := v.View().Member(name)
 	if !known {
 		return false
 	}
 	var answers atomic.Bool
 	var dials sync.WaitGroup
-	for range 4 { // one lost packet costs a dial its second
+	for range max(1, 4*time.Second/timeout) { // the kernel repeats a lost packet only after a second
 		dials.Go(func() {
-			conn, err := v.Dial(m.Addr, time.Second)
+			conn, err := v.Dial(m.Addr, timeout)
 			if err == nil {
 				_ = conn.Close()
 			}

@@ -19,22 +19,30 @@ const (
 	askHostsEvery = 500 * time.Millisecond
 	// witnessTime is the least time that they get, for a grace of 0.
 	witnessTime = 300 * time.Millisecond
+	// A release waits for the first test of a host. The second is for a slow path, and counts until the grace ends.
+	hostTimeout, slowHostTimeout = time.Second, 5 * time.Second
 	// maxHosts names fit into a message.
 	maxHosts = 256
 )
 
 // checkHost tests the host of an owner that is down.
 func (k *Manager) checkHost(ctx context.Context, name string) {
-	if k.node.MachineAnswers(ctx, name) {
+	if k.node.MachineAnswers(name, hostTimeout) {
 		return
 	}
 	k.mu.Lock()
 	k.copies.HostSilent(name)
 	k.askHostsAt = time.Time{}
 	k.unlock()
-	if wait.For(ctx, witnessTime) {
+	if !wait.For(ctx, witnessTime) {
+		return
+	}
+	k.mu.Lock()
+	k.copies.Dead(name)
+	k.unlock()
+	if k.node.MachineAnswers(name, slowHostTimeout) {
 		k.mu.Lock()
-		k.copies.Dead(name)
+		k.copies.HostUp(name)
 		k.unlock()
 	}
 }
@@ -90,8 +98,8 @@ func (k *Manager) tryHost(asker, name string) {
 	if len(waiting) > 0 {
 		return
 	}
-	k.node.Go(func(ctx context.Context) {
-		answers := k.node.MachineAnswers(ctx, name)
+	k.node.Go(func(context.Context) {
+		answers := k.node.MachineAnswers(name, hostTimeout)
 		k.mu.Lock()
 		defer k.unlock()
 		if answers {

@@ -33,8 +33,8 @@ type Node interface {
 	// ExpectAnswer and Overdue are those of component.Host.
 	ExpectAnswer(member string) (overdue bool)
 	Overdue(member string)
-	// MachineAnswers says whether the machine of a member answers, if only by refusing. It takes a second at most.
-	MachineAnswers(ctx context.Context, name string) bool
+	// MachineAnswers reports whether the member's host accepts or refuses a connection within the timeout.
+	MachineAnswers(name string, timeout time.Duration) bool
 }
 
 // Peers are the members at one moment.

@@ -14,13 +14,13 @@ import (
 // still is a member of three whose keeper does nothing by itself.
 type still struct{ peers Peers }
 
-func (s *still) Go(func(context.Context)) bool                   { return false }
-func (s *still) Peers() Peers                                    { return s.peers }
-func (s *still) Process(string) uint32                           { return 1 }
-func (s *still) ExpectAnswer(string) bool                        { return false }
-func (s *still) Overdue(string)                                  {}
-func (s *still) SendLetter(string, []byte)                       {}
-func (s *still) MachineAnswers(_ context.Context, _ string) bool { return false }
+func (s *still) Go(func(context.Context)) bool             { return false }
+func (s *still) Peers() Peers                              { return s.peers }
+func (s *still) Process(string) uint32                     { return 1 }
+func (s *still) ExpectAnswer(string) bool                  { return false }
+func (s *still) Overdue(string)                            {}
+func (s *still) SendLetter(string, []byte)                 {}
+func (s *still) MachineAnswers(string, time.Duration) bool { return false }
 func (s *still) setPeers(version uint64, down map[string]time.Time, up ...string) {
 	s.peers = Peers{Version: version, Up: up, Down: down}
 }
