@@ -524,10 +524,10 @@ leave:
   # Allowed: 100ms to 1m.
   #timeout: 5s
 
-  # Rejoin through the persisted members even after "heartbeat leave". Without
-  # this setting, an agent does so only after a stop or a crash. An explicit
-  # false differs from the default: a stop then ends the membership too, and the
-  # next start uses only the seeds.
+  # Rejoin through the persisted members even after "heartbeat leave"; an
+  # explicit false differs from the default. Without this setting, an agent
+  # rejoins only after a stop or a crash. With false, a stop ends the membership
+  # too, and the next start uses only the seeds.
   #rejoin: false
 
 log:

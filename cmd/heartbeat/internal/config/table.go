@@ -153,9 +153,9 @@ var table = bySection(slices.Concat(
 				it below the supervisor's stop timeout (docker stop: 10 s, heartbeat.service: 30 s).`},
 		{Key: "leave.rejoin", Kind: "bool", Default: "false",
 			Field: func(s *Settings) any { return &s.Leave.Rejoin },
-			Text: `Rejoin through the persisted members even after "heartbeat leave". Without this setting, an agent
-				does so only after a stop or a crash. An explicit false differs from the default: a stop then ends the
-				membership too, and the next start uses only the seeds.`},
+			Text: `Rejoin through the persisted members even after "heartbeat leave"; an explicit false differs from the
+				default. Without this setting, an agent rejoins only after a stop or a crash. With false, a stop ends
+				the membership too, and the next start uses only the seeds.`},
 		{Key: "log.level", Kind: "choice", Bounds: "trace, debug, info, warn or error", Default: "info", Reload: true,
 			Field: func(s *Settings) any { return &s.Log.Level },
 			Text: `Minimum severity to log. The debug level logs individual messages; "heartbeat monitor" can show
