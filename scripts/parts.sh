@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Runs the given make targets one at a time, and ends with a summary. The summary repeats the first line of each failure,
-# because a crash names no test, and a long log may be cut.
+# Runs the given make targets one at a time, and ends with a summary. The summary repeats the first line of each
+# failure, because a crash names no test, and a long log may be cut.
 set -uo pipefail
 log=$(mktemp) || exit
 trap 'rm -f "$log"' EXIT
-failure='^( *--- FAIL|FAIL.|panic: |fatal error: |SIG[A-Z]+: |signal: |ThreadSanitizer|WARNING: DATA RACE)'
+failure='^( *--- FAIL|FAIL.|panic: |fatal error: |SIG[A-Z]+: |signal: |ThreadSanitizer|WARNING: DATA RACE|make.*Error)'
 
 status=0 summary=()
 for part in "$@"; do

@@ -125,7 +125,7 @@ race)
 	# long computations take ten times as long with it.
 	packages=$("$go" list $longest ./...)
 	packages=$(echo "$packages" | grep -Ev "/($e2e|election/lead|cron|deptest|internal/search|oracle|stats)\$")
-	# With several threads, the timers of testing/synctest crash the detector itself; see simulator/virtual/bubble/race.go.
+	# With several threads, virtual timers crash the detector itself; see simulator/virtual/bubble/race.go.
 	export TEST_SKIP_SYSTEM=1 CGO_ENABLED=1
 	"$go" test -count=1 -vet=off -timeout 25m -p $((cores + 1)) -race -cpu 1 $packages "$@"
 	;;
