@@ -170,7 +170,7 @@ test-replay: build ## only the system tests of exact replay, which depends on th
 
 .PHONY: e2e
 e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/e2e/ $(TESTFLAGS)
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/test/e2e/ $(TESTFLAGS)
 
 .PHONY: replay
 replay: ## repeat a virtual-time test exactly (PACKAGE, TEST, SEED); a failure prints this command
@@ -210,7 +210,7 @@ lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s,
 
 .PHONY: key-rotations
 key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/test/e2e -count=1 -run TestKeyRotations -rotations $(or $(ROTATIONS),20) -v -timeout 1h
 
 .PHONY: boards
 boards: ## check that gossiped state converges after churn, partitions and restarts (50 seeds)
@@ -222,7 +222,7 @@ links: ## check the conclusions of `heartbeat links` under six network faults an
 
 .PHONY: tune-check
 tune-check: build ## inject ROUNDS (3) of outages and pauses on real agents, apply the advice of tune, and repeat (root)
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/e2e -count=1 -run TestTuneRemoves -tune.rounds $(or $(ROUNDS),3) -tune.seed $(or $(SEED),1) -v -timeout 1h
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test ./$(INTERNAL)/test/e2e -count=1 -run TestTuneRemoves -tune.rounds $(or $(ROUNDS),3) -tune.seed $(or $(SEED),1) -v -timeout 1h
 
 # The seeds of simulate-suite.
 SEEDS ?= 1-50

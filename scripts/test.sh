@@ -10,14 +10,14 @@ go=${GO:-go}
 selection=$1
 shift
 
-e2e=cmd/heartbeat/internal/e2e
+e2e=cmd/heartbeat/internal/test/e2e
 # These packages drive the kernel from several goroutines, so their system tests run with the race detector.
-kernel='simulator/(kernelfault|netns|sidecar)|gossip/transport|cmd/heartbeat/internal/(agent|virtualip)'
+kernel='simulator/(kernelfault|netns|sidecar)|gossip/transport|cmd/heartbeat/internal/(agent|runners/virtualip)'
 # Virtual-time tests below these directories run on the seeded runtime. It needs its own compilation of all that they
 # import, and must not run an agent, so the program's packages keep the stock runtime.
 seedable='./gossip/... ./cmd/blobstore ./simulator/fabric ./simulator/gossiptest ./simulator/virtual'
 # The exception: these agents have only simulated sockets.
-agentsim=./cmd/heartbeat/internal/agentsim
+agentsim=./cmd/heartbeat/internal/test/agentsim
 tools=$PWD/bin/seeded
 # These start first. Otherwise one of them runs alone at the end.
 longest='./gossip ./cmd/heartbeat/internal/cli ./simulator/virtual'

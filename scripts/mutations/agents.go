@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	agentsim = "./cmd/heartbeat/internal/agentsim"
+	agentsim = "./cmd/heartbeat/internal/test/agentsim"
 	// runtimeEdits is where scripts/test.sh has the seeded runtime too.
 	runtimeEdits = "bin/seeded"
 )

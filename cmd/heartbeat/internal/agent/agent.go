@@ -18,12 +18,12 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/cmd/heartbeat/internal/childproc"
+	"heartbeat/cmd/heartbeat/internal/base/childproc"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/nameserver"
-	"heartbeat/cmd/heartbeat/internal/services"
-	"heartbeat/cmd/heartbeat/internal/watchdog"
+	"heartbeat/cmd/heartbeat/internal/discovery/nameserver"
+	"heartbeat/cmd/heartbeat/internal/discovery/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
 	"heartbeat/membership"

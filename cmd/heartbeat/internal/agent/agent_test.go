@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/testport"
+	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/transport/transporttest"

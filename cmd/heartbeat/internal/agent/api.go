@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/consul"
+	"heartbeat/cmd/heartbeat/internal/discovery/consul"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/services"
+	"heartbeat/cmd/heartbeat/internal/discovery/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
 )

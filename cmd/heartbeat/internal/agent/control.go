@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"heartbeat/cmd/heartbeat/internal/control"
+	"heartbeat/cmd/heartbeat/internal/base/control"
 )
 
 // ReloadCommand is the one command of the agent's control socket. Its result is an httpapi.ReloadAnswer.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/eventstore"
+	"heartbeat/cmd/heartbeat/internal/agent/eventstore"
 	"heartbeat/gossip/httpapi"
 )
 

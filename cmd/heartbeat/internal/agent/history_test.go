@@ -279,7 +279,7 @@ func TestUnusableHistoriesAreSetAside(t *testing.T) {
 
 // A file of the first version opens for ever.
 func TestOldHistory(t *testing.T) {
-	data, err := os.ReadFile("../promises/testdata/old/members.history")
+	data, err := os.ReadFile("../test/promises/testdata/old/members.history")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/term"
 
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/httpapi"
 )
 

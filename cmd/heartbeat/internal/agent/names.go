@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"syscall"
 
-	"heartbeat/cmd/heartbeat/internal/nameserver"
+	"heartbeat/cmd/heartbeat/internal/discovery/nameserver"
 )
 
 // listenNames opens the sockets of the name server, if one is wanted.

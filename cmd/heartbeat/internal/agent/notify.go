@@ -9,8 +9,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/cmd/heartbeat/internal/control"
-	"heartbeat/cmd/heartbeat/internal/watchdog"
+	"heartbeat/cmd/heartbeat/internal/base/control"
+	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 )
 
 // notifier tells the service manager about the agent's state, as sd_notify(3)

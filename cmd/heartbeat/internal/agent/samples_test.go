@@ -31,7 +31,7 @@ func TestSamplesOfReleases(t *testing.T) {
 			releases = append(releases, "0.6.0/pruned")
 		}
 		for _, release := range releases {
-			data, err := os.ReadFile("../promises/testdata/old/" + release + "/" + file)
+			data, err := os.ReadFile("../test/promises/testdata/old/" + release + "/" + file)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"heartbeat/cmd/heartbeat/internal/services"
+	"heartbeat/cmd/heartbeat/internal/discovery/services"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )

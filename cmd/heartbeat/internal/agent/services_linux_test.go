@@ -14,7 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"heartbeat/cmd/heartbeat/internal/services"
+	"heartbeat/cmd/heartbeat/internal/discovery/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/transport/transporttest"

@@ -313,7 +313,7 @@ func TestOldSnapshot(t *testing.T) {
 			},
 		},
 	} {
-		data, err := os.ReadFile("../promises/testdata/old/" + file)
+		data, err := os.ReadFile("../test/promises/testdata/old/" + file)
 		if err != nil {
 			t.Fatal(err)
 		}

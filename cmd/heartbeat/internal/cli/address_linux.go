@@ -5,8 +5,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/leadrun/until"
-	"heartbeat/cmd/heartbeat/internal/virtualip"
+	"heartbeat/cmd/heartbeat/internal/runners/leadrun/until"
+	"heartbeat/cmd/heartbeat/internal/runners/virtualip"
 )
 
 func (a *app) address(c *cli.Context) error {

@@ -15,10 +15,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/account"
 	"heartbeat/cmd/heartbeat/internal/agent"
+	"heartbeat/cmd/heartbeat/internal/base/account"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 )
 
 func (a *app) configCheckCmd() *cli.Command {

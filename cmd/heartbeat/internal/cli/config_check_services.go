@@ -9,8 +9,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/services"
-	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/cmd/heartbeat/internal/discovery/services"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/consul"
+	"heartbeat/cmd/heartbeat/internal/discovery/consul"
 )
 
 func (a *app) fromConsulCommand() *cli.Command {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/control"
+	"heartbeat/cmd/heartbeat/internal/base/control"
 )
 
 const flagControl = "control"

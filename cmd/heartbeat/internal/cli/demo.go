@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
-	"heartbeat/cmd/heartbeat/internal/demo"
+	"heartbeat/cmd/heartbeat/internal/cli/demo"
 	"heartbeat/gossip/httpapi"
 )
 

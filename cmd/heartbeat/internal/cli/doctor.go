@@ -15,9 +15,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
-	"heartbeat/cmd/heartbeat/internal/bundle"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/cmd/heartbeat/internal/diagnosis/bundle"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )

@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 )
 
 // The formats of answers.

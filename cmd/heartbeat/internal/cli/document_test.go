@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 )
 
 // TestDocumentsAreSafeAndWhole: whatever a tag holds, JSON and YAML carry it

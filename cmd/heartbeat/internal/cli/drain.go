@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/leadrun"
+	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
 	"heartbeat/gossip/httpapi"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/eventhook"
-	"heartbeat/cmd/heartbeat/internal/watchdog"
+	"heartbeat/cmd/heartbeat/internal/base/watchdog"
+	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 	"heartbeat/membership"

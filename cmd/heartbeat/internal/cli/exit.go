@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"syscall"
 
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 )
 
 // The exit codes of heartbeat. They are part of its interface: scripts branch

@@ -10,7 +10,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/sidecar"

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/term"
 
-	"heartbeat/cmd/heartbeat/internal/childproc"
+	"heartbeat/cmd/heartbeat/internal/base/childproc"
 	"heartbeat/simulator/containerfault"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/childproc"
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/childproc"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/sidecar"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/httpapi"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"heartbeat/cmd/heartbeat/internal/account"
 	"heartbeat/cmd/heartbeat/internal/agent"
+	"heartbeat/cmd/heartbeat/internal/base/account"
+	"heartbeat/cmd/heartbeat/internal/cli/setup"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/setup"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/usertext"

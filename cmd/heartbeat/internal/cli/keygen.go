@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/safepath"
+	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )

@@ -16,11 +16,11 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
-	"heartbeat/cmd/heartbeat/internal/leadrun"
-	"heartbeat/cmd/heartbeat/internal/leadrun/supervisor"
-	"heartbeat/cmd/heartbeat/internal/tasks"
-	"heartbeat/cmd/heartbeat/internal/virtualip"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
+	"heartbeat/cmd/heartbeat/internal/runners/leadrun/supervisor"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
+	"heartbeat/cmd/heartbeat/internal/runners/virtualip"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )

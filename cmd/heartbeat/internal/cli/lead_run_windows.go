@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/leadrun/supervisor"
+	"heartbeat/cmd/heartbeat/internal/runners/leadrun/supervisor"
 )
 
 func (a *app) leadRun(*cli.Context) error {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"heartbeat/cmd/heartbeat/internal/testport"
+	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )

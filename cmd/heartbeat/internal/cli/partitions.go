@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/partition"
+	"heartbeat/cmd/heartbeat/internal/diagnosis/partition"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext/words"
 )

@@ -16,9 +16,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/plaintext"
-	"heartbeat/cmd/heartbeat/internal/render"
-	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/cmd/heartbeat/internal/discovery/render"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"

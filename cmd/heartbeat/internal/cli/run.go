@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 )
 
 // categoryAsk marks the commands that call an agent's API, and so take the connection flags.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/eventhook"
-	"heartbeat/cmd/heartbeat/internal/releaser"
-	"heartbeat/cmd/heartbeat/internal/safepath"
+	"heartbeat/cmd/heartbeat/internal/base/safepath"
+	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
+	"heartbeat/cmd/heartbeat/internal/runners/releaser"
 	"heartbeat/gossip/httpapi"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/safepath"
+	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/simulator"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/report"

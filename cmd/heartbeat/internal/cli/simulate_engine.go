@@ -12,7 +12,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/simulator/compose"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/netns"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/ui"
+	"heartbeat/cmd/heartbeat/internal/diagnosis/ui"
 	"heartbeat/simulator"
 	"heartbeat/simulator/engine"
 	results "heartbeat/simulator/result"

@@ -9,7 +9,7 @@ import (
 	"charm.land/lipgloss/v2"
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip/httpapi"
 )
 

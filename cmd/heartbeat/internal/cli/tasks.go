@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/tasks"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip/httpapi"
 )
 

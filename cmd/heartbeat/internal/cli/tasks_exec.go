@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/tasks"
-	"heartbeat/cmd/heartbeat/internal/watchdog"
+	"heartbeat/cmd/heartbeat/internal/base/watchdog"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip/httpapi"
 )
 

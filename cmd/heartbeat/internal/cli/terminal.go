@@ -9,7 +9,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"golang.org/x/term"
 
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 )
 
 // terminal is stdout and what is known about it. Nothing is asked of the

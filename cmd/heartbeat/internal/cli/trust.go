@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/base/safepath"
+	"heartbeat/cmd/heartbeat/internal/cli/systemagent"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/safepath"
-	"heartbeat/cmd/heartbeat/internal/systemagent"
 	"heartbeat/gossip/httpapi"
 )
 

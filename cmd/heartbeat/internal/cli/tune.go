@@ -12,8 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/safepath"
-	"heartbeat/cmd/heartbeat/internal/tune"
+	"heartbeat/cmd/heartbeat/internal/base/safepath"
+	"heartbeat/cmd/heartbeat/internal/diagnosis/tune"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"heartbeat/cmd/heartbeat/internal/ui"
+	"heartbeat/cmd/heartbeat/internal/diagnosis/ui"
 	"heartbeat/gossip/httpapi"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/testport"
+	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip/httpapi"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"heartbeat/cmd/heartbeat/internal/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 )
 
 // Resolved is a setting with the value that counts and where it came from.

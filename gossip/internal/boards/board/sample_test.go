@@ -9,7 +9,7 @@ import (
 
 // An agent would discard the sample's departed member for its age, so the format is tested here.
 func TestSampleOfRelease070(t *testing.T) {
-	file, err := os.ReadFile("../../../../cmd/heartbeat/internal/promises/testdata/old/0.7.0/board")
+	file, err := os.ReadFile("../../../../cmd/heartbeat/internal/test/promises/testdata/old/0.7.0/board")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,297 @@
+package e2e
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"heartbeat/cmd/heartbeat/internal/test/testport"
+	"heartbeat/gossip"
+	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
+)
+
+// declare writes the agent's task file, and starts or reloads its runner. DIR stands for the task directory.
+func (a *agent) declare(text string) {
+	a.t.Helper()
+	dir := filepath.Join(a.home, "tasks")
+	_, err := os.Stat(dir)
+	started := err == nil
+	text = strings.ReplaceAll(text, "DIR", a.home)
+	if err := errors.Join(os.Chmod(a.home, 0o700), os.Chmod(filepath.Dir(a.home), 0o700), os.MkdirAll(dir, 0o755),
+		os.WriteFile(filepath.Join(dir, "shop.yaml"), []byte(text), 0o644)); err != nil {
+		a.t.Fatal(err)
+	}
+	if started {
+		a.succeed(a.runner("reload")...)
+		return
+	}
+	stop := a.keepRunning(a.runner("run", "--dir", dir)...)
+	a.t.Cleanup(func() { stop(syscall.SIGTERM) })
+}
+
+// notDue returns a yearly schedule whose runs are months away from now, in any time zone.
+func notDue() string { return fmt.Sprintf("0 0 1 %d *", time.Now().AddDate(0, 6, 0).Month()) }
+
+func (a *agent) runner(args ...string) []string {
+	return slices.Concat([]string{"tasks"}, args, []string{"--control", filepath.Join(a.home, "control")})
+}
+
+// followAdvice runs the next command of a problem, where status says to run it.
+func followAdvice(agents []*agent, code string) {
+	t := agents[0].t
+	t.Helper()
+	s, err := agents[0].client.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(s.Problems, func(p httpapi.StatusProblem) bool { return p.Code == code })
+	if i < 0 {
+		t.Fatalf("there is no %s in %+v", code, s.Problems)
+	}
+	on := agents[max(0, slices.IndexFunc(agents, func(a *agent) bool { return a.name == s.Problems[i].RunOn }))]
+	on.succeed(strings.Fields(s.Problems[i].Command)[1:]...)
+}
+
+// Each thing that is declared and not happening shows in status, on the page and as an alert, and clears in all three.
+func TestDeclaredAndNotHappening(t *testing.T) {
+	testtier.System(t)
+	t.Parallel() // it mostly waits
+	c := &monitoredCluster{t: t}
+	key, err1 := gossip.GenerateKey(256)
+	unused, err2 := gossip.GenerateKey(256)
+	keys, err3 := json.Marshal([]string{key, unused})
+	if err := errors.Join(err1, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+	var up, down atomic.Bool
+	seed := ""
+	for i, state := range []*atomic.Bool{&up, &down, &down} {
+		c.metrics = append(c.metrics, fmt.Sprint("127.64.39.9:", testport.Reserve(t, "127.64.39.9")))
+		a := newAgent(t, fmt.Sprint("n", i+1), "CLUSTER_NAME=shop", fmt.Sprint("NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")),
+			"API_READ_ADDRESS="+c.metrics[i], "CLUSTER_SEEDS="+seed, "ENCRYPTION_KEYRING="+write(t, 0o600, string(keys)))
+		if advertised := a.start().Advertise; i == 0 {
+			seed = advertised
+		}
+		c.agents = append(c.agents, a)
+		c.register(a, "web", "127.0.0.1", state)
+	}
+	n1, n2, n3 := c.agents[0], c.agents[1], c.agents[2]
+	eventually(t, n1.shows("web 3/3 healthy", "status"))
+	down.Store(true)
+	n1.succeed("lead", "voters", "n1", "--new", "--lease", "3s")
+	n1.succeed("lead", "eligible", "store", "n1")
+	stopStore := n1.keepRunning("lead", "run", "store", "--lease", "20s", "--", "sleep", "600")
+	const shop = `
+leaders:
+  vip: {command: [sleep, "600"], service: SERVICE, lease: 10s}
+  mailer: {command: [sh, -c, "test -e DIR/fixed && exec sleep 600"], tries: 0, lease: 10s}
+jobs:
+  report: {schedule: "*/5 * * * * *", command: ["true"], service: SERVICE}
+templates:
+  upstreams: {file: "DIR/upstreams", text: '{{range serving "SERVICE" "or-empty"}}{{.Addr}}{{end}}'}
+`
+	const broken = `  motd: {file: "DIR/motd", text: hello, command: [test, -e, "DIR/fixed"]}`
+	n1.declare(strings.ReplaceAll(shop, "SERVICE", "wbe"))
+	n3.declare(strings.ReplaceAll(shop, "SERVICE", "wbe") + broken)
+	n3.succeed("drain")
+	n3.succeed("undrain", "web")
+	prometheus := startPrometheus(t, c.metrics)
+	_, address := showPage(t, c.agents[:1])
+	b := openPage(t, address, address)
+	everywhere := func(codes, advice, alerts []string) {
+		t.Helper()
+		eventually(t, b.lists(`#problems li:not([data-code=api_open])`, "dataset.code", slices.Sorted(slices.Values(append(advice, codes...)))...))
+		for _, a := range c.agents {
+			eventually(t, a.reports(codes...))
+		}
+		eventually(t, prometheus.fires(alerts...))
+	}
+
+	eventually(t, n2.shows("vip has no leader: there is no candidate: on n1 and n3, service wbe is not defined; did you mean \"web\"?", "status"))
+	eventually(t, n2.shows("job report is overdue", "status"))
+	for _, a := range []*agent{n1, n2, n1, n2, n1} { // as a unit with Restart=always does
+		heartbeat(t, nil, "lead", "run", "db", "--tries", "1", "--address", a.api, "--", "false")
+	}
+	everywhere([]string{
+		"job_overdue", "lead_failing", "lead_flapping", "lead_no_leader", "lead_no_standby", "service_degraded",
+		"service_unknown", "task_failed",
+	}, []string{"rotation_unfinished", "single_voter"}, []string{
+		"HeartbeatCheckFailing", "HeartbeatJobOverdue", "HeartbeatNoFailover", "HeartbeatNoLeader",
+		"HeartbeatRotationUnfinished", "HeartbeatServiceDegraded", "HeartbeatServiceUnknown",
+	})
+	text, _, _ := heartbeat(t, nil, "status", "--address", n2.api)
+	t.Log("\n" + text)
+	wantIn(t, text, "8 problems", "template upstreams on n1 and n3", "template motd", "1 of 3 instances", "report overdue")
+	looksRight(b, "declared")
+
+	down.Store(false)
+	followAdvice(c.agents, "single_voter")
+	followAdvice(c.agents, "rotation_unfinished")
+	stopStore(syscall.SIGTERM)
+	n1.succeed("lead", "forget", "store")
+	n1.succeed("lead", "forget", "db")
+	n3.succeed("undrain")
+	for _, a := range []*agent{n1, n3} {
+		touch(t, filepath.Join(a.home, "fixed"))
+		a.declare(strings.NewReplacer("SERVICE", "web", "tries: 0", "tries: 3").Replace(shop) + broken)
+	}
+	everywhere(nil, nil, nil)
+
+	for _, a := range c.agents {
+		a.signal(syscall.SIGKILL)
+	}
+	eventually(t, prometheus.fires("HeartbeatAllAgentsDown"))
+	eventually(t, b.lists(`#headline`, "innerText", "The cluster’s status is unknown"))
+}
+
+func startVoters(t *testing.T) []*agent {
+	t.Parallel() // it mostly waits
+	agents := startCluster(t, 3)
+	agents[0].succeed("lead", "voters", "n1", "n2", "n3", "--new", "--lease", "3s")
+	return agents
+}
+
+func TestAFailedRunIsOneProblem(t *testing.T) {
+	testtier.System(t)
+	agents := startVoters(t)
+	n1, n2 := agents[0], agents[1]
+	soon := time.Now().UTC().Add(5 * time.Second)
+	job := func(schedule string) string {
+		return fmt.Sprintf(`jobs: {report: {schedule: %q, timezone: UTC, command: [test, -e, %q]}}`, schedule, n1.home+"/fixed")
+	}
+	for _, a := range agents {
+		a.declare(job(soon.Format("5 4 15 * * *")))
+	}
+	eventually(t, n1.shows("report failed on", "status"))
+	if text, _, _ := heartbeat(t, nil, "status", "--address", n1.api); !strings.Contains(text, ": 1 problem") {
+		t.Errorf("a failed run is not one problem:\n%s", text)
+	}
+	if _, errs, code := heartbeat(t, nil, n2.runner("start", "report")...); code != 1 {
+		t.Errorf("starting a job that fails: exit code %d: %s", code, errs)
+	}
+	eventually(t, n2.shows("failing", n2.runner()...))
+	if text, _, _ := heartbeat(t, nil, "status", "--address", n1.api); !strings.Contains(text, ": 1 problem") {
+		t.Errorf("a second failed run is not one problem:\n%s", text)
+	}
+	touch(t, n1.home+"/fixed")
+	wantIn(t, n1.succeed(n1.runner("start", "report")...), "job report succeeded")
+	eventually(t, n1.reports())
+	for _, a := range agents {
+		eventually(t, a.shows("scheduled", a.runner()...))
+	}
+
+	rare := notDue()
+	n1.declare(job(rare))
+	eventually(t, n2.reports("task_conflict"))
+	// The last run promises the next one within a second, as one under an earlier, denser schedule would.
+	n1.succeed("lead", "run", "report", "--run", "old", "--overdue", "1ms", "--", "true")
+	for _, a := range agents[1:] {
+		a.declare(job(rare))
+	}
+	eventually(t, n2.reports())
+}
+
+func TestStoppingAnAgentHandsOverItsLeads(t *testing.T) {
+	testtier.System(t)
+	agents := startVoters(t)
+	n1, n2 := agents[0], agents[1]
+	n1.succeed("lead", "run", "vip", "--", "true") // the first election waits for a whole lease
+	n1.keepRunning("lead", "run", "vip", "--lease", "5m", "--", "sleep", "600")
+	eventually(t, n2.shows("vip on n1", "status"))
+	n2.keepRunning("lead", "run", "vip", "--lease", "5m", "--", "sleep", "600")
+	eventually(t, n2.shows("n2", "leads"))
+	if err := n1.stop(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, n2.shows("vip on n2", "status"))
+}
+
+func TestAbandoningAFutureRunLeavesNothing(t *testing.T) {
+	testtier.System(t)
+	n1 := startVoters(t)[0]
+	n1.succeed("lead", "run", "first", "--", "true")
+	future := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	stop := n1.keepRunning("lead", "run", "later", "--run", future, "--", "true")
+	n1.succeed("lead", "run", "second", "--", "sleep", "1") // time for a grant
+	stop(syscall.SIGTERM)
+	if all, err := n1.client.Leads(t.Context()); err != nil || slices.ContainsFunc(all.Leads, func(l httpapi.Lead) bool { return l.Name == "later" }) {
+		t.Errorf("the run has left a lead behind: %+v, %v", all, err)
+	}
+}
+
+func TestAJobThatWaitedIsNotInterruptedAsItStarts(t *testing.T) {
+	testtier.System(t)
+	n1 := startVoters(t)[0]
+	n1.declare(`jobs: {slow: {schedule: "* * * * * *", wait: 4s, dir: "DIR", command: [sh, -c, "touch began; sleep 1; touch ended"]}}`)
+	eventually(t, func() error { _, err := os.Stat(filepath.Join(n1.home, "began")); return err })
+	n1.declare("{}")
+	if _, err := os.Stat(filepath.Join(n1.home, "ended")); err != nil {
+		t.Errorf("the reload has interrupted the run: %v", err)
+	}
+}
+
+func TestNoVotersAreAdvisedWhileTheBootstrapWaits(t *testing.T) {
+	t.Parallel()
+	n1 := newAgent(t, "n1", "VOTERS_BOOTSTRAP=n1,n2,n3")
+	touch(t, filepath.Join(n1.home, "bootstrap-voters"))
+	n1.start()
+	eventually(t, n1.reports("voters_pending"))
+	if _, note, _ := heartbeat(t, nil, "leads", "--address", n1.api); strings.Contains(note, "--new") || !strings.Contains(note, "n2 and n3") {
+		t.Errorf("leads says: %s", note)
+	}
+}
+
+// The new runner works with an old agent and an old voter, and after a downgrade of its own agent.
+func TestTasksBesideTheLastRelease(t *testing.T) {
+	testtier.System(t)
+	_, old := buildCommit(t, "d3755a3")
+	t.Parallel() // it mostly waits
+	n1 := newAgent(t, "n1")
+	n2 := newAgent(t, "n2", "CLUSTER_SEEDS="+n1.start().Advertise)
+	n2.binary = old
+	n2.start()
+	eventually(t, n1.sees(2, 0, 0))
+	n1.succeed("lead", "voters", "n2", "--new", "--lease", "3s")
+	for _, a := range []*agent{n1, n2} {
+		a.declare(`{leaders: {worker: {command: [sleep, "600"]}}, jobs: {tick: {schedule: "*/2 * * * * *", command: ["true"]}}}`)
+	}
+	if _, log, code := heartbeat(t, nil, "lead", "run", "db", "--tries", "1", "--address", n1.api, "--", "false"); code != 1 {
+		t.Fatalf("exit code %d: %s", code, log)
+	}
+	n1.succeed("lead", "forget", "db") // refused unless the old voter has taken the release
+	for _, a := range []*agent{n1, n2} {
+		eventually(t, a.shows("tick succeeded", "status"))
+		eventually(t, a.reports())
+	}
+	n1.restart(func() { n1.binary = old }) // with tasks in its saved state
+	if _, err := n1.client.Join(t.Context(), []string{n2.advertised()}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, n1.reports())
+}
+
+func (a *agent) advertised() string {
+	info, err := a.client.Info(a.t.Context())
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return info.Advertise
+}
+
+func TestCommandsReadTheInstalledConfiguration(t *testing.T) {
+	testtier.System(t)
+	installedHost(t).steps(
+		`heartbeat init --name shop1 --bind 127.0.0.1 >/dev/null; heartbeat config check`, "/etc/heartbeat/agent.yaml is valid ...",
+		`heartbeat config show | grep -c shop1`, "1",
+		`(as nobody heartbeat doctor) >doctor.txt 2>&1 || true; grep -q sudo doctor.txt && ! grep -E 'chown|chmod|grant' doctor.txt && echo safe`, "safe",
+	)
+}
