@@ -127,7 +127,7 @@ compose-simulate: image ## run SCENARIO on containers with kernel faults; report
 compose-down: ## stop and remove the containers, networks and volumes
 	$(COMPOSE) --profile simulate --profile tools down --volumes --remove-orphans
 
-##@ More tests (docs/testing.md)
+##@ More tests (docs/dev/testing.md)
 
 # The targets that test-system runs, one at a time: several of them measure time or memory.
 SYSTEM_PARTS := vet lint race test-long test-kernel test-e2e
@@ -192,7 +192,7 @@ simulate-agents: ## whole agents under overlapping faults in virtual time (Linux
 		-sim.duration '$(or $(DURATION),10m)' -sim.faults '$(FAULTS)' -sim.checks '$(CHECKS)' -sim.plan '$(abspath $(PLAN))' $(FLAGS)
 
 .PHONY: chaos
-chaos: build ## five real hosts under random faults (root; SEED, DURATION, WORKLOADS, FAULTS, FLAGS), see docs/chaos.md
+chaos: build ## five real hosts under random faults (root; SEED, DURATION, WORKLOADS, FAULTS, FLAGS), see docs/dev/chaos.md
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
 		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
 
@@ -239,7 +239,7 @@ simulate-suite: build ## run every built-in scenario with many seeds (SEEDS); re
 simulate-validate: ## validate the simulator against theory (about an hour); results in reports/
 	nice $(GO) test ./simulator -count=1 -run TestEngineAgainstTheory -validate -v -timeout 6h
 
-##@ Measurements (docs/measurements.md)
+##@ Measurements (docs/reference/measurements.md)
 
 .PHONY: bench
 bench: ## run the Go benchmarks
@@ -266,13 +266,13 @@ takeovers: build ## failover times beside keepalived (root, 6 minutes); FLAGS="-
 	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: demo-traffic
-demo-traffic: build ## count failed requests to the tutorial's shop while hosts fail (root); with BALANCER or STORY=agent, to all balancers of docs/traffic.md
+demo-traffic: build ## count failed requests to the tutorial's shop while hosts fail (root); with BALANCER or STORY=agent, to all balancers of docs/features/traffic.md
 	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(BALANCER)$(STORY), \
 		-workloads traffic -faults $(if $(filter agent,$(STORY)),kill-balancer-agents,'power-loss rolling-deploy'), \
 		-workloads shop -faults 'power-loss stop-balancer')
 
 .PHONY: compare
-compare: simulator ## heartbeat beside an earlier build (AGAINST=REVISION or BINARY), or else beside memberlist, for docs/measurements.md (FLAGS="-more 5")
+compare: simulator ## heartbeat beside an earlier build (AGAINST=REVISION or BINARY), or else beside memberlist, for docs/reference/measurements.md (FLAGS="-more 5")
 	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(if $(AGAINST),-against '$(AGAINST)') $(FLAGS)
 
 .PHONY: topologies

@@ -1,4 +1,4 @@
-# A cluster of five nodes, n1 to n5, for Compose 1.29 and later. docs/reference/compose.md lists the HB_* variables.
+# A cluster of five nodes, n1 to n5, for Compose 1.29 and later. docs/simulate/compose.md lists the HB_* variables.
 #
 #   docker compose up -d                    build the image and start the cluster; --scale node=3 adds three nodes
 #   docker compose run --rm fault partition n1,n2 n3,n4,n5 --for 5m --detach

@@ -1,5 +1,5 @@
 #!/bin/sh
-# PostgreSQL failover on an eligible set. docs/postgres.md explains the setup. Needs PGDATA, NODE and PEERS.
+# PostgreSQL failover on an eligible set. docs/features/postgres.md explains the setup. Needs PGDATA, NODE and PEERS.
 #
 #   heartbeat lead run db --eligible --tries 1 --standby "postgres.sh standby" -- postgres.sh primary
 set -eu
@@ -40,7 +40,7 @@ mark() { retry sql 'set synchronous_commit = local' -c "select pg_logical_emit_m
 
 # verify starts the server, and exits unless this copy has reached the position $1 $2 $3.
 verify() {
-	advice="so it is not promoted. Start a host that has the data, or see 'When there is no leader' in docs/postgres.md"
+	advice="so it is not promoted. Start a host that has the data, or see 'When there is no leader' in docs/features/postgres.md"
 	[ "$(system)" = "$1" ] || fail "$PGDATA is not a copy of database system $1, $advice"
 	[ $((0x$(timeline))) -ge $((0x$2)) ] || fail "$PGDATA lacks timeline $2, $advice"
 	start ''

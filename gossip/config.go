@@ -100,7 +100,7 @@ type Config struct {
 	// Detector is detector: verdicts or memberlist. Failure detector: verdicts (a quorum of witnesses) or memberlist
 	// (memberlist alone). With verdicts, selected members probe a suspect and confirm the failure, and memberlist is the
 	// slower fallback. A failure that only memberlist reports is held back until this node's own probes fail too. Use the
-	// same value on all nodes, because only nodes with verdicts act as witnesses. See docs/deciding.md.
+	// same value on all nodes, because only nodes with verdicts act as witnesses. See docs/start/how-it-works.md.
 	Detector string
 	// VerdictWitnesses is verdict.witnesses: 1 to 16. Number of members that probe a suspect after an accusation. More
 	// make a quorum likelier when some are down or slow, at one probe and one broadcast each.

@@ -217,7 +217,7 @@ var table = []setting.Of[Config]{
 		Text: `Failure detector: verdicts (a quorum of witnesses) or memberlist (memberlist alone). With verdicts,
 			selected members probe a suspect and confirm the failure, and memberlist is the slower fallback. A failure
 			that only memberlist reports is held back until this node's own probes fail too. Use the same value on all
-			nodes, because only nodes with verdicts act as witnesses. See docs/deciding.md.`},
+			nodes, because only nodes with verdicts act as witnesses. See docs/start/how-it-works.md.`},
 	{Key: "verdict.witnesses", Kind: "int", Bounds: "1 to 16", Default: "8",
 		Deprecated: "remove it; no other value has proved better",
 		Field:      func(c *Config) any { return &c.VerdictWitnesses },

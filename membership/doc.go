@@ -21,7 +21,7 @@
 //
 // # Rules
 //
-// Code, tests and docs/deciding.md cite these numbers.
+// Code, tests and docs/start/how-it-works.md cite these numbers.
 //
 //  1. An accusation makes a member suspect, and its refutation makes it alive.
 //  2. An answer counts on any path (direct, through relays or by TCP), however late it comes.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs one selection of the Go tests. The Makefile calls it and sets the build flags; docs/testing.md lists the targets.
+# Runs one selection of the Go tests. The Makefile calls it and sets the build flags; docs/dev/testing.md lists the targets.
 #
 #   scripts/test.sh quick|replay|explore|agents|race|long|kernel|e2e [GO_TEST_FLAGS...]
 #

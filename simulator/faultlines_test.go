@@ -94,7 +94,7 @@ func (o *occurrence) victim(node int) bool {
 	return node == o.step+1 || o.Partition != nil && node == 6
 }
 
-// explains follows the list in docs/reference/metrics.md: 3 is its first item, and 0 none.
+// explains follows the list in docs/reference/results.md: 3 is its first item, and 0 none.
 func (o *occurrence) explains(e traced) int {
 	switch {
 	case o.For == 0 && o.victim(e.subject):

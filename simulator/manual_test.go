@@ -9,7 +9,7 @@ import (
 	"heartbeat/simulator"
 )
 
-// The example of docs/simulate.md.
+// The example of docs/simulate/scenarios.md.
 func TestOurSettings(t *testing.T) {
 	exp, err := simulator.Load("testdata/our-cluster.yaml", []string{"probe.interval=500ms"})
 	if err != nil {
@@ -27,7 +27,7 @@ func TestOurSettings(t *testing.T) {
 }
 
 func TestManualShowsCodeThatRuns(t *testing.T) {
-	manual, err := os.ReadFile("../docs/simulate.md")
+	manual, err := os.ReadFile("../docs/simulate/scenarios.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,11 +37,11 @@ func TestManualShowsCodeThatRuns(t *testing.T) {
 	}
 	examples := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(manual), -1)
 	if len(examples) == 0 {
-		t.Error("docs/simulate.md has no example in Go")
+		t.Error("docs/simulate/scenarios.md has no example in Go")
 	}
 	for _, example := range examples {
 		if !strings.Contains(string(here), example[1]) {
-			t.Errorf("this example of docs/simulate.md is not among the tests of this file:\n%s", example[1])
+			t.Errorf("this example of docs/simulate/scenarios.md is not among the tests of this file:\n%s", example[1])
 		}
 	}
 }

@@ -1,4 +1,4 @@
-# One heartbeat agent on every Kubernetes node, in the host's network. See ../containers.md for the image and the Secret.
+# One heartbeat agent on every Kubernetes node, in the host's network. See ../start/containers.md for the image and the Secret.
 apiVersion: v1
 kind: ConfigMap
 metadata:

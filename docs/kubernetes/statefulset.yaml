@@ -1,4 +1,4 @@
-# Three voters, each beside an application. See ../containers.md for the image, the Secret and the bootstrap.
+# Three voters, each beside an application. See ../start/containers.md for the image, the Secret and the bootstrap.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -182,7 +182,7 @@ suspicion:
 # failure, and memberlist is the slower fallback. A failure that only memberlist
 # reports is held back until this node's own probes fail too. Use the same value
 # on all nodes, because only nodes with verdicts act as witnesses. See
-# docs/deciding.md.
+# docs/start/how-it-works.md.
 # Allowed: verdicts or memberlist.
 #detector: verdicts
 

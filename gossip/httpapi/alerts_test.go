@@ -116,14 +116,14 @@ func TestDocsListEveryCode(t *testing.T) {
 }
 
 func TestRunbookHasEveryAlert(t *testing.T) {
-	runbook := readText(t, "../../docs/runbook.md")
+	runbook := readText(t, "../../docs/operate/runbook.md")
 	alerts := regexp.MustCompile(`- alert: Heartbeat(\w+)`).FindAllStringSubmatch(readText(t, "../../docs/reference/alerts.yaml"), -1)
 	if len(alerts) == 0 {
 		t.Fatal("alerts.yaml has no alert")
 	}
 	for _, alert := range alerts {
 		if !regexp.MustCompile("(?m)^\\|[^|]*`" + alert[1] + "`").MatchString(runbook) {
-			t.Errorf("docs/runbook.md has no entry for %s", alert[1])
+			t.Errorf("docs/operate/runbook.md has no entry for %s", alert[1])
 		}
 	}
 }

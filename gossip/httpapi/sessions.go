@@ -128,7 +128,7 @@ func notOpened(err error) error {
 		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(),
 			"use another node, or try again after this agent has restarted")
 	}
-	return badRequest(err.Error(), "see docs/sessions.md for the limits")
+	return badRequest(err.Error(), "see docs/features/sessions.md for the limits")
 }
 
 func (s *Server) postSession(w http.ResponseWriter, r *http.Request) error {

@@ -32,7 +32,7 @@ var listed = map[string]string{
 }
 
 func TestGuideListsTheDifferences(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/memberlist.md")
+	guide, err := os.ReadFile("../../docs/go/memberlist.md")
 	for channel, words := range listed {
 		if !bytes.Contains(guide, []byte(words)) {
 			t.Errorf("%s may differ, but the guide lacks %q; error %v", channel, words, err)

@@ -1,5 +1,5 @@
 // Package memberlist has the API of github.com/hashicorp/memberlist, with heartbeat's failure detection and healing. A
-// program switches by changing its import path. docs/memberlist.md lists what differs.
+// program switches by changing its import path. docs/go/memberlist.md lists what differs.
 //
 // The package runs upstream memberlist inside, and every upstream type but [Memberlist] is an alias. Metadata, user
 // messages, push/pull state and ack payloads carry only the program's bytes. The detector's messages travel in acks

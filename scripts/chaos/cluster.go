@@ -35,7 +35,7 @@ type cluster struct {
 
 const agentUnit = "agent"
 
-// newCluster starts the agents as docs/install.md says: with one key, three seeds and a data directory.
+// newCluster starts the agents as docs/start/install.md says: with one key, three seeds and a data directory.
 func newCluster(workloads []*workload) *cluster {
 	var err error
 	*program, err = filepath.Abs(*program)

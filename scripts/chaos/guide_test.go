@@ -13,16 +13,16 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// The examples of docs/chaos.md run for minutes or hours. This test has make expand each of them, and validates the
+// The examples of docs/dev/chaos.md run for minutes or hours. This test has make expand each of them, and validates the
 // resulting flags as a run does.
 func TestGuideExamplesAreValid(t *testing.T) {
 	testtier.System(t)
 	testtier.NeedProgram(t, "make")
-	page, err := os.ReadFile("../../docs/chaos.md")
+	page, err := os.ReadFile("../../docs/dev/chaos.md")
 	noError(t, err)
 	blocks := codeBlock.FindAllStringSubmatch(string(page), -1)
 	if len(blocks) != 1 {
-		t.Fatalf("docs/chaos.md has %d blocks of examples, not 1", len(blocks))
+		t.Fatalf("docs/dev/chaos.md has %d blocks of examples, not 1", len(blocks))
 	}
 	for example := range strings.Lines(blocks[0][2]) {
 		t.Run("", func(t *testing.T) {

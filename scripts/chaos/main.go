@@ -1,7 +1,7 @@
 //go:build linux
 
 // Chaos runs the real binary on several hosts under seeded random faults, and checks what clients recorded.
-// docs/chaos.md describes its use. Three rules keep its verdict honest:
+// docs/dev/chaos.md describes its use. Three rules keep its verdict honest:
 //
 //   - Checkers read only the history, never the cluster.
 //   - Healing restores power, network and disks, and restarts what systemd would restart. Operator steps come from the

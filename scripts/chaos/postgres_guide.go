@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// postgresGuide is the setup that docs/postgres.md prints.
+// postgresGuide is the setup that docs/features/postgres.md prints.
 type postgresGuide struct {
 	install, password, create, eligible string // the shell blocks, in order
 

@@ -13,7 +13,7 @@ import (
 )
 
 func TestPostgresGuideIsWhatRuns(t *testing.T) {
-	page, err := os.ReadFile("../../docs/postgres.md")
+	page, err := os.ReadFile("../../docs/features/postgres.md")
 	noError(t, err)
 	g, err := parsePostgresGuide(string(page))
 	noError(t, err)
@@ -35,7 +35,7 @@ func TestPostgresGuideIsWhatRuns(t *testing.T) {
 func TestPostgresUnitIsValid(t *testing.T) {
 	testtier.System(t)
 	testtier.NeedProgram(t, "systemd-analyze")
-	page, err := os.ReadFile("../../docs/postgres.md")
+	page, err := os.ReadFile("../../docs/features/postgres.md")
 	noError(t, err)
 	blocks := codeBlock.FindAllStringSubmatch(string(page), -1)
 	unit := strings.Replace(blocks[len(blocks)-1][2], "ExecStart=heartbeat", "ExecStart=true", 1) // it is not installed

@@ -65,7 +65,7 @@ func TestChaos(t *testing.T) {
 	testtier.NeedProgram(t, "nginx")
 	const faults = "power-loss,power-loss-all,pause-lead-run,lose-host"
 	output, err := chaosCommand(t, "-seed", "2", "-duration", "1m", "-leases", "3s,4s", "-slack", "15s", "-faults", faults,
-		"-tutorial", "../../docs/tutorial.md").CombinedOutput()
+		"-tutorial", "../../docs/start/three-hosts.md").CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil || !strings.Contains(string(output), "chaos: PASS") {
 		t.Errorf("the run did not pass: %v", err)
@@ -102,7 +102,7 @@ func TestChaosPostgres(t *testing.T) {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			output, err := chaosCommand(t, "-seed", "2", "-duration", "1s", "-workloads", "postgres", "-faults", fault,
-				"-postgres-script", "../../docs/postgres.sh", "-postgres-guide", "../../docs/postgres.md").CombinedOutput()
+				"-postgres-script", "../../docs/postgres.sh", "-postgres-guide", "../../docs/features/postgres.md").CombinedOutput()
 			t.Logf("%s", output)
 			if err != nil || !strings.Contains(string(output), "chaos: PASS") || !strings.Contains(string(output), want) {
 				t.Errorf("the run did not pass with %q: %v", want, err)

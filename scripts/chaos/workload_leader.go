@@ -19,7 +19,7 @@ import (
 // kindWrite records that Host attempted a write to the resource of the lead Key under the fencing token Value.
 const kindWrite = "write"
 
-// wakeGrace bounds the one exception in docs/lead.md that these faults can cause: a frozen host acts for a moment when
+// wakeGrace bounds the one exception in docs/features/lead.md that these faults can cause: a frozen host acts for a moment when
 // it wakes.
 const wakeGrace = time.Second
 
@@ -51,7 +51,7 @@ func leaseOf(lead string) time.Duration {
 	return d
 }
 
-// leaderWorkload runs `heartbeat lead run` for each lease on every host, as the unit in docs/lead.md does. The guarded
+// leaderWorkload runs `heartbeat lead run` for each lease on every host, as the unit in docs/features/lead.md does. The guarded
 // resource is the history itself: it refuses nothing, and a partitioned leader still reaches it.
 func leaderWorkload() *workload {
 	var longest time.Duration

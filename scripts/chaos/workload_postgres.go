@@ -21,7 +21,7 @@ import (
 
 var (
 	postgresScript = flag.String("postgres-script", "docs/postgres.sh", "the `script` that the postgres workload tests")
-	postgresPage   = flag.String("postgres-guide", "docs/postgres.md", "the `page` with its setup commands and its unit")
+	postgresPage   = flag.String("postgres-guide", "docs/features/postgres.md", "the `page` with its setup commands and its unit")
 	thirdDatabase  = flag.Bool("third-database", false, "run PostgreSQL on three hosts instead of two")
 )
 
@@ -31,7 +31,7 @@ const (
 	kindRows     = "rows"     // the primary on Host has the rows in Text
 )
 
-// database is the example in docs/postgres.md on two of the three first voters, and optionally on a third host.
+// database is the example in docs/features/postgres.md on two of the three first voters, and optionally on a third host.
 type database struct {
 	bin   string
 	hosts []*host
@@ -123,7 +123,7 @@ const testDatabase = `printf '%s\n' 'wal_keep_size = 24MB' 'max_wal_size = 16MB'
 echo 'create table rows (n bigint)' | postgres --single postgres
 sync data/postgresql.conf data/pg_hba.conf`
 
-// start follows the setup in docs/postgres.md, with the paths and addresses of this run.
+// start follows the setup in docs/features/postgres.md, with the paths and addresses of this run.
 func (d *database) start(c *cluster) {
 	c.needVoters()
 	page, errPage := os.ReadFile(*postgresPage)

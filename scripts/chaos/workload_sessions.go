@@ -122,7 +122,7 @@ func recordAlive(hosts []*host) {
 	}
 }
 
-// presence is a server that follows docs/sessions.md.
+// presence is a server that follows docs/features/sessions.md.
 type presence struct {
 	host    string
 	api     *httpapi.Client

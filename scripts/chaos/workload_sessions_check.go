@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// notYetDurable is the second that docs/sessions.md exempts, and a margin. Waiting for a CPU extends it.
+	// notYetDurable is the second that docs/features/sessions.md exempts, and a margin. Waiting for a CPU extends it.
 	notYetDurable = 1500 * time.Millisecond
 	// restartTime is how long the sessions of a stopped agent are kept while its host responds.
 	restartTime = 30 * time.Second

@@ -24,7 +24,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-var tutorial = flag.String("tutorial", "docs/tutorial.md", "shop: the `page` with the services and tasks")
+var tutorial = flag.String("tutorial", "docs/start/three-hosts.md", "shop: the `page` with the services and tasks")
 
 const (
 	kindPage  = "page"  // a request to the shop, begun at Value, has ended. Text is its error, if any
@@ -39,7 +39,7 @@ const (
 	moveLimit = 3 * time.Second
 )
 
-// shopWorkload runs docs/tutorial.md on every host. Its client is an ordinary one, with a neighbor cache.
+// shopWorkload runs docs/start/three-hosts.md on every host. Its client is an ordinary one, with a neighbor cache.
 func shopWorkload() *workload {
 	return &workload{
 		name: "shop",

@@ -24,7 +24,7 @@ import (
 	"heartbeat/scripts/internal/rig"
 )
 
-var recipes = flag.String("recipes", "docs/traffic.md", "traffic: the `page` with the load balancers' configurations")
+var recipes = flag.String("recipes", "docs/features/traffic.md", "traffic: the `page` with the load balancers' configurations")
 
 const (
 	kindRequest = "request" // the balancer Key responded with Text, "SERVICE HOST" or an error, to a request begun at Value
@@ -174,7 +174,7 @@ func pollList(key, hostPattern string, read func() (string, error)) {
 	}
 }
 
-// rollingDeploy restarts three servers as docs/services.md says. Like a deploy script, it stops at the first error.
+// rollingDeploy restarts three servers as docs/features/services.md says. Like a deploy script, it stops at the first error.
 func rollingDeploy(c *cluster, r *rand.Rand) (string, func()) {
 	hosts := shuffled(r, c.hosts)[:3]
 	for _, h := range hosts {

@@ -1,6 +1,6 @@
 // Mutations builds heartbeat with each patch in scripts/mutations/patches, and fails unless chaos catches every one.
 // With -agents, the simulation of whole agents must catch those in the subdirectory agents. Arguments select patches by
-// name or by path. docs/chaos.md and docs/agent-simulation.md describe its use.
+// name or by path. docs/dev/chaos.md and docs/dev/agent-simulation.md describe its use.
 package main
 
 import (

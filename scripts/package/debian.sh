@@ -4,7 +4,7 @@
 # more) and kept in the cache of the user. It keeps Debian's package lists, so tests can simulate `apt upgrade` offline.
 set -euo pipefail
 
-# With the argument "shop", it is the Debian of docs/tutorial.md instead, with that page's servers.
+# With the argument "shop", it is the Debian of docs/start/three-hosts.md instead, with that page's servers.
 packages=systemd-sysv,passwd,rpm
 [ "${1:-}" != shop ] || packages=systemd-sysv,passwd,nginx-light,haproxy,openssh-server,curl,iproute2
 root=${XDG_CACHE_HOME:-$HOME/.cache}/heartbeat/debian-bookworm-lists-${packages//,/-} # another choice is another folder

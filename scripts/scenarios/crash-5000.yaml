@@ -1,4 +1,4 @@
-# The largest measured cluster. It needs up to 18 GB of memory: see docs/measurements.md.
+# The largest measured cluster. It needs up to 18 GB of memory: see docs/reference/measurements.md.
 version: 1
 name: crash-5000
 cluster: {nodes: 5000, warmup: 2s, join: {converged: true}}

@@ -1,4 +1,4 @@
-# Compares the detection of process crashes on the virtual and the netns engine: see docs/measurements.md. The time
+# Compares the detection of process crashes on the virtual and the netns engine: see docs/reference/measurements.md. The time
 # depends on when the next probe is due, so a median needs many more crashes than three-failures.yaml has.
 version: 1
 name: kills-40

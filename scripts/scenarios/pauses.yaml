@@ -1,4 +1,4 @@
-# For trying a longer verdict.silence: see docs/deciding.md.
+# For trying a longer verdict.silence: see docs/start/how-it-works.md.
 version: 1
 name: pauses
 description: Ten times, 20 s apart, one of twenty hosts freezes for 7 s.

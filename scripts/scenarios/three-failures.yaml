@@ -1,4 +1,4 @@
-# Compares detection on the virtual and the netns engine: see docs/measurements.md.
+# Compares detection on the virtual and the netns engine: see docs/reference/measurements.md.
 version: 1
 name: three-failures
 description: Eight kills, eight power losses and eight permanent pauses among 50 nodes, one after another.

@@ -1,6 +1,6 @@
 // Package gossiptest runs programs that use memberlist on a simulated network, in virtual time, from go test. It works
 // with a gossip.Node, heartbeat/gossip/memberlist and github.com/hashicorp/memberlist. Host.Listen and Host.Dial carry
-// the program's own traffic. docs/memberlist.md has an example.
+// the program's own traffic. docs/go/memberlist.md has an example.
 //
 // The test runs in a testing/synctest bubble: time.Sleep returns at once, and the clock moves only while every
 // goroutine is blocked. The code under test must not wait for real sockets, or sleep while others wait for its mutex.

@@ -8,6 +8,6 @@
 // [Evaluate] holds the results of all runs against the expectations of a scenario, [Summarize] puts them
 // together with intervals, [Compare] says which differences between two sets of runs are real.
 //
-// The definitions with their formulas are in docs/reference/metrics.md. The package knows no engine and no report
+// The definitions with their formulas are in docs/reference/results.md. The package knows no engine and no report
 // and does no I/O. A Judge has one owner; everything else is safe for concurrent use.
 package oracle

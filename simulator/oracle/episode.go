@@ -118,7 +118,7 @@ func (e *episode) side(observer, subject int) side {
 	return byVictims
 }
 
-// blame returns the episode behind an observer's finding about a subject. The rules are in docs/reference/metrics.md.
+// blame returns the episode behind an observer's finding about a subject. The rules are in docs/reference/results.md.
 // Episodes that were repaired before since do not count.
 func (l *ledger) blame(now, since time.Duration, observer, subject int) *episode {
 	best, bestRank := l.background, 0

@@ -19,7 +19,7 @@ type entry struct {
 }
 
 // twin is a deliberately naive Judge: it keeps the whole history and answers each question by going through all
-// of it again, with the definitions of docs/reference/metrics.md at hand.
+// of it again, with the definitions of docs/reference/results.md at hand.
 type twin struct {
 	plan    *scenario.Plan
 	timing  Timing

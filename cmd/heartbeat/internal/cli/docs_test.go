@@ -69,14 +69,14 @@ func visible(cmds []*cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(cmds), func(c *cli.Command) bool { return c.Hidden })
 }
 
-// TestGlossaryOfTheManual: docs/glossary.md explains the words as the program does.
+// TestGlossaryOfTheManual: docs/reference/glossary.md explains the words as the program does.
 func TestGlossaryOfTheManual(t *testing.T) {
-	data, err := os.ReadFile("../../../../docs/glossary.md")
+	data, err := os.ReadFile("../../../../docs/reference/glossary.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(data), "```text\n"+glossaryTopic+"```\n") {
-		t.Errorf("docs/glossary.md lacks the text of `heartbeat help words`:\n%s", glossaryTopic)
+		t.Errorf("docs/reference/glossary.md lacks the text of `heartbeat help words`:\n%s", glossaryTopic)
 	}
 }
 

@@ -1,6 +1,6 @@
 package cli
 
-// glossaryTopic is `heartbeat help words` and docs/glossary.md.
+// glossaryTopic is `heartbeat help words` and docs/reference/glossary.md.
 const glossaryTopic = `Membership
   agent          the heartbeat process on a host; to the others it is a member
   seed           the address of any member, used to join the cluster

@@ -33,7 +33,7 @@ func (a *app) initCmd() *cli.Command {
 			"  heartbeat init --voters n1,n2,n3\n" +
 			"  ssh root@10.0.0.1 cat " + systemDataDir + "/keyring.json |\n" +
 			"    heartbeat init --join 10.0.0.1\n\n" +
-			"It never replaces a key or a configuration that has been changed. See docs/tutorial.md.",
+			"It never replaces a key or a configuration that has been changed. See docs/start/three-hosts.md.",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "voters", Usage: "on the first host: the `NAMES` of 1, 3 or 5 hosts that vote in leader elections, separated by commas"},
 			&cli.StringSliceFlag{Name: "join", Aliases: []string{"j"}, Usage: "on the other hosts: a `SEED` to join through (repeatable)"},

@@ -18,7 +18,7 @@ func (a *app) leadCmd() *cli.Command {
 		Name: "lead", Aliases: []string{"leader"}, Category: categoryAsk,
 		Usage: "leader election: run a program on one host, and fail over when that host dies",
 		Description: `A lead is a named lease, and its holder is the leader. The voters, 1, 3 or 5
-members, grant leases through Raft. docs/lead.md has recipes.
+members, grant leases through Raft. docs/features/lead.md has recipes.
 
 Limits:
 
@@ -42,7 +42,7 @@ Limits:
 					"records and eligible sets, and if the lost voters still run somewhere, there\n" +
 					"can be two leaders. New voters first wait out the longest old lease that any\n" +
 					"member remembers. If none does, they wait 10m with --gone, and otherwise only\n" +
-					"their own lease, so give --previous-lease. See docs/lead.md.",
+					"their own lease, so give --previous-lease. See docs/features/lead.md.",
 				Flags: []cli.Flag{
 					&cli.BoolFlag{Name: "new", Usage: "bootstrap the voters"},
 					&cli.StringSliceFlag{Name: "gone", Usage: "with --new: a former voter `NODE` that will never return (repeatable)"},
@@ -61,7 +61,7 @@ Limits:
 					"Without --token this is an operator's override, which works only while the lead\n" +
 					"has no leader. Naming a node that lacks acknowledged writes loses them.\n" +
 					"A leader can store a position with the set, against which the next leader checks\n" +
-					"its copy of the data. docs/postgres.md has an example.",
+					"its copy of the data. docs/features/postgres.md has an example.",
 				Flags: []cli.Flag{
 					&cli.Uint64Flag{Name: "token", Usage: "the leader's fencing `TOKEN`", DefaultText: "none"},
 					&cli.StringFlag{Name: "position", Usage: "with --token: a `TEXT` of up to 64 bytes that describes the data that all these nodes have"},

@@ -22,7 +22,7 @@ With more than one try, they wait for the result.
 The command gets HEARTBEAT_LEAD_NAME and the fencing token HEARTBEAT_LEAD_TERM. The agent
 must run on the same host. On Linux, all child processes are killed with the command. On
 other systems only its process group is, and nothing is killed while lead run is paused.
-Not available on Windows. See docs/lead.md.`,
+Not available on Windows. See docs/features/lead.md.`,
 		Flags: []cli.Flag{
 			&cli.DurationFlag{Name: "lease", Usage: "the lease, and so the failover time: a `DURATION` of 1s to 10m", DefaultText: "the cluster's"},
 			&cli.IntFlag{Name: "priority", Usage: "the candidate with the highest `N` (0 to 255) gets a free lead first"},

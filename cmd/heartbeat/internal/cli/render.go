@@ -36,7 +36,7 @@ func (a *app) renderCmd() *cli.Command {
 			"A change of FILE by another program is undone, with a backoff if it keeps happening.\n" +
 			"A TEMPLATE of - is read from standard input.\n\n" +
 			"Functions: serving, instances, services, members, env, split, join, quote, quoteShell,\n" +
-			"quoteNginx, quoteHAProxy. See docs/traffic.md.\n\n" +
+			"quoteNginx, quoteHAProxy. See docs/features/traffic.md.\n\n" +
 			"  upstream web {\n" +
 			"  {{- range serving \"web\"}}\n" +
 			"    server {{.Addr}} weight={{.Weight}};  # {{.Node}}, {{.Tags.version}}\n" +

@@ -37,7 +37,7 @@ func (a *app) simulateCmd() *cli.Command {
 		Description: "A scenario defines the nodes, a timeline of faults, and expectations. It runs once\n" +
 			"per random seed, by default in virtual time, which is much faster than real time.\n" +
 			"SCENARIO is a built-in name (see `heartbeat simulate list`) or a file;\n" +
-			"docs/simulate.md explains how to write one. The exit code is 0 if all expectations\n" +
+			"docs/simulate/scenarios.md explains how to write one. The exit code is 0 if all expectations\n" +
 			"hold, 1 if one fails or the run is interrupted, and 2 if the scenario is invalid or\n" +
 			"cannot run on this host.",
 		Subcommands: []*cli.Command{

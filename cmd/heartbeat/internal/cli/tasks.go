@@ -24,7 +24,7 @@ func (a *app) tasksCmd() *cli.Command {
 		Name: "tasks", Category: categoryAsk,
 		Usage: "list this host's declared virtual IPs, jobs, templates and other tasks",
 		Description: "Tasks are declared in " + tasks.DefaultDir + " and run by the unit heartbeat-tasks. The exit\n" +
-			"code is 1 if a task is failing or a declaration could not be loaded. See docs/tasks.md.",
+			"code is 1 if a task is failing or a declaration could not be loaded. See docs/features/tasks.md.",
 		Flags:  []cli.Flag{control(), formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.listTasks,
 		Subcommands: []*cli.Command{
@@ -137,7 +137,7 @@ func (a *app) listTasks(c *cli.Context) error {
 	case len(list.Tasks) > 0:
 		err = a.print(a.taskTable(list.Tasks))
 	case len(list.Problems) == 0:
-		a.note("no tasks are declared; see docs/tasks.md")
+		a.note("no tasks are declared; see docs/features/tasks.md")
 	}
 	for _, warning := range list.Warnings {
 		a.note("%s; give the key a value or remove it, then run systemctl reload heartbeat-tasks", clean(warning))

@@ -153,7 +153,7 @@ func writeError(w http.ResponseWriter, r *http.Request, p httpapi.Problem) {
 			feature = "this route"
 		}
 		// Not 404, which clients take for an empty result.
-		p.Status, p.Detail, p.Hint = http.StatusNotImplemented, "heartbeat does not support "+feature, "see docs/consul.md"
+		p.Status, p.Detail, p.Hint = http.StatusNotImplemented, "heartbeat does not support "+feature, "see docs/features/consul.md"
 	case p.Type == httpapi.ProblemUnauthorised:
 		p.Detail = "Permission denied: " + p.Detail
 	}

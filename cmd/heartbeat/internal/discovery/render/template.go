@@ -40,7 +40,7 @@ type Template struct {
 	parsed *template.Template
 }
 
-// Parse parses a text/template with the functions that docs/traffic.md lists.
+// Parse parses a text/template with the functions that docs/features/traffic.md lists.
 func Parse(name, text string) (*Template, error) {
 	if text == "" { // probably truncated, or still being written
 		return nil, fmt.Errorf("the template %s is empty", name)

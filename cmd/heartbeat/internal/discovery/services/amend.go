@@ -51,7 +51,7 @@ func (s *Services) amend(id string, passing bool, change func(*Definition) error
 }
 
 func invalid(err error) error {
-	return httpapi.BadRequest(err.Error(), "see docs/services.md for the fields of a service")
+	return httpapi.BadRequest(err.Error(), "see docs/features/services.md for the fields of a service")
 }
 
 // Detail is an instance of this node with the results of its checks. Its definition must not be changed.

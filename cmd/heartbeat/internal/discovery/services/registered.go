@@ -82,7 +82,7 @@ func (s *Services) admit(next *service) (err error) {
 		err = fits(all)
 	}
 	if errors.Is(err, gossip.ErrServiceLimit) {
-		return httpapi.BadRequest(err.Error(), "remove an instance or shorten tags; docs/services.md lists the limits")
+		return httpapi.BadRequest(err.Error(), "remove an instance or shorten tags; docs/features/services.md lists the limits")
 	}
 	if err != nil {
 		return err

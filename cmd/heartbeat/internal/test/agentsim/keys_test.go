@@ -38,7 +38,7 @@ func (k *keys) recovered(expect expectation) {
 var silentSeed = regexp.MustCompile(`\((\S+): is a seed of \w+ that has never answered\)`)
 
 // blamesMovedSeed reports whether a rotation waits only for a seed at an address that no host has any more. A new
-// cluster must do so, and docs/security.md advises --force.
+// cluster must do so, and docs/operate/security.md advises --force.
 func (k *keys) blamesMovedSeed(err error) bool {
 	seed := silentSeed.FindStringSubmatch(fmt.Sprint(err))
 	return seed != nil && !slices.ContainsFunc(k.hosts, func(h *host) bool { return h.addr(gossipPort).String() == seed[1] })

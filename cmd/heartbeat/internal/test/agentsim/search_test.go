@@ -234,7 +234,7 @@ func playSaved(t *testing.T, pattern string) {
 
 func TestChecksCiteTheGuarantees(t *testing.T) {
 	var text string
-	for _, page := range []string{"guarantees.md", "reference/state.md", "operate.md", "agent-simulation.md"} {
+	for _, page := range []string{"reference/guarantees.md", "reference/state.md", "operate/cluster.md", "dev/agent-simulation.md"} {
 		text += strings.Join(strings.Fields(string(must(os.ReadFile("../../../../../docs/"+page)))), " ")
 	}
 	for c, quote := range guarantees {

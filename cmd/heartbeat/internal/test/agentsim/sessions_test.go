@@ -25,7 +25,7 @@ type sessions struct {
 	crossed      map[[2]*host]float64 // when one host last released a connected session of another, beyond a partition
 }
 
-// client has a row in the application's database, as in docs/sessions.md.
+// client has a row in the application's database, as in docs/features/sessions.md.
 type client struct {
 	id    string
 	ttl   float64

@@ -26,13 +26,13 @@ func TestGuaranteesNameExistingTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := fs.ReadFile(tree, "docs/guarantees.md")
+	page, err := fs.ReadFile(tree, "docs/reference/guarantees.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	guarantees := strings.Split(string(page), "\n\n**")[1:]
 	if len(guarantees) < 10 {
-		t.Fatal("docs/guarantees.md has too few paragraphs in bold")
+		t.Fatal("docs/reference/guarantees.md has too few paragraphs in bold")
 	}
 	reference := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
 	for _, guarantee := range guarantees {
@@ -42,7 +42,7 @@ func TestGuaranteesNameExistingTests(t *testing.T) {
 		}
 		for _, name := range names {
 			if !exists[name] {
-				t.Errorf("docs/guarantees.md names %s, which does not exist", name)
+				t.Errorf("docs/reference/guarantees.md names %s, which does not exist", name)
 			}
 		}
 	}

@@ -303,7 +303,7 @@ func (k *kubelet) exec(container, command string) error { return k.says(containe
 
 // bootstrap runs the guide's command, once the pods have met.
 func (k *kubelet) bootstrap(first *runningPod) {
-	guide, err := os.ReadFile(filepath.Join(repository(k.t), "docs", "containers.md"))
+	guide, err := os.ReadFile(filepath.Join(repository(k.t), "docs", "start/containers.md"))
 	k.check(err)
 	wantIn(k.t, string(guide), "/heartbeat "+setPodVoters+" --new")
 	eventually(k.t, k.says(first.containers[0], "members --state alive -o names", "heartbeat-", 3))

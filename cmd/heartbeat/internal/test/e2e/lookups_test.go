@@ -68,7 +68,7 @@ func TestLookupsFollowZones(t *testing.T) {
 		"DNS_PREFER_TAG=zone")
 	n2, _, _ := withServices(t, "n2", `{name: web, port: 82}`, "CLUSTER_SEEDS="+seed)
 	template := scratchFile(t, "zone.tmpl", `{{range serving "web" "prefer=zone"}}{{.Node}}{{end}}`)
-	eventually(t, n1.renders(pageFile(t, "traffic.md", "names.tmpl"), `server_name "example.org" "*.example.org";`+"\n"))
+	eventually(t, n1.renders(pageFile(t, "features/traffic.md", "names.tmpl"), `server_name "example.org" "*.example.org";`+"\n"))
 	const srv1, srv2 = " 81 n1.node.heartbeat.", " 82 n2.node.heartbeat."
 	for _, step := range []struct {
 		on                     *agent
@@ -143,7 +143,7 @@ server:
   use-syslog: no
   qname-minimisation-strict: yes
   use-caps-for-id: yes
-`, pageFile(t, "traffic.md", "unbound.conf", "127.0.0.1@8600", stub), port))
+`, pageFile(t, "features/traffic.md", "unbound.conf", "127.0.0.1@8600", stub), port))
 	unbound := &server{t: t, args: []string{"unbound", "-d", "-c", config}}
 	unbound.start()
 	t.Cleanup(unbound.kill)

@@ -331,7 +331,7 @@ func TestServiceOfAUser(t *testing.T) {
 	wantIn(t, m.sh("find "+home+" -user somebody"), "/heartbeat/members.snapshot") // systemd's versions differ in where
 }
 
-// Below another folder than systemd looks, the lines of docs/install.md lead to it.
+// Below another folder than systemd looks, the lines of docs/start/install.md lead to it.
 func TestServiceElsewhere(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()

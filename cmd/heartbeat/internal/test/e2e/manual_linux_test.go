@@ -32,25 +32,25 @@ func TestManual(t *testing.T) {
 	}
 	t.Parallel()
 	for page, needsCluster := range map[string]bool{
-		"README.md":             false,
-		"docs/simulate.md":      false,
-		"docs/migrate.md":       false,
-		"docs/consul.md":        false,
-		"docs/operate.md":       true,
-		"docs/security.md":      true,
-		"docs/monitoring.md":    true,
-		"docs/lead.md":          true,
-		"docs/sessions.md":      true,
-		"docs/reference/api.md": true,
-		"docs/ui.md":            true,
-		"docs/services.md":      true,
-		"docs/tasks.md":         true,
-		"docs/diagnose.md":      true,
-		"docs/containers.md":    true,
+		"README.md":                  false,
+		"docs/simulate/scenarios.md": false,
+		"docs/start/migrate.md":      false,
+		"docs/features/consul.md":    false,
+		"docs/operate/cluster.md":    true,
+		"docs/operate/security.md":   true,
+		"docs/operate/monitoring.md": true,
+		"docs/features/lead.md":      true,
+		"docs/features/sessions.md":  true,
+		"docs/reference/api.md":      true,
+		"docs/operate/ui.md":         true,
+		"docs/features/services.md":  true,
+		"docs/features/tasks.md":     true,
+		"docs/operate/diagnose.md":   true,
+		"docs/start/containers.md":   true,
 	} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			if page == "docs/services.md" {
+			if page == "docs/features/services.md" {
 				testtier.NeedProgram(t, "python3")
 			}
 			steps := manualSteps(t, page)
@@ -62,25 +62,25 @@ func TestManual(t *testing.T) {
 				sh.follow(step)
 			}
 			switch page {
-			case "docs/lead.md":
+			case "docs/features/lead.md":
 				runLeadCommands(sh)
-			case "docs/tasks.md":
+			case "docs/features/tasks.md":
 				checkShopTasks(sh)
-			case "docs/containers.md":
+			case "docs/start/containers.md":
 				checkContainerCommands(sh)
 			}
 		})
 	}
 }
 
-// runLeadCommands runs the blocks of docs/lead.md that need the reader's own programs and a second interface.
+// runLeadCommands runs the blocks of docs/features/lead.md that need the reader's own programs and a second interface.
 func runLeadCommands(sh *readerShell) {
 	sh.follow(manualStep{command: `for pid in $(jobs -l | awk '/lead run/ {print $2}'); do kill $pid; wait $pid || true; done
 		printf '#!/bin/sh\necho "$0" "$@" >>ran\nexec sleep 3600\n' | tee worker >serve
 		printf '#!/bin/sh\necho "$0" "$@" >>ran\n' | tee notify >nightly
 		chmod +x worker serve notify nightly
 		ip link add eth1 type veth peer name switch1 && ip link set eth1 up && ip link set switch1 up`})
-	page, err := os.ReadFile(filepath.Join(repository(sh.t), "docs/lead.md"))
+	page, err := os.ReadFile(filepath.Join(repository(sh.t), "docs/features/lead.md"))
 	if err != nil {
 		sh.t.Fatal(err)
 	}
@@ -91,19 +91,19 @@ func runLeadCommands(sh *readerShell) {
 	sh.follow(manualStep{"ip -brief address | sort", "eth0... 10.0.0.9/24 fd00::9/64 ... eth1... 192.0.2.9/24 ..."})
 }
 
-// checkShopTasks validates the declarations of docs/tasks.md, with the template of docs/traffic.md. Only the reader's
+// checkShopTasks validates the declarations of docs/features/tasks.md, with the template of docs/features/traffic.md. Only the reader's
 // user, programs and nginx directory are replaced.
 func checkShopTasks(sh *readerShell) {
 	t := sh.t
-	tasks := pageFile(t, "tasks.md", "shop.yaml", "user: shop", "user: root", "/etc/nginx/conf.d", t.TempDir(),
+	tasks := pageFile(t, "features/tasks.md", "shop.yaml", "user: shop", "user: root", "/etc/nginx/conf.d", t.TempDir(),
 		"/srv/shop/mailer", "/bin/true", "/srv/shop/report", "/bin/true", "/srv/shop/release-cart", "/bin/true",
 		"/usr/local/bin/replace-host", "/bin/true", "[nginx,", "[/bin/true,")
 	sh.follow(manualStep{command: fmt.Sprintf(`install -d -m 755 shop && install -m 644 %q %q shop
-		heartbeat config check /dev/null --tasks shop 2>notes`, tasks, pageFile(t, "traffic.md", "web.tmpl"))})
+		heartbeat config check /dev/null --tasks shop 2>notes`, tasks, pageFile(t, "features/traffic.md", "web.tmpl"))})
 	sh.follow(manualStep{"grep ignored notes || echo none", "none"})
 }
 
-// checkContainerCommands types the Docker and Kubernetes blocks of docs/containers.md with stand-ins for
+// checkContainerCommands types the Docker and Kubernetes blocks of docs/start/containers.md with stand-ins for
 // docker and kubectl. They check that each service, manifest and Secret exists, and run the commands
 // meant for a container against n1.
 func checkContainerCommands(sh *readerShell) {
@@ -130,7 +130,7 @@ func checkContainerCommands(sh *readerShell) {
 		}
 		mkdir containers && cd containers`})
 	for _, section := range []string{"## Docker and docker-compose", "## Kubernetes"} {
-		sh.follow(manualStep{command: guideRecipe(t, "containers.md", section)})
+		sh.follow(manualStep{command: guideRecipe(t, "start/containers.md", section)})
 	}
 }
 

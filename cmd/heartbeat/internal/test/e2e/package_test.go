@@ -36,10 +36,10 @@ func added(before, now []string) []string {
 
 func isState(file string) bool { return strings.HasPrefix(file, "/var/lib/heartbeat/") }
 
-// recipe returns the lines of shell that docs/install.md has next after a text.
+// recipe returns the lines of shell that docs/start/install.md has next after a text.
 func recipe(t *testing.T, after string) string {
 	t.Helper()
-	return guideRecipe(t, "install.md", after)
+	return guideRecipe(t, "start/install.md", after)
 }
 
 // guideRecipe returns the first code block that follows a text in a guide.
@@ -79,7 +79,7 @@ func buildPackagesFrom(t *testing.T, source, binary, folder, version string) {
 	}
 }
 
-// On a fresh Debian the lines of docs/install.md install the package, start the
+// On a fresh Debian the lines of docs/start/install.md install the package, start the
 // agent and give it a cluster. It stays there over an upgrade, a removal leaves
 // configuration and state, and a purge nothing. The .rpm and the archive bring and
 // take the same.

@@ -12,7 +12,7 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three hosts run the tutorial of 0.6.0 on its packages. They are upgraded one by one, as docs/upgrade.md says, while a
+// Three hosts run the tutorial of 0.6.0 on its packages. They are upgraded one by one, as docs/operate/upgrade.md says, while a
 // client sends requests to the virtual IP. An agent of 0.6.0 hands over the address when it stops. No host can continue
 // another's TCP connection, so the one that is open at that moment may be lost. No other request may fail. After that,
 // neither a restart nor a further upgrade may move the address or fail any request.
@@ -22,7 +22,7 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	source, old := buildCommit(t, previous)
 	oldPackages := t.TempDir()
 	buildPackagesFrom(t, source, old, oldPackages, "0.6.0")
-	tutorial, err := os.ReadFile(filepath.Join(source, "docs/tutorial.md"))
+	tutorial, err := os.ReadFile(filepath.Join(source, "docs/start/three-hosts.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ func pageFile(t *testing.T, page, name string, changes ...string) string {
 func TestFileForTraefik(t *testing.T) {
 	a := serve(t, "n1")
 	a.start()
-	template, file := pageFile(t, "traffic.md", "traefik.tmpl"), filepath.Join(t.TempDir(), "web.yml")
+	template, file := pageFile(t, "features/traffic.md", "traefik.tmpl"), filepath.Join(t.TempDir(), "web.yml")
 	eventually(t, func() error {
 		if _, problem, status := heartbeat(t, []string{"HEARTBEAT_ADDRESS=" + a.api}, "render", template, file, "--once"); status != 0 {
 			return fmt.Errorf("heartbeat render ends with %d: %s", status, problem)
@@ -96,7 +96,7 @@ func TestPrometheus(t *testing.T) {
 	eventually(t, first.sees(2, 0, 0))
 
 	listen := testport.Address(t)
-	config := pageFile(t, "traffic.md", "prometheus.yml", "127.0.0.1:7980", api, "refresh_interval: 15s", "refresh_interval: 1s")
+	config := pageFile(t, "features/traffic.md", "prometheus.yml", "127.0.0.1:7980", api, "refresh_interval: 15s", "refresh_interval: 1s")
 	p := &server{t: t, args: []string{program, "--config.file=" + config, "--storage.tsdb.path=" + t.TempDir(), "--web.listen-address=" + listen}}
 	p.start()
 	t.Cleanup(p.kill)

@@ -94,7 +94,7 @@ type tutorialBlock struct {
 }
 
 func tutorialBlocks(t *testing.T) (blocks []tutorialBlock) {
-	page, err := os.ReadFile("../../../../../docs/tutorial.md")
+	page, err := os.ReadFile("../../../../../docs/start/three-hosts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func (h *shopHost) follow(console string) {
 	}
 }
 
-// TestTutorial runs docs/tutorial.md as printed on three booted hosts, and then does what its last section suggests.
+// TestTutorial runs docs/start/three-hosts.md as printed on three booted hosts, and then does what its last section suggests.
 func TestTutorial(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()

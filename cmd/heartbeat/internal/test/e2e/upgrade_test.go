@@ -73,7 +73,7 @@ func buildSource(source, commit string) (string, error) {
 	return binary, nil
 }
 
-// A running cluster is upgraded agent by agent, as docs/upgrade.md says, and back.
+// A running cluster is upgraded agent by agent, as docs/operate/upgrade.md says, and back.
 // No agent has a seed: each finds the others by the members that the other version
 // has saved.
 func TestUpgrade(t *testing.T) {

@@ -22,21 +22,21 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// TestEmbedding builds the program of docs/embedding.md outside of the checkout, by the
+// TestEmbedding builds the program of docs/go/embedding.md outside of the checkout, by the
 // commands there, and runs it as a member of a cluster.
 func TestEmbedding(t *testing.T) {
 	testtier.System(t)
 	root, work := repository(t), t.TempDir()
 	testtier.Need(t, exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() == nil, "git and a clone of the repository")
-	program := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindSubmatch(read(t, filepath.Join(root, "docs", "embedding.md")))
+	program := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindSubmatch(read(t, filepath.Join(root, "docs", "go/embedding.md")))
 	if program == nil {
-		t.Fatal("docs/embedding.md has no program")
+		t.Fatal("docs/go/embedding.md has no program")
 	}
 	copyTracked(t, root, filepath.Join(work, "heartbeat"))
-	blocks := regexp.MustCompile("(?s)```(?:go)?\n(.*?)```").FindAllSubmatch(read(t, filepath.Join(root, "docs", "embedding.md")), -1)
+	blocks := regexp.MustCompile("(?s)```(?:go)?\n(.*?)```").FindAllSubmatch(read(t, filepath.Join(root, "docs", "go/embedding.md")), -1)
 	recipes := slices.DeleteFunc(blocks, func(b [][]byte) bool { return strings.HasPrefix(string(b[0]), "```go") })
 	if len(recipes) != 2 {
-		t.Fatalf("docs/embedding.md has %d recipes, not 2", len(recipes))
+		t.Fatalf("docs/go/embedding.md has %d recipes, not 2", len(recipes))
 	}
 	for i, from := range []struct {
 		name string

@@ -26,13 +26,13 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 	return string(out)
 }
 
-// TestMemberlistGuide runs the example of docs/memberlist.md by the commands there, from a Git server.
+// TestMemberlistGuide runs the example of docs/go/memberlist.md by the commands there, from a Git server.
 func TestMemberlistGuide(t *testing.T) {
 	testtier.System(t)
 	root, checkout, dir := repository(t), t.TempDir(), t.TempDir()
 	testtier.Need(t, exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() == nil, "git and a clone of the repository")
 	blocks := map[string][]string{}
-	for _, m := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(string(read(t, filepath.Join(root, "docs", "memberlist.md"))), -1) {
+	for _, m := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(string(read(t, filepath.Join(root, "docs", "go/memberlist.md"))), -1) {
 		blocks[m[1]] = append(blocks[m[1]], m[2])
 	}
 	if len(blocks["go"]) != 1 || len(blocks["sh"]) != 2 {
