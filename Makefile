@@ -170,7 +170,7 @@ test-replay: build ## only the system tests of exact replay, which depends on th
 
 .PHONY: e2e
 e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"
-	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m ./$(INTERNAL)/test/e2e/ $(TESTFLAGS)
+	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -timeout 30m -run . ./$(INTERNAL)/test/e2e/ $(TESTFLAGS)
 
 .PHONY: replay
 replay: ## repeat a virtual-time test exactly (PACKAGE, TEST, SEED); a failure prints this command

@@ -1,9 +1,10 @@
 // Package testtier assigns tests to `make test` or `make test-system`.
 //
-// A test belongs to `make test` unless it calls System. A plain `go test` runs both kinds.
+// A test belongs to `make test` unless it calls System. A plain `go test` runs a system test only if -run selects it.
 package testtier
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,7 +18,7 @@ import (
 var assigned sync.Map
 
 // System assigns a test to `make test-system`, because it runs long or needs more than Go and make. It skips the test
-// in `make test` and with -short, so call it before starting anything.
+// in `make test`, with -short and without -run, so call it before starting anything.
 //
 // The call must be written in the Test function or in one of its closures, not in a helper: scripts/test.sh selects
 // system tests by reading the source, and a test that it misses would run in neither tier.
@@ -30,10 +31,13 @@ func System(t testing.TB) {
 		t.Fatalf("call testtier.System in %s itself, not in %s, or `make test-system` will not find it", test, caller)
 	}
 	assigned.Store(t.Name(), true)
-	if testing.Short() || os.Getenv("TEST_SKIP_SYSTEM") != "" {
-		t.Skip("runs in `make test-system`")
+	if testing.Short() || os.Getenv("TEST_SKIP_SYSTEM") != "" || !selected() {
+		t.Skip("runs in `make test-system`, or when -run selects it")
 	}
 }
+
+// selected reports whether the user has asked for tests by name.
+var selected = func() bool { return flag.Lookup("test.run").Value.String() != "" }
 
 // Need skips a system test if the machine lacks something. With CI=true it fails the test instead.
 // It also fails any test that has not called System, which keeps `make test` independent of the machine.

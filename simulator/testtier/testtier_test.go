@@ -26,6 +26,7 @@ func TestOutcomes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("with -short, System skips every test")
 	}
+	defer func(before func() bool) { selected = before }(selected)
 	present := func(t testing.TB) { System(t); Need(t, true, "nothing") }
 	missing := func(t testing.TB) { System(t); NeedProgram(t, "no-such-program") }
 	for _, tc := range []struct {
@@ -35,6 +36,7 @@ func TestOutcomes(t *testing.T) {
 	}{
 		{"system test", "", "true", present, "ran"},
 		{"system test in make test", "1", "true", missing, "skipped"},
+		{"without -run", "", "true", missing, "skipped"},
 		{"missing program", "", "", missing, "skipped"},
 		{"missing program in CI", "", "true", missing, "failed"},
 		{"Need without System", "", "", func(t testing.TB) { Need(t, true, "root") }, "failed"},
@@ -43,6 +45,7 @@ func TestOutcomes(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Setenv("TEST_SKIP_SYSTEM", tc.skipSystem)
 			t.Setenv("CI", tc.ci)
+			selected = func() bool { return tc.name != "without -run" }
 			r := &recorder{TB: t, outcome: "ran"}
 			done := make(chan struct{})
 			go func() {

@@ -68,7 +68,9 @@ func TestInstallInAHome(t *testing.T) {
 		}
 	}
 	checkManPage(t, filepath.Join(home, want[5]))
-	got := slices.DeleteFunc(filesBelow(t, home), func(name string) bool { return strings.HasPrefix(name, doc) })
+	got := slices.DeleteFunc(filesBelow(t, home), func(name string) bool {
+		return strings.HasPrefix(name, doc) || name == ".local/bin/heartbeat-simulator" // only `make build` has one
+	})
 	if !slices.Equal(got, want) {
 		t.Errorf("installed are %q, want %q", got, want)
 	}

@@ -37,7 +37,7 @@ func TestVersionHasOneSource(t *testing.T) {
 
 func TestSourceArchiveKnowsItsCommit(t *testing.T) {
 	testtier.System(t)
-	testtier.NeedProgram(t, "git")
+	need(t, exec.Command("git", "rev-parse", "HEAD").Run() == nil, "git and a clone of the repository")
 	dir := t.TempDir()
 	const describe = "for x in version commit time; do scripts/package/source.sh $x; done"
 	want := shell(t, "../../../../..", "scripts/package/source.sh version; git log -1 --format=%H | cut -c1-12; git log -1 --format=%ct")
