@@ -8,6 +8,12 @@ COMMIT  := $(shell scripts/package/source.sh commit)
 LDFLAGS  = -s -w -X heartbeat/$(INTERNAL)/cli.version=$(VERSION) -X heartbeat/$(INTERNAL)/cli.commit=$(COMMIT)
 # Leaves the generator of manual pages out, which is the command line library's and is not used.
 TAGS    := urfave_cli_no_docs
+# Every target compiles with the same flags, so all share one build cache. The linker would discard DWARF anyway.
+# Omitting it, and collecting less garbage, each make the compiler faster.
+GO_ENV   = GO=$(GO) CGO_ENABLED=0 GOGC=400 \
+	GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS) -gcflags=all=-dwarf=false"
+# Tools start agents, which must run with the default garbage collector.
+GO_RUN   = $(GO_ENV) $(GO) run -exec 'env -u GOGC'
 COMPOSE ?= $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
 
 # More flags for every go test, such as -v or -p 1.
@@ -22,7 +28,7 @@ help:
 
 ##@ Everyday
 
-GO_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags $(TAGS) -ldflags '$(LDFLAGS)'
+GO_BUILD = $(GO_ENV) $(GO) build -ldflags '$(LDFLAGS)'
 
 .PHONY: build
 build: agent simulator licenses ## build bin/heartbeat, and bin/heartbeat-simulator for exact replay
@@ -33,8 +39,8 @@ agent: ## build only the static binary bin/heartbeat
 
 # $(call SIMULATOR_BUILD,DIR,ENVIRONMENT) builds the simulator on an edited Go runtime, which must never run an agent.
 # If the edits do not fit this Go version, there is no such executable and `heartbeat simulate` works without it.
-SIMULATOR_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o bin/overlay/overlay ./simulator/cmd/overlay && { \
-	$(2) CGO_ENABLED=0 bin/overlay/overlay -go $(GO) bin/overlay build -trimpath -buildvcs=false -tags $(TAGS) \
+SIMULATOR_BUILD = $(GO_ENV) $(GO) build -o bin/overlay/overlay ./simulator/cmd/overlay && { \
+	$(2) $(GO_ENV) bin/overlay/overlay -go $(GO) bin/overlay build \
 	-ldflags '-s -w -X main.version=$(VERSION)+$(COMMIT)' -o $(1)/heartbeat-simulator ./simulator/cmd/heartbeat-simulator || \
 	{ [ $$? = 3 ] && rm -f $(1)/heartbeat-simulator && echo "not building heartbeat-simulator: simulations will be statistical" >&2; }; }
 
@@ -44,13 +50,13 @@ simulator:
 
 .PHONY: licenses
 licenses:
-	GO=$(GO) scripts/package/licenses.sh $(dir $(BIN))THIRD_PARTY_LICENSES
+	@$(GO_ENV) scripts/package/licenses.sh $(dir $(BIN))THIRD_PARTY_LICENSES
 
 # Tests and linters compile as `make build` does, so the tree is compiled once, and once more for the race detector.
 # Packages with virtual-time tests share the compilation of heartbeat-simulator.
 # Property tests have a fixed seed here; `make fuzz` tries new ones.
 RAPID_SEED ?= 1
-TEST_ENV = GO=$(GO) RAPID_SEED=$(RAPID_SEED) CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) -trimpath -buildvcs=false -tags=$(TAGS)"
+TEST_ENV = $(GO_ENV) RAPID_SEED=$(RAPID_SEED)
 
 .PHONY: check
 check: ## vet, short tests and lint, changed packages first; stops at the first failure
@@ -92,12 +98,12 @@ ARCHITECTURES := amd64 arm64
 package: build ## build .deb, .rpm and .tar.gz packages for amd64 and arm64, with checksums, in bin/package/
 	$(foreach arch,$(ARCHITECTURES),GOOS=linux GOARCH=$(arch) $(GO_BUILD) -o bin/linux-$(arch)/heartbeat ./cmd/heartbeat && ) true
 	$(foreach arch,$(ARCHITECTURES),$(call SIMULATOR_BUILD,bin/linux-$(arch),GOOS=linux GOARCH=$(arch)) && ) true
-	GO=$(GO) scripts/package/build.sh bin/package '$(VERSION)' $(BIN) $(foreach arch,$(ARCHITECTURES),$(arch)=bin/linux-$(arch)/heartbeat)
+	@$(GO_ENV) scripts/package/build.sh bin/package '$(VERSION)' $(BIN) $(foreach arch,$(ARCHITECTURES),$(arch)=bin/linux-$(arch)/heartbeat)
 
 .PHONY: image
 image: ## build the container image from a static binary
 	GOOS=linux $(GO_BUILD) -o bin/image/heartbeat ./cmd/heartbeat
-	GO=$(GO) scripts/package/licenses.sh bin/image/THIRD_PARTY_LICENSES
+	@$(GO_ENV) scripts/package/licenses.sh bin/image/THIRD_PARTY_LICENSES
 	scripts/package/dockerfile.sh | docker build --quiet -t $(HB_IMAGE) -f - bin/image
 
 ##@ Containers
@@ -182,7 +188,7 @@ explore: ## run the virtual-time tests and membership's model with new seeds for
 
 .PHONY: fuzz
 fuzz: ## run every fuzz target for FUZZTIME each, and the property tests with a new seed
-	GO=$(GO) scripts/fuzz.sh $(FUZZTIME)
+	@$(GO_ENV) scripts/fuzz.sh $(FUZZTIME)
 
 ##@ Long checks of the guarantees
 
@@ -193,12 +199,12 @@ simulate-agents: ## whole agents under overlapping faults in virtual time (Linux
 
 .PHONY: chaos
 chaos: build ## five real hosts under random faults (root; SEED, DURATION, WORKLOADS, FAULTS, FLAGS), see docs/dev/chaos.md
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
+	@$(GO_RUN) ./scripts/chaos -heartbeat $(BIN) $(if $(SEED),-seed '$(SEED)') $(if $(DURATION),-duration '$(DURATION)') \
 		$(if $(WORKLOADS),-workloads '$(WORKLOADS)') $(if $(FAULTS),-faults '$(FAULTS)') $(FLAGS)
 
 .PHONY: mutations
 mutations: ## check that chaos catches each of the broken builds in scripts/mutations/patches (root; MUTATIONS, FLAGS)
-	@$(TEST_ENV) $(GO) run ./scripts/mutations -go $(GO) $(FLAGS) $(MUTATIONS)
+	@$(GO_RUN) ./scripts/mutations -go $(GO) $(FLAGS) $(MUTATIONS)
 
 .PHONY: terms
 terms: ## check that each term of a condition in the detector's rules is needed by some transcript
@@ -206,7 +212,7 @@ terms: ## check that each term of a condition in the detector's rules is needed 
 
 .PHONY: lead-world
 lead-world: ## simulate HOURS (1000) of leader election with a fault every 12 s, and check for split brain
-	nice $(GO) test ./gossip/internal/election/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
+	@$(GO_ENV) nice $(GO) test ./gossip/internal/election/lead -count=1 -run 'TestNeverTwoHolders|TestRecordsAndOwnLeases|TotalLoss' -world-hours $(or $(HOURS),1000) -v -timeout 6h
 
 .PHONY: key-rotations
 key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each with one node down and one restarted midway
@@ -214,11 +220,11 @@ key-rotations: build ## ROTATIONS (20) of the gossip key on five agents, each wi
 
 .PHONY: boards
 boards: ## check that gossiped state converges after churn, partitions and restarts (50 seeds)
-	nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h
+	@$(GO_ENV) nice $(GO) test ./simulator/virtual -count=1 -run TestBoards -board-seeds 50 -v -timeout 1h
 
 .PHONY: links
 links: ## check the conclusions of `heartbeat links` under six network faults and none, at 7 and 30 nodes (100 seeds)
-	nice $(GO) test ./simulator/virtual -count=1 -run TestLinkConclusions -link-seeds 100 -v -timeout 4h
+	@$(GO_ENV) nice $(GO) test ./simulator/virtual -count=1 -run TestLinkConclusions -link-seeds 100 -v -timeout 4h
 
 .PHONY: tune-check
 tune-check: build ## inject ROUNDS (3) of outages and pauses on real agents, apply the advice of tune, and repeat (root)
@@ -237,53 +243,53 @@ simulate-suite: build ## run every built-in scenario with many seeds (SEEDS); re
 
 .PHONY: simulate-validate
 simulate-validate: ## validate the simulator against theory (about an hour); results in reports/
-	nice $(GO) test ./simulator -count=1 -run TestEngineAgainstTheory -validate -v -timeout 6h
+	@$(GO_ENV) nice $(GO) test ./simulator -count=1 -run TestEngineAgainstTheory -validate -v -timeout 6h
 
 ##@ Measurements (docs/reference/measurements.md)
 
 .PHONY: bench
 bench: ## run the Go benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./...
+	@$(GO_ENV) $(GO) test -exec 'env -u GOGC' -run '^$$' -bench . -benchmem ./...
 
 .PHONY: bench-lookups
 bench-lookups: build ## DNS and HTTP lookups per CPU second against unbound and a bare Go server (Linux; FLAGS)
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
+	@$(GO_RUN) ./scripts/bench-lookups -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: bench-sessions
 bench-sessions: build ## sessions per CPU second against Redis, the cost of a release, growth to a million (Linux; FLAGS="-old BINARY")
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
+	@$(GO_RUN) ./scripts/bench-sessions -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: overload
 overload: build ## real agents in three zones through brief faults, a split and a power loss (root; NODES, SERF=BINARY, FLAGS)
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/overload -heartbeat $(BIN) $(if $(NODES),-nodes $(NODES)) $(if $(SERF),-serf '$(SERF)') $(FLAGS)
+	@$(GO_RUN) ./scripts/overload -heartbeat $(BIN) $(if $(NODES),-nodes $(NODES)) $(if $(SERF),-serf '$(SERF)') $(FLAGS)
 
 .PHONY: crowd
 crowd: agent ## one real agent among 10,000 puppets, a third of which loses power (root; FLAGS="-members 2000")
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/crowd -heartbeat $(BIN) $(FLAGS)
+	@$(GO_RUN) ./scripts/crowd -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: takeovers
 takeovers: build ## failover times beside keepalived (root, 6 minutes); FLAGS="-with heartbeat" or "-with keepalived" looks for split brain
-	@$(GO) run ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
+	@$(GO_RUN) ./scripts/takeovers -heartbeat $(BIN) $(FLAGS)
 
 .PHONY: demo-traffic
 demo-traffic: build ## count failed requests to the tutorial's shop while hosts fail (root); with BALANCER or STORY=agent, to all balancers of docs/features/traffic.md
-	@CGO_ENABLED=0 $(GO) run -trimpath ./scripts/chaos -heartbeat $(BIN) $(if $(BALANCER)$(STORY), \
+	@$(GO_RUN) ./scripts/chaos -heartbeat $(BIN) $(if $(BALANCER)$(STORY), \
 		-workloads traffic -faults $(if $(filter agent,$(STORY)),kill-balancer-agents,'power-loss rolling-deploy'), \
 		-workloads shop -faults 'power-loss stop-balancer')
 
 .PHONY: compare
 compare: simulator ## heartbeat beside an earlier build (AGAINST=REVISION or BINARY), or else beside memberlist, for docs/reference/measurements.md (FLAGS="-more 5")
-	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/compare $(if $(AGAINST),-against '$(AGAINST)') $(FLAGS)
+	@$(GO_ENV) nice $(GO) run ./scripts/compare $(if $(AGAINST),-against '$(AGAINST)') $(FLAGS)
 
 .PHONY: topologies
 topologies: simulator ## heartbeat beside memberlist on all 131 partial partitions of 5 and 6 nodes (FLAGS="-seeds 4-6")
-	CGO_ENABLED=0 nice $(GO) run -trimpath ./scripts/topologies $(FLAGS)
+	@$(GO_ENV) nice $(GO) run ./scripts/topologies $(FLAGS)
 
 .PHONY: search
 search: simulator ## search for scenarios in which memberlist detects failures better (FLAGS="-count 300 -class mixed -arm replacement"); shrinks them and saves them in reports/search/
-	nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
+	@$(GO_ENV) nice $(GO) run ./simulator/internal/search/cmd $(FLAGS)
 
 .PHONY: compare-memberlist
 compare-memberlist: RUNS ?= 3:100,12:100,100:10
 compare-memberlist: ## compare gossip/memberlist with upstream in virtual time (RUNS="3:100,12:100,100:10", as nodes:seeds)
-	GOGC=800 $(GO) test -C gossip/memberlist -run "TestCompare|TestIdleCPU" -timeout 0 -compare $(RUNS)
+	@$(GO_ENV) GOGC=800 $(GO) test -C gossip/memberlist -run "TestCompare|TestIdleCPU" -timeout 0 -compare $(RUNS)
