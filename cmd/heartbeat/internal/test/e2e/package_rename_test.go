@@ -22,7 +22,7 @@ func TestPackageRename(t *testing.T) {
 	buildPackages(t, filepath.Join(out, "new"), "0.0+2")
 	guide := func(after string) string {
 		return "set -e; " + strings.NewReplacer("./heartbeat-agent_", "/mnt/new/heartbeat-agent_", "./heartbeat_", "/mnt/old/heartbeat_",
-			"amd64", runtime.GOARCH).Replace(guideRecipe(t, "operate/upgrade.md", after))
+			"amd64", runtime.GOARCH).Replace(guideRecipe(t, "reference/older-releases.md", after))
 	}
 
 	t.Run("deb", func(t *testing.T) {
@@ -129,7 +129,7 @@ func (d installedData) intact(old bool) {
 	d.shows("heartbeat leads -o json", `"leads": true`)
 }
 
-// downgraded is intact after a downgrade, in which a single node loses its sessions: see docs/operate/upgrade.md.
+// downgraded is intact after a downgrade, in which a single node loses its sessions: see docs/reference/older-releases.md.
 func (d installedData) downgraded() {
 	d.t.Helper()
 	d.sh("heartbeat sessions open client --ttl 1h --note cart-17")

@@ -17,7 +17,7 @@ import (
 )
 
 // Records and per-lead leases wait for the last voter of f3e54e8, and then keep such voters out. The way back is the
-// one in docs/operate/upgrade.md.
+// one in docs/reference/older-releases.md.
 func TestUpgradeToLeadRecords(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
