@@ -221,7 +221,7 @@ func (n *Network) transmitPacket(e *Endpoint, dst *host, b []byte, sent time.Dur
 		e.stats.Drops[DropQueue]++
 		return
 	}
-	passed, ok := n.cross(e.host.node, dst.node, now, len(b)+udpHeaders)
+	passed, ok := n.cross(e.host.node, dst.node, now, len(b)+UDPOverhead)
 	if !ok {
 		e.stats.Drops[DropQueue]++
 		return

@@ -71,7 +71,7 @@ func (c *conn) transmit() {
 			c.retry(link.Delay)
 			return
 		}
-		passed, ok := n.cross(from, to, now, size+tcpHeaders)
+		passed, ok := n.cross(from, to, now, size+TCPOverhead)
 		if !ok {
 			c.retry(link.Delay)
 			return

@@ -4,8 +4,8 @@ import "time"
 
 // The bytes that IPv4 and the protocol add to a payload. Linux sends TCP timestamps.
 const (
-	udpHeaders = 20 + 8
-	tcpHeaders = 20 + 32
+	UDPOverhead = 20 + 8
+	TCPOverhead = 20 + 32
 )
 
 // uplink connects a group of nodes to all others. It has one queue for each direction.
@@ -58,6 +58,6 @@ func (n *Network) carry(from, to int, link Link, f fate) (time.Duration, bool) {
 		return 0, false
 	}
 	now := n.now()
-	passed, ok := n.cross(from, to, now, tcpHeaders)
+	passed, ok := n.cross(from, to, now, TCPOverhead)
 	return passed - now + delay, ok
 }

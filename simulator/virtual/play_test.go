@@ -326,11 +326,10 @@ func TestLongProbesOutlastARun(t *testing.T) {
 }
 
 func playThrough(ctx context.Context, w *Window, sc *scenario.Scenario, seed uint64, rec engine.Recorder) error {
-	s, err := newSetup(sc, seed)
-	if err != nil {
-		return err
+	if w == nil {
+		return Play(ctx, sc, seed, rec)
 	}
-	return s.play(ctx, rec, w)
+	return w.Play(ctx, sc, seed, rec)
 }
 
 func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder) (*play, error) {

@@ -13,12 +13,10 @@ import (
 	"testing"
 )
 
-// TestGo pins package simulator and every importable package under gossip and membership, and with them the JSON fields
-// of the HTTP API.
+// TestGo pins every importable package, and with them the JSON fields of the HTTP API.
 func TestGo(t *testing.T) {
 	root := repository(t)
-	all := run(t, root, "go", "list", "-f", "{{if .GoFiles}}{{.ImportPath}}{{end}}", "./gossip/...", "./membership/...", "./simulator",
-		"./simulator/gossiptest")
+	all := run(t, root, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
 	public := slices.DeleteFunc(strings.Fields(all), func(p string) bool { return strings.Contains(p+"/", "/internal/") })
 	files := map[string]string{}
 	list := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, public...)
