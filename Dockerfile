@@ -2,7 +2,7 @@
 # file without the build stage (scripts/package/dockerfile.sh), so they need no base image and no network access.
 ARG GO_IMAGE=golang:1.26
 FROM ${GO_IMAGE} AS build
-ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=urfave_cli_no_docs"
+ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=urfave_cli_no_docs -gcflags=all=-dwarf=false"
 WORKDIR /src
 COPY . .
 RUN ["go", "build", "-ldflags=-s -w", "-o", "/heartbeat", "./cmd/heartbeat"]

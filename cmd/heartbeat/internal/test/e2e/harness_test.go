@@ -120,7 +120,8 @@ func newAgent(t *testing.T, name string, env ...string) *agent {
 		"PATH=" + os.Getenv("PATH"),
 		"HEARTBEAT_NODE_NAME=" + name,
 		"HEARTBEAT_NETWORK_BIND=127.0.0.1",
-		"HEARTBEAT_NETWORK_PORT=0",
+		// With port 0, another test's agent could take the port of a stopped one, and receive its cluster's gossip.
+		fmt.Sprint("HEARTBEAT_NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")),
 		"HEARTBEAT_API_ADDRESS=" + a.api,
 		"HEARTBEAT_DATA_DIR=" + home,
 	}
@@ -302,26 +303,10 @@ func awaitExit(t *testing.T, name string, done <-chan struct{}) {
 // startCluster starts agents n1..nN that join through n1.
 func startCluster(t *testing.T, size int, env ...string) []*agent {
 	t.Helper()
-	return startClusterOn(t, make([]int, size), env...)
-}
-
-// startClusterOnFixedPorts is startCluster for agents that restart at the same address.
-func startClusterOnFixedPorts(t *testing.T, size int, env ...string) []*agent {
-	t.Helper()
-	ports := make([]int, size)
-	for i := range ports {
-		ports[i] = testport.Reserve(t, "127.0.0.1")
-	}
-	return startClusterOn(t, ports, env...)
-}
-
-// startClusterOn starts an agent for each port. Port 0 picks a free one at every start.
-func startClusterOn(t *testing.T, ports []int, env ...string) []*agent {
-	t.Helper()
-	agents := make([]*agent, len(ports))
+	agents := make([]*agent, size)
 	seed := ""
 	for i := range agents {
-		extra := append([]string{fmt.Sprint("NETWORK_PORT=", ports[i])}, env...)
+		extra := env
 		if seed != "" {
 			extra = append([]string{"CLUSTER_SEEDS=" + seed}, extra...)
 		}

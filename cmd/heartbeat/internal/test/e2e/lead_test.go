@@ -268,7 +268,7 @@ func TestCrashDuringAFence(t *testing.T) {
 func TestBootstrapAfterAWipe(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	agents := startClusterOnFixedPorts(t, 2)
+	agents := startCluster(t, 2)
 	n1, n2 := agents[0], agents[1]
 	wipe := func() {
 		n1.signal(syscall.SIGKILL)

@@ -12,17 +12,15 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three hosts run the tutorial of 0.6.0 on its packages. They are upgraded one by one, as docs/operate/upgrade.md says, while a
-// client sends requests to the virtual IP. An agent of 0.6.0 hands over the address when it stops. No host can continue
-// another's TCP connection, so the one that is open at that moment may be lost. No other request may fail. After that,
-// neither a restart nor a further upgrade may move the address or fail any request.
+// Three hosts run the shop of the last release on its packages. They are upgraded one by one, as docs/operate/upgrade.md
+// says, restarted and downgraded again, while a client sends requests to the virtual IP. None of that may move the
+// address, fail a request or lose state.
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
-	const previous = "f580952"
-	source, old := buildCommit(t, previous)
+	source, old := buildCommit(t, lastRelease)
 	oldPackages := t.TempDir()
-	buildPackagesFrom(t, source, old, oldPackages, "0.6.0")
-	tutorial, err := os.ReadFile(filepath.Join(source, "docs/start/three-hosts.md"))
+	buildPackagesFrom(t, source, old, oldPackages, "0.7.0")
+	tutorial, err := os.ReadFile(filepath.Join(source, "docs/tutorial.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,11 +48,11 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 
 	moves := watchMoves(t, client, "10.0.0.9")
 	responses := startRequests(t, client, "http://10.0.0.9:8080/")
-	onEachHost := func(command string) {
+	onEachHost := func(command string, wantOld bool) {
 		for _, h := range hosts {
 			h.sh(command)
-			if info := h.sh("heartbeat info -o json"); strings.Contains(info, previous) {
-				t.Fatalf("%s still runs the old agent:\n%s", h.name, info)
+			if info := h.sh("heartbeat info -o json"); strings.Contains(info, lastRelease) != wantOld {
+				t.Fatalf("%s runs the wrong version after %q:\n%s", h.name, command, info)
 			}
 			h.shows("heartbeat health --ready && heartbeat members --state alive -o names | tr -d '\\n'", "n1n2n3")
 			h.shows("heartbeat leads", "3 of 3")
@@ -67,54 +65,50 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 			})
 		}
 	}
-	onEachHost("apt install --yes /root/new/*.deb")
-	all, moved := responses(), moves()
-	failed := slices.DeleteFunc(slices.Clone(all), func(r clientRequest) bool { return r.result == "200 " })
-	t.Logf("%d of %d requests failed, and the address moved %d times", len(failed), len(all), len(moved))
-	for _, at := range moved {
-		if i := slices.IndexFunc(failed, func(r clientRequest) bool { return r.interruptedBy(at) }); i >= 0 {
-			t.Logf("a connection from %v before a move was lost: %s", at.Sub(failed[i].began), failed[i].result)
-			failed = slices.Delete(failed, i, i+1)
-		}
-	}
-	for _, r := range failed[:min(len(failed), 5)] {
-		t.Errorf("a request failed: %+v; the address moved at %v", r, moved)
-	}
-
 	leaderCommands := func() (pids []string) {
 		for _, h := range hosts {
 			pids = append(pids, h.sh("grep -lxz address /proc/[0-9]*/cmdline 2>/dev/null | while read f; do grep -lz '^--dev' $f 2>/dev/null; done || true"))
 		}
 		return pids
 	}
-	before := leaderCommands()
-	if !strings.Contains(strings.Join(before, ""), "/proc/") {
-		t.Fatal("found no process of the virtual IP")
-	}
-	onEachHost("systemctl restart heartbeat")
-	onEachHost("dpkg --install /root/new/*.deb")
-	for _, r := range responses()[len(all):] {
-		if r.result != "200 " {
-			t.Errorf("a request failed during a restart: %+v", r)
+	keepsState := func() {
+		for _, h := range hosts {
+			h.sh("heartbeat config check /etc/heartbeat/agent.yaml && systemctl restart heartbeat-tasks")
+		}
+		for _, h := range hosts {
+			h.shows("heartbeat status && curl -sSf 10.0.0.9:8080", "Welcome to nginx")
+			h.shows("heartbeat sessions list", "cart-"+h.name)
+			wantIn(t, h.sh("heartbeat events --since 1h"), "maintenance")
+			wantIn(t, h.sh("heartbeat announce"), "of-n1", "of-n2", "of-n3")
+			wantIn(t, h.sh("heartbeat services web"), "maintenance")
+			wantIn(t, h.sh("heartbeat services"), "backup")
+			wantIn(t, h.sh("heartbeat leads"), "monday: succeeded on n1")
+		}
+		if now := hosts[0].sh(keys); now != keysBefore {
+			t.Errorf("the keys were:\n%s\nand are:\n%s", keysBefore, now)
 		}
 	}
-	if later, after := moves()[len(moved):], leaderCommands(); len(later) > 0 || !slices.Equal(before, after) {
-		t.Errorf("restarts moved the address at %v; its processes were %q and are %q", later, before, after)
+	underLoad := func(wantOld bool, commands ...string) {
+		sent, moved, before := len(responses()), len(moves()), leaderCommands()
+		if !strings.Contains(strings.Join(before, ""), "/proc/") {
+			t.Fatal("found no process of the virtual IP")
+		}
+		for _, command := range commands {
+			onEachHost(command, wantOld)
+		}
+		during := responses()[sent:]
+		t.Logf("%d requests during %q", len(during), commands)
+		for _, r := range during {
+			if r.result != "200 " {
+				t.Errorf("a request failed during %q: %+v", commands, r)
+			}
+		}
+		if later, after := moves()[moved:], leaderCommands(); len(later) > 0 || !slices.Equal(before, after) {
+			t.Errorf("%q moved the address at %v; its processes were %q and are %q", commands, later, before, after)
+		}
 	}
-
-	for _, h := range hosts {
-		h.sh("heartbeat config check /etc/heartbeat/agent.yaml && systemctl restart heartbeat-tasks")
-	}
-	for _, h := range hosts {
-		h.shows("heartbeat status && curl -sSf 10.0.0.9:8080", "Welcome to nginx")
-		h.shows("heartbeat sessions list", "cart-"+h.name)
-		wantIn(t, h.sh("heartbeat events --since 1h"), "maintenance")
-		wantIn(t, h.sh("heartbeat announce"), "of-n1", "of-n2", "of-n3")
-		wantIn(t, h.sh("heartbeat services web"), "maintenance")
-		wantIn(t, h.sh("heartbeat services"), "backup")
-		wantIn(t, h.sh("heartbeat leads"), "monday: succeeded on n1")
-	}
-	if now := hosts[0].sh(keys); now != keysBefore {
-		t.Errorf("the keys were:\n%s\nand are:\n%s", keysBefore, now)
-	}
+	underLoad(false, "apt install --yes /root/new/*.deb", "systemctl restart heartbeat", "dpkg --install /root/new/*.deb")
+	keepsState()
+	underLoad(true, "apt install --yes --allow-downgrades /root/*.deb")
+	keepsState()
 }

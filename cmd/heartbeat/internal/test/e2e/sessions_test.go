@@ -27,7 +27,7 @@ type sessionCluster struct {
 }
 
 func newSessionCluster(t *testing.T, size int) *sessionCluster {
-	return &sessionCluster{t: t, agents: startClusterOnFixedPorts(t, size, "LEAVE_REJOIN=true"), dir: t.TempDir()}
+	return &sessionCluster{t: t, agents: startCluster(t, size, "LEAVE_REJOIN=true"), dir: t.TempDir()}
 }
 
 // recordRelease is the documented releaser, whose database is down while the file "down" exists.

@@ -28,6 +28,9 @@ const oldest = "6bfede0"
 // firstWithServices is the oldest supported commit that has services, leads, sessions and packages.
 const firstWithServices = "f3e54e8"
 
+// lastRelease is a commit of the release before this one.
+const lastRelease = "516999db"
+
 // oldProgram builds the oldest program.
 func oldProgram(t *testing.T) string {
 	t.Helper()
@@ -64,9 +67,9 @@ func buildCommit(t *testing.T, commit string) (source, binary string) {
 // buildSource compiles as make build does, so that the build cache serves both.
 func buildSource(source, commit string) (string, error) {
 	binary := filepath.Join(builds, commit, "heartbeat")
-	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs",
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-tags", "urfave_cli_no_docs",
 		"-ldflags", "-s -w -X heartbeat/cmd/heartbeat/internal/cli.version="+commit, "-o", binary, "./cmd/heartbeat")
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false")
+	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%v: %w\n%s", build.Args, err, out)
 	}

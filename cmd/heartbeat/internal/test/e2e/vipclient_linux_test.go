@@ -75,13 +75,6 @@ type clientRequest struct {
 	result    string    // the status code, a space and the error
 }
 
-// interruptedBy reports whether the request connected to an address's former host just before the address moved.
-func (r clientRequest) interruptedBy(move time.Time) bool {
-	const handover, reportingLag = 2 * time.Second, 100 * time.Millisecond
-	unanswered := strings.HasPrefix(r.result, "000 ")
-	return unanswered && r.connected.After(move.Add(-handover)) && r.connected.Before(move.Add(reportingLag))
-}
-
 // startRequests sends 50 requests per second from a namespace, each on a new connection and without a retry. It returns
 // a function that lists those that have ended.
 func startRequests(t *testing.T, namespace, url string) func() []clientRequest {

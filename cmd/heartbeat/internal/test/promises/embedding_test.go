@@ -52,7 +52,7 @@ func TestEmbedding(t *testing.T) {
 			build.Dir = dir
 			build.Stdin = strings.NewReader(regexp.MustCompile(`(?m)^\./watch .*`).ReplaceAllString(string(recipes[i][1]), ""))
 			// As make build compiles, so that both find what the other has compiled.
-			build.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -modcacherw", "GOSUMDB=off"}, from.env)
+			build.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -gcflags=all=-dwarf=false -modcacherw", "GOSUMDB=off"}, from.env)
 			if out, err := build.CombinedOutput(); err != nil {
 				t.Fatalf("%s: %v\n%s", recipes[i][1], err, out)
 			}

@@ -18,7 +18,7 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 	t.Helper()
 	cmd := exec.Command("sh", "-e")
 	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)
-	cmd.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -modcacherw", "GOSUMDB=off"}, env)
+	cmd.Env = slices.Concat(os.Environ(), []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -gcflags=all=-dwarf=false -modcacherw", "GOSUMDB=off"}, env)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, out)
