@@ -21,8 +21,16 @@ TESTFLAGS ?=
 # The packages below cmd/heartbeat are here.
 INTERNAL := cmd/heartbeat/internal
 
+EVERYDAY := demo build install check test test-long test-system replay compare compose-up compose-down clean
+
 .PHONY: help
 help:
+	@for target in $(EVERYDAY); do \
+		awk -F ':.*## ' -v name=$$target '$$1 == name {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
+	@printf '\n`make help-all` also lists packaging, the other tests and the measurements.\n'
+
+.PHONY: help-all
+help-all:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", gap, substr($$0, 5); gap = "\n"} \
 		/^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
@@ -136,7 +144,7 @@ compose-down: ## stop and remove the containers, networks and volumes
 ##@ More tests (docs/dev/testing.md)
 
 # The targets that test-system runs, one at a time: several of them measure time or memory.
-SYSTEM_PARTS := vet lint race test-long test-kernel test-e2e
+SYSTEM_PARTS := vet lint test-long race test-kernel test-e2e
 
 .PHONY: test-system
 test-system: ## run everything that `make test` omits (root, Docker, Chromium and more); reports every part that fails
@@ -144,9 +152,9 @@ test-system: ## run everything that `make test` omits (root, Docker, Chromium an
 
 .PHONY: vet
 vet: ## go vet and gofmt
-	@$(TEST_ENV) $(GO) vet ./...; status=$$?; \
-	unformatted=$$(gofmt -l cmd gossip membership scripts simulator) || status=1; \
-	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted"; status=1; fi; exit $$status
+	@unformatted=$$(gofmt -l cmd gossip membership scripts simulator) || exit; \
+	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted"; exit 1; fi
+	@$(TEST_ENV) $(GO) vet ./...
 
 .PHONY: lint
 lint: ## staticcheck and deadcode, from their own module file
@@ -158,7 +166,7 @@ race: ## the package tests of `make test` with the race detector (needs a C comp
 	@$(TEST_ENV) scripts/test.sh race $(TESTFLAGS)
 
 .PHONY: test-long
-test-long: build ## system tests of packages: many seeds, other platforms, the public API, shells, reports in a browser, a minute of chaos
+test-long: build ## the slow tests of packages: long seeded simulations, other platforms, shells, a browser, chaos
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' scripts/test.sh long $(TESTFLAGS)
 
 .PHONY: test-kernel
@@ -278,7 +286,7 @@ demo-traffic: build ## count failed requests to the tutorial's shop while hosts 
 		-workloads shop -faults 'power-loss stop-balancer')
 
 .PHONY: compare
-compare: simulator ## heartbeat beside an earlier build (AGAINST=REVISION or BINARY), or else beside memberlist, for docs/reference/measurements.md (FLAGS="-more 5")
+compare: simulator ## compare detection with memberlist, or with an earlier build (AGAINST=REVISION or BINARY)
 	@$(GO_ENV) nice $(GO) run ./scripts/compare $(if $(AGAINST),-against '$(AGAINST)') $(FLAGS)
 
 .PHONY: topologies

@@ -14,6 +14,7 @@ import (
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
 	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier"
 )
 
 var (
@@ -135,6 +136,7 @@ func (f *fleet) problems() (found []string) {
 func noProbation(c *gossip.Config) { c.VerdictProbation = 0 } // repeated partitions are flapping
 
 func TestAutoscaling(t *testing.T) {
+	testtier.System(t)
 	if testing.Short() {
 		t.Skip("slow: simulates an hour")
 	}
@@ -193,6 +195,7 @@ func TestAutoscaling(t *testing.T) {
 }
 
 func TestHealingIgnoresDeadNames(t *testing.T) {
+	testtier.System(t)
 	if testing.Short() {
 		t.Skip("slow: 2,000 names on every node")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/simulator/testtier"
 )
 
 // bigState is the delegate of another program with much state of its own. It counts the exchanges that it has begun, one after the
@@ -40,6 +41,7 @@ func (b *bigState) Write(line []byte) (int, error) {
 
 // Programs over memberlist may have 20 MiB of state. Their cluster can be joined, and they can exchange their state with a node of ours.
 func TestClusterWithMuchStateOfItsOwn(t *testing.T) {
+	testtier.System(t)
 	for _, tc := range []struct {
 		name string
 		key  string

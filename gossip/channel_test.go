@@ -16,6 +16,7 @@ import (
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/testtier"
 )
 
 // filtered is a cluster behind a firewall that tells protocols, directions and sizes apart.
@@ -148,6 +149,7 @@ func noUDP(blocked func(from, to int) bool) filter {
 func everywhere(int, int) bool { return true }
 
 func TestClusterWorksWithoutUDP(t *testing.T) {
+	testtier.System(t)
 	sealed := func(cfg *Config) {
 		cfg.Cluster, cfg.Compression = "shop", true
 		cfg.Keyring, _ = NewKeyring(strings.Repeat("A", 43) + "=")
@@ -283,6 +285,7 @@ func TestChangeAboveTheMTUDoesNotWaitForAntiEntropy(t *testing.T) {
 
 // The third voter misses many grants, and is then needed for the majority.
 func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
+	testtier.System(t)
 	for _, tc := range []struct {
 		name     string
 		udp, tcp fabric.Link

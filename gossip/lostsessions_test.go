@@ -8,6 +8,7 @@ import (
 
 	"heartbeat/gossip/internal/sessions/session"
 	"heartbeat/membership"
+	"heartbeat/simulator/testtier"
 )
 
 const (
@@ -90,6 +91,7 @@ func TestAMachineDiesWithItsClients(t *testing.T) {
 
 // TestAMachineDiesWhileOneIsCutOff has those that are together tell what they know at once, and the one that comes back tell none of it again.
 func TestAMachineDiesWhileOneIsCutOff(t *testing.T) {
+	testtier.System(t)
 	for _, within := range []time.Duration{time.Minute, 15 * time.Minute} {
 		t.Run(fmt.Sprint("for ", within), func(t *testing.T) {
 			onMachines(t, func(t *testing.T, m *machines) {
@@ -122,6 +124,7 @@ func TestAMachineDiesWhileOneIsCutOff(t *testing.T) {
 
 // TestAMachineDiesInAPartition has them told once the others are together again: a node that is cut off tells nothing.
 func TestAMachineDiesInAPartition(t *testing.T) {
+	testtier.System(t)
 	onMachines(t, func(t *testing.T, m *machines) {
 		events := m.openSessions()
 		m.isolate(2)

@@ -9,6 +9,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // withZone runs a stable cluster of 24, and passes the hosts of the last 8.
@@ -36,6 +37,7 @@ func (f *fleet) awaitFailed(nodes []*gossip.Node, want int, within time.Duration
 
 // memberlist still has its dead members after the short split, and has dropped them after the long one.
 func TestSplitHealsWithoutRefutations(t *testing.T) {
+	testtier.System(t)
 	for _, lasts := range []time.Duration{10 * time.Second, 3 * time.Minute} {
 		t.Run(fmt.Sprint(lasts), func(t *testing.T) {
 			withZone(t, nil, func(t *testing.T, f *fleet, zone []*gossiptest.Host) {

@@ -13,6 +13,7 @@ import (
 	"heartbeat/gossip/internal/status"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 var restartOrders = flag.Int("restart-orders", 12, "seeds of the tests with random restarts")
@@ -273,6 +274,7 @@ func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
 
 // n3 is cut off while n4 and n5 return. It then meets n1, which has just lost the others or was isolated too.
 func TestStayerThatMissedAReadmissionIsNoMajority(t *testing.T) {
+	testtier.System(t)
 	for seed := range uint64(*restartOrders) {
 		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
 			rng := rand.New(rand.NewPCG(seed, 0))
@@ -297,6 +299,7 @@ func TestStayerThatMissedAReadmissionIsNoMajority(t *testing.T) {
 }
 
 func TestOneMajorityInAnyOrderOfRestarts(t *testing.T) {
+	testtier.System(t)
 	for seed := range uint64(*restartOrders) {
 		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
 			rng := rand.New(rand.NewPCG(seed, 0))

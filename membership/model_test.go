@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 var (
@@ -31,6 +33,7 @@ const (
 // TestModel runs clusters of two to ten real cores under random faults. model_node_test.go stands in for memberlist,
 // the network and the prober, and model_oracle_test.go checks the rules.
 func TestModel(t *testing.T) {
+	testtier.System(t)
 	if *modelSeed >= 0 {
 		newWorld(t, *modelSeed, map[string]int{}).run()
 		return

@@ -3,7 +3,8 @@
 #
 #   scripts/test.sh quick|replay|explore|agents|race|long|kernel|e2e [GO_TEST_FLAGS...]
 #
-# quick and replay read SEED, replay and explore read PACKAGE and TEST, and explore reads MINUTES.
+# quick and replay read SEED, replay and explore read PACKAGE and TEST, and explore reads MINUTES. long, kernel and e2e read
+# ONLY: "ci" omits the tests that .ci/release-only lists, and "release" runs only those.
 set -eu
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -16,7 +17,7 @@ kernel='simulator/(kernelfault|netns|sidecar)|gossip/transport|cmd/heartbeat/int
 # Virtual-time tests below these directories run on the seeded runtime. It needs its own compilation of all that they
 # import, and must not run an agent, so the program's packages keep the stock runtime.
 seedable='./gossip/... ./cmd/blobstore ./simulator/fabric ./simulator/gossiptest ./simulator/virtual'
-# The exception: these agents have only simulated sockets.
+# The exception: these agents have only simulated sockets. Their second compilation is left to the long tier.
 agentsim=./cmd/heartbeat/internal/test/agentsim
 tools=$PWD/bin/seeded
 # These start first. Otherwise one of them runs alone at the end.
@@ -29,16 +30,21 @@ system_tests() {
 	find cmd gossip membership scripts simulator -name testdata -prune -o -name '*_test.go' -exec awk '
 		/^func / { name = $2; sub(/\(.*/, "", name) }
 		/testtier\.System\(/ && name ~ /^(Test|Fuzz)/ { dir = FILENAME; sub(/\/[^\/]*$/, "", dir); print dir, name }
-	' {} +
+	' {} + | awk -v only="${ONLY:-}" '
+		BEGIN { while ((getline < ".ci/release-only") > 0) listed[$1] = 1 }
+		only == "" || (only == "release") == ($2 in listed)'
 }
 
-# run_listed runs the tests that it reads in the format of system_tests.
-run_listed() {
-	tests=$(sort -u)
-	[ -n "$tests" ] || { echo "$0: found no system tests for $selection" >&2; exit 1; }
-	names=$(echo "$tests" | awk '{ printf "%s%s", sep, $2; sep = "|" }')
-	packages=$(echo "$tests" | awk '!seen[$1]++ { print "./" $1 }')
-	TEST_SKIP_SYSTEM= "$go" test -count=1 -vet=off -timeout 45m -run "^($names)\$" $packages "$@"
+# select_listed sets names and packages to the tests that it is given in the format of system_tests.
+select_listed() {
+	[ -n "$1" ] || { echo "$0: found no system tests for $selection" >&2; exit 1; }
+	names=$(echo "$1" | sort -u | awk '{ printf "%s%s", sep, $2; sep = "|" }')
+	packages=$(echo "$1" | awk '{ print "./" $1 }' | sort -u)
+}
+
+# run_stock takes the arguments of go test. The Makefile's GOGC is meant for the compiler: some tests measure memory.
+run_stock() {
+	"$go" test -count=1 -vet=off -exec 'env -u GOGC' "$@"
 }
 
 # directories prints the packages that match the patterns, as ./DIRECTORY.
@@ -62,7 +68,7 @@ with_virtual_tests() {
 # run_seeded takes the flags of seedtest as one word, and then the arguments of go test. The overlay is not in GOFLAGS,
 # so programs that a test builds have the stock runtime.
 run_seeded() {
-	runner="'$tools/seedtest' $1"
+	runner="env -u GOGC '$tools/seedtest' $1"
 	shift
 	"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -exec "$runner" "$@"
 }
@@ -73,28 +79,42 @@ require_test() {
 		{ echo "$0: found no test $TEST; give the name of a test function and its PACKAGE" >&2; exit 2; }
 }
 
-case $selection in
-quick)
-	export TEST_SKIP_SYSTEM=1
-	stock=$(directories $longest ./$e2e ./...)
-	background= status=0
+# run_both takes a list of packages, how many stock ones run at once, and the arguments of go test. It runs the seedable
+# packages on the seeded runtime, and the others beside them.
+run_both() {
+	stock=$1 width=$2 background= failed=0
+	shift 2
 	if prepare_seeded; then
-		virtual=$(with_virtual_tests $seedable $agentsim)
-		run_seeded "-seed ${SEED:-1}" -timeout 15m -p "$cores" $(echo "$stock" | grep -Fx "$virtual") "$@" &
-		background=$!
+		virtual=$(with_virtual_tests $seedable) || exit
+		if seeded=$(echo "$stock" | grep -Fx "$virtual"); then
+			run_seeded "-seed ${SEED:-1}" -p "$cores" $seeded "$@" &
+			background=$!
+		fi
 		stock=$(echo "$stock" | grep -Fxv "$virtual")
 	else
 		echo "$0: running all tests on the stock runtime, so a failure may not replay" >&2
 	fi
-	"$go" test -count=1 -vet=off -timeout 15m -p $((cores + 2)) $stock "$@" || status=1
-	[ -z "$background" ] || wait "$background" || { echo "FAIL: a seeded package failed; see above" >&2; status=1; }
-	exit $status
+	run_stock -p "$width" $stock "$@" || failed=1
+	[ -z "$background" ] || wait "$background" || { echo "FAIL: a seeded package failed; see above" >&2; failed=1; }
+	return $failed
+}
+
+case ${ONLY:-} in
+'' | ci | release) ;;
+*) echo "$0: unknown ONLY=$ONLY; use ci or release, or omit it to run both" >&2; exit 2 ;;
+esac
+export TEST_SKIP_SYSTEM=
+case $selection in
+quick)
+	TEST_SKIP_SYSTEM=1
+	packages=$(directories $longest ./$e2e ./...)
+	run_both "$packages" $((cores + 2)) -timeout 15m "$@"
 	;;
 replay)
 	packages=$(directories "${PACKAGE:?name a package, as in PACKAGE=./gossip}")
 	require_test $packages
 	prepare_seeded
-	TEST_SKIP_SYSTEM=1 run_seeded "-seed ${SEED:-1}" ${TEST:+-run "^$TEST\$"} $packages "$@"
+	run_seeded "-seed ${SEED:-1}" ${TEST:+-run "^$TEST\$"} $packages "$@"
 	;;
 explore)
 	prepare_seeded
@@ -104,7 +124,7 @@ explore)
 	share=$((${MINUTES:-10} * 60000 / $(echo "$packages" | wc -l)))
 	[ "$share" -gt 0 ] || { echo "$0: MINUTES must be a positive whole number" >&2; exit 2; }
 	status=0
-	TEST_SKIP_SYSTEM=1 run_seeded "-explore ${share}ms" -timeout $((share + 600000))ms -p 1 ${TEST:+-run "^$TEST\$"} \
+	run_seeded "-explore ${share}ms" -timeout $((share + 600000))ms -p 1 -run "^${TEST:-.*}\$" \
 		$packages "$@" || status=1
 	if [ -z "${PACKAGE:-}${TEST:-}" ]; then
 		"$go" test -count=1 -vet=off -run '^TestModel$' ./membership \
@@ -127,26 +147,31 @@ race)
 	packages=$(echo "$packages" | grep -Ev "/($e2e|election/lead|cron|deptest|internal/search|oracle|stats)\$")
 	# With several threads, virtual timers crash the detector itself; see simulator/virtual/bubble/race.go.
 	export TEST_SKIP_SYSTEM=1 CGO_ENABLED=1
-	"$go" test -count=1 -vet=off -timeout 25m -p $((cores + 1)) -race -cpu 1 $packages "$@"
+	run_stock -timeout 25m -p $((cores + 1)) -race -cpu 1 $packages "$@"
 	;;
 long)
 	status=0
-	system_tests | grep -Ev "^($e2e|$kernel|${agentsim#./}) " | run_listed "$@" || status=1
+	select_listed "$(system_tests | grep -Ev "^($e2e|$kernel|${agentsim#./}) ")"
+	run_both "$packages" "$cores" -timeout 45m -run "^($names)\$" "$@" || status=1
+	[ "${ONLY:-}" != release ] || exit $status
 	if prepare_seeded; then
-		TEST_SKIP_SYSTEM= "$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -run '^TestCostly' $agentsim "$@" ||
-			status=1
+		"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -run . $agentsim "$@" || status=1
 	else
-		echo "$0: SKIPPED the costly plans of $agentsim, which need the seeded runtime" >&2
+		echo "$0: SKIPPED the plans of $agentsim, which need the seeded runtime" >&2
 		[ "${CI:-}" != true ] || status=1
 	fi
 	exit $status
 	;;
 kernel)
 	export CGO_ENABLED=1
-	system_tests | grep -E "^($kernel) " | run_listed -race "$@"
+	select_listed "$(system_tests | grep -E "^($kernel) ")"
+	run_stock -timeout 45m -race -run "^($names)\$" $packages "$@"
 	;;
-# Most parallel end-to-end tests wait for timers. Those that measure time or memory run alone.
-e2e) system_tests | grep "^$e2e " | run_listed -parallel $((cores + 2)) "$@" ;;
+e2e)
+	# Most parallel end-to-end tests wait for timers. Those that measure time or memory run alone.
+	select_listed "$(system_tests | grep "^$e2e ")"
+	run_stock -timeout 45m -parallel $((cores + 2)) -run "^($names)\$" $packages "$@"
+	;;
 *)
 	echo "$0: unknown selection $selection; use quick, replay, explore, agents, race, long, kernel or e2e" >&2
 	exit 2

@@ -68,6 +68,7 @@ expect: [{no_verdicts: true}]`, seeds, math.Ceil(seconds)+2, seconds))
 }
 
 func TestAdviceIsTestedOnFreshSeeds(t *testing.T) {
+	testtier.System(t)
 	adviceFor := func(seconds float64, cpu oracle.Number) *oracle.Advice {
 		e, res := frozenFor(t, seconds, "1-2")
 		res.CPU = cpu

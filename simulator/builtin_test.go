@@ -165,6 +165,7 @@ func TestHardScenariosHold(t *testing.T) {
 
 // TestClientsStay runs a scenario in which members that run are held failed for long: their clients' sessions are not released for that.
 func TestClientsStay(t *testing.T) {
+	testtier.System(t)
 	e, err := Load("testdata/clients/frozen.yaml", nil)
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"heartbeat/simulator/live"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 )
 
 const twoZones = `
@@ -19,6 +20,7 @@ duration: 20s
 `
 
 func TestLimitsApplyToEveryDetector(t *testing.T) {
+	testtier.System(t)
 	for _, detector := range []string{"verdicts", scenario.Upstream, scenario.Replacement} {
 		for limit, scarce := range map[string]bool{
 			"cpu=0.01%": true, "uplink=1kbit": true, "zones.far.uplink=1kbit": true, "cpu=10%": false, "uplink=10mbit": false,

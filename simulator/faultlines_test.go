@@ -18,6 +18,7 @@ import (
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/trace"
 )
 
@@ -428,6 +429,7 @@ func withoutLateFault(t *testing.T, e *Experiment, seed uint64, events []traced)
 }
 
 func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
+	testtier.System(t)
 	for seed := range *faultScenarios {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			text, dir := drawTimeline(seed), t.TempDir()

@@ -11,6 +11,7 @@ import (
 
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
+	"heartbeat/simulator/testtier"
 )
 
 func TestLoadCurve(t *testing.T) {
@@ -73,6 +74,7 @@ func TestLoadCurveTellsThatARunWasBrokenOff(t *testing.T) {
 }
 
 func TestLoadDuringFaults(t *testing.T) {
+	testtier.System(t)
 	opts := LoadOptions{Options: Options{T: t}, Duration: 10 * time.Second, Faults: LoadFaults(), FaultNodes: []int{7}}
 	c, err := LoadCurve(t.Context(), []int{7}, opts)
 	if err != nil || len(c.Faults) != len(LoadFaults()) {

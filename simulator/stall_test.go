@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // TestEvidence checks how long each kind of evidence delays a verdict, with a quorum of witnesses and without one.
 func TestEvidence(t *testing.T) {
+	testtier.System(t)
 	const (
 		spared   = "{false_alarms: {max: 0, observers: healthy}}" // in virtual time, the timers of the paused node run on
 		failed   = "{state_at_end: {node: n2, is: failed}}"

@@ -166,6 +166,7 @@ func TestFewThatAreCutOffTogetherSaySo(t *testing.T) {
 
 // Who was cut off for a moment holds nobody failed, and accuses only the few that it had probed meanwhile.
 func TestShortCutLeavesNoTrace(t *testing.T) {
+	testtier.System(t)
 	const probed = 3
 	for seed := range uint64(10) {
 		observe(t, 12, seed, 0.01, gossip.LAN(), func(o *observed) {

@@ -12,6 +12,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -203,6 +204,7 @@ func TestOnlyTheDeadHostFailsWhenOnlyTCPPasses(t *testing.T) {
 }
 
 func TestSlowNodesCostLittleAndShow(t *testing.T) {
+	testtier.System(t)
 	onLANCluster(t, 30, 1, 5*time.Second, func(c *lanCluster) error {
 		for _, e := range c.endpoints[:3] {
 			e.Stall(500*time.Millisecond, 2500*time.Millisecond)
@@ -233,6 +235,7 @@ func TestSlowNodesCostLittleAndShow(t *testing.T) {
 
 // A slow node gives more than half of its ring predecessor's answers, and accuses healthy nodes.
 func TestOnlySlowNodesAreDegraded(t *testing.T) {
+	testtier.System(t)
 	for _, tc := range []struct {
 		name                  string
 		size, slow, survivors int
@@ -272,6 +275,7 @@ func TestOnlySlowNodesAreDegraded(t *testing.T) {
 // memberlist declares a hung process failed after about 6 s at this size. One run in ten takes over 9 s, so the median
 // needs this many runs.
 func TestHangAfterARefutationIsNotMuchLater(t *testing.T) {
+	testtier.System(t)
 	var took []time.Duration
 	for seed := range uint64(21) {
 		onLANCluster(t, 10, seed, 5*time.Second, func(c *lanCluster) error {

@@ -16,6 +16,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext/words"
+	"heartbeat/simulator/testtier"
 )
 
 var (
@@ -142,6 +143,7 @@ func (r linkRun) rates(counter func(*node) uint64) func() (mean, most float64) {
 
 // A fault of a minute that nobody asks about is one incident in the events, with about its true times.
 func TestIncidentHistory(t *testing.T) {
+	testtier.System(t)
 	nodes := *incidentNodes
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
 		for _, c := range incidentCases(nodes, seed) {
@@ -183,6 +185,7 @@ func TestIncidentHistory(t *testing.T) {
 
 // Loss takes longer than a cut to confirm, so this fault lasts for three minutes.
 func TestLossIsRecorded(t *testing.T) {
+	testtier.System(t)
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
 		runLinks(t, 12, seed, "", "for: 3m, link: {from: n1..n9, to: n10..n12, loss: 30%, both: true}", func(r linkRun) {
 			var ended []string
@@ -244,6 +247,7 @@ func TestFlappingLinkIsOneIncident(t *testing.T) {
 // Thirty seconds after a fault, the status has its true groups or says that something is unknown. Twenty seconds after
 // the repair, it has no problem.
 func TestIncidents(t *testing.T) {
+	testtier.System(t)
 	nodes, exact, runs := *incidentNodes, 0, 0
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
 		for _, c := range incidentCases(nodes, seed) {
@@ -283,6 +287,7 @@ func TestIncidents(t *testing.T) {
 }
 
 func TestUnreachableInstances(t *testing.T) {
+	testtier.System(t)
 	nodes := max(*incidentNodes, 30)
 	third := nodes / 3
 	cut := httpapi.Incident{Kind: "broken"}

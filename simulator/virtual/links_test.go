@@ -15,6 +15,7 @@ import (
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
 
@@ -253,6 +254,7 @@ func TestLinksTellFaultsApart(t *testing.T) {
 
 // A crash or pause at any moment of a probe is not a link problem, and a healed link is reported as healthy again.
 func TestLinksWhileThingsChange(t *testing.T) {
+	testtier.System(t)
 	for fault, moments := range map[string][]time.Duration{
 		"kill: {node: n5, machine: true}": {30, 90, 400, 1500},
 		"for: 2s, pause: {nodes: n5}":     {30, 90, 400, 1500},

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator"
+	"heartbeat/simulator/testtier"
 )
 
 func TestDrawsAreValidScenarios(t *testing.T) {
@@ -18,6 +19,7 @@ func TestDrawsAreValidScenarios(t *testing.T) {
 }
 
 func TestFixedDrawsAreNoLoss(t *testing.T) {
+	testtier.System(t)
 	for _, number := range []uint64{1003, 1018, 1020, 1025, 1028} {
 		o, err := Try(t.Context(), Draw(General, number), simulator.Options{T: t})
 		if err != nil || o.Lost() || o.Heartbeat.Median() == 0 {
@@ -28,6 +30,7 @@ func TestFixedDrawsAreNoLoss(t *testing.T) {
 
 // Settings that only heartbeat reads plant a loss of each kind.
 func TestLossesAreConfirmedAndSaved(t *testing.T) {
+	testtier.System(t)
 	s := Situation{Name: "planted", Class: FrozenHost, Arm: "heartbeat", YAML: `version: 1
 name: planted
 cluster: {nodes: 3, settings: {verdict.restart: 30s, verdict.silence: 1ms, suspicion.mult: 10}}

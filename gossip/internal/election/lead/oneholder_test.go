@@ -10,12 +10,15 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 var worldHours = flag.Int("world-hours", 0, "so many hours among faults instead of a few: make lead-world")
 
 // TestNeverTwoHolders runs voters and holders among faults. With -world-hours it also holds a lead's availability against what is promised.
 func TestNeverTwoHolders(t *testing.T) {
+	testtier.System(t)
 	for _, run := range []struct{ voters, hours, many int }{{3, 1, *worldHours}, {5, 1, *worldHours * 3 / 10}} {
 		var held time.Duration
 		var hours, holders, changes, reinstalled int
@@ -71,6 +74,7 @@ func inHours(c conditions, hours int, done func(seed uint64, w *world)) {
 
 // Each rule of the package's comment is needed: without it something goes wrong.
 func TestEachRuleIsNeeded(t *testing.T) {
+	testtier.System(t)
 	if !*switchable {
 		rerunWithSwitches(t)
 		return

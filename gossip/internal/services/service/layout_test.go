@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"heartbeat/simulator/testtier"
 )
 
 // noise is printable text that hardly compresses.
@@ -50,6 +52,7 @@ func wantLayout(t *testing.T, l Layout, want map[string]Body) {
 }
 
 func TestLayoutAlwaysHasRoomForAStateChange(t *testing.T) {
+	testtier.System(t)
 	const room = 6
 	r, posted, refused := rand.New(rand.NewPCG(1, 1)), map[string]Body{}, 0
 	var l Layout

@@ -61,7 +61,7 @@ func (r *result) add(other result) {
 func play(t *testing.T, p plan, verbose bool) result {
 	t.Helper()
 	if scheduler == nil {
-		t.Skip("needs the seeded runtime; use make test or make simulate-agents")
+		t.Skip("needs the seeded runtime; use make test-long or make simulate-agents")
 	}
 	dir := t.TempDir()
 	defer os.RemoveAll(dir)
