@@ -8,9 +8,7 @@ import (
 	"testing"
 )
 
-// Renaming or deleting a test must not leave a documented guarantee without one.
-func TestGuaranteesNameExistingTests(t *testing.T) {
-	tree := os.DirFS(root(t))
+func existingTests(t *testing.T, tree fs.FS) map[string]bool {
 	declaration := regexp.MustCompile(`\nfunc ((?:Test|Fuzz)\w+)\(`)
 	exists := map[string]bool{}
 	err := fs.WalkDir(tree, ".", func(path string, _ fs.DirEntry, err error) error {
@@ -26,6 +24,27 @@ func TestGuaranteesNameExistingTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return exists
+}
+
+func TestReleaseOnlyTestsExist(t *testing.T) {
+	tree := os.DirFS(root(t))
+	list, err := fs.ReadFile(tree, ".ci/release-only")
+	if err != nil {
+		t.Fatal(err)
+	}
+	exists := existingTests(t, tree)
+	for _, name := range regexp.MustCompile(`(?m)^[^#\n].*`).FindAllString(string(list), -1) {
+		if !exists[name] {
+			t.Errorf(".ci/release-only names %s, which does not exist", name)
+		}
+	}
+}
+
+// Renaming or deleting a test must not leave a documented guarantee without one.
+func TestGuaranteesNameExistingTests(t *testing.T) {
+	tree := os.DirFS(root(t))
+	exists := existingTests(t, tree)
 	page, err := fs.ReadFile(tree, "docs/reference/guarantees.md")
 	if err != nil {
 		t.Fatal(err)

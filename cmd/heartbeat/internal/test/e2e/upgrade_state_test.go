@@ -17,11 +17,18 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three voters with services, open sessions and a held lead are upgraded from each of five releases one at a time, and
+// Three voters with services, open sessions and a held lead are upgraded from the last release one at a time, and
 // downgraded again. Each version adds state that the other must read, from the network and from disk.
 func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 	testtier.System(t)
-	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0", "f580952", lastRelease} {
+	_, old := buildCommit(t, lastRelease)
+	t.Parallel()
+	upgradeAndDowngrade(t, old)
+}
+
+func TestUpgradeFromOlderReleases(t *testing.T) {
+	testtier.System(t)
+	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0", "f580952"} {
 		t.Run(commit, func(t *testing.T) {
 			_, old := buildCommit(t, commit)
 			t.Parallel()
