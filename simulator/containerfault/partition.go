@@ -103,6 +103,8 @@ type Partition struct {
 	Isolates bool `json:"isolates,omitempty"`
 	// OnHost names the services of that rest which use the host's network, and so are not cut off.
 	OnHost []string `json:"on_host,omitempty"`
+	// Published lists the host's ports that lead to the containers, and so around the cut. Only Apply sets it.
+	Published []string `json:"-"`
 	// Ends is the earliest time at which a side can expire. Only Apply sets it.
 	Ends time.Time `json:"-"`
 

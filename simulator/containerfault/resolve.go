@@ -192,6 +192,11 @@ func (h *Host) addTarget(ctx context.Context, p *Partition, group int, c docker.
 		return errors.New("it is not connected to a network")
 	case known < 0:
 		p.Targets = append(p.Targets, Target{c.Name, c.ID, group, c.State.StartedAt, addresses})
+		for _, binding := range slices.Concat(slices.Collect(maps.Values(c.NetworkSettings.Ports))...) {
+			p.Published = append(p.Published, binding.HostPort)
+		}
+		slices.SortFunc(p.Published, words.Compare)
+		p.Published = slices.Compact(p.Published) // IPv4 and IPv6 have a binding each
 	case p.Targets[known].Group != group:
 		return fmt.Errorf("the network namespace of %s is in two groups: name it in only one", c.Name)
 	}

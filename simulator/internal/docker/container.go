@@ -56,6 +56,12 @@ func (e Endpoint) request() map[string]any {
 	return map[string]any{"IPAMConfig": map[string]string{"IPv4Address": e.IPAddress, "IPv6Address": e.GlobalIPv6Address}}
 }
 
+// NetworkSettings has a container's networks by name, and the published ports by the container's port.
+type NetworkSettings struct {
+	Networks map[string]Endpoint
+	Ports    map[string][]struct{ HostPort string }
+}
+
 // Container is the result of Inspect.
 type Container struct {
 	ID, Name, Image string
@@ -65,7 +71,7 @@ type Container struct {
 		Running   bool
 		StartedAt time.Time
 	}
-	NetworkSettings struct{ Networks map[string]Endpoint }
+	NetworkSettings NetworkSettings
 }
 
 // Summary is an entry of List.
@@ -73,7 +79,7 @@ type Summary struct {
 	ID, State       string
 	Names           []string
 	Labels          map[string]string
-	NetworkSettings struct{ Networks map[string]Endpoint }
+	NetworkSettings NetworkSettings
 }
 
 // IsService reports whether `compose up` has created the container, and not `compose run` or `docker run`.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,8 +19,10 @@ import (
 const (
 	// commandLimit is how long a partition lasts at most while a command runs, unless --for says otherwise.
 	commandLimit = time.Hour
-	// commandGrace is how long an interrupted command may take to exit.
+	// commandGrace is how long an interrupted command may take to exit, after each signal.
 	commandGrace = 10 * time.Second
+	// noSignal only tests whether a process exists.
+	noSignal = syscall.Signal(0)
 )
 
 // partitionDuring runs a command while the partition is active, and heals it afterward. A command that succeeds
@@ -61,14 +64,32 @@ func (a *app) partitionDuring(ctx context.Context, host *containerfault.Host, p 
 
 // runCommand runs a command with this process's input and output. It is stopped when ctx ends.
 func (a *app) runCommand(ctx context.Context, command []string) error {
-	cmd := childproc.Command(ctx, commandGrace, command[0], command[1:]...)
+	cmd := childproc.Command(ctx, time.Second, command[0], command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.stdin, a.stdout.Writer, a.stderr
+	send, interrupt := cmd.Signal, syscall.SIGINT
 	if in, ok := a.stdin.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-		// Only the foreground process group may read the terminal, and Ctrl-C reaches all of it.
-		cmd.SysProcAttr = nil
-		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+		// Only the foreground process group may read the terminal. Ctrl-C reaches all of it, and a second signal would
+		// end the command's cleanup.
+		cmd.SysProcAttr, interrupt = nil, noSignal
+		send = func(s syscall.Signal) error { return cmd.Process.Signal(s) }
+	}
+	cmd.Cancel = func() error {
+		// The cause of a signal's context has only a text.
+		if strings.HasPrefix(context.Cause(ctx).Error(), os.Interrupt.String()) {
+			signalAndWait(send, interrupt)
+		}
+		signalAndWait(send, syscall.SIGTERM)
+		return nil
 	}
 	return cmd.Run(ctx)
+}
+
+// signalAndWait returns when no process is left to receive signals, or after commandGrace.
+func signalAndWait(send func(syscall.Signal) error, s syscall.Signal) {
+	deadline := time.Now().Add(commandGrace)
+	for err := send(s); err == nil && time.Now().Before(deadline); err = send(noSignal) {
+		time.Sleep(20 * time.Millisecond)
+	}
 }
 
 // shellCode is the exit code that a shell reports.

@@ -30,7 +30,11 @@ func (a *app) faultPartitionCommand() *cli.Command {
 			"A COMMAND starts once the partition is active:\n" +
 			"  heartbeat fault partition db -- ./test.sh\n" +
 			"The partition ends when COMMAND exits, or after --for (default: 1h). The exit code is\n" +
-			"that of COMMAND, or 1 if that is 0 but the partition did not hold.",
+			"that of COMMAND, or 1 if that is 0 but the partition did not hold. After Ctrl-C,\n" +
+			"COMMAND has 10s to clean up.\n" +
+			"\n" +
+			"The host is in no group: it reaches every container, also through published ports.\n" +
+			"To meet the cut, COMMAND must go through a container, as `docker compose exec` does.",
 		Flags: append(effectFlags(),
 			&cli.BoolFlag{Name: "one-way", Usage: "affect only the packets from a group to the groups after it"},
 			&cli.StringFlag{Name: "flap", Usage: "turn the fault on and off for these `ON/OFF` times, such as 8s/12s"},
@@ -120,6 +124,9 @@ func (a *app) faultPartition(c *cli.Context) error {
 	}
 	for _, name := range p.OnHost {
 		a.note("%s is not cut off, because it uses the host's network: give it a network of its own", clean(name))
+	}
+	if len(p.Published) > 0 {
+		a.note("published ports (%s) are not cut off: test from a container, with `compose exec`", someNames(p.Published))
 	}
 	text := fmt.Sprintf("partition %s: %s: %s", p.ID, groupsText(p), partitionEffect(p))
 	if p.Project != "" {

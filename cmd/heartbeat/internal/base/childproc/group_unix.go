@@ -21,3 +21,6 @@ func keepThread() (release func()) {
 	runtime.LockOSThread()
 	return runtime.UnlockOSThread
 }
+
+// Signal sends a signal to the program and what it has started. It fails if none of them is left.
+func (g Group) Signal(s syscall.Signal) error { return syscall.Kill(-g.Process.Pid, s) }

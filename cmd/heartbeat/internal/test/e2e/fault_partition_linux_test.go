@@ -203,6 +203,8 @@ func TestPartitionOfOtherContainers(t *testing.T) {
 	p.reaches("a", "b", all)
 
 	p.partitionsDuringCommands()
+	p.commandCleansUpAfterCtrlC()
+	p.notesPublishedPorts()
 
 	t.Log("one direction, rejection and delay")
 	oneWay := p.fault("partition @a @b --one-way --only udp --for 5m --detach")
