@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,6 +87,15 @@ func TestAdviceIsTestedOnFreshSeeds(t *testing.T) {
 	}
 	if a := adviceFor(10, 4); a.Helps != "" || !strings.HasPrefix(a.Compare, "verdict.silence=") {
 		t.Errorf("runs that take long: %+v", a)
+	}
+}
+
+func TestCostIncludesAKilledProcess(t *testing.T) {
+	e, res := frozenFor(t, 1, "1")
+	a := &adviser{e: e, opts: Options{T: t}}
+	costs, err := a.costs(t.Context(), "verdict.restart=3s", res, res)
+	if !slices.ContainsFunc(costs, func(c oracle.Cost) bool { return c.Name == "process_detection_p50" && c.After >= 3 }) {
+		t.Errorf("got %+v, %v", costs, err)
 	}
 }
 

@@ -10,10 +10,12 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-// extra names the faults that a sweep or comparison of detectors adds. A longer timeout looks free without a dead
-// host, and a shorter one without a fault that passes. They get runs of their own, which leave the others as they are.
+// extra names the faults that a sweep or comparison of detectors adds. A longer timeout looks free without a killed
+// process and a dead host, and a shorter one without a fault that passes. They get runs of their own, which leave the
+// others as they are.
 type extra struct {
 	Freezes  bool `json:"freezes,omitempty"`
+	Killed   bool `json:"killed,omitempty"`
 	DeadHost bool `json:"dead_host,omitempty"`
 	// Slow gives detectors with long probe intervals more time.
 	Slow bool `json:"slow,omitempty"`
@@ -31,11 +33,12 @@ func extraFor(exps []*Experiment, done []result.Arm) (x extra) {
 	for i, e := range exps {
 		has := func(is func(scenario.Step) bool) bool { return slices.ContainsFunc(e.Scenario.Timeline, is) }
 		x.Freezes = x.Freezes || !has(func(s scenario.Step) bool { return s.For > 0 && s.Unwell == nil })
+		x.Killed = x.Killed || !has(func(s scenario.Step) bool { return s.Kill != nil && !s.Kill.Machine })
 		x.DeadHost = x.DeadHost || !has(func(s scenario.Step) bool { return s.Kill != nil && s.Kill.Machine })
 		interval, _ := time.ParseDuration(done[i].Result.Settings["probe.interval"]) // the node has accepted it
 		slow = slow || interval > 2*time.Second
 	}
-	x.Slow = slow && x.DeadHost
+	x.Slow = slow && (x.Killed || x.DeadHost)
 	return x
 }
 
@@ -72,12 +75,17 @@ func (e *Experiment) withExtra(x extra) *Experiment {
 			sc.Duration += length + 16*time.Second
 		}
 	}
+	wait := time.Minute
+	if x.Slow {
+		wait *= 3
+	}
+	if x.Killed { // it returns, so that a small cluster keeps its majority
+		sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, Restart: &scenario.Restart{Nodes: next(), Down: wait}})
+		sc.Duration += wait + 16*time.Second
+	}
 	if x.DeadHost {
 		sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, Kill: &scenario.Crash{Nodes: next(), Machine: true}})
-		sc.Duration += time.Minute
-	}
-	if x.Slow {
-		sc.Duration += 2 * time.Minute
+		sc.Duration += wait
 	}
 	changed := *e
 	changed.Scenario, changed.extra = &sc, x

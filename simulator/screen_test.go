@@ -81,9 +81,8 @@ func TestScreenShowsTheAftermathOfACut(t *testing.T) {
 	history = append(history, change(41, 4, 8, membership.ChangeFailed))
 	suspect(42, 0, 10, 12, 14, 16)
 	wantScreen(t, e, []oracle.RunResult{judged(t, e, 1, history...)},
-		`^5 of the rest +·+▒+$`, `VERDICTS +POSITIVES$`, ` the rest +n5, n6 .* 1 +0$`,
-		` the rest +n5, n6 +1/1 +1 node `, ` the rest +n5, n6 +1/1 +6 nodes `,
-		`WITHDRAWALS`, ` bystanders +n1 +1/1 +4 nodes .* 4$`)
+		`^5 of the rest +·+▒+$`, ` the rest +n5, n6 .*\n +at most 1 node failed .*; 1 verdict after the repair$`,
+		` bystanders +n1 .* not failed\n +at most 4 nodes unreachable; traffic withdrawn needlessly 4 times$`)
 }
 
 func TestVictimsAreNeverTheRest(t *testing.T) {
@@ -104,7 +103,7 @@ func TestTimelineIsOfTheWorstRun(t *testing.T) {
 	wantScreen(t, e, runs, `worst run: seed 3$`)
 	runs[1].Leads = []oracle.Led{{Lead: "db"}}
 	runs[1].Faults[1].Leaderless.Longest = 10.2
-	wantScreen(t, e, runs, `worst run: seed 2$`, `NO LEADER\n.* IN RUNS +FOR UP TO\nA .* 1/3 +10\.2s$`)
+	wantScreen(t, e, runs, `worst run: seed 2$`, `^A .*\n(.*\n)* +no leader for up to 10\.2s, in 1 of 3 runs$`)
 }
 
 func TestTimelinesOfArmsShareASeed(t *testing.T) {
@@ -134,13 +133,13 @@ func TestScreenShowsMeasuredZeros(t *testing.T) {
 	e := thirtyNodes(t, "{at: 1s, kill: n1}")
 	run := judged(t, e, 1)
 	run.Services = []oracle.Routed{{Service: "web"}}
-	wantScreen(t, e, []oracle.RunResult{run}, `^ +BAD INSTANCE LISTED +GOOD INSTANCE MISSING\n.*\nA .* 0/1 +0/1$`)
+	wantScreen(t, e, []oracle.RunResult{run}, `^A .*\n +no bad instance listed; no good instance missing$`)
 }
 
 func TestScreenGivesACopiedRecordNoDetectionTime(t *testing.T) {
 	e := thirtyNodes(t, "{at: 1s, restart: {nodes: n1..n2, down: 9s}}")
 	run := judged(t, e, 1, change(10, 1, 0, membership.ChangeFailed), change(12, 1, 0, membership.ChangeJoined))
-	wantScreen(t, e, []oracle.RunResult{run}, `n2 at start +1/2 +copied `, `copied: no detection`)
+	wantScreen(t, e, []oracle.RunResult{run}, `n2 at start .*\n +a starting node copied an old verdict`, `SEEN BY +AFTER REPAIR$`)
 }
 
 func TestEveryExpectationHasAMeasure(t *testing.T) {

@@ -66,9 +66,9 @@ func CompareEngines(a, b []RunResult) Comparison {
 	return compare(a, b, slices.DeleteFunc(slices.Concat(timeLevels, levelMetrics), func(m levelMetric) bool { return m.perEngine }))
 }
 
-// CompareVerdicts is Compare without the load, and with only one time: the detection of a dead host.
+// CompareVerdicts is Compare without the load, and with only two times: detecting a dead host and a killed process.
 func CompareVerdicts(a, b []RunResult) Comparison {
-	return compare(a, b, percentiles("host_detection", 0.5))
+	return compare(a, b, slices.Concat(percentiles("host_detection", 0.5), percentiles("process_detection", 0.5)))
 }
 
 func compare(a, b []RunResult, levels []levelMetric) Comparison {

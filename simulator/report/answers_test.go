@@ -16,21 +16,23 @@ func TestBetterAndWorseLookDifferent(t *testing.T) {
 				runs[i].Verdicts.FalseHealthy.Healthy = 1
 			}
 		}
-		return result.Arm{Label: label, Result: &result.Result{Runs: runs}}
+		return result.Arm{Label: label, Result: &result.Result{Runs: runs, Summary: oracle.Summarize(runs)}}
 	}
 	good, bad := arm("relays", 0), arm("direct", 10)
 	for _, tt := range []struct {
 		a, b          result.Arm
 		kind, figures string
 	}{
-		{good, bad, "bad", "0/12 10/12"},
-		{bad, good, "good", "10/12 0/12"},
+		{good, bad, "bad", "direct: false positives 0 -> 10"},
+		{bad, good, "good", "relays: false positives 10 -> 0"},
+		{good, arm("rare", 1), "warn", "rare: false positives 0 -> 1 (may be chance)"},
+		{good, arm("same", 0), "warn", "same: no clear difference from relays"},
 	} {
 		c := &result.Comparison{
 			Arms: []result.Arm{tt.a, tt.b}, Against: []oracle.Comparison{oracle.Compare(tt.a.Result.Runs, tt.b.Result.Runs)},
 		}
-		if b, points := comparisonBanner(c), armDifferences(c, 0); b.Kind != tt.kind || len(points) != 1 || points[0].was+" "+points[0].is != tt.figures {
-			t.Errorf("got %+v and %+v, want %s and %q", b, points, tt.kind, tt.figures)
+		if b := comparisonBanner(c); b.Kind != tt.kind || b.Text != tt.figures {
+			t.Errorf("got %+v, want %s and %q", b, tt.kind, tt.figures)
 		}
 	}
 }
@@ -42,6 +44,7 @@ func TestAGainThatMissesADeadHostIsATradeOff(t *testing.T) {
 			r.Runs[i] = oracle.RunResult{Seed: uint64(i), Crashes: []oracle.Crash{{Undetected: undetected}}}
 			r.Runs[i].Verdicts.FalseFrozen.Healthy = falsePositives
 		}
+		r.Summary = oracle.Summarize(r.Runs)
 		return r
 	}
 	a, b := result.Arm{Result: runs(1, 0), Extra: runs(0, 0)}, result.Arm{Result: runs(0, 0), Extra: runs(0, 1)}
@@ -50,7 +53,7 @@ func TestAGainThatMissesADeadHostIsATradeOff(t *testing.T) {
 		Against:      []oracle.Comparison{oracle.Compare(a.Result.Runs, b.Result.Runs)},
 		AgainstExtra: []oracle.Comparison{oracle.CompareVerdicts(a.Extra.Runs, b.Extra.Runs)},
 	})
-	if got.Word != "trade-off" {
+	if got.Kind != "warn" || !strings.HasSuffix(got.Text, "false positives 12 -> 0; crashes that a node missed 0 -> 12") {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -76,31 +79,31 @@ func TestAbortedRunsMeasureNothing(t *testing.T) {
 	if b := resultBanner(r); b.Kind != "bad" || !strings.HasPrefix(b.Text, "1 run aborted; nothing was measured") {
 		t.Errorf("got %+v", b)
 	}
-	if got := exposureText(r); got != "not measured" {
+	if got := overviewOf(&result.Comparison{Arms: []result.Arm{{Result: r}}}).columns[0].readings[0].text; got != "not measured" {
 		t.Errorf("false positives: %s", got)
 	}
 }
 
 func TestSuspicionsInFewSeedsDecideNothing(t *testing.T) {
-	for seeds, want := range map[int]string{3: "too few seeds", 12: "better"} {
+	arm := func(suspicions int) result.Arm {
+		counts := []oracle.CountSummary{{Name: "false_suspicions", Total: suspicions}}
+		return result.Arm{Result: &result.Result{Summary: oracle.Summary{Runs: 1, Counts: counts}}}
+	}
+	for seeds, want := range map[int]string{3: "no clear difference", 12: "running nodes suspected 6 -> 0"} {
 		got := comparisonBanner(&result.Comparison{
-			Arms: []result.Arm{{Result: &result.Result{}}, {Result: &result.Result{}}},
+			Arms: []result.Arm{arm(6), arm(0)},
 			Against: []oracle.Comparison{{RunsA: seeds, RunsB: seeds, Paired: true, Rows: []oracle.Row{
 				{Name: "false_suspicions", A: 6, Test: "poisson", Real: true}, {Name: "packets_out", Test: "permutation"},
 			}}},
 		})
-		if got.Word != want {
+		if !strings.Contains(got.Text, want) {
 			t.Errorf("%d seeds: got %+v, want %s", seeds, got, want)
 		}
 	}
 }
 
-func TestFalseSuspicionsAreDefined(t *testing.T) {
-	arm, s := result.Arm{Result: &result.Result{}}, newSheet(Options{})
-	s.differences(&result.Comparison{Arms: []result.Arm{arm, arm}, Against: []oracle.Comparison{
-		{RunsA: 12, RunsB: 12, Rows: []oracle.Row{{Name: "false_suspicions", A: 1, B: 9, Real: true}}},
-	}})
-	if !strings.Contains(s.String(), "worse\n  false suspicion: ") {
-		t.Errorf("no definition in:\n%s", s.String())
+func TestALongerStallIsNotFree(t *testing.T) {
+	if got := costText(&oracle.Advice{Helps: "verdict.stall=12s", Test: &oracle.AdviceTest{}}); !strings.Contains(got, "hung process waits 12s") {
+		t.Error(got)
 	}
 }

@@ -1,8 +1,10 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
+	"heartbeat/gossip"
 	"heartbeat/simulator/result"
 )
 
@@ -51,4 +53,28 @@ func aboutArms(arms []result.Arm) []string {
 		}
 	}
 	return lines
+}
+
+// withAdded returns the arms, each followed by the runs of its added faults.
+func withAdded(arms []result.Arm) (all []result.Arm) {
+	for _, arm := range arms {
+		all = append(all, arm)
+		if arm.Extra != nil {
+			all = append(all, result.Arm{Label: arm.Label + ", added faults", Result: arm.Extra})
+		}
+	}
+	return all
+}
+
+// briefly says in one line what all arms have in common.
+func briefly(arms []result.Arm) string {
+	first := arms[0].Result
+	shared := func(text func(*result.Result) string) bool {
+		return !slices.ContainsFunc(arms, func(a result.Arm) bool { return text(a.Result) != text(first) })
+	}
+	nodes := func(r *result.Result) string { return many(r.Scenario.Nodes, "node") }
+	p := phrases{strings.Join(enginesOf(arms), " and ") + " engine"}
+	p.add(shared(nodes), "%s", nodes(first))
+	p.add(shared(detectorText) && first.Scenario.Detector != gossip.DetectorVerdicts, "%s", detectorText(first))
+	return strings.Join(p, ", ") + "; " + many(len(first.Runs), "run") + " each"
 }

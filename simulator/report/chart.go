@@ -24,8 +24,6 @@ type axis struct {
 	Toggle bool `json:"toggle,omitempty"`
 	// Percent shows shares as percentages, from 0 to 100.
 	Percent bool `json:"percent,omitempty"`
-	// Categories, when not empty, are the names of the values 0, 1, ...
-	Categories []string `json:"categories,omitempty"`
 	// Ticks, when not empty, are the values named on a logarithmic axis.
 	Ticks []float64 `json:"ticks,omitempty"`
 }

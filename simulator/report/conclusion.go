@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,65 +12,36 @@ import (
 	"heartbeat/simulator/result"
 )
 
-// comparisonBanner says whether the other arms are better or worse than the first. Engines should not differ at all.
+// comparisonBanner says in a line for each other arm how it differs from the first. Engines should not differ at all.
 func comparisonBanner(c *result.Comparison) *banner {
-	real := 0
+	if len(enginesOf(c.Arms)) > 1 {
+		return enginesBanner(c)
+	}
+	var lines, kinds []string
+	o := overviewOf(c)
+	for i := 1; i < len(c.Arms); i++ {
+		line, own := o.changes(i, seedsNeeded(c) > 0)
+		lines, kinds = append(lines, clean(line)), append(kinds, own...)
+	}
+	b := &banner{Kind: "warn", Text: cmp.Or(strings.Join(lines, "\n"), "only one arm has run")}
+	switch better, worse := slices.Contains(kinds, "good"), slices.Contains(kinds, "bad"); {
+	case better && !worse:
+		b.Kind = "good"
+	case worse && !better:
+		b.Kind = "bad"
+	}
+	return b.unlessIncomplete(c.Arms, c.Partial)
+}
+
+// enginesBanner answers whether engines tell the same story.
+func enginesBanner(c *result.Comparison) *banner {
+	real, brokenOff := 0, abortedRuns(c.Arms)
 	for i := range c.Against {
 		for _, r := range c.Against[i].Rows {
 			if r.Real {
 				real++
 			}
 		}
-	}
-	if len(enginesOf(c.Arms)) > 1 {
-		return enginesBanner(c, real)
-	}
-	var sentences []string
-	kinds := map[string]bool{}
-	for i := range min(len(c.Against), len(c.Arms)-1) {
-		found := armDifferences(c, i)
-		has := func(is func(difference) bool) bool { return slices.ContainsFunc(found, is) }
-		better := has(func(f difference) bool { return f.kind == "good" })
-		worse := has(func(f difference) bool { return f.kind == "bad" })
-		kinds["good"], kinds["bad"] = kinds["good"] || better, kinds["bad"] || worse
-		relation := "does not clearly differ from"
-		switch {
-		case better && worse:
-			relation = "is partly better and partly worse than"
-		case better && has(func(f difference) bool { return f.lean > 0 }):
-			relation, kinds["bad"] = "is partly better, and may be partly worse, than", true
-		case worse && has(func(f difference) bool { return f.lean < 0 }):
-			relation, kinds["good"] = "is partly worse, and may be partly better, than", true
-		case better:
-			relation = "is better than"
-		case worse:
-			relation = "is worse than"
-		case has(func(f difference) bool { return f.word == wordDifferent }):
-			relation = "is neither better nor worse than"
-		}
-		sentences = append(sentences, armName(&c.Arms[i+1])+" "+relation+" "+armName(&c.Arms[0]))
-	}
-	b := &banner{Kind: "warn", Word: "inconclusive", Text: strings.Join(sentences, "; ")}
-	switch {
-	case c.Partial:
-		b.Word, b.Text = "partial", "interrupted; so far, "+b.Text
-	case kinds["good"] && kinds["bad"]:
-		b.Word = "trade-off"
-	case kinds["good"]:
-		b.Kind, b.Word = "good", "better"
-	case kinds["bad"]:
-		b.Kind, b.Word = "bad", "worse"
-	case tooFew(c):
-		b.Word, b.Text = "too few seeds", "no difference can be significant with this few seeds"
-	}
-	return b
-}
-
-// enginesBanner answers whether engines tell the same story.
-func enginesBanner(c *result.Comparison, real int) *banner {
-	brokenOff := 0
-	for i := range c.Arms {
-		brokenOff += c.Arms[i].Result.Summary.BrokenOff
 	}
 	sum, complete := viewsInAll(c.FinalViews)
 	views := fmt.Sprintf("final views equal in %d of %s", sum.Equal, many(sum.Compared, "seed"))
@@ -90,7 +62,7 @@ func enginesBanner(c *result.Comparison, real int) *banner {
 		return &banner{Kind: "warn", Word: "inconclusive", Text: views}
 	case brokenOff > 0:
 		return &banner{Kind: "warn", Word: many(brokenOff, "run") + " aborted", Text: "no significant difference in the remaining runs; " + views}
-	case tooFew(c):
+	case seedsNeeded(c) > 0:
 		return &banner{Kind: "warn", Word: "too few seeds", Text: views + "; no other difference can be significant with this few seeds"}
 	}
 	return &banner{Kind: "good", Word: "the engines agree", Text: "no significant difference; " + views}
@@ -119,9 +91,23 @@ func bannerStyle(kind string) lipgloss.Style {
 	return styleWarn
 }
 
-// tooFew says that some arms have too few seeds to show any difference.
-func tooFew(c *result.Comparison) bool {
-	return slices.ContainsFunc(c.Against, func(a oracle.Comparison) bool { return fewNote(&a) != "" })
+// seedsNeeded returns the number of seeds with which differences can be significant, or 0 if the arms have enough.
+func seedsNeeded(c *result.Comparison) (needed int) {
+	for i := range c.Against {
+		if _, _, seeds, few := c.Against[i].Fewest(); few {
+			needed = max(needed, seeds)
+		}
+	}
+	return needed
+}
+
+// chanceNote warns of too few seeds. It is empty if there are enough.
+func chanceNote(c *result.Comparison) string {
+	const usual = 12 // more seeds make more measures differ, which raises the number that is needed
+	if needed := seedsNeeded(c); needed > 0 {
+		return fmt.Sprintf("Too few runs to rule out chance: add --seeds 1-%d.", max(needed, usual))
+	}
+	return ""
 }
 
 // fewNote says that there are too few seeds to show a difference within them;

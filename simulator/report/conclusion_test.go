@@ -63,7 +63,7 @@ func TestFewSeedsAreSaid(t *testing.T) {
 			t.Errorf("%q is missing:\n%s", want, text.String())
 		}
 	}
-	if !strings.Contains(said, "TOO FEW SEEDS") {
+	if !strings.Contains(said, "Too few runs to rule out chance") {
 		t.Errorf("the conclusion is another:\n%s", text.String())
 	}
 }

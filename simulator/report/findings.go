@@ -40,7 +40,7 @@ func advice(r *result.Result, c oracle.Outcome) []step {
 		return nil
 	case a.Test != nil:
 		text := fmt.Sprintf("%s helps: %d of %d fresh runs fail with it, and %d without. Cost: %s.",
-			a.Helps, a.Test.After, a.Test.Runs, a.Test.Before, costText(a.Test.Costs))
+			a.Helps, a.Test.After, a.Test.Runs, a.Test.Before, costText(a))
 		return []step{{Text: text}}
 	case a.Compare != "" && r.Command != "":
 		command := strings.Replace(seedsFlag.ReplaceAllString(r.Command, ""), " simulate run ", " simulate compare ", 1)
@@ -56,7 +56,7 @@ func advice(r *result.Result, c oracle.Outcome) []step {
 	return nil
 }
 
-func costText(costs []oracle.Cost) string {
+func costText(a *oracle.Advice) string {
 	formats := map[string]string{
 		"host_detection_p50":    "a dead host fails after %s s instead of %s s",
 		"process_detection_p50": "a killed process fails after %s s instead of %s s",
@@ -64,10 +64,14 @@ func costText(costs []oracle.Cost) string {
 		"packets_out":           "%s packets/s per node instead of %s",
 	}
 	var parts []string
-	for _, c := range costs {
+	for _, c := range a.Test.Costs {
 		parts = append(parts, fmt.Sprintf(formats[c.Name], figure(c.After), figure(c.Before)))
 	}
-	return cmp.Or(strings.Join(parts, "; "), "none seen in detection times, false positives or packets")
+	// A verdict on a paused process counts as a false positive, so no detection time covers one that never resumes.
+	if wait, ok := strings.CutPrefix(a.Helps, "verdict.stall="); ok {
+		parts = append(parts, "the verdict on a hung process waits "+wait)
+	}
+	return cmp.Or(strings.Join(parts, "; "), "none seen for a killed process, a dead host, false positives or packets")
 }
 
 // step is a command with its purpose.

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"heartbeat/simulator/oracle"
@@ -15,11 +16,11 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 	if len(c.Arms) > 0 {
 		first := c.Arms[0].Result
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
-		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", description(c.Arms...), aboutArms(c.Arms)
+		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", description(c.Arms...), []string{briefly(c.Arms), chanceNote(c)}
 		p.Seconds = armSeconds(c.Arms)
 		p.Banner = comparisonBanner(c)
-		p.differences(c)
-		p.armTable(c.Arms)
+		p.overview(overviewOf(c))
+		p.faults(c.Arms...)
 		for i := range min(len(c.Against), len(c.Arms)-1) {
 			p.against(i, c.Arms[0].Label, c.Arms[i+1].Label, &c.Against[i])
 			if i < len(c.FinalViews) {
@@ -30,27 +31,34 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 		p.Data.Heat = armHeat(c.Arms)
 		p.heat("Nodes declared failed over time: mean of each arm")
 		p.setup("Configuration of the first arm", first)
+		p.Sections = append(p.Sections, section{ID: "runs", Title: "Runs", Parts: []part{{Pre: strings.Join(aboutArms(c.Arms), "\n")}}})
 	}
 	return p.write(w)
 }
 
-// differences adds the figures behind the banner.
-func (p *page) differences(c *result.Comparison) {
-	s := section{ID: "differences", Title: "Differences"}
-	for i := range min(len(c.Against), len(c.Arms)-1) {
-		t := &grid{Head: []string{"", c.Arms[0].Label, c.Arms[i+1].Label, "<"}}
-		for _, d := range armDifferences(c, i) {
-			line := row(d.title, d.was, d.is, d.word)
-			line.Cells[3].Kind = d.kind
-			t.Rows = append(t.Rows, line)
+// overview adds a bar chart for each measure, the one that varies most first, and the expectations.
+func (p *page) overview(o *overview) {
+	s := section{ID: "arms", Title: "Side by side"}
+	var varying, similar []part
+	for k := range o.columns {
+		c := &o.columns[k]
+		t := &grid{Caption: c.name(), Head: []string{"arm", "<share of the largest", "<value"}}
+		for i, arm := range o.arms {
+			length := gridCell{Bar: &bar{Level: 100 * c.share(i)}}
+			t.Rows = append(t.Rows, gridRow{[]gridCell{{Text: arm.Label}, length, {Text: o.cell(c, i), Kind: c.readings[i].kind}}})
 		}
-		if len(t.Rows) > 0 {
-			s.Parts = append(s.Parts, part{Table: t})
+		switch chart := (part{Table: t, Half: true}); {
+		case c == o.main():
+			s.Parts = []part{chart}
+		case c.varies():
+			varying = append(varying, chart)
+		default:
+			similar = append(similar, chart)
 		}
 	}
-	if len(s.Parts) > 0 {
-		p.Sections = append(p.Sections, s)
-	}
+	s.Parts = slices.Concat(s.Parts, varying, similar)
+	s.Parts = append(s.Parts, part{Text: strings.Join(o.notes(), " ")}, part{Checks: missedExpectations(o.arms)})
+	p.Sections = append(p.Sections, s)
 }
 
 // against adds the differences between two arms.
@@ -108,18 +116,6 @@ func (p *page) armDetection(arms []result.Arm) {
 	}
 }
 
-// armTable puts the arms' faults and totals beside each other.
-func (p *page) armTable(arms []result.Arm) {
-	p.faults(arms...)
-	t := &grid{Caption: "Totals of the scenario's own runs", Head: armHeader}
-	for _, arm := range arms {
-		line := row(armCells(arm)...)
-		line.Cells[1].Kind = resultBanner(arm.Result).Kind
-		t.Rows = append(t.Rows, line)
-	}
-	p.Sections = append(p.Sections, section{ID: "arms", Title: "Side by side", Parts: []part{{Table: t}}})
-}
-
 // armHeat are the means of the arms' heatmaps, as many as fit.
 func armHeat(arms []result.Arm) *heatData {
 	h := &heatData{}
@@ -152,57 +148,15 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 			varied = append(varied, parameterName(v.Key))
 		}
 		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), description(s.Points...)
-		p.About = []string{sweepText(s)}
-		p.Banner = sweepBanner(s)
-		p.armTable(s.Points)
-		if c := tradeOff(s); len(c.Lines) > 0 {
-			p.Sections = append(p.Sections, section{ID: "trade-off", Title: "Trade-off", Parts: []part{p.chart("trade-off", c)}})
-		}
+		o := overviewOf(&result.Comparison{Arms: s.Points})
+		p.Banner, p.About = sweepBanner(s, o), []string{briefly(s.Points)}
+		p.overview(o)
+		p.faults(s.Points...)
 		p.Data.Heat = armHeat(s.Points)
 		p.heat("Nodes declared failed over time: mean of each point")
 		p.setup("Configuration of the first point", first)
 	}
 	return p.write(w)
-}
-
-// tradeOff draws the figures that vary over the points of a sweep. Their units differ, so each is a share of its worst
-// finite value.
-func tradeOff(s *result.Sweep) chart {
-	c := chart{Title: "Each figure as a share of its worst value; lower is better", Y: axis{Label: "share of the worst value", Percent: true}}
-	var keys []string
-	for _, p := range s.Parameters {
-		keys = append(keys, p.Key)
-	}
-	c.X.Label = strings.Join(keys, ", ")
-	for _, p := range s.Points {
-		var values []string
-		for _, kv := range p.Set {
-			_, value, _ := strings.Cut(kv, "=")
-			values = append(values, value)
-		}
-		label := strings.Join(values, ", ")
-		if !p.Result.Holds() {
-			label += " ✗"
-		}
-		c.X.Categories = append(c.X.Categories, label)
-	}
-	for _, k := range varying(s.Points) {
-		var worst oracle.Number
-		line := series{Points: []point{}}
-		for x, p := range s.Points {
-			if n, ok := k.value(p); ok && !n.Never() {
-				line.Points, worst = append(line.Points, point{oracle.Number(x), n}), max(worst, n)
-			}
-		}
-		if worst > 0 {
-			for _, p := range line.Points {
-				p[1] /= worst
-			}
-			line.Name = fmt.Sprintf("%s (100%% = %s%s)", k.long, figure(worst), k.unit)
-			c.Lines = append(c.Lines, line)
-		}
-	}
-	return c
 }
 
 // HTMLLoadCurve writes a load curve as one self-contained page.

@@ -71,7 +71,7 @@ type page struct {
 
 // banner is the verdict.
 type banner struct {
-	// Kind is good, bad or warn.
+	// Kind is good, bad or warn. Without a Word, Text has a line for each finding.
 	Kind, Word, Text string
 }
 

@@ -6,10 +6,8 @@ import (
 	"heartbeat/simulator/oracle"
 )
 
-// sessions adds up the releases of all finished runs, including those that no expectation forbids.
-func (s *sheet) sessions(runs []oracle.RunResult) {
-	var all oracle.Released
-	measured := 0
+// releases adds up the releases of the finished runs with sessions, and counts those runs.
+func releases(runs []oracle.RunResult) (all oracle.Released, measured int) {
 	for i := range runs {
 		r := runs[i].Sessions
 		if r == nil || runs[i].BrokenOff != "" {
@@ -22,6 +20,12 @@ func (s *sheet) sessions(runs []oracle.RunResult) {
 			all.Slowest = max(all.Slowest, r.Slowest)
 		}
 	}
+	return all, measured
+}
+
+// sessions shows all releases, including those that no expectation forbids.
+func (s *sheet) sessions(runs []oracle.RunResult) {
+	all, measured := releases(runs)
 	if measured == 0 {
 		return
 	}

@@ -105,6 +105,13 @@ func (t *table) add(texts ...string) {
 // last returns the row added last, to give its cells styles.
 func (t *table) last() []cell { return t.rows[len(t.rows)-1] }
 
+// width is that of the longest line if all columns are side by side.
+func (t *table) width() int {
+	var unbounded sheet
+	t.write(&unbounded)
+	return lipgloss.Width(unbounded.String())
+}
+
 // write writes the header, unless all of it is empty, and the rows. Columns that do not fit the terminal
 // continue below, beside the first one again.
 func (t *table) write(s *sheet) {

@@ -41,8 +41,8 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	measured := r.Summary.Runs > r.Summary.BrokenOff
 	s.headline(resultBanner(r))
 	s.identity(r, opts.Details)
-	s.timelines(result.Arm{Result: r})
-	s.faults(opts.Details, result.Arm{Result: r})
+	s.timeline(r)
+	s.faults(r, opts.Details)
 	s.sessions(r.Runs)
 	if len(r.Checks) > 0 {
 		s.line()
@@ -126,7 +126,7 @@ func (s *sheet) identity(r *result.Result, details bool) {
 	if details {
 		lines = append(about(r), description(result.Arm{Result: r}))
 	}
-	s.identityOf(r, lines...)
+	s.identityOf(r, append(lines, zonesOf(r).String())...)
 }
 
 // setupText says in one line what was run, and how much a node sent.
@@ -310,7 +310,13 @@ func resultBanner(r *result.Result) *banner {
 
 // headline writes the first line of a report.
 func (s *sheet) headline(b *banner) {
-	s.words(0, new(bannerStyle(b.Kind).Bold(true)), strings.ToUpper(b.Word)+"   "+b.Text)
+	lines := strings.Split(b.Text, "\n")
+	if b.Word != "" {
+		lines = []string{strings.ToUpper(b.Word) + "   " + strings.Join(lines, "; ")}
+	}
+	for _, line := range lines {
+		s.words(0, new(bannerStyle(b.Kind).Bold(true)), line)
+	}
 }
 
 // terse shortens expectations and their measurements for a line of 80 columns. Their full texts name JUnit's test

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,18 +22,21 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 		s.line("There is nothing to compare.")
 		return s.flush(w)
 	}
-	about := append(aboutArms(c.Arms), description(c.Arms...))
-	if !opts.Details {
-		about = about[:1]
+	first, about := c.Arms[0].Result, aboutArms(c.Arms)
+	if opts.Details {
+		about = append(about, description(c.Arms...))
+	} else {
+		about = []string{briefly(c.Arms), pauseText(first)}
+	}
+	zones := zonesOf(first)
+	if !slices.ContainsFunc(c.Arms, func(a result.Arm) bool { return !slices.Equal(zonesOf(a.Result), zones) }) {
+		about = append(about, zones.String())
 	}
 	s.headline(comparisonBanner(c))
-	s.identityOf(c.Arms[0].Result, about...)
-	if tooFew(c) && !opts.Details && len(c.FinalViews) == 0 {
-		s.words(0, &styleWarn, fewNote(&c.Against[0]))
-	}
-	s.timelines(c.Arms...)
-	s.faults(opts.Details, c.Arms...)
-	s.differences(c)
+	s.words(0, &styleWarn, chanceNote(c))
+	s.identityOf(first, about...)
+	s.overview(overviewOf(c), nil)
+	s.armTimelines(c.Arms)
 	s.arms(c.Arms, opts)
 	for i, against := range c.Against {
 		if i+1 >= len(c.Arms) {
@@ -52,26 +56,65 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 	return s.flush(w)
 }
 
-// differences writes the figures behind the headline.
-func (s *sheet) differences(c *result.Comparison) {
-	suspicions := false
-	for i := range min(len(c.Against), len(c.Arms)-1) {
-		t := newTable("", c.Arms[0].Label, c.Arms[i+1].Label, "<")
-		for _, d := range armDifferences(c, i) {
-			t.add(d.title, d.was, d.is, d.word)
-			suspicions = suspicions || d.title == suspicionsTitle
-			if d.kind != "" {
-				t.last()[3].style = new(bannerStyle(d.kind))
+// barWidth is the number of cells of a sweep's longest bar.
+const barWidth = 12
+
+// overview writes a row for each arm, with a bar in one column unless that is nil. Columns that do not fit are left
+// out, first those that do not vary. The others then get a line each.
+func (s *sheet) overview(o *overview, bar *armColumn) {
+	var columns, moved []*armColumn
+	for i := range o.columns {
+		columns = append(columns, &o.columns[i])
+	}
+	for _, varies := range []bool{false, true} {
+		for i := len(columns) - 1; i >= 0 && len(columns) > 1 && o.table(columns, bar).width() > s.tableWidth(); i-- {
+			if c := columns[i]; c.varies() == varies && c != bar {
+				columns, moved = slices.Delete(columns, i, i+1), append(moved, c)
 			}
 		}
-		if len(t.rows) > 0 {
-			s.line()
-			t.write(s)
+	}
+	s.line()
+	o.table(columns, bar).write(s)
+	var similar []string
+	for _, c := range slices.Backward(moved) {
+		var cells []string
+		for i := range o.arms {
+			cells = append(cells, o.cell(c, i))
+		}
+		if c.varies() {
+			s.words(2, nil, c.name()+", by row: "+strings.Join(cells, " | "))
+		} else if _, most := c.extremes(); most.measured {
+			similar = append(similar, c.name()+" "+most.text)
 		}
 	}
-	if suspicions {
-		s.words(2, &styleDim, "false suspicion: a node that ran and had a path was suspected; not a verdict.")
+	if len(similar) > 0 {
+		s.words(2, nil, "in every row, about: "+strings.Join(similar, "; "))
 	}
+	for _, note := range o.notes() {
+		s.words(0, &styleDim, note)
+	}
+}
+
+func (o *overview) table(columns []*armColumn, bar *armColumn) *table {
+	t := newTable("")
+	for _, c := range columns {
+		t.header = append(t.header, "<"+strings.ToUpper(c.title))
+	}
+	for i, arm := range o.arms {
+		row := []cell{{text: arm.Label}}
+		for _, c := range columns {
+			field := cell{text: o.cell(c, i)}
+			if c == bar {
+				field.text = strings.TrimSpace(strings.Repeat("█", int(math.Ceil(barWidth*c.share(i)))) + " " + field.text)
+			}
+			if kind := c.readings[i].kind; kind != "" {
+				field.style = new(bannerStyle(kind))
+			}
+			row = append(row, field)
+		}
+		t.rows = append(t.rows, row)
+	}
+	return t
 }
 
 // enginesOf names the engines of the arms, each once.
@@ -131,23 +174,22 @@ func finalViews(f *oracle.FinalViews) (text string, differences []string, style 
 	return fmt.Sprintf("Final views: equal in %d of %s", f.Equal, many(f.Compared, "seed")), f.Differences, &styleBad
 }
 
-// arms shows what the runs of each arm came to.
+// arms shows the expectations and the next command, and with details each arm's faults.
 func (s *sheet) arms(arms []result.Arm, opts Options) {
-	s.line()
-	t := newTable(armHeader...)
-	for _, arm := range arms {
-		t.add(armCells(arm)...)
-		t.last()[1].style = new(bannerStyle(resultBanner(arm.Result).Kind))
+	for _, c := range missedExpectations(arms) {
+		if c.Holds {
+			s.words(0, nil, "✓ "+c.Expected+" "+c.Text)
+		} else {
+			s.words(0, nil, "✗ "+terse.Replace(c.Expected)+": "+c.Text)
+		}
 	}
-	t.write(s)
-	s.missed(arms)
 	for i := range arms {
 		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
 	}
 	for _, arm := range arms {
 		i := slices.IndexFunc(arm.Result.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 })
 		if i >= 0 && opts.Explain != nil {
-			s.line("\nNext: ", clean(opts.Explain(arm.Result.Runs[i].Seed, arm.Result.Runs[i].Examples[0].Subject)))
+			s.line("Next: ", clean(opts.Explain(arm.Result.Runs[i].Seed, arm.Result.Runs[i].Examples[0].Subject)))
 			break
 		}
 	}
@@ -160,27 +202,14 @@ func (s *sheet) arms(arms []result.Arm, opts Options) {
 		s.line("    ", clean(command))
 	}
 	s.words(2, &styleDim, againNote(arms[0].Result))
-}
-
-// missed names each expectation that any arm misses, with the measurement of the first such arm.
-func (s *sheet) missed(arms []result.Arm) {
-	seen := map[string]bool{}
-	for _, arm := range arms {
-		for _, c := range arm.Result.Checks {
-			if c.Holds || seen[c.Expected] || arm.Result.Summary.BrokenOff > 0 || arm.Result.Partial {
-				continue
-			}
-			seen[c.Expected] = true
-			s.words(0, nil, "✗ "+c.Expected)
-			s.words(2, &styleDim, arm.Label+": "+c.Text)
-		}
+	for _, arm := range withAdded(arms) {
+		s.heading(clean(arm.Label))
+		s.headline(resultBanner(arm.Result))
+		s.words(0, &styleDim, setupText(arm.Result))
+		s.timeline(arm.Result)
+		s.faults(arm.Result, true)
+		s.checks(arm.Result)
 	}
-}
-
-var armHeader = []string{"", "<", "<false positives", "<load per node"}
-
-func armCells(a result.Arm) []string {
-	return []string{a.Label, resultBanner(a.Result).Word, exposureText(a.Result), loadText(a.Result)}
 }
 
 // against shows how two arms differ, what is real first.
@@ -265,17 +294,11 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 		s.line("The sweep has no points.")
 		return s.flush(w)
 	}
-	r := sw.Points[0].Result
-	s.headline(sweepBanner(sw))
-	s.identityOf(r, sweepText(sw), pauseText(r))
-	s.faults(opts.Details, sw.Points...)
+	r, o := sw.Points[0].Result, overviewOf(&result.Comparison{Arms: sw.Points})
+	s.headline(sweepBanner(sw, o))
+	s.identityOf(r, briefly(sw.Points), pauseText(r))
+	s.overview(o, o.main())
 	s.arms(sw.Points, opts)
-	for _, p := range sw.Points {
-		if opts.Details && len(p.Result.Checks) > 0 {
-			s.heading(clean(p.Label))
-			s.checks(p.Result)
-		}
-	}
 	return s.flush(w)
 }
 
@@ -284,16 +307,6 @@ func parameterName(key string) string {
 		return "the fault's duration"
 	}
 	return key
-}
-
-// sweepText says what was varied.
-func sweepText(s *result.Sweep) string {
-	var varied []string
-	for _, p := range s.Parameters {
-		varied = append(varied, parameterName(p.Key)+" over "+strings.Join(p.Values, ", "))
-	}
-	first := s.Points[0].Result
-	return fmt.Sprintf("%s engine; %s; %s per point", first.Engine, strings.Join(varied, "; "), many(len(first.Runs), "run"))
 }
 
 // TerminalLoadCurve writes what a node of an idle cluster costs, by the size of

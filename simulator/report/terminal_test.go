@@ -107,8 +107,8 @@ type brokenWriter struct{}
 func (brokenWriter) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
 func TestTimesShowTheirMaximum(t *testing.T) {
-	for want, times := range map[string][2]oracle.Number{"11.6..14.6s": {11.608, 14.609}, "90.0..91.1s": {90, 91.1}, "6.1s": {6.1, 6.2}} {
-		if got := timesText(result.Times{Count: 2, Median: times[0], Max: times[1]}, ""); got != want {
+	for want, times := range map[string][2]oracle.Number{"11.6s (max 14.6s)": {11.608, 14.609}, "90.0s (max 91.1s)": {90, 91.1}, "6.1s": {6.1, 6.2}} {
+		if got := timesText(result.Times{Count: 2, Median: times[0], Max: times[1]}); got != want {
 			t.Errorf("%v is written %q, want %q", times, got, want)
 		}
 	}
@@ -119,7 +119,7 @@ func TestSuccessiveLeadersShareNoCell(t *testing.T) {
 		{Label: "old", Spans: []result.Span{{0, 4.2}}}, {Label: "new", Spans: []result.Span{{4.7, 10}}},
 	}}}
 	s := newSheet(Options{Width: 21})
-	s.timelines(result.Arm{Result: r})
+	s.timeline(r)
 	if !strings.Contains(s.String(), "old        ====······\nnew        ····======\n") {
 		t.Error(s.String())
 	}

@@ -1,8 +1,8 @@
 package report
 
 import (
+	"io"
 	"math"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,12 +14,10 @@ import (
 )
 
 const (
-	// maxTimelines is the most arms that each get a timeline.
-	maxTimelines = 3
 	// maxLanes bounds the rows of faults. Further overlapping faults cover those in the last row.
 	maxLanes = 3
-	// maxLeaderWidth keeps a lead with a long name from crowding out the timeline.
-	maxLeaderWidth = 24
+	// maxNameWidth keeps a lead or an arm with a long name from crowding out the timeline.
+	maxNameWidth = 24
 	// slack absorbs rounding errors at the edge of a cell.
 	slack = 1e-6
 )
@@ -114,67 +112,116 @@ func (r ruler) bar(g result.Group) string {
 	return string(line)
 }
 
-func leaderName(l result.Lane) string { return ansi.Truncate(clean(l.Label), maxLeaderWidth, "...") }
+// lane is a named row of a timeline.
+type lane struct{ name, cells string }
 
-// timelines draws the worst run of each arm. Arms with the same faults share the axis.
-func (s *sheet) timelines(arms ...result.Arm) {
-	arms = slices.DeleteFunc(slices.Clone(arms), func(a result.Arm) bool { return a.Result.Timeline == nil })
-	if len(arms) == 0 || len(arms) > maxTimelines {
+func laneName(name string) string { return ansi.Truncate(clean(name), maxNameWidth, "...") }
+
+// rulerFor leaves room for the names of the rows, and returns their width too.
+func (s *sheet) rulerFor(end oracle.Number, names []string) (r ruler, indent int) {
+	indent = len("all nodes") + 2
+	for _, name := range names {
+		indent = max(indent, ansi.StringWidth(laneName(name))+2)
+	}
+	return newRuler(end, s.width()-indent), indent
+}
+
+// faultLanes names the first row of the faults.
+func (r ruler) faultLanes(t *result.Timeline) (lanes []lane) {
+	name := "faults"
+	for _, cells := range r.lanes(t.Faults) {
+		lanes, name = append(lanes, lane{name, string(cells)}), ""
+	}
+	return lanes
+}
+
+func (s *sheet) lanes(r ruler, indent int, lanes []lane, legend string) {
+	s.line()
+	s.line(pad("", indent), s.paint(styleDim, strings.TrimRight(r.axis(), " ")))
+	for _, l := range lanes {
+		s.line(pad(laneName(l.name), indent), l.cells)
+	}
+	s.words(max(0, min(indent, s.width()-ansi.StringWidth(legend))), &styleDim, legend)
+}
+
+func hasMark(lanes []lane, marks string) bool {
+	return slices.ContainsFunc(lanes, func(l lane) bool { return strings.ContainsAny(l.cells, marks) })
+}
+
+// timeline draws the worst run, with a row for each group of nodes and for each leader.
+func (s *sheet) timeline(res *result.Result) {
+	t := res.Timeline
+	if t == nil {
 		return
 	}
-	indent := len("all nodes")
-	for _, arm := range arms {
-		for _, g := range arm.Result.Timeline.Groups {
-			indent = max(indent, ansi.StringWidth(clean(g.Name)))
-		}
-		for _, l := range arm.Result.Timeline.Leaders {
-			indent = max(indent, ansi.StringWidth(leaderName(l)))
-		}
+	var names []string
+	for _, g := range t.Groups {
+		names = append(names, zonesOf(res).mark(g.Name))
 	}
-	row := func(name, cells string) { s.line(pad(clean(name), indent+2), cells) }
-	partial := false
-	var above *result.Result
-	s.line()
+	for _, l := range t.Leaders {
+		names = append(names, l.Label)
+	}
+	r, indent := s.rulerFor(res.Scenario.End, names)
+	lanes := r.faultLanes(t)
+	if len(t.Groups) == 0 {
+		lanes = append(lanes, lane{"all nodes", r.bar(result.Group{})})
+	}
+	for i, g := range t.Groups {
+		lanes = append(lanes, lane{names[i], r.bar(g)})
+	}
+	for _, l := range t.Leaders {
+		line := r.blank('·')
+		r.paint(line, r.trimmed(l.Spans), '=')
+		lanes = append(lanes, lane{l.Label, string(line)})
+	}
+	legend := phrases{"█ failed  ▒ unreachable in any view"}
+	legend.add(hasMark(lanes, "▄░"), "  ▄ ░ only some of the row")
+	legend.add(len(res.Runs) > 1, "; worst run: seed %d", t.Seed)
+	legend.add(len(res.Runs) <= 1, "; seed %d", t.Seed)
+	s.lanes(r, indent, lanes, strings.Join(legend, ""))
+}
+
+// TerminalTimelines draws a row for each arm, which shows when any node was declared failed in one of its runs.
+func TerminalTimelines(w io.Writer, arms []result.Arm, opts Options) error {
+	s := newSheet(opts)
+	s.armTimelines(arms)
+	return s.flush(w)
+}
+
+// armTimelines draws the arms on one axis. It shows the faults again where they differ from those above.
+func (s *sheet) armTimelines(arms []result.Arm) {
+	arms = slices.DeleteFunc(slices.Clone(arms), func(a result.Arm) bool { return a.Result.Timeline == nil })
+	if len(arms) == 0 {
+		return
+	}
+	var names, faults []string
+	var end oracle.Number
 	for _, arm := range arms {
-		t, r := arm.Result.Timeline, newRuler(arm.Result.Scenario.End, s.width()-indent-2)
-		if above == nil || above.Scenario.End != arm.Result.Scenario.End || !reflect.DeepEqual(above.Timeline.Faults, t.Faults) {
-			row("", s.paint(styleDim, strings.TrimRight(r.axis(), " ")))
-			name := "faults"
-			for _, lane := range r.lanes(t.Faults) {
-				row(name, string(lane))
-				name = ""
+		names, end = append(names, arm.Label), max(end, arm.Result.Scenario.End)
+		for _, f := range arm.Result.Faults {
+			if text := f.Label + ": " + zonesOf(arm.Result).mark(f.Fault); f.Label != "" && !slices.Contains(faults, text) {
+				faults = append(faults, text)
 			}
 		}
-		above = arm.Result
-		if arm.Label != "" {
-			s.words(0, &styleTitle, arm.Label+", seed "+strconv.FormatUint(t.Seed, 10))
-		}
-		if len(t.Groups) == 0 {
-			row("all nodes", string(r.blank('·')))
-		}
-		for _, g := range t.Groups {
-			bar := r.bar(g)
-			partial = partial || strings.ContainsAny(bar, "▄░")
-			row(g.Name, bar)
-		}
-		for _, l := range t.Leaders {
-			line := r.blank('·')
-			r.paint(line, r.trimmed(l.Spans), '=')
-			row(leaderName(l), string(line))
-		}
 	}
-	legend := "█ failed  ▒ unreachable in any view"
-	if partial {
-		legend += "  ▄ ░ only some of the row"
+	r, indent := s.rulerFor(end, names)
+	var lanes, above []lane
+	for _, arm := range arms {
+		if own := r.faultLanes(arm.Result.Timeline); !slices.Equal(own, above) {
+			lanes, above = append(lanes, own...), own
+		}
+		var all result.Group
+		for _, g := range arm.Result.Timeline.Groups {
+			all.Unreachable, all.Failed = append(all.Unreachable, g.Unreachable...), append(all.Failed, g.Failed...)
+		}
+		cells := int(math.Ceil(float64(arm.Result.Scenario.End) / r.perCell))
+		lanes = append(lanes, lane{arm.Label, ansi.Truncate(r.bar(all), cells, "")})
 	}
-	first := arms[0].Result
-	seed := "seed " + strconv.FormatUint(first.Timeline.Seed, 10)
-	switch {
-	case arms[0].Label != "":
-	case len(first.Runs) > 1:
-		legend += "; worst run: " + seed
-	default:
-		legend += "; " + seed
+	legend := phrases{"█ a node is listed as failed"}
+	legend.add(hasMark(lanes, "▒"), "▒ as unreachable")
+	legend.add(len(arms[0].Result.Runs) > 1, "(worst run)")
+	s.lanes(r, indent, lanes, strings.Join(legend, "  "))
+	if len(faults) < manyFaults {
+		s.words(0, &styleDim, strings.Join(faults, "; "))
 	}
-	s.words(max(0, min(indent+2, s.width()-ansi.StringWidth(legend))), &styleDim, legend)
 }

@@ -10,28 +10,35 @@ import (
 	"heartbeat/simulator/result"
 )
 
-// runningVerdicts counts the verdicts on running nodes, justified or not.
-func runningVerdicts(r *result.Result) (n int) {
-	for _, f := range r.Faults {
-		n += f.Running
+func finishedRuns(r *result.Result) int { return r.Summary.Runs - r.Summary.BrokenOff }
+
+func abortedRuns(arms []result.Arm) (n int) {
+	for _, arm := range arms {
+		n += arm.Result.Summary.BrokenOff
 	}
 	return n
 }
 
-func allAborted(r *result.Result) bool {
-	return r.Summary.BrokenOff > 0 && r.Summary.BrokenOff == r.Summary.Runs
+func hasLeads(r *result.Result) bool {
+	return slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Leads) > 0 })
 }
 
-// exposureText gives the false positives with the time in which they could occur.
-func exposureText(r *result.Result) string {
-	if allAborted(r) {
-		return "not measured"
+func hasServices(r *result.Result) bool {
+	return slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Services) > 0 })
+}
+
+// justified counts the verdicts on running nodes that are no false positives, because no path led to the node.
+func justified(r *result.Result) int {
+	c, _ := countOf(&r.Summary, "justified")
+	return c.Total
+}
+
+// cutOffText says what can have justified a verdict on a running node. Every loss is described as a percentage.
+func cutOffText(arms ...result.Arm) string {
+	if slices.ContainsFunc(arms, func(a result.Arm) bool { return strings.Contains(a.Result.Scenario.Words, "%") }) {
+		return "cut off or behind at least 50% loss"
 	}
-	c, _ := countOf(&r.Summary, "false_alarms")
-	if hours := oracle.NodeHours(r.Runs); hours > 0 {
-		return fmt.Sprintf("%s in %s node-hours", count(c.Total), figure(hours))
-	}
-	return count(c.Total)
+	return "cut off"
 }
 
 // loadText gives the median traffic of a node.
@@ -47,34 +54,40 @@ func loadText(r *result.Result) string {
 }
 
 // missedMeasures names what the failed expectations bound, each once. Runs that did not finish fail all, and name none.
-func missedMeasures(results ...*result.Result) (names []string) {
-	for _, r := range results {
-		if r.Partial || r.Summary.BrokenOff > 0 {
-			continue
-		}
-		for _, c := range r.Checks {
-			name := cmp.Or(c.Measure, c.Expected)
-			if !c.Holds && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
+func missedMeasures(r *result.Result) (names []string) {
+	if r.Partial || r.Summary.BrokenOff > 0 {
+		return nil
+	}
+	for _, c := range r.Checks {
+		name := cmp.Or(c.Measure, c.Expected)
+		if !c.Holds && !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// headlineText names what failed, or else gives the false positives, with the time in which they could occur.
+// headlineText names what failed, or else gives the false positives, with the time in which they could occur. The
+// other verdicts on running nodes follow, because a fault that is bad enough has no false positives.
 func headlineText(r *result.Result) string {
 	size := fmt.Sprintf("%s of %s", many(len(r.Runs), "run"), many(r.Scenario.Nodes, "node"))
-	if len(r.Runs) == 0 || allAborted(r) {
+	if finishedRuns(r) == 0 {
 		return "nothing was measured (" + size + ")"
 	}
 	c, _ := countOf(&r.Summary, "false_alarms")
-	exposure := fmt.Sprintf("%s in %s node-hours", many(c.Total, "false positive"), figure(oracle.NodeHours(r.Runs)))
+	wrong, hours := many(c.Total, "false positive"), figure(oracle.NodeHours(r.Runs))+" node-hours"
+	others := ""
+	if n := justified(r); n > 0 {
+		others = fmt.Sprintf("; running nodes declared failed %s while %s", many(n, "time"), cutOffText(result.Arm{Result: r}))
+		size += ", " + hours
+	} else {
+		wrong += " in " + hours
+	}
 	names := missedMeasures(r)
 	if i := slices.Index(names, "false positives"); i >= 0 {
-		names[i] = exposure
+		names[i] = wrong
 	}
-	return cmp.Or(strings.Join(names, ", "), exposure) + " (" + size + ")"
+	return cmp.Or(strings.Join(names, ", "), wrong) + others + " (" + size + ")"
 }
 
 // description returns the scenario's own words, unless an override may have made them wrong.

@@ -1,15 +1,11 @@
 "use strict";
-// Line charts as SVG: steps for distributions, lines with whiskers for sweeps.
+// Line charts as SVG: steps for distributions, lines for load.
 const charts = (() => {
   const margin = { left: 58, right: 16, top: 18, bottom: 42 }, tall = 290;
   const dashes = ["", "7 3", "2 3", "9 3 2 3", "4 2", "12 4", "1 2", "6 2 1 2"];
 
   // scale maps values to places; on a logarithmic one what is not above 0 has no place.
   function scale(axis, values, from, to) {
-    if (axis.categories) {
-      const n = axis.categories.length, step = (to - from) / n;
-      return { place: (v) => from + step * (v + .5), ticks: axis.categories.map((text, i) => [i, text]) };
-    }
     const usable = values.filter((v) => v !== null && isFinite(v) && (!axis.log || v > 0));
     let low = Math.min(...usable), high = Math.max(...usable);
     if (!usable.length) { low = axis.log ? 1 : 0; high = axis.log ? 10 : 1; }
@@ -63,7 +59,7 @@ const charts = (() => {
     const x = scale(xAxis, xs, margin.left, width - margin.right), y = scale(yAxis, ys, tall - margin.bottom, margin.top);
     const root = svg("svg", { viewBox: `0 0 ${width} ${tall}`, height: tall, role: "img", tabindex: "0", "aria-label": spec.title + ". The figures are in the tables of this page. Arrow keys move along the lines." });
     drawFrame(root, spec, x, y, width);
-    spec.lines.forEach((line, i) => drawLine(root, line, style(line, i), shapes[i % shapes.length], x, y, width, spec.x.categories ? (i - (spec.lines.length - 1) / 2) * Math.min(9, 60 / spec.lines.length) : 0));
+    spec.lines.forEach((line, i) => drawLine(root, line, style(line, i), shapes[i % shapes.length], x, y, width));
     (spec.marks || []).forEach((m, i) => {
       const px = x.place(m.x);
       if (!isFinite(px)) return;
@@ -90,15 +86,15 @@ const charts = (() => {
     root.append(svg("text", { x: margin.left, y: 10, "text-anchor": "start" }, spec.y.label));
   }
 
-  function drawLine(root, line, { tone, dash }, shape, x, y, width, aside) {
-    root.append(svg("path", { d: path(line, { place: (v) => x.place(v) + aside }, y, line.step), fill: "none", stroke: tone, "stroke-width": line.reference ? 1.6 : 2.1, "stroke-dasharray": dash, "stroke-linejoin": "round", "data-line": line.name }));
+  function drawLine(root, line, { tone, dash }, shape, x, y, width) {
+    root.append(svg("path", { d: path(line, x, y, line.step), fill: "none", stroke: tone, "stroke-width": line.reference ? 1.6 : 2.1, "stroke-dasharray": dash, "stroke-linejoin": "round", "data-line": line.name }));
     if (line.step) {
       const last = line.points[line.points.length - 1];
       if (last) root.append(svg("line", { x1: x.place(last[0]), x2: width - margin.right, y1: y.place(last[1]), y2: y.place(last[1]), stroke: tone, "stroke-width": 1, "stroke-dasharray": "1 4" }));
       return;
     }
     for (const [at, value, low, high] of line.points) {
-      const px = x.place(at) + aside;
+      const px = x.place(at);
       if (value === null || !isFinite(y.place(value))) continue;
       if (low !== undefined) {
         const top = high === null ? margin.top : Math.max(margin.top, y.place(high));
@@ -132,7 +128,7 @@ const charts = (() => {
       line.setAttribute("x1", place);
       line.setAttribute("x2", place);
       line.setAttribute("visibility", "visible");
-      const head = spec.x.categories ? spec.x.label + " " + spec.x.categories[at] : number(at) + " " + spec.x.label;
+      const head = number(at) + " " + spec.x.label;
       const rest = spec.lines.map((l) => [l, value(l, at)]).filter(([, p]) => p).map(([l, p]) => l.name + ": " + (spec.y.percent ? percent(p[1]) : number(p[1])) + (p.length > 2 ? " [" + number(p[2]) + ", " + (p[3] === null ? "?" : number(p[3])) + "]" : ""));
       const r = root.getBoundingClientRect();
       tip.show([head, ...rest].join("\n"), px ?? r.left + place * r.width / width, py ?? r.top + r.height / 2);

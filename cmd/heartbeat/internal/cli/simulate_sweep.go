@@ -12,8 +12,8 @@ import (
 func (a *app) simulateSweepCmd() *cli.Command {
 	return &cli.Command{
 		Name: "sweep", Usage: "run a scenario for every combination of one or two parameters", ArgsUsage: scenarioArg,
-		Description: "The table shows where the expectations hold, but they do not affect the exit code,\n" +
-			"which is 0 if all runs finished.",
+		Description: "The table has a row for each combination, and a bar for the measure that varies most.\n" +
+			"Expectations do not affect the exit code, which is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "vary",
 				Usage: "`KEY=VALUES` to vary, as a list (loss=0,1%,5%) or a range (nodes=10..50/10); the key for is a fault's duration; use once or twice"},

@@ -62,7 +62,7 @@ func (p *simulated) testEightNodes(t *testing.T) {
 	if err := wait(); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
-	wantIn(t, out.String(), "is suspected by", "is declared failed by", "end of partition", "HOLDS", "of 8 nodes)", ": compose engine")
+	wantIn(t, out.String(), "is suspected by", "is declared failed by", "end of partition", "HOLDS", "of 8 nodes", ": compose engine")
 	if n := len(p.processes()); n != 10 {
 		t.Errorf("%d containers run afterwards, want 10", n)
 	}
@@ -182,7 +182,7 @@ func (p *simulated) testScenario(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantIn(t, out, "docker-compose run --rm simulate reports/"+name+".yaml\n", "HOLDS", "of 5 nodes)", ": compose engine", dir+"/report.html")
+	wantIn(t, out, "docker-compose run --rm simulate reports/"+name+".yaml\n", "HOLDS", "of 5 nodes", ": compose engine", dir+"/report.html")
 	uid, gid := owner()
 	for _, file := range []string{"report.html", "junit.xml", "result.json", "seed-1.trace.jsonl"} {
 		info, err := os.Stat(filepath.Join(p.reports, "compose-"+name, file))

@@ -1,0 +1,163 @@
+package report
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
+)
+
+// measure is a figure by which the arms of a comparison or the points of a sweep can differ. Less is better.
+type measure struct {
+	// title breaks where the header of its column does.
+	title string
+	// value is false if the runs have none.
+	value func(*result.Result) (oracle.Number, bool)
+	// seconds marks a time. The others are rates, or counts over all runs.
+	seconds bool
+	// tests name the rows of an [oracle.Comparison] that can show a change to be significant.
+	tests []string
+	// always shows the measure even if it is the same in all arms.
+	always bool
+	// added takes it from the runs with the added faults.
+	added bool
+	// unless lists the titles of measures that make this one redundant if they move in the same way.
+	unless []string
+}
+
+// The titles that other measures or rules refer to.
+const (
+	runningTitle = "running nodes\ndeclared failed"
+	falseTitle   = "false\npositives"
+	hostTitle    = "dead host\nfailed after"
+	processTitle = "killed process\nfailed after"
+	healedTitle  = "recovery\nafter repair"
+	missedTitle  = "crashes that\na node missed"
+	packetsTitle = "packets/s\nper node"
+)
+
+// measures returns all measures, the most important first.
+func measures() []measure {
+	falseTests := []string{"false_alarms", "runs_with_false_death"}
+	missedTests := []string{"undetected", "runs_with_undetected_crash"}
+	hostTests, processTests := []string{"host_detection_p50"}, []string{"process_detection_p50"}
+	verdicts, crashes := []string{runningTitle, falseTitle}, []string{hostTitle, processTitle}
+	return []measure{
+		{title: runningTitle, value: total("false_alarms", "justified"), always: true,
+			tests: slices.Concat(falseTests, []string{"brief_outage_verdicts", "justified"})},
+		{title: falseTitle, value: total("false_alarms"), tests: falseTests, always: true},
+		{title: "no leader\nfor up to", seconds: true, always: true,
+			value: longestGap(hasLeads, func(f result.Fault) oracle.Gap { return f.Leaderless })},
+		{title: "bad instance\nlisted up to", seconds: true, always: true,
+			value: longestGap(hasServices, func(f result.Fault) oracle.Gap { return f.Misrouted })},
+		{title: "good instance\nmissing up to", seconds: true,
+			value: longestGap(hasServices, func(f result.Fault) oracle.Gap { return f.Missing })},
+		{title: "sessions\nreleased within", value: slowestRelease, seconds: true, always: true},
+		{title: "live clients\nreleased", value: liveReleases},
+		{title: hostTitle, value: median("host_detection"), seconds: true, tests: hostTests, always: true},
+		{title: processTitle, value: median("process_detection"), seconds: true, tests: processTests, always: true},
+		{title: healedTitle, value: slowestRecovery, seconds: true, tests: []string{"recovery_max"}, always: true},
+		{title: "cut-off node\nfailed after", value: partitionDetection, seconds: true, always: true},
+		{title: hostTitle, value: median("host_detection"), seconds: true, tests: hostTests, always: true, added: true},
+		{title: processTitle, value: median("process_detection"), seconds: true, tests: processTests, added: true},
+		{title: "false positives\nin added faults", value: total("false_alarms"), tests: falseTests, added: true},
+		{title: packetsTitle, value: level("packets_out"), tests: []string{"packets_out"}, always: true},
+		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes},
+		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes, added: true},
+		{title: "runs that end\nin wrong views", value: runsWith("runs_not_settled"), tests: []string{"runs_not_settled"},
+			unless: slices.Concat(verdicts, crashes, []string{healedTitle, missedTitle})},
+		{title: "traffic withdrawn\nneedlessly", value: total("needless_withdrawals"), tests: []string{"needless_withdrawals"}, unless: verdicts},
+		{title: "running nodes\nsuspected", value: total("false_suspicions"), tests: []string{"false_suspicions"}, unless: verdicts},
+		{title: "bytes/s\nper node", value: level("wire_bytes_out"), tests: []string{"wire_bytes_out"}, unless: []string{packetsTitle}},
+		{title: "all joined\nafter", value: joinTime, seconds: true},
+	}
+}
+
+func (m *measure) name() string { return strings.ReplaceAll(m.title, "\n", " ") }
+
+func total(names ...string) func(*result.Result) (oracle.Number, bool) {
+	return func(r *result.Result) (n oracle.Number, ok bool) {
+		for _, name := range names {
+			c, _ := countOf(&r.Summary, name)
+			n += oracle.Number(c.Total)
+		}
+		return n, true
+	}
+}
+
+func runsWith(name string) func(*result.Result) (oracle.Number, bool) {
+	return func(r *result.Result) (oracle.Number, bool) {
+		s, ok := find(r.Summary.Shares, name, func(s *oracle.ShareSummary) string { return s.Name })
+		return oracle.Number(s.Count), ok
+	}
+}
+
+func median(name string) func(*result.Result) (oracle.Number, bool) {
+	return func(r *result.Result) (oracle.Number, bool) {
+		t, _ := timeOf(&r.Summary, name)
+		return t.P50.Value, t.Values > 0
+	}
+}
+
+func level(name string) func(*result.Result) (oracle.Number, bool) {
+	return func(r *result.Result) (oracle.Number, bool) {
+		l, ok := levelOf(&r.Summary, name)
+		return l.Median.Value, ok
+	}
+}
+
+func longestGap(measured func(*result.Result) bool, of func(result.Fault) oracle.Gap) func(*result.Result) (oracle.Number, bool) {
+	return func(r *result.Result) (longest oracle.Number, ok bool) {
+		for _, f := range r.Faults {
+			longest = max(longest, of(f).Longest)
+		}
+		return longest, measured(r)
+	}
+}
+
+func slowestRecovery(r *result.Result) (slowest oracle.Number, ok bool) {
+	for _, f := range r.Faults {
+		for _, row := range f.Rows {
+			slowest, ok = max(slowest, row.Back.Max), ok || row.Back.Count > 0
+		}
+	}
+	return slowest, ok
+}
+
+// partitionDetection leaves out the cuts that most nodes rode out.
+func partitionDetection(r *result.Result) (oracle.Number, bool) {
+	var times []oracle.Number
+	for i := range r.Runs {
+		for _, p := range r.Runs[i].Partitions {
+			if !p.Median.Never() {
+				times = append(times, p.Median)
+			}
+		}
+	}
+	if len(times) == 0 {
+		return 0, false
+	}
+	slices.Sort(times)
+	return times[len(times)/2], true
+}
+
+// joinTime is of interest only where forming the cluster is all that happens.
+func joinTime(r *result.Result) (oracle.Number, bool) {
+	n, ok := median("joined")(r)
+	return n, ok && len(r.Scenario.Bands) == 0
+}
+
+func slowestRelease(r *result.Result) (oracle.Number, bool) {
+	all, _ := releases(r.Runs)
+	if all.Never > 0 {
+		return oracle.Number(math.Inf(1)), true
+	}
+	return all.Slowest, all.Lost > 0
+}
+
+func liveReleases(r *result.Result) (oracle.Number, bool) {
+	all, runs := releases(r.Runs)
+	return oracle.Number(all.Wrong + all.Unavoidable), runs > 0
+}

@@ -1,0 +1,214 @@
+package report
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
+)
+
+const (
+	// negligible is the relative change below which even a significant difference is not worth a mention.
+	negligible = 0.05
+	// notable is the relative change from which a difference is shown even if it may be chance.
+	notable = 0.2
+)
+
+// overview has the measures that are worth showing about the arms of a comparison or the points of a sweep.
+type overview struct {
+	arms    []result.Arm
+	columns []armColumn
+}
+
+// armColumn is one measure in every arm.
+type armColumn struct {
+	measure
+	readings []reading
+}
+
+// reading is one measure in one arm.
+type reading struct {
+	value    oracle.Number
+	measured bool
+	text     string
+	// significant says that it differs from the first arm's. kind is then good, bad, or empty if it is neither.
+	significant bool
+	kind        string
+}
+
+// overviewOf also takes the points of a sweep, as a comparison without tests.
+func overviewOf(c *result.Comparison) *overview {
+	o := &overview{arms: c.Arms}
+	for _, m := range measures() {
+		column := armColumn{measure: m}
+		for i := range c.Arms {
+			column.readings = append(column.readings, m.read(c, i))
+		}
+		if o.wants(&column) {
+			o.columns = append(o.columns, column)
+		}
+	}
+	return o
+}
+
+func (m *measure) read(c *result.Comparison, arm int) reading {
+	r, against := c.Arms[arm].Result, c.Against
+	if m.added {
+		r, against = c.Arms[arm].Extra, c.AgainstExtra
+	}
+	if r == nil || finishedRuns(r) == 0 {
+		return reading{text: "not measured"}
+	}
+	value, ok := m.value(r)
+	got := reading{value: value, measured: ok, text: figure(value)}
+	switch {
+	case !ok:
+		return reading{text: "-"}
+	case m.seconds:
+		got.text = span(value)
+	case m.title == packetsTitle:
+		got.text = strconv.FormatFloat(float64(value), 'f', 1, 64)
+	}
+	// Events come in bursts, whose size a few seeds cannot show.
+	if arm == 0 || arm > len(against) || fewNote(&against[arm-1]) != "" && m.unless != nil {
+		return got
+	}
+	first := m.read(c, 0).value
+	for _, name := range m.tests {
+		row, _ := find(against[arm-1].Rows, name, func(r *oracle.Row) string { return r.Name })
+		agrees := (row.B < row.A) == (value < first)
+		if row.Real && agrees && m.change(first, value) > negligible {
+			_, got.kind = direction(&row)
+			got.significant = true
+			break
+		}
+	}
+	return got
+}
+
+// change is the difference of two values as a share of the larger one. Fractions of a second count for little.
+func (m *measure) change(a, b oracle.Number) float64 {
+	larger := max(a, b)
+	switch {
+	case a == b:
+		return 0
+	case larger.Never():
+		return 1
+	case m.seconds:
+		larger = max(larger, 2)
+	}
+	return math.Abs(float64((b - a) / larger))
+}
+
+// extremes returns the smallest and the largest reading, of those that were measured.
+func (c *armColumn) extremes() (least, most reading) {
+	for _, r := range c.readings {
+		if r.measured && (!least.measured || r.value < least.value) {
+			least = r
+		}
+		if r.measured && r.value >= most.value {
+			most = r
+		}
+	}
+	return least, most
+}
+
+func (c *armColumn) spread() float64 {
+	least, most := c.extremes()
+	return c.change(least.value, most.value)
+}
+
+func (c *armColumn) varies() bool {
+	return c.spread() >= notable || slices.ContainsFunc(c.readings, func(r reading) bool { return r.significant })
+}
+
+// trend is the sign of an arm's difference from the first, or 0 if that is small and may be chance.
+func (c *armColumn) trend(arm int) int {
+	first, r := c.readings[0], c.readings[arm]
+	differs := r.significant || c.change(first.value, r.value) >= notable
+	if !differs || !first.measured || !r.measured {
+		return 0
+	}
+	return cmp.Compare(r.value, first.value)
+}
+
+// covers reports whether c varies, and the other column has no significant change that c lacks.
+func (c *armColumn) covers(other *armColumn) bool {
+	for i, r := range other.readings {
+		if r.significant && c.readings[i].kind != r.kind {
+			return false
+		}
+	}
+	return c.varies()
+}
+
+func (o *overview) wants(c *armColumn) bool {
+	if c.title == runningTitle { // otherwise it repeats the false positives
+		return slices.ContainsFunc(o.arms, func(a result.Arm) bool { return justified(a.Result) > 0 })
+	}
+	redundant := slices.ContainsFunc(o.columns, func(shown armColumn) bool {
+		return slices.Contains(c.unless, shown.title) && shown.covers(c)
+	})
+	measured := slices.DeleteFunc(slices.Clone(c.readings), func(r reading) bool { return !r.measured })
+	enough := len(measured) >= min(2, len(o.arms)) || c.title == falseTitle
+	return enough && !redundant && (c.always || c.varies())
+}
+
+// main returns the measure that varies most, or nil. Among those that at least double, the most important one wins, so
+// that verdicts on running nodes precede the false positives, which fall to 0 under heavy loss.
+func (o *overview) main() (main *armColumn) {
+	most := 0.0
+	for i := range o.columns {
+		c := &o.columns[i]
+		spread := min(c.spread(), 0.5)
+		if c.unless != nil { // a side effect leads only if nothing else varies
+			spread = min(spread, notable)
+		}
+		if c.varies() && spread > most {
+			main, most = c, spread
+		}
+	}
+	return main
+}
+
+// share is a reading as a share of the column's largest finite one.
+func (c *armColumn) share(arm int) float64 {
+	most := math.SmallestNonzeroFloat64
+	for _, r := range c.readings {
+		if !r.value.Never() {
+			most = max(most, float64(r.value))
+		}
+	}
+	return min(1, float64(c.readings[arm].value)/most)
+}
+
+// cell is the text of a reading in a table.
+func (o *overview) cell(c *armColumn, arm int) string {
+	r, res := c.readings[arm], o.arms[arm].Result
+	if c.title == falseTitle && r.value > 0 && len(res.Runs) > 1 {
+		runs, _ := runsWith("runs_with_false_death")(res)
+		r.text += " in " + figure(runs) + "/" + many(finishedRuns(res), "run")
+	}
+	return r.text + map[string]string{"good": " (better)", "bad": " (worse)"}[r.kind]
+}
+
+// notes say what a reader could not guess from the columns.
+func (o *overview) notes() (notes phrases) {
+	var added []string
+	for _, c := range o.columns {
+		notes.add(c.title == runningTitle && c.varies(), "Failing a node that is %s is no false positive.", cutOffText(o.arms...))
+		if c.added && added == nil {
+			for _, f := range o.arms[0].Extra.Faults {
+				if len(f.Steps) > 0 {
+					added = append(added, f.Fault)
+				}
+			}
+		}
+	}
+	notes.add(added != nil, "Added in separate runs: %s.", strings.Join(added, "; "))
+	return notes
+}
