@@ -75,7 +75,7 @@ test: ## test every package and a cluster of real processes; needs only Go and m
 	@$(TEST_ENV) scripts/test.sh quick $(TESTFLAGS)
 
 .PHONY: demo
-demo: agent ## watch five real agents join, crash, rejoin and leave
+demo: build ## watch five real agents join, crash, rejoin and leave, and a simulated partition
 	@$(BIN) demo
 
 .PHONY: clean
@@ -95,6 +95,7 @@ BUILT = $(shell [ -e $(BIN) ] && [ ! -O $(BIN) ] && echo yes)
 .PHONY: install
 install: $(if $(BUILT),,build) ## install the binary, shell completion, systemd unit and configuration under PREFIX (/usr/local)
 	@$(INSTALLER) install $(BIN)
+	@[ -x $(BIN)-simulator ] || echo "heartbeat-simulator is not built, so seeds will not replay exactly: run make build, and install again" >&2
 
 .PHONY: uninstall
 uninstall: ## remove the installed files, except a modified configuration

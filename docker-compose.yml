@@ -1,6 +1,8 @@
 # A cluster of five nodes, n1 to n5, for Compose 1.29 and later. docs/simulate/compose.md lists the HB_* variables.
 #
 #   docker compose up -d                    build the image and start the cluster; --scale node=3 adds three nodes
+#   docker compose run --rm fault partition n1,n2 n4,n5 --for 10m --detach
+#   docker compose exec n1 heartbeat members          n4 and n5 are alive (via n3)
 #   docker compose run --rm fault partition n1,n2 n3,n4,n5 --for 5m --detach
 #   docker compose run --rm partitions      show both sides
 #   docker compose up ui                    print the URL of the web UI
@@ -23,6 +25,7 @@ x-node: &node
     HEARTBEAT_ENCRYPTION_KEYRING: /keys/keyring.json
     HEARTBEAT_API_ADDRESS: 0.0.0.0:7980
     HEARTBEAT_API_TOKEN_FILE: /keys/token
+    HEARTBEAT_LOG_FORMAT: console
     HEARTBEAT_ADDRESS: 127.0.0.1:7980 # for the CLI in the container
     HEARTBEAT_TOKEN_FILE: /keys/token
 

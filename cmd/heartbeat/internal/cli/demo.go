@@ -1,15 +1,14 @@
 package cli
 
 import (
-	"fmt"
 	"io"
-	"os"
 
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/cli/demo"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/report"
 )
 
 func (a *app) demoCmd() *cli.Command {
@@ -17,7 +16,8 @@ func (a *app) demoCmd() *cli.Command {
 		Name:  "demo",
 		Usage: "run five local agents through a crash, a restart and a leave",
 		Description: "The agents are real processes on free ports of 127.0.0.1. They are stopped and their\n" +
-			"files are removed when the demo exits.",
+			"files are removed when the demo exits. The last step simulates a partial partition in\n" +
+			"virtual time, without and with indirect probes.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "keep", Usage: "only start the agents and keep them running until Ctrl-C"},
 		},
@@ -25,15 +25,16 @@ func (a *app) demoCmd() *cli.Command {
 			if err := agent.Supported(); err != nil {
 				return err
 			}
-			self, err := os.Executable()
+			runners, err := a.runners(c.Context)
 			if err != nil {
-				return fmt.Errorf("cannot find the heartbeat executable: %w", err)
+				return err
 			}
 			keep := c.Bool("keep")
 			ctx, cancel := a.stdout.whileRead(c.Context)
 			defer cancel()
 			err = demo.Run(ctx, demo.Options{
-				Executable: self, Out: a.stdout, Keep: keep,
+				Executable: runners.Child[0], Out: a.stdout, Keep: keep,
+				Simulator: runners, Report: report.Options{Color: a.stdout.colour, ASCII: !utf8Locale(), Width: 76},
 				Table: func(w io.Writer, view *httpapi.Members) error {
 					_, err := io.WriteString(w, membersTable(a.stdout, view, false, view.At).String())
 					return err

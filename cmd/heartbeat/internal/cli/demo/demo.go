@@ -1,4 +1,5 @@
-// Package demo runs a small cluster of real agent processes on this host. It kills one, restarts it and makes it leave.
+// Package demo runs a small cluster of real agent processes on this host. It kills one, restarts it and makes another
+// leave. A simulated partition follows.
 package demo
 
 import (
@@ -14,6 +15,8 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator"
+	"heartbeat/simulator/report"
 )
 
 // Options are what the demo needs from its caller.
@@ -24,6 +27,9 @@ type Options struct {
 	Out io.Writer
 	// Table prints members as the CLI does.
 	Table func(io.Writer, *httpapi.Members) error
+	// Simulator and Report say how the partition is simulated and drawn.
+	Simulator simulator.Options
+	Report    report.Options
 	// Keep leaves the cluster running until ctx ends, and prints commands to
 	// try on it.
 	Keep bool
@@ -47,7 +53,7 @@ func Run(ctx context.Context, opts Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
 	d := &demo{Options: opts, cluster: c}
-	steps := []func(context.Context) error{d.start, d.crash, d.comeBack, d.leave}
+	steps := []func(context.Context) error{d.start, d.crash, d.comeBack, d.leave, d.partition}
 	if opts.Keep {
 		steps = []func(context.Context) error{d.start, d.keep}
 	}
@@ -61,7 +67,7 @@ func Run(ctx context.Context, opts Options) (err error) {
 		}
 	}
 	if !opts.Keep {
-		d.summary()
+		fmt.Fprintf(d.Out, "\nTry it yourself: %s demo --keep\n", d.command())
 	}
 	return nil
 }
@@ -70,8 +76,6 @@ type demo struct {
 	Options
 	cluster *cluster
 	step    int
-
-	joined, firstSaw, allSaw, rejoined, left time.Duration
 }
 
 func (d *demo) title(what string) {
@@ -107,8 +111,7 @@ func (d *demo) start(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	d.joined = time.Since(begin)
-	d.line(d.joined, "all %d see each other; this is the view of n3:", clusterSize)
+	d.line(time.Since(begin), "all %d see each other; this is the view of n3:", clusterSize)
 	return d.show(ctx, 2)
 }
 
@@ -134,11 +137,7 @@ func (d *demo) crash(ctx context.Context) error {
 			d.line(after, "%s suspects %s", ev.observer, victim.name)
 		case "failed":
 			d.line(after, "%s declares %s failed%s", ev.observer, victim.name, saidBy(ev.By))
-			if waiting == len(observers) {
-				d.firstSaw = after
-			}
 			waiting--
-			d.allSaw = after
 		}
 	}
 	d.say("the other agents detected the crash on their own")
@@ -168,8 +167,7 @@ func (d *demo) comeBack(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	d.rejoined = time.Since(begin)
-	d.line(d.rejoined, "all %d see each other again", clusterSize)
+	d.line(time.Since(begin), "all %d see each other again", clusterSize)
 	return nil
 }
 
@@ -185,18 +183,8 @@ func (d *demo) leave(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	d.left = time.Since(begin)
-	d.line(d.left, "all others list %s as left, not failed; the view of n3:", leaver.name)
+	d.line(time.Since(begin), "all others list %s as left, not failed; the view of n3:", leaver.name)
 	return d.show(ctx, 2)
-}
-
-func (d *demo) summary() {
-	d.title("Summary")
-	d.say("%-44s %s", "five agents formed a cluster in", seconds(d.joined))
-	d.say("%-44s %s (first), %s (all)", "the crash was detected after", seconds(d.firstSaw), seconds(d.allSaw))
-	d.say("%-44s %s", "the restarted agent rejoined after", seconds(d.rejoined))
-	d.say("%-44s %s", "all agents saw the graceful leave after", seconds(d.left))
-	fmt.Fprintf(d.Out, "\n   Try it yourself: %s demo --keep\n", d.command())
 }
 
 // command is how a shell starts this program from anywhere, also when it was built

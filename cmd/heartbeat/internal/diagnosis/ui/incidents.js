@@ -16,8 +16,10 @@ function incidentFeed() {
     const named = [f.from_members, f.to_members].filter(Boolean).flatMap(list => list.split(' ')), inside = new Set(named);
     const partial = !named.length || named.length < Number(f.from_count) + Number(f.to_count || 0); // large groups are cut short
     const length = seconds < 120 ? seconds + ' s' : Math.round(seconds / 60) + ' min';
+    const text = f.summary.replace(/ \(\d+ of \d+ links measured\)$/, '');
+    const sole = !f.ended && report?.incidents?.length === 1 && inHeadline(text);
     return {
-      id: f.incident, to: began, mark: f.ended ? 'left' : 'failed', text: f.summary.replace(/ \(\d+ of \d+ links measured\)$/, ''), folded: [],
+      id: f.incident, to: began, mark: f.ended ? 'left' : 'failed', text: sole ? 'The current incident began' : text, folded: [],
       because: (f.ended ? 'ended at ' + clock(ended) + ', after ' + length : 'ongoing') + (f.returns > 0 ? ', flapping' : ''),
       explains: o => o.to > began - EPISODE_MARGIN && o.to < ended + EPISODE_MARGIN && (partial || o.about.every(n => inside.has(n))),
     };

@@ -3,7 +3,8 @@ let linksReport = null, linksFailed = false, linksAsked = 0, linksWanted = null;
 const LINK_MARKS = {broken: '×', 'one-way': '×', 'udp-blocked': 'U', 'tcp-blocked': 'T', 'large-lost': 'M', lossy: 'L', slow: 'S', 'no-answer': '?'};
 const MATRIX_MEMBERS = 64;
 const hasLinks = () => can('links') && simulated === false;
-const linksShown = () => hasLinks() && (linksWanted ?? Boolean(report?.problems.some(p => p.code.startsWith('link_')) || report?.incidents?.some(i => i.to)));
+const linkFault = () => Boolean(report?.problems.some(p => p.code.startsWith('link_')) || report?.incidents?.some(i => i.to));
+const linksShown = () => hasLinks() && (linksWanted ?? linkFault());
 
 // Each request makes the agent ask every member, so it is made only while the matrix is shown.
 async function pollLinks() {
@@ -12,6 +13,12 @@ async function pollLinks() {
     linksAsked = Date.now(); later();
   }
   if (!closed) setTimeout(pollLinks, 200);
+}
+// No event reports a change of a member's relay, so the list is read again while one is in use or a link is faulty.
+const relay = x => (x.m.via ? 'via ' + short(x.m.via) : '');
+async function pollRelays() {
+  if (!document.hidden && (linkFault() || [...members.values()].some(relay))) await snapshot().catch(() => {});
+  if (!closed) setTimeout(pollRelays, Math.max(2000, members.size * 30));
 }
 $('links-toggle').onclick = () => { linksWanted = !linksShown(); linksAsked = 0; linksReport = null; draw(); };
 

@@ -73,11 +73,13 @@ const statusColor = () => (counted('critical') ? 't-failed' : reportFailed || re
 // One line for each distinct reason, as in "n1 and n2: HTTP 503".
 const byReason = (list, reason) => [...Map.groupBy(list.filter(reason), reason)].map(([text, l]) => names([...new Set(l.map(h => short(h.node)))]) + ': ' + text);
 
+// The page says an incident once: the lists refer to the headline if it has the sentence.
+const inHeadline = text => $('headline').textContent.includes(plain(text));
 function problems() {
   const box = $('problems'), items = [];
   for (const [, list] of Map.groupBy(report?.problems || [], p => p.severity + p.code)) {
     const shown = list.length > PROBLEMS_PER_CODE + 1 ? list.slice(0, PROBLEMS_PER_CODE) : list;
-    items.push(...shown);
+    items.push(...shown.map(p => (inHeadline(p.message) && p.command ? {...p, message: 'Next:'} : p)));
     if (shown !== list) items.push({...list[0], message: list.length - shown.length + ' more like this', command: 'heartbeat status --format json', run_on: ''});
   }
   if (info && simulated === false && !can('status')) {

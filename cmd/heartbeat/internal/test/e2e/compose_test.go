@@ -60,6 +60,15 @@ func (p *project) with(args ...string) []string {
 	return append(append(append([]string{}, p.compose...), "-p", p.name), args...)
 }
 
+// typed turns a command from the manual into one for this project, which has no terminal.
+func (p *project) typed(line string) []string {
+	words := strings.Fields(strings.Replace(line, "compose exec ", "compose exec -T ", 1))
+	if words[0] == "heartbeat" {
+		return append([]string{program}, words[1:]...)
+	}
+	return p.with(words[2:]...)
+}
+
 // container is the ID of a service's container; names are compose's business.
 func (p *project) container(service string) string {
 	p.t.Helper()
@@ -104,8 +113,7 @@ search:
 	return ""
 }
 
-// composers returns the installed Compose, which is 1.29 on Debian 12, and the current one, built from its module.
-func composers(t *testing.T) map[string][]string {
+func installedCompose(t *testing.T) []string {
 	t.Helper()
 	need(t, exec.Command("docker", "info").Run() == nil, "a Docker engine that this user may use")
 	installed := []string{"docker-compose"}
@@ -113,6 +121,13 @@ func composers(t *testing.T) map[string][]string {
 		installed = []string{"docker", "compose"}
 		need(t, exec.Command("docker", "compose", "version").Run() == nil, "docker-compose or docker compose")
 	}
+	return installed
+}
+
+// composers returns the installed Compose, which is 1.29 on Debian 12, and the current one, built from its module.
+func composers(t *testing.T) map[string][]string {
+	t.Helper()
+	installed := installedCompose(t)
 	p := project{t: t, root: repository(t), env: []string{"GOWORK=off"}} // -modfile excludes a workspace
 	current := p.must(15*time.Minute, "go", "tool", "-modfile=scripts/compose.mod", "-n", "github.com/docker/compose/v5/cmd")
 	return map[string][]string{"installed": installed, "current": {strings.TrimSpace(current)}}
@@ -229,15 +244,15 @@ func (p *project) down() {
 	}
 }
 
-// testReadmePartition runs the README's five commands as they are printed.
+// testReadmePartition runs the README's commands up to the repair as they are printed.
 func testReadmePartition(t *testing.T, p *project) {
 	readme, err := os.ReadFile(filepath.Join(p.root, "README.md"))
-	lines := regexp.MustCompile(`(?m)^docker compose ([^#\n]*)`).FindAllStringSubmatch(string(readme), 5)
-	if len(lines) < 5 {
+	lines := regexp.MustCompile(`(?m)^docker compose [^#\n]*`).FindAllString(string(readme), 8)
+	if len(lines) < 8 {
 		t.Fatalf("the README has %d Compose commands (%v)", len(lines), err)
 	}
-	step := func(i int) []string { return p.with(strings.Fields(lines[i][1])...) }
-	up, cut, partitions, ui, heal := step(0), step(1), step(2), step(3), step(4)
+	step := func(i int) []string { return p.typed(lines[i]) }
+	up, cut, members, status, ui, split, partitions, heal := step(0), step(1), step(2), step(3), step(4), step(5), step(6), step(7)
 
 	began := time.Now()
 	p.must(3*time.Minute, up...)
@@ -253,10 +268,25 @@ func testReadmePartition(t *testing.T, p *project) {
 	p.prints("0 problems", 0, p.with("exec", "-T", "n1", "heartbeat", "doctor")...)
 
 	const headline = "Network partition: n1, n2 | n3, n4, n5"
-	p.must(2*time.Minute, cut...)
+	const incident = "n1, n2 and n4, n5 cannot reach each other; n3 reaches both"
 	_, out, _ := p.background(ui...)
 	address := awaitMatch(t, out, `http://127.0.0.1:\d+/#token=\w{26}`)
 	b := openPage(t, address, address)
+	b.says("headline", "All 5 members are up") // so the page has the round trips from before the cut
+	p.must(2*time.Minute, cut...)
+	p.prints("alive (via n3)", 0, members...)
+	p.prints(incident, 1, status...)
+	p.prints(" INF ", 0, p.with("logs", "n1")...)
+	b.says("headline", incident)
+	b.says("links-toggle", "Hide")
+	relayed := func(want string) func() error {
+		return b.lists(`#rows :is([data-name=n4], [data-name=n5]) .rtt`, `innerText.replace(/^[\d.]+ /, '')`, want)
+	}
+	eventually(t, relayed("via n3"))
+	eventually(t, b.lists("body", fmt.Sprintf("innerText.match(/%s|The current incident/g).join()", incident), incident+",The current incident"))
+	b.shoot("compose-partial")
+
+	p.must(2*time.Minute, split...)
 	b.says("headline", headline)
 	b.shoot("compose-partition")
 	p.prints(headline, 1, partitions...)
@@ -264,6 +294,7 @@ func testReadmePartition(t *testing.T, p *project) {
 	p.prints("a crash cannot be ruled out", 0, p.with("exec", "-T", "n3", "heartbeat", "partitions")...)
 	wantIn(t, p.must(2*time.Minute, heal...), "healed n1,n2 | n3,n4,n5")
 	p.prints("n1 n2 n3 n4 n5", 0, partitions...)
+	eventually(t, relayed("ms"))
 	t.Logf("from up to healed: %v", time.Since(began).Round(time.Second))
 }
 

@@ -40,7 +40,12 @@ func TestDemo(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("status %d\n%s%s", status, out, errs)
 	}
-	wantIn(t, out, "all 5 see each other", "n4 (pid ", "gets SIGKILL", "declares n4 failed", "all 5 see each other again", "list n5 as left, not failed", "Summary")
+	wantIn(t, out, "all 5 see each other", "n4 (pid ", "gets SIGKILL", "declares n4 failed", "all 5 see each other again", "list n5 as left, not failed", "simulated in virtual time")
+	var without, with int
+	_, counts, _ := strings.Cut(out, "false positives in 12 runs: ")
+	if _, err := fmt.Sscanf(counts, "%d without indirect probes, %d with them", &without, &with); err != nil || with >= without {
+		t.Errorf("indirect probes prevent no false positives (%v):\n%s", err, out)
+	}
 	if strings.Contains(out, "\x1b[") {
 		t.Error("escape sequences although the output is no terminal")
 	}

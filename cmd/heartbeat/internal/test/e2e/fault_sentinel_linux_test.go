@@ -13,12 +13,12 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// TestSentinelRecipe runs the recipe of docs/start/containers.md as printed, with an image made of this host's Redis.
+// TestSentinelRecipe runs the recipe of docs/simulate/compose.md as printed, with an image made of this host's Redis.
 func TestSentinelRecipe(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
 	need(t, exec.Command("docker", "info").Run() == nil, "a Docker engine that this user may use")
-	page, err := os.ReadFile(filepath.Join(repository(t), "docs", "start/containers.md"))
+	page, err := os.ReadFile(filepath.Join(repository(t), "docs", "simulate/compose.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

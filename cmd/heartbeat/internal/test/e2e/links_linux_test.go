@@ -144,7 +144,7 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 	if got := n1.metrics()[`heartbeat_incident_members{group="n5",kind="udp-blocked",peers="*"}`]; got != 1 {
 		t.Errorf("heartbeat_incident_members is %v, want 1", got)
 	}
-	eventually(t, b.lists(`.feed li:has(details) div > span`, "innerText", "UDP to n5 is blocked; TCP works"))
+	eventually(t, b.lists(`.feed li:has(details) div > span`, "innerText", "The current incident began"))
 	n2 := agents[1]
 	eventually(t, n2.shows("UDP to n5", "events", "--since", "1h", "--kind", "incident"))
 	if err := n2.stop(); err != nil {
@@ -155,6 +155,7 @@ func TestFirewallThatDropsUDP(t *testing.T) {
 	far.reconnect()
 	eventually(t, n1.linksSay(0, `^no problems`))
 	eventually(t, n1.shows("link to n5: ok", "events", "--since", "1h", "--kind", "link"))
+	eventually(t, b.lists(`.feed li:has(details) div > span`, "innerText", "UDP to n5 is blocked; TCP works"))
 	eventually(t, n2.shows("ended after", "events", "--since", "1h", "--kind", "incident"))
 	if history := n2.succeed("events", "--since", "1h", "--kind", "incident"); strings.Count(history, "ago: UDP to n5") != 1 {
 		t.Errorf("a restart split the incident:\n%s", history)
