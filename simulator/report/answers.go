@@ -23,7 +23,7 @@ func (o *overview) changes(arm int, few bool) (text string, kinds []string) {
 		certain := r.significant || few || c.tests == nil
 		sideEffect := c.unless != nil && !r.significant
 		kinds = append(kinds, r.kind)
-		if trend == 0 || sideEffect {
+		if trend == 0 || sideEffect || c.reclassified(o.arms, arm) {
 			continue
 		}
 		if len(firm) >= headlineChanges && slices.Contains(trends, trend) {
@@ -63,7 +63,7 @@ func direction(r *oracle.Row) (word, kind string) {
 
 // sweepBanner gives the range of the measure that varies most, with the points at its two ends.
 func sweepBanner(s *result.Sweep, o *overview) *banner {
-	b := &banner{Kind: "warn", Text: "no measure changes by a fifth or more"}
+	b := &banner{Kind: "warn", Text: cmp.Or(similarText(o.columns), "nothing was measured")}
 	if c := o.main(); c != nil {
 		with := func(end reading) string {
 			var labels []string
@@ -76,8 +76,6 @@ func sweepBanner(s *result.Sweep, o *overview) *banner {
 		}
 		least, most := c.extremes()
 		b.Text = c.name() + ": from " + with(least) + " to " + with(most)
-	} else if _, most := o.columns[0].extremes(); most.measured {
-		b.Text = fmt.Sprintf("%s: at most %s; %s", o.columns[0].name(), most.text, b.Text)
 	}
 	return b.unlessIncomplete(s.Points, s.Partial)
 }

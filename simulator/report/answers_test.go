@@ -107,3 +107,26 @@ func TestALongerStallIsNotFree(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestJustifiedVerdictsAreNoGain(t *testing.T) {
+	arm := func(wrong, justified int) result.Arm {
+		runs := make([]oracle.RunResult, 12)
+		for i := range runs {
+			runs[i].Seed, runs[i].Verdicts.FalseHealthy.Healthy, runs[i].Verdicts.Justified.Healthy = uint64(i), wrong, justified
+		}
+		return result.Arm{Label: "lossy", Result: &result.Result{Runs: runs, Summary: oracle.Summarize(runs)}}
+	}
+	a, b := arm(1, 0), arm(0, 10)
+	got := comparisonBanner(&result.Comparison{Arms: []result.Arm{a, b}, Against: []oracle.Comparison{oracle.Compare(a.Result.Runs, b.Result.Runs)}})
+	if *got != (banner{Kind: "warn", Text: "lossy: running nodes declared failed 12 -> 120"}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAMedianDoesNotHideItsTail(t *testing.T) {
+	times := []oracle.TimeSummary{{Name: "host_detection", Values: 9, P50: oracle.Estimate{Value: 6}, Max: 118}}
+	o := overviewOf(&result.Comparison{Arms: []result.Arm{{Result: &result.Result{Summary: oracle.Summary{Runs: 1, Times: times}}}}})
+	if got := o.columns[1].readings[0].cell(); got != "6.0s, slowest 118s" {
+		t.Error(got)
+	}
+}

@@ -124,7 +124,10 @@ func gapRemarks(r *result.Result, f *result.Fault) string {
 		if g.Open {
 			length += " (until the end)"
 		}
-		p.add(runs > 0, "%s for up to %s, in %d of %s", bad, length, runs, many(finishedRuns(r), "run"))
+		if runs < finishedRuns(r) {
+			length += fmt.Sprintf(", in %d of %d runs", runs, finishedRuns(r))
+		}
+		p.add(runs > 0, "%s for up to %s", bad, length)
 		p.add(runs == 0, "%s", good)
 	}
 	if hasLeads(r) {

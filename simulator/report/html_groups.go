@@ -45,7 +45,7 @@ func (p *page) overview(o *overview) {
 		t := &grid{Caption: c.name(), Head: []string{"arm", "<share of the largest", "<value"}}
 		for i, arm := range o.arms {
 			length := gridCell{Bar: &bar{Level: 100 * c.share(i)}}
-			t.Rows = append(t.Rows, gridRow{[]gridCell{{Text: arm.Label}, length, {Text: o.cell(c, i), Kind: c.readings[i].kind}}})
+			t.Rows = append(t.Rows, gridRow{[]gridCell{{Text: arm.Label}, length, {Text: c.readings[i].cell(), Kind: c.readings[i].kind}}})
 		}
 		switch chart := (part{Table: t, Half: true}); {
 		case c == o.main():
@@ -56,8 +56,8 @@ func (p *page) overview(o *overview) {
 			similar = append(similar, chart)
 		}
 	}
-	s.Parts = slices.Concat(s.Parts, varying, similar)
-	s.Parts = append(s.Parts, part{Text: strings.Join(o.notes(), " ")}, part{Checks: missedExpectations(o.arms)})
+	notes, checks := part{Text: strings.Join(o.notes(), " ")}, part{Checks: missedExpectations(o.arms)}
+	s.Parts = slices.Concat([]part{notes}, s.Parts, varying, similar, []part{checks})
 	p.Sections = append(p.Sections, s)
 }
 

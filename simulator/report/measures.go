@@ -15,6 +15,8 @@ type measure struct {
 	title string
 	// value is false if the runs have none.
 	value func(*result.Result) (oracle.Number, bool)
+	// remark, unless nil, returns what the value alone would hide.
+	remark func(*result.Result) string
 	// seconds marks a time. The others are rates, or counts over all runs.
 	seconds bool
 	// tests name the rows of an [oracle.Comparison] that can show a change to be significant.
@@ -42,12 +44,15 @@ const (
 func measures() []measure {
 	falseTests := []string{"false_alarms", "runs_with_false_death"}
 	missedTests := []string{"undetected", "runs_with_undetected_crash"}
-	hostTests, processTests := []string{"host_detection_p50"}, []string{"process_detection_p50"}
+	detection := func(title, name string, added bool) measure {
+		return measure{title: title, value: median(name), remark: tail(name), seconds: true, tests: []string{name + "_p50"},
+			added: added, always: !added || title == hostTitle}
+	}
 	verdicts, crashes := []string{runningTitle, falseTitle}, []string{hostTitle, processTitle}
 	return []measure{
 		{title: runningTitle, value: total("false_alarms", "justified"), always: true,
 			tests: slices.Concat(falseTests, []string{"brief_outage_verdicts", "justified"})},
-		{title: falseTitle, value: total("false_alarms"), tests: falseTests, always: true},
+		{title: falseTitle, value: total("false_alarms"), remark: falseRuns, tests: falseTests, always: true},
 		{title: "no leader\nfor up to", seconds: true, always: true,
 			value: longestGap(hasLeads, func(f result.Fault) oracle.Gap { return f.Leaderless })},
 		{title: "bad instance\nlisted up to", seconds: true, always: true,
@@ -56,12 +61,12 @@ func measures() []measure {
 			value: longestGap(hasServices, func(f result.Fault) oracle.Gap { return f.Missing })},
 		{title: "sessions\nreleased within", value: slowestRelease, seconds: true, always: true},
 		{title: "live clients\nreleased", value: liveReleases},
-		{title: hostTitle, value: median("host_detection"), seconds: true, tests: hostTests, always: true},
-		{title: processTitle, value: median("process_detection"), seconds: true, tests: processTests, always: true},
+		detection(hostTitle, "host_detection", false),
+		detection(processTitle, "process_detection", false),
 		{title: healedTitle, value: slowestRecovery, seconds: true, tests: []string{"recovery_max"}, always: true},
 		{title: "cut-off node\nfailed after", value: partitionDetection, seconds: true, always: true},
-		{title: hostTitle, value: median("host_detection"), seconds: true, tests: hostTests, always: true, added: true},
-		{title: processTitle, value: median("process_detection"), seconds: true, tests: processTests, added: true},
+		detection(hostTitle, "host_detection", true),
+		detection(processTitle, "process_detection", true),
 		{title: "false positives\nin added faults", value: total("false_alarms"), tests: falseTests, added: true},
 		{title: packetsTitle, value: level("packets_out"), tests: []string{"packets_out"}, always: true},
 		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes},
@@ -98,6 +103,24 @@ func median(name string) func(*result.Result) (oracle.Number, bool) {
 	return func(r *result.Result) (oracle.Number, bool) {
 		t, _ := timeOf(&r.Summary, name)
 		return t.P50.Value, t.Values > 0
+	}
+}
+
+func falseRuns(r *result.Result) string {
+	runs, _ := runsWith("runs_with_false_death")(r)
+	if runs == 0 || len(r.Runs) == 1 {
+		return ""
+	}
+	return " in " + figure(runs) + "/" + many(finishedRuns(r), "run")
+}
+
+// tail gives the largest time if it is far from the median.
+func tail(name string) func(*result.Result) string {
+	return func(r *result.Result) string {
+		if t, _ := timeOf(&r.Summary, name); t.Max > 2*t.P50.Value+1 {
+			return ", slowest " + span(t.Max)
+		}
+		return ""
 	}
 }
 

@@ -38,6 +38,8 @@ type reading struct {
 	// significant says that it differs from the first arm's. kind is then good, bad, or empty if it is neither.
 	significant bool
 	kind        string
+	// remark follows the text in a table.
+	remark string
 }
 
 // overviewOf also takes the points of a sweep, as a comparison without tests.
@@ -73,8 +75,14 @@ func (m *measure) read(c *result.Comparison, arm int) reading {
 	case m.title == packetsTitle:
 		got.text = strconv.FormatFloat(float64(value), 'f', 1, 64)
 	}
+	if m.remark != nil {
+		got.remark = m.remark(r)
+	}
 	// Events come in bursts, whose size a few seeds cannot show.
 	if arm == 0 || arm > len(against) || fewNote(&against[arm-1]) != "" && m.unless != nil {
+		return got
+	}
+	if m.reclassified(c.Arms, arm) {
 		return got
 	}
 	first := m.read(c, 0).value
@@ -88,6 +96,18 @@ func (m *measure) read(c *result.Comparison, arm int) reading {
 		}
 	}
 	return got
+}
+
+// reclassified reports whether an arm's false positives differ from the first's only because a worse fault justifies
+// the verdicts: all verdicts on running nodes then do not move with them.
+func (m *measure) reclassified(arms []result.Arm, arm int) bool {
+	a, b := arms[0].Result, arms[arm].Result
+	if m.title != falseTitle || (justified(a) > 0) == (justified(b) > 0) {
+		return false
+	}
+	was, _ := m.value(a)
+	is, _ := m.value(b)
+	return cmp.Compare(was, is) != cmp.Compare(int(was)+justified(a), int(is)+justified(b))
 }
 
 // change is the difference of two values as a share of the larger one. Fractions of a second count for little.
@@ -187,13 +207,21 @@ func (c *armColumn) share(arm int) float64 {
 }
 
 // cell is the text of a reading in a table.
-func (o *overview) cell(c *armColumn, arm int) string {
-	r, res := c.readings[arm], o.arms[arm].Result
-	if c.title == falseTitle && r.value > 0 && len(res.Runs) > 1 {
-		runs, _ := runsWith("runs_with_false_death")(res)
-		r.text += " in " + figure(runs) + "/" + many(finishedRuns(res), "run")
+func (r reading) cell() string {
+	return r.text + r.remark + map[string]string{"good": " (better)", "bad": " (worse)"}[r.kind]
+}
+
+// similarText gives one value for each of the columns that do not vary. It is empty without any.
+func similarText(columns []armColumn) string {
+	var p phrases
+	for _, c := range columns {
+		_, most := c.extremes()
+		p.add(most.measured && !c.varies(), "%s %s", c.name(), most.text)
 	}
-	return r.text + map[string]string{"good": " (better)", "bad": " (worse)"}[r.kind]
+	if len(p) == 0 {
+		return ""
+	}
+	return "similar in every row: " + strings.Join(p, "; ")
 }
 
 // notes say what a reader could not guess from the columns.
@@ -209,6 +237,6 @@ func (o *overview) notes() (notes phrases) {
 			}
 		}
 	}
-	notes.add(added != nil, "Added in separate runs: %s.", strings.Join(added, "; "))
+	notes.add(added != nil, "Added, each with no other fault: %s.", strings.Join(added, "; "))
 	return notes
 }

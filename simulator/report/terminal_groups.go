@@ -59,37 +59,33 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 // barWidth is the number of cells of a sweep's longest bar.
 const barWidth = 12
 
-// overview writes a row for each arm, with a bar in one column unless that is nil. Columns that do not fit are left
-// out, first those that do not vary. The others then get a line each.
+// overview writes a row for each arm, with a bar in one column unless that is nil. Columns that do not fit become text
+// below the table, first those that do not vary.
 func (s *sheet) overview(o *overview, bar *armColumn) {
-	var columns, moved []*armColumn
+	var columns []*armColumn
+	var moved []armColumn
 	for i := range o.columns {
 		columns = append(columns, &o.columns[i])
 	}
 	for _, varies := range []bool{false, true} {
 		for i := len(columns) - 1; i >= 0 && len(columns) > 1 && o.table(columns, bar).width() > s.tableWidth(); i-- {
 			if c := columns[i]; c.varies() == varies && c != bar {
-				columns, moved = slices.Delete(columns, i, i+1), append(moved, c)
+				columns, moved = slices.Delete(columns, i, i+1), slices.Insert(moved, 0, *c)
 			}
 		}
 	}
 	s.line()
 	o.table(columns, bar).write(s)
-	var similar []string
-	for _, c := range slices.Backward(moved) {
+	for _, c := range moved {
 		var cells []string
-		for i := range o.arms {
-			cells = append(cells, o.cell(c, i))
+		for _, r := range c.readings {
+			cells = append(cells, r.cell())
 		}
 		if c.varies() {
 			s.words(2, nil, c.name()+", by row: "+strings.Join(cells, " | "))
-		} else if _, most := c.extremes(); most.measured {
-			similar = append(similar, c.name()+" "+most.text)
 		}
 	}
-	if len(similar) > 0 {
-		s.words(2, nil, "in every row, about: "+strings.Join(similar, "; "))
-	}
+	s.words(2, nil, similarText(moved))
 	for _, note := range o.notes() {
 		s.words(0, &styleDim, note)
 	}
@@ -103,7 +99,7 @@ func (o *overview) table(columns []*armColumn, bar *armColumn) *table {
 	for i, arm := range o.arms {
 		row := []cell{{text: arm.Label}}
 		for _, c := range columns {
-			field := cell{text: o.cell(c, i)}
+			field := cell{text: c.readings[i].cell()}
 			if c == bar {
 				field.text = strings.TrimSpace(strings.Repeat("█", int(math.Ceil(barWidth*c.share(i)))) + " " + field.text)
 			}
