@@ -43,10 +43,10 @@ type Config struct {
 	Ephemeral bool
 
 	// Bind is network.bind. Address or interface to listen on. It applies to UDP and TCP: an IPv4 or IPv6 address,
-	// 0.0.0.0, "::" (which includes IPv4), or an interface name, whose first suitable address is used. If it is not set,
-	// the node listens on all IPv4 and IPv6 addresses.
+	// 0.0.0.0, "::" (which includes IPv4), or an interface name, whose first suitable address is used. By default (auto,
+	// in the agent's settings), the node listens on all IPv4 and IPv6 addresses.
 	Bind string
-	// IPv4Only keeps a Bind of 0.0.0.0 from including IPv6. The agent sets it if network.bind is given.
+	// IPv4Only keeps a Bind of 0.0.0.0 from including IPv6. The agent sets it if network.bind is 0.0.0.0.
 	IPv4Only bool
 	// Port is network.port: 0 to 65535. UDP and TCP port for gossip; 0 picks a free port. Both protocols must be open
 	// between all members. A free port is useful in tests.

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/membership"
 )
 
@@ -36,6 +38,9 @@ type lastRun struct {
 	seeds    atomic.Pointer[[]string] // of this run
 	met      atomic.Bool              // this run has found its cluster; see awaitRest
 	restored atomic.Bool
+	// leaves are final once most members have returned.
+	leaves      atomic.Pointer[joining.Leaves]
+	leavesFinal atomic.Bool
 
 	hasBoards atomic.Bool // of departed members, whose instances take a moment to appear
 }
@@ -286,6 +291,10 @@ func (n *Node) awaitsCluster() bool {
 	return last.hadPeers() || last.hasBoards.Load() && time.Since(n.detector.Started()) < n.cfg.ProbeInterval
 }
 
+func (last *lastRun) nearbyLeaves() joining.Leaves {
+	return *cmp.Or(last.leaves.Load(), new(joining.Leaves))
+}
+
 func (last *lastRun) hadPeers() bool {
 	return slices.ContainsFunc(last.members, func(m membership.Member) bool { return m.State == membership.Alive })
 }
@@ -325,11 +334,16 @@ func (n *Node) outdated(last *lastRun) bool {
 }
 
 // absent returns the records that the cluster lacks about the members of the last run.
-func (n *Node) absent() (absent []membership.Record) {
+func (n *Node) absent() []membership.Record {
 	last := n.expected.Load()
 	if last == nil || last.restored.Load() || n.outdated(last) {
 		return nil
 	}
+	return n.lacking(last)
+}
+
+// lacking is absent that also works after the records have been restored.
+func (n *Node) lacking(last *lastRun) (absent []membership.Record) {
 	view := n.View()
 	sameCluster := view.Count(membership.Alive) == 1
 	pruned := map[string]bool{}
@@ -341,6 +355,12 @@ func (n *Node) absent() (absent []membership.Record) {
 		sameCluster = sameCluster || ok && !known.Local
 		if m.Ephemeral() {
 			continue
+		}
+		if last.nearbyLeaves().Together(m) {
+			m.State = membership.Failed
+			if last.leavesFinal.Load() {
+				m.State = membership.Left
+			}
 		}
 		// Incarnations start again with the cluster, so the record has none.
 		r := membership.Record{Name: m.Name, Addr: m.Addr, State: membership.Failed, By: n.cfg.Name}

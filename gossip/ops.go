@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/membership"
 )
 
@@ -46,20 +48,41 @@ func (n *Node) Leave(ctx context.Context) error {
 	stranded := n.sessions().Leave(flushing, ErrLeft)
 	stop()
 	others := n.confidants()
+	defer n.awaitOtherLeaves(ctx, n.View())
 	if len(others) == 0 && n.awaitExchanges(ctx) {
 		others = n.confidants()
 	}
+	gossiping, gossiped := context.WithCancel(ctx)
+	n.detector.Fork(func() {
+		for wait.For(gossiping, n.cfg.GossipInterval/2) {
+			n.detector.TellLeavers()
+		}
+	})
 	// Gossip needs a few rounds; when it takes longer nobody is there to hear.
 	err := n.detector.Leave(min(timeoutOf(ctx), 15*n.cfg.GossipInterval))
+	gossiped()
 	if errors.Is(err, ErrClosed) {
 		return err
 	}
 	n.detector.RepeatLeave()
+	n.detector.TellLeavers()
 	if n.confide(ctx, others) || len(n.detector.Others()) == 0 {
 		return stranded
 	}
 	err = fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
 	return errors.Join(err, stranded)
+}
+
+// awaitOtherLeaves listens for a moment if the whole cluster may be stopping, so that the next run need not wait for
+// members that were only a little slower.
+func (n *Node) awaitOtherLeaves(ctx context.Context, before *membership.View) {
+	ctx, cancel := context.WithDeadline(ctx, before.At().Add(min(joining.Together, 5*n.cfg.GossipInterval)))
+	defer cancel()
+	for joining.LeavesAround(before, n.View()).Incomplete() && n.detector.Context().Err() == nil {
+		if !wait.For(ctx, n.cfg.GossipInterval/4) {
+			return
+		}
+	}
 }
 
 // joinGrace is how long Leave waits for exchanges of state, which a seed that is

@@ -145,8 +145,8 @@ var table = []setting.Of[Config]{
 	{Key: "network.bind", Kind: "string", Default: "0.0.0.0", Local: "127.0.0.1",
 		Field: func(c *Config) any { return address{&c.Bind, "network.port"} },
 		Text: `Address or interface to listen on. It applies to UDP and TCP: an IPv4 or IPv6 address, 0.0.0.0, "::"
-			(which includes IPv4), or an interface name, whose first suitable address is used. If it is not set, the
-			node listens on all IPv4 and IPv6 addresses.`},
+			(which includes IPv4), or an interface name, whose first suitable address is used. By default (auto, in
+			the agent's settings), the node listens on all IPv4 and IPv6 addresses.`},
 	{Key: "network.port", Kind: "int", Bounds: "0 to 65535", Default: "7946",
 		Field: func(c *Config) any { return &c.Port },
 		Text: `UDP and TCP port for gossip; 0 picks a free port. Both protocols must be open between all members. A

@@ -27,15 +27,16 @@ func (n *Node) membershipProblems() (problems []Problem) {
 			problems = append(problems, Problem{Code: "member_missing", Args: map[string]string{"member": r.Name}})
 		}
 	}
+	cutOff := view.Condition() == membership.Minority || view.Condition() == membership.Isolated
+	if n.AwaitsReadmission() && (cutOff || len(problems) > 0) {
+		problems = append(problems, Problem{Code: "readmission_pending"})
+	}
 	if n.boards.Missing() || n.boards.Diverged() {
 		problems = append(problems, Problem{Code: "state_differs"})
 	}
 	switch view.Condition() {
 	case membership.Minority, membership.Isolated:
 		problems = append(problems, Problem{Code: "partitioned"})
-		if n.AwaitsReadmission() {
-			problems = append(problems, Problem{Code: "readmission_pending"})
-		}
 	case membership.Degraded:
 		problems = append(problems, Problem{Code: "degraded"})
 	}

@@ -66,6 +66,12 @@ func (r *row) awaitsReadmission() bool { return r.returning != Readmitted && r.f
 // Returning reports whether this node awaits its readmission.
 func (c *Core) Returning() bool { return c.self != nil && c.self.returning != Readmitted }
 
+// AwaitsReadmission is [Core.Returning] for any member.
+func (c *Core) AwaitsReadmission(name string) bool {
+	r := c.table.get(name)
+	return r != nil && r.awaitsReadmission()
+}
+
 // Readmission returns the step that this node has earned, provided that the members that it lists as alive do answer.
 // absent are the members of its last run of which it has no news. unaware are those that had failed when it left.
 // It costs O(n).

@@ -91,9 +91,9 @@ cluster:
 network:
   # Address or interface to listen on. It applies to UDP and TCP: an IPv4 or
   # IPv6 address, 0.0.0.0, "::" (which includes IPv4), or an interface name,
-  # whose first suitable address is used. If it is not set, the node listens on
-  # all IPv4 and IPv6 addresses.
-  #bind: 0.0.0.0
+  # whose first suitable address is used. By default (auto, in the agent's
+  # settings), the node listens on all IPv4 and IPv6 addresses.
+  #bind: auto
 
   # UDP and TCP port for gossip; 0 picks a free port. Both protocols must be
   # open between all members. A free port is useful in tests.
@@ -524,11 +524,12 @@ leave:
   # Allowed: 100ms to 1m.
   #timeout: 5s
 
-  # Rejoin through the persisted members even after "heartbeat leave"; an
-  # explicit false differs from the default. Without this setting, an agent
-  # rejoins only after a stop or a crash. With false, a stop ends the membership
-  # too, and the next start uses only the seeds.
-  #rejoin: false
+  # When to rejoin through the persisted members. With auto, an agent does so
+  # after a stop or a crash, and with true also after "heartbeat leave". With
+  # false, a stop ends the membership too, and the next start uses only the
+  # seeds.
+  # Allowed: auto, true or false.
+  #rejoin: auto
 
 log:
   # Minimum severity to log. The debug level logs individual messages;

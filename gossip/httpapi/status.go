@@ -45,6 +45,7 @@ type Status struct {
 	Sessions        int `json:"sessions"`
 	PendingReleases int `json:"pending_releases"`
 	// Headline describes the Incidents in one line. Both are empty unless links are faulty or members have failed.
+	// While the node awaits its readmission, Headline also names the missing members.
 	Headline  string     `json:"headline,omitempty"`
 	Incidents []Incident `json:"incidents,omitempty"`
 }
@@ -178,6 +179,9 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 		}
 		out.Headline, out.Incidents = toIncidents(incidents)
 		findings = survey.Explained(incidents)
+	}
+	if waiting := survey.ReadmissionHeadline(); waiting != "" {
+		out.Headline = strings.TrimPrefix(out.Headline+"; "+waiting, "; ")
 	}
 	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.
 	if lacksRaftLeader(leads) {

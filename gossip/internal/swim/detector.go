@@ -20,7 +20,6 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/gossip/internal/swim/tap"
-	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -350,22 +349,6 @@ func (d *Detector) Leave(timeout time.Duration) error {
 		timeout -= pause
 	}
 	return d.list.Leave(timeout)
-}
-
-// thinGossip is the largest cluster in which memberlist repeats a message only RetransmitMult times.
-const thinGossip = 9
-
-// RepeatLeave follows Leave, and sends it to each member of a small cluster. Gossip misses one too often there, which
-// would then learn of a stop later than of a crash.
-func (d *Detector) RepeatLeave() {
-	others := d.Others()
-	if len(others) > thinGossip {
-		return
-	}
-	leave := wire.EncodeDead(d.cfg.Name, d.cfg.Name, max(d.table.Incarnation(d.cfg.Name), firstIncarnation))
-	for _, m := range others {
-		d.Send(m.Addr, leave)
-	}
 }
 
 // Close stops memberlist and its transport, and waits for every goroutine and operation. Call it once.

@@ -157,8 +157,7 @@ type agent struct {
 func (a *agent) start(ctx context.Context) error {
 	s := a.settings
 	cfg := s.Gossip
-	cfg.Logger, cfg.IPv4Only = a.log, s.Origin("network.bind") != "default"
-	cfg.Name = nodeName(s)
+	cfg.Name, cfg.Logger = NodeName(s), a.log
 	var err error
 	if cfg.Keyring, err = loadKeyring(s); err != nil {
 		return err
@@ -168,6 +167,9 @@ func (a *agent) start(ctx context.Context) error {
 		return err
 	}
 	if s.DataDir != "" {
+		if err := checkStateFiles(s.DataDir); err != nil {
+			return s.Blame("data_dir", err)
+		}
 		if a.dir, err = openDataDir(s.DataDir); err != nil {
 			return s.Blame("data_dir", err)
 		}

@@ -64,6 +64,9 @@ func checkDataDir(s *config.Settings) error {
 	if err != nil {
 		return s.Blame("data_dir", dataDirError(s.DataDir, err))
 	}
+	if err := checkStateFiles(s.DataDir); err != nil {
+		return s.Blame("data_dir", err)
+	}
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -55,6 +56,37 @@ func openDataDir(path string) (*dataDir, error) {
 		_, _ = lock.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
 	return &dataDir{path: path, lock: lock}, nil
+}
+
+// stateFiles says how the agent opens each of its files. It replaces those that it only reads.
+var stateFiles = map[string]int{
+	lockName: os.O_RDWR, sessionsFile: os.O_RDWR, eventsFile: os.O_RDWR, "voter": os.O_RDWR,
+	snapshotName: os.O_RDONLY, historyName: os.O_RDONLY, identityKind: os.O_RDONLY, servicesName: os.O_RDONLY,
+	"board": os.O_RDONLY, "tags": os.O_RDONLY, "incidents": os.O_RDONLY, "sessions": os.O_RDONLY,
+}
+
+// checkStateFiles fails if this user may not open a file, as after a run as root. Such a file is intact, so the agent
+// must neither set it aside nor start without it.
+func checkStateFiles(dir string) error {
+	var denied []string
+	entries, _ := os.ReadDir(dir) // openDataDir reports a directory that cannot be used
+	for _, entry := range entries {
+		mode, ours := stateFiles[entry.Name()]
+		if !ours {
+			continue
+		}
+		f, err := os.OpenFile(filepath.Join(dir, entry.Name()), mode, 0)
+		if err == nil {
+			_ = f.Close()
+		} else if errors.Is(err, fs.ErrPermission) {
+			denied = append(denied, entry.Name())
+		}
+	}
+	if denied == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot open %s in %s: permission denied; if the agent is to run as user %d, run "+
+		"chown -R %[3]d %[2]q && chmod -R u+rw %[2]q", strings.Join(denied, ", "), dir, os.Geteuid())
 }
 
 // makeDir creates a directory and its parents durably: a synced file is lost with a directory that is not.

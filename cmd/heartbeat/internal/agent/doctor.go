@@ -30,7 +30,7 @@ const (
 // Diagnose checks this host against its cluster. api is the running agent, or nil.
 func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info *httpapi.Info) ([]gossip.Finding, error) {
 	cfg := s.Gossip
-	cfg.Name, cfg.IPv4Only = nodeName(s), s.Origin("network.bind") != "default"
+	cfg.Name = NodeName(s)
 	first := gossip.Finding{Check: CheckConfig, Result: gossip.FindingOK, Message: "the settings and the files that they name are valid"}
 	_, err := Check(s)
 	if err != nil {

@@ -42,7 +42,7 @@ type keeper struct {
 	stayers   *stayers
 }
 
-// stayers are the members just before this node left. Later leaves are not saved. Otherwise agents that stop together
+// stayers are the members just before this node left. Later leaves are saved separately, or agents that stop together
 // would each record the others as gone, and then neither look for them nor wait for them.
 type stayers struct {
 	view   *membership.View
@@ -69,25 +69,6 @@ func isRunning(m membership.Member) bool {
 	return m.State == membership.Alive || m.State == membership.Suspect
 }
 
-// rejoinPolicy is leave.rejoin.
-type rejoinPolicy int
-
-const (
-	rejoinAfterStop rejoinPolicy = iota // the default
-	rejoinAlways
-	rejoinNever
-)
-
-func rejoinPolicyOf(s *config.Settings) rejoinPolicy {
-	switch {
-	case s.Leave.Rejoin:
-		return rejoinAlways
-	case s.Origin("leave.rejoin") == "default":
-		return rejoinAfterStop
-	}
-	return rejoinNever
-}
-
 func newKeeper(file stateFile, cluster string) *keeper {
 	file.name, file.content = snapshotName, "the known members"
 	file.ofLastRun, file.without = "the members of the last run", "this start relies on the seeds alone"
@@ -96,7 +77,7 @@ func newKeeper(file stateFile, cluster string) *keeper {
 
 // load reads the snapshot of the last run and returns its members, also if they are not used to rejoin. The file is
 // written only on a change, so lastRun says until when it was current.
-func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (members []membership.Member) {
+func (k *keeper) load(self string, rejoin config.Rejoin, lastRun time.Time) (members []membership.Member) {
 	k.stateFile.load(func(data []byte) error {
 		s, err := decodeSnapshot(data)
 		k.owner = storeHeader{Node: s.Node, Cluster: s.Cluster}
@@ -107,9 +88,9 @@ func (k *keeper) load(self string, rejoin rejoinPolicy, lastRun time.Time) (memb
 			return fmt.Errorf("it belongs to cluster %q", s.Cluster)
 		}
 		s.Left = s.Left || s.Stopped
-		continues := !s.Left || rejoin == rejoinAlways
+		continues := !s.Left || rejoin == config.RejoinAlways
 		resumes := !continues && k.stoppedInThisCluster(s)
-		ended := !continues && (!resumes || rejoin == rejoinNever)
+		ended := !continues && (!resumes || rejoin == config.RejoinNever)
 		k.seedsFirst = resumes && len(k.seeds) > 0
 		k.departures, k.joins = map[string]uint32{}, s.Joins
 		maps.Copy(k.departures, s.Pruned)
@@ -155,6 +136,19 @@ func (k *keeper) stoppedInThisCluster(s snapshot) bool {
 // joined tells that this run has found its cluster.
 func (k *keeper) joined() { k.earlier, k.ended = nil, false }
 
+// readmitted makes the leaves that the last run heard final, in case this run ends before it has recorded them.
+func (k *keeper) readmitted() {
+	if k.returning == nil {
+		return
+	}
+	for i, m := range k.earlier {
+		if offset, listed := k.returning.Leaves[m.Name]; listed && offset != gossip.Stayed {
+			k.earlier[i].State = membership.Left.String()
+		}
+	}
+	k.returning = nil
+}
+
 // dropPruned removes the members of the last run that this run has listed and then removed.
 func (k *keeper) dropPruned(node *gossip.Node) {
 	k.earlier = slices.DeleteFunc(k.earlier, func(m knownMember) bool {
@@ -169,9 +163,12 @@ func (k *keeper) dropPruned(node *gossip.Node) {
 // whether the file is up to date.
 func (k *keeper) save(view *membership.View, left bool) bool {
 	stable, hasLeft := k.stable, view.Self().State == membership.Left
+	k.returning = k.returning.updated(view)
+	var leaves map[string]time.Duration
 	var s snapshot
 	if k.stayers != nil {
 		s = snapshotOf(k.stayers.view, k.cluster, k.earlier)
+		leaves = gossip.LeavesAround(k.stayers.view, view)
 		k.stayers.addLatecomers(&s, view)
 		view, stable, hasLeft = k.stayers.view, k.stayers.stable, true
 	} else {
@@ -195,6 +192,7 @@ func (k *keeper) save(view *membership.View, left bool) bool {
 	s.Joined, s.Returning, s.Joins = k.member, k.returning, k.joins
 	if s.Returning == nil && hasLeft {
 		s.Returning = s.afterLeave()
+		s.Returning.Leaves = leaves
 	}
 	if slices.ContainsFunc(k.earlier, func(m knownMember) bool { return m.isNewerThan(view) }) {
 		s.AsOf = k.asOf

@@ -16,8 +16,8 @@ import (
 // the operator can tell them apart, with node.keep_name. Without it the agent starts as a new node and sets the state
 // aside, and it takes that state back if it returns to the old name.
 
-// nodeName returns the name under which an agent with these settings runs.
-func nodeName(s *config.Settings) string {
+// NodeName returns the name under which an agent with these settings runs.
+func NodeName(s *config.Settings) string {
 	if !s.KeepName || s.DataDir == "" || s.Origin("node.name") != "default" {
 		return s.Gossip.Name
 	}

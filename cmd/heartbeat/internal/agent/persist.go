@@ -71,11 +71,12 @@ func (a *agent) recall(cfg gossip.Config) {
 	members := newKeeper(file, cluster)
 	members.seeds = slices.Sorted(slices.Values(a.currentSeeds()))
 	var accounted <-chan struct{}
-	if earlier := members.load(self, rejoinPolicyOf(a.settings), a.history.past.Until); len(earlier) > 0 {
+	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
 		accounted = a.node.Expect(earlier, members.asOf)
 		a.node.ExpectStableView(members.stable)
 		a.node.ExpectDepartures(members.departures)
 		if members.returning != nil {
+			a.node.ExpectLeaves(members.returning.Leaves)
 			a.node.ExpectReadmission(members.returning.Unaware)
 		}
 		if names.last.Place == "" && members.owner.Node == self { // an upgrade must not change a member's address
@@ -100,7 +101,7 @@ func (a *agent) recall(cfg gossip.Config) {
 		}
 		members.seeds, members.stopped = slices.Sorted(slices.Values(a.currentSeeds())), a.stopped.Load()
 		if !a.node.AwaitsReadmission() {
-			members.returning = nil
+			members.readmitted()
 		}
 		members.stable, members.departures = a.node.StableView(), a.node.Departures()
 		members.stayers, members.joins = a.stayers.Load(), a.node.JoinHistory()

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 )
@@ -110,7 +111,7 @@ func TestEndedMembershipOutlastsFurtherStops(t *testing.T) {
 	noError(t, err)
 	defer held.close()
 	k := newKeeper(stateFile{dir: held}, "")
-	if saved := k.load("n", rejoinAfterStop, time.Now()); len(saved) != 1 || k.stoppedPeers() != nil {
+	if saved := k.load("n", config.RejoinAfterStop, time.Now()); len(saved) != 1 || k.stoppedPeers() != nil {
 		t.Errorf("of the saved members %v, it would try %v", saved, k.stoppedPeers())
 	}
 }

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -43,9 +44,24 @@ type snapshot struct {
 	AsOf time.Time `json:"as_of,omitzero"`
 }
 
-// returning has the argument of gossip.Node.ExpectReadmission.
+// returning has the arguments of gossip.Node.ExpectReadmission and ExpectLeaves.
 type returning struct {
-	Unaware []string `json:"unaware,omitempty"`
+	Unaware []string                 `json:"unaware,omitempty"`
+	Leaves  map[string]time.Duration `json:"leaves,omitempty"`
+}
+
+// updated returns a copy without the leaves of the members that have run since. They may have been readmitted.
+func (r *returning) updated(view *membership.View) *returning {
+	if r == nil {
+		return nil
+	}
+	leaves := maps.Clone(r.Leaves)
+	for name := range leaves {
+		if m, _ := view.Member(name); isRunning(m) || m.Incarnation > 0 {
+			leaves[name] = gossip.Stayed
+		}
+	}
+	return &returning{Unaware: r.Unaware, Leaves: leaves}
 }
 
 // afterLeave returns the state of a node that has left with these members.

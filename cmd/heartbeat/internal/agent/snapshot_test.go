@@ -21,6 +21,7 @@ import (
 	"github.com/rs/zerolog"
 	"pgregory.net/rapid"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )
@@ -184,7 +185,7 @@ func TestEarlierMembersStayUntilJoined(t *testing.T) {
 	k.dir.close()
 
 	k = testKeeper(t, dir, &logLines{})
-	k.load("self", rejoinAfterStop, time.Time{})
+	k.load("self", config.RejoinAfterStop, time.Time{})
 	if got := len(k.rejoinThrough()); got != 2 {
 		t.Fatalf("%d addresses to rejoin through, want 2", got)
 	}
@@ -208,17 +209,17 @@ func TestAGracefulLeaveIsRemembered(t *testing.T) {
 		name            string
 		stopped         bool
 		before, after   []string // seeds
-		policy          rejoinPolicy
+		policy          config.Rejoin
 		rejoins, awaits bool
 	}{
 		{name: "leave"},
-		{name: "leave with leave.rejoin", policy: rejoinAlways, rejoins: true, awaits: true},
+		{name: "leave with leave.rejoin", policy: config.RejoinAlways, rejoins: true, awaits: true},
 		{name: "stop without seeds", stopped: true, rejoins: true, awaits: true},
 		{name: "stop and a further seed", stopped: true, before: []string{"x"}, after: []string{"w", "x"}, rejoins: true, awaits: true},
 		{name: "stop and other seeds", stopped: true, before: []string{"x"}, after: []string{"y"}},
 		{name: "stop and no more seeds", stopped: true, before: []string{"x"}},
-		{name: "stop with leave.rejoin false", stopped: true, policy: rejoinNever},
-		{name: "the same with seeds", stopped: true, before: []string{"x"}, after: []string{"x"}, policy: rejoinNever, awaits: true},
+		{name: "stop with leave.rejoin false", stopped: true, policy: config.RejoinNever},
+		{name: "the same with seeds", stopped: true, before: []string{"x"}, after: []string{"x"}, policy: config.RejoinNever, awaits: true},
 	} {
 		dir := t.TempDir()
 		k := testKeeper(t, dir, &logLines{})
@@ -265,7 +266,7 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 				if err := os.WriteFile(path, data, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				k.load("self", rejoinAfterStop, time.Time{})
+				k.load("self", config.RejoinAfterStop, time.Time{})
 			}
 			if len(k.rejoinThrough()) != 0 {
 				t.Error("its members are used")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/config"
 )
 
@@ -19,14 +20,16 @@ func (a *app) configCmd() *cli.Command {
 			a.fromConsulCommand(),
 			{
 				Name: "show", Usage: "show the value and source of every setting, for an agent with these flags",
-				Description: "If no flag or variable gives a setting, it reads " + systemConfigFile + ".",
-				Flags:       settingFlags(),
+				Description: "If no flag or variable gives a setting, it reads " + systemConfigFile + ".\n" +
+					"A dash stands for an empty value.",
+				Flags: settingFlags(),
 				Action: func(c *cli.Context) error {
 					settings, _, err := installedSettings(c)
 					if err != nil {
 						return err
 					}
 					a.noteSettings(settings)
+					settings.Gossip.Name = agent.NodeName(settings)
 					return config.Show(a.stdout, settings)
 				},
 			},

@@ -118,7 +118,7 @@ func (a *app) initKeyring(c *cli.Context) ([]byte, error) {
 
 // gossipAddress is the address that the agent will advertise.
 func gossipAddress(s *config.Settings) (string, error) {
-	t, err := transport.New(transport.Config{Bind: s.Gossip.Bind, DualStack: s.Origin("network.bind") == "default"})
+	t, err := transport.New(transport.Config{Bind: s.Gossip.Bind, DualStack: !s.Gossip.IPv4Only})
 	if err != nil {
 		return "", err
 	}

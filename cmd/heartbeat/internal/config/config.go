@@ -97,9 +97,7 @@ type Events struct {
 type Leave struct {
 	// Timeout bounds a graceful leave, 100ms to 1m.
 	Timeout time.Duration
-	// Rejoin lets a start after a graceful leave use the snapshot of members
-	// all the same.
-	Rejoin bool
+	Rejoin  Rejoin
 }
 
 // Log says how the agent logs.

@@ -151,11 +151,11 @@ var table = bySection(slices.Concat(
 			Field: func(s *Settings) any { return &s.Leave.Timeout },
 			Text: `Time limit for a graceful leave. Members that are not reached in time see a failure instead. Keep
 				it below the supervisor's stop timeout (docker stop: 10 s, heartbeat.service: 30 s).`},
-		{Key: "leave.rejoin", Kind: "bool", Default: "false",
+		{Key: "leave.rejoin", Kind: "choice", Bounds: "auto, true or false", Default: auto,
 			Field: func(s *Settings) any { return &s.Leave.Rejoin },
-			Text: `Rejoin through the persisted members even after "heartbeat leave"; an explicit false differs from the
-				default. Without this setting, an agent rejoins only after a stop or a crash. With false, a stop ends
-				the membership too, and the next start uses only the seeds.`},
+			Text: `When to rejoin through the persisted members. With auto, an agent does so after a stop or a crash,
+				and with true also after "heartbeat leave". With false, a stop ends the membership too, and the next
+				start uses only the seeds.`},
 		{Key: "log.level", Kind: "choice", Bounds: "trace, debug, info, warn or error", Default: "info", Reload: true,
 			Field: func(s *Settings) any { return &s.Log.Level },
 			Text: `Minimum severity to log. The debug level logs individual messages; "heartbeat monitor" can show
@@ -172,7 +172,12 @@ func ofNode() []Setting {
 	for _, g := range gossip.Settings() {
 		list = append(list, Setting{
 			Key: g.Key, Kind: g.Kind, Bounds: g.Bounds, Text: g.Text, Deprecated: g.Deprecated, Reload: g.Key == "node.tags",
-			Field: func(s *Settings) any { return ofConfig{&s.Gossip, g.Key} },
+			Field: func(s *Settings) any {
+				if g.Key == "network.bind" {
+					return bind{ofConfig{&s.Gossip, g.Key}}
+				}
+				return ofConfig{&s.Gossip, g.Key}
+			},
 		})
 	}
 	return list

@@ -17,6 +17,7 @@ const (
 	viewsConverge     check = "views-converge"
 	minorityKnown     check = "minority-known"
 	oneMajority       check = "one-majority"
+	majorityConnected check = "majority-connected"
 	readmitted        check = "readmitted"
 	readyAlone        check = "ready-alone"
 	staysGone         check = "member-stays-gone"
@@ -60,6 +61,7 @@ var guarantees = map[check]string{
 	viewsConverge:     "Views converge after a partition heals",
 	minorityKnown:     "A node on the smaller side of a partition says so",
 	oneMajority:       "Whatever the order of stops, starts and cuts, a member that has stopped forms no second majority",
+	majorityConnected: "If all members stopped together, most of them are enough",
 	readmitted:        "It is readmitted once it reaches most of the members that stayed",
 	readyAlone:        "If it reaches nobody, it is ready after 30 probe intervals",
 	staysGone:         "No node revives a member whose process is gone",

@@ -3,6 +3,7 @@
 package agentsim
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -71,6 +72,9 @@ func (h *host) addr(port uint16) netip.AddrPort {
 // Write takes the agent's log.
 func (h *host) Write(line []byte) (int, error) {
 	h.w.logf("%s %s", h, line)
+	if bytes.Contains(line, []byte("leaving the cluster;")) { // handing leads over may have taken seconds
+		h.lastStop, h.lastStartBeforeStop = h.w.now(), h.lastStart
+	}
 	return len(line), nil
 }
 

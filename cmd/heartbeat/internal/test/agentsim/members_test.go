@@ -67,6 +67,7 @@ func (w members) observe() {
 		w.checkReadyAlone(p)
 		w.checkReadmitted(p)
 		w.checkOneMajority(p)
+		w.checkMajorityConnected(p)
 		for _, h := range w.hosts {
 			m, known := p.member(h)
 			seen := w.seen[sighting{p, h}]

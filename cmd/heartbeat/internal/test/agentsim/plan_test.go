@@ -58,7 +58,7 @@ var (
 	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow noudp notcp")
 	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow cpu full slowdisk move wipe lose "+
 		"retire join rotate voters rolling-restart rolling-replace shutdown missed flap upgrade rolling-upgrade "+
-		"return-apart straggler"), networkFaults...)
+		"return-apart straggler full-stop"), networkFaults...)
 	// silencing are the kinds for which the guarantees state the time of a verdict, or that there is none.
 	silencing = strings.Fields("kill restart power pause sleep isolate split lose retire")
 )
@@ -149,6 +149,9 @@ func (p *planner) drawLoneFaults() {
 		at += 15 // see onlyUpgrades
 		p.draw("rolling-upgrade", at, p.Perm(p.Hosts))
 		at = math.Round(p.Faults[len(p.Faults)-1].At + 5 + rest)
+	}
+	if slices.Contains(p.kinds, "full-stop") && p.IntN(3) == 0 {
+		at = p.stopAll(at, p.Perm(p.Hosts)) + 2*rest
 	}
 	for range 5 {
 		before := len(p.Faults)
@@ -297,6 +300,9 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 	case "return-apart":
 		p.returnApart(at, hosts[:2+p.IntN(p.Hosts-2)])
 		return
+	case "full-stop":
+		p.stopAll(at, hosts)
+		return
 	case "straggler":
 		p.leaveStraggler(at, hosts)
 		return
@@ -358,6 +364,25 @@ func (p *planner) returnApart(at float64, hosts []int) {
 		p.add(fault{Kind: kind, At: stop, For: cut - stop + p.between(.1, 5), Hosts: []int{h}})
 	}
 	p.add(fault{Kind: "split", At: cut, For: p.between(60, 100), Hosts: hosts})
+}
+
+// stopAll stops all agents, at once or in quick succession. Some of them stay down for long, or return beyond a
+// partition. It returns when that ends.
+func (p *planner) stopAll(at float64, hosts []int) (end float64) {
+	spread, length := oneOf(p.Rand, 0, 0, .5, 2), 75*p.slowness()
+	late := hosts[:1+p.IntN(p.Hosts/2)]
+	if p.IntN(2) == 0 {
+		p.add(fault{Kind: "split", At: at + 6, For: length, Hosts: late})
+		late = nil
+	}
+	for i, h := range hosts {
+		f := fault{Kind: "restart", At: at + p.between(0, spread), For: p.between(6, 12), Hosts: []int{h}}
+		if i < len(late) {
+			f.For = length
+		}
+		p.add(f)
+	}
+	return at + 6 + length
 }
 
 // leaveStraggler keeps one agent stopped while all others restart, at once or in turn.

@@ -30,7 +30,7 @@ func (w members) noteSettled() {
 }
 
 // noteAwaited follows the removal of a host. If half of the others stopped before they could know of that, they may
-// wait for it until a force-leave: "If all members had stopped, all must return".
+// wait for it until a force-leave: it may have been the last one running.
 func (h *host) noteAwaited(f *fault) {
 	w := h.w
 	if !f.leaves() || w.now()-h.lastBadLink < healLimit*w.slowness() {
@@ -80,6 +80,38 @@ func (w members) checkOneMajority(p *process) {
 		}
 		w.expectBy(oneMajority, d, !p.claimsMajority() || !q.claimsMajority(),
 			"%s is %v among %v, and %s is %v among %v", h, p.condition(), h.side, other, q.condition(), other.side)
+	}
+}
+
+// checkMajorityConnected requires that most of the hosts are connected if they can talk to each other. A missing host
+// excuses them only if it may have been running after one of them had stopped.
+func (w members) checkMajorityConnected(p *process) {
+	const atOnce = .1 // between two leaves
+	var group, missing []*host
+	for _, h := range permanent(w.hosts) {
+		if h.running() != nil && p.host.linked(h) {
+			group = append(group, h)
+		} else if h.boots > 0 {
+			missing = append(missing, h)
+		}
+	}
+	d := deadline{since: p.host.lastStart, limit: 45}
+	for _, h := range group {
+		for _, other := range group {
+			d.disturbed = max(d.disturbed, h.lastApart(other), w.seen[sighting{h.agent, other}].onProbation)
+		}
+		mayHaveStayed := func(m *host) bool {
+			disturbed := max(m.lastBadLink, h.lastBadDisk, h.lastPaused, h.lastStartBeforeStop) > m.lastStop-calm*w.slowness()
+			return m.lastStop <= m.lastStart || m.lastStop > h.lastStop+atOnce || disturbed
+		}
+		if h.wipes > 0 || h.hasLeft && slices.ContainsFunc(missing, mayHaveStayed) {
+			d.disturbed = w.now()
+		}
+		d.disturbed = max(d.disturbed, h.lastImpaired)
+	}
+	if c := p.condition(); len(group) > len(missing) && !p.host.ephemeral() {
+		w.expectBy(majorityConnected, d, c != membership.Minority && c != membership.Isolated,
+			"%s is %v among %v", p.host, c, group)
 	}
 }
 

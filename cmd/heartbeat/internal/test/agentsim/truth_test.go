@@ -23,6 +23,8 @@ type history struct {
 	lastInMinority           float64
 	lastBackoff              float64 // see backsOff
 	lastStart                float64 // of its agent
+	lastStartBeforeStop      float64
+	lastStop                 float64 // when its agent last began to leave
 	hasLeft                  bool    // its agent has been stopped cleanly, and the cluster has not settled since
 	lostStop                 bool    // such a stop ended its membership, or the disk may have failed to record it
 	awaited                  bool    // see noteAwaited

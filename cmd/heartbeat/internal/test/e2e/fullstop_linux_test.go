@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+func TestMostMembersSufficeAfterAFullStop(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents, addrs := webHosts(t, 3, "GOSSIP_INTERVAL=500ms") // a leave takes that long, also on a busy machine
+	startWithSeeds(t, agents, addrs)
+	for _, a := range agents {
+		a.signal(syscall.SIGTERM)
+	}
+	for _, a := range agents {
+		awaitExit(t, a.name, a.done)
+	}
+	n1, n2 := agents[0], agents[1]
+	n1.start()
+	eventually(t, n1.says(1, "status", "waiting since a stop for n2", "heartbeat force-leave n3\n\n"))
+	n2.start()
+	eventually(t, n1.says(0, "status", "no problems"))
+}
+
+func TestAgentRefusesFilesThatItMayNotOpen(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	dir := t.TempDir()
+	a := newAgent(t, "n1", "DATA_DIR="+dir)
+	a.start()
+	a.succeed("drain")
+	a.succeed("tags", "set", "role=web")
+	if err := a.stop(); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{program, "agent", "--data-dir", dir, "--bind", "no-such-interface", "--api", ""} // it never serves
+	if os.Geteuid() == 0 {
+		_, err := exec.LookPath("setpriv")
+		need(t, err == nil, "setpriv")
+		args = append([]string{"setpriv", "--bounding-set=-all", "--inh-caps=-all"}, args...)
+	}
+	files, _ := os.ReadDir(dir)
+	for _, file := range files {
+		if file.Type().IsRegular() {
+			if err := os.Chmod(filepath.Join(dir, file.Name()), 0); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = a.env
+	output, _ := cmd.CombinedOutput()
+	wantIn(t, string(output), "chown -R", "services.state")
+	for _, file := range files {
+		if file.Type().IsRegular() && !strings.Contains(string(output), file.Name()) {
+			t.Errorf("the error does not name %s: %s", file.Name(), output)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package joining
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"heartbeat/membership"
+)
+
+// Members that stop together cannot agree on which was last, so none of them may take the others' leaves for final.
+// Each treats the others as missing until most of the cluster has returned, and from then on as left. Only one side of
+// a partition can have most.
+
+const (
+	// Together is the longest time between the leaves of members that stop together. The relation is mutual: if A hears
+	// of B's leave that soon after its own, then B cannot have heard of A's any longer before it began to stop.
+	Together = time.Second
+	// Members that left within shutdown before this node count for its side. They count against it for twice as long,
+	// so that two nodes whose periods begin a moment apart cannot both find a majority.
+	shutdown = 10 * time.Second
+	// Stayed is the entry in Leaves of a member that may have kept running.
+	Stayed = time.Hour
+)
+
+// Leaves says when each member of the cluster that this node left did so too, relative to this node's own leave.
+type Leaves map[string]time.Duration
+
+// LeavesAround returns the leaves that matter to a node which had these views before and after its own.
+func LeavesAround(before, after *membership.View) Leaves {
+	leaves, self := Leaves{}, after.Self()
+	for m := range after.All() {
+		offset := min(m.Since.Sub(before.At()), 0)
+		if self.State == membership.Left && m.Since.After(self.Since) {
+			offset = m.Since.Sub(self.Since)
+		}
+		restored := m.Incarnation == 0 && m.Since.Before(self.FirstSeen)
+		switch was, _ := before.Member(m.Name); {
+		case m.Local, m.ForcedOut, was.State == membership.Failed:
+		case m.State != membership.Left, offset > Together:
+			leaves[m.Name] = Stayed
+		case offset >= -2*shutdown && !restored:
+			leaves[m.Name] = offset
+		}
+	}
+	return leaves
+}
+
+// Incomplete reports whether some members stop together with this node, and others may yet do so.
+func (l Leaves) Incomplete() bool {
+	offsets := slices.Collect(maps.Values(l))
+	isTogether := func(offset time.Duration) bool { return offset.Abs() <= Together }
+	return slices.Contains(offsets, Stayed) && slices.ContainsFunc(offsets, isTogether)
+}
+
+// Together reports whether a member of the last run stopped together with this node.
+func (l Leaves) Together(m membership.Member) bool {
+	offset, left := l[m.Name]
+	return left && offset.Abs() <= Together && !m.ForcedOut
+}
+
+// MostReturned reports whether most of the permanent members from before the stop have returned, or were replaced by
+// new ones. Of equal halves, the one with the first name wins. A member that does not await its readmission counts
+// against this side, because it may belong to a majority that has formed elsewhere.
+func (l Leaves) MostReturned(saved []membership.Member, view *membership.View, returning func(name string) bool) bool {
+	var back, rest []string
+	former := make(map[string]bool, len(saved))
+	for _, m := range saved {
+		former[m.Name] = true
+		offset, counts := l[m.Name]
+		switch now, _ := view.Member(m.Name); {
+		case !counts, m.Ephemeral():
+		case now.State != membership.Alive || !returning(m.Name):
+			rest = append(rest, m.Name)
+		case offset >= -shutdown:
+			back = append(back, m.Name)
+		}
+	}
+	for m := range view.All() { // this node, and new ones
+		if m.State == membership.Alive && !former[m.Name] && !m.Ephemeral() {
+			back = append(back, m.Name)
+		}
+	}
+	if len(back) != len(rest) || len(back) == 0 {
+		return len(back) > len(rest)
+	}
+	return slices.Min(back) < slices.Min(rest)
+}

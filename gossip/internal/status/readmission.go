@@ -1,0 +1,36 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// ReadmissionHeadline names the members that the surveying node waits for after a stop, or returns "". Only an operator
+// can know whether they are gone for good.
+func (s *Survey) ReadmissionHeadline() string {
+	var missing []string
+	pending := false
+	for _, f := range s.unfolded {
+		switch f.Code {
+		case "readmission_pending":
+			pending = pending || slices.Contains(f.Nodes, s.self)
+		case "member_failed", "member_missing":
+			missing = append(missing, f.Subject)
+		}
+	}
+	if !pending || missing == nil {
+		return ""
+	}
+	slices.Sort(missing)
+	missing = slices.Compact(missing)
+	var commands []string
+	for _, name := range missing {
+		commands = append(commands, "heartbeat force-leave "+shellWord(name))
+	}
+	if len(commands) > leastFolded {
+		commands = []string{"heartbeat force-leave --state failed"}
+	}
+	return fmt.Sprintf("waiting since a stop for %s, which may still be running; if gone for good, run: %s",
+		someOf(missing), strings.Join(commands, "; "))
+}
