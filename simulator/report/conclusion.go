@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"charm.land/lipgloss/v2"
-
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 )
@@ -78,17 +76,6 @@ func viewsInAll(all []oracle.FinalViews) (sum oracle.FinalViews, complete bool) 
 		complete = complete && all[i].Compared > 0
 	}
 	return sum, complete
-}
-
-// bannerStyle is how a terminal shows a kind of banner.
-func bannerStyle(kind string) lipgloss.Style {
-	switch kind {
-	case "good":
-		return styleGood
-	case "bad":
-		return styleBad
-	}
-	return styleWarn
 }
 
 // seedsNeeded returns the number of seeds with which differences can be significant, or 0 if the arms have enough.

@@ -194,15 +194,6 @@ func fullName(metric string) string {
 	return strings.ReplaceAll(metric, "_", " ")
 }
 
-// nestedName names a metric in a list with those of which it is a part.
-func nestedName(metric string) string {
-	n, ok := names[metric]
-	if !ok || n.short == "" {
-		return fullName(metric)
-	}
-	return strings.Repeat("  ", n.depth) + n.short
-}
-
 // levelUnit is a unit in words.
 func levelUnit(unit string) string {
 	return strings.NewReplacer("B/node/s", "bytes per second", "B/s", "bytes per second", "/node/s", " per second").Replace(unit)

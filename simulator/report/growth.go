@@ -7,21 +7,6 @@ import (
 	"heartbeat/simulator/result"
 )
 
-// growth is about the processes that ran through.
-func (s *sheet) growth(r *result.Result) {
-	rows := oracle.Growth(r.Runs)
-	if len(rows) == 0 {
-		return
-	}
-	s.heading(growthHeading(rows))
-	t := newTable("", "first third", "last third", "<", "<process")
-	for _, g := range rows {
-		unit, scale := growthUnit(g)
-		t.add(g.Name, figure(g.From/scale), figure(g.To/scale), unit, g.Node)
-	}
-	t.write(s)
-}
-
 // growthHeading says what a table of growth shows.
 func growthHeading(rows []oracle.Grown) string {
 	return fmt.Sprintf("Largest resource growth among %s that never restarted (medians of fault-free periods)", manyProcesses(rows[0].Processes))

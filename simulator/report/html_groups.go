@@ -12,7 +12,7 @@ import (
 
 // HTMLComparison writes a comparison as one self-contained page.
 func HTMLComparison(w io.Writer, c *result.Comparison) error {
-	p := &page{Title: "Comparison", Data: data{Charts: map[string]chart{}}}
+	p := &page{Title: "Comparison"}
 	if len(c.Arms) > 0 {
 		first := c.Arms[0].Result
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
@@ -21,17 +21,16 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 		p.Banner = comparisonBanner(c)
 		p.overview(overviewOf(c))
 		p.faults(c.Arms...)
-		for i := range min(len(c.Against), len(c.Arms)-1) {
-			p.against(i, c.Arms[0].Label, c.Arms[i+1].Label, &c.Against[i])
-			if i < len(c.FinalViews) {
-				p.finalViews(&c.FinalViews[i])
-			}
-		}
+		p.differences(c)
 		p.armDetection(c.Arms)
 		p.Data.Heat = armHeat(c.Arms)
 		p.heat("Nodes declared failed over time: mean of each arm")
 		p.setup("Configuration of the first arm", first)
-		p.Sections = append(p.Sections, section{ID: "runs", Title: "Runs", Parts: []part{{Pre: strings.Join(aboutArms(c.Arms), "\n")}}})
+		runs := section{ID: "runs", Title: "Runs"}
+		for _, arm := range c.Arms {
+			runs.Parts = append(runs.Parts, part{Pre: strings.Join(about(arm.Result), "\n"), Fold: arm.Label})
+		}
+		p.Sections = append(p.Sections, runs)
 	}
 	return p.write(w)
 }
@@ -61,12 +60,20 @@ func (p *page) overview(o *overview) {
 	p.Sections = append(p.Sections, s)
 }
 
-// against adds the differences between two arms.
-func (p *page) against(number int, a, b string, c *oracle.Comparison) {
-	t := &grid{
-		Caption: againstNote(c),
-		Head:    []string{"", "<", a, b, "change", "95 %", "p"},
+// differences adds a section for each arm but the first, with all its tested differences.
+func (p *page) differences(c *result.Comparison) {
+	for i := range min(len(c.Against), len(c.Arms)-1) {
+		a, b := c.Arms[0].Label, c.Arms[i+1].Label
+		parts := against(a, b, &c.Against[i])
+		if i < len(c.FinalViews) {
+			parts = append(parts, finalViews(&c.FinalViews[i])...)
+		}
+		p.Sections = append(p.Sections, section{ID: fmt.Sprintf("against-%d", i), Title: b + " vs. " + a, Parts: parts})
 	}
+}
+
+func against(a, b string, c *oracle.Comparison) []part {
+	t := &grid{Head: []string{"", "<", a, b, "change", intervals, "p"}}
 	var same []string
 	for _, r := range ranked(c.Rows) {
 		if r.Test == "none" {
@@ -78,26 +85,26 @@ func (p *page) against(number int, a, b string, c *oracle.Comparison) {
 		line.Cells[1].Kind = kind
 		t.Rows = append(t.Rows, line)
 	}
-	var parts []part
-	if text := fewNote(c); text != "" {
-		parts = append(parts, part{Text: text})
-	}
-	parts = append(parts, part{Table: t})
+	parts := []part{{Text: againstNote(c)}, {Text: fewNote(c)}, {Table: t}}
 	if len(same) > 0 {
 		parts = append(parts, part{Text: "Identical in both: " + strings.Join(same, ", ") + "."})
 	}
-	p.Sections = append(p.Sections, section{ID: fmt.Sprintf("against-%d", number), Title: b + " vs. " + a, Parts: parts})
+	return parts
 }
 
-// finalViews adds to the section of two arms whether they ended with the same
-// views.
-func (p *page) finalViews(f *oracle.FinalViews) {
-	text, differences, _ := finalViews(f)
-	last := &p.Sections[len(p.Sections)-1]
-	last.Parts = append(last.Parts, part{Text: text + "."})
-	if len(differences) > 0 {
-		last.Parts = append(last.Parts, part{Pre: strings.Join(differences, "\n")})
+// finalViews says whether the runs of two arms ended with the same views.
+func finalViews(f *oracle.FinalViews) []part {
+	switch {
+	case f.Compared == 0:
+		return []part{{Text: "Final views: not compared"}}
+	case f.Equal == f.Compared:
+		return []part{{Text: fmt.Sprintf("Final views: equal in all %s: every node lists the same nodes as failed", many(f.Compared, "seed"))}}
 	}
+	parts := []part{{Text: fmt.Sprintf("Final views: equal in %d of %s", f.Equal, many(f.Compared, "seed"))}}
+	for _, d := range f.Differences {
+		parts = append(parts, part{Text: d})
+	}
+	return parts
 }
 
 // armDetection draws the arms' detection times into one chart.
@@ -139,7 +146,7 @@ func armHeat(arms []result.Arm) *heatData {
 
 // HTMLSweep writes a sweep as one self-contained page.
 func HTMLSweep(w io.Writer, s *result.Sweep) error {
-	p := &page{Title: "Sweep", Data: data{Charts: map[string]chart{}}}
+	p := &page{Title: "Sweep"}
 	if len(s.Points) > 0 && len(s.Parameters) > 0 {
 		first := s.Points[0].Result
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(s.Points)
@@ -162,7 +169,7 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 // HTMLLoadCurve writes a load curve as one self-contained page.
 func HTMLLoadCurve(w io.Writer, c *result.LoadCurve) error {
 	p := &page{
-		Title: "Load per node in an idle cluster, by cluster size", About: []string{accuracyText(c)}, Data: data{Charts: map[string]chart{}},
+		Title: "Load per node in an idle cluster, by cluster size", About: []string{accuracyText(c)},
 		Description: "Traffic that an idle node sends per second, compared with periodic heartbeats of the same detection time and accuracy.",
 	}
 	p.Banner = loadBanner(c)

@@ -19,7 +19,7 @@ const maxRows = 500
 func HTML(w io.Writer, r *result.Result) error {
 	p := &page{
 		Title: r.Scenario.Name, Description: description(result.Arm{Result: r}), Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
-		Data: data{Heat: heatOf(r.Runs), Charts: map[string]chart{}},
+		Data: data{Heat: heatOf(r.Runs)},
 	}
 	if seed, ok := r.FailingSeed(); ok {
 		p.Failing = repeatCommand(r, seed)
@@ -33,17 +33,11 @@ func HTML(w io.Writer, r *result.Result) error {
 		p.heat("Nodes declared failed over time")
 		p.declared(r)
 		p.links(r)
-		p.detection(r)
-		p.verdicts(r)
-		p.agreement(r)
-		p.load(r)
-		p.growth(r)
+		p.statistics(r)
+		p.examples(r)
 	}
 	p.runs(r)
 	p.setup("Configuration", r)
-	if len(r.Runs) == 1 {
-		p.withoutIntervals()
-	}
 	return p.write(w)
 }
 
@@ -78,55 +72,20 @@ func (p *page) heat(title string) {
 
 // chart adds a chart to the data and returns its part.
 func (p *page) chart(name string, c chart) part {
+	if p.Data.Charts == nil {
+		p.Data.Charts = map[string]chart{}
+	}
 	p.Data.Charts[name] = c
 	return part{Chart: name}
 }
 
-func (p *page) detection(r *result.Result) {
-	s := section{ID: "detection", Title: "Detection"}
-	c, ok := detectionChart(r.Runs, &r.Summary)
-	if !ok {
+// examples shows how the false alarms of the worst runs began.
+func (p *page) examples(r *result.Result) {
+	worst := worstRuns(r.Runs, 10)
+	if len(worst) == 0 {
 		return
 	}
-	t := &grid{Caption: "Seconds from a crash to the verdict", Head: []string{"", "median", "95 %", "p99", "95 %", "slowest", "times", "missed"}}
-	for _, name := range []string{"unreachable", "first_detection", "detection", "full_detection", "spread"} {
-		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
-			t.Rows = append(t.Rows, metricRow(name, figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max), count(d.Values), count(d.Never)))
-		}
-	}
-	s.Parts = []part{p.chart("detection", c), {Table: t}}
-	p.Sections = append(p.Sections, s)
-}
-
-func (p *page) verdicts(r *result.Result) {
-	rows, late := classRows(r.Runs)
-	t := &grid{Caption: "Verdicts of all runs, by class and observer state", Head: []string{"", "all", "healthy", "paused", "cut off"}}
-	for _, c := range rows {
-		line := row(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
-		if c.False && c.Sum() > 0 {
-			line.Cells[1].Kind = "bad"
-		}
-		t.Rows = append(t.Rows, line)
-	}
-	events := &grid{Caption: "Events per run", Head: []string{"", "mean", "95 %", "most", "in all"}}
-	for _, name := range eventNames {
-		if c, ok := countOf(&r.Summary, name); ok {
-			events.Rows = append(events.Rows, metricRow(name, figure(c.PerRun.Value), interval(c.PerRun), count(c.Most), count(c.Total)))
-		}
-	}
-	parts := []part{{Table: t, Half: true}, {Table: events, Half: true}}
-	if late > 0 {
-		parts = append(parts, part{Text: fmt.Sprintf("%s of the true and justified verdicts came after their cause had ended.", count(late))})
-	}
-	if worst := worstRuns(r.Runs, 10); len(worst) > 0 {
-		parts = append(parts, part{Table: examples(worst)}, part{Text: "heartbeat simulate explain DIR --seed N --node NODE shows a node's timeline."})
-	}
-	p.Sections = append(p.Sections, section{ID: "verdicts", Title: "Verdicts", Parts: parts})
-}
-
-// examples shows how the false alarms of the worst runs began.
-func examples(worst []*oracle.RunResult) *grid {
-	t := &grid{Caption: "False positives: first examples from the worst runs", Head: []string{"run", "in all", "first at", "suspected since", "<observer", "<subject", "<class", "<reason"}}
+	t := &grid{Caption: "First examples from the worst runs", Head: []string{"run", "in all", "first at", "suspected since", "<observer", "<subject", "<class", "<reason"}}
 	for _, run := range worst {
 		line := row("", count(run.Verdicts.False()))
 		line.Cells[0] = seedCell(run.Seed)
@@ -137,60 +96,14 @@ func examples(worst []*oracle.RunResult) *grid {
 		}
 		t.Rows = append(t.Rows, line)
 	}
-	return t
+	parts := []part{{Table: t}, {Text: "heartbeat simulate explain DIR --seed N --node NODE shows a node's timeline."}}
+	p.Sections = append(p.Sections, section{ID: "examples", Title: "False positives", Parts: parts})
 }
 
 // seedCell links to the heatmap of a seed.
 func seedCell(seed uint64) gridCell {
 	text := strconv.FormatUint(seed, 10)
 	return gridCell{Text: "seed " + text, Seed: text}
-}
-
-func (p *page) agreement(r *result.Result) {
-	t := &grid{Caption: "Seconds since the first start (joined) or the last action (views)", Head: []string{"", "median", "95 %", "slowest", "missed"}}
-	for _, name := range []string{"joined", "converged", "settled"} {
-		if a, ok := timeOf(&r.Summary, name); ok && a.Values > 0 {
-			t.Rows = append(t.Rows, metricRow(name, figure(a.P50.Value), interval(a.P50), figure(a.Max), count(a.Never)))
-		}
-	}
-	s := section{ID: "agreement", Title: "Convergence"}
-	if r.Summary.Runs-r.Summary.BrokenOff > 2 {
-		c := p.chart("agreement", agreementChart(r.Runs))
-		c.Half = true
-		s.Parts = append(s.Parts, c)
-	}
-	s.Parts = append(s.Parts, part{Table: t, Half: true})
-	p.Sections = append(p.Sections, s)
-}
-
-func (p *page) load(r *result.Result) {
-	sum := &r.Summary
-	if len(sum.Levels) == 0 {
-		return
-	}
-	t := &grid{Caption: "Per node, over the runs", Head: []string{"", "median", "95 %", "least", "most", "<", "<least to most"}}
-	largest := map[string]oracle.Number{}
-	for _, l := range sum.Levels {
-		if !l.Most.Never() {
-			largest[l.Unit] = max(largest[l.Unit], l.Most)
-		}
-	}
-	for _, l := range sum.Levels {
-		line := metricRow(l.Name, figure(l.Median.Value), interval(l.Median), figure(l.Least), figure(l.Most), levelUnit(l.Unit), "")
-		if top := largest[l.Unit]; top > 0 {
-			scale := func(n oracle.Number) float64 { return min(100, float64(100*n/top)) }
-			line.Cells[6].Bar = &bar{scale(l.Least), scale(l.Median.Value), scale(l.Most)}
-		}
-		t.Rows = append(t.Rows, line)
-	}
-	parts, types := []part{{Table: t}}, &grid{Caption: typeTitle, Head: []string{"", "mean", "share"}}
-	for _, cells := range typeRows(r.Runs) {
-		types.Rows = append(types.Rows, row(cells...))
-	}
-	if len(types.Rows) > 0 {
-		parts = append(parts, part{Table: types})
-	}
-	p.Sections = append(p.Sections, section{ID: "load", Title: "Load", Parts: parts})
 }
 
 func (p *page) runs(r *result.Result) {

@@ -13,10 +13,6 @@ const (
 		"The busiest second is in packets per node. Sockets are the most that one node held."
 )
 
-func faultLoadHeader() []string {
-	return []string{"fault", "nodes", "packets per s", "bytes per s", "busiest second", "sockets"}
-}
-
 func faultLoadRow(p result.FaultPoint) []string {
 	figures := func(l result.FaultLoad) []string {
 		if l.Seeds == 0 {
@@ -44,27 +40,11 @@ func faultLoadWarnings(points []result.FaultPoint) (warnings []string) {
 	return warnings
 }
 
-func (s *sheet) faultLoad(points []result.FaultPoint) {
-	if len(points) == 0 {
-		return
-	}
-	s.heading(faultLoadTitle)
-	t := newTable(faultLoadHeader()...)
-	for _, p := range points {
-		t.add(faultLoadRow(p)...)
-	}
-	t.write(s)
-	s.words(2, &styleDim, faultLoadNote)
-	for _, text := range faultLoadWarnings(points) {
-		s.words(2, &styleWarn, text)
-	}
-}
-
 func (p *page) faultLoad(points []result.FaultPoint) {
 	if len(points) == 0 {
 		return
 	}
-	t := &grid{Caption: faultLoadNote, Head: faultLoadHeader()}
+	t := &grid{Head: []string{"fault", "nodes", "packets per s", "bytes per s", "busiest second", "sockets"}}
 	c := chart{
 		Title: "Packets sent per node in the busiest second",
 		X:     axis{Label: "nodes", Log: true}, Y: axis{Label: "packets", Log: true, Toggle: true},
@@ -80,7 +60,7 @@ func (p *page) faultLoad(points []result.FaultPoint) {
 		line := &c.Lines[len(c.Lines)-1]
 		line.Points = append(line.Points, point{oracle.Number(q.Nodes), q.Measured.BusiestSecond})
 	}
-	parts := []part{{Table: t}}
+	parts := []part{{Table: t}, {Text: faultLoadNote}}
 	for _, text := range faultLoadWarnings(points) {
 		parts = append(parts, part{Text: text})
 	}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
@@ -156,9 +157,11 @@ func row(texts ...string) gridRow {
 	return r
 }
 
+func (g *grid) add(texts ...string) { g.Rows = append(g.Rows, row(texts...)) }
+
 // metricRow is a row that begins with the name of a metric.
 func metricRow(metric string, texts ...string) gridRow {
-	r := row(append([]string{strings.TrimSpace(nestedName(metric))}, texts...)...)
+	r := row(append([]string{cmp.Or(names[metric].short, fullName(metric))}, texts...)...)
 	r.Cells[0].Depth = names[metric].depth
 	return r
 }

@@ -27,8 +27,7 @@ type sheet struct {
 	strings.Builder
 	color    bool
 	ascii    bool
-	oneRun   bool // confidence intervals say nothing
-	terminal int  // its width, 0 for none
+	terminal int // its width, 0 for none
 }
 
 func newSheet(opts Options) *sheet {
@@ -74,118 +73,85 @@ func (s *sheet) words(indent int, style *lipgloss.Style, text string) {
 	}
 }
 
-// cell is one field of a table.
-type cell struct {
-	text  string
-	style *lipgloss.Style // nil for plain
+// styleOf is how a terminal shows a kind of banner or cell.
+func styleOf(kind string) lipgloss.Style {
+	return map[string]lipgloss.Style{"good": styleGood, "bad": styleBad, "warn": styleWarn, "dim": styleDim}[kind]
 }
 
-// table aligns columns by display width: the first to the left, the others to
-// the right unless the header begins with "<".
-type table struct {
-	header []string
-	rows   [][]cell
+// sections writes the tables and texts of a page.
+func (s *sheet) sections(p *page) {
+	for _, section := range p.Sections {
+		s.heading(clean(section.Title))
+		for _, part := range section.Parts {
+			s.words(2, nil, part.Text)
+			if part.Table != nil {
+				s.words(2, &styleTitle, part.Table.Caption)
+				s.table(part.Table)
+			}
+		}
+	}
 }
 
 // intervals heads the columns that a terminal does without when it is too narrow
 // for all; the files of a report have them.
 const intervals = "95 %"
 
-func newTable(header ...string) *table { return &table{header: header} }
-
-// add adds a row of plain texts.
-func (t *table) add(texts ...string) {
-	row := make([]cell, len(texts))
-	for i, text := range texts {
-		row[i].text = text
-	}
-	t.rows = append(t.rows, row)
-}
-
-// last returns the row added last, to give its cells styles.
-func (t *table) last() []cell { return t.rows[len(t.rows)-1] }
-
-// width is that of the longest line if all columns are side by side.
-func (t *table) width() int {
-	var unbounded sheet
-	t.write(&unbounded)
-	return lipgloss.Width(unbounded.String())
-}
-
-// write writes the header, unless all of it is empty, and the rows. Columns that do not fit the terminal
-// continue below, beside the first one again.
-func (t *table) write(s *sheet) {
-	left := make([]bool, len(t.header))
-	head := make([]cell, len(t.header))
-	for i, h := range t.header {
-		text, isLeft := strings.CutPrefix(h, "<")
-		left[i], head[i] = isLeft || i == 0, cell{text, &styleDim}
-	}
-	widths := make([]int, len(head))
-	all := append([][]cell{head}, t.rows...)
-	if strings.Contains(strings.Join(t.header, ""), "\n") { // a header of two lines
-		above := make([]cell, len(head))
-		for i := range head {
-			if first, second, ok := strings.Cut(head[i].text, "\n"); ok {
-				above[i], head[i].text = cell{first, &styleDim}, second
-			}
+// layOut returns the header, which may take two lines, and the rows, with the width of each column and of all.
+func (g *grid) layOut() (rows [][]gridCell, widths []int, total int) {
+	var above, head []gridCell
+	for _, c := range g.Columns() {
+		first, second, broken := strings.Cut(c.Text, "\n")
+		if !broken {
+			first, second = "", first
 		}
-		all = slices.Insert(all, 0, above)
+		above, head = append(above, gridCell{Text: first, Kind: "dim"}), append(head, gridCell{Text: second, Kind: "dim"})
 	}
-	for _, row := range all {
-		for i := range row {
-			row[i].text = clean(row[i].text)
-			widths[i] = max(widths[i], ansi.StringWidth(row[i].text))
+	rows, widths = [][]gridCell{above, head}, make([]int, len(head))
+	for _, r := range g.Rows {
+		rows = append(rows, slices.Clone(r.Cells))
+	}
+	for _, row := range rows {
+		for i, c := range row {
+			row[i].Text = strings.Repeat("  ", c.Depth) + clean(c.Text)
+			widths[i] = max(widths[i], ansi.StringWidth(row[i].Text))
 		}
 	}
-	total := 0
 	for _, w := range widths {
 		total += 2 + w
 	}
-	noIntervals := s.oneRun || s.terminal > 0 && total > s.terminal
-	if strings.Trim(strings.Join(t.header, ""), "<") == "" {
-		all = t.rows
-	}
+	return rows, widths, total
+}
+
+// table aligns a grid by display width. Columns that do not fit the terminal continue below, beside the first one again.
+func (s *sheet) table(g *grid) {
+	rows, widths, total := g.layOut()
+	narrow := s.terminal > 0 && total > s.terminal
 	blocks, used := [][]int{{0}}, 2+widths[0]
 	for i := 1; i < len(widths); i++ {
-		if noIntervals && t.header[i] == intervals {
+		if widths[i] == 0 || narrow && g.Head[i] == intervals {
 			continue
 		}
-		overflows := s.terminal > 0 && used+2+widths[i] > s.terminal
+		overflows := narrow && used+2+widths[i] > s.terminal
 		if overflows && i > 1 {
 			blocks, used = append(blocks, []int{0}), 2+widths[0]
 		}
 		last := len(blocks) - 1
 		blocks[last], used = append(blocks[last], i), used+2+widths[i]
 	}
-	for _, columns := range blocks {
-		s.cells(all, columns, widths, left)
-	}
-}
-
-// cells writes some columns of a table's rows.
-func (s *sheet) cells(rows [][]cell, columns, widths []int, left []bool) {
-	for _, row := range rows {
-		var b strings.Builder
-		b.WriteString("  ")
-		for i, c := range row {
-			if !slices.Contains(columns, i) {
-				continue
+	columns := g.Columns()
+	for _, block := range blocks {
+		for _, row := range rows {
+			line := ""
+			for _, i := range block {
+				text := s.paint(styleOf(row[i].Kind), row[i].Text)
+				if columns[i].Figure {
+					text = pad("", widths[i]-ansi.StringWidth(text)) + text
+				}
+				line += "  " + pad(text, widths[i])
 			}
-			if i > 0 {
-				b.WriteString("  ")
-			}
-			pad := strings.Repeat(" ", widths[i]-ansi.StringWidth(c.text))
-			text := c.text
-			if c.style != nil {
-				text = s.paint(*c.style, text)
-			}
-			if left[i] {
-				b.WriteString(text + pad)
-			} else {
-				b.WriteString(pad + text)
+			if strings.TrimSpace(line) != "" {
+				s.line(line)
 			}
 		}
-		s.line(b.String())
 	}
 }

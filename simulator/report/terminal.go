@@ -37,8 +37,6 @@ type Options struct {
 // Terminal writes a result's headline, timeline, table of faults and expectations, and the next command.
 func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s := newSheet(opts)
-	s.oneRun = len(r.Runs) == 1
-	measured := r.Summary.Runs > r.Summary.BrokenOff
 	s.headline(resultBanner(r))
 	s.identity(r, opts.Details)
 	s.timeline(r)
@@ -53,15 +51,11 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	if !opts.Details {
 		return s.flush(w)
 	}
-	if measured {
+	if finishedRuns(r) > 0 {
 		s.declared(r)
-		s.detection(r)
-		s.classes(r)
-		s.events(&r.Summary)
-		s.agreement(&r.Summary)
-		s.load(&r.Summary)
-		s.types(r)
-		s.growth(r)
+		var p page
+		p.statistics(r)
+		s.sections(&p)
 		s.alarms(r, opts)
 	}
 	s.legend()
@@ -315,7 +309,7 @@ func (s *sheet) headline(b *banner) {
 		lines = []string{strings.ToUpper(b.Word) + "   " + strings.Join(lines, "; ")}
 	}
 	for _, line := range lines {
-		s.words(0, new(bannerStyle(b.Kind).Bold(true)), line)
+		s.words(0, new(styleOf(b.Kind).Bold(true)), line)
 	}
 }
 
@@ -362,115 +356,6 @@ func (s *sheet) checks(r *result.Result) {
 				s.line("    ", clean(next.Command))
 			}
 		}
-	}
-}
-
-// detection is about crashes.
-func (s *sheet) detection(r *result.Result) {
-	t := newTable("", "median", intervals, "p99", intervals, "slowest", "times", "missed")
-	for _, name := range []string{"process_detection", "host_detection", "unreachable", "first_detection", "detection", "full_detection", "spread"} {
-		if d, ok := timeOf(&r.Summary, name); ok && d.Values > 0 {
-			t.add(nestedName(name), figure(d.P50.Value), interval(d.P50), figure(d.P99.Value), interval(d.P99), figure(d.Max),
-				count(d.Values), count(d.Never))
-		}
-	}
-	if len(t.rows) > 0 {
-		s.heading("Detection: seconds from a crash to the unreachable signal, and to the verdict")
-		t.write(s)
-	}
-}
-
-// classRow is one class of verdicts over all runs.
-type classRow struct {
-	Name string
-	oracle.ByStanding
-	False bool
-}
-
-// classRows adds the verdicts of all finished runs up.
-func classRows(runs []oracle.RunResult) (rows []classRow, late int) {
-	rows = []classRow{
-		{Name: "true"}, {Name: "justified: no path"}, {Name: "false, paused or frozen node", False: true}, {Name: "false, healthy node", False: true},
-	}
-	for i := range runs {
-		v := &runs[i].Verdicts
-		if runs[i].BrokenOff != "" {
-			continue
-		}
-		late += v.Late
-		for k, b := range []oracle.ByStanding{v.True, v.Justified, v.FalseFrozen, v.FalseHealthy} {
-			rows[k].Healthy += b.Healthy
-			rows[k].Frozen += b.Frozen
-			rows[k].CutOff += b.CutOff
-		}
-	}
-	return rows, late
-}
-
-func (s *sheet) classes(r *result.Result) {
-	rows, late := classRows(r.Runs)
-	s.heading("Verdicts, by class and observer state")
-	t := newTable("", "all", "healthy", "paused", "cut off")
-	for _, c := range rows {
-		t.add(c.Name, count(c.Sum()), count(c.Healthy), count(c.Frozen), count(c.CutOff))
-		if c.False && c.Sum() > 0 {
-			t.last()[1].style = &styleBad
-		}
-	}
-	t.write(s)
-	if late > 0 {
-		s.line("  ", s.paint(styleDim, fmt.Sprintf("%d of the true and justified verdicts came after their cause had ended", late)))
-	}
-}
-
-// eventNames are the counts shown, in order.
-var eventNames = []string{
-	"false_alarms", "false_alarms_about_healthy", "false_alarms_about_healthy_by_healthy", "false_alarms_about_frozen", "false_subjects",
-	"brief_outage_verdicts", "needless_withdrawals", "justified", "undetected", "suspicions", "false_suspicions", "refutations", "view_changes", "list_changes",
-}
-
-func (s *sheet) events(sum *oracle.Summary) {
-	s.heading("Events per run")
-	t := newTable("", "mean", intervals, "most", "in all")
-	for _, name := range eventNames {
-		if c, ok := countOf(sum, name); ok {
-			t.add(nestedName(name), figure(c.PerRun.Value), interval(c.PerRun), count(c.Most), count(c.Total))
-		}
-	}
-	t.write(s)
-}
-
-func (s *sheet) agreement(sum *oracle.Summary) {
-	s.heading("Convergence: seconds since the first start (joined) or the last action (views)")
-	t := newTable("", "median", intervals, "slowest", "missed")
-	for _, name := range []string{"joined", "converged", "settled"} {
-		if a, ok := timeOf(sum, name); ok && a.Values > 0 {
-			t.add(nestedName(name), figure(a.P50.Value), interval(a.P50), figure(a.Max), count(a.Never))
-		}
-	}
-	t.write(s)
-}
-
-func (s *sheet) load(sum *oracle.Summary) {
-	if len(sum.Levels) == 0 {
-		return
-	}
-	s.heading("Load per node")
-	t := newTable("", "median", intervals, "least", "most", "<")
-	for _, l := range sum.Levels {
-		t.add(nestedName(l.Name), figure(l.Median.Value), interval(l.Median), figure(l.Least), figure(l.Most), levelUnit(l.Unit))
-	}
-	t.write(s)
-}
-
-func (s *sheet) types(r *result.Result) {
-	t := newTable("", "mean", "share")
-	for _, row := range typeRows(r.Runs) {
-		t.add(row...)
-	}
-	if len(t.rows) > 0 {
-		s.heading(typeTitle)
-		t.write(s)
 	}
 }
 

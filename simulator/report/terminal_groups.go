@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"charm.land/lipgloss/v2"
-
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 )
@@ -22,12 +20,8 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 		s.line("There is nothing to compare.")
 		return s.flush(w)
 	}
-	first, about := c.Arms[0].Result, aboutArms(c.Arms)
-	if opts.Details {
-		about = append(about, description(c.Arms...))
-	} else {
-		about = []string{briefly(c.Arms), pauseText(first)}
-	}
+	first := c.Arms[0].Result
+	about := []string{briefly(c.Arms), pauseText(first)}
 	zones := zonesOf(first)
 	if !slices.ContainsFunc(c.Arms, func(a result.Arm) bool { return !slices.Equal(zonesOf(a.Result), zones) }) {
 		about = append(about, zones.String())
@@ -38,20 +32,10 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 	s.overview(overviewOf(c), nil)
 	s.armTimelines(c.Arms)
 	s.arms(c.Arms, opts)
-	for i, against := range c.Against {
-		if i+1 >= len(c.Arms) {
-			break
-		}
-		if opts.Details || len(c.FinalViews) > 0 {
-			s.against(c.Arms[0].Label, c.Arms[i+1].Label, &against)
-		}
-		if i < len(c.FinalViews) {
-			text, differences, style := finalViews(&c.FinalViews[i])
-			s.line("  ", s.paint(*style, text))
-			for _, d := range differences {
-				s.words(4, &styleDim, d)
-			}
-		}
+	if opts.Details || len(c.FinalViews) > 0 {
+		var p page
+		p.differences(c)
+		s.sections(&p)
 	}
 	return s.flush(w)
 }
@@ -67,15 +51,19 @@ func (s *sheet) overview(o *overview, bar *armColumn) {
 	for i := range o.columns {
 		columns = append(columns, &o.columns[i])
 	}
+	fits := func() bool {
+		_, _, total := o.table(columns, bar).layOut()
+		return total <= s.tableWidth() || len(columns) == 1
+	}
 	for _, varies := range []bool{false, true} {
-		for i := len(columns) - 1; i >= 0 && len(columns) > 1 && o.table(columns, bar).width() > s.tableWidth(); i-- {
+		for i := len(columns) - 1; i >= 0 && !fits(); i-- {
 			if c := columns[i]; c.varies() == varies && c != bar {
 				columns, moved = slices.Delete(columns, i, i+1), slices.Insert(moved, 0, *c)
 			}
 		}
 	}
 	s.line()
-	o.table(columns, bar).write(s)
+	s.table(o.table(columns, bar))
 	for _, c := range moved {
 		var cells []string
 		for _, r := range c.readings {
@@ -91,24 +79,21 @@ func (s *sheet) overview(o *overview, bar *armColumn) {
 	}
 }
 
-func (o *overview) table(columns []*armColumn, bar *armColumn) *table {
-	t := newTable("")
+func (o *overview) table(columns []*armColumn, bar *armColumn) *grid {
+	t := &grid{Head: []string{""}}
 	for _, c := range columns {
-		t.header = append(t.header, "<"+strings.ToUpper(c.title))
+		t.Head = append(t.Head, "<"+strings.ToUpper(c.title))
 	}
 	for i, arm := range o.arms {
-		row := []cell{{text: arm.Label}}
+		row := []gridCell{{Text: arm.Label}}
 		for _, c := range columns {
-			field := cell{text: c.readings[i].cell()}
+			field := gridCell{Text: c.readings[i].cell(), Kind: c.readings[i].kind}
 			if c == bar {
-				field.text = strings.TrimSpace(strings.Repeat("█", int(math.Ceil(barWidth*c.share(i)))) + " " + field.text)
-			}
-			if kind := c.readings[i].kind; kind != "" {
-				field.style = new(bannerStyle(kind))
+				field.Text = strings.TrimSpace(strings.Repeat("█", int(math.Ceil(barWidth*c.share(i)))) + " " + field.Text)
 			}
 			row = append(row, field)
 		}
-		t.rows = append(t.rows, row)
+		t.Rows = append(t.Rows, gridRow{row})
 	}
 	return t
 }
@@ -159,17 +144,6 @@ func armSeconds(arms []result.Arm) string {
 	return strings.Join(engines, " and ")
 }
 
-// finalViews says whether the runs ended with the same views.
-func finalViews(f *oracle.FinalViews) (text string, differences []string, style *lipgloss.Style) {
-	switch {
-	case f.Compared == 0:
-		return "Final views: not compared", nil, &styleWarn
-	case f.Equal == f.Compared:
-		return fmt.Sprintf("Final views: equal in all %s: every node lists the same nodes as failed", many(f.Compared, "seed")), nil, &styleGood
-	}
-	return fmt.Sprintf("Final views: equal in %d of %s", f.Equal, many(f.Compared, "seed")), f.Differences, &styleBad
-}
-
 // arms shows the expectations and the next command, and with details each arm's faults.
 func (s *sheet) arms(arms []result.Arm, opts Options) {
 	for _, c := range missedExpectations(arms) {
@@ -201,36 +175,10 @@ func (s *sheet) arms(arms []result.Arm, opts Options) {
 	for _, arm := range withAdded(arms) {
 		s.heading(clean(arm.Label))
 		s.headline(resultBanner(arm.Result))
-		s.words(0, &styleDim, setupText(arm.Result))
+		s.identityOf(arm.Result, append(about(arm.Result), "per node "+loadText(arm.Result))...)
 		s.timeline(arm.Result)
 		s.faults(arm.Result, true)
 		s.checks(arm.Result)
-	}
-}
-
-// against shows how two arms differ, what is real first.
-func (s *sheet) against(a, b string, c *oracle.Comparison) {
-	s.heading(fmt.Sprintf("%s vs. %s", clean(b), clean(a)))
-	s.words(2, &styleDim, againstNote(c))
-	if text := fewNote(c); text != "" {
-		s.words(2, &styleWarn, text)
-	}
-	t := newTable("", "<", a, b, "change", intervals, "p")
-	var same []string
-	for _, row := range ranked(c.Rows) {
-		if row.Test == "none" {
-			same = append(same, fullName(row.Name)+" ("+figure(row.A)+")")
-			continue
-		}
-		word, kind := direction(&row)
-		t.add(fullName(row.Name), word, figure(row.A), figure(row.B), signed(row.Change), changeInterval(row.Interval), pValue(&row))
-		if t.last()[1].style = &styleDim; row.Real {
-			t.last()[1].style = new(bannerStyle(kind))
-		}
-	}
-	t.write(s)
-	if len(same) > 0 {
-		s.words(2, &styleDim, "Identical in both: "+strings.Join(same, ", "))
 	}
 }
 
@@ -313,33 +261,35 @@ func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 	s.line()
 	s.headline(loadBanner(c))
 	s.line()
-	t := newTable("nodes", "packets\nper s", "bytes per s,\nwith headers", "all-to-all\npackets per s")
+	t := &grid{Head: []string{"nodes", "packets\nper s", "bytes per s,\nwith headers", "all-to-all\npackets per s"}}
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(oracle.WireBytes(p.UDP, p.TCP)), figure(p.AllToAll))
 	}
-	t.write(s)
+	s.table(t)
 	s.words(2, &styleDim, accuracyText(c))
 	if opts.Details {
 		s.idleDetails(c)
 	}
-	s.faultLoad(c.Faults)
+	var p page
+	p.faultLoad(c.Faults)
+	s.sections(&p)
 	return s.flush(w)
 }
 
 func (s *sheet) idleDetails(c *result.LoadCurve) {
 	s.heading("Sent per node per second")
-	t := newTable("nodes", "runs", "UDP packets", "UDP payload", "TCP packets", "TCP payload", "peak bytes (p99)", "CPU s")
+	t := &grid{Head: []string{"nodes", "runs", "UDP packets", "UDP payload", "TCP packets", "TCP payload", "peak bytes (p99)", "CPU s"}}
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), strconv.Itoa(p.Seeds), figure(p.UDP.PacketsOut), figure(p.UDP.BytesOut),
 			figure(p.TCP.PacketsOut), figure(p.TCP.BytesOut), figure(p.PeakOut.P99), figure(p.CPU))
 	}
-	t.write(s)
+	s.table(t)
 	s.heading("Messages per node per second")
-	t = newTable("nodes", "measured", "all-to-all", "central", "central, busiest", "theoretical minimum")
+	t = &grid{Head: []string{"nodes", "measured", "all-to-all", "central", "central, busiest", "theoretical minimum"}}
 	for _, p := range c.Points {
 		t.add(strconv.Itoa(p.Nodes), figure(p.MessagesPerNode), figure(p.AllToAll), figure(p.CentralPerNode), figure(p.CentralBusiest), figure(p.OptimalPerNode))
 	}
-	t.write(s)
+	s.table(t)
 }
 
 // accuracyText says what the baselines achieve.

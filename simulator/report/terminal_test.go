@@ -138,9 +138,9 @@ func TestFigures(t *testing.T) {
 }
 
 func TestWideTableContinuesBelow(t *testing.T) {
-	s, wide := newSheet(Options{Width: 20}), newTable("", "<first", "<second")
+	s, wide := newSheet(Options{Width: 20}), &grid{Head: []string{"", "<first", "<second"}}
 	wide.add("a long arm", "1", "2")
-	wide.write(s)
+	s.table(wide)
 	if want := "              first\n  a long arm  1\n              second\n  a long arm  2\n"; s.String() != want {
 		t.Errorf("got\n%swant\n%s", s, want)
 	}
