@@ -38,8 +38,8 @@ func TestPartitionTutorial(t *testing.T) {
 			p.must(3*time.Minute, argv...)
 			continue
 		}
-		if argv[0] == program { // the simulator's counts depend on the build
-			shown = regexp.MustCompile(` \d+( in \d+/12 runs)? `).ReplaceAllString(shown, " ... ")
+		if argv[0] == program { // the simulator's figures depend on the build, and can add a column
+			shown = regexp.MustCompile(`\s+(\d\S*)?`).ReplaceAllString(shown, " ... ")
 		}
 		eventually(t, func() error {
 			if out, err := p.run(3*time.Minute, argv...); !outputPattern(shown).MatchString(out) {
