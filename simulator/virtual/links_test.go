@@ -156,6 +156,7 @@ func matchesCuts(r linkRun, probe bool) error {
 }
 
 func TestLinkConclusions(t *testing.T) {
+	testtier.System(t)
 	mute := func(r linkRun, probe bool) error {
 		// Seen from outside, a mute member is the same as a dead host.
 		if err := says(1, "unreachable n1")(r, probe); err != nil {
@@ -181,6 +182,12 @@ func TestLinkConclusions(t *testing.T) {
 	} {
 		for _, nodes := range sizes {
 			t.Run(fmt.Sprint(c.name, "/", nodes), func(t *testing.T) {
+				seeds := seeds
+				if c.name == "lossy" {
+					// A probe samples the link: the ten echoes of both ends all pass 30% loss once in 1,250 runs.
+					// One run cannot test the rate of 95% that is required below.
+					seeds = max(seeds, 20)
+				}
 				right := map[string]int{}
 				for seed := *linkFirst; seed < *linkFirst+uint64(seeds); seed++ {
 					note := func(when string, err error) {
