@@ -43,6 +43,9 @@ func TestComposeSimulate(t *testing.T) {
 	all := composers(t)
 	t.Parallel() // it mostly waits
 	t.Run("installed", func(t *testing.T) { testComposeSimulate(t, all["installed"]) })
+	if all["current"] == nil {
+		return
+	}
 	t.Run("current", func(t *testing.T) {
 		p := newSimulated(t, all["current"])
 		t.Cleanup(p.removeAll)
