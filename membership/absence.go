@@ -227,13 +227,13 @@ func (c *Core) clearSuspect(r *row) {
 	}
 	s.present, r.lost = o.uniform || !accused, false
 	if s.present && r.phase == phaseAccused {
-		c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.PresentInRoll)
+		c.transition(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, reason.PresentInRoll)
 		return
 	}
 	s.own.answered(c.now)
 	c.touch(r)
 	if !o.uniform && o.probed[r] {
-		c.prompt(r)
+		c.sendAccusation(r)
 	}
 }
 

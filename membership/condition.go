@@ -50,11 +50,11 @@ func (c *Core) census() (n census) {
 
 // lostToMinority reports whether a suspect that no roll call has covered counts as lost. A roll call ignores failed
 // members, so it misses a majority that is lost in steps, and the verdict takes the longest suspicion.
-func (c *Core) lostToMinority(r *row, j jury) bool {
+func (c *Core) lostToMinority(r *row, q quorumCheck) bool {
 	s := r.suspicion
 	silent := s.own.witnessed && !s.own.recalled
 	mayRun := s.showsLife() || s.stalled() || !c.overdue(s)
-	return silent && !mayRun && j.standing == minority
+	return silent && !mayRun && q.standing == minority
 }
 
 // judgeCondition reports a change of this node's own condition. It costs O(n) while somebody is suspect or failed.

@@ -133,10 +133,14 @@ func (c *Core) engineGone(name string, claim Claim) {
 	}
 	claim.Incarnation = max(claim.Incarnation, r.fact.inc)
 	outcome := weigh(r.fact.claim(), claim)
-	if outcome == keep || outcome == agree || claim.State == Failed && c.cfg.Verdicts != nil && c.holdBack(r, claim.Incarnation) {
-		return
+	decidesItself := c.cfg.Verdicts != nil && c.self != nil
+	switch {
+	case outcome == keep, outcome == agree:
+	case claim.State == Failed && r.fact.state.held() && decidesItself:
+		c.holdBack(r, claim.Incarnation)
+	default:
+		c.gone(r, claim)
 	}
-	c.gone(r, claim)
 }
 
 // ended returns the phase and journal entry kind for a member that failed or left.
@@ -157,14 +161,14 @@ func (c *Core) gone(r *row, claim Claim) {
 		return
 	}
 	if claim.State == Left {
-		c.turn(r, p, claim.Incarnation, kind, SourceEngine, reason.Left)
+		c.transition(r, p, claim.Incarnation, kind, SourceEngine, reason.Left)
 		return
 	}
 	var why reason.GivenUp
 	if s := r.suspicion; s != nil {
 		why = reason.GivenUp{Accusers: s.accusers, After: c.now - s.since, Stalled: s.stalled() && !s.refused}
 	}
-	c.turn(r, p, claim.Incarnation, kind, SourceEngine, why, why.Accusers...)
+	c.transition(r, p, claim.Incarnation, kind, SourceEngine, why, why.Accusers...)
 }
 
 // conflictQuiet is the minimum time between reports of a conflict over one name. memberlist reports it for every

@@ -64,8 +64,8 @@ func (c *Core) rollReplacesGossip() bool {
 	return o != nil && o.uniform && o.joined
 }
 
-func (c *Core) inMassFailure() bool { return c.now < c.mass.until }
-func (c *Core) inWave() bool        { return c.now < c.mass.waveUntil }
+func (c *Core) inMassFailure() bool   { return c.now < c.mass.until }
+func (c *Core) manyRefutations() bool { return c.now < c.mass.waveUntil }
 
 func (c *Core) setCongested(congested bool) {
 	c.mass.congestedUntil = min(c.mass.congestedUntil, c.now)
@@ -127,7 +127,7 @@ func (c *Core) judgedAlone(s *suspicion) bool {
 	case s.absent, c.manySuspects():
 		return false
 	}
-	return !c.inMassFailure() || !s.grouped && !c.inWave() || c.now < c.mass.killsUntil
+	return !c.inMassFailure() || !s.grouped && !c.manyRefutations() || c.now < c.mass.killsUntil
 }
 
 func (c *Core) noteRefusal() { c.mass.killsUntil = c.now + c.cfg.Verdicts.ProbeInterval }

@@ -146,7 +146,7 @@ func (c *Core) forcedOut(in ForcedOut) {
 		p = phaseForcedOut
 	}
 	by := c.name(in.By)
-	c.turn(r, p, claim.Incarnation, EntryForcedOut, SourceOperator, reason.ForcedOut{At: by}, by)
+	c.transition(r, p, claim.Incarnation, EntryForcedOut, SourceOperator, reason.ForcedOut{At: by}, by)
 }
 
 // covers reports whether an order to prune incarnation prunedInc, given at prunedAt, applies to a member that ended at

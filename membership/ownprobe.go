@@ -85,6 +85,16 @@ func (o *ownProbes) outdate()                          { o.witnessed, o.silences
 func (o *ownProbes) rearm()                            { o.rests = false }
 func (o *ownProbes) probedAsWitness(now time.Duration) { o.witnessAt, o.rests = now, true }
 
+// began records the start of a probe. The first one that waits for late answers supersedes those that did not.
+func (o *ownProbes) began(why purpose, kind probeKind, now time.Duration) {
+	if why == asWitness {
+		o.probedAsWitness(now)
+	}
+	if kind.waits && !o.waits {
+		o.waits, o.final, o.silences = true, notProbed, 0
+	}
+}
+
 // inherit takes over the results from a suspicion at a lower incarnation.
 func (o *ownProbes) inherit(before ownProbes) {
 	*o = before
@@ -98,22 +108,23 @@ func (o *ownProbes) clear(found finding, now time.Duration) {
 }
 
 // begin requests a probe from the owner, unless the same probe is in progress or was just postponed.
-func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
+func (c *Core) begin(r *row, why purpose, kind probeKind) {
 	s, v := r.suspicion, c.cfg.Verdicts
 	c.abandonProbes()
 	if len(c.probing) >= maxProbes || c.pending(r.fact.name, s.inc, why) >= 0 {
-		return false
+		return
 	}
 	if c.self.fact.state != Alive || c.now < s.own.retryAt {
-		return false
+		return
 	}
 	if why == asFinal && c.roundProbe(r.fact.name, s.inc) >= 0 { // their results look alike
-		return false
+		return
 	}
 	probe := Probe{Subject: r.target(), Incarnation: s.inc, Last: why == asFinal}
 	if kind.waits {
 		probe.Wait = c.lateWait()
 	}
+	s.own.began(why, kind, c.now)
 	c.probing = append(c.probing, pendingProbe{
 		subject: r.fact.name, inc: s.inc, purpose: why, kind: kind,
 		alone: c.table.counts[Alive] == 1, expires: c.now + probeLife*v.ProbeInterval + probe.Wait,
@@ -121,7 +132,7 @@ func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
 	switch {
 	case why == asCheck:
 		c.effects = append(c.effects, Check{r.target(), s.inc})
-		return true
+		return
 	case !s.refused:
 		probe.Connect = c.connects(r, why)
 		fallthrough
@@ -129,7 +140,6 @@ func (c *Core) begin(r *row, why purpose, kind probeKind) bool {
 		probe.Controls, probe.AnyControl = c.controls(r, s.inc), !kind.controlled
 	}
 	c.effects = append(c.effects, probe)
-	return true
 }
 
 // connects reports whether a probe also tries TCP. Other nodes leave that to the witnesses if they can.
@@ -168,42 +178,40 @@ func (c *Core) pending(subject string, inc uint32, why purpose) int {
 
 // probeAsWitness probes a suspect if this node is a witness and has a reason to testify, or evidence of a stall to
 // renew.
-func (c *Core) probeAsWitness(r *row, j jury) {
+func (c *Core) probeAsWitness(r *row, q quorumCheck) {
 	s := r.suspicion
 	wanted := !s.own.rests && s.by(c.cfg.Self) == nil || c.needsRenewal(r)
 	tooSoon := s.own.witnessAt != 0 && c.now-s.own.witnessAt < c.cfg.Verdicts.ProbeInterval
-	if wanted && !tooSoon && slices.Contains(j.witnesses, c.self) && c.begin(r, asWitness, probeKind{controlled: true}) {
-		s.own.probedAsWitness(c.now)
+	if wanted && !tooSoon && slices.Contains(q.witnesses, c.self) {
+		c.begin(r, asWitness, probeKind{controlled: true})
 	}
 }
 
-// check probes a suspect briefly if there is a quorum and this node has no result of its own.
-func (c *Core) check(r *row, j jury) {
+// probeBriefly probes a suspect if there is a quorum and this node has no result of its own.
+func (c *Core) probeBriefly(r *row, q quorumCheck) {
 	own := &r.suspicion.own
 	hasResult := own.silent || own.final == foundAnswering
-	if j.quorum != nil && !hasResult && !c.mayBeSlow(r) {
+	if q.reached() && !hasResult && !c.mayBeSlow(r) {
 		c.begin(r, asCheck, probeKind{})
 	}
 }
 
 // probeFinally starts the next final probe of r. These probes are timed to end with the timeout.
-func (c *Core) probeFinally(r *row, j jury) {
+func (c *Core) probeFinally(r *row, q quorumCheck) {
 	s, own := r.suspicion, &r.suspicion.own
-	corroborated := j.standing == majority && (len(s.testimonies) >= 2 || own.witnessed)
+	corroborated := q.standing == majority && (len(s.testimonies) >= 2 || own.witnessed)
 	if !corroborated && !s.refused && r.phase != phaseHeldBack || c.now < c.finalProbesAt(r) {
 		return
 	}
-	enough := own.silences >= c.finalProbes(r) || j.standing != majority
+	enough := own.silences >= c.finalProbes(r) || q.standing != majority
 	if c.isSilent(r) && enough || own.final == foundAnswering && c.isRecent(own) {
 		return
 	}
 	// If others hear the suspect, it is slow. If this node is slow too, it sees no ack at all, so it needs controls.
 	kind := probeKind{waits: c.waitsForLateAnswers(r)}
 	othersHear := slices.ContainsFunc(s.hearers, func(hearer string) bool { return hearer != c.cfg.Self })
-	kind.controlled = j.quorum == nil && !own.witnessed && !r.fact.unreachable() || kind.waits && othersHear
-	if c.begin(r, asFinal, kind) && kind.waits && !own.waits {
-		own.waits, own.final, own.silences = true, notProbed, 0
-	}
+	kind.controlled = !q.reached() && !own.witnessed && !r.fact.unreachable() || kind.waits && othersHear
+	c.begin(r, asFinal, kind)
 }
 
 // silencesAlone is how many testimonies and final probes must find a member silent if there is no quorum. memberlist's
@@ -335,7 +343,7 @@ func (c *Core) answered(r *row) {
 	}
 	r.suspicion.own.answered(c.now)
 	c.write(EntryAnswered, r.fact, r.suspicion.inc, c.cfg.Self, SourceRule, reason.Answered)
-	c.prompt(r)
+	c.sendAccusation(r)
 	if r.missedAt != 0 { // any answer ends its silence in the roll call (rules 2 and 10)
 		c.answersAgain(r)
 	}

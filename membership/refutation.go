@@ -36,7 +36,7 @@ func (c *Core) heardAlive(r *row, inc uint32, via Source) {
 			}
 			return
 		}
-		c.turn(r, phaseAlive, inc, EntryRefuted, via, reason.Refuted{Incarnation: inc}, before.name)
+		c.transition(r, phaseAlive, inc, EntryRefuted, via, reason.Refuted{Incarnation: inc}, before.name)
 	}
 }
 
@@ -46,6 +46,6 @@ func (c *Core) overturn(r *row, inc uint32, via Source, why reason.Reason) {
 	f.inc, f.forcedOut = inc, false
 	c.overturned(r)
 	if !c.tries(r, f) {
-		c.turn(r, phaseAlive, inc, EntryOverturned, via, why, f.name)
+		c.transition(r, phaseAlive, inc, EntryOverturned, via, why, f.name)
 	}
 }

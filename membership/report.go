@@ -101,8 +101,8 @@ var changes = map[EntryKind]ChangeKind{
 	EntryRemoved: ChangeRemoved, EntryConflict: ChangeConflict,
 }
 
-// turn moves r to another state as of now, and reports that.
-func (c *Core) turn(r *row, p phase, inc uint32, kind EntryKind, via Source, why reason.Reason, by ...string) {
+// transition moves r to another state as of now, and reports that.
+func (c *Core) transition(r *row, p phase, inc uint32, kind EntryKind, via Source, why reason.Reason, by ...string) {
 	before, f := r.fact.state, *r.fact
 	f.inc, f.since, f.forcedOut = inc, c.now, kind == EntryForcedOut
 	c.become(r, p, f)
@@ -141,4 +141,17 @@ func (c *Core) emit(kind ChangeKind, f *fact, before State, by []string, why rea
 func (c *Core) write(kind EntryKind, f *fact, inc uint32, by string, via Source, why reason.Reason) {
 	c.totals.counts.count(kind, via)
 	c.journal.add(slot{at: c.now, subject: f.name, kind: kind, inc: inc, by: by, via: via, why: why})
+}
+
+// reportReachability follows a change of the unreachable flag.
+func (c *Core) reportReachability(r *row) {
+	kind, why := EntryReachable, reason.Reachable
+	if r.fact.unreachable() {
+		kind, why = EntryUnreachable, reason.Unreachable
+		if !c.judgedAlone(r.suspicion) {
+			why = reason.UnreachableInMass
+		}
+	}
+	c.write(kind, r.fact, r.fact.inc, "", SourceRule, why)
+	c.effects = append(c.effects, Reachability{r.fact.member(c.epoch), why.String()})
 }

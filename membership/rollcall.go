@@ -79,12 +79,10 @@ func (c *Core) answersAgain(r *row) {
 	}
 }
 
-// withdrawSilence discards the roll call's result about an accused member, and reports whether that ends the suspicion.
-func (c *Core) withdrawSilence(r *row, why reason.Reason) bool {
+// withdrawSilence discards the check's result about an accused member. That ends a suspicion without other evidence.
+func (c *Core) withdrawSilence(r *row, why reason.Reason) {
 	r.missedAt, r.lost = 0, false
-	if s := r.suspicion; len(s.accusers)+len(s.testimonies) > 0 {
-		return false
+	if s := r.suspicion; len(s.accusers)+len(s.testimonies) == 0 {
+		c.transition(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, why)
 	}
-	c.turn(r, phaseAlive, r.fact.inc, EntryLapsed, SourceRule, why)
-	return true
 }

@@ -40,10 +40,10 @@ func (c *Core) conclude(r *row) {
 	c.table.detach(r)
 	switch due := r.due <= c.now; {
 	case r.phase == phaseAccused, r.phase == phaseHeldBack:
-		c.follow(r, due)
+		c.reviewSuspect(r, due)
 	case r.phase == phaseConvicted && !due:
 		if len(r.suspicion.testimonies) > 0 && c.judgedAlone(r.suspicion) {
-			c.spread(r, c.jury(r))
+			c.spread(r, c.checkQuorum(r))
 		}
 	case r.phase == phaseAlive && !due:
 		c.doubtful(r)
@@ -54,7 +54,7 @@ func (c *Core) conclude(r *row) {
 		c.supersede()
 		c.forgetMajority()
 	case r.phase == phaseProbation:
-		c.turn(r, phaseAlive, r.fact.inc, EntryJoined, SourceRule, reason.Passed{Took: r.trial.takes})
+		c.transition(r, phaseAlive, r.fact.inc, EntryJoined, SourceRule, reason.Passed{Took: r.trial.takes})
 	case r.phase.engineHolds(): // memberlist should have declared it dead long ago, so this node missed a refutation
 		c.overturn(r, r.fact.inc, SourceRule, reason.Unconfirmed{After: c.cfg.SuspicionLapse})
 	case r.phase == phaseUnknown:

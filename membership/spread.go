@@ -70,12 +70,12 @@ func (c *Core) learnedSign(r *row) {
 }
 
 // spread sends the evidence about r that has not been shared yet.
-func (c *Core) spread(r *row, j jury) {
+func (c *Core) spread(r *row, q quorumCheck) {
 	s, what := r.suspicion, r.suspicion.shared.untold
 	s.shared.untold = nothing
 	var to []Target
 	if what >= ownTestimony {
-		to = c.targets(j.witnesses, maxWitnesses)
+		to = c.targets(q.witnesses, maxWitnesses)
 	}
 	if what == ownAccusation && len(to) > 0 {
 		c.effects = append(c.effects, Summon{Subject: r.fact.name, Incarnation: s.inc, To: to})
@@ -85,7 +85,7 @@ func (c *Core) spread(r *row, j jury) {
 	if s.heardOf != neverHeard {
 		now.heardOf = s.heardOf
 	}
-	if kind := c.quorumKind(s, j); s.shared.relayed < kind {
+	if kind := c.quorumKind(s, q); s.shared.relayed < kind {
 		s.shared.relayed, s.shared.gossiped = kind, now
 		for _, t := range append(c.neighbors(), c.helpers(r, s.inc, c.now, 1)...) {
 			if !slices.Contains(to, t) {
@@ -103,9 +103,9 @@ func (c *Core) spread(r *row, j jury) {
 }
 
 // quorumKind ranks the quorum that this node can pass on.
-func (c *Core) quorumKind(s *suspicion, j jury) quorumKind {
+func (c *Core) quorumKind(s *suspicion, q quorumCheck) quorumKind {
 	switch {
-	case len(j.quorum) < 2 && !c.fullQuorum(s):
+	case len(q.quorum) < 2 && !c.fullQuorum(s):
 		return noQuorum
 	case !s.refused && s.shared.relayed == quorumOfRefusals:
 		return disputedRefusals
@@ -130,15 +130,15 @@ func (c *Core) gossipSigns(r *row) {
 	}
 }
 
-// prompt sends the accusation to a suspect that has shown a sign of life (rule 5). Gossip may not reach it, and it may
+// sendAccusation tells a suspect that has shown a sign of life (rule 5). Gossip may not reach it, and it may
 // have refuted without this node's knowledge.
-func (c *Core) prompt(r *row) {
+func (c *Core) sendAccusation(r *row) {
 	c.effects = append(c.effects, Summon{r.fact.name, r.suspicion.inc, []Target{r.target()}})
 }
 
-// promptThroughHearer sends a prompt to a member that hears a held-back suspect, and so has its refutation. A slow node
-// behind a cut may know no relay, and have no budget for askForQuorum (slow-behind-a-cut.yaml).
-func (c *Core) promptThroughHearer(r *row) {
+// remindThroughHearer sends the accusation to a member that hears a held-back suspect, and so has its refutation. A
+// slow node behind a cut may know no relay, and have no budget for askForQuorum (slow-behind-a-cut.yaml).
+func (c *Core) remindThroughHearer(r *row) {
 	if r.phase != phaseHeldBack {
 		return
 	}
@@ -151,11 +151,19 @@ func (c *Core) promptThroughHearer(r *row) {
 	}
 }
 
-// prompters is about how many nodes repeat a prompt at a time. A slow suspect must not get one from every member.
-const prompters = 20
+// reminders is about how many nodes repeat an accusation at a time. A slow suspect must not get it from every member.
+const reminders = 20
 
-func (c *Core) repeatsPrompt() bool {
-	return mix(c.self.hash+uint64(c.now))%uint64(c.heldCount()) < prompters
+// remindSuspect repeats the accusation to a suspect that this node hears, or whose accusation a round may have kept from
+// being gossiped.
+func (c *Core) remindSuspect(r *row) {
+	s := r.suspicion
+	unaware := s.heardBy(c.cfg.Self) || s.grouped && len(s.testimonies) == 0
+	chosen := mix(c.self.hash+uint64(c.now))%uint64(c.heldCount()) < reminders
+	if unaware && chosen {
+		c.sendAccusation(r)
+		c.remindThroughHearer(r)
+	}
 }
 
 // offerRelay tells r's first accuser that this node hears r, so that its next probes go through this node (rule 2).
@@ -210,15 +218,15 @@ func (r *row) relays(inc uint32) bool {
 
 // askForQuorum asks other members for their evidence about r if a quorum is overdue, and again shortly before a
 // verdict. A member that has r's refutation responds with that instead (rule 5).
-func (c *Core) askForQuorum(r *row, j jury) {
+func (c *Core) askForQuorum(r *row, q quorumCheck) {
 	s, wait := r.suspicion, c.timeout(r)
 	if !s.stalled() && !c.isHeard(s) { // without a sign of life, the quorum is overdue much sooner
 		wait = min(wait, c.cfg.Verdicts.Patience)
 	}
-	condemned := j.quorum != nil || r.fact.unreachable()
+	condemned := q.reached() || r.fact.unreachable()
 	var to []Target
 	switch {
-	case c.now >= s.since+wait && j.quorum == nil && j.standing == majority:
+	case c.now >= s.since+wait && !q.reached() && q.standing == majority:
 		to = c.helpers(r, s.inc, c.now, askedAtATime)
 	case condemned && c.now >= c.verdictAt(r)-c.cfg.Verdicts.Patience:
 		to = c.mayHaveRefutation(r)
@@ -251,7 +259,7 @@ func (c *Core) answerAsker(r *row, in Findings) {
 	if asker == nil || r == c.self || s == nil || s.inc != in.Incarnation {
 		return
 	}
-	if r.phase == phaseConvicted || c.jury(r).quorum != nil {
+	if r.phase == phaseConvicted || c.checkQuorum(r).reached() {
 		c.effects = append(c.effects, c.findings(r, []Target{asker.target()}))
 	}
 }

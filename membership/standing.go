@@ -24,11 +24,13 @@ type panel struct {
 	standing  standing
 }
 
-// jury is a panel with its result. Core.follow computes it once for all rules.
-type jury struct {
+// quorumCheck is a panel with its result. A review computes it once for all rules.
+type quorumCheck struct {
 	panel
 	quorum []testimony // the testimonies that count; nil unless they are enough and this node may judge
 }
+
+func (q quorumCheck) reached() bool { return q.quorum != nil }
 
 func (c *Core) heldCount() int { return c.table.counts[Alive] + c.table.counts[Suspect] }
 
@@ -89,25 +91,25 @@ func (p panel) names() []string {
 	return names
 }
 
-// jury counts the testimonies against a suspect (rule 4).
+// checkQuorum counts the testimonies against a suspect (rule 4).
 //
 // Silence needs a majority, because it may be this node's side that is cut off. A refusal shows that the network works,
 // so it needs none, and without other witnesses this node's own is enough.
-func (c *Core) jury(r *row) jury {
+func (c *Core) checkQuorum(r *row) quorumCheck {
 	s := r.suspicion
-	j := jury{panel: c.panel(r, s.inc)}
+	q := quorumCheck{panel: c.panel(r, s.inc)}
 	counting := slices.DeleteFunc(slices.Clone(s.testimonies), func(t testimony) bool {
 		w := c.unaccused(t.witness)
-		return w == nil || !j.admits(w)
+		return w == nil || !q.admits(w)
 	})
 	switch {
-	case j.standing != majority && !s.refused:
-	case j.needs == 0:
-		j.quorum = []testimony{} // not nil: it may judge, although nobody confirms that
-	case len(counting) >= j.needs:
-		j.quorum = counting
+	case q.standing != majority && !s.refused:
+	case q.needs == 0:
+		q.quorum = []testimony{} // not nil: it may judge, although nobody confirms that
+	case len(counting) >= q.needs:
+		q.quorum = counting
 	}
-	return j
+	return q
 }
 
 // unaccused returns the named member if it is alive, and otherwise nil.

@@ -129,16 +129,16 @@ func (c *Core) longestSuspicion() time.Duration {
 }
 
 // holdEnd is when a held-back failure is applied without this node's confirmation (rule 9).
-func (c *Core) holdEnd(r *row, j jury) time.Duration {
+func (c *Core) holdEnd(r *row) time.Duration {
 	since := r.hold.since
-	if r.missedAt != 0 && j.needs == 0 {
+	if r.missedAt != 0 && c.cfg.Verdicts.quorumOf(c.available(r)) == 0 {
 		since = min(since, r.missedAt)
 	}
 	if s := r.suspicion; s.stalled() { // it could not refute meanwhile
 		since += min(s.accepted.after, c.longestStall(r))
 	}
 	end := since + c.longestSuspicion()
-	if c.inWave() {
+	if c.manyRefutations() {
 		return min(c.afterCongestion(end), end+2*c.longestSuspicion())
 	}
 	return min(c.afterCongestion(end), end+c.longestSuspicion()/2) // a flood must not hide a failure for long

@@ -138,3 +138,17 @@ func (c *Core) Hearsay() map[string]time.Time {
 	}
 	return v.hearsay
 }
+
+// hastenUnverified ends memberlist's suspicion of an unverified member after its shortest timeout (rule 16). No
+// confirmations would shorten it, because the other nodes have stopped probing the member.
+func (c *Core) hastenUnverified(r *row) {
+	s := r.suspicion
+	if s.gaveUp || r.phase != phaseAccused {
+		return
+	}
+	due := c.now >= s.since+c.engineTimeout() && c.now >= c.mass.congestedUntil
+	if due && c.failedVerification(r) {
+		s.gaveUp = true
+		c.effects = append(c.effects, GiveUp{Subject: r.fact.name, Incarnation: s.inc})
+	}
+}
