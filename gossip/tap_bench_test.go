@@ -19,7 +19,7 @@ func tapped(tb testing.TB, keys *Keyring) *Node {
 	tb.Helper()
 	c := Local()
 	c.Name, c.Cluster, c.Keyring, c.Detector = "n1", "blue", keys, DetectorVerdicts
-	c.ProbeInterval = time.Hour // or a roll call would ask why nobody answers
+	c.ProbeInterval = time.Hour // or an isolation check would ask why nobody answers
 	c.Transport = new(memberlist.MockNetwork).NewTransport("n1")
 	n, err := Start(tb.Context(), c)
 	if err != nil {

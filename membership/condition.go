@@ -48,11 +48,11 @@ func (c *Core) census() (n census) {
 	return n
 }
 
-// lostToMinority reports whether a suspect that no roll call has covered counts as lost. A roll call ignores failed
-// members, so it misses a majority that is lost in steps, and the verdict takes the longest suspicion.
+// lostToMinority reports whether a suspect that no isolation check has covered counts as lost. The check ignores
+// failed members, so it misses a majority that is lost in steps, and the verdict takes the longest suspicion.
 func (c *Core) lostToMinority(r *row, q quorumCheck) bool {
 	s := r.suspicion
-	silent := s.own.witnessed && !s.own.recalled
+	silent := s.own.witnessed && !s.own.reachable
 	mayRun := s.showsLife() || s.stalled() || !c.overdue(s)
 	return silent && !mayRun && q.standing == minority
 }

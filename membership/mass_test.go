@@ -342,7 +342,7 @@ func TestNobodyFailsWhileRefutationsArrive(t *testing.T) {
 }
 
 // Rules 10 and 15.
-func TestCongestionStopsTheClockOfARollCall(t *testing.T) {
+func TestCongestionStopsTheClockOfAnIsolationCheck(t *testing.T) {
 	z := &zone{core: newCore(t, Config{Self: "n0", Verdicts: &Verdicts{}}), size: 2, result: func(*Probed) {}}
 	z.now = joinAll(z.core, 3, epoch).Add(time.Minute)
 	z.step(RollCall{Silent: []string{"n1", "n2"}})

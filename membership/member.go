@@ -11,7 +11,7 @@ const (
 	phaseAccused                // shown as suspect: a node got no answer from it
 	phaseHeldBack               // shown as suspect: memberlist declared it dead, but this node is not sure yet
 	phaseConvicted              // shown as failed: a quorum found it silent; memberlist will notice later
-	// shown as failed: silent in a roll call, like most others; memberlist will notice later
+	// shown as failed: silent in an isolation check, like most others; memberlist will notice later
 	phaseUnheard
 	phaseProbation // shown as failed: it runs, but is on probation
 	phaseFailed    // shown as failed, and dead in memberlist
@@ -62,7 +62,7 @@ type trouble struct {
 	hold      hold       // while it is held back
 	trial     trial      // while it is on probation
 	past      past
-	missedAt  time.Duration // since when it answers no roll call, while it is suspect or failed only for that; 0 = it does
+	missedAt  time.Duration // since when it answers no isolation check, unless memberlist has failed it; 0 = it does
 	outSince  time.Duration // the first accusation, while it is failed by a verdict; else 0
 	rumour    uint32        // highest incarnation at which others saw it alive since it was gone; 0 = none
 	pruning   bool          // an operator pruned it; it is removed when memberlist has given it up
@@ -122,7 +122,7 @@ func (c *Core) become(r *row, p phase, f fact) {
 	if p != phaseHeldBack {
 		r.hold = hold{}
 	}
-	if p == phaseFailed { // the roll call stops asking, so it would never report an answer
+	if p == phaseFailed { // the isolation check stops asking, so it would never report an answer
 		r.missedAt = 0
 	}
 	if p != phaseProbation {

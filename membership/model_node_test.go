@@ -38,8 +38,8 @@ type process struct {
 	accusers [maxNodes][]string // of memberlist's suspicions
 	packetAt [maxNodes]time.Duration
 	via      [maxNodes]string
-	missing  [maxNodes]bool // silent in the latest roll call
-	calling  bool           // a roll call is in progress
+	missing  [maxNodes]bool // silent in the latest isolation check
+	checking bool           // an isolation check is in progress
 	turn     int            // of the routine probes
 	health   int
 }
@@ -382,20 +382,20 @@ func (n *node) probeNext() {
 		} else {
 			n.health = min(n.health+1, 7)
 			n.merge(rumor{about: o, state: Suspect, inc: inc, by: n.name})
-			n.callRoll()
+			n.findSilent()
 		}
 		n.step(Health{n.health})
 		n.step(Congested{n.health == 1}) // briefly, because lasting congestion lifts the bounds on detection
 	})
 }
 
-// callRoll reports the silent members if they are the majority, and then polls them until they answer (rule 10).
-func (n *node) callRoll() {
+// findSilent reports the silent members if they are the majority, and then polls them until they answer (rule 10).
+func (n *node) findSilent() {
 	asked := n.others(func(o *node) bool { return n.holds(o) || n.oracle.members[o.id].state.held() })
-	if n.calling || len(asked) < 2 && !slices.Contains(n.missing[:], true) {
+	if n.checking || len(asked) < 2 && !slices.Contains(n.missing[:], true) {
 		return
 	}
-	n.calling = true
+	n.checking = true
 	answers := n.pingAll(asked)
 	n.after(3*time.Second, func() {
 		var call RollCall
@@ -409,9 +409,9 @@ func (n *node) callRoll() {
 			}
 			missing[o.id] = !answers[o] && (most || n.missing[o.id])
 		}
-		n.calling, n.missing = false, missing
+		n.checking, n.missing = false, missing
 		if n.step(call); slices.Contains(missing[:], true) {
-			n.callRoll()
+			n.findSilent()
 		}
 	})
 }

@@ -23,7 +23,7 @@ type observed struct {
 	state       State
 	suspectedAt time.Duration
 	reportedAt  time.Duration // by memberlist, as failed
-	missedAt    time.Duration // first silent in a roll call
+	missedAt    time.Duration // first silent in an isolation check
 	answeredAt  time.Duration // a probe of this node
 	silentAt    time.Duration // in any probe of this node since that answer
 	finalAt     time.Duration // in a final probe since that answer
@@ -336,7 +336,7 @@ func (n *node) checkVerdict(m *observed, c Change) {
 			}
 		}
 	case "cut_off":
-		n.require(m.missedAt != 0, "rules 2 and 10: %s answered the roll call", name)
+		n.require(m.missedAt != 0, "rules 2 and 10: %s answered the isolation check", name)
 		n.require(n.now-m.missedAt >= n.cfg.LongestSuspicion, "rule 10: %s is silent only since %v", name, m.missedAt)
 		n.require(m.answeredAt <= m.missedAt || m.silentAt != 0, "rules 2 and 10: %s answered a probe at %v", name, m.answeredAt)
 	case "unreliable":

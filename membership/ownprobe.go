@@ -64,7 +64,7 @@ const (
 type ownProbes struct {
 	silent    bool // a probe of any purpose was unanswered
 	witnessed bool // a witness's probe was, while most of its controls answered
-	recalled  bool // but it has answered a roll call since
+	reachable bool // but it has answered an isolation check since
 	silences  int  // final probes were, in a row
 
 	final   finding       // the result of the latest final probe, or a later answer
@@ -80,7 +80,7 @@ type ownProbes struct {
 
 func (o *ownProbes) presumeSilent()                    { o.silent = true }
 func (o *ownProbes) postponed(now time.Duration)       { o.retryAt, o.rests = now+recheckEvery/2, false }
-func (o *ownProbes) answeredRollCall()                 { o.recalled = true }
+func (o *ownProbes) answeredCheck()                    { o.reachable = true }
 func (o *ownProbes) outdate()                          { o.witnessed, o.silences, o.rests = false, 0, false }
 func (o *ownProbes) rearm()                            { o.rests = false }
 func (o *ownProbes) probedAsWitness(now time.Duration) { o.witnessAt, o.rests = now, true }
@@ -344,7 +344,7 @@ func (c *Core) answered(r *row) {
 	r.suspicion.own.answered(c.now)
 	c.write(EntryAnswered, r.fact, r.suspicion.inc, c.cfg.Self, SourceRule, reason.Answered)
 	c.sendAccusation(r)
-	if r.missedAt != 0 { // any answer ends its silence in the roll call (rules 2 and 10)
+	if r.missedAt != 0 { // any answer ends its silence in the isolation check (rules 2 and 10)
 		c.answersAgain(r)
 	}
 }
@@ -360,7 +360,7 @@ func (c *Core) foundSilent(r *row, p pendingProbe, in Probed) {
 		}
 		return
 	}
-	s.own.witnessed, s.own.recalled = true, false
+	s.own.witnessed, s.own.reachable = true, false
 	if c.panel(r, s.inc).needs == 0 { // this node may be cut off, and its testimony must not spread after healing
 		s.refused = s.refused || in.Refused
 		return

@@ -42,7 +42,7 @@ type confirmation struct {
 // round left without a mark: their predecessors take no part, or have another roster.
 func (c *Core) probeForMarks() {
 	o := c.rounds.open
-	if !o.connected && c.now > o.began { // the roll call finds out whether this node is isolated, and needs the budget
+	if !o.connected && c.now > o.began { // the isolation check needs the budget
 		return
 	}
 	room, guesses := probesAtOnce*3/2-c.inProgress(forMark), 2
@@ -202,8 +202,8 @@ func (c *Core) probedInRound(index int, in Probed) {
 	if r == nil || r.life != p.life {
 		return
 	}
-	if in.Answered && r.missedAt != 0 { // any answer ends its silence in the roll call (rules 2 and 10)
-		defer c.rollCall(RollCall{Answering: []string{in.Subject}})
+	if in.Answered && r.missedAt != 0 { // any answer ends its silence in the isolation check (rules 2 and 10)
+		defer c.isolationChecked(RollCall{Answering: []string{in.Subject}})
 	}
 	if o == nil {
 		return

@@ -86,7 +86,7 @@ func (c *Core) deadline(r *row) time.Duration {
 		return c.reviewAt(r)
 	case r.phase == phaseAccused && c.cfg.SuspicionLapse > 0:
 		return r.suspicion.since + c.cfg.SuspicionLapse
-	// a silent member stays on probation while the roll call probes it
+	// a silent member stays on probation while the isolation check probes it
 	case r.phase == phaseProbation && r.missedAt == 0:
 		return r.trial.clean + r.trial.takes
 	case f.state.gone() && r.phase.engineHolds() && r.missedAt == 0:

@@ -144,7 +144,7 @@ func (c *Core) holdEnd(r *row) time.Duration {
 	return min(c.afterCongestion(end), end+c.longestSuspicion()/2) // a flood must not hide a failure for long
 }
 
-// unheardAt is when a member fails that has been silent in every roll call (rule 10).
+// unheardAt is when a member fails that has been silent in every isolation check (rule 10).
 func (c *Core) unheardAt(r *row) time.Duration {
 	return c.afterCongestion(r.missedAt + c.longestSuspicion())
 }

@@ -161,7 +161,7 @@ func (d *Detector) buildParts() {
 	})
 	d.contact = isolation.New(d, d.health, c.ProbeInterval, c.ProbeTimeout)
 	if c.Verdicts == nil {
-		d.contact.DisableRollCall()
+		d.contact.DisableCheck()
 	}
 	if c.Digests {
 		d.digests = heal.NewComparer(pacedExchanges{d}, heal.DigestConfig{

@@ -22,40 +22,40 @@ import (
 // for the scheduler (rule 13), and none is sent while a round covers all members.
 
 const (
-	// rollCallSample is how many members are asked with the full timeout.
-	rollCallSample = 8
+	// sampleSize is how many members are asked with the full timeout.
+	sampleSize = 8
 	// firstBatch more members are pinged at once, and decide whether this node is in the minority.
 	firstBatch = 48
-	// rollCallBatch of the rest are pinged at a time, which leaves a part of the budget to others.
-	rollCallBatch = 12
-	// rollCallPatience is the minimum timeout of a roll call, so that a slow node does not consider itself cut off.
-	rollCallPatience = 3 * time.Second
-	// doubtEvery is the minimum number of probe intervals between roll calls for silent controls, because a slow node's
+	// batchSize of the rest are pinged at a time, which leaves a part of the budget to others.
+	batchSize = 12
+	// leastTimeout is the minimum timeout of a check, so that a slow node does not consider itself cut off.
+	leastTimeout = 3 * time.Second
+	// doubtEvery is the minimum number of probe intervals between checks for silent controls, because a slow node's
 	// controls always seem silent.
 	doubtEvery = 30
 )
 
-// PingSent is called for each outbound ping. It starts a roll call if no ack has arrived recently.
+// PingSent is called for each outbound ping. It starts a check if no ack has arrived recently.
 func (c *Contact) PingSent() {
 	if c.missesAnswers() {
-		c.beginRollCall()
+		c.beginCheck()
 	}
 }
 
 func (c *Contact) missesAnswers() bool { return c.unanswered() >= c.probeInterval*3/2 }
 
-// Doubt starts a roll call because most controls of a probe were silent. A node that is cut off with a few others keeps
+// Doubt starts a check because most controls of a probe were silent. A node that is cut off with a few others keeps
 // getting their acks while it probes suspects, so PingSent would never start one.
 func (c *Contact) Doubt() {
 	now, before := time.Since(c.began), c.doubted.Load()
 	if (before == 0 || now-time.Duration(before) >= doubtEvery*c.probeInterval) && c.doubted.CompareAndSwap(before, int64(now)) {
-		c.beginRollCall()
+		c.beginCheck()
 	}
 }
 
-// beginRollCall begins one unless one is under way.
-func (c *Contact) beginRollCall() {
-	if c.noRollCall || !c.calling.CompareAndSwap(false, true) {
+// beginCheck begins one unless one is under way.
+func (c *Contact) beginCheck() {
+	if c.disabled || !c.checking.CompareAndSwap(false, true) {
 		return
 	}
 	select {
@@ -63,19 +63,19 @@ func (c *Contact) beginRollCall() {
 	default:
 	}
 	if !c.node.Go(func(ctx context.Context) {
-		defer c.calling.Store(false)
+		defer c.checking.Store(false)
 		defer c.answering.Clear()
-		if silent := c.callRoll(ctx, nil); len(silent) > 0 {
+		if silent := c.findSilent(ctx, nil); len(silent) > 0 {
 			c.awaitAnswers(ctx, silent)
 		}
 	}) {
-		c.calling.Store(false)
+		c.checking.Store(false)
 	}
 }
 
-// callRoll reports and returns the silent members other than those in known, while fewer than half of all members seem
-// reachable.
-func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (reported []membership.Member) {
+// findSilent reports and returns the silent members other than those in known, while fewer than half of all members
+// seem reachable.
+func (c *Contact) findSilent(ctx context.Context, known []membership.Member) (reported []membership.Member) {
 	if c.rests() {
 		return nil
 	}
@@ -91,14 +91,14 @@ func (c *Contact) callRoll(ctx context.Context, known []membership.Member) (repo
 	for _, m := range others {
 		c.answering.Delete(m.Name)
 	}
-	began, asked := time.Now(), min(len(others), rollCallSample)
+	began, asked := time.Now(), min(len(others), sampleSize)
 	silent := c.askSample(ctx, others)
 	if asked < len(others) {
 		if 2*len(silent) < asked && len(known) == 0 || c.rests() {
 			return nil
 		}
 		batch := others[asked:min(len(others), asked+firstBatch)]
-		if len(batch) > rollCallBatch && len(known) == 0 && c.outageIsOver(ctx, silent) {
+		if len(batch) > batchSize && len(known) == 0 && c.outageIsOver(ctx, silent) {
 			return nil
 		}
 		silent, asked = append(silent, c.ping(ctx, batch)...), asked+len(batch)
@@ -134,7 +134,7 @@ func (c *Contact) callRest(ctx context.Context, rest []membership.Member) (repor
 		accused := without(rest, slices.DeleteFunc(held, func(m membership.Member) bool { return m.State != membership.Alive }))
 		c.tellSilent(accused)
 		rest = without(rest, accused)
-		batch := rest[:min(len(rest), rollCallBatch)]
+		batch := rest[:min(len(rest), batchSize)]
 		silent := c.ping(ctx, batch)
 		c.tellSilent(silent)
 		reported, rest = slices.Concat(reported, accused, silent), rest[len(batch):]
@@ -145,7 +145,7 @@ func (c *Contact) callRest(ctx context.Context, rest []membership.Member) (repor
 	return reported
 }
 
-func (c *Contact) patience() time.Duration { return max(rollCallPatience, c.probeTimeout) }
+func (c *Contact) patience() time.Duration { return max(leastTimeout, c.probeTimeout) }
 
 // without returns a copy of members that lacks the names in others.
 func without(members, others []membership.Member) []membership.Member {
@@ -172,7 +172,7 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 			silent = c.recall(ctx, silent, again)
 		}
 		if c.missesAnswers() {
-			silent = append(silent, c.callRoll(ctx, silent)...)
+			silent = append(silent, c.findSilent(ctx, silent)...)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func (c *Contact) awaitAnswers(ctx context.Context, silent []membership.Member) 
 // a repeatedly frozen host is awake too briefly to probe all members.
 func (c *Contact) recall(ctx context.Context, silent []membership.Member, restart bool) []membership.Member {
 	rand.Shuffle(len(silent), func(i, j int) { silent[i], silent[j] = silent[j], silent[i] })
-	sample := silent[:min(len(silent), rollCallSample)]
+	sample := silent[:min(len(silent), sampleSize)]
 	still, rest := c.askSample(ctx, silent), silent[len(sample):]
 	answering := without(sample, still)
 	if len(still) == 0 { // the partition is over, so only members that were declared failed need proof
@@ -201,7 +201,7 @@ func (c *Contact) recall(ctx context.Context, silent []membership.Member, restar
 // verify pings members that have been reported as silent, and returns those that are.
 func (c *Contact) verify(ctx context.Context, rest []membership.Member) (still []membership.Member) {
 	for len(rest) > 0 {
-		batch := rest[:min(len(rest), rollCallBatch)]
+		batch := rest[:min(len(rest), batchSize)]
 		quiet := c.ping(ctx, batch)
 		if ctx.Err() != nil {
 			break
@@ -260,15 +260,15 @@ func (c *Contact) askBriefly(ctx context.Context, few []membership.Member) (sile
 	return c.ask(ctx, few, c.node.AnswersPing, c.probeTimeout)
 }
 
-// askSample asks the first rollCallSample members. If there are more, it tries only one on every path.
+// askSample asks the first sampleSize members. If there are more, it tries only one on every path.
 func (c *Contact) askSample(ctx context.Context, members []membership.Member) (silent []membership.Member) {
 	answers := func(m membership.Member, patience time.Duration) bool {
-		if len(members) > rollCallSample && m.Name != members[0].Name {
+		if len(members) > sampleSize && m.Name != members[0].Name {
 			return c.node.AnswersPing(m, patience)
 		}
 		return c.node.Answers(m, patience)
 	}
-	return c.ask(ctx, members[:min(len(members), rollCallSample)], answers, c.patience())
+	return c.ask(ctx, members[:min(len(members), sampleSize)], answers, c.patience())
 }
 
 // ping follows a sample, which has shown that this node is not merely slow.

@@ -103,7 +103,7 @@ func (c *cluster) silence(from int) {
 }
 
 // Only who does not reach most members tells its core who is silent, and then who answers again.
-func TestRollCall(t *testing.T) {
+func TestIsolationCheck(t *testing.T) {
 	for _, tc := range []struct {
 		members, silentFrom int
 		want                string
@@ -136,7 +136,7 @@ func TestRollCall(t *testing.T) {
 	}
 }
 
-func TestRollCallEndsWithABriefOutage(t *testing.T) {
+func TestIsolationCheckEndsWithABriefOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 100}
 		c.silence(0)
@@ -144,7 +144,7 @@ func TestRollCallEndsWithABriefOutage(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		c.silence(c.members)
 		c.routines.Wait()
-		if c.asked > 3+2*rollCallSample || len(c.told) > 0 {
+		if c.asked > 3+2*sampleSize || len(c.told) > 0 {
 			t.Errorf("asked %d members, and reported %v", c.asked, c.told)
 		}
 	})
@@ -214,7 +214,7 @@ func TestAnswersOfAMoment(t *testing.T) {
 			c.told = nil
 			c.mu.Unlock()
 			contact.Answered()
-			time.Sleep(3 * rollCallPatience)
+			time.Sleep(3 * leastTimeout)
 			c.mu.Lock()
 			if len(c.told) != 1 || len(c.told[0].Silent) != c.members {
 				t.Errorf("after %v: the core was told %v", phase, c.told)
@@ -229,7 +229,7 @@ func TestAnswersOfAMoment(t *testing.T) {
 func hasAnswers(call membership.RollCall) bool { return len(call.Answering) > 0 }
 
 // A node that reads late gets answers now and then, and has to read all that it asks for: it asks once.
-func TestRollCallOfALateReader(t *testing.T) {
+func TestIsolationCheckOfALateReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c := &cluster{ctx: ctx, members: 100, late: 2 * time.Second}
@@ -241,7 +241,7 @@ func TestRollCallOfALateReader(t *testing.T) {
 			contact.Answered()
 		}
 		c.mu.Lock()
-		if most := 3 + rollCallSample; c.asked > most || len(c.told) != 0 {
+		if most := 3 + sampleSize; c.asked > most || len(c.told) != 0 {
 			t.Errorf("%d were asked, want %d at most; the core was told %v", c.asked, most, c.told)
 		}
 		c.late = 0
@@ -375,7 +375,7 @@ func TestPingsAfterALull(t *testing.T) {
 }
 
 // A member that the engine has given up while the view holds it is told silent once, like the others, and answering when it does.
-func TestRollCallOfWhoIsHeldBack(t *testing.T) {
+func TestIsolationCheckOfWhoIsHeldBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 3, gone: map[string]bool{"m2": true}}
 		c.silence(0)
@@ -389,8 +389,8 @@ func TestRollCallOfWhoIsHeldBack(t *testing.T) {
 	})
 }
 
-// A roll call ends when the engine and the view have given up all who were silent.
-func TestRollCallEndsWithTheLastMember(t *testing.T) {
+// An isolation check ends when the engine and the view have given up all who were silent.
+func TestIsolationCheckEndsWithTheLastMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 2, gone: map[string]bool{"m0": true, "m1": true}}
 		c.silence(0)
@@ -401,7 +401,7 @@ func TestRollCallEndsWithTheLastMember(t *testing.T) {
 		c.members = 0
 		c.mu.Unlock()
 		time.Sleep(time.Minute)
-		if contact.calling.Load() {
+		if contact.checking.Load() {
 			t.Error("it goes on")
 		}
 	})

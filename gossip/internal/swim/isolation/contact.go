@@ -46,15 +46,15 @@ type Contact struct {
 	health        *health.Local
 	probeInterval time.Duration
 	probeTimeout  time.Duration
-	noRollCall    bool
+	disabled      bool
 	began         time.Time // the base of the times below: time.Since reads one clock, time.Now two
 
 	answered atomic.Int64 // the time since began
 	pinged   atomic.Int64 // likewise
-	calling  atomic.Bool  // a roll call, or the polling that follows it, is in progress
-	doubted  atomic.Int64 // the last roll call for silent controls, as time since began; 0 for never
+	checking atomic.Bool  // a check, or the polling that follows it, is in progress
+	doubted  atomic.Int64 // the last check for silent controls, as time since began; 0 for never
 
-	answering sync.Map // names of the members that have answered during the current roll call
+	answering sync.Map // names of the members that have answered during the current check
 
 	again chan struct{} // capacity 1; signals the first answer after a silence
 }
@@ -67,8 +67,8 @@ func New(node Node, local *health.Local, probeInterval, probeTimeout time.Durati
 	}
 }
 
-// DisableRollCall leaves it to memberlist to notice that the node is cut off. Call it before the node starts.
-func (c *Contact) DisableRollCall() { c.noRollCall = true }
+// DisableCheck leaves it to memberlist to notice that the node is cut off. Call it before the node starts.
+func (c *Contact) DisableCheck() { c.disabled = true }
 
 // Answered notes that a member answered a ping, by a packet or by a stream.
 func (c *Contact) Answered() {
@@ -80,18 +80,18 @@ func (c *Contact) Answered() {
 	}
 }
 
-// AnsweredBy ends a member's silence in a roll call, whichever probe it answered and however late. It does not block.
+// AnsweredBy ends a member's silence in a check, whichever probe it answered and however late. It does not block.
 func (c *Contact) AnsweredBy(member string) {
-	if c.calling.Load() {
+	if c.checking.Load() {
 		c.answering.Store(member, true)
 		c.node.Tell(membership.RollCall{Answering: []string{member}})
 	}
 }
 
-// Pinged records an inbound ping. During a roll call, the first ping after a silence makes the node probe a few members
+// Pinged records an inbound ping. During a check, the first ping after a silence makes the node probe a few members
 // at once, because a repeatedly frozen host may not send another ping while it is briefly awake.
 func (c *Contact) Pinged() {
-	if c.endsLull(&c.pinged) && c.calling.Load() {
+	if c.endsLull(&c.pinged) && c.checking.Load() {
 		c.node.Go(func(ctx context.Context) { c.ask(ctx, random.Some(c.node.Others(), 3), c.node.Answers, c.probeTimeout) })
 	}
 }

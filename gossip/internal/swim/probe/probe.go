@@ -32,7 +32,7 @@ type plan struct {
 
 	reserved   bool   // see membership.Probe.Reserved
 	background bool   // no verdict waits for it
-	urgent     bool   // it still goes first: a small cluster's roll call is cheaper than the probes that it ends
+	urgent     bool   // it still goes first: a small cluster's isolation check is cheaper than the probes that it ends
 	routine    bool   // the first ping measures the link, and relays report their failure
 	accusation []byte // sent if the first ping is unanswered, so that a slow subject can refute
 }

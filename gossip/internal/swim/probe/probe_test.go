@@ -67,7 +67,7 @@ func (n *network) start(t *testing.T, members byte) *network {
 	}
 	local := health.New(time.Second, time.Second/2)
 	contact := isolation.New(nil, local, time.Second, probeTimeout)
-	contact.DisableRollCall()
+	contact.DisableCheck()
 	packets := tap.New(tapHost{}, tap.Config{PeerTable: table, Health: local, ProbeInterval: time.Hour})
 	packets.Wrap(n)
 	n.pings = &packets.Pings

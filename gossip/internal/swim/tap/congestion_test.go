@@ -78,7 +78,7 @@ func (b *backlogged) start(t *testing.T, cfg *memberlist.Config, congested bool)
 	if cfg.SecretKey != nil {
 		tapConfig.Keys = func() [][]byte { return [][]byte{cfg.SecretKey} }
 	}
-	tapConfig.Contact.DisableRollCall()
+	tapConfig.Contact.DisableCheck()
 	tap := New(b, tapConfig)
 	b.packets = make(chan *memberlist.Packet)
 	cfg.Name, cfg.Transport, cfg.LogOutput, cfg.PushPullInterval = "self", tap.Wrap(b), io.Discard, 0

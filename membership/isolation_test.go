@@ -9,8 +9,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever happens between them, roll calls keep the table's invariants, and once all have answered nobody is held silent.
-func TestRollCallsAmongOtherInputs(t *testing.T) {
+// Whatever happens between them, isolation checks keep the table's invariants, and once all have answered nobody is
+// held silent.
+func TestIsolationChecksAmongOtherInputs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		cfg := drawConfig(t)
 		if rapid.Bool().Draw(t, "verdicts") {

@@ -7,7 +7,9 @@ import "heartbeat/membership/internal/reason"
 // owner probes all of them at once and reports the silent ones with [RollCall] (rule 10). The result is not gossiped,
 // because this node is more likely to be cut off than most others are to be down.
 
-// RollCall reports the result of probing all members, which the owner does when fewer than half of them are reachable.
+// RollCall reports an isolation check: the owner's probe of all members when fewer than half of them are reachable.
+// Despite its name, it is unrelated to the roll of a mass failure.
+//
 // Silent lists members that did not answer, and Answering those that were reported silent before and now answer. When
 // the first member answers after total silence, the owner reports the remaining silent members again, which restarts
 // their timers. Silent members that are not held, and answering members that are not lost, are ignored.
@@ -15,14 +17,14 @@ type RollCall struct {
 	Silent, Answering []string
 }
 
-func (in RollCall) input(c *Core) { c.rollCall(in) }
+func (in RollCall) input(c *Core) { c.isolationChecked(in) }
 
-// rollCall records which members are silent and which answer again.
-func (c *Core) rollCall(in RollCall) {
+// isolationChecked records which members are silent and which answer again.
+func (c *Core) isolationChecked(in RollCall) {
 	for _, name := range in.Answering {
 		r := c.table.get(name)
 		if r != nil && r.phase == phaseAccused {
-			r.suspicion.own.answeredRollCall()
+			r.suspicion.own.answeredCheck()
 			r.lost = false
 			c.touch(r)
 		}
@@ -54,7 +56,7 @@ func (c *Core) rollCall(in RollCall) {
 func (c *Core) fallSilent(r *row) {
 	r.missedAt = max(c.now, 1)
 	if r.fact.state == Alive {
-		c.evidence(r, r.fact.inc).own.probedAsWitness(c.now) // the roll call counts as a probe
+		c.evidence(r, r.fact.inc).own.probedAsWitness(c.now) // the isolation check counts as a probe
 		c.write(EntryAccused, r.fact, r.fact.inc, c.cfg.Self, SourceRule, reason.SilentLikeMost)
 		c.suspect(r, phaseAccused, r.fact.inc, c.cfg.Self, reason.SilentLikeMost)
 	}
@@ -62,7 +64,7 @@ func (c *Core) fallSilent(r *row) {
 	c.touch(r)
 }
 
-// answersAgain reverts the effects of r's silence in a roll call.
+// answersAgain reverts the effects of r's silence in an isolation check.
 func (c *Core) answersAgain(r *row) {
 	r.missedAt = 0
 	switch {
