@@ -8,13 +8,27 @@
 // A [Core] has one owner and is not safe for concurrent use. Its results are: a [View] is an immutable snapshot that
 // goroutines may keep and share, and a [Member], [Change] or [Entry] shares no memory with the core.
 //
-// # Terms
+// # Where SWIM is
 //
-//   - An accusation is a claim that a member, the subject, did not answer. The subject refutes it by raising its
-//     incarnation number.
-//   - Witnesses are members, chosen by hashing, that probe an accused member. At the same time they send control probes
-//     to other members, to rule out a fault of their own. A testimony reports that the subject was silent.
-//   - A verdict declares a member failed. It needs a quorum of testimonies, a timeout and this node's own final probe.
+// These are the steps of the SWIM paper, with our words for them. Paths that begin with swim/ are below
+// gossip/internal, and functions in parentheses are memberlist's, in its state.go and net.go.
+//
+//   - Probe, or "routine probe": a node pings one member per interval. It alternates between memberlist's choice
+//     (probeNode) and its successor in a ring: swim/probe/routine.go.
+//   - Indirect probe, through "relays": without an ack, it asks three members to ping the target for it
+//     (handleIndirectPing): swim/probe/indirect.go.
+//   - Suspicion, begun by an "accusation": if they get no ack either, the target is suspect (suspectNode): evidence.go.
+//   - Dissemination, or "gossip": each node repeats the accusation to a few others (gossip). Evidence also travels
+//     directly: spread.go.
+//   - Refutation: a suspect that runs raises its incarnation number, which ends the suspicion (refute): refutation.go.
+//   - Confirmation, or "verdict": a suspect that does not is declared failed (deadNode): decide.go.
+//
+// # Other terms
+//
+//   - The subject is the member that a probe or a message is about.
+//   - Witnesses are members, chosen by hashing, that probe a suspect; together they are its panel. They also send control
+//     probes to other members, to rule out a fault of their own. A testimony reports that the subject was silent.
+//   - The owner is the program that feeds the core and executes its effects: swim.Detector.
 //   - A member is held while it is alive or suspect, and gone once it has failed or left.
 //   - A member on probation runs, but is shown as failed until it has gone unaccused for a while.
 //   - In identifiers, "engine" means memberlist, and "patience" a timeout.
@@ -45,9 +59,10 @@
 //
 // An input only records a fact: other nodes' reports in evidence.go, and this node's probes in ownprobe.go. Core.settle
 // then handles one member at a time. For a suspect, standing.go selects the witnesses and counts their testimonies,
-// timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go alone says unreachable or
-// failed. member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into
-// text. During a mass failure (mass.go), round.go, roundprobe.go and absence.go take the place of the witnesses.
+// timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go says unreachable or failed.
+// member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into text.
+// heldback.go has rule 9, and isolation.go rule 10. During a mass failure (mass.go), round.go, roundprobe.go and
+// absence.go take the place of the witnesses.
 //
 // # Who decides what
 //

@@ -8,7 +8,8 @@ import (
 	"heartbeat/membership/internal/reason"
 )
 
-// This file records accusations, testimonies and signs of life (rules 1, 3 and 6). It decides nothing.
+// SWIM's suspicion gives a member that has missed a probe time to refute. It begins here with an accusation, which is
+// memberlist's suspect message, and collects testimonies and signs of life (rules 1, 3 and 6). decide.go acts on them.
 
 // suspicion is the evidence against one member at one incarnation.
 type suspicion struct {

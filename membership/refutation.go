@@ -2,6 +2,9 @@ package membership
 
 import "heartbeat/membership/internal/reason"
 
+// SWIM's refutation is memberlist's: a member that hears of its own accusation raises its incarnation number, and
+// gossips an alive message. That overrides every accusation and verdict at a lower number (rule 1, merge.go).
+
 // refuted applies an alive message that the tap saw.
 func (c *Core) refuted(in Refuted) {
 	if r := c.table.get(in.Subject); r != nil && r.fact.state != 0 {

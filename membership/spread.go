@@ -5,10 +5,15 @@ import (
 	"time"
 )
 
-// Evidence travels in three ways (rule 4):
+// SWIM's dissemination is memberlist's gossip. A node that first hears of an accusation, a refutation or a failure
+// queues that message, and adds it to its pings, its acks and the packets that it sends to a few random members at each
+// gossip interval. It drops the message after about 4 log10(n) transmissions. So news reaches n nodes in O(log n)
+// intervals, and each node sends it O(log n) times. The core sees that gossip as [Accused] and [Refuted].
 //
-//   - The accuser tells the witnesses, and each witness tells the others, directly. No other node needs a single
-//     testimony.
+// This file disseminates the evidence that we add to a suspicion, which travels in three ways (rule 4):
+//
+//   - The accuser tells the witnesses ([Summon]), and each witness tells the others ([Testify]), directly. No other
+//     node needs a single testimony.
 //   - A node that first sees a quorum passes it to its two neighbors in hash order and to one member at random. The
 //     neighbors make sure that it reaches everybody, and the random links that this takes few hops. That is three
 //     messages per node, where gossip would send nine and take several rounds.

@@ -204,32 +204,6 @@ func (p *probe) ping() {
 	p.node.Send(p.subject.Addr, wire.EncodePingTo(seqNo, p.subject.Name, p.cfg.Name))
 }
 
-func (p *probe) askRelays(count int) {
-	for _, relay := range p.chooseRelays(p.subject.Name, count) {
-		if !slices.Contains(p.asked, relay) {
-			p.askRelay(relay)
-		}
-	}
-}
-
-func (p *probe) askRelay(relay string) {
-	if p.sendVia(request{relay: relay}, p.subject) {
-		p.asked = append(p.asked, relay)
-	}
-}
-
-func (p *probe) sendVia(r request, target membership.Target) bool {
-	addr, held := p.cfg.PeerTable.AddressOf(r.relay)
-	if !held {
-		return false
-	}
-	message := wire.EncodeIndirectPing(p.expect(r), target.Name, target.Addr)
-	if !p.routine {
-		message = wire.WithoutNack(message)
-	}
-	return p.send(addr, message)
-}
-
 func (p *probe) send(to netip.AddrPort, message []byte) bool {
 	return p.spend(1) && p.node.Send(to, message)
 }

@@ -1,7 +1,7 @@
 // Package probe sends a node's own probes, and reports the results to the core, which makes the decisions.
 //
-// There is one probe (probe.go), which tries a member directly, through relays (routes.go) and by TCP (stream.go), and
-// may have controls (controls.go). Its users differ only in their plan and in how long they wait: routine probes in
+// There is one probe (probe.go), which tries a member directly, through relays (indirect.go) and by TCP (stream.go),
+// and may have controls (controls.go). Its users differ only in their plan and in how long they wait: routine probes in
 // ring order (routine.go, ring.go), probes of a suspect (suspect.go), of a host that refuses packets (refused.go), and
 // of a member that answers few pings (extended.go). The rules that comments cite are those of package membership.
 package probe

@@ -7,7 +7,8 @@ import (
 	"heartbeat/membership"
 )
 
-// memberlist chooses its own probe targets. This file probes members that the node chooses.
+// A routine probe is SWIM's probe: a ping, then an indirect probe (indirect.go) and TCP, and an accusation if all are
+// unanswered. memberlist runs every second one itself. This file probes the members that the node chooses (ring.go).
 
 // Probe probes the member and reports whether it answered within probe.timeout, or longer if its round trips are. It
 // returns early if the member's host refuses the ping. After a timeout, the probe continues in the background, and
@@ -71,15 +72,6 @@ func (p *probe) conclude(m membership.Member) {
 	if p.nacked() || len(p.asked) < 2 && p.soleSurvivor() {
 		p.accuse(m)
 	}
-}
-
-// smallCluster is the size up to which a node may have no more than one working relay.
-const smallCluster = 16
-
-// nacked reports whether the relays confirm the subject's silence. In a larger cluster most of them must, so that the
-// smaller side of a partition does not accuse the whole of the other side.
-func (p *probe) nacked() bool {
-	return 2*p.nacks > len(p.asked) || p.nacks > 0 && p.cfg.PeerTable.Held() <= smallCluster
 }
 
 // soleSurvivor reports whether this node may be the only one of two or three that still runs.
