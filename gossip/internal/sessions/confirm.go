@@ -30,7 +30,7 @@ func (k *Manager) confirmSaved(to string, confirmation session.Letter) {
 // queue is replicated, and the sender keeps its copies for ten minutes.
 func (k *Manager) confirmAdopted(to string, answer *session.Handed) {
 	if _, err := k.storeStatus(); err != nil {
-		k.out = append(k.out, session.Out{To: to, Letter: session.Letter{Handed: answer}})
+		k.send(to, session.Letter{Handed: answer})
 		return
 	}
 	k.confirmSaved(to, session.Letter{Handed: answer})

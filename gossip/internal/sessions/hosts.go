@@ -25,6 +25,11 @@ const (
 	maxHosts = 256
 )
 
+type hostChecks struct {
+	askAt  time.Time
+	askers map[string][]string // by host, the members that wait for its test
+}
+
 // checkHost tests the host of an owner that is down.
 func (k *Manager) checkHost(ctx context.Context, name string) {
 	if k.node.MachineAnswers(name, hostTimeout) {
@@ -32,7 +37,7 @@ func (k *Manager) checkHost(ctx context.Context, name string) {
 	}
 	k.mu.Lock()
 	k.copies.HostSilent(name)
-	k.askHostsAt = time.Time{}
+	k.hosts.askAt = time.Time{}
 	k.unlock()
 	if !wait.For(ctx, witnessTime) {
 		return
@@ -53,14 +58,14 @@ func (k *Manager) askAboutHosts(now time.Time) time.Time {
 	if len(owners) == 0 {
 		return time.Time{}
 	}
-	if !now.Before(k.askHostsAt) {
-		k.askHostsAt = now.Add(askHostsEvery)
-		others := slices.DeleteFunc(slices.Clone(k.peers.Up), func(name string) bool { return name == k.self })
+	if !now.Before(k.hosts.askAt) {
+		k.hosts.askAt = now.Add(askHostsEvery)
+		others := slices.DeleteFunc(slices.Clone(k.view.Up), func(name string) bool { return name == k.self })
 		for _, witness := range random.Some(others, hostWitnesses) {
-			k.out = append(k.out, session.Out{To: witness, Letter: session.Letter{TryHosts: random.Some(owners, maxHosts)}})
+			k.send(witness, session.Letter{TryHosts: random.Some(owners, maxHosts)})
 		}
 	}
-	return k.askHostsAt
+	return k.hosts.askAt
 }
 
 // readAboutHosts handles those requests and their answers.
@@ -68,12 +73,12 @@ func (k *Manager) readAboutHosts(now time.Time, from string, l *session.Letter) 
 	var alive []string
 	for _, name := range l.TryHosts[:min(len(l.TryHosts), maxHosts)] {
 		k.tryHost(from, name)
-		if k.keepers.Up(name) && !k.peers.Accused[name] {
+		if k.view.isUp(name) && !k.view.Accused[name] {
 			alive = append(alive, name)
 		}
 	}
 	if len(alive) > 0 {
-		k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Alive: alive}})
+		k.send(from, session.Letter{Alive: alive})
 	}
 	k.copies.HostUp(l.HostUp)
 	for _, name := range l.Alive {
@@ -83,17 +88,17 @@ func (k *Manager) readAboutHosts(now time.Time, from string, l *session.Letter) 
 
 // tryHost tests a member's host for another member, and reports only success. Concurrent requests share one test.
 func (k *Manager) tryHost(asker, name string) {
-	if !k.keepers.Up(asker) {
+	if !k.view.isUp(asker) {
 		return
 	}
-	if _, down := k.peers.Down[name]; !down && !k.keepers.Up(name) {
+	if _, down := k.view.Down[name]; !down && !k.view.isUp(name) {
 		// A node that joins while a member is suspect lacks its address, yet may be the only one with a path to it.
-		k.out = append(k.out, session.Out{To: asker, Letter: session.Letter{HostUp: name}})
+		k.send(asker, session.Letter{HostUp: name})
 		return
 	}
-	waiting := k.hostAskers[name]
+	waiting := k.hosts.askers[name]
 	if !slices.Contains(waiting, asker) {
-		k.hostAskers[name] = append(waiting, asker)
+		k.hosts.askers[name] = append(waiting, asker)
 	}
 	if len(waiting) > 0 {
 		return
@@ -103,10 +108,10 @@ func (k *Manager) tryHost(asker, name string) {
 		k.mu.Lock()
 		defer k.unlock()
 		if answers {
-			for _, asker := range k.hostAskers[name] {
-				k.out = append(k.out, session.Out{To: asker, Letter: session.Letter{HostUp: name}})
+			for _, asker := range k.hosts.askers[name] {
+				k.send(asker, session.Letter{HostUp: name})
 			}
 		}
-		delete(k.hostAskers, name)
+		delete(k.hosts.askers, name)
 	})
 }

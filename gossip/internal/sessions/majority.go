@@ -24,7 +24,7 @@ func (k *Manager) mayRelease(now time.Time) bool {
 	return k.seesMajority() && !k.needsConfirmation(now)
 }
 
-func (k *Manager) seesMajority() bool { return !k.copies.CatchesUp() && !k.peers.Doubtful }
+func (k *Manager) seesMajority() bool { return !k.copies.CatchesUp() && !k.view.Doubtful }
 
 func (k *Manager) needsConfirmation(now time.Time) bool {
 	return k.majority.confirm != nil && now.Sub(k.majority.confirmed) > confirmationLasts && k.copies.Due(now)

@@ -27,16 +27,16 @@ func (k *Manager) Claim(ctx context.Context, most int, lease time.Duration) []se
 	for {
 		k.mu.Lock()
 		now := time.Now()
-		if now.Sub(k.releaserSaved) > time.Hour {
-			k.releaserSaved = now
+		if now.Sub(k.releasers.saved) > time.Hour {
+			k.releasers.saved = now
 			k.store.Load().schedule()
 		}
-		k.releaserSeen = now
+		k.releasers.seen = now
 		claimed, next := k.own.Claim(now, most, lease)
-		if k.claimable == nil {
-			k.claimable = make(chan struct{})
+		if k.releasers.claimable == nil {
+			k.releasers.claimable = make(chan struct{})
 		}
-		changed := k.claimable
+		changed := k.releasers.claimable
 		k.mu.Unlock()
 		if len(claimed) > 0 {
 			k.awaitSaved(ctx, claimed)
@@ -129,17 +129,24 @@ func (k *Manager) Discard(ids []string, all bool) (count int, unknown []string) 
 	return count, unknown
 }
 
-// wakeReleasers has waiting calls of Claim look at the queue again.
-func (k *Manager) wakeReleasers() {
-	if k.claimable != nil && k.own.Backlog() > 0 {
-		close(k.claimable)
-		k.claimable = nil
+// releasers are the callers of Claim.
+type releasers struct {
+	claimable   chan struct{} // closed when a release may have become due
+	seen, saved time.Time     // the latest claim here, and the latest that caused a commit
+	heard       time.Time     // of one at another node
+}
+
+// wake has waiting calls of Claim look at the queue again, unless it is empty.
+func (r *releasers) wake(backlog int) {
+	if r.claimable != nil && backlog > 0 {
+		close(r.claimable)
+		r.claimable = nil
 	}
 }
 
-// expectsReleaser reports whether a releaser has claimed here, or on a node that exchanges shards with this one.
-func (k *Manager) expectsReleaser(now time.Time) bool {
-	return now.Sub(k.releaserSeen) < releaserMemory || now.Sub(k.releaserHeard) < releaserMemory
+// expected reports whether a releaser has claimed here, or on a node that exchanges shards with this one.
+func (r *releasers) expected(now time.Time) bool {
+	return now.Sub(r.seen) < releaserMemory || now.Sub(r.heard) < releaserMemory
 }
 
 // drops follows the releases that the queue has dropped.
@@ -154,7 +161,7 @@ type drops struct {
 func (k *Manager) reportDrops(now time.Time) (next time.Time) {
 	d, stats := &k.drops, k.own.QueueStats()
 	count := stats.Overflowed - d.seen.Overflowed
-	if k.expectsReleaser(now) { // without one, ageing out is how every release ends
+	if k.releasers.expected(now) { // without one, ageing out is how every release ends
 		count += stats.Aged - d.seen.Aged
 	}
 	if d.seen = stats; count > 0 {
@@ -188,17 +195,17 @@ func (k *Manager) Problems() (problems []component.Problem) {
 		add("sessions_full", map[string]string{"limit": strconv.Itoa(k.limits.Sessions)})
 	}
 	for _, oldest := range k.own.Oldest(now, 1) {
-		if age := now.Sub(oldest.Ended()); age > backlogAge && k.expectsReleaser(now) {
+		if age := now.Sub(oldest.Ended()); age > backlogAge && k.releasers.expected(now) {
 			add("release_backlog", map[string]string{
 				"pending": strconv.Itoa(k.own.Backlog()), "oldest": age.Round(time.Second).String(),
 				"error": cmp.Or(oldest.Error, "no releaser has finished it; check that one runs on the node and keeps up"),
 			})
 		}
 	}
-	if k.quorum > 0 && now.Sub(time.UnixMilli(int64(k.run))) > backlogAge {
-		add("releases_waiting", map[string]string{"needed": strconv.Itoa(k.quorum)})
-	} else if waited := now.Sub(k.tied); waited > backlogAge && waited < quorumTime && k.copies.Sessions() > 0 {
-		add("releases_waiting", map[string]string{"needed": strconv.Itoa(len(k.peers.Up) + 1)})
+	if k.recovery.quorum > 0 && now.Sub(time.UnixMilli(int64(k.run))) > backlogAge {
+		add("releases_waiting", map[string]string{"needed": strconv.Itoa(k.recovery.quorum)})
+	} else if waited := now.Sub(k.view.tiedSince); waited > backlogAge && waited < quorumTime && k.copies.Sessions() > 0 {
+		add("releases_waiting", map[string]string{"needed": strconv.Itoa(len(k.view.Up) + 1)})
 	}
 	if now.Sub(k.drops.last) < dropMemory {
 		add("releases_dropped", map[string]string{

@@ -262,14 +262,14 @@ func TestQueueLimits(t *testing.T) {
 func (c *cluster) isolate(name string, lasts time.Duration, meanwhile func()) {
 	n := c.nodes[name]
 	n.mu.Lock() // stands in for its own view, in which it would be cut off
-	n.quorum = 99
+	n.recovery.quorum = 99
 	n.mu.Unlock()
 	c.see(func() { delete(c.nodes, name); c.down[name], c.off[name] = time.Now(), true })
 	time.Sleep(lasts)
 	meanwhile()
 	c.see(func() { c.nodes[name] = n; delete(c.down, name) })
 	n.mu.Lock()
-	n.quorum = 0
+	n.recovery.quorum = 0
 	n.mu.Unlock()
 }
 

@@ -18,12 +18,27 @@ const (
 	quorumTime = 10 * time.Minute
 )
 
+// recovery is what a node knows about its earlier runs.
+type recovery struct {
+	had      bool // there has been a session, in this run or the last
+	restored bool // from a document, so the replicas have nothing newer
+
+	storeErr       error     // why OpenStore failed
+	stored         header    // of the store's last commit before this process
+	storedAt       time.Time // of that commit; zero without one
+	stoppedCleanly bool
+	origins        session.Origins
+
+	quorum       int // members that must be up before restored copies are judged
+	missesNobody func() bool
+}
+
 // Save returns the sessions of this node for Restore after an orderly restart; nil when there have never been any. That
 // all have ended is worth saving: others may still have copies.
 func (k *Manager) Save() []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.had {
+	if !k.recovery.had {
 		return nil
 	}
 	all := []session.Session{}
@@ -46,17 +61,17 @@ func (k *Manager) Migrate(saved []byte, at time.Time) error {
 	}
 	k.mu.Lock()
 	defer k.unlock()
-	if !k.storedAt.IsZero() {
-		if k.storedAt.After(at) {
+	if !k.recovery.storedAt.IsZero() {
+		if k.recovery.storedAt.After(at) {
 			return nil
 		}
 		for _, own := range k.own.All() {
-			if own.Opened().Before(k.storedAt) {
+			if own.Opened().Before(k.recovery.storedAt) {
 				k.own.Close(own.ID, session.Closed)
 			}
 		}
 	}
-	k.had, k.restored = true, true
+	k.recovery.had, k.recovery.restored = true, true
 	now := time.Now()
 	for _, s := range all {
 		if s.Check() == nil {
@@ -72,30 +87,30 @@ func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 		h.Table = session.Position{}
 		replay.Incomplete()
 	}
-	k.origins.AddStore(replay, h.Table)
+	k.recovery.origins.AddStore(replay, h.Table)
 	if k.copies.Restore(time.Now(), replay) {
 		// Until it has rejoined, the node would take every owner for failed.
-		k.quorum = max(h.Members/2+1, 2)
+		k.recovery.quorum = max(h.Members/2+1, 2)
 	}
-	k.had, k.members = k.had || k.own.Len() > 0, max(k.members, h.Members)
+	k.recovery.had, k.view.members = k.recovery.had || k.own.Len() > 0, max(k.view.members, h.Members)
 	if h.ReleaserSeen > 0 {
-		k.releaserSeen = time.UnixMilli(h.ReleaserSeen)
+		k.releasers.seen = time.UnixMilli(h.ReleaserSeen)
 	}
 	if whole {
-		k.stored, k.storedAt = h, time.UnixMilli(h.At)
-		k.stoppedCleanly = h.Clean && time.Since(k.storedAt) < cleanRestart
+		k.recovery.stored, k.recovery.storedAt = h, time.UnixMilli(h.At)
+		k.recovery.stoppedCleanly = h.Clean && time.Since(k.recovery.storedAt) < cleanRestart
 	}
 }
 
 // rejoining reports whether a node with restored copies still sees too few members to judge their owners.
-func (k *Manager) rejoining(up int) bool {
-	if up >= k.quorum || up > 1 && time.Since(time.UnixMilli(int64(k.run))) > quorumTime {
-		k.quorum = 0
+func (r *recovery) rejoining(up int, run uint64) bool {
+	if up >= r.quorum || up > 1 && time.Since(time.UnixMilli(int64(run))) > quorumTime {
+		r.quorum = 0
 	}
-	if k.quorum > 0 && k.missesNobody != nil && k.missesNobody() { // the cluster has shrunk, perhaps to this node
-		k.quorum = 0
+	if r.quorum > 0 && r.missesNobody != nil && r.missesNobody() { // the cluster has shrunk, perhaps to this node
+		r.quorum = 0
 	}
-	return k.quorum > 0
+	return r.quorum > 0
 }
 
 // recall reads what a keeper has of an earlier process of this node. What the store knew better is ignored, or sessions
@@ -106,9 +121,9 @@ func (k *Manager) recall(from string, l *session.Letter) {
 	}
 	var back []session.Taken
 	now, run := time.Now(), l.RecallRun
-	covered := k.stored.includes(run)
+	covered := k.recovery.stored.includes(run)
 	for _, page := range l.Recall {
-		known := run == k.run || run == 0 && k.stoppedCleanly || covered.Covers(run, page.Version)
+		known := run == k.run || run == 0 && k.recovery.stoppedCleanly || covered.Covers(run, page.Version)
 		if !known && !k.copies.Merged(run, page) {
 			k.merge(now, run, page)
 			k.copies.NoteMerged(run, page)
@@ -116,19 +131,19 @@ func (k *Manager) recall(from string, l *session.Letter) {
 		k.own.Again(page.Page) // the keeper may have forgotten what this process has told of it
 		back = append(back, session.Taken{Page: page.Page, Version: page.Version})
 	}
-	k.out = append(k.out, session.Out{To: from, Letter: session.Letter{Run: k.run, Back: back, RecallRun: run, Covered: &covered}})
+	k.send(from, session.Letter{Run: k.run, Back: back, RecallRun: run, Covered: &covered})
 }
 
 func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {
-	k.had = true
+	k.recovery.had = true
 	for _, r := range page.Ended {
 		k.copies.Requeue(now, r)
 	}
-	if k.restored {
+	if k.recovery.restored {
 		return
 	}
-	for _, s := range k.origins.Reconcile(k.own, run, k.stored.savedBy(run), page) {
-		if k.stored.recorded(s, run) || k.copies.MergedSession(s) {
+	for _, s := range k.recovery.origins.Reconcile(k.own, run, k.recovery.stored.savedBy(run), page) {
+		if k.recovery.stored.recorded(s, run) || k.copies.MergedSession(s) {
 			continue // the table has had it, so it is open or has ended
 		}
 		if k.own.Room([]session.Session{s}) == nil {
@@ -137,6 +152,6 @@ func (k *Manager) merge(now time.Time, run uint64, page session.Copy) {
 		}
 		// sessions.max was lowered, or new sessions have taken the room.
 		k.own.Enqueue(now, session.Release{Session: s, Owner: k.self, At: uint64(now.UnixMilli()), Lost: true})
-		k.happened([]session.Change{{Kind: session.Lost, Owner: k.self, Session: s, Yours: true}})
+		k.events.publish(time.Now(), []session.Change{{Kind: session.Lost, Owner: k.self, Session: s, Yours: true}})
 	}
 }

@@ -47,11 +47,11 @@ type header struct {
 
 // store commits a Manager's changes to disk from a goroutine of its own, so that a hung disk blocks nothing else.
 type store struct {
-	keeper *Manager
-	wake   chan struct{}
-	stop   chan struct{}
-	done   chan struct{} // closed after the last commit
-	closed atomic.Bool
+	manager *Manager
+	wake    chan struct{}
+	stop    chan struct{}
+	done    chan struct{} // closed after the last commit
+	closed  atomic.Bool
 
 	// Owned by run.
 	file   journal.File
@@ -76,7 +76,7 @@ type commit struct {
 // what it could read; the caller moves the file away and calls it again.
 func (k *Manager) OpenStore(path, cluster string) error {
 	s := &store{
-		keeper: k, file: journal.File{Path: path}, next: &commit{done: make(chan struct{})},
+		manager: k, file: journal.File{Path: path}, next: &commit{done: make(chan struct{})},
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 		last: header{Format: storeFormat, Node: k.self, Cluster: cluster},
 	}
@@ -103,7 +103,7 @@ func (k *Manager) OpenStore(path, cluster string) error {
 	fresh := k.copies.Live() == 0
 	s.last.beginRun()
 	k.restoreStore(replay, s.last, found)
-	if k.storeErr = err; err != nil {
+	if k.recovery.storeErr = err; err != nil {
 		return err
 	}
 	k.copies.MarkSaved()
@@ -121,7 +121,7 @@ func (k *Manager) OpenStore(path, cluster string) error {
 func (s *store) readHeader(data []byte) error {
 	var h header
 	err := pack.Decode(data, &h)
-	if former := s.keeper.FormerCluster; err == nil && former != nil && former(h.Cluster) {
+	if former := s.manager.FormerCluster; err == nil && former != nil && former(h.Cluster) {
 		h.Cluster = s.last.Cluster
 	}
 	switch {
@@ -187,7 +187,7 @@ func (s *store) try(final bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer close(current.done)
-	switch log := s.keeper.logger; {
+	switch log := s.manager.logger; {
 	case current.err != nil && s.err == nil:
 		log.Error().Err(current.err).Str("file", s.file.Path).
 			Msg("cannot save sessions and pending releases; they are only in memory and on replicas until a retry succeeds")
@@ -201,11 +201,11 @@ func (s *store) try(final bool) error {
 }
 
 func (s *store) commit(final bool) error {
-	k, appendable := s.keeper, s.file.Appendable()
+	k, appendable := s.manager, s.file.Appendable()
 	k.mu.Lock()
 	h := s.last
-	h.Clean, h.Members = final, k.members
-	if seen := k.releaserSeen.UnixMilli(); seen > h.ReleaserSeen+time.Hour.Milliseconds() {
+	h.Clean, h.Members = final, k.view.members
+	if seen := k.releasers.seen.UnixMilli(); seen > h.ReleaserSeen+time.Hour.Milliseconds() {
 		h.ReleaserSeen = seen
 	}
 	changed := k.copies.Unsaved()
@@ -242,7 +242,7 @@ func (k *Manager) storeStatus() (failures uint64, err error) {
 	if s := k.store.Load(); s != nil {
 		return s.status()
 	}
-	return 0, k.storeErr
+	return 0, k.recovery.storeErr
 }
 
 func (s *store) status() (failures uint64, err error) {
@@ -260,7 +260,7 @@ func (k *Manager) Sync(ctx context.Context) error {
 	if s == nil {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		return k.storeErr
+		return k.recovery.storeErr
 	}
 	s.mu.Lock()
 	next := s.next

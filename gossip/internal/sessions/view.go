@@ -1,0 +1,104 @@
+package sessions
+
+import (
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/sessions/session"
+)
+
+// Peers are the members at one moment.
+type Peers struct {
+	Version  uint64               // grows with each change
+	Up       []string             // the node itself as well
+	Accused  map[string]bool      // those of Up that are suspect or on probation
+	Down     map[string]time.Time // the others, and since when
+	CutOff   bool                 // the node reaches only a minority
+	Doubtful bool                 // it will if its suspects fail
+	LosesTie bool                 // it reaches half, and the other half takes precedence
+	Silent   bool                 // some member is suspect or failed, and may be running behind a partition
+}
+
+// clusterView is the members as of the last step, and what this node remembers of partitions.
+type clusterView struct {
+	Peers
+	placement *session.Placement // among Up
+	holders   *session.Placement // see placeReplicas
+	members   int                // that were up when this node was last in a majority, and not alone
+
+	cutOffAt  time.Time // when this node was last cut off
+	silentAt  time.Time // when Silent was last true
+	tiedSince time.Time // zero unless LosesTie is true
+}
+
+func (v *clusterView) isUp(member string) bool { return v.placement.Up(member) }
+
+// yieldsToOtherHalf reports whether this node must act as a minority, so that two equal halves do not release each
+// other's sessions. That ends after quorumTime, because the other half may be dead.
+func (v *clusterView) yieldsToOtherHalf(losesTie bool) bool {
+	if !losesTie {
+		v.tiedSince = time.Time{}
+		return false
+	}
+	if v.tiedSince.IsZero() {
+		v.tiedSince = time.Now()
+	}
+	return time.Since(v.tiedSince) < quorumTime
+}
+
+// updateView follows the members, and places the replicas again if they have changed.
+func (k *Manager) updateView() {
+	peers := k.node.Peers()
+	if peers.Silent {
+		k.view.silentAt = time.Now()
+		k.own.DoubtReopened(k.view.silentAt)
+	}
+	// A node that has left is in no placement and judges no owner. It keeps its copies: if the whole cluster is
+	// shutting down, nobody takes them over.
+	left := !slices.Contains(peers.Up, k.self)
+	rejoining, yields := k.recovery.rejoining(len(peers.Up), k.run), k.view.yieldsToOtherHalf(peers.LosesTie)
+	peers.CutOff = peers.CutOff || rejoining || yields || left
+	if !peers.CutOff && len(peers.Up) > 1 {
+		k.view.members = len(peers.Up)
+	}
+	unchanged := peers.Version == k.view.Version && peers.CutOff == k.view.CutOff && peers.Doubtful == k.view.Doubtful
+	if unchanged && k.view.Up != nil {
+		return
+	}
+	same := slices.Equal(peers.Up, k.view.Up) && peers.CutOff == k.view.CutOff
+	k.view.Peers = peers
+	if same {
+		return
+	}
+	k.view.placement = k.view.placement.With(peers.Up)
+	k.placeReplicas()
+	if !peers.CutOff {
+		k.copies.Displace(time.Now(), k.view.placement)
+	}
+}
+
+// watchOwners records which owners of copies are up, and returns those whose hosts should be tested.
+func (k *Manager) watchOwners(now time.Time) (down []string) {
+	if k.view.CutOff { // what it sees of others now says nothing of them, and they are back a moment after it is
+		k.view.cutOffAt = now
+		k.copies.CutOff()
+		return nil
+	}
+	for _, name := range k.copies.Owners() {
+		if !k.view.isUp(name) {
+			since, known := k.view.Down[name]
+			if !known { // forgotten, or not yet heard of
+				since = now
+			}
+			if since.Before(k.view.cutOffAt) {
+				since = k.view.cutOffAt
+			}
+			if k.copies.Down(name, since, known) {
+				down = append(down, name)
+			}
+			continue
+		}
+		k.copies.Up(now, name, k.node.Process(name))
+	}
+	return down
+}
