@@ -26,8 +26,8 @@ func ExampleNode_OpenSession() {
 			log.Fatal(err)
 		}
 	}
-	unknown, err := node.KeepAliveSessions([]string{"user-1", "user-3"}, nil)
-	fmt.Println("not open:", unknown, err)
+	renewal, err := node.RenewSessions([]string{"user-1", "user-3"}, nil)
+	fmt.Println("open again:", append(renewal.Unknown, renewal.Reopen...), err)
 	found, err := node.FindSession(ctx, "user-1")
 	fmt.Println("user-1 is at", found.Node, err)
 	if err := node.CloseSession("user-1"); err != nil {
@@ -41,7 +41,7 @@ func ExampleNode_OpenSession() {
 	}
 	fmt.Println(ev.Session.ID, ev.Kind, "- release", ev.Session.Note)
 	// Output:
-	// not open: [user-3] <nil>
+	// open again: [user-3] <nil>
 	// user-1 is at n1 <nil>
 	// user-2 expired - release seat 7
 }

@@ -49,7 +49,7 @@ type frozenSessions struct {
 }
 
 func (f frozenSessions) Beat(ids, active []string) (unknown []string) {
-	return f.manager.Beat(ids, active).Unknown
+	return f.manager.Beat(ids, active).All()
 }
 
 type sessionMethods interface {

@@ -108,10 +108,10 @@ func (n *Node) RenewSessions(ids, active []string) (SessionRenewal, error) {
 	return SessionRenewal(n.sessions().Beat(ids, active)), nil
 }
 
-// KeepAliveSessions is RenewSessions for a program that does not use epochs. It returns SessionRenewal.Unknown.
+// KeepAliveSessions is RenewSessions with one list, which has all sessions to open again.
 func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err error) {
 	renewal, err := n.RenewSessions(ids, active)
-	return renewal.Unknown, err
+	return session.Keepalives(renewal).All(), err
 }
 
 // CloseSession ends a session of this node without a release.

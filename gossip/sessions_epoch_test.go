@@ -45,6 +45,9 @@ func TestClientThatReturnsBeforeAnySuspicionIsReopened(t *testing.T) {
 			if err != nil || got.Unknown != nil || !slices.Equal(got.Reopen, want) {
 				t.Fatalf("the keepalive gave %+v and %v; want only %v to need a new epoch", got, err, want)
 			}
+			if got, err := f.nodes[0].KeepAliveSessions([]string{"moves", "stays"}, nil); !slices.Equal(got, want) {
+				t.Fatalf("KeepAliveSessions gave %v and %v, want %v", got, err, want)
+			}
 		}
 		open(0, "moves")
 		open(0, "stays")

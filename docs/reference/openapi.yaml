@@ -4363,13 +4363,12 @@ components:
     SessionRenewal:
       properties:
         reopen:
-          description: IDs that were renewed, but need a new epoch. Open them again if you fence releases by their
-            epoch.
+          description: Those of them that were renewed, and only need a new epoch.
           items:
             type: string
           type: array
         unknown:
-          description: IDs that are not open on this node. Open them again.
+          description: IDs to open again. They are not open on this node, or need a new epoch.
           items:
             type: string
           type: array

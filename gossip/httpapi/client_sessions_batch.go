@@ -72,19 +72,19 @@ func (c *Client) RenewSessions(ctx context.Context, beats SessionBeats) (*Sessio
 		if err := c.post(ctx, "/v1/sessions/beat", SessionBeats{IDs: ids[:first], Active: ids[first:]}, &out); err != nil {
 			return nil, err
 		}
+		all.Reopen = append(all.Reopen, slices.DeleteFunc(out.Reopen, repeated)...) // first: out.Unknown has them too
 		all.Unknown = append(all.Unknown, slices.DeleteFunc(out.Unknown, repeated)...)
-		all.Reopen = append(all.Reopen, slices.DeleteFunc(out.Reopen, repeated)...)
 	}
 	return all, nil
 }
 
-// BeatSessions is RenewSessions for a program that does not use epochs. It returns SessionRenewal.Unknown.
+// BeatSessions is RenewSessions with one list, which has all sessions to open again.
 func (c *Client) BeatSessions(ctx context.Context, beats SessionBeats) (unknown []string, err error) {
 	renewal, err := c.RenewSessions(ctx, beats)
 	if err != nil {
 		return nil, err
 	}
-	return renewal.Unknown, nil
+	return append(renewal.Unknown, renewal.Reopen...), nil
 }
 
 // OpenSessions opens any number of sessions and returns their epochs, in order. After an error, the epochs are those of

@@ -177,7 +177,7 @@ func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error 
 	k, err := s.sessionRequest(r, &req)
 	if err == nil {
 		result := k.Beat(req.IDs, req.Active)
-		WriteJSON(w, SessionRenewal{Unknown: append([]string{}, result.Unknown...), Reopen: result.Reopen})
+		WriteJSON(w, SessionRenewal{Unknown: append([]string{}, result.All()...), Reopen: result.Reopen})
 	}
 	return err
 }

@@ -49,7 +49,8 @@ type SessionBeats struct {
 
 // SessionRenewal is the response to POST /v1/sessions/beat. Open the sessions of both lists again.
 type SessionRenewal struct {
-	// Unknown are sessions that are not open at this node.
+	// Unknown are sessions that are not open at this node. The response also lists those of Reopen here, for programs
+	// that read only this field. Client.RenewSessions removes them.
 	Unknown []string `json:"unknown"`
 	// Reopen are sessions that were renewed, but need a new epoch.
 	Reopen []string `json:"reopen,omitempty"`

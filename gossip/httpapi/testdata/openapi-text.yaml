@@ -733,8 +733,8 @@ fields:
     ids: Sessions to keep alive.
     active: Those whose clients were active.
   SessionRenewal:
-    unknown: IDs that are not open on this node. Open them again.
-    reopen: IDs that were renewed, but need a new epoch. Open them again if you fence releases by their epoch.
+    unknown: IDs to open again. They are not open on this node, or need a new epoch.
+    reopen: Those of them that were renewed, and only need a new epoch.
   SessionsUnknown:
     unknown: IDs that are not open on this node.
   SessionBatch:

@@ -228,6 +228,9 @@ type Keepalives struct {
 	Reopen  []string // renewed, but in need of a new epoch; see DoubtReopened and Dispute
 }
 
+// All returns the sessions of both lists.
+func (k Keepalives) All() []string { return slices.Concat(k.Unknown, k.Reopen) }
+
 // Beat renews many sessions; active are those whose clients did something.
 func (t *Table) Beat(now time.Time, ids, active []string) (result Keepalives, changes []Change) {
 	listed, at := map[string]bool{}, now.Sub(t.base)
