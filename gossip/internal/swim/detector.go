@@ -227,6 +227,10 @@ func (d *Detector) startMemberlist() (err error) {
 			d.cfg.Log.Warn().Err(err).Msg("memberlist may lose gossip messages")
 		}
 	}
+	mayRoll := d.cfg.Verdicts != nil && !d.cfg.CarryInAcks
+	if err := checkLayout(); err != nil && mayRoll {
+		d.cfg.Log.Warn().Err(err).Msg("mass failures and splits will take the whole cluster more time and traffic")
+	}
 	d.running.Store(true)
 	if d.cfg.Sockets != nil {
 		_ = d.list.UpdateNode(time.Nanosecond) // replaces the queued announcement, which has no port

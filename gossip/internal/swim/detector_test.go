@@ -3,11 +3,14 @@ package swim
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
 
 	"heartbeat/gossip/transport"
@@ -30,7 +33,7 @@ func (o *owner) GetBroadcasts(overhead, limit int) [][]byte { return o.Broadcast
 func (o *owner) LocalState(bool) []byte                     { return nil }
 func (o *owner) MergeRemoteState([]byte, bool)              {}
 
-func startDetector(t *testing.T, name string) *Detector {
+func startDetector(t *testing.T, name string, logged ...zerolog.Hook) *Detector {
 	t.Helper()
 	host := transporttest.Host()
 	sockets, err := transport.New(transport.Config{Bind: host})
@@ -43,7 +46,8 @@ func startDetector(t *testing.T, name string) *Detector {
 	}
 	mc.Name, mc.BindAddr, mc.Transport, mc.Delegate, mc.SuspicionMult = name, host, sockets, o, 60
 	mc.ProbeInterval, mc.ProbeTimeout, mc.GossipInterval = 200*time.Millisecond, 100*time.Millisecond, 20*time.Millisecond
-	o.Detector, err = New(Config{Config: mc, Sockets: sockets, MaxMembers: 16, Verdicts: &membership.Verdicts{
+	log := zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(logged...)
+	o.Detector, err = New(Config{Config: mc, Log: log, Sockets: sockets, MaxMembers: 16, Verdicts: &membership.Verdicts{
 		ProbeInterval: mc.ProbeInterval, ProbeTimeout: mc.ProbeTimeout,
 	}})
 	if err == nil {
@@ -117,5 +121,22 @@ func TestSeedsSuspectStaysFailedAfterARestart(t *testing.T) {
 	d.adoptSuspects(map[uint32]uint32{nameHash("n1"): 1})
 	if m, _ := d.View().Member("n1"); m.State != membership.Failed {
 		t.Errorf("n1 is %v, want failed", m.State)
+	}
+}
+
+func TestAnotherLayoutOfMemberlistIsOneWarning(t *testing.T) {
+	actual := checkLayout
+	defer func() { checkLayout = actual }()
+	for want, check := range []func() error{actual, func() error { return errors.New("no table") }} {
+		checkLayout = check
+		warnings := 0
+		startDetector(t, "n1", zerolog.HookFunc(func(_ *zerolog.Event, _ zerolog.Level, message string) {
+			if strings.Contains(message, "mass failures") {
+				warnings++
+			}
+		}))
+		if warnings != want {
+			t.Errorf("%d warnings, want %d", warnings, want)
+		}
 	}
 }

@@ -20,8 +20,11 @@ import (
 
 // This file connects the rounds of a mass failure (membership/round.go) to the network, to memberlist and to healing.
 
+// checkLayout is a variable for tests.
+var checkLayout = peers.CheckLayout
+
 // CanRoll reports whether a detector with verdicts may advertise Identity.Rolls.
-func CanRoll() bool { return peers.Editable() }
+func CanRoll() bool { return checkLayout() == nil }
 
 func (c Config) rollPageBytes() int {
 	return max(1, packet.Room(min(c.UDPBufferSize, wire.MaxBroadcast), c.Label, c.Keys != nil)-wire.CarriedOverhead-1)

@@ -15,10 +15,10 @@ type Editor struct {
 	peers *PeerTable
 }
 
-// Editable reports whether NewEditor works with this version of memberlist.
-func Editable() bool {
+// CheckLayout returns the error of NewEditor with this version of memberlist.
+func CheckLayout() error {
 	_, err := openMemberTable(new(memberlist.Memberlist))
-	return err == nil
+	return err
 }
 
 // NewEditor returns the editor of a memberlist and of its mirror.
